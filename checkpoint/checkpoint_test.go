@@ -298,7 +298,7 @@ func TestDamagedCheckpointIsRewritten(t *testing.T) {
 	case why := <-kept:
 		assert.ErrorIs(t, why, store.ErrDamaged)
 	case <-time.After(patience):
-		t.Fatal("the checkpoint was not rewritten")
+		require.FailNow(t, "the checkpoint was not rewritten")
 	}
 
 	require.NoError(t, from.Checkpoint()) // waits for the rewrite
@@ -482,7 +482,7 @@ func waitDurable(t *testing.T, m *testFSM, index uint64) {
 		select {
 		case <-next:
 		case <-deadline.C:
-			t.Fatalf("durable %d after %v, want %d", m.Durable(), patience, index)
+			require.FailNow(t, "the index does not become durable", "durable %d after %v, want %d", m.Durable(), patience, index)
 		}
 	}
 }
@@ -579,7 +579,7 @@ func TestApplyingContinuesOnFullDisk(t *testing.T) {
 	select {
 	case <-applied:
 	case <-time.After(patience):
-		t.Error("applying entries is blocked")
+		assert.Fail(t, "applying entries is blocked")
 	}
 
 	dirty := m.FSM.store.Dirty()

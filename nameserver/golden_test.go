@@ -172,7 +172,7 @@ func parseQuestion(t testing.TB, question string) (*dns.Msg, Transport) {
 		case f == "+ch":
 			m.Question[0].Qclass = dns.ClassCHAOS
 		default:
-			t.Fatalf("%q: unknown option %s", question, f)
+			require.FailNow(t, "unknown option", "%q: %s", question, f)
 		}
 	}
 

@@ -324,7 +324,7 @@ func TestSignedQueryDoesNotBlockHTTP2Connection(t *testing.T) {
 	select {
 	case <-waiting:
 	case err := <-answered:
-		t.Fatal("the signed query did not wait for the node to catch up:", err)
+		require.FailNow(t, "the signed query did not wait for the node to catch up", err)
 	}
 
 	assert.NoError(t, post(packed(t, addressQuery("www.example.org."))), "no response while the signed query waits")
@@ -365,7 +365,7 @@ func TestShutdownAnswersOverHTTPS(t *testing.T) {
 	select {
 	case <-received:
 	case err := <-answered:
-		t.Fatal("no query received:", err)
+		require.FailNow(t, "no query received", err)
 	}
 
 	ended := make(chan error, 1)

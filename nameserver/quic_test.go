@@ -278,7 +278,7 @@ func TestQUICIdleConnectionsAreClosed(t *testing.T) {
 	select {
 	case <-c.Context().Done():
 	case <-time.After(testTimeout):
-		t.Error("the connection stays open")
+		assert.Fail(t, "the connection stays open")
 	}
 }
 
@@ -417,7 +417,7 @@ func TestShutdownAnswersOverQUIC(t *testing.T) {
 	select {
 	case <-received:
 	case err := <-answered:
-		t.Fatal("no query received:", err)
+		require.FailNow(t, "no query received", err)
 	}
 
 	ended := make(chan error, 1)
@@ -426,7 +426,7 @@ func TestShutdownAnswersOverQUIC(t *testing.T) {
 
 	select {
 	case err := <-ended:
-		t.Fatal("shutdown did not wait:", err)
+		require.FailNow(t, "shutdown did not wait", err)
 	default:
 	}
 

@@ -553,7 +553,7 @@ func TestKernelDrops(t *testing.T) {
 		}
 	}
 
-	t.Error("no packet was counted as dropped")
+	assert.Fail(t, "no packet was counted as dropped")
 }
 
 func TestShutdownClosesIdleConnections(t *testing.T) {
@@ -567,9 +567,8 @@ func TestShutdownClosesIdleConnections(t *testing.T) {
 
 	assertClosed(t, idle)
 
-	if c, err := net.Dial("tcp", addrs[0].String()); err == nil {
+	if c, err := net.Dial("tcp", addrs[0].String()); !assert.Error(t, err, "the listener is open after the shutdown") {
 		_ = c.Close()
-		t.Error("the listener is open after the shutdown")
 	}
 
 	assert.NoError(t, s.Shutdown(ctx), "a second shutdown")
@@ -631,7 +630,7 @@ func TestShutdownClosesStuckConnections(t *testing.T) {
 
 	select {
 	case err := <-ended:
-		t.Fatal("shutdown did not wait:", err)
+		require.FailNow(t, "shutdown did not wait", err)
 	default:
 	}
 

@@ -345,7 +345,7 @@ func TestHandshakeSizeLimit(t *testing.T) {
 		}
 	}
 
-	t.Errorf("the server waited %v for the rest of the handshake", quickest)
+	assert.Fail(t, "the server waited for the rest of the handshake", quickest)
 }
 
 // Concurrent handshakes are limited, since a flood of them would otherwise take all CPU time.

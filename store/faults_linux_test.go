@@ -61,6 +61,6 @@ func descriptorOf(t *testing.T, path string) int {
 		}
 	}
 
-	t.Fatalf("%s is not open", path)
+	require.FailNow(t, "the file is not open", path)
 	return 0
 }

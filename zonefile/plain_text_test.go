@@ -51,9 +51,7 @@ func TestTypedTextMeansTheSameEverywhere(t *testing.T) {
 			if rdata := read(data); rdata != nil {
 				got = FormatRData(record.TypeTXT, rdata)
 			}
-			if got != want {
-				t.Errorf("%s: %s is %s, want %s", name, data, got, want)
-			}
+			assert.Equal(t, want, got, "%s: %s", name, data)
 		}
 	}
 }
@@ -87,9 +85,7 @@ func TestArgumentsMayHaveAPastedKey(t *testing.T) {
 		{"(", "v=DKIM1; ", "p=AAEC", ")"},
 	} {
 		const want = `a.test TXT "v=DKIM1; " "p=AAEC"`
-		if got := strings.Join(QuoteArgs(append([]string{"a.test", "TXT"}, data...)), " "); got != want {
-			t.Errorf("%q is %s, want %s", data, got, want)
-		}
+		assert.Equal(t, want, strings.Join(QuoteArgs(append([]string{"a.test", "TXT"}, data...)), " "), "%q", data)
 	}
 }
 
@@ -112,26 +108,19 @@ func TestSyntaxInStoredDataIsAMistake(t *testing.T) {
 		`a.test PTR Tom's,Printer._ipp._tcp.a.test`: "",
 	} {
 		rr, err := ParseRR(line, LineOptions{})
-		if err != nil {
-			t.Fatalf("%s: %v", line, err)
-		}
+		require.NoError(t, err, line)
 
 		got := LikelyMistake(record.MustName("a.test"), rr.Owner, rr.Type, rr.Data, nil)
-		if (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%s: the warning is %q, want %q", line, got, want)
-		}
+		assert.Equal(t, want == "", got == "", line)
+		assert.Contains(t, got, want, line)
 	}
 }
 
 func TestTypedNameIsOneName(t *testing.T) {
 	for _, text := range []string{"-", "a.test,b.test", "a.test b.test", `"a.test"`, "“a.test”", "a;b", "a.test:53", "zones/a.test"} {
-		if err := CheckTypedName(text); err == nil {
-			t.Errorf("%s is accepted", text)
-		}
+		assert.Error(t, CheckTypedName(text), "%s is accepted", text)
 	}
 	for _, text := range []string{`\-`, `a\,b.test`, "0/25.2.0.192.in-addr.arpa", "0:26.2.0.192.in-addr.arpa", "ü.test", "a:b."} {
-		if err := CheckTypedName(text); err != nil {
-			t.Errorf("%s: %v", text, err)
-		}
+		assert.NoError(t, CheckTypedName(text), text)
 	}
 }

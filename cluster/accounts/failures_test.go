@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -20,9 +21,7 @@ import (
 func bannedBy(t *testing.T, log string) (addrs []string) {
 	t.Helper()
 	filter, err := os.ReadFile("../../examples/fail2ban.conf")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(log) {
 		for _, pattern := range regexp.MustCompile(`\^.*<ADDR>.*`).FindAllString(string(filter), -1) {
 			if m := regexp.MustCompile(strings.Replace(pattern, "<ADDR>", "([0-9a-f.:]+)", 1)).FindStringSubmatch(line); m != nil {

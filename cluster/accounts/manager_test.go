@@ -103,9 +103,8 @@ func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 func TestRuleSubjectsNeedTheRoleRules(t *testing.T) {
 	m := newTestManager(t)
 	for name, role := range map[string]tokens.Role{"acme": tokens.Rules, "dash": tokens.Read} {
-		if _, err := m.AddToken(t.Context(), NewToken{Name: name, Role: role}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := m.AddToken(t.Context(), NewToken{Name: name, Role: role})
+		require.NoError(t, err)
 	}
 	for _, tt := range []struct {
 		rule access.Rule
@@ -117,8 +116,7 @@ func TestRuleSubjectsNeedTheRoleRules(t *testing.T) {
 		{access.Rule{Person: "ann"}, "add the user first"},
 		{access.Rule{Person: tokens.SSOPrefix + "ann"}, "<nil>"},
 	} {
-		if err := m.CheckRuleSubject(t.Context(), tt.rule); !strings.Contains(fmt.Sprint(err), tt.want) {
-			t.Errorf("%+v: %v, want %s", tt.rule, err, tt.want)
-		}
+		err := m.CheckRuleSubject(t.Context(), tt.rule)
+		assert.Contains(t, fmt.Sprint(err), tt.want, "%+v", tt.rule)
 	}
 }

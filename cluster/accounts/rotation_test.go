@@ -20,18 +20,15 @@ func credentialsOf(t *testing.T, m *Manager, secret string) (isValid func() bool
 		link, _ := m.NewLink(caller)
 		for _, in := range []SignIn{{Token: secret}, {Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}} {
 			session, err := m.SignIn(t.Context(), in, "")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			sessions = append(sessions, session.Text)
 		}
 	}
 	return func() bool {
 		_, invalid := m.VerifyToken(secret, "")
 		for i, session := range sessions {
-			if _, err := m.Resume(session, ""); (err == nil) != (invalid == nil) {
-				t.Errorf("session %d: %v, but its secret: %v", i, err, invalid)
-			}
+			_, err := m.Resume(session, "")
+			assert.Equal(t, invalid == nil, err == nil, "session %d: %v, but its secret: %v", i, err, invalid)
 		}
 		return invalid == nil
 	}

@@ -102,9 +102,7 @@ func (r *remoteServer) issue(ca *pki.CA, name pki.Name) {
 		err = pki.WritePair(filepath.Join(r.dir, name.ID+".pem"), filepath.Join(r.dir, name.ID+".key"),
 			[]*x509.Certificate{cert}, key, true)
 	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 }
 
 func (r *remoteServer) client(cert, token string) *client.Client {
@@ -115,9 +113,7 @@ func (r *remoteServer) client(cert, token string) *client.Client {
 		options.Key = filepath.Join(r.dir, cert+".key")
 	}
 	conf, err := options.Config()
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	c := client.NewRemote(r.addr, conf, token)
 	r.t.Cleanup(c.Close)
 	return c
@@ -126,9 +122,7 @@ func (r *remoteServer) client(cert, token string) *client.Client {
 func (r *remoteServer) token(name string, role tokens.Role) string {
 	r.t.Helper()
 	secret, _, err := r.tokens.Add(r.t.Context(), name, role, 0)
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	return secret.Text()
 }
 
@@ -198,21 +192,16 @@ func TestRemoteRoles(t *testing.T) {
 func TestRemoteRequiresTLS13(t *testing.T) {
 	r := startRemoteServer(t)
 	conn, err := tls.Dial("tcp", r.addr, &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, MinVersion: tls.VersionTLS12})
-	if err == nil {
+	if !assert.Error(t, err, "TLS 1.2 was accepted") {
 		conn.Close()
-		t.Error("TLS 1.2 was taken")
 	}
 	plain, err := net.Dial("tcp", r.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer plain.Close()
 	plain.SetDeadline(time.Now().Add(testTimeout))
 	fmt.Fprint(plain, "GET /v1/status HTTP/1.1\r\nHost: eider\r\n\r\n")
 	answer, _ := bufio.NewReader(plain).ReadString('\n')
-	if strings.HasPrefix(answer, "HTTP/1.1 2") {
-		t.Errorf("plain text was answered: %q", answer)
-	}
+	assert.False(t, strings.HasPrefix(answer, "HTTP/1.1 2"), "plain text was answered: %q", answer)
 }
 
 // Web pages must not use a certificate installed in the browser.
@@ -221,18 +210,12 @@ func TestRemoteRefusesBrowsers(t *testing.T) {
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
 	c := r.client("alice", "")
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://eider/v1/status", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	req.Header.Set("Origin", "https://example.org")
 	resp, err := c.RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	resp.Body.Close()
-	if resp.StatusCode != http.StatusForbidden {
-		t.Errorf("answered: %s", resp.Status)
-	}
+	assert.Equal(t, http.StatusForbidden, resp.StatusCode, "answered: %s", resp.Status)
 }
 
 // A rejected request closes its connection even if its body is incomplete. Otherwise, clients
@@ -272,12 +255,9 @@ func TestRemoteTokenWithUnknownFields(t *testing.T) {
 	if err == nil {
 		resp.Body.Close()
 	}
-	if err == nil || !strings.Contains(err.Error(), "expires") {
-		t.Errorf("got %v", err)
-	}
-	if _, err := c.AddToken(t.Context(), "long", tokens.Read, time.Hour); err != nil {
-		t.Error(err)
-	}
+	assert.ErrorContains(t, err, "expires")
+	_, err = c.AddToken(t.Context(), "long", tokens.Read, time.Hour)
+	assert.NoError(t, err)
 }
 
 // At the limit, silent connections make room for an operator, and never evict an authenticated one.
@@ -289,16 +269,13 @@ func TestRemoteEvictsOnlyUnauthenticatedConnections(t *testing.T) {
 	wantStatus := func(conn net.Conn) {
 		t.Helper()
 		fmt.Fprintln(conn, "STATUS")
-		if line, err := bufio.NewReader(conn).ReadString('\n'); !strings.HasPrefix(line, "OK") {
-			t.Fatalf("an operator got %q, %v; want OK", line, err)
-		}
+		line, err := bufio.NewReader(conn).ReadString('\n')
+		require.True(t, strings.HasPrefix(line, "OK"), "an operator got %q, %v; want OK", line, err)
 	}
 	connect := func(c *client.Client) net.Conn {
 		t.Helper()
 		conn, err := c.DialLines(t.Context())
-		if err != nil {
-			t.Fatalf("an operator cannot connect: %v", err)
-		}
+		require.NoError(t, err, "an operator cannot connect")
 		t.Cleanup(func() { conn.Close() })
 		wantStatus(conn)
 		return conn
@@ -307,9 +284,7 @@ func TestRemoteEvictsOnlyUnauthenticatedConnections(t *testing.T) {
 
 	for range maxRemoteConnsPerClient + 1 {
 		conn, err := net.Dial("tcp", r.addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
 	}
 

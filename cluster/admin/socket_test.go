@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -32,9 +31,7 @@ import (
 func socketPath(t testing.TB) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "eider")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return filepath.Join(dir, "admin.sock")
 }
@@ -44,9 +41,8 @@ func newListeningServer(t testing.TB, f *fakeCluster, change ...func(*Options)) 
 	t.Helper()
 	s := newServer(t, f, change...)
 	path := socketPath(t)
-	if _, err := s.Listen(path); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Listen(path)
+	require.NoError(t, err)
 	c := client.New(path)
 	t.Cleanup(c.Close)
 	return s, c
@@ -91,18 +87,15 @@ func TestSniff(t *testing.T) {
 			for _, r := range []io.Reader{strings.NewReader(tt.in), &oneByteReader{strings.NewReader(tt.in)}} {
 				in := bufio.NewReader(r)
 				isHTTP, err := detectHTTP(in)
-				if err != nil || isHTTP != tt.http {
-					t.Errorf("%q: HTTP %v, %v; want %v", tt.in, isHTTP, err, tt.http)
-				}
-				if all, _ := io.ReadAll(in); string(all) != tt.in {
-					t.Errorf("%q: the remaining input is %q: sniffing consumed bytes", tt.in, all)
-				}
+				require.NoError(t, err, "%q", tt.in)
+				assert.Equal(t, tt.http, isHTTP, "%q", tt.in)
+				all, _ := io.ReadAll(in)
+				assert.Equal(t, tt.in, string(all), "%q: the remaining input is %q: sniffing consumed bytes", tt.in, all)
 			}
 		})
 	}
-	if _, err := detectHTTP(bufio.NewReader(strings.NewReader(""))); !errors.Is(err, io.EOF) {
-		t.Errorf("nothing at all: %v, want EOF", err)
-	}
+	_, err := detectHTTP(bufio.NewReader(strings.NewReader("")))
+	assert.ErrorIs(t, err, io.EOF, "nothing at all: %v, want EOF", err)
 }
 
 type oneByteReader struct{ r io.Reader }
@@ -173,9 +166,8 @@ func addressChange(owner, address string) record.Change {
 func TestRecordsFilter(t *testing.T) {
 	_, c := newListeningServer(t, newFakeCluster("example.com", "example.org"))
 	for _, owner := range []string{"example.com", "a.example.com", "b.a.example.com", "aa.example.com", "a.example.org"} {
-		if _, err := c.Propose(t.Context(), []record.Change{addressChange(owner, "192.0.2.1")}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Propose(t.Context(), []record.Change{addressChange(owner, "192.0.2.1")})
+		require.NoError(t, err)
 	}
 	for _, tt := range []struct {
 		rule string
@@ -195,12 +187,9 @@ func TestRecordsFilter(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var got []string
-			if _, err := c.Records(t.Context(), tt.f, func(r history.Record) error { got = append(got, r.Owner); return nil }); err != nil {
-				t.Fatal(err)
-			}
-			if fmt.Sprint(got) != tt.want {
-				t.Errorf("got %v, want %s", got, tt.want)
-			}
+			_, err := c.Records(t.Context(), tt.f, func(r history.Record) error { got = append(got, r.Owner); return nil })
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, fmt.Sprint(got))
 		})
 	}
 	var reqErr *client.RequestError
@@ -209,9 +198,9 @@ func TestRecordsFilter(t *testing.T) {
 		{Owner: record.MustName("x.test")},
 		{Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")},
 	} {
-		if _, err := c.Records(t.Context(), f, nil); !errors.As(err, &reqErr) || reqErr.Status != http.StatusNotFound {
-			t.Errorf("%+v: %v, want not found", f, err)
-		}
+		_, err := c.Records(t.Context(), f, nil)
+		require.ErrorAs(t, err, &reqErr, "%+v", f)
+		assert.Equal(t, http.StatusNotFound, reqErr.Status, "%+v", f)
 	}
 }
 
@@ -230,17 +219,13 @@ func TestClientErrors(t *testing.T) {
 			f.fail = func(int) error { return tt.err }
 			_, c := newListeningServer(t, f)
 			_, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")})
-			if !errors.Is(err, tt.kind) {
-				t.Errorf("got %v, want %v", err, tt.kind)
-			}
+			assert.ErrorIs(t, err, tt.kind)
 		})
 	}
 	c := client.New(socketPath(t))
 	defer c.Close()
 	_, err := c.Propose(t.Context(), []record.Change{addressChange("a.example.com", "192.0.2.1")})
-	if !errors.Is(err, operator.ErrNoLeader) {
-		t.Errorf("no listener: %v, want ErrNoLeader", err)
-	}
+	assert.ErrorIs(t, err, operator.ErrNoLeader, "no listener: %v, want ErrNoLeader", err)
 }
 
 // Long lists and large changes are sent in several requests, in order.
@@ -433,18 +418,15 @@ func TestLongSocketPathNamesTheLimit(t *testing.T) {
 func TestListenTCP(t *testing.T) {
 	s := newServer(t, newFakeCluster("example.com"))
 	addr, err := s.Listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := client.New(addr)
 	defer c.Close()
-	if st, err := c.Status(t.Context()); err != nil || st.Zones != 1 {
-		t.Errorf("Status = %+v, %v; want 1 zone", st, err)
-	}
+	st, err := c.Status(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, 1, st.Zones)
 	for _, bad := range []string{"0.0.0.0:0", ":0", "192.0.2.1:0", "[::]:0"} {
-		if _, err := newServer(t, newFakeCluster()).Listen(bad); err == nil || !strings.Contains(err.Error(), "authenticated") {
-			t.Errorf("%s: %v, want refused with the reason", bad, err)
-		}
+		_, err := newServer(t, newFakeCluster()).Listen(bad)
+		assert.ErrorContains(t, err, "authenticated", "%s: %v, want refused with the reason", bad, err)
 	}
 }
 
@@ -517,13 +499,11 @@ func TestWaitForVotes(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := c.Wait(ctx, client.WaitFor{All: true}); err == nil {
-		t.Error("Wait succeeded, although a node has no vote")
-	}
+	_, err := c.Wait(ctx, client.WaitFor{All: true})
+	assert.Error(t, err, "Wait succeeded, although a node has no vote")
 	voted.Store(true)
-	if _, err := c.Wait(t.Context(), client.WaitFor{All: true}); err != nil {
-		t.Error(err)
-	}
+	_, err = c.Wait(t.Context(), client.WaitFor{All: true})
+	assert.NoError(t, err)
 }
 
 func TestWait(t *testing.T) {

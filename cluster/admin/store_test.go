@@ -60,25 +60,17 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *zonetest.
 	d := zonetest.NewProposer(t)
 	apex := record.MustName("example.org")
 	data, err := zoneconfig.DefaultZoneData(apex)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, err = d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 3600, Data: data}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o := Options{Proposer: d, Reader: func() operator.Reader { return d.View() }}
 	for _, c := range change {
 		c(&o)
 	}
 	s, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if err := s.Close(); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, s.Close())
 	})
 	return s, d
 }
@@ -87,9 +79,7 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *zonetest.
 func sendLines(t testing.TB, s *Server, input string) []string {
 	t.Helper()
 	var out bytes.Buffer
-	if err := s.ServeLines(t.Context(), strings.NewReader(input), &out); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.ServeLines(t.Context(), strings.NewReader(input), &out))
 	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 }
 
@@ -98,9 +88,7 @@ func loadZone(t testing.TB, p operator.Proposer, apex, text string) {
 	t.Helper()
 	src := zoneload.TextSource(apex, record.MustName(apex), strings.NewReader(text))
 	l := zoneload.Loader{Proposer: p, Strict: true}
-	if err := l.Load(t.Context(), []zoneload.Source{src}, func(zoneload.Loaded) {}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Load(t.Context(), []zoneload.Source{src}, func(zoneload.Loaded) {}))
 }
 
 const smallZone = `$TTL 300

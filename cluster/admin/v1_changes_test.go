@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -69,13 +70,10 @@ func TestUnknownCausesAreTranslated(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got, err := translateCauses(tt.results, nil, tt.known)
-			if len(got) != len(tt.want) || errors.Is(err, operator.ErrNoLeader) != tt.retryable {
-				t.Fatalf("translateCauses = %+v, %v; want %d results, retryable: %t", got, err, len(tt.want), tt.retryable)
-			}
+			require.Len(t, got, len(tt.want))
+			require.Equal(t, tt.retryable, errors.Is(err, operator.ErrNoLeader))
 			for i := range got {
-				if got[i].Cause != tt.want[i] {
-					t.Errorf("result %d has cause %d, want %d", i, got[i].Cause, tt.want[i])
-				}
+				assert.Equal(t, tt.want[i], got[i].Cause, "result %d has cause %d, want %d", i, got[i].Cause, tt.want[i])
 			}
 		})
 	}

@@ -61,9 +61,8 @@ func TestSecretIsAdoptedOnlyIfNoNodeHasAnother(t *testing.T) {
 		"another secret_file": {SecretID: "old"},
 		"in memory":           {SecretID: "new", Conditions: monitor.Conditions{Secret: access.SecretState{Remembered: 1}}},
 	} {
-		if err := checkSecretIsLost(&n, "new"); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %s", err, want)
-		}
+		err := checkSecretIsLost(&n, "new")
+		assert.ErrorContains(t, err, want)
 	}
 }
 
@@ -116,9 +115,7 @@ func TestSecretIsNotSwitchedWhileTheThiefIsTrusted(t *testing.T) {
 
 			err := checkMaySwitch(nodes, "new")
 
-			if (err == nil) != tt.maySwitch {
-				t.Errorf("the error is %v, want success: %t", err, tt.maySwitch)
-			}
+			assert.Equal(t, tt.maySwitch, err == nil, "the error is %v, want success: %t", err, tt.maySwitch)
 		})
 	}
 }

@@ -54,9 +54,7 @@ func newStoreClientAt(t *testing.T, level uint16) (*zonetest.Proposer, *client.C
 func applyOps(t *testing.T, c *client.Client, ops ...record.Op) record.Result {
 	t.Helper()
 	results, err := c.Propose(t.Context(), []record.Change{{Ops: ops}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return results[0]
 }
 
@@ -66,9 +64,7 @@ func zoneText(t *testing.T, d *zonetest.Proposer) (serial uint32, text string) {
 	v := d.View()
 	defer v.Close()
 	z, ok := v.FindZone(record.MustName("z.test"))
-	if !ok {
-		t.Fatal("the zone does not exist")
-	}
+	require.True(t, ok, "the zone does not exist")
 	var b []byte
 	for set := range v.RRsets(z.ID, "") {
 		if set.Type == record.TypeSOA {
@@ -82,9 +78,7 @@ func zoneText(t *testing.T, d *zonetest.Proposer) (serial uint32, text string) {
 func parseOp(t *testing.T, kind record.OpKind, flags uint8, text string) record.Op {
 	t.Helper()
 	rr, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: 300})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return record.Op{Kind: kind, Flags: flags, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 }
 

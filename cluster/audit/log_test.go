@@ -76,19 +76,13 @@ func TestAuditFile(t *testing.T) {
 func TestAuditLogLevels(t *testing.T) {
 	var out bytes.Buffer
 	l, err := Open("0", "", slog.New(slog.NewTextHandler(&out, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	ok := []record.Result{{Status: record.OK, Index: 1}}
 	l.LogChanges(t.Context(),
 		[]record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
-	if out.Len() > 0 {
-		t.Errorf("a record at the info level: %s", &out)
-	}
+	assert.Zero(t, out.Len(), "a record at the info level: %s", &out)
 	l.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: 3}}}}, ok, nil)
-	if !strings.Contains(out.String(), `msg=audit who="node 0" what="SETTING tokens" index=1 outcome=OK`) {
-		t.Errorf("got %s", &out)
-	}
+	assert.Contains(t, out.String(), `msg=audit who="node 0" what="SETTING tokens" index=1 outcome=OK`, "got %s", &out)
 }
 
 // Keys, access rules and tokens are named as in commands, without secrets.
@@ -117,9 +111,7 @@ func TestAuditNamesSettings(t *testing.T) {
 		{[]record.Op{set(record.SettingCookies, "hidden")}, "SETTING cookie secrets"},
 		{[]record.Op{set(record.SettingAccess, "x")}, "SETTING keys and access rules"},
 	} {
-		if got := formatOps(tt.ops); got != tt.want {
-			t.Errorf("got %q, want %q", got, tt.want)
-		}
+		assert.Equal(t, tt.want, formatOps(tt.ops))
 	}
 }
 
@@ -134,8 +126,7 @@ func TestAuditNamesZoneSettings(t *testing.T) {
 		record.ZoneKey + 2:   "signing key 3",
 		0xff:                 "setting 255",
 	} {
-		if got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Owner: zone, Type: n}}); got != "ZONE-SETTING a.test. "+want {
-			t.Errorf("zone setting %d: %q, want %s", n, got, want)
-		}
+		got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Owner: zone, Type: n}})
+		assert.Equal(t, "ZONE-SETTING a.test. "+want, got, "zone setting %d", n)
 	}
 }

@@ -2,7 +2,6 @@ package batch
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -71,15 +70,11 @@ func TestQueueLimit(t *testing.T) {
 	n := 0
 	for ; n < maxQueueBytes/len(big)+2; n++ {
 		if err := b.submit(&proposal{changes: [][]byte{big}, done: make(chan struct{})}); err != nil {
-			if !errors.Is(err, ErrBusy) {
-				t.Fatal(err)
-			}
+			require.ErrorIs(t, err, ErrBusy)
 			break
 		}
 	}
-	if n != maxQueueBytes/len(big) {
-		t.Errorf("queued %d changes of %d bytes", n, len(big))
-	}
+	assert.Equal(t, maxQueueBytes/len(big), n, "queued %d changes of %d bytes", n, len(big))
 	b.refuseAll(context.Canceled, new(pendingEntries))
 }
 
@@ -87,8 +82,6 @@ func TestQueueLimit(t *testing.T) {
 func TestNextEntryTime(t *testing.T) {
 	const last = int64(1000 * time.Hour)
 	for now, want := range map[int64]int64{last + 5: last + 5, last: last + 1, last - int64(time.Second): last + 1, 7: 7} {
-		if got := nextEntryTime(last, now); got != want {
-			t.Errorf("at %d: got %d, want %d", now, got, want)
-		}
+		assert.Equal(t, want, nextEntryTime(last, now), "at %d", now)
 	}
 }

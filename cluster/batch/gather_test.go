@@ -7,15 +7,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // submitChanges queues one change for each of the given number of callers.
 func submitChanges(t *testing.T, b *Batcher, callers int) {
 	t.Helper()
 	for range callers {
-		if err := b.submit(&proposal{changes: [][]byte{{1}}, done: make(chan struct{})}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, b.submit(&proposal{changes: [][]byte{{1}}, done: make(chan struct{})}))
 	}
 }
 
@@ -45,18 +44,14 @@ func TestGather(t *testing.T) {
 				time.AfterFunc(100*time.Microsecond, func() { submitChanges(t, b, tt.late) })
 				start := time.Now()
 				b.gather(t.Context(), tt.callers, took)
-				if waited := time.Since(start); waited != tt.want {
-					t.Errorf("waited %v, want %v", waited, tt.want)
-				}
+				assert.Equal(t, tt.want, time.Since(start))
 				b.nextEntry()
 				select {
 				case <-b.wake:
 				default:
 				}
 				submitChanges(t, b, 1)
-				if len(b.wake) == 0 {
-					t.Error("after a wait, a single change does not wake the batcher")
-				}
+				assert.NotEmpty(t, b.wake, "after a wait, a single change does not wake the batcher")
 			})
 		})
 	}
@@ -72,9 +67,9 @@ func TestGatherBackoff(t *testing.T) {
 			b.gather(t.Context(), 16, slow)
 		}
 		most := maxGatherTime * (maxGatherFailures + entries>>maxGatherFailures)
-		if waited := time.Since(start); waited == 0 || waited > most {
-			t.Errorf("waited %v for %d entries, want more than 0 and at most %v", waited, entries, most)
-		}
+		waited := time.Since(start)
+		assert.NotZero(t, waited)
+		assert.LessOrEqual(t, waited, most)
 		submitChanges(t, b, 1)
 		b.nextEntry()
 		for b.mostCallersBackoff.skip > 0 {
@@ -82,9 +77,7 @@ func TestGatherBackoff(t *testing.T) {
 		}
 		time.AfterFunc(time.Microsecond, func() { submitChanges(t, b, 16) })
 		b.gather(t.Context(), 16, slow)
-		if b.mostCallersBackoff.failures != 0 {
-			t.Error("callers returned, but the backoff was not reset")
-		}
+		assert.Zero(t, b.mostCallersBackoff.failures, "callers returned, but the backoff was not reset")
 	})
 }
 
@@ -129,8 +122,6 @@ func TestGatherIsCanceled(t *testing.T) {
 		time.AfterFunc(time.Microsecond, cancel)
 		start := time.Now()
 		b.gather(ctx, 16, time.Second)
-		if waited := time.Since(start); waited != time.Microsecond {
-			t.Errorf("waited %v", waited)
-		}
+		assert.Equal(t, time.Microsecond, time.Since(start))
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -60,9 +59,7 @@ func newTestCluster(t testing.TB, pools map[string]string) *testCluster {
 	}
 	for owner, text := range pools {
 		p, err := record.ParsePool(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		at := poolName{record.MustName("example.org."), record.MustName(owner)}
 		w.pools[at] = p.String()
 		w.answers[at] = w.expectedAnswer(at)
@@ -153,9 +150,7 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 				delete(w.observed, s)
 				if len(op.Data[2]) > 0 {
 					o, err := record.DecodeObservation(op.Data[2])
-					if err != nil {
-						w.t.Error(err)
-					}
+					assert.NoError(w.t, err)
 					w.observed[s] = o
 				}
 			case record.OpRemake:
@@ -183,9 +178,7 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 // expectedAnswer returns the addresses of a name that follow from the decided states.
 func (w *testCluster) expectedAnswer(at poolName) string {
 	p, err := record.ParsePool(w.pools[at])
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	require.NoError(w.t, err)
 	var up []string
 	for _, a := range p.Groups[0] {
 		if w.observed[record.SubjectOf(a, &p.Check)].State != record.Down && w.observed[record.SubjectOf(a, nil)].State < record.Down {
@@ -323,9 +316,9 @@ func TestOnlyDifferentResultsAreDisputed(t *testing.T) {
 				time.Sleep(time.Second)
 				most = max(most, w.checkers["0"].Stats().Disputed)
 			}
-			if got := w.answer(www); most != tt.want || got != two {
-				t.Errorf("%d nodes: up to %d addresses were disputed, want %d; the response contains %q", len(tt.nodes), most, tt.want, got)
-			}
+			got := w.answer(www)
+			assert.Equal(t, tt.want, most, "%d nodes", len(tt.nodes))
+			assert.Equal(t, two, got, "%d nodes", len(tt.nodes))
 		})
 	}
 }
@@ -339,9 +332,7 @@ func TestIsolatedNodeChangesNothing(t *testing.T) {
 			w.locked(func() { clear(w.isolated); w.isolated[id] = true })
 			time.Sleep(10 * time.Minute)
 		}
-		if w.index > 0 {
-			t.Errorf("%d changes: %q", w.index, w.authors)
-		}
+		assert.Zero(t, w.index, "%d changes: %q", w.index, w.authors)
 	})
 }
 
@@ -453,15 +444,11 @@ func TestDrainExpires(t *testing.T) {
 			w.index++
 		})
 		time.Sleep(time.Second)
-		if got := w.answer(www); got != two {
-			t.Errorf("the response contains %q although %s is drained", got, one)
-		}
+		got := w.answer(www)
+		assert.Equal(t, two, got, "the response contains %q although %s is drained", got, one)
 		time.Sleep(time.Hour)
-		if got := w.answer(www); got != one+" "+two {
-			t.Errorf("the response contains %q after the override has expired", got)
-		}
-		if len(w.observed) != 0 {
-			t.Errorf("remaining observations: %v", slices.Collect(maps.Keys(w.observed)))
-		}
+		got = w.answer(www)
+		assert.Equal(t, one+" "+two, got, "the response contains %q after the override has expired", got)
+		assert.Empty(t, w.observed, "remaining observations")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -40,8 +41,8 @@ func TestFlappingIsBounded(t *testing.T) {
 		dead := time.Duration(rapid.IntRange(1, 1000).Draw(t, "dead")) * time.Second
 		changes, _ := simulateFlapping(noon, noon.Add(12*time.Hour), func(now time.Time) bool { return now.Sub(noon)%(up+dead) >= up })
 		for i := range changes {
-			if i >= 20 && changes[i].Sub(changes[i-20]) < time.Hour {
-				t.Fatalf("healthy for %v, unhealthy for %v: more than 20 changes within %v", up, dead, changes[i].Sub(changes[i-20]))
+			if i >= 20 {
+				require.GreaterOrEqual(t, changes[i].Sub(changes[i-20]), time.Hour, "healthy for %v, unhealthy for %v", up, dead)
 			}
 		}
 	})
@@ -83,7 +84,7 @@ func TestChangeBudget(t *testing.T) {
 			taken++
 		}
 	}
-	if want := maxZoneChanges * 11; taken < want-2 || taken > want {
-		t.Errorf("%d changes of a zone in ten minutes, want %d: the rate per minute and the initial budget", taken, want)
-	}
+	want := maxZoneChanges * 11
+	assert.GreaterOrEqual(t, taken, want-2)
+	assert.LessOrEqual(t, taken, want)
 }

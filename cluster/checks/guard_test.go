@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/eider-dns/eider/cluster/config"
@@ -20,9 +21,8 @@ func allow(t testing.TB, entries ...string) func() []config.CheckTarget {
 	list := make([]config.CheckTarget, len(entries))
 	for i, e := range entries {
 		var err error
-		if list[i], err = config.ParseCheckTarget(e); err != nil {
-			t.Fatal(err)
-		}
+		list[i], err = config.ParseCheckTarget(e)
+		require.NoError(t, err)
 	}
 	return func() []config.CheckTarget { return list }
 }
@@ -186,9 +186,8 @@ func TestGuardRejectsAllAddressForms(t *testing.T) {
 		m := &mockDialer{}
 		prober := Prober{Guard: guard, Dial: m.dial}
 		got := prober.Probe(context.Background(), a, &record.Check{Kind: record.CheckTCP, Port: rapid.Uint16Min(1).Draw(t, "port")})
-		if got != forbidden || m.called.Load() > 0 {
-			t.Fatalf("%v, which contains %v: %v, %d connections", a, netip.AddrFrom4(v4), got, m.called.Load())
-		}
+		require.Equal(t, forbidden, got, "%v", a)
+		require.Zero(t, m.called.Load(), "%v", a)
 	})
 }
 

@@ -43,13 +43,9 @@ func TestHTTPSCheckAcceptsOldServers(t *testing.T) {
 			t.Cleanup(server.Close)
 			data := fmt.Sprintf("127.0.0.1 check=https:%d/", server.Listener.Addr().(*net.TCPAddr).Port)
 			pool, err := record.ParsePool(string(record.WithServerName(record.MustName("www.example.org."), record.TypePool, []byte(data))))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			prober := Prober{Guard: &Guard{Allow: allow(t, "127.0.0.0/8")}, Dial: Dial}
-			if got := prober.Probe(t.Context(), pool.Groups[0][0], &pool.Check); got != tt.want {
-				t.Errorf("%v, want %v", got, tt.want)
-			}
+			assert.Equal(t, tt.want, prober.Probe(t.Context(), pool.Groups[0][0], &pool.Check))
 		})
 	}
 }

@@ -176,9 +176,7 @@ func TestConnectOutcome(t *testing.T) {
 				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", tt.err)}
 			}}
 			got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443})
-			if got != tt.want {
-				t.Errorf("%v is %q, want %q", tt.err, got, tt.want)
-			}
+			assert.Equal(t, tt.want, got, "%v", tt.err)
 		})
 	}
 }
@@ -209,9 +207,9 @@ func TestUnreachableNetworkCountsOnlyIfTheSourceShouldReachIt(t *testing.T) {
 func TestProbeTimeout(t *testing.T) {
 	for every, most := range map[time.Duration]time.Duration{record.MinEvery: record.MinEvery / 2, time.Minute: maxProbeTime} {
 		prober := Prober{Guard: &Guard{}, Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
-			if end, ok := ctx.Deadline(); !ok || time.Until(end) > most {
-				t.Errorf("with a probe every %v, the timeout is %v, want %v", every, end, most)
-			}
+			end, ok := ctx.Deadline()
+			assert.True(t, ok, "a probe has no deadline")
+			assert.LessOrEqual(t, time.Until(end), most, "with a probe every %v", every)
 			return nil, context.DeadlineExceeded
 		}}
 		prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443, EveryOther: every})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -54,9 +55,8 @@ func TestProbesAreSpreadEvenly(t *testing.T) {
 	for _, counts := range [][]int{at[:], by[:]} {
 		average := subjects / len(counts)
 		for _, n := range counts {
-			if n < average*8/10 || n > average*12/10 {
-				t.Errorf("distribution of %d probes: %v", subjects, counts)
-			}
+			assert.GreaterOrEqual(t, n, average*8/10, "distribution of %d probes", subjects)
+			assert.LessOrEqual(t, n, average*12/10, "distribution of %d probes", subjects)
 		}
 	}
 }
@@ -81,9 +81,8 @@ func TestChooseProbers(t *testing.T) {
 		{"nobody", nil, nil},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			if got := chooseProbers(tt.from); !slices.Equal(got, tt.want) {
-				t.Errorf("got %v, want %v", got, tt.want)
-			}
+			got := chooseProbers(tt.from)
+			assert.True(t, slices.Equal(got, tt.want), "got %v, want %v", got, tt.want)
 		})
 	}
 }

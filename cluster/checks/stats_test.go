@@ -35,16 +35,12 @@ func TestActiveGroup(t *testing.T) {
 		},
 	} {
 		p, err := parsePool([]byte(tt.pool))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		w := &poolState{observed: map[record.Subject]record.Observation{}}
 		for _, s := range tt.down {
 			w.observed[s] = record.Observation{State: record.Down}
 		}
-		if got := w.activeGroup(p); got != tt.want {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, w.activeGroup(p), tt.rule)
 	}
 }
 

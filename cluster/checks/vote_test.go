@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
@@ -136,9 +137,7 @@ func TestStateDecision(t *testing.T) {
 				tallies = j.count(tt.lookers, tt.later, down)
 			}
 			got := tallies[1] != nil && tallies[1].isDecided()
-			if got != tt.want {
-				t.Errorf("state change: %t, want %t; %+v", got, tt.want, tallies[1])
-			}
+			assert.Equal(t, tt.want, got, "state change: %t, want %t; %+v", got, tt.want, tallies[1])
 		})
 	}
 }
@@ -148,9 +147,7 @@ func TestHasEnoughProbers(t *testing.T) {
 		lookers, voters int
 		want            bool
 	}{{1, 1, true}, {1, 2, false}, {2, 2, true}, {1, 3, false}, {2, 3, true}, {2, 4, false}, {2, 5, false}, {3, 5, true}, {3, 50, true}} {
-		if got := hasEnoughProbers(tt.lookers, tt.voters); got != tt.want {
-			t.Errorf("%d of %d voters are sufficient: %t, want %t", tt.lookers, tt.voters, got, tt.want)
-		}
+		assert.Equal(t, tt.want, hasEnoughProbers(tt.lookers, tt.voters), "%d of %d voters are sufficient", tt.lookers, tt.voters)
 	}
 }
 
@@ -327,8 +324,6 @@ func TestIsolatedNodeDoesNotAffectDecisions(t *testing.T) {
 		each := rapid.Int64Range(int64(s.nodes)*every, 12*every).Draw(t, "for") // a shorter time cannot be distinguished from a failure
 		s.up = func(n, _ int, clock int64) bool { return n != who[int((clock-simStart)/each)%len(who)] }
 		s.run(simStart, simStart+40*every)
-		if s.changes > 0 {
-			t.Fatalf("%d state changes although all addresses were healthy", s.changes)
-		}
+		require.Zero(t, s.changes, "%d state changes although all addresses were healthy", s.changes)
 	})
 }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net/netip"
 	"net/url"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -93,8 +93,7 @@ func TestRefusalsAdviseNoFlags(t *testing.T) {
 	transact(t, c, nil, client.Step{Do: "create-zone", Name: zone})
 	transact(t, c, asOwner, client.Step{Do: "add", Name: zone, Type: "A", Records: []string{"192.0.2.1"}})
 	_, err := c.RemoveRecords(ctx, zone+" A")
-	if err == nil || !strings.HasSuffix(err.Error(), `belongs to "dhcp"; make the change as that owner`) {
-		t.Errorf("got %v", err)
-	}
+	require.Error(t, err)
+	assert.Regexp(t, `belongs to "dhcp"; make the change as that owner$`, err.Error())
 	transact(t, c, asOwner, client.Step{Do: "delete", Name: zone, Type: "A"})
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"reflect"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -41,14 +40,12 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 	} {
 		query.Store("")
 		call()
-		if got := query.Load().(string); !strings.Contains(got, "="+name) {
-			t.Errorf("%s: sent %q", rule, got)
-		}
+		got := query.Load().(string)
+		assert.Contains(t, got, "="+name, "%s: sent %q", rule, got)
 	}
 	for _, rule := range []access.Rule{{Zone: name}, {Key: name}, {Owner: name}} {
-		if _, err := c.AddRule(ctx, rule); err == nil || !strings.Contains(err.Error(), "record.ParseName") {
-			t.Errorf("AddRule(%+v) = %v, want an error that names record.ParseName", rule, err)
-		}
+		_, err := c.AddRule(ctx, rule)
+		assert.ErrorContains(t, err, "record.ParseName", "AddRule(%+v) = %v, want an error that names record.ParseName", rule, err)
 	}
 }
 
@@ -56,14 +53,12 @@ func TestTokenWithoutTLSStaysOnLoopback(t *testing.T) {
 	for address, isRefused := range map[string]bool{
 		"192.0.2.1:1": true, "[2001:db8::1]:1": true, "[fe80::1%eth0]:1": true, "127.0.0.2:1": false, "[::1]:1": false, ":1": false,
 	} {
-		if err := NewRemote(address, nil, "token").dialer().Control("tcp", address, nil); errors.Is(err, errTokenNeedsTLS) != isRefused {
-			t.Errorf("%s: error %v, want a refusal for lack of TLS: %t", address, err, isRefused)
-		}
+		err := NewRemote(address, nil, "token").dialer().Control("tcp", address, nil)
+		assert.Equal(t, isRefused, errors.Is(err, errTokenNeedsTLS), "%s: %v", address, err)
 	}
 	node := fakeNode(t, record.Level8, new(atomic.Bool), nil)
-	if _, err := NewRemote(node.Addr(), nil, "token").Status(t.Context()); err != nil {
-		t.Error(err)
-	}
+	_, err := NewRemote(node.Addr(), nil, "token").Status(t.Context())
+	assert.NoError(t, err)
 }
 
 func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
@@ -115,8 +110,8 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 func TestProposalToAnUnavailableNodeMayBeRepeated(t *testing.T) {
 	for status, want := range map[int]operator.Outcome{503: operator.NotDone, 401: operator.Failed} {
 		c := fakeNode(t, record.Level9, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
-		if _, err := c.Propose(t.Context(), []record.Change{{}}); operator.OutcomeOf(err) != want || !errors.As(err, new(*RequestError)) {
-			t.Errorf("status %d: %v", status, err)
-		}
+		_, err := c.Propose(t.Context(), []record.Change{{}})
+		assert.Equal(t, want, operator.OutcomeOf(err), "status %d", status)
+		assert.ErrorAs(t, err, new(*RequestError), "status %d", status)
 	}
 }

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -132,12 +132,8 @@ func TestOlderNodeDoesNotPreviewAnExpectedRule(t *testing.T) {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	sandbox, err := New(server.Listener.Addr().String()).OpenSandbox(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer sandbox.Close()
 	_, refusal := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}")
-	if refusal == nil || !strings.Contains(refusal.Error(), "older release") {
-		t.Errorf("got %v, want an error about the release", refusal)
-	}
+	assert.ErrorContains(t, refusal, "older release", "got %v, want an error about the release", refusal)
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 
@@ -97,11 +96,8 @@ func TestRefusalsAreErrorsAndChangeNothing(t *testing.T) {
 		if refused := new(client.RefusedError); errors.As(tt.err, &refused) {
 			code = refused.Code
 		}
-		if tt.err == nil || code != tt.code {
-			t.Errorf("%s: got %q (%v), want %q", tt.rule, code, tt.err, tt.code)
-		}
+		require.Error(t, tt.err, tt.rule)
+		assert.Equal(t, tt.code, code, tt.rule)
 	}
-	if got := must(reader.ListRecords(ctx, name)); !slices.Equal(got, stored) {
-		t.Errorf("the records are %q", got)
-	}
+	assert.Equal(t, stored, must(reader.ListRecords(ctx, name)))
 }

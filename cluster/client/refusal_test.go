@@ -19,9 +19,9 @@ func TestFailuresOfTheClusterAreNotRefusals(t *testing.T) {
 		http.StatusInternalServerError: operator.ErrUnknown,
 	} {
 		c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
-		if _, err := c.AddRecord(t.Context(), "a.test A 192.0.2.1"); !errors.Is(err, want) || errors.As(err, new(*RefusedError)) {
-			t.Errorf("status %d: got %v, want %v", status, err, want)
-		}
+		_, err := c.AddRecord(t.Context(), "a.test A 192.0.2.1")
+		assert.ErrorIs(t, err, want, "status %d", status)
+		assert.NotErrorAs(t, err, new(*RefusedError), "status %d", status)
 	}
 }
 

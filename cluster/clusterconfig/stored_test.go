@@ -101,9 +101,9 @@ func TestMaximalListIsStoredAndRestored(t *testing.T) {
 	saved := state{}
 	want := func(s state, err error, values map[string]string) {
 		t.Helper()
-		if got := Read(s); err != nil || !maps.Equal(got, values) {
-			t.Fatalf("stored %.80q, error %v; want %.80q", got, err, values)
-		}
+		require.NoError(t, err)
+		got := Read(s)
+		require.True(t, maps.Equal(got, values), "stored %.80q, want %.80q", got, values)
 	}
 	long := map[string]string{"proxy_from": strings.Join(prefixes, ","), "limits.rrl": "1"}
 	short := map[string]string{"proxy_from": "::1"}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -361,16 +360,10 @@ func TestProblems(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			c, err := Parse([]byte(tt.file), "test.json")
-			if err == nil {
-				t.Fatalf("accepted: %+v", c)
-			}
-			if !IsProblem(err) {
-				t.Errorf("%v is not an *Error", err)
-			}
+			require.Error(t, err, "accepted: %+v", c)
+			assert.True(t, IsProblem(err), "%v is not an *Error", err)
 			for _, want := range tt.want {
-				if !strings.Contains(err.Error(), want) {
-					t.Errorf("got  %v\nwant %s", err, want)
-				}
+				assert.ErrorContains(t, err, want, "got  %v\nwant %s", err, want)
 			}
 		})
 	}
@@ -420,17 +413,12 @@ func TestAccepted(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			c, err := Parse([]byte(tt.file), "test.json")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			b, err := json.MarshalIndent(c, "", "  ")
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			again, err := Parse(b, "again.json")
-			if err != nil || !reflect.DeepEqual(again, c) {
-				t.Errorf("written as %s, read as %+v, %v", b, again, err)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, c, again)
 		})
 	}
 }
@@ -444,31 +432,24 @@ func TestRaftBind(t *testing.T) {
 		{"without raft_listen it is raft_loc", Node{RaftLoc: "192.0.2.1:4321"}, "192.0.2.1:4321"},
 		{"raft_listen overrides raft_loc", Node{RaftLoc: "192.0.2.1:4321", RaftListen: "0.0.0.0:4321"}, "0.0.0.0:4321"},
 	} {
-		if got := tt.node.RaftBind(); got != tt.want {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, tt.node.RaftBind(), tt.rule)
 	}
 }
 
 func TestDefaultIsValid(t *testing.T) {
 	b, err := json.Marshal(Default())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c, err := Parse(b, "default")
-	if err != nil || !reflect.DeepEqual(c, Default()) {
-		t.Errorf("parsed %+v, %v; want the defaults", c, err)
-	}
+	require.NoError(t, err)
+	assert.Equal(t, Default(), c)
 }
 
 func TestWarnings(t *testing.T) {
 	c, err := Parse([]byte(withNode(validKeys)), "test.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if w := c.Warnings(); len(w) != 1 || !strings.Contains(w[0], "2 voters") {
-		t.Errorf("got %q", w)
-	}
+	require.NoError(t, err)
+	w := c.Warnings()
+	require.Len(t, w, 1)
+	assert.Contains(t, w[0], "2 voters")
 }
 
 func FuzzParse(f *testing.F) {
@@ -485,12 +466,10 @@ func FuzzParse(f *testing.F) {
 			return
 		}
 		b, err := json.Marshal(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if again, err := Parse(b, "again"); err != nil || !reflect.DeepEqual(again, c) {
-			t.Fatalf("parsing %s again: error %v, want the same configuration", b, err)
-		}
+		require.NoError(t, err)
+		again, err := Parse(b, "again")
+		require.NoError(t, err, "parsing %s again", b)
+		require.Equal(t, c, again, "parsing %s again", b)
 	})
 }
 
@@ -518,13 +497,11 @@ func TestLeaseEqualToHeartbeat(t *testing.T) {
 	} {
 		c, err := Parse([]byte(`{"nodes": {"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"}}, "timeouts": `+text+`}`),
 			"test.json")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		warned := strings.Contains(strings.Join(c.Warnings(), "\n"), "timeouts.leader_lease equals timeouts.heartbeat")
-		if got := c.Timeouts.Lease().String(); got != want || warned != (c.Timeouts.LeaderLease == c.Timeouts.Heartbeat) {
-			t.Errorf("%s: a lease of %s, want %s; warned: %v", text, got, want, warned)
-		}
+		got := c.Timeouts.Lease().String()
+		assert.Equal(t, want, got, text)
+		assert.Equal(t, c.Timeouts.LeaderLease == c.Timeouts.Heartbeat, warned, text)
 	}
 }
 
@@ -534,16 +511,10 @@ func TestProxyFrom(t *testing.T) {
 		"0": {"raft_loc": "127.0.0.1:4321", "query_loc": "127.0.0.1:10053"},
 		"1": {"raft_loc": "127.0.0.1:4322", "query_loc": "127.0.0.1:10063", "proxy_from": ["2001:db8::/64"]},
 		"2": {"raft_loc": "127.0.0.1:4323", "query_loc": "127.0.0.1:10073", "proxy_from": []}}}`), "f")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i, want := range []string{"[192.0.2.5/32]", "[2001:db8::/64]", "[]"} {
-		if got := fmt.Sprint(c.Nodes[i].ProxyFrom); got != want {
-			t.Errorf("node %d: %s, want %s", i, got, want)
-		}
+		assert.Equal(t, want, fmt.Sprint(c.Nodes[i].ProxyFrom), "node %d", i)
 	}
 	_, err = Parse([]byte(withGlobal(`"proxy_from": "dnsdist"`)), "f")
-	if err == nil || !strings.Contains(err.Error(), `proxy_from: "dnsdist" is not a list`) {
-		t.Error(err)
-	}
+	assert.ErrorContains(t, err, `proxy_from: "dnsdist" is not a list`)
 }

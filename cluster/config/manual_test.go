@@ -79,18 +79,15 @@ func TestManualHasEveryKey(t *testing.T) {
 // with "nodes.".
 func TestManualHasAnAnchorForEveryKey(t *testing.T) {
 	page, err := os.ReadFile(manualPage)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	keys := manualKeys(t)
 	for key := range keys {
 		id := strings.TrimPrefix(key, "nodes.ID.")
 		if _, ok := keys[id]; ok && id != key {
 			id = "nodes." + id
 		}
-		if anchor := `<a id="` + id + `"></a>`; strings.Count(string(page), anchor) != 1 {
-			t.Errorf("%s: add %s to the first cell of the row of %s", manualPage, anchor, key)
-		}
+		anchor := `<a id="` + id + `"></a>`
+		assert.Equal(t, 1, strings.Count(string(page), anchor), "%s: add %s to the first cell of the row of %s", manualPage, anchor, key)
 	}
 }
 

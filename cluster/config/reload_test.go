@@ -132,9 +132,7 @@ var changedValues = map[string]string{
 func withValue(t *testing.T, key, value string) *Config {
 	t.Helper()
 	var tree map[string]any
-	if err := json.Unmarshal([]byte(baseConfig), &tree); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(baseConfig), &tree))
 	at := tree
 	parts := strings.Split(strings.Replace(key, ".ID.", ".0.", 1), ".")
 	for _, part := range parts[:len(parts)-1] {
@@ -161,13 +159,9 @@ func withValue(t *testing.T, key, value string) *Config {
 		delete(nodes, "1")
 	}
 	text, err := json.Marshal(tree)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c, err := Parse(text, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c
 }
 
@@ -223,18 +217,13 @@ func TestDifferences(t *testing.T) {
 // enables TLS.
 func TestAutoJoinWaitsForTLS(t *testing.T) {
 	plain, err := Parse([]byte(withGlobal(`"auto_zone": false`)), "plain")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	next, err := Parse([]byte(withGlobal(`"auto_zone": true, "auto_join": true, "tls": {"ca_file": "tls/ca.pem"}`)), "next")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	got := plain.Reloaded(next, "0")
-	if got.AutoJoin || !got.AutoZone {
-		t.Errorf("auto_join is %v, auto_zone %v", got.AutoJoin, got.AutoZone)
-	}
-	if pending := Differences(got, next, "0"); !slices.ContainsFunc(pending, func(d Difference) bool { return d.Key == "auto_join" }) {
-		t.Errorf("auto_join is not reported as pending: %v", pending)
-	}
+	assert.False(t, got.AutoJoin)
+	assert.True(t, got.AutoZone)
+	pending := Differences(got, next, "0")
+	isAutoJoin := func(d Difference) bool { return d.Key == "auto_join" }
+	assert.True(t, slices.ContainsFunc(pending, isAutoJoin), "auto_join is not reported as pending: %v", pending)
 }

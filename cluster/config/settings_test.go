@@ -8,19 +8,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func loadWithKeys(t *testing.T, top, node string) *Config {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), FileName)
 	text := `{"nodes": {"a.b": {"raft_loc": "127.0.0.1:1", "query_loc": "127.0.0.1:2", ` + node + `}}, ` + top + `}`
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	c, err := Load(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return c
 }
 
@@ -38,13 +35,10 @@ func TestEverySettingTakesEffect(t *testing.T) {
 	file := loadWithKeys(t, `"backup": {"dir": "b"}`, "")
 	c, ignored := file.withStored("a.b", stored)
 	for key, got := range c.settingTexts("a.b") {
-		if got != stored[key] || got == file.settingTexts("a.b")[key] {
-			t.Errorf("%s is %q, want %q; %s", key, got, stored[key], ignored[key])
-		}
+		assert.Equal(t, stored[key], got, "%s: %s", key, ignored[key])
+		assert.NotEqual(t, file.settingTexts("a.b")[key], got, key)
 	}
-	if d := Differences(file, c, "a.b"); len(d) != len(settings) {
-		t.Errorf("other keys have changed: %v", d)
-	}
+	assert.Len(t, Differences(file, c, "a.b"), len(settings), "other keys have changed")
 }
 
 func TestFileWinsOverStoredSetting(t *testing.T) {
@@ -94,7 +88,6 @@ func TestReportPredictsIgnoredValues(t *testing.T) {
 		"limits.update_lease_max": {Value: "1m"}, "proxy_from": {Value: summarizeSetting("proxy_from", strings.Join(prefixes, ","))},
 	}}
 	got := report.With(map[string]string{"limits.update_lease_min": "1h", "limits.rrl": "1", "backup.keep": "1"}).Ignored
-	if len(got) != 1 || got["limits.update_lease_min"] == "" {
-		t.Errorf("ignored: %q", got)
-	}
+	require.Len(t, got, 1, "ignored")
+	assert.NotEmpty(t, got["limits.update_lease_min"], "ignored")
 }

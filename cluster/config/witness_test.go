@@ -2,8 +2,6 @@ package config
 
 import (
 	"encoding/json"
-	"reflect"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -48,35 +46,27 @@ func TestWitnessKeyExcludesQueriesAndNonVoters(t *testing.T) {
 func TestMakeWitnessEqualsTheKey(t *testing.T) {
 	want, _ := parseWithWitness(`"witness": true`, "")
 	c, _ := parseWithWitness(`"query_loc": ":54", "query_xdp": "eth0"`, "")
-	if err := c.MakeWitness("w"); err != nil || !reflect.DeepEqual(c, want) {
-		t.Errorf("got %+v, %v", c.Nodes[1], err)
-	}
-	if err := c.MakeWitness("a"); err == nil {
-		t.Error("all nodes may be witnesses")
-	}
+	err := c.MakeWitness("w")
+	require.NoError(t, err)
+	assert.Equal(t, want, c)
+	assert.Error(t, c.MakeWitness("a"), "all nodes may be witnesses")
 }
 
 func TestConfiguredLogRetentionAppliesToWitness(t *testing.T) {
 	for top, want := range map[string][2]int{"": {20480, witnessTrailingEntries}, `"limits": {"trailing_entries": 5000},`: {5000, 5000}} {
 		c, _ := parseWithWitness(`"witness": true`, top)
-		if got := [2]int{c.LogRetention(c.Nodes[0]), c.LogRetention(c.Nodes[1])}; got != want {
-			t.Errorf("%s: got %v, want %v", top, got, want)
-		}
+		assert.Equal(t, want, [2]int{c.LogRetention(c.Nodes[0]), c.LogRetention(c.Nodes[1])}, top)
 	}
 }
 
 func TestInitialWitness(t *testing.T) {
 	full, _ := ParseInitialNode("ns1=192.0.2.1")
 	witness, err := ParseInitialWitness("nas=192.0.2.3:5000:5001")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text, _, err := InitialConfig("eider", []Node{full, witness})
 	want := `"nas": {"raft_loc": "192.0.2.3:5000", "witness": true, "operator_loc": "192.0.2.3:5001"`
-	if err != nil || !strings.Contains(string(text), want) {
-		t.Errorf("got %s, %v", text, err)
-	}
-	if _, err := ParseInitialWitness("nas=192.0.2.3:1:2:3"); err == nil {
-		t.Error("a witness has three ports")
-	}
+	require.NoError(t, err)
+	assert.Contains(t, string(text), want)
+	_, err = ParseInitialWitness("nas=192.0.2.3:1:2:3")
+	assert.Error(t, err, "a witness has three ports")
 }

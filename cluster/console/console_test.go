@@ -24,9 +24,7 @@ import (
 func sendLines(t testing.TB, s *Console, input string) []string {
 	t.Helper()
 	var out bytes.Buffer
-	if err := s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out))
 	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 }
 
@@ -101,16 +99,10 @@ func TestServe(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			s, _ := newStoreConsole(t, "example.com")
 			got := sendLines(t, s, tt.input)
-			if len(got) != len(tt.want) {
-				t.Fatalf("%d responses, want %d: %q", len(got), len(tt.want), got)
-			}
+			require.Len(t, got, len(tt.want), "%d responses, want %d: %q", len(got), len(tt.want), got)
 			for i := range got {
-				if !strings.HasPrefix(got[i], tt.want[i]) {
-					t.Errorf("response %d: %q does not start with %q", i, got[i], tt.want[i])
-				}
-				if strings.ContainsFunc(got[i], func(r rune) bool { return r < ' ' }) {
-					t.Errorf("response %d contains a control character: %q", i, got[i])
-				}
+				assert.True(t, strings.HasPrefix(got[i], tt.want[i]), "response %d: %q does not start with %q", i, got[i], tt.want[i])
+				assert.NotRegexp(t, `[\x00-\x1f]`, got[i], "response %d contains a control character", i)
 			}
 		})
 	}
@@ -183,9 +175,8 @@ func TestIncompleteLineIsIgnored(t *testing.T) {
 		s, d := newStoreConsole(t, "example.com")
 		in := io.MultiReader(strings.NewReader("ADD: www.example.com A 192.0.2.1"), iotest.ErrReader(tt.end))
 		err := s.Serve(t.Context(), StdinAuthor, in, io.Discard)
-		if len(d.proposals) != tt.calls || (err == nil) != errors.Is(tt.end, io.EOF) {
-			t.Errorf("after %v: %d proposals, want %d, %v", tt.end, len(d.proposals), tt.calls, err)
-		}
+		require.Len(t, d.proposals, tt.calls)
+		assert.Equal(t, errors.Is(tt.end, io.EOF), err == nil)
 	}
 }
 
@@ -202,14 +193,11 @@ func TestServeRespondsImmediately(t *testing.T) {
 	for i := range 3 {
 		fmt.Fprintf(inW, "ADD: n%d.example.com A 192.0.2.1\n", i)
 		n, err := outR.Read(buf)
-		if err != nil || !strings.HasPrefix(string(buf[:n]), "OK") {
-			t.Fatalf("got %q, %v", buf[:n], err)
-		}
+		require.NoError(t, err)
+		require.Regexp(t, "^OK", string(buf[:n]))
 	}
 	inW.Close()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, <-done)
 }
 
 // The lines of a transaction are discarded once they exceed the maximum size of a change.
@@ -217,9 +205,7 @@ func TestTransactionSizeLimit(t *testing.T) {
 	line := "ADD: a.example.com TXT " + strings.Repeat(`"`+strings.Repeat("x", 200)+`" `, 250) + "\n" // 50,000 bytes
 	s, _ := newStoreConsole(t, "example.com")
 	got := sendLines(t, s, "BEGIN\n"+strings.Repeat(line, 20)+"COMMIT\n")
-	if len(got) != 22 {
-		t.Fatalf("%d responses, want 22", len(got))
-	}
+	require.Len(t, got, 22)
 	for i, answer := range got {
 		want := "ERROR: the maximum of 262144 bytes per transaction"
 		switch {
@@ -230,9 +216,7 @@ func TestTransactionSizeLimit(t *testing.T) {
 		case i == 21:
 			want = "ERROR: invalid lines in the transaction: 15"
 		}
-		if !strings.HasPrefix(answer, want) {
-			t.Errorf("response %d is %.100q, want %q", i, answer, want)
-		}
+		assert.True(t, strings.HasPrefix(answer, want), "response %d is %.100q, want %q", i, answer, want)
 	}
 }
 
@@ -242,14 +226,10 @@ func TestServeIDs(t *testing.T) {
 	const lines = minBatchedLines - 1 // each is a change of its own
 	sendLines(t, s, strings.Repeat("ADD: a.example.com A 192.0.2.1\n", lines))
 	for _, c := range slices.Concat(d.proposals...) {
-		if c.ID == (record.RequestID{}) {
-			t.Error("a change has no ID")
-		}
+		assert.NotEqual(t, record.RequestID{}, c.ID, "a change has no ID")
 		ids[c.ID] = true
 	}
-	if len(ids) != lines {
-		t.Errorf("%d IDs for %d lines", len(ids), lines)
-	}
+	assert.Len(t, ids, lines, "%d IDs for %d lines", len(ids), lines)
 }
 
 func TestAutoZone(t *testing.T) {
@@ -271,9 +251,7 @@ func TestAutoZone(t *testing.T) {
 			s, d := newStoreConsole(t, "example.com")
 			s.AutoZone.Store(true)
 			got := sendLines(t, s, tt.line+"\n")
-			if !strings.HasPrefix(got[0], tt.want) {
-				t.Errorf("got %q, want %s", got[0], tt.want)
-			}
+			assert.True(t, strings.HasPrefix(got[0], tt.want), "got %q, want %s", got[0], tt.want)
 			var created string
 			view := d.view()
 			defer view.Close()
@@ -282,15 +260,12 @@ func TestAutoZone(t *testing.T) {
 					created = z.Apex.String()
 				}
 			}
-			if created != tt.zone {
-				t.Errorf("created zone: %q, want %q", created, tt.zone)
-			}
+			assert.Equal(t, tt.zone, created, "created zone")
 		})
 	}
 	s, _ := newStoreConsole(t, "example.com")
-	if got := sendLines(t, s, "ADD: newdomain.com A 1.3.3.7\n"); !strings.HasPrefix(got[0], "REFUSED") {
-		t.Errorf("without auto_zone: got %q, want REFUSED", got[0])
-	}
+	got := sendLines(t, s, "ADD: newdomain.com A 1.3.3.7\n")
+	assert.Regexp(t, "^REFUSED", got[0], "without auto_zone: got %q, want REFUSED", got[0])
 }
 
 // countRequests returns the number of lines up to QUIT that are neither blank nor comments.
@@ -369,8 +344,7 @@ func TestLinesAgainstStore(t *testing.T) {
 		{"RFC 1034 3.6.2: a CNAME beside other data", "ADD: newdomain.com CNAME x.com", "REFUSED: "},
 		{"REMOVE of a name", "REMOVE: newdomain.com", "OK index=8 zone=newdomain.com. serial=4"},
 	} {
-		if got := sendLines(t, s, tt.line+"\n")[0]; !bytes.HasPrefix([]byte(got), []byte(tt.want)) {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+		got := sendLines(t, s, tt.line+"\n")[0]
+		assert.True(t, bytes.HasPrefix([]byte(got), []byte(tt.want)), "%s: got %q, want %q", tt.rule, got, tt.want)
 	}
 }

@@ -41,9 +41,7 @@ func newBatchConsole(t *testing.T, level uint16) (*Console, *countingProposer) {
 	var ops []record.Op
 	for _, apex := range []string{"a.example.", "sub.a.example.", "b.example.", "secondary.example."} {
 		data, err := zoneconfig.DefaultZoneData(record.MustName(apex))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		ops = append(ops, record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(apex), TTL: 60, Data: data})
 	}
 	ops = append(ops, record.Op{
@@ -52,9 +50,9 @@ func newBatchConsole(t *testing.T, level uint16) (*Console, *countingProposer) {
 		Type:  record.ZoneSecondary,
 		Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
 	})
-	if res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil || res[0].Status != record.OK {
-		t.Fatalf("the change returned %+v, %v; want OK", res, err)
-	}
+	res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}})
+	require.NoError(t, err)
+	require.Equal(t, record.OK, res[0].Status)
 	s := newConsole(p, p.view)
 	p.changes = 0
 	p.lines = 0
@@ -153,9 +151,9 @@ func TestFewLinesAreNotBatched(t *testing.T) {
 			}
 			got := sendLines(t, s, in.String())
 			slices.Sort(got)
-			if serials := len(slices.Compact(got)); p.changes != tt.changes || serials != tt.changes {
-				t.Errorf("%d changes and %d serials for %d lines, want %d", p.changes, serials, tt.lines, tt.changes)
-			}
+			serials := len(slices.Compact(got))
+			assert.Equal(t, tt.changes, p.changes)
+			assert.Equal(t, tt.changes, serials)
 		})
 	}
 }
@@ -218,9 +216,8 @@ func addLines(n int) string {
 func TestRefusedBatchIsSplit(t *testing.T) {
 	s := newSelectiveConsole(t, &selectiveProposer{refusedOwner: "n70.b.example."})
 	for i, answer := range sendLines(t, s, addLines(200)) {
-		if want := map[bool]string{true: "REFUSED: not this one", false: "OK "}[i == 70]; !strings.HasPrefix(answer, want) {
-			t.Errorf("line %d: %s", i, answer)
-		}
+		want := map[bool]string{true: "REFUSED: not this one", false: "OK "}[i == 70]
+		assert.True(t, strings.HasPrefix(answer, want), "line %d: %s", i, answer)
 	}
 }
 

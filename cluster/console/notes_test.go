@@ -108,9 +108,8 @@ func TestSuggestionsForRelativeNames(t *testing.T) {
 			s, _ := newStoreConsole(t, "example.org")
 			s.AutoZone.Store(tt.auto)
 			got := sendLines(t, s, tt.line+"\n")
-			if last := changeNumber.ReplaceAllString(got[len(got)-1], ""); last != tt.want {
-				t.Errorf("got  %q\nwant %q", last, tt.want)
-			}
+			last := changeNumber.ReplaceAllString(got[len(got)-1], "")
+			assert.Equal(t, tt.want, last, "got  %q\nwant %q", last, tt.want)
 		})
 	}
 }
@@ -122,13 +121,10 @@ func TestWarningAboutTooManyRecords(t *testing.T) {
 	for i := range zonefile.MaxRecordsPerType {
 		fmt.Fprintf(&lines, "ADD: many.example.org A 192.0.2.%d\n", i)
 	}
-	if got := sendLines(t, s, lines.String()); strings.Contains(strings.Join(got, "\n"), "note=") {
-		t.Errorf("the first hundred: %q", got)
-	}
+	assert.NotContains(t, strings.Join(sendLines(t, s, lines.String()), "\n"), "note=", "the first hundred")
 	got := sendLines(t, s, "ADD: many.example.org A 192.0.2.200\n")
-	if !strings.Contains(got[0], "OK ") || !strings.Contains(got[0], "many.example.org. has more than 100 A records") {
-		t.Errorf("one more: %q", got)
-	}
+	assert.Contains(t, got[0], "OK ", "one more")
+	assert.Contains(t, got[0], "many.example.org. has more than 100 A records", "one more")
 }
 
 // assertAcceptedWith checks that a response is OK and has a note, or none if that is empty.

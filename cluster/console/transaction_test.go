@@ -101,20 +101,13 @@ func TestInvalidTransactionChangesNothing(t *testing.T) {
 			s, d := newStoreConsole(t, "example.org")
 			sendLines(t, s, "ADD: www.example.org 60 A 192.0.2.2\n")
 			got := sendLines(t, s, tt.input)
-			if len(got) != len(tt.want) {
-				t.Fatalf("%d responses, want %d: %q", len(got), len(tt.want), got)
-			}
+			require.Len(t, got, len(tt.want), "%d responses, want %d: %q", len(got), len(tt.want), got)
 			for i := range got {
-				if !strings.HasPrefix(got[i], tt.want[i]) {
-					t.Errorf("response %d: %q does not start with %q", i, got[i], tt.want[i])
-				}
+				assert.True(t, strings.HasPrefix(got[i], tt.want[i]), "response %d: %q does not start with %q", i, got[i], tt.want[i])
 			}
-			if last := got[len(got)-1]; !strings.HasSuffix(last, tt.last) {
-				t.Errorf("the last response is %q, want the suffix %q", last, tt.last)
-			}
-			if changed := !strings.Contains(d.recordsAt("www.example.org"), "192.0.2.2"); changed != tt.done {
-				t.Errorf("www has the records\n%s", d.recordsAt("www.example.org"))
-			}
+			last := got[len(got)-1]
+			assert.True(t, strings.HasSuffix(last, tt.last), "the last response is %q, want the suffix %q", last, tt.last)
+			assert.Equal(t, tt.done, !strings.Contains(d.recordsAt("www.example.org"), "192.0.2.2"))
 		})
 	}
 }

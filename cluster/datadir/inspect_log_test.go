@@ -213,9 +213,9 @@ func TestDamageAfterCleanShutdown(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File)))
 	found, err := Inspect(dir, "0", c, true, nil)
 	require.NoError(t, err)
-	if moved := movedUntilAdmission(t, found); len(moved) != 1 || moved[0].File != raftlog.SegmentsDir {
-		t.Errorf("its segments: %+v", moved)
-	}
+	moved := movedUntilAdmission(t, found)
+	require.Len(t, moved, 1, "its segments")
+	assert.Equal(t, raftlog.SegmentsDir, moved[0].File, "its segments")
 }
 
 // If only a part of the log was moved to a new directory, Inspect reports this instead of treating
@@ -227,11 +227,10 @@ func TestPartlyMovedLogIsRejected(t *testing.T) {
 	to := t.TempDir()
 	c.Nodes[0].RaftDir = to
 	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(to, raftlog.File)))
-	if found, err := Inspect(dir, "0", c, false, nil); err == nil {
-		t.Fatalf("only raft.db was moved: %+v", found)
-	}
+	found, err := Inspect(dir, "0", c, false, nil)
+	require.Error(t, err, "only raft.db was moved: %+v", found)
 	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(to, raftlog.SegmentsDir)))
-	if found, err := Inspect(dir, "0", c, false, nil); err != nil || len(found.Aside) > 0 {
-		t.Errorf("both were moved: %+v, %v", found, err)
-	}
+	found, err = Inspect(dir, "0", c, false, nil)
+	require.NoError(t, err, "both were moved")
+	assert.Empty(t, found.Aside, "both were moved")
 }

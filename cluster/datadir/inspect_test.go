@@ -2,12 +2,10 @@ package datadir
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -221,24 +219,20 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 // only node of a cluster, no other node could replace the files. In both cases, they remain in
 // place.
 func TestInspectKeepsForeignDirectoriesAndSingleNodes(t *testing.T) {
-	if _, err := Inspect(stoppedNode(t, "0", testConfig(3)), "1", testConfig(3), false, nil); !errors.Is(err, ErrForeign) {
-		t.Errorf("directory of another node: %v", err)
-	}
+	_, err := Inspect(stoppedNode(t, "0", testConfig(3)), "1", testConfig(3), false, nil)
+	assert.ErrorIs(t, err, ErrForeign, "directory of another node")
 	other := testConfig(3)
 	other.Cluster = "another"
-	if _, err := Inspect(stoppedNode(t, "0", testConfig(3)), "0", other, false, nil); !errors.Is(err, ErrForeign) {
-		t.Errorf("directory of another cluster: %v", err)
-	}
+	_, err = Inspect(stoppedNode(t, "0", testConfig(3)), "0", other, false, nil)
+	assert.ErrorIs(t, err, ErrForeign, "directory of another cluster")
 	for _, name := range []string{raftlog.File, IdentityFile} {
 		dir := stoppedNode(t, "0", testConfig(1))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("nonsense"), 0o600))
 		_, err := Inspect(dir, "0", testConfig(1), false, nil)
-		if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "only node of its cluster") {
-			t.Errorf("single node with a damaged %s: %v", name, err)
-		}
-		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
-			t.Error(err)
-		}
+		assert.ErrorIs(t, err, ErrDamaged, "single node with a damaged %s", name)
+		assert.ErrorContains(t, err, "only node of its cluster", "single node with a damaged %s", name)
+		_, err = os.Stat(filepath.Join(dir, name))
+		assert.NoError(t, err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/raftlog"
@@ -27,9 +28,8 @@ func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
 				require.NoError(t, os.Mkdir(dir, 0o700))
 				for _, file := range []string{name, StoreFile} { // the second does not change the decision
 					require.NoError(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
-					if err := found.CheckDirectories(); (err != nil) != isRefused {
-						t.Fatalf("after %s: %v", file, err)
-					}
+					err := found.CheckDirectories()
+					require.Equal(t, isRefused, err != nil, "after %s", file)
 				}
 				require.NoError(t, os.Rename(dir, dir+"-unmounted"))
 				require.NoError(t, os.Rename(dir+"-hidden", dir))
@@ -49,12 +49,10 @@ func TestChangeNeverOverwritesAForeignIdentity(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), IdentityFile), s.Path))
 	require.NoError(t, s.Change(func(i *Identity) { i.Epoch++ }))
 	moved := s.Repair(log)
-	if len(moved) != 1 || filepath.Base(filepath.Dir(moved[0].To)) != LeftBehindDir {
-		t.Fatalf("moved %+v", moved)
-	}
-	if id, err := ReadIdentity(moved[0].To); id.ID != "1" {
-		t.Errorf("kept %+v, %v", id, err)
-	}
+	require.Len(t, moved, 1)
+	require.Equal(t, LeftBehindDir, filepath.Base(filepath.Dir(moved[0].To)))
+	id, err := ReadIdentity(moved[0].To)
+	assert.Equal(t, "1", id.ID, "kept %+v, %v", id, err)
 }
 
 func TestNewPeersReachANodeWhoseDirectoryIsHidden(t *testing.T) {
@@ -66,9 +64,8 @@ func TestNewPeersReachANodeWhoseDirectoryIsHidden(t *testing.T) {
 	require.NoError(t, os.Rename(dir, dir+"-hidden"))
 	require.NoError(t, os.Rename(stoppedNode(t, "1", c), dir))
 	require.NoError(t, s.VerifyPeer("new", NewToken()))
-	if id, err := ReadIdentity(s.Path); id.ID != "1" {
-		t.Errorf("the other directory has %+v, %v", id, err)
-	}
+	id, err := ReadIdentity(s.Path)
+	assert.Equal(t, "1", id.ID, "the other directory has %+v, %v", id, err)
 }
 
 func TestInspectLeavesIntactFilesBehind(t *testing.T) {
@@ -85,13 +82,10 @@ func TestInspectLeavesIntactFilesBehind(t *testing.T) {
 		found, err := Inspect(dir, "0", c, false, nil)
 		require.NoError(t, err)
 		moved := movedUntilAdmission(t, found)
-		if len(moved) == 0 {
-			t.Errorf("%+v: no file was moved", tt)
-		}
+		assert.NotEmpty(t, moved, "%+v: no file was moved", tt)
 		for _, a := range moved {
-			if isKept := filepath.Base(filepath.Dir(a.To)) == LeftBehindDir; isKept != (tt.isForeign || a.File != tt.file) {
-				t.Errorf("%+v: moved to %s", tt, a.To)
-			}
+			isKept := filepath.Base(filepath.Dir(a.To)) == LeftBehindDir
+			assert.Equal(t, tt.isForeign || a.File != tt.file, isKept, "%+v: moved to %s", tt, a.To)
 		}
 	}
 }

@@ -80,12 +80,11 @@ func TestSupersededFilesAreKept(t *testing.T) {
 		aside(Quarantine)
 		FreeQuarantineSpace(dir, syscall.ENOSPC, slog.New(slog.DiscardHandler))
 	}
-	if list, err := os.ReadDir(filepath.Join(dir, QuarantineDir)); err != nil || len(list) != 1 {
-		t.Errorf("%d files in quarantine, %v", len(list), err)
-	}
-	if _, err := os.Lstat(left.To); err != nil {
-		t.Error(err)
-	}
+	list, err := os.ReadDir(filepath.Join(dir, QuarantineDir))
+	require.NoError(t, err)
+	assert.Len(t, list, 1)
+	_, err = os.Lstat(left.To)
+	assert.NoError(t, err)
 }
 
 // The same applies if the disk has no space for the quarantine directory.
@@ -103,11 +102,9 @@ func TestSupersededFilesAreKeptWithoutQuarantineDir(t *testing.T) {
 	aside(Quarantine)
 	aside(Quarantine)
 	for _, path := range left {
-		if _, err := os.Lstat(path); err != nil {
-			t.Error(err)
-		}
+		_, err := os.Lstat(path)
+		assert.NoError(t, err)
 	}
-	if list := checkQuarantine(dir); len(list) != 3 {
-		t.Errorf("checkQuarantine returned %+v", list)
-	}
+	list := checkQuarantine(dir)
+	assert.Len(t, list, 3, "checkQuarantine returned %+v", list)
 }

@@ -39,9 +39,8 @@ func TestDelegationProblems(t *testing.T) {
 		},
 	} {
 		zone, _ := view.ZoneOf(record.MustName(apex))
-		if got := DelegationProblems(view, zone); !slices.EqualFunc(got, want, strings.Contains) {
-			t.Errorf("%s: %q, want %q", apex, got, want)
-		}
+		got := DelegationProblems(view, zone)
+		assert.True(t, slices.EqualFunc(got, want, strings.Contains), "%s: %q, want %q", apex, got, want)
 	}
 }
 
@@ -66,9 +65,8 @@ func TestExplainNamesTheSourceOfRecords(t *testing.T) {
 
 func TestQualifyAddsOnlyMissingLabels(t *testing.T) {
 	for _, name := range []string{"www", "www.example", "www.example.org"} {
-		if got := Qualify(record.MustName(name), record.MustName("example.org")); got != "www.example.org" {
-			t.Errorf("Qualify(%s) = %q, want www.example.org", name, got)
-		}
+		got := Qualify(record.MustName(name), record.MustName("example.org"))
+		assert.Equal(t, "www.example.org", got, "Qualify(%s) = %q, want www.example.org", name, got)
 	}
 }
 
@@ -78,8 +76,6 @@ func TestReverse(t *testing.T) {
 		"192.0.2.1/32":  "1.2.0.192.in-addr.arpa",
 		"2001:db8::/32": "8.b.d.0.1.0.0.2.ip6.arpa",
 	} {
-		if got := ReverseName(netip.MustParsePrefix(prefix)); got != want {
-			t.Errorf("%s: %q, want %q", prefix, got, want)
-		}
+		assert.Equal(t, want, ReverseName(netip.MustParsePrefix(prefix)), prefix)
 	}
 }

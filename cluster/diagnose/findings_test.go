@@ -108,9 +108,7 @@ func (s site) change(ctx context.Context, ops []record.Op) (found []Finding) {
 	watch := WatchChanges(ctx, s.View(), changes)
 
 	results := s.Apply(changes...)
-	if results[0].Status != record.OK {
-		s.t.Fatalf("the change has the result %+v, want OK", results[0])
-	}
+	require.Equal(s.t, record.OK, results[0].Status, "the change has the result %+v, want OK", results[0])
 
 	watch.Report(ctx, s.View(), results, func(f Finding, _ uint32) { found = append(found, f) })
 	return found
@@ -556,10 +554,8 @@ func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
 
 			var isTriggered bool
 			allocations := testing.AllocsPerRun(5, func() { _, isTriggered = c.trigger(e, &op) })
-			if isTriggered || allocations > 0 {
-				t.Errorf("%s, %s %s: triggered is %v with %v allocations, want neither",
-					c.code, op.Owner, op.Type, isTriggered, allocations)
-			}
+			require.False(t, isTriggered, "%s, %s %s", c.code, op.Owner, op.Type)
+			assert.LessOrEqual(t, allocations, float64(0), "%s, %s %s", c.code, op.Owner, op.Type)
 		}
 	}
 }
@@ -570,9 +566,8 @@ func TestMailTriggerAcceptsWhatTheChecksJudge(t *testing.T) {
 		`a.z.test. 60 TXT "v=DMARC1; p=none"`, `a.z.test. 60 TXT "v=DKIM1; p=AAAA"`, `a.z.test. 60 TXT "BEGIN PRIVATE" " KEY"`,
 		`_dmarc.z.test. 60 TXT "p=none"`, `_DMARC.z.test. 60 TXT "p=none"`, `s._domainkey.z.test. 60 TXT "k=rsa; p=AAAA"`,
 	} {
-		if _, ok := addsText(nil, &storetest.Add(t, line)[0]); !ok {
-			t.Errorf("%s does not trigger the check of mail records, want that it does", line)
-		}
+		_, ok := addsText(nil, &storetest.Add(t, line)[0])
+		assert.True(t, ok, "%s does not trigger the check of mail records, want that it does", line)
 	}
 }
 
@@ -593,9 +588,8 @@ func TestEarlierOpsDoNotConcealAFinding(t *testing.T) {
 		}
 
 		found := s.change(t.Context(), s.add("new1.z.test. 60 A 192.0.2.7", "new2.z.test. 60 A 192.0.2.7", tt.added))
-		if len(found) != 1 || found[0].Code != tt.want {
-			t.Errorf("%s: the findings are %q, want one with the code %s", tt.name, Texts(found), tt.want)
-		}
+		require.Len(t, found, 1, tt.name)
+		assert.Equal(t, tt.want, found[0].Code, tt.name)
 	}
 }
 
@@ -619,9 +613,8 @@ func TestResultDoesNotRepeatTheNotesOfLines(t *testing.T) {
 
 // A new row of checks fails this test until it has a case.
 func TestEachCheckReportsItsFinding(t *testing.T) {
-	if found := newSite(t).shown(InZone | InSetup | InHealth | InFile); len(found) > 0 {
-		t.Fatalf("a sound zone has the findings %q", Texts(found))
-	}
+	found := newSite(t).shown(InZone | InSetup | InHealth | InFile)
+	require.Empty(t, found, "a sound zone has the findings %q", Texts(found))
 
 	hasReported := map[*check]bool{}
 	for _, cases := range [][]findingCase{
@@ -651,18 +644,14 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 						}
 					}
 
-					if want := strings.Contains(tt.places, place); isReported != want {
-						t.Errorf("%s: reported is %v, want %v; the findings are %q", place, isReported, want, Texts(found))
-					}
+					assert.Equal(t, strings.Contains(tt.places, place), isReported, "%s: the findings are %q", place, Texts(found))
 				}
 			})
 		}
 	}
 
 	for i := range checks {
-		if !hasReported[&checks[i]] {
-			t.Errorf("row %d of checks, with the code %s, has no case", i, checks[i].code)
-		}
+		assert.True(t, hasReported[&checks[i]], "row %d of checks, with the code %s, has no case", i, checks[i].code)
 	}
 }
 
@@ -674,8 +663,6 @@ func TestRestrictedCallerLearnsNoOtherNames(t *testing.T) {
 	ops := s.add("kid.z.test."+otherDS, "a.z.test. 60 MX 10 www.z.test.",
 		"b.z.test. 60 CNAME example.net.z.test.", "mail.z.test. 60 POOL 192.0.2.9")
 	for _, f := range s.change(ctx, append(ops, s.add(manyAddresses(101)...)...)) {
-		if f.Code != CodeUnsignedSOA {
-			t.Errorf("got the finding %q, want none about other zones or records", f)
-		}
+		assert.Equal(t, CodeUnsignedSOA, f.Code, "got the finding %q, want none about other zones or records", f)
 	}
 }

@@ -82,9 +82,8 @@ func checkEffects(t *testing.T, report Report, want string) {
 	for _, effect := range report.Effects {
 		got = append(got, strings.TrimSpace(effect.Kind+" "+effect.Record))
 	}
-	if strings.Join(got, "; ") != want || len(report.RRsets) == 0 {
-		t.Errorf("effects %q on %d RRsets, want %q", got, len(report.RRsets), want)
-	}
+	assert.Equal(t, want, strings.Join(got, "; "))
+	assert.NotEmpty(t, report.RRsets)
 }
 
 func TestMovedCommentIsNotLost(t *testing.T) {
@@ -117,9 +116,8 @@ func TestWarningsConcernOnlyNewRecords(t *testing.T) {
 		{"an unqualified target", "", unqualified, 1},
 		{"an old mistake of another record", unqualified, "a 60 MX 2 mail.example.org.", 0},
 	} {
-		if got := reportOf(t, record.LatestLevel(), tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings; len(got) != tt.want {
-			t.Errorf("%s: warnings %v, want %d", tt.rule, got, tt.want)
-		}
+		got := reportOf(t, record.LatestLevel(), tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings
+		assert.Len(t, got, tt.want, "%s: warnings %v, want %d", tt.rule, got, tt.want)
 	}
 }
 

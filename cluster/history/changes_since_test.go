@@ -57,16 +57,14 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	after, _ := v.FindZone(apex)
 	rollback, err := history.Rollback(v, after, before.Serial)
 	v.Close()
-	if err != nil || len(rollback.Ops) != 3 {
-		t.Fatalf("Rollback = %+v, %v; want two ops on records, and OpRestoring", rollback, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, rollback.Ops, 3)
 	s.Must(rollback.Ops...)
 	v = s.View()
 	defer v.Close()
 	for set := range v.RRsets(after.ID, mixed) {
-		if set.Owner != record.MustName("MiXed.letters.test") || len(set.Data) != 2 {
-			t.Errorf("got %v with %d records", set.Owner, len(set.Data))
-		}
+		assert.Equal(t, record.MustName("MiXed.letters.test"), set.Owner)
+		assert.Len(t, set.Data, 2)
 		break
 	}
 }

@@ -1,7 +1,6 @@
 package history_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -112,12 +111,11 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(removals, confirm)})
 	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingUnconfirmed}) // confirms it
 	z.run("add zz 60 A 192.0.2.9")
-	if got := len(z.history()); got != entries+2 {
-		t.Fatalf("the history has %d entries, want %d: %+v", got, entries+2, res)
-	}
-	if _, err := z.undo(res.Change, ""); err != nil || z.content() != before+", zz 60 192.0.2.9" {
-		t.Errorf("the undo does not restore the content: %v", err)
-	}
+	got := len(z.history())
+	require.Equal(t, entries+2, got, "the history has %d entries, want %d: %+v", got, entries+2, res)
+	_, err := z.undo(res.Change, "")
+	require.NoError(t, err, "the undo does not restore the content")
+	assert.Equal(t, before+", zz 60 192.0.2.9", z.content(), "the undo does not restore the content")
 }
 
 func TestUnconfirmedChangeCanBeUndoneAfterOneThatExceedsTheJournal(t *testing.T) {
@@ -128,9 +126,9 @@ func TestUnconfirmedChangeCanBeUndoneAfterOneThatExceedsTheJournal(t *testing.T)
 	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(z.ops("+a.z.test. 60 A 192.0.2.1"), record.Confirm(time.Hour))})
 	z.mustApply(removals...)
 
-	if _, err := z.undo(res.Change, ""); err != nil || z.content() != before {
-		t.Errorf("the undo returned %v and left %.200q, want %q", err, z.content(), before)
-	}
+	_, err := z.undo(res.Change, "")
+	require.NoError(t, err)
+	assert.Equal(t, before, z.content())
 }
 
 func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
@@ -140,9 +138,8 @@ func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
 		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{kept.Append(nil)}})
 		confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
 		res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(z.addTexts(4), confirm)})
-		if res.Status != record.OK || strings.Contains(res.Reason, "erases the history") != want {
-			t.Errorf("retention %+v: %+v", kept, res)
-		}
+		assert.Equal(t, record.OK, res.Status, "retention %+v", kept)
+		assert.Equal(t, want, strings.Contains(res.Reason, "erases the history"), "retention %+v", kept)
 	}
 }
 
@@ -152,12 +149,10 @@ func TestNoJournalSizeLosesALoad(t *testing.T) {
 	for size := uint32(350); size < 650; size += 10 {
 		z.limitJournal(z.apex, record.JournalBounds{Bytes: size})
 		z.loadText(apexData)
-		if len(z.history()) == 0 {
-			t.Fatalf("a journal of %d bytes is empty", size)
-		}
-		if _, err := z.undo(z.history()[0].Change, ""); err != nil || z.content() == "" {
-			t.Fatalf("with a journal of %d bytes: %v", size, err)
-		}
+		require.NotEmpty(t, z.history(), "a journal of %d bytes is empty", size)
+		_, err := z.undo(z.history()[0].Change, "")
+		require.NoError(t, err, "with a journal of %d bytes", size)
+		require.NotEmpty(t, z.content(), "with a journal of %d bytes", size)
 	}
 }
 
@@ -181,7 +176,6 @@ func TestRefusedUndoOfALargeLoadIsPlannedOnce(t *testing.T) {
 		load, _ := history.FindChange(r.View, z.history()[1].Change)
 		return r.UndoChange(&load)
 	})
-	if !errors.Is(err, history.ErrConflict) || probes > 4*names {
-		t.Errorf("%d probes for %d names: %.200v", probes, names, err)
-	}
+	assert.ErrorIs(t, err, history.ErrConflict, "%d probes for %d names", probes, names)
+	assert.LessOrEqual(t, probes, 4*names, "%d probes for %d names", probes, names)
 }

@@ -17,9 +17,8 @@ import (
 func (z *sharedZone) mustApply(ops ...record.Op) {
 	z.t.Helper()
 	c := record.Change{By: "ann", ID: record.RequestID{byte(z.Current().Index)}, Ops: ops}
-	if res := z.apply(c); res.Status != record.OK {
-		z.t.Fatalf("the change %v has the status %v (%s), want OK", ops, res.Status, res.Reason)
-	}
+	res := z.apply(c)
+	require.Equal(z.t, record.OK, res.Status, "the change %v has the status %v (%s), want OK", ops, res.Status, res.Reason)
 }
 
 // loadText replaces the content of the zone leniently. text follows the name of the apex.
@@ -63,9 +62,8 @@ func (z *sharedZone) checkContent(texts ...string) {
 	z.t.Helper()
 	dump := z.dump()
 	for _, text := range texts {
-		if text, absent := strings.CutPrefix(text, "!"); strings.Contains(dump, text) == absent {
-			z.t.Errorf("want present=%t: %s\n%s", !absent, text, dump)
-		}
+		text, absent := strings.CutPrefix(text, "!")
+		assert.NotEqual(z.t, absent, strings.Contains(dump, text))
 	}
 }
 
@@ -148,9 +146,9 @@ func TestUndoLeavesAloneWhatTheStateMachineRefuses(t *testing.T) {
 			z.mustApply(append(z.ops(tt.change+"; +www.z.test. 60 A 192.0.2.66"), record.Confirm(time.Minute))...)
 			change := z.history()[0].Change
 			z.mustApply(z.ops(tt.later)...)
-			if plan, err := z.undo(change, "force"); err != nil || subjects(&plan) != tt.left {
-				t.Errorf("%v; left alone: %q, want %q", err, plan.NotUndone, tt.left)
-			}
+			plan, err := z.undo(change, "force")
+			require.NoError(t, err)
+			assert.Equal(t, tt.left, subjects(&plan))
 			z.checkContent(append(tt.want, "!192.0.2.66")...)
 		})
 	}
@@ -164,9 +162,9 @@ func TestUndoKeepsTheAddressOfAnMNAMEThatStays(t *testing.T) {
 	z.mustApply(append(z.ops("+a.z.test. 60 A 192.0.2.7; +www.z.test. 60 A 192.0.2.66"), soa("3600"))...)
 	change := z.history()[0].Change
 	z.mustApply(soa("77"))
-	if plan, err := z.undo(change, ""); err != nil || subjects(&plan) != "z.test SOA, a.z.test A" {
-		t.Errorf("%v; left alone: %q", err, plan.NotUndone)
-	}
+	plan, err := z.undo(change, "")
+	require.NoError(t, err)
+	assert.Equal(t, "z.test SOA, a.z.test A", subjects(&plan))
 	z.checkContent("192.0.2.7", "!192.0.2.66")
 }
 
@@ -176,9 +174,9 @@ func TestUndoKeepsTheAddressOfANameServerInAnotherZone(t *testing.T) {
 	z.mustApply(z.ops("+a.z.test. 60 A 192.0.2.7; +www.z.test. 60 A 192.0.2.66; +zz.test. 300 NS a.z.test.")...)
 	change := z.history()[0].Change
 	z.mustApply(z.ops("-zz.test. 300 NS ns.zz.test.")...)
-	if plan, err := z.undo(change, ""); err != nil || subjects(&plan) != "a.z.test A, zz.test NS" {
-		t.Errorf("%v; left alone: %q", err, plan.NotUndone)
-	}
+	plan, err := z.undo(change, "")
+	require.NoError(t, err)
+	assert.Equal(t, "a.z.test A, zz.test NS", subjects(&plan))
 	z.checkContent("192.0.2.7", "!192.0.2.66")
 }
 

@@ -80,7 +80,7 @@ func (z *sharedZone) change(text string) (c record.Change) {
 		case "expire":
 			c.Ops = append(c.Ops, record.Expire(z.apex, z.apex.Below(name), record.TypeA, z.now()))
 		default:
-			z.t.Fatalf("unknown step %q", step)
+			require.FailNow(z.t, "unknown step", step)
 		}
 	}
 
@@ -105,8 +105,9 @@ func (z *sharedZone) run(changes ...string) {
 			for range 10 {
 				z.apply(record.Change{})
 			}
-		} else if res := z.apply(z.change(text)); res.Status != record.OK {
-			z.t.Fatalf("%s: status %v (%s), want OK", text, res.Status, res.Reason)
+		} else {
+			res := z.apply(z.change(text))
+			require.Equal(z.t, record.OK, res.Status, "%s: %s", text, res.Reason)
 		}
 	}
 }
@@ -395,9 +396,9 @@ func TestUndoOfLimitedWriterTakesNothingFromOthers(t *testing.T) {
 		z.run(append(tt.before, tt.change+"; limited; confirm")...)
 		number := z.history()[0].Change
 		z.run(tt.later)
-		if _, err := z.undo(number, "force"); err != nil || z.content() != tt.want {
-			t.Errorf("%s: %v\n got %s\nwant %s", tt.rule, err, z.content(), tt.want)
-		}
+		_, err := z.undo(number, "force")
+		require.NoError(t, err, tt.rule)
+		assert.Equal(t, tt.want, z.content(), tt.rule)
 	}
 }
 
@@ -408,12 +409,11 @@ func TestUndoNeedsForceForOtherOwners(t *testing.T) {
 		z := newSharedZone(t)
 		z.run("add "+a1+"; owner=git", change)
 		number := z.history()[0].Change
-		if _, err := z.undo(number, ""); err == nil || !strings.Contains(err.Error(), `belongs to "git"`) {
-			t.Errorf("%s: undo returned %v, want an error that names the owner git", change, err)
-		}
-		if _, err := z.undo(number, "owner=git"); err != nil || z.content() != www1+" git" {
-			t.Errorf("%s, as the owner: %v, %s", change, err, z.content())
-		}
+		_, err := z.undo(number, "")
+		assert.ErrorContains(t, err, `belongs to "git"`, "%s: undo returned %v, want an error that names the owner git", change, err)
+		_, err = z.undo(number, "owner=git")
+		require.NoError(t, err, "%s, as the owner", change)
+		assert.Equal(t, www1+" git", z.content(), "%s, as the owner", change)
 	}
 }
 
@@ -466,9 +466,8 @@ func (z *sharedZone) load(count int) {
 		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
 	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.OverrideAllOp())
-	if res := z.apply(c); res.Status != record.OK {
-		z.t.Fatalf("the load failed: %s", res.Reason)
-	}
+	res := z.apply(c)
+	require.Equal(z.t, record.OK, res.Status, "the load failed: %s", res.Reason)
 }
 
 func TestUndoOfLargeLoadKeepsLaterChanges(t *testing.T) {
@@ -499,9 +498,9 @@ func TestUndoOfLoadThatRemovesThousandsOfOwnedRecords(t *testing.T) {
 	}
 	before := z.content()
 	z.load(1)
-	if _, err := z.undo(z.history()[0].Change, "force"); err != nil || z.content() != before {
-		t.Errorf("the records differ: %v", err)
-	}
+	_, err := z.undo(z.history()[0].Change, "force")
+	require.NoError(t, err, "the records differ")
+	assert.Equal(t, before, z.content(), "the records differ")
 }
 
 func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
@@ -511,9 +510,9 @@ func TestUndoOfLargeLoadGeneratesCurrentAddresses(t *testing.T) {
 	z.load(200)
 	load := z.history()[0].Change
 	z.Must(record.Observe("192.0.2.7", nil, &record.Observation{State: record.Down, By: "check"}))
-	if _, err := z.undo(load, "force"); err != nil || z.content() != "www 60 192.0.2.7 192.0.2.8, www 60 192.0.2.8" {
-		t.Errorf("undo: error %v, content %s; want both addresses in the pool, and only 192.0.2.8 served", err, z.content())
-	}
+	_, err := z.undo(load, "force")
+	require.NoError(t, err, "undo")
+	assert.Equal(t, "www 60 192.0.2.7 192.0.2.8, www 60 192.0.2.8", z.content(), "undo")
 }
 
 func TestRollbackAcrossUpgradeKeepsOwnersOfRecordsThatExistAgain(t *testing.T) {
@@ -524,9 +523,9 @@ func TestRollbackAcrossUpgradeKeepsOwnersOfRecordsThatExistAgain(t *testing.T) {
 		z.run("remove " + a1 + "; force")
 		z.RaiseLevel(record.AttributesLevel)
 		z.run("add "+a1+"; "+options, "add x 60 TXT x")
-		if _, err := z.rollback(serial, "force"); err != nil || z.content() != www1+ownership {
-			t.Errorf("%s: %v, got %s", options, err, z.content())
-		}
+		_, err := z.rollback(serial, "force")
+		require.NoError(t, err, options)
+		assert.Equal(t, www1+ownership, z.content(), options)
 	}
 }
 
@@ -538,9 +537,9 @@ func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
 	z.Must(record.Op{Kind: record.OpZoneDelete, Owner: z.apex})
 	z.load(1)
 	z.run("add " + a2 + "; owner=dhcp")
-	if _, err := z.rollback(serial, "force"); err != nil || z.content() != before {
-		t.Errorf("%v\n got %s\nwant %s", err, z.content(), before)
-	}
+	_, err := z.rollback(serial, "force")
+	require.NoError(t, err)
+	assert.Equal(t, before, z.content())
 }
 
 func TestUndoRemovesDisabledAddressThatAPoolGenerates(t *testing.T) {
@@ -548,9 +547,9 @@ func TestUndoRemovesDisabledAddressThatAPoolGenerates(t *testing.T) {
 	z.run("disable " + a1)
 	change := z.history()[0].Change
 	z.run("set www 60 POOL 192.0.2.1")
-	if _, err := z.undo(change, ""); err != nil || z.content() != www1+", "+www1 {
-		t.Errorf("%v\n got %s\nwant the pool and its address", err, z.content())
-	}
+	_, err := z.undo(change, "")
+	require.NoError(t, err)
+	assert.Equal(t, www1+", "+www1, z.content())
 }
 
 func TestRollbackRestoresNoCommentWithoutItsPool(t *testing.T) {
@@ -558,9 +557,9 @@ func TestRollbackRestoresNoCommentWithoutItsPool(t *testing.T) {
 	z.run("set www 60 POOL 192.0.2.1; owner=git", "comment www rack 7")
 	serial := z.history()[0].To
 	z.run("remove www 60 POOL 192.0.2.1; owner=git")
-	if _, err := z.rollback(serial, ""); err != nil || z.content() != "" {
-		t.Errorf("%v: got %s, want nothing", err, z.content())
-	}
+	_, err := z.rollback(serial, "")
+	require.NoError(t, err)
+	assert.Empty(t, z.content())
 }
 
 func TestUndoRestoresNoCommentWithoutItsPool(t *testing.T) {
@@ -568,9 +567,9 @@ func TestUndoRestoresNoCommentWithoutItsPool(t *testing.T) {
 	z.run("set www 60 POOL 192.0.2.1; lease=5", "comment www rack 7", "remove www 60 POOL 192.0.2.1")
 	change := z.history()[0].Change
 	z.run("wait")
-	if _, err := z.undo(change, ""); err != nil || z.content() != "" {
-		t.Errorf("%v: got %s, want nothing", err, z.content())
-	}
+	_, err := z.undo(change, "")
+	require.NoError(t, err)
+	assert.Empty(t, z.content())
 }
 
 func TestUndoRestoresTheCommentThatWentWithTheLastRecordOfAView(t *testing.T) {
@@ -586,13 +585,12 @@ func TestUndoRestoresTheCommentThatWentWithTheLastRecordOfAView(t *testing.T) {
 	z.apply(record.Change{Ops: []record.Op{comment}})
 	want := z.content()
 	for _, number := range []uint64{change(record.OpAdd, "10.0.0.2"), change(record.OpRemove, "10.0.0.1")} {
-		if _, err := z.undo(number, ""); err != nil {
-			t.Fatal(err)
-		}
+		_, err := z.undo(number, "")
+		require.NoError(t, err)
 	}
-	if got := z.content(); got != want || !strings.Contains(got, "rack 7") {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	got := z.content()
+	assert.Equal(t, want, got)
+	assert.Contains(t, got, "rack 7")
 }
 
 func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
@@ -602,9 +600,9 @@ func TestRollbackKeepsTheCommentOfAPoolThatStays(t *testing.T) {
 	z.run("set www 60 POOL 192.0.2.1; owner=git", "comment www rack 7")
 	want := z.content()
 	z.run("add y 60 TXT y")
-	if _, err := z.rollback(serial, ""); err != nil || z.content() != want {
-		t.Errorf("%v\n got %s\nwant %s", err, z.content(), want)
-	}
+	_, err := z.rollback(serial, "")
+	require.NoError(t, err)
+	assert.Equal(t, want, z.content())
 }
 
 func TestLoadOwnsAddressThatReplacesAPool(t *testing.T) {
@@ -618,9 +616,7 @@ func TestLoadOwnsAddressThatReplacesAPool(t *testing.T) {
 	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id})
 	c.SetWriter(record.Writer{ID: "git"})
 	res := z.apply(c)
-	if z.content() != www1+" git" {
-		t.Errorf("%v %s: got %s, want a record of git", res.Status, res.Reason, z.content())
-	}
+	assert.Equal(t, www1+" git", z.content(), "%v %s", res.Status, res.Reason)
 }
 
 func TestAttributesFollowTheirRecords(t *testing.T) {
@@ -659,9 +655,7 @@ func TestAttributesFollowTheirRecords(t *testing.T) {
 	} {
 		z := newSharedZone(t)
 		z.run(tt.changes...)
-		if z.content() != tt.want {
-			t.Errorf("%s:\n got %s\nwant %s", tt.rule, z.content(), tt.want)
-		}
+		assert.Equal(t, tt.want, z.content(), tt.rule)
 	}
 }
 
@@ -704,9 +698,7 @@ func TestRestoreIsRefusedAfterConcurrentChangeOfItsNames(t *testing.T) {
 			z.run(concurrent)
 			return r.UndoChange(&c)
 		})
-		if (err != nil) != refused {
-			t.Errorf("%s: the restore returned %v, want a refusal: %t", concurrent, err, refused)
-		}
+		assert.Equal(t, refused, err != nil, "%s: the restore returned %v, want a refusal: %t", concurrent, err, refused)
 	}
 }
 
@@ -765,8 +757,6 @@ func TestChangeWithoutSerialIsFoundByIndexAndAuthor(t *testing.T) {
 		for _, e := range history.AppliedAttributeEntries(v, index, author) {
 			got += e.Attributes[len(e.Attributes)-1].Comment
 		}
-		if got != want {
-			t.Errorf("change of %s: comment %q, want %q", author, got, want)
-		}
+		assert.Equal(t, want, got, "change of %s: comment %q, want %q", author, got, want)
 	}
 }

@@ -2,7 +2,6 @@ package history_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,9 +28,7 @@ func TestServedAndDisabledRecordsHaveOneTTL(t *testing.T) {
 	} {
 		z := newSharedZone(t)
 		z.run(tt.changes...)
-		if z.content() != tt.want {
-			t.Errorf("%s:\n got %s\nwant %s", tt.rule, z.content(), tt.want)
-		}
+		assert.Equal(t, tt.want, z.content(), tt.rule)
 	}
 }
 
@@ -71,9 +68,7 @@ func TestLimitedWriterIsToldThatItsTTLIsIgnored(t *testing.T) {
 	for _, other := range []string{"add " + a2, "disable " + a2} {
 		z := newSharedZone(t)
 		z.run("add "+a1+"; limited", other)
-		if res := z.apply(z.change("set " + short1 + "; limited")); !strings.Contains(res.Reason, "keeps its TTL of 60") {
-			t.Errorf(`%s: got %v %q, want "keeps its TTL of 60"`, other, res.Status, res.Reason)
-		}
+		assert.Contains(t, z.apply(z.change("set "+short1+"; limited")).Reason, "keeps its TTL of 60", other)
 	}
 }
 
@@ -82,14 +77,11 @@ func TestRollbackRestoresLongerLeaseOfRecordThatWasAddedAgain(t *testing.T) {
 	z.run("add " + a1 + "; lease=999")
 	serial := z.history()[0].To
 	z.run("remove "+a1, "add "+a1+"; lease=5")
-	if _, err := z.rollback(serial, ""); err != nil {
-		t.Fatal(err)
-	}
+	_, err := z.rollback(serial, "")
+	require.NoError(t, err)
 	z.run("wait")
 	z.apply(z.change("expire www"))
-	if z.content() != www1+" leased" {
-		t.Errorf("got %q, want the record with its earlier lease", z.content())
-	}
+	assert.Equal(t, www1+" leased", z.content())
 }
 
 func TestUndoRestoresNoTTLOfAnUndoneChange(t *testing.T) {
@@ -109,13 +101,11 @@ func TestUndoRestoresNoTTLOfAnUndoneChange(t *testing.T) {
 			numbers = append(numbers, z.history()[0].Change)
 		}
 		for _, number := range numbers { // oldest first
-			if plan, err := z.undo(number, ""); err != nil || len(plan.NotUndone) > 0 {
-				t.Errorf("%q: %v, not undone: %q", changes, err, plan.NotUndone)
-			}
+			plan, err := z.undo(number, "")
+			require.NoError(t, err, "%q", changes)
+			assert.Empty(t, plan.NotUndone, "%q", changes)
 		}
-		if z.content() != www1 {
-			t.Errorf("%q: got %s, want %s", changes, z.content(), www1)
-		}
+		assert.Equal(t, www1, z.content(), "%q", changes)
 	}
 }
 
@@ -135,9 +125,8 @@ func TestShortenedLeaseIsRestored(t *testing.T) {
 		}
 		z.run("wait")
 		z.apply(z.change("expire www"))
-		if err != nil || z.content() != want {
-			t.Errorf("rollback %t: %v, got %s, want %s", rollback, err, z.content(), want)
-		}
+		require.NoError(t, err, "rollback %t", rollback)
+		assert.Equal(t, want, z.content(), "rollback %t", rollback)
 	}
 }
 
@@ -148,17 +137,14 @@ func TestRecordThatWasAddedAgainIsAConflict(t *testing.T) {
 		z.run(c)
 		numbers = append(numbers, z.history()[0].Change)
 	}
-	if _, err := z.undo(numbers[0], ""); err == nil || z.content() != www1 {
-		t.Fatalf("the later record was removed: %v, %s", err, z.content())
-	}
+	_, err := z.undo(numbers[0], "")
+	require.Error(t, err, "the later record was removed")
+	require.Equal(t, www1, z.content(), "the later record was removed")
 	for _, number := range slices.Backward(numbers) {
-		if _, err := z.undo(number, ""); err != nil {
-			t.Fatalf("in reverse order: %v", err)
-		}
+		_, err := z.undo(number, "")
+		require.NoError(t, err, "in reverse order")
 	}
-	if z.content() != "" {
-		t.Errorf("in reverse order: %s", z.content())
-	}
+	assert.Empty(t, z.content(), "in reverse order")
 }
 
 func TestUndoRestoresCommentsThatWentWithALease(t *testing.T) {
@@ -169,9 +155,9 @@ func TestUndoRestoresCommentsThatWentWithALease(t *testing.T) {
 	z.run("wait")
 	z.apply(z.change("expire www"))
 	z.run("add " + a3)
-	if _, err := z.undo(change, ""); err != nil || z.content() != "#a, "+www1+", "+www3 {
-		t.Errorf("undo: error %v, content %s; want the comment and both records", err, z.content())
-	}
+	_, err := z.undo(change, "")
+	require.NoError(t, err, "undo")
+	assert.Equal(t, "#a, "+www1+", "+www3, z.content(), "undo")
 }
 
 func TestRecordThatIsBackWithOtherAttributesIsReported(t *testing.T) {

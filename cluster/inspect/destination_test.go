@@ -122,9 +122,7 @@ func TestServersWithoutTheKeysOfTheDSAreWrong(t *testing.T) {
 
 		got := DelegationCheck{Status: StatusOK}
 		in.findDestination(t.Context(), child, []parent.Delegation{delegation}).amend(apex, &got)
-		if got.Status != want {
-			t.Errorf("%d DS records: got %+v, want %s", len(trusted), got, want)
-		}
+		assert.Equal(t, want, got.Status, "%d DS records: got %+v", len(trusted), got)
 	}
 }
 
@@ -145,9 +143,9 @@ func TestAnswerFromTheZoneItselfConfirmsNoDelegation(t *testing.T) {
 			servers: map[string][]netip.Addr{"ns.z.test.": {netip.MustParseAddr("192.0.2.1")}},
 		}
 
-		if got, err := in.VerifyDelegation(t.Context(), child); err != nil || got.Status != want {
-			t.Errorf("got %v, %v; want %s", got, err, want)
-		}
+		got, err := in.VerifyDelegation(t.Context(), child)
+		require.NoError(t, err)
+		assert.Equal(t, want, got.Status)
 	}
 }
 
@@ -164,8 +162,7 @@ func TestDSOfKeyThatDoesNotSignIsWrong(t *testing.T) {
 	zone, _ := view.FindZone(apex)
 
 	for want, key := range map[string][]byte{parent.DSMatches: active, parent.DSWrong: idle} {
-		if got, _ := ReadChildZone(view, zone).classifyDS([][]byte{dnssec.DS(apex, key, dnssec.DigestSHA256)}); got != want {
-			t.Errorf("key %d: got %s, want %s", dnssec.KeyTag(key), got, want)
-		}
+		got, _ := ReadChildZone(view, zone).classifyDS([][]byte{dnssec.DS(apex, key, dnssec.DigestSHA256)})
+		assert.Equal(t, want, got)
 	}
 }

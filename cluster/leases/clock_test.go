@@ -2,7 +2,6 @@ package leases
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -58,9 +57,9 @@ func TestUpperBoundIncludesDurationOfComparison(t *testing.T) {
 	cmp := comparison(0, 0, 0)
 	cmp.End = cmp.Begin.Add(time.Second)
 	c.Observe(cmp)
-	if r := c.last.Load(); !r.Earliest.Equal(cmp.Clocks[0]) || r.Latest.Sub(r.Earliest) != time.Second {
-		t.Errorf("got %+v", r)
-	}
+	r := c.last.Load()
+	assert.WithinDuration(t, cmp.Clocks[0], r.Earliest, 0)
+	assert.Equal(t, time.Second, r.Latest.Sub(r.Earliest))
 }
 
 func TestDisputedComparisonIsRepeated(t *testing.T) {
@@ -68,9 +67,9 @@ func TestDisputedComparisonIsRepeated(t *testing.T) {
 	c = NewClock(func(context.Context) { c.Observe(comparison(time.Hour, 0, 0)) })
 	c.Observe(comparison(time.Hour, 0))
 	c.last.Load().local = time.Now().Add(-disputedLifetime)
-	if now, err := c.Now(t.Context()); err != nil || !now.Earliest.Equal(now.Latest) {
-		t.Errorf("got %+v, %v", now, err)
-	}
+	now, err := c.Now(t.Context())
+	require.NoError(t, err)
+	assert.WithinDuration(t, now.Earliest, now.Latest, 0)
 }
 
 func TestOnlySoleVoterTrustsItsOwnClock(t *testing.T) {
@@ -82,31 +81,28 @@ func TestOnlySoleVoterTrustsItsOwnClock(t *testing.T) {
 		c.Observe(cmp)
 	})
 	changes := make([]record.Change, 2)
-	if _, err := c.Start(t.Context(), changes, 0); err != nil {
-		t.Errorf("changes without leases: %v", err)
-	}
+	_, err := c.Start(t.Context(), changes, 0)
+	assert.NoError(t, err, "changes without leases")
 	changes[1].SetWriter(record.Writer{Lease: 60})
-	if _, err := c.Start(t.Context(), changes, 50*time.Millisecond); !errors.Is(err, ErrTimeUnknown) {
-		t.Errorf("without other nodes: %v", err)
-	}
+	_, err = c.Start(t.Context(), changes, 50*time.Millisecond)
+	assert.ErrorIs(t, err, ErrTimeUnknown, "without other nodes")
 	soleVoter = true
 	before := time.Now().Add(time.Hour)
 	started, err := c.Start(t.Context(), changes, time.Minute)
-	if w, _ := started[1].Writer(); err != nil || time.Unix(w.Start, 0).Before(before) {
-		t.Errorf("sole voter: %+v, %v", w, err)
-	}
-	if w, _ := changes[1].Writer(); w.Start != 0 || len(started[0].Ops) != 0 {
-		t.Error("Start modified its argument, or a change without a lease")
-	}
+	require.NoError(t, err)
+	writer, _ := started[1].Writer()
+	assert.False(t, time.Unix(writer.Start, 0).Before(before), "sole voter: %+v", writer)
+	w, _ := changes[1].Writer()
+	assert.Zero(t, w.Start)
+	assert.Empty(t, started[0].Ops)
 }
 
 const wrongBy = 40 * 24 * time.Hour
 
 func wantOffset(t *testing.T, c *Clock, want time.Duration) {
 	t.Helper()
-	if got := time.Until(c.Time()); (got - want).Abs() > time.Hour {
-		t.Errorf("the offset is %v, want %v", got, want)
-	}
+	got := time.Until(c.Time())
+	assert.LessOrEqual(t, (got - want).Abs(), time.Hour)
 }
 
 func TestTimeFollowsTheMajority(t *testing.T) {

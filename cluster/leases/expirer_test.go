@@ -64,9 +64,8 @@ func (f *fixture) lease(prefix string, n int, d time.Duration) record.Name {
 		c.Ops = append(c.Ops, storetest.Add(f.t, fmt.Sprintf("%s%d.zone.test. 60 A 192.0.2.1", prefix, i))...)
 	}
 	c.SetWriter(record.Writer{Lease: 1, Start: time.Now().Add(d).Unix() - 1})
-	if res := f.store.Apply(c)[0]; res.Status != record.OK {
-		f.t.Fatalf("adding the leased records returned %+v, want OK", res)
-	}
+	res := f.store.Apply(c)[0]
+	require.Equal(f.t, record.OK, res.Status, "adding the leased records returned %+v, want OK", res)
 	return c.Ops[0].Owner
 }
 
@@ -93,17 +92,17 @@ func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
 	f.refuse = f.lease("old", 10, -time.Hour)
 	f.drain()
 	f.drain()
-	if got := f.Stats(); got.Leased != 1 || f.proposals != 2 {
-		t.Fatalf("got %+v after %d proposals", got, f.proposals)
-	}
+	got := f.Stats()
+	require.Equal(t, 1, got.Leased)
+	require.Equal(t, 2, f.proposals)
 	f.refuse = ""
 	for set := range f.refused {
 		f.refused[set] = time.Now()
 	}
 	f.drain()
-	if got := f.Stats(); got.Leased != 0 || len(f.refused) != 0 {
-		t.Errorf("after the delay: got %+v, refused %v", got, f.refused)
-	}
+	got = f.Stats()
+	assert.Zero(t, got.Leased, "after the delay")
+	assert.Empty(t, f.refused, "after the delay")
 }
 
 func TestGracePeriodSurvivesElections(t *testing.T) {
@@ -148,9 +147,7 @@ func TestOutageDoesNotShortenGracePeriod(t *testing.T) {
 	f.store.Must(GraceOp(time.Now().Add(MaxGrace)))
 	f.elect(time.Now().Add(-time.Minute))
 	f.step(t.Context())
-	if f.proposals != 0 {
-		t.Errorf("%d proposals, grace period until %v", f.proposals, f.grace().end)
-	}
+	assert.Zero(t, f.proposals)
 }
 
 func TestRemovalLosesRaceWithGracePeriod(t *testing.T) {
@@ -169,9 +166,7 @@ func TestGracePeriodOfWrongClockIsIgnored(t *testing.T) {
 	f.lease("old", 1, -time.Hour)
 	f.store.Must(GraceOp(time.Now().Add(40 * 24 * time.Hour)))
 	f.step(t.Context())
-	if f.Stats().Leased != 0 {
-		t.Error("the lease did not end")
-	}
+	assert.Zero(t, f.Stats().Leased, "the lease did not end")
 }
 
 func TestGracePeriodLastsAsLongAsOutage(t *testing.T) {
@@ -180,8 +175,6 @@ func TestGracePeriodLastsAsLongAsOutage(t *testing.T) {
 		g := outages{lastContact: now.Add(-outage)}
 		g.recordContact(now)
 		g.recordContact(now.Add(time.Second))
-		if got := max(g.graceEnd.Sub(now), 0); got != want {
-			t.Errorf("outage of %v: got %v, want %v", outage, got, want)
-		}
+		assert.Equal(t, want, max(g.graceEnd.Sub(now), 0), "outage of %v", outage)
 	}
 }

@@ -2,7 +2,7 @@ package monitor
 
 import (
 	"fmt"
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 
@@ -34,9 +34,8 @@ func TestProblemsNameTheirPools(t *testing.T) {
 			c.Affected.Standby.AddIf(true, Affected{Zone: "a.test.", Name: fmt.Sprintf("p%d.a.test.", i)})
 		}
 		got := problemsOfLeader(NodeStatus{Conditions: c})
-		if len(got) != tt.problems || !strings.HasPrefix(got[len(got)-1].Cause, tt.last) {
-			t.Errorf("%d named pools: got %+v", tt.named, got)
-		}
+		require.Len(t, got, tt.problems, "%d named pools", tt.named)
+		assert.Regexp(t, "^"+regexp.QuoteMeta(tt.last), got[len(got)-1].Cause, "%d named pools", tt.named)
 	}
 }
 

@@ -7,15 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 // findInFile returns the matches of a pattern in a file of the repository.
 func findInFile(t *testing.T, path, pattern string) [][]string {
 	t.Helper()
 	text, err := os.ReadFile("../../" + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return regexp.MustCompile(pattern).FindAllStringSubmatch(string(text), -1)
 }
 
@@ -24,14 +23,10 @@ func TestManualHasEveryCodeWithItsSeverity(t *testing.T) {
 	documented := map[string]Severity{}
 	for _, m := range findInFile(t, "docs/problems.md", `(?m)^### (.+)\n\n(?:\*\*(\w+)\.\*\*)?`) {
 		documented[m[1]] = Severity(strings.ToLower(m[2]))
-		if _, ok := severities[m[1]]; !ok {
-			t.Errorf("docs/problems.md has the unknown code %s", m[1])
-		}
+		assert.Contains(t, severities, m[1], "docs/problems.md has an unknown code")
 	}
 	for code, severity := range Codes() {
-		if documented[code] != severity {
-			t.Errorf("docs/problems.md needs an entry \"### %s\" that starts with the severity %s", code, severity)
-		}
+		assert.Equal(t, severity, documented[code], "docs/problems.md needs an entry \"### %s\" that starts with the severity", code)
 	}
 }
 

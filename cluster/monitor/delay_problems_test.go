@@ -27,9 +27,7 @@ func TestLastingDelaysNameTheNode(t *testing.T) {
 		for _, p := range l {
 			got += p.Code + " at " + p.Node
 		}
-		if got != want {
-			t.Errorf("%+v: %q, want %q", delays, got, want)
-		}
+		assert.Equal(t, want, got, "%+v", delays)
 	}
 }
 

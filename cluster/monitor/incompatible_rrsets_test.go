@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -79,9 +78,8 @@ func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
 		s.Must(op)
 		var scanner compatibilityScanner
 		scanner.scan(s.View(), func() bool { return false })
-		if list, zones := scanner.results(); zones != i {
-			t.Errorf("with %d records, the scanner reports %v", i, list)
-		}
+		list, zones := scanner.results()
+		assert.Equal(t, i, zones, "with %d records, the scanner reports %v", i, list)
 	}
 }
 
@@ -91,8 +89,7 @@ func TestAdviceForIncompatibleRRset(t *testing.T) {
 		var n NodeStatus
 		n.Unfit = []IncompatibleRRset{{Zone: "q.test.", Owner: "q.test.", Type: rrType}}
 		problems.addTransfers(&n)
-		if len(problems) != 1 || !strings.Contains(problems[0].Next, want) {
-			t.Errorf("%s: got %+v, want the advice %q", rrType, problems, want)
-		}
+		require.Len(t, problems, 1, rrType)
+		assert.Contains(t, problems[0].Next, want, rrType)
 	}
 }

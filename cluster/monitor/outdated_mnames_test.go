@@ -2,10 +2,12 @@ package monitor
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -87,9 +89,8 @@ func TestOutdatedMNAMENamesAllMissingNodes(t *testing.T) {
 
 		var problems problemList
 		problems.addOutdatedMNAMEs(&NodeStatus{OutdatedMNAMEs: outdated})
-		if len(problems) != 1 || !strings.HasSuffix(problems[0].Cause, "lacks "+want) {
-			t.Errorf("got %v, want one problem that says that the MNAME lacks %s", problems, want)
-		}
+		require.Len(t, problems, 1)
+		assert.Regexp(t, regexp.QuoteMeta("lacks "+want)+"$", problems[0].Cause)
 	}
 }
 
@@ -108,8 +109,6 @@ func TestMNAMECommandIsAccepted(t *testing.T) {
 		for _, m := range new(MNAMEChecker).Check(view, nodes, nil, func(record.Name) bool { return true }) {
 			got += strings.TrimPrefix(m.Command, "eider zone mname a.test ")
 		}
-		if got != tt.want {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, got, tt.rule)
 	}
 }

@@ -73,9 +73,7 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 		{"one node was downgraded too late", 5, ""},
 	} {
 		st := ClusterStatus{Nodes: []NodeStatus{{ID: "0", Level: 5, ClusterLevel: tt.used}, {ID: "1", Level: 4, ClusterLevel: tt.used}}}
-		if got := strings.Join(UpgradeWarnings(st), "\n"); got != tt.want {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, strings.Join(UpgradeWarnings(st), "\n"), tt.rule)
 	}
 }
 
@@ -95,9 +93,7 @@ func TestOlderNodesAreNamedByTheirLevel(t *testing.T) {
 		{"later builds know their version", "v1.1.0-dev+0123456", 8, "v1.1.0-dev+0123456"},
 		{"an unreachable node has none", "", 0, ""},
 	} {
-		if got := cluster.ReleaseName(tt.reported, tt.level); got != tt.want {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, cluster.ReleaseName(tt.reported, tt.level), tt.rule)
 	}
 }
 
@@ -125,9 +121,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 		{"it is finished, and one node lags behind", u, nil, ""},
 	} {
 		st := ClusterStatus{Nodes: []NodeStatus{{ID: "0", Applied: 7, Upgrade: tt.lagging}, {ID: "1", Applied: 9, Upgrade: tt.current}}}
-		if got := strings.Join(UpgradeWarnings(st), "\n"); got != tt.want {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, strings.Join(UpgradeWarnings(st), "\n"), tt.rule)
 	}
 }
 
@@ -150,9 +144,7 @@ func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 6}, ""},
 	} {
 		got, _, _ := strings.Cut(strings.Join(UpgradeWarnings(ClusterStatus{Nodes: []NodeStatus{upgraded, tt.second}}), "\n"), "\n")
-		if got != tt.want {
-			t.Errorf("%s: %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, got, tt.rule)
 	}
 }
 
@@ -429,9 +421,7 @@ func TestEmptyPrimariesAreNotCountedAsSecondaries(t *testing.T) {
 	for _, p := range Problems(st, testTime) {
 		causes += p.Cause + "\n"
 	}
-	if !strings.Contains(causes, "never transferred, and return SERVFAIL: 1\n") {
-		t.Errorf("got %q, want one secondary zone", causes)
-	}
+	assert.Contains(t, causes, "never transferred, and return SERVFAIL: 1\n", "got %q, want one secondary zone", causes)
 }
 
 // The cluster refuses the old copy of a moved node for good, so a mere restart cannot keep its host.
@@ -450,5 +440,5 @@ func TestHostOfDuplicateIsKeptWithEmptyDataDirectory(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("got %+v, want a problem with the advice %q", l, want)
+	assert.Fail(t, "no problem has the advice", "got %+v, want %q", l, want)
 }

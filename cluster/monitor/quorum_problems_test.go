@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -28,9 +27,8 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 		{"only the leader has stopped", "2", []NodeStatus{stopped("0"), up("1"), up("2")}, codeNodeUnreachable},
 		{"the leader gets a status too late", "0", []NodeStatus{up("0"), silent("1"), stopped("2")}, codeNodeUnreachable},
 	} {
-		if got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now()); got[0].Code != tt.want.name {
-			t.Errorf("%s: the problems are %q, want %s first", tt.rule, Texts(got), tt.want.name)
-		}
+		got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now())
+		assert.Equal(t, tt.want.name, got[0].Code, "%s: the problems are %q, want %s first", tt.rule, Texts(got), tt.want.name)
 	}
 }
 
@@ -38,9 +36,8 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 	t.Parallel()
 	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: "follower", Term: 2, Voters: 1, NonVoters: 1}}
 	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, time.Now())[0]
-	if got.Code != codeNoQuorum.name || !strings.HasPrefix(got.Next, "all nodes are running") {
-		t.Errorf(`the first problem is %+v, want a lost quorum with "all nodes are running"`, got)
-	}
+	assert.Equal(t, codeNoQuorum.name, got.Code)
+	assert.Regexp(t, "^all nodes are running", got.Next)
 }
 
 func TestJoiningNodeDoesNotCallRunningPeerUnreachable(t *testing.T) {

@@ -18,9 +18,7 @@ func TestUnmatchableRuleIsAProblem(t *testing.T) {
 	isReported := func(p Problem) bool {
 		return p.Code == "rule_unmatchable" && strings.Contains(p.Next, "eider acl remove 7")
 	}
-	if !slices.ContainsFunc(problems, isReported) {
-		t.Errorf("got %+v", problems)
-	}
+	assert.True(t, slices.ContainsFunc(problems, isReported), "got %+v", problems)
 }
 
 func TestRuleThatMatchesAProxyIsOneProblem(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -52,14 +53,11 @@ func (s *findingSite) change(ctx context.Context, c record.Change) (applied, dry
 	changes := []record.Change{c}
 	ignore := func(diagnose.Finding, uint32) {}
 	preview, err := s.View().Preview(1)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	watch := diagnose.WatchChanges(ctx, store.ViewOfPreview(preview), changes)
 	results, err := preview.Propose(ctx, changes)
-	if err != nil || results[0].Status != record.OK {
-		s.t.Fatalf("the preview returned %+v, %v; want OK", results, err)
-	}
+	require.NoError(s.t, err)
+	require.Equal(s.t, record.OK, results[0].Status)
 	dry = watch.Report(ctx, store.ViewOfPreview(preview), results, ignore)[0]
 	watch = diagnose.WatchChanges(ctx, s.View(), changes)
 	results = s.Apply(c)
@@ -74,9 +72,7 @@ func (s *findingSite) health() (texts string) {
 	var l problemList
 	l.addFindings(&n)
 	for _, p := range l {
-		if severities[p.Code] != p.Severity {
-			s.t.Errorf("the code or the severity is not declared: %+v", p)
-		}
+		assert.Equal(s.t, p.Severity, severities[p.Code], "the code or the severity is not declared: %+v", p)
 		texts += p.Code + ": " + p.Text + "\n"
 	}
 	return texts
@@ -271,9 +267,8 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 
 func TestNewGlueIsNotHidden(t *testing.T) {
 	for _, line := range []string{"ns.kid.z.test. 60 AAAA 2001:db8::1", "other.kid.z.test. 60 AAAA 2001:db8::1"} {
-		if res, _ := newFindingSite(t).change(t.Context(), record.Change{Ops: storetest.Add(t, line)}); res.Reason != "" {
-			t.Errorf("%s: got the warning %q, want none", line, res.Reason)
-		}
+		res, _ := newFindingSite(t).change(t.Context(), record.Change{Ops: storetest.Add(t, line)})
+		assert.Empty(t, res.Reason, "%s: got the warning %q, want none", line, res.Reason)
 	}
 }
 
@@ -301,9 +296,7 @@ func TestSignaturesAgeWithoutAChange(t *testing.T) {
 		now := time.Now().AddDate(0, 0, tt.days)
 		list.examineDue(s.View(), now, func() bool { return false })
 		list.publish()
-		if got := fmt.Sprint(list.current(s.View(), now).First); !strings.Contains(got, tt.want) {
-			t.Errorf("after %d days: %s", tt.days, got)
-		}
+		assert.Contains(t, fmt.Sprint(list.current(s.View(), now).First), tt.want, "after %d days", tt.days)
 	}
 }
 

@@ -45,9 +45,7 @@ func (n storeNode) withToken(ctx context.Context) context.Context {
 func independentChanges(t *testing.T) []record.Change {
 	op := func(kind record.OpKind, name string, rrType record.Type, text string) record.Op {
 		rr, err := zonefile.ParseRR(name+" 60 IN "+rrType.String()+" "+text, zonefile.LineOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 	}
 	zone := func(name string, flags uint8) record.Op {

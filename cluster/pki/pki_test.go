@@ -56,9 +56,7 @@ func TestInvalidNameIsRejected(t *testing.T) {
 func TestNameOf(t *testing.T) {
 	uri := func(s string) *url.URL {
 		u, err := url.Parse(s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return u
 	}
 	for _, tt := range []struct {
@@ -73,9 +71,8 @@ func TestNameOf(t *testing.T) {
 		{"the same one twice", []*url.URL{uri("eider://a/node/1"), uri("eider://a/node/1")}, false},
 		{"with a fragment", []*url.URL{uri("eider://a/node/1#x")}, false},
 	} {
-		if n, err := NameOf(&x509.Certificate{URIs: tt.uris}); (err == nil) != tt.ok {
-			t.Errorf("%s: NameOf = %v, %v; want success: %t", tt.name, n, err, tt.ok)
-		}
+		n, err := NameOf(&x509.Certificate{URIs: tt.uris})
+		assert.Equal(t, tt.ok, err == nil, "%s: NameOf = %v, %v; want success: %t", tt.name, n, err, tt.ok)
 	}
 }
 
@@ -87,13 +84,11 @@ func FuzzParseName(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if n.String() != text || n.uri().String() != text {
-			t.Fatalf("%q is written %q and %q", text, n, n.uri())
-		}
+		require.Equal(t, text, n.String())
+		require.Equal(t, text, n.uri().String())
 		again, err := NameOf(&x509.Certificate{URIs: []*url.URL{n.uri()}})
-		if err != nil || again != n {
-			t.Fatalf("NameOf = %v, %v; want %v", again, err, n)
-		}
+		require.NoError(t, err)
+		require.Equal(t, n, again)
 	})
 }
 
@@ -153,9 +148,7 @@ func newTestFiles(t *testing.T) *testFiles {
 
 func (f *testFiles) must(err error) {
 	f.t.Helper()
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	require.NoError(f.t, err)
 }
 
 func (f *testFiles) ca(cas ...*CA) *CA {
@@ -390,9 +383,8 @@ func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
 	f.must(err)
 	issue(time.Hour)
 	k.poll()
-	if expires, _ := k.Expiry(); expires.Before(time.Now()) {
-		t.Errorf("the expired certificate is still in use: %s", k.LoadError())
-	}
+	expires, _ := k.Expiry()
+	assert.False(t, expires.Before(time.Now()), "the expired certificate is still in use: %s", k.LoadError())
 }
 
 func TestTransitionalCAIsTrustedOnlyOnRequestOrAsIssuer(t *testing.T) {
@@ -458,9 +450,8 @@ func TestEachStepOfARenewalLeavesAUsablePair(t *testing.T) {
 	f.issue(ca, self, time.Hour)
 	text, err := os.ReadFile(f.files.Key)
 	f.must(err)
-	if keys := bytes.Count(text, []byte("-----BEGIN")); keys != 1 {
-		t.Errorf("a complete renewal leaves %d keys", keys)
-	}
+	keys := bytes.Count(text, []byte("-----BEGIN"))
+	assert.Equal(t, 1, keys, "a complete renewal leaves %d keys", keys)
 }
 
 func TestCAKnowsItsCluster(t *testing.T) {

@@ -99,14 +99,12 @@ func TestPublicCertificateIsReloaded(t *testing.T) {
 	before := p.Expiry()
 	f.must(os.WriteFile(f.files.Cert, []byte("half a certif"), 0o600))
 	testenv.Until(f.t, "the failure is counted", func() bool { return p.FailedReloads() > 0 })
-	if pair, err := p.Get(nil); err != nil || !pair.Leaf.NotAfter.Equal(before) {
-		t.Errorf("with a partial file: %v, %v", pair, err)
-	}
+	pair, err := p.Get(nil)
+	require.NoError(t, err, "with a partial file")
+	assert.WithinDuration(t, before, pair.Leaf.NotAfter, 0, "with a partial file")
 	f.issue(ca, self, 20*24*time.Hour)
 	testenv.Until(f.t, "the renewed certificate is loaded", func() bool { return p.Expiry().After(before) })
-	if strings.Contains(f.log.String(), "expires soon") {
-		t.Error("warning about a new certificate")
-	}
+	assert.NotContains(t, f.log.String(), "expires soon", "warning about a new certificate")
 	f.issue(ca, self, 15*time.Minute) // backdated by an hour, so most of its lifetime has passed
 	testenv.Until(f.t, "the expiration is logged", func() bool { return strings.Contains(f.log.String(), "expires soon") })
 }

@@ -204,14 +204,12 @@ func FuzzFrame(f *testing.F) {
 	var b bytes.Buffer
 	w := bufio.NewWriter(&b)
 	request := frame{1, byte(status), []byte("x")}
-	if err := request.write(w); err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, request.write(w))
 	w.Flush()
 	f.Add(b.Bytes())
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if fr, err := readFrame(bufio.NewReader(bytes.NewReader(data)), maxRequest); err == nil && len(fr.payload) > len(data) {
-			t.Fatalf("%d bytes decoded to %d", len(data), len(fr.payload))
+		if fr, err := readFrame(bufio.NewReader(bytes.NewReader(data)), maxRequest); err == nil {
+			require.LessOrEqual(t, len(fr.payload), len(data), "%d bytes decoded to %d", len(data), len(fr.payload))
 		}
 	})
 }

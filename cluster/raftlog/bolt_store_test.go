@@ -66,8 +66,6 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 func TestEntriesOnWhichRaftPanicsAreDamaged(t *testing.T) {
 	t.Parallel()
 	for _, e := range []raft.Log{{Type: 64}, {Type: raft.LogAddPeerDeprecated}, {Type: raft.LogConfiguration, Data: []byte{0xc1}}} {
-		if VerifyEntry(&e) == nil {
-			t.Errorf("%+v is accepted", e)
-		}
+		assert.Error(t, VerifyEntry(&e), "%+v is accepted", e)
 	}
 }

@@ -31,9 +31,8 @@ func requireConsistentRing(t *testing.T, c *cachedLog, step int) {
 
 		// Assertions for each entry in each step would take seconds.
 		isInRange := c.oldest <= e.Index && e.Index < c.next
-		if !isInRange || e.Index%cacheEntries != uint64(i) {
-			t.Fatalf("step %d: position %d has entry %d; the cache covers %d to %d", step, i, e.Index, c.oldest, c.next-1)
-		}
+		require.True(t, isInRange, "step %d", step)
+		require.Equal(t, uint64(i), e.Index%cacheEntries, "step %d", step)
 	}
 
 	require.Equal(t, c.size, size, "step %d", step)

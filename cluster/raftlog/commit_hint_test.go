@@ -71,22 +71,17 @@ func TestHintOfReplacedLog(t *testing.T) {
 	h.file, err = os.Open(good.Name()) // read-only
 	require.NoError(t, err)
 	defer h.file.Close()
-	if err := h.Write(42); err == nil || h.Trouble() == nil {
-		t.Fatal("the write did not fail")
-	}
+	err = h.Write(42)
+	require.Error(t, err, "the write did not fail")
+	require.Error(t, h.Trouble(), "the write did not fail")
 	h.file = good
 	h.Begin(next)
-	if h.Trouble() != nil {
-		t.Errorf("unexpected error: %v", h.Trouble())
-	}
+	assert.NoError(t, h.Trouble(), "unexpected error")
 	h.Again()
-	if at := CommittedBefore(dir, next); at != 0 {
-		t.Errorf("index %d for a log without applied entries", at)
-	}
+	at := CommittedBefore(dir, next)
+	assert.Zero(t, at, "index %d for a log without applied entries", at)
 	require.NoError(t, h.Write(7))
-	if at := CommittedBefore(dir, next); at != 7 {
-		t.Errorf("index %d, want 7", at)
-	}
+	assert.EqualValues(t, 7, CommittedBefore(dir, next))
 }
 
 func TestLostHintIsWrittenAgain(t *testing.T) {
@@ -106,9 +101,9 @@ func TestLostHintIsWrittenAgain(t *testing.T) {
 		h.Repair()
 		repaired := CommittedBefore(dir, logID)
 		require.NoError(t, h.Write(8))
-		if next := CommittedBefore(dir, logID); repaired != 7 || next != 8 {
-			t.Errorf("%s: indexes %d and %d, want 7 and 8", name, repaired, next)
-		}
+		next := CommittedBefore(dir, logID)
+		assert.EqualValues(t, 7, repaired, name)
+		assert.EqualValues(t, 8, next, name)
 		require.NoError(t, h.Close())
 	}
 }

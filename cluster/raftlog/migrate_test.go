@@ -183,21 +183,18 @@ func TestFailedMigration(t *testing.T) {
 		fill(t, l, 1, 300)
 		l.meta = &failingMeta{1, l.bolt}
 		err := move[kind](l)
-		if err == nil || l.tolerateFailedMigration(err) != nil {
-			t.Fatalf("first attempt: %v", err)
-		}
-		if _, err := os.Lstat(filepath.Join(dir, SegmentsDir)); (err == nil) != (kind == config.LogWAL) {
-			t.Errorf("unused segments: %v", err)
-		}
+		require.Error(t, err, "first attempt")
+		require.NoError(t, l.tolerateFailedMigration(err), "first attempt")
+		_, err = os.Lstat(filepath.Join(dir, SegmentsDir))
+		assert.Equal(t, kind == config.LogWAL, err == nil, "unused segments")
 		fill(t, l, 301, 310)
 		crash(t, l)
 		l = openTestLogIn(t, dir, "", 0, 0)
 		checkEntries(t, l, 1, 310)
 
 		l.meta = &failingMeta{2, l.bolt}
-		if err := move[kind](l); !errors.Is(l.tolerateFailedMigration(err), errTagUncertain) {
-			t.Fatalf("the location of the entries must be uncertain: %v", err)
-		}
+		err = move[kind](l)
+		require.ErrorIs(t, l.tolerateFailedMigration(err), errTagUncertain, "the location of the entries must be uncertain")
 		crash(t, l)
 		l = openTestLogIn(t, dir, "", 0, 0)
 		checkEntries(t, l, 1, 310)
@@ -238,12 +235,9 @@ func TestIncompleteSegmentsAreRemoved(t *testing.T) {
 	for _, i := range []uint64{1, 2, 4} {
 		require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: i, Term: 1}))
 	}
-	if err := l.migrateToSegments(l.tag.id); err == nil {
-		t.Fatal("migrated a log with a gap")
-	}
+	require.Error(t, l.migrateToSegments(l.tag.id), "migrated a log with a gap")
 	for _, name := range []string{newSegmentsDir, SegmentsDir} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s exists (%v)", name, err)
-		}
+		_, err := os.Lstat(filepath.Join(dir, name))
+		assert.ErrorIs(t, err, fs.ErrNotExist, "%s exists (%v)", name, err)
 	}
 }

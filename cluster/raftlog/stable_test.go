@@ -3,7 +3,6 @@ package raftlog
 import (
 	"bytes"
 	"context"
-	"errors"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -21,12 +20,8 @@ func TestTermAndVoteWritesDuringShutdown(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		l.ctx = ctx
-		if err := l.SetUint64([]byte(KeyCurrentTerm), 5); err != nil {
-			t.Errorf("Raft panics on this error for a term: %v", err)
-		}
-		if err := l.Set([]byte("LastVoteCand"), []byte("x")); err == nil {
-			t.Error("reported a vote as stored that is not on disk")
-		}
+		assert.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 5), "Raft panics on this error for a term")
+		assert.Error(t, l.Set([]byte("LastVoteCand"), []byte("x")), "reported a vote as stored that is not on disk")
 	})
 }
 
@@ -43,9 +38,7 @@ func TestNoEntriesWithoutStoredTerm(t *testing.T) {
 	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 9)) // Raft would panic on an error
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
 	require.NoError(t, err)
-	if err := l.StoreLogs([]*raft.Log{{Index: 11, Term: 9, Data: data}}); !errors.Is(err, errTermNotStored) {
-		t.Errorf("got %v", err)
-	}
+	assert.ErrorIs(t, l.StoreLogs([]*raft.Log{{Index: 11, Term: 9, Data: data}}), errTermNotStored)
 }
 
 // A flipped bit in the term or vote could lead to a second vote. Values of older releases without a

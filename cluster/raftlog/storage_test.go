@@ -137,18 +137,17 @@ func TestFullDiskStopsAppends(t *testing.T) {
 		}
 		next += 16
 	}
-	if err == nil || !l.Degraded() {
-		t.Fatalf("appended %d entries (%v)", next-1, err)
-	}
+	require.Error(t, err)
+	require.True(t, l.Degraded())
 	select {
 	case <-l.Failed:
 	default:
-		t.Error("the error was not reported")
+		assert.Fail(t, "the error was not reported")
 	}
 	for range 2 { // immediately, and after reopening the log
-		if last, err := l.LastIndex(); last != next-1 || err != nil {
-			t.Fatalf("last entry %d, want %d (%v)", last, next-1, err)
-		}
+		last, err := l.LastIndex()
+		require.Equal(t, next-1, last)
+		require.NoError(t, err)
 		require.NoError(t, os.RemoveAll(obstacle))
 		require.NoError(t, store())
 		next += 16
@@ -181,13 +180,9 @@ func BenchmarkStoreLogs(b *testing.B) {
 	for _, kind := range []string{config.LogBolt, config.LogWAL} {
 		b.Run(fmt.Sprintf("store=%s", kind), func(b *testing.B) {
 			l, err := Open(b.Context(), Options{Dir: b.TempDir(), Kind: kind, StallAfter: stallAfter})
-			if err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, err)
 			defer l.Close()
-			if err := l.SetID(newID()); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, l.SetID(newID()))
 			e := &raft.Log{Index: 1, Term: 1, Data: bytes.Repeat([]byte{1}, 300)}
 			b.ReportAllocs()
 			for b.Loop() {

@@ -56,16 +56,12 @@ func openTestLogIn(t *testing.T, dir, kind string, keep, safe uint64) *Store {
 func fill(t *testing.T, l *Store, from, to uint64) {
 	t.Helper()
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var list []*raft.Log
 	for i := from; i <= to; i++ {
 		list = append(list, &raft.Log{Index: i, Term: 1, Data: data})
 	}
-	if err := l.StoreLogs(list); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.StoreLogs(list))
 }
 
 // The last entry of the checkpoint is known by its term and never sent to other nodes.

@@ -1,7 +1,6 @@
 package raftlog
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -19,9 +18,9 @@ func TestGapIsFound(t *testing.T) {
 	fill(t, l, 1, 10)
 	fill(t, l, 15, 20)
 	for after, want := range map[uint64]uint64{0: 11, 9: 11, 12: 13, 14: 0, 20: 0} {
-		if got, err := l.Gap(after); err != nil || got != want {
-			t.Errorf("after %d: missing %d, want %d (%v)", after, got, want, err)
-		}
+		got, err := l.Gap(after)
+		require.NoError(t, err, "after %d", after)
+		assert.Equal(t, want, got, "after %d", after)
 	}
 }
 
@@ -31,20 +30,13 @@ func TestDamagedEntryIsNotSent(t *testing.T) {
 		l := openTestLog(t, kind, 0, 0)
 		fill(t, l, 1, 3)
 		data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		data[len(data)-1] ^= 1
 		damaged := &raft.Log{Index: 4, Term: 1, Data: data}
-		if err := l.StoreLog(damaged); err != nil {
-			t.Fatal(err)
-		}
-		if at, err := l.Gap(0); !errors.Is(err, record.ErrEncoding) {
-			t.Errorf("the damage was not detected: %d, %v", at, err)
-		}
-		if err := CheckSendable(damaged); !errors.Is(err, record.ErrEncoding) {
-			t.Errorf("the entry is sendable: %v", err)
-		}
+		require.NoError(t, l.StoreLog(damaged))
+		at, err := l.Gap(0)
+		assert.ErrorIs(t, err, record.ErrEncoding, "the damage was not detected: %d", at)
+		assert.ErrorIs(t, CheckSendable(damaged), record.ErrEncoding, "the entry is sendable")
 	})
 }
 
@@ -55,16 +47,16 @@ func TestDropDamaged(t *testing.T) {
 	fill(t, l, 1, 10)
 	require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: []byte("rotten")}))
 	require.NoError(t, l.DropDamaged(3))
-	if first, err := l.FirstIndex(); first != 1 || err != nil {
-		t.Errorf("with an earlier checkpoint, the log starts at %d, %v", first, err)
-	}
+	first, err := l.FirstIndex()
+	assert.EqualValues(t, 1, first)
+	assert.NoError(t, err)
 	require.NoError(t, l.DropDamaged(6))
-	if first, err := l.FirstIndex(); first != 5 || err != nil {
-		t.Errorf("the log starts at %d, %v", first, err)
-	}
-	if at, err := l.Gap(4); at != 0 || err != nil {
-		t.Errorf("remaining entries: %d, %v", at, err)
-	}
+	first, err = l.FirstIndex()
+	assert.EqualValues(t, 5, first)
+	assert.NoError(t, err)
+	at, err := l.Gap(4)
+	assert.Zero(t, at, "remaining entries")
+	assert.NoError(t, err, "remaining entries")
 }
 
 // The term of an entry is only protected by the terms of its neighbors.
@@ -76,9 +68,8 @@ func TestDamagedTermIsFound(t *testing.T) {
 		for i, at := range []uint64{3, 3, term, 3} {
 			require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: uint64(i + 1), Term: at, Type: raft.LogNoop, AppendedAt: time.Unix(1, 0)}))
 		}
-		if at, err := l.Gap(0); err == nil {
-			t.Errorf("accepted term %d between entries with term 3: %d", term, at)
-		}
+		at, err := l.Gap(0)
+		assert.Error(t, err, "accepted term %d between entries with term 3: %d", term, at)
 	}
 }
 

@@ -1,7 +1,6 @@
 package raftlog
 
 import (
-	"errors"
 	"io/fs"
 	"syscall"
 	"testing"
@@ -18,17 +17,13 @@ func TestFailedAppendIsReported(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
 		l := openTestLog(t, kind, 0, 0)
 		l.Close()
-		if err := l.StoreLog(&raft.Log{Index: 1}); err == nil {
-			t.Fatal("appended to a closed log")
-		}
+		require.Error(t, l.StoreLog(&raft.Log{Index: 1}), "appended to a closed log")
 		select {
 		case <-l.Failed:
 		default:
-			t.Error("the error was not reported")
+			assert.Fail(t, "the error was not reported")
 		}
-		if !l.Degraded() {
-			t.Error("not degraded")
-		}
+		assert.True(t, l.Degraded(), "not degraded")
 	})
 }
 
@@ -60,12 +55,8 @@ func TestFullDiskIsReported(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
 		l := openTestLog(t, kind, 0, 0)
 		l.LogStore = newCachedLog(fullDiskLog{l.entries})
-		if err := l.StoreLog(&raft.Log{Index: 1, Term: 1}); !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("append: %v", err)
-		}
-		if err := <-l.Failed; !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("reported error: %v", err)
-		}
+		assert.ErrorIs(t, l.StoreLog(&raft.Log{Index: 1, Term: 1}), syscall.ENOSPC, "append")
+		assert.ErrorIs(t, <-l.Failed, syscall.ENOSPC, "reported error")
 	})
 }
 
@@ -107,17 +98,11 @@ func TestDeletionInBatchesAndStalledFile(t *testing.T) {
 			l.writeStart.Store(start)
 		}, func(low, high uint64) { maxBatch = max(maxBatch, high-low+1) }}
 		require.NoError(t, l.DeleteRange(1, 3*deleteBatch-10))
-		if maxBatch != deleteBatch {
-			t.Errorf("deleted %d entries at once", maxBatch)
-		}
+		assert.EqualValues(t, deleteBatch, maxBatch)
 		fill(t, l, 3*deleteBatch+1, 3*deleteBatch+1)
 		want := map[string]string{config.LogBolt: File, config.LogWAL: SegmentsDir}[kind]
-		if stalled != want {
-			t.Errorf("during a stalled append: %q, want %q", stalled, want)
-		}
+		assert.Equal(t, want, stalled, "during a stalled append")
 		require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 2))
-		if l.Target() != File {
-			t.Errorf("last write to %q", l.Target())
-		}
+		assert.Equal(t, File, l.Target())
 	})
 }

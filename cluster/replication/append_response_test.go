@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -111,9 +112,7 @@ func TestCommitIndexEndsWithTheMessage(t *testing.T) {
 			send(m)
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if f.commit != tt.want {
-				t.Errorf("commit index %d, want %d", f.commit, tt.want)
-			}
+			assert.Equal(t, tt.want, f.commit)
 		})
 	}
 }

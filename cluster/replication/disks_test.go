@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -119,12 +118,9 @@ func TestLateResponseOfAReplacedDiskDoesNotCount(t *testing.T) {
 			p := newDiskPair(t)
 			start := time.Now().Add(-time.Second)
 			p.isReplacedNext.Store(true)
-			if err := send(p.leader, p.address(1)); !errors.Is(err, errOtherDisk) {
-				t.Errorf("the library gets %v, want %v", err, errOtherDisk)
-			}
-			if p.leader.IsTermConfirmed(voters, 1, start) || p.leader.HasQuorumSince(voters, "a", start) {
-				t.Error("the response confirms a read, or extends the lease")
-			}
+			assert.ErrorIs(t, send(p.leader, p.address(1)), errOtherDisk)
+			assert.False(t, p.leader.IsTermConfirmed(voters, 1, start), "the response confirms a read")
+			assert.False(t, p.leader.HasQuorumSince(voters, "a", start), "the response extends the lease")
 		})
 	}
 }
@@ -133,9 +129,7 @@ func TestPipelineOfAReplacedDiskDoesNotCount(t *testing.T) {
 	p := newDiskPair(t)
 	require.NoError(t, messages["append"](p.leader, p.address(1))) // starts the pipeline
 	n := p.leader.Notifier
-	if !n.HasEntries("b", 1, 1) {
-		t.Fatal("the first acknowledgement does not count")
-	}
+	require.True(t, n.HasEntries("b", 1, 1), "the first acknowledgement does not count")
 	n.mu.Lock()
 	f := n.followers["b"]
 	stopped := f.pipeline.stopped
@@ -146,10 +140,9 @@ func TestPipelineOfAReplacedDiskDoesNotCount(t *testing.T) {
 	select {
 	case <-stopped:
 	case <-time.After(patience):
-		t.Fatal("the pipeline still runs")
+		require.FailNow(t, "the pipeline still runs")
 	}
 
-	if match := n.matchIndex("b"); match != 1 || n.HasEntries("b", 1, 1) {
-		t.Errorf("the acknowledgements of disk 1 count for disk 2, up to index %d", match)
-	}
+	assert.EqualValues(t, 1, n.matchIndex("b"))
+	assert.False(t, n.HasEntries("b", 1, 1), "the acknowledgements of disk 1 count for disk 2")
 }

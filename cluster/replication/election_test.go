@@ -77,9 +77,8 @@ func TestElectionLeavesNoGoroutine(t *testing.T) {
 				rpc.Respond(new(raft.TimeoutNowResponse), nil)
 			}()
 			require.NoError(t, trans.StartElection())
-			if after := stacks(); after != before {
-				t.Errorf("%d different stacks after an election, %d before", after, before)
-			}
+			after := stacks()
+			assert.Equal(t, before, after, "%d different stacks after an election, %d before", after, before)
 		})
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -34,9 +35,7 @@ func TestCandidatesAtOneAddressDiffer(t *testing.T) {
 		})
 		candidates[name] = true
 	}
-	if len(candidates) != 2 {
-		t.Errorf("Raft would store votes for %v", candidates)
-	}
+	assert.Len(t, candidates, 2, "Raft would store votes for %v", candidates)
 }
 
 func TestCandidatesWithOneIDDifferByTheirDisks(t *testing.T) {
@@ -50,9 +49,7 @@ func TestCandidatesWithOneIDDifferByTheirDisks(t *testing.T) {
 		})
 		candidates[name] = true
 	}
-	if len(candidates) != 2 {
-		t.Errorf("Raft would store votes for %v, want one for each of two disks", candidates)
-	}
+	assert.Len(t, candidates, 2, "Raft would store votes for %v, want one for each of two disks", candidates)
 }
 
 func TestNodeThatMayNotVoteTakesNoPartInPreVotes(t *testing.T) {
@@ -62,12 +59,8 @@ func TestNodeThatMayNotVoteTakesNoPartInPreVotes(t *testing.T) {
 
 	response := raft.RequestPreVoteResponse{Granted: true}
 	require.NoError(t, candidate.RequestPreVote("b", lagging.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &response))
-	if response.Granted {
-		t.Error("the node has granted a pre-vote")
-	}
+	assert.False(t, response.Granted, "the node has granted a pre-vote")
 
 	err := lagging.RequestPreVote("a", candidate.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &response)
-	if !errors.Is(err, refusal) {
-		t.Errorf("its own request has the result %v, want %v", err, refusal)
-	}
+	assert.ErrorIs(t, err, refusal, "its own request has the result %v, want %v", err, refusal)
 }

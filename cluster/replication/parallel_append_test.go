@@ -128,7 +128,7 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 					rpc.Respond(&resp, nil)
 					return len(rpc.Command.(*raft.AppendEntriesRequest).Entries)
 				case <-time.After(patience):
-					t.Fatal("received no message")
+					require.FailNow(t, "received no message")
 					return 0
 				}
 			}
@@ -200,7 +200,7 @@ func TestEntriesAreSentWhileTheLeaderWrites(t *testing.T) {
 
 			select {
 			case rpc := <-peer.Consumer():
-				t.Errorf("unexpected message: %+v", rpc.Command)
+				assert.Fail(t, "unexpected message", rpc.Command)
 			default:
 			}
 			assert.Equal(t, tt.sent, sent)

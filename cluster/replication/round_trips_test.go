@@ -12,21 +12,16 @@ import (
 // The shortest of the latest round trips is used, since the others include delays.
 func TestShortestRoundTrip(t *testing.T) {
 	var d RoundTrips
-	if got := d.Shortest("a"); got != 0 {
-		t.Errorf("round trip without measurements: %v", got)
-	}
+	assert.Zero(t, d.Shortest("a"), "round trip without measurements")
 	for _, took := range []time.Duration{900, 210, 200, 1400} {
 		d.add("a", took*time.Millisecond)
 	}
-	if got := d.Shortest("a"); got != 200*time.Millisecond {
-		t.Errorf("got %v, want 200 ms", got)
-	}
+	assert.Equal(t, 200*time.Millisecond, d.Shortest("a"))
 	for range roundTripSamples { // the route has changed
 		d.add("a", 300*time.Millisecond)
 	}
-	if got := d.Shortest("a"); got != 300*time.Millisecond {
-		t.Errorf("got %v after the change, want 300 ms", got)
-	}
+	got := d.Shortest("a")
+	assert.Equal(t, 300*time.Millisecond, got, "got %v after the change, want 300 ms", got)
 }
 
 func TestRoundTripToQuorum(t *testing.T) {
@@ -53,9 +48,7 @@ func TestRoundTripToQuorum(t *testing.T) {
 		{"two of four nodes", servers, "", 2 * time.Second},
 		{"two of the three remaining nodes", servers, "b", 3 * time.Second},
 	} {
-		if got := d.ToQuorum(tt.servers, "a", tt.without); got != tt.want {
-			t.Errorf("%s: %v, want %v", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, d.ToQuorum(tt.servers, "a", tt.without), tt.rule)
 	}
 }
 
@@ -87,7 +80,7 @@ func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
 		case rpc := <-distant.Consumer():
 			return rpc
 		case <-time.After(patience):
-			t.Fatal("received no heartbeat")
+			require.FailNow(t, "received no heartbeat")
 			return raft.RPC{}
 		}
 	}
@@ -97,7 +90,7 @@ func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
 	secondRPC := next() // the second heartbeat arrives although the first one was not answered
 	select {
 	case err := <-first:
-		t.Fatalf("returned without a response: %v", err)
+		require.FailNow(t, "returned without a response", err)
 	default:
 	}
 

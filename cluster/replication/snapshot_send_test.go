@@ -32,9 +32,7 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	got := make(chan []byte, 1)
 	go func() {
 		data, err := io.ReadAll(a)
-		if err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, err)
 		got <- data
 		a.resp.Success = true
 		close(a.done)
@@ -66,16 +64,14 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	failures := 0
 	for err := s.sendOnce(t.Context(), &resp); err != nil; err = s.sendOnce(t.Context(), &resp) {
 		failures++
-		if !errors.Is(err, errLost) || failures > size/minPieceSize {
-			t.Fatal(err)
-		}
+		require.ErrorIs(t, err, errLost)
+		require.LessOrEqual(t, failures, size/minPieceSize)
 	}
-	if !resp.Success || !bytes.Equal(<-got, original) {
-		t.Error("received a different snapshot")
-	}
-	if failures == 0 || sent.Load() > size+int64(failures*maxSendWindow*pieceSize/4) {
-		t.Errorf("sent %d bytes for a snapshot of %d bytes, with %d connections", sent.Load(), size, failures+1)
-	}
+	require.True(t, resp.Success)
+	isIntact := bytes.Equal(<-got, original)
+	assert.True(t, isIntact, "received a different snapshot")
+	assert.NotZero(t, failures)
+	assert.LessOrEqual(t, sent.Load(), size+int64(failures*maxSendWindow*pieceSize/4))
 }
 
 func TestFailedReadEndsTheTransferOfASnapshot(t *testing.T) {
@@ -97,9 +93,8 @@ func TestFailedReadEndsTheTransferOfASnapshot(t *testing.T) {
 					attempts.Add(1)
 					return make([]byte, 8), nil
 				case opPiece:
-					if offset := binary.BigEndian.Uint64(payload[17:]); !bytes.HasPrefix(original[offset:], payload[25:]) {
-						t.Errorf("the piece at offset %d has the data of another offset", offset)
-					}
+					offset := binary.BigEndian.Uint64(payload[17:])
+					assert.True(t, bytes.HasPrefix(original[offset:], payload[25:]), "the piece at offset %d has other data", offset)
 				}
 				return nil, nil
 			},
@@ -107,9 +102,8 @@ func TestFailedReadEndsTheTransferOfASnapshot(t *testing.T) {
 
 		args := &raft.InstallSnapshotRequest{Size: int64(len(original)), LastLogIndex: 1}
 		err := leader.sendSnapshot("b", "b", args, new(raft.InstallSnapshotResponse), data)
-		if !errors.Is(err, iotest.ErrTimeout) || attempts.Load() != 1 {
-			t.Errorf("error %v after %d attempts, want the error of the read after one", err, attempts.Load())
-		}
+		assert.ErrorIs(t, err, iotest.ErrTimeout)
+		assert.EqualValues(t, 1, attempts.Load())
 	})
 }
 
@@ -131,17 +125,13 @@ func TestSnapshotReceiverLimits(t *testing.T) {
 		{"beyond the end", 3*receiveWindow - 1, 2, errInvalidPiece},
 		{"outside the window", receiveWindow, 1, context.Canceled},
 	} {
-		if err := a.addPiece(ctx, tt.offset, make([]byte, tt.length)); !errors.Is(err, tt.want) {
-			t.Errorf("%s: addPiece = %v, want %v", tt.rule, err, tt.want)
-		}
+		err := a.addPiece(ctx, tt.offset, make([]byte, tt.length))
+		assert.ErrorIs(t, err, tt.want, "%s: addPiece = %v, want %v", tt.rule, err, tt.want)
 	}
-	if received := a.received(); received != 10 {
-		t.Errorf("received %d bytes, want 10", received)
-	}
+	assert.EqualValues(t, 10, a.received())
 	a.cancel(errOtherSnapshot)
-	if _, err := io.ReadAll(a); !errors.Is(err, errOtherSnapshot) {
-		t.Errorf("replaced by another snapshot: %v", err)
-	}
+	_, err := io.ReadAll(a)
+	assert.ErrorIs(t, err, errOtherSnapshot, "replaced by another snapshot")
 }
 
 // The window grows until the connection is saturated. Delays of single pieces have no effect.

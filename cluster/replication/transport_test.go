@@ -1,13 +1,13 @@
 package replication
 
 import (
-	"errors"
 	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/port"
@@ -91,27 +91,22 @@ func TestHeartbeatsUseMainLoop(t *testing.T) {
 	case rpc := <-b.Consumer():
 		rpc.Respond(&raft.AppendEntriesResponse{Term: 7, Success: true}, nil)
 	case <-fast:
-		t.Fatal("a heartbeat used the fast path")
+		require.FailNow(t, "a heartbeat used the fast path")
 	case <-time.After(patience):
-		t.Fatal("received no heartbeat")
+		require.FailNow(t, "received no heartbeat")
 	}
-	if err := <-answered; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-answered)
 }
 
 // The wrapper must implement the optional interfaces of Raft transports.
 func TestTransportKeepsOptionalInterfaces(t *testing.T) {
 	var trans raft.Transport = testTransport(t, "a")
-	if _, ok := trans.(raft.WithPreVote); !ok {
-		t.Error("no pre-vote: returning nodes would disturb the leader")
-	}
-	if _, ok := trans.(raft.WithClose); !ok {
-		t.Error("Close is not available")
-	}
-	if _, err := trans.AppendEntriesPipeline("b", "127.0.0.1:1"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
-		t.Errorf("pipelining is enabled: %v", err)
-	}
+	_, ok := trans.(raft.WithPreVote)
+	assert.True(t, ok, "no pre-vote: returning nodes would disturb the leader")
+	_, ok = trans.(raft.WithClose)
+	assert.True(t, ok, "Close is not available")
+	_, err := trans.AppendEntriesPipeline("b", "127.0.0.1:1")
+	assert.ErrorIs(t, err, raft.ErrPipelineReplicationNotSupported, "pipelining is enabled")
 }
 
 // A leader with a stalled disk must not send messages (hashicorp/raft issue 503).
@@ -120,11 +115,7 @@ func TestStalledLogSilencesTheLeader(t *testing.T) {
 	b := testTransport(t, "b")
 	a.Health = &fixedHealth{stalled: true}
 	err := a.AppendEntries("b", b.LocalAddr(), &raft.AppendEntriesRequest{}, new(raft.AppendEntriesResponse))
-	if !errors.Is(err, errStalled) {
-		t.Errorf("AppendEntries: %v", err)
-	}
+	assert.ErrorIs(t, err, errStalled, "AppendEntries")
 	err = a.RequestPreVote("b", b.LocalAddr(), &raft.RequestPreVoteRequest{}, new(raft.RequestPreVoteResponse))
-	if !errors.Is(err, errDegraded) {
-		t.Errorf("RequestPreVote: %v", err)
-	}
+	assert.ErrorIs(t, err, errDegraded, "RequestPreVote")
 }

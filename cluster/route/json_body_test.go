@@ -63,9 +63,7 @@ func TestMarshalText(t *testing.T) {
 		"Grüße": true, "\ufffd": true, `\ufffd`: true, `\\ufffd`: true, "Gr\xfc\xdfe": false, "\\\xfc": false, "\ufffd\xfc": false,
 	} {
 		b, err := MarshalValidUTF8(map[string]string{"a": text})
-		if (err == nil) != ok {
-			t.Errorf("MarshalValidUTF8(%q) = %s, %v; want success: %t", text, b, err, ok)
-		}
+		assert.Equal(t, ok, err == nil, "MarshalValidUTF8(%q) = %s, %v; want success: %t", text, b, err, ok)
 	}
 }
 
@@ -94,9 +92,8 @@ func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 		"a key":               map[string]int{latin1: 1},
 		"an access rule":      access.Rule{Zone: binaryName, Group: latin1},
 	} {
-		if b, err := MarshalValidUTF8(v); err == nil || !strings.Contains(err.Error(), `invalid UTF-8 after "Gr"`) {
-			t.Errorf("%s: got %s, %v; want an error about UTF-8", name, b, err)
-		}
+		b, err := MarshalValidUTF8(v)
+		assert.ErrorContains(t, err, `invalid UTF-8 after "Gr"`, "%s: got %s, %v; want an error about UTF-8", name, b, err)
 	}
 
 	for name, v := range map[string]any{
@@ -106,8 +103,7 @@ func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 		"bytes":                 []byte(latin1),
 		"a name in wire format": access.Rule{Zones: []record.Name{binaryName}},
 	} {
-		if _, err := MarshalValidUTF8(v); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
+		_, err := MarshalValidUTF8(v)
+		assert.NoError(t, err, name)
 	}
 }

@@ -160,19 +160,14 @@ func TestWithoutQuorum(t *testing.T) {
 		s.err = offline
 		n := open(t, s, always)
 		advance(5 * pollInterval)
-		if n.lastKeys() != (Keys{}) {
-			t.Error("keys were published without a quorum")
-		}
-		if _, err := n.Rotate(t.Context()); !errors.Is(err, offline) {
-			t.Errorf("Rotate: %v", err)
-		}
+		assert.Equal(t, Keys{}, n.lastKeys(), "keys were published without a quorum")
+		_, err := n.Rotate(t.Context())
+		assert.ErrorIs(t, err, offline, "Rotate")
 		s.mu.Lock()
 		s.err = nil
 		s.mu.Unlock()
 		advance(2 * pollInterval)
-		if n.lastKeys() == (Keys{}) {
-			t.Error("no keys after the quorum was restored")
-		}
+		assert.NotEqual(t, Keys{}, n.lastKeys(), "no keys after the quorum was restored")
 	})
 }
 
@@ -180,25 +175,21 @@ func TestRotate(t *testing.T) {
 	runTest(t, func(t *testing.T, s *testCluster) {
 		n := open(t, s, never)
 		other := open(t, s, never)
-		if res, err := n.Rotate(t.Context()); err != nil || res.Index == 0 {
-			t.Fatal("first rotation by hand:", err)
-		}
+		res, err := n.Rotate(t.Context())
+		require.NoError(t, err, "first rotation by hand")
+		require.NotZero(t, res.Index, "first rotation by hand")
 		first := n.lastKeys()
 		s.setBeforeApply(func() {
-			if _, err := other.Rotate(t.Context()); err != nil {
-				t.Error(err)
-			}
+			_, err := other.Rotate(t.Context())
+			assert.NoError(t, err)
 		})
-		if _, err := n.Rotate(t.Context()); err != nil {
-			t.Error("concurrent rotation:", err)
-		}
-		if third := n.lastKeys(); third.Previous != first.Next || third == other.lastKeys() {
-			t.Errorf("two rotations: %+v after %+v", third, first)
-		}
+		_, err = n.Rotate(t.Context())
+		assert.NoError(t, err, "concurrent rotation")
+		third := n.lastKeys()
+		assert.Equal(t, first.Next, third.Previous, "two rotations")
+		assert.NotEqual(t, other.lastKeys(), third, "two rotations")
 		advance(2 * pollInterval)
-		if n.lastKeys() != other.lastKeys() {
-			t.Error("the other node did not follow")
-		}
+		assert.Equal(t, other.lastKeys(), n.lastKeys(), "the other node did not follow")
 	})
 }
 
@@ -217,9 +208,7 @@ func TestRotationWithWrongClocks(t *testing.T) {
 			{now.Add(Period + time.Second), true},
 		} {
 			n := open(t, s, never)
-			if got := n.isDue(keys.encode(tt.at)); got != tt.due {
-				t.Errorf("keys from now%+v: due %v", tt.at.Sub(now), got)
-			}
+			assert.Equal(t, tt.due, n.isDue(keys.encode(tt.at)))
 		}
 	})
 }
@@ -231,12 +220,10 @@ func TestUnknownFormatIsKept(t *testing.T) {
 		s.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingCookies, Data: [][]byte{value}})
 		n := open(t, s, always)
 		advance(3 * pollInterval)
-		if n.lastKeys() != (Keys{}) || !bytes.Equal(s.setting(), value) {
-			t.Error("the setting was used or replaced")
-		}
-		if _, err := n.Rotate(t.Context()); !errors.Is(err, errUnknownFormat) {
-			t.Errorf("Rotate: %v", err)
-		}
+		assert.Zero(t, n.lastKeys(), "the setting was used")
+		assert.Equal(t, string(value), string(s.setting()), "the setting was replaced")
+		_, err := n.Rotate(t.Context())
+		assert.ErrorIs(t, err, errUnknownFormat, "Rotate")
 	})
 }
 
@@ -245,8 +232,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add(k.encode(time.Unix(5, 0)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		k, at, err := decode(b)
-		if err == nil && !bytes.Equal(k.encode(at), b) {
-			t.Fatalf("%x encodes as %x", b, k.encode(at))
+		if err == nil {
+			require.Equal(t, string(b), string(k.encode(at)))
 		}
 	})
 }

@@ -54,9 +54,9 @@ func TestWrongClockErasesNothing(t *testing.T) {
 	for i, now := range []time.Time{midnight, time.Unix(0, 0), midnight.AddDate(10, 0, 0), midnight} {
 		h.add(now, time.Second, answered(uint64(i)), answered(uint64(i+1)))
 	}
-	if list := h.intervals(Periods[0], midnight); len(list) != 1 || total(list) != 2 {
-		t.Errorf("got %+v", list)
-	}
+	list := h.intervals(Periods[0], midnight)
+	require.Len(t, list, 1)
+	assert.EqualValues(t, 2, total(list))
 }
 
 func TestStatisticsSurviveARestartAndADamagedFile(t *testing.T) {
@@ -85,8 +85,6 @@ func TestQuietNodesSaveRarely(t *testing.T) {
 		responses uint64
 		want      bool
 	}{{time.Minute, 1e6, false}, {5 * time.Minute, 1e6, true}, {59 * time.Minute, 100, false}, {time.Hour, 0, true}} {
-		if got := isSaveDue(tt.elapsed, tt.responses); got != tt.want {
-			t.Errorf("%d responses in %v: %v", tt.responses, tt.elapsed, got)
-		}
+		assert.Equal(t, tt.want, isSaveDue(tt.elapsed, tt.responses), "%d responses in %v", tt.responses, tt.elapsed)
 	}
 }

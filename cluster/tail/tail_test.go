@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,18 +31,14 @@ func tapMessage(t testing.TB, name string, kind uint16, rcode int, from string) 
 	m := new(dns.Msg).SetQuestion(name, kind)
 	m.SetEdns0(1232, false)
 	query, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if rcode == noReply {
 		return &tap.Message{From: netip.MustParseAddrPort(from), Query: query}
 	}
 	r := new(dns.Msg).SetRcode(m, rcode)
 	r.SetEdns0(1232, false)
 	reply, err := r.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return &tap.Message{From: netip.MustParseAddrPort(from), Query: query, Reply: reply, Size: len(reply)}
 }
 
@@ -106,12 +103,10 @@ func TestParseErrors(t *testing.T) {
 		"for=-1s":           `for: invalid duration "-1s"`,
 	} {
 		params, err := url.ParseQuery(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := Parse(params); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", text, err, want)
-		}
+		require.NoError(t, err)
+		_, err = Parse(params)
+		require.Error(t, err, text)
+		assert.Regexp(t, "^"+regexp.QuoteMeta(want), err.Error(), text)
 	}
 }
 

@@ -110,14 +110,10 @@ func BenchmarkRules(b *testing.B) {
 		prefixes = append(prefixes, netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i >> 7), byte(i), 0}), 32))
 	}
 	rules, _, err := plan.Rules([]plan.Match{{Set: plan.Addresses(prefixes...)}}, access.Transfer)
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	p := plan.New("x", plan.Options{})
 	for i := range 10000 {
-		if err := p.Add(plan.Zone{Apex: record.MustName(fmt.Sprintf("z%d.test.", i)), Rules: rules}); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, p.Add(plan.Zone{Apex: record.MustName(fmt.Sprintf("z%d.test.", i)), Rules: rules}))
 	}
 	for b.Loop() {
 		importer := Importer{Plan: p}
@@ -150,8 +146,8 @@ func TestExposureToPrincipals(t *testing.T) {
 		tt.existing.Zone = apex
 		tt.existing.Allow = access.Update
 		importer.checkExposure([]access.Rule{tt.existing})
-		if err := importer.tasks[0].err; (err != nil) != tt.isSkipped || (len(importer.Plan.Remarks) > 0) != tt.hasRemark {
-			t.Errorf("%s: error %v, remarks %v", tt.name, err, importer.Plan.Remarks)
-		}
+		err := importer.tasks[0].err
+		assert.Equal(t, tt.isSkipped, err != nil, tt.name)
+		assert.Equal(t, tt.hasRemark, len(importer.Plan.Remarks) > 0, tt.name)
 	}
 }

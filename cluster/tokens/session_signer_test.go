@@ -73,14 +73,12 @@ func FuzzOpen(f *testing.F) {
 	now := time.Date(2026, 12, 20, 0, 0, 0, 0, time.UTC)
 	s := NewSigner(sharedKey(1))
 	good, err := s.Sign(ForSession, Session{Kind: ByToken, Name: "ci", Until: now.Add(time.Hour)})
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	f.Add(good)
 	f.Add(".")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got, err := s.Verify(ForSession, text, now); err == nil && text != good {
-			t.Fatalf("%q was accepted as %+v", text, got)
+		if got, err := s.Verify(ForSession, text, now); err == nil {
+			require.Equal(t, good, text, "%q was accepted as %+v", text, got)
 		}
 	})
 }

@@ -135,16 +135,13 @@ func TestTokens(t *testing.T) {
 func TestConcurrentChanges(t *testing.T) {
 	k, s, _ := newTestStore()
 	s.beforeChange = func() {
-		if _, _, err := k.Add(t.Context(), "first", Read, 0); err != nil {
-			t.Error(err)
-		}
+		_, _, err := k.Add(t.Context(), "first", Read, 0)
+		assert.NoError(t, err)
 	}
-	if _, _, err := k.Add(t.Context(), "second", Read, 0); err != nil {
-		t.Fatal(err)
-	}
-	if list, _ := k.List(); len(list) != 2 {
-		t.Errorf("List = %+v, want 2 tokens", list)
-	}
+	_, _, err := k.Add(t.Context(), "second", Read, 0)
+	require.NoError(t, err)
+	list, _ := k.List()
+	assert.Len(t, list, 2, "List = %+v, want 2 tokens", list)
 }
 
 // The limits depend on the feature level, and every entry can be found.
@@ -211,21 +208,18 @@ func TestIndexFollowsOtherNodes(t *testing.T) {
 func TestInvalidNamesAndRolesAreRejected(t *testing.T) {
 	k, _, _ := newTestStore()
 	for _, name := range []string{"", "a b", "a\nb", strings.Repeat("x", 64), "é"} {
-		if _, _, err := k.Add(t.Context(), name, Read, 0); err == nil {
-			t.Errorf("the name %q was accepted", name)
-		}
+		_, _, err := k.Add(t.Context(), name, Read, 0)
+		assert.Error(t, err, "the name %q was accepted", name)
 	}
-	if _, _, err := k.Add(t.Context(), "x", "root", 0); err == nil {
-		t.Error("an unknown role was accepted")
-	}
+	_, _, err := k.Add(t.Context(), "x", "root", 0)
+	assert.Error(t, err, "an unknown role was accepted")
 }
 
 func TestSecretsAreNotPrinted(t *testing.T) {
 	s := New()
 	text := fmt.Sprintf("%v %s %#v %+v", s, s, s, struct{ S Secret }{s})
-	if strings.Contains(text, s.Text()) || strings.Contains(text, fmt.Sprint(s[0])+" "+fmt.Sprint(s[1])) {
-		t.Errorf("printed: %s", text)
-	}
+	assert.NotContains(t, text, s.Text(), "printed")
+	assert.NotContains(t, text, fmt.Sprint(s[0])+" "+fmt.Sprint(s[1]), "printed")
 }
 
 // Each token has exactly one text form.

@@ -58,12 +58,11 @@ func TestJournalBoundsText(t *testing.T) {
 		"bytes:1M,count:1000":        "count:1000,bytes:1M",
 	} {
 		value, err := parseJournal(text)
-		if err != nil || formatJournal(value) != shown {
-			t.Errorf("%s: shown as %s, %v", text, formatJournal(value), err)
-		}
-		if reparsed, err := parseJournal(shown); err != nil || string(reparsed) != string(value) {
-			t.Errorf("%s: read back as %x, %v", shown, reparsed, err)
-		}
+		require.NoError(t, err, text)
+		assert.Equal(t, shown, formatJournal(value), text)
+		reparsed, err := parseJournal(shown)
+		require.NoError(t, err, shown)
+		assert.Equal(t, string(value), string(reparsed), shown)
 	}
 }
 
@@ -107,17 +106,14 @@ func TestInvalidGuardIsRefused(t *testing.T) {
 
 func TestSettingsAreCompletelyDeclared(t *testing.T) {
 	for _, s := range allSettings {
-		if settingOf(s.number).key != s.key {
-			t.Errorf("%s has the number of another setting", s.key)
-		}
-		if s.restore == 0 || (s.restore == withSigning) != (s.number == record.ZoneDNSSEC || s.number == record.ZoneSigning) {
-			t.Errorf("%s: the restore mode is missing or wrong", s.key)
-		}
+		assert.Equal(t, s.key, settingOf(s.number).key, "%s has the number of another setting", s.key)
+		assert.NotZero(t, s.restore, s.key)
+		assert.Equal(t, s.number == record.ZoneDNSSEC || s.number == record.ZoneSigning, s.restore == withSigning, s.key)
 	}
 	for _, s := range zoneSettings {
 		c := record.Change{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: record.Root, Type: s.number, Data: [][]byte{{1}}}}}
-		if _, required := c.AtLevel(1); s.level < record.FirstStatedLevel && s.level != required {
-			t.Errorf("%s declares feature level %d, but needs %d", s.key, s.level, required)
+		if _, required := c.AtLevel(1); s.level < record.FirstStatedLevel {
+			assert.Equal(t, required, s.level, "%s declares feature level %d, but needs %d", s.key, s.level, required)
 		}
 	}
 }

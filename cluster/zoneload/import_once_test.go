@@ -200,12 +200,10 @@ func TestSkippedFileChangesNothingAndWarns(t *testing.T) {
 				tt.before(it)
 
 				result := it.start(prefix, tt.file+"marker A 192.0.2.5\n")
-				if !result.Unchanged || strings.Contains(it.records(), "marker") {
-					t.Errorf("the file was imported:\n%s", it.records())
-				}
-				if (result.Ignored == "") != (tt.want == "") || !strings.Contains(result.Ignored, tt.want) {
-					t.Errorf("the warning is %q, want %q", result.Ignored, tt.want)
-				}
+				assert.True(t, result.Unchanged, "the file was imported")
+				assert.NotContains(t, it.records(), "marker", "the file was imported")
+				assert.Equal(t, tt.want == "", result.Ignored == "")
+				assert.Contains(t, result.Ignored, tt.want)
 			})
 		}
 	}
@@ -217,7 +215,6 @@ func TestImportWarnsIfItHidesTypedRecords(t *testing.T) {
 
 	it.start("", zoneFileText("branch.big.test."))
 	it.start("", zoneFileText("corp.big.test."))
-	if len(it.warnings) != 1 || !strings.Contains(it.warnings[0], "new.corp.big.test. A") {
-		t.Errorf("the warnings are %q, want one about the hidden record", it.warnings)
-	}
+	require.Len(t, it.warnings, 1)
+	assert.Contains(t, it.warnings[0], "new.corp.big.test. A")
 }

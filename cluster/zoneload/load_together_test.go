@@ -155,17 +155,12 @@ func TestLoadIsRetriedOnce(t *testing.T) {
 	}
 	d := zonetest.NewProposer(t)
 	got, err := loadFiles(t, Loader{Proposer: &lossyProposer{Proposer: d}, IfAbsent: true}, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, line := range got {
-		if !strings.HasPrefix(line, "loaded ") {
-			t.Errorf(`got %q, want a line that starts with "loaded"`, line)
-		}
+		assert.Regexp(t, "^loaded ", line)
 	}
-	if len(got) != 50 || strings.Count(storeContent(d), " by file ") != 50 {
-		t.Errorf("%d results, and the store contains\n%s", len(got), storeContent(d))
-	}
+	require.Len(t, got, 50)
+	assert.Equal(t, 50, strings.Count(storeContent(d), " by file "))
 }
 
 // olderCluster has a node that does not support changes with several zones.

@@ -37,9 +37,7 @@ www A 192.0.2.3
 func writeFile(t testing.TB, dir, name, content string) string {
 	t.Helper()
 	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
@@ -58,9 +56,7 @@ func largeZoneFile(records int) string {
 func loadFiles(t testing.TB, l Loader, args ...string) ([]string, error) {
 	t.Helper()
 	sources, err := ParseSources(args)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var got []string
 	err = l.Load(t.Context(), sources, func(o Loaded) {
 		switch {
@@ -149,22 +145,15 @@ func TestLoad(t *testing.T) {
 func TestLoadContent(t *testing.T) {
 	path := writeFile(t, t.TempDir(), "big.zone", largeZoneFile(5000))
 	f := newFakeCluster()
-	if _, err := loadFiles(t, Loader{Proposer: f}, path); err != nil {
-		t.Fatal(err)
-	}
+	_, err := loadFiles(t, Loader{Proposer: f}, path)
+	require.NoError(t, err)
 	want := map[string]int{}
-	_, err := zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil })
-	if err != nil {
-		t.Fatal(err)
-	}
+	_, err = zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil })
+	require.NoError(t, err)
 	got := f.zones[record.MustName("big.test")].byOwner
-	if len(got) != len(want) {
-		t.Fatalf("%d owners, want %d", len(got), len(want))
-	}
+	require.Len(t, got, len(want))
 	for owner, n := range want {
-		if got[owner] != n {
-			t.Errorf("%s: %d records, want %d", owner, got[owner], n)
-		}
+		assert.Equal(t, n, got[owner], "%s: %d records, want %d", owner, got[owner], n)
 	}
 }
 
@@ -201,12 +190,9 @@ func TestLoadKnown(t *testing.T) {
 	l := Loader{Proposer: f, IfAbsent: true, Known: func(apex record.Name) bool { return f.zones[apex] != nil }}
 	got, err := loadFiles(t, l, writeFile(t, dir, "a.test.zone", zoneFileText("a.test.")),
 		"b.test="+writeFile(t, dir, "b", "this is no zone"))
-	if err != nil || strings.Join(got, ", ") != "there a.test., there b.test." {
-		t.Errorf("got %q, %v", got, err)
-	}
-	if f.calls > 0 {
-		t.Error("a change was proposed")
-	}
+	require.NoError(t, err)
+	assert.Equal(t, "there a.test., there b.test.", strings.Join(got, ", "))
+	assert.Zero(t, f.calls, "a change was proposed")
 }
 
 func TestLoadStrict(t *testing.T) {
@@ -214,12 +200,9 @@ func TestLoadStrict(t *testing.T) {
 	invalid := writeFile(t, dir, "bad.zone", "$ORIGIN x.test.\n@ BOGUS\n")
 	a := writeFile(t, dir, "a.zone", zoneFileText("a.test."))
 	f := newFakeCluster()
-	if _, err := loadFiles(t, Loader{Proposer: f, Strict: true}, invalid, a); err == nil || !strings.Contains(err.Error(), invalid) {
-		t.Errorf("got %v, want the error of the invalid file", err)
-	}
-	if f.calls > 0 {
-		t.Error("a change was proposed after the invalid file")
-	}
+	_, err := loadFiles(t, Loader{Proposer: f, Strict: true}, invalid, a)
+	assert.ErrorContains(t, err, invalid, "got %v, want the error of the invalid file", err)
+	assert.Zero(t, f.calls, "a change was proposed after the invalid file")
 }
 
 // Small zones are proposed in large batches.

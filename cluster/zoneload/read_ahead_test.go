@@ -71,14 +71,12 @@ func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {
 
 	cluster := zonetest.NewProposer(t)
 	createView := record.Change{By: "test", Ops: []record.Op{record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`))}}
-	if results, err := cluster.Propose(t.Context(), []record.Change{createView}); err != nil || results[0].Status != record.OK {
-		t.Fatalf("creating the view returned %+v, %v; want OK", results, err)
-	}
+	results, err := cluster.Propose(t.Context(), []record.Change{createView})
+	require.NoError(t, err)
+	require.Equal(t, record.OK, results[0].Status)
 
 	lines, err := loadFiles(t, Loader{Proposer: cluster, Check: true, Warn: func(zonefile.Warning) {}}, paths...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
 	view := cluster.View()
 	defer view.Close()
@@ -90,7 +88,5 @@ func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {
 			break
 		}
 	}
-	if zonesWithViews != len(paths) {
-		t.Errorf("%d zones have their record for a view, want %d; the load began with %q", zonesWithViews, len(paths), lines[0])
-	}
+	assert.Equal(t, len(paths), zonesWithViews, "the load began with %q", lines[0])
 }

@@ -41,13 +41,9 @@ func planFor(t *testing.T, st *zonetest.Store, lines string) (*Syncer, *Plan) {
 	s := &Syncer{Node: client.New(node.Listener.Addr().String()), Options: operator.ChangeOptions{Owner: "git"}}
 	t.Cleanup(func() { s.Node.Close() })
 	path := filepath.Join(t.TempDir(), "z.test.zone")
-	if err := os.WriteFile(path, []byte(zonetest.Header+lines+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(zonetest.Header+lines+"\n"), 0o600))
 	plan, err := s.Plan(t.Context(), []zoneload.Source{{Path: path}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s, plan
 }
 
@@ -145,17 +141,14 @@ func TestPlanIsBoundToManagedRecordsAndChangeToWholeRRsets(t *testing.T) {
 			st := zonetest.New(t, one+git)
 			s, plan := planFor(t, st, two)
 			updates, err := s.prepare(t.Context(), plan)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			st.Add(tt.concurrent)
-			if pending, err := s.Verify(t.Context(), plan); errors.As(err, new(StaleError)) != tt.isStale || pending == tt.isStale {
-				t.Errorf("pending: %t, error: %v", pending, err)
-			}
+			pending, err := s.Verify(t.Context(), plan)
+			assert.Equal(t, tt.isStale, errors.As(err, new(StaleError)), "pending")
+			assert.NotEqual(t, tt.isStale, pending, "pending")
 			propose(t.Context(), draft.Sender{Proposer: st}, updates)
-			if result := updates[0].outcome(); (result.Status == StatusError) != tt.isRefused {
-				t.Errorf("result %+v", result)
-			}
+			result := updates[0].outcome()
+			assert.Equal(t, tt.isRefused, result.Status == StatusError, "result %+v", result)
 		})
 	}
 }
@@ -165,15 +158,12 @@ func TestSyncAsLoadAcceptsLenientlyStoredRecordsOfOthers(t *testing.T) {
 	st.Must(record.AddOp(zonetest.Apex, record.MustName("c.z.test"), record.TypeA, 60, []byte{192, 0, 2, 3}).WithFlags(record.OpLenient))
 	s, plan := planFor(t, st, one)
 	updates, err := s.prepare(t.Context(), plan)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
 	updates[0].tooManySignatures = true
 	propose(t.Context(), draft.Sender{Proposer: st}, updates)
-	if result := updates[0].outcome(); result.Status != "OK" {
-		t.Errorf("result %+v", result)
-	}
+	result := updates[0].outcome()
+	assert.Equal(t, "OK", result.Status, "result %+v", result)
 }
 
 func TestOwnerChangesOnlyTheViewsAndTypesOfItsFile(t *testing.T) {

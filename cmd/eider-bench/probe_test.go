@@ -72,9 +72,7 @@ func TestSaturate(t *testing.T) {
 		r, err := saturate(port, packets)
 		return err == nil && len(r.summarize().latency) == len(packets)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 // IDs repeat after 65,536 queries.
@@ -127,9 +125,8 @@ func TestMarkStalled(t *testing.T) {
 		{"before, within and after the wait", []stall{{110, 120}, {205, 207}, {430, 520}}, []bool{true, true, true, false, true}},
 		{"short stalls inside a long one", []stall{{190, 195}, {150, 460}, {401, 402}, {90, 99}}, []bool{false, true, true, true, false}},
 	} {
-		if got := markStalled(sent, latency, tt.list); !slices.Equal(got, tt.want) {
-			t.Errorf("%s: got %v, want %v", tt.rule, got, tt.want)
-		}
+		got := markStalled(sent, latency, tt.list)
+		assert.True(t, slices.Equal(got, tt.want), "%s: got %v, want %v", tt.rule, got, tt.want)
 	}
 }
 
@@ -152,9 +149,7 @@ func TestSendPaced(t *testing.T) {
 func serveAnswers(t *testing.T, answer func(id uint16) bool) (port int) {
 	t.Helper()
 	server, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = server.Close() })
 	go func() {
 		buf := make([]byte, 512)

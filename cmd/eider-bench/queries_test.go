@@ -19,18 +19,14 @@ import (
 func records(t *testing.T, path, origin string) map[string]dns.RR {
 	t.Helper()
 	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	out := map[string]dns.RR{}
 	p := dns.NewZoneParser(f, origin, path)
 	for rr, ok := p.Next(); ok; rr, ok = p.Next() {
 		out[recordTexts([]dns.RR{rr}, 0)[0]] = rr
 	}
-	if err := p.Err(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.Err())
 	return out
 }
 
@@ -73,9 +69,7 @@ func TestMixedSharesAddUpTo100(t *testing.T) {
 	for _, s := range mixed {
 		sum += s.percent
 	}
-	if sum != 100 {
-		t.Errorf("the shares add up to %d", sum)
-	}
+	assert.Equal(t, 100, sum)
 }
 
 func TestCheckResponse(t *testing.T) {
@@ -176,13 +170,10 @@ func TestPercentile(t *testing.T) {
 		d = append(d, time.Duration(1000-i)*time.Microsecond)
 	}
 	for _, tt := range []struct{ p, want float64 }{{0.5, 501}, {0.99, 991}, {0.999, 1000}, {1, 1000}} {
-		if got := percentile(d, tt.p); got != tt.want {
-			t.Errorf("percentile %v is %v, want %v", tt.p, got, tt.want)
-		}
+		assert.Equal(t, tt.want, percentile(d, tt.p), "percentile %v", tt.p)
 	}
-	if percentile(nil, 0.5) != 0 || median[float64](nil) != 0 {
-		t.Error("empty input has a non-zero result")
-	}
+	assert.Zero(t, percentile(nil, 0.5), "empty input has a non-zero result")
+	assert.Zero(t, median[float64](nil), "empty input has a non-zero result")
 }
 
 func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
@@ -198,14 +189,11 @@ func TestCPUTimeAndMemoryOfOwnProcess(t *testing.T) {
 		for range 1_000_000 {
 			x++
 		}
-		if after, err = cpuTime(pids[:1]); err != nil {
-			t.Fatal(err)
-		}
+		after, err = cpuTime(pids[:1])
+		require.NoError(t, err)
 	}
-	if after <= before {
-		t.Errorf("CPU time went from %v to %v after %d rounds of work", before, after, x)
-	}
-	if all, anonymous := memory(pids[:1]); all <= 0 || anonymous > all {
-		t.Errorf("memory is %g MB, %g of it anonymous", all, anonymous)
-	}
+	assert.Greater(t, after, before, "CPU time went from %v to %v after %d rounds of work", before, after, x)
+	all, anonymous := memory(pids[:1])
+	require.Positive(t, all)
+	assert.LessOrEqual(t, anonymous, all)
 }

@@ -31,9 +31,7 @@ func TestMain(m *testing.M) {
 func buildBinary(t *testing.T) string {
 	t.Helper()
 	bin, err := eidertest.Build(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return bin
 }
 
@@ -45,19 +43,14 @@ func TestLongChaos(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "eider-chaos-test-") // kept if the run fails
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var out strings.Builder
 	o := options{bin: buildBinary(t), dir: filepath.Join(dir, "run"), seed: chaosSeed, duration: 45 * time.Second, nodes: 3, out: &out}
 	ok, err := o.runOnce(context.Background())
 	t.Log(out.String())
-	if err != nil || !ok {
-		t.Fatalf("the run failed (%v)", err)
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, err)
+	require.True(t, ok)
+	assert.NoError(t, os.RemoveAll(dir))
 }
 
 // Faults that return no error are reported or survived, and their problems end with them.
@@ -140,18 +133,15 @@ func TestLongBreaksFailTheRun(t *testing.T) {
 				bin: bin, dir: dir, seed: 1, duration: 2 * time.Second, nodes: 3, only: []string{"pause-one"}, breaks: tt.breaks, out: &out,
 			}
 			ok, err := o.runOnce(context.Background())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if ok || !strings.Contains(out.String(), tt.wantOutput) {
-				t.Errorf("%s: passed %t, want a failure with %q:\n%s", breaks[tt.breaks], ok, tt.wantOutput, out.String())
-			}
+			require.NoError(t, err)
+			require.False(t, ok, breaks[tt.breaks])
+			assert.Contains(t, out.String(), tt.wantOutput, breaks[tt.breaks])
 			if tt.breaks != "silent" || runtime.GOOS != "linux" {
 				return
 			}
-			if text, err := os.ReadFile(filepath.Join(dir, threadDumpFile)); err != nil || !strings.Contains(string(text), "thread ") {
-				t.Errorf("no thread dump of the unresponsive node: %v\n%s", err, text)
-			}
+			text, err := os.ReadFile(filepath.Join(dir, threadDumpFile))
+			require.NoError(t, err, "no thread dump of the unresponsive node")
+			assert.Contains(t, string(text), "thread ", "no thread dump of the unresponsive node")
 		})
 	}
 }
@@ -162,16 +152,13 @@ func TestLongMutantsCompile(t *testing.T) {
 	t.Parallel()
 	for _, name := range mutantNames() {
 		flags, err := editedSource(t.TempDir(), mutants[name].edits)
-		if err != nil {
-			t.Fatalf("%s: cannot edit the source: %v", name, err)
-		}
+		require.NoError(t, err, "%s: cannot edit the source", name)
 		args := append([]string{"build"}, flags...)
 		for _, e := range mutants[name].edits {
 			args = append(args, path.Join(e.module, path.Dir(e.file)))
 		}
-		if _, err := goCommand(args...); err != nil {
-			t.Errorf("the mutant %s does not compile: %v", name, err)
-		}
+		_, err = goCommand(args...)
+		assert.NoError(t, err, "the mutant %s does not compile", name)
 	}
 }
 
@@ -187,16 +174,12 @@ func TestEditsFitTheSource(t *testing.T) {
 		for _, e := range edits {
 			if dirs[e.module] == "" {
 				top, err := moduleDir(e.module)
-				if err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, err)
 				dirs[e.module] = top
 			}
 			file := filepath.Join(dirs[e.module], e.file)
 			source, err := e.apply(files[file], file)
-			if err != nil {
-				t.Fatalf("%s: cannot edit the source: %v", name, err)
-			}
+			require.NoError(t, err, "%s: cannot edit the source", name)
 			files[file] = source
 		}
 	}
@@ -247,11 +230,10 @@ func TestScheduleOfLastingKinds(t *testing.T) {
 	} {
 		s := &session{options: tt.options, disks: &disks{}}
 		plan := s.plan()
-		if got := slices.ContainsFunc(plan, func(f fault) bool { return f.kind.lasting }); got != tt.want {
-			t.Errorf("%s: the plan is %v, want a lasting fault: %t", tt.rule, plan, tt.want)
-		}
-		if s.once && len(plan) != len(s.enabledKinds()) {
-			t.Errorf("%s: %d faults of %d kinds", tt.rule, len(plan), len(s.enabledKinds()))
+		got := slices.ContainsFunc(plan, func(f fault) bool { return f.kind.lasting })
+		assert.Equal(t, tt.want, got, "%s: the plan is %v, want a lasting fault", tt.rule, plan)
+		if s.once {
+			assert.Len(t, plan, len(s.enabledKinds()), tt.rule)
 		}
 	}
 }
@@ -313,9 +295,7 @@ func TestCheckRRsets(t *testing.T) {
 		},
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": tt.final}, realTimeOrder)
-		if (len(bad) == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
-		}
+		assert.Equal(t, tt.good, len(bad) == 0, "%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 	}
 }
 
@@ -344,9 +324,7 @@ func TestCheckLogOrder(t *testing.T) {
 		}), false},
 	} {
 		bad, _ := checkRRsets(tt.entries, map[string]mask{"r": 0b0010}, logOrder)
-		if (len(bad) == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
-		}
+		assert.Equal(t, tt.good, len(bad) == 0, "%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 	}
 }
 
@@ -386,9 +364,8 @@ func TestCheckReads(t *testing.T) {
 			historyOf(entry{op: op{action: add, value: 1}, out: ok}, entry{op: linear, out: ok}), checkRealTime, false,
 		},
 	} {
-		if bad := tt.check(tt.entries); (len(bad) == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
-		}
+		bad := tt.check(tt.entries)
+		assert.Equal(t, tt.good, len(bad) == 0, "%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 	}
 }
 
@@ -410,9 +387,8 @@ func TestCheckSerials(t *testing.T) {
 		{"sequential, in the wrong order", []entry{{out: ok, call: 1, ret: 2, serial: 2}, {out: ok, call: 3, ret: 4, serial: 1}}, false},
 		{"one serial for two changes", []entry{{out: ok, call: 1, ret: 4, serial: 1}, {out: ok, call: 2, ret: 3, serial: 1}}, false},
 	} {
-		if bad := checkSerials(tt.entries); (len(bad) == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
-		}
+		bad := checkSerials(tt.entries)
+		assert.Equal(t, tt.good, len(bad) == 0, "%s: the violations are %q, want none: %t", tt.rule, bad, tt.good)
 	}
 }
 
@@ -432,9 +408,7 @@ func TestCheckFinalSerial(t *testing.T) {
 	} {
 		s := &session{initialSerial: 10, options: options{out: io.Discard}}
 		s.checkFinalSerial([]entry{ok, ok, unknown, rejected}, tt.serial)
-		if (len(s.failures) == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, s.failures, tt.good)
-		}
+		assert.Equal(t, tt.good, len(s.failures) == 0, "%s: the violations are %q, want none: %t", tt.rule, s.failures, tt.good)
 	}
 }
 
@@ -483,8 +457,6 @@ func TestCheckMarkers(t *testing.T) {
 			records[name] = n
 		}
 		s.checkMarkers(records)
-		if (s.failed == 0) != tt.good {
-			t.Errorf("%s: the violations are %q, want none: %t", tt.rule, s.failures, tt.good)
-		}
+		assert.Equal(t, tt.good, s.failed == 0, "%s: the violations are %q, want none", tt.rule, s.failures)
 	}
 }

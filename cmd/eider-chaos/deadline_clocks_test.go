@@ -11,6 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -31,9 +32,7 @@ func TestLongWrongClockDestroysNothing(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	bin, err := buildInstrumented(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const days = 24 * 3600
 	for direction, offset := range map[string]int{"ahead": 40 * days, "behind": -40 * days} {
 		for role, leaders := range map[string][2]string{"leader": {"0", "1"}, "follower": {"1", "0"}} {

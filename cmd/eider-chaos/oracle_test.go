@@ -3,7 +3,6 @@ package main
 import (
 	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -135,9 +134,8 @@ func TestProblemsMustHaveAFault(t *testing.T) {
 		{"a notice without damage", nil, "file_quarantined", 200, 20, "without a fault"},
 	} {
 		got, text := judgeRounds(tt.excuses, func(second int, a, _ *sample) { list(second <= tt.last, tt.code, "b", a) })
-		if got != tt.want || !strings.Contains(text, tt.wantText) {
-			t.Errorf("%s: violation at %d s, want %d: %s", tt.rule, got, tt.want, text)
-		}
+		assert.Equal(t, tt.want, got, tt.rule)
+		assert.Contains(t, text, tt.wantText, tt.rule)
 	}
 }
 
@@ -160,9 +158,8 @@ func TestProblemDescribesSymptomOfNode(t *testing.T) {
 		{"node_diverged", "b", wrongRecord, true},
 		{"node_diverged", "b", holdsLost, false},
 	} {
-		if got := describes(monitor.Problem{Code: tt.code, Node: tt.node}, "b", tt.symptom); got != tt.want {
-			t.Errorf("%+v: describes = %t, want %t", tt, got, tt.want)
-		}
+		got := describes(monitor.Problem{Code: tt.code, Node: tt.node}, "b", tt.symptom)
+		assert.Equal(t, tt.want, got, "%+v: describes = %t, want %t", tt, got, tt.want)
 	}
 }
 
@@ -172,9 +169,8 @@ func TestOracleUsesExistingCodes(t *testing.T) {
 		codes = append(codes, list...)
 	}
 	for _, code := range codes {
-		if _, ok := monitor.Codes()[code]; !ok {
-			t.Errorf("there is no problem %s", code)
-		}
+		_, ok := monitor.Codes()[code]
+		assert.True(t, ok, "there is no problem %s", code)
 	}
 }
 
@@ -191,8 +187,7 @@ func TestCheckQuietAnswer(t *testing.T) {
 		{"another address", "2001:db8::1", 1500, []symptom{wrongRecord}},
 	} {
 		answer := []dns.RR{&dns.AAAA{AAAA: net.ParseIP(tt.address)}, &dns.RRSIG{Inception: 1000, Expiration: 2000}}
-		if got := checkQuietAnswer(answer, time.Unix(tt.now, 0)); !slices.Equal(got, tt.want) {
-			t.Errorf("%s: checkQuietAnswer = %q, want %q", tt.rule, got, tt.want)
-		}
+		got := checkQuietAnswer(answer, time.Unix(tt.now, 0))
+		assert.True(t, slices.Equal(got, tt.want), "%s: got %q, want %q", tt.rule, got, tt.want)
 	}
 }

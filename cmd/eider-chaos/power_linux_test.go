@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -43,9 +44,8 @@ func TestPowerCutKeepsTheLog(t *testing.T) {
 	before := n.change()
 
 	n.cutPower()
-	if last := n.logFacts().Last; last < before.Applied {
-		t.Errorf("the log ends at %d, but %d was acknowledged", last, before.Applied)
-	}
+	last := n.logFacts().Last
+	assert.GreaterOrEqual(t, last, before.Applied, "the log ends at %d, but %d was acknowledged", last, before.Applied)
 }
 
 func TestPowerCutKeepsTheVote(t *testing.T) {
@@ -53,9 +53,8 @@ func TestPowerCutKeepsTheVote(t *testing.T) {
 	before := n.change()
 
 	n.cutPower()
-	if term := n.logFacts().Term; term != before.Term {
-		t.Errorf("the disk has the term %d, but the node has voted in %d", term, before.Term)
-	}
+	term := n.logFacts().Term
+	assert.Equal(t, before.Term, term, "the disk has the term %d, but the node has voted in %d", term, before.Term)
 }
 
 func TestPowerCutKeepsTheCheckpoint(t *testing.T) {
@@ -66,24 +65,18 @@ func TestPowerCutKeepsTheCheckpoint(t *testing.T) {
 	n.cutPower()
 	meta, err := store.Verify(filepath.Join(n.DataDir, datadir.StoreFile))
 	n.must(err)
-	if meta.Index < before.Applied {
-		t.Errorf("the checkpoint has the index %d, but was written at %d", meta.Index, before.Applied)
-	}
+	assert.GreaterOrEqual(t, meta.Index, before.Applied, "the index of the checkpoint")
 }
 
 // requireMounts skips a test if it cannot mount disk images.
 func requireMounts(t *testing.T) {
 	t.Helper()
 	probe := &node{Node: &eidertest.Node{DataDir: filepath.Join(t.TempDir(), "probe")}}
-	if err := os.Mkdir(probe.DataDir, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Mkdir(probe.DataDir, 0o700))
 	if err := formatImage(probe); err != nil {
 		t.Skipf("cannot mount a disk image: %v", err)
 	}
-	if err := runTool("umount", probe.DataDir); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, runTool("umount", probe.DataDir))
 }
 
 // poweredNode is the only node of a cluster, on a disk image.
@@ -99,9 +92,7 @@ func startOnOwnDisk(t *testing.T) *poweredNode {
 	requireMounts(t)
 	t.Parallel()
 	c, err := eidertest.New(buildBinary(t), t.TempDir(), 1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 
 	n := &poweredNode{node: &node{Node: c.Nodes[0]}, t: t, cluster: c}
 	n.disks, err = mountDisks(&session{options: options{out: io.Discard}, nodes: []*node{n.node}})
@@ -128,9 +119,8 @@ func (n *poweredNode) change() (position raftPosition) {
 	n.t.Helper()
 	n.run("record", "add", "www.power.test", "A", "192.0.2.1")
 	n.must(n.Get("/v1/status", &position))
-	if position.Term == 0 || position.Applied == 0 {
-		n.t.Fatalf("the status lacks the term or the index: %+v", position)
-	}
+	require.NotZero(n.t, position.Term, "the status lacks the term or the index")
+	require.NotZero(n.t, position.Applied, "the status lacks the term or the index")
 	return position
 }
 
@@ -150,14 +140,11 @@ func (n *poweredNode) logFacts() raftlog.Facts {
 
 func (n *poweredNode) run(args ...string) {
 	n.t.Helper()
-	if out, err := n.cluster.Run(append(args, "-c", n.cluster.Config)...); err != nil {
-		n.t.Fatalf("%v: %v\n%s", args, err, out)
-	}
+	out, err := n.cluster.Run(append(args, "-c", n.cluster.Config)...)
+	require.NoError(n.t, err, "%v: %v\n%s", args, err, out)
 }
 
 func (n *poweredNode) must(err error) {
 	n.t.Helper()
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	require.NoError(n.t, err)
 }

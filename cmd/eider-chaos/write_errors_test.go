@@ -34,9 +34,7 @@ func TestLongWriteErrors(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	bin, err := buildInstrumented(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, kind := range []string{logBolt, logWAL} {
 		t.Run("log_store="+kind, func(t *testing.T) { writeErrors(t, bin, kind) })
 	}

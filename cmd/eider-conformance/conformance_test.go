@@ -2,9 +2,7 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -50,28 +48,23 @@ func TestMissingPeersAreReported(t *testing.T) {
 	o := options{only: "nsd"}
 	kinds, _, err := o.peers()
 	var none noPeerError
-	if len(kinds) == 0 && !errors.As(err, &none) {
-		t.Errorf("no server is installed, but the error is %v", err)
+	if len(kinds) == 0 {
+		assert.ErrorAs(t, err, &none, "no server is installed, but the error is %v", err)
 	}
+
 	o.only = "unbound"
-	if true {
-		if _, _, err := o.peers(); err == nil || errors.As(err, &none) {
-			t.Errorf("-only unbound: %v, want an error that names it", err)
-		}
-	}
+	_, _, err = o.peers()
+	require.Error(t, err, "-only unbound")
+	assert.NotErrorAs(t, err, &none, "-only unbound")
 }
 
 // README.md lists every rule with its justification.
 func TestRulesAreDocumented(t *testing.T) {
 	b, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text := string(b)
 	check := func(name, reason string) {
-		if !strings.Contains(text, "| "+name+" | "+reason+" |") {
-			t.Errorf("README.md lacks the line\n| %s | %s |", name, reason)
-		}
+		assert.Contains(t, text, "| "+name+" | "+reason+" |", "README.md lacks the line\n| %s | %s |", name, reason)
 	}
 	for _, r := range diff.Rules {
 		check(r.Name, r.Why)

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -39,9 +40,7 @@ func TestPageListsRunsAndFailures(t *testing.T) {
 	} {
 		for _, r := range s.runs(t.Context(), request{seed: 7}) {
 			if r.outcome == failedRun {
-				if err := r.saveLog(t.TempDir()); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, r.saveLog(t.TempDir()))
 			}
 			p.runs = append(p.runs, r)
 		}
@@ -54,9 +53,7 @@ func TestPageListsRunsAndFailures(t *testing.T) {
 		"## Failed: broken, seed 7\n\n```sh\nsh -c 'echo did 3;", "broken-7.log`", "FAIL the reason\nline 21\n", "line 40\n```",
 		"```text\ndid 12 things\n```",
 	} {
-		if !strings.Contains(text, want) {
-			t.Errorf("the page has no %q:\n%s", want, text)
-		}
+		assert.Contains(t, text, want)
 	}
 }
 
@@ -80,23 +77,16 @@ func TestCancelStopsCommand(t *testing.T) {
 	ended := make(chan []run)
 	go func() { ended <- s.runs(ctx, request{time: time.Hour}) }()
 	err := eidertest.Until("the command starts", func() bool { b, err := os.ReadFile(file); return err == nil && len(b) > 1 })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cancel()
-	if list := <-ended; list[0].outcome != failedRun {
-		t.Errorf("an interrupted run is %s", list[0].outcome)
-	}
+	list := <-ended
+	assert.Equal(t, failedRun, list[0].outcome)
 	pid, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := eidertest.Until("the command exits", func() bool {
+	require.NoError(t, err)
+	testenv.Until(t, "the command exits", func() bool {
 		words, err := os.ReadFile(filepath.Join("/proc", strings.TrimSpace(string(pid)), "cmdline"))
 		return err != nil || len(words) == 0 // a zombie has an empty cmdline
-	}); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // TestLongReport runs two real stages, which takes a minute or two.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -15,9 +14,7 @@ func TestAdviceToListPendingChangesConfirmsNone(t *testing.T) {
 	n := startAdviceNode(t)
 	n.must("eider zone create a.test", "eider record add --confirm 1h www.a.test A 192.0.2.1")
 	n.must(n.suggestion(record.NewReason(record.ReasonUnconfirmedLimit, record.MaxUnconfirmed).Error(), "eider confirm"))
-	if list := n.must("eider confirm --list"); !strings.Contains(list, "a.test") {
-		t.Errorf("the change is no longer pending: %s", list)
-	}
+	assert.Contains(t, n.must("eider confirm --list"), "a.test", "the change is no longer pending")
 }
 
 func TestAdviceToAddAFileKeepsItsOrigin(t *testing.T) {

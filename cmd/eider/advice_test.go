@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/ports"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/suggest"
@@ -66,9 +67,8 @@ func (n adviceNode) paste(line string) (string, int) {
 	shell := exec.Command("bash", "-c", `eider() { printf '%s\0' "$@"; }; `+line)
 	shell.Dir = n.dir
 	words, err := shell.Output()
-	if err != nil || len(words) == 0 {
-		n.t.Fatalf("the shell does not pass %s to eider: %v", line, err)
-	}
+	require.NoError(n.t, err, "the shell does not pass %s to eider", line)
+	require.NotEmpty(n.t, words, "the shell does not pass %s to eider", line)
 	return n.Run(append([]string{"-c", n.config}, strings.Split(strings.TrimSuffix(string(words), "\x00"), "\x00")...)...)
 }
 
@@ -77,9 +77,7 @@ func (n adviceNode) must(lines ...string) (out string) {
 	for _, line := range lines {
 		var status int
 		out, status = n.paste(line)
-		if status != exit.OK {
-			n.t.Fatalf("%s failed: %s", line, out)
-		}
+		require.Equal(n.t, exit.OK, status, "%s failed: %s", line, out)
 	}
 	return out
 }
@@ -88,9 +86,7 @@ func (n adviceNode) must(lines ...string) (out string) {
 func (n adviceNode) suggestion(text, start string) string {
 	n.t.Helper()
 	command := regexp.MustCompile(regexp.QuoteMeta(start) + "(?:'[^']*'|[^'\"`;\n])*").FindString(text)
-	if command == "" {
-		n.t.Fatalf("no `%s` in: %s", start, text)
-	}
+	require.NotEmpty(n.t, command, "no `%s` in: %s", start, text)
 	return command
 }
 
@@ -226,9 +222,8 @@ func TestAdviceHasNoPartOfAPool(t *testing.T) {
 	}
 	n.must("eider zone create a.test", "eider record add www.a.test POOL 192.0.2.1")
 	out, _ := n.paste("eider record add www.a.test " + pool)
-	if got := n.suggestion(out, "eider record set"); got != "eider record set www.a.test. POOL DATA -c "+suggest.Word(n.config) {
-		t.Errorf("the advice for a long POOL is %s", got)
-	}
+	got := n.suggestion(out, "eider record set")
+	assert.Equal(t, "eider record set www.a.test. POOL DATA -c "+suggest.Word(n.config), got, "the advice for a long POOL is %s", got)
 }
 
 func TestAdviceOfUndeleteRestoresKeys(t *testing.T) {
@@ -237,16 +232,14 @@ func TestAdviceOfUndeleteRestoresKeys(t *testing.T) {
 	load := "eider zone load a.test=" + n.file(zoneStart)
 	n.must(load, "eider zone set a.test parent=off dnssec=on")
 	var keys []string
-	require.NoError(t, eidertest.Until("the zone has a key", func() bool {
+	testenv.Until(t, "the zone has a key", func() bool {
 		keys = n.node.Data("a.test.", dns.TypeDNSKEY)
 		return len(keys) > 0
-	}))
+	})
 	n.must("eider zone delete --force a.test", load)
 	out, _ := n.paste("eider zone undelete a.test")
 	n.must(n.suggestion(out, "eider zone diff"), n.suggestion(out, "eider zone delete"), n.suggestion(out, "eider zone undelete"))
-	if got := n.node.Data("a.test.", dns.TypeDNSKEY); !slices.Equal(got, keys) {
-		t.Errorf("the zone has the keys %v, want %v", got, keys)
-	}
+	assert.Equal(t, keys, n.node.Data("a.test.", dns.TypeDNSKEY))
 }
 
 func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
@@ -254,9 +247,9 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 	n := startAdviceNode(t)
 	wantRcode := func(when, name string, want int) {
 		t.Helper()
-		if r, err := n.node.Ask("tcp", name, dns.TypeA); err != nil || r.Rcode != want {
-			t.Errorf("%s: want %s for %s, got %v, %v", when, dns.RcodeToString[want], name, r, err)
-		}
+		r, err := n.node.Ask("tcp", name, dns.TypeA)
+		require.NoError(t, err, "%s: %s", when, name)
+		assert.Equal(t, dns.RcodeToString[want], dns.RcodeToString[r.Rcode], "%s: %s", when, name)
 	}
 	var out string
 	for _, zone := range []string{"loaded.test", "added.test", "replaced.test"} {
@@ -265,13 +258,11 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 	n.Stop(n.node)
 	require.NoError(t, n.Start(n.node))
 	n.must("eider cluster wait --leader", "eider zone create late.test primaries="+n.primary)
-	if preview := n.must("eider zone set --dry-run late.test primaries="); !strings.Contains(preview, "never transferred") {
-		t.Errorf("the dry run has no note: %s", preview)
-	}
+	preview := n.must("eider zone set --dry-run late.test primaries=")
+	assert.Contains(t, preview, "never transferred", "the dry run has no note")
 	n.must("eider zone set late.test primaries=", "eider zone mname late.test update.other")
-	if list := n.must("eider zone list"); strings.Count(list, "expired") != 4 {
-		t.Errorf("want 4 expired zones:\n%s", list)
-	}
+	list := n.must("eider zone list")
+	assert.Equal(t, 4, strings.Count(list, "expired"), "want 4 expired zones")
 	wantRcode("after a restart", "www.loaded.test.", dns.RcodeServerFailure)
 
 	file := n.file(zoneStart + "www A 192.0.2.1\n")
@@ -280,17 +271,15 @@ func TestZoneWithoutTransferDeniesNoNames(t *testing.T) {
 	for _, name := range []string{"www.loaded.test.", "www.added.test.", "www.replaced.test."} {
 		wantRcode("with records", name, dns.RcodeSuccess)
 	}
-	require.NoError(t, eidertest.Until("only one zone counts as expired", func() bool {
+	testenv.Until(t, "only one zone counts as expired", func() bool {
 		expired, err := n.node.Figure("eider_secondary_zones_expired")
 		return err == nil && expired == 1
-	}))
+	})
 	wantRcode("without records", "www.late.test.", dns.RcodeServerFailure)
 	n.must(strings.Replace(n.suggestion(n.must("eider zone show added.test"), "eider zone replace"), "FILE", file, 1))
 
 	out = n.must("eider zone set loaded.test primaries="+n.primary, "eider zone set loaded.test primaries=")
-	if strings.Contains(out, "never") {
-		t.Errorf("a zone with content has a note: %s", out)
-	}
+	assert.NotContains(t, out, "never", "a zone with content has a note")
 }
 
 func TestTransferKeepsPTRRecordsAutomatic(t *testing.T) {
@@ -299,7 +288,7 @@ func TestTransferKeepsPTRRecordsAutomatic(t *testing.T) {
 	const zone = "2.0.192.in-addr.arpa"
 	n.must("eider zone load a.test="+n.file(zoneStart+"www A 192.0.2.1\n")+" "+zone+"="+n.file(zoneStart),
 		"eider zone set "+zone+" reverse=auto")
-	require.NoError(t, eidertest.Until("the address has a PTR record", func() bool { return len(n.node.Data("1."+zone+".", dns.TypePTR)) > 0 }))
+	testenv.Until(t, "the address has a PTR record", func() bool { return len(n.node.Data("1."+zone+".", dns.TypePTR)) > 0 })
 	before := n.records()
 
 	n.must("eider zone replace --from-transfer " + zone + " " + n.file(zoneStart+"1 PTR www.a.test.\n9 PTR manual.other.\n"))
@@ -344,10 +333,10 @@ func TestTransferRemovesOnlyLocalRecordsThatCannotStay(t *testing.T) {
 			transfer := n.file(zoneStart + tt.transfer)
 			var out string
 
-			require.NoError(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+			testenv.Until(t, "the signer does not change the zone at the same time", func() bool {
 				out, _ = n.paste("eider zone replace --from-transfer " + zone + " " + transfer)
 				return !strings.Contains(out, "in the meantime")
-			}))
+			})
 
 			after := local()
 			warned := strings.Contains(out, "removes records of views")
@@ -361,10 +350,9 @@ func TestDisablingSigningOfAnotherSignerIsNoFault(t *testing.T) {
 	t.Parallel()
 	n := startAdviceNode(t)
 	n.must("eider zone load a.test=" + n.file(zoneStart+"@ DNSKEY 257 3 15 "+strings.Repeat("A", 43)+"=\n"))
-	if out, status := n.paste("eider zone set a.test dnssec=off"); status == exit.OK || !strings.Contains(out, "another signer") {
-		t.Errorf("status %d: %s", status, out)
-	}
-	if out, _ := n.paste("eider cluster health"); strings.Contains(out, "dnssec_invalid") {
-		t.Errorf("want no dnssec_invalid in the health report:\n%s", out)
-	}
+	out, status := n.paste("eider zone set a.test dnssec=off")
+	assert.NotEqual(t, exit.OK, status)
+	assert.Contains(t, out, "another signer")
+	out, _ = n.paste("eider cluster health")
+	assert.NotContains(t, out, "dnssec_invalid", "want no dnssec_invalid in the health report")
 }

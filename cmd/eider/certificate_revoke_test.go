@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -27,9 +28,8 @@ func TestRevokedCertificate(t *testing.T) {
 		defer resp.Body.Close()
 		return resp.StatusCode
 	}
-	if status := signIn(); status/100 != 2 {
-		t.Fatalf("sign-in before the revocation: status %d", status)
-	}
+	status := signIn()
+	require.Equal(t, 2, status/100, "sign-in before the revocation")
 
 	console := r.command("exec eider console --context bob")
 	in, err := console.StdinPipe()
@@ -47,24 +47,19 @@ func TestRevokedCertificate(t *testing.T) {
 	r.run("eider certificate revoke bob --dry-run")
 	r.run("eider certificate revoke alice --dry-run") // the caller
 	r.run("eider certificate revoke carol")
-	if answer := add("before"); !strings.HasPrefix(answer, "OK ") {
-		t.Errorf("after the revocation of another operator: %s", answer)
-	}
+	answer := add("before")
+	assert.True(t, strings.HasPrefix(answer, "OK "), "after the revocation of another operator: %s", answer)
 	r.run("eider certificate revoke --file $TLS/operator-bob.pem")
-	if answer := add("after"); !strings.Contains(answer, "revoked") {
-		t.Errorf("on an open connection: %s", answer)
-	}
+	assert.Contains(t, add("after"), "revoked", "on an open connection")
 
 	r.waitForAll()
 	for _, addr := range r.addresses {
 		r.fails("eider zone list --context bob --socket "+addr, "it was revoked")
 	}
-	if status := signIn(); status != http.StatusUnauthorized {
-		t.Errorf("sign-in after the revocation: status %d", status)
-	}
-	if list := r.run("eider certificate revoked"); strings.Count(list, "operator alice") != 2 || !strings.Contains(list, "\nbob ") {
-		t.Errorf("certificate revoked:\n%s", list)
-	}
+	assert.Equal(t, http.StatusUnauthorized, signIn(), "sign-in after the revocation")
+	list := r.run("eider certificate revoked")
+	assert.Equal(t, 2, strings.Count(list, "operator alice"), "certificate revoked")
+	assert.Contains(t, list, "\nbob ", "certificate revoked")
 
 	r.run(fmt.Sprintf("cd %s && eider certificate operator bob --force", r.Dir))
 	r.run("eider zone list --context bob")
@@ -79,9 +74,8 @@ func TestRevokedCertificate(t *testing.T) {
 
 	token := r.run("eider token add ci --role read")
 	r.waitForAll()
-	if session := r.run(option.TokenVariable + "=" + token + " eider api /eider/v1/session"); !strings.Contains(session, `"token ci"`) {
-		t.Errorf("$%s does not replace the certificate of the current context: %s", option.TokenVariable, session)
-	}
+	session := r.run(option.TokenVariable + "=" + token + " eider api /eider/v1/session")
+	assert.Contains(t, session, `"token ci"`, "$%s does not replace the certificate of the current context", option.TokenVariable)
 }
 
 func TestRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
@@ -94,7 +88,6 @@ func TestRestoreRevokesOthersAlongWithItsCaller(t *testing.T) {
 	old.run(fmt.Sprintf("eider cluster wait --all --socket %[1]s && eider backup %[2]s --socket %[1]s", old.Nodes[0].Socket, backup))
 	r.run("eider restore backup")
 	list := r.run(fmt.Sprintf("eider cluster wait --all --socket %[1]s && eider certificate revoked --socket %[1]s", r.Nodes[0].Socket))
-	if !strings.Contains(list, "\nalice ") || !strings.Contains(list, "\nbob ") {
-		t.Errorf("certificate revoked:\n%s", list)
-	}
+	assert.Contains(t, list, "\nalice ", "certificate revoked")
+	assert.Contains(t, list, "\nbob ", "certificate revoked")
 }

@@ -34,7 +34,7 @@ func TestCompletionRunsNoCommand(t *testing.T) {
 	var line []string
 
 	forbidden := func(*cli.Context) error {
-		t.Errorf("completion ran %q", line)
+		assert.Fail(t, "completion ran a command", line)
 		return nil
 	}
 	app.Action = forbidden

@@ -11,8 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -70,9 +72,9 @@ func (r *remoteCluster) addContext(name, operator string, addresses ...string) {
 func (r *remoteCluster) waitForAll() {
 	r.t.Helper()
 	r.run("eider cluster wait --all")
-	require.NoError(r.t, eidertest.Until("the feature level is set", func() bool {
+	testenv.Until(r.t, "the feature level is set", func() bool {
 		return strings.Count(r.run("eider cluster status --json"), `"cluster_level":`) == len(r.Nodes)
-	}))
+	})
 }
 
 // command returns a shell command on the laptop.
@@ -97,18 +99,16 @@ func (r *remoteCluster) run(line string) string {
 	cmd := r.command(line)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil {
-		r.t.Fatalf("%s failed: %v\n%s%s", line, err, out, &stderr)
-	}
+	require.NoError(r.t, err, "%s failed: %v\n%s%s", line, err, out, &stderr)
 	return strings.TrimSpace(string(out))
 }
 
 // fails runs a shell command that must fail with a message.
 func (r *remoteCluster) fails(line, message string) {
 	r.t.Helper()
-	if out, err := r.try(line); err == nil || !strings.Contains(out, message) {
-		r.t.Errorf("%s: %v, want an error with %q:\n%s", line, err, message, out)
-	}
+	out, err := r.try(line)
+	require.Error(r.t, err, out)
+	assert.Contains(r.t, out, message, line)
 }
 
 // leader returns the position of the leader.
@@ -127,9 +127,9 @@ func TestChangesNameTheImplicitContext(t *testing.T) {
 		"eider zone list":                        0,
 		"eider config reload -n 1":               1,
 	} {
-		if out, err := r.try(line); err != nil || strings.Count(out, "eider: using context all\n") != want {
-			t.Errorf("%s: %v, want %d notices:\n%s", line, err, want, out)
-		}
+		out, err := r.try(line)
+		require.NoError(t, err, out)
+		assert.Equal(t, want, strings.Count(out, "eider: using context all\n"), line)
 	}
 	r.checkSilentAddressIsTriedLast()
 }
@@ -140,9 +140,7 @@ func (r *remoteCluster) checkSilentAddressIsTriedLast() {
 	defer silent.Close()
 	r.addContext("all", "alice", silent.Addr().String(), r.addresses[0])
 	want := r.addresses[0] + "," + silent.Addr().String()
-	if out := r.run("eider zone list && eider context list"); !strings.Contains(out, want) {
-		r.t.Errorf("want the addresses %s:\n%s", want, out)
-	}
+	assert.Contains(r.t, r.run("eider zone list && eider context list"), want)
 }
 
 // Users set the variable for curl, too.
@@ -155,8 +153,8 @@ func TestTokenVariableDoesNotBreakOtherCredentials(t *testing.T) {
 		"EIDER_CA=$TLS/ca.pem eider zone list --socket " + r.Nodes[0].Socket,
 		"EIDER_CA=$TLS/ca.pem EIDER_CERT=$TLS/operator-bob.pem eider zone list --socket " + r.addresses[0],
 	} {
-		if out, err := r.try("export EIDER_TOKEN=invalid; " + line); err != nil || strings.Count(out, "$EIDER_TOKEN is ignored") != 1 {
-			t.Errorf("%s: %v, want one warning:\n%s", line, err, out)
-		}
+		out, err := r.try("export EIDER_TOKEN=invalid; " + line)
+		require.NoError(t, err, out)
+		assert.Equal(t, 1, strings.Count(out, "$EIDER_TOKEN is ignored"), line)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -173,8 +174,9 @@ var outsideTour = []string{
 
 func TestTourContainsAllCommandsWithContext(t *testing.T) {
 	for name, cmd := range allCommands() {
-		if _, ok := sampleArguments(cmd, "%.example"); !ok && needsDerivedStep(name, cmd) {
-			t.Errorf("eider %s: add its arguments to specialSteps, or a value for its placeholder to sampleArguments", name)
+		if _, ok := sampleArguments(cmd, "%.example"); !ok {
+			assert.False(t, needsDerivedStep(name, cmd),
+				"eider %s: add its arguments to specialSteps, or a value for its placeholder to sampleArguments", name)
 		}
 	}
 }
@@ -186,9 +188,8 @@ func (r *remoteCluster) runStep(step tourStep, word, wantError string) time.Dura
 	line := strings.ReplaceAll(step.line, "%", word)
 	start := time.Now()
 	out, err := r.try(line)
-	if (err != nil) != (wantError != "") || !strings.Contains(out, wantError) {
-		r.t.Errorf("%s: %v, want error %q:\n%s", line, err, wantError, out)
-	}
+	assert.Equal(r.t, wantError != "", err != nil, line)
+	assert.Contains(r.t, out, wantError, line)
 	return time.Since(start)
 }
 
@@ -248,9 +249,7 @@ func TestMeasureCommandsWithOneFailedNode(t *testing.T) {
 		slowestLine := ""
 		for _, step := range commandTour() {
 			took := r.runStep(step, fmt.Sprintf("tour%d", i), step.refusal)
-			if took > 5*time.Second {
-				t.Errorf("%+v: %s took %v", f, step.line, took)
-			}
+			assert.LessOrEqual(t, took, 5*time.Second, "%+v: %s took %v", f, step.line, took)
 			if took > slowest {
 				slowest = took
 				slowestLine = step.line
@@ -272,8 +271,8 @@ func TestCommandsSkipAPausedLeader(t *testing.T) {
 		line := "eider api /v1/status -n " + node.ID
 		if node == leader {
 			r.fails(line, "node "+node.ID+" does not respond")
-		} else if out := r.run(line); !strings.HasPrefix(out, `{"id":"`+node.ID+`"`) {
-			t.Errorf("%s: got %s, want the response of node %s", line, out, node.ID)
+		} else {
+			assert.Regexp(t, `^\{"id":"`+node.ID+`"`, r.run(line), line)
 		}
 	}
 }
@@ -317,7 +316,7 @@ func TestLongChangesDuringKillsApplyOnce(t *testing.T) {
 	kills := 0
 	for ; started.Load() < changes; kills++ {
 		next := started.Load() + 20
-		require.NoError(t, eidertest.Until("further changes are made", func() bool { return started.Load() >= min(next, changes) }))
+		testenv.Until(t, "further changes are made", func() bool { return started.Load() >= min(next, changes) })
 		victim := r.Nodes[[]int{0, r.leader(), rand.N(len(r.Nodes))}[kills%3]] // node 0 has the first address
 		victim.Kill()
 		require.NoError(t, victim.Start())

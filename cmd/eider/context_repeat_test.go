@@ -9,10 +9,10 @@ import (
 	"net"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/pki"
@@ -149,9 +149,9 @@ func TestLostResponses(t *testing.T) {
 	require.NoError(t, err)
 	_, err = io.WriteString(input, "ADD: open.example.test A 192.0.2.1\n")
 	require.NoError(t, err)
-	if out, err := console.CombinedOutput(); err == nil || !strings.Contains(string(out), "check the result") {
-		t.Errorf("console with an open input: %v, want an error about missing answers:\n%s", err, out)
-	}
+	out, err := console.CombinedOutput()
+	require.Error(t, err, string(out))
+	assert.Contains(t, string(out), "check the result", "console with an open input")
 }
 
 // A change that a node receives only after the command has repeated it elsewhere has no effect.
@@ -172,16 +172,10 @@ func TestDelayedAttemptHasNoEffect(t *testing.T) {
 		list := "eider cluster wait --all >&2 && eider " + tt.list
 		failing.armed.Store(true)
 		r.run("eider " + tt.change + " --context failing")
-		if failing.armed.Load() {
-			t.Fatalf("%s did not use the first address", tt.change)
-		}
-		if out := r.run(list); !strings.Contains(out, tt.added) {
-			t.Errorf("%s was not applied:\n%s", tt.change, out)
-		}
+		require.False(t, failing.armed.Load(), "%s did not use the first address", tt.change)
+		assert.Contains(t, r.run(list), tt.added, "%s was not applied", tt.change)
 		r.run("eider " + tt.revert + "")
 		response := (<-failing.held)()
-		if out := r.run(list); strings.Contains(out, tt.added) {
-			t.Errorf("%s was applied again: %s\n%s", tt.change, response, out)
-		}
+		assert.NotContains(t, r.run(list), tt.added, "%s was applied again: %s", tt.change, response)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -46,9 +46,7 @@ func settingNumbers(t *testing.T, typeName string) map[string]record.Type {
 			}
 		}
 	}
-	if len(numbers) == 0 {
-		t.Fatalf("found no constants of type %s", typeName)
-	}
+	require.NotEmpty(t, numbers, "found no constants of type %s", typeName)
 	return numbers
 }
 
@@ -83,21 +81,17 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		declared = append(declared, kind.First, kind.Counter.Setting)
 	}
 	for name, id := range settingNumbers(t, "Setting") {
-		if !slices.Contains(declared, id) {
-			t.Errorf("record.%s belongs to no list, so a restore omits it; use slots.Declare", name)
+		assert.Contains(t, declared, id, "record.%s belongs to no list, so a restore omits it; use slots.Declare", name)
+		if kind := slots.KindOf(id); kind != nil {
+			assert.Equal(t, id, kind.First, "record.%s is among the slots of %s", name, kind.Plural)
 		}
-		if kind := slots.KindOf(id); kind != nil && kind.First != id {
-			t.Errorf("record.%s is among the slots of %s", name, kind.Plural)
-		}
-		if line := auditLine(t, record.Op{Kind: record.OpSetting, Type: id}); strings.Contains(line, "SETTING 0x") {
-			t.Errorf("record.%s has no name in the audit log: %s", name, line)
-		}
+		line := auditLine(t, record.Op{Kind: record.OpSetting, Type: id})
+		assert.NotContains(t, line, "SETTING 0x", "record.%s has no name in the audit log", name)
 	}
 	for name, n := range settingNumbers(t, "ZoneSetting") {
 		line := auditLine(t, record.Op{Kind: record.OpZoneSetting, Owner: record.Root, Type: n})
-		if strings.Contains(line, fmt.Sprintf("setting %d", n)) {
-			t.Errorf("record.%s is missing from the audit log and from restores; add a row to package zoneconfig", name)
-		}
+		assert.NotContains(t, line, fmt.Sprintf("setting %d", n),
+			"record.%s is missing from the audit log and from restores; add a row to package zoneconfig", name)
 	}
 }
 
@@ -176,26 +170,24 @@ func startTestNodeWith(t *testing.T, keys map[string]any) testNode {
 		n.client.Close()
 		n.Stop(c.Nodes[0])
 	})
-	require.NoError(t, eidertest.Until("the cluster has a feature level", func() bool {
+	testenv.Until(t, "the cluster has a feature level", func() bool {
 		status, err := n.client.Status(t.Context())
 		return err == nil && status.ClusterLevel > 0
-	}))
+	})
 	return n
 }
 
 func (n testNode) mustRun(args ...string) {
 	n.t.Helper()
-	if out, status := n.Run(append(args, "-c", n.config)...); status != exit.OK {
-		n.t.Fatalf("%v failed: %s", args, out)
-	}
+	out, status := n.Run(append(args, "-c", n.config)...)
+	require.Equal(n.t, exit.OK, status, "%v failed: %s", args, out)
 }
 
 func (n testNode) mustPropose(c record.Change) {
 	n.t.Helper()
 	results, err := n.client.Propose(n.t.Context(), []record.Change{c})
-	if err != nil || results[0].Status != record.OK {
-		n.t.Fatalf("proposing %v returned %v, %v; want OK", c.Ops, results, err)
-	}
+	require.NoError(n.t, err)
+	require.Equal(n.t, record.OK, results[0].Status)
 }
 
 func (n testNode) backUp() (path string, view *store.View) {

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const (
@@ -73,9 +74,7 @@ func eachSource(t *testing.T, visit func(name, text string)) {
 	}
 
 	for _, top := range slices.Concat(ownPackages, rootFiles) {
-		if err := fs.WalkDir(root, top, visitIfSource); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, fs.WalkDir(root, top, visitIfSource))
 	}
 }
 
@@ -119,12 +118,10 @@ func TestLintNoHiddenAssignments(t *testing.T) {
 		}
 		files := token.NewFileSet()
 		file, err := parser.ParseFile(files, name, text, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for n := range ast.Preorder(file) {
 			if hidesStatement(n) {
-				t.Errorf("%s: move the statement in front of the if or switch", files.Position(n.Pos()))
+				assert.Fail(t, "move the statement in front of the if or switch", files.Position(n.Pos()).String())
 			}
 		}
 	})
@@ -195,11 +192,8 @@ func TestOnlyTestedAssignmentsAreAllowed(t *testing.T) {
 		"switch f(); { case n > 0: }":        true,
 	} {
 		function, err := parser.ParseExpr("func() { " + statement + " }")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := hidesStatement(function.(*ast.FuncLit).Body.List[0]); got != hidden {
-			t.Errorf("%s: hidden is %t, want %t", statement, got, hidden)
-		}
+		require.NoError(t, err)
+		got := hidesStatement(function.(*ast.FuncLit).Body.List[0])
+		assert.Equal(t, hidden, got, "%s: hidden is %t, want %t", statement, got, hidden)
 	}
 }

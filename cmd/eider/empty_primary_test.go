@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
@@ -31,19 +31,19 @@ func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {
 		assert.Equal(t, dns.RcodeServerFailure, r.Rcode, zone)
 	}
 
-	require.NoError(t, eidertest.Until("cluster health reports the zones", func() bool {
+	testenv.Until(t, "cluster health reports the zones", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Count(out, "before its first transfer or was skipped by a restore, and returns SERVFAIL") == 4
-	}))
+	})
 	assert.Contains(t, n.must("eider record add www.undeleted.test A 192.0.2.1"), "denies all names")
 
-	require.NoError(t, eidertest.Until("the signer does not change the zone at the same time", func() bool {
+	testenv.Until(t, "the signer does not change the zone at the same time", func() bool {
 		out, status := n.paste("eider zone replace signed.test " + n.file(zoneStart+"www A 192.0.2.1\n"))
 		if status != 0 {
 			require.Contains(t, out, "in the meantime")
 		}
 		return status == 0
-	}))
+	})
 	assert.NotEmpty(t, n.node.Data("www.signed.test.", dns.TypeA), "once the zone has records")
 }
 
@@ -54,10 +54,10 @@ func TestHealthNamesTheZoneToRestore(t *testing.T) {
 	n.must("eider zone set p.test primaries=")
 
 	var health string
-	require.NoError(t, eidertest.Until("cluster health reports the zone", func() bool {
+	testenv.Until(t, "cluster health reports the zone", func() bool {
 		health, _ = n.paste("eider cluster health")
 		return strings.Contains(health, "skipped by a restore")
-	}))
+	})
 
 	assert.Contains(t, health, "eider restore --zone p.test. FILE")
 }
@@ -68,7 +68,6 @@ func TestUndeleteNotesAZoneWithoutTransfer(t *testing.T) {
 	n.must("eider zone create p.test notify=off primaries=" + n.primary)
 	n.must("eider zone set p.test primaries=")
 	n.must("eider zone delete p.test")
-	if out := n.must("eider zone undelete p.test"); strings.Count(out, "returns SERVFAIL until it has records") != 1 {
-		t.Errorf("want one note about SERVFAIL, got: %s", out)
-	}
+	out := n.must("eider zone undelete p.test")
+	assert.Equal(t, 1, strings.Count(out, "returns SERVFAIL until it has records"), "want one note about SERVFAIL, got")
 }

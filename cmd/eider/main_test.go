@@ -106,14 +106,10 @@ func status(ts *testscript.TestScript, neg bool, args []string) {
 // systemd does not restart a node if restarting cannot help.
 func TestServiceDoesNotRestartOnUsageError(t *testing.T) {
 	unit, err := os.ReadFile("../../examples/eider.service")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	// A panic would exit with the same status.
 	for _, want := range []string{"on-failure", fmt.Sprintf("RestartPreventExitStatus=%d", exit.Usage), "GOTRACEBACK=crash"} {
-		if !strings.Contains(string(unit), want+"\n") {
-			t.Errorf("no %q in examples/eider.service", want)
-		}
+		assert.Contains(t, string(unit), want+"\n", "no %q in examples/eider.service", want)
 	}
 }
 
@@ -180,9 +176,9 @@ func TestNormalizeArgs(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			app := newApp(nil, nil, new(strings.Builder))
 			args, err := syntax.Normalize(app, strings.Fields(tt.line))
-			if got := strings.Join(args, " "); err != nil || got != tt.want {
-				t.Errorf("got %q, %v; want %q", got, err, tt.want)
-			}
+			got := strings.Join(args, " ")
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
 		})
 	}
 }
@@ -257,9 +253,8 @@ func TestBadValues(t *testing.T) {
 	} {
 		var out strings.Builder
 		status := run(append([]string{"eider"}, strings.Fields(args)...), strings.NewReader(""), &out, &out)
-		if status != exit.Usage || !strings.Contains(out.String(), want) {
-			t.Errorf("%s: status %d, %s", args, status, out.String())
-		}
+		assert.Equal(t, exit.Usage, status, args)
+		assert.Contains(t, out.String(), want, args)
 	}
 }
 
@@ -289,9 +284,7 @@ func TestFlagsAreUnique(t *testing.T) {
 			seen := map[string]bool{}
 			for _, f := range cmd.Flags {
 				for _, name := range f.Names() {
-					if seen[name] {
-						t.Errorf("%s %s: duplicate flag %s", path, cmd.Name, name)
-					}
+					assert.False(t, seen[name], "%s %s: duplicate flag %s", path, cmd.Name, name)
 					seen[name] = true
 				}
 			}
@@ -312,14 +305,11 @@ func TestRun(t *testing.T) {
 		{[]string{"eider", "bogus"}, exit.Usage},
 	} {
 		var out, errs bytes.Buffer
-		if got := run(tt.args, strings.NewReader(""), &out, &errs); got != tt.want {
-			t.Errorf("%v: status %d, want %d: %s", tt.args, got, tt.want, errs.String())
-		}
-		if tt.want != exit.OK && !strings.HasPrefix(errs.String(), "eider: ") {
-			t.Errorf("%v: %q does not start with eider:", tt.args, errs.String())
+		assert.Equal(t, tt.want, run(tt.args, strings.NewReader(""), &out, &errs), "%v", tt.args)
+		if tt.want != exit.OK {
+			assert.Regexp(t, "^eider: ", errs.String(), "%v", tt.args)
 		}
 	}
-	if _, err := os.Stat("eider-data"); err == nil {
-		t.Error("a data directory was created")
-	}
+	_, err := os.Stat("eider-data")
+	assert.Error(t, err, "a data directory was created")
 }

@@ -77,20 +77,12 @@ func TestLintManualLinks(t *testing.T) {
 func TestLintManualHasEveryAlert(t *testing.T) {
 	lintOnly(t)
 	rules, err := os.ReadFile("../../examples/alerts.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	page, err := os.ReadFile("../../docs/reference/alerts.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	alerts := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(rules), -1)
-	if len(alerts) == 0 {
-		t.Error("examples/alerts.yml has no alert")
-	}
+	assert.NotEmpty(t, alerts, "examples/alerts.yml has no alert")
 	for _, alert := range alerts {
-		if !strings.Contains(string(page), "| `"+alert[1]+"` |") {
-			t.Errorf("docs/reference/alerts.md has no advice for %s", alert[1])
-		}
+		assert.Contains(t, string(page), "| `"+alert[1]+"` |", "docs/reference/alerts.md has no advice for %s", alert[1])
 	}
 }

@@ -26,23 +26,17 @@ const generatedMarker = "<!-- `make docs` generates the rest of this page from t
 // The command reference repeats the help of each command. `make docs` updates it.
 func TestCommandsPage(t *testing.T) {
 	index, err := os.ReadFile("../../docs/reference/commands.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	head, _, ok := strings.Cut(string(index), generatedMarker)
-	if !ok {
-		t.Fatalf("docs/reference/commands.md has no line %q", generatedMarker)
-	}
+	require.True(t, ok, "docs/reference/commands.md has no line %q", generatedMarker)
 	pages := describeCommands(t, newApp(nil, nil, nil))
 	pages["commands.md"] = head + generatedMarker + pages["commands.md"]
 	for name, page := range pages {
 		if old, _ := os.ReadFile("../../docs/reference/" + name); page == string(old) {
 			continue
 		}
-		if !*updatePage {
-			t.Errorf("docs/reference/%s is outdated: run `make docs` and commit the page", name)
-		} else if err := os.WriteFile("../../docs/reference/"+name, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
+		if assert.True(t, *updatePage, "docs/reference/%s is outdated: run `make docs` and commit the page", name) {
+			require.NoError(t, os.WriteFile("../../docs/reference/"+name, []byte(page), 0o644))
 		}
 	}
 }
@@ -101,7 +95,7 @@ func describeCommands(t *testing.T, app *cli.App) map[string]string {
 	}
 
 	for _, cmd := range remaining {
-		t.Errorf("eider %s is on no page of the reference: add it to commandGroups", cmd.Name)
+		assert.Fail(t, "a command is on no page of the reference", "add eider %s to commandGroups", cmd.Name)
 	}
 	pages["commands.md"] = index.String()
 	return pages
@@ -230,21 +224,14 @@ var flowStep = regexp.MustCompile("(?m)^\\| `([\\w./-]+\\.go)` \\| `(\\w+)` \\|"
 func TestLintArchitectureRefersToExistingFunctions(t *testing.T) {
 	lintOnly(t)
 	page, err := os.ReadFile("../../docs/project/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	steps := flowStep.FindAllStringSubmatch(string(page), -1)
-	if len(steps) < 10 {
-		t.Errorf("docs/project/architecture.md lists %d functions, want at least 10", len(steps))
-	}
+	assert.GreaterOrEqual(t, len(steps), 10, "docs/project/architecture.md lists %d functions, want at least 10", len(steps))
 	for _, step := range steps {
 		code, err := os.ReadFile("../../" + step[1])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + step[2] + `\(`).Match(code) {
-			t.Errorf("docs/project/architecture.md: function %s not found in %s", step[2], step[1])
-		}
+		require.NoError(t, err)
+		declaration := regexp.MustCompile(`(?m)^func (\([^)]*\) )?` + step[2] + `\(`)
+		assert.True(t, declaration.Match(code), "docs/project/architecture.md: function %s not found in %s", step[2], step[1])
 	}
 }
 
@@ -268,12 +255,10 @@ func TestLintNamedFiles(t *testing.T) {
 				dirs = append(dirs, m[1], path.Join(path.Dir(page), m[1]))
 			}
 			for _, m := range namedFile.FindAllStringSubmatch(line, -1) {
-				if !slices.ContainsFunc(dirs, func(dir string) bool {
+				assert.True(t, slices.ContainsFunc(dirs, func(dir string) bool {
 					_, err := fs.Stat(root, path.Join(dir, m[1]))
 					return err == nil
-				}) {
-					t.Errorf("%s mentions %s, which does not exist", page, m[1])
-				}
+				}), "%s mentions %s, which does not exist", page, m[1])
 			}
 		}
 	})

@@ -70,7 +70,8 @@ func TestPreviewEqualsEffect(t *testing.T) {
 		fail := func(format string, a ...any) {
 			t.Helper()
 			problem := fmt.Sprintf(format, a...)
-			t.Fatalf("-preview.seed %d, step %d: %v\ndry run: %d %s\n%s", *previewSeed, step, r, preview.status, preview.text, problem)
+			require.FailNow(t, problem, "-preview.seed %d, step %d: %v\ndry run: %d %s", *previewSeed, step, r, preview.status,
+				preview.text)
 		}
 
 		if now, nowSerials := p.readFacts(); !maps.Equal(now, before) || !maps.Equal(nowSerials, serials) {
@@ -201,9 +202,7 @@ func newPreviewTest(t *testing.T) *previewTest {
 
 func (p *previewTest) must(err error) {
 	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 }
 
 func (p *previewTest) run(ctx context.Context, stdin string, args ...string) (stdout, stderr string, status int) {
@@ -215,9 +214,7 @@ func (p *previewTest) run(ctx context.Context, stdin string, args ...string) (st
 
 func (p *previewTest) mustRun(line string) string {
 	stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields(line)...)
-	if status != exit.OK {
-		p.t.Fatalf("%s: status %d: %s", line, status, stderr)
-	}
+	require.Equal(p.t, exit.OK, status, "%s: status %d: %s", line, status, stderr)
 	return stdout
 }
 
@@ -270,9 +267,7 @@ func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
 		args = append(slices.Clone(args), "--yes")
 	}
 	_, stderr, _ := p.run(connect.WithSandbox(output.WithDryRun(p.t.Context()), sandbox), r.stdin, args...)
-	if sandbox.Opened == nil {
-		p.t.Fatalf("%v: the dry run did not open the sandbox: %s", r, stderr)
-	}
+	require.NotNil(p.t, sandbox.Opened, "%v: the dry run did not open the sandbox: %s", r, stderr)
 	defer sandbox.Opened.Close()
 	effect, err := sandbox.Opened.Effect(p.t.Context())
 	p.must(err)

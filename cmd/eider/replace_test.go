@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -31,10 +31,10 @@ func printedChange(out string) string {
 // startUpgradedNode returns a node that has raised its feature level.
 func startUpgradedNode(t *testing.T) adviceNode {
 	n := startAdviceNode(t)
-	require.NoError(t, eidertest.Until("the feature level is set", func() bool {
+	testenv.Until(t, "the feature level is set", func() bool {
 		out, _ := n.paste("eider cluster status --json")
 		return strings.Contains(out, fmt.Sprintf(`"cluster_level":%d`, cluster.FeatureLevel))
-	}))
+	})
 	return n
 }
 
@@ -42,13 +42,11 @@ func startUpgradedNode(t *testing.T) adviceNode {
 func (n adviceNode) replace(args string) (out string) {
 	n.t.Helper()
 	var status int
-	require.NoError(n.t, eidertest.Until("the zone does not change", func() bool {
+	testenv.Until(n.t, "the zone does not change", func() bool {
 		out, status = n.paste("eider zone replace " + args)
 		return !strings.Contains(out, "in the meantime")
-	}))
-	if status != exit.OK {
-		n.t.Fatalf("%s failed: %s", args, out)
-	}
+	})
+	require.Equal(n.t, exit.OK, status, "%s failed: %s", args, out)
 	return out
 }
 
@@ -58,9 +56,8 @@ func TestLargeReplacementOfASignedZoneCanBeUndone(t *testing.T) {
 	n.must("eider zone load a.test="+n.file(zoneStart+"app 60 POOL 192.0.2.1*2 192.0.2.2*1\n"+numberedLines("h%d A 192.0.2.9", 100)),
 		"eider zone set a.test parent=off dnssec=on journal=bytes:4096")
 	n.must("eider undo "+printedChange(n.replace("a.test "+n.file(zoneStart))), "eider dnssec check a.test")
-	if got := strings.Count(n.must("eider record list"), "192.0.2.9"); got != 100 {
-		t.Errorf("%d records have returned", got)
-	}
+	got := strings.Count(n.must("eider record list"), "192.0.2.9")
+	assert.Equal(t, 100, got, "%d records have returned", got)
 }
 
 func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
@@ -82,13 +79,12 @@ func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
 	} {
 		before := n.records()
 		out := n.must("eider " + tt.command)
-		if number := printedChange(out); tt.hasNumber != (number != "") {
-			t.Errorf("%s printed %s, want a change number: %t", tt.command, out, tt.hasNumber)
-		} else if tt.hasNumber {
+		number := printedChange(out)
+		require.Equal(t, tt.hasNumber, number != "", "whether %s prints a change number: %s", tt.command, out)
+		if tt.hasNumber {
 			n.must("eider undo " + number)
-			if left := difference(before, n.records()); left != "" {
-				t.Errorf("the undo of %s leaves %s", tt.command, left)
-			}
+			left := difference(before, n.records())
+			assert.Empty(t, left, "the undo of %s leaves %s", tt.command, left)
 		}
 	}
 }
@@ -100,14 +96,12 @@ func TestTransferKeepsMoreOwnersThanFitIntoAChange(t *testing.T) {
 	owner := strings.Repeat("o", 250)
 	n.must("eider zone load --owner " + owner + " a.test=" + n.file(zoneStart+numberedLines("h%d A 192.0.2.8", count)))
 	args := "--from-transfer --force=owner a.test " + n.file(zoneStart+numberedLines("h%d A 192.0.2.9", count))
-	if out, status := n.paste("eider zone replace --confirm 1h " + args); status == exit.OK {
-		t.Errorf("--confirm: %s", out)
-	}
+	refusal, exitStatus := n.paste("eider zone replace --confirm 1h " + args)
+	assert.NotEqual(t, exit.OK, exitStatus, "--confirm: %s", refusal)
 	out := n.replace(args)
 	owned := regexp.MustCompile(`192.0.2.9\s; owner=o`).FindAllString(n.must("eider record list"), -1)
-	if len(owned) != count || printedChange(out) != "" {
-		t.Errorf("%d records have their owner after: %s", len(owned), out)
-	}
+	require.Len(t, owned, count, "%d records have their owner after", len(owned))
+	assert.Empty(t, printedChange(out), "%d records have their owner after", len(owned))
 }
 
 func TestTransferNamesTheSignaturesThatItDrops(t *testing.T) {

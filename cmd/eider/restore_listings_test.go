@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -107,15 +108,14 @@ var changingParts = map[string]*regexp.Regexp{
 func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
 	commands := allCommands()
 	for name, cmd := range commands {
-		if _, ok := sampleArguments(cmd, "plain.test"); !ok && isOrdinaryListing(name, cmd) {
-			t.Errorf("eider %s: add its arguments to specialListings, or a value for its placeholder to sampleArguments", name)
+		if _, ok := sampleArguments(cmd, "plain.test"); !ok {
+			assert.False(t, isOrdinaryListing(name, cmd),
+				"eider %s: add its arguments to specialListings, or a value for its placeholder to sampleArguments", name)
 		}
 	}
 
 	for _, name := range notListings {
-		if commands[name] == nil {
-			t.Errorf("there is no command %q", name)
-		}
+		assert.NotNil(t, commands[name], "there is no command %q", name)
 	}
 }
 
@@ -123,9 +123,7 @@ func TestEveryCommandIsComparedAfterARestore(t *testing.T) {
 func (n testNode) output(line string) string {
 	n.t.Helper()
 	out, status := n.Run(append(strings.Fields(line), "-c", n.config)...)
-	if status != exit.OK {
-		n.t.Fatalf("%s failed: %s", line, out)
-	}
+	require.Equal(n.t, exit.OK, status, "%s failed: %s", line, out)
 	return out
 }
 
@@ -175,10 +173,10 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	require.NoError(t, err)
 	n.mustPropose(change)
 
-	require.NoError(t, eidertest.Until("the leader has added its records", func() bool {
+	testenv.Until(t, "the leader has added its records", func() bool {
 		records := n.output("record list")
 		return strings.Count(records, "\tPTR\t") >= 3 && strings.Contains(n.output("zone dump signed.test"), "\tNSEC\t")
-	}))
+	})
 }
 
 // runListings returns the output of all listings by their command lines.

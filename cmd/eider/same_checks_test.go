@@ -167,9 +167,8 @@ func checkHiddenRecords(p *previewTest, primary string) {
 		p.mustRun("record add b." + child + " A 192.0.2.1")
 		for _, isDryRun := range []bool{true, false} {
 			got := tt.send(strings.Replace(tt.input, "CHILD", child, 1), isDryRun)
-			if want := "a." + child + " A, b." + child + " A in the parent"; strings.Count(fmt.Sprint(got.warnings), want) != 1 {
-				p.t.Errorf("%s (dry run: %v): %q", tt.input, isDryRun, got)
-			}
+			want := "a." + child + " A, b." + child + " A in the parent"
+			assert.Equal(p.t, 1, strings.Count(fmt.Sprint(got.warnings), want), "%s (dry run: %v): %q", tt.input, isDryRun, got)
 		}
 	}
 }
@@ -178,9 +177,8 @@ func checkHiddenRecords(p *previewTest, primary string) {
 func checkCatalogNote(p *previewTest) {
 	for added, want := range map[string]bool{"www.bücher.example A 192.0.2.1": true, "bücher.example NS c.invalid.": false} {
 		stdout, stderr, status := p.run(p.t.Context(), "", strings.Fields("record add "+added)...)
-		if status != exit.OK || strings.Contains(stdout+stderr, "is a catalog") != want {
-			p.t.Errorf("%s: status %d: %s%s", added, status, stdout, stderr)
-		}
+		assert.Equal(p.t, exit.OK, status, added)
+		assert.Equal(p.t, want, strings.Contains(stdout+stderr, "is a catalog"), added)
 	}
 }
 
@@ -191,15 +189,13 @@ func checkRawNames(p *previewTest) {
 		{`POST changes {"ops":[{"do":"create-zone","name":"k\\195\\182ln.example."}]}`, "xn--kln-sna"},
 		{`POST rules {"zone":"köln.example","allow":["query"],"key":"k"}`, `no longer query k\195\182ln`},
 	} {
-		if got := p.checkRequest(tt[0], false); !strings.Contains(strings.Join(got.warnings, "\n"), tt[1]) {
-			p.t.Errorf("%s: got %q, want the warning %q", tt[0], got, tt[1])
-		}
+		got := p.checkRequest(tt[0], false)
+		assert.Contains(p.t, strings.Join(got.warnings, "\n"), tt[1])
 	}
 	state := advice.OlderNode(p.t.Context(), p.node)
 	for _, r := range state.Rules() {
-		if cause := advice.Unmatchable(state, r); (cause != "") != (r.ID == 6) {
-			p.t.Errorf("rule %d: %q", r.ID, cause)
-		}
+		cause := advice.Unmatchable(state, r)
+		assert.Equal(p.t, r.ID == 6, cause != "", "rule %d: %q", r.ID, cause)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -47,9 +48,8 @@ func startRecordsNode(t *testing.T, secretFile string) *recordsNode {
 	})
 	require.NoError(t, err)
 	if _, err := os.Stat(secretFile); err != nil {
-		if status := runConcurrently(t.Context(), io.Discard, "key", "init-secret", "-c", c.Config); status != exit.OK {
-			t.Fatalf("key init-secret exited with status %d", status)
-		}
+		status := runConcurrently(t.Context(), io.Discard, "key", "init-secret", "-c", c.Config)
+		require.Equal(t, exit.OK, status, "key init-secret exited with status %d", status)
 	}
 
 	n := &recordsNode{Node: c.Nodes[0], config: c.Config, logFile: filepath.Join(dir, "log")}
@@ -79,11 +79,11 @@ func (n *recordsNode) start(t *testing.T, flags ...string) {
 		log.Close()
 	}
 
-	require.NoError(t, eidertest.Until("the node is the leader", func() bool {
+	testenv.Until(t, "the node is the leader", func() bool {
 		st, err := n.client.Status(ctx)
 		hasStarted := st.Leader != "" && !st.AnsweringSince.IsZero()
 		return err == nil && hasStarted && st.ClusterLevel == st.Level
-	}))
+	})
 }
 
 func (n *recordsNode) startPrimary(t *testing.T) {
@@ -196,9 +196,7 @@ func (n *recordsNode) run(t *testing.T, stdin string, args ...string) reply {
 func (n *recordsNode) mustRun(t *testing.T, stdin string, args ...string) string {
 	t.Helper()
 	r := n.run(t, stdin, args...)
-	if r.isRefused {
-		t.Fatalf("%q failed: %s", args, r.text)
-	}
+	require.False(t, r.isRefused, "%q failed: %s", args, r.text)
 	return r.text
 }
 
@@ -275,10 +273,10 @@ func (n *recordsNode) listResolvedZone(t *testing.T, zone string) (z zoneListing
 		nameAndTTL, isAlias := strings.CutSuffix(line, " ALIAS ns1.ZONE")
 		return isAlias && !slices.Contains(z.records, nameAndTTL+" A 192.0.2.1 generated")
 	}
-	require.NoError(t, eidertest.Until("the ALIAS records of "+zone+" have addresses", func() bool {
+	testenv.Until(t, "the ALIAS records of "+zone+" have addresses", func() bool {
 		z = n.listZone(t, zone)
 		return !slices.ContainsFunc(z.records, isUnresolved)
-	}))
+	})
 	return z
 }
 

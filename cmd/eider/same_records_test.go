@@ -47,9 +47,7 @@ func TestIntendedDifferencesAreDocumented(t *testing.T) {
 		quotes = append(quotes, d.quote)
 	}
 	for _, quote := range quotes {
-		if !strings.Contains(rules, quote) {
-			t.Errorf("the exact rules do not say %q", quote)
-		}
+		assert.Contains(t, rules, quote, "the exact rules do not say %q", quote)
 	}
 }
 
@@ -179,7 +177,7 @@ func (d *delivery) createZones() {
 
 	if d.form.isSigned {
 		d.node.mustRun(d.t, "", "zone", "set", d.zones[0], "dnssec=on")
-		require.NoError(d.t, eidertest.Until("the zone is signed", func() bool { return d.node.listZone(d.t, d.zones[0]).isSigned }))
+		testenv.Until(d.t, "the zone is signed", func() bool { return d.node.listZone(d.t, d.zones[0]).isSigned })
 	}
 }
 
@@ -217,14 +215,11 @@ func (d *delivery) checkWarnings(got reply) {
 		}
 		count := strings.Count(strings.Join(got.warnings, "\n"), c.warning)
 		isMissing := count == 0 && !mayOmitWarnings(d.way, d.form)
-		if isMissing || count > len(d.zones) {
-			d.t.Errorf("got the warning %q %d times for %d zones", c.warning, count, len(d.zones))
-		}
+		require.False(d.t, isMissing)
+		assert.LessOrEqual(d.t, count, len(d.zones))
 		unexpected = slices.DeleteFunc(unexpected, func(text string) bool { return strings.Contains(text, c.warning) })
 	}
-	if len(unexpected) > 0 {
-		d.t.Errorf("unexpected warnings: %q", unexpected)
-	}
+	assert.Empty(d.t, unexpected, "unexpected warnings")
 }
 
 // checkFields checks the results in JSON. Since the signer and the resolver of ALIAS records can
@@ -296,13 +291,11 @@ func (d *delivery) checkRemoval() {
 	slices.Reverse(sent) // later records depend on earlier ones
 	slices.Sort(want)
 
-	if got := d.way.remove(d, d.inAllZones(sent)); got.isRefused {
-		d.t.Errorf("%s: the removal was refused: %.600s", d.name, got.text)
-	}
+	got := d.way.remove(d, d.inAllZones(sent))
+	assert.False(d.t, got.isRefused, "%s: the removal was refused: %.600s", d.name, got.text)
 	for _, zone := range d.zones {
-		if got := d.node.listZone(d.t, zone); !slices.Equal(got.records, want) {
-			d.t.Errorf("%s, after the removal: got %q, want %q", d.name, got.records, want)
-		}
+		remaining := d.node.listZone(d.t, zone).records
+		assert.True(d.t, slices.Equal(remaining, want), "%s, after the removal: got %q, want %q", d.name, remaining, want)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -220,12 +221,12 @@ func sendAtStart(d *delivery) (r reply) {
 	d.node.stop()
 	d.node.start(d.t, "-z", filepath.Dir(d.writeFiles(d.fileText)[0]))
 
-	require.NoError(d.t, eidertest.Until("the node has read the files", func() bool {
+	testenv.Until(d.t, "the node has read the files", func() bool {
 		log, err := os.ReadFile(d.node.logFile)
 		require.NoError(d.t, err)
 		r.text = string(log)
 		return strings.Count(r.text, "zone loaded")+strings.Count(r.text, "zone file skipped") >= len(d.zones)
-	}))
+	})
 	r.isRefused = strings.Contains(r.text, "zone file skipped")
 	r.warnings = loggedWarning.FindAllString(r.text, -1)
 	return r

@@ -7,10 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
 // Each kind of key, also as the only one, protects the secret that encrypts it.
@@ -32,16 +33,16 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			path := filepath.Join(n.dir, "secret.key")
 			waitProblem := func(code, next string) {
 				t.Helper()
-				require.NoError(t, eidertest.Until("health reports "+code+" with "+next, func() bool {
+				testenv.Until(t, "health reports "+code+" with "+next, func() bool {
 					out, _ := n.paste("eider cluster health")
 					return strings.Contains(out, "CRITICAL "+code) && strings.Contains(out, tt.label) && strings.Contains(out, next)
-				}))
+				})
 			}
 			wantRefused := func(line, reason string) {
 				t.Helper()
-				if out, status := n.paste(line); status == exit.OK || !strings.Contains(out, reason) {
-					t.Fatalf("%s: got %s, want a failure with %q", line, out, reason)
-				}
+				out, status := n.paste(line)
+				require.NotEqual(t, exit.OK, status, line)
+				require.Contains(t, out, reason, line)
 			}
 			require.NoError(t, os.WriteFile(filepath.Join(n.dir, "keytab"), keytab, 0o600))
 			n.must("eider zone create b.test")
@@ -51,14 +52,11 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 
 			require.NoError(t, os.Remove(path))
 			waitProblem("secret_missing", "export-secret")
-			if out, status := n.paste("eider cluster wait --can-stop --timeout 200ms"); status == exit.OK {
-				t.Errorf("the last copy of the secret can stop: %s", out)
-			}
+			out, status := n.paste("eider cluster wait --can-stop --timeout 200ms")
+			assert.NotEqual(t, exit.OK, status, "the last copy of the secret can stop: %s", out)
 			n.must("eider key init-secret --force")
 			wantRefused("eider key adopt-secret", "not lost")
-			if n.must("eider key export-secret") != string(original) {
-				t.Error("the node has forgotten its secret")
-			}
+			assert.Equal(t, string(original), n.must("eider key export-secret"), "the node has forgotten its secret")
 
 			n.Stop(n.node)
 			require.NoError(t, n.Start(n.node))
@@ -70,16 +68,16 @@ func TestReplacedSecretIsNoticedRepairedOrAdopted(t *testing.T) {
 			}
 			n.must("eider key adopt-secret")
 			for line := range strings.SplitSeq(tt.replace, "; ") {
-				if out := n.must(line); strings.Contains(out, "dnssec=on") || strings.Contains(out, "cannot be signed") {
-					t.Errorf("%s gives needless advice: %s", line, out)
-				}
+				out := n.must(line)
+				assert.NotContains(t, out, "dnssec=on", "%s gives needless advice", line)
+				assert.NotContains(t, out, "cannot be signed", "%s gives needless advice", line)
 			}
 			n.must(encrypting...)
 			wantRefused("eider key add new", "exists")
-			require.NoError(t, eidertest.Until("the problem ends", func() bool {
+			testenv.Until(t, "the problem ends", func() bool {
 				out, _ := n.paste("eider cluster health")
 				return !strings.Contains(out, "secret_")
-			}))
+			})
 		})
 	}
 }
@@ -93,10 +91,10 @@ func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
 	n.must("eider key init-secret", "eider zone create a.test dnssec=on")
 	require.NoError(t, os.Rename(path+".saved", path))
 	n.must(`eider restore --yes "$PWD/saved.backup"`)
-	require.NoError(t, eidertest.Until("health advises to keep the file", func() bool {
+	testenv.Until(t, "health advises to keep the file", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Contains(out, "recovery.md#keys-with-different-secrets")
-	}))
+	})
 
 	require.NoError(t, os.WriteFile(path+".exported", []byte(n.must("eider key export-secret")), 0o600))
 	n.must(`eider key new-secret --from "$PWD/secret.key.exported"`, "eider key switch-secret", "eider key retire-secret")
@@ -112,9 +110,8 @@ func TestKeysOfReplacedSecretReturnWithWarning(t *testing.T) {
 	wantWarnings := func(want bool) {
 		t.Helper()
 		for _, line := range []string{"eider zone undelete a.test", `eider restore --dry-run "$PWD/old.backup"`} {
-			if out := n.must(line); strings.Contains(out, "stolen") != want {
-				t.Errorf("%s: want a warning: %t, got %s", line, want, out)
-			}
+			out := n.must(line)
+			assert.Equal(t, want, strings.Contains(out, "stolen"), "%s: want a warning", line)
 		}
 	}
 	n.must("eider key add k", "eider zone create a.test dnssec=on", `eider backup "$PWD/old.backup"`, "eider zone delete --force a.test")

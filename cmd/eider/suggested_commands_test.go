@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
@@ -119,12 +120,9 @@ func TestLintOnlyPackageSuggestFillsCommands(t *testing.T) {
 				return
 			}
 			templates++
-			if _, isLiteral := e.Args[0].(*ast.BasicLit); !isLiteral {
-				t.Errorf("%s: the template must be one literal", at)
-			} else if why := templateError(app, template); why != "" {
-				t.Errorf("%s: `%s` is not a valid command: %s", at, template, why)
-			} else if verbs := strings.Count(template, "%v"); verbs != len(e.Args)-1 {
-				t.Errorf("%s: `%s` has %d verbs for %d arguments", at, template, verbs, len(e.Args)-1)
+			if assert.IsType(t, &ast.BasicLit{}, e.Args[0], "%s: the template must be one literal", at) {
+				assert.Empty(t, templateError(app, template), "%s: `%s` is not a valid command", at, template)
+				assert.Len(t, e.Args[1:], strings.Count(template, "%v"), "%s: the arguments of `%s`", at, template)
 			}
 		case *ast.BasicLit, *ast.BinaryExpr:
 			if checked[e] {
@@ -137,17 +135,13 @@ func TestLintOnlyPackageSuggestFillsCommands(t *testing.T) {
 			case slices.ContainsFunc(hashLabels, func(label string) bool { return strings.HasPrefix(message, label) }):
 			case file == "store/apply/released_reasons.go": // nodes of earlier releases store these bytes
 			case strings.HasPrefix(file, "store/record/reason_texts"):
-				if why := reasonError(app, message); why != "" {
-					t.Errorf("%s: `%s` is not a valid command: %s", at, command, why)
-				}
+				assert.Empty(t, reasonError(app, message), "%s: `%s` is not a valid command", at, command)
 			default:
-				t.Errorf("%s: `%s` has a variable part: build it with suggest.Command", at, command)
+				assert.Fail(t, "a command has a variable part", "%s: build `%s` with suggest.Command", at, command)
 			}
 		}
 	})
-	if templates < 80 {
-		t.Errorf("found %d templates, want more", templates)
-	}
+	assert.GreaterOrEqual(t, templates, 80)
 }
 
 func TestVariablePartsOfCommandsAreFound(t *testing.T) {
@@ -165,9 +159,8 @@ func TestVariablePartsOfCommandsAreFound(t *testing.T) {
 	} {
 		e, err := parser.ParseExpr(source)
 		require.NoError(t, err)
-		if got := handMadeCommand(app, messageText(e)); (got != "") != isFound {
-			t.Errorf("%s: found %q", source, got)
-		}
+		got := handMadeCommand(app, messageText(e))
+		assert.Equal(t, isFound, got != "", "%s: found %q", source, got)
 	}
 }
 
@@ -187,13 +180,9 @@ func TestAdviceOfImportsHasCompleteRules(t *testing.T) {
 		for _, m := range ruleInAdvice.FindAllStringSubmatch(text, -1) {
 			checked++
 			for _, option := range required {
-				if !option.MatchString(m[1]) {
-					t.Errorf("%s: `%s` lacks %s", at, m[0], option)
-				}
+				assert.Regexp(t, option, m[1], "%s", at)
 			}
 		}
 	})
-	if checked < 10 {
-		t.Errorf("found %d rules, want more", checked)
-	}
+	assert.GreaterOrEqual(t, checked, 10)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
@@ -25,9 +26,7 @@ func inCommand(t *testing.T, line string, stdout io.Writer, do func(*cli.Context
 		result = do(c)
 		return nil
 	}
-	if status := runApp(t.Context(), app, append([]string{"eider"}, words...)); status != exit.OK {
-		t.Fatalf("%s: status %d", line, status)
-	}
+	require.Equal(t, exit.OK, runApp(t.Context(), app, append([]string{"eider"}, words...)), line)
 	return result
 }
 
@@ -50,9 +49,7 @@ func TestSuggestedCommandsSelectTheSameCluster(t *testing.T) {
 	} {
 		message := "run `eider " + tt.suggested
 		got := inCommand(t, tt.line, io.Discard, func(c *cli.Context) string { return output.WithTarget(c, message+"`") })
-		if want := message + tt.added + "`"; got != want {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, want)
-		}
+		assert.Equal(t, message+tt.added+"`", got, tt.rule)
 	}
 }
 
@@ -64,9 +61,7 @@ func TestNotesOfResultsChangeOnlyOnATerminal(t *testing.T) {
 	for stdout, want := range map[io.Writer]string{io.Discard: result + `"`, device: result + ` --context prod"`} {
 		got := inCommand(t, "zone list --context prod", stdout,
 			func(c *cli.Context) string { return output.WithTargetInResult(c, result+`"`) })
-		if got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		assert.Equal(t, want, got)
 	}
 }
 
@@ -86,8 +81,6 @@ func TestSuggestedCommandsKeepSudo(t *testing.T) {
 		t.Setenv("SUDO_USER", tt.user)
 		t.Setenv("SUDO_COMMAND", tt.started)
 		got := inCommand(t, "zone list --context a", io.Discard, func(c *cli.Context) string { return output.WithTarget(c, tt.message) })
-		if want := cmp.Or(tt.want, tt.message); got != want {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, want)
-		}
+		assert.Equal(t, cmp.Or(tt.want, tt.message), got, tt.rule)
 	}
 }

@@ -33,13 +33,9 @@ func TestMoveWaitsForConsumers(t *testing.T) {
 			start := time.Unix(1e9, 0)
 			m := &zoneMove{soa: soa, began: start}
 			for _, at := range []time.Duration{0, tt.want - time.Second} {
-				if f.consumersReady(t.Context(), m, start.Add(at)) {
-					t.Errorf("not waited for longer than %v", at)
-				}
+				assert.False(t, f.consumersReady(t.Context(), m, start.Add(at)), "not waited for longer than %v", at)
 			}
-			if !f.consumersReady(t.Context(), m, start.Add(tt.want)) {
-				t.Errorf("still waiting after %v", tt.want)
-			}
+			assert.True(t, f.consumersReady(t.Context(), m, start.Add(tt.want)), "still waiting after %v", tt.want)
 		})
 	}
 }

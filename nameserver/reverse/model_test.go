@@ -280,7 +280,7 @@ func TestRecordsMatchModel(t *testing.T) {
 				require.Equal(t, wantManual, manual, "manual records")
 
 				for z := range f.m.failing {
-					t.Fatalf("a change of %s has failed: %v", z.apex, z.retry.err)
+					require.FailNow(t, "a change has failed", "%s: %v", z.apex, z.retry.err)
 				}
 			}
 		})

@@ -82,7 +82,7 @@ func (f *fixture) settle() int {
 		}
 	}
 
-	f.t.Fatal("the maintainer does not stop proposing changes")
+	require.FailNow(f.t, "the maintainer does not stop proposing changes")
 	return 0
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -59,12 +60,12 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 				return st.Checked > 0 && !st.Pulling && time.Until(st.Next) > time.Second
 			})
 			st, _ := u.Status(zoneName)
-			if left := time.Until(time.Unix(st.Expires, 0)); left > tt.left+time.Second || left < tt.left/2 {
-				t.Errorf("%s: expires in %v, want %v", tt.name, left, tt.left)
-			}
-			if next := time.Until(st.Next); next > tt.next || next < tt.next/2 {
-				t.Errorf("%s: next refresh in %v, want %v", tt.name, next, tt.next)
-			}
+			left := time.Until(time.Unix(st.Expires, 0))
+			assert.LessOrEqual(t, left, tt.left+time.Second, tt.name)
+			assert.GreaterOrEqual(t, left, tt.left/2, tt.name)
+			next := time.Until(st.Next)
+			assert.LessOrEqual(t, next, tt.next, tt.name)
+			assert.GreaterOrEqual(t, next, tt.next/2, tt.name)
 			require.NoError(t, u.Refresh(t.Context(), zoneName, false))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -27,9 +28,7 @@ func TestFormerPrimaryZoneExpires(t *testing.T) {
 	b.change(primariesOp(silent))
 	testenv.Until(b.t, "the zone has an expiration time",
 		func() bool { s, _ := b.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
-	if b.expiredZones.Load() != 0 {
-		t.Error("expired immediately")
-	}
+	assert.Zero(t, b.expiredZones.Load(), "expired immediately")
 	b.clockOffset.Store(70) // its SOA says 60
 	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
 
@@ -57,7 +56,9 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 			b.addVersions([]string{remote})
 			require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
 		}, 3},
-		{"until it is forced", true, remote, func(b *testSecondary) { require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true)) }, 2},
+		{"until it is forced", true, remote, func(b *testSecondary) {
+			require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true))
+		}, 2},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -107,9 +108,8 @@ func TestCaseIsNoChangeOfData(t *testing.T) {
 		{"nothing in its place", nil, true},
 	}
 	for _, test := range tests {
-		if got := changesData(&draft.Diff{Removed: alias("\x01a\x00", "\x01b\x00"), Added: test.added}); got != test.want {
-			t.Errorf("%s: changesData is %v, want %v", test.name, got, test.want)
-		}
+		got := changesData(&draft.Diff{Removed: alias("\x01a\x00", "\x01b\x00"), Added: test.added})
+		assert.Equal(t, test.want, got, "%s: changesData is %v, want %v", test.name, got, test.want)
 	}
 }
 

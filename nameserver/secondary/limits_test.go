@@ -189,7 +189,9 @@ func TestSlowPrimaries(t *testing.T) {
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": slow[0], "127.0.0.3": slow[1]})
 
 	for i := range 20 {
-		testenv.Until(x.t, "the zones of the good primary are transferred", func() bool { return x.isTransferred(fmt.Sprintf("good%d.test.", i)) })
+		testenv.Until(x.t, "the zones of the good primary are transferred", func() bool {
+			return x.isTransferred(fmt.Sprintf("good%d.test.", i))
+		})
 	}
 
 	for _, s := range slow {

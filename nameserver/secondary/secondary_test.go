@@ -86,8 +86,7 @@ func (p *primary) serve(c net.Conn) {
 			return
 		}
 		q := new(dns.Msg)
-		if err := q.Unpack(b); err != nil {
-			p.t.Errorf("invalid query: %v", err)
+		if !assert.NoError(p.t, q.Unpack(b), "invalid query") {
 			return
 		}
 
@@ -118,8 +117,7 @@ func (p *primary) serve(c net.Conn) {
 				out, err = m.Pack()
 			}
 
-			if err != nil {
-				p.t.Error(err)
+			if !assert.NoError(p.t, err) {
 				return
 			}
 			if raw != nil {

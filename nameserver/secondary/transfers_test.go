@@ -408,7 +408,10 @@ func TestUnreachablePrimaryIsForgotten(t *testing.T) {
 func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	b := newTestSecondary(t, nil)
 	b.waitForSerial(1)
-	testenv.Until(b.t, "the transfer has finished", func() bool { s, _ := b.secondary.Status(zoneName); return s.Checked > 0 && !s.Pulling })
+	testenv.Until(b.t, "the transfer has finished", func() bool {
+		s, _ := b.secondary.Status(zoneName)
+		return s.Checked > 0 && !s.Pulling
+	})
 	b.clockOffset.Store(-3600) // so that the next refresh is an hour away
 	silent := record.MustName("silent.test")
 	nobody := primariesAt(t, "127.0.0.1:1")

@@ -3,12 +3,12 @@ package secondary
 import (
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -38,9 +38,8 @@ func TestRecordsOutsideTheZoneAreSkipped(t *testing.T) {
 		for _, step := range steps {
 			records += len(step.Added) + len(step.Removed)
 		}
-		if records != tt.records || !strings.HasSuffix(warning, "2, the first at dc.other.test.") {
-			t.Errorf("%s: %d records, want %d; warning %q", tt.rule, records, tt.records, warning)
-		}
+		assert.Equal(t, tt.records, records, tt.rule)
+		assert.Regexp(t, `2, the first at dc\.other\.test\.$`, warning, tt.rule)
 	}
 }
 
@@ -135,12 +134,10 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 		require.NoError(t, err)
 
 		_, err = c.AXFR(t.Context(), zoneName)
-		if wantError := tt.rcode != dns.RcodeSuccess; (err != nil) != wantError {
-			t.Errorf("%s: the transfer returned %v, want an error: %v", tt.rule, err, wantError)
-		}
-		if got := l.accepted.Load(); got != tt.connections {
-			t.Errorf("%s: %d connections, want %d", tt.rule, got, tt.connections)
-		}
+		wantError := tt.rcode != dns.RcodeSuccess
+		assert.Equal(t, wantError, err != nil, "%s: the transfer returned %v, want an error: %v", tt.rule, err, wantError)
+		got := l.accepted.Load()
+		assert.Equal(t, tt.connections, got, "%s: %d connections, want %d", tt.rule, got, tt.connections)
 	}
 }
 
@@ -173,9 +170,8 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 	refusing.mu.Unlock()
 	before := b.secondary.stats.current.Load()
 	testenv.Until(b.t, "further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
-	if _, failing := b.secondary.Failing(1); failing != 1 {
-		t.Error("the zone counts as up to date")
-	}
+	_, failing := b.secondary.Failing(1)
+	assert.Equal(t, 1, failing, "the zone counts as up to date")
 }
 
 func TestZoneWithExpireZeroLastsUntilItsNextRefresh(t *testing.T) {
@@ -186,7 +182,6 @@ func TestZoneWithExpireZeroLastsUntilItsNextRefresh(t *testing.T) {
 	_, expire, err := (&Client{Primary: p.addr()}).SOA(t.Context(), zoneName)
 
 	require.NoError(t, err)
-	if lifetime := time.Duration(expire) * time.Second; lifetime <= minTimer+pollInterval {
-		t.Errorf("the zone expires after %v, want a time after its next refresh", lifetime)
-	}
+	lifetime := time.Duration(expire) * time.Second
+	assert.Greater(t, lifetime, minTimer+pollInterval, "the zone expires after %v, want a time after its next refresh", lifetime)
 }

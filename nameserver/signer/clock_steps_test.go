@@ -39,7 +39,10 @@ func openStepped(t *testing.T) *steppedNode {
 	})
 
 	n.do(n.policyOp("on"))
-	testenv.Until(n.t, "the zone is scanned and validated", func() bool { s := n.signer.Stats(); return !s.Expires.IsZero() && s.Reviewed > 0 })
+	testenv.Until(n.t, "the zone is scanned and validated", func() bool {
+		s := n.signer.Stats()
+		return !s.Expires.IsZero() && s.Reviewed > 0
+	})
 	return n
 }
 

@@ -398,7 +398,9 @@ func TestSawDSRejectsUnknownTag(t *testing.T) {
 		}
 		assert.NoError(t, n.signer.SawDS(t.Context(), apex, []uint16{ksk, ksk}, time.Second))
 
-		testenv.Until(n.t, "no rollover is pending", func() bool { return requestedTag(n.status()) == ksk && len(n.signer.Stats().Waits) == 0 })
+		testenv.Until(n.t, "no rollover is pending", func() bool {
+			return requestedTag(n.status()) == ksk && len(n.signer.Stats().Waits) == 0
+		})
 	})
 }
 
@@ -482,7 +484,9 @@ func TestStatusReportsBogusZone(t *testing.T) {
 		waitBogus(false)
 
 		require.NoError(t, n.signer.Roll(t.Context(), apex, signer.RolloverRequest{KSK: true, ZSK: true}))
-		testenv.Until(n.t, "another DS is requested", func() bool { return requestedTag(n.status()) != old && requestedTag(n.status()) != 0 })
+		testenv.Until(n.t, "another DS is requested", func() bool {
+			return requestedTag(n.status()) != old && requestedTag(n.status()) != 0
+		})
 		fresh := requestedTag(n.status())
 		n.sawDS(time.Second, fresh)
 		testenv.Until(n.t, "the old key is removed", func() bool { return !n.status().Keys[0].Shown })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -70,24 +71,21 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 				a.transport = access.UDP
 			}
 
-			if err := a.narrowOps(); (err != nil) != tt.isRefused {
-				t.Fatalf("got the error %v; want a refusal: %t", err, tt.isRefused)
-			}
+			err := a.narrowOps()
+			require.Equal(t, tt.isRefused, err != nil, "got the error %v; want a refusal: %t", err, tt.isRefused)
 			if tt.isRefused {
 				return
 			}
 
 			change := record.Change{Ops: a.message.ops}
 			a.setWriter(&change)
-			if res := s.store.Apply(change)[0]; res.Status != record.OK {
-				t.Fatalf("got %v (%s), want OK", res.Status, res.Reason)
-			}
+			res := s.store.Apply(change)[0]
+			require.Equal(t, record.OK, res.Status, "got %v (%s), want OK", res.Status, res.Reason)
 
 			after := s.store.View()
 			defer after.Close()
-			if _, targets, _ := strings.Cut(storetest.Dump(after, apex), ptr); strings.TrimSpace(targets) != tt.after {
-				t.Errorf("the name points to %q, want %q", targets, tt.after)
-			}
+			_, targets, _ := strings.Cut(storetest.Dump(after, apex), ptr)
+			assert.Equal(t, tt.after, strings.TrimSpace(targets))
 		})
 	}
 }

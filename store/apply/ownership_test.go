@@ -104,7 +104,7 @@ func ownerOps(t *testing.T, text string) (ops []record.Op) {
 			ops = append(ops, record.Expire(name(ownedApex), name(owner), typ, time.Unix(at, 0)))
 
 		default:
-			t.Fatalf("unknown step %q", step)
+			require.FailNow(t, "unknown step", step)
 		}
 	}
 
@@ -734,8 +734,8 @@ func testOwnershipAgainstModel(t *testing.T, level uint16) {
 			outcomes[fmt.Sprint(res.Status, res.Cause)]++
 
 			fail := func(rule, key string) {
-				t.Fatalf("seed %d, step %d: %s: %s\n%+v %q: %v %s\nbefore %v\nafter  %v",
-					seed, i, rule, key, w, steps, res.Status, res.Reason, before, after)
+				require.FailNow(t, rule, "seed %d, step %d: %s\n%+v %q: %v %s\nbefore %v\nafter  %v",
+					seed, i, key, w, steps, res.Status, res.Reason, before, after)
 			}
 
 			for key, was := range before {

@@ -1,11 +1,10 @@
 package codec
 
 import (
-	"errors"
-	"reflect"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/file"
 	"github.com/eider-dns/eider/store/layout"
@@ -33,18 +32,15 @@ func TestValuesRoundTrip(t *testing.T) {
 		{AppendRetainedKey(nil, apex.Key(), 1), version.Append(nil), version, decoder(DecodeRetained)},
 		{[]byte{layout.KeptAge}, total.Append(nil), total, decoder(DecodeRetainedTotal)},
 	} {
-		if got, ok := tt.decode(tt.val); !ok || !reflect.DeepEqual(got, tt.want) {
-			t.Errorf("got %+v, %v, want %+v", got, ok, tt.want)
-		}
-		if err := Check(tt.key, tt.val); err != nil {
-			t.Errorf("%T: Check rejects the value: %v", tt.want, err)
-		}
+		got, ok := tt.decode(tt.val)
+		require.True(t, ok)
+		assert.Equal(t, tt.want, got)
+		assert.NoError(t, Check(tt.key, tt.val), "%T: Check rejects the value", tt.want)
 		for n := range len(tt.val) {
 			_ = Check(tt.key, tt.val[:n]) // must not panic
 		}
-		if err := Check(tt.key, tt.val[:len(tt.val)-1]); !errors.Is(err, file.ErrDamaged) {
-			t.Errorf("truncated %T: got %v, want ErrDamaged", tt.want, err)
-		}
+		err := Check(tt.key, tt.val[:len(tt.val)-1])
+		assert.ErrorIs(t, err, file.ErrDamaged, "truncated %T: got %v, want ErrDamaged", tt.want, err)
 	}
 }
 
@@ -53,9 +49,7 @@ func decoder[T any](decode func([]byte) (T, bool)) func([]byte) (any, bool) {
 }
 
 func TestUnknownKeySpaceIsDamage(t *testing.T) {
-	if err := Check([]byte{0xff}, []byte{1}); !errors.Is(err, file.ErrDamaged) {
-		t.Errorf("got %v, want ErrDamaged", err)
-	}
+	assert.ErrorIs(t, Check([]byte{0xff}, []byte{1}), file.ErrDamaged)
 }
 
 func TestCountersRoundTripWithEachOptionalField(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/checkpoint"
@@ -80,9 +80,7 @@ func get(t *testing.T, h http.Handler, path, from string) (int, string) {
 
 func TestMetrics(t *testing.T) {
 	code, body := get(t, Handler(sources(), nil), "/metrics", "192.0.2.1:1")
-	if code != http.StatusOK {
-		t.Fatalf("GET /metrics: status %d, want 200: %s", code, body)
-	}
+	require.Equal(t, http.StatusOK, code, "GET /metrics: status %d, want 200: %s", code, body)
 	for _, want := range []string{
 		`eider_dns_replies_total{rcode="NOERROR",transport="udp",type="A"} 7`,
 		`eider_dns_replies_total{rcode="NXDOMAIN",transport="tcp",type="MX"} 2`,
@@ -131,9 +129,7 @@ func TestMetrics(t *testing.T) {
 		`eider_build_info{commit="abc",go="go1.26",version="1.2.3"} 1`,
 		"go_goroutines ",
 	} {
-		if !strings.Contains(body, "\n"+want) {
-			t.Errorf("the scrape does not contain %s", want)
-		}
+		assert.Contains(t, body, "\n"+want, "the scrape does not contain %s", want)
 	}
 }
 
@@ -142,13 +138,11 @@ func TestMetricsAtScrape(t *testing.T) {
 	var term atomic.Uint64
 	h := Handler(Sources{Status: func() monitor.NodeStatus { return monitor.NodeStatus{Term: term.Add(1)} }}, nil)
 	for _, want := range []string{"\neider_raft_term 1\n", "\neider_raft_term 2\n"} {
-		if _, body := get(t, h, "/metrics", "192.0.2.1:1"); !strings.Contains(body, want) {
-			t.Errorf("the scrape does not contain %q", want)
-		}
+		_, body := get(t, h, "/metrics", "192.0.2.1:1")
+		assert.Contains(t, body, want, "the scrape does not contain %q", want)
 	}
-	if code, _ := get(t, Handler(Sources{}, nil), "/metrics", "192.0.2.1:1"); code != http.StatusOK {
-		t.Errorf("without sources: %d", code)
-	}
+	code, _ := get(t, Handler(Sources{}, nil), "/metrics", "192.0.2.1:1")
+	assert.Equal(t, http.StatusOK, code, "without sources")
 }
 
 func TestPaths(t *testing.T) {
@@ -186,27 +180,19 @@ func TestPaths(t *testing.T) {
 
 func TestListener(t *testing.T) {
 	l, err := Listen("127.0.0.1:0", sources(), nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err := client.Get("http://" + l.Addr().String() + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	body, err := io.ReadAll(resp.Body)
 	resp.Body.Close()
-	if err != nil || !strings.Contains(string(body), "eider_zones 3") {
-		t.Errorf("reading the metrics: error %v, want eider_zones 3 in: %.200s", err, body)
-	}
-	if _, err := Listen(l.Addr().String(), sources(), nil, nil); err == nil {
-		t.Error("two listeners use the same address")
-	}
-	if err := l.Close(); err != nil {
-		t.Error(err)
-	}
-	if resp, err := client.Get("http://" + l.Addr().String() + "/health"); err == nil {
+	require.NoError(t, err, "reading the metrics")
+	assert.Contains(t, string(body), "eider_zones 3", "reading the metrics")
+	_, err = Listen(l.Addr().String(), sources(), nil, nil)
+	assert.Error(t, err, "two listeners use the same address")
+	assert.NoError(t, l.Close())
+	resp, err = client.Get("http://" + l.Addr().String() + "/health")
+	if !assert.Error(t, err, "it responds after Close") {
 		resp.Body.Close()
-		t.Error("it responds after Close")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -34,41 +35,32 @@ const otherEnv = "EIDER_PORTS_OTHER"
 func TestPortsAreUniqueAcrossProcesses(t *testing.T) {
 	if os.Getenv(otherEnv) != "" {
 		list, err := Free(2 * blockSize)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, port := range list {
 			os.Stdout.WriteString("port " + strconv.Itoa(port) + "\n")
 		}
 		return
 	}
 	list, err := Free(2 * blockSize)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	cmd := exec.Command(os.Args[0], "-test.run", "^TestPortsAreUniqueAcrossProcesses$")
 	cmd.Env = append(os.Environ(), otherEnv+"=1")
 	out, err := cmd.CombinedOutput()
-	if err != nil || bytes.Count(out, []byte("port ")) != 2*blockSize {
-		t.Fatalf("other process: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "other process")
+	require.Equal(t, 2*blockSize, bytes.Count(out, []byte("port ")), "other process")
 	for _, port := range list {
-		if bytes.Contains(out, []byte("port "+strconv.Itoa(port)+"\n")) {
-			t.Errorf("two processes received port %d", port)
-		}
+		assert.False(t, bytes.Contains(out, []byte("port "+strconv.Itoa(port)+"\n")), "two processes received port %d", port)
 	}
 }
 
 // After all blocks are used, a process reuses its own ports.
 func TestPortsAreReused(t *testing.T) {
 	for range 2 {
-		if list, err := Free(maxBlocks * blockSize / 2); err != nil || len(list) != maxBlocks*blockSize/2 {
-			t.Fatalf("%d ports: %v", len(list), err)
-		}
+		list, err := Free(maxBlocks * blockSize / 2)
+		require.NoError(t, err, "%d ports", len(list))
+		require.Len(t, list, maxBlocks*blockSize/2, "%d ports", len(list))
 	}
-	if len(reserved.blocks) > maxBlocks {
-		t.Errorf("reserved %d blocks", len(reserved.blocks))
-	}
+	assert.LessOrEqual(t, len(reserved.blocks), maxBlocks)
 }
 
 // A port is free as soon as it is returned, even while other goroutines start commands.
@@ -95,13 +87,9 @@ func TestCommandsDoNotInheritProbes(t *testing.T) {
 	// Each port is used once, since the commands also inherit the sockets of this loop.
 	for range maxBlocks * blockSize / 3 {
 		list, err := Free(1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		p, err := net.ListenPacket("udp", address("127.0.0.1", list[0]))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		p.Close()
 	}
 }

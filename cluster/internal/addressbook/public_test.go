@@ -35,9 +35,8 @@ func TestPublicAddressesFollowFromTheConfiguration(t *testing.T) {
 		h := Host{RaftLoc: tt.raft, RaftListen: tt.listen, Listeners: listenersOf(tt.query), Configured: listenersOf(tt.key)}
 		h.Interfaces = []netip.Addr{ip("127.0.0.1"), ip("10.0.0.5")}
 		h.Resolve(func(host string) []netip.Addr { return names[host] }, nil)
-		if a := h.Announcement("0"); fmt.Sprint(a.Public, a.Other) != tt.want {
-			t.Errorf("%s: got %v %v, want %s", tt.rule, a.Public, a.Other, tt.want)
-		}
+		a := h.Announcement("0")
+		assert.Equal(t, tt.want, fmt.Sprint(a.Public, a.Other), tt.rule)
 	}
 }
 
@@ -152,12 +151,9 @@ func TestFormerPublicAddresses(t *testing.T) {
 			c := new(publicCluster)
 			c.start(t, 3)
 			c.change(func() { tt.change(c) })
-			if got := fmt.Sprint(c.nodes["2"].Former(nil)); got != tt.want {
-				t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
-			}
-			if is := c.nodes["0"].IsMemberAddress(listenersOf("10.0.0.11:53")[0]); is == strings.Contains(tt.want, "10.0.0.11") {
-				t.Errorf("%s: 10.0.0.11 belongs to a member: %v", tt.rule, is)
-			}
+			assert.Equal(t, tt.want, fmt.Sprint(c.nodes["2"].Former(nil)), tt.rule)
+			is := c.nodes["0"].IsMemberAddress(listenersOf("10.0.0.11:53")[0])
+			assert.NotEqual(t, strings.Contains(tt.want, "10.0.0.11"), is, "%s: 10.0.0.11 belongs to a member", tt.rule)
 		})
 	}
 }
@@ -189,9 +185,8 @@ func TestIdleNonVotersDoNotContactEachOther(t *testing.T) {
 		c.start(t, 10)
 		c.change(func() { c.sent = 0 })
 		c.locked(func() {
-			if want := 2 * (3*9 + 7); c.sent != want {
-				t.Errorf("%d requests in two rounds, want %d", c.sent, want)
-			}
+			want := 2 * (3*9 + 7)
+			assert.Equal(t, want, c.sent, "%d requests in two rounds, want %d", c.sent, want)
 		})
 	})
 }

@@ -48,9 +48,9 @@ func TestOnlyOtherVotersConfirmData(t *testing.T) {
 		{"A An", false, false},
 		{"A!", false, true},
 	} {
-		if r := Judge(parse(tt.members)); r.Confirms("0") != tt.isConfirmed || r.HasDifference() != tt.hasDifference {
-			t.Errorf("%s: confirmed %t, difference %t", tt.members, r.Confirms("0"), r.HasDifference())
-		}
+		r := Judge(parse(tt.members))
+		assert.Equal(t, tt.isConfirmed, r.Confirms("0"), tt.members)
+		assert.Equal(t, tt.hasDifference, r.HasDifference(), tt.members)
 	}
 }
 
@@ -77,9 +77,7 @@ func TestOnlyAMajorityOfAllVotersDecides(t *testing.T) {
 		for _, m := range r.Members {
 			got = append(got, string(r.Outcomes[m.ID]))
 		}
-		if strings.Join(got, ",") != tt.want {
-			t.Errorf("%s: %q gives %q, want %s", tt.rule, tt.members, got, tt.want)
-		}
+		assert.Equal(t, tt.want, strings.Join(got, ","), "%s: %q gives %q, want %s", tt.rule, tt.members, got, tt.want)
 	}
 }
 

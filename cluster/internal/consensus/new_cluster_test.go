@@ -2,17 +2,16 @@ package consensus_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
@@ -140,17 +139,16 @@ func TestFirstChangeHasTheLevelDespiteAbsentNodes(t *testing.T) {
 			for i := range running {
 				requests.Go(func() { wantChangeAtLatestLevel(t, c.Node(i)) })
 				requests.Go(func() {
-					if _, err := c.Node(i).ReadIndex(t.Context()); err != nil || c.Node(i).ClusterLevel() == 0 {
-						t.Errorf("the first read at node %d has no level: %v", i, err)
-					}
+					_, err := c.Node(i).ReadIndex(t.Context())
+					assert.NoError(t, err, "the first read at node %d", i)
+					assert.NotZero(t, c.Node(i).ClusterLevel(), "the first read at node %d", i)
 				})
 			}
 			requests.Go(func() { // it writes the table of members, and must not overtake the level
 				ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
 				defer cancel()
-				if _, err := c.Node(0).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup}); err != nil {
-					t.Error(err)
-				}
+				_, err := c.Node(0).ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup})
+				assert.NoError(t, err)
 			})
 			requests.Wait()
 			waitVacant(c, 0, tt.absent...)
@@ -166,13 +164,11 @@ func TestFirstChangeHasTheLevelDespiteAbsentNodes(t *testing.T) {
 
 func wantChangeAtLatestLevel(t *testing.T, n *cluster.Node) {
 	results, err := n.Propose(t.Context(), []record.Change{newChange()})
-	if err != nil {
-		t.Error(err)
+	if !assert.NoError(t, err) {
 		return
 	}
-	if level, err := n.LevelOfEntry(results[0].Index); level != cluster.FeatureLevel {
-		t.Errorf("the change has level %d, want %d: %v", level, cluster.FeatureLevel, err)
-	}
+	level, err := n.LevelOfEntry(results[0].Index)
+	assert.EqualValues(t, cluster.FeatureLevel, level, "the change has level %d, want %d: %v", level, cluster.FeatureLevel, err)
 }
 
 func TestChangesWaitAsLongAsTheClusterIsNew(t *testing.T) {
@@ -185,17 +181,15 @@ func TestChangesWaitAsLongAsTheClusterIsNew(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			_, err := c.Node(i).Propose(ctx, []record.Change{newChange()})
 			cancel()
-			if !errors.Is(err, cluster.ErrNoLeader) || !strings.Contains(err.Error(), "the cluster is new") {
-				t.Errorf("the result at node %d is %v, want a refusal", i, err)
-			}
+			assert.ErrorIs(t, err, cluster.ErrNoLeader)
+			assert.ErrorContains(t, err, "the cluster is new")
 		}
 
 		// An older release forwards its changes without waiting.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err, _ := c.Node(1).CallAsMember(ctx, "0", newChange()); err == nil {
-			t.Error("the leader has accepted a forwarded change")
-		}
+		_, err, _ := c.Node(1).CallAsMember(ctx, "0", newChange())
+		assert.Error(t, err, "the leader has accepted a forwarded change")
 
 		resume()
 		wantChangeAtLatestLevel(t, c.Node(1))
@@ -217,9 +211,7 @@ func TestFirstLeaderCrashesAfterEachEntry(t *testing.T) {
 			}
 
 			for start := time.Now(); c.Node(0).Status().LastIndex < index; time.Sleep(2 * time.Millisecond) {
-				if time.Since(start) > clustertest.Patience {
-					t.Fatalf("node 0 does not reach the entry: %+v", c.Node(0).Status())
-				}
+				require.LessOrEqual(t, time.Since(start), clustertest.Patience, "node 0 does not reach the entry")
 			}
 			c.Kill(0)
 			c.Heal()
@@ -242,9 +234,7 @@ func TestFounderWithoutFoundingAcceptsTheLatecomer(t *testing.T) {
 		elect(t, c, 0)
 		resume()
 		for start := time.Now(); countBound(c.Node(1).Servers()) < 5; time.Sleep(time.Millisecond) {
-			if time.Since(start) > clustertest.Patience {
-				t.Fatalf("node 1 lacks bindings: %v", c.Node(1).Servers())
-			}
+			require.LessOrEqual(t, time.Since(start), clustertest.Patience, "node 1 lacks bindings")
 		}
 		c.Partition([]int{0, 2, 3})
 		c.Kill(1)
@@ -307,9 +297,8 @@ func TestSilentFounderReturnsAndVotes(t *testing.T) {
 			waitComplete(t, c)
 			c.Kill(0)
 			propose(t, c.Node(2), 1)
-			if count := c.Ledger(2).Count(); count != 2 {
-				t.Errorf("%d of 2 changes remain", count)
-			}
+			count := c.Ledger(2).Count()
+			assert.Equal(t, 2, count, "%d of 2 changes remain", count)
 		})
 	}
 }
@@ -374,18 +363,12 @@ func TestDeposedFirstLeaderCannotUseANewDisk(t *testing.T) {
 				waitNode(c, 2, "runs Raft", isFollower)
 			}
 
-			if !c.Node(0).IsLeader() {
-				t.Fatal("node 0 has stepped down too early")
-			}
+			require.True(t, c.Node(0).IsLeader(), "node 0 has stepped down too early")
 			c.Heal()
 			read := make(chan error)
 			go func() { read <- confirmWhileLeading(t.Context(), c.Node(0)) }()
-			if c.Node(0).AppendBarrier() == nil {
-				t.Error("the deposed leader has committed an entry")
-			}
-			if <-read == nil {
-				t.Error("the deposed leader has confirmed a read")
-			}
+			assert.Error(t, c.Node(0).AppendBarrier(), "the deposed leader has committed an entry")
+			assert.Error(t, <-read, "the deposed leader has confirmed a read")
 			c.Kill(2) // no leader is left, so the nodes cannot be compared
 		})
 	}
@@ -413,9 +396,8 @@ func TestListedDiskWaitsUntilAllBindingsAreCommitted(t *testing.T) {
 		require.NoError(t, leader.ListDisk(c.Node(2)))
 		wantRefusal := func(reason string) {
 			t.Helper()
-			if err := leader.Admit(t.Context(), c.Node(2)); err == nil || !strings.Contains(err.Error(), reason) {
-				t.Errorf("the result is %v, want %q", err, reason)
-			}
+			err := leader.Admit(t.Context(), c.Node(2))
+			assert.ErrorContains(t, err, reason)
 		}
 		wantRefusal("the cluster is new")
 
@@ -452,9 +434,7 @@ func TestVacancyCompletesNoMajority(t *testing.T) {
 			c.Restart(0)
 			waitComplete(t, c)
 			c.WaitEqual()
-			if !c.Ledger(2).Has(first.ID) {
-				t.Error("node 2 lacks the first change")
-			}
+			assert.True(t, c.Ledger(2).Has(first.ID), "node 2 lacks the first change")
 		})
 	}
 }
@@ -472,9 +452,7 @@ func TestFoundedClusterWithoutALevelWaitsForEveryMember(t *testing.T) {
 
 			propose(t, c.Node(0), 1)
 			time.Sleep(5 * time.Second)
-			if level := c.Node(0).ClusterLevel(); level != 0 {
-				t.Fatalf("the feature level is %d, want none", level)
-			}
+			require.Zero(t, c.Node(0).ClusterLevel())
 
 			resolve(t, c)
 			waitClusterLevel(c, 0, cluster.FeatureLevel)
@@ -493,9 +471,9 @@ func TestOnlyBoundDisksDelayAnUpgrade(t *testing.T) {
 		require.NoError(t, c.Node(0).SetLevel(t.Context(), cluster.FeatureLevel-1)) // as if the nodes ran the next release
 
 		c.Stop(3)
-		if err := finishUpgrade(t.Context(), c.Node(0)); err == nil || !strings.HasSuffix(err.Error(), "no response from node 3") {
-			t.Errorf("the result is %v, want a refusal that names only node 3", err)
-		}
+		err := finishUpgrade(t.Context(), c.Node(0))
+		require.Error(t, err)
+		assert.Regexp(t, "no response from node 3$", err.Error())
 
 		c.Restart(3)
 		c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
@@ -47,9 +48,7 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 	r, err := n.logFiles.replaceDamaged(n.openLog())
 	require.NoError(t, err)
 	defer r.close()
-	if len(n.state.quarantined) != 2 {
-		t.Errorf("quarantined files: %+v", n.state.quarantined)
-	}
+	assert.Len(t, n.state.quarantined, 2, "quarantined files")
 }
 
 // openLog opens the log of a stopped node. kind is the storage of new entries.

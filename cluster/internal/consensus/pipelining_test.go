@@ -64,6 +64,6 @@ func TestChangesArePipelined(t *testing.T) {
 			}
 		}
 
-		t.Error("no change was appended before the previous one was committed")
+		assert.Fail(t, "no change was appended before the previous one was committed")
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
@@ -95,7 +96,7 @@ func TestForgottenRequestsAreNotRetried(t *testing.T) {
 			select {
 			case <-isCutOff:
 			case err := <-outcome:
-				t.Fatalf("responded before the change was applied: %v", err)
+				require.FailNow(t, "responded before the change was applied", err)
 			}
 
 			for range tt.otherChanges / 100 { // small batches, so that an election between them does not make any of them unknown

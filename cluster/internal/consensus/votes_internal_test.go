@@ -158,7 +158,7 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 		select {
 		case <-node.LeaderCh():
 		case <-time.After(time.Minute):
-			t.Fatal("the node wins no later election")
+			require.FailNow(t, "the node wins no later election")
 		}
 		assert.Greater(t, node.CurrentTerm(), uint64(firstTerm), "the node leads with two of five votes")
 	})

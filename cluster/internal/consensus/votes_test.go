@@ -38,9 +38,7 @@ func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16)
 	c.Lead(0)
 	propose(t, c.Node(0), 1)
 	time.Sleep(time.Second)
-	if got := c.Node(0).ClusterLevel(); got != level {
-		t.Fatalf("the feature level is %d, want %d", got, level)
-	}
+	require.Equal(t, level, c.Node(0).ClusterLevel())
 	return c
 }
 
@@ -67,9 +65,8 @@ func wantNoLeader(t *testing.T, nodes ...*cluster.Node) {
 	for range 30 {
 		time.Sleep(time.Second)
 		for _, n := range nodes {
-			if s := n.Status(); s.Leader != "" {
-				t.Fatalf("node %s follows node %s in term %d, which lacks an acknowledged change", s.ID, s.Leader, s.Term)
-			}
+			s := n.Status()
+			require.Empty(t, s.Leader, "node %s follows node %s in term %d, which lacks an acknowledged change", s.ID, s.Leader, s.Term)
 		}
 	}
 }

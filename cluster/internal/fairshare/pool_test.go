@@ -62,9 +62,7 @@ func TestWaitingNetworksTakeTurns(t *testing.T) {
 			}
 			release()
 			clients.Wait()
-			if served.String() != want {
-				t.Errorf("%s: served %s, want %s", arrivals, &served, want)
-			}
+			assert.Equal(t, want, served.String(), "%s: served %s", arrivals, &served)
 		})
 	}
 }

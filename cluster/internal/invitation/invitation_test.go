@@ -1,7 +1,6 @@
 package invitation
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -31,9 +30,7 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{onAdmissions: func() error { return nil }}
 	network := memnet.New()
 	l, err := network.Listen(testAddress)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	done := make(chan struct{})
 	t.Cleanup(func() { l.Close(); <-done })
 	go func() {
@@ -60,9 +57,8 @@ func (f *fixture) invite(t *testing.T, id string) Token {
 	offer := token.Offer(Terms{ID: id, Role: Voter}, []byte("files of "+id))
 	offer.Lifetime = MaxLifetime
 	key, err := f.server.Add(offer, func(context.Context, string) error { return f.onAdmissions() })
-	if err != nil || bytes.Contains(offer.Files, []byte("files of")) {
-		t.Fatalf("%v; the server has %q", err, offer.Files)
-	}
+	require.NoError(t, err)
+	require.NotContains(t, string(offer.Files), "files of")
 	token.Bind(Receipt{testAddress, key})
 	return token
 }
@@ -94,9 +90,9 @@ func TestOnlyOneHostGetsTheFiles(t *testing.T) {
 				tt.before(f)
 				switch files, err := f.host.Fetch(ctx); {
 				case tt.refusal == "" && string(files) != "files of ns2":
-					t.Errorf("got %q, %v", files, err)
+					assert.Fail(t, "the files did not arrive", "got %q, %v", files, err)
 				case tt.refusal != "" && (err == nil || !strings.Contains(err.Error(), tt.refusal)):
-					t.Errorf("got %v, want %q", err, tt.refusal)
+					assert.Fail(t, "wrong refusal", "got %v, want %q", err, tt.refusal)
 				}
 			})
 		})
@@ -138,13 +134,11 @@ func TestRefusedInvitationsAreListedAsOutdated(t *testing.T) {
 func TestShortenedTokensAreRefused(t *testing.T) {
 	token := Token{secret: [16]byte{1}, pin: [16]byte{2}, address: testAddress}
 	text := token.Encode()
-	if got, err := ParseToken(text + "\r\n"); got != token {
-		t.Fatalf("got %v, %v", got, err)
-	}
+	got, err := ParseToken(text + "\r\n")
+	require.Equal(t, token, got, "got %v, %v", got, err)
 	for i := range text {
-		if _, err := ParseToken(text[:i]); err == nil {
-			t.Errorf("accepted %d of %d characters", i, len(text))
-		}
+		_, err := ParseToken(text[:i])
+		assert.Error(t, err, "accepted %d of %d characters", i, len(text))
 	}
 }
 
@@ -161,8 +155,7 @@ func TestClustersDifferOnlyInKnownValues(t *testing.T) {
 		"another founding":                {Cluster{"a", 1, "g"}, true},
 		"another ID, in any epoch":        {Cluster{"b", 2, "f"}, true},
 	} {
-		if own.Differs(tt.other) != tt.differs || tt.other.Differs(own) != tt.differs {
-			t.Errorf("%s: want %v", rule, tt.differs)
-		}
+		assert.Equal(t, tt.differs, own.Differs(tt.other), rule)
+		assert.Equal(t, tt.differs, tt.other.Differs(own), rule)
 	}
 }

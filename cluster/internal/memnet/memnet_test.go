@@ -1,7 +1,6 @@
 package memnet
 
 import (
-	"errors"
 	"io"
 	"net"
 	"net/netip"
@@ -21,16 +20,12 @@ const address = "127.0.0.3:1"
 
 func connect(t *testing.T, n *Network) (dialed, accepted net.Conn) {
 	l, err := n.Listen(address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
-	if dialed, err = n.Dial(client, address, time.Second); err != nil {
-		t.Fatal(err)
-	}
-	if accepted, err = l.Accept(); err != nil {
-		t.Fatal(err)
-	}
+	dialed, err = n.Dial(client, address, time.Second)
+	require.NoError(t, err)
+	accepted, err = l.Accept()
+	require.NoError(t, err)
 	return dialed, accepted
 }
 
@@ -79,9 +74,7 @@ func TestErrorsAreThoseOfTCP(t *testing.T) {
 		want := func(target error) func(any, error) {
 			return func(_ any, err error) {
 				t.Helper()
-				if !errors.Is(err, target) {
-					t.Errorf("got %v, want %v", err, target)
-				}
+				assert.ErrorIs(t, err, target)
 			}
 		}
 		n := New()

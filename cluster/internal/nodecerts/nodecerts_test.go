@@ -71,9 +71,9 @@ func TestRecordKeepsEveryCertificate(t *testing.T) {
 		{"revoked", "a1!", "a1", nil, "a1!"},
 	} {
 		s := stateWith(certificates(tt.before))
-		if err := s.apply(Record(s, certificates(tt.seen), tt.members, now)); err != nil || s.String() != tt.want {
-			t.Errorf("%s: %v, %v; want %s", tt.name, s, err, tt.want)
-		}
+		err := s.apply(Record(s, certificates(tt.seen), tt.members, now))
+		require.NoError(t, err, tt.name)
+		assert.Equal(t, tt.want, s.String(), tt.name)
 	}
 }
 
@@ -113,9 +113,9 @@ func TestRestoreNeitherRevivesNorLocksOut(t *testing.T) {
 	s := stateWith(certificates("a1! b1* c1 f1*"))
 	plan := list.Kind.PlanRestore(s, stateWith(certificates("a1* b1! c1! d1* e1! f1")), false)
 	s.apply(plan.Changes[0], nil)
-	if want := "a1! b1* c1! d1 e1! f1*"; s.String() != want || len(plan.Warnings) != 1 {
-		t.Errorf("%v with the warnings %q; want %s", s, plan.Warnings, want)
-	}
+	want := "a1! b1* c1! d1 e1! f1*"
+	assert.Equal(t, want, s.String())
+	assert.Len(t, plan.Warnings, 1)
 }
 
 func TestFullListKeepsRevocationsUntilTheyExpire(t *testing.T) {
@@ -128,8 +128,7 @@ func TestFullListKeepsRevocationsUntilTheyExpire(t *testing.T) {
 	s := stateWith(all)
 	for _, step := range [][2]string{{"b1", "a1* a2! a3 a5 b1 z"}, {"c1", "a1* a2! a5 b1 c1 z"}} {
 		err := s.apply(Record(s, certificates(step[0]), Members{"a": "a1"}, now))
-		if err != nil || !strings.HasPrefix(s.String(), step[1]) {
-			t.Errorf("%.40s, %v; want %s", s, err, step[1])
-		}
+		assert.NoError(t, err)
+		assert.True(t, strings.HasPrefix(s.String(), step[1]), "got %.40s, want %s", s, step[1])
 	}
 }

@@ -62,9 +62,8 @@ func TestPartsOfOneLogNeverConflict(t *testing.T) {
 
 func TestSupersededLogIsNotPartOfTheState(t *testing.T) {
 	for _, index := range []uint64{15, 30} {
-		if got := (Terms{span(2, 1, 20)}).WithSnapshot(index, 3); !slices.Equal(got, Terms{span(3, index, index)}) {
-			t.Errorf("snapshot at %d: %v", index, got)
-		}
+		got := (Terms{span(2, 1, 20)}).WithSnapshot(index, 3)
+		assert.Equal(t, Terms{span(3, index, index)}, got, "snapshot at %d: %v", index, got)
 	}
 }
 
@@ -98,8 +97,7 @@ func TestTheMajorityDecidesBetweenHistories(t *testing.T) {
 		{"one against one", []Member{holder, reverted}, Undecided},
 		{"non-voters do not count", []Member{holder, reverted, {History: reverted.History}}, Undecided},
 	} {
-		if got, _ := Judge(tt.members, 3); got != tt.want {
-			t.Errorf("%s: %v, want %v", tt.name, got, tt.want)
-		}
+		got, _ := Judge(tt.members, 3)
+		assert.Equal(t, tt.want, got, tt.name)
 	}
 }

@@ -1,11 +1,11 @@
 package progress
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -91,18 +91,14 @@ func TestAttemptsBecomeRarerUntilOneHelps(t *testing.T) {
 	}
 	stall(0, 100, 1)
 	stall(1000, 1020, 2)
-	if want := []int{10, 30, 70, 1010}; !slices.Equal(attempts, want) {
-		t.Errorf("attempts at %v, want %v", attempts, want)
-	}
+	assert.Equal(t, []int{10, 30, 70, 1010}, attempts)
 }
 
 func TestSuspendedLeaderStays(t *testing.T) {
 	var l Leader
 	for _, now := range []time.Time{at(0), at(3600)} {
 		l.Observe(now, 1, Position{Last: 1})
-		if id := l.Decide(now, timeout, 3, twoVoters()); id != "" {
-			t.Errorf("yields to %s", id)
-		}
+		assert.Empty(t, l.Decide(now, timeout, 3, twoVoters()))
 	}
 }
 
@@ -118,9 +114,7 @@ func TestLeaderWithAnyProgressStays(t *testing.T) {
 			for range rapid.IntRange(1, 10).Draw(t, "seconds") {
 				now++
 				l.Observe(at(now), 1, p)
-				if id := l.Decide(at(now), timeout, 3, voters); id != "" {
-					t.Fatalf("yields to %s", id)
-				}
+				require.Empty(t, l.Decide(at(now), timeout, 3, voters))
 			}
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 )
 
@@ -56,9 +57,8 @@ func TestStalenessAfterOneMinute(t *testing.T) {
 		}
 		behind, stuck := s.Behind(at(60))
 		got := [3]int{int(at(60).Sub(s.AsOf).Seconds()), int(behind.Seconds()), int(stuck.Seconds())}
-		if want := [3]int{tt.stale, tt.behind, tt.stuck}; got != want {
-			t.Errorf("%s: stale, behind and stuck for %v s, want %v", tt.name, got, want)
-		}
+		want := [3]int{tt.stale, tt.behind, tt.stuck}
+		assert.Equal(t, want, got, "%s: stale, behind and stuck for %v s, want %v", tt.name, got, want)
 	}
 }
 
@@ -67,13 +67,9 @@ func TestRestartedNodeIsStaleUntilItHasCaughtUp(t *testing.T) {
 	s.Observe(at(100), at(100), appliedTo(1), true)
 	s.Expect(at(101), 3)
 	s.Observe(at(102), at(102), appliedTo(2), true)
-	if !s.AsOf.Equal(at(0)) {
-		t.Errorf("while behind: current as of %v", s.AsOf)
-	}
+	assert.True(t, s.AsOf.Equal(at(0)), "while behind: current as of %v", s.AsOf)
 	s.Observe(at(103), at(103), appliedTo(3), true)
-	if !s.AsOf.Equal(at(103)) {
-		t.Errorf("after catching up: current as of %v", s.AsOf)
-	}
+	assert.True(t, s.AsOf.Equal(at(103)), "after catching up: current as of %v", s.AsOf)
 }
 
 func TestNodeHasEverythingPolledBeforeItWasCurrent(t *testing.T) {
@@ -95,11 +91,11 @@ func TestNodeHasEverythingPolledBeforeItWasCurrent(t *testing.T) {
 				asOf := int(s.AsOf.Sub(at(0)).Seconds())
 				switch {
 				case s.AsOf.Before(before), len(s.pending) > maxTargets:
-					t.Fatalf("current as of %v after %v, with %d targets", s.AsOf, before, len(s.pending))
+					require.FailNow(t, "wrong state", "current as of %v after %v, with %d targets", s.AsOf, before, len(s.pending))
 				case applied == committed && !s.AsOf.Equal(now):
-					t.Fatal("stale with all entries")
+					require.FailNow(t, "stale with all entries")
 				case asOf > 0 && applied < targets[asOf-1]:
-					t.Fatalf("current as of second %d with %d of %d entries", asOf, applied, targets[asOf-1])
+					require.FailNow(t, "wrong state", "current as of second %d with %d of %d entries", asOf, applied, targets[asOf-1])
 				}
 			}
 		}
@@ -112,9 +108,7 @@ func TestTargetExcludesUncommittedEntries(t *testing.T) {
 		{Applied: 3, ToApply: 5, Commit: 4}: 3,
 		{Applied: 3}:                        3,
 	} {
-		if got := p.Target(); got != want {
-			t.Errorf("%+v: %d, want %d", p, got, want)
-		}
+		assert.Equal(t, want, p.Target(), "%+v", p)
 	}
 }
 
@@ -133,8 +127,6 @@ func TestContactWithAnOlderLeaderCountsUpToAMissingTarget(t *testing.T) {
 		s.Observe(at(0), at(0), appliedTo(1), true)
 		s.Expect(at(1), target)
 		s.Observe(at(60), at(60), appliedTo(1), true)
-		if !s.AsOf.Equal(want) {
-			t.Errorf("target %d: current as of %v, want %v", target, s.AsOf, want)
-		}
+		assert.True(t, s.AsOf.Equal(want), "target %d: current as of %v, want %v", target, s.AsOf, want)
 	}
 }

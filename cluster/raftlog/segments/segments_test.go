@@ -8,8 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"reflect"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -29,9 +27,7 @@ func create(t testing.TB, size int) (dir string, l *Log) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "log")
 	l, err := Create(dir, Options{ID: testID, Size: size})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	return dir, l
 }
@@ -39,18 +35,14 @@ func create(t testing.TB, size int) (dir string, l *Log) {
 func reopen(t testing.TB, dir string, size int) *Log {
 	t.Helper()
 	l, err := Open(dir, Options{ID: testID, Size: size})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
 
 func closeLog(t testing.TB, l *Log) {
 	t.Helper()
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.Close())
 }
 
 func entry(index, term uint64, length int) *raft.Log {
@@ -63,9 +55,7 @@ func entry(index, term uint64, length int) *raft.Log {
 func fill(t testing.TB, l *Log, from, to uint64, length int) {
 	t.Helper()
 	for i := from; i <= to; i++ {
-		if err := l.StoreLog(entry(i, 1, length)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.StoreLog(entry(i, 1, length)))
 	}
 }
 
@@ -97,21 +87,15 @@ func TestEntriesRoundTrip(t *testing.T) {
 		{Index: 9, Term: math.MaxUint64, Type: raft.LogConfiguration, Data: []byte{0}, Extensions: []byte("more")},
 		{Index: 10, Term: 3, Type: raft.LogBarrier, Data: make([]byte, 100_000)},
 	}
-	if err := l.StoreLogs(list); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.StoreLogs(list))
 	for range 2 {
 		for _, want := range list {
 			var got raft.Log
-			if err := l.GetLog(want.Index, &got); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, l.GetLog(want.Index, &got))
 			if len(want.Data) == 0 {
 				got.Data = nil
 			}
-			if !reflect.DeepEqual(&got, want) {
-				t.Errorf("got %+v, want %+v", got, want)
-			}
+			assert.Equal(t, want, &got)
 		}
 		closeLog(t, l)
 		l = reopen(t, dir, 0)
@@ -145,9 +129,7 @@ func TestDeleteRange(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir, l := create(t, size)
 			fill(t, l, 1, 100, 100)
-			if err := tt.do(l); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tt.do(l))
 			checkRange(t, l, tt.first, tt.last)
 			closeLog(t, l)
 			if tt.again == 0 {
@@ -167,31 +149,23 @@ func TestInvalidOperations(t *testing.T) {
 		"wrong order":            l.StoreLogs([]*raft.Log{entry(11, 1, 1), entry(13, 1, 1)}),
 		"delete from the middle": l.DeleteRange(4, 5),
 	} {
-		if err == nil {
-			t.Errorf("%s: no error", rule)
-		}
+		assert.Error(t, err, "%s: no error", rule)
 	}
 	checkRange(t, l, 1, 10)
 	closeLog(t, l)
-	if err := l.StoreLog(entry(11, 1, 1)); err == nil {
-		t.Error("appended to a closed log")
-	}
-	if err := l.GetLog(1, new(raft.Log)); err == nil {
-		t.Error("read from a closed log")
-	}
+	assert.Error(t, l.StoreLog(entry(11, 1, 1)), "appended to a closed log")
+	assert.Error(t, l.GetLog(1, new(raft.Log)), "read from a closed log")
 }
 
 // A path may contain special characters of file name patterns.
 func TestFilesWithSpecialCharactersInPath(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "a[b]*")
 	l, err := Create(dir, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	closeLog(t, l)
-	if list := Files(dir); len(list) != 1 || filepath.Base(list[0]) != fileName(1) {
-		t.Errorf("got %v", list)
-	}
+	list := Files(dir)
+	require.Len(t, list, 1)
+	assert.Equal(t, fileName(1), filepath.Base(list[0]))
 }
 
 // Files are removed as soon as all their entries are deleted.
@@ -200,32 +174,22 @@ func TestUnusedFilesAreRemoved(t *testing.T) {
 	dir, l := create(t, size)
 	fill(t, l, 1, 100, 100)
 	all := len(Files(dir))
-	if all < 5 {
-		t.Fatalf("%d files", all)
-	}
+	require.GreaterOrEqual(t, all, 5)
 	for high := uint64(1); high < 100; high++ {
-		if err := l.DeleteRange(1, high); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, l.DeleteRange(1, high))
 		checkRange(t, l, high+1, 100)
 	}
-	if n := len(Files(dir)); n > 2 {
-		t.Errorf("%d files for one entry", n)
-	}
-	if err := l.DeleteRange(1, 100); err != nil {
-		t.Fatal(err)
-	}
-	if n := len(Files(dir)); n != 1 {
-		t.Errorf("%d files without entries", n)
-	}
+	n := len(Files(dir))
+	assert.LessOrEqual(t, n, 2, "%d files for one entry", n)
+	require.NoError(t, l.DeleteRange(1, 100))
+	n = len(Files(dir))
+	assert.Equal(t, 1, n, "%d files without entries", n)
 }
 
 // An append that exceeds the size of a segment gets its own segment.
 func TestLargeAppend(t *testing.T) {
 	dir, l := create(t, 4096)
-	if err := l.StoreLogs([]*raft.Log{entry(1, 1, 3000), entry(2, 1, 3000), entry(3, 1, 100_000)}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, l.StoreLogs([]*raft.Log{entry(1, 1, 3000), entry(2, 1, 3000), entry(3, 1, 100_000)}))
 	fill(t, l, 4, 10, 100)
 	closeLog(t, l)
 	checkRange(t, reopen(t, dir, 4096), 1, 10)
@@ -239,9 +203,7 @@ func readFiles(t testing.TB, dir string) fileContents {
 	out := fileContents{}
 	for _, path := range Files(dir) {
 		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		out[filepath.Base(path)] = b
 	}
 	return out
@@ -249,13 +211,9 @@ func readFiles(t testing.TB, dir string) fileContents {
 
 func (m fileContents) write(t testing.TB, dir string) {
 	t.Helper()
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)))
 	for name, b := range m {
-		if err := os.WriteFile(filepath.Join(dir, name), b, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 	}
 }
 
@@ -425,9 +383,8 @@ func TestDamageIsDetected(t *testing.T) {
 
 func writeAt(t *testing.T, f *os.File, b []byte, at int) {
 	t.Helper()
-	if _, err := f.WriteAt(b, int64(at)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.WriteAt(b, int64(at))
+	require.NoError(t, err)
 }
 
 func TestDamagedDirectories(t *testing.T) {
@@ -461,9 +418,7 @@ func TestDamagedDirectories(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			good.write(t, dir)
-			if err := tt.do(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tt.do())
 			if tt.o.ID == ([16]byte{}) {
 				tt.o.ID = testID
 			}
@@ -471,14 +426,12 @@ func TestDamagedDirectories(t *testing.T) {
 			if err == nil {
 				l.Close()
 			}
-			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want damage: %s", err, tt.want)
-			}
+			assert.ErrorIs(t, err, ErrDamaged)
+			assert.ErrorContains(t, err, tt.want)
 		})
 	}
-	if _, err := Open(filepath.Join(dir, "none"), Options{}); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("missing directory: %v", err)
-	}
+	_, err := Open(filepath.Join(dir, "none"), Options{})
+	assert.ErrorIs(t, err, fs.ErrNotExist, "missing directory")
 }
 
 func copyFile(from, to string) error {
@@ -525,15 +478,11 @@ func TestFailedWrite(t *testing.T) {
 	dir, l := create(t, 0)
 	fill(t, l, 1, 5, 100)
 	l.segments[0].file.Close()
-	if err := l.StoreLog(entry(6, 1, 1)); err == nil {
-		t.Fatal("appended to a closed file")
-	}
-	if err := l.StoreLog(entry(6, 1, 1)); err == nil {
-		t.Fatal("appended after an error")
-	}
-	if last, err := l.LastIndex(); last != 5 || err != nil {
-		t.Fatalf("last entry %d, %v", last, err)
-	}
+	require.Error(t, l.StoreLog(entry(6, 1, 1)), "appended to a closed file")
+	require.Error(t, l.StoreLog(entry(6, 1, 1)), "appended after an error")
+	last, err := l.LastIndex()
+	require.EqualValues(t, 5, last)
+	require.NoError(t, err)
 	l.Close()
 	l = reopen(t, dir, 0)
 	checkRange(t, l, 1, 5)

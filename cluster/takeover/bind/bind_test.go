@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
@@ -251,9 +252,8 @@ func TestRead(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			if got := planText(t, tt.text, plan.Options{}); got != tt.want {
-				t.Errorf("got\n%s\nwant\n%s", got, tt.want)
-			}
+			got := planText(t, tt.text, plan.Options{})
+			assert.Equal(t, tt.want, got, "got\n%s\nwant\n%s", got, tt.want)
 		})
 	}
 }
@@ -420,9 +420,7 @@ view office [10.0.0.0/8]
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			got := planText(t, tt.text, plan.Options{})
-			if got != tt.want {
-				t.Errorf("got\n%s\nwant\n%s", got, tt.want)
-			}
+			assert.Equal(t, tt.want, got, "got\n%s\nwant\n%s", got, tt.want)
 		})
 	}
 }
@@ -492,9 +490,8 @@ view de []
 ~1 "geoip asnum AS64496" matches no client because of --ignore
 `},
 	} {
-		if got := planText(t, text, plan.Options{Ignore: tt.ignore}); got != tt.want {
-			t.Errorf("--ignore %v: got\n%s\nwant\n%s", tt.ignore, got, tt.want)
-		}
+		got := planText(t, text, plan.Options{Ignore: tt.ignore})
+		assert.Equal(t, tt.want, got, "--ignore %v: got\n%s\nwant\n%s", tt.ignore, got, tt.want)
 	}
 }
 
@@ -522,9 +519,7 @@ func TestExponentialLists(t *testing.T) {
 	for i := range 40 {
 		text += fmt.Sprintf("acl l%d { l%d; l%d; };\nprimaries p%d { p%d; p%d; };\n", i, i+1, i+1, i, i+1, i+1)
 	}
-	if got := planText(t, text, plan.Options{}); !strings.Contains(got, "more than 10000 elements") {
-		t.Errorf("got\n%s", got)
-	}
+	assert.Contains(t, planText(t, text, plan.Options{}), "more than 10000 elements")
 }
 
 // Zones created by `rndc addzone` are imported.
@@ -547,9 +542,8 @@ func FuzzRead(f *testing.F) {
 	f.Add("acl a { a; }; primaries p { p; }; options { allow-query { a; }; also-notify { p; }; }; zone z { type slave; masters { p; }; };")
 	f.Fuzz(func(t *testing.T, text string) {
 		path := filepath.Join(t.TempDir(), "named.conf")
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "include", "")), 0o600); err != nil { // do not read files of this host
-			t.Fatal(err)
-		}
+		// The text must not read files of this host.
+		require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, "include", "")), 0o600))
 		p, err := Read(path, plan.Options{})
 		if err != nil {
 			return

@@ -10,6 +10,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
@@ -26,9 +27,8 @@ func readWithKeytab(t *testing.T, options, rest string, o plan.Options) (p *plan
 		"var/z":      "text",
 	})
 	table := keytab.New()
-	if err := table.AddEntry("DNS/ns1.z.test", "Mixed.Test", "password", time.Unix(1, 0), 2, etypeID.AES256_CTS_HMAC_SHA1_96); err != nil {
-		t.Fatal(err)
-	}
+	err := table.AddEntry("DNS/ns1.z.test", "Mixed.Test", "password", time.Unix(1, 0), 2, etypeID.AES256_CTS_HMAC_SHA1_96)
+	require.NoError(t, err)
 	file, err := table.Marshal()
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "var/dns.keytab"), file, 0o600)
@@ -36,9 +36,7 @@ func readWithKeytab(t *testing.T, options, rest string, o plan.Options) (p *plan
 	if err == nil {
 		p, err = Read(filepath.Join(dir, "named.conf"), o)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	plantest.Check(t, p)
 	return p, plantest.Text(p, nil, dir)
 }

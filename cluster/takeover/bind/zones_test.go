@@ -48,15 +48,13 @@ func TestCopyWithoutWorkingDirectory(t *testing.T) {
 	})
 	t.Chdir(root)
 	p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
-	if err != nil || len(p.Zones) != 2 {
-		t.Fatalf("want a plan with 2 zones, got:\n%s", plantest.Text(p, err, root))
-	}
-	if text, err := p.Zones[0].Text(t.Context()); err != nil || !strings.Contains(string(text), "192.0.2.1") {
-		t.Errorf("reading the zone: error %v, want 192.0.2.1 in: %s", err, text)
-	}
-	if text, err := p.Zones[1].Text(t.Context()); err == nil {
-		t.Errorf("a file of the current directory was included: %s", text)
-	}
+	require.NoError(t, err)
+	require.Len(t, p.Zones, 2)
+	content, err := p.Zones[0].Text(t.Context())
+	require.NoError(t, err)
+	assert.Contains(t, string(content), "192.0.2.1")
+	text, err := p.Zones[1].Text(t.Context())
+	assert.Error(t, err, "a file of the current directory was included: %s", text)
 }
 
 // The included files of a copy are those in the copy, also if this host has files with the same paths.
@@ -80,17 +78,15 @@ func TestIncludesStayInTheCopy(t *testing.T) {
 			host + "/both":   "www A 192.0.2.1\n",
 		})
 		p, err := Read(filepath.Join(root, "etc/named.conf"), plan.Options{Files: plan.Files{Root: root}})
-		if err != nil || len(p.Zones) != 1 {
-			t.Fatalf("want a plan with 1 zone, got:\n%s", plantest.Text(p, err, root))
-		}
+		require.NoError(t, err)
+		require.Len(t, p.Zones, 1)
 		text, err := p.Zones[0].Text(t.Context())
 		got := strings.Join(strings.Fields(string(text)), " ")
 		if err != nil {
 			got = err.Error()
 		}
-		if !strings.Contains(got, tt.want) || strings.Contains(got, "192.0.2.66") {
-			t.Errorf("%s: got %q, want %q", tt.rule, got, tt.want)
-		}
+		assert.Contains(t, got, tt.want, tt.rule)
+		assert.NotContains(t, got, "192.0.2.66", tt.rule)
 	}
 }
 
@@ -108,8 +104,6 @@ func TestSourceOptionsNameTheKey(t *testing.T) {
 				hints++
 			}
 		}
-		if hints != 1 {
-			t.Errorf("%s: want exactly one hint, got:\n%s", rest, text)
-		}
+		assert.Equal(t, 1, hints, "%s: want exactly one hint, got:\n%s", rest, text)
 	}
 }

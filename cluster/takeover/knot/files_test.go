@@ -50,9 +50,8 @@ func TestClear(t *testing.T) {
 	} {
 		dir := plantest.Write(t, map[string]string{"knot.conf": "zone:\n  - domain: a\nclear: " + tt.pattern + "\nzone:\n  - domain: b\n"})
 		p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
-		if got := plantest.Text(p, err, dir); got != tt.want {
-			t.Errorf("clear: %s\ngot\n%s\nwant\n%s", tt.pattern, got, tt.want)
-		}
+		got := plantest.Text(p, err, dir)
+		assert.Equal(t, tt.want, got, "clear: %s\ngot\n%s\nwant\n%s", tt.pattern, got, tt.want)
 	}
 }
 

@@ -158,9 +158,8 @@ func TestRead(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			dir := plantest.Write(t, map[string]string{"knot.conf": preamble + tt.text})
 			p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
-			if got := plantest.Text(p, err, dir); got != tt.want {
-				t.Errorf("got\n%s\nwant\n%s", got, tt.want)
-			}
+			got := plantest.Text(p, err, dir)
+			assert.Equal(t, tt.want, got, "got\n%s\nwant\n%s", got, tt.want)
 		})
 	}
 }
@@ -177,12 +176,9 @@ func TestUnreadableJournal(t *testing.T) {
 		"z.zone":           "@ 300 SOA ns h 1 1 1 1 1\n",
 	})
 	p, err := Read(filepath.Join(dir, "knot.conf"), plan.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.Zones[0].Text(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot read the journal in "+dir) {
-		t.Error(err)
-	}
+	require.NoError(t, err)
+	_, err = p.Zones[0].Text(t.Context())
+	assert.ErrorContains(t, err, "cannot read the journal in "+dir)
 }
 
 // The journal is applied from the serial of the zone file.
@@ -239,9 +235,7 @@ func TestInvalidChangesetHeader(t *testing.T) {
 	} {
 		j := journal{apex: "\x01z\x00", index: map[string]int{}}
 		err := j.apply([]byte(";; Changes between zone versions: " + tt.serials + "\n"))
-		if err == nil || !strings.Contains(err.Error(), "invalid changeset header") {
-			t.Errorf("%s: got %v, expected an error about the changeset header", tt.rule, err)
-		}
+		assert.ErrorContains(t, err, "invalid changeset header", "%s: got %v, expected an error about the changeset header", tt.rule, err)
 	}
 }
 
@@ -252,9 +246,7 @@ func FuzzRead(f *testing.F) {
 		"    acl: a\n    notify: both\n    file: \"%c[0-9]%l[1]\"\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		path := filepath.Join(t.TempDir(), "knot.conf")
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(text, "include", "")), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(text, "include", "")), 0o600))
 		if p, err := Read(path, plan.Options{}); err == nil {
 			plantest.Check(t, p)
 		}

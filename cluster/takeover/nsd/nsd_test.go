@@ -111,9 +111,8 @@ func TestRead(t *testing.T) {
 			}
 			dir := plantest.Write(t, files)
 			p, err := Read(filepath.Join(dir, "nsd.conf"), plan.Options{})
-			if got := plantest.Text(p, err, dir); got != tt.want {
-				t.Errorf("got\n%s\nwant\n%s", got, tt.want)
-			}
+			got := plantest.Text(p, err, dir)
+			assert.Equal(t, tt.want, got, "got\n%s\nwant\n%s", got, tt.want)
 		})
 	}
 }
@@ -145,9 +144,7 @@ func TestExponentialPatterns(t *testing.T) {
 	}
 	dir := plantest.Write(t, map[string]string{"nsd.conf": text})
 	p, err := Read(filepath.Join(dir, "nsd.conf"), plan.Options{})
-	if got := plantest.Text(p, err, dir); !strings.Contains(got, "more than 10000 attributes") {
-		t.Errorf("got\n%s", got)
-	}
+	assert.Contains(t, plantest.Text(p, err, dir), "more than 10000 attributes")
 }
 
 // No input causes a panic or an invalid plan.
@@ -158,9 +155,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		path := filepath.Join(t.TempDir(), "nsd.conf")
 		text = strings.ReplaceAll(text, "include:", "")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		if p, err := Read(path, plan.Options{Files: plan.Files{Root: filepath.Dir(path)}}); err == nil {
 			plantest.Check(t, p)
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -120,9 +119,9 @@ func TestQueryRules(t *testing.T) {
 			[]access.Rule{{Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Query}},
 		},
 	} {
-		if got, _, err := Rules(tt.list, access.Query); err != nil || !reflect.DeepEqual(got, tt.want) {
-			t.Errorf("%s: Rules = %v, %v; want %v", tt.rule, got, err, tt.want)
-		}
+		got, _, err := Rules(tt.list, access.Query)
+		require.NoError(t, err, tt.rule)
+		assert.Equal(t, tt.want, got, tt.rule)
 	}
 }
 
@@ -178,9 +177,7 @@ func TestCheckOption(t *testing.T) {
 		p := New("x", Options{Ignore: []string{"known-to-the-user"}})
 		shared := []access.Rule{{Key: record.MustName("a."), Allow: access.Update | access.Transfer}}
 		z := Zone{Apex: record.MustName("z."), Rules: shared, Closed: p.CheckOption(Location{}, table, tt.word, "zone")}
-		if err := p.Add(z); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.Add(z))
 		var rules, remarks []string
 		for _, r := range p.Zones[0].Rules {
 			rules = append(rules, fmt.Sprint(r.Allow.Names()))
@@ -191,12 +188,10 @@ func TestCheckOption(t *testing.T) {
 			}
 			remarks = append(remarks, r.What)
 		}
-		if got := strings.Join(rules, " "); got != tt.rules || strings.Join(remarks, "\n") != tt.remark {
-			t.Errorf("%s: got the rules %q and the remarks %q, want %q and %q", tt.word, got, remarks, tt.rules, tt.remark)
-		}
-		if shared[0].Allow != access.Update|access.Transfer {
-			t.Errorf("%s: rules shared with other zones were modified", tt.word)
-		}
+		got := strings.Join(rules, " ")
+		assert.Equal(t, tt.rules, got, tt.word)
+		assert.Equal(t, tt.remark, strings.Join(remarks, "\n"), tt.word)
+		assert.Equal(t, access.Update|access.Transfer, shared[0].Allow, "%s: rules shared with other zones were modified", tt.word)
 	}
 }
 

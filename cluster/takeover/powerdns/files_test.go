@@ -86,11 +86,9 @@ func TestBINDBackendNotifiesTheTargetsOfBothFiles(t *testing.T) {
 			"z":          "@ 60 SOA ns.test. h.test. 7 3600 900 604800 300\n@ 60 NS ns.test.\n",
 		})
 		p, err := Read(dir+"/pdns.conf", plan.Options{})
-		if err != nil || len(p.Zones) != 1 {
-			t.Fatalf("%q: Read = %+v, %v; want one zone", settings, p, err)
-		}
-		if got := strings.Join(p.Zones[0].Settings, " "); got != want {
-			t.Errorf("%q: the settings are %q, want %q", settings, got, want)
-		}
+		require.NoError(t, err, "%q", settings)
+		require.Len(t, p.Zones, 1, "%q", settings)
+		got := strings.Join(p.Zones[0].Settings, " ")
+		assert.Equal(t, want, got, "%q: the settings are %q, want %q", settings, got, want)
 	}
 }

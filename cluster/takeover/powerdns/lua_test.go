@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -52,9 +53,7 @@ func TestLUA(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			_, c, err := parseLUA(tt.content)
 			if bad, ok := strings.CutPrefix(tt.want, "! "); ok {
-				if err == nil || !strings.Contains(err.Error(), bad) {
-					t.Errorf("got %v, want an error with %q", err, bad)
-				}
+				assert.ErrorContains(t, err, bad, "got %v, want an error with %q", err, bad)
 				return
 			}
 			pool := record.Pool{Groups: c.groups, Weights: c.weights, Check: c.check}
@@ -62,9 +61,8 @@ func TestLUA(t *testing.T) {
 			if c.warnings != "" {
 				got += " but " + c.warnings
 			}
-			if err != nil || got != tt.want {
-				t.Errorf("got  %q, %v\nwant %q", got, err, tt.want)
-			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want, got)
 		})
 	}
 }

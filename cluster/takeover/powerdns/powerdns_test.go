@@ -36,9 +36,8 @@ func createDatabase(t *testing.T, path, sql string) {
 	}
 	cmd := exec.Command(sqlite, "-batch", path)
 	cmd.Stdin = strings.NewReader(sql)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("sqlite3 failed: %v: %s", err, out)
-	}
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "sqlite3 failed: %v: %s", err, out)
 }
 
 // zoneTexts returns the content of all zones in a plan.
@@ -48,9 +47,7 @@ func zoneTexts(t *testing.T, p *plan.Plan) string {
 	for _, z := range p.Zones {
 		if z.Text != nil {
 			b, err := z.Text(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			all.Write(b)
 		}
 	}
@@ -151,9 +148,8 @@ func TestBINDBackend(t *testing.T) {
 	p, err := Read(dir+"/pdns.conf", plan.Options{})
 	want := "a. a notify=192.0.2.2%k\n  --prefix 192.0.2.1/32 --allow transfer\n  --key k. --allow transfer\n" +
 		"b. . primaries=192.0.2.3 notify=192.0.2.2\n  --prefix 192.0.2.1/32 --allow transfer\n"
-	if got := plantest.Text(p, err, dir); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
+	got := plantest.Text(p, err, dir)
+	assert.Equal(t, want, got, "got\n%s\nwant\n%s", got, want)
 }
 
 // Settings and zone metadata determine the access rules.
@@ -206,9 +202,8 @@ func TestAccessRules(t *testing.T) {
 			}
 			createDatabase(t, dir+"/db", sql)
 			p, err := Read(dir+"/pdns.conf", plan.Options{})
-			if got := plantest.Text(p, err, dir); got != "a. .\n"+tt.want {
-				t.Errorf("got\n%s\nwant\na. .\n%s", got, tt.want)
-			}
+			got := plantest.Text(p, err, dir)
+			assert.Equal(t, "a. .\n"+tt.want, got, "got\n%s\nwant\na. .\n%s", got, tt.want)
 		})
 	}
 }
@@ -232,9 +227,7 @@ func TestEditedSerial(t *testing.T) {
 		{"INCEPTION-INCREMENT", 2026121703, 2026121704},
 		{"INCEPTION-INCREMENT", 2026122101, 2026122101},
 	} {
-		if got := editedSerial(tt.serial, tt.rule, now); got != tt.want {
-			t.Errorf("%s of %d: %d, not %d", tt.rule, tt.serial, got, tt.want)
-		}
+		assert.Equal(t, tt.want, editedSerial(tt.serial, tt.rule, now), "%s of %d", tt.rule, tt.serial)
 	}
 }
 
@@ -370,9 +363,7 @@ func FuzzConfig(f *testing.F) {
 	f.Add("local-port=53 # a\nslave\nallow-axfr-ips+=10/8\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		path := filepath.Join(t.TempDir(), "pdns.conf")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		r := &reader{plan: plan.New("PowerDNS", plan.Options{}), settings: map[string]setting{}}
 		if r.readConfig(path, []byte(text), 1) == nil {
 			r.checkSettings(false)
@@ -398,14 +389,10 @@ INSERT INTO records (domain_id, name, type, content, ttl, prio, disabled) VALUES
 			"pdns.conf": "launch=gsqlite3\ngsqlite3-database=" + dir + "/db\n" + settings,
 		}), "pdns.conf")
 		p, err := Read(conf, plan.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		got := zoneTexts(t, p)
 		for _, kind := range []string{"ALIAS", "POOL"} {
-			if strings.Contains(got, kind) != (kind == want) {
-				t.Errorf("with %q:\n%s", settings, got)
-			}
+			assert.Equal(t, kind == want, strings.Contains(got, kind), "with %q", settings)
 		}
 	}
 }

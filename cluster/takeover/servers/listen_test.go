@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
@@ -38,18 +39,13 @@ func TestListens(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for name, text := range map[string]string{"named.conf": "", tt.file: tt.text} {
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)), 0o600))
 		}
 		p, err := Read(filepath.Join(dir, tt.file), "", plan.Options{})
-		if err != nil {
-			t.Errorf("%s: cannot read the configuration: %v", tt.rule, err)
+		if !assert.NoError(t, err, "%s: cannot read the configuration", tt.rule) {
 			continue
 		}
-		if got := fmt.Sprint(p.Listens); got != tt.want {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, fmt.Sprint(p.Listens), tt.rule)
 	}
 }
 

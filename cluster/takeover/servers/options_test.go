@@ -95,11 +95,7 @@ func TestOptionsForTheOrderOfRecordsAreReported(t *testing.T) {
 	} {
 		dir := plantest.Write(t, map[string]string{tt.file: tt.text, "zones": zone})
 		p, err := Read(filepath.Join(dir, tt.file), "", plan.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if slices.ContainsFunc(p.Remarks, func(r plan.Remark) bool { return r.Instead == hint.Order }) != tt.want {
-			t.Errorf("%s: remarks %+v", tt.text, p.Remarks)
-		}
+		require.NoError(t, err)
+		assert.Equal(t, tt.want, slices.ContainsFunc(p.Remarks, func(r plan.Remark) bool { return r.Instead == hint.Order }), tt.text)
 	}
 }

@@ -181,9 +181,8 @@ func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
 		z.expect("during the upgrade", 2*dailyInterval+time.Hour, 0, 1, false)
 
 		const released = `{"checked":"2000-01-01T00:00:00Z","delegation":"ok","servers":"","ds":"missing"}`
-		if got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation)); got != released {
-			t.Errorf("stored %s, want the released format %s", got, released)
-		}
+		got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation))
+		assert.Equal(t, released, got, "stored %s, want the released format %s", got, released)
 
 		z.store.RaiseLevel(record.Level11)
 		z.expect("the earlier result counts", dailyInterval, 1, 0, false)
@@ -205,14 +204,10 @@ func TestWrongDSEndsWithParentOffOnlyIfTheDomainHasMoved(t *testing.T) {
 	} {
 		z := newWatchedZone(t, record.LatestLevel())
 		z.save(t.Context(), z.apex, parent.Observation{DS: parent.DSWrong, Leads: tt.leads, Keys: tt.keys})
-		if len(z.findWrong(z.view()).ds) != 1 {
-			t.Errorf("%+v: no problem without parent=off", tt)
-		}
+		assert.Len(t, z.findWrong(z.view()).ds, 1, "%+v: no problem without parent=off", tt)
 
 		z.turnParentOff()
-		if hasEnded := len(z.findWrong(z.view()).ds) == 0; hasEnded != tt.hasMoved {
-			t.Errorf("%+v: the problem has ended: %v", tt, hasEnded)
-		}
+		assert.Equal(t, tt.hasMoved, len(z.findWrong(z.view()).ds) == 0, "%+v: the problem has ended", tt)
 	}
 }
 
@@ -246,9 +241,7 @@ func TestZonesWithAndWithoutProblemsTakeTurns(t *testing.T) {
 		z, _ := schedule.takeDue(time.Now())
 		order = append(order, z.apex...)
 	}
-	if string(order) != "XaYbX" {
-		t.Errorf("the order is %s, want XaYbX", order)
-	}
+	assert.Equal(t, "XaYbX", string(order))
 }
 
 func TestMissingKeysAreKeptUntilRefuted(t *testing.T) {
@@ -263,8 +256,6 @@ func TestMissingKeysAreKeptUntilRefuted(t *testing.T) {
 		{"a lucky answer", parent.Observation{DS: parent.DSMatches, Keys: parent.KeysServed, IsWrong: true}, missing},
 		{"the delegation is corrected", corrected, corrected},
 	} {
-		if got := keepUnrefuted(tt.seen, missing); got != tt.want {
-			t.Errorf("%s: got %+v, want %+v", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, keepUnrefuted(tt.seen, missing), tt.rule)
 	}
 }

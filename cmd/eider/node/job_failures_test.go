@@ -110,18 +110,16 @@ func TestFailedPruningIsRepeatedBeforeTheNextBackup(t *testing.T) {
 			return filepath.Join(dir, prefix+time.Now().Add(-age).UTC().Format(backupTimeLayout)+backupSuffix)
 		}
 		old := path(time.Hour)
-		if err := errors.Join(os.WriteFile(old, nil, 0o600), os.WriteFile(path(0), nil, 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.WriteFile(old, nil, 0o600), os.WriteFile(path(0), nil, 0o600)))
 		n.backups.scheduleBackups(config.Backup{Dir: dir, Every: 24 * time.Hour, Keep: 1})
 		b := n.backups.schedule.Load()
 		defer b.close(t.Context())
 		b.pruning.Finish(os.ErrPermission)
 		b.wake <- struct{}{}
 		time.Sleep(time.Minute)
-		if _, err := os.Stat(old); err == nil || b.pruning.Failure() != "" {
-			t.Errorf("the old backup: %v; failure: %q", err, b.pruning.Failure())
-		}
+		_, err := os.Stat(old)
+		require.Error(t, err, "the old backup")
+		assert.Empty(t, b.pruning.Failure(), "the old backup")
 	})
 }
 
@@ -134,9 +132,9 @@ func TestFailedLogLineIsReportedForLessThanAMinute(t *testing.T) {
 		synctest.Wait()
 		during := q.Job.Failure()
 		time.Sleep(time.Minute)
-		if after := q.Job.Failure(); during == "" || after != "" {
-			t.Errorf("failure %q, then %q", during, after)
-		}
+		after := q.Job.Failure()
+		assert.NotEmpty(t, during)
+		assert.Empty(t, after)
 	})
 }
 
@@ -145,9 +143,9 @@ func TestMissingConditionsAreNeverTakenForHealth(t *testing.T) {
 		n := newConstructedNode(t)
 		n.conditions.sampler.Compute = func() monitor.Conditions { time.Sleep(3 * time.Second); return monitor.Conditions{} }
 		for _, want := range []struct{ isPending, warns bool }{{true, true}, {false, true}, {false, false}} {
-			if c := n.conditions.current(); c.Pending != want.isPending || (len(c.FailedJobs) > 0) != want.warns {
-				t.Errorf("got %+v, want %+v", c, want)
-			}
+			c := n.conditions.current()
+			assert.Equal(t, want.isPending, c.Pending)
+			assert.Equal(t, want.warns, len(c.FailedJobs) > 0)
 			time.Sleep(conditionsMaxWait)
 		}
 	})

@@ -87,8 +87,8 @@ func TestPoolsInViewsAreChecked(t *testing.T) {
 	for kind, want := range map[record.OpKind]int{record.OpAdd: 1, record.OpReplaceRRset: 1, record.OpLoadAdd: 1, record.OpRemove: 0} {
 		checked := 0
 		change := record.Change{Ops: []record.Op{{Kind: kind, Type: record.TypeView, Data: data}}}
-		if err := checkChangedPools(func(*record.Pool) error { checked++; return nil }, &change); err != nil || checked != want {
-			t.Errorf("%v: %d pools were checked, want %d: %v", kind, checked, want, err)
-		}
+		err := checkChangedPools(func(*record.Pool) error { checked++; return nil }, &change)
+		require.NoError(t, err, "%v", kind)
+		assert.Equal(t, want, checked, "%v", kind)
 	}
 }

@@ -50,12 +50,9 @@ func TestRepeatsAreBounded(t *testing.T) {
 	for i := range 3 * maxTrackedWarnings {
 		log.Warn("odd", slog.Int("number", i))
 	}
-	if n := len(q.seen.last); n > maxTrackedWarnings {
-		t.Errorf("%d warnings are tracked", n)
-	}
-	if n := strings.Count(out.String(), "\n"); n != 3*maxTrackedWarnings {
-		t.Errorf("%d lines, want %d: all are different", n, 3*maxTrackedWarnings)
-	}
+	n := len(q.seen.last)
+	assert.LessOrEqual(t, n, maxTrackedWarnings, "%d warnings are tracked", n)
+	assert.Equal(t, 3*maxTrackedWarnings, strings.Count(out.String(), "\n"))
 }
 
 func TestWarningWithANewErrorIsLogged(t *testing.T) {
@@ -66,9 +63,8 @@ func TestWarningWithANewErrorIsLogged(t *testing.T) {
 			for i := range 100 {
 				log.Warn("failed to sign in", slog.Any("err", fmt.Errorf(format, i/2)))
 			}
-			if got := strings.Count(out.String(), "\n"); got != want {
-				t.Errorf("%s: %d lines, want %d", format, got, want)
-			}
+			got := strings.Count(out.String(), "\n")
+			assert.Equal(t, want, got, "%s: %d lines, want %d", format, got, want)
 		})
 	}
 }

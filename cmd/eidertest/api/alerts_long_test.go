@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
@@ -20,7 +22,7 @@ func (r *alertReceiver) waitHeartbeats(t *testing.T, calls int) {
 	t.Helper()
 	for range calls {
 		before := r.count("GET /ping")
-		require.NoError(t, eidertest.Until("the leader calls the heartbeat", func() bool { return r.count("GET /ping") > before }))
+		testenv.Until(t, "the leader calls the heartbeat", func() bool { return r.count("GET /ping") > before })
 	}
 }
 
@@ -42,22 +44,21 @@ func TestLongHealthyClusterSendsNoAlert(t *testing.T) {
 		Run(t, c, "zone", "load", dir)
 
 		RestartWithBinary(t, c, node, Binary)
-		require.NoError(t, eidertest.Until("the upgraded node leads", func() bool {
+		testenv.Until(t, "the upgraded node leads", func() bool {
 			_, err := c.Run("cluster", "transfer-leader", node.ID, "-c", c.Config)
 			return err == nil
-		}))
+		})
 	}
 	RunLines(t, c, "cluster wait --all", "cluster upgrade finish")
 
 	// A critical problem would be sent within this time. A warning would need longer, but makes health fail.
 	receiver.waitHeartbeats(t, 3)
-	require.NoError(t, eidertest.Until("health has no warning", func() bool {
+	testenv.Until(t, "health has no warning", func() bool {
 		_, err := c.Run("cluster", "health", "-c", c.Config)
 		return err == nil
-	}))
-	if got := receiver.count("POST"); got > 0 {
-		t.Errorf("the cluster has sent %d messages, want none; the logs of the nodes have their titles", got)
-	}
+	})
+	got := receiver.count("POST")
+	assert.Zero(t, got, "the cluster has sent %d messages, want none; the logs of the nodes have their titles", got)
 }
 
 // The node that has reported the problems is a follower when one ends, and needs the complete status of the leader.
@@ -88,6 +89,6 @@ func (r *alertReceiver) waitText(t *testing.T, texts ...string) {
 		})
 	}
 	if eidertest.Until("a message", hasArrived) != nil {
-		require.NoError(t, eidertest.Until(fmt.Sprintf("a message with %q", texts), hasArrived))
+		testenv.Until(t, fmt.Sprintf("a message with %q", texts), hasArrived)
 	}
 }

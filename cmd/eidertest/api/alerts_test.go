@@ -10,8 +10,10 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -69,9 +71,8 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 			out, _ = c.Run(append(strings.Fields(line), "-c", c.Config, "-n", "0")...)
 			return strings.Contains(out, want)
 		})
-		if err != nil || strings.Contains(out, "SECRET") {
-			t.Fatalf("%s: want %q and no URL, got %s", line, want, out)
-		}
+		require.NoError(t, err, out)
+		require.NotContains(t, out, "SECRET", line)
 	}
 	wantOutput(c, "status", "not set up")
 
@@ -88,9 +89,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 		{"no theft", "GET", "/eider/v1/stolen-keys", "", 200, `"keys":[]`},
 		{"unknown key", "POST", "/eider/v1/stolen-keys/accept", `{"ids":["0123"]}`, 404, "list-stolen"},
 	})
-	if got := receiver.count(`POST /hook/SECRET {"text":"Eider cluster `); got != 1 {
-		t.Errorf("the receiver has %d test messages, want 1", got)
-	}
+	assert.Equal(t, 1, receiver.count(`POST /hook/SECRET {"text":"Eider cluster `))
 
 	// A failing target is a warning until it is removed.
 	Run(t, c, "alert", "add", "--format", "text", refusing, "-n", "0")
@@ -122,9 +121,7 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	wantOutput(rehearsal, "alert list", "active")
 
 	Run(t, c, "alert", "add", "--heartbeat", receiver.url+"/ping/SECRET", "-n", "0")
-	require.NoError(t, eidertest.Until("the leader calls the heartbeat", func() bool { return receiver.count("GET /ping/SECRET") > 0 }))
+	testenv.Until(t, "the leader calls the heartbeat", func() bool { return receiver.count("GET /ping/SECRET") > 0 })
 	wantOutput(c, "alert add --format text "+hook, "changed from json to text")
-	if log := c.Nodes[0].Log(); strings.Contains(log, "SECRET") {
-		t.Errorf("the log has a URL or a response:\n%s", log)
-	}
+	assert.NotContains(t, c.Nodes[0].Log(), "SECRET", "the log has a URL or a response")
 }

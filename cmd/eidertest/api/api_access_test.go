@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -68,12 +68,11 @@ func TestAccessOverHTTP(t *testing.T) {
 		{"remove the token again", "DELETE", prefix + "/tokens/acme", "", 404, "does not exist"},
 	} {
 		status, text, _ := (APIClient{T: t, Node: c.Nodes[i%3], Token: token}).Do(tt.method, tt.path, tt.body)
-		if status != tt.status || !strings.Contains(text, tt.want) {
-			t.Errorf("%s: %s %s: %d %s, want %d %s", tt.rule, tt.method, tt.path, status, text, tt.status, tt.want)
-		}
+		assert.Equal(t, tt.status, status, tt.rule)
+		assert.Contains(t, text, tt.want, tt.rule)
 	}
-	require.NoError(t, eidertest.Until("the audit log names the creator of the user", func() bool {
+	testenv.Until(t, "the audit log names the creator of the user", func() bool {
 		log := c.Nodes[0].Log() + c.Nodes[1].Log() + c.Nodes[2].Log()
 		return strings.Contains(log, `who="token robot"`) && strings.Contains(log, "person 1 alice")
-	}))
+	})
 }

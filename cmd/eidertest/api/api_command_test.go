@@ -3,9 +3,9 @@ package api_test
 import (
 	"encoding/json"
 	"os"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,11 +45,9 @@ func TestAPICommand(t *testing.T) {
 		{"an unknown parameter", []string{"POST", "/eider/v1/changes?dryrun=1", change}, false, "use dry_run"},
 	} {
 		out, err := c.Run(append(append([]string{"api"}, tt.args...), "-c", c.Config)...)
-		if !strings.Contains(WithoutTarget(out), tt.want) || (err == nil) != tt.ok {
-			t.Errorf("%s: %v %s, want %s", tt.rule, err, out, tt.want)
-		}
+		assert.Contains(t, WithoutTarget(out), tt.want, tt.rule)
+		assert.Equal(t, tt.ok, err == nil, tt.rule)
 	}
-	if history := RunEider(t, c, "zone", "history", "zone.test", "-c", c.Config); !strings.Contains(history, "user ") {
-		t.Errorf("the history has no author:\n%s", history)
-	}
+	history := RunEider(t, c, "zone", "history", "zone.test", "-c", c.Config)
+	assert.Contains(t, history, "user ", "the history has no author")
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -117,17 +117,17 @@ func TestPowerDNSClientEndsARolloverAndDeletesItsZone(t *testing.T) {
 	RunLines(t, c, "key init-secret", "zone load a.test="+file, "zone set a.test notify=off parent=off dnssec=on,propagation=1s")
 
 	awaitRequest := func(except string) (tag string) {
-		Must(t, eidertest.Until("a DS record is requested", func() bool {
+		testenv.Until(t, "a DS record is requested", func() bool {
 			tag, _, _ = strings.Cut(strings.Join(c.Nodes[0].Data("a.test.", dns.TypeCDS), ""), " ")
 			return tag != "" && tag != except
-		}))
+		})
 		return tag
 	}
 	old := awaitRequest("")
 	Run(t, c, "dnssec", "roll", "a.test")
 	awaitRequest(old)
 	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1s")
-	Must(t, eidertest.Until("the old key is removed", func() bool { return len(c.Nodes[0].Data("a.test.", dns.TypeDNSKEY)) == 1 }))
+	testenv.Until(t, "the old key is removed", func() bool { return len(c.Nodes[0].Data("a.test.", dns.TypeDNSKEY)) == 1 })
 	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1h")
 
 	const zone = "/api/v1/servers/localhost/zones/a.test."

@@ -176,9 +176,8 @@ func TestPowerDNSRequests(t *testing.T) {
 	} {
 		a := APIClient{T: t, Node: c.Nodes[i%3], Token: token}
 		status, body, _ := a.Do(tt.method, tt.path, tt.body)
-		if status != tt.status || !strings.Contains(body, tt.want) {
-			t.Errorf("%s: %s %s: %d %s, want %d %s", tt.rule, tt.method, tt.path, status, body, tt.status, tt.want)
-		}
+		assert.Equal(t, tt.status, status, tt.rule)
+		assert.Contains(t, body, tt.want, tt.rule)
 	}
 	for _, tt := range []struct {
 		rule, token, method string
@@ -190,9 +189,8 @@ func TestPowerDNSRequests(t *testing.T) {
 		{"a read-only token writes", reader, "POST", 403},
 	} {
 		client := APIClient{T: t, Node: c.Nodes[0], Token: tt.token}
-		if status, body, _ := client.Do(tt.method, server+"/zones", "{}"); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.rule, status, body, tt.status)
-		}
+		status, body, _ := client.Do(tt.method, server+"/zones", "{}")
+		assert.Equal(t, tt.status, status, "%s: %d %s", tt.rule, status, body)
 	}
 }
 
@@ -361,9 +359,8 @@ func TestLegoForPowerDNS(t *testing.T) {
 		out, err := RunProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "pdns", "--dns.resolvers", node.Query,
 			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
-		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
-			t.Errorf("lego: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "lego")
+		assert.Contains(t, out, "Server responded with a certificate", "lego")
 		WaitNoChallenge(t, node)
 	})
 }
@@ -386,8 +383,7 @@ func TestAPIReadModifyWrite(t *testing.T) {
 				count := 0
 				if _, rest, ok := strings.Cut(text, `"content":"\"`); ok {
 					_, err := fmt.Sscanf(rest, "%d", &count)
-					if err != nil {
-						t.Errorf("cannot read the counter in %s: %v", text, err)
+					if !assert.NoError(t, err, "cannot read the counter in %s", text) {
 						return
 					}
 				}
@@ -401,7 +397,7 @@ func TestAPIReadModifyWrite(t *testing.T) {
 					done++
 				case http.StatusPreconditionFailed, http.StatusServiceUnavailable:
 				default:
-					t.Errorf("got %d %s, want success, 412 or 503", status, text)
+					assert.Fail(t, "want success, 412 or 503", "got %d %s", status, text)
 				}
 			}
 		})
@@ -423,8 +419,7 @@ func TestAPIWaitForAll(t *testing.T) {
 		want := fmt.Sprintf("%q", fmt.Sprint(i))
 		status, text, header := APIClient{T: t, Node: nodes[client%len(nodes)], Token: token}.DoWithRetry("PATCH", path,
 			fmt.Sprintf(`{"rrsets":[{"changetype":"REPLACE","name":%q,"type":"TXT","ttl":60,"records":[{"content":"\"%d\""}]}]}`, name, i))
-		if status != http.StatusNoContent {
-			t.Errorf("client %d, step %d: %d %s", client, i, status, text)
+		if !assert.Equal(t, http.StatusNoContent, status, "client %d, step %d: %d %s", client, i, status, text) {
 			return ""
 		}
 
@@ -432,8 +427,9 @@ func TestAPIWaitForAll(t *testing.T) {
 		for _, n := range nodes {
 			if !slices.Contains(serving, n.ID) {
 				late.Add(1)
-			} else if got := strings.Join(n.Data(name, dns.TypeTXT), " "); got != want {
-				t.Errorf("client %d, step %d: node %s serves %s, but Eider-Serving is %s", client, i, n.ID, got, serving)
+			} else {
+				got := strings.Join(n.Data(name, dns.TypeTXT), " ")
+				assert.Equal(t, want, got, "client %d, step %d, node %s; Eider-Serving is %s", client, i, n.ID, serving)
 			}
 		}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -37,9 +38,8 @@ func TestStepThatDependsOnAnEarlierOneIsRefused(t *testing.T) {
 	} {
 		const step = `{"name": "w.zone.test.", "type": "A", "do": `
 		out, err := c.Run("api", "-c", c.Config, "POST", "/eider/v1/changes", `{"ops": [`+step+steps[0]+`}, `+step+steps[1]+`}]}`)
-		if err == nil || !strings.Contains(out, "an earlier step") {
-			t.Errorf("%s: got %v, %s; want an error about an earlier step", steps, err, out)
-		}
+		require.Error(t, err, out)
+		assert.Contains(t, out, "an earlier step", "%s", steps)
 	}
 }
 
@@ -60,12 +60,10 @@ func TestPutKeepsCommentsAndGeneratedRecords(t *testing.T) {
 	listed := `, {"name": "p.` + origin + `", "type": "A", "ttl": 60, "records": [], "comments": [{"content": "stays"}]}`
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	for _, body := range []string{sets, sets + listed} {
-		if status, out, _ := a.Do("PUT", powerDNSZones+AutoZone, `{"rrsets": [`+body+`]}`); status != http.StatusNoContent {
-			t.Fatalf("PUT returned %d %s, want 204", status, out)
-		}
-		if _, out, _ := a.Do("GET", powerDNSZones+AutoZone, ""); strings.Count(out, `"stays"`) != len(commented) {
-			t.Errorf("a comment was lost: %s", out)
-		}
+		status, out, _ := a.Do("PUT", powerDNSZones+AutoZone, `{"rrsets": [`+body+`]}`)
+		require.Equal(t, http.StatusNoContent, status, "PUT returned %d %s, want 204", status, out)
+		_, out, _ = a.Do("GET", powerDNSZones+AutoZone, "")
+		assert.Len(t, commented, strings.Count(out, `"stays"`), "a comment was lost")
 	}
 }
 
@@ -78,18 +76,15 @@ func TestPatchOfAVariantKeepsOtherTypes(t *testing.T) {
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	patch := func(set string, want int) string {
 		status, out, header := a.Do("PATCH", powerDNSZones+"zone.test..office", `{"rrsets": [`+set+`]}`)
-		if status != want {
-			t.Fatalf("PATCH %s returned %d %s, want %d", set, status, out, want)
-		}
+		require.Equal(t, want, status, "PATCH %s returned %d %s", set, status, out)
 		return out + header.Get("Eider-Warning")
 	}
 	patch(`{"name": "w.zone.test.", "type": "TXT", "ttl": 60, "changetype": "REPLACE", "records": [{"content": "\"v\""}]}`, 204)
 	_, listed, _ := a.Do("GET", powerDNSZones+"zone.test..office", "")
 	var zone struct{ RRsets json.RawMessage }
 	require.NoError(t, json.Unmarshal([]byte(listed), &zone))
-	if status, out, _ := a.Do("PUT", powerDNSZones+"zone.test..office", `{"rrsets": `+string(zone.RRsets)+`}`); status != 204 {
-		t.Fatalf("PUT: %d: %s", status, out)
-	}
+	status, out, _ := a.Do("PUT", powerDNSZones+"zone.test..office", `{"rrsets": `+string(zone.RRsets)+`}`)
+	require.Equal(t, 204, status, "PUT: %d: %s", status, out)
 	RunLines(t, c, "record set w.zone.test A 192.0.2.99")
 	WaitData(t, c.Nodes[0], "w.zone.test.", dns.TypeA, "192.0.2.8")
 	WantTexts(t, patch(`{"name": "l.zone.test.", "type": "TXT", "changetype": "DELETE"}`, 422), "permanent copy of the A records")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -177,7 +178,7 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 		}
 
 		records := 0
-		require.NoError(t, eidertest.Until("the key allows a zone transfer", func() bool {
+		testenv.Until(t, "the key allows a zone transfer", func() bool {
 			query := new(dns.Msg).SetAxfr("zone.test.")
 			query.SetTsig("xfr.", dns.HmacSHA256, 300, time.Now().Unix())
 			parts, err := transfer.In(query, c.Nodes[1].Query)
@@ -189,7 +190,7 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 			}
 
 			return records > 1
-		}))
+		})
 	})
 
 	// Each node accepts a request to notify the secondary in ALSO-NOTIFY.
@@ -226,13 +227,13 @@ func TestAPIMetadataAndKeys(t *testing.T) {
 
 	for _, n := range c.Nodes {
 		before := notifies.Load()
-		require.NoError(t, eidertest.Until("node "+n.ID+" accepts the notify request", func() bool {
+		testenv.Until(t, "node "+n.ID+" accepts the notify request", func() bool {
 			status, body, _ := APIClient{T: t, Node: n, Token: token}.Do("PUT", path+"/notify", "")
 			require.Contains(t, []int{200, 503}, status, "notify at node %s: %s", n.ID, body)
 			return status == 200
-		}))
+		})
 
-		require.NoError(t, eidertest.Until("the secondary is notified", func() bool { return notifies.Load() > before }))
+		testenv.Until(t, "the secondary is notified", func() bool { return notifies.Load() > before })
 	}
 
 	t.Run("keys of a secondary zone", func(t *testing.T) {

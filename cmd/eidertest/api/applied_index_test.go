@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -39,10 +40,9 @@ func TestAppliedIndexIsTheSameOnAllNodes(t *testing.T) {
 					return n.Applied != first || n.Commit != first || n.Checkpointed > first || n.Lag != 0
 				})
 			})
-			if err != nil {
-				t.Error(err)
+			if !assert.NoError(t, err) {
 				for _, n := range status.Nodes {
-					t.Errorf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d",
+					t.Logf("node %s: applied %d, committed %d, in the checkpoint %d, lag %d",
 						n.ID, n.Applied, n.Commit, n.Checkpointed, n.Lag)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -35,7 +36,7 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 
 	require.NoError(t, c.StartAll())
 	leader := c.Nodes[LeaderIndex(t, c)]
-	require.NoError(t, eidertest.Until("three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	testenv.Until(t, "three nodes are voters", func() bool { return VoterIDs(leader) == "0 1 2" })
 	target := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	other := c.Nodes[(LeaderIndex(t, c)+2)%3]
 
@@ -60,10 +61,10 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 	}
 
 	file := filepath.Join(c.Dir, "audit-"+target.ID)
-	require.NoError(t, eidertest.Until("the last operation is in the audit log", func() bool {
+	testenv.Until(t, "the last operation is in the audit log", func() bool {
 		b, err := os.ReadFile(file)
 		return err == nil && strings.Contains(string(b), `"what":"member leave"`)
-	}))
+	})
 
 	b, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -95,21 +96,19 @@ func TestAuditPipeWithoutReader(t *testing.T) {
 	node, err := c.Add("0", map[string]any{"audit_file": pipe})
 	require.NoError(t, err)
 	require.NoError(t, node.Start())
-	if !node.Wait(eidertest.Patience) || !strings.Contains(node.Log(), "no process reads the pipe") {
-		t.Fatalf("start without a reader:\n%s", node.Log())
-	}
+	require.True(t, node.Wait(eidertest.Patience), "the node runs without a reader")
+	require.Contains(t, node.Log(), "no process reads the pipe")
 	reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	require.NoError(t, err)
 	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
 	require.NoError(t, reader.Close())
-	require.NoError(t, eidertest.Until("the node detects that the pipe has no reader", func() bool {
+	testenv.Until(t, "the node detects that the pipe has no reader", func() bool {
 		node.Signal(syscall.SIGHUP) // a child process of another test may briefly inherit the reader
 		return strings.Contains(node.Log(), "failed to reopen the audit file")
-	}))
-	if _, err := node.Stop(); err != nil {
-		t.Error(err)
-	}
+	})
+	_, err = node.Stop()
+	assert.NoError(t, err)
 }
 
 // The line of a signed update has the address of the client as well as the key.
@@ -127,7 +126,5 @@ func TestUpdatesAreAuditedWithTheirAddress(t *testing.T) {
 	KeyClient{T: t, Node: c.Nodes[0], Key: "dhcp"}.Update(nil, dns.RcodeSuccess, "", "+pc A 192.0.2.1")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
-	if !strings.Contains(string(text), `"who":"key dhcp.","from":"127.`) {
-		t.Errorf("audit log:\n%s", text)
-	}
+	assert.Contains(t, string(text), `"who":"key dhcp.","from":"127.`, "audit log")
 }

@@ -53,7 +53,7 @@ func TestDelegationsAreVerifiedAtOnceAndPrintedInOrder(t *testing.T) {
 
 	// The status does not matter.
 	out, _ := TryShell(t, c, `printf 'a.zone.test\nb.zone.test\n' | eider zone delegation --json - --socket `+socket)
-	if _, rest, _ := strings.Cut(out, `"a.zone.test."`); !strings.Contains(rest, `"b.zone.test."`) || strings.Contains(out, "interrupted") {
-		t.Errorf("want both reports in the order of the input:\n%s", out)
-	}
+	_, rest, _ := strings.Cut(out, `"a.zone.test."`)
+	assert.Contains(t, rest, `"b.zone.test."`, "want both reports in the order of the input")
+	assert.NotContains(t, out, "interrupted", "want both reports in the order of the input")
 }

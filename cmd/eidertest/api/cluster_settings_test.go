@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,18 +26,18 @@ const deniedClient = "127.0.0.66"
 // refusesClient reports whether the first response of a node to deniedClient is REFUSED.
 func refusesClient(t *testing.T, node *eidertest.Node) (isRefused bool) {
 	resolver := dns.Client{Dialer: &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(deniedClient)}}}
-	require.NoError(t, eidertest.Until("a response", func() bool {
+	testenv.Until(t, "a response", func() bool {
 		r, _, err := resolver.Exchange(NewQuery("www.zone.test.", ""), node.Query)
 		isRefused = err == nil && r.Rcode == dns.RcodeRefused
 		return err == nil
-	}))
+	})
 	return isRefused
 }
 
 func waitRefusal(t *testing.T, want bool, nodes ...*eidertest.Node) {
 	t.Helper()
 	for _, node := range nodes {
-		require.NoError(t, eidertest.Until("node "+node.ID+" follows query_acl", func() bool { return refusesClient(t, node) == want }))
+		testenv.Until(t, "node "+node.ID+" follows query_acl", func() bool { return refusesClient(t, node) == want })
 	}
 }
 
@@ -64,12 +66,9 @@ func TestRacedSettingsReachAllNodes(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, c.Nodes[0].Start())
-	if !refusesClient(t, c.Nodes[0]) {
-		t.Error("the first query after a cold start ignores the setting")
-	}
-	if out, err := c.Run("config", "set", deny, "--timeout", "1s"); err == nil {
-		t.Errorf("a node without a quorum confirms a value: %s", out)
-	}
+	assert.True(t, refusesClient(t, c.Nodes[0]), "the first query after a cold start ignores the setting")
+	out, err := c.Run("config", "set", deny, "--timeout", "1s")
+	assert.Error(t, err, "a node without a quorum confirms a value: %s", out)
 	require.NoError(t, c.Nodes[1].Start())
 	require.NoError(t, c.Nodes[2].Start())
 	Run(t, c, "cluster", "wait", "--all")
@@ -130,10 +129,10 @@ func TestBackupsSurviveUntilTheirSettingIsKnown(t *testing.T) {
 	}
 	waitBackups := func(want int) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(fmt.Sprint(want, " backups remain"), func() bool {
+		testenv.Until(t, fmt.Sprint(want, " backups remain"), func() bool {
 			files, _ := filepath.Glob(filepath.Join(dir, "eider-*.backup"))
 			return len(files) == want
-		}))
+		})
 	}
 	c := StartCluster(t, 1, nil)
 	WaitOutput(t, "node 0 ignores backup.keep", func() string { return Run(t, c, "config", "set", "--dry-run", "backup.keep=3") })
@@ -155,15 +154,12 @@ func TestTokensAndUsersOnlyReadSettings(t *testing.T) {
 	_, index, _ := strings.Cut(Run(t, c, "config", "set", "limits.rrl=500"), "OK index=")
 	index = strings.Fields(index)[0]
 	robot := APIClient{T: t, Node: c.Nodes[0], Token: token}
-	if status, text, _ := robot.Do("POST", "/eider/v1/changes/"+index+"/undo", ""); status < 400 {
-		t.Errorf("undo: %d %s", status, text)
-	}
+	status, text, _ := robot.Do("POST", "/eider/v1/changes/"+index+"/undo", "")
+	assert.GreaterOrEqual(t, status, 400, "undo: %d %s", status, text)
 	for want, b := range map[int]*browser{403: signInNewUser(t, c, "alice", "admin"), 200: signInByLink(t, c, c.Nodes[0])} {
 		for _, path := range []string{"/eider/v1/config?dry_run=1", "/eider/v1/config"} {
 			status, text := b.do(c.Nodes[0], "PATCH", path, `{"set": {"limits.rrl_slip": "1"}}`)
-			if status != want {
-				t.Errorf("%s: %d %s, want %d", path, status, text, want)
-			}
+			assert.Equal(t, want, status, "%s: %d %s", path, status, text)
 		}
 	}
 	RunAPISteps(t, c, token, []APIStep{
@@ -196,13 +192,11 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 		require.NoError(t, err)
 		api := APIClient{T: t, Node: c.Nodes[0], Token: secret.Text()}
 		status, text, _ := api.Do("PATCH", "/eider/v1/config", `{"set": {"check_allow": ":1"}}`)
-		if status < 400 || (status == 403) != isValid {
-			t.Errorf("token %q: %d %s", name, status, text)
-		}
+		assert.GreaterOrEqual(t, status, 400, "token %q", name)
+		assert.Equal(t, isValid, status == 403, "token %q", name)
 		signIn := fmt.Sprintf(`{"invite": %q, "password": "long enough for a test"}`, secret.Text())
-		if status, text, _ := api.Do("POST", "/eider/v1/session", signIn); (status == 200) != isValid {
-			t.Errorf("user %q: %d %s", name, status, text)
-		}
+		status, text, _ = api.Do("POST", "/eider/v1/session", signIn)
+		assert.Equal(t, isValid, status == 200, "user %q: %d %s", name, status, text)
 	}
 }
 
@@ -214,13 +208,13 @@ func TestLongSettingsWaitForTheUpgrade(t *testing.T) {
 	MustFail(t, c, "older release", "config", "set", "limits.rrl=1", "-n", "0")
 	older := client.New(c.Nodes[1].Socket)
 	defer older.Close()
-	require.NoError(t, eidertest.Until("the older node has stored a value", func() bool {
+	testenv.Until(t, "the older node has stored a value", func() bool {
 		results, err := older.Propose(t.Context(), []record.Change{{Ops: []record.Op{
 			{Kind: record.OpSetting, Type: record.SettingConfig, Data: [][]byte{[]byte(`{"name":"check_allow","value":":1"}`)}},
 			{Kind: record.OpSetting, Type: record.SettingConfigs, Data: [][]byte{{7: 1, 9: 1}}},
 		}}})
 		return err == nil && results[0].Status != record.Refused
-	}))
+	})
 	RestartWithBinary(t, c, c.Nodes[1], Binary)
 	RestartWithBinary(t, c, c.Nodes[2], Binary)
 	WantTexts(t, settingOrigins(t, c), "check_allow default")

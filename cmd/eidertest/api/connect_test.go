@@ -253,9 +253,7 @@ func TestConnectAllZonesAndDisconnect(t *testing.T) {
 		{"its key is gone", "POST", disconnect, `{"credential":"edge"}`, 404, "edge"},
 		{"now nothing is published", "POST", rules + "?dry_run=1", closing, 200, "queries_closed"},
 	})
-	if out := Run(t, c, "zone", "show", "all-zones-2.invalid"); strings.Contains(out, "edge") {
-		t.Errorf("the NOTIFY target remains:\n%s", out)
-	}
+	assert.NotContains(t, Run(t, c, "zone", "show", "all-zones-2.invalid"), "edge", "the NOTIFY target remains")
 	Run(t, c, "config", "set", "query_acl.deny=192.0.2.0/24")
 	RunAPISteps(t, c, APIToken(t, c, "other", "admin"), []APIStep{{"query_acl needs force", "POST", connect, all, 422, `"field":"force"`}})
 }

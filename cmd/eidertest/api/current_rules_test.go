@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -47,10 +49,10 @@ func TestAddressSourcesInViewsNeedTheirRule(t *testing.T) {
 	// The records of a view do not hide the default pool from the health checks.
 	Run(t, c, "record", "add", "-n", "0", "both.zone.test", "60", "POOL", "192.0.2.7")
 	Run(t, c, "record", "add", "-n", "0", "both.zone.test@office", "60", "ALIAS", "www.zone.test.")
-	require.NoError(t, eidertest.Until("the only address of the pool is drained", func() bool {
+	testenv.Until(t, "the only address of the pool is drained", func() bool {
 		out, err := c.Run("check", "drain", "192.0.2.7", "-n", "0")
 		return err == nil && strings.Contains(out, "both.zone.test")
-	}))
+	})
 }
 
 func TestOnlyItsAuthorIsReferredToTheUndoOfAPendingChange(t *testing.T) {
@@ -77,7 +79,7 @@ func TestPendingChangeNeedsCurrentRules(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on", "-n", "0")
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 }))
+	testenv.Until(t, "the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 })
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "rules")}
 
 	start := func(step string) (path string) {
@@ -155,11 +157,9 @@ func TestReadRoleGetsNoQueryNames(t *testing.T) {
 	}()
 	t.Cleanup(func() { <-done })
 	var text string
-	require.NoError(t, eidertest.Until("queries are counted", func() bool {
+	testenv.Until(t, "queries are counted", func() bool {
 		_, text, _ = a.Do("GET", "/eider/v1/zones/zone.test/queries?for=200ms", "")
 		return strings.Contains(text, "NXDOMAIN")
-	}))
-	if !strings.Contains(text, `"names":[]`) {
-		t.Errorf("got %s, want an empty list of names", text)
-	}
+	})
+	assert.Contains(t, text, `"names":[]`, "got %s, want an empty list of names", text)
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -30,23 +30,23 @@ func serveOwnAddress(t *testing.T, address string) {
 	const name, host, trusted = "ifconfig.me", "192.0.2.250", "/etc/ssl/certs/ca-certificates.crt"
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
-		Must(t, err)
+		require.NoError(t, err)
 		return string(text)
 	}
 
 	cert := NewServerCertificate(t)
 	leaf, key, err := cert.Authority.Issue(pki.Name{Cluster: "anyone", Role: pki.RoleNode, ID: "ip"}, []string{name}, time.Now(), time.Hour)
-	Must(t, err)
-	Must(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
+	require.NoError(t, err)
+	require.NoError(t, pki.WritePair(cert.Cert, cert.Key, []*x509.Certificate{leaf}, key, true))
 	WriteFile(t, trusted, read(trusted)+read(cert.CA))
 
 	hosts := filepath.Join(t.TempDir(), "hosts")
 	WriteFile(t, hosts, read("/etc/hosts")+host+" "+name+"\n")
-	Must(t, syscall.Mount(hosts, "/etc/hosts", "", syscall.MS_BIND, ""))
-	t.Cleanup(func() { Must(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) }) // or the file cannot be deleted
+	require.NoError(t, syscall.Mount(hosts, "/etc/hosts", "", syscall.MS_BIND, ""))
+	t.Cleanup(func() { require.NoError(t, syscall.Unmount("/etc/hosts", syscall.MNT_DETACH)) }) // or the file cannot be deleted
 
 	listener, err := net.Listen("tcp", host+":443")
-	Must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
 	reply := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, address) }
 	go func() { _ = http.ServeTLS(listener, http.HandlerFunc(reply), cert.Cert, cert.Key) }() // until Close
@@ -118,10 +118,10 @@ func TestDynDNSClients(t *testing.T) {
 	update := func(command, address string) {
 		t.Helper()
 		var out string
-		require.NoError(t, eidertest.Until("a leader", func() bool {
+		testenv.Until(t, "a leader", func() bool {
 			out, err = shell(command)
 			return strings.TrimSpace(out) != "911" && !strings.Contains(out, "503 Service Unavailable")
-		}))
+		})
 
 		t.Logf("%s", out)
 		require.NoError(t, err)
@@ -141,7 +141,7 @@ func TestDynDNSClients(t *testing.T) {
 
 	// The configuration from `eider connect` works, and takes the address from a server with HTTPS.
 	serveOwnAddress(t, "203.0.113.77")
-	Must(t, os.WriteFile(filepath.Join(c.Dir, "inadyn.conf"), []byte(Connect(t, c, "router", "cabin.dyn.example.com")), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "inadyn.conf"), []byte(Connect(t, c, "router", "cabin.dyn.example.com")), 0o600))
 	update(clients["inadyn"], "203.0.113.9")
 	WaitData(t, c.Nodes[0], "cabin.dyn.example.com.", dns.TypeA, "203.0.113.77")
 

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -111,10 +112,10 @@ func TestDynDNS(t *testing.T) {
 	listed := Run(t, c, "record", "list", home)
 	assert.Contains(t, listed, "token:home.zone.test", "the records have no owner")
 
-	require.NoError(t, eidertest.Until("the lease is renewed", func() bool {
+	testenv.Until(t, "the lease is renewed", func() bool {
 		want(home, "hostname=home.zone.test&myip=192.0.2.2", "200 nochg 192.0.2.2")
 		return Run(t, c, "record", "list", home) != listed
-	}))
+	})
 
 	t.Run("a session cookie is no credential", func(t *testing.T) {
 		var link struct{ Link string }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -86,9 +87,9 @@ func TestHTTPCertificate(t *testing.T) {
 	})
 
 	expires := cert.Renew(t, 6*time.Hour)
-	require.NoError(t, eidertest.Until("the node presents the renewed certificate", func() bool {
+	testenv.Until(t, "the node presents the renewed certificate", func() bool {
 		return request("GET", "/health", "").cert.NotAfter.Equal(expires)
-	}))
+	})
 
 	// A reload reports a broken certificate.
 	require.NoError(t, os.WriteFile(cert.Cert, []byte("broken"), 0o600))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -75,9 +76,7 @@ func (c *acmeCluster) shell(format string, a ...any) string {
 	c.t.Helper()
 	script := fmt.Sprintf(format, a...)
 	out, err := RunProgram(c.t, []string{"HOME=" + c.Dir, "no_proxy=*"}, "", "sh", "-ec", "cd; "+script)
-	if err != nil {
-		c.t.Fatalf("%s failed: %v\n%s", script, err, out)
-	}
+	require.NoError(c.t, err, "%s failed: %v\n%s", script, err, out)
 	return out
 }
 
@@ -98,20 +97,20 @@ func (c *acmeCluster) served(node *eidertest.Node) (leaf *x509.Certificate) {
 	c.t.Helper()
 	conf := trusting(c.t, c.pebble.Root)
 	conf.ServerName = sharedName
-	require.NoError(c.t, eidertest.Until("a valid certificate at node "+node.ID, func() bool {
+	testenv.Until(c.t, "a valid certificate at node "+node.ID, func() bool {
 		conn, err := tls.Dial("tcp", publicHost(node)+":443", conf)
 		if err == nil {
 			leaf = conn.ConnectionState().PeerCertificates[0]
 			conn.Close()
 		}
 		return err == nil
-	}))
+	})
 	return leaf
 }
 
 func (c *acmeCluster) waitNoChallenge() {
 	c.t.Helper()
-	require.NoError(c.t, eidertest.Until("no challenge record", func() bool { return !strings.Contains(c.run("zone dump example.com"), "_acme") }))
+	testenv.Until(c.t, "no challenge record", func() bool { return !strings.Contains(c.run("zone dump example.com"), "_acme") })
 }
 
 func TestLongHTTPSWithRealClients(t *testing.T) {
@@ -165,10 +164,10 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 		conf := trusting(t, c.pebble.Root) // kdig 3.2 cannot check certificates over QUIC
 		conf.ServerName = sharedName
 		conf.NextProtos = []string{"doq"}
-		require.NoError(t, eidertest.Until("a valid certificate over QUIC", func() bool {
+		testenv.Until(t, "a valid certificate over QUIC", func() bool {
 			conn, err := quic.DialAddr(t.Context(), publicHost(node)+":853", conf, nil)
 			return err == nil && conn.CloseWithError(0, "") == nil
-		}))
+		})
 
 		WaitOutput(t, "203.0.113.9", func() string {
 			t.Log(c.shell(`inadyn --once --force --foreground --no-pidfile --config "$PWD/inadyn.conf" --cache-dir "$PWD" || true`))
@@ -181,7 +180,7 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 
 	c.run("key new-secret") // the next node needs the key of the external account after that
 	for _, verb := range []string{"switch-secret", "retire-secret"} {
-		require.NoError(t, eidertest.Until(verb, func() bool { _, err := c.Run("key", verb, "-c", c.Config); return err == nil }))
+		testenv.Until(t, verb, func() bool { _, err := c.Run("key", verb, "-c", c.Config); return err == nil })
 	}
 
 	// A node that joins later orders its certificate once.
@@ -190,10 +189,10 @@ func TestLongHTTPSWithRealClients(t *testing.T) {
 	c.configure(later)
 	require.NoError(t, later.Start("--join", c.Nodes[0].Raft))
 
-	require.NoError(t, eidertest.Until("admission", func() bool {
+	testenv.Until(t, "admission", func() bool {
 		c.Run("cluster", "admit", "3", "-c", c.Config)
 		return ServedSerial(later, "example.com.") > 0
-	}))
+	})
 
 	WaitOutput(t, "public certificate", later.Log) // it has ordered without a command
 	c.enable("NEXT ORDER")
@@ -234,9 +233,9 @@ func TestMeasureHTTPSRenewals(t *testing.T) {
 		},
 		func() {
 			leader := c.Nodes[LeaderIndex(t, c.Cluster)]
-			require.NoError(t, eidertest.Until("a challenge of the leader", func() bool {
+			testenv.Until(t, "a challenge of the leader", func() bool {
 				return len(leader.Data("_acme-challenge."+leader.ID+"."+sharedName+".", dns.TypeTXT)) > 0
-			}))
+			})
 			leader.Kill()
 			require.NoError(t, leader.Start())
 		},
@@ -248,7 +247,7 @@ func TestMeasureHTTPSRenewals(t *testing.T) {
 		}
 		faults[round%len(faults)]()
 		for i, node := range c.Nodes {
-			require.NoError(t, eidertest.Until("a renewal", func() bool { return !c.served(node).Equal(before[i]) }))
+			testenv.Until(t, "a renewal", func() bool { return !c.served(node).Equal(before[i]) })
 		}
 		c.waitNoChallenge()
 	}

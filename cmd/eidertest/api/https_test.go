@@ -139,9 +139,8 @@ func TestRacedHTTPSListener(t *testing.T) {
 	t.Run("with an unreachable CA", func(t *testing.T) {
 		MustFail(t, c, "cannot reach the CA",
 			"https", "enable", "dns.zone.test", "--port", port, "--agree-terms", "--directory", base, SocketOption(node))
-		if conn, err := net.Dial("tcp", "127.0.0.1:"+port); err == nil {
+		if conn, err := net.Dial("tcp", "127.0.0.1:"+port); !assert.Error(t, err, "the port is open without a certificate") {
 			conn.Close()
-			t.Error("the port is open without a certificate")
 		}
 		WantTexts(t, Run(t, c, "https", "enable", "--serve", "none"), "serve=none")
 		MustFail(t, c, "cannot reach the CA", "https", "enable", "--serve", "web", SocketOption(node))

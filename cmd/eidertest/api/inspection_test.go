@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -82,10 +83,10 @@ func TestQueryStatistics(t *testing.T) {
 	}
 
 	var top inspect.TopQueries
-	require.NoError(t, eidertest.Until("the queries are counted", func() bool {
+	testenv.Until(t, "the queries are counted", func() bool {
 		top = inspected[inspect.TopQueries](admin, "statistics/top?period=week")
 		return top.Queries >= 8
-	}))
+	})
 	assert.Equal(t, "missing.zone.test.", top.Names[0].Of, "with top_queries on two nodes: %+v", top)
 	assert.GreaterOrEqual(t, top.Names[0].Queries, uint64(8))
 	assert.Equal(t, "127.0.0.1", top.Clients[0].Of)
@@ -101,7 +102,7 @@ func TestQueryStatistics(t *testing.T) {
 		return all.Types["MX"] >= 12 && all.Rcodes["NXDOMAIN"] >= 12 && all.Transports["udp"] > 0 && len(all.Nodes[2].Intervals) > 0
 	}
 
-	require.NoError(t, eidertest.Until("the statistics of all nodes", func() bool { return hasAllQueries("hour") }))
+	testenv.Until(t, "the statistics of all nodes", func() bool { return hasAllQueries("hour") })
 
 	// Without a quorum, the remaining node reports its own queries.
 	for _, n := range c.Nodes[1:] {
@@ -117,7 +118,7 @@ func TestQueryStatistics(t *testing.T) {
 	for _, n := range c.Nodes[1:] {
 		require.NoError(t, n.Start())
 	}
-	require.NoError(t, eidertest.Until("the statistics from before the restart", func() bool { return hasAllQueries("month") }))
+	testenv.Until(t, "the statistics from before the restart", func() bool { return hasAllQueries("month") })
 }
 
 // A lookup reaches only members, applies views and access rules to the given client, and shows
@@ -200,14 +201,14 @@ func TestVerifyDelegation(t *testing.T) {
 
 	Run(t, c, "zone", "set", "child.zone.test", "dnssec=on")
 	var ds dns.RR
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool {
+	testenv.Until(t, "the zone is signed", func() bool {
 		for _, data := range c.Nodes[0].Data("child.zone.test.", dns.TypeDNSKEY) {
 			if key, ok := resolvertest.RR("child.zone.test. DNSKEY " + data).(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
 				ds = key.ToDS(dns.SHA256)
 			}
 		}
 		return ds != nil
-	}))
+	})
 
 	parent := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) {
 		m.Authoritative = q.Qtype == dns.TypeDS
@@ -236,10 +237,10 @@ func TestRoleChangeAppliesToSessions(t *testing.T) {
 	waitStatus := func(path string, want int) {
 		t.Helper()
 		for _, n := range c.Nodes {
-			require.NoError(t, eidertest.Until(fmt.Sprint(path, " responds with ", want), func() bool {
+			testenv.Until(t, fmt.Sprint(path, " responds with ", want), func() bool {
 				status, _ := alice.do(n, "GET", "/eider/v1/"+path, "")
 				return status == want
-			}))
+			})
 		}
 	}
 

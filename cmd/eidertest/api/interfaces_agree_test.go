@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -42,9 +43,7 @@ func (d *zoneInterfaces) nativeRequest(t *testing.T, status int, method, path, b
 	t.Helper()
 	d.api.T = t
 	got, response, _ := d.api.DoWithRetry(method, "/eider/v1/"+path, body, headers...)
-	if got != status {
-		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, response, status)
-	}
+	require.Equal(t, status, got, "%s %s %s: %d %s", method, path, body, got, response)
 	return response
 }
 
@@ -75,27 +74,21 @@ const childZoneDS = "12345 13 2 3F4A6D1A9A0E3A1B5C6D7E8F90123456789ABCDEF0123456
 func (d *zoneInterfaces) testDS(t *testing.T) {
 	Run(t, d.c, "zone", "create", "sub.zone.test", "--ns", "ns1.zone.test")
 	Run(t, d.c, "record", "add", "sub.zone.test", "300", "DS", childZoneDS)
-	if got := d.c.Nodes[0].Data("sub.zone.test.", dns.TypeDS); len(got) != 1 {
-		t.Fatalf("a DS query returned %q", got)
-	}
+	require.Len(t, d.c.Nodes[0].Data("sub.zone.test.", dns.TypeDS), 1)
 	for _, args := range []string{"record list sub.zone.test DS", "record list Sub.Zone.Test DS --zone zone.test"} {
-		if out := Run(t, d.c, strings.Fields(args)...); !strings.Contains(out, "12345 13 2") {
-			t.Errorf("eider %s: %q", args, out)
-		}
+		assert.Contains(t, Run(t, d.c, strings.Fields(args)...), "12345 13 2", "eider %s", args)
 	}
 	WantLine(t, d.c.Nodes[0], "TTL: sub.zone.test 301 DS", "OK")
 	parent := d.change(t, "changes?dry_run=1", `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}]}`)
-	if len(parent.Zones) != 1 || parent.Zones[0].Zone != "zone.test." {
-		t.Fatalf("the DS record is in %+v", parent.Zones)
-	}
+	require.Len(t, parent.Zones, 1)
+	require.Equal(t, "zone.test.", parent.Zones[0].Zone)
 	etag := fmt.Sprintf(`"%d"`, parent.Zones[0].Serial-1)
 	d.nativeRequest(t, 200, "POST", "changes?dry_run=1", `{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}]}`, "If-Match", etag)
 	for _, dry := range []string{"", "?dry_run=1"} {
 		refusal := d.nativeRequest(t, 412, "POST", "changes"+dry,
 			`{"ops":[{"do":"delete","name":"sub.zone.test.","type":"DS"}],"expect":[{"name":"sub.zone.test.","type":"DS","records":[]}]}`)
-		if !strings.Contains(refusal, "12345 13 2") || !strings.Contains(refusal, `"by":"`) {
-			t.Errorf("response to the failed precondition: %s", refusal)
-		}
+		assert.Contains(t, refusal, "12345 13 2", "response to the failed precondition")
+		assert.Contains(t, refusal, `"by":"`, "response to the failed precondition")
 	}
 }
 
@@ -146,9 +139,8 @@ func (d *zoneInterfaces) testTTL(t *testing.T) {
 			} else {
 				tt.do(zone, fullZone(padding, 5))
 			}
-			if out := Run(t, d.c, "record", "list", "set."+zone, "A"); strings.Count(out, "\t700\t") != 3 {
-				t.Errorf("%s with %d other records:\n%s", tt.name, padding, out)
-			}
+			out := Run(t, d.c, "record", "list", "set."+zone, "A")
+			assert.Equal(t, 3, strings.Count(out, "\t700\t"), "%s with %d other records", tt.name, padding)
 		}
 	}
 }
@@ -179,9 +171,8 @@ func (d *zoneInterfaces) testRefusedLoad(t *testing.T) {
 	} {
 		before := index()
 		tt.do()
-		if n := index() - before; n > 20 {
-			t.Errorf("%s: %d log entries for a zone whose first names are invalid", tt.name, n)
-		}
+		n := index() - before
+		assert.LessOrEqual(t, n, 20, "%s: %d log entries for a zone whose first names are invalid", tt.name, n)
 	}
 }
 
@@ -191,9 +182,9 @@ func (d *zoneInterfaces) testDryRun(t *testing.T) {
 	Run(t, d.c, "zone", "create", "signed.test", "--ns", "ns1.zone.test")
 	d.nativeRequest(t, 200, "POST", "zones/signed.test/import", text)
 	Run(t, d.c, "zone", "set", "signed.test", "dnssec=on")
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool {
+	testenv.Until(t, "the zone is signed", func() bool {
 		return strings.Contains(Run(t, d.c, "record", "list", "www.signed.test"), "RRSIG")
-	}))
+	})
 
 	tests := []struct{ path, body string }{
 		{
@@ -235,13 +226,11 @@ func (d *zoneInterfaces) testCase(t *testing.T) {
 		WantLine(t, d.c.Nodes[0], "ADD: mixed.letters.test A 192.0.2.2", "OK")
 		WantLine(t, d.c.Nodes[0], "REMOVE: mixed.letters.test A", "OK")
 		tt.rollback()
-		if out := Run(t, d.c, "record", "list", "mixed.letters.test"); !strings.HasPrefix(out, "MiXed.") {
-			t.Errorf("%s: listed %s, want the name MiXed in its original case", tt.name, out)
-		}
+		out := Run(t, d.c, "record", "list", "mixed.letters.test")
+		assert.True(t, strings.HasPrefix(out, "MiXed."), "%s: listed %s, want the name MiXed in its original case", tt.name, out)
 	}
 	Run(t, d.c, "zone", "delete", "letters.test")
 	Run(t, d.c, "zone", "undelete", "letters.test")
-	if out := Run(t, d.c, "record", "list", "mixed.letters.test"); !strings.HasPrefix(out, "MiXed.") {
-		t.Errorf("undelete: %s", out)
-	}
+	out := Run(t, d.c, "record", "list", "mixed.letters.test")
+	assert.True(t, strings.HasPrefix(out, "MiXed."), "undelete: %s", out)
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -66,12 +66,12 @@ func TestLongLeaderWithoutUplinkHandsOver(t *testing.T) {
 			WaitData(t, hosts[0].Node, tt.name, dns.TypeA, "203.0.113.1")
 
 			leader := -1
-			require.NoError(t, eidertest.Until("a leader", func() bool {
+			testenv.Until(t, "a leader", func() bool {
 				var status NodeStatus
 				err := hosts[0].Get("/v1/status", &status)
 				leader = slices.IndexFunc(hosts, func(h *Host) bool { return h.ID == status.Leader })
 				return err == nil && leader >= 0
-			}))
+			})
 			tt.fault(hosts[leader], primary)
 			primary.Eider("record", "set", "www.a.test", "1", "A", "203.0.113.2")
 			WaitData(t, hosts[leader].Node, tt.name, dns.TypeA, "203.0.113.2")

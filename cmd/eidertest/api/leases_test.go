@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -17,10 +17,10 @@ import (
 // waitLeases waits until a node has leases for that many RRsets.
 func waitLeases(t *testing.T, node *eidertest.Node, want float64) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the expected number of leases", func() bool {
+	testenv.Until(t, "the expected number of leases", func() bool {
 		got, err := node.Figure("eider_leases")
 		return err == nil && got == want
-	}))
+	})
 }
 
 func TestLeaseEndsInSignedZone(t *testing.T) {
@@ -35,17 +35,15 @@ func TestLeaseEndsInSignedZone(t *testing.T) {
 	AddLeased(t, node, "2s", "www.zone.test 300 A 192.0.2.82")
 	AddLeased(t, node, "2s", "short.zone.test 300 A 192.0.2.83")
 	WaitData(t, node, "short.zone.test.", dns.TypeA)
-	if elapsed := time.Since(added); elapsed < 2*time.Second {
-		t.Errorf("a lease of 2s ended after %v", elapsed)
-	}
+	elapsed := time.Since(added)
+	assert.GreaterOrEqual(t, elapsed, 2*time.Second, "a lease of 2s ended after %v", elapsed)
 	for _, node := range c.Nodes {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80", "192.0.2.81")
 		waitLeases(t, node, 1)
 	}
 	Run(t, c, "dnssec", "check", "zone.test")
-	if out := Run(t, c, "changes", "--zone", "zone.test"); !strings.Contains(out, "lease expired") {
-		t.Errorf("the history lacks the author of the removal:\n%s", out)
-	}
+	out := Run(t, c, "changes", "--zone", "zone.test")
+	assert.Contains(t, out, "lease expired", "the history lacks the author of the removal")
 }
 
 // A lease that ends while there is no quorum stays until there is one again. The witness may be the
@@ -116,12 +114,10 @@ func TestStartingNodeGrantsLeases(t *testing.T) {
 			if err == nil && r.Rcode == dns.RcodeSuccess {
 				break
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("no lease was granted: %v, %v", r, err)
-			}
+			require.False(t, time.Now().After(deadline), "no lease was granted: %v, %v", r, err)
 		}
-		if got, err := node.Figure("eider_leases"); err != nil || got != float64(i+1) {
-			t.Fatalf("%v leases after restart %d (%v)", got, i+1, err)
-		}
+		got, err := node.Figure("eider_leases")
+		require.NoError(t, err)
+		require.Equal(t, float64(i+1), got)
 	}
 }

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -123,7 +125,7 @@ func TestCostsGrowLinearly(t *testing.T) {
 				return
 			}
 		}
-		t.Errorf("%s grows too fast from %d to %d items", name, fewItems, manyItems)
+		assert.Fail(t, name+" grows too fast", "from %d to %d items", fewItems, manyItems)
 	}
 
 	for _, pattern := range getRoutes(t, small.node) {
@@ -221,7 +223,7 @@ func (n *sizedNode) allocations() (total int) {
 
 func (n *sizedNode) appliedIndex() int {
 	var status struct{ Applied int }
-	require.NoError(n.t, eidertest.Until("the status", func() bool { return n.node.Get("/v1/status", &status) == nil }))
+	testenv.Until(n.t, "the status", func() bool { return n.node.Get("/v1/status", &status) == nil })
 	return status.Applied
 }
 
@@ -231,8 +233,8 @@ func (n *sizedNode) get(pattern string) string {
 		"{name}", "none", "{view}", "none", "{ip}", "192.0.2.0", "{prefixlen}", "24").Replace(pattern + costQueries[pattern])
 
 	response, err := n.fetch(path)
-	if err != nil && !slices.Contains(routesWithoutSubject, pattern) {
-		n.t.Errorf("%v; add the parameters of the route to costQueries", err)
+	if err != nil {
+		assert.Contains(n.t, routesWithoutSubject, pattern, "%v; add the parameters of the route to costQueries", err)
 	}
 	return response
 }

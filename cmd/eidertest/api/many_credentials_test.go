@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -105,9 +106,7 @@ func TestMeasureManyCredentials(t *testing.T) {
 			}
 			each := n.cpuTime(measured, func(i int) { n.add(kind, measured-1-i) }) / time.Duration(measured)
 			t.Logf("add a %s, up to %d: %v", kind, count, each)
-			if each > 100*time.Millisecond {
-				t.Errorf("adding a %s is too slow", kind)
-			}
+			assert.LessOrEqual(t, each, 100*time.Millisecond, "adding a %s is too slow", kind)
 		}
 	}
 	signer := dns.Client{Timeout: eidertest.Patience, TsigSecret: map[string]string{"h0.zone.test.": UpdateSecret}}
@@ -124,14 +123,12 @@ func TestMeasureManyCredentials(t *testing.T) {
 		{"DNS UPDATE", 200, func(n *credentialNode, i int) {
 			m := leaseUpdate("key.zone.test.", fmt.Sprint("192.0.2.", i%10), 3600).SetTsig("h0.zone.test.",
 				dns.HmacSHA256, 300, time.Now().Unix())
-			if r, _, err := signer.Exchange(m, n.node.Query); err != nil || r.Rcode != dns.RcodeSuccess {
-				t.Fatalf("the update returned %v, %v; want NOERROR", r, err)
-			}
+			r, _, err := signer.Exchange(m, n.node.Query)
+			require.NoError(t, err)
+			require.Equal(t, dns.RcodeSuccess, r.Rcode)
 		}},
 		{"query", 10000, func(n *credentialNode, _ int) {
-			if len(n.node.Data("www.zone.test.", dns.TypeA)) != 1 {
-				t.Fatal("no answer")
-			}
+			require.Len(t, n.node.Data("www.zone.test.", dns.TypeA), 1, "no answer")
 		}},
 	} {
 		var sum [2]time.Duration
@@ -143,16 +140,12 @@ func TestMeasureManyCredentials(t *testing.T) {
 		calls := time.Duration(rounds * tt.calls)
 		t.Logf("%s: %v with %d, %v with %d", tt.name, (sum[0] / calls).Round(time.Microsecond), nodes[0].count,
 			(sum[1] / calls).Round(time.Microsecond), nodes[1].count)
-		if sum[1] > 2*sum[0] {
-			t.Errorf("%s: too slow with full lists", tt.name)
-		}
+		assert.LessOrEqual(t, sum[1], 2*sum[0], "%s: too slow with full lists", tt.name)
 	}
 	for _, command := range []string{"token", "user", "key", "acl"} {
 		start := time.Now()
 		lines := strings.Count(Run(t, nodes[1].cluster, command, "list"), "\n")
 		t.Logf("eider %s list: %d lines in %v", command, lines, time.Since(start).Round(time.Millisecond))
-		if lines < record.MaxCredentials {
-			t.Errorf("eider %s list is incomplete", command)
-		}
+		assert.GreaterOrEqual(t, lines, record.MaxCredentials, "eider %s list is incomplete", command)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,17 +23,15 @@ import (
 
 func wantInOutput(t *testing.T, out, want string) {
 	t.Helper()
-	if !strings.Contains(out, want) {
-		t.Errorf("missing %q in:\n%s", want, out)
-	}
+	assert.Contains(t, out, want, "missing %q in:\n%s", want, out)
 }
 
 func waitCertificatesInUse(t *testing.T, c *eidertest.Cluster, n int) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the certificates are recorded", func() bool {
+	testenv.Until(t, "the certificates are recorded", func() bool {
 		out, _ := c.Run("certificate", "list", "-c", c.Config)
 		return strings.Count(out, "in-use") == n
-	}))
+	})
 }
 
 // With auto_join, only the revocation keeps a removed node with an empty disk out.
@@ -110,7 +109,7 @@ func TestRevokedNodeCertificate(t *testing.T) {
 	waitCertificatesInUse(t, c, 3)
 	wantInOutput(t, Run(t, c, "restore", "revoked.backup"), "so it stays valid")
 	Run(t, c, "certificate", "node", "2", "--force")
-	require.NoError(t, eidertest.Until("the renewal is recorded", func() bool { return strings.Contains(Run(t, c, "certificate", "list"), "unused") }))
+	testenv.Until(t, "the renewal is recorded", func() bool { return strings.Contains(Run(t, c, "certificate", "list"), "unused") })
 	Run(t, c, "restore", "revoked.backup", "--yes")
 	wantInOutput(t, Run(t, c, "certificate", "list"), "revoked")
 	Run(t, c, "cluster", "wait", "--all")

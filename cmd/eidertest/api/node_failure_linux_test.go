@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -56,10 +58,10 @@ func failNodeUnderClients(t *testing.T, index int, fault string) {
 	c := startClusterWithResolver(t)
 	serveOwnAddress(t, routerAddress)
 	clients := c.connectClients()
-	require.NoError(t, eidertest.Until("node 0 is the leader", func() bool {
+	testenv.Until(t, "node 0 is the leader", func() bool {
 		c.Run("cluster", "transfer-leader", "0", "-c", c.Config)
 		return LeaderIndex(t, c.Cluster) == 0
-	}))
+	})
 	c.waitResolved(c.Nodes) // the resolver now has all nodes in its cache
 
 	victim := c.Nodes[index]
@@ -83,9 +85,8 @@ func failNodeUnderClients(t *testing.T, index int, fault string) {
 	running.Wait()
 
 	status := Run(t, c.Cluster, "cluster", "status", "--json", SocketOption(survivors[0]))
-	if !strings.Contains(status, publicHost(victim)+":53") || strings.Contains(status, "outdated_mnames") {
-		t.Errorf("the failed node must remain a member with its address, and the MNAME is not outdated:\n%s", status)
-	}
+	assert.Contains(t, status, publicHost(victim)+":53")
+	assert.NotContains(t, status, "outdated_mnames")
 
 	if fault == "killed" {
 		require.NoError(t, victim.Start())
@@ -160,7 +161,7 @@ func publicHosts(nodes []*eidertest.Node) (hosts []string) {
 func (c *acmeCluster) waitResolved(nodes []*eidertest.Node) {
 	c.t.Helper()
 	for _, name := range []string{updateName, sharedName} {
-		require.NoError(c.t, eidertest.Until(fmt.Sprint("the resolver returns ", publicHosts(nodes), " for ", name), func() bool {
+		testenv.Until(c.t, fmt.Sprint("the resolver returns ", publicHosts(nodes), " for ", name), func() bool {
 			var addresses []string
 			response, err := dns.Exchange(new(dns.Msg).SetQuestion(name+".", dns.TypeA), resolverAddress)
 			if err != nil {
@@ -171,7 +172,7 @@ func (c *acmeCluster) waitResolved(nodes []*eidertest.Node) {
 			}
 			slices.Sort(addresses)
 			return slices.Equal(addresses, publicHosts(nodes))
-		}))
+		})
 	}
 }
 
@@ -248,9 +249,7 @@ func (c *acmeCluster) connectClients() []realClient {
 func (c *acmeCluster) runClient(client realClient, survivor *eidertest.Node) {
 	term := func() uint64 {
 		var status struct{ Term uint64 }
-		if err := survivor.Get("/v1/status", &status); err != nil {
-			c.t.Error(err)
-		}
+		assert.NoError(c.t, survivor.Get("/v1/status", &status))
 		return status.Term
 	}
 	run := func() (string, error) {
@@ -269,7 +268,5 @@ func (c *acmeCluster) runClient(client realClient, survivor *eidertest.Node) {
 	} else if err == nil {
 		err = eidertest.Until("its record", func() bool { return len(survivor.Data(client.record, client.recordType)) > 0 })
 	}
-	if err != nil {
-		c.t.Errorf("%s did not create its record: %v\n%s\n%s", client.name, err, client.script, out)
-	}
+	assert.NoError(c.t, err, "%s did not create its record: %v\n%s\n%s", client.name, err, client.script, out)
 }

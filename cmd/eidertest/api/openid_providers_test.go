@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -143,9 +144,9 @@ func TestExternalURL(t *testing.T) {
 		assert.Equal(t, http.StatusOK, res.StatusCode, "the session behind the proxy")
 	}
 
-	require.NoError(t, eidertest.Until("the session is listed", func() bool {
+	testenv.Until(t, "the session is listed", func() bool {
 		return strings.Contains(Run(t, c, "session", "list", "-n", "0"), "person sso/alice")
-	}))
+	})
 }
 
 // Without an external URL, the commands explain how to reach a loopback address from another
@@ -158,8 +159,7 @@ func TestLinksFromAnotherComputer(t *testing.T) {
 	_, port, _ := strings.Cut(c.Nodes[0].HTTP, ":")
 	want := "ssh -N -L " + port + ":" + c.Nodes[0].HTTP + " " + host
 	for _, args := range [][]string{{"web"}, {"person", "add", "alice"}, {"person", "reset", "alice"}} {
-		if out := Run(t, c, append(args, "-n", "0")...); !strings.Contains(out, want) {
-			t.Errorf("eider %s does not print %q:\n%s", strings.Join(args, " "), want, out)
-		}
+		out := Run(t, c, append(args, "-n", "0")...)
+		assert.Contains(t, out, want, "eider %s does not print %q:\n%s", strings.Join(args, " "), want, out)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -327,20 +327,17 @@ func TestOwnersInSignedZone(t *testing.T) {
 	var before struct{ Serial uint32 }
 	require.NoError(t, json.Unmarshal([]byte(eider("zone", "show", "--json", "zone.test")), &before))
 	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
-	if text := eider("zone", "rollback", "--json", "zone.test", fmt.Sprint(before.Serial)); !strings.Contains(text, `"other_owners":1`) ||
-		!HasAddress("app.zone.test.", "192.0.2.2")(c.Nodes[0]) {
-		t.Errorf("a rollback removed the record of an owner, or did not count it: %s", text)
-	}
+	assert.Contains(t, eider("zone", "rollback", "--json", "zone.test", fmt.Sprint(before.Serial)), `"other_owners":1`)
+	assert.True(t, HasAddress("app.zone.test.", "192.0.2.2")(c.Nodes[0]), "a rollback removed the record of an owner")
 	eider("zone", "rollback", "--force", "zone.test", fmt.Sprint(before.Serial))
 
 	eider("record", "add", "--owner", "git", "app.zone.test", "A", "192.0.2.2")
 	eider("record", "set", "--owner", "git", "--confirm", "1s", "app.zone.test", "A", "192.0.2.3")
-	require.NoError(t, eidertest.Until("the change is undone", func() bool {
+	testenv.Until(t, "the change is undone", func() bool {
 		return slices.Equal(c.Nodes[0].Data("app.zone.test.", dns.TypeA), []string{"192.0.2.2"})
-	}))
-	if text := eider("record", "list", "app.zone.test"); strings.Count(text, "owner=git") != 1 {
-		t.Errorf("the restored record has no owner, or signatures have one:\n%s", text)
-	}
+	})
+	text := eider("record", "list", "app.zone.test")
+	assert.Equal(t, 1, strings.Count(text, "owner=git"), "the restored record has no owner, or signatures have one")
 
 	const hosts = 4500 // more than one change can sign, or reassign
 	var ops []string
@@ -352,12 +349,9 @@ func TestOwnersInSignedZone(t *testing.T) {
 		"a large change", "POST", "/eider/v1/changes?owner=self", `{"ops":[` + strings.Join(ops, ",") + `]}`, 200, "",
 	})
 	reassigned := eider("owner", "set", "git", "--from", "token:robot")
-	if !strings.Contains(reassigned, fmt.Sprintf("records=%d", hosts)) {
-		t.Errorf("reassigning %d records: %s", hosts, reassigned)
-	}
-	if text := eider("zone", "history", "zone.test"); !strings.Contains(text, fmt.Sprintf("owner=token:robot +%d", hosts)) {
-		t.Errorf("the history lacks the owner of the large change:\n%s", text)
-	}
+	assert.Contains(t, reassigned, fmt.Sprintf("records=%d", hosts), "reassigning %d records: %s", hosts, reassigned)
+	text = eider("zone", "history", "zone.test")
+	assert.Contains(t, text, fmt.Sprintf("owner=token:robot +%d", hosts), "the history lacks the owner of the large change")
 	eider("dnssec", "check", "zone.test")
 }
 
@@ -397,7 +391,5 @@ func TestOwnerListMentionsDisabledRecords(t *testing.T) {
 	for _, do := range []string{"add", "disable"} {
 		a.CheckOwnerRequests(OwnerRequest{do, "POST", "/eider/v1/changes?owner=git", AddressStep(do, "app", "192.0.2.20"), 200, ""})
 	}
-	if out := Run(t, c, "owner", "list", "--owner", "git"); !strings.Contains(out, "not shown: 1 disabled record") {
-		t.Errorf("the list is %q", out)
-	}
+	assert.Contains(t, Run(t, c, "owner", "list", "--owner", "git"), "not shown: 1 disabled record")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -75,9 +75,8 @@ func TestLimitedClientsDeleteAtTheApex(t *testing.T) {
 	const deletion = `{"name":"zone.test.","changetype":"DELETE","type":%q}`
 	body := fmt.Sprintf(`{"rrsets":[`+deletion+","+deletion+","+deletion+"]}", "SOA", "NS", "TXT")
 	status, text, header := client.Do("PATCH", OwnersZonePath, body)
-	if status != http.StatusNoContent || header.Get("Eider-Warning") != "" {
-		t.Fatalf("PATCH returned %d %s with the warning %q, want 204 and no warning", status, text, header.Get("Eider-Warning"))
-	}
+	require.Equal(t, http.StatusNoContent, status, text)
+	require.Empty(t, header.Get("Eider-Warning"))
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeTXT)
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeNS, "ns1.zone.test.")
 }
@@ -91,14 +90,11 @@ func TestLimitedClientListsPublicKeys(t *testing.T) {
 	Run(t, c, "zone", "create", "other.test")
 	client := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "control", "rules")}
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "control", "--allow", "update", "--own", "-n", "0")
-	require.NoError(t, eidertest.Until("an active key is listed", func() bool {
+	testenv.Until(t, "an active key is listed", func() bool {
 		status, text, _ := client.Do("GET", OwnersZonePath+"/cryptokeys", "")
-		if status != http.StatusOK {
-			t.Fatalf("listing the keys: got %d %s, want 200", status, text)
-		}
+		require.Equal(t, http.StatusOK, status, "listing the keys: got %d %s, want 200", status, text)
 		return strings.Contains(text, `"active":true,"published":true`)
-	}))
-	if status, text, _ := client.Do("GET", "/api/v1/servers/localhost/zones/other.test./cryptokeys", ""); status != http.StatusNotFound {
-		t.Errorf("a zone without a rule: %d %s", status, text)
-	}
+	})
+	status, text, _ := client.Do("GET", "/api/v1/servers/localhost/zones/other.test./cryptokeys", "")
+	assert.Equal(t, http.StatusNotFound, status, "a zone without a rule: %d %s", status, text)
 }

@@ -62,8 +62,8 @@ func runPDNSClients(t *testing.T, url, key string, httpClient *http.Client, conc
 			id := "" // of the most recent key in a response
 			for i, step := range client.steps {
 				step.path = strings.ReplaceAll(step.path, "{key}", id)
-				if problem := step.send(t.Context(), httpClient, url, key, client.header, &id); problem != "" {
-					t.Errorf("%s, request %d: %s %s: %s", client.name, i+1, step.method, step.path, problem)
+				problem := step.send(t.Context(), httpClient, url, key, client.header, &id)
+				if !assert.Empty(t, problem, "%s, request %d: %s %s", client.name, i+1, step.method, step.path) {
 					return
 				}
 			}

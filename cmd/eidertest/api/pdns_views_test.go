@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -32,9 +33,8 @@ func sendViewSteps(t *testing.T, c *eidertest.Cluster, token string, steps []vie
 		}
 		status, text, _ := APIClient{T: t, Node: c.Nodes[i%len(c.Nodes)], Token: token}.Do(s.method, path, s.body)
 		fragment, negated := strings.CutPrefix(s.wantBody, "!")
-		if status != s.status || strings.Contains(text, fragment) == negated {
-			t.Errorf("%d. %s %s %s: %d %s, want %d and %q", i+1, s.method, s.path, s.body, status, text, s.status, s.wantBody)
-		}
+		assert.Equal(t, s.status, status, "%d. %s %s %s", i+1, s.method, s.path, s.body)
+		assert.NotEqual(t, negated, strings.Contains(text, fragment), "%d. %s %s %s", i+1, s.method, s.path, s.body)
 	}
 }
 
@@ -357,7 +357,7 @@ func TestVariantsOfSignedZones(t *testing.T) {
 	token := APIToken(t, c, "robot", "admin")
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	Run(t, c, "view", "set", "office", OfficeIP)
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return FirstAnswer(c.Nodes[0].Query, "zone.test.", dns.TypeDNSKEY) != "" }))
+	testenv.Until(t, "the zone is signed", func() bool { return FirstAnswer(c.Nodes[0].Query, "zone.test.", dns.TypeDNSKEY) != "" })
 	sendViewSteps(t, c, token, []viewStep{
 		{"POST", "/zones", `{"name":"zone.test..office","dnssec":true,"nameservers":["ns1.zone.test."]}`, 201, `"dnssec":true`},
 		{"PATCH", "/zones/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10")), 204, ""},
@@ -386,9 +386,9 @@ func TestVariantConditionalRequests(t *testing.T) {
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	expect := func(a APIClient, method, path, body string, want int, fragment string, headers ...string) {
 		t.Helper()
-		if status, text, _ := a.Do(method, path, body, headers...); status != want || !strings.Contains(text, fragment) {
-			t.Errorf("%s %s %s %q: %d %s, want %d and %q", method, path, body, headers, status, text, want, fragment)
-		}
+		status, text, _ := a.Do(method, path, body, headers...)
+		assert.Equal(t, want, status, method)
+		assert.Contains(t, text, fragment, method)
 	}
 	body := `{"name":"zone.test..office","rrsets":[` + replaceRRsetJSON("www.zone.test.", "A", "10.0.0.10") + `]}`
 	expect(a, "POST", zones+"?dry_run=1", body, 200, `"rdata":"10.0.0.10"`)

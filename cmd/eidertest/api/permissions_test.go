@@ -29,9 +29,7 @@ func signInNewUser(t *testing.T, c *eidertest.Cluster, name, role string) *brows
 	_, invite, _ := strings.Cut(created.Link, "/ui/#invite=")
 	b := &browser{t, map[string]string{}}
 	status, text := b.do(c.Nodes[0], "POST", "/eider/v1/session", `{"invite":"`+invite+`","password":"`+goodPassword+`"}`)
-	if status != http.StatusOK {
-		t.Fatalf("%s cannot sign in: %d %s", name, status, text)
-	}
+	require.Equal(t, http.StatusOK, status, "%s cannot sign in: %d %s", name, status, text)
 	return b
 }
 
@@ -176,12 +174,11 @@ func TestWatchWithRestrictedToken(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update", "-n", "0")
 	events, _ := (&NativeAPI{Token: token}).Watch(t, c.Nodes[0], "")
 	last := ""
-	if e := NextEvent(t, events, "nodes", &last); !strings.Contains(e.Data, `"zones":0`) || !strings.Contains(e.Data, `"leader":"0"`) {
-		t.Errorf("unexpected nodes event: %s", e.Data)
-	}
+	e := NextEvent(t, events, "nodes", &last)
+	assert.Contains(t, e.Data, `"zones":0`, "unexpected nodes event")
+	assert.Contains(t, e.Data, `"leader":"0"`, "unexpected nodes event")
 	Run(t, c, "record", "add", "www."+secretWord+".test", "A", "192.0.2.1", "-n", "0")
 	Run(t, c, "record", "add", "www.zone.test", "A", "192.0.2.1", "-n", "0")
-	if e := NextEvent(t, events, "change", &last); !strings.Contains(e.Data, `"zone":"zone.test."`) {
-		t.Errorf("unexpected change event: %s", e.Data)
-	}
+	e = NextEvent(t, events, "change", &last)
+	assert.Contains(t, e.Data, `"zone":"zone.test."`, "unexpected change event")
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -316,8 +317,8 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 		default:
 			continue
 		}
-		t.Errorf("%s: %s: %s\n%s %s %.600s\nPowerDNS %d %.700s\nEider    %d %.700s",
-			r.position, r.rule, why, r.method, r.path, r.body, want.status, want.body, got.status, got.body)
+		assert.Fail(t, why, "%s: %s\n%s %s %.600s\nPowerDNS %d %.700s\nEider    %d %.700s",
+			r.position, r.rule, r.method, r.path, r.body, want.status, want.body, got.status, got.body)
 	}
 }
 

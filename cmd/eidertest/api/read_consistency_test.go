@@ -73,9 +73,7 @@ func TestReadConsistencyLevels(t *testing.T) {
 func changeIndex(t *testing.T, response string) string {
 	t.Helper()
 	_, rest, ok := strings.Cut(response, "index=")
-	if !ok {
-		t.Fatalf("%q has no index", response)
-	}
+	require.True(t, ok, "%q has no index", response)
 	index, _, _ := strings.Cut(rest, " ")
 	return index
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -61,14 +62,14 @@ func TestRacedRemoteOperators(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(remoteDir, "probe"), []byte(metricsToken+"\n"), 0o600))
 	ci := []string{"--ca", "ca.pem", "--token-file", "token"}
 
-	require.NoError(t, eidertest.Until("every node accepts the token", func() bool {
+	testenv.Until(t, "every node accepts the token", func() bool {
 		for _, addr := range addrs {
 			if _, err := remote.Run(with(ci, "cluster", "status", "--socket", addr)...); err != nil {
 				return false
 			}
 		}
 		return true
-	}))
+	})
 
 	t.Run("dry runs work with both credentials", func(t *testing.T) {
 		for _, credentials := range [][]string{alice, ci} {
@@ -153,14 +154,14 @@ func TestRacedRemoteOperators(t *testing.T) {
 
 	t.Run("a removed token is rejected", func(t *testing.T) {
 		RunEider(t, c, "token", "remove", "ci", "-c", c.Config, "-n", "2")
-		require.NoError(t, eidertest.Until("every node rejects the token", func() bool {
+		testenv.Until(t, "every node rejects the token", func() bool {
 			for _, addr := range addrs {
 				if _, err := remote.Run(with(ci, "cluster", "status", "--socket", addr)...); err == nil {
 					return false
 				}
 			}
 			return true
-		}))
+		})
 	})
 
 	for _, node := range c.Nodes {
@@ -267,13 +268,13 @@ func TestNodeFlagsOverrideEnvironment(t *testing.T) {
 		var status struct {
 			Asked string `json:"asked"`
 		}
-		if err := json.Unmarshal([]byte(out), &status); err != nil || status.Asked != want {
-			t.Errorf("%q selects node %q, want %s: %v", args, status.Asked, want, err)
-		}
+		err := json.Unmarshal([]byte(out), &status)
+		require.NoError(t, err, "%q", args)
+		assert.Equal(t, want, status.Asked, "%q", args)
 	}
-	if out, err := c.Run("cluster", "leave"); err == nil || !strings.Contains(out, "select the node that leaves") {
-		t.Errorf("leave without a node: %v %s", err, out)
-	}
+	out, err := c.Run("cluster", "leave")
+	require.Error(t, err, "leave without a node")
+	assert.Contains(t, out, "select the node that leaves", "leave without a node")
 }
 
 // The console fails if a line gets no response or a transaction is not committed.

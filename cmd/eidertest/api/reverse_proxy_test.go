@@ -14,8 +14,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -89,8 +91,8 @@ func TestReverseProxiesReachANodeWithTLS(t *testing.T) {
 	cert := NewServerCertificate(t)
 	c := NewCluster(t, 1, nil)
 	node := c.Nodes[0]
-	Must(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
-	Must(t, node.Start())
+	require.NoError(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
+	require.NoError(t, node.Start())
 	withTLS := strings.NewReplacer(
 		"proxy_pass http://", "proxy_pass https://",
 		"    reverse_proxy 127.0.0.1:8080\n", ManualBlock(t, "reverse proxy: tls"),
@@ -99,14 +101,14 @@ func TestReverseProxiesReachANodeWithTLS(t *testing.T) {
 	for name, start := range reverseProxies {
 		t.Run(name, func(t *testing.T) {
 			ports, err := eidertest.FreePorts(1)
-			Must(t, err)
+			require.NoError(t, err)
 			front := fmt.Sprintf("127.0.0.1:%d", ports[0])
 			start(t, withTLS.Replace(ManualBlock(t, "reverse proxy: "+name)), front, node, cert)
 
-			Must(t, eidertest.Until("the node is ready behind the proxy", func() bool {
+			testenv.Until(t, "the node is ready behind the proxy", func() bool {
 				status, _ := getFrom(t, "127.0.0.1", front, "https://dns.example.org/ready")
 				return status == http.StatusOK
-			}))
+			})
 		})
 	}
 }
@@ -140,10 +142,10 @@ func TestReverseProxyRecipes(t *testing.T) {
 			RunShell(t, c, strings.Replace(ManualBlock(t, "reverse proxy: settings"), "https://dns.example.org", external, 1))
 			start(t, ManualBlock(t, "reverse proxy: "+name), front, node, cert)
 
-			require.NoError(t, eidertest.Until("the web interface behind the proxy", func() bool {
+			testenv.Until(t, "the web interface behind the proxy", func() bool {
 				status, _ := getFrom(t, office, front, external+"/ui/")
 				return status == http.StatusOK
-			}))
+			})
 
 			const zone = "/eider/v1/zones/zone.test"
 			for _, tt := range []struct {
@@ -156,9 +158,7 @@ func TestReverseProxyRecipes(t *testing.T) {
 				{"the metrics", stranger, "/metrics", "", 403},
 			} {
 				status, body := getFrom(t, tt.source, front, external+tt.path, "X-API-Key", tt.token, "X-Forwarded-For", office)
-				if status != tt.want {
-					t.Errorf("%s: status %d, want %d: %s", tt.rule, status, tt.want, body)
-				}
+				assert.Equal(t, tt.want, status, "%s: status %d, want %d: %s", tt.rule, status, tt.want, body)
 			}
 		})
 	}
@@ -166,13 +166,12 @@ func TestReverseProxyRecipes(t *testing.T) {
 	// The node protects the metrics even if a proxy forwards them, and still serves the proxy's host.
 	Run(t, c, "config", "set", "external_url=https://dns.example.org", "http_proxy_from="+proxy)
 	metrics := "http://" + node.HTTP + "/metrics"
-	require.NoError(t, eidertest.Until("forwarded metrics need a token", func() bool {
+	testenv.Until(t, "forwarded metrics need a token", func() bool {
 		status, _ := getFrom(t, proxy, node.HTTP, metrics, "X-Forwarded-For", stranger)
 		return status == http.StatusUnauthorized
-	}))
-	if status, body := getFrom(t, proxy, node.HTTP, metrics); status != http.StatusOK {
-		t.Errorf("a local scraper: status %d, want 200: %s", status, body)
-	}
+	})
+	status, body := getFrom(t, proxy, node.HTTP, metrics)
+	assert.Equal(t, http.StatusOK, status, "a local scraper: status %d, want 200: %s", status, body)
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	// With proxy_from alone, a rule matches the proxy, and the operator is warned.

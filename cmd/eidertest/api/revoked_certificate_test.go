@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -102,10 +102,10 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	require.NoError(t, err)
 	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}
 
-	require.NoError(t, eidertest.Until("the follower has a leader", func() bool {
+	testenv.Until(t, "the follower has a leader", func() bool {
 		_, err = alice.Propose(ctx, deletion)
 		return err == nil || operator.OutcomeOf(err) == operator.Failed
-	}))
+	})
 	assert.ErrorContains(t, err, "revoked", "the change of a revoked operator")
 
 	Run(t, c, "zone", "show", "zone.test", "--consistency", "linearizable", "-n", c.Nodes[leader].ID)
@@ -117,7 +117,6 @@ func TestLongRevocationNeedsAFinishedUpgrade(t *testing.T) {
 	t.Parallel()
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	out, err := c.Run("certificate", "revoke", "alice", "--socket", c.Nodes[0].Socket)
-	if err == nil || !strings.Contains(out, "feature level") {
-		t.Errorf("certificate revoke: error %v, want a refusal that names the feature level: %s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "feature level", "certificate revoke")
 }

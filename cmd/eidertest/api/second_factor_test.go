@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -39,13 +39,13 @@ func TestSecondFactor(t *testing.T) {
 	last := ""
 	code := func() string {
 		t.Helper()
-		require.NoError(t, eidertest.Until("the next code", func() bool {
+		testenv.Until(t, "the next code", func() bool {
 			otp, err := totp.GenerateCode(offer.Secret, time.Now())
 			require.NoError(t, err)
 			fresh := otp != last
 			last = otp
 			return fresh
-		}))
+		})
 
 		return last
 	}
@@ -160,9 +160,8 @@ func TestSessionOnLaggingNode(t *testing.T) {
 		c.Nodes[lagging].Signal(syscall.SIGSTOP)
 		b := signInNewUser(t, c, name, "read")
 		c.Nodes[lagging].Signal(syscall.SIGCONT)
-		if status, text := b.do(c.Nodes[lagging], "GET", "/eider/v1/session", ""); status != http.StatusOK {
-			t.Errorf("the lagging node rejects the session of %s: %d %s", name, status, text)
-		}
+		status, text := b.do(c.Nodes[lagging], "GET", "/eider/v1/session", "")
+		assert.Equal(t, http.StatusOK, status, "the lagging node rejects the session of %s: %d %s", name, status, text)
 	}
 }
 
@@ -174,17 +173,14 @@ func TestBackupVerifyDecryptsSecondFactors(t *testing.T) {
 	code, err := totp.GenerateCode(secret, time.Now())
 	require.NoError(t, err)
 	body := `{"password":"` + goodPassword + `","secret":"` + secret + `","code":"` + code + `"}`
-	if status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body); status != http.StatusOK {
-		t.Fatalf("enrolling returned %d %s, want 200", status, text)
-	}
+	status, text := b.do(c.Nodes[0], "POST", "/eider/v1/account/factor", body)
+	require.Equal(t, http.StatusOK, status, "enrolling returned %d %s, want 200", status, text)
 	Run(t, c, "backup", "-n", "0", "saved")
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "other.key"), []byte(strings.Repeat("a", 64)), 0o600))
 	for file, want := range map[string]int{"secret.key": 0, "other.key": 1} {
 		cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--secret-file", file, "saved")
 		cmd.Dir = c.Dir
 		out, _ := cmd.CombinedOutput()
-		if cmd.ProcessState.ExitCode() != want {
-			t.Errorf("verifying %s ended with %v, want the exit status %d: %s", file, cmd.ProcessState, want, out)
-		}
+		assert.Equal(t, want, cmd.ProcessState.ExitCode(), "verifying %s: %s", file, out)
 	}
 }

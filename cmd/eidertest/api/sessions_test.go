@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -22,11 +24,11 @@ type openSession struct {
 // waitSessions waits until the API lists n sessions, and returns them.
 func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession) {
 	b.Helper()
-	require.NoError(b.T, eidertest.Until("the sessions are listed", func() bool {
+	testenv.Until(b.T, "the sessions are listed", func() bool {
 		status, text := b.do(node, "GET", "/eider/v1/sessions", "")
 		list = nil
 		return status == http.StatusOK && json.Unmarshal([]byte(text), &list) == nil && len(list) == n
-	}))
+	})
 	return list
 }
 
@@ -34,10 +36,10 @@ func (b *browser) waitSessions(node *eidertest.Node, n int) (list []openSession)
 func waitSignedOut(t *testing.T, c *eidertest.Cluster, cookies map[string]string) {
 	t.Helper()
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("the session ends on node "+node.ID, func() bool {
+		testenv.Until(t, "the session ends on node "+node.ID, func() bool {
 			status, _ := (&browser{t, maps.Clone(cookies)}).do(node, "GET", "/eider/v1/session", "")
 			return status == http.StatusUnauthorized
-		}))
+		})
 	}
 }
 
@@ -48,9 +50,8 @@ func signInByLink(t *testing.T, c *eidertest.Cluster, node *eidertest.Node) *bro
 	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "web", "-n", node.ID, "--json")), &created))
 	_, link, _ := strings.Cut(created.Link, "/ui/#link=")
 	b := &browser{t, map[string]string{}}
-	if status, text := b.do(node, "POST", "/eider/v1/session", `{"link": "`+link+`"}`); status != http.StatusOK {
-		t.Fatalf("the link: %d %s", status, text)
-	}
+	status, text := b.do(node, "POST", "/eider/v1/session", `{"link": "`+link+`"}`)
+	require.Equal(t, http.StatusOK, status, "the link: %d %s", status, text)
 	return b
 }
 
@@ -62,23 +63,20 @@ func TestSignOutEverywhere(t *testing.T) {
 	one := signInByLink(t, c, c.Nodes[0])
 	other := signInByLink(t, c, c.Nodes[1])
 	stolen := maps.Clone(one.cookies)
-	if status, text := one.do(c.Nodes[0], "DELETE", "/eider/v1/session", ""); status != http.StatusNoContent || len(one.cookies) != 0 {
-		t.Fatalf("signing out: %d %s, left %v", status, text, one.cookies)
-	}
+	signOutStatus, signOutText := one.do(c.Nodes[0], "DELETE", "/eider/v1/session", "")
+	require.Equal(t, http.StatusNoContent, signOutStatus, signOutText)
+	require.Empty(t, one.cookies)
 	waitSignedOut(t, c, stolen)
-	if status, text := other.do(c.Nodes[2], "GET", "/eider/v1/session", ""); status != http.StatusOK {
-		t.Errorf("the other session ended, too: %d %s", status, text)
-	}
+	status, text := other.do(c.Nodes[2], "GET", "/eider/v1/session", "")
+	assert.Equal(t, http.StatusOK, status, "the other session ended, too: %d %s", status, text)
 
 	stolen = maps.Clone(other.cookies)
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	if status, text := other.do(c.Nodes[0], "DELETE", "/eider/v1/session", ""); status != http.StatusNoContent {
-		t.Fatalf("signing out without a quorum: %d %s", status, text)
-	}
-	if status, _ := (&browser{t, maps.Clone(stolen)}).do(c.Nodes[0], "GET", "/eider/v1/session", ""); status != http.StatusUnauthorized {
-		t.Errorf("the session is still valid on the node: %d", status)
-	}
+	status, text = other.do(c.Nodes[0], "DELETE", "/eider/v1/session", "")
+	require.Equal(t, http.StatusNoContent, status, "signing out without a quorum: %d %s", status, text)
+	status, _ = (&browser{t, maps.Clone(stolen)}).do(c.Nodes[0], "GET", "/eider/v1/session", "")
+	assert.Equal(t, http.StatusUnauthorized, status, "the session is still valid on the node")
 	require.NoError(t, c.Nodes[1].Start())
 	require.NoError(t, c.Nodes[2].Start())
 	Run(t, c, "cluster", "wait", "--all", "-n", "0")
@@ -93,18 +91,15 @@ func TestSessions(t *testing.T) {
 	alice := signInNewUser(t, c, "alice", "read")
 	all := admin.waitSessions(c.Nodes[1], 2)
 	aliceSessions := alice.waitSessions(c.Nodes[2], 1)
-	if aliceSessions[0].Who != "person alice" || !aliceSessions[0].Current {
-		t.Errorf("the sessions of alice: %+v", aliceSessions)
-	}
+	assert.Equal(t, "person alice", aliceSessions[0].Who, "the sessions of alice")
+	assert.True(t, aliceSessions[0].Current, "the sessions of alice")
 	var adminSession openSession
 	for _, s := range all {
 		if s.Who == "person root" {
 			adminSession = s
 		}
 	}
-	if !adminSession.Current {
-		t.Errorf("all sessions: %+v", all)
-	}
+	assert.True(t, adminSession.Current, "all sessions: %+v", all)
 	for _, tt := range []struct {
 		name   string
 		b      *browser
@@ -115,20 +110,18 @@ func TestSessions(t *testing.T) {
 		{"user ends an administrator's session", alice, adminSession.ID, 404},
 		{"administrator ends a user's session", admin, aliceSessions[0].ID, 204},
 	} {
-		if status, text := tt.b.do(c.Nodes[0], "DELETE", "/eider/v1/sessions/"+tt.id, ""); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
-		}
+		status, text := tt.b.do(c.Nodes[0], "DELETE", "/eider/v1/sessions/"+tt.id, "")
+		assert.Equal(t, tt.status, status, "%s: %d %s", tt.name, status, text)
 	}
 	waitSignedOut(t, c, alice.cookies)
 
 	admin.waitSessions(c.Nodes[0], 1)
-	if out := Run(t, c, "session", "list", "-n", "1"); !strings.Contains(out, "person root") || strings.Contains(out, "alice") {
-		t.Errorf("the command lists:\n%s", out)
-	}
+	sessions := Run(t, c, "session", "list", "-n", "1")
+	assert.Contains(t, sessions, "person root")
+	assert.NotContains(t, sessions, "alice")
 	Run(t, c, "session", "end", "--user", "root", "-n", "2")
 	waitSignedOut(t, c, admin.cookies)
 	out, err := c.Run("session", "end", "--user", "root", "-n", "2", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "no open session") {
-		t.Errorf("ending sessions when there are none: %v %s", err, out)
-	}
+	require.Error(t, err, "ending sessions when there are none")
+	assert.Contains(t, out, "no open session", "ending sessions when there are none")
 }

@@ -55,15 +55,14 @@ func (s *sharedZone) holdLease(name, address string, renewals int) {
 		if i > 0 {
 			Pause(s.t.Context(), time.Duration(s.pace.lease)*time.Second/3)
 		}
-		if err := eidertest.Until("a lease for "+name, func() bool {
+		err := eidertest.Until("a lease for "+name, func() bool {
 			var err error
 			grant, err = s.requestLease(name, func() error {
 				return sendWithKey(s.anyNode(), "lease", leaseUpdate(name, address, s.pace.lease))
 			})
 			return err == nil || s.t.Failed()
-		}); err != nil {
-			s.t.Error(err)
-		}
+		})
+		assert.NoError(s.t, err)
 	}
 	Pause(s.t.Context(), time.Until(grant.end)-200*time.Millisecond)
 	s.watchLeaseEnd(name, grant.end)
@@ -83,7 +82,7 @@ func (s *sharedZone) watchLeaseEnd(name string, earliest time.Time) {
 				sent := time.Now()
 				switch data := node.Data(name, dns.TypeA); {
 				case sent.After(deadline):
-					s.t.Errorf("the lease of %s does not end at node %s", name, node.ID)
+					assert.Fail(s.t, "a lease does not end", "%s at node %s", name, node.ID)
 				case len(data) > 0:
 					seen = sent
 				case data != nil:

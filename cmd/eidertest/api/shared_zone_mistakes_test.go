@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -45,9 +46,7 @@ func TestProgramsSurviveMistakes(t *testing.T) {
 		}
 	}
 	z.requireConverged("the removal of all records", func(*zoneProgram) []listedRecord { return nil })
-	if status := Run(t, z.cluster, "cluster", "status"); strings.Contains(status, "cannot change") {
-		t.Errorf("conflicts remain:\n%s", status)
-	}
+	assert.NotContains(t, Run(t, z.cluster, "cluster", "status"), "cannot change", "conflicts remain")
 }
 
 // zoneMistakes are the mistakes of the administrator. make returns the repair.
@@ -66,7 +65,7 @@ var zoneMistakes = []struct {
 	{"replace, not confirmed", func(z *administeredZone) func() {
 		z.replace("--confirm", "2s")
 		return func() {
-			require.NoError(z.t, eidertest.Until("the change is undone", func() bool { return z.pendingID() == "" }))
+			testenv.Until(z.t, "the change is undone", func() bool { return z.pendingID() == "" })
 		}
 	}},
 	{"replace with an old copy, undo", func(z *administeredZone) func() { return z.undoer(z.replaceWithOldCopy()) }},
@@ -169,9 +168,8 @@ func (z *administeredZone) pendingID() string {
 
 func (z *administeredZone) commit(options string, lines ...string) history.ChangeEntry {
 	responses, err := z.cluster.Nodes[0].Lines(slices.Concat([]string{"BEGIN " + options}, lines, []string{"COMMIT"})...)
-	if err != nil || !strings.HasPrefix(responses[len(responses)-1], "OK") {
-		z.t.Fatalf("committing %q returned %q, %v; want OK", lines, responses, err)
-	}
+	require.NoError(z.t, err)
+	require.Regexp(z.t, "^OK", responses[len(responses)-1])
 	return z.lastChange()
 }
 
@@ -223,9 +221,7 @@ func (z *administeredZone) disable() history.ChangeEntry {
 		}
 	}
 	status, text := z.admin.do(z.cluster.Nodes[0], "PATCH", OwnersZonePath+"?force=1", `{"rrsets":[`+strings.Join(sets, ",")+`]}`)
-	if status != http.StatusNoContent {
-		z.t.Fatalf("PATCH: %d %s", status, text)
-	}
+	require.Equal(z.t, http.StatusNoContent, status, "PATCH: %d %s", status, text)
 	return z.lastChange()
 }
 
@@ -308,13 +304,13 @@ func (z *administeredZone) requireServed(after string, records []listedRecord) {
 	z.t.Helper()
 	for _, node := range z.cluster.Nodes {
 		for _, r := range records {
-			if data := node.Data(r.Name, dns.StringToType[r.Type]); r.Type != "DHCID" && !slices.Contains(data, r.RData) {
-				z.t.Errorf("%s: node %s answers %q instead of %+v", after, node.ID, data, r)
+			if data := node.Data(r.Name, dns.StringToType[r.Type]); r.Type != "DHCID" {
+				assert.Contains(z.t, data, r.RData, "%s: node %s answers %q instead of %+v", after, node.ID, data, r)
 			}
 		}
-		if served, err := transferWithKey(node, "zone.test.", "observer"); err != nil || len(served) != len(records)-1 { // without NS
-			z.t.Errorf("%s: node %s has %d records instead of %d: %v", after, node.ID, len(served), len(records)-1, err)
-		}
+		served, err := transferWithKey(node, "zone.test.", "observer")
+		assert.NoError(z.t, err, "%s: node %s", after, node.ID)
+		assert.Len(z.t, served, len(records)-1, "%s: node %s", after, node.ID) // without NS
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -246,7 +247,7 @@ func startKea(t *testing.T, c *eidertest.Cluster) func(node *eidertest.Node, nam
 
 	started := regexp.MustCompile(`DHCP_DDNS_QUEUE_MGR_STARTED`)
 	outcome := regexp.MustCompile(`DHCP_DDNS_(ADD|REMOVE)_(SUCCEEDED|FAILED).*`)
-	require.NoError(t, eidertest.Until("Kea is listening", func() bool { return len(logged(started)) > 0 }))
+	testenv.Until(t, "Kea is listening", func() bool { return len(logged(started)) > 0 })
 	conn, err := net.Dial("udp", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -38,9 +39,7 @@ func TestMeasureLeaseEndsInSharedZone(t *testing.T) {
 	eidertest.Measurement(t)
 	s := runSharedZone(t, sharedZonePace{total: *sharedZoneDuration, kill: time.Minute, step: 10 * time.Second, lease: 6})
 	for _, end := range s.leaseEnds {
-		if end.minSpread > time.Second {
-			t.Errorf("%s: one node served it %v after another had removed it", end.name, end.minSpread)
-		}
+		assert.LessOrEqual(t, end.minSpread, time.Second, "%s: one node served it %v after another had removed it", end.name, end.minSpread)
 	}
 }
 
@@ -171,12 +170,12 @@ func (s *sharedZone) killLeaders(ctx context.Context) (kills int) {
 		Pause(ctx, s.pace.kill/12)
 		require.NoError(s.t, node.Start())
 
-		require.NoError(s.t, eidertest.Until("the killed node has caught up", func() bool {
+		testenv.Until(s.t, "the killed node has caught up", func() bool {
 			var own, leader NodeStatus
 			return s.cluster.Nodes[LeaderIndex(s.t, s.cluster)].Get("/v1/status", &leader) == nil &&
 				node.Get("/v1/status", &own) == nil && own.Leader != "" && own.Applied >= leader.Applied &&
 				node.Data("zone.test.", dns.TypeSOA) != nil
-		}))
+		})
 
 		s.epochs[i].Add(1)
 	}
@@ -214,11 +213,11 @@ func transferWithKey(node *eidertest.Node, apex, key string) (records []dns.RR, 
 // records returns the sorted keys of all records of a zone.
 func (s *sharedZone) records(node *eidertest.Node, apex string) (keys []string) {
 	var records []dns.RR
-	require.NoError(s.t, eidertest.Until("a transfer of "+apex, func() bool {
+	testenv.Until(s.t, "a transfer of "+apex, func() bool {
 		var err error
 		records, err = transferWithKey(node, apex, "observer")
 		return err == nil
-	}))
+	})
 	for _, rr := range records {
 		keys = append(keys, recordKey(rr.Header().Name, dns.TypeToString[rr.Header().Rrtype], rdataOf(rr)))
 	}

@@ -128,15 +128,13 @@ func TestSignInByToken(t *testing.T) {
 		{"reading", "GET", "/api/v1/servers", "", 200},
 		{"request beyond the role", "POST", "/api/v1/servers/localhost/zones", `{}`, 403},
 	} {
-		if status, text := b.do(c.Nodes[0], tt.method, tt.path, tt.body); status != tt.status {
-			t.Errorf("%s: %d %s, want %d", tt.name, status, text, tt.status)
-		}
+		status, text := b.do(c.Nodes[0], tt.method, tt.path, tt.body)
+		assert.Equal(t, tt.status, status, "%s: %d %s", tt.name, status, text)
 	}
 	Run(t, c, "token", "remove", "page", "-n", "0")
 	Run(t, c, "token", "add", "page", "-n", "0")
-	if status, text := b.do(c.Nodes[0], "GET", "/eider/v1/session", ""); status != http.StatusUnauthorized {
-		t.Errorf("after the token was replaced by one of the same name: %d %s", status, text)
-	}
+	status, text := b.do(c.Nodes[0], "GET", "/eider/v1/session", "")
+	assert.Equal(t, http.StatusUnauthorized, status, "after the token was replaced by one of the same name: %d %s", status, text)
 }
 
 // A user sets a password through an invitation link, signs in on another node and appears in the

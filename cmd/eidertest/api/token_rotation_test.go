@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -25,10 +25,10 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 
 	waitStatus := func(secret string, want int) {
 		for _, n := range c.Nodes {
-			require.NoError(t, eidertest.Until("the access is replicated", func() bool {
+			testenv.Until(t, "the access is replicated", func() bool {
 				status, _, _ := APIClient{T: t, Node: n, Token: secret}.Do("GET", "/eider/v1/zones/rotation.test.", "")
 				return status == want
-			}))
+			})
 		}
 	}
 
@@ -59,7 +59,7 @@ func TestWritesContinueThroughRotations(t *testing.T) {
 
 	waitWrites := func() {
 		target := writes.Load() + 15
-		require.NoError(t, eidertest.Until("further writes", func() bool { return writes.Load() >= target }))
+		testenv.Until(t, "further writes", func() bool { return writes.Load() >= target })
 	}
 
 	waitWrites()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -43,9 +44,7 @@ func TestLongCountries(t *testing.T) {
 	p := openSignedIn(t, b, c.Nodes[0], token)
 	wantViews := func(want string) {
 		t.Helper()
-		if got := runEider(t, c, "view", "list"); got != want {
-			t.Errorf("views:\n%s, want\n%s", got, want)
-		}
+		assert.Equal(t, want, runEider(t, c, "view", "list"), "views")
 	}
 	waitClosed := func() { t.Helper(); p.wait(`!document.querySelector('dialog')`) }
 
@@ -114,9 +113,8 @@ func TestLongCountries(t *testing.T) {
 	r := openSignedIn(t, b, c.Nodes[1], readToken)
 	r.navigate("#/views")
 	r.waitForText("4 countries")
-	if n := eval[int](r, `document.querySelectorAll('main section.access button').length`); n != 0 {
-		t.Errorf("a read-only user sees %d buttons", n)
-	}
+	n := eval[int](r, `document.querySelectorAll('main section.access button').length`)
+	assert.Zero(t, n, "a read-only user sees %d buttons", n)
 	r.wantNoErrors()
 
 	p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); ` +

@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
@@ -68,7 +69,7 @@ func TestLongStatisticsAndLookup(t *testing.T) {
 		runEider(t, c, "cluster", "wait", "--all")
 
 		for _, name := range []string{"www.zone.test.", "www.zone.test.", "www.zone.test.", "<img>.zone.test.", "elsewhere.test."} {
-			require.NoError(t, eidertest.Until("an answer", func() bool { return len(n.Data("www.zone.test.", dns.TypeA)) > 0 }))
+			testenv.Until(t, "an answer", func() bool { return len(n.Data("www.zone.test.", dns.TypeA)) > 0 })
 			n.Data(name, dns.TypeA)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -26,10 +28,10 @@ func TestLongSessions(t *testing.T) {
 		strings.NewReader(`{"name":"alice","password":"`+password+`"}`))
 	require.NoError(t, err)
 	r.Body.Close()
-	require.NoError(t, eidertest.Until("the sessions to be listed", func() bool {
+	testenv.Until(t, "the sessions to be listed", func() bool {
 		var all []struct{ ID string }
 		return json.Unmarshal([]byte(runEider(t, c, "session", "list", "-n", "0", "--json")), &all) == nil && len(all) == 3
-	}))
+	})
 
 	alice.navigate("#/account")
 	alice.waitForText("this browser")
@@ -92,7 +94,6 @@ func TestLongInviteLink(t *testing.T) {
 	p.click("Add user")
 	p.typeInto("dialog input", "bob\n")
 	p.waitForText("Link for bob")
-	if text := eval[string](p, `document.querySelector('dialog').innerText`); !strings.Contains(text, "http://localhost:") {
-		t.Errorf("the link does not use the address of this page:\n%s", text)
-	}
+	text := eval[string](p, `document.querySelector('dialog').innerText`)
+	assert.Contains(t, text, "http://localhost:", "the link does not use the address of this page")
 }

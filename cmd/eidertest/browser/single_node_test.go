@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -29,11 +30,11 @@ func TestLongSingleNodeSigns(t *testing.T) {
 	require.NoError(t, eidertest.StartBound(node))
 	t.Cleanup(func() { _ = node.Wait() }) // the end of the test kills it
 	var link string
-	require.NoError(t, eidertest.Until("a sign-in link", func() bool {
+	testenv.Until(t, "a sign-in link", func() bool {
 		out, _ := exec.CommandContext(t.Context(), eider, "web", "-d", dir).Output() // fails while the node starts
 		link = regexp.MustCompile(`http://\S+#link=\S+`).FindString(string(out))
 		return link != ""
-	}))
+	})
 	address, err := url.Parse(link)
 	require.NoError(t, err)
 

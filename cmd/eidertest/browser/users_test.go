@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -201,12 +202,12 @@ func TestLongRestrictedUser(t *testing.T) {
 func nextCode(t *testing.T, secret, last string) string {
 	t.Helper()
 	shown := ""
-	require.NoError(t, eidertest.Until("the next code", func() bool {
+	testenv.Until(t, "the next code", func() bool {
 		var err error
 		shown, err = totp.GenerateCode(strings.ReplaceAll(secret, " ", ""), time.Now())
 		require.NoError(t, err)
 		return shown != last
-	}))
+	})
 
 	return shown
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -66,11 +67,11 @@ func TestRacedBackupAndRestore(t *testing.T) {
 
 	LeaderIndex(t, c)
 	for _, line := range []string{"REMOVE: kept.zone.test TXT", "REMOVE: www.zone.test A", "ADD: later.zone.test A 192.0.2.5"} {
-		require.NoError(t, eidertest.Until("a change is accepted", func() bool {
+		testenv.Until(t, "a change is accepted", func() bool {
 			got, err := source.Line(line)
 			return err == nil &&
 				(strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND"))
-		}))
+		})
 	}
 
 	RunEider(t, c, "zone", "create", "-c", c.Config, "extra.test")
@@ -88,10 +89,10 @@ func TestRacedBackupAndRestore(t *testing.T) {
 			WaitData(t, node, "kept.zone.test.", dns.TypeTXT, `"kept"`)
 			WaitData(t, node, "later.zone.test.", dns.TypeA)
 
-			require.NoError(t, eidertest.Until("the zone that is not in the backup is deleted", func() bool {
+			testenv.Until(t, "the zone that is not in the backup is deleted", func() bool {
 				r, err := node.Ask("udp", "extra.test.", dns.TypeSOA)
 				return err == nil && r.Rcode == dns.RcodeRefused
-			}))
+			})
 		}
 		assert.Contains(t, RunEider(t, to, "acl", "list", "-c", to.Config), "198.51.100.0/24", "rules after the restore")
 		assert.Contains(t, RunEider(t, to, "zone", "show", "-c", to.Config, "two.test"), "unixtime", "settings after the restore")

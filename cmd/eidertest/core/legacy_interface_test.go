@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -78,7 +78,7 @@ func TestLegacyInterface(t *testing.T) {
 	file := filepath.Join(d.Dir, "one.test.zone")
 	require.NoError(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.a. h 1 2 3 4 5\n@ NS ns.a.\nwww A 192.0.2.1\nwww CNAME a.\n"), 0o644))
 	require.NoError(t, d.Nodes[0].Start("-z", file))
-	require.NoError(t, eidertest.Until("the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") }))
+	testenv.Until(t, "the file is refused", func() bool { return strings.Contains(d.Nodes[0].Log(), "zone file skipped") })
 	r, err := d.Nodes[0].Ask("udp", "one.test.", dns.TypeA)
 	require.NoError(t, err)
 	assert.Equal(t, dns.RcodeRefused, r.Rcode, "the rejected file is served")

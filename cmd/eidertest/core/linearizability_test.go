@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -96,11 +98,11 @@ func TestRacedHistoryIsLinearizable(t *testing.T) {
 				switch {
 				case errors.As(err, &opErr) && opErr.Op == "dial":
 					// The connection failed, so the line was never sent.
-					if err := eidertest.Until("node "+node.ID+" is back", func() bool {
+					err := eidertest.Until("node "+node.ID+" is back", func() bool {
 						var s NodeStatus
 						return node.Get("/v1/status", &s) == nil
-					}); err != nil {
-						t.Error(err)
+					})
+					if !assert.NoError(t, err) {
 						return
 					}
 					continue
@@ -136,7 +138,7 @@ func TestRacedHistoryIsLinearizable(t *testing.T) {
 
 	for range 2 {
 		n := countKnown()
-		require.NoError(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
+		testenv.Until(t, "100 more changes", func() bool { return countKnown() >= n+100 })
 		leader := c.Nodes[LeaderIndex(t, c)]
 		leader.Kill()
 		LeaderIndex(t, c)
@@ -144,13 +146,13 @@ func TestRacedHistoryIsLinearizable(t *testing.T) {
 	}
 
 	n := countKnown()
-	require.NoError(t, eidertest.Until("100 more changes", func() bool { return countKnown() >= n+100 }))
+	testenv.Until(t, "100 more changes", func() bool { return countKnown() >= n+100 })
 	close(stop)
 	wg.Wait()
 
 	t.Logf("%d of %d changes had a known outcome", countKnown(), len(history))
-	if result := porcupine.CheckOperationsTimeout(recordModel.ToModel(), history, eidertest.Patience); result != porcupine.Ok {
-		t.Errorf("the history of %d changes is %v", len(history), result)
+	result := porcupine.CheckOperationsTimeout(recordModel.ToModel(), history, eidertest.Patience)
+	if !assert.Equal(t, porcupine.Ok, result, "a history of %d changes", len(history)) {
 		for _, o := range history {
 			t.Logf("%d..%d %s", o.Call, o.Return, recordModel.DescribeOperation(o.Input, o.Output))
 		}

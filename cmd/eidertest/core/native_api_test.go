@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -544,7 +544,7 @@ func (o *nativeAPI) exports(t *testing.T) {
 // Queries are counted only for the requested zone, and only during the request.
 func (o *nativeAPI) queries(t *testing.T) {
 	o.Request(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
-	require.NoError(t, eidertest.Until("the queries of a zone", func() bool {
+	testenv.Until(t, "the queries of a zone", func() bool {
 		var got struct {
 			Queries       uint64
 			Names, Rcodes []struct {
@@ -569,5 +569,5 @@ func (o *nativeAPI) queries(t *testing.T) {
 		<-sent
 		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" &&
 			got.Names[0].Queries == got.Queries && len(got.Rcodes) == 1
-	}))
+	})
 }

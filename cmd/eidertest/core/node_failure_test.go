@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -26,7 +27,7 @@ func TestChangeAtEveryNode(t *testing.T) {
 	for i, node := range c.Nodes {
 		WantLine(t, node, fmt.Sprintf("ADD: all.zone.test 60 IN A 192.0.2.%d", 10+i), "OK index=")
 		require.NoError(t, node.Type(fmt.Sprintf("ADD: all.zone.test A 192.0.2.%d\n", 20+i)))
-		require.NoError(t, eidertest.Until("a response on standard output", func() bool { return strings.Contains(node.Output(), "OK index=") }))
+		testenv.Until(t, "a response on standard output", func() bool { return strings.Contains(node.Output(), "OK index=") })
 		want = append(want, fmt.Sprintf("192.0.2.%d", 10+i), fmt.Sprintf("192.0.2.%d", 20+i))
 	}
 	for _, node := range c.Nodes {
@@ -124,7 +125,7 @@ func killAllInTheMiddle(t *testing.T, logStore string) {
 	select {
 	case <-half:
 	case <-time.After(2 * eidertest.Patience):
-		t.Fatal("timed out waiting for 500 changes")
+		require.FailNow(t, "timed out waiting for 500 changes")
 	}
 
 	var applied NodeStatus
@@ -185,19 +186,19 @@ func TestWipedAndLaggingNodes(t *testing.T) {
 	}
 
 	for _, node := range []*eidertest.Node{c.Nodes[leader], wiped} { // either may be the leader by now
-		require.NoError(t, eidertest.Until("the log is compacted", func() bool {
+		testenv.Until(t, "the log is compacted", func() bool {
 			var s struct {
 				FirstLog uint64 `json:"log_first"`
 			}
 			return node.Get("/v1/status", &s) == nil && s.FirstLog > 100
-		}))
+		})
 	}
 
 	require.NoError(t, lagging.Start())
 	WaitData(t, lagging, "r19-19.zone.test.", dns.TypeA, "192.0.2.1")
-	require.NoError(t, eidertest.Until("the lagging node installs a snapshot", func() bool {
+	testenv.Until(t, "the lagging node installs a snapshot", func() bool {
 		return strings.Contains(lagging.Log(), "installed a snapshot")
-	}))
+	})
 
 	wiped.Kill()
 	require.NoError(t, os.RemoveAll(wiped.DataDir))
@@ -212,10 +213,10 @@ func TestWipedAndLaggingNodes(t *testing.T) {
 		Voter bool   `json:"voter"`
 	}
 	isNonVoter := func(m member) bool { return !m.Voter }
-	require.NoError(t, eidertest.Until("the wiped node is a voter again", func() bool {
+	testenv.Until(t, "the wiped node is a voter again", func() bool {
 		var s struct {
 			Nodes []member `json:"nodes"`
 		}
 		return c.Nodes[leader].Get("/v1/cluster", &s) == nil && len(s.Nodes) == 3 && !slices.ContainsFunc(s.Nodes, isNonVoter)
-	}))
+	})
 }

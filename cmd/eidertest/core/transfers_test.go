@@ -96,17 +96,15 @@ func TestTransferAfterUpdate(t *testing.T) {
 		name := fmt.Sprintf("u%d.zone.test.", i)
 		m.Insert([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: name, Rrtype: dns.TypeA, Class: 1, Ttl: 60}, A: net.IPv4(10, 0, 0, byte(i))}})
 		m.SetTsig("ddns.", dns.HmacSHA256, 300, time.Now().Unix())
-		if r, _, err := client.Exchange(m, c.Nodes[i%3].Query); err != nil || r.Rcode != 0 {
-			t.Fatalf("update %d: %v, %v", i, r, err)
-		}
+		r, _, err := client.Exchange(m, c.Nodes[i%3].Query)
+		require.NoError(t, err, "update %d", i)
+		require.Zero(t, r.Rcode, "update %d", i)
 		_, content, err := ListZone(c.Nodes[(i+1+i%2)%3].Query, "ddns")
-		if err != nil || !strings.Contains(content, name) {
-			t.Fatalf("%s, updated at node %d, is not listed at node %d (%v)", name, i%3, (i+1+i%2)%3, err)
-		}
+		require.NoError(t, err)
+		require.Contains(t, content, name)
 	}
 	for _, key := range []string{"", "acme"} {
-		if _, content, err := ListZone(c.Nodes[0].Query, key); err == nil {
-			t.Errorf("the transfer with key %q succeeded:\n%s", key, content)
-		}
+		_, content, err := ListZone(c.Nodes[0].Query, key)
+		assert.Error(t, err, "the transfer with key %q succeeded:\n%s", key, content)
 	}
 }

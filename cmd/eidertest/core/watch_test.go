@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -53,11 +53,11 @@ func (o *nativeAPI) watches(t *testing.T) {
 		}
 	}
 
-	require.NoError(t, eidertest.Until("the nodes event has rcode counts", func() bool {
+	testenv.Until(t, "the nodes event has rcode counts", func() bool {
 		o.Cluster.Nodes[0].Data("www.seen.test.", dns.TypeA)
 		require.NoError(t, json.Unmarshal([]byte(NextEvent(t, events, "nodes", &lastID).Data), &nodes))
 		return len(nodes.Nodes) == 3 && nodes.Nodes[0].Rcodes["NOERROR"] > 0
-	}))
+	})
 	stop()
 
 	// Another node continues after the last event.

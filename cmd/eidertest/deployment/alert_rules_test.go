@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -85,7 +86,6 @@ func TestAlertsFollowHealth(t *testing.T) {
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "tests.yml")
 	require.NoError(t, os.WriteFile(path, text, 0o600))
-	if out, err := exec.Command(promtool, "test", "rules", path).CombinedOutput(); err != nil {
-		t.Errorf("promtool test rules failed: %v\n%s", err, out)
-	}
+	out, err := exec.Command(promtool, "test", "rules", path).CombinedOutput()
+	assert.NoError(t, err, "promtool test rules failed: %v\n%s", err, out)
 }

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -67,18 +69,16 @@ func TestManualAlerts(t *testing.T) {
 	ManualRow(t, "reference/alerts", "`EiderNoBackup`")
 	backupDir := filepath.Join(c.Dir, "backups")
 	hasBackup := func() bool { files, err := os.ReadDir(backupDir); return err == nil && len(files) > 0 }
-	require.NoError(t, eidertest.Until("the first backup exists", hasBackup))
+	testenv.Until(t, "the first backup exists", hasBackup)
 	require.NoError(t, os.Rename(backupDir, backupDir+".away"))
 	require.NoError(t, os.WriteFile(backupDir, nil, 0o600))
 	a.waitAlert("EiderNoBackup", true)
 	require.NoError(t, os.Remove(backupDir))
-	require.NoError(t, eidertest.Until("a backup exists", hasBackup))
+	testenv.Until(t, "a backup exists", hasBackup)
 	a.waitAlert("EiderNoBackup", false)
 
 	advice := ManualRow(t, "reference/alerts", "`EiderCertificateEnds`")
-	if !strings.Contains(advice, "(../problems.md#certificate_expiring)") {
-		t.Errorf("the manual advises %q", advice)
-	}
+	assert.Contains(t, advice, "(../problems.md#certificate_expiring)")
 	file := func(name string) string { return filepath.Join(c.Dir, "tls", name) }
 	ca, err := pki.LoadCA(file("ca.pem"), file("ca.key"))
 	require.NoError(t, err)
@@ -104,15 +104,17 @@ func TestManualAlerts(t *testing.T) {
 	a.waitAlert("EiderZonesNotPulled", true)
 	a.waitAlert("EiderZonesExpired", true)
 	out := RunShell(t, c, "eider cluster status; true")
-	if !strings.Contains(out, "transfer of zone pulled.test. failed") || !strings.Contains(out, "connection refused") {
-		t.Errorf("cluster status does not report the cause:\n%s", out)
-	}
+	assert.Contains(t, out, "transfer of zone pulled.test. failed", "cluster status does not report the cause")
+	assert.Contains(t, out, "connection refused", "cluster status does not report the cause")
 	response := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg).SetReply(q)
 		m.Authoritative = true
-		for _, text := range []string{
-			"SOA ns. h. 100 60 60 600 60", "NS ns.", "SOA ns. h. 100 60 60 600 60",
-		}[:map[bool]int{true: 3, false: 1}[q.Question[0].Qtype == dns.TypeAXFR]] {
+		const soa = "SOA ns. h. 100 60 60 600 60"
+		texts := []string{soa}
+		if q.Question[0].Qtype == dns.TypeAXFR {
+			texts = append(texts, "NS ns.", soa)
+		}
+		for _, text := range texts {
 			rr, _ := dns.NewRR("pulled.test. 60 " + text)
 			m.Answer = append(m.Answer, rr)
 		}

@@ -32,9 +32,8 @@ func TestManualAnsible(t *testing.T) {
 	cmd.Env = append(ansibleEnv(dir), "ANSIBLE_SSH_COMMON_ARGS=-o ProxyCommand=false") // no host is reachable
 	out, err := cmd.CombinedOutput()
 	for _, want := range []string{"auto_zoen: unknown key", "unreachable=0    failed=1 "} {
-		if err == nil || !strings.Contains(string(out), want) {
-			t.Errorf("%v; output lacks %q:\n%s", err, want, out)
-		}
+		require.Error(t, err, string(out))
+		assert.Contains(t, string(out), want)
 	}
 }
 

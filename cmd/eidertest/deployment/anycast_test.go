@@ -60,7 +60,8 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	require.NoError(t, os.Mkdir(bin, 0o755))
 	birdc, err := exec.LookPath("birdc")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "birdc"), fmt.Appendf(nil, "#!/bin/sh\nexec %s -s %s/node.ctl \"$@\"\n", birdc, dir), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "birdc"),
+		fmt.Appendf(nil, "#!/bin/sh\nexec %s -s %s/node.ctl \"$@\"\n", birdc, dir), 0o755))
 	announcer := exec.Command("sh", "../../../examples/anycast/announce.sh", "http://"+node.HTTP+"/ready")
 	announcer.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
 	startUntilCleanup(t, announcer)
@@ -69,7 +70,7 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	routes, err := exec.Command("birdc", "-s", filepath.Join(dir, "node.ctl"), "show", "route").CombinedOutput()
 	require.NoError(t, err, "%s", routes)
 	unit, err := os.ReadFile("../../../examples/anycast/eider-anycast.service")
-	Must(t, err)
+	require.NoError(t, err)
 	for _, prefix := range regexp.MustCompile(`(?m)^\S+/\d+`).FindAllString(string(routes), -1) {
 		require.Contains(t, string(unit), "\nExecStartPre=ip address replace "+prefix, "BIRD has a route to an address that the host lacks")
 	}
@@ -87,11 +88,11 @@ protocol bgp node { local 127.0.0.2 port %d as 65000; neighbor 127.0.0.1 port %d
 	node.Kill()
 	waitAnnounced(false, "the node is stopped to get a certificate")
 	cert := NewServerCertificate(t)
-	Must(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
-	Must(t, node.Start())
+	require.NoError(t, node.Own(map[string]any{"http_cert_file": cert.Cert, "http_key_file": cert.Key}))
+	require.NoError(t, node.Start())
 	waitAnnounced(true, "the node uses TLS at http_loc")
 
-	Must(t, announcer.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, announcer.Process.Signal(syscall.SIGTERM))
 	waitAnnounced(false, "announce.sh is stopped")
 }
 

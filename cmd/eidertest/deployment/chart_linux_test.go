@@ -2,7 +2,6 @@ package deployment_test
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,11 +47,11 @@ func kubecheckErrors(t *testing.T, objects string) string {
 	cmd.Stdin = strings.NewReader(objects)
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
-	if err != nil && !errors.As(err, &failed) {
-		t.Fatal(err)
+	if err != nil {
+		require.ErrorAs(t, err, &failed)
 	}
-	if err == nil && !strings.HasSuffix(string(out), " 0 refused\n") {
-		t.Fatalf("kubecheck: %s", out)
+	if err == nil {
+		require.True(t, strings.HasSuffix(string(out), " 0 refused\n"), "kubecheck: %s", out)
 	}
 	if err == nil {
 		return ""
@@ -173,9 +172,7 @@ func podConfigs(t *testing.T, objects string) map[string]string {
 	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\.json: \|\n((?:    .*\n)+)`).FindAllStringSubmatch(objects, -1) {
 		found[m[1]] = strings.ReplaceAll(m[2], "\n    ", "\n")
 	}
-	if len(found) == 0 {
-		t.Fatalf("no configurations in\n%s", objects)
-	}
+	require.NotEmpty(t, found, "no configurations in\n%s", objects)
 	return found
 }
 
@@ -185,18 +182,12 @@ func TestChartRestartsPodsOnConfigChange(t *testing.T) {
 	checksum := func(extra string) string {
 		objects, helmError := renderChart(t, "eider", minimalChartValues+extra)
 		m := regexp.MustCompile(`checksum/config: (\w+)`).FindStringSubmatch(objects)
-		if m == nil {
-			t.Fatalf("no checksum: %s%s", helmError, objects)
-		}
+		require.NotNil(t, m, "no checksum: %s%s", helmError, objects)
 		return m[1]
 	}
 	three := checksum("replicas: 3\n")
-	if five := checksum("replicas: 5\n"); five != three {
-		t.Errorf("scaling from three to five replicas restarts the existing pods")
-	}
-	if other := checksum("config: {auto_zone: true}\n"); other == three {
-		t.Errorf("a configuration change does not restart the pods")
-	}
+	assert.Equal(t, three, checksum("replicas: 5\n"), "scaling from three to five replicas restarts the existing pods")
+	assert.NotEqual(t, three, checksum("config: {auto_zone: true}\n"), "a configuration change does not restart the pods")
 }
 
 // Invalid values are rejected with a message that explains the fix.
@@ -218,9 +209,8 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 		{"eider", minimalChartValues + "service: {type: loadbalancer}\n", "service"},
 		{"eider", minimalChartValues + "storage: {size: 2 GB}\n", "storage"},
 	} {
-		if _, helmError := renderChart(t, tt.release, tt.values); !strings.Contains(helmError, tt.want) {
-			t.Errorf("release %s, values %q: no %q in %q", tt.release, tt.values, tt.want, helmError)
-		}
+		_, helmError := renderChart(t, tt.release, tt.values)
+		assert.Contains(t, helmError, tt.want, "release %s, values %q: no %q in %q", tt.release, tt.values, tt.want, helmError)
 	}
 }
 
@@ -228,9 +218,7 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 func TestChartCheckerFindsMistakes(t *testing.T) {
 	t.Parallel()
 	objects, helmError := renderChart(t, "eider", minimalChartValues)
-	if helmError != "" {
-		t.Fatal(helmError)
-	}
+	require.Empty(t, helmError)
 	for _, tt := range []struct{ right, wrong, want string }{
 		{"maxUnavailable: 1", "maxUnavailble: 1", "unknown field"},
 		{"containerPort: 8053", "containerPort: 80530", "must be between 1 and 65535"},
@@ -238,12 +226,9 @@ func TestChartCheckerFindsMistakes(t *testing.T) {
 		{"name: eider-api", "name: eider", "duplicate name"},
 		{"serviceName: eider-nodes", "serviceName: Eider", "serviceName"},
 	} {
-		if !strings.Contains(objects, tt.right) {
-			t.Fatalf("no %q in\n%s", tt.right, objects)
-		}
-		if problems := kubecheckErrors(t, strings.Replace(objects, tt.right, tt.wrong, 1)); !strings.Contains(problems, tt.want) {
-			t.Errorf("%s: kubecheck printed %q, want %q", tt.wrong, problems, tt.want)
-		}
+		require.Contains(t, objects, tt.right, "no %q in\n%s", tt.right, objects)
+		problems := kubecheckErrors(t, strings.Replace(objects, tt.right, tt.wrong, 1))
+		assert.Contains(t, problems, tt.want, "%s: kubecheck printed %q, want %q", tt.wrong, problems, tt.want)
 	}
 }
 
@@ -283,18 +268,14 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	cmd.Stdin = strings.NewReader(script)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath)
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("the script failed: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "the script failed: %v\n%s", err, out)
 	served := "dns-https:443/TCP dns-quic:853/UDP dns-tcp:53/TCP dns-tls:853/TCP dns:53/UDP"
 	for _, want := range []string{
 		"service: " + served,
 		"common: " + served,
 		"pod: dns-https:10443/TCP dns-quic:10854/UDP dns-tcp:10053/TCP dns-tls:10853/TCP dns:10053/UDP",
 	} {
-		if !strings.Contains("\n"+string(out), "\n"+want+"\n") {
-			t.Errorf("no line %q in\n%s", want, out)
-		}
+		assert.Contains(t, "\n"+string(out), "\n"+want+"\n", "no line %q in\n%s", want, out)
 	}
 }
 

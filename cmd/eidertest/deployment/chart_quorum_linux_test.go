@@ -77,7 +77,6 @@ func TestLongAPIServerUpgradeKeepsQuorum(t *testing.T) {
 	cmd.Dir = t.TempDir()
 	cmd.Stdin = strings.NewReader(upgradeWithPodDown)
 	cmd.Env = append(os.Environ(), "BIN="+bin, "CHART="+chartPath, "EIDER="+Binary, "CONTROLLER="+controller)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("the script failed: %v\n%s", err, out)
-	}
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "the script failed: %v\n%s", err, out)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -125,11 +126,11 @@ func startMonitoredCluster(t *testing.T) *eidertest.Cluster {
 	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	RunEider(t, c, "zone", "set", "zone.test", "dnssec=on", "-c", c.Config)
-	require.NoError(t, eidertest.Until("the zone is signed and backed up", func() bool {
+	testenv.Until(t, "the zone is signed and backed up", func() bool {
 		_, signingErr := c.Nodes[0].Figure("eider_dnssec_expiry_seconds")
 		saved, err := c.Nodes[0].Figure("eider_backup_last_success_timestamp_seconds")
 		return signingErr == nil && err == nil && saved > 0
-	}))
+	})
 	return c
 }
 
@@ -151,12 +152,11 @@ scrape_configs: [{job_name: eider, static_configs: [{targets: [%q]}]}]
 		"--storage.tsdb.path="+dir, "--web.listen-address="+addr)
 	require.NoError(t, err)
 	t.Cleanup(server.Stop)
-	if err := eidertest.Until("Prometheus has evaluated all rules", func() bool {
+	waitErr := eidertest.Until("Prometheus has evaluated all rules", func() bool {
 		rules := httpBody("http://" + addr + "/api/v1/rules")
 		return strings.Contains(rules, `"health":"ok"`) && !strings.Contains(rules, `"health":"unknown"`)
-	}); err != nil {
-		t.Fatalf("Prometheus does not report healthy rules: %v\n%s", err, server.LogTail())
-	}
+	})
+	require.NoError(t, waitErr, server.LogTail())
 	return "http://" + addr + "/api/v1"
 }
 

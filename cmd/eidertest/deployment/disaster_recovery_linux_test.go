@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -73,11 +73,11 @@ func TestManualDisasterRecovery(t *testing.T) {
 	waitSecondaries := func(stage, name string) {
 		t.Helper()
 		for _, addr := range secondaries {
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
+			testenv.Until(t, fmt.Sprintf("%s, %s has %s and the cluster's SOA record", stage, addr, name), func() bool {
 				soa := FirstAnswer("192.0.2.2:53", "example.org", dns.TypeSOA)
 				return soa != "" && FirstAnswer(addr+":53", "example.org", dns.TypeSOA) == soa &&
 					FirstAnswer(addr+":53", name, dns.TypeA) != ""
-			}))
+			})
 		}
 	}
 	waitSecondaries("initially", "www.example.org")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -52,9 +53,8 @@ func TestManualFirstDay(t *testing.T) {
 	blocks := ManualBlocks(t, commands)
 	shown := ManualBlocks(t, outputs)
 	shownMarks := MarkedBlocks(t, outputs)
-	if len(blocks) == 0 || len(blocks) != len(shown) {
-		t.Fatalf("docs/first-day.md has %d blocks of commands and %d of output", len(blocks), len(shown))
-	}
+	require.NotEmpty(t, blocks)
+	require.Len(t, blocks, len(shown))
 	var all, out string
 	for i, mark := range MarkedBlocks(t, commands) {
 		script := strings.Replace(blocks[i], "certbot certonly", certonly, 1)
@@ -84,9 +84,7 @@ func TestManualFirstDay(t *testing.T) {
 				return ContainsShown(out, shown[i], varies)
 			})
 		}
-		if !ContainsShown(out, shown[i], varies) {
-			t.Fatalf("docs/first-day.md shows\n%s\nbut\n%s\nprints\n%s", shown[i], blocks[i], out)
-		}
+		require.True(t, ContainsShown(out, shown[i], varies), "docs/first-day.md shows\n%s\nbut\n%s\nprints\n%s", shown[i], blocks[i], out)
 		all += out
 	}
 	CheckShownOutput(t, "first day", all)

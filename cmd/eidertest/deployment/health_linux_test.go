@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -159,14 +160,14 @@ func (s healthSite) wrongClocks() {
 		s.on(ns3, "systemctl restart eider")
 	}
 	waitLog := func(pattern string) {
-		require.NoError(s.T, eidertest.Until("the log has "+pattern, func() bool {
+		testenv.Until(s.T, "the log has "+pattern, func() bool {
 			return regexp.MustCompile(pattern).MatchString(s.on(ns3, "cat /var/log/eider.log"))
-		}))
+		})
 	}
 	setClock(2 * time.Hour)
 	s.waitProblem(ns3, "clock_wrong", "node ns3", "ahead of")
 	waitLog(`local clock differs.* ahead=[12]h`)
-	require.NoError(s.T, eidertest.Until("the node accepts a signed update", func() bool { _, err := s.update(ns3, "laptop"); return err == nil }))
+	testenv.Until(s.T, "the node accepts a signed update", func() bool { _, err := s.update(ns3, "laptop"); return err == nil })
 
 	setClock(-20 * 24 * time.Hour)
 	s.waitProblem(ns1, "clock_wrong", "node ns3")

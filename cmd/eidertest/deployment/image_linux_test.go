@@ -28,9 +28,7 @@ func makeImage(t *testing.T, dist, version string) string {
 	requireStaticBinary(t)
 	out, err := exec.Command("make", "-C", "../../..", "image", "VERSION=v"+version, "DIST="+dist,
 		"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()
-	if err != nil {
-		t.Fatalf("make image: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "make image: %v\n%s", err, out)
 	return filepath.Join(dist, "eider-"+version+"-image.tar")
 }
 
@@ -104,9 +102,8 @@ func unpackImage(t *testing.T, archive, root string) imageConfig {
 	t.Helper()
 	conf, layer := readImage(t, archive)
 	require.NoError(t, os.Mkdir(root, 0o755))
-	if out, err := exec.Command("tar", "-C", root, "-xzpf", layer).CombinedOutput(); err != nil {
-		t.Fatalf("cannot unpack the layer: %v: %s", err, out)
-	}
+	out, err := exec.Command("tar", "-C", root, "-xzpf", layer).CombinedOutput()
+	require.NoError(t, err, "cannot unpack the layer: %v: %s", err, out)
 	return conf
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
@@ -73,9 +74,7 @@ func (h *installedHosts) run(lines ...string) string {
 	cmd.Env = append(os.Environ(), "PATH="+timelimit.Dir(Binary)+":"+os.Getenv("PATH"),
 		"EIDER_CONTEXTS_FILE="+filepath.Join(h.dist, "contexts.json"))
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		h.t.Fatalf("the script failed: %v\n%s", err, out)
-	}
+	require.NoError(h.t, err, "the script failed: %v\n%s", err, out)
 	return string(out)
 }
 
@@ -104,7 +103,7 @@ func (h *installedHosts) waitRecoveryAdvised(node string) {
 // waitVoters waits until the cluster has n voters.
 func (h *installedHosts) waitVoters(n int) {
 	h.t.Helper()
-	require.NoError(h.t, eidertest.Until("the voters", func() bool {
+	testenv.Until(h.t, "the voters", func() bool {
 		return strings.Count(h.run("ssh ns1 eider cluster members --json"), `"voter":true`) == n
-	}))
+	})
 }

@@ -19,9 +19,7 @@ import (
 func childNetworkNamespace(t *testing.T) string {
 	t.Helper()
 	out, err := exec.Command("readlink", "/proc/self/ns/net").Output()
-	if err != nil {
-		t.Error(err)
-	}
+	assert.NoError(t, err)
 	return strings.TrimSpace(string(out))
 }
 
@@ -39,8 +37,8 @@ func TestNetworkIsolation(t *testing.T) {
 		if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {
 			t.Skipf("network namespaces are unavailable: %v: %s", err, out)
 		}
-		t.Fatalf("the tests run in the host's network namespace %s", own)
 	}
+	require.NotEqual(t, outside, own, "the tests run in the host's network namespace")
 
 	// Only loopback is up.
 	devices, err := net.Interfaces()
@@ -56,15 +54,12 @@ func TestNetworkIsolation(t *testing.T) {
 	}
 	for _, addr := range addresses {
 		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			t.Error(err)
+		if !assert.NoError(t, err) {
 			continue
 		}
 		c, err := net.Dial("tcp", l.Addr().String())
-		if err == nil {
+		if assert.NoError(t, err) {
 			c.Close()
-		} else {
-			t.Error(err)
 		}
 		l.Close()
 	}

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
@@ -32,18 +34,15 @@ func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
 		{"NODE\n", "", false},
 		{"ROLE\n", "", false},
 	} {
-		if got := ContainsShown(out, tt.shown, strings.Fields(tt.varies)); got != tt.want {
-			t.Errorf("%q, where %q varies: got %t, want %t", tt.shown, tt.varies, got, tt.want)
-		}
+		assert.Equal(t, tt.want, ContainsShown(out, tt.shown, strings.Fields(tt.varies)), "%q, where %q varies", tt.shown, tt.varies)
 	}
 }
 
 func TestVaryingTextMayLookLikeADuration(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"94ae95a7", "1462910d", "63d14d8d"} {
-		if !ContainsShown("OK ("+id+", text) after 2s\n", "OK (3fa1c09b, text) after 80ms\n", []string{`\(\w+,`}) {
-			t.Errorf("the ID %s differs, although a pattern matches it", id)
-		}
+		isShown := ContainsShown("OK ("+id+", text) after 2s\n", "OK (3fa1c09b, text) after 80ms\n", []string{`\(\w+,`})
+		assert.True(t, isShown, "the ID %s differs, although a pattern matches it", id)
 	}
 }
 
@@ -59,9 +58,8 @@ func TestManualOutputHasTests(t *testing.T) {
 	}
 	for _, block := range MarkedBlocks(t, "output") {
 		comment := OutputComment.FindStringSubmatch(block.Comment)
-		if comment == nil || !strings.Contains(tests.String(), `CheckShownOutput(t, "`+comment[1]+`",`) {
-			t.Errorf("%s: no test calls CheckShownOutput for %s", block.Page, block.Comment)
-		}
+		require.NotNil(t, comment, block.Page)
+		assert.Contains(t, tests.String(), `CheckShownOutput(t, "`+comment[1]+`",`, block.Page)
 	}
 }
 
@@ -120,17 +118,16 @@ func TestManualExamplesWithPreconditions(t *testing.T) {
 	deploy := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "deploy", "admin")}
 	for _, name := range []string{"a.example.org.", "b.example.org."} {
 		body := `{"ops":[{"do":"replace","name":"` + name + `","type":"A","ttl":60,"records":["192.0.2.1"]}]}`
-		if status, response, _ := deploy.Do("POST", "/eider/v1/changes", body); status/100 != 2 {
-			t.Fatalf("adding %s: %d %s", name, status, response)
-		}
+		status, response, _ := deploy.Do("POST", "/eider/v1/changes", body)
+		require.Equal(t, 2, status/100, "adding %s: %d %s", name, status, response)
 	}
 	CheckShownOutput(t, "undo many", runOnFirstNode(t, c, strings.TrimSpace(ManualBlock(t, "undo many:"))+" --yes"))
 
 	waitForStatus := func(text string) (status string) {
-		require.NoError(t, eidertest.Until("the DNSSEC status contains "+text, func() bool {
+		testenv.Until(t, "the DNSSEC status contains "+text, func() bool {
 			status = Run(t, c, "dnssec", "status", "example.org")
 			return strings.Contains(status, text)
-		}))
+		})
 		return status
 	}
 	Run(t, c, "zone", "set", "example.org", "dnssec=on")

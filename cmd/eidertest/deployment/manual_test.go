@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
@@ -33,17 +34,14 @@ func TestManualBlocksArePortable(t *testing.T) {
 		require.NoError(t, err)
 		for _, rest := range strings.Split(string(text), "\n```sh\n")[1:] {
 			block, _, _ := strings.Cut(rest, "\n```")
-			if regexp.MustCompile(`(?m)(^|\s)#`).MatchString(block) {
-				t.Errorf("docs/%s.md: shell block contains a comment:\n%s", page, block)
-			}
+			assert.NotRegexp(t, `(?m)(^|\s)#`, block, "docs/%s.md: shell block contains a comment", page)
 			if strings.HasSuffix(block, "&&") { // a fragment of another block
 				continue
 			}
 			for _, shell := range []string{"sh", "bash", "zsh"} {
 				if path, err := exec.LookPath(shell); err == nil {
-					if out, err := exec.Command(path, "-n", "-c", block).CombinedOutput(); err != nil {
-						t.Errorf("docs/%s.md, %s: %v\n%s\n%s", page, shell, err, out, block)
-					}
+					out, err := exec.Command(path, "-n", "-c", block).CombinedOutput()
+					assert.NoError(t, err, "docs/%s.md, %s: %v\n%s\n%s", page, shell, err, out, block)
 				}
 			}
 		}
@@ -126,35 +124,32 @@ func TestManualQuickStart(t *testing.T) {
 	}()
 
 	// A typed line reaches another node.
-	require.NoError(t, eidertest.Until("three nodes", printed("Three nodes are running")))
+	testenv.Until(t, "three nodes", printed("Three nodes are running"))
 	_, err = stdin.Write([]byte("ADD: new.example.org A 192.0.2.77\n"))
 	require.NoError(t, err)
-	require.NoError(t, eidertest.Until("OK", printed("OK index=")))
+	testenv.Until(t, "OK", printed("OK index="))
 	_, port, _ := strings.Cut(remapPorts("127.0.0.1:10063"), ":")
 	digArgs := []string{"@127.0.0.1", "-p", port, "new.example.org", "A", "+short"}
-	require.NoError(t, eidertest.Until("response from another node", func() bool {
+	testenv.Until(t, "response from another node", func() bool {
 		answer, err := exec.Command(dig, digArgs...).Output()
 		return err == nil && string(answer) == "192.0.2.77\n"
-	}))
+	})
 
 	sign := exec.Command(timelimit.Command(Binary), "zone", "set", "-c", "cluster-config.json", "example.org", "dnssec=on")
 	sign.Dir = workspace
-	if out, err := sign.CombinedOutput(); err != nil {
-		t.Fatalf("dnssec=on: %v:\n%s", err, out)
-	}
-	require.NoError(t, eidertest.Until("signed response", func() bool {
+	signed, err := sign.CombinedOutput()
+	require.NoError(t, err, string(signed))
+	testenv.Until(t, "signed response", func() bool {
 		answer, err := exec.Command(dig, append(digArgs, "+dnssec")...).Output()
 		return err == nil && strings.Contains(string(answer), " example.org. ") // the signer of the RRSIG
-	}))
+	})
 
 	second := exec.Command("sh", "examples/run.sh", "bin/eider")
 	second.Dir = workspace
-	if out, err := second.CombinedOutput(); err == nil ||
-		!regexp.MustCompile(
-			`node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`,
-		).Match(out) {
-		t.Errorf("second concurrent run: %v:\n%s", err, out)
-	}
+	refusal, err := second.CombinedOutput()
+	assert.Error(t, err, "a second concurrent run")
+	assert.Regexp(t, `node 0 of an earlier run is still running, so nothing was started[^$]*Ctrl-C in its terminal, or: kill( \d+){3}\n$`,
+		string(refusal))
 }
 
 // transcriptStep is a command of a transcript, with the output that the manual shows below it.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -42,9 +42,7 @@ func (o office) try(script string) (string, error) {
 func (o office) run(script string) string {
 	o.t.Helper()
 	out, err := o.try(script)
-	if err != nil {
-		o.t.Fatalf("%s failed: %v\n%s", script, err, out)
-	}
+	require.NoError(o.t, err, "%s failed: %v\n%s", script, err, out)
 	return out
 }
 
@@ -65,10 +63,10 @@ func (o office) restart(host, services string) {
 func (o office) restartBeforeSwitch(host, text string) {
 	o.t.Helper()
 	o.run("ssh " + host + " ': > /var/log/services.log; systemctl start kea-dhcp4-server'")
-	Must(o.t, eidertest.Until("Kea logs "+text, func() bool {
+	testenv.Until(o.t, "Kea logs "+text, func() bool {
 		log, _ := os.ReadFile("/run/machines/" + host + "/root/var/log/services.log")
 		return strings.Contains(string(log), text)
-	}))
+	})
 	o.restart(host, "unbound kea-dhcp-ddns-server")
 	o.waitListening(host)
 }
@@ -76,16 +74,16 @@ func (o office) restartBeforeSwitch(host, text string) {
 // waitListening waits until the DHCP server of a host has opened its port.
 func (o office) waitListening(host string) {
 	o.t.Helper()
-	Must(o.t, eidertest.Until("Kea listens on "+host, func() bool {
+	testenv.Until(o.t, "Kea listens on "+host, func() bool {
 		return strings.Contains(o.run("ssh "+host+" ss -Hlun sport = :67"), host)
-	}))
+	})
 }
 
 // waitResolved waits until the laptop has an address with a prefix, and both the laptop and the
 // resolvers find its name and its address. It returns the address.
 func (o office) waitResolved(prefix string, resolvers ...string) (address string) {
 	o.t.Helper()
-	require.NoError(o.t, eidertest.Until("the laptop resolves with an address in "+prefix, func() bool {
+	testenv.Until(o.t, "the laptop resolves with an address in "+prefix, func() bool {
 		text, _ := os.ReadFile("/run/machines/" + officeLaptop + "/root/run/address")
 		address = strings.TrimSpace(string(text))
 		reverse, err := dns.ReverseAddr(address)
@@ -100,7 +98,7 @@ func (o office) waitResolved(prefix string, resolvers ...string) (address string
 		}
 		out, _ := o.try("ssh " + officeLaptop + " 'getent ahostsv4 laptop | grep STREAM; getent hosts " + address + "'")
 		return strings.Join(strings.Fields(out), " ") == address+" STREAM laptop.home.arpa "+address+" laptop.home.arpa"
-	}))
+	})
 	return address
 }
 
@@ -170,10 +168,10 @@ func TestManualOffice(t *testing.T) {
 	address := o.waitResolved("", allResolvers...)
 	check := strings.Replace(ManualBlock(t, "office check:"), "192.168.2.100", address, 1)
 	var answers string
-	require.NoError(t, eidertest.Until("the check of the page succeeds", func() bool { // a renewal removes the name for a moment
+	testenv.Until(t, "the check of the page succeeds", func() bool { // a renewal removes the name for a moment
 		answers, _ = o.try(check)
 		return answers == address+"\nlaptop.home.arpa.\n"
-	}))
+	})
 	CheckShownOutput(t, "office check", answers)
 	assert.True(t, resolves(officeServers[0].resolver+":53", "12.2.168.192.in-addr.arpa.", dns.TypePTR, "ns2.home.arpa."),
 		"the address of ns2 does not have its name")
@@ -223,10 +221,10 @@ func TestManualOffice(t *testing.T) {
 
 	for _, resolver := range allResolvers {
 		for _, name := range []string{"laptop.home.arpa.", reverse} {
-			require.NoError(t, eidertest.Until(name+" disappears at "+resolver, func() bool {
+			testenv.Until(t, name+" disappears at "+resolver, func() bool {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeTXT), resolver+":53")
 				return err == nil && r.Rcode == dns.RcodeNameError
-			}))
+			})
 		}
 	}
 }
@@ -238,9 +236,9 @@ func checkDnsmasqNeedsNoRetry(t *testing.T, down string) {
 	client := dns.Client{Timeout: 9 * time.Second} // dnsmasq never repeats a query
 	for _, label := range []string{"a", "b", "c"} {
 		query := new(dns.Msg).SetQuestion(label+"."+down+".home.arpa.", dns.TypeA)
-		if r, _, err := client.Exchange(query, officeWitness+":53"); err != nil || r.Rcode != dns.RcodeNameError {
-			t.Errorf("dnsmasq without %s: %v\n%v", down, err, r)
-		}
+		r, _, err := client.Exchange(query, officeWitness+":53")
+		require.NoError(t, err, "dnsmasq without %s", down)
+		assert.Equal(t, dns.RcodeNameError, r.Rcode, "dnsmasq without %s", down)
 	}
 }
 
@@ -249,19 +247,15 @@ func checkDnsmasqNeedsNoRetry(t *testing.T, down string) {
 func checkMNAMENotice(o office) {
 	o.t.Helper()
 	const fix = "eider zone mname home.arpa update.home.arpa"
-	if out := o.run("eider cluster status"); strings.Contains(out, "mname_outdated") {
-		o.t.Errorf("the MNAME of the page is reported:\n%s", out)
-	}
+	assert.NotContains(o.t, o.run("eider cluster status"), "mname_outdated", "the MNAME of the page is reported")
 	o.run("eider record remove update.home.arpa A 192.168.2.12")
-	require.NoError(o.t, eidertest.Until("a notice that does not affect the health", func() bool {
+	testenv.Until(o.t, "a notice that does not affect the health", func() bool {
 		out, err := o.try("eider cluster health && eider cluster status")
 		return err == nil && strings.Contains(out, "lacks the address of node ns2") && strings.Contains(out, fix)
-	}))
-	if out := o.run(fix + " --dry-run"); !strings.Contains(out, "192.168.2.12") {
-		o.t.Errorf("the dry run lacks the other node:\n%s", out)
-	}
+	})
+	assert.Contains(o.t, o.run(fix+" --dry-run"), "192.168.2.12", "the dry run lacks the other node")
 	o.run(fix)
-	require.NoError(o.t, eidertest.Until("the notice is gone", func() bool {
+	testenv.Until(o.t, "the notice is gone", func() bool {
 		return !strings.Contains(o.run("eider cluster status"), "mname_outdated")
-	}))
+	})
 }

@@ -34,15 +34,12 @@ func makePackages(t *testing.T) (dist string) {
 		packed := filepath.Join(filepath.Dir(Binary), "packages")
 		out, err := exec.Command("make", "-C", "../../..", "packages", "VERSION=v1.5.0", "DIST="+packed,
 			"LINUX="+runtime.GOARCH, "BUILT="+Binary).CombinedOutput()
-		if err != nil {
-			t.Fatalf("make packages: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "make packages: %v\n%s", err, out)
 		packageCache.dist = packed
 	}
 	dist = t.TempDir()
-	if out, err := exec.Command("cp", "-a", packageCache.dist+"/.", dist).CombinedOutput(); err != nil {
-		t.Fatalf("cannot copy the packages: %v: %s", err, out)
-	}
+	out, err := exec.Command("cp", "-a", packageCache.dist+"/.", dist).CombinedOutput()
+	require.NoError(t, err, "cannot copy the packages: %v: %s", err, out)
 	return dist
 }
 
@@ -91,9 +88,7 @@ func TestDebFollowsLocalPolicy(t *testing.T) {
 		"echo removed: $(ssh ns1 systemctl is-active eider)",
 	)
 	for _, want := range []string{"starts: 1", "modes: root:755 eider:600", "removed: active"} {
-		if !strings.Contains(out, "\n"+want+"\n") {
-			t.Errorf("after an upgrade and a removal, want the line %q in\n%s", want, out)
-		}
+		assert.Contains(t, out, "\n"+want+"\n", "after an upgrade and a removal, want the line %q in\n%s", want, out)
 	}
 }
 
@@ -142,7 +137,7 @@ func TestLongPackagesPassLinters(t *testing.T) {
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
 		if len(words) < 3 || words[1] != "eider:" {
-			t.Errorf("lintian: %s", line)
+			assert.Fail(t, "unexpected line from lintian", line)
 		} else {
 			found++
 			assert.Contains(t, expected, words[2], "lintian: %s", line)

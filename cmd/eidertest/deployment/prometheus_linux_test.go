@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -42,17 +43,13 @@ func (h *installedHosts) monitorWithPrometheus() {
 		"--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+addr)
 	require.NoError(t, err)
 	defer server.Stop()
-	if err := eidertest.Until("Prometheus has scraped all nodes", func() bool {
+	waitErr := eidertest.Until("Prometheus has scraped all nodes", func() bool {
 		series := httpBody("http://" + addr + "/api/v1/query?query=eider_raft_leader_known")
 		return strings.Count(series, `"job":"eider"`) == 2 && strings.Count(series, `"job":"protected"`) == 1
-	}); err != nil {
-		t.Fatalf("Prometheus does not scrape all three targets: %v\n%s\n%s",
-			err, httpBody("http://"+addr+"/api/v1/targets"), server.LogTail())
-	}
-	if got := httpBody("http://192.0.2.1:8080/eider/v1/zones"); !strings.Contains(got, "plain HTTP only from this host") {
-		t.Errorf("the API at the open port: %s", got)
-	}
-	if got := h.run("ssh ns1 eider web"); !strings.Contains(got, "ssh -N -L 8080:localhost:8080") {
-		t.Errorf("no tunnel to the web interface: %s", got)
-	}
+	})
+	require.NoError(t, waitErr, "%s\n%s", httpBody("http://"+addr+"/api/v1/targets"), server.LogTail())
+	got := httpBody("http://192.0.2.1:8080/eider/v1/zones")
+	assert.Contains(t, got, "plain HTTP only from this host", "the API at the open port")
+	got = h.run("ssh ns1 eider web")
+	assert.Contains(t, got, "ssh -N -L 8080:localhost:8080", "no tunnel to the web interface")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -124,7 +125,7 @@ func startSignedRoot(t *testing.T) (anchor *dns.DS) {
 	c := startWithListeners(t, "198.18.0.1:53")
 	Run(t, c, "zone", "create", ".", "--ns", "ns.root=198.18.0.1", "dnssec=on")
 	Run(t, c, "record", "add", "outside.public", "A", "198.18.0.9")
-	require.NoError(t, eidertest.Until("the root zone is signed", func() bool {
+	testenv.Until(t, "the root zone is signed", func() bool {
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion(".", dns.TypeDNSKEY), "198.18.0.1:53")
 		for i := 0; err == nil && i < len(r.Answer); i++ {
 			if key, ok := r.Answer[i].(*dns.DNSKEY); ok && key.Flags&dns.SEP != 0 {
@@ -132,7 +133,7 @@ func startSignedRoot(t *testing.T) (anchor *dns.DS) {
 			}
 		}
 		return anchor != nil
-	}))
+	})
 	return anchor
 }
 
@@ -145,10 +146,10 @@ func startWithListeners(t *testing.T, listeners ...string) *eidertest.Cluster {
 		require.NoError(t, n.Own(map[string]any{"query_loc": strings.Fields(listeners[i]), "witness": listeners[i] == ""}))
 	}
 	require.NoError(t, c.StartAll())
-	require.NoError(t, eidertest.Until("all nodes run", func() bool {
+	testenv.Until(t, "all nodes run", func() bool {
 		_, err := c.Run("cluster", "wait", "--all", "-c", c.Config)
 		return err == nil
-	}))
+	})
 	return c
 }
 
@@ -199,9 +200,9 @@ func TestResolverConfigurations(t *testing.T) {
 			Run(t, c, "zone", "set", "signed.lan", "dnssec=on")
 			Run(t, c, "record", "add", "alias.office.lan", "CNAME", "outside.public.")
 			RunLines(t, c, "record add ns.lab.office.lan A "+childServer, "record add lab.office.lan NS ns.lab.office.lan.")
-			require.NoError(t, eidertest.Until("the zone is signed", func() bool {
+			testenv.Until(t, "the zone is signed", func() bool {
 				return strings.Contains(Run(t, c, "record", "list", "--zone", "signed.lan"), "RRSIG")
-			}))
+			})
 			Run(t, c, "cluster", "wait", "--all")
 
 			// Each resolver starts with its generated configuration.
@@ -214,25 +215,25 @@ func TestResolverConfigurations(t *testing.T) {
 				generated := Run(t, c, "zone", "list", "--format", s.format, "--limit", fmt.Sprint(len(served)))
 				resolver := s.start(t, generated, anchor)
 				resolvers = append(resolvers, resolver)
-				require.NoError(t, eidertest.Until(s.format+" validates other zones", func() bool {
+				testenv.Until(t, s.format+" validates other zones", func() bool {
 					r, err := dns.Exchange(new(dns.Msg).SetQuestion("outside.public.", dns.TypeA).SetEdns0(1232, true), resolver)
 					return err == nil && r.AuthenticatedData
-				}))
+				})
 
 				resolves(resolver, "lan.", dns.TypeA, "") // caches the proof that the parent zone does not exist
 				for _, zone := range served {
-					require.NoError(t, eidertest.Until(s.format+" resolves "+zone, func() bool {
+					testenv.Until(t, s.format+" resolves "+zone, func() bool {
 						return resolves(resolver, "1."+zone+".", dns.TypeA, "10.0.0.1")
-					}))
+					})
 				}
 				assert.Equal(t, s.followsCNAME, resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"),
 					"%s follows a CNAME record to another zone", s.format)
 				assert.True(t, resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9"),
 					"%s does not resolve a public name after a query for a CNAME record that points to it", s.format)
 				if s.format == "pdns-recursor" {
-					require.NoError(t, eidertest.Until(s.format+" follows a delegation to a private address", func() bool {
+					testenv.Until(t, s.format+" follows a delegation to a private address", func() bool {
 						return resolves(resolver, "pc.lab.office.lan.", dns.TypeA, "10.0.0.7")
-					}))
+					})
 				}
 			}
 
@@ -245,9 +246,9 @@ func TestResolverConfigurations(t *testing.T) {
 				assert.Equal(t, complete, out, "configuration while node %s is down", n.ID)
 
 				for j, resolver := range resolvers {
-					require.NoError(t, eidertest.Until(resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
+					testenv.Until(t, resolverSetups[j].format+" resolves without node "+n.ID, func() bool {
 						return resolves(resolver, fmt.Sprintf("down%d.home.arpa.", i), dns.TypeA, "10.0.0.1")
-					}))
+					})
 				}
 				require.NoError(t, n.Start())
 				Run(t, c, "cluster", "wait", "--all", SocketOption(c.Nodes[2]))

@@ -10,9 +10,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -45,11 +46,11 @@ func TestRunScriptOnATerminal(t *testing.T) {
 
 			var output string
 			waitFor := func(text string) {
-				require.NoError(t, eidertest.Until(text, func() bool {
+				testenv.Until(t, text, func() bool {
 					data, _ := os.ReadFile(filepath.Join(workspace, "output")) // may not exist yet
 					output = string(data)
 					return strings.Contains(output, text)
-				}))
+				})
 			}
 			waitFor("type ADD: ")
 			WantTexts(t, output, "ready: 3 of 3 nodes are up", "example.org")
@@ -57,9 +58,8 @@ func TestRunScriptOnATerminal(t *testing.T) {
 			require.NoError(t, err)
 			waitFor("OK index=")
 
-			if hasConsole := strings.Contains(output, "LIST [NAME"); hasConsole != wantConsole {
-				t.Errorf("console %t, want %t:\n%s", hasConsole, wantConsole, output)
-			}
+			hasConsole := strings.Contains(output, "LIST [NAME")
+			assert.Equal(t, wantConsole, hasConsole, "console %t, want %t:\n%s", hasConsole, wantConsole, output)
 		})
 	}
 }

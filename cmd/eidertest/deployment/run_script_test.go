@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -32,15 +33,11 @@ func TestInterruptThenTerminate(t *testing.T) {
 			if strings.Contains(node.Log()[before:], "msg=stopping") {
 				node.Signal(syscall.SIGTERM)
 			}
-			if time.Now().After(deadline) {
-				t.Fatal("the node does not stop")
-			}
+			require.False(t, time.Now().After(deadline), "the node does not stop")
 		}
-		if log := node.Log()[before:]; !strings.Contains(log, "msg=stopped") {
-			t.Errorf("the node did not stop cleanly:\n%s", log)
-		}
+		assert.Contains(t, node.Log()[before:], "msg=stopped", "the node did not stop cleanly")
 		require.NoError(t, node.Start())
-		require.NoError(t, eidertest.Until("the node runs again", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+		testenv.Until(t, "the node runs again", func() bool { return strings.Contains(node.Log()[before:], "leader known") })
 	}
 }
 

@@ -205,11 +205,10 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 	}
 
 	for prefix, test := range runbooks {
-		if !slices.ContainsFunc(symptoms, func(s string) bool { return strings.HasPrefix(s, prefix) }) {
-			t.Errorf("the manual has no symptom %q", prefix)
-		}
-		if !strings.HasPrefix(test, "- ") && !strings.Contains(testNames, " "+test+" ") {
-			t.Errorf("%q: there is no test %s", prefix, test)
+		hasPrefix := func(s string) bool { return strings.HasPrefix(s, prefix) }
+		assert.True(t, slices.ContainsFunc(symptoms, hasPrefix), "the manual has no symptom %q", prefix)
+		if !strings.HasPrefix(test, "- ") {
+			assert.Contains(t, testNames, " "+test+" ", "%q: there is no test %s", prefix, test)
 		}
 	}
 
@@ -253,8 +252,8 @@ func symptomsInPage(t *testing.T, page, text string) (list []string) {
 			list = append(list, page+": "+head)
 		case last == "do" || last == "then" || last == "what to do":
 			inRunbook = slices.Contains(symptomHeaders, head)
-			if !inRunbook && !slices.Contains(choiceHeaders, head) {
-				t.Errorf("docs/%s.md: table header %q is in neither symptomHeaders nor choiceHeaders", page, head)
+			if !inRunbook {
+				assert.Contains(t, choiceHeaders, head, "docs/%s.md", page)
 			}
 		}
 	}

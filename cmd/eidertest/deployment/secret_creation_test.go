@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,7 +28,6 @@ func TestNodeCreatesSecretOnlyWithoutKeys(t *testing.T) {
 	require.NoError(t, os.Remove(secret))
 	require.NoError(t, node.Start("-d", node.DataDir))
 	WaitLeader(t, node)
-	if _, err := os.Stat(secret); err == nil {
-		t.Error("the node created a secret that does not decrypt its key")
-	}
+	_, err := os.Stat(secret)
+	assert.Error(t, err, "the node created a secret that does not decrypt its key")
 }

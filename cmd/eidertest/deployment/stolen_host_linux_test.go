@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -42,9 +43,8 @@ func TestLongStolenHost(t *testing.T) {
 	h.run(copyCA, withOldCA+ns1+":8053")
 
 	lines := strings.SplitAfter(ManualBlock(t, "new CA:"), "\n")
-	if out := h.runConsole(lines[0]); !strings.Contains(out, "eider cluster invite ns2 ns3") {
-		t.Errorf("rotate-ca does not print the next step:\n%s", out)
-	}
+	out := h.runConsole(lines[0])
+	assert.Contains(t, out, "eider cluster invite ns2 ns3", "rotate-ca does not print the next step")
 	h.wantRefusal("ssh ns1 eider certificate retire-ca", "ns2, ns3")
 	h.wantRefusal("ssh ns1 eider certificate node ns1 --force", "lack the new CA")
 	h.waitOutput("ssh ns2 eider certificate retire-ca", "nothing to retire")
@@ -101,9 +101,8 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 	repeat(10*time.Millisecond, func(server string) {
 		queries++
 		r, _, err := client.Exchange(new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA).SetEdns0(1232, true), server)
-		if err != nil || len(r.Answer) < 2 {
-			h.t.Errorf("no signed answer from %s: %v\n%v", server, err, r)
-		}
+		require.NoError(h.t, err, server)
+		assert.GreaterOrEqual(h.t, len(r.Answer), 2, "no signed answer from %s:\n%v", server, r)
 	})
 
 	repeat(200*time.Millisecond, func(server string) {
@@ -117,7 +116,7 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 		case err == nil && r.Rcode == dns.RcodeServerFailure:
 			failedUpdates++
 		default:
-			h.t.Errorf("update at %s: %v\n%v", server, err, r)
+			assert.Fail(h.t, "the update has failed", "at %s: %v\n%v", server, err, r)
 		}
 	})
 

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -127,20 +129,20 @@ func (h *installedHosts) stepClocks(patch clockPatch, offset time.Duration, off 
 func (h *installedHosts) waitBackup(host string, since time.Time) {
 	h.t.Helper()
 	const kept = 7
-	require.NoError(h.t, eidertest.Until("a current backup at "+host, func() bool {
+	testenv.Until(h.t, "a current backup at "+host, func() bool {
 		files, _ := filepath.Glob(filepath.Join("/run/machines", host, "root/var/backups/eider/*.backup"))
 		return len(files) <= kept && slices.ContainsFunc(files, func(file string) bool {
 			return file[strings.LastIndex(file, "-")+1:] >= since.UTC().Format("20060102T150405Z")
 		})
-	}))
+	})
 }
 
 func wantValidated(t *testing.T, resolver string, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		query := new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1232, true)
-		if r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(query, resolver); err != nil || !r.AuthenticatedData {
-			t.Errorf("Unbound does not validate %s: %v\n%v", name, err, r)
-		}
+		r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(query, resolver)
+		require.NoError(t, err, "Unbound does not validate %s", name)
+		assert.True(t, r.AuthenticatedData, "Unbound does not validate %s", name)
 	}
 }

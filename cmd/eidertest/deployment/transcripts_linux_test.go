@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -43,9 +44,7 @@ func TestManualTranscripts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			blocks := ManualBlocks(t, name+":")
-			if len(blocks) == 0 {
-				t.Fatal("the manual has no such transcript")
-			}
+			require.NotEmpty(t, blocks, "the manual has no such transcript")
 
 			shell := startReaderShell(t)
 			for _, block := range blocks {
@@ -164,10 +163,10 @@ func (s *readerShell) run(command string) (out string, ok bool) {
 	_, err := fmt.Fprintf(s.input, "{ %s} < /dev/null > %q 2>&1; echo $? > %q\n", command, dir+"/output", dir+"/status")
 	require.NoError(s.t, err)
 	var status []byte
-	require.NoError(s.t, eidertest.Until("the end of "+command, func() bool {
+	testenv.Until(s.t, "the end of "+command, func() bool {
 		status, _ = os.ReadFile(dir + "/status")
 		return len(status) > 0
-	}))
+	})
 
 	printed, err := os.ReadFile(dir + "/output")
 	require.NoError(s.t, err)

@@ -77,9 +77,7 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 				err := eidertest.Until(fmt.Sprintf("%s: %s has %s", stage, s.Name, z), func() bool {
 					return serialAtServer(s.Addr, z) == serialAtServer(node.Query, z)
 				})
-				if err != nil {
-					t.Fatalf("%v: serial %d, want %d", err, serialAtServer(s.Addr, z), serialAtServer(node.Query, z))
-				}
+				require.NoError(t, err, "serial %d, want %d", serialAtServer(s.Addr, z), serialAtServer(node.Query, z))
 			}
 		}
 	}

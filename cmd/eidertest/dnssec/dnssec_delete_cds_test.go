@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -21,16 +22,16 @@ func TestDeleteWhileCDSRequestsDS(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("@ 1 SOA ns h 1 2 3 4 1\n@ 1 NS ns\nns 1 A 192.0.2.1\n"), 0o600))
 	Run(t, c, "zone", "load", "asks.test="+file)
 	Run(t, c, "zone", "set", "asks.test", "dnssec=on,propagation=1s")
-	require.NoError(t, eidertest.Until("zone delete requires --force", func() bool {
+	testenv.Until(t, "zone delete requires --force", func() bool {
 		out, err := c.Run("zone", "delete", "--dry-run", "asks.test", "-c", c.Config)
 		return err != nil && strings.Contains(out, "CDS") && strings.Contains(out, "--force")
-	}))
-	if out, err := c.Run("zone", "delete", "asks.test", "-c", c.Config); err == nil || !strings.Contains(out, "dnssec=off") {
-		t.Errorf("without --force: %v %s", err, out)
-	}
+	})
+	out, err := c.Run("zone", "delete", "asks.test", "-c", c.Config)
+	require.Error(t, err, "without --force")
+	assert.Contains(t, out, "dnssec=off", "without --force")
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "asks.test", "none")
-	require.NoError(t, eidertest.Until("the zone is deleted after that TTL", func() bool {
+	testenv.Until(t, "the zone is deleted after that TTL", func() bool {
 		_, err := c.Run("zone", "delete", "asks.test", "-c", c.Config)
 		return err == nil
-	}))
+	})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -96,7 +96,7 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	// An unsigned zone needs no force.
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
-	require.NoError(t, eidertest.Until("the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 }))
+	testenv.Until(t, "the zone is unsigned", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 0 })
 
 	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run"), "DRY-RUN")
 	assert.Contains(t, Run(t, c, "zone", "delete", "example.org", "--dry-run", "--json"), "DRY-RUN")
@@ -119,14 +119,14 @@ func TestDSIsDeletedWithItsZone(t *testing.T) {
 
 	waitDSCount := func(n int) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("every node has the expected DS records", func() bool {
+		testenv.Until(t, "every node has the expected DS records", func() bool {
 			for _, node := range c.Nodes {
 				if len(node.Data("sub.top.test.", dns.TypeDS)) != n {
 					return false
 				}
 			}
 			return true
-		}))
+		})
 
 		Run(t, c, "dnssec", "check", "top.test")
 	}

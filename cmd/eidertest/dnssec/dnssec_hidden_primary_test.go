@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 	"github.com/eider-dns/eider/store/record"
@@ -65,13 +65,13 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
 	o.ChangeCatalog(t, "-a.zones PTR example.org.")
 
-	require.NoError(t, eidertest.Until("deleting the zone is refused", func() bool {
+	testenv.Until(t, "deleting the zone is refused", func() bool {
 		failed := 0
 		for _, n := range c.Nodes {
 			failed += MetricValue(t, n, `eider_catalog_changes_total{kind="failed"}`)
 		}
 		return failed > 0
-	}))
+	})
 
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
 	o.ChangeCatalog(t, "a.zones PTR example.org.")
@@ -103,9 +103,7 @@ func TestSignedSecondaryStartsAlikeAtAnySize(t *testing.T) {
 		WaitData(t, c.Nodes[0], "h1."+apex, dns.TypeA, "192.0.2.1")
 
 		serial, _ := strconv.Atoi(strings.Fields(c.Nodes[0].Data(apex, dns.TypeSOA)[0])[2])
-		if serial < 5000 {
-			t.Errorf("%s has the serial %d, want at least that of the primary", apex, serial)
-		}
+		assert.GreaterOrEqual(t, serial, 5000, "%s has the serial %d, want at least that of the primary", apex, serial)
 		WaitData(t, c.Nodes[0], apex, uint16(record.TypeBINDSigning))
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -41,7 +41,7 @@ func TestLargeLoadOfSignedZone(t *testing.T) {
 		loaded <- fmt.Sprint(out, err)
 	}()
 
-	require.NoError(t, eidertest.Until("the load is being signed", func() bool { return signatureCount() > before+1000 || len(loaded) > 0 }))
+	testenv.Until(t, "the load is being signed", func() bool { return signatureCount() > before+1000 || len(loaded) > 0 })
 	leader.Kill()
 	out := <-loaded
 	assert.Contains(t, out, "OK index=")

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -24,9 +25,8 @@ func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) 
 	for _, q := range validationQueries {
 		out, err := RunProgram(t, nil, "", RequireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr,
 			"-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
-		if err != nil || !strings.Contains(out, "fully validated") {
-			t.Errorf("%s, %s, delv: %v %s", stage, q.description, err, out)
-		}
+		require.NoError(t, err, stage)
+		assert.Contains(t, out, "fully validated", stage)
 	}
 }
 
@@ -70,10 +70,10 @@ func TestNSEC3AndBackToNSEC(t *testing.T) {
 	})
 
 	Run(t, c, "zone", "set", "example.org", "dnssec=on,nsec,propagation=1s")
-	require.NoError(t, eidertest.Until("responses use NSEC", func() bool { return denialType() == dns.TypeNSEC }))
+	testenv.Until(t, "responses use NSEC", func() bool { return denialType() == dns.TypeNSEC })
 	validateWithDelv(t, node, file, "with NSEC")
-	require.NoError(t, eidertest.Until("the NSEC3 chain is removed", func() bool {
+	testenv.Until(t, "the NSEC3 chain is removed", func() bool {
 		return !strings.Contains(Run(t, c, "zone", "dump", "example.org"), "NSEC3")
-	}))
+	})
 	VerifyZone(t, c, "with NSEC")
 }

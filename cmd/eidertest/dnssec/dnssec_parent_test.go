@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -39,7 +40,7 @@ func TestDSInLocalParentZone(t *testing.T) {
 
 	waitValid := func(what string, secure bool, cond func() bool) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			m := new(dns.Msg)
 			m.SetQuestion("www.sub.top.test.", dns.TypeA)
 			m.SetEdns0(1232, true)
@@ -52,7 +53,7 @@ func TestDSInLocalParentZone(t *testing.T) {
 			}
 
 			return cond()
-		}))
+		})
 	}
 
 	status := func(cond func(st dnssecStatus) bool) func() bool {
@@ -97,10 +98,10 @@ func TestDSInLocalParentZone(t *testing.T) {
 	// With force, the DS record is removed at once.
 	Run(t, c, "zone", "undelete", "sub.top.test")
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s")
-	require.NoError(t, eidertest.Until("the DS record is published", func() bool { return len(ds()) == 1 }))
+	testenv.Until(t, "the DS record is published", func() bool { return len(ds()) == 1 })
 	serial = strings.Fields(c.Nodes[1].Data("top.test.", dns.TypeSOA)[0])[2]
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
-	require.NoError(t, eidertest.Until("the DS record is removed with the signatures", func() bool { return len(ds()) == 0 }))
+	testenv.Until(t, "the DS record is removed with the signatures", func() bool { return len(ds()) == 0 })
 	out, _ = c.Run("zone", "rollback", "top.test", serial, "-c", c.Config)
 	assert.Contains(t, out, "sub.top.test DS", "the rollback does not skip the DS record that was removed with its key")
 }

@@ -5,9 +5,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -17,14 +16,14 @@ func TestPolicySurvivesDNSSECOff(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=2s")
 	waitPolicy := func(want string) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("dnssec "+want, func() bool {
+		testenv.Until(t, "dnssec "+want, func() bool {
 			for line := range strings.Lines(Run(t, c, "zone", "show", "example.org")) {
 				if f := strings.Fields(strings.TrimPrefix(line, "*")); len(f) == 2 && f[0] == "dnssec" {
 					return f[1] == want
 				}
 			}
 			return false
-		}))
+		})
 	}
 
 	Run(t, c, "zone", "set", "example.org", "dnssec=off")
@@ -37,7 +36,7 @@ func TestPolicySurvivesDNSSECOff(t *testing.T) {
 	waitPolicy("off")
 	Run(t, c, "zone", "set", "example.org", "dnssec=on")
 	waitPolicy("on,ksk+zsk,propagation=2s")
-	require.NoError(t, eidertest.Until("the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 }))
+	testenv.Until(t, "the zone has two keys", func() bool { return len(c.Nodes[0].Data("example.org.", dns.TypeDNSKEY)) == 2 })
 	VerifyZone(t, c, "signed again")
 
 	// New options replace the old ones.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -108,9 +109,9 @@ func TestLongUpgradeRepairsSignedZones(t *testing.T) {
 
 	// The old release damages the zones.
 	Run(t, c, "dnssec", "roll", "roll.test", "--algorithm", "ed25519")
-	require.NoError(t, eidertest.Until("the rollover is stuck", func() bool {
+	testenv.Until(t, "the rollover is stuck", func() bool {
 		return strings.Contains(node.Log(), "new signatures failed validation")
-	}))
+	})
 	load("large.test", all.String())
 	load("large.test", rest.String())
 	load("pool.test", pool+"www A 192.0.2.3\n")
@@ -141,18 +142,18 @@ func TestLongUpgradeRepairsSignedZones(t *testing.T) {
 	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait")
 	for what, holds := range conditions {
-		require.NoError(t, eidertest.Until(what, holds))
+		testenv.Until(t, what, holds)
 	}
 
 	for apex, wasDamaged := range map[string]bool{"large.test": true, "pool.test": true, "roll.test": false} {
-		require.NoError(t, eidertest.Until("the status of "+apex+" shows whether it was repaired", func() bool {
+		testenv.Until(t, "the status of "+apex+" shows whether it was repaired", func() bool {
 			return strings.Contains(Run(t, c, "dnssec", "status", apex), "repaired at") == wasDamaged
-		}))
+		})
 		Run(t, c, "dnssec", "check", apex)
 	}
 
 	repairs := func() int { return strings.Count(node.Log(), "repairing a signed zone") }
-	require.NoError(t, eidertest.Until("both repairs are logged", func() bool { return repairs() >= 2 }))
+	testenv.Until(t, "both repairs are logged", func() bool { return repairs() >= 2 })
 	assert.Equal(t, 2, repairs())
 	assert.Contains(t, Run(t, c, "cluster", "upgrade"), "each node can go back", "the upgrade is finished")
 }

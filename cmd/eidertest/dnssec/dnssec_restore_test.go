@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -49,7 +49,7 @@ func TestRestoredZoneIsSignedAtOnce(t *testing.T) {
 	var first struct {
 		Settings []setting `json:"settings"`
 	}
-	require.NoError(t, eidertest.Until("the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil }))
+	testenv.Until(t, "the zone exists", func() bool { return other.Nodes[0].Get("/v1/zone?zone=example.org", &first) == nil })
 	assert.Contains(t, first.Settings, setting{Key: "dnssec", Set: true}, "the zone first appeared unsigned")
 
 	require.NoError(t, <-done)

@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -48,7 +49,7 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 	authenticated := false
 	waitValid := func(what string, cond func(st dnssecStatus) bool) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			syncDS()
 			m := new(dns.Msg)
 			m.SetQuestion("www.sub.top.test.", dns.TypeA)
@@ -65,7 +66,7 @@ func TestAlgorithmRolloverStaysValid(t *testing.T) {
 			authenticated = r.AuthenticatedData // once authenticated, always authenticated
 			var list []dnssecStatus
 			return c.Nodes[0].Get("/v1/dnssec?zone=sub.top.test", &list) == nil && cond(list[0])
-		}))
+		})
 	}
 
 	waitValid("the DS record is published and secure", func(st dnssecStatus) bool { return authenticated && st.Secure && st.Waits == "" })
@@ -116,8 +117,8 @@ func TestLongSignaturesOutlastQuorumLoss(t *testing.T) {
 	for _, node := range c.Nodes[1:] {
 		require.NoError(t, node.Start())
 	}
-	require.NoError(t, eidertest.Until("the signature is renewed", func() bool {
+	testenv.Until(t, "the signature is renewed", func() bool {
 		return SignatureOver(t, survivor, "www.example.org.", dns.TypeA).Expiration > before
-	}))
+	})
 	VerifyZone(t, c, "with a quorum again")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
@@ -75,10 +76,10 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 
 	waitMetric := func(alert, metric string, want float64) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(fmt.Sprintf("%s: %v zones", alert, want), func() bool {
+		testenv.Until(t, fmt.Sprintf("%s: %v zones", alert, want), func() bool {
 			n, err := node.Figure(metric)
 			return err == nil && n == want
-		}))
+		})
 	}
 
 	zones := []string{"long.test", "lost.top.test", "top.test"}
@@ -117,22 +118,22 @@ func TestManualDNSSECTroubleshooting(t *testing.T) {
 		},
 	} {
 		fix := ""
-		require.NoError(t, eidertest.Until(tt.symptom, func() bool {
+		testenv.Until(t, tt.symptom, func() bool {
 			for line := range strings.Lines(RunShell(t, c, "eider dnssec status "+tt.zone)) {
 				if strings.Contains(line, tt.word) {
 					fix = CommandsIn(line)[0]
 				}
 			}
 			return fix != ""
-		}))
+		})
 
 		if tt.editor != "" {
 			fix += " --yes"
 		}
 		RunShell(t, c, fix, "EDITOR="+tt.editor)
-		require.NoError(t, eidertest.Until("resolved: "+tt.symptom, func() bool {
+		testenv.Until(t, "resolved: "+tt.symptom, func() bool {
 			return !strings.Contains(RunShell(t, c, "eider dnssec status "+tt.zone), tt.word)
-		}))
+		})
 	}
 
 	// `ds-seen` lists the tags that it accepts.

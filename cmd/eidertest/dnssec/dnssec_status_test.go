@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -30,14 +31,14 @@ func TestStatusOfBogusZone(t *testing.T) {
 	line := regexp.MustCompile(`(?m)^sub\.top\.test\. IN DS ((\d+) .*)$`)
 	waitNewDS := func(previous string) (ds string) { // waits for a DS record other than previous
 		t.Helper()
-		require.NoError(t, eidertest.Until("a DS record for the parent zone is ready", func() bool {
+		testenv.Until(t, "a DS record for the parent zone is ready", func() bool {
 			out := Run(t, c, "dnssec", "ds", "sub.top.test")
 			m := line.FindStringSubmatch(out)
 			if m != nil && !strings.Contains(out, "do not publish before") {
 				ds = m[1]
 			}
 			return ds != "" && ds != previous
-		}))
+		})
 
 		return ds
 	}
@@ -71,7 +72,7 @@ func TestStatusOfBogusZone(t *testing.T) {
 	Run(t, c, "dnssec", "roll", "sub.top.test")
 	fresh := waitNewDS(old)
 	publishDS(fresh)
-	require.NoError(t, eidertest.Until("the old key is removed", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeDNSKEY)) == 1 }))
+	testenv.Until(t, "the old key is removed", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeDNSKEY)) == 1 })
 	waitStatus(dns.RcodeSuccess, "signed, secure", 0)
 
 	// The registry restores its DS record, and then corrects the mistake.
@@ -81,10 +82,10 @@ func TestStatusOfBogusZone(t *testing.T) {
 	waitStatus(-1, "signed, secure", 0) // the validator caches the failure for another minute
 
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=off,force")
-	require.NoError(t, eidertest.Until("dnssec status reports the DS record of the unsigned zone", func() bool {
+	testenv.Until(t, "dnssec status reports the DS record of the unsigned zone", func() bool {
 		out := WithoutTarget(Run(t, c, "dnssec", "status", "top.test"))
 		return strings.Contains(out, "(eider record remove sub.top.test. DS): that zone is unsigned")
-	}))
+	})
 }
 
 // A DS record with an unknown algorithm or digest type makes a zone insecure (RFC 4035 section
@@ -99,7 +100,7 @@ func TestStatusByDSAlgorithm(t *testing.T) {
 	Run(t, c, "zone", "set", "sub.top.test", "dnssec=on,propagation=1s", "parent="+strings.Replace(c.Nodes[0].Query, ":", "@", 1))
 	_, anchor := TrustAnchor(t, c, "top.test")
 	keys := DNSKEYsAt(c.Nodes[0].Query, "sub.top.test.")
-	require.NoError(t, eidertest.Until("the CDS record is published", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeCDS)) > 0 }))
+	testenv.Until(t, "the CDS record is published", func() bool { return len(c.Nodes[0].Data("sub.top.test.", dns.TypeCDS)) > 0 })
 	sha1 := keys[0].ToDS(dns.SHA1)
 
 	tests := []struct {

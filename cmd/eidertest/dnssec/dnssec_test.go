@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -29,7 +29,7 @@ func exampleSOA(t *testing.T, n *eidertest.Node) *dns.SOA {
 			return soa
 		}
 	}
-	t.Fatalf("node %s has no SOA: %v", n.ID, r)
+	require.FailNow(t, "no SOA record", "node %s: %v", n.ID, r)
 	return nil
 }
 
@@ -89,14 +89,14 @@ func TestSignaturesAreRenewed(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 3, "on,validity=1m,propagation=1s")
 	first := SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA)
-	require.NoError(t, eidertest.Until("the signature is renewed", func() bool {
+	testenv.Until(t, "the signature is renewed", func() bool {
 		return SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).Expiration > first.Expiration
-	}))
+	})
 	c.Nodes[LeaderIndex(t, c)].Kill()
 	second := SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA)
-	require.NoError(t, eidertest.Until("a new leader renews the signature", func() bool {
+	testenv.Until(t, "a new leader renews the signature", func() bool {
 		return SignatureOver(t, RunningFollower(t, c), "www.example.org.", dns.TypeA).Expiration > second.Expiration
-	}))
+	})
 	VerifyZone(t, c, "renewed")
 }
 
@@ -173,9 +173,7 @@ func TestBackupOfSignedZone(t *testing.T) {
 	LeaderIndex(t, other)
 	Run(t, other, "restore", file)
 	VerifyZone(t, other, "restored")
-	if got := other.Nodes[0].Data("example.org.", dns.TypeDNSKEY); !slices.Equal(got, keys) {
-		t.Errorf("the keys changed from %q to %q", keys, got)
-	}
+	assert.Equal(t, keys, other.Nodes[0].Data("example.org.", dns.TypeDNSKEY))
 	WantLine(t, other.Nodes[0], "ADD: new.example.org 300 A 192.0.2.9", "OK")
 	VerifyZone(t, other, "restored and changed")
 }
@@ -193,12 +191,11 @@ func TestIXFROfSignedZone(t *testing.T) {
 		WantLine(t, c.Nodes[i%3], line, "OK")
 		node := c.Nodes[(i+1)%3]
 		serial := exampleSOA(t, c.Nodes[i%3]).Serial
-		require.NoError(t, eidertest.Until("the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial }))
+		testenv.Until(t, "the node has the new serial", func() bool { return exampleSOA(t, node).Serial == serial })
 		incremental = transferExampleZone(t, node, incremental.serial, incremental.records)
 		full := transferExampleZone(t, node, 0, nil)
-		if incremental.serial != full.serial || !maps.Equal(incremental.records, full.records) {
-			t.Fatalf("after %q, node %s: IXFR and AXFR yield different zones", line, node.ID)
-		}
+		require.Equal(t, full.serial, incremental.serial, "AXFR and IXFR after %q, node %s", line, node.ID)
+		require.Equal(t, full.records, incremental.records, "AXFR and IXFR after %q, node %s", line, node.ID)
 	}
 }
 

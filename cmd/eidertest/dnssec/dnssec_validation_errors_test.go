@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/dnssec/validator"
@@ -138,22 +139,20 @@ func manyHosts(prefix string, n int) (lines []string) {
 
 func waitServedSerial(t *testing.T, n *eidertest.Node, apex string, serial uint32) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool {
+	testenv.Until(t, fmt.Sprintf("node %s serves serial %d of %s", n.ID, serial, apex), func() bool {
 		return ServedSerial(n, apex) == serial
-	}))
+	})
 }
 
 // waitRefused waits until a node logs the refusal of a serial.
 func waitRefused(t *testing.T, c *eidertest.Cluster, apex string, serial uint32) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprintf("serial %d of %s is refused", serial, apex), func() bool {
+	testenv.Until(t, fmt.Sprintf("serial %d of %s is refused", serial, apex), func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
-			if ServedSerial(n, apex) == serial {
-				t.Fatalf("node %s serves serial %d of %s", n.ID, serial, apex)
-			}
+			require.NotEqual(t, serial, ServedSerial(n, apex), "node %s serves serial %d of %s", n.ID, serial, apex)
 			return strings.Contains(n.Log(), fmt.Sprintf("zone=%s serial=%d refused=true", apex, serial))
 		})
-	}))
+	})
 }
 
 // No signing error is served, however it arrives, and the corrected version is.
@@ -369,9 +368,9 @@ func TestSecondSignature(t *testing.T) {
 			Content: content.Indexed(), Apex: content.Apex(), Now: time.Now(), Limit: 5,
 		}).Validate(t.Context())
 		require.NoError(t, err)
-		if p := report.Problems; len(p) != 1 || p[0].Warning == isError {
-			t.Errorf("%s: %d errors in %v", name, report.Errors, p)
-		}
+		p := report.Problems
+		require.Len(t, p, 1, name)
+		assert.NotEqual(t, isError, p[0].Warning, name)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -109,11 +110,11 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 
 		waitSerial(10, 250*time.Millisecond)
 		t.Logf("%s: first transfer in %v, CPU %v; %s", name, time.Since(begin), processorTime(pid), residentMemory(pid))
-		require.NoError(t, eidertest.Until(name+" is idle", func() bool {
+		testenv.Until(t, name+" is idle", func() bool {
 			before := processorTime(pid)
 			primary.waitRefreshes(t, s.apex)
 			return processorTime(pid)-before < 50*time.Millisecond
-		}))
+		})
 
 		beforeChange()
 		before := processorTime(pid)

@@ -2,9 +2,9 @@ package dnssec_test
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -15,9 +15,9 @@ import (
 
 func requireValidationFailure(t *testing.T, c *eidertest.Cluster, args ...string) {
 	t.Helper()
-	if out, err := c.Run(append(args, "-c", c.Config)...); err == nil || !strings.Contains(out, "failed DNSSEC validation") {
-		t.Errorf("%v returned %v, want \"failed DNSSEC validation\":\n%s", args, err, out)
-	}
+	out, err := c.Run(append(args, "-c", c.Config)...)
+	require.Error(t, err, out)
+	assert.Contains(t, out, "failed DNSSEC validation", "%v", args)
 }
 
 // Earlier and deleted versions are validated before they are served again.
@@ -40,9 +40,8 @@ func TestEnforceValidatesRestoredVersions(t *testing.T) {
 	Run(t, c, "zone", "delete", s.apex, "--force")
 	Run(t, c, "zone", "undelete", s.apex)
 	waitServedSerial(t, node, s.apex, 11)
-	if n := MetricValue(t, node, "eider_dnssec_validation_signatures_total") - signatures; n > 10 {
-		t.Errorf("%d signatures of a valid version were verified again", n)
-	}
+	n := MetricValue(t, node, "eider_dnssec_validation_signatures_total") - signatures
+	assert.LessOrEqual(t, n, 10, "%d signatures of a valid version were verified again", n)
 
 	Run(t, c, "zone", "delete", s.apex, "--force")
 	parent.setDS(newSigningKey(s.apex, 257))
@@ -50,9 +49,8 @@ func TestEnforceValidatesRestoredVersions(t *testing.T) {
 	require.NoError(t, node.Start())
 	Run(t, c, "cluster", "wait", "--all")
 	requireValidationFailure(t, c, "zone", "undelete", s.apex)
-	if serial := ServedSerial(node, s.apex); serial != 0 {
-		t.Errorf("serial %d is served, although the parent zone has another DS", serial)
-	}
+	serial := ServedSerial(node, s.apex)
+	assert.Zero(t, serial, "serial %d is served, although the parent zone has another DS", serial)
 	Run(t, c, "zone", "create", s.apex, "notify=off")
 	Run(t, c, "zone", "rollback", s.apex, "11")
 }
@@ -72,9 +70,7 @@ func TestEnforceValidatesChangesWithSettings(t *testing.T) {
 		results, err := node.Propose(t.Context(),
 			[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: setting, Data: value}, edit}}})
 		require.NoError(t, err)
-		if !strings.Contains(results[0].Reason, "failed DNSSEC validation") {
-			t.Errorf("an edit with setting %d: %+v", setting, results[0])
-		}
+		assert.Contains(t, results[0].Reason, "failed DNSSEC validation", "an edit with setting %d: %+v", setting, results[0])
 	}
 	requireRefusal(record.ZoneSecondary)
 	Run(t, c, "zone", "set", s.apex, "primaries=", "dnssec-validation=off")

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -114,9 +115,7 @@ func runSigner(t *testing.T, dir, format string, args ...any) string {
 	RequireProgram(t, strings.Fields(format)[0], "Debian: bind9-utils, ldnsutils or pdns-server")
 	line := fmt.Sprintf(format, args...)
 	out, err := RunProgram(t, nil, "", "sh", "-c", `cd "$0" && `+line, dir)
-	if err != nil {
-		t.Fatalf("%s failed: %v\n%s", line, err, out)
-	}
+	require.NoError(t, err, "%s failed: %v\n%s", line, err, out)
 	return strings.TrimSpace(out)
 }
 
@@ -167,9 +166,9 @@ func TestValidZonesOfOtherSigners(t *testing.T) {
 					check = append(check, "--from-primary", primary)
 				}
 
-				require.NoError(t, eidertest.Until(z.apex+" is served or refused", func() bool {
+				testenv.Until(t, z.apex+" is served or refused", func() bool {
 					return len(c.Nodes[0].Data(z.apex, dns.TypeDNSKEY)) > 0 || strings.Contains(c.Nodes[0].Log(), "zone="+z.apex+" serial")
-				}))
+				})
 				out, err := c.Run(check...)
 				assert.NoError(t, err, "checking %s failed: %s", z.apex, out)
 			}
@@ -217,10 +216,10 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 			keyFile := WriteFile(t, filepath.Join(c.Dir, "out.key"), "out:"+UpdateSecret+"\n")
 
 			for _, z := range zones {
-				require.NoError(t, eidertest.Until("the primary has signed "+z, func() bool {
+				testenv.Until(t, "the primary has signed "+z, func() bool {
 					_, err := c.Run("dnssec", "check", z, "--from-primary", primary.Addr, "--key-file", keyFile)
 					return err == nil
-				}))
+				})
 
 				Run(t, c, "dnssec", "check", z, "--from-primary", primary.Addr, "--key", "out")
 				Run(t, c, "zone", "create", z, "primaries="+primary.Addr+"%out", "dnssec-validation=enforce", "notify=off")
@@ -241,13 +240,13 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 				}
 
 				for _, z := range zones {
-					require.NoError(t, eidertest.Until(z+" is up to date", func() bool {
+					testenv.Until(t, z+" is up to date", func() bool {
 						_, serial := primary.Transfer(z)
 						return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 							require.NotContains(t, n.Log(), "failed DNSSEC validation", "false alarm after %q", line)
 							return ServedSerial(n, z+".") == serial
 						})
-					}))
+					})
 				}
 			}
 		})
@@ -421,10 +420,10 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 		Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
 	})
 
-	require.NoError(t, eidertest.Until("the secondary has the zone", func() bool {
+	testenv.Until(t, "the secondary has the zone", func() bool {
 		_, serial := TransferOf(secondary.Addr, "de.test", "")
 		return serial == 10
-	}))
+	})
 
 	// The primary publishes the broken version.
 	writeZone(11, zsks)

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -48,23 +48,21 @@ func startValidatingSecondary(
 func (s *versionServer) waitRefreshes(t *testing.T, apex string) {
 	t.Helper()
 	before := s.count(apex, dns.TypeSOA)
-	require.NoError(t, eidertest.Until("two refreshes", func() bool { return s.count(apex, dns.TypeSOA) >= before+2 }))
+	testenv.Until(t, "two refreshes", func() bool { return s.count(apex, dns.TypeSOA) >= before+2 })
 }
 
 // waitValidationZones waits for a value of the leader's metric.
 func waitValidationZones(t *testing.T, c *eidertest.Cluster, state string, want int) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprintf("%d zones are %s", want, state), func() bool {
+	testenv.Until(t, fmt.Sprintf("%d zones are %s", want, state), func() bool {
 		return MetricValue(t, c.Nodes[LeaderIndex(t, c)], `eider_dnssec_validation_zones{state="`+state+`"}`) == want
-	}))
+	})
 }
 
 func requireTexts(t *testing.T, out string, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
-		if !strings.Contains(out, text) {
-			t.Errorf("missing %q in:\n%s", text, out)
-		}
+		assert.Contains(t, out, text, "missing %q in:\n%s", text, out)
 	}
 }
 
@@ -80,17 +78,16 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	CheckShownOutput(t, "refused version", status)
 	requireTexts(t, status, "serial 11 of signed.test. failed DNSSEC validation: spoiled.signed.test. A has an invalid signature",
 		"serial 10 is still served, and its signatures are valid until "+s.expiration.UTC().Format(time.RFC3339))
-	if left := MetricValue(t, leader, "eider_dnssec_validation_expiry_seconds"); left < 19*86400 || left > 20*86400 {
-		t.Errorf("the signatures expire in %d s, want 20 days", left)
-	}
+	left := MetricValue(t, leader, "eider_dnssec_validation_expiry_seconds")
+	assert.GreaterOrEqual(t, left, 19*86400)
+	assert.LessOrEqual(t, left, 20*86400)
 
 	transfers := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR)
 	leader.Kill()
 	waitValidationZones(t, c, "refused", 1)
 	primary.waitRefreshes(t, s.apex)
-	if n := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR) - transfers; n > 0 {
-		t.Errorf("the refused serial was transferred %d more times", n)
-	}
+	n := primary.count(s.apex, dns.TypeAXFR, dns.TypeIXFR) - transfers
+	assert.Zero(t, n, "the refused serial was transferred %d more times", n)
 	require.NoError(t, leader.Start())
 	for _, n := range c.Nodes {
 		waitServedSerial(t, n, s.apex, 10)
@@ -100,9 +97,8 @@ func TestRefusedVersionIsRememberedAndReported(t *testing.T) {
 	waitServedSerial(t, leader, s.apex, 12)
 	waitValidationZones(t, c, "refused", 0)
 	history := Run(t, c, "zone", "history", s.apex, "--json")
-	if regexp.MustCompile(`"(serial|to)": ?11\b`).MatchString(history) || !regexp.MustCompile(`"(serial|to)": ?12\b`).MatchString(history) {
-		t.Errorf("the broken step of the IXFR was committed:\n%s", history)
-	}
+	assert.NotRegexp(t, `"(serial|to)": ?11\b`, history, "the broken step of the IXFR was committed")
+	assert.Regexp(t, `"(serial|to)": ?12\b`, history, "the broken step of the IXFR was committed")
 }
 
 // The broken versions of two primaries are transferred once each.
@@ -123,15 +119,14 @@ func TestRefusedVersionsOfSeveralPrimaries(t *testing.T) {
 	}
 	for _, p := range primaries {
 		p.waitRefreshes(t, s.apex)
-		if n := p.count(s.apex, dns.TypeIXFR); n != 1 {
-			t.Errorf("%d transfers of a broken version", n)
-		}
+		n := p.count(s.apex, dns.TypeIXFR)
+		assert.Equal(t, 1, n, "%d transfers of a broken version", n)
 	}
 	primaries[1].publish(s.sign(10)) // it withdraws its version
-	require.NoError(t, eidertest.Until("the remaining version is reported", func() bool {
+	testenv.Until(t, "the remaining version is reported", func() bool {
 		status, _ := c.Run("cluster", "status", "-c", c.Config)
 		return strings.Contains(status, "serial 11 of signed.test. failed")
-	}))
+	})
 }
 
 // With log, a broken version is served and reported. A change of the policy takes effect without a
@@ -156,9 +151,8 @@ func TestValidationPolicyChanges(t *testing.T) {
 	primary.publish(s.sign(13))
 	waitValidationZones(t, c, "invalid", 0)
 	out, err := c.Run("zone", "set", s.apex, "dnssec-validation=on", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "valid values: off, log, enforce") {
-		t.Errorf("invalid policy: %v\n%s", err, out)
-	}
+	require.Error(t, err, "invalid policy")
+	assert.Contains(t, out, "valid values: off, log, enforce", "invalid policy")
 }
 
 // Within an hour of the expiration, only on-expiry=accept gives up the last valid version.
@@ -179,9 +173,8 @@ func TestPolicyForExpiringSignatures(t *testing.T) {
 	primary.publish(s.brokenVersion(14))
 	waitRefused(t, c, s.apex, 14)
 	waitValidationZones(t, c, "refused", 1)
-	if left := MetricValue(t, c.Nodes[0], "eider_dnssec_validation_expiry_seconds"); left > 3000 {
-		t.Errorf("the signatures expire in %d s, want at most 50 minutes", left)
-	}
+	left := MetricValue(t, c.Nodes[0], "eider_dnssec_validation_expiry_seconds")
+	assert.LessOrEqual(t, left, 3000, "the signatures expire in %d s, want at most 50 minutes", left)
 	Run(t, c, "zone", "set", s.apex, "dnssec-validation=enforce,on-expiry=accept")
 	waitServedSerial(t, c.Nodes[0], s.apex, 14)
 	waitValidationZones(t, c, "invalid", 1)
@@ -238,9 +231,9 @@ func TestValidationIsIncremental(t *testing.T) {
 				primary.publish(v)
 			}
 			waitServedSerial(t, c.Nodes[0], s.apex, v.serial)
-			if n := MetricValue(t, c.Nodes[0], "eider_dnssec_validation_signatures_total") - before; n < 4 || n > 20 {
-				t.Errorf("NSEC3 %t, %s: %d signatures were verified", nsec3, source, n)
-			}
+			n := MetricValue(t, c.Nodes[0], "eider_dnssec_validation_signatures_total") - before
+			assert.GreaterOrEqual(t, n, 4, "NSEC3 %t, %s", nsec3, source)
+			assert.LessOrEqual(t, n, 20, "NSEC3 %t, %s", nsec3, source)
 		}
 	}
 }
@@ -270,9 +263,7 @@ func TestLargeIXFRStepIsIncremental(t *testing.T) {
 	require.NoError(t, stopped.Start())
 	for _, n := range c.Nodes {
 		waitServedSerial(t, n, s.apex, 13)
-		if strings.Contains(n.Log(), "incremental transfer failed") {
-			t.Errorf("node %s transferred the whole zone", n.ID)
-		}
+		assert.NotContains(t, n.Log(), "incremental transfer failed", "node %s transferred the whole zone", n.ID)
 	}
 }
 
@@ -285,14 +276,11 @@ func TestLargeIXFRWithBrokenSteps(t *testing.T) {
 	second := largeRecords("b", 2<<20)
 	primary.publish(s.sign(11, first...), s.sign(12, slices.Concat(first, second)...))
 	waitServedSerial(t, c.Nodes[0], s.apex, 12)
-	if n := primary.count(s.apex, dns.TypeAXFR); n != 1 {
-		t.Errorf("%d whole transfers, want only the first", n)
-	}
+	n := primary.count(s.apex, dns.TypeAXFR)
+	assert.Equal(t, 1, n, "%d whole transfers, want only the first", n)
 	primary.publish(s.brokenVersion(13, first...), s.sign(14))
 	waitServedSerial(t, c.Nodes[0], s.apex, 14)
-	if !Logs(c.Nodes[0], "serial 13 in between is invalid") {
-		t.Error("the broken step did not cause a whole transfer")
-	}
+	assert.True(t, Logs(c.Nodes[0], "serial 13 in between is invalid"), "the broken step did not cause a whole transfer")
 }
 
 // With enforce, nothing changes a signed primary zone except a valid new version.
@@ -343,9 +331,8 @@ func TestLongValidationNeedsFeatureLevel(t *testing.T) {
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[0].ID)
 	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[0].ID)
-	if err == nil || !strings.Contains(out, "feature level 6") {
-		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "feature level 6")
 	Run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[0].ID)
 }
 
@@ -371,7 +358,7 @@ func TestLoadOutlastsSlowValidation(t *testing.T) {
 			}
 		}
 
-		t.Error("the load did not report that it waits")
+		assert.Fail(t, "the load did not report that it waits")
 	})
 
 	require.NoError(t, load.Wait())
@@ -421,17 +408,15 @@ func TestUnverifiedSignaturesAreReported(t *testing.T) {
 		status, _ := c.Run("cluster", "status", "-c", c.Config)
 		return strings.Contains(status, "DNSSEC validation cannot detect wrong signatures in signed.test.")
 	}
-	require.NoError(t, eidertest.Until("the GOST key is reported", isReported))
-	if valid := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`); valid > 0 {
-		t.Error("the version counts as valid")
-	}
+	testenv.Until(t, "the GOST key is reported", isReported)
+	valid := MetricValue(t, c.Nodes[0], `eider_dnssec_validations_total{outcome="valid"}`)
+	assert.Zero(t, valid, "the version counts as valid")
 	for _, source := range [][]string{{"-c", c.Config}, {"--from-primary", primary.addr}} {
 		out, err := c.Run(append([]string{"dnssec", "check", s.apex}, source...)...)
-		if err == nil || !strings.Contains(out, "its signatures cannot be verified") {
-			t.Errorf("dnssec check %v: %v\n%s", source, err, out)
-		}
+		require.Error(t, err, "dnssec check %v", source)
+		assert.Contains(t, out, "its signatures cannot be verified", "dnssec check %v", source)
 	}
 	primary.publish(s.sign(11))
-	require.NoError(t, eidertest.Until("the report ends", func() bool { return !isReported() }))
+	testenv.Until(t, "the report ends", func() bool { return !isReported() })
 	requireTexts(t, Run(t, c, "zone", "show", s.apex), "* dnssec-validation enforce\n", "* notify            off\n")
 }

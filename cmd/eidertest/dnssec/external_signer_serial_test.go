@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -27,15 +28,14 @@ func TestSignedFileNeedsLaterSerial(t *testing.T) {
 		s.expiration = s.expiration.Add(time.Hour)
 		for _, stale := range []uint32{serial, serial - 1} {
 			WriteFile(t, file, s.sign(stale, intactLines...).text())
-			if out, err := c.Run(args...); err == nil || !strings.Contains(out, "with a later serial") {
-				t.Fatalf("%s of serial %d: %v\n%s", command[0], stale, err, out)
-			}
+			out, err := c.Run(args...)
+			require.Error(t, err)
+			require.Contains(t, out, "with a later serial")
 		}
 		serial++
 		WriteFile(t, file, s.sign(serial, intactLines...).text())
-		if out, err := c.Run(args...); err != nil {
-			t.Fatalf("%s of a later serial: %v\n%s", command[0], err, out)
-		}
+		out, err := c.Run(args...)
+		require.NoError(t, err, out)
 		waitServedSerial(t, c.Nodes[0], s.apex, serial)
 	}
 }
@@ -84,9 +84,9 @@ func TestServedDigestIsChecked(t *testing.T) {
 	s := newExternalSigner("signed.test.")
 	version := s.sign(10, "@ ZONEMD 10 1 1 "+strings.Repeat("00", 48))
 	RunEider(t, c, "zone", "load", "--lenient", WriteFile(t, filepath.Join(c.Dir, "signed.test.zone"), version.text()))
-	if out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config); err == nil || !strings.Contains(out, "does not match its ZONEMD") {
-		t.Errorf("dnssec check returned %v, want \"does not match its ZONEMD\":\n%s", err, out)
-	}
+	out, err := c.Run("dnssec", "check", s.apex, "-c", c.Config)
+	require.Error(t, err, out)
+	assert.Contains(t, out, "does not match its ZONEMD")
 }
 
 // reverse=auto and the signatures of another server exclude each other, in either order.
@@ -98,9 +98,7 @@ func TestReverseAutoExcludesExternalSigner(t *testing.T) {
 	file := WriteFile(t, filepath.Join(c.Dir, AutoZone+".zone"), s.sign(10).text())
 	wantRefusal := func(args ...string) {
 		t.Helper()
-		if out, err := c.Run(append(args, "-c", c.Config)...); err == nil || !strings.Contains(out, "another server signs") {
-			t.Errorf("%v returned %v, want \"another server signs\":\n%s", args, err, out)
-		}
+		MustFail(t, c, "another server signs", append(args, "-c", c.Config)...)
 	}
 	RunEider(t, c, "zone", "create", AutoZone, "reverse=auto")
 	wantRefusal("zone", "load", file)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -36,14 +37,14 @@ func TestLongRolloverWithLeadersOfTwoReleases(t *testing.T) {
 	turn := 0
 	var lastSOA []string
 	alternateUntil := func(what string, isDone func() bool) {
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			if soa := upgraded.Data("roll.test.", dns.TypeSOA); !slices.Equal(soa, lastSOA) {
 				lastSOA = soa
 				turn++
 				_, _ = c.Run("cluster", "transfer-leader", c.Nodes[turn%2].ID, "-c", c.Config)
 			}
 			return isDone()
-		}))
+		})
 	}
 
 	// The rollover starts before any DS is requested.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,12 +29,11 @@ func TestSyncWarnsOfLostKeysBeforeConfirmation(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		terminal.Close()
 		before, _, asked := strings.Cut(string(out), "Apply this plan?")
-		if !asked || !strings.Contains(before, "has no DNSKEY records now") {
-			t.Errorf("answer %s: no warning precedes the question: %s", answer, out)
-		}
+		require.True(t, asked, "answer %s", answer)
+		assert.Contains(t, before, "has no DNSKEY records now", "answer %s", answer)
 		applied := !strings.Contains(Run(t, c, "zone", "dump", zone), "DNSKEY")
-		if want := answer == "y"; applied != want || (err == nil) != want {
-			t.Errorf("answer %s: applied is %t: %v\n%s", answer, applied, err, out)
-		}
+		want := answer == "y"
+		assert.Equal(t, want, applied, "answer %s", answer)
+		assert.Equal(t, want, err == nil, "answer %s", answer)
 	}
 }

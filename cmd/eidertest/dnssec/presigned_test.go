@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -63,8 +64,7 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, []byte(presignedZoneText(t, step.load)), 0o600))
 		}
 		out := Run(t, c, step.args...)
-		if !strings.HasPrefix(out, "OK") || strings.Contains(out, `note="the SOA record of signed.test. with serial `) != step.wantNote {
-			t.Errorf("%s: %q; want note: %t", step.name, out, step.wantNote)
-		}
+		assert.Regexp(t, "^OK", out, step.name)
+		assert.Equal(t, step.wantNote, strings.Contains(out, `note="the SOA record of signed.test. with serial `), step.name)
 	}
 }

@@ -5,9 +5,10 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -17,12 +18,11 @@ func TestRolloverRecordsAuthor(t *testing.T) {
 	c := StartSigningCluster(t, 1, "on,ksk+zsk,propagation=1s")
 	u, err := user.Current()
 	require.NoError(t, err)
-	require.NoError(t, eidertest.Until("the zone is signed and a key rollover starts", func() bool {
+	testenv.Until(t, "the zone is signed and a key rollover starts", func() bool {
 		_, err := c.Run("dnssec", "roll", "-c", c.Config, "example.org", "--zsk")
 		return err == nil
-	}))
+	})
 	byUser := regexp.MustCompile(`by="user ` + regexp.QuoteMeta(u.Username) + `" SOA`)
-	if out := Run(t, c, "zone", "history", "example.org"); len(byUser.FindAllString(out, -1)) != 2 { // dnssec=on and the rollover
-		t.Errorf("the history does not show who started the key rollover:\n%s", out)
-	}
+	history := Run(t, c, "zone", "history", "example.org")
+	assert.Len(t, byUser.FindAllString(history, -1), 2, "want the author of dnssec=on and of the rollover:\n%s", history)
 }

@@ -3,10 +3,10 @@ package dnssec_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -24,11 +24,8 @@ func TestSignedDumpWithPoolLoadsElsewhere(t *testing.T) {
 
 	to := StartCluster(t, 1, nil)
 	Run(t, to, "zone", "delete", "zone.test", "--force")
-	if out := Run(t, to, "zone", "load", path); !strings.Contains(out, "is now unsigned") {
-		t.Errorf("there is no warning that the zone is no longer signed:\n%s", out)
-	}
+	out := Run(t, to, "zone", "load", path)
+	assert.Contains(t, out, "is now unsigned", "there is no warning that the zone is no longer signed")
 	WaitData(t, to.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.1", "192.0.2.2")
-	if out := Run(t, to, "zone", "dump", "zone.test"); !strings.Contains(out, "POOL") {
-		t.Errorf("the POOL is missing:\n%s", out)
-	}
+	assert.Contains(t, Run(t, to, "zone", "dump", "zone.test"), "POOL", "the POOL is missing")
 }

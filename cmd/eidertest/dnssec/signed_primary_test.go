@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -123,7 +124,7 @@ func TestLongSignedZoneDuringUpgrade(t *testing.T) {
 			RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
 			primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
 				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
-			require.NoError(t, eidertest.Until("the primary has signed the zone", func() bool { return primary.Signs(zone) }))
+			testenv.Until(t, "the primary has signed the zone", func() bool { return primary.Signs(zone) })
 			RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
 
 			addServer := func(name string) {

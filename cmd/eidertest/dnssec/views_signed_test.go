@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -63,7 +63,7 @@ func TestSignedViews(t *testing.T) {
 
 					isOfView := len(r.Answer) > 0 && strings.Contains(r.Answer[0].String(), "\t"+prefix)
 					if !r.AuthenticatedData || !isOfView {
-						t.Errorf("%s: query %d: want an authenticated address in %s, got\n%v", name, n, prefix, r)
+						assert.Fail(t, "want an authenticated address of the view", "%s: query %d, prefix %s:\n%v", name, n, prefix, r)
 						return
 					}
 				}
@@ -84,10 +84,10 @@ func TestSignedViews(t *testing.T) {
 
 	// A new key also signs the records of views. The check verifies every signature.
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
-	require.NoError(t, eidertest.Until("another key signs", func() bool {
+	testenv.Until(t, "another key signs", func() bool {
 		r, err := QueryValidated(c.Nodes[0].Query, "www.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
-	}))
+	})
 	assert.Regexp(t, "^OK", Run(t, c, "dnssec", "check", "zone.test"))
 
 	// Loading a zone also signs the records of an unchanged view.

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -36,7 +37,7 @@ func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *o
 		setup.Options = "dname-processing=yes\n"
 	}
 	s := m.StartForTest(t, setup)
-	require.NoError(t, eidertest.Until(m.Name+" has the zone", func() bool { return FirstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" }))
+	testenv.Until(t, m.Name+" has the zone", func() bool { return FirstAnswer(s.Addr, "sip1.example.org", dns.TypeA) != "" })
 	return s
 }
 
@@ -149,9 +150,9 @@ func TestCompareShadow(t *testing.T) {
 	cmd.Stdout = &out
 	cmd.Stderr = &out
 	require.NoError(t, eidertest.StartBound(cmd))
-	require.NoError(t, eidertest.Until("the node is connected to dnstap", func() bool {
+	testenv.Until(t, "the node is connected to dnstap", func() bool {
 		return MetricValue(t, c.Nodes[0], "eider_dnstap_connected") == 1
-	}))
+	})
 
 	for _, name := range []string{"www.example.org.", "sip1.example.org.", "nothing.example.org."} {
 		_, err := c.Nodes[0].Ask("udp", name, dns.TypeA)
@@ -159,7 +160,7 @@ func TestCompareShadow(t *testing.T) {
 	}
 
 	// `eider compare` queries the node too, so each query is logged twice. It skips the duplicates.
-	require.NoError(t, eidertest.Until("the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 }))
+	testenv.Until(t, "the queries were logged", func() bool { return MetricValue(t, c.Nodes[0], "eider_dnstap_sent_total") >= 6 })
 	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 
 	require.NoError(t, cmd.Wait(), "output: %s", &out)

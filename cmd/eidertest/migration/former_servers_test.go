@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -39,14 +41,14 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			RunEider(t, c, "zone", "create", "former.test", "--ns", "ns1.former.test=127.0.0.1",
 				"--ns", "ns3.former.test="+host, SocketOption(c.Nodes[0]))
 			const fix = "eider record remove former.test NS ns3.former.test"
-			if reply := tt.remove(t, c, fourth); !strings.Contains(reply, fix) || strings.Contains(reply, "ns1") {
-				t.Errorf("cluster %s printed: %s", tt.rule, reply)
-			}
+			reply := tt.remove(t, c, fourth)
+			assert.Contains(t, reply, fix, "cluster %s printed", tt.rule)
+			assert.NotContains(t, reply, "ns1", "cluster %s printed", tt.rule)
 			c.Nodes = c.Nodes[:3]
 			status := func() string { return RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[0])) }
-			require.NoError(t, eidertest.Until("cluster status names the zone", func() bool { return strings.Contains(status(), fix) }))
+			testenv.Until(t, "cluster status names the zone", func() bool { return strings.Contains(status(), fix) })
 			RunEider(t, c, append(strings.Fields(fix)[1:], SocketOption(c.Nodes[0]))...)
-			require.NoError(t, eidertest.Until("cluster status no longer names the zone", func() bool { return !strings.Contains(status(), fix) }))
+			testenv.Until(t, "cluster status no longer names the zone", func() bool { return !strings.Contains(status(), fix) })
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -173,9 +174,9 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 
 	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
 	if o.signed {
-		require.NoError(t, eidertest.Until("all zones are signed", func() bool {
+		testenv.Until(t, "all zones are signed", func() bool {
 			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
-		}))
+		})
 	}
 
 	out := runImport(t, c, false, append(o.flags, "--yes", conf)...)
@@ -226,9 +227,9 @@ func (o *importCase) compareAccess(t *testing.T, old, node string) {
 
 		switch {
 		case allowedNow && !allowedBefore:
-			t.Errorf("%v is allowed by Eider, but not by %s", a, o.make.Name)
+			assert.Fail(t, "Eider allows more", "%v is not allowed by %s", a, o.make.Name)
 		case allowedNow && answer != want:
-			t.Errorf("%v: Eider answers\n%s\nthe old server\n%s", a, answer, want)
+			assert.Equal(t, want, answer, "%v: the answers of the old server and of Eider", a)
 		case allowedBefore && !allowedNow:
 			allowedOnlyBefore++
 			assert.NotEmpty(t, o.stricterReason, "%v is allowed only by %s", a, o.make.Name)

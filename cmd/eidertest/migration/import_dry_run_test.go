@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -182,9 +182,9 @@ INSERT INTO records (domain_id, name, type, content, ttl)
 			for name, want := range tt.answers {
 				WaitData(t, c.Nodes[0], name, dns.TypeA, want)
 			}
-			require.NoError(t, eidertest.Until("all zones are listed", func() bool {
+			testenv.Until(t, "all zones are listed", func() bool {
 				return strings.Count(Run(t, c, "zone", "list"), "\n") >= len(tt.recordsByZone)
-			}))
+			})
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -24,9 +25,7 @@ import (
 func runImport(t *testing.T, c *eidertest.Cluster, wantError bool, args ...string) string {
 	t.Helper()
 	out, err := c.Run(append([]string{"import", "-c", c.Config}, args...)...)
-	if (err != nil) != wantError {
-		t.Fatalf("import %q: %v\n%s", args, err, out)
-	}
+	require.Equal(t, wantError, err != nil, "import %q: %v\n%s", args, err, out)
 	return out
 }
 
@@ -155,9 +154,9 @@ func TestImportResumesAfterCrash(t *testing.T) {
 		result <- out
 	}()
 
-	require.NoError(t, eidertest.Until("some zones are imported or the import has exited", func() bool {
+	testenv.Until(t, "some zones are imported or the import has exited", func() bool {
 		return len(result) > 0 || len(c.Nodes[0].Data("z100.test", dns.TypeSOA)) == 1
-	}))
+	})
 
 	c.Nodes[0].Kill()
 	out := <-result
@@ -207,11 +206,11 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 			host, port))
 
 	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
-	require.NoError(t, eidertest.Until("the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") }))
-	require.NoError(t, eidertest.Until("the old server has saved the signed zone", func() bool {
+	testenv.Until(t, "the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") })
+	testenv.Until(t, "the old server has saved the signed zone", func() bool {
 		_, err := os.Stat(dir + "/z.signed")
 		return err == nil
-	}))
+	})
 
 	oldSerial := requireSerialAt(t, old.Addr, "pulled.test") // BIND may still be signing, in several steps
 	// The transfer comes before the import of the keys, as it does for most of many zones.
@@ -225,9 +224,9 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 
 	WantTexts(t, Run(t, c, "import", "--socket", socket, "--yes", conf), "pulled.test. secondary primaries="+host+"@"+port,
 		"signed with 1 existing key", " 1 zone with ")
-	require.NoError(t, eidertest.Until("the zone is transferred and signed", func() bool {
+	testenv.Until(t, "the zone is transferred and signed", func() bool {
 		return servesDenialOfExistence(c.Nodes[0].Query, "pulled.test")
-	}))
+	})
 	WaitData(t, c.Nodes[0], "www.pulled.test", dns.TypeA, "10.0.0.7")
 	WantTexts(t, Run(t, c, "dnssec", "check", "pulled.test"), "OK zone=pulled.test.")
 
@@ -248,7 +247,7 @@ func requireSerialAt(t *testing.T, server, zone string) uint32 {
 			return soa.Serial
 		}
 	}
-	t.Fatalf("%s has no SOA of %s: %v", server, zone, r)
+	require.FailNow(t, "no SOA record", "%s at %s: %v", zone, server, r)
 	return 0
 }
 

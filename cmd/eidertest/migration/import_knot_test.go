@@ -4,9 +4,8 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -271,16 +270,16 @@ zone:
 		after: func(t *testing.T, _, port string) {
 			for _, zone := range []string{"changed.kept.test", "signed.kept.test"} {
 				for _, owner := range []string{"added.", "and.another."} {
-					require.NoError(t, eidertest.Until("Knot accepts an update", func() bool {
+					testenv.Until(t, "Knot accepts an update", func() bool {
 						_, err := RunProgram(t, nil, "server 127.0.0.1 "+port+"\nupdate add "+owner+zone+" 60 A 192.0.2.9\nsend\n",
 							RequireProgram(t, "nsupdate", "Debian: bind9-dnsutils"))
 						return err == nil
-					}))
+					})
 				}
 			}
-			require.NoError(t, eidertest.Until("Knot serves the member zones", func() bool {
+			testenv.Until(t, "Knot serves the member zones", func() bool {
 				return FirstAnswer("127.0.0.1:"+port, "www.grouped.kept.test", dns.TypeA) != ""
-			}))
+			})
 		},
 		zones: []importedZone{
 			{apex: "changed.kept.test"},

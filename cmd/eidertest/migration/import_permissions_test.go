@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -67,10 +68,10 @@ func probePermissions(t *testing.T, server, apex string, withRecords bool) (perm
 
 				var err error
 				allowed := false
-				require.NoError(t, eidertest.Until(server+" answers "+a.String(), func() bool {
+				testenv.Until(t, server+" answers "+a.String(), func() bool {
 					allowed, _, err = a.send(server, eidertest.Patience)
 					return err == nil
-				}))
+				})
 
 				permissions[a.String()] = allowed
 				allowedUnsigned = allowed && key == ""

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -120,9 +121,8 @@ func (k oldKey) insertSQL(t *testing.T, apex string) string {
 func runTool(t *testing.T, stdin, program string, args ...string) {
 	t.Helper()
 
-	if out, err := RunProgram(t, nil, stdin, RequireProgram(t, program, "see .ci/run"), args...); err != nil {
-		t.Fatalf("%s %v failed: %v\n%s", program, args, err, out)
-	}
+	out, err := RunProgram(t, nil, stdin, RequireProgram(t, program, "see .ci/run"), args...)
+	require.NoError(t, err, "%s %v failed: %v\n%s", program, args, err, out)
 }
 
 // startBINDWithKeys starts a BIND that signs zones according to the times in their key files.
@@ -245,14 +245,14 @@ func waitSignedWith(t *testing.T, old *others.Server, zones map[string][]oldKey)
 
 	for apex, keys := range zones {
 		published := slices.DeleteFunc(slices.Clone(keys), func(k oldKey) bool { return !k.isPublished() })
-		require.NoError(t, eidertest.Until(old.Name+" has signed "+apex, func() bool {
+		testenv.Until(t, old.Name+" has signed "+apex, func() bool {
 			for _, name := range []string{"www." + apex, "ns1." + apex} {
 				if len(querySigned(old.Addr, name, dns.TypeNSEC).signatures) == 0 {
 					return false
 				}
 			}
 			return len(publishedTags(old.Addr, apex, 0)) == len(published)
-		}))
+		})
 	}
 }
 
@@ -330,27 +330,23 @@ func TestImportInEachPhaseOfRollover(t *testing.T) {
 			}
 
 			out := Run(t, c, "import", old.Config, "--yes", "--follow", old.Addr)
-			if strings.Contains(out, "Unconfirmed") || strings.Count(out, "is only published") < 2 {
-				t.Errorf("want a confirmed plan that names the unused ZSKs:\n%s", out)
-			}
+			assert.NotContains(t, out, "Unconfirmed")
+			assert.GreaterOrEqual(t, strings.Count(out, "is only published"), 2)
 			check(c)
 
 			// BIND may still raise a serial when it has finished signing.
-			if err := eidertest.Until("all zones are promoted", func() bool {
+			err := eidertest.Until("all zones are promoted", func() bool {
 				var err error
 				out, err = c.Run("zone", "promote", "--from", old.Addr, "--old-config", old.Config, "--yes", "-c", c.Config)
 				return err == nil
-			}); err != nil {
-				t.Fatalf("%v; the last output was:\n%s", err, out)
-			}
+			})
+			require.NoError(t, err, "%v; the last output was:\n%s", err, out)
 			WantTexts(t, out, fmt.Sprintf("In %d zones, no later change", len(zones)))
 			check(c)
 
 			status := Run(t, c, "dnssec", "status")
 			WantTexts(t, status, "roll --zsk zsk-published.test", "roll --zsk zsk-retired.test", "roll --ksk ksk-double.test")
-			if strings.Contains(status, "a key is removed") {
-				t.Errorf("want all keys to stay published:\n%s", status)
-			}
+			assert.NotContains(t, status, "a key is removed", "want all keys to stay published")
 
 			// Without the server, the files lead to the same keys.
 			unconfirmed := startEmptyCluster(t)
@@ -371,7 +367,7 @@ func TestImportBelievesRunningServer(t *testing.T) {
 	zones["stale.test"] = nil // without keys, its serial does not change
 	old := startBINDWithKeys(t, zones)
 	waitSignedWith(t, old, signed)
-	require.NoError(t, eidertest.Until("BIND serves stale.test", func() bool { return FirstAnswer(old.Addr, "www.stale.test", dns.TypeA) != "" }))
+	testenv.Until(t, "BIND serves stale.test", func() bool { return FirstAnswer(old.Addr, "www.stale.test", dns.TypeA) != "" })
 	dir := filepath.Dir(old.Config)
 
 	// The import reads a copy with a past.

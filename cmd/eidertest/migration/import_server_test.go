@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -134,27 +135,27 @@ func importServer(t *testing.T, old oldServer) {
 	own, conf := old.write(t, dir, port, ports)
 	before := old.StartForTest(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
 	oldAt := before.Addr
-	require.NoError(t, eidertest.Until("the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" }))
+	testenv.Until(t, "the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" })
 
 	start := secondaryStarter(t, port, ports, old.notifyKey)
 	start(oldServerAddr)
 	if old.supportsUpdate {
-		require.NoError(t, eidertest.Until("the old server accepts an update", func() bool { // PowerDNS fails while its database is locked
+		testenv.Until(t, "the old server accepts an update", func() bool { // PowerDNS fails while its database is locked
 			err := nsupdateAt(t, oldServerAddr, port, "ddns", "update add before.dyn.z0.test 60 A 192.0.2.7")
 			if err != nil {
 				t.Log(err)
 			}
 			return err == nil
-		}))
+		})
 	}
 
 	waitSecondaries := func(what, name, want string) {
 		t.Helper()
 		for i, p := range ports {
 			at := fmt.Sprintf("127.0.0.1:%d", p)
-			require.NoError(t, eidertest.Until(fmt.Sprintf("secondary %d %s", i, what), func() bool {
+			testenv.Until(t, fmt.Sprintf("secondary %d %s", i, what), func() bool {
 				return FirstAnswer(at, name, dns.TypeA) == want
-			}))
+			})
 		}
 	}
 

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -43,9 +44,7 @@ func splitHorizonCases(t *testing.T) (all []splitHorizon) {
 	for _, path := range paths {
 		all = append(all, loadSplitHorizon(t, path))
 	}
-	if len(all) < 3 {
-		t.Fatalf("%d configs with views", len(all))
-	}
+	require.GreaterOrEqual(t, len(all), 3, "%d configs with views", len(all))
 	return all
 }
 
@@ -308,9 +307,7 @@ func (h *splitHorizon) compareResponses(t *testing.T, c *eidertest.Cluster, old 
 		list := WriteFile(t, filepath.Join(t.TempDir(), "list"),
 			h.randomQueries(rand.New(rand.NewPCG(uint64(i), 1)), queries/len(h.clients)))
 		out, err := c.Run("compare", "@"+old.Addr, "@"+c.Nodes[0].Query, list, "--from", from, "--rate", "0", "-c", c.Config)
-		if err != nil {
-			t.Errorf("from %s: %v\n%s", from, err, out)
-		}
+		assert.NoError(t, err, "from %s: %v\n%s", from, err, out)
 	}
 }
 
@@ -332,9 +329,8 @@ func TestImportGeoIPViews(t *testing.T) {
 	c := NewCluster(t, 1, nil)
 	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
-	if out := Run(t, c, "import", "--yes", conf); !strings.Contains(out, "eider view geoip FILE.mmdb") {
-		t.Errorf("the plan does not ask for a GeoIP database:\n%s", out)
-	}
+	out := Run(t, c, "import", "--yes", conf)
+	assert.Contains(t, out, "eider view geoip FILE.mmdb", "the plan does not ask for a GeoIP database")
 	Run(t, c, "view", "map", filepath.Join(h.dir, "GeoLite2-Country.mmdb"))
 	h.compareResponses(t, c, old, 6000)
 }
@@ -349,12 +345,12 @@ func TestImportSignedViews(t *testing.T) {
 	h := loadSplitHorizon(t, "testdata/viewssigned/signed.txtar")
 	conf := filepath.Join(h.dir, "named.conf")
 	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
-	require.NoError(t, eidertest.Until("BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" }))
+	testenv.Until(t, "BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" })
 
-	require.NoError(t, eidertest.Until("BIND has written its signatures", func() bool {
+	testenv.Until(t, "BIND has written its signatures", func() bool {
 		_, err := os.Stat(filepath.Join(h.dir, "outside.signed"))
 		return err == nil
-	}))
+	})
 
 	c := startNodeWithSecret(t)
 	out := Run(t, c, "import", "--yes", "--no-compare", conf)
@@ -375,10 +371,10 @@ func TestImportSignedViews(t *testing.T) {
 
 	for _, tt := range tests {
 		for from, want := range map[string]string{h.clients[0]: tt.inside, h.clients[1]: tt.outside} {
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
+			testenv.Until(t, fmt.Sprintf("%s from %s is %q", tt.name, from, want), func() bool {
 				_, data := QueryFromClient(t, node, from, tt.name, dns.TypeA)
 				return strings.Join(data, " ") == want
-			}))
+			})
 		}
 	}
 
@@ -446,9 +442,8 @@ func TestImportZoneVariants(t *testing.T) {
 		{"shop.example.org.", OutsideIP, "NOERROR", "192.0.2.81"},
 	} {
 		code, data := QueryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA)
-		if code != tt.code || strings.Join(data, " ") != tt.want {
-			t.Errorf("%s from %s: %s %q, want %s %q", tt.name, tt.from, code, data, tt.code, tt.want)
-		}
+		assert.Equal(t, tt.code, code, tt.name)
+		assert.Equal(t, tt.want, strings.Join(data, " "), tt.name)
 	}
 }
 

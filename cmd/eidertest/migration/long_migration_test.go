@@ -9,9 +9,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -66,12 +67,12 @@ func TestMigrationThatTakesWeeks(t *testing.T) {
 		"WHERE flags = 256 AND domain_id = (SELECT id FROM domains WHERE name = 'next-key.test');\n")
 
 	var health string
-	require.NoError(t, eidertest.Until("health reports the keys", func() bool {
+	testenv.Until(t, "health reports the keys", func() bool {
 		Run(t, c, "zone", "refresh", "new-key.test")
 		Run(t, c, "zone", "refresh", "next-key.test")
 		health, _ = c.Run("cluster", "health", "-c", c.Config)
 		return strings.Contains(health, "new-key.test. publishes key") && strings.Contains(health, "next-key.test. no longer publishes key")
-	}))
+	})
 	WantTexts(t, health, "primary_keys_differ", "eider zone delete new-key.test. --force")
 
 	Run(t, c, "zone", "set", "by-hand.test", "primaries=")
@@ -93,9 +94,8 @@ func TestMigrationThatTakesWeeks(t *testing.T) {
 	old.Stop()
 	out := promote()
 	advice := regexp.MustCompile(`printf .*`).FindString(out)
-	if advice == "" || strings.Contains(out, "repeat the command") {
-		t.Fatalf("want a command that promotes the zones without the old server:\n%s", out)
-	}
+	require.NotEmpty(t, advice)
+	require.NotContains(t, out, "repeat the command")
 	RunShell(t, c, advice)
 	for _, apex := range []string{"late.test", "new-key.test", "next-key.test"} {
 		Run(t, c, "record", "add", "here."+apex, "A", "192.0.2.9")
@@ -142,9 +142,8 @@ func TestImportOmitsRetiredKeyOfUnsupportedAlgorithm(t *testing.T) {
 
 	for signer, publisher := range map[string]string{old.Addr: c.Nodes[0].Query, c.Nodes[0].Query: old.Addr} {
 		keys := querySigned(publisher, apex, dns.TypeDNSKEY)
-		if len(querySigned(signer, "www."+apex, dns.TypeA).validSigners(keys)) == 0 {
-			t.Errorf("want the signatures of %s to validate with the keys of %s", signer, publisher)
-		}
+		assert.NotEmpty(t, querySigned(signer, "www."+apex, dns.TypeA).validSigners(keys),
+			"want the signatures of %s to validate with the keys of %s", signer, publisher)
 	}
 }
 
@@ -180,7 +179,7 @@ func TestImportNamesOnlineSigning(t *testing.T) {
 	old := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{
 		{Apex: "online.test", File: WriteFile(t, dir+"/zone", oldZone(1)), More: "    module: mod-onlinesign\n"},
 	}})
-	require.NoError(t, eidertest.Until("Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 }))
+	testenv.Until(t, "Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 })
 
 	c := startEmptyCluster(t)
 	WantTexts(t, Run(t, c, "import", old.Config, "--yes"), "`zone promote` will refuse", "online.test.: mod-onlinesign")
@@ -227,12 +226,9 @@ func TestImportLeavesNoZoneUnsigned(t *testing.T) {
 	out, _ := c.Run("import", config("refused.test", "in-use.test"), "--yes", "--no-compare", "--retry-for", "1s", "--socket", socket)
 	WantTexts(t, out, "refused.test.: deleted again, since it cannot be signed", "in-use.test.: imported, but not signed yet")
 	WaitData(t, node, "here.in-use.test.", dns.TypeA, "192.0.2.9")
-	if zones := Run(t, c, "zone", "list"); strings.Contains(zones, "refused.test") {
-		t.Errorf("want no zone refused.test:\n%s", zones)
-	}
-	if got := Run(t, c, "zone", "dump", "test"); got != parent {
-		t.Errorf("the parent zone is now\n%s\nwant\n%s", got, parent)
-	}
+	assert.NotContains(t, Run(t, c, "zone", "list"), "refused.test", "want no zone refused.test")
+	got := Run(t, c, "zone", "dump", "test")
+	assert.Equal(t, parent, got, "the parent zone is now\n%s\nwant\n%s", got, parent)
 
 	// This leaves the same state as an import that is killed before the keys.
 	Run(t, c, "import", config("interrupted.test", "changed.test"), "--yes", "--no-compare", "--unsigned")
@@ -241,8 +237,7 @@ func TestImportLeavesNoZoneUnsigned(t *testing.T) {
 	WantTexts(t, Run(t, c, "import", config("refused.test", "interrupted.test", "changed.test"), "--yes", "--no-compare"),
 		"Existing zones to sign: 1", "changed.test.: the old server signs it, but the cluster does not")
 	for apex, want := range map[string]int{"refused.test": 1, "interrupted.test": 1, "changed.test": 0} {
-		if got := publishedTags(node.Query, apex, 0); len(got) != want {
-			t.Errorf("%s has the keys %v, want %d", apex, got, want)
-		}
+		got := publishedTags(node.Query, apex, 0)
+		assert.Len(t, got, want, "%s has the keys %v, want %d", apex, got, want)
 	}
 }

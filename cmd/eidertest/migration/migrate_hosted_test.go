@@ -4,10 +4,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,17 +28,13 @@ func TestManualHostedDNS(t *testing.T) {
 		"eider zone dump example.com\neider zone dump example.net\n"
 	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
 		"", "sh", "-euc", script)
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "the commands of the manual failed: %v\n%s", err, out)
 	CheckShownOutput(t, "hosted DNS", out)
 	for _, want := range []string{
 		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,
 		`ALIAS\s+\*\.example\.net\.`,
 	} {
-		if !regexp.MustCompile(want).MatchString(out) {
-			t.Errorf("no %q in:\n%s", want, out)
-		}
+		assert.Regexp(t, want, out, "no %q in:\n%s", want, out)
 	}
 	WaitData(t, c.Nodes[0], "example.net.", dns.TypeA, "192.0.2.80", "192.0.2.81")
 	WaitData(t, c.Nodes[0], "other.example.net.", dns.TypeA, "192.0.2.42")

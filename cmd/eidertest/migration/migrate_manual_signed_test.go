@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -52,7 +53,7 @@ func TestManualMigrationOfSignedZone(t *testing.T) {
 		for _, addr := range []string{m.old.Addr, node.Query} {
 			servers.setServers(addr)
 			before := servers.answeredBy(addr)
-			require.NoError(t, eidertest.Until("the resolver queries "+addr, func() bool { return servers.answeredBy(addr) > before+8 }))
+			testenv.Until(t, "the resolver queries "+addr, func() bool { return servers.answeredBy(addr) > before+8 })
 		}
 
 		WaitData(t, node, "example.org.", dns.TypeCDS, strings.SplitN(key.ToDS(dns.SHA256).String(), "\tDS\t", 2)[1])
@@ -95,16 +96,14 @@ func TestPrimaryWithOtherKeysIsRefused(t *testing.T) {
 	m.run("eider zone set example.org notify=off dnssec=on\neider zone set example.org primaries=192.0.2.1")
 	const advice = "eider zone delete example.org. --force"
 	var health string
-	require.NoError(t, eidertest.Until("the transfer fails", func() bool {
+	testenv.Until(t, "the transfer fails", func() bool {
 		health, _ = c.Run("cluster", "health", "-c", c.Config)
 		return strings.Contains(health, "transfer_failed")
-	}))
-	if !strings.Contains(health, advice) || strings.Contains(health, "dnssec=off") {
-		t.Fatalf("want the advice %q:\n%s", advice, health)
-	}
-	if out := m.run(advice+"\n", ManualBlock(t, "import:")); !strings.Contains(out, " queries, 0 differences") {
-		t.Errorf("after the advice:\n%s", out)
-	}
+	})
+	require.Contains(t, health, advice)
+	require.NotContains(t, health, "dnssec=off")
+	out := m.run(advice+"\n", ManualBlock(t, "import:"))
+	assert.Contains(t, out, " queries, 0 differences", "after the advice")
 	VerifyZone(t, c, "after the import")
 }
 
@@ -119,13 +118,13 @@ func startSigningBIND(t *testing.T, dir string) *others.Server {
 // waitSignedByBIND waits until the signing state has the flag for completion, and the zone is on disk.
 func waitSignedByBIND(t *testing.T, bind *others.Server, dir string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("BIND has signed the zone", func() bool {
+	testenv.Until(t, "BIND has signed the zone", func() bool {
 		if _, err := os.Stat(filepath.Join(dir, "db.example.org.signed")); err != nil {
 			return false
 		}
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion("example.org.", uint16(record.TypeBINDSigning)), bind.Addr)
 		return err == nil && slices.ContainsFunc(r.Answer, func(rr dns.RR) bool { return strings.HasSuffix(rr.String(), "0001") })
-	}))
+	})
 }
 
 // updateBIND adds records on the old server, and waits until the cluster serves the first one, an address.
@@ -139,8 +138,8 @@ func (m *manualMigration) updateBIND(lines ...string) {
 	}
 	_, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, m.old.Addr)
 	require.NoError(m.t, err)
-	require.NoError(m.t, eidertest.Until("the cluster has "+lines[0], func() bool {
+	testenv.Until(m.t, "the cluster has "+lines[0], func() bool {
 		Run(m.t, m.cluster, "zone", "refresh", "example.org")
 		return FirstAnswer(m.cluster.Nodes[0].Query, update.Ns[0].Header().Name, dns.TypeA) != ""
-	}))
+	})
 }

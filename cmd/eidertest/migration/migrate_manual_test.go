@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -33,9 +35,8 @@ func TestManualMigration(t *testing.T) {
 	move := blocks[:len(blocks)-1]
 	goBack := blocks[len(blocks)-1]
 	out := m.run(move...)
-	if n := strings.Count(out, " queries, 0 differences"); n != 2 {
-		t.Errorf("%d comparisons without differences, want 2:\n%s", n, out)
-	}
+	n := strings.Count(out, " queries, 0 differences")
+	assert.Equal(t, 2, n, "%d comparisons without differences, want 2:\n%s", n, out)
 	CheckShownOutput(t, "moving", out)
 
 	m.makeBINDSecondary()
@@ -55,9 +56,8 @@ func TestManualImportedViews(t *testing.T) {
 	m.old = others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: filepath.Join(h.dir, "named.conf")})
 	m.run(ManualBlock(t, "import:"))
 	out := m.run(strings.NewReplacer("office", "inner", "10.0.0.5", h.clients[0]).Replace(ManualBlock(t, "imported views:")))
-	if !strings.Contains(out, "127.40.0.0/16") || !strings.Contains(out, " queries, 0 differences") {
-		t.Errorf("want the clients of the view, and no differences:\n%s", out)
-	}
+	assert.Contains(t, out, "127.40.0.0/16")
+	assert.Contains(t, out, " queries, 0 differences")
 }
 
 // manualMigration is a shell on the host of the old server, with a context for the cluster.
@@ -113,9 +113,7 @@ func (m *manualMigration) runScript(script string) string {
 	m.t.Helper()
 	env := []string{"PATH=" + m.dir + ":" + os.Getenv("PATH"), "EIDER_CONTEXTS_FILE=" + filepath.Join(m.dir, "contexts.json")}
 	out, err := RunProgram(m.t, env, "", "sh", "-euxc", "cd "+m.dir+"\n"+script)
-	if err != nil {
-		m.t.Fatalf("the script failed: %v\n%s", err, out)
-	}
+	require.NoError(m.t, err, "the script failed: %v\n%s", err, out)
 	return out
 }
 
@@ -140,9 +138,9 @@ func (m *manualMigration) restartBIND(zoneStatement string) {
 	m.old = others.BIND.StartForTest(m.t, others.Setup{
 		Dir: m.dir, Options: "notify no;\n", Config: zoneStatement, Keys: []others.Key{{Name: "xfr-key", Secret: UpdateSecret}},
 	})
-	require.NoError(m.t, eidertest.Until("BIND has the new record", func() bool {
+	testenv.Until(m.t, "BIND has the new record", func() bool {
 		return FirstAnswer(m.old.Addr, "moved.example.org", dns.TypeA) != ""
-	}))
+	})
 }
 
 // pcapOfQueries returns a pcap file with queries for the given names.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -36,7 +36,7 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 			More: "dnssec-policy old; inline-signing yes; ",
 		}},
 	})
-	require.NoError(t, eidertest.Until("the old server has signed the zone", func() bool { return len(exampleDNSKEYs(old.Addr)) == 2 }))
+	testenv.Until(t, "the old server has signed the zone", func() bool { return len(exampleDNSKEYs(old.Addr)) == 2 })
 	before := exampleDNSKEYs(old.Addr)
 	anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
 	f := startDNSBalancer(t, old.Addr)
@@ -45,7 +45,7 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 		stops = append(stops, MonitorValidation(t,
 			StartResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr})))
 		baseline := f.answeredBy(old.Addr)
-		require.NoError(t, eidertest.Until("the resolver sends queries", func() bool { return f.answeredBy(old.Addr) > baseline+40 }))
+		testenv.Until(t, "the resolver sends queries", func() bool { return f.answeredBy(old.Addr) > baseline+40 })
 	}
 
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -62,28 +62,26 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 		Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}},
 	})
 	Run(t, c, "zone", "set", "example.org", "notify="+strings.Replace(secondary.Addr, ":", "@", 1))
-	require.NoError(t, eidertest.Until("the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil }))
+	testenv.Until(t, "the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil })
 	all := append([]string{secondary.Addr}, servers...)
 	f.setServers(append([]string{old.Addr}, all...)...)
-	require.NoError(t, eidertest.Until("all servers receive queries", func() bool {
+	testenv.Until(t, "all servers receive queries", func() bool {
 		return f.answeredBy(secondary.Addr) > 20 && f.answeredBy(old.Addr) > 20
-	}))
+	})
 	f.setServers(all...)
 	migrated := time.Now()
 	old.Stop()
 	Run(t, c, "dnssec", "roll", "--zsk", "example.org")
 
 	oldTag := SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).KeyTag
-	require.NoError(t, eidertest.Until("another key signs", func() bool {
+	testenv.Until(t, "another key signs", func() bool {
 		return SignatureOver(t, c.Nodes[0], "www.example.org.", dns.TypeA).KeyTag != oldTag
-	}))
-	if waited := time.Since(migrated); waited < oldKeyTTL {
-		t.Errorf("the new key signs after %v, but resolvers may cache a DNSKEY RRset without it for %v", waited, oldKeyTTL)
-	}
-	require.NoError(t, eidertest.Until("the old key is gone", func() bool {
+	})
+	assert.GreaterOrEqual(t, time.Since(migrated), oldKeyTTL, "the new key signs while resolvers may cache a DNSKEY RRset without it")
+	testenv.Until(t, "the old key is gone", func() bool {
 		return len(exampleDNSKEYs(c.Nodes[0].Query)) == 2 && len(exampleDNSKEYs(secondary.Addr)) == 2 &&
 			!keyTagSet(exampleDNSKEYs(secondary.Addr))[oldTag]
-	}))
+	})
 	for _, stop := range stops {
 		t.Logf("%d responses validated", stop())
 	}

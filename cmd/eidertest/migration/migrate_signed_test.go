@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -139,7 +140,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 			}
 
 			old := server.make.StartForTest(t, setup)
-			require.NoError(t, eidertest.Until("the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil }))
+			testenv.Until(t, "the old server has signed the zone", func() bool { return exampleDNSKEYs(old.Addr) != nil })
 			before := exampleDNSKEYs(old.Addr)
 			anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
 
@@ -156,8 +157,8 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 
 			VerifyZone(t, c, "moved")
 			balancer.setServers(old.Addr, c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
-			require.NoError(t, eidertest.Until("old and new servers receive queries",
-				func() bool { return balancer.answeredBy(c.Nodes[2].Query) > 20 }))
+			testenv.Until(t, "old and new servers receive queries",
+				func() bool { return balancer.answeredBy(c.Nodes[2].Query) > 20 })
 
 			balancer.setServers(c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
 			old.Stop()
@@ -168,8 +169,8 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 
 			VerifyZone(t, c, "moved and changed")
 			baseline := balancer.answeredBy(c.Nodes[0].Query)
-			require.NoError(t, eidertest.Until("more queries reach the cluster",
-				func() bool { return balancer.answeredBy(c.Nodes[0].Query) > baseline+20 }))
+			testenv.Until(t, "more queries reach the cluster",
+				func() bool { return balancer.answeredBy(c.Nodes[0].Query) > baseline+20 })
 			t.Logf("%d responses validated", stop())
 
 			assert.Equal(t, keyTagSet(before), keyTagSet(exampleDNSKEYs(c.Nodes[0].Query)))

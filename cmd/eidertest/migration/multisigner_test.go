@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -109,7 +110,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	var status multiSignerStatus
 	until := func(what string, cond func() bool) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			parent.setDS(c.Nodes[0].Data("example.org.", dns.TypeCDS))
 			var list []multiSignerStatus
 			if c.Nodes[0].Get("/v1/dnssec?zone=example.org", &list) != nil {
@@ -117,7 +118,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 			}
 			status = list[0]
 			return cond()
-		}))
+		})
 	}
 
 	until("the status lists missing keys", func() bool {
@@ -132,9 +133,9 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 	assert.Len(t, parent.ds(), 2)
 
 	balancer.setServers(append(nodes, provider.Addr)...)
-	require.NoError(t, eidertest.Until("both signers receive queries", func() bool {
+	testenv.Until(t, "both signers receive queries", func() bool {
 		return balancer.answeredBy(nodes[2]) > 40 && balancer.answeredBy(provider.Addr) > 40
-	}))
+	})
 
 	balancer.setServers(nodes...)
 	Run(t, c, "zone", "set", "example.org", withShortPropagation("dnssec=on"))
@@ -152,7 +153,7 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 
 	VerifyZone(t, c, "moved")
 	baseline := balancer.answeredBy(nodes[0])
-	require.NoError(t, eidertest.Until("more queries reach the cluster", func() bool { return balancer.answeredBy(nodes[0]) > baseline+20 }))
+	testenv.Until(t, "more queries reach the cluster", func() bool { return balancer.answeredBy(nodes[0]) > baseline+20 })
 	t.Logf("%d responses validated", stop())
 }
 
@@ -186,7 +187,7 @@ func startSigningProvider(t *testing.T, kind signingProviderKind) signingProvide
 	file := WriteFile(t, filepath.Join(setup.Dir, "example.org"), migrationZone)
 	setup.Zones = []others.Zone{{Apex: "example.org", File: file, More: kind.more}}
 	server := kind.make.StartForTest(t, setup)
-	require.NoError(t, eidertest.Until("the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil }))
+	testenv.Until(t, "the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil })
 	return signingProvider{server}
 }
 
@@ -203,11 +204,8 @@ func (p signingProvider) publishKeys(t *testing.T, out string) {
 			m.Insert([]dns.RR{rr})
 		}
 	}
-	if len(m.Ns) == 0 {
-		t.Fatalf("no DNSKEY for other signers in %q", out)
-	}
+	require.NotEmpty(t, m.Ns, "no DNSKEY for other signers in %q", out)
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(m, p.Addr)
-	if err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Fatalf("the provider rejected the DNSKEY update: %v %v", err, r)
-	}
+	require.NoError(t, err, "the provider rejected the DNSKEY update")
+	require.Equal(t, dns.RcodeSuccess, r.Rcode, "the provider rejected the DNSKEY update")
 }

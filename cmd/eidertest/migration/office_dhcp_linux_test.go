@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -139,7 +140,7 @@ func (o dhcpOffice) startKea() {
  "tsig-keys": [{"name": "dhcp", "algorithm": "HMAC-SHA256", "secret": %q}],
  "forward-ddns": {"ddns-domains": [{"name": "corp.test.", "key-name": "dhcp", "dns-servers": [{"ip-address": %q, "port": %s}]}]}}}`,
 		UpdateSecret, host, port))
-	require.NoError(o.t, eidertest.Until("kea-dhcp-ddns listens", func() bool { return OnRouter(o.t, "ss -Hlun sport 53001") != "" }))
+	testenv.Until(o.t, "kea-dhcp-ddns listens", func() bool { return OnRouter(o.t, "ss -Hlun sport 53001") != "" })
 
 	start("kea-dhcp4", fmt.Sprintf(`{"Dhcp4": {"interfaces-config": {"interfaces": ["switch/%s"]},
  "lease-database": {"type": "memfile", "persist": false}, "valid-lifetime": 1800,
@@ -150,9 +151,9 @@ func (o dhcpOffice) startKea() {
 // waitForName waits for a response code for the name of the laptop in the view.
 func (o dhcpOffice) waitForName(after, status string) {
 	query := new(dns.Msg).SetQuestion("laptop.corp.test.", dns.TypeDHCID)
-	require.NoError(o.t, eidertest.Until(status+" after "+after, func() bool {
+	testenv.Until(o.t, status+" after "+after, func() bool {
 		return officeClient{from: insideAddress}.send(o.t, o.node.Query, query).status == status
-	}))
+	})
 }
 
 // waitForHost waits until the view has or lacks the address of the laptop, and both secondaries are current.
@@ -162,13 +163,13 @@ func (o dhcpOffice) waitForHost(after string, exists bool) {
 	outside := officeClient{from: outsideAddress}
 	query := new(dns.Msg).SetQuestion("laptop.corp.test.", dns.TypeA)
 
-	require.NoError(o.t, eidertest.Until("the secondaries follow "+after, func() bool {
+	testenv.Until(o.t, "the secondaries follow "+after, func() bool {
 		agrees := func(server string) bool {
 			return slices.Contains(inside.send(o.t, server, query).records, laptopRecord) == exists
 		}
 		soa := FirstAnswer(o.node.Query, "corp.test.", dns.TypeSOA)
 		return agrees(o.node.Query) && agrees(insideAddress+":53") && FirstAnswer(outsideAddress+":53", "corp.test.", dns.TypeSOA) == soa
-	}))
+	})
 
 	for _, server := range []string{o.node.Query, outsideAddress + ":53"} {
 		assert.Equal(o.t, "NXDOMAIN", outside.send(o.t, server, query).status, "%s after %s", server, after)

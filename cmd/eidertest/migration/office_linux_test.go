@@ -153,11 +153,11 @@ func migrateOffice(t *testing.T, o *office) *migratedOffice {
 
 	for _, zone := range slices.Concat(o.zones, o.secondaries, o.stock) {
 		query := new(dns.Msg).SetQuestion(zone+".", dns.TypeSOA)
-		require.NoError(t, eidertest.Until("both servers have loaded "+zone, func() bool {
+		testenv.Until(t, "both servers have loaded "+zone, func() bool {
 			return !slices.ContainsFunc(m.clients(), func(c officeClient) bool {
 				return c.send(t, m.old, query).status == "SERVFAIL" || c.send(t, m.node, query).status == "SERVFAIL"
 			})
-		}))
+		})
 	}
 	return m
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -24,9 +25,9 @@ func addAtOldServer(t *testing.T, addr, zone string) {
 	rr, _ := dns.NewRR("new." + zone + ". 60 A 192.0.2.7")
 	update := new(dns.Msg).SetUpdate(zone + ".")
 	update.Insert([]dns.RR{rr})
-	if r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, addr); err != nil || r.Rcode != 0 {
-		t.Errorf("update of %s: %v %v", zone, r, err)
-	}
+	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, addr)
+	require.NoError(t, err, "update of %s", zone)
+	assert.Zero(t, r.Rcode, "update of %s", zone)
 }
 
 // wantStatuses checks the output of `zone promote --json`. A wanted value is a status and a part of the reason.
@@ -40,9 +41,9 @@ func wantStatuses(t *testing.T, out string, want map[string]string) {
 		}
 	}
 	for zone, text := range want {
-		if status, reason, _ := strings.Cut(text, " "); got[zone].Status != status || !strings.Contains(got[zone].Reason, reason) {
-			t.Fatalf("%s: want %q:\n%s", zone, text, out)
-		}
+		status, reason, _ := strings.Cut(text, " ")
+		require.Equal(t, status, got[zone].Status, zone)
+		require.Contains(t, got[zone].Reason, reason, zone)
 	}
 }
 
@@ -70,7 +71,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 	old := others.BIND.StartForTest(t, setup)
 	waitServed := func() {
 		for _, z := range setup.Zones {
-			require.NoError(t, eidertest.Until("BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" }))
+			testenv.Until(t, "BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" })
 		}
 	}
 
@@ -83,9 +84,9 @@ func TestPromotionLosesNoChange(t *testing.T) {
 			"pool.test.: it has other records in the cluster", ": 8. What remains", "eider zone promote --from")
 
 		for _, z := range setup.Zones[:7] {
-			require.NoError(t, eidertest.Until("the transfer of "+z.Apex, func() bool {
+			testenv.Until(t, "the transfer of "+z.Apex, func() bool {
 				return ZoneDetails(t, c, c.Nodes[0], z.Apex).Secondary.Checked > 0
-			}))
+			})
 		}
 	})
 

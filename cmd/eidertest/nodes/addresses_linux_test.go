@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -69,9 +71,7 @@ func TestSelfResolvingNodesSurvivePowerFailure(t *testing.T) {
 func TestMeasureSelfResolvingNodes(t *testing.T) {
 	eidertest.Measurement(t)
 	onOwnHosts(t, 3, func(hosts []*Host) {
-		if slowest := cutPower(t, hosts); slowest > 30*time.Second {
-			t.Errorf("changes resumed after %v", slowest)
-		}
+		assert.LessOrEqual(t, cutPower(t, hosts), 30*time.Second)
 	})
 }
 
@@ -118,7 +118,7 @@ func cutPower(t *testing.T, hosts []*Host) (slowest time.Duration) {
 		WantLine(t, named.Node, fmt.Sprintf("ADD %v.a.test A 192.0.2.9", remembers), "OK")
 		t.Logf("changes after %v", time.Since(start))
 		slowest = max(slowest, time.Since(start))
-		require.NoError(t, eidertest.Until("all listeners are open", func() bool { return !strings.Contains(hostHealth(named), "is not open") }))
+		testenv.Until(t, "all listeners are open", func() bool { return !strings.Contains(hostHealth(named), "is not open") })
 
 		for _, network := range []string{"udp", "tcp"} {
 			_, err := named.Ask(network, "a.test", dns.TypeSOA)
@@ -239,9 +239,7 @@ func TestMeasureUpgradeHasNoNeedlessElection(t *testing.T) {
 			if before.Role == "leader" {
 				before.Term++
 			}
-			if after.Term != before.Term {
-				t.Errorf("the upgrade of %s caused an election", h.ID)
-			}
+			assert.Equal(t, before.Term, after.Term, "the upgrade of %s caused an election", h.ID)
 			for _, h := range hosts {
 				h.Eider("cluster", "health")
 			}

@@ -2,10 +2,10 @@ package nodes_test
 
 import (
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -34,12 +34,9 @@ func TestAutoJoin(t *testing.T) {
 	WaitData(t, second, "www.zone.test.", dns.TypeA, "192.0.2.80")
 
 	RunEider(t, c, "cluster", "leave", SocketOption(second))
-	if !second.Wait(eidertest.Patience) {
-		t.Fatal("the node keeps running after leaving the cluster")
-	}
+	require.True(t, second.Wait(eidertest.Patience), "the node keeps running after leaving the cluster")
 	require.NoError(t, second.Start("--join", first.Raft))
-	if !second.Wait(eidertest.Patience) || !strings.Contains(second.Log(), "permanently removed") {
-		t.Errorf("a removed node was admitted again:\n%s", Tail(second.Log(), 2000))
-	}
+	assert.True(t, second.Wait(eidertest.Patience), "a removed node was admitted again")
+	assert.Contains(t, second.Log(), "permanently removed")
 	WaitVoters(t, first, "0")
 }

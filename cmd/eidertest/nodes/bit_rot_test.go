@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
@@ -35,7 +36,7 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 
 		// The running node replaces the damaged file.
 		storetest.Rot(t, storeFile(n), []byte(rotText))
-		require.NoError(t, eidertest.Until("store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 }))
+		testenv.Until(t, "store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 })
 		assert.Equal(t, 1, MetricValue(t, n, "eider_files_set_aside"))
 		assert.Equal(t, 1, countQuarantined(t, n, "store.db"))
 
@@ -69,12 +70,12 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	}
 
 	for _, n := range others { // either may be the leader by now
-		require.NoError(t, eidertest.Until("the log is compacted", func() bool {
+		testenv.Until(t, "the log is compacted", func() bool {
 			var s struct {
 				FirstLog uint64 `json:"log_first"`
 			}
 			return n.Get("/v1/status", &s) == nil && s.FirstLog > 50
-		}))
+		})
 	}
 
 	// The wiped node needs a snapshot, and both possible sources are corrupt.
@@ -100,9 +101,9 @@ func storeFile(n *eidertest.Node) string { return filepath.Join(n.DataDir, "stor
 // waitRotTextOnDisk waits until the node's checkpoint contains rotText and all applied entries.
 func waitRotTextOnDisk(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the change is in the file", func() bool {
+	testenv.Until(t, "the change is in the file", func() bool {
 		b, err := os.ReadFile(storeFile(n))
 		var s NodeStatus
 		return err == nil && bytes.Contains(b, []byte(rotText)) && n.Get("/v1/status", &s) == nil && s.Checkpointed == s.Applied
-	}))
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -38,10 +39,10 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 		WaitLog(t, c.Nodes[1], "found 2 of 3 nodes")
 		require.NoError(t, c.Nodes[0].Start())
 
-		require.NoError(t, eidertest.Until("a change", func() bool {
+		testenv.Until(t, "a change", func() bool {
 			got, err := c.Nodes[2].Line("ADD: www.zone.test A 192.0.2.80")
 			return err == nil && strings.HasPrefix(got, "OK")
-		}))
+		})
 		WaitVoters(t, c.Nodes[0], "0 1 2")
 	})
 
@@ -71,18 +72,18 @@ func TestTwoClustersAreNotMerged(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, other.Top(map[string]any{"auto_zone": true}))
 	require.NoError(t, other.Start())
-	require.NoError(t, eidertest.Until("the node is its own leader", func() bool {
+	testenv.Until(t, "the node is its own leader", func() bool {
 		got, err := other.Line("ADD: www.own.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK")
-	}))
+	})
 	other.Stop()
 	RunEider(t, c, "cluster", "join", "7", SocketOption(c.Nodes[0]))
 	require.NoError(t, other.Start("--join", c.Nodes[0].Raft))
 	WaitLog(t, other, "clusters cannot be merged")
 	WaitData(t, other, "www.own.test.", dns.TypeA, "192.0.2.80")
-	if got, err := other.Line("ADD: more.own.test A 192.0.2.80"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
-		t.Errorf("change on the other cluster's node: %q, %v", got, err)
-	}
+	got, err := other.Line("ADD: more.own.test A 192.0.2.80")
+	require.NoError(t, err, "change on the other cluster's node")
+	assert.Regexp(t, "^UNAVAILABLE", got, "change on the other cluster's node")
 	other.Kill()
 	require.NoError(t, os.RemoveAll(other.DataDir))
 	require.NoError(t, other.Start("--join", c.Nodes[0].Raft))
@@ -108,9 +109,9 @@ func TestDuplicateNodeIsRejected(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, duplicate.Start("--join", c.Nodes[LeaderIndex(t, c)].Raft))
 		WaitLog(t, duplicate, tt.word)
-		if got, err := duplicate.Line("ADD: twin.zone.test A 192.0.2.1"); err != nil || !strings.HasPrefix(got, "UNAVAILABLE") {
-			t.Errorf("%s: change on the duplicate: %q, %v", tt.name, got, err)
-		}
+		got, err := duplicate.Line("ADD: twin.zone.test A 192.0.2.1")
+		require.NoError(t, err, "%s: change on the duplicate", tt.name)
+		assert.Regexp(t, "^UNAVAILABLE", got, "%s: change on the duplicate", tt.name)
 		duplicate.Kill()
 		c.Nodes = c.Nodes[:3]
 		WantLine(t, node, "ADD: "+strings.Fields(tt.name)[1]+".zone.test A 192.0.2.1", "OK")
@@ -164,10 +165,10 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"auto_zone": true})
 	survivor := c.Nodes[LeaderIndex(t, c)]
-	require.NoError(t, eidertest.Until("the cluster has a founding record", func() bool {
+	testenv.Until(t, "the cluster has a founding record", func() bool {
 		out, err := c.Run("cluster", "members", "--json", SocketOption(survivor))
 		return err == nil && strings.Contains(out, "founding")
-	}))
+	})
 
 	c.StopAll()
 	for _, n := range c.Nodes {
@@ -180,11 +181,11 @@ func TestWipedMajorityFormsSeparateCluster(t *testing.T) {
 	fresh := c.Nodes[LeaderIndex(t, c)]
 	waitWritable(t, fresh, "ADD: www.new.test A 192.0.2.80")
 
-	require.NoError(t, eidertest.Until("the leader creates the member table", func() bool {
+	testenv.Until(t, "the leader creates the member table", func() bool {
 		return slices.ContainsFunc(c.Nodes, func(n *eidertest.Node) bool {
 			return n != survivor && strings.Contains(n.Log(), "the member list is not initialized yet")
 		})
-	}))
+	})
 
 	// The survivor keeps its data and stays out of the new cluster.
 	require.NoError(t, survivor.Start())

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -18,9 +19,7 @@ func TestBuildIsShared(t *testing.T) {
 	for range cap(bins) {
 		go func() {
 			bin, err := eidertest.Build(t.TempDir())
-			if err != nil {
-				t.Error(err)
-			}
+			assert.NoError(t, err)
 			bins <- bin
 		}()
 	}
@@ -29,10 +28,9 @@ func TestBuildIsShared(t *testing.T) {
 	last := <-bins
 	other, err := os.Stat(last)
 	require.NoError(t, err)
-	if !os.SameFile(one, other) && one.Size() != other.Size() {
-		t.Errorf("the binaries differ: %v, %v", one, other)
+	if !os.SameFile(one, other) {
+		assert.Equal(t, other.Size(), one.Size(), "the binaries differ")
 	}
-	if out, err := exec.Command(last, "version").CombinedOutput(); err != nil {
-		t.Errorf("the shared binary does not run: %v: %s", err, out)
-	}
+	out, err := exec.Command(last, "version").CombinedOutput()
+	assert.NoError(t, err, "the shared binary does not run: %v: %s", err, out)
 }

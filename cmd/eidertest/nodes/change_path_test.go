@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -81,9 +82,9 @@ func TestLongChangeEncodingCost(t *testing.T) {
 		}
 
 		start = time.Now()
-		require.NoError(t, eidertest.Until("the cluster has been idle for longer than the change took", func() bool {
+		testenv.Until(t, "the cluster has been idle for longer than the change took", func() bool {
 			return time.Since(start) > 2*elapsed
-		}))
+		})
 		for _, w := range paths {
 			w.addIdleSample(w.readCounters(t))
 		}
@@ -167,11 +168,10 @@ func (w *changePath) readCounters(t *testing.T) blockCounts {
 	dir := counterDirPrefix(w.node) + strconv.Itoa(w.samples)
 	w.samples++
 	w.node.Signal(syscall.SIGUSR2)
-	require.NoError(t, eidertest.Until("the counters are written", func() bool { _, err := os.Stat(dir); return err == nil }))
+	testenv.Until(t, "the counters are written", func() bool { _, err := os.Stat(dir); return err == nil })
 	profile := dir + ".txt"
-	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput(); err != nil {
-		t.Fatalf("go tool covdata failed: %v: %s", err, out)
-	}
+	out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput()
+	require.NoError(t, err, "go tool covdata failed: %v: %s", err, out)
 	f, err := os.Open(profile)
 	require.NoError(t, err)
 	defer f.Close()
@@ -226,9 +226,7 @@ func codecBlock(t *testing.T, name string) string {
 		star, ok := fn.Recv.List[0].Type.(*ast.StarExpr)
 		return ok && star.X.(*ast.Ident).Name+"."+fn.Name.Name == name
 	})
-	if i < 0 {
-		t.Fatalf("%s has no %s", file, name)
-	}
+	require.GreaterOrEqual(t, i, 0, "%s has no %s", file, name)
 	at := set.Position(f.Decls[i].(*ast.FuncDecl).Body.Lbrace)
 	return fmt.Sprintf("%s:%d.%d", file, at.Line, at.Column)
 }

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -25,17 +27,12 @@ func TestCleanStopDuringStartup(t *testing.T) {
 	for _, logLine := range []string{"listening for queries", "msg=answering", "state restored", "leader known"} {
 		before := strings.Count(node.Log(), logLine) // the log covers all earlier runs
 		require.NoError(t, node.Start())
-		require.NoError(t, eidertest.Until(logLine, func() bool { return strings.Count(node.Log(), logLine) > before }))
+		testenv.Until(t, logLine, func() bool { return strings.Count(node.Log(), logLine) > before })
 		node.Signal(syscall.SIGTERM)
-		if !node.Wait(eidertest.Patience) {
-			t.Fatalf("the node keeps running after SIGTERM at %q", logLine)
-		}
-		if strings.Contains(node.Log(), "unclean stop") {
-			t.Errorf("unclean stop detected in the run that logged %q", logLine)
-		}
-		if _, err := os.Stat(filepath.Join(node.DataDir, "clean-stop")); err != nil {
-			t.Errorf("SIGTERM at %q: %v", logLine, err)
-		}
+		require.True(t, node.Wait(eidertest.Patience), "the node keeps running after SIGTERM at %q", logLine)
+		assert.NotContains(t, node.Log(), "unclean stop", "unclean stop detected in the run that logged %q", logLine)
+		_, err := os.Stat(filepath.Join(node.DataDir, "clean-stop"))
+		assert.NoError(t, err, "SIGTERM at %q", logLine)
 	}
 	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -51,8 +48,7 @@ func TestCleanStopLogsNoWarnings(t *testing.T) {
 		_, err := node.Stop()
 		require.NoError(t, err)
 		_, log, _ := strings.Cut(node.Log(), "msg=stopping")
-		if strings.Contains(log, "level=WARN") || strings.Contains(log, "level=ERROR") {
-			t.Errorf("node %s logged while it stopped:\n%s", node.ID, log)
-		}
+		assert.NotContains(t, log, "level=WARN", "node %s logged while it stopped", node.ID)
+		assert.NotContains(t, log, "level=ERROR", "node %s logged while it stopped", node.ID)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -43,12 +44,10 @@ func TestDamagedLog(t *testing.T) {
 	require.NoError(t, node.Start())
 	WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 	waitWritable(t, node, "ADD: three.zone.test A 192.0.2.3")
-	if !Logs(node, "file moved to quarantine") {
-		t.Errorf("the quarantine is not logged:\n%s", Tail(node.Log(), 2000))
-	}
-	if quarantined, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*")); err != nil || len(quarantined) != 1 {
-		t.Errorf("quarantined files: %v, %v", quarantined, err)
-	}
+	assert.True(t, Logs(node, "file moved to quarantine"), "the quarantine is not logged:\n%s", Tail(node.Log(), 2000))
+	quarantined, err := filepath.Glob(filepath.Join(node.DataDir, "quarantine", "raft.db-*"))
+	require.NoError(t, err, "quarantined files")
+	assert.Len(t, quarantined, 1, "quarantined files")
 }
 
 // corruptSilently overwrites bytes of a file and keeps its modification time, like bit rot. A start
@@ -105,7 +104,7 @@ func TestSilentCorruptionWhileStopped(t *testing.T) {
 				return
 			}
 
-			require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+			testenv.Until(t, "the node exits", func() bool { return !node.Running() })
 			log := node.Log()
 			assert.Contains(t, log, "this is the only node of its cluster", "unexpected log")
 			assert.Contains(t, log, "eider restore")
@@ -134,9 +133,9 @@ func TestCorruptEntryOnSingleNode(t *testing.T) {
 	corruptSilently(t, filepath.Join(node.DataDir, "raft.wal", "0000000000000001.seg"), (offset+end)/2, []byte{0xff, 0, 0xff})
 	require.NoError(t, node.Start())
 	WaitData(t, node, "first.zone.test.", dns.TypeA, "192.0.2.1")
-	if response, err := node.Line("ADD: fourth.zone.test A 192.0.2.4"); err != nil || !strings.Contains(response, "eider restore") {
-		t.Errorf("response to a change: %q, %v", response, err)
-	}
+	response, err := node.Line("ADD: fourth.zone.test A 192.0.2.4")
+	require.NoError(t, err, "response to a change")
+	assert.Contains(t, response, "eider restore", "response to a change")
 }
 
 func TestDamagedFilesOnSingleNode(t *testing.T) {
@@ -172,7 +171,9 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 			damage:  func(t *testing.T, path string) { require.NoError(t, os.Truncate(path, 0)) },
 			wantLog: "if you move it away, the node continues from its checkpoint",
 		},
-		{rule: "no commit hint", file: "commit-hint", damage: func(t *testing.T, path string) { require.NoError(t, os.Remove(path)) }, wantLog: ""},
+		{rule: "no commit hint", file: "commit-hint", damage: func(t *testing.T, path string) {
+			require.NoError(t, os.Remove(path))
+		}, wantLog: ""},
 	}
 
 	for _, tt := range tests {
@@ -187,7 +188,7 @@ func TestDamagedFilesOnSingleNode(t *testing.T) {
 			tt.damage(t, path)
 			if tt.wantLog != "" {
 				if err := node.Start(); err == nil {
-					require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+					testenv.Until(t, "the node exits", func() bool { return !node.Running() })
 				}
 				log := node.Log()
 				assert.Contains(t, log, tt.wantLog)
@@ -223,10 +224,8 @@ func TestForeignStore(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(own, foreign, 0o600))
 	_ = here.Nodes[0].Start() // the node may already have exited
-	require.NoError(t, eidertest.Until("the node exits", func() bool { return !here.Nodes[0].Running() }))
-	if log := here.Nodes[0].Log(); !strings.Contains(log, "belongs to cluster") {
-		t.Errorf("unexpected log:\n%s", Tail(log, 1500))
-	}
+	testenv.Until(t, "the node exits", func() bool { return !here.Nodes[0].Running() })
+	assert.Contains(t, here.Nodes[0].Log(), "belongs to cluster")
 	require.NoError(t, os.WriteFile(own, b, 0o600))
 	for _, c := range []*eidertest.Cluster{here, there} {
 		require.NoError(t, c.Nodes[0].Start())

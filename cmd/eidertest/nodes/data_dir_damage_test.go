@@ -226,12 +226,12 @@ func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
 	if b.rand.IntN(2) == 0 {
 		return description
 	}
-	require.NoError(b.t, eidertest.Until(description+": the files exist again", func() bool {
+	testenv.Until(b.t, description+": the files exist again", func() bool {
 		return !slices.ContainsFunc(dataDirFiles, func(name string) bool {
 			_, err := os.Stat(filepath.Join(node.DataDir, name))
 			return err != nil
 		})
-	}))
+	})
 	return description + ", and written again"
 }
 

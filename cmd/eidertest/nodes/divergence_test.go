@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -31,9 +31,7 @@ func makeStoreDiverge(t *testing.T, path string) {
 	require.NoError(t, err)
 	durable := s.Durable()
 	res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]
-	if res.Status != record.OK {
-		t.Fatalf("the diverging change returned %+v, want OK", res)
-	}
+	require.Equal(t, record.OK, res.Status, "the diverging change returned %+v, want OK", res)
 	require.NoError(t, s.Fold(store.LogPosition{}))
 }
 
@@ -58,20 +56,20 @@ func TestDivergedNodeIsReported(t *testing.T) {
 
 	t.Run("the status reports it", func(t *testing.T) {
 		warning := "node " + node.ID + " has diverged"
-		require.NoError(t, eidertest.Until("cluster status reports the divergence", func() bool {
+		testenv.Until(t, "cluster status reports the divergence", func() bool {
 			out, err := c.Run("cluster", "status", "--socket", other.Socket)
 			return err != nil && strings.Contains(out, warning) && strings.Contains(out, "follower,diverged")
-		}))
+		})
 	})
 
 	t.Run("only the metrics of that node report it", func(t *testing.T) {
-		require.NoError(t, eidertest.Until("the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 }))
+		testenv.Until(t, "the metrics report the divergence", func() bool { return MetricValue(t, node, "eider_diverged") == 1 })
 		assert.Zero(t, MetricValue(t, other, "eider_diverged"))
 	})
 
 	t.Run("the log reports it once", func(t *testing.T) {
 		const message = "state of this node differs from that of the other nodes"
-		require.NoError(t, eidertest.Until("the log reports the divergence", func() bool { return strings.Contains(node.Log(), message) }))
+		testenv.Until(t, "the log reports the divergence", func() bool { return strings.Contains(node.Log(), message) })
 		assert.Equal(t, 1, strings.Count(node.Log(), message), Tail(node.Log(), 2000))
 	})
 
@@ -82,10 +80,10 @@ func TestDivergedNodeIsReported(t *testing.T) {
 		require.NoError(t, node.Start())
 		WaitData(t, node, "two.zone.test.", dns.TypeA, "192.0.2.2")
 
-		require.NoError(t, eidertest.Until("the divergence is resolved", func() bool {
+		testenv.Until(t, "the divergence is resolved", func() bool {
 			out, err := c.Run("cluster", "status", "--socket", other.Socket)
 			return err == nil && !strings.Contains(out, "diverged")
-		}))
+		})
 
 		r, err := node.Ask("udp", "planted.zone.test.", dns.TypeA)
 		require.NoError(t, err)

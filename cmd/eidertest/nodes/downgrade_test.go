@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
@@ -81,9 +82,9 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 	restartWith(Binary)
 	c.Bin = Binary
 	if release.Level < record.LatestLevel() { // otherwise there is no upgrade to finish
-		require.NoError(t, eidertest.Until("cluster status names the release to downgrade to", func() bool {
+		testenv.Until(t, "cluster status names the release to downgrade to", func() bool {
 			return strings.Contains(RunEider(t, c, "cluster", "status", "-c", c.Config), "each node can go back to release "+version)
-		}))
+		})
 	}
 
 	backup := useSharedFeatures(t, c, release.Commit)
@@ -142,14 +143,11 @@ func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backu
 	} {
 		out, err := c.Run(append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
 		if commit != "f154247" { // the next release supports POOL, ALIAS and guards
-			if err != nil {
-				t.Errorf("%v failed: %v: %s", args, err, out)
-			}
+			assert.NoError(t, err, "%v failed: %v: %s", args, err, out)
 			continue
 		}
-		if err == nil || !strings.Contains(out, "eider cluster upgrade finish") {
-			t.Errorf("%v: want a refusal, because the old release lacks the feature: %s", args, out)
-		}
+		require.Error(t, err, "%v", args)
+		assert.Contains(t, out, "eider cluster upgrade finish", "%v", args)
 	}
 	return backup
 }
@@ -177,8 +175,7 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 					l.acknowledged = append(l.acknowledged, name)
 					break
 				}
-				if err == nil && !strings.HasPrefix(got, "UNAVAILABLE") {
-					t.Errorf("%s: got %s, want success or UNAVAILABLE", name, got)
+				if err == nil && !assert.Regexp(t, "^UNAVAILABLE", got, "%s: want success or UNAVAILABLE", name) {
 					return
 				}
 			}

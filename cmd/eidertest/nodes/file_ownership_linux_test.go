@@ -78,8 +78,9 @@ func TestFilesOwnedByRoot(t *testing.T) {
 		for _, shutdown := range []string{"stopped", "killed"} {
 			if shutdown == "killed" {
 				node.Kill()
-			} else if _, err := node.Stop(); err != nil {
-				t.Fatal(err)
+			} else {
+				_, err := node.Stop()
+				require.NoError(t, err)
 			}
 			scenario := name + " owned by root, node " + shutdown + " before"
 			require.NoError(t, os.Chown(path, 0, 0))
@@ -110,9 +111,7 @@ func TestRecoverAsRoot(t *testing.T) {
 	c.StopAll()
 	require.NoError(t, os.Remove(filepath.Join(node.DataDir, "raft.db"))) // recovery must recreate it
 	RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
-	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {
-		t.Errorf("wrong owner after a recovery by root: %v", list)
-	}
+	assert.Empty(t, filesNotOwnedByService(t, node.DataDir), "wrong owner after a recovery by root")
 	require.NoError(t, node.Start())
 	WaitLeader(t, node)
 	WantLine(t, node, "ADD: new.zone.test A 192.0.2.3", "OK")
@@ -127,7 +126,5 @@ func TestClusterInitAsRoot(t *testing.T) {
 	require.NoError(t, err)
 	runAsServiceUser(t, c, node)
 	RunEider(t, c, "cluster", "init", "--node", "ns1=192.0.2.1", node.DataDir)
-	if list := filesNotOwnedByService(t, node.DataDir); len(list) > 0 {
-		t.Errorf("wrong owner: %v", list)
-	}
+	assert.Empty(t, filesNotOwnedByService(t, node.DataDir), "wrong owner")
 }

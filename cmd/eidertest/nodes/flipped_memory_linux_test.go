@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,10 +26,10 @@ const rightText, flippedText = "a bit of this text flips: 0", "a bit of this tex
 // flipInMemory changes rightText everywhere in the heap of a node, once it is also in its checkpoint.
 func flipInMemory(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the text is in the checkpoint", func() bool {
+	testenv.Until(t, "the text is in the checkpoint", func() bool {
 		var s NodeStatus
 		return n.Get("/v1/status", &s) == nil && s.Checkpointed == s.Applied && len(n.Data("flips.zone.test.", dns.TypeTXT)) > 0
-	}))
+	})
 	err := n.ReplaceInMemory([]byte(rightText), []byte(flippedText))
 	if errors.Is(err, errors.ErrUnsupported) {
 		t.Skip(err)
@@ -43,9 +44,7 @@ func waitComparison(t *testing.T, n *eidertest.Node, what string, isWanted func(
 		st = monitor.NodeStatus{}
 		return n.Get("/v1/status", &st) == nil && isWanted(st)
 	})
-	if err != nil {
-		t.Fatalf("%v; the last comparison was %+v\n%s", err, st.Content, Tail(n.Log(), 3000))
-	}
+	require.NoError(t, err, "the last comparison was %+v\n%s", st.Content, Tail(n.Log(), 3000))
 }
 
 func waitHealthReports(t *testing.T, c *eidertest.Cluster, at *eidertest.Node, parts ...string) {
@@ -60,9 +59,7 @@ func waitHealthReports(t *testing.T, c *eidertest.Cluster, at *eidertest.Node, p
 		}
 		return true
 	})
-	if err != nil {
-		t.Fatalf("%v; the last health report was:\n%s", err, out)
-	}
+	require.NoError(t, err, "%v; the last health report was:\n%s", err, out)
 }
 
 // A leader with a flipped bit steps down, and replaces only its store while changes and queries

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -37,9 +38,7 @@ func mountSmallDisk(t *testing.T, dir string) {
 		t.Skipf("no permission to mount a small disk: %v", err)
 	}
 	t.Cleanup(func() { // after the nodes were killed
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH))
 	})
 }
 
@@ -110,10 +109,10 @@ func TestFullDisks(t *testing.T) {
 
 	waitAccepted := func(what string, node *eidertest.Node, name string) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			got, err := node.Line("ADD: " + name + ".zone.test A 192.0.2.9")
 			return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-		}))
+		})
 	}
 
 	// The disk of a follower is full.
@@ -131,10 +130,10 @@ func TestFullDisks(t *testing.T) {
 	other = c.Nodes[(leader+1)%3]
 	fillDisk(t, full)
 
-	require.NoError(t, eidertest.Until("another leader", func() bool {
+	testenv.Until(t, "another leader", func() bool {
 		_, _, err := growRaftLog(other)
 		return err == nil && LeaderIndex(t, c) != leader
-	}))
+	})
 
 	waitAccepted("a change while the former leader's disk is full", other, "leader")
 	require.NoError(t, os.Remove(ballastPath(full)))
@@ -148,10 +147,10 @@ func TestFullDisks(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("a change is refused with a reason", func() bool {
+		testenv.Until(t, "a change is refused with a reason", func() bool {
 			added, removed, err := growRaftLog(node)
 			return err == nil && (strings.HasPrefix(added, "UNAVAILABLE: ") || strings.HasPrefix(removed, "UNAVAILABLE: "))
-		}))
+		})
 	}
 
 	// On one node, a quarantined file occupies the space. The node deletes it automatically.
@@ -171,11 +170,11 @@ func TestFullDisks(t *testing.T) {
 		assert.True(t, node.Running(), "node %s exited:\n%s", node.ID, Tail(node.Log(), 2000))
 	}
 
-	require.NoError(t, eidertest.Until("the quarantined file is deleted", func() bool { // as soon as a write needs the space
+	testenv.Until(t, "the quarantined file is deleted", func() bool { // as soon as a write needs the space
 		_, _, _ = growRaftLog(c.Nodes[0])
 		entries, err := os.ReadDir(quarantine)
 		return err == nil && len(entries) == 0
-	}))
+	})
 
 	RequireSameStores(t, c)
 }
@@ -226,11 +225,11 @@ func TestFullRaftDir(t *testing.T) {
 			require.NoError(t, os.MkdirAll(quarantine, 0o700))
 			fillDiskWith(t, filepath.Join(dir, "ballast"))
 
-			require.NoError(t, eidertest.Until("another leader", func() bool {
+			testenv.Until(t, "another leader", func() bool {
 				_, _, err := growRaftLog(other)
 				var s NodeStatus
 				return err == nil && other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != full.ID
-			}))
+			})
 
 			waitWritable(t, other, "ADD: one.zone.test A 192.0.2.9")
 
@@ -239,10 +238,10 @@ func TestFullRaftDir(t *testing.T) {
 			WaitData(t, full, "one.zone.test.", dns.TypeA, "192.0.2.9")
 			waitWritable(t, full, "ADD: two.zone.test A 192.0.2.9")
 
-			require.NoError(t, eidertest.Until("the quarantine directory is empty", func() bool {
+			testenv.Until(t, "the quarantine directory is empty", func() bool {
 				list, err := os.ReadDir(quarantine)
 				return err == nil && len(list) == 0
-			}))
+			})
 
 			require.NoError(t, probe.Stop())
 			assert.Equal(t, pid, full.Pid(), "the process exited")
@@ -265,46 +264,46 @@ func TestSecretOnFullDisk(t *testing.T) {
 	fill := filepath.Join(dir, "ballast")
 	fillDiskWith(t, fill)
 	c := NewCluster(t, 0, nil)
-	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "no space") {
-		t.Fatalf("on a full disk: %v %s", err, out)
-	}
-	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
-		t.Errorf("files left behind: %v, %v", entries, err)
-	}
+	out, err := c.Run("key", "init-secret", "-d", dir)
+	require.Error(t, err, "on a full disk")
+	require.Contains(t, out, "no space", "on a full disk")
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err, "files left behind")
+	assert.Len(t, entries, 1, "files left behind")
 	require.NoError(t, os.Remove(fill))
 	RunEider(t, c, "key", "init-secret", "-d", dir)
-	if out, err := c.Run("key", "init-secret", "-d", dir); err == nil || !strings.Contains(out, "already exists") {
-		t.Errorf("second init-secret: %v %s", err, out)
-	}
+	out, err = c.Run("key", "init-secret", "-d", dir)
+	require.Error(t, err, "second init-secret")
+	assert.Contains(t, out, "already exists", "second init-secret")
 }
 
 // Health warns about a disk with less than a tenth of its size free, and less than 1 GiB.
 func TestLowDiskIsReportedBeforeItIsFull(t *testing.T) {
 	t.Parallel()
 	c, err := eidertest.New(Binary, t.TempDir(), 1, nil)
-	Must(t, err)
+	require.NoError(t, err)
 	node := c.Nodes[0]
 	node.Env = append(node.Env, "EIDER_IGNORE_LOW_DISK=")
 	mountSmallDisks(t, c)
 	t.Cleanup(c.StopAll) // runs before the file system is unmounted
-	Must(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, "size=320m"))
-	Must(t, node.Start())
+	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, "size=320m"))
+	require.NoError(t, node.Start())
 	waitReported := func(want bool) {
 		t.Helper()
-		Must(t, eidertest.Until(fmt.Sprint("disk_low is reported: ", want), func() bool {
+		testenv.Until(t, fmt.Sprint("disk_low is reported: ", want), func() bool {
 			out, _ := c.Run("cluster", "health", "-c", c.Config)
 			return strings.Contains(out, "disk_low") == want && strings.Contains(out, "OK: no problems") != want
-		}))
+		})
 	}
 	waitReported(false)
 
 	free, _ := newfile.FreeSpace(node.DataDir)
 	ballast, err := os.Create(ballastPath(node))
-	Must(t, err)
+	require.NoError(t, err)
 	defer ballast.Close()
-	Must(t, syscall.Fallocate(int(ballast.Fd()), 0, 0, int64(free-28<<20)))
+	require.NoError(t, syscall.Fallocate(int(ballast.Fd()), 0, 0, int64(free-28<<20)))
 	waitReported(true)
 
-	Must(t, ballast.Truncate(0))
+	require.NoError(t, ballast.Truncate(0))
 	waitReported(false)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -44,5 +45,5 @@ func TestGCHeadroom(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	require.NoError(t, eidertest.Until("GOGC stays above 100", func() bool { return gcPercent() > 100 }))
+	testenv.Until(t, "GOGC stays above 100", func() bool { return gcPercent() > 100 })
 }

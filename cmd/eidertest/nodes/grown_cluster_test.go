@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -23,9 +24,8 @@ func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
 		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(first))
 	}
 	WantLine(t, first, "ADD: later.zone.test A 192.0.2.7", "OK")
-	if out, _ := c.Run("cluster", "health", SocketOption(first)); !strings.Contains(out, "NOTICE join_missing: node 0") {
-		t.Errorf("health does not ask for join: %s", out)
-	}
+	out, _ := c.Run("cluster", "health", SocketOption(first))
+	assert.Contains(t, out, "NOTICE join_missing: node 0", "health does not ask for join")
 	for _, damaged := range []string{"identity.json", "store.db", ""} {
 		RunEider(t, c, "cluster", "wait", "--all", SocketOption(first))
 		RunEider(t, c, "backup", filepath.Join(t.TempDir(), "backup"), SocketOption(first)) // writes a checkpoint
@@ -37,6 +37,6 @@ func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
 		}
 		require.NoError(t, first.Start("-z", ZoneFile(c)))
 		WaitData(t, first, "later.zone.test.", dns.TypeA, "192.0.2.7")
-		require.NoError(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(first))) == 3 }))
+		testenv.Until(t, "all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(first))) == 3 })
 	}
 }

@@ -1,7 +1,6 @@
 package nodes_test
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -36,9 +35,7 @@ func TestNodeStartsWorksAndStopsWhileItsLogIsBlocked(t *testing.T) {
 	for err == nil {
 		_, err = syscall.Write(fd, make([]byte, 4096))
 	}
-	if !errors.Is(err, syscall.EAGAIN) {
-		t.Fatal(err)
-	}
+	require.ErrorIs(t, err, syscall.EAGAIN)
 	node.Bin = eiderAfter(t, fmt.Sprintf("exec 2>'%s'", pipe))
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	require.NoError(t, node.Start("-z", ZoneFile(c), "--log-level", "debug"))

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -55,9 +56,7 @@ func mountDiskImage(t *testing.T, dir string) {
 		t.Skipf("no permission to mount a disk image: %v: %s", err, out)
 	}
 	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
+		assert.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH))
 	})
 	require.NoError(t, os.Chmod(dir, 0o700))
 }
@@ -73,9 +72,8 @@ func freezeDisk(t *testing.T, path string) (thaw func()) {
 	}
 	thaw = sync.OnceFunc(func() {
 		defer dir.Close()
-		if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, dir.Fd(), fiThaw, 0); errno != 0 {
-			t.Errorf("the file system cannot be thawed: %v", errno)
-		}
+		_, _, errno := syscall.Syscall(syscall.SYS_IOCTL, dir.Fd(), fiThaw, 0)
+		assert.Zero(t, errno, "the file system cannot be thawed")
 	})
 	t.Cleanup(thaw)
 	return thaw
@@ -97,9 +95,7 @@ func TestMeasureHungDisk(t *testing.T) {
 	const limit = 3 * time.Second
 	took := hangLeaderDisk(t, startClusterOnDiskImages(t))
 	t.Logf("a new leader was elected after %v", took)
-	if took > limit {
-		t.Errorf("a new leader was elected %v after the disk hung, want at most %v", took, limit)
-	}
+	assert.LessOrEqual(t, took, limit, "a new leader was elected %v after the disk hung, want at most %v", took, limit)
 }
 
 func TestHungAuditFileIsReported(t *testing.T) {
@@ -116,10 +112,10 @@ func TestHungAuditFileIsReported(t *testing.T) {
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, node, "ADD: a.zone.test A 192.0.2.1", "OK")
 	waitReport := func(what string, want bool) {
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			status, err := node.Fetch("/eider/v1/cluster", eidertest.Patience)
 			return err == nil && strings.Contains(string(status), "node 0: a write to audit_file has been blocked") == want
-		}))
+		})
 	}
 
 	thaw := freezeDisk(t, dir)
@@ -195,10 +191,10 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 		change <- err == nil && strings.HasPrefix(got, "OK")
 	}()
 
-	require.NoError(t, eidertest.Until("another leader", func() bool {
+	testenv.Until(t, "another leader", func() bool {
 		var s NodeStatus
 		return other.Get("/v1/status", &s) == nil && s.Leader != "" && s.Leader != leader.ID
-	}))
+	})
 
 	took := time.Since(start)
 	close(stop)
@@ -216,19 +212,19 @@ func hangLeaderDisk(t *testing.T, c *eidertest.Cluster) time.Duration {
 	})
 	require.NoError(t, err, "got %d, %s", code, text)
 
-	require.NoError(t, eidertest.Until("cluster status reports the blocked write", func() bool {
+	testenv.Until(t, "cluster status reports the blocked write", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", other.Socket)
 		return err == nil && hungDiskWarning.MatchString(out) && strings.Contains(out, "node "+leader.ID+": a write to ")
-	}))
+	})
 	assert.NotZero(t, MetricValue(t, leader, "eider_disk_troubles"), "the metrics do not report the hung disk")
 
 	// The same process continues when the disk responds again.
 	thaw()
 	WaitData(t, leader, "meanwhile.zone.test.", dns.TypeA, "192.0.2.9")
-	require.NoError(t, eidertest.Until("the node is ready", func() bool {
+	testenv.Until(t, "the node is ready", func() bool {
 		code, text := Readiness(leader)
 		return code == http.StatusOK && text == "ready"
-	}))
+	})
 
 	WantLine(t, leader, "ADD: after.zone.test A 192.0.2.9", "OK")
 	require.NoError(t, probe.Stop())
@@ -251,20 +247,19 @@ func TestHungBackupDirDoesNotBlockStop(t *testing.T) {
 	require.NoError(t, node.Start())
 	LeaderIndex(t, c)
 	hung := 0
-	require.NoError(t, eidertest.Until("a thread is blocked on the backup directory", func() bool {
+	testenv.Until(t, "a thread is blocked on the backup directory", func() bool {
 		hung++
 		if !waitsForDisk(node.Pid()) {
 			hung = 0
 		}
 		return hung == 50 // waits for other disks are brief
-	}))
+	})
 	node.Signal(syscall.SIGTERM)
-	require.NoError(t, eidertest.Until("the node has stopped", func() bool { return strings.Contains(node.Log(), "msg=stopped") }))
+	testenv.Until(t, "the node has stopped", func() bool { return strings.Contains(node.Log(), "msg=stopped") })
 	thaw()
 	node.Wait(eidertest.Patience) // a second SIGTERM would kill the process
-	if _, err := node.Stop(); err != nil {
-		t.Error(err)
-	}
+	_, err := node.Stop()
+	assert.NoError(t, err)
 }
 
 // waitsForDisk reports whether a thread of a process is in uninterruptible sleep.

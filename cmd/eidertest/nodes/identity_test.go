@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/datadir"
@@ -46,9 +46,8 @@ func TestRecoveryAtIncompleteNodeWarnsAndServes(t *testing.T) {
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	stopWhileCatchingUp(t, node, c.Nodes[0])
 	c.StopAll()
-	if out := RunEider(t, c, "cluster", "recover", "--yes", node.DataDir); !strings.Contains(out, "had not caught up") {
-		t.Errorf("the recovery does not warn:\n%s", out)
-	}
+	out := RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
+	assert.Contains(t, out, "had not caught up", "the recovery does not warn")
 	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
@@ -60,21 +59,19 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 	node := c.Nodes[2]
 	other := c.Nodes[0]
 	stopWhileCatchingUp(t, node, other)
-	if out := RunEider(t, c, "verify", node.DataDir); !strings.Contains(out, "has not caught up yet") {
-		t.Errorf("verify does not mention it:\n%s", out)
-	}
+	out := RunEider(t, c, "verify", node.DataDir)
+	assert.Contains(t, out, "has not caught up yet", "verify does not mention it")
 
 	require.NoError(t, node.Start())
 	waitHealth(t, c, other, "node_catching_up: node 2")
-	if r, err := node.Ask("udp", "www.zone.test.", dns.TypeA); err != nil || r.Rcode != dns.RcodeRefused {
-		t.Errorf("the node responds with %v, %v", r, err)
-	}
-	if code, text := Readiness(node); code != http.StatusServiceUnavailable || !strings.Contains(text, "catching up") {
-		t.Errorf("readiness: %d %s", code, text)
-	}
-	if out, err := c.Run("backup", filepath.Join(t.TempDir(), "backup"), SocketOption(node)); err == nil {
-		t.Errorf("the node has written a backup: %s", out)
-	}
+	r, err := node.Ask("udp", "www.zone.test.", dns.TypeA)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeRefused, r.Rcode)
+	code, text := Readiness(node)
+	assert.Equal(t, http.StatusServiceUnavailable, code, "readiness")
+	assert.Contains(t, text, "catching up", "readiness")
+	out, err = c.Run("backup", filepath.Join(t.TempDir(), "backup"), SocketOption(node))
+	assert.Error(t, err, "the node has written a backup: %s", out)
 	for range 50 {
 		WantLine(t, other, "ADD: new.zone.test A 192.0.2.1", "")
 		WantLine(t, other, "REMOVE: new.zone.test A", "")
@@ -113,9 +110,8 @@ func TestLongEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
 
 	restartAt(oldAddress, swapDisks)
 	waitHealth(t, c, node, "another host has replaced this one")
-	if code, text := Readiness(node); code != http.StatusServiceUnavailable {
-		t.Errorf("readiness of the replaced host: %d %s", code, text)
-	}
+	code, text := Readiness(node)
+	assert.Equal(t, http.StatusServiceUnavailable, code, "readiness of the replaced host: %d %s", code, text)
 	restartAt(newAddress, swapDisks)
 	RunEider(t, c, "cluster", "wait", "--all", SocketOption(other))
 }

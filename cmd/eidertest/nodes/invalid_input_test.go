@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -50,7 +50,7 @@ func TestRacedGarbageOnEveryInput(t *testing.T) {
 		WantLine(t, node, "ADD: else.where A 1.2.3.4", "REFUSED: ")
 		WantLine(t, node, "ADD: www.zone.test CNAME x.zone.test", "REFUSED: ")
 		require.NoError(t, node.Type(string(junk(10_000))+"\nGARBAGE\n"))
-		require.NoError(t, eidertest.Until("a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") }))
+		testenv.Until(t, "a response after the garbage", func() bool { return strings.Contains(node.Output(), "GARBAGE") })
 	})
 
 	t.Run("streams", func(t *testing.T) {
@@ -165,10 +165,10 @@ func TestClusterSizes(t *testing.T) {
 			for i, node := range c.Nodes {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 				addr := fmt.Sprintf("192.0.2.%d", 100+i)
-				require.NoError(t, eidertest.Until("a change at node "+node.ID, func() bool {
+				testenv.Until(t, "a change at node "+node.ID, func() bool {
 					got, err := node.Line("ADD: sizes.zone.test A " + addr)
 					return err == nil && (strings.HasPrefix(got, "OK") || strings.HasPrefix(got, "UNCHANGED"))
-				}))
+				})
 
 				want = append(want, addr)
 			}

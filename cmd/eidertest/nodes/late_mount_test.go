@@ -3,7 +3,6 @@ package nodes_test
 import (
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -58,34 +58,31 @@ func TestLateMountIsLeftUntouchedAndUsedAfterRestart(t *testing.T) {
 			require.NoError(t, os.Mkdir(hidden, 0o700))
 			redirectPath(t, node.DataDir, hidden)
 			require.NoError(t, node.Start())
-			require.NoError(t, eidertest.Until("the node has a leader", func() bool {
+			testenv.Until(t, "the node has a leader", func() bool {
 				_, err := os.Stat(filepath.Join(node.DataDir, "leader-contact"))
 				return err == nil
-			}))
+			})
 			redirectPath(t, node.DataDir, volume)
 			observer := c.Nodes[nodes-1]
 			if observer == node {
 				observer = &eidertest.Node{Socket: filepath.Join(hidden, "admin.sock")}
 			}
-			require.NoError(t, eidertest.Until("the status asks for a restart", func() bool {
+			testenv.Until(t, "the status asks for a restart", func() bool {
 				status, _ := observer.Fetch("/eider/v1/cluster", eidertest.Patience)
 				return strings.Contains(string(status), "restart it to use these files")
-			}))
-			if out, err := c.Run("cluster", "health", "--socket", node.Socket); !strings.Contains(fmt.Sprint(out, err), "late mount") {
-				t.Errorf("health at the hidden socket: %v\n%s", err, out)
-			}
+			})
+			out, err := c.Run("cluster", "health", "--socket", node.Socket)
+			assert.Contains(t, fmt.Sprint(out, err), "late mount", "health at the hidden socket")
 			_, err = node.Stop()
 			require.NoError(t, err)
-			if after := fileVersions(t, volume); !maps.Equal(before, after) {
-				t.Fatalf("the volume has changed from\n%v to\n%v", before, after)
-			}
+			require.Equal(t, before, fileVersions(t, volume), "the volume has changed")
 
 			require.NoError(t, node.Start())
 			WaitData(t, node, "one.zone.test.", dns.TypeA, "192.0.2.1")
-			require.NoError(t, eidertest.Until("the node accepts changes", func() bool {
+			testenv.Until(t, "the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
-			}))
+			})
 		})
 	}
 }
@@ -125,9 +122,9 @@ func TestSingleNodeLosesNothingToALateRaftDir(t *testing.T) {
 	node.Kill()
 	redirectPath(t, dir, t.TempDir())
 	_ = node.Start() // the node may already have exited
-	require.NoError(t, eidertest.Until("the node asks for the mount", func() bool {
+	testenv.Until(t, "the node asks for the mount", func() bool {
 		return !node.Running() && strings.Contains(node.Log(), "mount the volume")
-	}))
+	})
 	redirectPath(t, dir, volume)
 	startAndAdd("before-stop")
 

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -83,34 +84,34 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 
 	t.Run("a node with the complete history discards only its log", func(t *testing.T) {
 		require.NoError(t, second.Start())
-		require.NoError(t, eidertest.Until("the second node rejoins as a voter", func() bool {
+		testenv.Until(t, "the second node rejoins as a voter", func() bool {
 			return VoterIDs(second) == "0 1" && epochOf(second) == 1
-		}))
+		})
 		assert.Zero(t, countQuarantined(t, second, "store.db"), "want only the log in quarantine:\n%s", Tail(second.Log(), 2000))
 		assert.Equal(t, 1, countQuarantined(t, second, "raft.db"), "log:\n%s", Tail(second.Log(), 2000))
 	})
 
 	t.Run("without a leader, the absent node is stale and reports why", func(t *testing.T) {
 		second.Kill()
-		require.NoError(t, eidertest.Until("no leader is left", func() bool {
+		testenv.Until(t, "no leader is left", func() bool {
 			var s NodeStatus
 			return recovered.Get("/v1/status", &s) == nil && s.Leader == ""
-		}))
+		})
 
 		require.NoError(t, absent.Start())
-		require.NoError(t, eidertest.Until("the absent node reports why it is not ready", func() bool {
+		testenv.Until(t, "the absent node reports why it is not ready", func() bool {
 			code, text := Readiness(absent)
 			return code == http.StatusServiceUnavailable && strings.Contains(text, "left behind by a recovery")
-		}))
+		})
 
-		require.NoError(t, eidertest.Until("the absent node is stale and follows stale_answer", func() bool {
+		testenv.Until(t, "the absent node is stale and follows stale_answer", func() bool {
 			r, err := absent.Ask("udp", "one.zone.test", dns.TypeA)
 			var st struct {
 				Stale bool   `json:"stale"`
 				Left  uint64 `json:"left_behind"`
 			}
 			return err == nil && r.Rcode == dns.RcodeServerFailure && absent.Get("/v1/status", &st) == nil && st.Stale && st.Left == 1
-		}))
+		})
 
 		got, err := absent.Line("ADD: none.zone.test A 192.0.2.9")
 		require.NoError(t, err)
@@ -121,16 +122,16 @@ func TestLeftBehindNodeRejoins(t *testing.T) {
 	t.Run("with a leader, it rejoins and keeps its data", func(t *testing.T) {
 		pid := absent.Pid()
 		require.NoError(t, second.Start())
-		require.NoError(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 }))
+		testenv.Until(t, "three nodes are voters again", func() bool { return VoterIDs(absent) == "0 1 2" && epochOf(absent) == 1 })
 		WaitData(t, absent, "two.zone.test.", dns.TypeA, "192.0.2.2")
 		assert.Equal(t, pid, absent.Pid(), "the process exited:\n%s", Tail(absent.Log(), 2000))
 		assert.Zero(t, countQuarantined(t, absent, "store.db"), "log:\n%s", Tail(absent.Log(), 2000))
 		assert.True(t, Logs(absent, "rejoining the recovered cluster with the existing checkpoint"), "log:\n%s", Tail(absent.Log(), 2000))
 
-		require.NoError(t, eidertest.Until("the node is ready", func() bool {
+		testenv.Until(t, "the node is ready", func() bool {
 			code, text := Readiness(absent)
 			return code == http.StatusOK && text == "ready"
-		}))
+		})
 
 		WantLine(t, absent, "ADD: three.zone.test A 192.0.2.3", "OK")
 	})
@@ -148,10 +149,10 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	require.NoError(t, err)
 
 	for i := range 20 {
-		require.NoError(t, eidertest.Until("the other two nodes commit a change", func() bool {
+		testenv.Until(t, "the other two nodes commit a change", func() bool {
 			got, err := c.Nodes[1].Line(fmt.Sprintf("ADD: left%d.zone.test A 192.0.2.2", i))
 			return err == nil && strings.HasPrefix(got, "OK")
-		}))
+		})
 	}
 
 	for _, n := range c.Nodes[1:] {
@@ -171,17 +172,17 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	}
 
 	for _, n := range c.Nodes[1:] {
-		require.NoError(t, eidertest.Until("three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 }))
+		testenv.Until(t, "three nodes are voters again", func() bool { return VoterIDs(n) == "0 1 2" && epochOf(n) == 1 })
 		WaitData(t, n, "new.zone.test.", dns.TypeA, "192.0.2.3")
 		WaitData(t, n, "left0.zone.test.", dns.TypeA)
 		assert.Len(t, quarantinedFiles(t, n, "store.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 		assert.Len(t, quarantinedFiles(t, n, "raft.db", datadir.LeftBehindDir), 1, "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 		assert.True(t, Logs(n, "not part of the recovered history"), "node %s:\n%s", n.ID, Tail(n.Log(), 3000))
 
-		require.NoError(t, eidertest.Until("the node is ready", func() bool {
+		testenv.Until(t, "the node is ready", func() bool {
 			code, text := Readiness(n)
 			return code == http.StatusOK && text == "ready"
-		}))
+		})
 	}
 
 	WantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -35,10 +36,10 @@ func setLogStores(t *testing.T, c *eidertest.Cluster, kinds []string, dirs []str
 // waitWritable waits until a node accepts a change.
 func waitWritable(t *testing.T, node *eidertest.Node, line string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("node "+node.ID+" accepts a change", func() bool {
+	testenv.Until(t, "node "+node.ID+" accepts a change", func() bool {
 		response, err := node.Line(line)
 		return err == nil && (strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED"))
-	}))
+	})
 }
 
 // wantLogStore waits until a node runs Raft and checks its log store.
@@ -47,10 +48,8 @@ func wantLogStore(t *testing.T, node *eidertest.Node, kind string) {
 	var st struct {
 		LogStore string `json:"log_store"`
 	}
-	require.NoError(t, eidertest.Until("Raft is running", func() bool { return node.Get("/v1/status", &st) == nil && st.LogStore != "" }))
-	if st.LogStore != kind {
-		t.Errorf("node %s uses the log store %s, want %s", node.ID, st.LogStore, kind)
-	}
+	testenv.Until(t, "Raft is running", func() bool { return node.Get("/v1/status", &st) == nil && st.LogStore != "" })
+	assert.Equal(t, kind, st.LogStore, "node %s uses the log store %s, want %s", node.ID, st.LogStore, kind)
 }
 
 // Nodes switch between the log stores, in a rolling restart or all at once after SIGKILL. Terms,
@@ -123,7 +122,7 @@ func TestRaftDir(t *testing.T) {
 			stop()
 			setLogStores(t, c, kinds, []string{"", dir, ""})
 			_ = node.Start() // the node may already have exited
-			require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+			testenv.Until(t, "the node exits", func() bool { return !node.Running() })
 			require.Contains(t, node.Log(), "move raft.db there", "unexpected log")
 
 			for _, name := range []string{"raft.db", "raft.wal"} {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -51,27 +52,27 @@ func TestFilesLostUnderRunningNodeAreWrittenAgain(t *testing.T) {
 				require.NoError(t, os.Rename(filepath.Join(c.Dir, name), path(name)))
 			}
 
-			require.NoError(t, eidertest.Until("the node accepts changes with a new incarnation", func() bool {
+			testenv.Until(t, "the node accepts changes with a new incarnation", func() bool {
 				if id, _ := datadir.ReadIdentity(path("identity.json")); !id.Admitted || id.Incarnation == before.Incarnation {
 					return false
 				}
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
-			}))
+			})
 
 			for _, name := range tt.replaced {
-				require.NoError(t, eidertest.Until(name+" is in the quarantine", func() bool {
+				testenv.Until(t, name+" is in the quarantine", func() bool {
 					if name == datadir.IdentityFile { // the appended byte damages only this file
 						return len(quarantinedFiles(t, node, name, "")) > 0
 					}
 					return len(quarantinedFiles(t, node, name, datadir.LeftBehindDir)) > 0
-				}))
+				})
 			}
 
-			require.NoError(t, eidertest.Until("the commit hint exists", func() bool {
+			testenv.Until(t, "the commit hint exists", func() bool {
 				_, err := os.Stat(path("commit-hint"))
 				return err == nil
-			}))
+			})
 
 			// The new files survive a crash.
 			node.Kill()
@@ -101,15 +102,15 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			// The directory disappears under the running node.
 			WantLine(t, node, "ADD: one.zone.test A 192.0.2.1", "OK")
 			require.NoError(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "original")))
-			require.NoError(t, eidertest.Until("the node names the remedy", func() bool {
+			testenv.Until(t, "the node names the remedy", func() bool {
 				return strings.Contains(node.Log(), "move the directory back")
-			}))
+			})
 
 			if returns == "older" { // it is never used, so the original has to follow
 				require.NoError(t, os.Rename(filepath.Join(c.Dir, "older"), node.DataDir))
-				require.NoError(t, eidertest.Until("the node asks for a restart", func() bool {
+				testenv.Until(t, "the node asks for a restart", func() bool {
 					return strings.Contains(node.Log(), "restart it to use these files")
-				}))
+				})
 				require.NoError(t, os.Rename(node.DataDir, filepath.Join(c.Dir, "older")))
 				returns = "original"
 			}
@@ -122,11 +123,11 @@ func TestNodeContinuesWhenItsDirectoryReturns(t *testing.T) {
 			}
 
 			// The node names the remedy before it has stopped Raft, so an early change could reach the old log.
-			require.NoError(t, eidertest.Until("only the original log is kept", hasExpectedLog))
-			require.NoError(t, eidertest.Until("the node accepts changes", func() bool {
+			testenv.Until(t, "only the original log is kept", hasExpectedLog)
+			testenv.Until(t, "the node accepts changes", func() bool {
 				response, _ := node.Line("ADD: two.zone.test A 192.0.2.2")
 				return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
-			}))
+			})
 			assert.True(t, hasExpectedLog(), "the node has changed its log after the directory returned")
 
 			node.Kill()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -40,16 +41,16 @@ func TestGrowAndShrink(t *testing.T) {
 		}
 		node := AddNode(t, c, id, nil, c.Nodes[i/2])
 		if i%2 == 0 {
-			require.NoError(t, eidertest.Until("node "+id+" requests to join", func() bool {
+			testenv.Until(t, "node "+id+" requests to join", func() bool {
 				var m MemberList
 				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
-			}))
+			})
 			RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[i-1]))
 		}
 
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		load.Add(node)
-		require.NoError(t, eidertest.Until("all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 }))
+		testenv.Until(t, "all nodes are voters", func() bool { return len(strings.Fields(VoterIDs(node))) == i+1 })
 		load.WaitProgress()
 	}
 
@@ -71,7 +72,7 @@ func TestGrowAndShrink(t *testing.T) {
 	remaining = remaining[1:]
 	load.WaitProgress()
 	for _, n := range remaining {
-		require.NoError(t, eidertest.Until("node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 }))
+		testenv.Until(t, "node "+n.ID+" reports three voters", func() bool { return len(strings.Fields(VoterIDs(n))) == 3 })
 	}
 
 	_, err = c.Run("cluster", "wait", "--all", SocketOption(remaining[0]))
@@ -105,7 +106,7 @@ func TestReplaceDeadNode(t *testing.T) {
 	RunEider(t, c, "cluster", "replace", dead.ID, "9", SocketOption(others[0]))
 	want := fmt.Sprintf("%s %s 9", others[0].ID, others[1].ID)
 	for _, n := range append(others, replacement) {
-		require.NoError(t, eidertest.Until("the new node has replaced the old one", func() bool { return VoterIDs(n) == want }))
+		testenv.Until(t, "the new node has replaced the old one", func() bool { return VoterIDs(n) == want })
 	}
 
 	load.WaitProgress()
@@ -115,9 +116,9 @@ func TestReplaceDeadNode(t *testing.T) {
 
 	require.NoError(t, os.RemoveAll(dead.DataDir)) // even an empty node needs approval
 	require.NoError(t, dead.Start())
-	require.NoError(t, eidertest.Until("the log suggests the join command", func() bool {
+	testenv.Until(t, "the log suggests the join command", func() bool {
 		return strings.Contains(dead.Log(), "eider cluster admit "+dead.ID)
-	}))
+	})
 	dead.Kill()
 	load.StopAndVerify(append(others, replacement)...)
 }
@@ -138,7 +139,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	// The leader is demoted, then promoted and made the leader again.
 	leader := LeaderIndex(t, c)
 	RunEider(t, c, "cluster", "demote", c.Nodes[leader].ID, SocketOption(nonVoter)) // the leader transfers leadership first
-	require.NoError(t, eidertest.Until("two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 }))
+	testenv.Until(t, "two voters after the demotion", func() bool { return len(strings.Fields(VoterIDs(nonVoter))) == 2 })
 	out := RunEider(t, c, "cluster", "status", SocketOption(nonVoter))
 	assert.Contains(t, out, "2 voters tolerate no more failures than 1", "no warning about two voters")
 
@@ -146,10 +147,10 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	RunEider(t, c, "cluster", "promote", c.Nodes[leader].ID, SocketOption(nonVoter))
 	RunEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, SocketOption(nonVoter))
 
-	require.NoError(t, eidertest.Until("the former leader is elected again", func() bool {
+	testenv.Until(t, "the former leader is elected again", func() bool {
 		var s NodeStatus
 		return nonVoter.Get("/v1/status", &s) == nil && s.Leader == c.Nodes[leader].ID
-	}))
+	})
 	load.WaitProgress()
 
 	// Requests that make no sense change nothing.
@@ -170,11 +171,11 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	// With one voter dead, demotion is refused even before the failure is detected. The remaining
 	// nodes would have no quorum.
 	c.Nodes[(leader+1)%3].Kill()
-	require.NoError(t, eidertest.Until("demotion is refused with a reason", func() bool {
+	testenv.Until(t, "demotion is refused with a reason", func() bool {
 		out, err := c.Run("cluster", "demote", c.Nodes[(leader+2)%3].ID, SocketOption(nonVoter))
 		require.Error(t, err, "demoted a voter that the quorum needs: %s", out)
 		return strings.Contains(out, "voters is not reachable")
-	}))
+	})
 }
 
 // The cluster updates the address of a node that restarts elsewhere with the same data directory.
@@ -205,13 +206,12 @@ func TestDeadNodeCleanup(t *testing.T) {
 	MustFail(t, c, "it must be between", "cluster", "cleanup", "1s", SocketOption(c.Nodes[0]))
 	leader := LeaderIndex(t, c)
 	c.Nodes[(leader+1)%4].Kill()
-	require.NoError(t, eidertest.Until("the dead node is removed", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[leader]))) == 3 }))
+	testenv.Until(t, "the dead node is removed", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[leader]))) == 3 })
 	killed := time.Now()
 	c.Nodes[(leader+2)%4].Kill()
-	require.NoError(t, eidertest.Until("the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second }))
-	if got := len(strings.Fields(VoterIDs(c.Nodes[leader]))); got != 3 {
-		t.Errorf("%d voters, want cleanup to leave 3", got)
-	}
+	testenv.Until(t, "the cleanup delay has passed", func() bool { return time.Since(killed) > 13*time.Second })
+	got := len(strings.Fields(VoterIDs(c.Nodes[leader])))
+	assert.Equal(t, 3, got, "%d voters, want cleanup to leave 3", got)
 }
 
 // A tie-breaker votes and replicates all data, but serves no DNS. With it, either of two sites may
@@ -228,9 +228,8 @@ func TestTieBreaker(t *testing.T) {
 		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[0]))
 	}
 	WaitVoters(t, third, "0 1 2")
-	if _, err := third.Ask("tcp", "www.zone.test.", dns.TypeA); err == nil {
-		t.Error("the tie-breaker answers queries")
-	}
+	_, err = third.Ask("tcp", "www.zone.test.", dns.TypeA)
+	assert.Error(t, err, "the tie-breaker answers queries")
 	c.Nodes[0].Kill()
 	waitWritable(t, second, "ADD: tie.zone.test A 192.0.2.1")
 	WaitData(t, second, "tie.zone.test.", dns.TypeA, "192.0.2.1")
@@ -244,7 +243,7 @@ func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	dead := c.Nodes[(LeaderIndex(t, c)+1)%3]
 	healthy := c.Nodes[(LeaderIndex(t, c)+2)%3]
-	require.NoError(t, eidertest.Until("three voters", func() bool { return VoterIDs(leader) == "0 1 2" }))
+	testenv.Until(t, "three voters", func() bool { return VoterIDs(leader) == "0 1 2" })
 
 	out, err := c.Run("cluster", "remove", healthy.ID, SocketOption(leader))
 	require.Error(t, err, out)
@@ -258,5 +257,5 @@ func TestRemoveHealthyNodeRequiresForce(t *testing.T) {
 	dead.Kill()
 	RunEider(t, c, "cluster", "remove", dead.ID, SocketOption(leader))
 	RunEider(t, c, "cluster", "remove", "--force", healthy.ID, SocketOption(leader))
-	require.NoError(t, eidertest.Until("one voter", func() bool { return VoterIDs(leader) == leader.ID }))
+	testenv.Until(t, "one voter", func() bool { return VoterIDs(leader) == leader.ID })
 }

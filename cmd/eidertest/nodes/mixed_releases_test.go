@@ -157,13 +157,13 @@ func (m *mixedCluster) run(changes int) {
 // transferLeadership repeats the transfer, which Raft abandons after an election timeout.
 func transferLeadership(t *testing.T, c *eidertest.Cluster, to *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("node "+to.ID+" takes over", func() bool {
+	testenv.Until(t, "node "+to.ID+" takes over", func() bool {
 		out, err := c.Run("cluster", "transfer", "-c", c.Config, to.ID)
 		if err != nil {
 			t.Log(out)
 		}
 		return err == nil
-	}))
+	})
 }
 
 func (m *mixedCluster) count(source, outcome string) {
@@ -259,7 +259,7 @@ func (m *mixedCluster) compareDataDirs() {
 		m.Errorf("cluster status: %v\n%s", err, status)
 	}
 	var stores []stoppedStore
-	require.NoError(m.T, eidertest.Until("no change is committed while the nodes stop", func() bool {
+	testenv.Until(m.T, "no change is committed while the nodes stop", func() bool {
 		if stores != nil {
 			require.NoError(m.T, m.c.StartAll())
 			Run(m.T, m.c, "cluster", "wait", "--all")
@@ -267,7 +267,7 @@ func (m *mixedCluster) compareDataDirs() {
 		}
 		stores = m.stopAndReadStores()
 		return !slices.ContainsFunc(stores, func(s stoppedStore) bool { return s.Index != stores[0].Index && s.digest != stores[0].digest })
-	}))
+	})
 	for i, s := range stores {
 		if s.digest != stores[0].digest {
 			m.Errorf("nodes 0 and %d have different data: %s", i, firstDifferentLine(stores[0].zones, s.zones))

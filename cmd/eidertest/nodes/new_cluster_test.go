@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -22,10 +23,10 @@ func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
 	t.Helper()
 	conn := client.New(node.Socket)
 	defer conn.Close()
-	require.NoError(t, eidertest.Until("node "+node.ID+" has the feature level", func() bool {
+	testenv.Until(t, "node "+node.ID+" has the feature level", func() bool {
 		status, err := conn.Status(t.Context())
 		return err == nil && status.ClusterLevel == want
-	}))
+	})
 }
 
 func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
@@ -37,7 +38,7 @@ func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
 	}
 
 	first := SocketOption(c.Nodes[0])
-	require.NoError(t, eidertest.Until("the zone is imported", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+	testenv.Until(t, "the zone is imported", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 })
 	RunEider(t, c, "zone", "delete", first, "zone.test")
 	RunEider(t, c, "zone", "undelete", first, "zone.test")
 

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -67,9 +68,9 @@ func TestRemoveStaysRemoved(t *testing.T) {
 		require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
 		WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 		WantLine(t, c.Nodes[0], "ADD: marker.zone.test TXT x", "")
-		require.NoError(t, eidertest.Until("the node has skipped the zone file", func() bool {
+		testenv.Until(t, "the node has skipped the zone file", func() bool {
 			return strings.Contains(c.Nodes[0].Log(), "already exists")
-		}))
+		})
 		WaitData(t, c.Nodes[0], "gone.zone.test.", dns.TypeA)
 	}
 }
@@ -86,15 +87,11 @@ func TestGracefulStop(t *testing.T) {
 	for try := 1; ; try++ {
 		leader = c.Nodes[LeaderIndex(t, c)]
 		took, err := leader.Stop()
-		if err != nil {
-			t.Fatalf("the leader exited after %v with %v, want status 0", took, err)
-		}
+		require.NoError(t, err, "the leader exited after %v with %v, want status 0", took, err)
 		if took <= 5*time.Second {
 			break
 		}
-		if try == stopAttempts {
-			t.Fatalf("the leader exited after %v, want at most 5 s", took)
-		}
+		require.NotEqual(t, stopAttempts, try, "the leader exited after %v, want at most 5 s", took)
 		require.NoError(t, leader.Start())
 	}
 	for _, node := range c.Nodes {

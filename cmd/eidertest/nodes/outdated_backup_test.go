@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -42,7 +43,7 @@ func TestLongOutdatedBackupIsFollowedByACurrentOne(t *testing.T) {
 	require.NoError(t, os.WriteFile(c.Config, config, 0o644)) // the other nodes write no backups
 	require.NoError(t, c.Nodes[0].Start())
 	require.NoError(t, c.Nodes[1].Start())
-	require.NoError(t, eidertest.Until("a second backup", func() bool { return strings.Count(returning.Log(), "backup created") == 2 }))
+	testenv.Until(t, "a second backup", func() bool { return strings.Count(returning.Log(), "backup created") == 2 })
 
 	assert.NotContains(t, Run(t, c, "restore", "--dry-run", "--zone", "zone.test", slices.Max(backups())), "missed.zone.test")
 	assert.Equal(t, 1, strings.Count(returning.Log(), "backup may lack recent changes"))

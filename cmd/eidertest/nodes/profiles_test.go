@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -51,9 +52,9 @@ func TestProfiles(t *testing.T) {
 		{"at operator_loc, with a read token", []string{"--socket", operators, "--ca", "tls/ca.pem", "--token-file", "reader"}, false},
 	} {
 		out, err := c.Run(append([]string{"api", heap}, tt.args...)...)
-		if served := strings.Contains(out, "heap profile:"); served != tt.ok || (err == nil) != tt.ok {
-			t.Errorf("%s: got %v %.300s, want a profile: %t", tt.name, err, out, tt.ok)
-		}
+		served := strings.Contains(out, "heap profile:")
+		assert.Equal(t, tt.ok, served, tt.name)
+		assert.Equal(t, tt.ok, err == nil, tt.name)
 	}
 	for _, path := range []string{heap, "/debug/pprof/", "/debug/pprof/cmdline"} {
 		r, err := http.Get("http://" + c.Nodes[0].HTTP + path)
@@ -61,8 +62,7 @@ func TestProfiles(t *testing.T) {
 		body, err := io.ReadAll(r.Body)
 		require.NoError(t, err)
 		r.Body.Close()
-		if r.StatusCode != http.StatusNotFound || !strings.Contains(string(body), "eider api /debug/pprof/heap") {
-			t.Errorf("%s at http_loc: %s %.300s", path, r.Status, body)
-		}
+		assert.Equal(t, http.StatusNotFound, r.StatusCode, "%s at http_loc", path)
+		assert.Contains(t, string(body), "eider api /debug/pprof/heap", "%s at http_loc", path)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"unsafe"
@@ -15,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -168,12 +168,11 @@ func TestLongFirewallsBetweenNodesAreReported(t *testing.T) {
 		chain out { type filter hook output priority 0; udp sport 53 counter; }; }'`)
 	startPrivateCluster(t, hosts)
 	runAt(first, "cluster wait --can-stop")
-	require.NoError(t, eidertest.Until("a node has queried ns3", func() bool {
+	testenv.Until(t, "a node has queried ns3", func() bool {
 		return !strings.Contains(last.Shell("nft list ruleset"), "packets 0")
-	}))
-	if status := runAt(first, "cluster status --json"); regexp.MustCompile(`"queries": ?[1-9]`).MatchString(status) {
-		t.Errorf("the queries of nodes are counted: %s", status)
-	}
+	})
+	status := runAt(first, "cluster status --json")
+	assert.NotRegexp(t, `"queries": ?[1-9]`, status, "the queries of nodes are counted")
 	outputAt(first, "cluster transfer-leader ns1")()
 	last.Shell("nft add rule wall in udp dport 53 reject; nft add rule wall in ip saddr 10.0.0.2 ip protocol tcp reject with tcp reset")
 	WaitOutput(t, "the quorum needs node ns1", outputAt(first, "cluster wait --can-stop --timeout 2s"))

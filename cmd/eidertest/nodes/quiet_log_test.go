@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -30,8 +31,7 @@ func TestRestartsLogNoWarningOfTheRaftLibrary(t *testing.T) {
 	WaitLog(t, c.Nodes[0], `level=INFO msg="node is reachable again" node=0 peer=2`)
 
 	for _, node := range c.Nodes {
-		if lines := regexp.MustCompile(`.*part=raft.*`).FindAllString(node.Log(), -1); len(lines) > 0 {
-			t.Errorf("node %s has logged %q", node.ID, lines)
-		}
+		lines := regexp.MustCompile(`.*part=raft.*`).FindAllString(node.Log(), -1)
+		assert.Empty(t, lines, "node %s has logged %q", node.ID, lines)
 	}
 }

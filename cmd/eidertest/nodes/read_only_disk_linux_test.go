@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -37,10 +38,10 @@ func TestNodeAnswersFromReadOnlyDiskUntilItIsWritable(t *testing.T) {
 	require.NoError(t, node.Start())
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WantLine(t, other, "ADD: new.zone.test A 192.0.2.7", "OK")
-	require.NoError(t, eidertest.Until("another node reports the disk", func() bool {
+	testenv.Until(t, "another node reports the disk", func() bool {
 		status, _ := other.Fetch("/eider/v1/cluster", eidertest.Patience)
 		return strings.Contains(string(status), "node 2: "+node.DataDir+" is on a read-only file system")
-	}))
+	})
 
 	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT, ""))
 	WaitData(t, node, "new.zone.test.", dns.TypeA, "192.0.2.7")
@@ -67,13 +68,11 @@ func TestServiceExitsWhenOnlyItsMountIsStillReadOnly(t *testing.T) {
 	require.NoError(t, syscall.Mount("", node.DataDir, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	node.Env = append(node.Env, "NOTIFY_SOCKET="+filepath.Join(c.Dir, "notify"))
 	require.NoError(t, node.Start())
-	require.NoError(t, eidertest.Until("the node waits", func() bool { return strings.Contains(node.Log(), "waiting for the disk") }))
+	testenv.Until(t, "the node waits", func() bool { return strings.Contains(node.Log(), "waiting for the disk") })
 	require.NoError(t, syscall.Mount("", disk, "", syscall.MS_REMOUNT, ""))
-	require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
+	testenv.Until(t, "the node exits", func() bool { return !node.Running() })
 	for _, want := range []string{"as in a container, restart the node", "so that systemd starts the node again"} {
-		if !strings.Contains(node.Log(), want) {
-			t.Errorf("no %q in:\n%s", want, Tail(node.Log(), 2000))
-		}
+		assert.Contains(t, node.Log(), want)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -59,27 +60,27 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 				load.Add(survivor)
 			}
 
-			require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+			testenv.Until(t, "the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID })
 			load.WaitProgress()
 			for _, n := range lost { // a majority of the old configuration, which must not take effect
 				require.NoError(t, n.Start())
 			}
 
 			for _, n := range lost {
-				require.NoError(t, eidertest.Until("node "+n.ID+" learns of the recovery", func() bool {
+				testenv.Until(t, "node "+n.ID+" learns of the recovery", func() bool {
 					return strings.Contains(n.Log(), "left behind by a recovery")
-				}))
+				})
 
-				require.NoError(t, eidertest.Until("node "+n.ID+" has rejoined", func() bool {
+				testenv.Until(t, "node "+n.ID+" has rejoined", func() bool {
 					var m MemberList
 					return n.Get("/v1/members", &m) == nil && m.Epoch == 1
-				}))
+				})
 
 				WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 				load.Add(n)
 			}
 
-			require.NoError(t, eidertest.Until("three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" }))
+			testenv.Until(t, "three voters again", func() bool { return VoterIDs(survivor) == "0 1 2" })
 			load.WaitProgress()
 			load.StopAndVerify(c.Nodes...)
 		})
@@ -88,27 +89,23 @@ func TestRecoverFromLostQuorum(t *testing.T) {
 
 func recoverLive(t *testing.T, c *eidertest.Cluster, survivor, lost *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the survivor detects the loss of the leader", func() bool {
+	testenv.Until(t, "the survivor detects the loss of the leader", func() bool {
 		out, err := c.Run("cluster", "recover", SocketOption(survivor))
 		return err == nil && strings.Contains(out, "to recover from node "+survivor.ID)
-	}))
+	})
 	MustFail(t, c, "is in use", "cluster", "recover", survivor.DataDir)
-	if out := RunEider(t, c, "cluster", "recover", "--yes", SocketOption(survivor)); !strings.Contains(out, "epoch=1") {
-		t.Errorf("cluster recover printed %q", out)
-	}
+	out := RunEider(t, c, "cluster", "recover", "--yes", SocketOption(survivor))
+	assert.Contains(t, out, "epoch=1", "cluster recover printed %q", out)
 	var status struct{ Leader string }
 	require.NoError(t, survivor.Get("/v1/status", &status))
-	if status.Leader != survivor.ID {
-		t.Errorf("cluster recover returned before the election; the leader is %q", status.Leader)
-	}
+	assert.Equal(t, survivor.ID, status.Leader, "cluster recover returned before the election; the leader is %q", status.Leader)
 }
 
 func recoverOffline(t *testing.T, c *eidertest.Cluster, survivor *eidertest.Node) {
 	t.Helper()
 	out := RunEider(t, c, "cluster", "recover", survivor.DataDir)
-	if !strings.Contains(out, "most recent") || !strings.Contains(out, "nothing was changed") {
-		t.Errorf("cluster recover printed\n%s", out)
-	}
+	assert.Contains(t, out, "most recent")
+	assert.Contains(t, out, "nothing was changed")
 	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
 	MustFail(t, c, "none of these", "cluster", "recover", t.TempDir())
 }
@@ -148,7 +145,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 	LeaderIndex(t, c)
 
 	changed := time.Time{}
-	require.NoError(t, eidertest.Until("all running nodes show one checksum", func() bool {
+	testenv.Until(t, "all running nodes show one checksum", func() bool {
 		// Nodes write checkpoints at different times, possibly between two entries of an election.
 		// A new change aligns them.
 		if time.Since(changed) > 5*time.Second {
@@ -157,7 +154,7 @@ func TestRecoverShowsChecksums(t *testing.T) {
 		}
 		seen := sums(SocketOption(c.Nodes[0]))
 		return len(seen) == 1 && slices.Contains(slices.Collect(maps.Values(seen)), 3)
-	}))
+	})
 
 	out := RunEider(t, c, "cluster", "recover", SocketOption(c.Nodes[0]))
 	assert.NotContains(t, out, "differs at index", "equal content is reported as different")
@@ -187,13 +184,12 @@ func TestRecoveryNeverReusesSerials(t *testing.T) {
 	c.Nodes[2].Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
 	require.NoError(t, survivor.Start())
-	require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
-	require.NoError(t, eidertest.Until("the serial increases without a change", func() bool {
+	testenv.Until(t, "the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID })
+	testenv.Until(t, "the serial increases without a change", func() bool {
 		return int(ZoneSerial(t, survivor, "zone.test.")) > serial+1000
-	}))
-	if got := serialInResponse(t, WantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK")); got <= serial+1000 {
-		t.Errorf("serial %d after a recovery is too close to the earlier %d", got, serial)
-	}
+	})
+	got := serialInResponse(t, WantLine(t, survivor, "ADD: new.zone.test A 192.0.2.1", "OK"))
+	assert.Greater(t, got, serial+1000, "serial %d after a recovery is too close to the earlier %d", got, serial)
 }
 
 // serialInResponse returns the serial in the response to an admin line.
@@ -216,19 +212,17 @@ func TestRemovedNodeStaysOutAfterRecovery(t *testing.T) {
 	removed.Kill()
 	LeaderIndex(t, c)
 	Run(t, c, "cluster", "remove", removed.ID, "-n", survivor.ID)
-	require.NoError(t, eidertest.Until("the node is removed", func() bool { return !strings.Contains(VoterIDs(survivor), removed.ID) }))
+	testenv.Until(t, "the node is removed", func() bool { return !strings.Contains(VoterIDs(survivor), removed.ID) })
 	c.Nodes[1].Kill()
 	survivor.Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", survivor.DataDir)
 	require.NoError(t, survivor.Start())
-	require.NoError(t, eidertest.Until("the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID }))
+	testenv.Until(t, "the survivor is the only voter", func() bool { return VoterIDs(survivor) == survivor.ID })
 	require.NoError(t, removed.Start())
-	if !removed.Wait(eidertest.Patience) {
-		t.Fatal("the removed node keeps running")
-	}
-	if _, err := removed.Stop(); err != nil || !strings.Contains(removed.Log(), "removed from the cluster") {
-		t.Errorf("the removed node exited with %v:\n%s", err, Tail(removed.Log(), 1000))
-	}
+	require.True(t, removed.Wait(eidertest.Patience), "the removed node keeps running")
+	_, err := removed.Stop()
+	require.NoError(t, err)
+	assert.Contains(t, removed.Log(), "removed from the cluster")
 }
 
 func TestRecoveryUsesOnlyALogThatIsNamed(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -36,10 +37,10 @@ func recoveredTwice(t *testing.T) (c *eidertest.Cluster) {
 // and checks that it still answers queries.
 func waitYielded(t *testing.T, c *eidertest.Cluster, n *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("node "+n.ID+" yields", func() bool {
+	testenv.Until(t, "node "+n.ID+" yields", func() bool {
 		code, text := Readiness(n)
 		return code == http.StatusServiceUnavailable && strings.Contains(text, "recovered twice")
-	}))
+	})
 
 	got, err := n.Line("ADD: late.zone.test A 192.0.2.9")
 	require.NoError(t, err)
@@ -106,7 +107,7 @@ func TestRecoveredTwice(t *testing.T) {
 			loser := a
 			winner := b
 
-			require.NoError(t, eidertest.Until("one node yields", func() bool {
+			testenv.Until(t, "one node yields", func() bool {
 				for i, n := range []*eidertest.Node{a, b} {
 					// The winner may also be unready, for another reason.
 					if code, text := Readiness(n); code == http.StatusServiceUnavailable && strings.Contains(text, "recovered twice") {
@@ -117,15 +118,15 @@ func TestRecoveredTwice(t *testing.T) {
 				}
 
 				return false
-			}))
+			})
 
 			waitYielded(t, c, loser)
 			waitWarning := func(when string) {
 				t.Helper()
-				require.NoError(t, eidertest.Until("the winner reports the double recovery "+when, func() bool {
+				testenv.Until(t, "the winner reports the double recovery "+when, func() bool {
 					code, text := Readiness(winner)
 					return code == http.StatusOK && strings.Contains(text, "was recovered independently")
-				}))
+				})
 			}
 
 			waitWarning("when they connect")
@@ -164,7 +165,7 @@ func TestRecoveredTwice(t *testing.T) {
 			require.NoError(t, loser.Start())
 			require.NoError(t, os.RemoveAll(c.Nodes[2].DataDir))
 			require.NoError(t, c.Nodes[2].Start())
-			require.NoError(t, eidertest.Until("three voters again", func() bool { return VoterIDs(winner) == "0 1 2" }))
+			testenv.Until(t, "three voters again", func() bool { return VoterIDs(winner) == "0 1 2" })
 
 			// All nodes have the data of one cluster only.
 			winnerName := "b.zone.test."

@@ -131,9 +131,8 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	cmd.Stdin = &input
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil || len(out) != len(encodings) {
-		t.Fatalf("%s decoded %d of %d changes: %v: %s", commit, len(out), len(encodings), err, &stderr)
-	}
+	require.NoError(t, err, "%s decoded %d of %d changes", commit, len(out), len(encodings))
+	require.Len(t, out, len(encodings), "%s decoded %d of %d changes", commit, len(out), len(encodings))
 	return out
 }
 

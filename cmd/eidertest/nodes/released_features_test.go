@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -66,9 +66,8 @@ func writeLaterFeatures(t *testing.T, c *eidertest.Cluster) bool {
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, tokenFile), []byte(token), 0o600))
 	const disabled = `{"rrsets":[{"name":"off.made.test.","type":"A","ttl":60,"changetype":"REPLACE","records":[` +
 		`{"content":"192.0.2.50","disabled":true},{"content":"192.0.2.51"}]}]}`
-	if status, text, _ := (APIClient{T: t, Node: c.Nodes[0], Token: token}).Do("PATCH", featureZonePath, disabled); status != 204 {
-		t.Fatalf("a disabled record: %d %s", status, text)
-	}
+	status, text, _ := (APIClient{T: t, Node: c.Nodes[0], Token: token}).Do("PATCH", featureZonePath, disabled)
+	require.Equal(t, 204, status, "a disabled record: %d %s", status, text)
 	WaitData(t, c.Nodes[0], "made.test.", dns.TypeA, "192.0.2.80")
 	writeOwnersAndUnconfirmed(t, c)
 	return true
@@ -104,21 +103,16 @@ func releasedToken(t *testing.T, c *eidertest.Cluster) string {
 func verifyLaterFeatures(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	node := c.Nodes[0]
-	if _, data := QueryFromClient(t, node, OfficeIP, "www.made.test.", dns.TypeA); !slices.Equal(data, []string{"10.0.0.10"}) {
-		t.Errorf("a client in the view gets %q", data)
-	}
+	_, inView := QueryFromClient(t, node, OfficeIP, "www.made.test.", dns.TypeA)
+	assert.Equal(t, []string{"10.0.0.10"}, inView)
 	_, data := QueryFromClient(t, node, OutsideIP, "www.made.test.", dns.TypeA)
-	if !slices.Equal(data, []string{"192.0.2.10", "192.0.2.11"}) {
-		t.Errorf("other clients get %q", data)
-	}
+	assert.Equal(t, []string{"192.0.2.10", "192.0.2.11"}, data)
 	WaitData(t, node, "pool.signed.test.", dns.TypeA, "192.0.2.14", "192.0.2.15")
 	api := APIClient{T: t, Node: node, Token: releasedToken(t, c)}
-	if _, text, _ := api.Do("GET", featureZonePath, ""); !strings.Contains(text, `"content":"192.0.2.50","disabled":true`) {
-		t.Errorf("the disabled record is missing: %s", text)
-	}
-	if out, err := c.Run("record", "remove", "mail.made.test", "A", "-c", c.Config); err == nil {
-		t.Errorf("the guard allowed removing the last address of mail.made.test: %s", out)
-	}
+	_, text, _ := api.Do("GET", featureZonePath, "")
+	assert.Contains(t, text, `"content":"192.0.2.50","disabled":true`, "the disabled record is missing")
+	out, err := c.Run("record", "remove", "mail.made.test", "A", "-c", c.Config)
+	assert.Error(t, err, "the guard allowed removing the last address of mail.made.test: %s", out)
 }
 
 func isLaterCommand(command []string) bool {

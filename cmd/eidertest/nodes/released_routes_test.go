@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -62,8 +63,8 @@ func TestReleasedRoutes(t *testing.T) {
 		words := strings.SplitN(request, " ", 3)
 		got := normalizedResponse(t, socket, words[0], words[1], strings.Join(words[2:], ""))
 		fmt.Fprintf(&recorded, "> %s\n%s\n", request, got)
-		if *released == "" && !isCompatibleOutput(want, got) {
-			t.Errorf("%s\ngot\n%s\nwant\n%s", request, got, want)
+		if *released == "" {
+			assert.True(t, isCompatibleOutput(want, got), "%s\ngot\n%s\nwant\n%s", request, got, want)
 		}
 	}
 	if *released != "" {

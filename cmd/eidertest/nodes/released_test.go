@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store"
@@ -114,15 +115,16 @@ func writeReleasedDataDir(t *testing.T) {
 	supportsDNSSEC := false
 	if _, err := c.Run("zone", "set", "-c", c.Config, "signed.test", "dnssec=on"); err == nil { // the release supports DNSSEC
 		supportsDNSSEC = true
-		require.NoError(t, eidertest.Until("signed.test is signed", func() bool {
+		testenv.Until(t, "signed.test is signed", func() bool {
 			return strings.Contains(RunEider(t, c, "record", "list", "-c", c.Config, "www.signed.test"), "RRSIG")
-		}))
+		})
 	}
 
 	hasLaterFeatures := writeLaterFeatures(t, c)
 	for _, q := range slices.Concat(releasedCommands, laterCommands) {
 		if hasLaterFeatures || (slices.Contains(q, "signed.test") && supportsDNSSEC) || !isLaterCommand(q) {
-			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)), 0o644))
+			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, outputFileName(q)), []byte(RunEider(t, c, append(q, "-c", c.Config)...)),
+				0o644))
 		}
 	}
 
@@ -175,9 +177,7 @@ func unpackTarGz(t *testing.T, from, dir string) {
 		if h.Typeflag != tar.TypeReg {
 			continue
 		}
-		if !filepath.IsLocal(h.Name) {
-			t.Fatalf("%s contains the non-local path %s", from, h.Name)
-		}
+		require.True(t, filepath.IsLocal(h.Name), "%s contains the non-local path %s", from, h.Name)
 		path := filepath.Join(dir, h.Name)
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		b, err := io.ReadAll(in)

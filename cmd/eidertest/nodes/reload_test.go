@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -28,10 +29,10 @@ func TestConfigReload(t *testing.T) {
 	node := c.Nodes[0]
 	waitConfigDiffers := func(t *testing.T, want int, status string) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("the metric and the status report whether the file differs", func() bool {
+		testenv.Until(t, "the metric and the status report whether the file differs", func() bool {
 			n, err := node.Figure("eider_config_differs")
 			return err == nil && int(n) == want && strings.Contains(WithoutTarget(Run(t, c, "cluster", "status")), status)
-		}))
+		})
 	}
 
 	rcode := func(t *testing.T, address string) string {
@@ -72,11 +73,11 @@ func TestConfigReload(t *testing.T) {
 		assert.Equal(t, "REFUSED", rcode(t, "127.0.0.66"), "after the reload")
 
 		WantLine(t, node, "ADD: www.new-zone.test A 192.0.2.1", "OK")
-		require.NoError(t, eidertest.Until("a backup and an audit entry are written", func() bool {
+		testenv.Until(t, "a backup and an audit entry are written", func() bool {
 			files, _ := filepath.Glob(filepath.Join(backups, "*.backup"))
 			text, err := os.ReadFile(audit)
 			return err == nil && len(files) > 0 && strings.Contains(string(text), "new-zone")
-		}))
+		})
 
 		waitConfigDiffers(t, 1, "node 0: configuration file has changes of limits.udp_size, which apply after a restart")
 	})
@@ -119,14 +120,14 @@ func TestConfigReload(t *testing.T) {
 	t.Run("an error after SIGHUP is logged", func(t *testing.T) {
 		require.NoError(t, os.WriteFile(c.Config, []byte("{"), 0o644))
 		node.Signal(syscall.SIGHUP)
-		require.NoError(t, eidertest.Until("the reload error is logged", func() bool {
+		testenv.Until(t, "the reload error is logged", func() bool {
 			return strings.Contains(node.Log(), "failed to reload the configuration, the old one stays in use")
-		}))
+		})
 
-		require.NoError(t, eidertest.Until("the metric reports the difference", func() bool {
+		testenv.Until(t, "the metric reports the difference", func() bool {
 			n, err := node.Figure("eider_config_differs")
 			return err == nil && n == 1
-		}))
+		})
 	})
 
 	require.NoError(t, os.WriteFile(c.Config, valid, 0o644))

@@ -8,9 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -20,14 +21,14 @@ func TestSIGHUPDuringStart(t *testing.T) {
 	c := NewCluster(t, 1, map[string]any{"auto_zone": true})
 	node := c.Nodes[0]
 	require.NoError(t, node.Start())
-	require.NoError(t, eidertest.Until("its ports are open", func() bool {
+	testenv.Until(t, "its ports are open", func() bool {
 		return strings.Contains(node.Log(), "listening for queries") || !node.Running()
-	}))
+	})
 	node.Signal(syscall.SIGHUP)
-	require.NoError(t, eidertest.Until("the node accepts a change", func() bool {
+	testenv.Until(t, "the node accepts a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return (err == nil && strings.HasPrefix(got, "OK")) || !node.Running()
-	}))
+	})
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
@@ -41,9 +42,9 @@ func TestStopDuringStart(t *testing.T) {
 		require.NoError(t, err)
 		before := strings.Count(node.Log(), "listening for queries")
 		require.NoError(t, node.Start())
-		require.NoError(t, eidertest.Until("its ports are open", func() bool {
+		testenv.Until(t, "its ports are open", func() bool {
 			return strings.Count(node.Log(), "listening for queries") > before || !node.Running()
-		}))
+		})
 	}
 	_, err := node.Stop()
 	require.NoError(t, err)
@@ -63,12 +64,10 @@ func TestClosedLogPipe(t *testing.T) {
 	defer func() { _ = cmd.Process.Kill() }()
 	require.NoError(t, write.Close())
 	require.NoError(t, read.Close())
-	require.NoError(t, eidertest.Until("the node accepts and logs a change", func() bool {
+	testenv.Until(t, "the node accepts and logs a change", func() bool {
 		got, err := node.Line("ADD: www.zone.test A 192.0.2.80")
 		return err == nil && strings.HasPrefix(got, "OK")
-	}))
+	})
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-	if err := cmd.Wait(); err != nil {
-		t.Errorf("the node exited with %v", err)
-	}
+	assert.NoError(t, cmd.Wait())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -40,26 +41,26 @@ func TestStaleLimit(t *testing.T) {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 
-	require.NoError(t, eidertest.Until("another node shows the labels", func() bool {
+	testenv.Until(t, "another node shows the labels", func() bool {
 		out, err := c.Run("cluster", "status", "--socket", c.Nodes[2].Socket)
 		return err == nil && strings.Contains(out, " rack=3,site=north ")
-	}))
+	})
 
 	waitState := func(t *testing.T, node *eidertest.Node, rcode int, ede uint16, stale bool) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
+		testenv.Until(t, "node "+node.ID+" answers "+dns.RcodeToString[rcode], func() bool {
 			r, err := node.Ask("udp", "www.zone.test", dns.TypeA)
 			var st struct {
 				Stale bool `json:"stale"`
 			}
 			return err == nil && r.Rcode == rcode && extendedErrorCode(r) == ede && node.Get("/v1/status", &st) == nil && st.Stale == stale
-		}))
+		})
 	}
 
-	require.NoError(t, eidertest.Until("the last leader contact is stored", func() bool {
+	testenv.Until(t, "the last leader contact is stored", func() bool {
 		_, err := os.Stat(c.Nodes[2].DataDir + "/leader-contact")
 		return err == nil
-	}))
+	})
 
 	t.Run("an isolated node follows stale_answer, also after a restart", func(t *testing.T) {
 		c.Nodes[0].Kill()

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -29,9 +30,8 @@ func TestAutoZone(t *testing.T) {
 	WantLine(t, c.Nodes[0], `ADD: deep.in.a.m.com MX ["a.com", 5]`, "OK index=")
 	WaitData(t, c.Nodes[0], "newdomain.com.", dns.TypeA, "1.3.3.7")
 	WaitData(t, c.Nodes[0], "newdomain.com.", dns.TypeNS, "ns1.newdomain.com.")
-	if soa := c.Nodes[0].Data("m.com.", dns.TypeSOA); len(soa) != 1 {
-		t.Errorf("m.com. SOA: %q; want a zone for the registrable domain", soa)
-	}
+	soa := c.Nodes[0].Data("m.com.", dns.TypeSOA)
+	assert.Len(t, soa, 1, "m.com. SOA: %q; want a zone for the registrable domain", soa)
 }
 
 // A zone file in the legacy format enables auto_zone if that is unset, also after a restart.
@@ -52,7 +52,7 @@ func TestLegacyFileEnablesAutoZone(t *testing.T) {
 			file := WriteFile(t, filepath.Join(c.Dir, "zf1.txt"), tt.file)
 			for _, name := range []string{"first.com", "second.com"} {
 				require.NoError(t, c.Nodes[0].Start("-z", file))
-				require.NoError(t, eidertest.Until("the file is loaded", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 }))
+				testenv.Until(t, "the file is loaded", func() bool { return ServedSerial(c.Nodes[0], "zone.test.") != 0 })
 				WantLine(t, c.Nodes[0], "ADD: "+name+" A 1.3.3.7", tt.want)
 				c.Nodes[0].Kill()
 			}
@@ -71,14 +71,12 @@ func TestBadZoneFileAtStart(t *testing.T) {
 	require.NoError(t, c.Nodes[0].Start("-z", bad, "-z", good))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	WaitLog(t, c.Nodes[0], "bad.test.zone:4:")
-	if r, err := c.Nodes[0].Ask("udp", "bad.test.", dns.TypeNS); err != nil || r.Rcode != dns.RcodeRefused {
-		t.Errorf("part of the invalid file is served: %v %v", r, err)
-	}
+	r, err := c.Nodes[0].Ask("udp", "bad.test.", dns.TypeNS)
+	require.NoError(t, err, "part of the invalid file is served")
+	assert.Equal(t, dns.RcodeRefused, r.Rcode, "part of the invalid file is served")
 	c.Nodes[0].Kill()
 	require.NoError(t, c.Nodes[0].Start("-z", bad, "--strict"))
-	if !c.Nodes[0].Wait(eidertest.Patience) {
-		t.Error("the node did not exit with --strict")
-	}
+	assert.True(t, c.Nodes[0].Wait(eidertest.Patience), "the node did not exit with --strict")
 	require.NoError(t, c.Nodes[0].Start("-z", good))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
@@ -99,7 +97,7 @@ func TestThousandsOfZones(t *testing.T) {
 	var s struct {
 		Zones int `json:"zones"`
 	}
-	require.NoError(t, eidertest.Until("all zones", func() bool { return c.Nodes[0].Get("/v1/status", &s) == nil && s.Zones == zones }))
+	testenv.Until(t, "all zones", func() bool { return c.Nodes[0].Get("/v1/status", &s) == nil && s.Zones == zones })
 	t.Logf("%d zones in %v", zones, time.Since(start))
 	WaitData(t, c.Nodes[0], "ns1.z1999.example.", dns.TypeA, "192.0.2.1")
 }
@@ -281,9 +279,7 @@ func TestPipedLinesKeepOrder(t *testing.T) {
 			return
 		}
 		t.Log(unavailable)
-		if try == MaxElectionRetries {
-			t.Fatal("every attempt was interrupted by an election")
-		}
+		require.NotEqual(t, MaxElectionRetries, try, "every attempt was interrupted by an election")
 	}
 }
 
@@ -340,9 +336,7 @@ func TestDig(t *testing.T) {
 	require.NoError(t, err)
 	run := func(args ...string) string {
 		out, err := exec.Command(dig, append([]string{"@" + host, "-p", port, "+norecurse", "+tries=1"}, args...)...).CombinedOutput()
-		if err != nil {
-			t.Errorf("dig %v: %v\n%s", args, err, out)
-		}
+		assert.NoError(t, err, "dig %v: %v\n%s", args, err, out)
 		return string(out)
 	}
 	for _, tt := range []struct {
@@ -361,9 +355,8 @@ func TestDig(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			out := run(tt.args...)
 			missing := slices.DeleteFunc(slices.Clone(tt.want), func(w string) bool { return strings.Contains(out, w) })
-			if len(missing) > 0 || strings.Contains(out, "WARNING") {
-				t.Errorf("dig %v lacks %q:\n%s", tt.args, missing, out)
-			}
+			assert.Empty(t, missing)
+			assert.NotContains(t, out, "WARNING")
 		})
 	}
 }
@@ -379,10 +372,10 @@ func TestLoadWithoutQuorum(t *testing.T) {
 		}
 	}
 
-	require.NoError(t, eidertest.Until("the node has no leader", func() bool {
+	testenv.Until(t, "the node has no leader", func() bool {
 		var st struct{ Leader string }
 		return isolated.Get("/v1/status", &st) == nil && st.Leader == ""
-	}))
+	})
 
 	out, err := c.Run("zone", "load", "--retry-for", "200ms", SocketOption(isolated), ZoneFile(c))
 	lines := strings.Split(strings.TrimSpace(out), "\n")

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -50,12 +50,12 @@ func TestSysmonTimerSlack(t *testing.T) {
 		return threads
 	}
 
-	require.NoError(t, eidertest.Until("sysmon sleeps", func() bool {
+	testenv.Until(t, "sysmon sleeps", func() bool {
 		threads := threadsInSyscall(unix.SYS_NANOSLEEP)
 		return len(threads) == 1 && slack(threads[0]) == "2000000"
-	}))
+	})
 
-	require.NoError(t, eidertest.Until("all workers wait", func() bool { return len(threadsInSyscall(unix.SYS_RECVMMSG)) == runtime.NumCPU() }))
+	testenv.Until(t, "all workers wait", func() bool { return len(threadsInSyscall(unix.SYS_RECVMMSG)) == runtime.NumCPU() })
 	for _, worker := range threadsInSyscall(unix.SYS_RECVMMSG) {
 		assert.Equal(t, "50000", slack(worker), "timer slack of a worker, in ns")
 	}
@@ -78,7 +78,7 @@ func TestThreadTuningDisabled(t *testing.T) {
 	}
 
 	first := schedAttrs(pid)
-	require.NoError(t, eidertest.Until("all workers wait", func() bool {
+	testenv.Until(t, "all workers wait", func() bool {
 		list, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 		require.NoError(t, err)
 		waiting := 0
@@ -96,5 +96,5 @@ func TestThreadTuningDisabled(t *testing.T) {
 		}
 
 		return waiting == workers
-	}))
+	})
 }

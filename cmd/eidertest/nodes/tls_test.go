@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -88,7 +89,7 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	waitProgress := func(what string) {
 		t.Helper()
 		from := acked.Load()
-		require.NoError(t, eidertest.Until(what, func() bool { return acked.Load() > from+100 }))
+		testenv.Until(t, what, func() bool { return acked.Load() > from+100 })
 	}
 
 	// The leader fails and returns without its data.
@@ -106,10 +107,10 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 			RunEider(t, c, "certificate", "node", node.ID, "--force", "--days", fmt.Sprint(100+rand.IntN(200)), "-c", c.Config)
 			node.Signal(syscall.SIGHUP)
 
-			require.NoError(t, eidertest.Until("the new certificate", func() bool {
+			testenv.Until(t, "the new certificate", func() bool {
 				e := certificateExpiry(node)
 				return !e.IsZero() && !e.Equal(before)
-			}))
+			})
 
 			waitProgress("changes while certificates are rotated")
 		}
@@ -127,12 +128,12 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("both CAs trusted", reloaded(node, "cas=2"))) // reloaded without a signal
+		testenv.Until(t, "both CAs trusted", reloaded(node, "cas=2")) // reloaded without a signal
 	}
 	renew()
 	RunEider(t, c, "certificate", "retire-ca", "-c", c.Config)
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("one CA trusted", reloaded(node, "cas=1")))
+		testenv.Until(t, "one CA trusted", reloaded(node, "cas=1"))
 	}
 
 	waitProgress("changes under the new CA")
@@ -140,10 +141,10 @@ func TestRacedTLSKillsAndRotation(t *testing.T) {
 	writers.Wait()
 
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("the node has every acknowledged change", func() bool {
+		testenv.Until(t, "the node has every acknowledged change", func() bool {
 			lines, err := c.Run("record", "list", "--zone", "zone.test", "--type", "A", "-c", c.Config, "-n", node.ID)
 			return err == nil && int64(strings.Count(lines, "\n")) >= acked.Load()
-		}))
+		})
 	}
 }
 
@@ -202,7 +203,7 @@ func TestTLSRejectsNonMembers(t *testing.T) {
 			break
 		}
 		if try == FloodAttempts {
-			t.Errorf("before %+v, after %+v", before, after)
+			assert.Fail(t, "each flood has caused an election", "before %+v, after %+v", before, after)
 			break
 		}
 	}

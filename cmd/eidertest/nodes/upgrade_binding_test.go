@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -83,7 +84,7 @@ func startReleasedCluster(t *testing.T, voters int, bin string) *eidertest.Clust
 	}
 	Run(t, c, "cluster", "wait", "--all")
 	Run(t, c, "zone", "load", ZoneFile(c))
-	require.NoError(t, eidertest.Until("all nodes vote", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[0]))) == voters }))
+	testenv.Until(t, "all nodes vote", func() bool { return len(strings.Fields(VoterIDs(c.Nodes[0]))) == voters })
 	return c
 }
 
@@ -121,7 +122,7 @@ func finishUpgradeUntilRaised(t *testing.T, c *eidertest.Cluster) (leader, next 
 			}
 		}
 	}
-	t.Fatal("no leader has raised the feature level")
+	require.FailNow(t, "no leader has raised the feature level")
 	return nil, nil
 }
 
@@ -136,7 +137,7 @@ func startStoppedNodes(t *testing.T, c *eidertest.Cluster) {
 
 // waitDisksBound stops the nodes, and repeats that until each checkpoint names the current disks of all.
 func waitDisksBound(t *testing.T, c *eidertest.Cluster) {
-	require.NoError(t, eidertest.Until("the servers are bound", func() bool {
+	testenv.Until(t, "the servers are bound", func() bool {
 		startStoppedNodes(t, c)
 		RequireSameStores(t, c)
 
@@ -159,5 +160,5 @@ func waitDisksBound(t *testing.T, c *eidertest.Cluster) {
 			}
 		}
 		return true
-	}))
+	})
 }

@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -23,32 +25,29 @@ func TestLongKeywordInRecordDuringUpgrade(t *testing.T) {
 	add := func(label string) string { return "ADD: " + label + `.zone.test@office TXT "v=app1 redirects=off"` }
 	// addWithLeader returns the responses of the older node while leader is the leader throughout.
 	addWithLeader := func(leader *eidertest.Node, lines ...string) (responses []string) {
-		require.NoError(t, eidertest.Until("node "+leader.ID+" stays the leader", func() bool {
+		testenv.Until(t, "node "+leader.ID+" stays the leader", func() bool {
 			Run(t, c, "cluster", "transfer-leader", leader.ID)
 			var err error
 			responses, err = old.Lines(lines...)
 			return err == nil && c.Nodes[LeaderIndex(t, c)] == leader
-		}))
+		})
 		return responses
 	}
 
 	addWithLeader(old, add("applied"))
 	RequireSameStores(t, c)
-	if out := Run(t, c, "record", "list", "applied.zone.test", "--socket", upgraded.Socket); !strings.Contains(out, "redirects=off") {
-		t.Errorf("the upgraded node lacks the record:\n%s", out)
-	}
+	out := Run(t, c, "record", "list", "applied.zone.test", "--socket", upgraded.Socket)
+	assert.Contains(t, out, "redirects=off", "the upgraded node lacks the record")
 
 	responses := addWithLeader(upgraded,
 		"BEGIN", "ADD: before.zone.test A 192.0.2.1", "COMMIT",
 		"BEGIN", add("refused"), "COMMIT",
 		"BEGIN", "ADD: after.zone.test A 192.0.2.1", "COMMIT")
-	if got := responses[5]; !strings.HasPrefix(got, "REFUSED") || !strings.Contains(got, "upgrade") {
-		t.Errorf("response to the disputed change: %s", got)
-	}
+	got := responses[5]
+	assert.Regexp(t, "^REFUSED", got, "response to the disputed change")
+	assert.Contains(t, got, "upgrade", "response to the disputed change")
 	for _, got := range []string{responses[2], responses[8]} {
-		if !strings.HasPrefix(got, "OK") && !strings.HasPrefix(got, "UNCHANGED") {
-			t.Errorf("response to another change: %s", got)
-		}
+		assert.Regexp(t, "^(OK|UNCHANGED)", got, "response to another change")
 	}
 	WantLine(t, upgraded, add("local"), "ERROR")
 	MustFail(t, c, "could not undo", "record", "set", "applied.zone.test@office", "TXT", "x", "--confirm", "1h",
@@ -69,11 +68,11 @@ func TestLongRepairAfterKeywordInRecord(t *testing.T) {
 	RestartWithBinary(t, c, c.Nodes[0], skipping)
 	RestartWithBinary(t, c, c.Nodes[2], skipping)
 
-	require.NoError(t, eidertest.Until("the oldest node has committed the record as leader", func() bool {
+	testenv.Until(t, "the oldest node has committed the record as leader", func() bool {
 		Run(t, c, "cluster", "transfer-leader", diverged.ID)
 		response, _ := diverged.Line(`ADD: cfg.zone.test@office TXT "v=app1 redirects=off"`)
 		return strings.HasPrefix(response, "OK") || strings.HasPrefix(response, "UNCHANGED")
-	}))
+	})
 
 	Run(t, c, "cluster", "wait", "--all")
 	for _, node := range c.Nodes {
@@ -81,9 +80,9 @@ func TestLongRepairAfterKeywordInRecord(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("node "+node.ID+" has trimmed its log", func() bool {
+		testenv.Until(t, "node "+node.ID+" has trimmed its log", func() bool {
 			return strings.Contains(node.Log(), "removed log entries that earlier releases apply differently")
-		}))
+		})
 	}
 
 	_, err := diverged.Stop()

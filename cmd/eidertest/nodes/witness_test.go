@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -89,9 +90,9 @@ func testWitnessHasOnlyCopy(t *testing.T, binaryOfFullNodes string) {
 	require.NoError(t, behind.Start())
 	WaitData(t, behind, "last.zone.test.", dns.TypeA, "192.0.2.9")
 	load.Add(behind)
-	require.NoError(t, eidertest.Until("the witness transfers leadership", func() bool {
+	testenv.Until(t, "the witness transfers leadership", func() bool {
 		return strings.Count(witness.Log(), "witness transferred leadership") > transfers
-	}))
+	})
 	WaitFullLeader(t, c)
 	load.WaitAckedBy(behind)
 	require.NoError(t, leader.Start())
@@ -114,20 +115,18 @@ func TestWitnessIsNotChosenAsSuccessor(t *testing.T) {
 		leader, other := WaitFullLeader(t, c)
 		RunEider(t, c, "cluster", "wait", "--all", SocketOption(leader))
 		out := RunEider(t, c, "cluster", "transfer-leader", SocketOption(leader))
-		if c.Nodes[LeaderIndex(t, c)] != other {
-			t.Fatalf("node %s does not lead after the transfer: %s", other.ID, out)
-		}
+		require.Same(t, other, c.Nodes[LeaderIndex(t, c)], "node %s does not lead after the transfer: %s", other.ID, out)
 	}
 	leader, other := WaitFullLeader(t, c)
 	leader.Signal(syscall.SIGTERM)
 	leader.Wait(eidertest.Patience)
-	if now := c.Nodes[LeaderIndex(t, c)]; now != other || transfers() != before {
-		t.Errorf("node %s leads after node %s has stopped, want node %s", now.ID, leader.ID, other.ID)
-	}
+	now := c.Nodes[LeaderIndex(t, c)]
+	assert.Same(t, other, now)
+	assert.Equal(t, before, transfers())
 
 	// An operator may choose the witness, which returns the leadership.
 	RunEider(t, c, "cluster", "transfer-leader", witness.ID, SocketOption(other))
-	require.NoError(t, eidertest.Until("the witness transfers leadership", func() bool { return transfers() > before }))
+	testenv.Until(t, "the witness transfers leadership", func() bool { return transfers() > before })
 }
 
 // A witness joins a running cluster with a configuration that has no query_loc.
@@ -138,14 +137,14 @@ func TestWitnessJoins(t *testing.T) {
 	RunEider(t, c, "cluster", "join", "2", "--wait", SocketOption(c.Nodes[0]))
 	WaitVoters(t, witness, "0 1 2")
 	witness.Kill()
-	require.NoError(t, eidertest.Until("the other nodes remember that it is a witness", func() bool {
+	testenv.Until(t, "the other nodes remember that it is a witness", func() bool {
 		return strings.Contains(RunEider(t, c, "cluster", "status", SocketOption(c.Nodes[LeaderIndex(t, c)])), "unreachable,witness")
-	}))
+	})
 	require.NoError(t, witness.Start()) // a member needs no --join
 	RunEider(t, c, "cluster", "wait", "--all", SocketOption(witness))
-	if out, err := c.Run("node", "--witness"); err == nil || !strings.Contains(out, "a witness cannot be the only node") {
-		t.Errorf("a witness without a cluster: %v: %s", err, out)
-	}
+	out, err := c.Run("node", "--witness")
+	require.Error(t, err, "a witness without a cluster")
+	assert.Contains(t, out, "a witness cannot be the only node", "a witness without a cluster")
 }
 
 // The last full node stays in the cluster, since a witness answers no queries.
@@ -156,9 +155,9 @@ func TestLastFullNodeCannotLeave(t *testing.T) {
 	last, other := WaitFullLeader(t, c)
 	refused := func(want string, args ...string) {
 		t.Helper()
-		if out, err := c.Run(args...); err == nil || !strings.Contains(out, want) {
-			t.Fatalf("%v returned %v, %s; want a refusal with %q", args, err, out, want)
-		}
+		out, err := c.Run(args...)
+		require.Error(t, err, out)
+		require.Contains(t, out, want, "%v", args)
 	}
 	RunEider(t, c, "cluster", "leave", SocketOption(other))
 	refused("is the last full node", "cluster", "leave", SocketOption(last))

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -45,7 +45,7 @@ func TestUDPWorkerPriority(t *testing.T) {
 			c := StartCluster(t, 1, map[string]any{"limits": limits})
 			node := c.Nodes[0]
 
-			require.NoError(t, eidertest.Until("all workers have started", func() bool {
+			testenv.Until(t, "all workers have started", func() bool {
 				r, err := http.Get("http://" + node.HTTP + "/metrics")
 				require.NoError(t, err)
 				defer r.Body.Close()
@@ -62,7 +62,7 @@ func TestUDPWorkerPriority(t *testing.T) {
 					}
 				}
 				return false
-			}))
+			})
 		})
 	}
 }
@@ -82,12 +82,12 @@ func TestGOMAXPROCSRisesDuringQueries(t *testing.T) {
 	defer conn.Close()
 	query, err := new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA).Pack()
 	require.NoError(t, err)
-	require.NoError(t, eidertest.Until("GOMAXPROCS is raised", func() bool {
+	testenv.Until(t, "GOMAXPROCS is raised", func() bool {
 		for range 200 {
 			_, err := conn.Write(query)
 			require.NoError(t, err)
 		}
 		return MetricValue(t, node, "go_sched_gomaxprocs_threads") >= before+4 // and one for each worker, if there are few
-	}))
-	require.NoError(t, eidertest.Until("GOMAXPROCS is restored", func() bool { return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before }))
+	})
+	testenv.Until(t, "GOMAXPROCS is restored", func() bool { return MetricValue(t, node, "go_sched_gomaxprocs_threads") == before })
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -145,10 +146,10 @@ func TestUnauthorizedRequestsFail(t *testing.T) {
 	}
 
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
+		testenv.Until(t, "all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 4
-		}))
+		})
 	}
 
 	count := 0

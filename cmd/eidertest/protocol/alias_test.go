@@ -11,6 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
@@ -57,9 +58,8 @@ func TestAlias(t *testing.T) {
 	}
 	a := APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "external-dns", "admin")}
 	body := `{"rrsets":[{"name":"zone.test.","type":"ALIAS","ttl":60,"changetype":"REPLACE","records":[{"content":"lb.provider.test."}]}]}`
-	if status, response, _ := a.Do("PATCH", "/api/v1/servers/localhost/zones/zone.test.", body); status != 204 {
-		t.Fatalf("PATCH: %d %s", status, response)
-	}
+	status, response, _ := a.Do("PATCH", "/api/v1/servers/localhost/zones/zone.test.", body)
+	require.Equal(t, 204, status, "PATCH: %d %s", status, response)
 	waitAnswers("zone.test.", "192.0.2.1")
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeAAAA, "2001:db8::1")
 
@@ -75,10 +75,10 @@ func TestAlias(t *testing.T) {
 	leader.Signal(syscall.SIGTERM)
 	leader.Wait(eidertest.Patience)
 	require.NoError(t, leader.Start())
-	require.NoError(t, eidertest.Until("cluster status reports the missing target", func() bool {
+	testenv.Until(t, "cluster status reports the missing target", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "lb.provider.test")
-	}))
+	})
 	waitAnswers("zone.test.", "192.0.2.2")
 
 	// A target in a zone of this cluster is followed immediately.
@@ -107,9 +107,8 @@ func TestTakeOverAliasAndLUA(t *testing.T) {
 		"'', 'ALIAS', 'lb.APEX'", "'lb.', 'A', '192.0.2.9'", `'www.', 'LUA', 'A "ifportup(443, {''192.0.2.10'', ''192.0.2.11''})"'`,
 	}})(t, dir)
 	// TSIG keys need a secret_file.
-	if out, err := RunProgram(t, nil, "DELETE FROM tsigkeys;", RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db"); err != nil {
-		t.Fatalf("sqlite3 failed: %v: %s", err, out)
-	}
+	out, err := RunProgram(t, nil, "DELETE FROM tsigkeys;", RequireProgram(t, "sqlite3", "Debian: sqlite3"), dir+"/db")
+	require.NoError(t, err, "sqlite3 failed: %v: %s", err, out)
 	config := filepath.Join(dir, "pdns.conf")
 	require.NoError(t,
 		os.WriteFile(config, []byte("launch=gsqlite3\ngsqlite3-database="+dir+"/db\nenable-lua-records=yes\nexpand-alias=yes\n"), 0o600))

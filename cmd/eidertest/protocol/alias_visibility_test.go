@@ -6,8 +6,9 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -45,18 +46,16 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 			_, got = QueryFromClient(t, c.Nodes[0], tt.from, tt.name, dns.TypeA)
 			return slices.Equal(got, slices.DeleteFunc([]string{tt.want}, func(s string) bool { return s == "" }))
 		})
-		if err != nil {
-			t.Errorf("%s: %s from %s has %q, want %q", tt.rule, tt.name, tt.from, got, tt.want)
-		}
+		assert.NoError(t, err, "%s: %s from %s has %q, want %q", tt.rule, tt.name, tt.from, got, tt.want)
 	}
 
 	// Secondaries are clients, too.
 	RunEider(t, c, "acl", "add", "--zone", "also-closed.test", "--prefix", "127.0.0.3/32", "--allow", "transfer")
 	waitClosed := func(what string, addresses int) {
-		require.NoError(t, eidertest.Until(what, func() bool {
+		testenv.Until(t, what, func() bool {
 			_, got := QueryFromClient(t, c.Nodes[0], "127.0.0.2", "also-closed.test.", dns.TypeA)
 			return len(got) == addresses
-		}))
+		})
 	}
 	waitClosed("no address for a secondary without access to the target", 0)
 	RunEider(t, c, "acl", "remove", "3")
@@ -69,10 +68,10 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	WaitData(t, c.Nodes[0], "late.zone.test.", dns.TypeA, "10.0.0.4")
 	RunEider(t, c, "acl", "add", "--zone", "late.test", "--prefix", "127.0.0.2/32", "--allow", "query")
 	WaitData(t, c.Nodes[0], "late.zone.test.", dns.TypeA)
-	require.NoError(t, eidertest.Until("cluster status reports the ALIAS", func() bool {
+	testenv.Until(t, "cluster status reports the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "ALIAS target www.late.test. cannot be resolved")
-	}))
+	})
 
 	// When the restriction is removed, the ALIAS follows its target again.
 	RunEider(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/8", "--allow", "query")

@@ -51,10 +51,10 @@ func TestResponsesAreByteStable(t *testing.T) {
 	applied := c.Nodes[leader]
 	restarted := c.Nodes[(leader+1)%3]
 	lagging := c.Nodes[(leader+2)%3]
-	require.NoError(t, eidertest.Until("the zones at node "+lagging.ID, func() bool {
+	testenv.Until(t, "the zones at node "+lagging.ID, func() bool {
 		var behind, ahead NodeStatus
 		return lagging.Get("/v1/status", &behind) == nil && applied.Get("/v1/status", &ahead) == nil && behind.Applied == ahead.Applied
-	}))
+	})
 
 	// One node misses so many changes that it needs a snapshot.
 	lagging.Kill()
@@ -68,16 +68,16 @@ func TestResponsesAreByteStable(t *testing.T) {
 	}
 	require.GreaterOrEqual(t, succeeded, stableChanges/4)
 
-	require.NoError(t, eidertest.Until("the log is compacted", func() bool {
+	testenv.Until(t, "the log is compacted", func() bool {
 		var s struct {
 			FirstLog uint64 `json:"log_first"`
 		}
 		return applied.Get("/v1/status", &s) == nil && s.FirstLog > 200
-	}))
+	})
 	require.NoError(t, lagging.Start())
-	require.NoError(t, eidertest.Until("a snapshot at node "+lagging.ID, func() bool {
+	testenv.Until(t, "a snapshot at node "+lagging.ID, func() bool {
 		return strings.Contains(lagging.Log(), "installed a snapshot")
-	}))
+	})
 
 	// Another node reads its checkpoint.
 	_, err := restarted.Stop()
@@ -99,10 +99,10 @@ func TestResponsesAreByteStable(t *testing.T) {
 	loadZones(t, other, dumps)
 	// A cookie takes space in a response, so wait until every node has the cookie secret.
 	for _, n := range append(other.Nodes, c.Nodes...) {
-		require.NoError(t, eidertest.Until("a cookie of node "+n.ID, func() bool {
+		testenv.Until(t, "a cookie of node "+n.ID, func() bool {
 			return cookieOf(ExchangeOnce(t, DialFrom(t, n, "127.0.0.1"),
 				NewQuery("www.zone.test.", "0102030405060708"), 5*time.Second)) != ""
-		}))
+		})
 	}
 
 	var udp, tcp []gen.Question
@@ -164,9 +164,7 @@ func zoneArg(t *testing.T, path, apex, text string) string {
 func loadZones(t *testing.T, c *eidertest.Cluster, args []string) {
 	t.Helper()
 	out, err := c.Run(append([]string{"zone", "load", "-c", c.Config, "-n", "0", "--quiet", "--lenient", "--"}, args...)...)
-	if err != nil {
-		t.Fatalf("zone load: %v\n%s", err, out)
-	}
+	require.NoError(t, err, "zone load: %v\n%s", err, out)
 }
 
 // randomChangeLines returns lines that remove, re-add and add records in the zones. Some are

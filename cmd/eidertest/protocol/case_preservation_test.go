@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -63,9 +64,9 @@ func TestCaseIsPreserved(t *testing.T) {
 	waitRData := func(rule, name string, qtype uint16, want string) {
 		t.Helper()
 		for i, node := range c.Nodes {
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool {
+			testenv.Until(t, fmt.Sprintf("%s: node %d answers %s", rule, i, want), func() bool {
 				return answerRData(t, node.Query, name, qtype) == want
-			}))
+			})
 		}
 	}
 	waitRData("RFC 6763 4.1: an instance name keeps its case", "_ipp._tcp.zone.test.", dns.TypePTR, `Front\ Desk._ipp._tcp.zone.test.`)
@@ -90,9 +91,8 @@ func TestCaseIsPreserved(t *testing.T) {
 		"Post.zone.test.":                     {"record", "list", "zone.test"},
 		"MAIL.zone.test.":                     {"zone", "history", "zone.test", "--diff"},
 	} {
-		if out := Run(t, c, args...); !strings.Contains(out, want) {
-			t.Errorf("%v does not show %s:\n%s", args, want, out)
-		}
+		out := Run(t, c, args...)
+		assert.Contains(t, out, want, "%v does not show %s:\n%s", args, want, out)
 	}
 	RequireSameStores(t, c)
 }
@@ -113,13 +113,13 @@ func TestCaseIsPreservedInSecondaryZones(t *testing.T) {
 	Run(t, c, "zone", "create", "zone.test", "primaries="+host+"@"+port)
 	waitRData := func(rule, name string, qtype uint16, want string) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(rule+": "+want, func() bool { return answerRData(t, to.Query, name, qtype) == want }))
+		testenv.Until(t, rule+": "+want, func() bool { return answerRData(t, to.Query, name, qtype) == want })
 	}
 	waitRData("AXFR", "_ipp._tcp.zone.test.", dns.TypePTR, `Front\ Desk._ipp._tcp.zone.test.`)
 	Run(t, primary, "zone", "set", "zone.test", "notify="+strings.Replace(to.Query, ":", "@", 1))
-	if got, err := from.Line("SET: zone.test 300 MX 10 MAIL.zone.test"); err != nil || !strings.HasPrefix(got, "OK") {
-		t.Fatalf("SET returned %q, %v; want OK", got, err)
-	}
+	got, err := from.Line("SET: zone.test 300 MX 10 MAIL.zone.test")
+	require.NoError(t, err)
+	require.Regexp(t, "^OK", got)
 	waitRData("IXFR", "zone.test.", dns.TypeMX, "10 MAIL.zone.test.")
 }
 
@@ -156,7 +156,7 @@ func TestCaseOnlyChangeReachesSecondaries(t *testing.T) {
 		t.Helper()
 		now := serialOf(node.Query)
 		for _, s := range servers {
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, now), func() bool { return serialOf(s.query) == now }))
+			testenv.Until(t, fmt.Sprintf("%s has serial %d", s.name, now), func() bool { return serialOf(s.query) == now })
 		}
 	}
 	waitInSync()

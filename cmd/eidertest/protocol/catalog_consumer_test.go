@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -48,13 +48,13 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	o.ChangeCatalog(t, "-b.zones PTR m2.test.", `-group.b.zones TXT "blue"`, "-a.zones PTR m1.test.", "again.zones PTR m1.test.")
 	WaitRcode(t, c, "m2.test", dns.RcodeRefused)
 	resets := 0
-	require.NoError(t, eidertest.Until("m1.test was reset", func() bool {
+	testenv.Until(t, "m1.test was reset", func() bool {
 		resets = 0
 		for _, n := range c.Nodes {
 			resets += MetricValue(t, n, `eider_catalog_changes_total{kind="reset"}`)
 		}
 		return resets > 0
-	}))
+	})
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	o.WaitInSync(t, c, "m1.test")
 	assert.Equal(t, 1, resets, "after a member's label changed")
@@ -68,12 +68,12 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	leader := c.Nodes[LeaderIndex(t, c)]
 	o.ChangeCatalog(t, lines...)
 
-	require.NoError(t, eidertest.Until("the first new member zone exists", func() bool {
+	testenv.Until(t, "the first new member zone exists", func() bool {
 		r, err := leader.Ask("udp", "k0.test.", dns.TypeSOA)
 		return err == nil && r.Rcode != dns.RcodeRefused
-	}))
+	})
 	leader.Kill()
-	require.NoError(t, eidertest.Until("all new member zones exist", func() bool { return CatalogStatus(t, c).Zones == many+1 }))
+	testenv.Until(t, "all new member zones exist", func() bool { return CatalogStatus(t, c).Zones == many+1 })
 	require.NoError(t, leader.Start())
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess) // node 0 may have been the leader, and gets the next request
 
@@ -82,22 +82,22 @@ func TestRacedCatalogConsumer(t *testing.T) {
 		lines[i] = "-" + lines[i]
 	}
 	o.ChangeCatalog(t, lines...)
-	require.NoError(t, eidertest.Until("the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many }))
+	testenv.Until(t, "the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many })
 	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "HELD: 150 removals")
 	assert.Equal(t, many+1, CatalogStatus(t, c).Zones, "before the removals were confirmed")
 
 	out := Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals", "-n", FollowerOf(t, c).ID)
 	assert.Contains(t, out, "removals=150")
 
-	require.NoError(t, eidertest.Until("the member zones are removed", func() bool { return CatalogStatus(t, c).Zones == 1 }))
+	testenv.Until(t, "the member zones are removed", func() bool { return CatalogStatus(t, c).Zones == 1 })
 	WaitRcode(t, c, "k1.test", dns.RcodeRefused)
 	assert.Contains(t, Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals"), "UNCHANGED", "confirmed again")
 
 	// An unknown version changes nothing.
 	o.ChangeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
-	require.NoError(t, eidertest.Until("the catalog version is rejected", func() bool {
+	testenv.Until(t, "the catalog version is rejected", func() bool {
 		return strings.Contains(CatalogStatus(t, c).Problem, "version")
-	}))
+	})
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "NOT APPLIED")
 
@@ -175,10 +175,10 @@ func TestManualSecondaryZones(t *testing.T) {
 	// The secondary zones are served, and listed in the cluster's own catalog.
 	o.WaitInSync(t, c, "example.net")
 	var state string
-	require.NoError(t, eidertest.Until("the state of the first transfer", func() bool {
+	testenv.Until(t, "the state of the first transfer", func() bool {
 		state = Run(t, c, "zone", "show", "example.net")
 		return strings.Contains(state, "up to date at")
-	}))
+	})
 
 	CheckShownOutput(t, "primaries", state)
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)

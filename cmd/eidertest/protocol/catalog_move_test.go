@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -42,7 +43,7 @@ func TestCatalogMove(t *testing.T) {
 				}
 				return r.Rcode
 			}
-			require.NoError(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			testenv.Until(t, "the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess })
 
 			// The zone moves while the consumer is watched.
 			Run(t, c, "zone", "set", "m1.test", "member=new.test")
@@ -52,34 +53,34 @@ func TestCatalogMove(t *testing.T) {
 					failures = append(failures, dns.RcodeToString[code])
 				}
 			}
-			require.NoError(t, eidertest.Until("the old catalog no longer lists the zone", func() bool {
+			testenv.Until(t, "the old catalog no longer lists the zone", func() bool {
 				watch()
 				return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "m1.test")
-			}))
+			})
 			assert.Contains(t, Run(t, c, "zone", "dump", "new.test"), "m1.test", "the new catalog does not list the zone")
 
 			Run(t, c, "zone", "create", "m2.test", "member=old.test", notify) // the consumer processes it after the move
-			require.NoError(t, eidertest.Until("the consumer follows the old catalog", func() bool {
+			testenv.Until(t, "the consumer follows the old catalog", func() bool {
 				done := rcode("m2.test") == dns.RcodeSuccess
 				watch()
 				return done
-			}))
+			})
 
 			if m != others.Knot {
 				assert.Empty(t, failures, "the consumer failed to serve the zone while it moved")
 			}
 
 			// The consumer still follows its changes.
-			require.NoError(t, eidertest.Until("the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess }))
+			testenv.Until(t, "the consumer serves the zone", func() bool { return rcode("m1.test") == dns.RcodeSuccess })
 			Run(t, c, "record", "add", "www.m1.test", "A", "192.0.2.1")
-			require.NoError(t, eidertest.Until("the consumer follows the zone", func() bool {
+			testenv.Until(t, "the consumer follows the zone", func() bool {
 				r, err := dns.Exchange(new(dns.Msg).SetQuestion("www.m1.test.", dns.TypeA), addr)
 				return err == nil && len(r.Answer) == 1
-			}))
+			})
 
 			// Leaving the new catalog removes the zone.
 			Run(t, c, "zone", "set", "m1.test", "member=")
-			require.NoError(t, eidertest.Until("the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused }))
+			testenv.Until(t, "the new catalog owns the zone", func() bool { return rcode("m1.test") == dns.RcodeRefused })
 		})
 	}
 }
@@ -96,9 +97,9 @@ func TestMoveIsCancelledIfItsDestinationIsDeleted(t *testing.T) {
 	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "coo.")
 	Run(t, c, "zone", "delete", "--force", "new.test")
 
-	require.NoError(t, eidertest.Until("the old catalog no longer announces the move", func() bool {
+	testenv.Until(t, "the old catalog no longer announces the move", func() bool {
 		return !strings.Contains(Run(t, c, "zone", "dump", "old.test"), "coo.")
-	}))
+	})
 	WantTexts(t, Run(t, c, "zone", "dump", "old.test"), "m1.test.", `"blue"`)
 	WantTexts(t, Run(t, c, "zone", "show", "m1.test"), "old.test.,blue")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -49,10 +50,10 @@ func TestManualUntrustedSecondary(t *testing.T) {
 
 	wantChange := func(knot *others.Server, name string) {
 		Run(t, c, "record", "add", name, "A", "192.0.2.10")
-		require.NoError(t, eidertest.Until(name+" at the secondary", func() bool {
+		testenv.Until(t, name+" at the secondary", func() bool {
 			r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), knot.Addr)
 			return err == nil && len(r.Answer) == 1
-		}))
+		})
 	}
 
 	// The first tier transfers from the cluster.

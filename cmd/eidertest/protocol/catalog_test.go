@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -181,9 +182,9 @@ func TestCatalogQueriesAreRestricted(t *testing.T) {
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
 	WaitRcode(t, c, "pulled.test", dns.RcodeRefused)
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("a client that may transfer may also query", func() bool {
+		testenv.Until(t, "a client that may transfer may also query", func() bool {
 			return querySOA(n, "made.test", "out") == dns.RcodeSuccess && querySOA(n, "pulled.test", "out") == dns.RcodeServerFailure
-		}))
+		})
 		assert.Equal(t, dns.RcodeRefused, querySOA(n, "made.test", ""), "node %s", n.ID)
 		assert.Equal(t, dns.RcodeSuccess, querySOA(n, "zone.test", ""), "node %s", n.ID)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -46,9 +47,8 @@ for send in (dns.query.udp, dns.query.tcp):
 `, UpdateSecret, host, port, round)
 		out, err := RunProgram(t, nil, script, python, "-")
 		want := strings.Repeat("NOERROR YXDOMAIN NOERROR NXRRSET NOERROR NXDOMAIN ", 2)
-		if err != nil || strings.Join(strings.Fields(out), " ")+" " != want {
-			t.Errorf("dnspython: %v\n%s\nwant %s", err, out, want)
-		}
+		require.NoError(t, err, out)
+		assert.Equal(t, want, strings.Join(strings.Fields(out), " ")+" ", "dnspython")
 	})
 }
 
@@ -114,9 +114,8 @@ func TestLego(t *testing.T) {
 		out, err := RunProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "rfc2136", "--dns.resolvers", node.Query,
 			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
-		if err != nil || !strings.Contains(out, "Server responded with a certificate") {
-			t.Errorf("lego: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "lego")
+		assert.Contains(t, out, "Server responded with a certificate", "lego")
 		WaitNoChallenge(t, node)
 	})
 }
@@ -160,14 +159,14 @@ func TestKea(t *testing.T) {
 		}
 
 		const added, removed = 0, 1
-		require.NoError(t, eidertest.Until("the lease is in DNS", func() bool {
+		testenv.Until(t, "the lease is in DNS", func() bool {
 			sendLeaseEvent(added, "192.0.2.7")
 			return strings.Join(node.Data(name, dns.TypeA), " ") == "192.0.2.7" && len(node.Data(name, dns.TypeDHCID)) == 1
-		}))
-		require.NoError(t, eidertest.Until("the lease is removed from DNS", func() bool {
+		})
+		testenv.Until(t, "the lease is removed from DNS", func() bool {
 			sendLeaseEvent(removed, "192.0.2.7")
 			return len(node.Data(name, dns.TypeA)) == 0 && len(node.Data(name, dns.TypeDHCID)) == 0
-		}))
+		})
 	})
 }
 
@@ -197,10 +196,10 @@ func TestExternalDNS(t *testing.T) {
 	c := StartUpdateCluster(t)
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "ddns", "--allow", "transfer")
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
+		testenv.Until(t, "all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
-		}))
+		})
 	}
 
 	source, list := startConnectorSource(t)
@@ -245,9 +244,8 @@ func TestExternalDNSWithPrintedText(t *testing.T) {
 		list.Store(&[]*ExternalDNSEndpoint{{DNSName: name, Targets: []string{"192.0.2.1"}, RecordType: "A"}})
 		out, err := RunProgram(t, environmentOf(text), "", externalDNS,
 			"--source=connector", "--connector-source-server="+source, "--once", "--metrics-address=127.0.0.1:0")
-		if err != nil || strings.Contains(out, "level=error") {
-			t.Fatalf("external-dns: %v\n%s", err, out)
-		}
+		require.NoError(t, err, "external-dns")
+		require.NotContains(t, out, "level=error", "external-dns")
 		WaitData(t, node, name+".", dns.TypeA, "192.0.2.1")
 	}
 	WaitData(t, node, "a.zone.test.", dns.TypeA)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -52,10 +53,10 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 		for _, zone := range zones {
 			Run(t, c, "record", "set", zone, "TXT", text)
 			for _, s := range servers {
-				require.NoError(t, eidertest.Until(fmt.Sprintf("%s serves %q in %s", s.Name, text, zone), func() bool {
+				testenv.Until(t, fmt.Sprintf("%s serves %q in %s", s.Name, text, zone), func() bool {
 					m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeTXT).SetEdns0(1232, true), s.Addr)
 					return err == nil && len(m.Answer) == 1 && m.Answer[0].(*dns.TXT).Txt[0] == text
-				}))
+				})
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -114,7 +115,7 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 	m = append(append(append(m, l.host...), options...), 255)
 
 	server := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 67}
-	require.NoError(l.t, eidertest.Until(fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
+	testenv.Until(l.t, fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
 		_, err := l.c.WriteTo(m, server)
 		if err != nil || wantReply == 0 {
 			return err == nil
@@ -127,7 +128,7 @@ func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
 		}
 		l.addr = net.IP(buf[16:20])
 		return true
-	}))
+	})
 }
 
 // ISC dhcpd updates forward and reverse records when a lease is granted and released (RFC 4703).
@@ -140,10 +141,10 @@ func TestDHCPD(t *testing.T) {
 	Run(t, c, "acl", "add", "--zone", reverse, "--key", "ddns", "--allow", "update")
 
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("all access rules are replicated", func() bool {
+		testenv.Until(t, "all access rules are replicated", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 3
-		}))
+		})
 	}
 
 	agent := listenUDPInNamespace(t, client, "192.0.2.2:67")
@@ -177,10 +178,10 @@ subnet 192.0.2.0 netmask 255.255.255.0 { range 192.0.2.%d 192.0.2.%d; }
 		WaitData(t, node, ptr, dns.TypePTR, name)
 		assert.Len(t, node.Data(name, dns.TypeDHCID), 1, "the name has no DHCID record")
 
-		require.NoError(t, eidertest.Until("dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
+		testenv.Until(t, "dhcpd has recorded the reverse update", func() bool { // otherwise it would not remove all records
 			b, err := os.ReadFile(leases)
 			return err == nil && strings.Contains(string(b), "ddns-rev-name")
-		}))
+		})
 
 		// Its release removes them.
 		laptop.exchange(dhcpRelease, 0, 54, 4, 192, 0, 2, 1)

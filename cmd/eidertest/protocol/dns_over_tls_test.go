@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -142,9 +143,9 @@ func TestKdigOverTLS(t *testing.T) {
 		if signal {
 			node.Signal(syscall.SIGHUP)
 		}
-		require.NoError(t, eidertest.Until("the status reports the renewed certificate", func() bool {
+		testenv.Until(t, "the status reports the renewed certificate", func() bool {
 			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
-		}))
+		})
 		addrs := []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}
 		assert.Equal(t, addrs, status.Addrs)
 		assert.Equal(t, addrs, status.QUIC)
@@ -164,9 +165,9 @@ func TestKdigOverTLS(t *testing.T) {
 	for lifetime, warned := range map[time.Duration]bool{24 * time.Hour: false, 10 * time.Minute: true} {
 		expires := cert.Renew(t, lifetime)
 		node.Signal(syscall.SIGHUP)
-		require.NoError(t, eidertest.Until("the renewed certificate is loaded", func() bool {
+		testenv.Until(t, "the renewed certificate is loaded", func() bool {
 			return node.Get("/v1/status", &status) == nil && status.End.Equal(expires)
-		}))
+		})
 		out := Run(t, c, "cluster", "status")
 		assert.Equal(t, warned, strings.Contains(out, "the certificate for DNS over TLS expires"), "%v before the certificate expires:\n%s",
 			lifetime, out)

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -58,9 +58,9 @@ func TestDnstap(t *testing.T) {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 		waitConnected := func(want int) {
 			t.Helper()
-			require.NoError(t, eidertest.Until(fmt.Sprintf("eider_dnstap_connected of node %s is %d", node.ID, want), func() bool {
+			testenv.Until(t, fmt.Sprintf("eider_dnstap_connected of node %s is %d", node.ID, want), func() bool {
 				return MetricValue(t, node, "eider_dnstap_connected") == want
-			}))
+			})
 		}
 
 		for _, name := range []string{"first", "second"} {
@@ -73,7 +73,7 @@ func TestDnstap(t *testing.T) {
 			before := MetricValue(t, node, "eider_dnstap_sent_total")
 			_, err = node.Ask("tcp", name+".wild.zone.test.", dns.TypeTXT)
 			require.NoError(t, err)
-			require.NoError(t, eidertest.Until("the query is sent", func() bool { return MetricValue(t, node, "eider_dnstap_sent_total") > before }))
+			testenv.Until(t, "the query is sent", func() bool { return MetricValue(t, node, "eider_dnstap_sent_total") > before })
 
 			got := stop()
 			for _, want := range []string{
@@ -81,9 +81,7 @@ func TestDnstap(t *testing.T) {
 				"socket_protocol: TCP", `query_address: "127.0.0.1"`,
 				name + "-away.zone.test.\tIN\tMX", name + ".wild.zone.test.\tIN\tTXT", name + ".wild.zone.test.\t300\tIN\tTXT\t\"any\"",
 			} {
-				if !strings.Contains(got, want) {
-					t.Errorf("node %s: %s reader: dnstap-ldns printed no %q in\n%s", node.ID, name, want, Tail(got, 3000))
-				}
+				assert.Contains(t, got, want, "node %s", node.ID)
 			}
 		}
 

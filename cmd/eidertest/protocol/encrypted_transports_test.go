@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -24,6 +23,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -234,10 +234,10 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 	node := c.Nodes[0]
 	allowed := newEncryptedClient(t, node, ports, cert, "127.0.0.2")
 	denied := newEncryptedClient(t, node, ports, cert, "127.0.0.3")
-	require.NoError(t, eidertest.Until("the cookie secrets are generated", func() bool {
+	testenv.Until(t, "the cookie secrets are generated", func() bool {
 		r, err := allowed.exchange("udp", queryWithCookieAndPadding(t, "www.zone.test."))
 		return err == nil && slices.ContainsFunc(r.IsEdns0().Option, func(o dns.EDNS0) bool { return o.Option() == dns.EDNS0COOKIE })
-	}))
+	})
 
 	firstResponse := ""
 	for _, transport := range allTransports {
@@ -265,9 +265,9 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		plain, err := m.Pack()
 		require.NoError(t, err)
 		// RFC 9250 section 5.4.
-		if r, err := allowed.exchange(transport, plain); err != nil || (len(r.IsEdns0().Option) == 1) != (transport == "quic") {
-			t.Errorf("a query without padding over %s: %v, %v", transport, r, err)
-		}
+		unpadded, err := allowed.exchange(transport, plain)
+		require.NoError(t, err, transport)
+		assert.Equal(t, transport == "quic", len(unpadded.IsEdns0().Option) == 1, "without padding over %s: %v", transport, unpadded)
 
 		r.Extra = nil
 		if firstResponse == "" {
@@ -323,8 +323,8 @@ func TestFeaturesOnEveryTransport(t *testing.T) {
 		err = context.Cause(conn.Context())
 	}
 	var reset *quic.StatelessResetError
-	if took := time.Since(start); !errors.As(err, &reset) && took < 15*time.Second { // the client gives up after 30 s
-		t.Errorf("%v after the kill, the connection closed with %v", took, err)
+	if took := time.Since(start); took < 15*time.Second { // the client gives up after 30 s
+		assert.ErrorAs(t, err, &reset, "%v after the kill", took)
 	}
 }
 

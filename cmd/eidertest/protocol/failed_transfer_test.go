@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -27,11 +28,11 @@ func TestFailedTransferIsReported(t *testing.T) {
 
 	leader := LeaderIndex(t, c)
 	other := c.Nodes[(leader+1)%3]
-	require.NoError(t, eidertest.Until("cluster status reports the failed transfers", func() bool {
+	testenv.Until(t, "cluster status reports the failed transfers", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(other))
 		return err == nil && strings.Contains(out, "node "+c.Nodes[leader].ID+": transfer of zone out0.test. failed ") &&
 			strings.Contains(out, "connection refused") && strings.Contains(out, "2 more secondary zones cannot be transferred")
-	}))
+	})
 	assert.Equal(t, 7, MetricValue(t, c.Nodes[leader], "eider_secondary_zones_failing"))
 
 	list := Run(t, c, "zone", "list")

@@ -2,10 +2,10 @@ package protocol_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -28,9 +28,7 @@ func TestNoHealthyAddressLeft(t *testing.T) {
 	web[1].stop()
 	web[2].stop()
 	waitAnswers("pool.zone.test.", one)
-	if out := RunEider(t, c, "check", "drain", one); !strings.Contains(out, "127.0.0.1 remains in the responses for ") {
-		t.Errorf("check drain printed %q", out)
-	}
+	assert.Contains(t, RunEider(t, c, "check", "drain", one), "127.0.0.1 remains in the responses for ")
 	waitAnswers("pool.zone.test.", one)
 	require.NoError(t, web[1].start())
 	waitAnswers("pool.zone.test.", two)

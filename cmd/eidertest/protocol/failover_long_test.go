@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -138,9 +139,8 @@ func runFailovers(t *testing.T, deaths int, late func(format string, args ...any
 		deaths,
 		slowest.Round(time.Millisecond), secondary.Round(time.Millisecond),
 		slowestWithElection.Round(time.Millisecond), secondaryWithElection.Round(time.Millisecond), responses)
-	if responses == 0 || len(wrong) > 0 {
-		t.Errorf("of %d validated responses, %d are wrong: %q", responses, len(wrong), wrong[:min(len(wrong), 10)])
-	}
+	assert.NotZero(t, responses, "of %d validated responses, %d are wrong", responses, len(wrong))
+	assert.Empty(t, wrong, "of %d validated responses, %d are wrong", responses, len(wrong))
 }
 
 // startValidatingClient keeps querying a name through an unbound that trusts only the zone's key
@@ -222,7 +222,7 @@ func TestMeasureSiteFailure(t *testing.T) {
 		return n
 	}
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("all pools return their first address", func() bool { return remaining(node) == zones*poolsPerZone }))
+		testenv.Until(t, "all pools return their first address", func() bool { return remaining(node) == zones*poolsPerZone })
 	}
 	time.Sleep(4 * interval) // until every node has probed every pool
 
@@ -288,9 +288,8 @@ func startBackgroundWriter(t *testing.T, c *eidertest.Cluster) (stop func() []ti
 			}
 			start := time.Now()
 			got, err := c.Nodes[i%3].Line(fmt.Sprintf("ADD: beside%d.zone.test. 60 A 192.0.2.1", start.UnixNano()))
-			if err != nil || !strings.HasPrefix(got, "OK") {
-				t.Errorf("background change: %q %v", got, err)
-			}
+			assert.NoError(t, err, "background change")
+			assert.Regexp(t, "^OK", got, "background change")
 			took = append(took, time.Since(start))
 		}
 	}()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -36,7 +37,7 @@ type webServer struct {
 // startWebServers starts n web servers on 127.0.0.1, 127.0.0.2 and so on, all on the same port.
 func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("a port is free on all addresses", func() bool {
+	testenv.Until(t, "a port is free on all addresses", func() bool {
 		ports, err := eidertest.FreePorts(1)
 		require.NoError(t, err)
 		port = ports[0]
@@ -52,7 +53,7 @@ func startWebServers(t *testing.T, n int) (list []*webServer, port int) {
 			}
 		}
 		return true
-	}))
+	})
 	t.Cleanup(func() {
 		for _, s := range list {
 			s.stop()
@@ -265,7 +266,7 @@ func TestOneNodeCannotFailAddress(t *testing.T) {
 		for _, s := range web {
 			s.dropProbesFrom(node.ID)
 		}
-		require.NoError(t, eidertest.Until("node "+node.ID+" has failed three probes of both addresses", func() bool {
+		testenv.Until(t, "node "+node.ID+" has failed three probes of both addresses", func() bool {
 			down := 0
 			for _, s := range healthChecks(a) {
 				for _, n := range s.Nodes {
@@ -275,7 +276,7 @@ func TestOneNodeCannotFailAddress(t *testing.T) {
 				}
 			}
 			return down == 2
-		}))
+		})
 	}
 
 	for _, node := range c.Nodes {
@@ -307,9 +308,8 @@ func TestLeaderDiesDuringFailover(t *testing.T) {
 	}
 	history := RunEider(t, c, "zone", "history", "zone.test")
 	for i := range deaths {
-		if n := strings.Count(history, fmt.Sprintf("check: 127.0.0.%d down", i+2)); n != 1 {
-			t.Errorf("%d changes mark 127.0.0.%d as down, want 1:\n%s", n, i+2, history)
-		}
+		n := strings.Count(history, fmt.Sprintf("check: 127.0.0.%d down", i+2))
+		assert.Equal(t, 1, n, "%d changes mark 127.0.0.%d as down, want 1:\n%s", n, i+2, history)
 	}
 }
 
@@ -320,10 +320,10 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 	c, _ := failoverCluster(t)
 	web, port := startWebServers(t, 2)
 	WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: pool.zone.test. 60 POOL 127.0.0.1 127.0.0.2 check=tcp:%d every=2s", port), "OK")
-	require.NoError(t, eidertest.Until("node 0 has probed the addresses for a leader", func() bool {
+	testenv.Until(t, "node 0 has probed the addresses for a leader", func() bool {
 		out, _ := c.Run("check")
 		return strings.Contains(out, "0:up")
-	}))
+	})
 
 	lost := time.Now().Truncate(time.Second)
 	c.Nodes[1].Kill()
@@ -332,7 +332,7 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 
 	since := regexp.MustCompile(`node 0: health checks cannot update pools since (\S+): `)
 	var reported time.Time
-	require.NoError(t, eidertest.Until("cluster status reports the time of the quorum loss", func() bool {
+	testenv.Until(t, "cluster status reports the time of the quorum loss", func() bool {
 		out, _ := c.Run("cluster", "status")
 		m := since.FindStringSubmatch(out)
 		if m == nil {
@@ -342,7 +342,7 @@ func TestNoFailoverWithoutQuorum(t *testing.T) {
 		reported, err = time.Parse(time.RFC3339, m[1])
 		require.NoError(t, err)
 		return true
-	}))
+	})
 	assert.WithinRange(t, reported, lost.Add(-2*time.Second), time.Now())
 	assert.Len(t, c.Nodes[0].Data("pool.zone.test.", dns.TypeA), 2, "without a quorum")
 

@@ -171,11 +171,11 @@ func (f *featureFixture) applyLine(line string) bool {
 	f.Helper()
 	node := f.c.Nodes[f.IntN(len(f.c.Nodes))]
 	var got string
-	require.NoError(f.T, eidertest.Until("an outcome of "+line, func() (done bool) {
+	testenv.Until(f.T, "an outcome of "+line, func() (done bool) {
 		var err error
 		got, err = node.Line(line)
 		return err == nil && !strings.HasPrefix(got, "UNAVAILABLE")
-	}))
+	})
 	word := strings.TrimSuffix(strings.Fields(got)[0], ":")
 	f.outcomes[word]++
 	f.Logf("%s: %s", line, got)

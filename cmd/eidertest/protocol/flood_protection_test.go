@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -43,19 +44,19 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 	var cookie string
 	fetchCookie := func(n *eidertest.Node) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("node "+n.ID+" returns a cookie", func() bool {
+		testenv.Until(t, "node "+n.ID+" returns a cookie", func() bool {
 			cookie, _ = queryWithCookie(n, client)
 			return len(cookie) == 48
-		}))
+		})
 	}
 
 	// All nodes accept the cookie of one.
 	fetchCookie(c.Nodes[0])
 	for _, n := range c.Nodes[1:] {
-		require.NoError(t, eidertest.Until("the secret is replicated to node "+n.ID, func() bool {
+		testenv.Until(t, "the secret is replicated to node "+n.ID, func() bool {
 			got, accepted := queryWithCookie(n, cookie)
 			return accepted && got == cookie
-		}))
+		})
 	}
 
 	// It survives one rotation.
@@ -79,10 +80,10 @@ func TestCookiesAreValidOnEveryNode(t *testing.T) {
 	// It expires with the second.
 	rotate("2")
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("the first secret expires on node "+n.ID, func() bool {
+		testenv.Until(t, "the first secret expires on node "+n.ID, func() bool {
 			_, accepted := queryWithCookie(n, first)
 			return !accepted
-		}))
+		})
 		_, accepted := queryWithCookie(n, cookie)
 		assert.True(t, accepted, "node %s rejects a cookie from one rotation ago", n.ID)
 	}
@@ -162,10 +163,10 @@ func TestResponseRateLimit(t *testing.T) {
 	assert.Len(t, r.Answer, 1, "over TCP")
 
 	var cookie string
-	require.NoError(t, eidertest.Until("a cookie", func() bool {
+	testenv.Until(t, "a cookie", func() bool {
 		cookie = cookieOf(ExchangeOnce(t, flood, NewQuery("www.zone.test.", "0102030405060708"), 100*time.Millisecond))
 		return len(cookie) == 48
-	}))
+	})
 	assert.Equal(t, 50, sendQueryBurst(t, node, flood, NewQuery("www.zone.test.", cookie), 50).full, "50 queries with a valid cookie")
 
 	assert.NotZero(t, MetricValue(t, node, "eider_dns_rate_limited_replies_total"), "rate-limited responses were not counted")

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -37,7 +37,7 @@ func TestGeoIPViews(t *testing.T) {
 	waitAnswer := func(what, from, want string, client string) {
 		t.Helper()
 		for _, node := range c.Nodes {
-			require.NoError(t, eidertest.Until(what, func() bool {
+			testenv.Until(t, what, func() bool {
 				var options []dns.EDNS0
 				if client != "" {
 					options = []dns.EDNS0{
@@ -46,7 +46,7 @@ func TestGeoIPViews(t *testing.T) {
 				}
 				_, data := QueryFromClient(t, node, from, "www.zone.test.", dns.TypeA, options...)
 				return slices.Equal(data, []string{want})
-			}))
+			})
 		}
 	}
 	const german, french = "127.0.0.2", "127.0.0.3"

@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -45,17 +47,14 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 
 	c := StartCluster(t, 1, config)
 	Run(t, c, "acl", "add", "--zone", catalog, "--prefix", "127.0.0.1", "--allow", "transfer")
-	if out, err := c.Run("restore", "-c", c.Config, "--yes", "--zone", catalog, backup); err == nil {
-		t.Fatalf("want a failure for the missing member, got\n%s", out)
-	}
+	out, err := c.Run("restore", "-c", c.Config, "--yes", "--zone", catalog, backup)
+	require.Error(t, err, "want a failure for the missing member, got\n%s", out)
 
 	Run(t, c, "zone", "show", catalog)
 	client := dns.Client{Net: "tcp", Timeout: eidertest.Patience}
 	response, _, err := client.Exchange(new(dns.Msg).SetAxfr(catalog), c.Nodes[0].Query)
 	require.NoError(t, err)
-	if len(response.Answer) > 0 {
-		t.Errorf("want no transfer of the incomplete catalog, got\n%v", response)
-	}
+	assert.Empty(t, response.Answer, "want no transfer of the incomplete catalog, got\n%v", response)
 }
 
 func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
@@ -79,9 +78,9 @@ func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // the secondary is silent, which is a warning
 		return strings.Contains(health, "closed_zone_published")
 	}
-	require.NoError(t, eidertest.Until("health reports the zone", isReported))
+	testenv.Until(t, "health reports the zone", isReported)
 	Run(t, c, "zone", "set", "later.test.", "member=", "feed=off")
-	require.NoError(t, eidertest.Until("the notice has ended", func() bool { return !isReported() }))
+	testenv.Until(t, "the notice has ended", func() bool { return !isReported() })
 }
 
 func testHeldCatalog(t *testing.T, isRestored bool) {
@@ -118,14 +117,13 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	RunLines(t, c, "zone create a.test --ns ns.example.net.", "zone create b.test --ns ns.example.net.")
 	Run(t, c, "record", "set", "zone.test", "SOA", "ns.example.net. admin.example.net. 2000000000 3600 900 604800 60", "--wait", "2m")
 	var report string
-	require.NoError(t, eidertest.Until("health and the comparison report the catalog", func() bool {
+	testenv.Until(t, "health and the comparison report the catalog", func() bool {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
 		report = Run(t, c, "zone", "propagation", catalog)
 		return strings.Contains(health, "--confirm-removals") && strings.Contains(report, "lacks: late.test.;")
-	}))
-	if !serves(knot, "late.test.") || serves(knot, "a.test.") {
-		t.Fatalf("the secondary has the catalog before its release:\n%s", report)
-	}
+	})
+	require.True(t, serves(knot, "late.test."), report)
+	require.False(t, serves(knot, "a.test."), "the secondary has the catalog before its release:\n%s", report)
 
 	// The secondary lacks the catalog and its new members, which is not its fault.
 	var behind, health string
@@ -135,19 +133,16 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 		isBehind := strings.Contains(behind, catalog) && strings.Contains(behind, "a.test.")
 		return isBehind && strings.Contains(health, "catalog_held") && !strings.Contains(health, "secondary_behind")
 	})
-	if err != nil {
-		t.Errorf("%v\n%s%s", err, behind, health)
-	}
+	assert.NoError(t, err, "%v\n%s%s", err, behind, health)
 
 	loaded := Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*?)`").FindStringSubmatch(report)[1])...)
 	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys", "dnssec-validation=enforce")
 	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone set .*?)`").FindStringSubmatch(report)[1])...)
 	MustFail(t, c, "failed DNSSEC validation", "record", "add", "-c", c.Config, "_acme-challenge.late.test", "TXT", "x")
 	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
-	require.NoError(t, eidertest.Until("the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") }))
-	if health, _ := c.Run("cluster", "health", "-c", c.Config); strings.Contains(health, "--confirm-removals") {
-		t.Errorf("the warning remains:\n%s", health)
-	}
+	testenv.Until(t, "the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") })
+	remaining, _ := c.Run("cluster", "health", "-c", c.Config)
+	assert.NotContains(t, remaining, "--confirm-removals")
 
 	if isRestored {
 		Run(t, c, "zone", "set", "late.test", "dnssec-validation=off")
@@ -170,23 +165,18 @@ func testLostKeys(t *testing.T, c *eidertest.Cluster, zone string) {
 		health, _ := c.Run("cluster", "health", "-c", c.Config)
 		return strings.Contains(health, "CRITICAL dnssec_invalid")
 	}
-	if isReported() {
-		t.Error("health reports an intact zone of another signer as invalid")
-	}
+	assert.False(t, isReported(), "health reports an intact zone of another signer as invalid")
 
 	for _, command := range []string{"dnssec status " + zone, "zone set " + zone + " dnssec=on"} {
 		out, err := c.Run(append(strings.Fields(command), "-c", c.Config)...)
-		if err == nil || strings.Contains(out, "dnssec=on` to sign it") {
-			t.Errorf("%s: want a failure without the advice to sign the zone, got\n%s", command, out)
-		}
+		require.Error(t, err, out)
+		assert.NotContains(t, out, "dnssec=on` to sign it", command)
 		WantTexts(t, out, "eider record remove "+zone+". DNSKEY", "dnssec.md#lost-keys")
 	}
 
 	Run(t, c, "record", "add", "t."+zone, "A", "192.0.2.9")
-	require.NoError(t, eidertest.Until("health reports the changed zone", isReported))
+	testenv.Until(t, "health reports the changed zone", isReported)
 
 	signWithNewKeys(t, c, zone)
-	if isReported() {
-		t.Error("health still reports the zone after it was signed with new keys")
-	}
+	assert.False(t, isReported(), "health still reports the zone after it was signed with new keys")
 }

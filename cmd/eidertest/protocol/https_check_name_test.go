@@ -11,9 +11,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -35,23 +36,20 @@ func TestHTTPSCheckSendsServerName(t *testing.T) {
 	data := fmt.Sprintf("127.0.0.1 check=https:%d/ word=shop.zone.test every=2s", server.Listener.Addr().(*net.TCPAddr).Port)
 	RunEider(t, c, append([]string{"record", "set", "shop.zone.test", "60", "POOL"}, strings.Fields(data)...)...)
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "monitoring", "admin")}
-	require.NoError(t, eidertest.Until("the server is healthy", func() bool {
+	testenv.Until(t, "the server is healthy", func() bool {
 		list := healthChecks(a)
 		return len(list) == 1 && len(list[0].Nodes) == 1 && list[0].Nodes[0].Up
-	}))
-	if out := RunEider(t, c, "record", "list", "shop.zone.test", "--type", "POOL"); !strings.Contains(out, " name=shop.zone.test ") {
-		t.Errorf("the record has no server name:\n%s", out)
-	}
+	})
+	out := RunEider(t, c, "record", "list", "shop.zone.test", "--type", "POOL")
+	assert.Contains(t, out, " name=shop.zone.test ", "the record has no server name")
 	WantLine(t, c.Nodes[0], "REMOVE: shop.zone.test POOL "+data, "OK")
 
 	// The HTTP API returns the record as it was written.
 	const path = "/api/v1/servers/localhost/zones/zone.test"
 	body := fmt.Sprintf(`{"rrsets":[{"name":"shop.zone.test.","type":"POOL","ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}]}`,
 		data)
-	if status, text, _ := a.Do("PATCH", path, body); status != 204 {
-		t.Fatalf("PATCH: %d %s", status, text)
-	}
-	if _, text, _ := a.Do("GET", path, ""); !strings.Contains(text, data) {
-		t.Errorf("GET does not show %q:\n%s", data, text)
-	}
+	status, text, _ := a.Do("PATCH", path, body)
+	require.Equal(t, 204, status, "PATCH: %d %s", status, text)
+	_, text, _ = a.Do("GET", path, "")
+	assert.Contains(t, text, data)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -25,7 +26,8 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 
 	// A wildcard NS record needs --lenient.
 	file := filepath.Join(c.Dir, "odd.test.zone")
-	require.NoError(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.zone.test. h 1 2 3 4 5\n@ NS ns.zone.test.\n*.sub NS ns.zone.test.\n"), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte("$TTL 60\n@ SOA ns.zone.test. h 1 2 3 4 5\n@ NS ns.zone.test.\n*.sub NS ns.zone.test.\n"),
+		0o644))
 	out, err := c.Run("zone", "load", "odd.test="+file, "-c", c.Config)
 	require.Error(t, err, "want a wildcard NS to be refused with a reason")
 	assert.Contains(t, out, "odd.test.zone:4:7: expected an owner that is not a wildcard, got *.sub.odd.test.")
@@ -35,10 +37,10 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	// The zone is reported until the record is removed.
 	waitIncompatible := func(want float64) {
 		t.Helper()
-		require.NoError(t, eidertest.Until(fmt.Sprintf("%v zones are incompatible", want), func() bool {
+		testenv.Until(t, fmt.Sprintf("%v zones are incompatible", want), func() bool {
 			n, err := node.Figure("eider_zones_unfit")
 			return err == nil && n == want
-		}))
+		})
 	}
 	waitIncompatible(1)
 	out = Run(t, c, "cluster", "status")
@@ -75,7 +77,7 @@ func TestZoneIncompatibleWithSecondaries(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, dns.RcodeSuccess, r.Rcode)
 
-	require.NoError(t, eidertest.Until("the log warns about the RRset size", func() bool {
+	testenv.Until(t, "the log warns about the RRset size", func() bool {
 		return strings.Contains(node.Log(), "many.zone.test. has more than 100 A records")
-	}))
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -56,10 +57,10 @@ key_stash_file = %[2]s/stash
 		_ = server.Process.Kill()
 		_ = server.Wait()
 	})
-	require.NoError(t, eidertest.Until("the KDC listens", func() bool {
+	testenv.Until(t, "the KDC listens", func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil
-	}))
+	})
 	return k
 }
 
@@ -78,9 +79,8 @@ func (k *mitKDC) command(program string, args ...string) *exec.Cmd {
 
 func (k *mitKDC) run(program string, args ...string) {
 	k.t.Helper()
-	if out, err := k.command(program, args...).CombinedOutput(); err != nil {
-		k.t.Fatalf("%s %v failed: %v\n%s", program, args, err, out)
-	}
+	out, err := k.command(program, args...).CombinedOutput()
+	require.NoError(k.t, err, "%s %v failed: %v\n%s", program, args, err, out)
 }
 
 // export gives a principal a new key of one encryption type, and returns the path of its keytab.

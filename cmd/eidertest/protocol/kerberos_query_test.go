@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/gss/gsstest"
 )
@@ -23,9 +23,8 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	want := func(client *gsstest.Client, node int, network, name string, qtype uint16, want string) {
 		t.Helper()
 		got, err := client.Exchange(dns.Client{Net: network}, new(dns.Msg).SetQuestion(name, qtype), c.Nodes[node].Query)
-		if err != nil || got != want {
-			t.Errorf("node %d, %s over %s: got %s (%v), want %s", node, name, network, got, err, want)
-		}
+		assert.NoError(t, err, "node %d, %s over %s", node, name, network)
+		assert.Equal(t, want, got, "node %d, %s over %s", node, name, network)
 	}
 	for node := range c.Nodes {
 		want(client, node, "udp", "zone.test.", dns.TypeSOA, "NOERROR")
@@ -40,11 +39,11 @@ func TestKerberosContextSignsQueries(t *testing.T) {
 	namesake := gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc2})
 	namesake.KeyName = "shared."
 	want(namesake, 0, "tcp", "zone.test.", dns.TypeSOA, "BADKEY")
-	require.NoError(t, eidertest.Until("a context with the name of the key", func() bool {
+	testenv.Until(t, "a context with the name of the key", func() bool {
 		namesake = gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc2})
 		namesake.KeyName = "shared."
 		return namesake.Negotiate(c.Nodes[0].Query) == nil
-	}))
+	})
 	want(namesake, 0, "tcp", "closed.test.", dns.TypeSOA, "REFUSED") // it is not the TSIG key with that name
 	namesake.KeyName = client.KeyName
 	want(namesake, 0, "tcp", "zone.test.", dns.TypeSOA, "BADSIG")

@@ -105,9 +105,8 @@ func TestRacedKerberosContextWorksAtEveryNode(t *testing.T) {
 	}
 	replay := *client
 	replay.KeyName = "other.test."
-	if err := replay.Negotiate(FollowerOf(t, c).Query); !errors.Is(err, gsstest.ErrRefused) {
-		t.Errorf("a replayed token at another node: %v", err)
-	}
+	err := replay.Negotiate(FollowerOf(t, c).Query)
+	assert.ErrorIs(t, err, gsstest.ErrRefused, "a replayed token at another node")
 	for _, node := range c.Nodes {
 		node.Kill()
 	}
@@ -145,9 +144,8 @@ func TestKerberosRefusals(t *testing.T) {
 		{"clock", gsstest.Ticket{Service: dnsService, Client: pc1, Ahead: 6 * time.Minute}},
 		{"no_rule", gsstest.Ticket{Service: third, Client: "alice@THIRD.TEST"}},
 	} {
-		if _, err := negotiateTicket(t, node, tt.ticket); !errors.Is(err, gsstest.ErrRefused) {
-			t.Errorf("%s: the negotiation returned %v, want ErrRefused", tt.cause, err)
-		}
+		_, err := negotiateTicket(t, node, tt.ticket)
+		assert.ErrorIs(t, err, gsstest.ErrRefused, "%s: the negotiation returned %v, want ErrRefused", tt.cause, err)
 		WaitOutput(t, "cause="+tt.cause, node.Log)
 	}
 	for _, cause := range []string{"realm", "service_name", "key_version", "encryption_type", "clock", "no_rule"} {
@@ -160,15 +158,12 @@ func TestKerberosRefusals(t *testing.T) {
 	}
 
 	client := negotiateAs(t, node, pc1)
-	if replay := *client; !errors.Is(replay.Negotiate(node.Query), gsstest.ErrRefused) {
-		t.Error("a replayed token was not refused")
-	}
+	replay := *client
+	assert.ErrorIs(t, replay.Negotiate(node.Query), gsstest.ErrRefused, "a replayed token was not refused")
 	WaitOutput(t, "cause=replay", node.Log)
 	thief := gsstest.New(t, gsstest.Ticket{Service: dnsService, Client: pc2})
 	thief.KeyName = client.KeyName
-	if !errors.Is(thief.Negotiate(node.Query), gsstest.ErrRefused) {
-		t.Error("a valid context was replaced")
-	}
+	assert.ErrorIs(t, thief.Negotiate(node.Query), gsstest.ErrRefused, "a valid context was replaced")
 	wantKerberosUpdate(t, thief, node, "add pc1 A 192.0.2.1", "BADSIG")
 	client.Ahead = time.Hour
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.1", "BADTIME")
@@ -190,9 +185,9 @@ func TestKerberosRefusals(t *testing.T) {
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.2", "BADKEY")
 	importServices(t, c, service("DNS/later.zone.test@ZONE.TEST", 1, 0))
 	Run(t, c, "restore", "--exact", "--yes", backup)
-	if out := Run(t, c, "keytab", "list"); strings.Contains(out, "later") || strings.Count(out, dnsService.Principal) != 2 {
-		t.Errorf("after an exact restore:\n%s", out)
-	}
+	out := Run(t, c, "keytab", "list")
+	assert.NotContains(t, out, "later", "after an exact restore")
+	assert.Equal(t, 2, strings.Count(out, dnsService.Principal), "after an exact restore")
 	wantKerberosUpdate(t, client, node, "add pc1 A 192.0.2.2", "BADKEY")
 	wantKerberosUpdate(t, other, node, "add pc1 A 192.0.2.3", "NOERROR")
 	WaitData(t, node, "pc1.zone.test.", dns.TypeA, "192.0.2.1", "192.0.2.3")
@@ -232,9 +227,8 @@ func TestPrincipalsAreFoundByTheirNames(t *testing.T) {
 	Run(t, c, "owner", "set", "principal:"+principal, "www.zone.test")
 	wantKerberosUpdate(t, negotiateAs(t, c.Nodes[0], principal), c.Nodes[0], "add www A 192.0.2.1", "NOERROR")
 	for _, by := range []string{principal, "principal:" + principal} {
-		if out := Run(t, c, "changes", "--by", by); !strings.Contains(out, "owner=principal:J%C3%BCrgen%20M@ZONE.TEST") {
-			t.Errorf("--by %s: %s", by, out)
-		}
+		out := Run(t, c, "changes", "--by", by)
+		assert.Contains(t, out, "owner=principal:J%C3%BCrgen%20M@ZONE.TEST", "--by %s", by)
 	}
 }
 

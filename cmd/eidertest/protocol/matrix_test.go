@@ -10,8 +10,10 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -131,7 +133,7 @@ func TestMatrix(t *testing.T) {
 
 	for _, z := range zones {
 		if z.signing != "" {
-			require.NoError(t, eidertest.Until(z.apex()+" is signed", func() bool { return firstExpiration(primary, z.apex()) != "" }))
+			testenv.Until(t, z.apex()+" is signed", func() bool { return firstExpiration(primary, z.apex()) != "" })
 		}
 	}
 	requireSame("at first", zones)
@@ -159,13 +161,10 @@ func TestMatrix(t *testing.T) {
 		requireSame("signed again", group)
 
 		sent, _ := countIncrements(t, primary)
-		if (sent > sentBefore) != history {
-			t.Errorf("history %t: the primary sent %d incremental transfers", history, sent-sentBefore)
-		}
+		assert.Equal(t, history, sent > sentBefore, "history %t", history)
 		for _, r := range relays {
-			if _, received := countIncrements(t, r.cluster); (received > receivedBefore[r.name]) != (history && r.out) {
-				t.Errorf("history %t: %d incremental transfers from %s", history, received-receivedBefore[r.name], r.name)
-			}
+			_, received := countIncrements(t, r.cluster)
+			assert.Equal(t, history && r.out, received > receivedBefore[r.name], "history %t", history)
 		}
 	}
 }
@@ -236,18 +235,18 @@ func sameAtRelays(t *testing.T, when string, primary *eidertest.Cluster, relays 
 			}{{name: r.name, addr: r.server.Addr}, {name: "the node behind " + r.name, addr: r.cluster.Nodes[0].Query}} {
 				var want, got []string
 				var wanted, serial uint32
-				if err := eidertest.Until("the serial of the primary", func() bool {
+				err := eidertest.Until("the serial of the primary", func() bool {
 					want, wanted = TransferOf(primary.Nodes[0].Query, zone, "")
 					got, serial = TransferOf(to.addr, zone, "")
 					return wanted == serial && serial != 0
-				}); err != nil {
-					t.Errorf("%s, %s, %s: %v: it has %d, the primary %d", zone, when, to.name, err, serial, wanted)
+				})
+				if !assert.NoError(t, err, "%s, %s, %s: %v: it has %d, the primary %d", zone, when, to.name, err, serial, wanted) {
 					continue
 				}
 
 				got, want = withoutParamTTL(got), withoutParamTTL(want)
 				if !slices.Equal(got, want) {
-					t.Errorf("%s, %s, %s: at serial %d it lacks %q and has %q",
+					assert.Fail(t, "the zones differ", "%s, %s, %s: at serial %d it lacks %q and has %q",
 						zone, when, to.name, serial, missingLines(want, got), missingLines(got, want))
 				}
 			}
@@ -290,7 +289,7 @@ func resignZones(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) {
 		}
 	}
 	for zone, old := range before {
-		require.NoError(t, eidertest.Until(zone+" is signed again", func() bool { return firstExpiration(primary, zone) > old }))
+		testenv.Until(t, zone+" is signed again", func() bool { return firstExpiration(primary, zone) > old })
 	}
 }
 

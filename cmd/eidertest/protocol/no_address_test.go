@@ -8,7 +8,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -43,7 +43,7 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 	for _, step := range steps {
 		Run(t, c, step.change...)
 		for name, addr := range servers {
-			require.NoError(t, eidertest.Until(name+" has the change "+step.change[2], func() bool {
+			testenv.Until(t, name+" has the change "+step.change[2], func() bool {
 				if serialOf(addr) != serialOf(c.Nodes[0].Query) {
 					return false
 				}
@@ -64,7 +64,7 @@ func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 					}
 				}
 				return n == step.want
-			}))
+			})
 		}
 	}
 }

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -49,21 +50,18 @@ func TestTransferEndsPauseOfSilentSecondary(t *testing.T) {
 			i, strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)))
 	}
 	a := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
-	if status, body, _ := a.Do("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`); status != http.StatusOK {
-		t.Fatalf("posting the changes: got %d %s, want 200", status, body)
-	}
-	require.NoError(t, eidertest.Until("a pause of 4 s has ended", func() bool { return time.Duration(gap.Load()) > longPause }))
+	status, body, _ := a.Do("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`)
+	require.Equal(t, http.StatusOK, status, "posting the changes: got %d %s, want 200", status, body)
+	testenv.Until(t, "a pause of 4 s has ended", func() bool { return time.Duration(gap.Load()) > longPause })
 
 	// Without the transfer, the next two messages would take 8 s and 16 s.
 	start := time.Now()
-	if _, serial := TransferOf(c.Nodes[0].Query, "zone.test", ""); serial == 0 {
-		t.Fatal("the transfer failed")
-	}
+	_, serial := TransferOf(c.Nodes[0].Query, "zone.test", "")
+	require.NotZero(t, serial, "the transfer failed")
 	for range 2 {
 		before := last.Load()
-		require.NoError(t, eidertest.Until("the next message", func() bool { return last.Load() != before }))
+		testenv.Until(t, "the next message", func() bool { return last.Load() != before })
 	}
-	if took := time.Since(start); took > 15*time.Second {
-		t.Errorf("two messages after the transfer took %v", took)
-	}
+	took := time.Since(start)
+	assert.LessOrEqual(t, took, 15*time.Second, "two messages after the transfer took %v", took)
 }

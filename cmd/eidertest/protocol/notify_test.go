@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -16,10 +17,10 @@ import (
 func TestNewSecondaryIsNotified(t *testing.T) {
 	t.Parallel()
 	c, nsd := startWithNSDSecondary(t)
-	require.NoError(t, eidertest.Until("NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	testenv.Until(t, "NSD has the zone", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) })
 	Run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
 	Run(t, c, "zone", "set", "zone.test", "notify=only:"+strings.Replace(nsd.query, ":", "@", 1)+"%"+xfrKey)
-	require.NoError(t, eidertest.Until("NSD has the change", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	testenv.Until(t, "NSD has the change", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) })
 }
 
 // startWithNSDSecondary starts a node and an NSD secondary that is not yet a NOTIFY target.

@@ -9,7 +9,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -47,16 +47,16 @@ func TestRefusedAddressesAreReported(t *testing.T) {
 	Run(t, c, "record", "set", "target.plain.test", "60", "A", "192.0.2.2")
 	WaitData(t, c.Nodes[2], "www.plain.test.", dns.TypeA, "192.0.2.2")
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("the status names the ALIAS", func() bool {
+		testenv.Until(t, "the status names the ALIAS", func() bool {
 			out, _ := c.Run("cluster", "status", "-n", n.ID)
 			return strings.Contains(out, "www.signed.test. keeps its previous addresses") && strings.Contains(out, "copy the secret_file")
-		}))
+		})
 	}
 
 	restart(valid)
 	WaitData(t, c.Nodes[2], "www.signed.test.", dns.TypeA, "192.0.2.2")
-	require.NoError(t, eidertest.Until("the status is clean again", func() bool {
+	testenv.Until(t, "the status is clean again", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return !strings.Contains(out, "previous addresses")
-	}))
+	})
 }

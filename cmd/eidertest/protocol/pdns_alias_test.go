@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
@@ -32,8 +32,7 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 		}
 		for _, line := range lines {
 			rr, err := dns.NewRR(line)
-			if err != nil {
-				t.Error(err)
+			if !assert.NoError(t, err) {
 				return
 			}
 			m.Answer = append(m.Answer, rr)
@@ -44,19 +43,16 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 
 	c := StartCluster(t, 1, nil)
 	out := Run(t, c, "zone", "load", "pdns.test", "--from-primary", at)
-	if !strings.Contains(out, "lua.pdns.test. has no A from its LUA record") || strings.Contains(out, "ALIAS") {
-		t.Errorf("zone load printed\n%s", out)
-	}
+	assert.Contains(t, out, "lua.pdns.test. has no A from its LUA record")
+	assert.NotContains(t, out, "ALIAS")
 	WaitData(t, c.Nodes[0], "pdns.test.", dns.TypeA, "192.0.2.80")
 	Run(t, c, "zone", "delete", "pdns.test")
 
 	Run(t, c, "zone", "create", "pdns.test", "primaries="+at)
-	require.NoError(t, eidertest.Until("cluster status names the ALIAS", func() bool {
+	testenv.Until(t, "cluster status names the ALIAS", func() bool {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "zone pdns.test.: pdns.test. has no address, since PowerDNS sends its ALIAS to www.zone.test. "+
 			"as TYPE65401; set outgoing-axfr-expand-alias=yes there")
-	}))
-	if !Logs(c.Nodes[0], "name without address in a transferred zone") {
-		t.Error("the log does not mention the name without an address")
-	}
+	})
+	assert.True(t, Logs(c.Nodes[0], "name without address in a transferred zone"), "the log does not mention the name without an address")
 }

@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -24,18 +26,14 @@ func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
 	require.NoError(t, node.Top(map[string]any{"check_allow": []string{}}))
 	RunEider(t, c, "config", "reload")
 
-	if out := Run(t, c, "zone", "undelete", "zone.test"); !strings.Contains(out, "the POOL of p.zone.test. is not probed") {
-		t.Errorf("zone undelete: %s", out)
-	}
+	assert.Contains(t, Run(t, c, "zone", "undelete", "zone.test"), "the POOL of p.zone.test. is not probed")
 	var out string
-	require.NoError(t, eidertest.Until("the node has skipped a probe", func() bool {
+	testenv.Until(t, "the node has skipped a probe", func() bool {
 		out = Run(t, c, "check", "--json")
 		return strings.Contains(out, "not probed: check_allow")
-	}))
+	})
 	out = Run(t, c, "check")
-	if strings.Contains(out, "addressnot") {
-		t.Errorf("check: %s", out)
-	}
+	assert.NotContains(t, out, "addressnot", "check")
 
 	a := APIClient{T: t, Node: node, Token: APIToken(t, c, "robot", "admin")}
 	for path, body := range map[string]string{
@@ -43,8 +41,8 @@ func TestForbiddenPoolInUndeleteAndDryRun(t *testing.T) {
 			pool + `"]}]}`,
 		"/eider/v1/zones/zone.test/import?dry_run=1&mode=merge": "q.zone.test. 60 POOL " + pool + "\n",
 	} {
-		if status, text, _ := a.Do("POST", path, body); status != http.StatusUnprocessableEntity || !strings.Contains(text, "check_allow") {
-			t.Errorf("%s: got %d %s, want 422 that names check_allow", path, status, text)
-		}
+		status, text, _ := a.Do("POST", path, body)
+		assert.Equal(t, http.StatusUnprocessableEntity, status, path)
+		assert.Contains(t, text, "check_allow", path)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -149,9 +149,7 @@ func TestPoolRequiresExplicitAccessRule(t *testing.T) {
 				name, strings.ToLower(rrtype), rrtype, data)
 			client := APIClient{T: t, Node: c.Nodes[0], Token: token}
 			status, text, _ := client.Do("PATCH", "/api/v1/servers/localhost/zones/zone.test", body)
-			if status != want {
-				t.Errorf("%s with a rule for %s: %d %s, want %d", rrtype, name, status, text, want)
-			}
+			assert.Equal(t, want, status, "%s with a rule for %s: %d %s", rrtype, name, status, text)
 		}
 	}
 }
@@ -183,9 +181,9 @@ func TestPoolsInZoneFiles(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			RequireServers(t, m)
 			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
-			require.NoError(t, eidertest.Until(m.Name+" has the zone", func() bool {
+			testenv.Until(t, m.Name+" has the zone", func() bool {
 				return FirstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
-			}))
+			})
 			out := Run(t, c, "compare", "@"+s.Addr, "@"+c.Nodes[0].Query, "--zone", "pool.test", "--rate", "0")
 			assert.Contains(t, out, " 0 differences")
 		})
@@ -250,7 +248,7 @@ func TestPoolRecordsAreNeverServed(t *testing.T) {
 			for _, rr := range part.RR {
 				switch h := rr.Header(); {
 				case h.Rrtype == 240 || h.Rrtype == 241:
-					t.Errorf("a transfer from %d has %v", from, rr)
+					assert.Fail(t, "unexpected record", "a transfer from %d has %v", from, rr)
 				case h.Name == "pool.example.org." && h.Rrtype == dns.TypeA:
 					addresses++
 				}

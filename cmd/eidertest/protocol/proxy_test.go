@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -72,15 +73,15 @@ func TestBehindDnsdist(t *testing.T) {
 
 	for _, network := range []string{"udp", "tcp"} {
 		var r *dns.Msg
-		require.NoError(t, eidertest.Until("a response through dnsdist", func() bool {
+		testenv.Until(t, "a response through dnsdist", func() bool {
 			r, err = exchangeFromAddress(client, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode == dns.RcodeSuccess && len(r.Answer) == 1
-		}))
+		})
 
-		require.NoError(t, eidertest.Until("a response to the denied client", func() bool {
+		testenv.Until(t, "a response to the denied client", func() bool {
 			r, err = exchangeFromAddress(denied, network, proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil
-		}))
+		})
 		assert.Equal(t, dns.RcodeRefused, r.Rcode, network)
 	}
 
@@ -93,20 +94,19 @@ func TestBehindDnsdist(t *testing.T) {
 		m.Insert([]dns.RR{rr})
 		var r *dns.Msg
 
-		require.NoError(t, eidertest.Until("a response to the UPDATE", func() bool {
+		testenv.Until(t, "a response to the UPDATE", func() bool {
 			r, err = exchangeFromAddress(address, "tcp", proxyAddr, m, 10*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
-		}))
+		})
 		assert.Equal(t, want, r.Rcode, "UPDATE from %s", address)
 	}
 
-	if r, err := exchangeFromAddress(proxy, "udp", node.Query, NewQuery("www.zone.test.", ""), 100*time.Millisecond); err == nil {
-		t.Errorf("a query from the proxy without a PROXY header was answered:\n%v", r)
-	}
-	require.NoError(t, eidertest.Until("the drop is counted and logged", func() bool {
+	r, err := exchangeFromAddress(proxy, "udp", node.Query, NewQuery("www.zone.test.", ""), 100*time.Millisecond)
+	assert.Error(t, err, "a query from the proxy without a PROXY header was answered:\n%v", r)
+	testenv.Until(t, "the drop is counted and logged", func() bool {
 		n, err := node.Figure(`eider_dns_dropped_total{reason="proxy"}`)
 		return err == nil && n > 0 && strings.Contains(node.Log(), "the PROXY header is missing, but proxy_from contains the address")
-	}))
+	})
 }
 
 // The node also accepts the PROXY header that dnsdist sends inside TLS.
@@ -125,12 +125,10 @@ func TestBehindDnsdistOverTLS(t *testing.T) {
 	for address, want := range map[string]int{"127.0.0.9": dns.RcodeSuccess, "127.0.0.66": dns.RcodeRefused} {
 		var r *dns.Msg
 		var err error
-		require.NoError(t, eidertest.Until("a response through dnsdist", func() bool {
+		testenv.Until(t, "a response through dnsdist", func() bool {
 			r, err = exchangeFromAddress(address, "udp", proxyAddr, NewQuery("www.zone.test.", ""), 5*time.Second)
 			return err == nil && r.Rcode != dns.RcodeServerFailure
-		}))
-		if r.Rcode != want {
-			t.Errorf("%s got %s", address, dns.RcodeToString[r.Rcode])
-		}
+		})
+		assert.Equal(t, want, r.Rcode, "%s got %s", address, dns.RcodeToString[r.Rcode])
 	}
 }

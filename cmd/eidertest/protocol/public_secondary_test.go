@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -29,17 +30,13 @@ func TestManualPublicSecondary(t *testing.T) {
 	change, compare, _ := strings.Cut(lines, "eider compare")
 	env := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}
 	out, err := RunProgram(t, env, "", "sh", "-eu", "-c", change)
-	if err != nil {
-		t.Fatalf("the commands of the manual failed: %v\n%s", err, out)
-	}
-	require.NoError(t, eidertest.Until("NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) }))
+	require.NoError(t, err, "the commands of the manual failed: %v\n%s", err, out)
+	testenv.Until(t, "NSD has the changes", func() bool { return serialOf(nsd.query) == serialOf(c.Nodes[0].Query) })
 	out, err = RunProgram(t, env, "", "sh", "-eu", "-c", "eider compare"+compare)
-	if err != nil || !strings.Contains(out, ", 0 differences") {
-		t.Errorf("compare returned %v, want 0 differences:\n%s", err, out)
-	}
+	require.NoError(t, err, out)
+	assert.Contains(t, out, ", 0 differences")
 	c.StopAll()
 	r, _, err := (&dns.Client{Timeout: 5 * time.Second}).Exchange(new(dns.Msg).SetQuestion("ns4.zone.test.", dns.TypeA), nsd.query)
-	if err != nil || len(r.Answer) != 1 {
-		t.Errorf("with all nodes down, NSD returned %v (%v)", r, err)
-	}
+	require.NoError(t, err)
+	assert.Len(t, r.Answer, 1)
 }

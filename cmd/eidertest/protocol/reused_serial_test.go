@@ -10,6 +10,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -56,10 +57,10 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	Run(t, c, "restore", "--yes", backup)
 	changePrimary("second")
 	WantTexts(t, waitForSerialWarning(t, c, true), "at its primary")
-	require.NoError(t, eidertest.Until("the secondary does not count as current", func() bool {
+	testenv.Until(t, "the secondary does not count as current", func() bool {
 		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
 		return strings.Contains(propagation, "a replaced version also had serial")
-	}))
+	})
 	changePrimary("third")
 	waitForMovedText(t, knot.Addr, "third")
 	waitForSerialWarning(t, c, false)
@@ -119,18 +120,18 @@ func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
 
 func waitForMovedText(t *testing.T, server, want string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprintf("%s has the text %q", server, want), func() bool {
+	testenv.Until(t, fmt.Sprintf("%s has the text %q", server, want), func() bool {
 		m, err := dns.Exchange(new(dns.Msg).SetQuestion("www.moved.test.", dns.TypeTXT), server)
 		return err == nil && len(m.Answer) == 1 && strings.Contains(m.Answer[0].String(), want)
-	}))
+	})
 }
 
 func waitForSerialWarning(t *testing.T, c *eidertest.Cluster, want bool) (health string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprint("health reports the serial: ", want), func() bool {
+	testenv.Until(t, fmt.Sprint("health reports the serial: ", want), func() bool {
 		health, _ = c.Run("cluster", "health", "-c", c.Config) // its status is that of the warning
 		return strings.Contains(health, "serial_reused") == want
-	}))
+	})
 	return health
 }
 
@@ -138,7 +139,6 @@ func waitForSerialWarning(t *testing.T, c *eidertest.Cluster, want bool) (health
 func raiseSerialAsAdvised(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	advice := regexp.MustCompile("eider record set [^`]+").FindString(waitForSerialWarning(t, c, true))
-	if out, err := TryShell(t, c, fmt.Sprintf("EIDER_SOCKET=%q %s", c.Nodes[0].Socket, advice)); err != nil {
-		t.Fatalf("%q: %v\n%s", advice, err, out)
-	}
+	out, err := TryShell(t, c, fmt.Sprintf("EIDER_SOCKET=%q %s", c.Nodes[0].Socket, advice))
+	require.NoError(t, err, "%q: %v\n%s", advice, err, out)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -80,7 +81,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 		require.NoError(t, err)
 		for _, s := range servers {
 			got := ""
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
+			testenv.Until(t, fmt.Sprintf("%s, %s has serial %d", what, s.name, serial), func() bool {
 				if serialOf(s.query) != serial {
 					return false
 				}
@@ -90,7 +91,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 				gotSerial, list, err := ListZone(s.query, "")
 				got = list
 				return err == nil && gotSerial == serial
-			}))
+			})
 			require.Equal(t, content, got, "%s, %s", what, s.name)
 		}
 		return serial, content
@@ -135,9 +136,9 @@ func TestSecondariesFollowRollback(t *testing.T) {
 
 	waitSerial := func(serial uint32) {
 		t.Helper()
-		require.NoError(t, eidertest.Until("all nodes have the serial", func() bool {
+		testenv.Until(t, "all nodes have the serial", func() bool {
 			return serialOf(c.Nodes[0].Query) == serial && serialOf(c.Nodes[1].Query) == serial && serialOf(c.Nodes[2].Query) == serial
-		}))
+		})
 	}
 	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
 	changed, modified := waitInSync("after the changes")
@@ -188,9 +189,8 @@ func TestNotifyFromUnknownClients(t *testing.T) {
 			r.Question = nil
 			r.Id = 0
 			want := (dns.MsgHdr{Response: true, Opcode: dns.OpcodeNotify, Authoritative: true, Rcode: dns.RcodeRefused})
-			if r.MsgHdr != want || len(r.Answer)+len(r.Ns)+len(r.Extra) > 0 {
-				t.Errorf("%s over %s: %v", zone, network, r)
-			}
+			assert.Equal(t, want, r.MsgHdr, zone)
+			assert.Zero(t, len(r.Answer)+len(r.Ns)+len(r.Extra), zone)
 		}
 	}
 }

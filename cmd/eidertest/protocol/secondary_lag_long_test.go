@@ -20,6 +20,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -133,9 +134,7 @@ func changeLagTestZones(t *testing.T, a APIClient, zones []int, steps func(zone 
 		}
 		status, body, _ := a.DoWithRetry("POST", "/eider/v1/changes", `{"ops":[`+strings.Join(ops, ",")+`]}`,
 			"Idempotency-Key", rand.Text())
-		if status != http.StatusOK {
-			t.Fatalf("posting the changes: got %d %s, want 200", status, body)
-		}
+		require.Equal(t, http.StatusOK, status, "posting the changes: got %d %s, want 200", status, body)
 	}
 }
 
@@ -257,9 +256,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 			if len(got) == 0 && complete {
 				return
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%d zones still lag; list complete: %v", len(got), complete)
-			}
+			require.False(t, time.Now().After(deadline), "%d zones still lag; list complete: %v", len(got), complete)
 			select {
 			case <-t.Context().Done():
 			case <-time.After(time.Second):
@@ -270,7 +267,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	waitNoLag(c.Nodes[0])
 	t.Logf("the cluster confirmed all transfers after %v", time.Since(start).Round(time.Second))
 	known := time.Now() // nodes poll the leader every 5 s and report too many zones until then
-	require.NoError(t, eidertest.Until("all nodes have polled the leader", func() bool { return time.Since(known) > 8*time.Second }))
+	testenv.Until(t, "all nodes have polled the leader", func() bool { return time.Since(known) > 8*time.Second })
 
 	// One secondary is down while zones change and the leader dies.
 	down := targets[0]
@@ -287,7 +284,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	survivor := c.Nodes[(leader+1)%3]
 	changeLagTestZones(t, APIClient{T: t, Node: survivor, Token: token}, changed[len(changed)/2:], add)
 	t.Logf("changed %d zones, the last %v after the leader died", len(changed), time.Since(died).Round(time.Millisecond))
-	require.NoError(t, eidertest.Until("a minute has passed", func() bool { return time.Since(died) >= lagReportDeadline }))
+	testenv.Until(t, "a minute has passed", func() bool { return time.Since(died) >= lagReportDeadline })
 
 	actualLag := func() map[string]bool {
 		out := map[string]bool{}
@@ -303,7 +300,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 		return out
 	}
 
-	require.NoError(t, eidertest.Until("exactly the lagging zones are reported", func() bool {
+	testenv.Until(t, "exactly the lagging zones are reported", func() bool {
 		before := actualLag()
 		reported, complete := reportedLag(survivor)
 		after := actualLag()
@@ -320,7 +317,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 			return t.Failed()
 		}
 		return true
-	}))
+	})
 
 	// The lag ends when both return.
 	require.NoError(t, c.Nodes[leader].Start())

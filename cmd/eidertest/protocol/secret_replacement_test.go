@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -26,9 +27,10 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	fileOf := func(node *eidertest.Node) string { return filepath.Join(c.Dir, "host"+node.ID, "secret.key") }
 	startAll := func() {
 		for _, node := range c.Nodes {
-			require.NoError(t, node.Top(map[string]any{"secret_file": fileOf(node)})) // they share the configuration, and read this key only once
+			// They share the configuration, and read this key only once.
+			require.NoError(t, node.Top(map[string]any{"secret_file": fileOf(node)}))
 			require.NoError(t, node.Start())
-			require.NoError(t, eidertest.Until("the node runs", func() bool { return node.Get("/v1/status", new(NodeStatus)) == nil }))
+			testenv.Until(t, "the node runs", func() bool { return node.Get("/v1/status", new(NodeStatus)) == nil })
 		}
 		Run(t, c, "cluster", "wait", "--all")
 	}
@@ -77,10 +79,10 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	admin := client.New(leader.Socket)
 	defer admin.Close()
 
-	require.NoError(t, eidertest.Until("the switch", func() bool {
+	testenv.Until(t, "the switch", func() bool {
 		_, err := admin.SwitchSecret(t.Context(), newID)
 		return err == nil
-	}))
+	})
 	leader.Kill() // usually before it has re-encrypted anything
 	WaitOutput(t, "secret_not_retired", func() string { out, _ := c.Run("cluster", "health", "-c", c.Config); return out })
 	RunLines(t, c, "key switch-secret -n "+others[0].ID, "key retire-secret -n "+others[1].ID)
@@ -95,7 +97,7 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 	}
 	startAll()
 	for _, name := range names {
-		require.NoError(t, eidertest.Until(name+" exists", func() bool { return len(leader.Data(name, dns.TypeA)) == 1 }))
+		testenv.Until(t, name+" exists", func() bool { return len(leader.Data(name, dns.TypeA)) == 1 })
 	}
 	wantKerberosUpdate(t, machine, leader, "add pc1 A 192.0.2.1", "NOERROR")
 	negotiateAs(t, leader, pc2)
@@ -135,16 +137,14 @@ func TestOldSecretOfKeyNeverRemainsSilently(t *testing.T) {
 	require.NoError(t, c.Nodes[0].Start())
 	RunLines(t, c, "cluster wait --all", "key add ddns --secret "+UpdateSecret, "key add other", "backup older")
 	out, err := c.Run("key", "rotate", "ddns", "--secret", UpdateSecret, "-c", c.Config)
-	if err == nil || !strings.Contains(out, "already has this secret") {
-		t.Errorf("a rotation to the same secret: %v, %s", err, out)
-	}
+	require.Error(t, err, "a rotation to the same secret")
+	assert.Contains(t, out, "already has this secret", "a rotation to the same secret")
 	for _, tt := range []struct {
 		line  string
 		warns bool
 	}{{"key remove other", false}, {"key rotate ddns", true}} {
 		RunLines(t, c, tt.line)
-		if out := Run(t, c, "restore", "--yes", "older"); strings.Contains(out, "eider key rotate") != tt.warns {
-			t.Errorf("the restore after %s: %s", tt.line, out)
-		}
+		out := Run(t, c, "restore", "--yes", "older")
+		assert.Equal(t, tt.warns, strings.Contains(out, "eider key rotate"), "the restore after %s", tt.line)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -22,38 +22,32 @@ func TestRulesShareNamesAndImposeLeases(t *testing.T) {
 	MustFail(t, c, "add --allow update --own", append(strings.Fields(rule+"--shared"), "-c", c.Config)...)
 	Run(t, c, strings.Fields(rule+"--own --expires 1h")...)
 	dhcp := KeyClient{T: t, Node: node, Key: "dhcp"}
-	if got := dhcp.Update(&dns.EDNS0_UL{Lease: 7200}, dns.RcodeSuccess, "", "+long A 192.0.2.1"); got == nil || got.Lease != 3600 {
-		t.Errorf("granted %v, want the lease of the rule", got)
-	}
+	got := dhcp.Update(&dns.EDNS0_UL{Lease: 7200}, dns.RcodeSuccess, "", "+long A 192.0.2.1")
+	require.NotNil(t, got)
+	assert.EqualValues(t, 3600, got.Lease)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+host A 192.0.2.1")
-	if out := Run(t, c, "record", "list", "host.zone.test"); !strings.Contains(out, "owner=key:dhcp expires=") {
-		t.Errorf("no lease: %s", out)
-	}
+	assert.Contains(t, Run(t, c, "record", "list", "host.zone.test"), "owner=key:dhcp expires=", "no lease")
 
 	dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www TXT own")
 	const warning = "key:dhcp cannot change www.zone.test. TXT "
-	if out := Run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "eider owner set") {
-		t.Errorf("the status lacks the conflict:\n%s", out)
-	}
+	out := Run(t, c, "cluster", "status")
+	assert.Contains(t, out, warning, "the status lacks the conflict")
+	assert.Contains(t, out, "eider owner set", "the status lacks the conflict")
 	CheckShownOutput(t, "conflict", Run(t, c, "cluster", "status"))
-	if got := MetricValue(t, node, `eider_unresolved_conflicts{writer="key:dhcp"}`); got != 1 {
-		t.Errorf("the metric is %d", got)
-	}
+	assert.Equal(t, 1, MetricValue(t, node, `eider_unresolved_conflicts{writer="key:dhcp"}`))
 	Run(t, c, strings.Fields(rule+"--own --shared --type TXT")...)
-	if out := Run(t, c, "acl", "list"); !strings.Contains(out, "--own --expires 1h") || !strings.Contains(out, "--own --shared") {
-		t.Errorf("rules:\n%s", out)
-	}
+	out = Run(t, c, "acl", "list")
+	assert.Contains(t, out, "--own --expires 1h", "rules")
+	assert.Contains(t, out, "--own --shared", "rules")
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+www TXT own", "+other TXT own")
-	if out := Run(t, c, "cluster", "status"); strings.Contains(out, warning) {
-		t.Errorf("the status has the resolved conflict:\n%s", out)
-	}
+	assert.NotContains(t, Run(t, c, "cluster", "status"), warning, "the status has the resolved conflict")
 	dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www AAAA 2001:db8::1")
 
 	Run(t, c, strings.Fields(rule+"--own --expires 1s --owner short.zone.test")...)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+short A 192.0.2.1")
-	require.NoError(t, eidertest.Until("the record expires", func() bool {
+	testenv.Until(t, "the record expires", func() bool {
 		return !strings.Contains(Run(t, c, "record", "list", "--zone", "zone.test"), "short")
-	}))
+	})
 }
 
 func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {

@@ -5,14 +5,15 @@ import (
 	"io"
 	"os/exec"
 	"regexp"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -35,7 +36,7 @@ func TestTail(t *testing.T) {
 		_, _ = io.Copy(io.Discard, out)
 	}()
 	line := ""
-	require.NoError(t, eidertest.Until("a query is shown", func() bool {
+	testenv.Until(t, "a query is shown", func() bool {
 		_, _ = node.Ask("udp", "www.zone.test.", dns.TypeA)
 		_, _ = node.Ask("tcp", "\\027[31mred.wild.zone.test.", dns.TypeTXT)
 		select {
@@ -44,19 +45,15 @@ func TestTail(t *testing.T) {
 		case <-time.After(100 * time.Millisecond):
 			return false
 		}
-	}))
-	if !regexp.MustCompile(`^\d\d:\d\d:\d\d\.\d{3}  127\.0\.0\.1 +tcp +\\027\[31mred\.wild\.zone\.test\. +TXT +NOERROR +\d+$`).
-		MatchString(line) {
-		t.Errorf("got %q", line)
-	}
+	})
+	assert.True(t, regexp.MustCompile(`^\d\d:\d\d:\d\d\.\d{3}  127\.0\.0\.1 +tcp +\\027\[31mred\.wild\.zone\.test\. +TXT +NOERROR +\d+$`).
+		MatchString(line), "got %q", line)
 	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	for next := range lines {
-		if strings.Contains(next, "www.zone.test") {
-			t.Errorf("a query outside the filter was printed: %q", next)
-		}
+		assert.NotContains(t, next, "www.zone.test", "a query outside the filter was printed")
 		line = next
 	}
-	if err := cmd.Wait(); err != nil || !regexp.MustCompile(`^; \d+ queries, 0 of them hidden$`).MatchString(line) {
-		t.Errorf("last line %q, exit error %v", line, err)
-	}
+	err = cmd.Wait()
+	require.NoError(t, err)
+	assert.Regexp(t, `^; \d+ queries, 0 of them hidden$`, line)
 }

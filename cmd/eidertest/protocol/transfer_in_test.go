@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -51,10 +52,10 @@ func TestRacedSecondaryExpires(t *testing.T) {
 	// The zone expires without its primary.
 	o.Stop()
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("the zone has expired", func() bool {
+		testenv.Until(t, "the zone has expired", func() bool {
 			rcode, ede := query(n, "out.test")
 			return rcode == dns.RcodeServerFailure && ede
-		}))
+		})
 
 		lines, _ := TransferOf(n.Query, "out.test", "out.")
 		assert.Empty(t, lines, "node %s transfers an expired zone", n.ID)
@@ -64,7 +65,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 	// It stays expired after a restart.
 	c.Nodes[0].Kill()
 	require.NoError(t, c.Nodes[0].Start())
-	require.NoError(t, eidertest.Until("node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess }))
+	testenv.Until(t, "node 0 answers", func() bool { rcode, _ := query(c.Nodes[0], "zone.test"); return rcode == dns.RcodeSuccess })
 	rcode, _ := query(c.Nodes[0], "out.test")
 	assert.Equal(t, dns.RcodeServerFailure, rcode, "after a restart")
 
@@ -90,9 +91,7 @@ func TestLoadFromPrimary(t *testing.T) {
 			o := StartPrimary(t, m, c, 3600, "out.test")
 			primaryAddr := strings.Replace(o.Addr, ":", "@", 1)
 			out := Run(t, c, "zone", "load", "out.test", "--from-primary", primaryAddr, "--key", "out")
-			if !strings.Contains(out, "serial=100") {
-				t.Errorf("loaded: %q", out)
-			}
+			assert.Contains(t, out, "serial=100", "loaded")
 			o.WaitInSync(t, c, "out.test")
 			Run(t, c, "record", "add", "x.out.test", "60", "A", "192.0.2.1")
 			for _, tt := range []struct {
@@ -105,9 +104,8 @@ func TestLoadFromPrimary(t *testing.T) {
 				{"primary is down", "refused", []string{"out.test", "--from-primary", "127.0.0.1@1"}},
 			} {
 				out, err := c.Run(append([]string{"zone", "load", "-c", c.Config}, tt.args...)...)
-				if err == nil || !strings.Contains(out, tt.want) {
-					t.Errorf("%s: got %v, %q; want a failure with %q", tt.name, err, out, tt.want)
-				}
+				require.Error(t, err, out)
+				assert.Contains(t, out, tt.want, tt.name)
 			}
 		})
 	}
@@ -132,11 +130,10 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 	})}
 	load := []string{"zone", "load", "-c", c.Config, "moved.test", "--from-primary", resolvertest.Start(t, primary)}
 	out, err := c.Run(load...)
-	if err == nil || !strings.Contains(out, "it was changed in the meantime; nothing was done: load it again, or use --force") {
-		t.Errorf("zone load returned %v, %q; want a refusal because the zone was changed in the meantime", err, out)
-	}
+	require.Error(t, err, out)
+	assert.Contains(t, out, "it was changed in the meantime; nothing was done: load it again, or use --force")
 	WaitData(t, c.Nodes[0], "edit1.moved.test.", dns.TypeA, "192.0.2.9")
-	if out, err := c.Run(append(load, "--force")...); err != nil || !strings.Contains(out, "serial=100") {
-		t.Errorf("with --force: %v, %q", err, out)
-	}
+	out, err = c.Run(append(load, "--force")...)
+	require.NoError(t, err, "with --force")
+	assert.Contains(t, out, "serial=100", "with --force")
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -183,7 +184,7 @@ func (w *zoneWriter) record(serial uint32) {
 // resync reads the zone from a node until accept, if set, returns true. A TSIG-signed transfer
 // includes all acknowledged changes.
 func (w *zoneWriter) resync(accept func(zone map[string]bool) bool) {
-	require.NoError(w.t, eidertest.Until("a node transfers the zone", func() bool {
+	testenv.Until(w.t, "a node transfers the zone", func() bool {
 		serial, content, err := ListZone(w.c.Nodes[rand.IntN(len(w.c.Nodes))].Query, xfrKey)
 		if err != nil || serial < w.last {
 			return false
@@ -198,7 +199,7 @@ func (w *zoneWriter) resync(accept func(zone map[string]bool) bool) {
 		w.zone = zone
 		w.record(serial)
 		return true
-	}))
+	})
 }
 
 // step adds or removes one record among about fifty names. It retries until the outcome is known.
@@ -215,7 +216,7 @@ func (w *zoneWriter) step() {
 	}
 
 	response := ""
-	require.NoError(w.t, eidertest.Until(verb+text, func() bool {
+	testenv.Until(w.t, verb+text, func() bool {
 		var err error
 		response, err = w.c.Nodes[rand.IntN(len(w.c.Nodes))].Line(verb + text)
 		w.attempts.Add(1)
@@ -225,7 +226,7 @@ func (w *zoneWriter) step() {
 		}
 		w.abandoned[text] = true
 		return false
-	}))
+	})
 
 	_, after, ok := strings.Cut(response, "serial=")
 	serial, err := strconv.ParseUint(strings.Fields(after + " x")[0], 10, 32)
@@ -265,7 +266,7 @@ func TestLongSecondaries(t *testing.T) {
 	waitInSync := func() {
 		t.Helper()
 		for _, s := range servers {
-			require.NoError(t, eidertest.Until(fmt.Sprintf("%s has serial %d", s.name, w.last), func() bool { return serialOf(s.query) == w.last }))
+			testenv.Until(t, fmt.Sprintf("%s has serial %d", s.name, w.last), func() bool { return serialOf(s.query) == w.last })
 		}
 	}
 	waitInSync()
@@ -293,8 +294,7 @@ func TestLongSecondaries(t *testing.T) {
 			case <-stop:
 			case <-time.After(rand.N(2 * time.Second)):
 			}
-			if err := leader.Start(); err != nil {
-				t.Error(err)
+			if !assert.NoError(t, leader.Start()) {
 				return
 			}
 		}
@@ -319,18 +319,18 @@ func TestLongSecondaries(t *testing.T) {
 
 	serials := 0
 	for _, s := range servers {
-		require.NoError(t, eidertest.Until(s.name+" transfers the zone", func() bool {
+		testenv.Until(t, s.name+" transfers the zone", func() bool {
 			serial, content, err := ListZone(s.query, "")
 			if err == nil {
 				s.record(serial, content)
 			}
 			return err == nil
-		}))
+		})
 		assert.Empty(t, s.conflict, s.name)
 
 		for serial, content := range s.seen {
-			if want, ok := w.contentBySerial[serial]; ok && content != want {
-				t.Errorf("%s at serial %d has\n%s\nand the cluster had\n%s", s.name, serial, content, want)
+			if want, ok := w.contentBySerial[serial]; ok {
+				assert.Equal(t, want, content, "%s at serial %d has\n%s\nand the cluster had\n%s", s.name, serial, content, want)
 			}
 		}
 		serials += len(s.seen)
@@ -354,12 +354,9 @@ func TestLongSecondaries(t *testing.T) {
 		waitInSync()
 	}
 	w.resync(nil)
-	if eidertest.Until("the transfers are counted", func() bool { return transferCount("ixfr")-ixfrBefore >= 3*rounds }) != nil {
-		t.Errorf("%d IXFRs for three secondaries and %d changes", transferCount("ixfr")-ixfrBefore, rounds)
-	}
-	if n := transferCount("axfr") - axfrBefore; n > 2*rounds+1 {
-		t.Errorf("%d AXFRs", n)
-	}
+	countErr := eidertest.Until("the transfers are counted", func() bool { return transferCount("ixfr")-ixfrBefore >= 3*rounds })
+	assert.NoError(t, countErr, "%d IXFRs for three secondaries and %d changes", transferCount("ixfr")-ixfrBefore, rounds)
+	assert.LessOrEqual(t, transferCount("axfr")-axfrBefore, 2*rounds+1)
 }
 
 // An AXFR contains the same records as one from Knot or BIND.
@@ -387,11 +384,11 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 			server := m.StartForTest(t, s)
 
 			got := ""
-			require.NoError(t, eidertest.Until(m.Name+" sends the zone", func() bool {
+			testenv.Until(t, m.Name+" sends the zone", func() bool {
 				_, content, err := ListZone(server.Addr, "")
 				got = content
 				return err == nil
-			}))
+			})
 			assert.Equal(t, want, got)
 		})
 	}

@@ -77,7 +77,7 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 	node := c.Nodes[0]
 	zones := oddZones(t, c)
 	require.NoError(t, node.Start("-z", ZoneFile(c)))
-	require.NoError(t, eidertest.Until("the last zone is loaded", func() bool { return len(node.Data(zones[len(zones)-1].apex, dns.TypeSOA)) == 1 }))
+	testenv.Until(t, "the last zone is loaded", func() bool { return len(node.Data(zones[len(zones)-1].apex, dns.TypeSOA)) == 1 })
 	for _, permission := range []string{"update", "transfer"} {
 		Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", permission)
 	}
@@ -210,8 +210,7 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 	}
 
 	s, err := k.Start(dir, list)
-	if err != nil {
-		t.Error(err)
+	if !assert.NoError(t, err) {
 		return nil
 	}
 	defer s.Stop()
@@ -233,8 +232,8 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 	last := len(zones) + 1
 	progress := time.Now()
 	for time.Since(progress) < eidertest.Patience {
-		if loaded, err = s.SOA(list); err != nil {
-			t.Error(err)
+		loaded, err = s.SOA(list)
+		if !assert.NoError(t, err) {
 			return nil
 		}
 		n := missing()
@@ -255,7 +254,7 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 
 	for i, z := range zones {
 		if isMissing(i) {
-			t.Errorf("%s rejects the zone with %v\n%s", k.Name, z.form, logLinesForZone(s.Log(), strings.TrimSuffix(z.apex, ".")))
+			assert.Fail(t, k.Name+" rejects a zone", "%v\n%s", z.form, logLinesForZone(s.Log(), strings.TrimSuffix(z.apex, ".")))
 		}
 	}
 	return loaded

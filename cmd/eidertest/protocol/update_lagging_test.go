@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -64,12 +65,12 @@ func TestUpdateOnLaggingNode(t *testing.T) {
 	require.NoError(t, os.RemoveAll(lagging.DataDir))
 	started := make(chan error, 1)
 	go func() { started <- lagging.Start() }()
-	require.NoError(t, eidertest.Until("a response from the wiped node", func() bool {
+	testenv.Until(t, "a response from the wiped node", func() bool {
 		reply, _ := sendUDP(lagging.Query, message(), 500*time.Millisecond)
 		if reply != nil {
 			assert.Equal(t, dns.RcodeSuccess, reply.Rcode)
 		}
 		return reply != nil
-	}))
+	})
 	require.NoError(t, <-started)
 }

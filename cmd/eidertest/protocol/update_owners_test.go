@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -45,9 +46,8 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 	WaitLog(t, node, "update partially applied")
 	for outcome, want := range map[string]int{"partial": 1, "refused": 3, "protected": 1} {
 		// More after a retry.
-		if got := MetricValue(t, node, fmt.Sprintf("eider_dns_update_conflicts_total{outcome=%q}", outcome)); got < want {
-			t.Errorf("%s: counted %d messages, want %d", outcome, got, want)
-		}
+		got := MetricValue(t, node, fmt.Sprintf("eider_dns_update_conflicts_total{outcome=%q}", outcome))
+		assert.GreaterOrEqual(t, got, want, "%s: counted %d messages, want %d", outcome, got, want)
 	}
 
 	t.Run("nsupdate", func(t *testing.T) {
@@ -57,12 +57,11 @@ func TestLimitedKeyChangesOnlyItsOwnRecords(t *testing.T) {
 			return RunProgram(t, nil, fmt.Sprintf("server %s %s\nzone zone.test\n%s\nsend\n", host, port, updates),
 				nsupdate, "-y", "hmac-sha256:dhcp:"+UpdateSecret)
 		}
-		if out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4"); err != nil {
-			t.Fatalf("nsupdate failed: %v\n%s", err, out)
-		}
-		if out, err := send("del www.zone.test"); err == nil || !strings.Contains(out, "REFUSED") {
-			t.Errorf("got %v, want REFUSED\n%s", err, out)
-		}
+		out, err := send("del www.zone.test\nadd n.zone.test 60 A 192.0.2.4")
+		require.NoError(t, err, "nsupdate failed: %v\n%s", err, out)
+		out, err = send("del www.zone.test")
+		require.Error(t, err)
+		assert.Contains(t, out, "REFUSED")
 		WaitData(t, node, "n.zone.test.", dns.TypeA, "192.0.2.4")
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	})
@@ -82,7 +81,7 @@ func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
 	assert.Contains(t, out, "also limits rule", "no warning for a rule of a limited key")
 
 	axfr := func() *dns.Msg { return new(dns.Msg).SetAxfr("zone.test.") }
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") }))
+	testenv.Until(t, "the zone is signed", func() bool { return strings.Contains(all.Transfer(axfr()), "www.RRSIG") })
 	assert.Equal(t, "SOA NS SOA", one.Transfer(axfr()), "without records")
 
 	// Three keys add records. A limited key gets only its own, by AXFR and IXFR.
@@ -113,9 +112,7 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 	require.NoError(t, err)
 	defer secondary.Close()
 	out := Run(t, c, "zone", "set", "zone.test", fmt.Sprintf("notify=only:%[1]s%%one,%[1]s%%all", secondary.LocalAddr()))
-	if strings.Count(out, "gets no NOTIFY") != 1 {
-		t.Errorf("want one warning: %s", out)
-	}
+	assert.Equal(t, 1, strings.Count(out, "gets no NOTIFY"), "want one warning")
 	KeyClient{T: t, Node: c.Nodes[0], Key: "one"}.Update(nil, dns.RcodeSuccess, "", "+a A 192.0.2.1")
 	buf := make([]byte, dns.MaxMsgSize)
 	for range 2 { // the second message is a repetition, which follows the first one to any target
@@ -124,14 +121,11 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 		require.NoError(t, err)
 		var m dns.Msg
 		require.NoError(t, m.Unpack(buf[:n]))
-		if key := m.IsTsig().Hdr.Name; key != "all." {
-			t.Fatalf("got a message with the key %s", key)
-		}
+		key := m.IsTsig().Hdr.Name
+		require.Equal(t, "all.", key, "got a message with the key %s", key)
 	}
 	out = Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own")
-	if strings.Count(out, "gets no NOTIFY") != 2 {
-		t.Errorf("want two warnings: %s", out)
-	}
+	assert.Equal(t, 2, strings.Count(out, "gets no NOTIFY"), "want two warnings")
 }
 
 func TestInvalidOwnRulesAreRejected(t *testing.T) {
@@ -224,13 +218,13 @@ func TestLongUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
 	}
 	assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"), "while a downgrade is possible")
 
-	require.NoError(t, eidertest.Until("the upgrade has finished", func() bool {
+	testenv.Until(t, "the upgrade has finished", func() bool {
 		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
 		return err == nil
-	}))
-	require.NoError(t, eidertest.Until("a lease is granted", func() bool {
+	})
+	testenv.Until(t, "a lease is granted", func() bool {
 		return client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil
-	}))
+	})
 	RunEider(t, c, ownRule...)
 }
 

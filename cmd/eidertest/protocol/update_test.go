@@ -59,9 +59,7 @@ func TestMalformedUpdateAndNotify(t *testing.T) {
 		for _, network := range []string{"udp", "tcp"} {
 			r, _, err := (&dns.Client{Net: network, Timeout: eidertest.Patience}).Exchange(tt.m, node.Query)
 			require.NoError(t, err)
-			if r.Rcode != tt.rcode {
-				t.Errorf("%s, over %s: %s", tt.name, network, dns.RcodeToString[r.Rcode])
-			}
+			assert.Equal(t, tt.rcode, r.Rcode, "%s, over %s: %s", tt.name, network, dns.RcodeToString[r.Rcode])
 		}
 	}
 }
@@ -300,17 +298,14 @@ func TestRacedNsupdate(t *testing.T) {
 	}
 
 	for _, n := range c.Nodes { // secrets never appear in logs or on disk
-		if strings.Contains(n.Log(), UpdateSecret) {
-			t.Errorf("the log of node %s contains a secret", n.ID)
-		}
+		assert.NotContains(t, n.Log(), UpdateSecret, "the log of node %s contains a secret", n.ID)
 		require.NoError(t, filepath.WalkDir(n.DataDir, func(path string, d os.DirEntry, err error) error {
 			if err != nil || !d.Type().IsRegular() {
 				return err
 			}
 			b, err := os.ReadFile(path)
-			if strings.Contains(string(b), UpdateSecret) || strings.Contains(string(b), "0123456789abcdef0123456789abcdef") {
-				t.Errorf("%s contains a secret", path)
-			}
+			assert.NotContains(t, string(b), UpdateSecret, "%s contains a secret", path)
+			assert.NotContains(t, string(b), "0123456789abcdef0123456789abcdef", "%s contains a secret", path)
 			return err
 		}))
 	}
@@ -430,8 +425,7 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 			case <-time.After(time.Duration(rand.IntN(1500)) * time.Millisecond):
 			}
 
-			if err := leader.Start(); err != nil {
-				t.Error(err)
+			if !assert.NoError(t, leader.Start()) {
 				return
 			}
 		}
@@ -459,8 +453,7 @@ func TestUpdateIsExactlyOnceAcrossFailovers(t *testing.T) {
 					reply := exchangeOnSocket(socket, c.Nodes[rand.IntN(len(c.Nodes))].Query, msg, 500*time.Millisecond) // Kea's timeout
 					if reply == nil {
 						unanswered.Add(1)
-						if time.Now().After(deadline) {
-							t.Errorf("%s: no response", name)
+						if !assert.False(t, time.Now().After(deadline), "%s: no response", name) {
 							return
 						}
 						continue
@@ -518,8 +511,7 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 		wg.Go(func() {
 			node := c.Nodes[w%len(c.Nodes)]
 			conn, err := dns.DialTimeout("tcp", node.Query, eidertest.Patience)
-			if err != nil {
-				t.Error(err)
+			if !assert.NoError(t, err) {
 				return
 			}
 			defer func() { _ = conn.Close() }()
@@ -527,12 +519,11 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 			for done.Load() < int64(*counterIncrements) {
 				data := node.Data(name, dns.TypeTXT)
 				n := 0
-				if len(data) != 1 {
-					t.Errorf("the counter is %q", data)
+				if !assert.Len(t, data, 1) {
 					return
 				}
-				if _, err := fmt.Sscanf(strings.Trim(data[0], `"`), "%d", &n); err != nil {
-					t.Error(err)
+				_, err := fmt.Sscanf(strings.Trim(data[0], `"`), "%d", &n)
+				if !assert.NoError(t, err) {
 					return
 				}
 				if n >= *counterIncrements {
@@ -545,13 +536,12 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 					m.Insert([]dns.RR{txt(n + 1)})
 				})
 				_ = conn.SetDeadline(time.Now().Add(eidertest.Patience))
-				if _, err := conn.Write(msg); err != nil {
-					t.Error(err)
+				_, err = conn.Write(msg)
+				if !assert.NoError(t, err) {
 					return
 				}
 				reply, err := conn.ReadMsg()
-				if reply == nil {
-					t.Error(err)
+				if !assert.NotNil(t, reply, "%v", err) {
 					return
 				}
 
@@ -561,7 +551,7 @@ func TestUpdatePrerequisitesAreSerializable(t *testing.T) {
 				case dns.RcodeNXRrset: // another client won
 					conflicts.Add(1)
 				default:
-					t.Errorf("answered %s", dns.RcodeToString[reply.Rcode])
+					assert.Fail(t, "unexpected response", dns.RcodeToString[reply.Rcode])
 					return
 				}
 			}
@@ -690,13 +680,10 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{"token add robot --role rules", true, "for robot already existed and will apply to it; `eider acl list` shows them: 1\n"},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
-		if (err == nil) != tt.ok || !strings.Contains(WithoutTarget(out), tt.want) {
-			t.Errorf("eider %s: %v, want %v with %q:\n%s", tt.args, err, tt.ok, tt.want, out)
-		}
+		assert.Equal(t, tt.ok, err == nil, "eider %s", tt.args)
+		assert.Contains(t, WithoutTarget(out), tt.want, "eider %s", tt.args)
 	}
-	if strings.Contains(c.Nodes[0].Log(), UpdateSecret) {
-		t.Error("the log contains a secret")
-	}
+	assert.NotContains(t, c.Nodes[0].Log(), UpdateSecret, "the log contains a secret")
 }
 
 // A rule may refer to a key that was just added on another node, even if this node has not applied
@@ -718,9 +705,8 @@ func TestRuleRightAfterKeyCreation(t *testing.T) {
 			result <- fmt.Sprint(err, " ", out)
 		}()
 		lagging.Signal(syscall.SIGCONT)
-		if got := <-result; !strings.HasPrefix(got, "<nil> OK index=") {
-			t.Fatalf("rule %d: %s", i, got)
-		}
+		got := <-result
+		require.True(t, strings.HasPrefix(got, "<nil> OK index="), "rule %d: %s", i, got)
 	}
 }
 
@@ -743,9 +729,9 @@ func TestKnsupdate(t *testing.T) {
 			"prereq nxdomain k%d.zone.test.\nupdate add k%d.zone.test. 60 A 192.0.2.5\nsend\n",
 			host, port, len(args), len(args)))
 		out, err := cmd.CombinedOutput()
-		if got := node.Data(fmt.Sprintf("k%d.zone.test.", len(args)), dns.TypeA); err != nil || len(got) != 1 {
-			t.Errorf("knsupdate %v: %v, %q\n%s", args[:len(args)-1], err, got, out)
-		}
+		got := node.Data(fmt.Sprintf("k%d.zone.test.", len(args)), dns.TypeA)
+		require.NoError(t, err, string(out))
+		assert.Len(t, got, 1)
 	}
 }
 

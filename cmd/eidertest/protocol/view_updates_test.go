@@ -7,8 +7,8 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
@@ -35,7 +35,7 @@ func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup")
 	run("zone set zone.test dnssec=on")
 	refuses(addViewRule, "the zone is signed")
-	require.NoError(t, eidertest.Until("the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 }))
+	testenv.Until(t, "the zone is signed", func() bool { return len(c.Nodes[0].Data("zone.test.", dns.TypeDNSKEY)) > 0 })
 	run("backup " + backup)
 
 	run("zone delete zone.test --yes --force")

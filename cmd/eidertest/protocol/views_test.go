@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -73,10 +74,10 @@ func TestViews(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			for _, node := range c.Nodes {
-				require.NoError(t, eidertest.Until(tt.name+" in the office", func() bool {
+				testenv.Until(t, tt.name+" in the office", func() bool {
 					code, data := QueryFromClient(t, node, OfficeIP, tt.name, tt.qtype)
 					return code == tt.code && slices.Equal(data, tt.office)
-				}))
+				})
 
 				inside := &dns.EDNS0_SUBNET{Code: dns.EDNS0SUBNET, Family: 1, SourceNetmask: 32, Address: net.IPv4(10, 0, 0, 1)}
 				for _, options := range [][]dns.EDNS0{nil, {inside}} {
@@ -108,10 +109,10 @@ func TestViews(t *testing.T) {
 	Run(t, c, "zone", "load", "zone.test="+file)
 
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until("the view is restored", func() bool {
+		testenv.Until(t, "the view is restored", func() bool {
 			_, data := QueryFromClient(t, node, OfficeIP, "www.zone.test.", dns.TypeA)
 			return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
-		}))
+		})
 	}
 
 	// A backup also preserves the view.
@@ -120,10 +121,10 @@ func TestViews(t *testing.T) {
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "view", "remove", "office")
 	Run(t, c, "restore", backup)
-	require.NoError(t, eidertest.Until("the view is restored from the backup", func() bool {
+	testenv.Until(t, "the view is restored from the backup", func() bool {
 		_, data := QueryFromClient(t, c.Nodes[1], OfficeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})
-	}))
+	})
 
 	out, err = c.Run("view", "remove", "office", "-c", c.Config)
 	require.Error(t, err, "removing a view that has records")
@@ -206,10 +207,10 @@ func TestViews(t *testing.T) {
 	})
 
 	Run(t, c, "view", "remove", "office")
-	require.NoError(t, eidertest.Until("the office gets the default records", func() bool {
+	testenv.Until(t, "the office gets the default records", func() bool {
 		_, data := QueryFromClient(t, c.Nodes[0], OfficeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"192.0.2.80"})
-	}))
+	})
 }
 
 // transferFrom transfers zone.test to the given address and returns the records below the apex.

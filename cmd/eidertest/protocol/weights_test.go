@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -26,11 +27,9 @@ func addressesByClient(t *testing.T, c *eidertest.Cluster, name string) map[stri
 		from := fmt.Sprintf("127.1.%d.%d", i/250, i%250+1)
 		for _, node := range c.Nodes {
 			_, data := QueryFromClient(t, node, from, name, dns.TypeA)
-			if len(data) != 1 {
-				t.Fatalf("%s gets %q, want one address", from, data)
-			}
-			if was, seen := got[from]; seen && was != data[0] {
-				t.Fatalf("%s gets %s from one node and %s from another", from, was, data[0])
+			require.Len(t, data, 1, "%s gets %q, want one address", from, data)
+			if was, seen := got[from]; seen {
+				require.Equal(t, data[0], was, "%s gets %s from one node and %s from another", from, was, data[0])
 			}
 			got[from] = data[0]
 		}
@@ -56,10 +55,10 @@ func TestWeights(t *testing.T) {
 	waitOnAllNodes := func(what, from string, is func(address string) bool) {
 		t.Helper()
 		for _, node := range c.Nodes {
-			require.NoError(t, eidertest.Until(what, func() bool {
+			testenv.Until(t, what, func() bool {
 				_, data := QueryFromClient(t, node, from, name, dns.TypeA)
 				return len(data) == 1 && is(data[0])
-			}))
+			})
 		}
 	}
 	waitOnAllNodes("the pool", OutsideIP, func(string) bool { return true })
@@ -212,9 +211,9 @@ func TestSignedWeights(t *testing.T) {
 	wantValidated("x.f", "wildcard", same)
 
 	Run(t, c, "dnssec", "roll", "--algorithm", "ed25519", "zone.test") // a new algorithm signs before it is published
-	require.NoError(t, eidertest.Until("another key signs", func() bool {
+	testenv.Until(t, "another key signs", func() bool {
 		r, err := QueryValidated(c.Nodes[0].Query, "a.zone.test.", dns.TypeA)
 		return err == nil && len(r.Answer) == 3 // one address and two signatures
-	}))
+	})
 	assert.Regexp(t, "^OK", Run(t, c, "dnssec", "check", "zone.test"), "dnssec check")
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -82,10 +83,10 @@ func startXDP(t *testing.T) *xdpNode {
 		}
 	})
 
-	require.NoError(t, eidertest.Until("the node answers", func() bool {
+	testenv.Until(t, "the node answers", func() bool {
 		reply, err := n.exchange(server, "udp", "192.0.2.1:53", packedQuery("www.example.org.", dns.TypeA))
 		return err == nil && len(reply) > 12 && reply[3]&15 == 0
-	}))
+	})
 	if n.metric("eider_dns_xdp_queues", "") == 0 {
 		t.Skip("AF_XDP is unsupported or not permitted")
 	}
@@ -134,11 +135,11 @@ func (n *xdpNode) exchange(from, network, to string, message []byte) ([]byte, er
 // exchangeWithRetry retries until there is a response, because a busy host may drop packets.
 func (n *xdpNode) exchangeWithRetry(from, network, to string, message []byte) (reply []byte) {
 	n.t.Helper()
-	require.NoError(n.t, eidertest.Until("a response from "+to, func() (ok bool) {
+	testenv.Until(n.t, "a response from "+to, func() (ok bool) {
 		var err error
 		reply, err = n.exchange(from, network, to, message)
 		return err == nil
-	}))
+	})
 	return reply
 }
 
@@ -174,9 +175,7 @@ func (n *xdpNode) ip(line string, args ...any) {
 	n.t.Helper()
 	fields := strings.Fields(fmt.Sprintf(line, args...))
 	out, err := RunProgram(n.t, nil, "", "ip", fields...)
-	if err != nil {
-		n.t.Fatalf("ip %v: %v %s", fields, err, out)
-	}
+	require.NoError(n.t, err, "ip %v: %v %s", fields, err, out)
 }
 
 // Responses over AF_XDP are identical to those over sockets. Messages that the XDP path does not
@@ -189,10 +188,10 @@ func TestXDPMatchesSockets(t *testing.T) {
 	const v4, v6 = "192.0.2.1:53", "[2001:db8::1]:53"
 	for _, to := range []string{v4, v6} { // IPv6 works once the node notices the address
 		before := n.xdpPackets()
-		require.NoError(t, eidertest.Until("queries to "+to+" arrive over AF_XDP", func() bool {
+		testenv.Until(t, "queries to "+to+" arrive over AF_XDP", func() bool {
 			n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
 			return n.xdpPackets() > before
-		}))
+		})
 	}
 
 	names := []string{"example.org.", "www.example.org.", "nothing.example.org.", "a.b.c.example.org.", "example.net.", "WwW.eXample.ORG."}
@@ -223,18 +222,14 @@ func TestXDPMatchesSockets(t *testing.T) {
 	update.SetUpdate("example.org.")
 	b, err := update.Pack()
 	require.NoError(t, err)
-	if reply := n.exchangeWithRetry(n.client, "udp", v4, b); reply[2]>>3&15 != dns.OpcodeUpdate {
-		t.Errorf("UPDATE: %x", reply)
-	}
+	reply := n.exchangeWithRetry(n.client, "udp", v4, b)
+	assert.EqualValues(t, dns.OpcodeUpdate, reply[2]>>3&15, "UPDATE: %x", reply)
 	axfr := packedQuery("example.org.", dns.TypeAXFR)
 	got := n.exchangeWithRetry(n.client, "udp", v4, axfr)
 	want := n.exchangeWithRetry(n.server, "udp", v4, axfr)
-	if got[3]&15 != want[3]&15 {
-		t.Errorf("AXFR over UDP: %x, over the socket %x", got, want)
-	}
-	if reply := n.exchangeWithRetry(n.client, "tcp", v4, packedQuery("www.example.org.", dns.TypeA)); reply[3]&15 != 0 {
-		t.Errorf("TCP: %x", reply)
-	}
+	assert.Equal(t, want[3]&15, got[3]&15, "AXFR over UDP: %x, over the socket %x", got, want)
+	reply = n.exchangeWithRetry(n.client, "tcp", v4, packedQuery("www.example.org.", dns.TypeA))
+	assert.Zero(t, reply[3]&15, "TCP: %x", reply)
 }
 
 // The node follows changes of addresses and links. A killed process leaves no XDP program behind.
@@ -248,17 +243,17 @@ func TestXDPWithNetworkChanges(t *testing.T) {
 	n.ip("-n %s link set e0 up", n.server)
 	n.exchangeWithRetry(n.client, "udp", "192.0.2.1:53", www)
 	n.ip("-n %s addr del 192.0.2.9/24 dev e0", n.server)
-	require.NoError(t, eidertest.Until("the removed address stops responding", func() bool {
+	testenv.Until(t, "the removed address stops responding", func() bool {
 		_, err := n.exchange(n.client, "udp", "192.0.2.9:53", www)
 		return err != nil
-	}))
+	})
 
 	require.NoError(t, n.cmd.Process.Kill())
 	_ = n.cmd.Wait()
-	require.NoError(t, eidertest.Until("the kernel has detached the XDP program", func() bool {
+	testenv.Until(t, "the kernel has detached the XDP program", func() bool {
 		out, err := RunProgram(t, nil, "", "ip", "-n", n.server, "link", "show", "dev", "e0")
 		return err == nil && !strings.Contains(out, "xdp")
-	}))
+	})
 }
 
 func TestXDPWithVLANs(t *testing.T) {
@@ -277,7 +272,7 @@ func TestXDPWithVLANs(t *testing.T) {
 		n.exchangeWithRetry(n.client, "udp", to, packedQuery("www.example.org.", dns.TypeA))
 	}
 	n.ip("-n %s link del e0", n.server)
-	require.NoError(t, eidertest.Until("a deleted interface has no XDP queues", func() bool {
+	testenv.Until(t, "a deleted interface has no XDP queues", func() bool {
 		return n.metric("eider_dns_xdp_queues", "") == 0
-	}))
+	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -167,7 +168,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 		}
 	}
 
-	require.NoError(t, eidertest.Until("exactly the lagging secondaries are listed", func() bool {
+	testenv.Until(t, "exactly the lagging secondaries are listed", func() bool {
 		out, err := c.Run("zone", "where", "--json", SocketOption(FollowerOf(t, c)))
 		got := map[string]string{}
 		for dec := json.NewDecoder(strings.NewReader(out)); err == nil && dec.More(); {
@@ -183,14 +184,14 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 			}
 		}
 		return err == nil && len(got) == 5
-	}))
+	})
 
-	require.NoError(t, eidertest.Until("the status names the lagging secondaries", func() bool {
+	testenv.Until(t, "the status names the lagging secondaries", func() bool {
 		out, err := c.Run("cluster", "status", SocketOption(FollowerOf(t, c)))
 		return err == nil && strings.Contains(out, "secondary "+unreachable+" is behind on 1 zone since ") &&
 			strings.Contains(out, "zone.test.: no response") &&
 			strings.Count(out, " is behind on ") == 5
-	}))
+	})
 
 	leader := c.Nodes[LeaderIndex(t, c)]
 	for _, cause := range []string{"refused", "old", "ahead", "expired", "silent"} {
@@ -247,10 +248,10 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	assert.Equal(t, http.StatusOK, status)
 	assert.JSONEq(t, `{"arrived":true}`, body)
 
-	require.NoError(t, eidertest.Until("no secondary is behind", func() bool {
+	testenv.Until(t, "no secondary is behind", func() bool {
 		out, err := c.Run("zone", "where", SocketOption(leader))
 		return err == nil && strings.Contains(out, "no secondary is known to be behind")
-	}))
+	})
 }
 
 // The fixes in docs/secondaries.md bring a secondary up to date. The test uses NSD, and a fake
@@ -352,10 +353,10 @@ func TestArrivedUsesFreshSerials(t *testing.T) {
 
 	for _, tt := range tests {
 		s.serial.Store(tt.serial)
-		require.NoError(t, eidertest.Until(tt.name, func() bool { // results are cached for a few seconds
+		testenv.Until(t, tt.name, func() bool { // results are cached for a few seconds
 			status, body, _ := a.Do("GET", "/eider/v1/zones/zone.test./arrived?within=1s", "")
 			return status == http.StatusOK && strings.Contains(body, tt.want)
-		}))
+		})
 	}
 
 	status, body, _ := a.Do("POST", "/eider/v1/changes?wait=secondaries", `{"ops":[{"do":"delete-zone","name":"zone.test."}]}`)

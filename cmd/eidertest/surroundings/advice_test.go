@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 )
 
 // problem is an entry of `eider cluster health`.
@@ -26,7 +26,7 @@ func (p problem) identity() string {
 
 func (w *world) health() []problem {
 	var status struct{ Problems []problem }
-	require.NoError(w.t, eidertest.Until("the node reports the problems", func() bool { return w.node.Get("/eider/v1/cluster", &status) == nil }))
+	testenv.Until(w.t, "the node reports the problems", func() bool { return w.node.Get("/eider/v1/cluster", &status) == nil })
 	return status.Problems
 }
 

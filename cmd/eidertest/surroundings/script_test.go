@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -144,7 +145,5 @@ func TestScriptReproducesFiles(t *testing.T) {
 	got, err := RunProgram(t, nil, "", "sh", "-c", fmt.Sprintf("cd %q\n        %s", dir, printCommand(text, "/first")))
 	require.NoError(t, err)
 
-	if want := strings.ReplaceAll(text, "/first", dir); got != want {
-		t.Errorf("the command prints %q, want %q", got, want)
-	}
+	assert.Equal(t, strings.ReplaceAll(text, "/first", dir), got)
 }

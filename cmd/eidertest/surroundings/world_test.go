@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -211,7 +212,7 @@ func (w *world) startParent() {
 		Zones:  []others.Zone{{Apex: "test", File: w.path("parent/zone"), More: "    dnssec-signing: on\n    acl: registrar\n"}},
 	})
 	w.t.Cleanup(server.Stop)
-	require.NoError(w.t, eidertest.Until("the parent zone is signed", func() bool { return len(DNSKEYsAt(server.Addr, "test.")) > 0 }))
+	testenv.Until(w.t, "the parent zone is signed", func() bool { return len(DNSKEYsAt(server.Addr, "test.")) > 0 })
 }
 
 // startResolver starts Unbound, which trusts the keys of the parent zone and knows no other server.
@@ -283,11 +284,11 @@ func (w *world) queryRules() map[string]string {
 // listZones returns the zones in the response of a route that has one object for each.
 func (w *world) listZones(route string) (apexes []string) {
 	var body []byte
-	require.NoError(w.t, eidertest.Until("the node lists its zones", func() bool {
+	testenv.Until(w.t, "the node lists its zones", func() bool {
 		var err error
 		body, err = w.node.Fetch(route, eidertest.Patience)
 		return err == nil
-	}))
+	})
 
 	for line := range bytes.Lines(body) {
 		var entry struct{ Zone string }
@@ -310,7 +311,7 @@ func (w *world) readZones() {
 				Set        bool
 			}
 		}
-		require.NoError(w.t, eidertest.Until("the node shows "+apex, func() bool { return w.node.Get("/v1/zone?zone="+apex, &detail) == nil }))
+		testenv.Until(w.t, "the node shows "+apex, func() bool { return w.node.Get("/v1/zone?zone="+apex, &detail) == nil })
 
 		z := zone{settings: map[string]string{}, isClosed: rules[apex] != ""}
 		for _, setting := range detail.Settings {

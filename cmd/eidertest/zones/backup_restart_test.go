@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -24,9 +25,7 @@ func TestBackupDueAtRestart(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "backups")))
 		before := len(node.Log())
 		require.NoError(t, node.Start())
-		require.NoError(t, eidertest.Until("the node is the leader", func() bool { return strings.Contains(node.Log()[before:], "leader known") }))
+		testenv.Until(t, "the node is the leader", func() bool { return strings.Contains(node.Log()[before:], "leader known") })
 	}
-	if log := node.Log(); strings.Contains(log, "backup failed") {
-		t.Errorf("the log reports a failed backup:\n%s", Tail(log, 3000))
-	}
+	assert.NotContains(t, node.Log(), "backup failed")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -28,13 +29,13 @@ func TestScheduledBackups(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 2}})
 	seen := map[string]bool{}
 
-	require.NoError(t, eidertest.Until("three backups were created and two are kept", func() bool {
+	testenv.Until(t, "three backups were created and two are kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-*.backup"))
 		for _, name := range names {
 			seen[name] = true
 		}
 		return err == nil && len(seen) >= 3 && len(names) <= 2
-	}))
+	})
 
 	_, err := c.Nodes[0].Stop()
 	require.NoError(t, err)
@@ -61,13 +62,13 @@ func TestBackupWithFutureTimestamp(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": dir, "every": "1s", "keep": 1}})
 	seen := map[string]bool{}
 
-	require.NoError(t, eidertest.Until("new backups are created and one is kept", func() bool {
+	testenv.Until(t, "new backups are created and one is kept", func() bool {
 		names, err := filepath.Glob(filepath.Join(dir, "eider-0-2*.backup"))
 		for _, name := range names {
 			seen[name] = true
 		}
 		return err == nil && len(seen) > 2 && len(names) == 2 && slices.Contains(names, future)
-	}))
+	})
 
 	WaitLog(t, c.Nodes[0], "time in the future")
 	assert.Equal(t, 1, strings.Count(c.Nodes[0].Log(), "time in the future"))

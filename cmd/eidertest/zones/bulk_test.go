@@ -110,9 +110,7 @@ func TestPipelinedLinesAreSigned(t *testing.T) {
 	}
 	responses, err := pipelineLines(FollowerOf(t, c), lines, nil)
 	require.NoError(t, err)
-	if len(responses) != len(lines) {
-		t.Fatalf("%d responses to %d lines", len(responses), len(lines))
-	}
+	require.Len(t, responses, len(lines), "%d responses to %d lines", len(responses), len(lines))
 	for i, a := range responses {
 		want := "OK "
 		if strings.Contains(lines[i], "CNAME") {

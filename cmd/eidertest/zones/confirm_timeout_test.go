@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -74,9 +75,9 @@ func TestUnconfirmedChangesAreUndone(t *testing.T) {
 
 	WaitRcode(t, c, "other.test", dns.RcodeSuccess)
 	WaitRcode(t, c, "made.test", dns.RcodeRefused)
-	require.NoError(t, eidertest.Until("the setting is restored", func() bool {
+	testenv.Until(t, "the setting is restored", func() bool {
 		return strings.Contains(Run(t, c, "zone", "show", "zone.test"), "  serial     increment")
-	}))
+	})
 
 	history := Run(t, c, "changes", "--zone", "zone.test")
 	for _, want := range []string{
@@ -148,12 +149,12 @@ func TestUnconfirmedChangesThroughEveryInterface(t *testing.T) {
 		id := tt.do()
 		assert.NotEqual(t, withoutSOA(before), withoutSOA(Run(t, c, "zone", "dump", "zone.test")), "%s: the zone did not change", tt.name)
 
-		require.NoError(t, eidertest.Until("node 1 knows the change", func() bool {
+		testenv.Until(t, "node 1 knows the change", func() bool {
 			_, response, _ := api.DoWithRetry("GET", "/eider/v1/trials", "")
 			var list []struct{ ID string }
 			require.NoError(t, json.Unmarshal([]byte(response), &list))
 			return len(list) == 1 && list[0].ID == id
-		}))
+		})
 
 		status, response, _ := api.DoWithRetry("POST", "/eider/v1/trials/"+id+"/undo", "")
 		assert.Equal(t, 200, status, "%s: undo: %s", tt.name, response)
@@ -171,9 +172,7 @@ func TestUnconfirmedChangesAreUndoneInReverseOrder(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	first := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.8", "--confirm", trialDuration(t, c, 5)))
 	last := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "1h"))
-	if out, err := c.Run("confirm", "--undo", first, "-c", c.Config); err == nil || !strings.Contains(out, last) {
-		t.Errorf("undoing the earlier change first: %v %s", err, out)
-	}
+	MustFail(t, c, last, "confirm", "--undo", first, "-c", c.Config)
 	Run(t, c, "confirm", "--undo", last)
 	Run(t, c, "zone", "create", "gone.test")
 	Run(t, c, "zone", "delete", "gone.test")
@@ -181,9 +180,8 @@ func TestUnconfirmedChangesAreUndoneInReverseOrder(t *testing.T) {
 	WaitRcode(t, c, "gone.test", dns.RcodeRefused)
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	out, err := c.Run("record", "set", "www.zone.test", "A", "192.0.2.9", "--confirm", "0s", "-c", c.Config)
-	if err == nil || !strings.Contains(out, "it must be from 1s to 24h") {
-		t.Errorf("zero confirmation timeout: %v %s", err, out)
-	}
+	require.Error(t, err, "zero confirmation timeout")
+	assert.Contains(t, out, "it must be from 1s to 24h", "zero confirmation timeout")
 }
 
 // Changes that exceed the signature limit succeed with --split, as the manual says. An
@@ -204,23 +202,20 @@ func TestUnconfirmedChangeWithManySignatures(t *testing.T) {
 	}
 	WriteFile(t, filepath.Join(c.Dir, "FILE"), strings.Join(lines, ""))
 	split := CommandsIn(ManualRow(t, "dnssec", "a change is refused because it needs too many signatures"))[0]
-	require.NoError(t, eidertest.Until("the single change is refused", func() bool { // a busy host may time out first
+	testenv.Until(t, "the single change is refused", func() bool { // a busy host may time out first
 		out, err := TryShell(t, c, strings.Replace(split, "--split", "", 1))
-		if err == nil {
-			t.Fatalf("the single change succeeded: %s", out)
-		}
+		require.Error(t, err, "the single change succeeded: %s", out)
 		return strings.Contains(out, "too many signatures")
-	}))
+	})
 	RunShell(t, c, split)
 
 	got, err := c.Nodes[0].Lines(append(append([]string{"BEGIN confirm=3s"}, removals...), "COMMIT")...)
 	require.NoError(t, err)
 	id := UnconfirmedID(t, got[len(got)-1])
-	require.NoError(t, eidertest.Until("the trial expires", func() bool { return !strings.Contains(Run(t, c, "confirm", "--list"), id) }))
+	testenv.Until(t, "the trial expires", func() bool { return !strings.Contains(Run(t, c, "confirm", "--list"), id) })
 	for _, apex := range []string{"a.test", "b.test"} {
 		WaitData(t, c.Nodes[0], "h2059."+apex+".", dns.TypeA, "192.0.2.1")
 	}
-	if out := Run(t, c, "changes"); strings.Count(out, "undo "+id) != 2 {
-		t.Errorf("want two undo entries in the history:\n%s", out)
-	}
+	out := Run(t, c, "changes")
+	assert.Equal(t, 2, strings.Count(out, "undo "+id), "want two undo entries in the history")
 }

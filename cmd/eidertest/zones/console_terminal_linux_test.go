@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -69,9 +70,7 @@ func TestConsoleOnATerminal(t *testing.T) {
 	u = startTyping(t, "xterm", "sh", "-c", `set -m; "$@"; echo suspended; read line; fg`, "sh", Binary, "console", "-c", c.Config)
 	u.Press("", prompt)
 	u.Press("ADD: f.zone.test\x1a", "suspended")
-	if u.Mode() != u.Initial {
-		t.Error("the suspended console has not restored the terminal")
-	}
+	assert.Equal(t, u.Initial, u.Mode(), "the suspended console has not restored the terminal")
 	u.Press("\n", prompt+"ADD: f.zone.test")
 	u.Press(" A 192.0.2.6\r", "OK", prompt)
 

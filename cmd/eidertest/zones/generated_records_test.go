@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
@@ -88,7 +89,7 @@ func TestReplacingAZoneKeepsTheDSOfItsChild(t *testing.T) {
 	}
 
 	waitDS := func() {
-		require.NoError(t, eidertest.Until("the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 }))
+		testenv.Until(t, "the parent has the DS record", func() bool { return generatedAt(c, "sub.top.test", "DS") == 1 })
 	}
 	additions := func() int { return strings.Count(RunEider(t, c, "changes", "--zone", "top.test"), "DS of") }
 	waitDS()
@@ -164,9 +165,8 @@ func TestReplacingACatalogKeepsItsMembers(t *testing.T) {
 		}
 		replace(dump)
 		replace(zoneHead)
-		if out := RunEider(t, c, "zone", "dump", "catalog.test"); !strings.Contains(out, "PTR\tzone.test.") {
-			t.Errorf("%s removed the member:\n%s", command, out)
-		}
+		out := RunEider(t, c, "zone", "dump", "catalog.test")
+		assert.Contains(t, out, "PTR\tzone.test.", "%s removed the member", command)
 	}
 }
 
@@ -184,8 +184,6 @@ func TestZoneSyncLeavesDisabledRecordsDisabled(t *testing.T) {
 	remove := record.Op{Kind: record.OpRemove, Owner: name, Type: record.TypeA, Data: address}
 	_, err = node.Propose(t.Context(), []record.Change{{Ops: []record.Op{remove, disable}}})
 	require.NoError(t, err)
-	if out := RunEider(t, c, "zone", "sync", "--yes", file); !strings.Contains(out, "192.0.2.1 is disabled") {
-		t.Errorf("no note:\n%s", out)
-	}
+	assert.Contains(t, RunEider(t, c, "zone", "sync", "--yes", file), "192.0.2.1 is disabled", "no note")
 	WaitData(t, c.Nodes[0], "www.off.test.", dns.TypeA, "192.0.2.2")
 }

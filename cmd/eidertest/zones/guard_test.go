@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -56,13 +57,13 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 	t.Run("single changes", func(t *testing.T) {
 		removed := 0
 		for i := 1; i <= 33; i++ {
-			switch response, err := c.Nodes[i%3].Line(fmt.Sprintf("REMOVE: h%d.big.test A", i)); {
-			case err != nil:
-				t.Fatal(err)
+			response, err := c.Nodes[i%3].Line(fmt.Sprintf("REMOVE: h%d.big.test A", i))
+			require.NoError(t, err)
+			switch {
 			case strings.HasPrefix(response, "OK"):
 				removed++
 			case !strings.HasPrefix(response, "REFUSED") || !strings.Contains(response, removalGuard):
-				t.Fatalf("got %s, want OK or a refusal by the guard", response)
+				require.FailNow(t, "want OK or a refusal by the guard", response)
 			}
 		}
 		assert.Equal(t, 29, removed, "removed RRsets, of 100")
@@ -97,10 +98,10 @@ func TestGuardsApplyToEveryInterface(t *testing.T) {
 		m := new(dns.Msg).SetUpdate("big.test.")
 		m.RemoveName([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "h0.big.test."}}})
 
-		require.NoError(t, eidertest.Until("the access rule is applied", func() bool {
+		testenv.Until(t, "the access rule is applied", func() bool {
 			r, _, err := new(dns.Client).Exchange(m, c.Nodes[0].Query)
 			return err == nil && r.Rcode == dns.RcodeRefused && strings.Contains(Run(t, c, "acl", "list"), "big.test")
-		}))
+		})
 
 		WaitData(t, c.Nodes[0], "h0.big.test.", dns.TypeA, "192.0.2.1")
 
@@ -142,23 +143,23 @@ func TestGuardsApplyToTransfers(t *testing.T) {
 
 	Run(t, primary, "zone", "load", writeHostsZone(t, primary, "big.test", 6, 0, 0))
 	Run(t, c, "zone", "refresh", "big.test")
-	require.NoError(t, eidertest.Until("cluster status reports the guard", func() bool {
+	testenv.Until(t, "cluster status reports the guard", func() bool {
 		out := Run(t, c, "cluster", "status")
 		return strings.Contains(out, "transfer of zone big.test. failed") && strings.Contains(out, `the guard "removals<30%"`)
-	}))
+	})
 	WaitData(t, c.Nodes[0], "h98.big.test.", dns.TypeA, "192.0.2.1")
 	Run(t, c, "zone", "refresh", "big.test", "--force")
 	WaitData(t, c.Nodes[0], "h98.big.test.", dns.TypeA)
 
 	Run(t, primary, "zone", "set", "m1.test", "member=") // the catalog's guard allows a quarter, but the zone has its own guard
 	Run(t, c, "zone", "refresh", "cat.test")
-	require.NoError(t, eidertest.Until("the removal is pending", func() bool { return CatalogStatus(t, c).Remove == 1 }))
+	testenv.Until(t, "the removal is pending", func() bool { return CatalogStatus(t, c).Remove == 1 })
 	Run(t, primary, "zone", "set", "m2.test", "member=")
 	Run(t, primary, "zone", "set", "m3.test", "member=")
 	Run(t, c, "zone", "refresh", "cat.test")
-	require.NoError(t, eidertest.Until("cluster status reports the failed catalog transfer", func() bool {
+	testenv.Until(t, "cluster status reports the failed catalog transfer", func() bool {
 		return strings.Contains(Run(t, c, "cluster", "status"), "transfer of zone cat.test. failed")
-	}))
+	})
 	for i := range 4 {
 		WaitRcode(t, c, fmt.Sprintf("m%d.test", i), dns.RcodeSuccess)
 	}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -62,9 +62,9 @@ func TestEveryOrderOfStartsGivesTheSameRecords(t *testing.T) {
 			for _, addAfter := range []int{1, 2} {
 				t.Run(fmt.Sprint(format, order, " ADD after ", addAfter), func(t *testing.T) {
 					t.Parallel()
-					if got := recordsAfterStarts(t, format, order, addAfter); len(got) != 5 || !slices.Equal(got, want) {
-						t.Errorf("got %q, want the five records %q", got, want)
-					}
+					got := recordsAfterStarts(t, format, order, addAfter)
+					assert.Len(t, got, 5)
+					assert.Equal(t, want, got)
 				})
 			}
 		}
@@ -90,9 +90,8 @@ func TestSilentNodeShowsWhatNeedsAttention(t *testing.T) {
 	u := c.Start(0, "-s")
 	u.Press("", "warning: zone file not imported", "serial 50", "--dry-run")
 	u.Press("ADD: new.zone.test A 192.0.2.1\nREMOVE: none.zone.test A\nSTATUS\n", "NOT-FOUND", "OK node=0")
-	if strings.Contains(u.Screen(), "OK index=") || strings.Contains(u.Screen(), "ready") {
-		t.Error("the node is not silent")
-	}
+	assert.NotContains(t, u.Screen(), "OK index=", "the node is not silent")
+	assert.NotContains(t, u.Screen(), "ready", "the node is not silent")
 	c.Kill(0)
 
 	require.NoError(t, c.Nodes[0].Start("-s", "-z", ZoneFile(c.Cluster)))
@@ -114,9 +113,7 @@ func TestSocketRecipesGetEveryResponse(t *testing.T) {
 			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "changes.txt"), lines, 0o600))
 
 			recipe := strings.Replace(ManualBlock(t, "lines with "+program+":"), "eider-data/0/admin.sock", c.Nodes[0].Socket, 1)
-			if got := len(ResponseLine.FindAllString(RunShell(t, c, recipe), -1)); got != count {
-				t.Errorf("%d responses, want %d", got, count)
-			}
+			assert.Equal(t, count, len(ResponseLine.FindAllString(RunShell(t, c, recipe), -1)))
 		})
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -73,16 +73,13 @@ func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	for i, reason := range reasons {
-		if e := changesOfName(t, c, fmt.Sprint("note", i))[0]; e.Trial != "" || e.OwnerID != "" {
-			t.Errorf("the change with the reason %q has the status %q and the owner %q", reason, e.Trial, e.OwnerID)
-		}
+		e := changesOfName(t, c, fmt.Sprint("note", i))[0]
+		assert.Empty(t, e.Trial, reason)
+		assert.Empty(t, e.OwnerID, reason)
 	}
-	if got := changesOfName(t, c, "www")[1].Trial; got != "undone" {
-		t.Errorf("the undone change is %q", got)
-	}
-	if got := changesOfName(t, c, "right")[0].Trial; got != "confirmed" {
-		t.Errorf("the confirmed change is %q", got)
-	}
+	assert.Equal(t, "undone", changesOfName(t, c, "www")[1].Trial)
+	got := changesOfName(t, c, "right")[0].Trial
+	assert.Equal(t, "confirmed", got, "the confirmed change is %q", got)
 }
 
 // A node of the previous release stores a reason as it is. It must not stop the undo.
@@ -157,23 +154,20 @@ func TestLongReasonDuringUpgrade(t *testing.T) {
 	c := StartUpgradingCluster(t, "ff0ed9c0")
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	warnings := []string{changeWithReason(api, "plain", "CHG-1"), changeWithReason(api, "german", "Büro")}
-	if warnings[0] != "" || !strings.Contains(warnings[1], "upgrade") {
-		t.Errorf("warnings: %q", warnings)
-	}
+	assert.Empty(t, warnings[0], "warnings")
+	assert.Contains(t, warnings[1], "upgrade", "warnings")
 	for _, node := range c.Nodes[1:] {
 		RestartWithBinary(t, c, node, Binary)
 	}
-	require.NoError(t, eidertest.Until("the upgrade is finished", func() bool {
+	testenv.Until(t, "the upgrade is finished", func() bool {
 		_, err := c.Run("cluster", "upgrade", "finish", "--socket", c.Nodes[0].Socket)
 		return err == nil
-	}))
+	})
 	Run(t, c, "cluster", "wait", "--all")
 	changeWithReason(api, "later", "Büro")
 	var got []string
 	for _, label := range []string{"plain", "german", "later"} {
 		got = append(got, changesOfName(t, c, label)[0].Reason)
 	}
-	if want := []string{"CHG-1", `B\u00fcro`, "Büro"}; !slices.Equal(got, want) {
-		t.Errorf("got the reasons %q, want %q", got, want)
-	}
+	assert.Equal(t, []string{"CHG-1", `B\u00fcro`, "Büro"}, got)
 }

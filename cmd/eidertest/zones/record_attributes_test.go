@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -26,9 +27,7 @@ func TestAutomaticPTRReturnsWithItsComment(t *testing.T) {
 			require.NoError(t, json.Unmarshal([]byte(Run(t, c, "changes", "--json", "--limit", "1")), &last))
 			RunLines(t, c, fmt.Sprintf(command, last.Change, last.From))
 			WaitPTR(t, c.Nodes, "198.51.100.1", "host.zone.test.")
-			if out := Run(t, c, "record", "show", ptr); !strings.Contains(out, "ticket-7") {
-				t.Fatalf("%s, %s: the comment is lost:\n%s", typ, command, out)
-			}
+			require.Contains(t, Run(t, c, "record", "show", ptr), "ticket-7", "%s, %s: the comment is lost", typ, command)
 		}
 	}
 	RunLines(t, c, "record remove host.zone.test A") // the record is still automatic
@@ -40,9 +39,7 @@ func TestReplacementKeepsTheSpellingOfOtherOwners(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "record add --owner git _http._tcp.zone.test PTR Front-Desk.zone.test",
 		"record set _http._tcp.zone.test PTR front-desk.zone.test")
-	if got := fmt.Sprint(c.Nodes[0].Data("_http._tcp.zone.test.", dns.TypePTR)); !strings.Contains(got, "Front-Desk") {
-		t.Errorf("the record is %s", got)
-	}
+	assert.Contains(t, fmt.Sprint(c.Nodes[0].Data("_http._tcp.zone.test.", dns.TypePTR)), "Front-Desk")
 }
 
 func TestDisablingKeepsGuardsAndAutomaticRecords(t *testing.T) {
@@ -60,9 +57,9 @@ func TestDisablingKeepsGuardsAndAutomaticRecords(t *testing.T) {
 
 	const body = `{"rrsets":[{"name":"host.zone.test.","type":"A","ttl":60,"changetype":"REPLACE",
 		"records":[{"content":"192.0.2.7","disabled":true}]}]}`
-	if status, text, _ := admin.Do("PATCH", OwnersZonePath+"?expires=1h", body); status < 400 || !strings.Contains(text, "guard") {
-		t.Errorf("a permanent record got a lease in spite of the guard: %d %s", status, text)
-	}
+	status, text, _ := admin.Do("PATCH", OwnersZonePath+"?expires=1h", body)
+	assert.GreaterOrEqual(t, status, 400)
+	assert.Contains(t, text, "guard")
 }
 
 func TestShorterLeasesAreAppliedAndPreviewed(t *testing.T) {
@@ -73,8 +70,6 @@ func TestShorterLeasesAreAppliedAndPreviewed(t *testing.T) {
 	admin.CheckOwnerRequests(OwnerRequest{"a step overrides the parameter", "POST", "/eider/v1/changes?expires=30d", step, 200, ""})
 	for lease, isShorter := range map[string]bool{"1h": true, "3h": false} {
 		out := Run(t, c, "record", "add", "--dry-run", "--expires", lease, "lab.zone.test", "A", "192.0.2.1")
-		if strings.Contains(out, "expires earlier") != isShorter {
-			t.Errorf("a lease of %s after one of 2h: %s", lease, out)
-		}
+		assert.Equal(t, isShorter, strings.Contains(out, "expires earlier"), "a lease of %s after one of 2h", lease)
 	}
 }

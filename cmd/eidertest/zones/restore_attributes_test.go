@@ -97,8 +97,8 @@ func TestLoadWithOwnersLeasesNoDisabledRecord(t *testing.T) {
 		admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "all", "admin")}
 		admin.CheckOwnerRequests(OwnerRequest{"disable", "PATCH", OwnersZonePath, body, 204, ""})
 		RunLines(t, c, "zone load --with-owners --force zone.test=dump")
-		if out := Run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "192.0.2.1") || strings.Contains(out, "expires=") {
-			t.Errorf("with %d other records, the record is not permanent: %s", otherRecords, out)
-		}
+		out := Run(t, c, "record", "list", "lab.zone.test")
+		assert.Contains(t, out, "192.0.2.1")
+		assert.NotContains(t, out, "expires=")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -63,13 +63,10 @@ func TestRestoreWithTokenReportsGuards(t *testing.T) {
 	c.Env = append(c.Env, "EIDER_TOKEN="+token)
 	out, err := c.Run(args...)
 	c.Env = c.Env[:len(c.Env)-1]
-	if err == nil || strings.Contains(out, "guard of zone same.test") {
-		t.Errorf("restore: %v %s", err, out)
-	}
+	require.Error(t, err, "restore")
+	assert.NotContains(t, out, "guard of zone same.test", "restore")
 	for _, want := range []string{"eider zone set zone.test. guard='removals<30%'", "eider zone set newer.test. guard=''"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("the output lacks %q: %s", want, out)
-		}
+		assert.Contains(t, out, want, "the output lacks %q: %s", want, out)
 	}
 	RunLines(t, c, "zone set zone.test guard=removals<30% -n 0", "zone set newer.test guard= -n 0")
 	RunEider(t, c, append(args, "--token-file", "token")...)
@@ -80,7 +77,7 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 	t.Parallel()
 	c := StartSigningCluster(t, 1, "on")
 	keyTag := func() (tag uint16) {
-		require.NoError(t, eidertest.Until("the zone has a KSK", func() bool {
+		testenv.Until(t, "the zone has a KSK", func() bool {
 			for _, data := range c.Nodes[0].Data("example.org.", dns.TypeDNSKEY) {
 				rr, err := dns.NewRR("example.org. DNSKEY " + data)
 				require.NoError(t, err)
@@ -91,7 +88,7 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 			}
 
 			return false
-		}))
+		})
 
 		return tag
 	}
@@ -114,12 +111,8 @@ func TestRestoreWarnsOfPendingChanges(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "zone create other.test", "backup saved", "record add new.zone.test A 192.0.2.9 --confirm 1h")
 	id := strings.Fields(Run(t, c, "confirm", "--list"))[0]
-	if out := Run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
-		t.Errorf("a warning for another zone: %s", out)
-	}
-	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, "eider confirm "+id) {
-		t.Errorf("no warning: %s", out)
-	}
+	assert.NotContains(t, Run(t, c, "restore", "--zone", "other.test", "saved"), id, "a warning for another zone")
+	assert.Contains(t, Run(t, c, "restore", "saved"), "eider confirm "+id, "no warning")
 	Run(t, c, "confirm", id)
 }
 
@@ -130,12 +123,8 @@ func TestRestoreNamesUnconfirmedChangesOfBackup(t *testing.T) {
 	RunLines(t, c, "zone create other.test", "record add new.zone.test A 192.0.2.9 --confirm 1h", "backup saved")
 	id := strings.Fields(Run(t, c, "confirm", "--list"))[0]
 	Run(t, c, "confirm", "--undo", id)
-	if out := Run(t, c, "restore", "--zone", "other.test", "saved"); strings.Contains(out, id) {
-		t.Errorf("a warning for another zone: %s", out)
-	}
-	if out := Run(t, c, "restore", "saved"); !strings.Contains(out, id) {
-		t.Errorf("no warning: %s", out)
-	}
+	assert.NotContains(t, Run(t, c, "restore", "--zone", "other.test", "saved"), id, "a warning for another zone")
+	assert.Contains(t, Run(t, c, "restore", "saved"), id, "no warning")
 }
 
 // A backup can have keys of two secrets. Only those that the cluster can decrypt replace its own.
@@ -148,10 +137,7 @@ func TestRestoreOfMixedKeysKeepsWorkingKey(t *testing.T) {
 	own := Run(t, c, "key", "export", "own")
 	RunLines(t, c, "key remove foreign", "key add foreign", "key remove own", "key add own")
 	working := Run(t, c, "key", "export", "foreign")
-	if out := Run(t, c, "restore", "mixed"); !strings.Contains(out, "key foreign. is not restored") {
-		t.Errorf("no warning: %s", out)
-	}
-	if Run(t, c, "key", "export", "foreign") != working || Run(t, c, "key", "export", "own") != own {
-		t.Error("the working key was replaced, or the other one was not restored")
-	}
+	assert.Contains(t, Run(t, c, "restore", "mixed"), "key foreign. is not restored", "no warning")
+	assert.Equal(t, working, Run(t, c, "key", "export", "foreign"))
+	assert.Equal(t, own, Run(t, c, "key", "export", "own"))
 }

@@ -33,24 +33,20 @@ func restoreInSteps(t *testing.T, c *eidertest.Cluster, check func(), args ...st
 		writesLeft.Store(writes)
 		out, err := c.Run(append([]string{"restore", "--socket", socket}, args...)...)
 		check()
-		if t.Failed() {
-			t.Fatalf("after %d writes: %s", writes, out)
-		}
+		require.False(t, t.Failed(), "after %d writes: %s", writes, out)
 		if err == nil {
 			return
 		}
-		if writesLeft.Load() >= 0 {
-			t.Fatalf("the restore failed without an interruption: %v\n%s", err, out)
-		}
+		require.Negative(t, writesLeft.Load(), "the restore failed without an interruption: %v\n%s", err, out)
 	}
 }
 
 // wantNoAnswer fails if an unsigned query gets an answer.
 func wantNoAnswer(t *testing.T, node *eidertest.Node, name string, qtype uint16) {
 	t.Helper()
-	if r, err := node.Ask("tcp", name, qtype); err != nil || len(r.Answer) > 0 {
-		t.Errorf("%s is not restricted: %v, %v", name, r, err)
-	}
+	r, err := node.Ask("tcp", name, qtype)
+	require.NoError(t, err, "%s is not restricted", name)
+	assert.Empty(t, r.Answer, "%s is not restricted", name)
 }
 
 // An interrupted restore loses no key and opens no zone, and another run completes it.
@@ -104,12 +100,9 @@ func TestRestoreKeepsKeysOfAnotherSecret(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "key add ours")
 	before := Run(t, c, "key", "export", "ours")
-	if out := Run(t, c, "restore", filepath.Join(source.Dir, "saved")); !strings.Contains(out, "different secret files") {
-		t.Errorf("no warning: %s", out)
-	}
-	if Run(t, c, "key", "export", "ours") != before {
-		t.Error("the key has changed")
-	}
+	out := Run(t, c, "restore", filepath.Join(source.Dir, "saved"))
+	assert.Contains(t, out, "different secret files", "no warning")
+	assert.Equal(t, before, Run(t, c, "key", "export", "ours"), "the key has changed")
 }
 
 // A key that the cluster cannot decrypt replaces a working one only after the secret is replaced.
@@ -150,13 +143,9 @@ func TestRestoreOfMovedClients(t *testing.T) {
 		"view set newer 10.3.0.0/16 10.5.0.0/16 country=DE")
 	wantViews := func(want ...string) {
 		t.Helper()
-		if got := Run(t, c, "view", "list"); got != strings.Join(want, "\n")+"\n" {
-			t.Errorf("views:\n%swant %q", got, want)
-		}
+		assert.Equal(t, strings.Join(want, "\n")+"\n", Run(t, c, "view", "list"), "views")
 	}
-	if out := Run(t, c, "restore", "--zone", "zone.test", "saved"); !strings.Contains(out, "view c loses") {
-		t.Errorf("no warning: %s", out)
-	}
+	assert.Contains(t, Run(t, c, "restore", "--zone", "zone.test", "saved"), "view c loses", "no warning")
 	wantViews("a\t10.2.0.0/16", "b\t10.1.0.0/16", "c\t10.4.0.0/16", "newer\t10.3.0.0/16 10.5.0.0/16 country=DE")
 	restoreInSteps(t, c, func() {
 		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
@@ -166,9 +155,9 @@ func TestRestoreOfMovedClients(t *testing.T) {
 	for i := range record.MaxViews - 3 {
 		Run(t, c, "view", "set", fmt.Sprint("v", i), fmt.Sprintf("172.16.%d.0/24", i))
 	}
-	if out, err := c.Run("restore", "-c", c.Config, "saved"); err == nil || !strings.Contains(out, "nothing was changed") {
-		t.Errorf("a restore that exceeds the number of views: %v %s", err, out)
-	}
+	out, err := c.Run("restore", "-c", c.Config, "saved")
+	require.Error(t, err, "a restore that exceeds the number of views")
+	assert.Contains(t, out, "nothing was changed", "a restore that exceeds the number of views")
 }
 
 // Comments and disabled records that need several changes are never removed to be added again.
@@ -237,12 +226,9 @@ func TestRestoreAsRefusesZoneWithSameRecords(t *testing.T) {
 	}
 	before := settings()
 	out, err := c.Run("restore", "-c", c.Config, "--zone", "a.test", "--as", "live.test", "saved")
-	if err == nil || !strings.Contains(out, "eider zone delete live.test.") {
-		t.Errorf("the restore was not refused: %v %s", err, out)
-	}
-	if after := settings(); after != before {
-		t.Errorf("the zone has changed:\n%s", after)
-	}
+	require.Error(t, err, "the restore was not refused")
+	assert.Contains(t, out, "eider zone delete live.test.", "the restore was not refused")
+	assert.Equal(t, before, settings(), "the zone has changed")
 	RunLines(t, c, "zone delete live.test", "restore --zone a.test --as live.test saved")
 }
 

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -25,7 +26,7 @@ func TestRestoreKeepsCatalogLabels(t *testing.T) {
 	RunEider(t, fresh, "restore", "-c", fresh.Config, file)
 	label := regexp.MustCompile(`[0-9a-f]{16}\.zones`)
 	want := label.FindString(RunEider(t, c, "zone", "dump", "-c", c.Config, "catalog.test"))
-	if got := label.FindString(RunEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test")); got != want || want == "" {
-		t.Errorf("the member is listed at %q, in the cluster of the backup at %q", got, want)
-	}
+	got := label.FindString(RunEider(t, fresh, "zone", "dump", "-c", fresh.Config, "catalog.test"))
+	assert.Equal(t, want, got)
+	assert.NotEmpty(t, want)
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -31,9 +33,8 @@ func TestRestoreEndsNoLease(t *testing.T) {
 	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 9h renewed.zone.test A 192.0.2.1",
 		"record add --owner dhcp permanent.zone.test A 192.0.2.1", "record remove --owner dhcp removed.zone.test A", "restore saved")
 	for name, want := range map[string]time.Duration{"renewed": 9 * time.Hour, "permanent": 0, "removed": 2 * time.Hour} {
-		if got := leaseOf(name); got != want {
-			t.Errorf("%s has a lease of %v, want %v", name, got, want)
-		}
+		got := leaseOf(name)
+		assert.Equal(t, want, got, "%s has a lease of %v, want %v", name, got, want)
 	}
 
 	AddLeased(t, node, "1s", "short.zone.test 60 A 192.0.2.2")
@@ -41,9 +42,9 @@ func TestRestoreEndsNoLease(t *testing.T) {
 	require.NoError(t, err)
 	before := len(node.Log())
 	require.NoError(t, node.Start())
-	require.NoError(t, eidertest.Until("the grace period continues", func() bool {
+	testenv.Until(t, "the grace period continues", func() bool {
 		return strings.Contains(node.Log()[before:], "suspended the end of leases")
-	}))
+	})
 	WaitData(t, node, "short.zone.test.", dns.TypeA, "192.0.2.2")
 }
 
@@ -59,9 +60,8 @@ func TestInterruptedRestoreKeepsUnownedLeases(t *testing.T) {
 	RunLines(t, c, "backup saved", "zone delete deleted.test", "record remove lab.changed.test A", "record remove lab.zone.test A")
 	restoreInSteps(t, c, func() {}, "saved")
 	for _, zone := range zones {
-		if out := Run(t, c, "record", "list", "--type", "A", "lab."+zone); !strings.Contains(out, "expires=") {
-			t.Errorf("the record has no lease: %s", out)
-		}
+		out := Run(t, c, "record", "list", "--type", "A", "lab."+zone)
+		assert.Contains(t, out, "expires=", "the record has no lease")
 	}
 }
 
@@ -73,9 +73,8 @@ func TestLeaseReturnsInPlaceOfAPool(t *testing.T) {
 	WriteFile(t, filepath.Join(c.Dir, "dump"), Run(t, c, "zone", "dump", "zone.test"))
 	for _, command := range []string{"restore saved", "zone load --with-owners --force zone.test=dump"} {
 		RunLines(t, c, "record set lab.zone.test 60 POOL 192.0.2.1", command)
-		if out := Run(t, c, "record", "list", "lab.zone.test"); !strings.Contains(out, "expires=") {
-			t.Errorf("after %s, the record has no lease: %s", command, out)
-		}
+		out := Run(t, c, "record", "list", "lab.zone.test")
+		assert.Contains(t, out, "expires=", "after %s, the record has no lease", command)
 	}
 }
 
@@ -89,13 +88,10 @@ func TestInterruptedRestoreKeepsManyLeases(t *testing.T) {
 	restoreInSteps(t, c, func() {
 		out, _ := c.Run("record", "list", "-c", c.Config) // fails while there is no zone
 		leased = strings.Count(out, "expires=")
-		if all := strings.Count(out, "\tTXT\t\"x"); all != leased {
-			t.Errorf("%d of %d records have a lease", leased, all)
-		}
+		all := strings.Count(out, "\tTXT\t\"x")
+		assert.Equal(t, leased, all, "%d of %d records have a lease", leased, all)
 	}, "saved")
-	if leased != count {
-		t.Errorf("%d records have a lease, want %d", leased, count)
-	}
+	assert.Equal(t, count, leased, "%d records have a lease, want %d", leased, count)
 }
 
 // A zone that is loaded with its signatures cannot defer records, so their leases follow.
@@ -105,9 +101,8 @@ func TestInterruptedRestoreKeepsManyLeasesOfASignedZone(t *testing.T) {
 	const count = 100
 	saveLargeLeasedRecords(t, c, count)
 	restoreInSteps(t, c, func() {}, "saved")
-	if leased := strings.Count(Run(t, c, "record", "list"), "expires="); leased != count {
-		t.Errorf("%d records have a lease, want %d", leased, count)
-	}
+	leased := strings.Count(Run(t, c, "record", "list"), "expires=")
+	assert.Equal(t, count, leased, "%d records have a lease, want %d", leased, count)
 }
 
 // saveLargeLeasedRecords writes the backup "saved" with leased records in zone.test, and deletes the zone.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -40,18 +41,15 @@ func startTotalLoss(t *testing.T, commands ...string) totalLoss {
 func (l totalLoss) wantSaved(t *testing.T, pattern string, count int) []string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(l.next.Dir, "newer-zones-*", pattern))
-	if err != nil || len(paths) != count {
-		t.Fatalf("want %d files %s, got %v, %v", count, pattern, paths, err)
-	}
+	require.NoError(t, err)
+	require.Len(t, paths, count)
 	return paths
 }
 
 func (l totalLoss) runScript(t *testing.T, options ...string) string {
 	t.Helper()
 	out, err := RunProgram(t, nil, "", "sh", append(l.wantSaved(t, "apply.sh", 1), options...)...)
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	require.NoError(t, err, "%v\n%s", err, out)
 	return out
 }
 
@@ -65,14 +63,10 @@ func TestRestoreSavesNewerCopies(t *testing.T) {
 	WantTexts(t, Run(t, l.next, "restore", "--yes", l.backup), "than the backup (a.test.)", "apply.sh --dry-run")
 	info, err := os.Stat(filepath.Dir(l.wantSaved(t, "*.zone", 1)[0]))
 	require.NoError(t, err)
-	if info.Mode().Perm() != 0o700 {
-		t.Errorf("the directory has mode %v", info.Mode())
-	}
+	assert.EqualValues(t, 0o700, info.Mode().Perm())
 
 	WantTexts(t, l.runScript(t, "--dry-run"), "later.a.test")
-	if got := FirstAnswer(l.next.Nodes[0].Query, "later.a.test", dns.TypeA); got != "" {
-		t.Errorf("the dry run has added %s", got)
-	}
+	assert.Empty(t, FirstAnswer(l.next.Nodes[0].Query, "later.a.test", dns.TypeA))
 	l.runScript(t)
 	WaitData(t, l.next.Nodes[0], "later.a.test.", dns.TypeA, "192.0.2.9")
 	Run(t, l.next, "dnssec", "check", "a.test")
@@ -121,9 +115,8 @@ func TestRestoreWarnsOnceOfASilentSecondary(t *testing.T) {
 	}
 	l := startTotalLoss(t, commands...)
 
-	if out := Run(t, l.next, "restore", "--yes", l.backup); strings.Count(out, target+" shows no serial") != 1 {
-		t.Errorf("want one warning, got\n%s", out)
-	}
+	out := Run(t, l.next, "restore", "--yes", l.backup)
+	assert.Equal(t, 1, strings.Count(out, target+" shows no serial"), "want one warning, got\n%s", out)
 }
 
 func TestScriptOfRestoreCanOverrideGuards(t *testing.T) {

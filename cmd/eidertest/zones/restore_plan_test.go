@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -130,7 +131,7 @@ func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
 	l := startTotalLoss(t, "zone load c.test="+file, "acl add --zone c.test --prefix 127.0.0.1 --allow transfer")
 
 	Run(t, other, "dnssec", "roll", "c.test")
-	Must(t, eidertest.Until("the new key is published", func() bool { return len(other.Nodes[0].Data("c.test.", dns.TypeDNSKEY)) == 2 }))
+	testenv.Until(t, "the new key is published", func() bool { return len(other.Nodes[0].Data("c.test.", dns.TypeDNSKEY)) == 2 })
 	WriteFile(t, file, Run(t, other, "zone", "dump", "c.test"))
 	Run(t, l.lost, "zone", "replace", "c.test", file)
 

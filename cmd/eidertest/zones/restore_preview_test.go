@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -59,12 +60,9 @@ func TestRestoreKeepsNewerCredentialsAndOverrides(t *testing.T) {
 	RunLines(t, c, "token add ci --role admin", "cluster cleanup 24h", "record set pool.zone.test 60 POOL 192.0.2.1 192.0.2.2",
 		"backup saved", "token remove ci", "token add ci --role read", "cluster cleanup 48h", "check drain 192.0.2.1")
 	out := Run(t, c, "restore", "--with-credentials", "--exact", "saved")
-	if !strings.Contains(out, "tokens (ci); the cluster keeps") || !strings.Contains(out, "cluster cleanup (24h0m0s); the cluster keeps") {
-		t.Errorf("restore: %s", out)
-	}
-	if out := Run(t, c, "token", "list"); strings.Contains(out, "admin") {
-		t.Errorf("the revoked token is back: %s", out)
-	}
+	assert.Contains(t, out, "tokens (ci); the cluster keeps", "restore")
+	assert.Contains(t, out, "cluster cleanup (24h0m0s); the cluster keeps", "restore")
+	assert.NotContains(t, Run(t, c, "token", "list"), "admin", "the revoked token is back")
 	WaitData(t, c.Nodes[0], "pool.zone.test.", dns.TypeA, "192.0.2.2")
 }
 
@@ -87,16 +85,12 @@ func TestRestoreReportsWhatItDoes(t *testing.T) {
 	} {
 		out = Run(t, c, strings.Fields("restore "+tt.options+" saved")...)
 		for _, want := range tt.want {
-			if !strings.Contains(out, want) {
-				t.Errorf("restore %s lacks %q:\n%s", tt.options, want, out)
-			}
+			assert.Contains(t, out, want, "restore %s lacks %q:\n%s", tt.options, want, out)
 		}
 	}
 	var catalog struct{ Serial uint32 }
 	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "catalog.test")), &catalog))
-	if !strings.Contains(out, fmt.Sprintf("zone=catalog.test. serial=%d ", catalog.Serial)) {
-		t.Errorf("the catalog has serial %d:\n%s", catalog.Serial, out)
-	}
+	assert.Contains(t, out, fmt.Sprintf("zone=catalog.test. serial=%d ", catalog.Serial))
 }
 
 // The setting lets the leader watch the DS record, which a zone needs for as long as it is signed.
@@ -117,9 +111,8 @@ func TestRestoreKeepsParentOfZoneThatStaysSigned(t *testing.T) {
 		{"restore signed", false},
 	} {
 		RunLines(t, c, "zone set zone.test parent="+setting, tt.restore)
-		if out := Run(t, c, "zone", "show", "zone.test"); strings.Contains(out, setting) != tt.isKept {
-			t.Errorf("after %s, want parent= kept: %t\n%s", tt.restore, tt.isKept, out)
-		}
+		out := Run(t, c, "zone", "show", "zone.test")
+		assert.Equal(t, tt.isKept, strings.Contains(out, setting), "after %s, want parent= kept", tt.restore)
 	}
 }
 
@@ -160,7 +153,7 @@ func TestDeepVerification(t *testing.T) {
 		fmt.Sprintf("record set pool.zone.test 60 POOL 127.0.0.1 check=tcp:%d", port),
 		"zone create secondary.test primaries="+server, "backup saved")
 
-	require.NoError(t, eidertest.Until("an ordinary node contacts the server", func() bool { return contacts.Load() > 0 }))
+	testenv.Until(t, "an ordinary node contacts the server", func() bool { return contacts.Load() > 0 })
 	_, err := c.Nodes[0].Stop()
 	require.NoError(t, err)
 

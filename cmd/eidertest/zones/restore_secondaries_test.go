@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
@@ -68,10 +69,10 @@ func TestSecondariesFollowRestore(t *testing.T) {
 		for _, apex := range zones {
 			serial := ZoneSerial(t, node, apex+".")
 			for _, addr := range addrs {
-				require.NoError(t, eidertest.Until(fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
+				testenv.Until(t, fmt.Sprintf("%s, %s at %s has serial %d", when, apex, addr, serial), func() bool {
 					return strings.Contains(FirstAnswer(addr, apex, dns.TypeSOA), fmt.Sprintf(" %d ", serial)) &&
 						FirstAnswer(addr, with+"."+apex, dns.TypeA) != ""
-				}))
+				})
 				assert.Empty(t, FirstAnswer(addr, without+"."+apex, dns.TypeA), "%s, %s at %s has %s", when, apex, addr, without)
 			}
 		}
@@ -130,11 +131,11 @@ func TestSecondariesFollowRestore(t *testing.T) {
 
 	for _, addr := range addrs { // validation also succeeds with an empty cache
 		resolver := StartResolver(t, unbound, dnskey, [2]string{"example.org", addr})
-		require.NoError(t, eidertest.Until("a response validates", func() bool {
+		testenv.Until(t, "a response validates", func() bool {
 			m := new(dns.Msg).SetQuestion("kept.example.org.", dns.TypeA)
 			m.AuthenticatedData = true
 			r, _, err := (&dns.Client{Timeout: eidertest.Patience}).Exchange(m, resolver)
 			return err == nil && r.AuthenticatedData && len(r.Answer) > 0
-		}))
+		})
 	}
 }

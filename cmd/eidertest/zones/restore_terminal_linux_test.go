@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -92,10 +92,10 @@ func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 
-	require.NoError(t, eidertest.Until("the node starts", func() bool {
+	testenv.Until(t, "the node starts", func() bool {
 		found, _ := filepath.Glob(filepath.Join(dir, "eider-verify-*"))
 		return len(found)+len(exited) > 0
-	}))
+	})
 
 	_ = cmd.Process.Signal(syscall.SIGTERM) // on a busy host, the command may have ended
 	err = <-exited

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -102,10 +102,10 @@ func TestDeletedZoneRetention(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"deleted_for": "3s"}})
 	node := c.Nodes[0]
-	require.NoError(t, eidertest.Until("undelete is available", func() bool {
+	testenv.Until(t, "undelete is available", func() bool {
 		out, err := c.Run("zone", "undelete", "-c", c.Config, "none.test")
 		return err != nil && strings.Contains(out, "cannot restore zone none.test.: no deleted version")
-	}))
+	})
 	RunEider(t, c, "zone", "delete", "-c", c.Config, "zone.test")
 	metric := func(name string) float64 {
 		n, err := node.Figure(name)
@@ -114,11 +114,10 @@ func TestDeletedZoneRetention(t *testing.T) {
 		}
 		return n
 	}
-	require.NoError(t, eidertest.Until("the deleted zone expires", func() bool {
+	testenv.Until(t, "the deleted zone expires", func() bool {
 		return metric("eider_deleted_zones") == 0 && metric("eider_kept_bytes") == 0
-	}))
+	})
 	out, err := c.Run("zone", "undelete", "-c", c.Config, "zone.test")
-	if err == nil || !strings.Contains(out, "cannot restore zone zone.test.: no deleted version") {
-		t.Errorf("undelete succeeded after the retention period: %s", out)
-	}
+	require.Error(t, err, "undelete succeeded after the retention period")
+	assert.Contains(t, out, "cannot restore zone zone.test.: no deleted version", "undelete succeeded after the retention period")
 }

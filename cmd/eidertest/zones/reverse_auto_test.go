@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -23,9 +25,8 @@ func TestManualReverseAuto(t *testing.T) {
 	}
 	WaitPTR(t, c.Nodes, "192.0.2.25", "mail.example.com.")
 	WaitPTR(t, c.Nodes, "192.0.2.80", "www.zone.test.")
-	if out := RunEider(t, c, "zone", "show", "2.0.192.in-addr.arpa"); !strings.Contains(out, "* reverse    auto") {
-		t.Errorf("zone show:\n%s", out)
-	}
+	out := RunEider(t, c, "zone", "show", "2.0.192.in-addr.arpa")
+	assert.Contains(t, out, "* reverse    auto", "zone show")
 
 	// With --reverse, the setting applies to the reverse zones, and no record is manual.
 	RunEider(t, c, "zone", "create", "home.arpa", "--ns", "ns1.home.arpa=192.168.1.2,fd00::2",
@@ -50,9 +51,9 @@ func TestReverseAutoNeedsPrimaryReverseZone(t *testing.T) {
 		"set " + AutoZone + " " + primaries:                "also set reverse=off",
 		"set " + AutoZone + " reverse=yes":                 "expected auto, off or exclude",
 	} {
-		if out, err := c.Run(strings.Fields("zone " + command)...); err == nil || !strings.Contains(out, want) {
-			t.Errorf("zone %s: %v, missing %q in:\n%s", command, err, want, out)
-		}
+		out, err := c.Run(strings.Fields("zone " + command)...)
+		require.Error(t, err, out)
+		assert.Contains(t, out, want, "zone %s", command)
 	}
 	RunEider(t, c, "zone", "set", AutoZone, "reverse=off", primaries)
 }
@@ -150,12 +151,12 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 
 	RunEider(t, c, "zone", "set", AutoZone, "guard=2 PTR")
 	WantLine(t, node, "REMOVE: a.zone.test. A", "OK")
-	require.NoError(t, eidertest.Until("cluster status, the log and the metrics report the refusal", func() bool {
+	testenv.Until(t, "cluster status, the log and the metrics report the refusal", func() bool {
 		out, _ := c.Run("cluster", "status")
 		outdated, _ := node.Figure("eider_reverse_records_outdated")
 		return strings.Contains(out, "1 outdated PTR record") &&
 			strings.Contains(node.Log(), "failed to update PTR records") && outdated == 1
-	}))
+	})
 	RunEider(t, c, "zone", "set", AutoZone, "guard=")
 	WaitPTR(t, c.Nodes, "198.51.100.2")
 }
@@ -166,9 +167,9 @@ func TestLongReverseAutoNeedsFeatureLevel(t *testing.T) {
 	c := StartUpgradingCluster(t, "f4d0e8bb")
 	node := SocketOption(c.Nodes[0])
 	RunEider(t, c, "zone", "create", AutoZone, "notify=off", "reverse=off", node)
-	if out, err := c.Run("zone", "set", AutoZone, "reverse=auto", node); err == nil || !strings.Contains(out, "feature level 6") {
-		t.Errorf("zone set returned %v, want a refusal that names feature level 6:\n%s", err, out)
-	}
+	out, err := c.Run("zone", "set", AutoZone, "reverse=auto", node)
+	require.Error(t, err, out)
+	assert.Contains(t, out, "feature level 6")
 }
 
 // Scattered IPv6 addresses need more NSEC3 records than one change may sign.

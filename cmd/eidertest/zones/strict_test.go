@@ -5,12 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -26,10 +27,8 @@ func TestStrictWithoutQuorum(t *testing.T) {
 	require.NoError(t, os.WriteFile(bad, []byte("$ORIGIN bad.test.\n@ 300 SOA ns hm 1 2 3 4 5\n@ 300 NS ns\nns 300 A 192.0.2\n"), 0o600))
 	node := c.Nodes[0]
 	_ = node.Start("--strict", "-z", bad) // it may have exited already
-	require.NoError(t, eidertest.Until("the node exits", func() bool { return !node.Running() }))
-	if log := node.Log(); !strings.Contains(log, "bad.zone:4:") {
-		t.Errorf("the log lacks the position of the error:\n%s", Tail(log, 1000))
-	}
+	testenv.Until(t, "the node exits", func() bool { return !node.Running() })
+	assert.Contains(t, node.Log(), "bad.zone:4:")
 }
 
 // A zone file may be a pipe, which can be read only once, although --strict validates it before
@@ -44,10 +43,11 @@ func TestZoneFileFromPipe(t *testing.T) {
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	node := c.Nodes[0]
 	node.Bin = filepath.Join(c.Dir, "from-a-command")
-	require.NoError(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, Binary, ZoneFile(c)), 0o755))
+	require.NoError(t, os.WriteFile(node.Bin, fmt.Appendf(nil, "#!%s\nexec %s \"$@\" -z zone.test=<(cat %s)\n", bash, Binary, ZoneFile(c)),
+		0o755))
 	require.NoError(t, node.Start("--strict"))
-	require.NoError(t, eidertest.Until("the zone is loaded or the node exits", func() bool {
+	testenv.Until(t, "the zone is loaded or the node exits", func() bool {
 		return len(node.Data("www.zone.test.", dns.TypeA)) > 0 || !node.Running()
-	}))
+	})
 	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
 }

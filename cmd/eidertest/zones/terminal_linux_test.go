@@ -12,9 +12,10 @@ import (
 
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -59,18 +60,18 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 		}
 	}()
 
-	require.NoError(t, eidertest.Until("the node accepts a change in the background", func() bool {
+	testenv.Until(t, "the node accepts a change in the background", func() bool {
 		got, err := node.Line("ADD: back.zone.test A 192.0.2.1")
 		return err == nil && strings.HasPrefix(got, "OK")
-	}))
+	})
 	WaitData(t, node, "back.zone.test.", dns.TypeA, "192.0.2.1")
 
 	// The shell reads a line and runs fg.
 	_, err := ptmx.WriteString("\n")
 	require.NoError(t, err)
-	require.NoError(t, eidertest.Until("the job is in the foreground", func() bool {
+	testenv.Until(t, "the job is in the foreground", func() bool {
 		return shows("setpriv") // fg prints the command
-	}))
+	})
 
 	_, err = ptmx.WriteString("ADD: front.zone.test A 192.0.2.2\n")
 	require.NoError(t, err)
@@ -78,12 +79,12 @@ func TestNodeAsBackgroundJob(t *testing.T) {
 
 	_, err = ptmx.WriteString("ADD: front.zone.test TXT all\x1b[D-\n")
 	require.NoError(t, err)
-	require.NoError(t, eidertest.Until("an arrow key is refused", func() bool { return shows("contains an escape sequence") }))
+	testenv.Until(t, "an arrow key is refused", func() bool { return shows("contains an escape sequence") })
 
 	_, err = ptmx.WriteString("\x03") // Ctrl-C
 	require.NoError(t, err)
 	// The output may lag behind the exit.
-	require.NoError(t, eidertest.Until("Ctrl-C stops the node cleanly", func() bool { return shows("node 0 has stopped") }))
+	testenv.Until(t, "Ctrl-C stops the node cleanly", func() bool { return shows("node 0 has stopped") })
 	_ = shell.Wait()
 }
 
@@ -114,16 +115,15 @@ func TestCommandsAdaptToATerminal(t *testing.T) {
 		screen := onTerminal(t, c.Dir, "", append(strings.Fields(line), socket)...)
 		WantTexts(t, screen, want)
 		for row := range strings.SplitSeq(screen, "\n") {
-			if len(row) > 60 && !strings.Contains(row, "/") { // a path is never broken
-				t.Errorf("%s: %d columns: %s", line, len(row), row)
+			if !strings.Contains(row, "/") { // a path is never broken
+				assert.LessOrEqual(t, len(row), 60, "%s: %s", line, row)
 			}
 		}
 	}
 	for _, answer := range []string{"n", "y"} {
 		screen := onTerminal(t, c.Dir, answer+"\n", "backup", "list", socket)
-		if _, err := os.Stat(filepath.Join(c.Dir, "list")); (err == nil) != (answer == "y") {
-			t.Errorf("the file after the answer %s: %v\n%s", answer, err, screen)
-		}
+		_, err := os.Stat(filepath.Join(c.Dir, "list"))
+		assert.Equal(t, answer == "y", err == nil, "the file after the answer %s: %v\n%s", answer, err, screen)
 	}
 }
 
@@ -133,9 +133,9 @@ func TestListsOnATerminal(t *testing.T) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	RunLines(t, c, "zone create list.test dnssec=on")
-	Must(t, eidertest.Until("the zone is signed", func() bool {
+	testenv.Until(t, "the zone is signed", func() bool {
 		return strings.Contains(Run(t, c, "record", "list", "--zone", "list.test"), "\tRRSIG\t")
-	}))
+	})
 
 	for _, tt := range []struct{ line, want, unwanted string }{
 		{line: "zone list", want: "SERIAL  TYPE"},
@@ -149,7 +149,7 @@ func TestListsOnATerminal(t *testing.T) {
 		t.Run(tt.line, func(t *testing.T) {
 			user := NewTypist(t, "dumb", "sh", "-c", `"$0" `+tt.line+"; echo finished", Binary)
 			user.Cmd.Env = append(user.Cmd.Env, "EIDER_SOCKET="+c.Nodes[0].Socket)
-			Must(t, user.Cmd.Start())
+			require.NoError(t, user.Cmd.Start())
 			user.Press("", "finished")
 			user.WantExit(0)
 

@@ -68,17 +68,14 @@ func TestStatusReportsPartlyUndoneChange(t *testing.T) {
 	out := Run(t, c, "record", "set", "new.zone.test", "A", "192.0.2.1", "--confirm", "1h")
 	id := regexp.MustCompile(`confirm ([0-9a-f]{8})`).FindStringSubmatch(out)[1]
 	Run(t, c, "record", "add", "--owner", "git", "new.zone.test", "A", "192.0.2.1")
-	if out, err := c.Run("confirm", "--undo", id, "-c", c.Config); err == nil || !strings.Contains(err.Error(), "exit status 3") {
-		t.Errorf("%v, want exit status 3: %s", err, out)
-	}
+	out, err := c.Run("confirm", "--undo", id, "-c", c.Config)
+	assert.ErrorContains(t, err, "exit status 3", "%v, want exit status 3: %s", err, out)
 	warning := "change " + id + " was not confirmed and only partly undone"
-	if out := Run(t, c, "cluster", "status"); !strings.Contains(out, warning) || !strings.Contains(out, "new.zone.test A") {
-		t.Errorf("the status lacks the change:\n%s", out)
-	}
+	out = Run(t, c, "cluster", "status")
+	assert.Contains(t, out, warning, "the status lacks the change")
+	assert.Contains(t, out, "new.zone.test A", "the status lacks the change")
 	Run(t, c, "confirm", id)
-	if out := Run(t, c, "cluster", "status"); strings.Contains(out, warning) {
-		t.Errorf("the status has the confirmed change:\n%s", out)
-	}
+	assert.NotContains(t, Run(t, c, "cluster", "status"), warning, "the status has the confirmed change")
 }
 
 func TestLimitedWriterUndoesOnlyItsOwnChanges(t *testing.T) {
@@ -99,7 +96,5 @@ func TestLimitedWriterUndoesOnlyItsOwnChanges(t *testing.T) {
 	limited.CheckOwnerRequests(OwnerRequest{"a name that is taken", "POST", undo(removal), "", 409, "changed again"})
 	Run(t, c, "record", "remove", "app.zone.test", "TXT")
 	limited.CheckOwnerRequests(OwnerRequest{"its own change", "POST", undo(removal), "", 200, `"owned_by":"token:k8s"`})
-	if got := Run(t, c, "record", "list", "app.zone.test"); got != original {
-		t.Errorf("got %s, want %s", got, original)
-	}
+	assert.Equal(t, original, Run(t, c, "record", "list", "app.zone.test"))
 }

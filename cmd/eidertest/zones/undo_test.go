@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -49,7 +50,7 @@ func (u *undoScenario) step(done func(n *eidertest.Node) bool, args ...string) {
 	}
 	require.NoError(u.T, u.c.Nodes[leader].Start())
 	for _, n := range u.c.Nodes {
-		require.NoError(u.T, eidertest.Until("the change reaches node "+n.ID, func() bool { return done(n) }))
+		testenv.Until(u.T, "the change reaches node "+n.ID, func() bool { return done(n) })
 	}
 }
 
@@ -121,10 +122,10 @@ func TestLongUndo(t *testing.T) {
 func runUndoScenario(t *testing.T, apex string, hosts int) {
 	c := StartCluster(t, 3, nil)
 	u := &undoScenario{t, c}
-	require.NoError(t, eidertest.Until("the feature level", func() bool {
+	testenv.Until(t, "the feature level", func() bool {
 		out, err := c.Run("zone", "undelete", "none.test", "-c", c.Config)
 		return err != nil && strings.Contains(out, "cannot restore zone none.test.: no deleted version")
-	}))
+	})
 	stop := u.startWriters()
 	host := "h7." + apex + "."
 	good := writeUniformZone(t, c, apex+".", "192.0.2.70", hosts)
@@ -138,9 +139,7 @@ func runUndoScenario(t *testing.T, apex string, hosts int) {
 
 	u.step(HasAddress(host, ""), "zone", "delete", apex)
 	out := RunEider(t, c, "zone", "list", "--deleted", "-c", c.Config)
-	if !strings.Contains(out, apex+".\t"+strconv.Itoa(serial)+"\tdeleted=") {
-		t.Errorf("deleted: %s", out)
-	}
+	assert.Contains(t, out, apex+".\t"+strconv.Itoa(serial)+"\tdeleted=", "deleted")
 	u.step(HasAddress(host, "192.0.2.70"), "zone", "undelete", apex)
 	u.wantContent(apex, original, "undeleted")
 
@@ -154,17 +153,13 @@ func runUndoScenario(t *testing.T, apex string, hosts int) {
 
 	history := RunEider(t, c, "zone", "history", "--limit", "0", "-c", c.Config, apex)
 	for _, part := range []string{fmt.Sprintf("serial=%d->%d", serial-1, serial), " deleted\n", "created or loaded\n"} {
-		if !strings.Contains(history, part) {
-			t.Errorf("the history of %s has no %q:\n%s", apex, part, history)
-		}
+		assert.Contains(t, history, part, "the history of %s has no %q:\n%s", apex, part, history)
 	}
 	out = RunEider(t, c, "zone", "diff", "-c", c.Config, apex, strconv.Itoa(serial-1))
-	if !strings.Contains(out, "+ first."+apex+". ") || strings.Contains(out, "192.0.2.66") {
-		t.Errorf("diff against the first version: %.500s", out)
-	}
-	if out := RunEider(t, c, "zone", "show", "-c", c.Config, apex); !strings.Contains(out, "notify     off") {
-		t.Errorf("zone settings: %s", out)
-	}
+	assert.Contains(t, out, "+ first."+apex+". ", "diff against the first version")
+	assert.NotContains(t, out, "192.0.2.66", "diff against the first version")
+	out = RunEider(t, c, "zone", "show", "-c", c.Config, apex)
+	assert.Contains(t, out, "notify     off", "zone settings")
 	stop()
 }
 

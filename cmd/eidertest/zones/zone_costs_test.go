@@ -189,8 +189,6 @@ func totalAllocations(t *testing.T, node *eidertest.Node) int {
 		total, err = node.Figure("go_memstats_mallocs_total")
 		return err == nil
 	}
-	if eidertest.Until("the metrics", isRead) != nil {
-		t.Fatalf("want the metrics of the node: %v", err)
-	}
+	require.NoError(t, eidertest.Until("the metrics", isRead), "want the metrics of the node: %v", err)
 	return int(total)
 }

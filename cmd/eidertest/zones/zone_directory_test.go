@@ -7,9 +7,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -38,19 +39,17 @@ func TestNodeWithZoneDirectory(t *testing.T) {
 	} {
 		WaitLog(t, node, want)
 	}
-	if got := node.Data("www.twice.example.", dns.TypeA); len(got) > 0 {
-		t.Errorf("one of two different files was loaded: %q", got)
-	}
+	assert.Empty(t, node.Data("www.twice.example.", dns.TypeA), "one of two different files was loaded")
 
 	RunEider(t, c, "zone", "load", "-c", c.Config, "twice.example="+filepath.Join(dir, "second.zone"))
 	node.Stop()
 	before := len(node.Log())
 	require.NoError(t, node.Start("--strict", "-z", dir)) // both zones exist
-	require.NoError(t, eidertest.Until("the node has checked the directory", func() bool {
+	testenv.Until(t, "the node has checked the directory", func() bool {
 		return strings.Contains(node.Log()[before:], "already exist")
-	}))
-	if log := node.Log()[before:]; strings.Contains(log, "both files") || strings.Contains(log, "with a dot") {
-		t.Errorf("the node repeats its warnings after a restart:\n%s", log)
-	}
+	})
+	log := node.Log()[before:]
+	assert.NotContains(t, log, "both files", "the node repeats its warnings after a restart")
+	assert.NotContains(t, log, "with a dot", "the node repeats its warnings after a restart")
 	WaitData(t, node, "www.twice.example.", dns.TypeA, "192.0.2.4")
 }

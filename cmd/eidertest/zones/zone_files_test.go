@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -135,13 +135,13 @@ func TestZoneFiles(t *testing.T) {
 	d := NewCluster(t, 1, nil)
 	node := d.Nodes[0]
 	require.NoError(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir))
-	require.NoError(t, eidertest.Until("the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) }))
+	testenv.Until(t, "the file is skipped", func() bool { return matchesPattern("zone file skipped.*--include-dir", node.Log()) })
 	WaitData(t, node, "four.example.", dns.TypeNS, "ns.elsewhere.example.")
 
 	node.Stop() //nolint:errcheck // the result is irrelevant
 	require.NoError(t, node.Start("-z", filepath.Join(c.Dir, "inc.example.zone"), "-z", dir, "--include-dir", filepath.Dir(outside)))
 	WaitData(t, node, "host.inc.example.", dns.TypeA, "192.0.2.7")
-	require.NoError(t, eidertest.Until("the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") }))
+	testenv.Until(t, "the existing zones are logged", func() bool { return strings.Contains(node.Log(), "zones already exist") })
 	log := node.Log()
 	assert.Equal(t, 1, strings.Count(log, "already exist"), "want one log line for all existing zones:\n%s", log)
 	assert.True(t, matchesPattern("already exist.*zones=5", log), log)

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
@@ -28,9 +29,7 @@ import (
 func serialAt(t *testing.T, n *eidertest.Node) uint32 {
 	t.Helper()
 	soa := n.Data("zone.test.", dns.TypeSOA)
-	if len(soa) != 1 {
-		t.Fatalf("node %s: SOA %q", n.ID, soa)
-	}
+	require.Len(t, soa, 1, "node %s: SOA %q", n.ID, soa)
 	serial, err := strconv.ParseUint(strings.Fields(soa[0])[2], 10, 32)
 	require.NoError(t, err)
 	return uint32(serial)
@@ -156,7 +155,7 @@ func TestRacedRollbackOfManyChanges(t *testing.T) {
 
 	follower := FollowerOf(t, c)
 	id := slices.Index(c.Nodes, follower)
-	require.NoError(t, eidertest.Until("the follower is current", func() bool { return serialAt(t, follower) == last }))
+	testenv.Until(t, "the follower is current", func() bool { return serialAt(t, follower) == last })
 
 	t.Run("each rollback restores the content with a higher serial", func(t *testing.T) {
 		tests := []struct {
@@ -264,10 +263,10 @@ func TestHistoryNamesAuthors(t *testing.T) {
 			m.SetTsig(key, dns.HmacSHA256, 300, time.Now().Unix())
 		}
 
-		require.NoError(t, eidertest.Until("an update "+text, func() bool {
+		testenv.Until(t, "an update "+text, func() bool {
 			r, _, err := client.Exchange(m, node.Query)
 			return err == nil && r.Rcode == dns.RcodeSuccess
-		}))
+		})
 	}
 
 	update("ddns.", "key.zone.test. 60 A 192.0.2.1")

@@ -66,9 +66,7 @@ func TestZoneListHasAllZonesWithProblem(t *testing.T) {
 			out, _ = c.Run("zone", "list", "--problem", code, follower)
 			return strings.Count("\n"+out, "\n"+prefix) == manyZones && strings.Count(out, "\n") == manyZones
 		})
-		if err != nil {
-			t.Errorf("%v; want the %d zones %s*, got\n%s", err, manyZones, prefix, out)
-		}
+		assert.NoError(t, err, "%v; want the %d zones %s*, got\n%s", err, manyZones, prefix, out)
 	}
 }
 
@@ -89,9 +87,9 @@ func TestPendingDSEndsWithConfirmation(t *testing.T) {
 
 	tag := strings.Fields(Run(t, c, "dnssec", "ds", "--pending", "a.example"))[3]
 	Run(t, c, "dnssec", "ds-seen", "a.example", tag)
-	if out := pending(); strings.Contains(out, "a.example. IN") || !strings.Contains(out, "b.example. IN DS") {
-		t.Errorf("want only the records of b.example, got\n%s", out)
-	}
+	out := pending()
+	assert.NotContains(t, out, "a.example. IN")
+	assert.Contains(t, out, "b.example. IN DS")
 	WantTexts(t, RunShell(t, c, "eider zone list --signed | grep example | eider dnssec ds -"), "a.example. IN DS "+tag, "b.example. IN DS")
 }
 

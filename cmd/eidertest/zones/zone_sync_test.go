@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -17,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
@@ -58,7 +59,8 @@ func TestZoneSyncDetectsLateChanges(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "sync.test.zone")
 
 	syncFile := func(records string) (string, error) {
-		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"),
+			0o644))
 		return c.Run("zone", "sync", "--owner", "git", "--yes", "--socket", addr, file)
 	}
 
@@ -126,9 +128,8 @@ func TestSyncStateEndsWithTheCaller(t *testing.T) {
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "ci", "read")}
 	status, body, _ := api.DoWithRetry("GET", "/eider/v1/sync-state?zone=zone.test.&zone=missing.test.", "")
 	want := `{"zone":{"name":"missing.test.","exists":false,"keeps_generated":true}}` + "\n" + `{"end":true,"caller":"token:ci"}` + "\n"
-	if status != http.StatusOK || !strings.HasSuffix(body, want) {
-		t.Errorf("status %d, want the end %s in\n%s", status, want, body)
-	}
+	assert.Equal(t, http.StatusOK, status, body)
+	assert.Regexp(t, regexp.QuoteMeta(want)+"$", body)
 }
 
 // A node without a quorum cannot know whether the files match the cluster.
@@ -138,10 +139,10 @@ func TestZoneSyncRequiresQuorum(t *testing.T) {
 	for _, n := range c.Nodes[1:] {
 		n.Kill()
 	}
-	require.NoError(t, eidertest.Until("the command fails for lack of a leader", func() bool {
+	testenv.Until(t, "the command fails for lack of a leader", func() bool {
 		out, err := c.Run("zone", "sync", "--check", "--retry-for", "0s", "-n", "0", "zone.test="+ZoneFile(c))
 		return err != nil && strings.Contains(out, "no leader confirms")
-	}))
+	})
 }
 
 // The plan ignores generated PTR records, but a CNAME of the file replaces one.
@@ -151,7 +152,8 @@ func TestZoneSyncWithGeneratedPTRs(t *testing.T) {
 	const name = "80.2.0.192.in-addr.arpa."
 	file := filepath.Join(t.TempDir(), "2.0.192.in-addr.arpa.zone")
 	syncFile := func(records, flag string) string {
-		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"), 0o644))
+		require.NoError(t, os.WriteFile(file, []byte("$TTL 300\n@ SOA ns.zone.test. h 1 2h 15m 2w 5m\n@ NS ns.zone.test.\n"+records+"\n"),
+			0o644))
 		return Run(t, c, "zone", "sync", flag, file, "-n", "0")
 	}
 	syncFile("", "--yes")

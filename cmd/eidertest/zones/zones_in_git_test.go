@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -160,10 +160,10 @@ func TestZonesInGit(t *testing.T) {
 			out, status := sh(tt.edit, "")
 			require.Zero(t, status, "the edit failed: %s", out)
 
-			require.NoError(t, eidertest.Until("the node accepts the token", func() bool {
+			testenv.Until(t, "the node accepts the token", func() bool {
 				out, status = sh(tt.command, tt.token)
 				return !strings.Contains(out, "authentication required")
-			}))
+			})
 			require.Equal(t, tt.status, status, out)
 			require.Contains(t, out, tt.want)
 		})

@@ -45,9 +45,9 @@ func TestOnlyFailuresAndPackagesArePrinted(t *testing.T) {
 		{"a compiler error", []string{"build-output - p.go:1: undefined"}, "p.go:1: undefined\n"},
 	} {
 		var out, results strings.Builder
-		if err := collect(events(tt.events...), &out, &results); err != nil || out.String() != tt.want {
-			t.Errorf("%s: printed %q (%v), want %q", tt.rule, out.String(), err, tt.want)
-		}
+		err := collect(events(tt.events...), &out, &results)
+		require.NoError(t, err, tt.rule)
+		assert.Equal(t, tt.want, out.String(), tt.rule)
 	}
 }
 
@@ -64,18 +64,12 @@ func TestSummaryNamesEveryFailure(t *testing.T) {
 		{"a package without tests", []string{"skip -"}, "0 passed, 0 failed, 0 skipped\n"},
 	} {
 		var results, out bytes.Buffer
-		if err := collect(events(tt.events...), io.Discard, &results); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, collect(events(tt.events...), io.Discard, &results))
 		outcomes, err := readOutcomes(&results)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 
 		printSummary(&out, outcomes)
-		if out.String() != tt.want {
-			t.Errorf("%s: printed %q, want %q", tt.rule, &out, tt.want)
-		}
+		assert.Equal(t, tt.want, out.String(), "%s: printed %q", tt.rule, &out)
 	}
 }
 
@@ -118,8 +112,8 @@ func TestUnlistedSkipsAreReported(t *testing.T) {
 
 func TestSkipsNeedAReasonAndAPattern(t *testing.T) {
 	for _, text := range []string{"TestA", "TestA: ", "Test(: why"} {
-		if _, err := parseSkips("\n" + text); err == nil || !strings.HasPrefix(err.Error(), "line 2: ") {
-			t.Errorf("%q: got %v, want an error in line 2", text, err)
-		}
+		_, err := parseSkips("\n" + text)
+		require.Error(t, err, "%q", text)
+		assert.Regexp(t, "^line 2: ", err.Error(), "%q", text)
 	}
 }

@@ -119,7 +119,7 @@ func (c content) apply(t testing.TB, ops []record.Op) {
 			set.Sigs = op.Data
 
 		default:
-			t.Fatalf("unexpected kind of op: %v", op.Kind)
+			require.FailNow(t, "unexpected kind of op", op.Kind)
 		}
 
 		c.put(op.Owner, set)

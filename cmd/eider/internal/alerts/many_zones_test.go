@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -123,21 +124,18 @@ func TestOneZoneAmongManyHasOneBeginningAndOneEnd(t *testing.T) {
 			hundred := p.statusWith(t, numberedZones(100))
 			begun, _ := o.watch(hundred, nil)
 			begun = slices.DeleteFunc(begun, func(b monitor.Problem) bool { return b.Code != p.code })
-			if len(begun) != 100 {
-				t.Fatalf("%d problems have begun, want 100", len(begun))
-			}
+			require.Len(t, begun, 100, "%d problems have begun, want 100", len(begun))
 
 			for _, position := range []int{0, 100} {
 				more := p.statusWith(t, slices.Insert(numberedZones(100), position, further))
-				if begun, ended := o.watch(more, nil); !isFurther(begun) || len(ended) > 0 {
-					t.Errorf("with a further zone at %d, %v began and %v ended", position, begun, ended)
-				}
-				if begun, ended := o.watch(more, errors.New("an older release")); len(begun)+len(ended) > 0 {
-					t.Errorf("without a complete status, %v began and %v ended", begun, ended)
-				}
-				if begun, ended := o.watch(hundred, nil); len(begun) > 0 || !isFurther(ended) {
-					t.Errorf("without the zone at %d, %v began and %v ended", position, begun, ended)
-				}
+				begun, ended := o.watch(more, nil)
+				assert.True(t, isFurther(begun), "with a further zone at %d, %v began", position, begun)
+				assert.Empty(t, ended, "with a further zone at %d", position)
+				begun, ended = o.watch(more, errors.New("an older release"))
+				assert.Zero(t, len(begun)+len(ended), "without a complete status, %v began and %v ended", begun, ended)
+				begun, ended = o.watch(hundred, nil)
+				assert.Empty(t, begun, "without the zone at %d", position)
+				assert.True(t, isFurther(ended), "without the zone at %d, %v ended", position, ended)
 			}
 		})
 	}
@@ -159,12 +157,8 @@ func TestPolledStatusCountsZonesWithoutGrowing(t *testing.T) {
 					counted += max(1, listed.Omitted)
 				}
 			}
-			if counted != zones {
-				t.Errorf("%s: health counts %d zones, want %d", p.code, counted, zones)
-			}
+			assert.Equal(t, zones, counted, "%s: health counts %d zones, want %d", p.code, counted, zones)
 		}
-		if sizes[0] != sizes[1] {
-			t.Errorf("%s: the status grows from %d to %d bytes", p.code, sizes[0], sizes[1])
-		}
+		assert.Equal(t, sizes[1], sizes[0], "%s: the status grows from %d to %d bytes", p.code, sizes[0], sizes[1])
 	}
 }

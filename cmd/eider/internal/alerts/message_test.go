@@ -7,6 +7,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -32,9 +33,8 @@ func TestMessageHasCauseAndNextStep(t *testing.T) {
 		"CRITICAL no_quorum: 1 of 3 voters\n  next: start them\n" +
 		"WARNING backup_failed: no space\n  next: run `df -h`\n" +
 		"ENDED node_unreachable: node ns3\nsent by node ns1"
-	if got, _ := m.encode(client.AlertText); string(got) != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
+	got, _ := m.encode(client.AlertText)
+	assert.Equal(t, want, string(got), "got\n%s\nwant\n%s", got, want)
 }
 
 func TestTextStaysText(t *testing.T) {
@@ -45,17 +45,14 @@ func TestTextStaysText(t *testing.T) {
 
 	text := chatText(t, m)
 	for _, active := range []string{"<", ">", "@here", "@all", "@U1", "\nENDED no_quorum", "\r", "\x1b", "\u202e"} {
-		if strings.Contains(text, active) {
-			t.Errorf("the message must not contain %q:\n%s", active, text)
-		}
+		assert.NotContains(t, text, active, "the message must not contain %q:\n%s", active, text)
 	}
-	if strings.Count(text, "`") != 6 || !strings.Contains(text, "192.0.2.1@5353") {
-		t.Errorf("want one code block, and the port unchanged:\n%s", text)
-	}
+	assert.Equal(t, 6, strings.Count(text, "`"), "want one code block, and the port unchanged")
+	assert.Contains(t, text, "192.0.2.1@5353", "want one code block, and the port unchanged")
 
-	if plain, _ := m.encode(client.AlertText); strings.Contains(string(plain), "\nENDED no_quorum") || !utf8.Valid(plain) {
-		t.Errorf("want valid UTF-8 without a forged line:\n%s", plain)
-	}
+	plain, _ := m.encode(client.AlertText)
+	assert.NotContains(t, string(plain), "\nENDED no_quorum")
+	assert.True(t, utf8.Valid(plain), "invalid UTF-8: %q", plain)
 }
 
 func TestManyProblemsMakeShortMessage(t *testing.T) {
@@ -77,8 +74,8 @@ func TestManyProblemsMakeShortMessage(t *testing.T) {
 		}
 		m.ended = m.begun
 
-		if text := chatText(t, m); len(text) > tt.size || !strings.Contains(text, tt.want) {
-			t.Errorf("%s: got %d bytes, want at most %d with %q:\n%s", tt.rule, len(text), tt.size, tt.want, text)
-		}
+		text := chatText(t, m)
+		require.LessOrEqual(t, len(text), tt.size, tt.rule)
+		assert.Contains(t, text, tt.want, tt.rule)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -23,9 +24,7 @@ func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
 	raw := func(response string) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
-			if r.URL.Path != "/SECRET" {
-				t.Errorf("the node has followed a redirect to %s", r.URL)
-			}
+			assert.Equal(t, "/SECRET", r.URL.Path, "the node has followed a redirect to %s", r.URL)
 			if conn, _, err := http.NewResponseController(w).Hijack(); err == nil {
 				_, _ = io.WriteString(conn, response)
 				conn.Close()
@@ -56,9 +55,9 @@ func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
 		results, err := n.Test(t.Context(), client.AlertSelection{})
 		server.Close()
 		require.NoError(t, err)
-		if got := results[0].Error; !strings.Contains(got, tt.want) || strings.Contains(got, "SECRET") {
-			t.Errorf("%s: got %q, want %q and no secret", tt.rule, got, tt.want)
-		}
+		got := results[0].Error
+		assert.Contains(t, got, tt.want, tt.rule)
+		assert.NotContains(t, got, "SECRET", tt.rule)
 	}
 }
 
@@ -68,9 +67,9 @@ func TestInvalidURLsAreNotQuoted(t *testing.T) {
 		"", "SECRET", "ftp://a.test/SECRET", "https:///SECRET", "https://a.test:SECRET/", "https://a.test/SECRET x",
 		"https://a.test/SECRET\n", "https://a.test/%SECRET", "https://<SECRET>/", "https://a.test/" + strings.Repeat("SECRET", 400),
 	} {
-		if _, err := parseURL(text); err == nil || strings.Contains(err.Error(), "SECRET") {
-			t.Errorf("%.40q: got %v, want an error without the URL", text, err)
-		}
+		_, err := parseURL(text)
+		require.Error(t, err, "%.40q", text)
+		assert.NotContains(t, err.Error(), "SECRET", "%.40q", text)
 	}
 }
 
@@ -80,9 +79,8 @@ func TestOnlyUnicastBeyondTheLinkIsAllowed(t *testing.T) {
 		"192.0.2.1": true, "10.0.0.1": true, "127.0.0.1": true, "::1": true, "2001:db8::1": true,
 		"169.254.0.1": false, "::ffff:169.254.0.1": false, "fe80::1": false, "0.0.0.0": false, "224.0.0.1": false,
 	} {
-		if got := isAllowedAddr(netip.MustParseAddr(text)); got != want {
-			t.Errorf("%s: allowed is %t, want %t", text, got, want)
-		}
+		got := isAllowedAddr(netip.MustParseAddr(text))
+		assert.Equal(t, want, got, "%s: allowed is %t, want %t", text, got, want)
 	}
 }
 
@@ -96,9 +94,8 @@ func TestHeartbeatMustBeKnownToItsMonitor(t *testing.T) {
 		monitor.Close()
 		require.NoError(t, err)
 
-		if got := results[0].Error; (got == "") != isKnown {
-			t.Errorf("%.20q: got the error %q, want success: %t", body, got, isKnown)
-		}
+		got := results[0].Error
+		assert.Equal(t, isKnown, got == "", "%.20q: got the error %q, want success: %t", body, got, isKnown)
 	}
 }
 
@@ -127,9 +124,8 @@ func TestTargetCanDemandALimitedPause(t *testing.T) {
 			defer cancel()
 			n.Run(ctx)
 
-			if got := target.requests.Load(); got != want {
-				t.Errorf("Retry-After %s: got %d requests in half an hour, want %d", retryAfter, got, want)
-			}
+			got := target.requests.Load()
+			assert.Equal(t, want, got, "Retry-After %s: got %d requests in half an hour, want %d", retryAfter, got, want)
 		})
 	}
 }

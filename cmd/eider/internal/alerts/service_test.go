@@ -165,9 +165,7 @@ func (n *fakeNode) pass(d time.Duration, problems []monitor.Problem, want ...str
 
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if !slices.Equal(n.received, want) {
-		n.t.Fatalf("within %v, the targets received %q, want %q", d, n.received, want)
-	}
+	require.True(n.t, slices.Equal(n.received, want), "within %v, the targets received %q, want %q", d, n.received, want)
 	n.received = nil
 }
 
@@ -372,9 +370,8 @@ func TestMessagesFollowProblems(t *testing.T) {
 
 func (n *fakeNode) wantFailures(want int) {
 	n.t.Helper()
-	if got := n.Status().Failures; len(got) != want {
-		n.t.Fatalf("the status has the failures %v, want %d", got, want)
-	}
+	got := n.Status().Failures
+	require.Len(n.t, got, want, "the status has the failures %v, want %d", got, want)
 }
 
 func TestOnlyHealthyLeaderCallsHeartbeat(t *testing.T) {
@@ -410,9 +407,7 @@ func TestNodeWithoutTargetsCollectsNoStatus(t *testing.T) {
 		n := newFakeNode(t)
 		n.start()
 		n.pass(time.Hour, deadNode("ns2"))
-		if n.polls != 0 {
-			t.Errorf("the node has collected the status %d times, want never", n.polls)
-		}
+		assert.Zero(t, n.polls, "the node has collected the status %d times, want never", n.polls)
 	})
 }
 
@@ -431,9 +426,8 @@ func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
 
 		n.start()
 		results, err := n.Test(t.Context(), client.AlertSelection{})
-		if err != nil || !strings.Contains(results[0].Error, "paused") {
-			t.Errorf("the test returns %v and %v, want a refusal", results, err)
-		}
+		require.NoError(t, err)
+		assert.Contains(t, results[0].Error, "paused")
 		n.pass(time.Hour+time.Second, nil)
 
 		_, err = n.Resume(t.Context(), client.AlertSelection{})
@@ -454,17 +448,14 @@ func TestNumberOfTargetsIsLimited(t *testing.T) {
 	}
 
 	_, err := n.Add(t.Context(), client.NewAlertTarget{URL: "https://chat.test/more"})
-	if err == nil || !strings.Contains(err.Error(), "limit of 16") {
-		t.Errorf("got %v, want an error about the limit", err)
-	}
+	assert.ErrorContains(t, err, "limit of 16", "got %v, want an error about the limit", err)
 }
 
 func TestCodesOfIncompleteHealthExist(t *testing.T) {
 	t.Parallel()
 	for _, code := range []string{codeNoQuorum, codeNoLeader, codeZonesNotExamined, codeNodeUnreachable} {
-		if _, exists := monitor.Codes()[code]; !exists {
-			t.Errorf("package monitor has no code %s, so alerts would end problems that health merely lacks", code)
-		}
+		_, exists := monitor.Codes()[code]
+		assert.True(t, exists, "package monitor has no code %s, so alerts would end problems that health merely lacks", code)
 	}
 }
 
@@ -490,12 +481,8 @@ func TestNoProblemEndsUntilTheLeaderHasExaminedTheZones(t *testing.T) {
 
 	tracked.observe(healthOfLeader(true), start)
 	tracked.observe(healthOfLeader(true), start.Add(2*endDelay))
-	if !slices.ContainsFunc(tracked.open(), isExpired) {
-		t.Fatal("the problem has ended before the zones were examined")
-	}
+	require.True(t, slices.ContainsFunc(tracked.open(), isExpired), "the problem has ended before the zones were examined")
 
 	tracked.observe(healthOfLeader(false), start.Add(3*endDelay))
-	if slices.ContainsFunc(tracked.open(), isExpired) {
-		t.Error("the problem is still open, although the examined zones lack it")
-	}
+	assert.False(t, slices.ContainsFunc(tracked.open(), isExpired), "the problem is still open, although the examined zones lack it")
 }

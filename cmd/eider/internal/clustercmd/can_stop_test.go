@@ -24,9 +24,7 @@ func TestNodeCanStopIfAnotherFileHasItsSecret(t *testing.T) {
 		{monitor.NodeStatus{Role: monitor.RoleUnreachable}, false},
 	} {
 		err := checkSecretSurvives(monitor.ClusterStatus{Asked: "0", Nodes: []monitor.NodeStatus{replaced, tt.other}})
-		if (err == nil) != tt.canStop {
-			t.Errorf("beside secret %q: %v", tt.other.SecretID, err)
-		}
+		assert.Equal(t, tt.canStop, err == nil, "beside secret %q", tt.other.SecretID)
 	}
 }
 

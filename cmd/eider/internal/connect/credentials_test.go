@@ -78,18 +78,16 @@ func TestTokensAndContextsInOtherEncodings(t *testing.T) {
 			if err == nil {
 				err = os.WriteFile(path, encoded, 0o600)
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			return path
 		}
 		token := tokens.New().Text()
-		if got, err := readToken(&cli.Context{App: &cli.App{}}, write(token)); err != nil || got != token {
-			t.Errorf("%s: token %q, %v", name, got, err)
-		}
+		got, err := readToken(&cli.Context{App: &cli.App{}}, write(token))
+		require.NoError(t, err, name)
+		assert.Equal(t, token, got, name)
 		t.Setenv(contexts.FileVariable, write(`{"current":"prod","contexts":{"prod":{"ca":"/b\u00fcro.pem"}}}`))
-		if got, err := contexts.Load(); err != nil || got.Contexts[got.Current].CA != "/b\u00fcro.pem" {
-			t.Errorf("%s: contexts %+v, %v", name, got, err)
-		}
+		loaded, err := contexts.Load()
+		require.NoError(t, err, name)
+		assert.Equal(t, "/b\u00fcro.pem", loaded.Contexts[loaded.Current].CA, name)
 	}
 }

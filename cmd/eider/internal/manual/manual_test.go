@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/yuin/goldmark/ast"
 )
 
@@ -33,9 +34,7 @@ func readFiles(t *testing.T, pattern string, roots ...string) map[string][]byte 
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	return out
 }
@@ -54,14 +53,12 @@ func checkLinks(t *testing.T, files map[string][]byte) {
 		}
 		for _, m := range htmlLink.FindAllStringSubmatch(string(data), -1) {
 			checked++
-			if file, fragment := resolve(name, m[1]); file != "" && !hasTarget(files, file, fragment) {
-				t.Errorf("%s: broken link to %s", name, m[1])
+			if file, fragment := resolve(name, m[1]); file != "" {
+				assert.True(t, hasTarget(files, file, fragment), "%s: broken link to %s", name, m[1])
 			}
 		}
 	}
-	if checked < 200 {
-		t.Errorf("found %d links, want at least 200", checked)
-	}
+	assert.GreaterOrEqual(t, checked, 200)
 }
 
 func TestLinksWorkInServedManual(t *testing.T) {
@@ -86,25 +83,20 @@ func TestChartIsServedWithoutInlineStyles(t *testing.T) {
 func TestSearchIndexHasHeadingsAndAnchoredRows(t *testing.T) {
 	p := parse("docs/a.md", []byte("# A\n<!-- hidden -->\nx `<b>`\n\n| k | v |\n|-|-|\n| `key`<a id=\"key\"></a> | y |\n## B & C\nz"))
 	want := []section{{"a.md#a", "A", "A", "x <b> k v "}, {"a.md#key", "A", "key", "y "}, {"a.md#b--c", "A", "B & C", "z "}}
-	if got := p.split(p.html()); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, want, p.split(p.html()))
 	var index []section
-	if err := json.Unmarshal(served()["search.json"], &index); err != nil || len(index) < 200 {
-		t.Fatalf("the index has %d sections: %v", len(index), err)
-	}
+	err := json.Unmarshal(served()["search.json"], &index)
+	require.NoError(t, err, "the index has %d sections", len(index))
+	require.GreaterOrEqual(t, len(index), 200, "the index has %d sections", len(index))
 	for _, s := range index {
-		if file, fragment, _ := strings.Cut(s.Link, "#"); !hasTarget(served(), file, fragment) {
-			t.Errorf("the index has a broken link to %s", s.Link)
-		}
+		file, fragment, _ := strings.Cut(s.Link, "#")
+		assert.True(t, hasTarget(served(), file, fragment), "the index has a broken link to %s", s.Link)
 	}
 }
 
 func TestSearchIndexHasTheWordsOfReaders(t *testing.T) {
 	var index []section
-	if err := json.Unmarshal(served()["search.json"], &index); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(served()["search.json"], &index))
 
 	for _, tt := range []struct{ query, link string }{
 		{"nginx", "proxies.md#the-web-interface-behind-a-reverse-proxy"},
@@ -112,15 +104,11 @@ func TestSearchIndexHasTheWordsOfReaders(t *testing.T) {
 		{"forgot password", "access.md#forgotten-password"},
 	} {
 		i := slices.IndexFunc(index, func(s section) bool { return s.Link == tt.link })
-		if i < 0 {
-			t.Fatalf("the index has no section %s", tt.link)
-		}
+		require.GreaterOrEqual(t, i, 0, "the index has no section %s", tt.link)
 
 		text := strings.ToLower(index[i].Title + " " + index[i].Text)
 		for word := range strings.FieldsSeq(tt.query) {
-			if !strings.Contains(text, word) {
-				t.Errorf("a search for %q must find %s, which lacks %q", tt.query, tt.link, word)
-			}
+			assert.Contains(t, text, word, "a search for %q must find %s, which lacks %q", tt.query, tt.link, word)
 		}
 	}
 }
@@ -156,24 +144,18 @@ func TestHelpLinksAndMessagesReferToExistingSections(t *testing.T) {
 			}
 			for _, m := range reference.FindAllStringSubmatch(line, -1) {
 				checked++
-				if !hasTarget(served(), servedPath(m[1]), m[2]) {
-					t.Errorf("%s refers to %s, which is not in the manual", name, m[0])
-				}
+				assert.True(t, hasTarget(served(), servedPath(m[1]), m[2]), "%s refers to %s, which is not in the manual", name, m[0])
 			}
 		}
 	}
-	if checked < 30 {
-		t.Errorf("found %d references, want at least 30", checked)
-	}
+	assert.GreaterOrEqual(t, checked, 30)
 }
 
 func TestPagesAreServedCompletely(t *testing.T) {
 	commentOrAnchor := regexp.MustCompile(`^\s*(<!--|<a id="[^"]+">|</a>)`)
 	for name, data := range readFiles(t, `\.md$`, "docs") {
 		p := parse(name, data)
-		if !hasTarget(served(), servedPath(name), "") {
-			t.Errorf("%s is not embedded", name)
-		}
+		assert.True(t, hasTarget(served(), servedPath(name), ""), "%s is not embedded", name)
 		for _, n := range nodes[ast.Node](p.tree) {
 			var raw []byte
 			switch n := n.(type) {
@@ -182,12 +164,12 @@ func TestPagesAreServedCompletely(t *testing.T) {
 			case *ast.HTMLBlock:
 				raw = n.Lines().Value(data)
 			case *ast.Link:
-				if file, _ := resolve(name, string(n.Destination)); strings.HasPrefix(file, "examples/") && served()[file] == nil {
-					t.Errorf("%s links to %s: add it to examples/embed.go", name, file)
+				if file, _ := resolve(name, string(n.Destination)); strings.HasPrefix(file, "examples/") {
+					assert.NotNil(t, served()[file], "%s links to %s: add it to examples/embed.go", name, file)
 				}
 			}
-			if raw != nil && !commentOrAnchor.Match(raw) {
-				t.Errorf("%s: %q is read as HTML; put it in a code span", name, raw)
+			if raw != nil {
+				assert.True(t, commentOrAnchor.Match(raw), "%s: %q is read as HTML; put it in a code span", name, raw)
 			}
 		}
 	}
@@ -211,9 +193,7 @@ func TestMarkdownIsAdaptedToTheWebInterface(t *testing.T) {
 	} {
 		p := parse("docs/reference/a.md", []byte(tt.source))
 		p.rewriteLinks(map[string][]byte{"examples/a.yml": nil})
-		if got := p.html(); !strings.Contains(got, tt.want) {
-			t.Errorf("%s: got %s, want %s", tt.rule, got, tt.want)
-		}
+		assert.Contains(t, p.html(), tt.want, tt.rule)
 	}
 }
 
@@ -225,8 +205,7 @@ func TestSectionsThatReleasesNameStillExist(t *testing.T) {
 		problems.md#secret_wrong recovery.md#a-host-is-stolen recovery.md#automatic-backups recovery.md#keys-with-different-secrets
 		recovery.md#replace-the-secret recovery.md#the-secret-is-lost reference/secret.md#after-a-theft dnssec.md#lost-keys
 		views.md#failover-and-alias web.md#change-records web.md#undo-changes zones.md#delegation`) {
-		if file, fragment, _ := strings.Cut(link, "#"); !hasTarget(served(), file, fragment) {
-			t.Errorf("the manual has no %s", link)
-		}
+		file, fragment, _ := strings.Cut(link, "#")
+		assert.True(t, hasTarget(served(), file, fragment), "the manual has no %s", link)
 	}
 }

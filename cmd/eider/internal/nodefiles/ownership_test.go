@@ -38,15 +38,11 @@ func TestRootPassesOnOnlyWhatTheOwnerOfALinkCanRead(t *testing.T) {
 		target := filepath.Join(private, "key")
 		err := errors.Join(os.Chmod(private, 0o700), os.WriteFile(target, []byte("key"), tt.mode), os.Chown(target, tt.fileOwner, 0),
 			os.Symlink(target, link), os.Lchown(link, tt.linkOwner, 0))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := readConfigured(dir, link); (err == nil) != tt.isRead {
-			t.Errorf("%s: readConfigured = %v, want success: %t", tt.rule, err, tt.isRead)
-		}
-		if err := CheckLinks(link); (err == nil) != (tt.linkOwner == 0) {
-			t.Errorf("%s, to write in a directory of root: %v", tt.rule, err)
-		}
+		require.NoError(t, err)
+		_, _, err = readConfigured(dir, link)
+		assert.Equal(t, tt.isRead, err == nil, "%s: readConfigured = %v, want success: %t", tt.rule, err, tt.isRead)
+		err = CheckLinks(link)
+		assert.Equal(t, tt.linkOwner == 0, err == nil, "%s, to write in a directory of root", tt.rule)
 	}
 }
 

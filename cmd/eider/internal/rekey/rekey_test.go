@@ -29,17 +29,13 @@ func rekeyAmong(others ...cluster.Member) *rekey {
 func TestNewHostWithStolenIDIsInvited(t *testing.T) {
 	r := rekeyAmong(cluster.Member{ID: "reused"}, cluster.Member{ID: "stolen"})
 	state := &client.Rekey{CA: "new", Stolen: []string{"reused", "stolen"}}
-	if got := strings.Join(r.guests(state, []string{"stolen"}), " "); got != "reused" {
-		t.Errorf("got %q", got)
-	}
+	assert.Equal(t, "reused", strings.Join(r.guests(state, []string{"stolen"}), " "))
 }
 
 func TestHostsWithCAKeyAreInvitedFirst(t *testing.T) {
 	r := rekeyAmong(cluster.Member{ID: "witness", Voter: true}, cluster.Member{ID: "non-voter"},
 		cluster.Member{ID: "keyless", Voter: true, NoCAKey: true}, cluster.Member{ID: "voter", Voter: true})
-	if got := strings.Join(r.guests(&client.Rekey{CA: "new"}, nil), " "); got != "voter witness non-voter keyless" {
-		t.Errorf("got %q", got)
-	}
+	assert.Equal(t, "voter witness non-voter keyless", strings.Join(r.guests(&client.Rekey{CA: "new"}, nil), " "))
 }
 
 func TestFinishDoesNotLockOutRunningFirstHost(t *testing.T) {
@@ -56,9 +52,8 @@ func TestFinishDoesNotLockOutRunningFirstHost(t *testing.T) {
 		r := rekeyAmong(cluster.Member{ID: "ns2"})
 		r.status.Nodes[0].Role = tt.role
 		r.status.Nodes[0].CertificateCA = tt.ca
-		if err := r.checkFirstHost(&client.Rekey{Host: tt.host, CA: "new"}); (err != nil) != tt.isRefused {
-			t.Errorf("%s: got %v, want a refusal: %t", tt.rule, err, tt.isRefused)
-		}
+		err := r.checkFirstHost(&client.Rekey{Host: tt.host, CA: "new"})
+		assert.Equal(t, tt.isRefused, err != nil, "%s: got %v, want a refusal: %t", tt.rule, err, tt.isRefused)
 	}
 }
 

@@ -3,7 +3,6 @@ package restore
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -34,9 +33,8 @@ func openBackup(t *testing.T, ops ...record.Op) *Restorer {
 	st.LoadText(zoneText)
 	if len(ops) > 0 {
 		change := record.Change{Ops: ops}
-		if res := st.Apply(change)[0]; res.Status != record.OK {
-			t.Fatalf("filling the backup failed: %s", res.Reason)
-		}
+		res := st.Apply(change)[0]
+		require.Equal(t, record.OK, res.Status, "filling the backup failed: %s", res.Reason)
 	}
 	r := newRestorer(&backup.File{Store: st.Store})
 	t.Cleanup(r.view.Close)
@@ -49,21 +47,17 @@ func settingOps(t *testing.T, text string) []record.Op {
 		return nil
 	}
 	ops, err := zoneconfig.ParseSettings(apex, strings.Fields(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return ops
 }
 
 func TestDeletedZoneIsSelectedOnlyByName(t *testing.T) {
 	r := openBackup(t, record.Op{Kind: record.OpZoneDelete, Owner: apex})
 	r.SelectAll()
-	if len(r.zones) != 0 {
-		t.Errorf("the whole backup has %d zones", len(r.zones))
-	}
-	if err := errors.Join(r.Select(apex), r.Select(record.MustName("EXAMPLE.org."))); err != nil || len(r.zones) != 1 {
-		t.Errorf("selected %d zones: %v", len(r.zones), err)
-	}
+	assert.Empty(t, r.zones)
+	err := errors.Join(r.Select(apex), r.Select(record.MustName("EXAMPLE.org.")))
+	require.NoError(t, err)
+	assert.Len(t, r.zones, 1)
 }
 
 func TestUnknownZoneSuggestsSimilarNames(t *testing.T) {
@@ -73,28 +67,22 @@ func TestUnknownZoneSuggestsSimilarNames(t *testing.T) {
 		"a.b.c.d.example.org.": "similar names: example.org.",
 		"other.test.":          "no similar name among its 1 zone",
 	} {
-		if err := r.Select(record.MustName(name)); !strings.HasSuffix(fmt.Sprint(err), want) {
-			t.Errorf("%s: got %v, want %q", name, err, want)
-		}
+		err := r.Select(record.MustName(name))
+		assert.True(t, strings.HasSuffix(fmt.Sprint(err), want), "%s: got %v, want %q", name, err, want)
 	}
 }
 
 func TestCopyIsIndependentOfItsOriginal(t *testing.T) {
 	r := openBackup(t, settingOps(t, "primaries=192.0.2.1")...)
-	if err := r.Select(apex); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Select(apex))
 	r.Rename(record.MustName("copy.test."))
 	var text []byte
 	for set := range r.zoneContent(r.zones[0]) {
 		text = zonefile.AppendRRset(text, set)
 	}
-	if got := storetest.Spaces(string(text)); !strings.Contains(got, "www.copy.test. 300 IN CNAME copy.test.") {
-		t.Errorf("content:\n%s", got)
-	}
-	if r.setting(r.zones[0], record.ZoneSecondary) != nil || r.savedZones[apex] != nil {
-		t.Error("the copy is a secondary zone, or replaces its original")
-	}
+	assert.Contains(t, storetest.Spaces(string(text)), "www.copy.test. 300 IN CNAME copy.test.", "content")
+	assert.Nil(t, r.setting(r.zones[0], record.ZoneSecondary))
+	assert.Nil(t, r.savedZones[apex])
 }
 
 func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
@@ -132,9 +120,9 @@ func TestSerialJumpsUnlessTheLatestOneIsKnown(t *testing.T) {
 
 func TestIncompleteCatalogHasAnEarlierSerial(t *testing.T) {
 	for _, serial := range []uint32{1, 1 << 30, 1 << 31, 1<<32 - 1} {
-		if got := staleSerial(serial); got == 0 || !record.SerialLess(got, serial) {
-			t.Errorf("serial %d becomes %d", serial, got)
-		}
+		got := staleSerial(serial)
+		assert.NotZero(t, got, "serial %d", serial)
+		assert.True(t, record.SerialLess(got, serial), "serial %d becomes %d", serial, got)
 	}
 }
 
@@ -155,9 +143,8 @@ func TestOnlyIntendedOmissionsHaveAReason(t *testing.T) {
 		{"keys of a zone that is already signed", keys, &currentZone{isSigned: true}, true},
 	} {
 		r.currentZones[apex] = tt.current
-		if got := r.reasonFor(tt.missing); (got != "") != tt.isIntended {
-			t.Errorf("%s: reason %q", tt.rule, got)
-		}
+		got := r.reasonFor(tt.missing)
+		assert.Equal(t, tt.isIntended, got != "", "%s: reason %q", tt.rule, got)
 	}
 }
 
@@ -201,9 +188,7 @@ func TestRecordIsDisabledWithinOneChange(t *testing.T) {
 	for part := range chunkOps([]record.Op{large(record.OpNote), large(record.OpRemove), large(record.OpNote), {}, {}, {}}) {
 		sizes = append(sizes, len(part))
 	}
-	if !slices.Equal(sizes, []int{1, 2, 3}) {
-		t.Errorf("parts of %v ops", sizes)
-	}
+	assert.Equal(t, []int{1, 2, 3}, sizes)
 }
 
 func TestTransferDuringARestoreKeepsItsExpirationTime(t *testing.T) {
@@ -213,9 +198,8 @@ func TestTransferDuringARestoreKeepsItsExpirationTime(t *testing.T) {
 
 	for _, isFollowing := range []bool{false, true} {
 		r.zones[0].isFollowing = isFollowing
-		if _, isRestored := r.settingToRestore(r.zones[0], record.ZoneRefresh); isRestored == isFollowing {
-			t.Errorf("the zone follows its primary since its load: %v; its transfer state is replaced: %v", isFollowing, isRestored)
-		}
+		_, isRestored := r.settingToRestore(r.zones[0], record.ZoneRefresh)
+		assert.Equal(t, !isFollowing, isRestored, "the transfer state is replaced unless the zone follows its primary")
 	}
 }
 
@@ -224,7 +208,6 @@ func TestSerialOfAPlaceholderIsNoVersionOfTheZone(t *testing.T) {
 	r.SelectAll()
 	r.currentZones[apex] = &currentZone{serial: 101, isPlaceholder: true}
 
-	if r.hasCurrentSerial(&zoneCopy{zone: r.zones[0], serial: new(uint32(101))}) {
-		t.Error("the copy of the secondary counts as dispensable")
-	}
+	assert.False(t, r.hasCurrentSerial(&zoneCopy{zone: r.zones[0], serial: new(uint32(101))}),
+		"the copy of the secondary counts as dispensable")
 }

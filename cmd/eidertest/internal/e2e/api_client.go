@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -71,10 +72,10 @@ func APIToken(t *testing.T, c *eidertest.Cluster, name, role string) string {
 	token := out[strings.Index(out, "eider_"):]
 	token, _, _ = strings.Cut(token, "\n")
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("the token is replicated", func() bool {
+		testenv.Until(t, "the token is replicated", func() bool {
 			status, _, _ := APIClient{t, n, token}.Do("GET", "/api/v1/servers", "")
 			return status == http.StatusOK
-		}))
+		})
 	}
 	return token
 }

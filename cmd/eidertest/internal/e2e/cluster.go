@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -121,9 +122,7 @@ func RequireSameStores(t *testing.T, c *eidertest.Cluster) {
 	}
 
 	for _, d := range digests {
-		if d != digests[0] {
-			t.Errorf("the stores differ: %+v", digests)
-		}
+		assert.Equal(t, digests[0], d, "the stores differ: %+v", digests)
 	}
 }
 

@@ -13,8 +13,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -27,10 +29,10 @@ func WantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 	got, err := n.Line(line)
 	if !strings.HasPrefix(want, "UNAVAILABLE") && strings.HasPrefix(got, "UNAVAILABLE: ") {
 		t.Logf("node %s, %q: %s", n.ID, line, got)
-		require.NoError(t, eidertest.Until("a leader", func() bool {
+		testenv.Until(t, "a leader", func() bool {
 			got, err = n.Line(line)
 			return err != nil || !strings.HasPrefix(got, "UNAVAILABLE: ")
-		}))
+		})
 		if err == nil && (strings.HasPrefix(got, "UNCHANGED") || strings.HasPrefix(got, "NOT-FOUND")) {
 			return got // the first attempt was applied
 		}
@@ -46,12 +48,12 @@ func WantLine(t *testing.T, n *eidertest.Node, line, want string) string {
 func WantLines(t *testing.T, n *eidertest.Node, lines ...string) {
 	t.Helper()
 	var got []string
-	require.NoError(t, eidertest.Until("a leader", func() bool {
+	testenv.Until(t, "a leader", func() bool {
 		var err error
 		got, err = n.Lines(lines...)
 		require.NoError(t, err)
 		return !slices.ContainsFunc(got, func(a string) bool { return strings.HasPrefix(a, "UNAVAILABLE") })
-	}))
+	})
 	for i, a := range got {
 		word, _, _ := strings.Cut(a, " ")
 		if !slices.Contains([]string{"OK", "QUEUED", "UNCHANGED", "NOT-FOUND"}, strings.TrimSuffix(word, ":")) {
@@ -82,9 +84,7 @@ const MaxElectionRetries = 5
 func UnconfirmedID(t *testing.T, response string) string {
 	t.Helper()
 	_, id, ok := strings.Cut(response, "eider confirm ")
-	if !ok {
-		t.Fatalf("the change does not await confirmation: %s", response)
-	}
+	require.True(t, ok, "the change does not await confirmation: %s", response)
 	return id[:8]
 }
 
@@ -101,13 +101,13 @@ func TryShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (s
 // RunShell is like TryShell, but retries after an election and fails the test on other errors.
 func RunShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (out string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(line, func() bool {
+	testenv.Until(t, line, func() bool {
 		var err error
 		if out, err = TryShell(t, c, line, env...); err != nil && !strings.Contains(out, "not done") && !strings.Contains(out, "unknown") {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 		return err == nil
-	}))
+	})
 	return out
 }
 
@@ -115,9 +115,7 @@ func RunShell(t *testing.T, c *eidertest.Cluster, line string, env ...string) (o
 func WantTexts(t *testing.T, out string, want ...string) {
 	t.Helper()
 	for _, w := range want {
-		if !strings.Contains(out, w) {
-			t.Errorf("missing %q in\n%s", w, out)
-		}
+		assert.Contains(t, out, w, "missing %q in\n%s", w, out)
 	}
 }
 

@@ -6,8 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/internal/timelimit"
 )
@@ -15,7 +14,7 @@ import (
 // Connect runs `eider connect`, and returns its standard output. It retries if an election interferes.
 func Connect(t *testing.T, c *eidertest.Cluster, args ...string) (text string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the client is connected", func() bool {
+	testenv.Until(t, "the client is connected", func() bool {
 		var stderr strings.Builder
 		cmd := exec.CommandContext(t.Context(), timelimit.Command(c.Bin), slices.Concat([]string{"connect", "-c", c.Config}, args)...)
 		cmd.Dir = c.Dir
@@ -26,6 +25,6 @@ func Connect(t *testing.T, c *eidertest.Cluster, args ...string) (text string) {
 		}
 		text = string(out)
 		return err == nil
-	}))
+	})
 	return text
 }

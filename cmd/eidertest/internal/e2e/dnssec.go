@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -51,7 +53,8 @@ func VerifyZone(t *testing.T, c *eidertest.Cluster, stage string) {
 			t.Errorf("%s, node %s: %v %s", stage, node.ID, err, out)
 		}
 		path := filepath.Join(t.TempDir(), "example.org")
-		require.NoError(t, os.WriteFile(path, []byte(Run(t, c, "zone", "dump", "example.org", "--consistency", "linearizable", "-n", node.ID)), 0o600))
+		require.NoError(t, os.WriteFile(path,
+			[]byte(Run(t, c, "zone", "dump", "example.org", "--consistency", "linearizable", "-n", node.ID)), 0o600))
 		for _, v := range zoneVerifiers {
 			if _, err := exec.LookPath(v.name); err != nil {
 				t.Logf("%s is missing", v.name)
@@ -73,9 +76,7 @@ func TrustAnchor(t *testing.T, c *eidertest.Cluster, apex string) (file, dnskey 
 	t.Helper()
 	m := regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(apex) + `\. IN DNSKEY (\d+ \d+ \d+) (\S+)$`).FindStringSubmatch(Run(t, c,
 		"dnssec", "ds", apex))
-	if m == nil {
-		t.Fatal("dnssec ds printed no DNSKEY")
-	}
+	require.NotNil(t, m, "dnssec ds printed no DNSKEY")
 	file = filepath.Join(t.TempDir(), "anchor")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "trust-anchors { %s. static-key %s %q; };\n", apex, m[1], m[2]), 0o600))
 	return file, apex + ". IN DNSKEY " + m[1] + " " + m[2]
@@ -118,12 +119,12 @@ remote-control:
 `, free[0], dir, dnskey, option)+stubs.String())
 	StartDaemon(t, nil, dir, unbound, "-d", "-c", config)
 	addr = fmt.Sprintf("127.0.0.1:%d", free[0])
-	require.NoError(t, eidertest.Until("unbound responds", func() bool {
+	testenv.Until(t, "unbound responds", func() bool {
 		m := new(dns.Msg)
 		m.SetQuestion(zones[0][0]+".", dns.TypeSOA)
 		r, _, err := (&dns.Client{Timeout: time.Second}).Exchange(m, addr)
 		return err == nil && r != nil
-	}))
+	})
 	return addr
 }
 
@@ -198,9 +199,7 @@ func MonitorValidation(t *testing.T, resolver string) (stop func() int) {
 	return sync.OnceValue(func() int {
 		close(done)
 		<-stopped
-		if validated < len(migrationQueries) {
-			t.Errorf("only %d responses validated", validated)
-		}
+		assert.GreaterOrEqual(t, validated, len(migrationQueries), "only %d responses validated", validated)
 		return validated
 	})
 }
@@ -308,10 +307,10 @@ disable-syslog=yes
 		StartDaemon(t, nil, dir, RequireProgram(t, "pdns_recursor", ""), "--config-dir="+dir)
 	}
 	for name, addr := range at {
-		require.NoError(t, eidertest.Until(name+" answers", func() bool {
+		testenv.Until(t, name+" answers", func() bool {
 			r, err := QueryValidated(addr, "zone.test.", dns.TypeSOA)
 			return err == nil && r.AuthenticatedData
-		}))
+		})
 	}
 	return at
 }

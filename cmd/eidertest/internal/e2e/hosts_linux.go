@@ -44,13 +44,9 @@ func NewHosts(t *testing.T, count int) (hosts []*Host) {
 // OnRouter runs a shell script in the namespaces of the test.
 func OnRouter(t *testing.T, script string) string {
 	t.Helper()
-	if os.Getenv(NamespaceBinaryEnv) == "" {
-		t.Fatal("call RunInNamespaces first")
-	}
+	require.NotEmpty(t, os.Getenv(NamespaceBinaryEnv), "call RunInNamespaces first")
 	out, err := exec.Command("sh", "-ec", script).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, out)
-	}
+	require.NoError(t, err, "%s: %v\n%s", script, err, out)
 	return string(out)
 }
 

@@ -5,8 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -21,5 +20,5 @@ func Tail(s string, n int) string { return s[max(0, len(s)-n):] }
 // WaitLog waits until a node's log contains text.
 func WaitLog(t *testing.T, n *eidertest.Node, text string) {
 	t.Helper()
-	require.NoError(t, eidertest.Until(fmt.Sprintf("node %s logs %q", n.ID, text), func() bool { return strings.Contains(n.Log(), text) }))
+	testenv.Until(t, fmt.Sprintf("node %s logs %q", n.ID, text), func() bool { return strings.Contains(n.Log(), text) })
 }

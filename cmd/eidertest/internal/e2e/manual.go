@@ -47,9 +47,7 @@ func CommandsIn(text string) (list []string) {
 func ManualBlock(t *testing.T, marker string) string {
 	t.Helper()
 	blocks := ManualBlocks(t, marker)
-	if len(blocks) != 1 {
-		t.Fatalf("README.md and docs/*.md have %d blocks marked %q, want 1", len(blocks), marker)
-	}
+	require.Len(t, blocks, 1, "README.md and docs/*.md have %d blocks marked %q, want 1", len(blocks), marker)
 	return blocks[0]
 }
 

@@ -51,9 +51,7 @@ func RunInNamespaces(t *testing.T, env ...string) bool {
 	text, readErr := os.ReadFile(output.Name())
 	require.NoError(t, readErr)
 
-	if err != nil {
-		t.Fatalf("in separate namespaces: %v\n%s", err, text)
-	}
+	require.NoError(t, err, "in separate namespaces: %v\n%s", err, text)
 	if bytes.Contains(text, []byte("\n--- SKIP: "+t.Name()+" ")) {
 		t.Skipf("in separate namespaces:\n%s", text)
 	}

@@ -27,9 +27,7 @@ func (o *NativeAPI) Request(t *testing.T, status int, method, path, body string,
 	o.requests++
 	client := APIClient{T: t, Node: o.Cluster.Nodes[o.requests%3], Token: o.Token}
 	got, text, header := client.Do(method, "/eider/v1/"+path, body, headers...)
-	if got != status {
-		t.Fatalf("%s %s %s: %d %s, want %d", method, path, body, got, text, status)
-	}
+	require.Equal(t, status, got, "%s %s %s: %d %s", method, path, body, got, text)
 	if into != nil {
 		require.NoError(t, json.Unmarshal([]byte(text), into))
 	}
@@ -99,9 +97,7 @@ func NextEvent(t *testing.T, events chan ServerSentEvent, name string, lastID *s
 		}
 		if e.Name == "nodes" {
 			seconds++
-			if time.Duration(seconds)*time.Second > eidertest.Patience {
-				t.Fatalf("no %s event", name)
-			}
+			require.LessOrEqual(t, time.Duration(seconds)*time.Second, eidertest.Patience, "no %s event", name)
 		}
 		if e.Name == "gap" || e.Name == "change" {
 			t.Fatalf("got %+v, want a %s event", e, name)

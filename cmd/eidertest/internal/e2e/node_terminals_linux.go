@@ -8,8 +8,10 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -72,13 +74,13 @@ func (c *NodeTerminals) Kill(i int) {
 func (c *NodeTerminals) waitSituation(text string) {
 	c.t.Helper()
 	for i, u := range c.Running {
-		require.NoError(c.t, eidertest.Until(fmt.Sprintf("node %d says %q", i, text), func() bool {
+		testenv.Until(c.t, fmt.Sprintf("node %d says %q", i, text), func() bool {
 			lines := situationLine.FindAllString(u.Screen(), -1)
 			lines = slices.DeleteFunc(lines, func(line string) bool {
 				return ResponseLine.MatchString(line) || strings.Contains(line, "warning: ") || strings.Contains(line, "not ready: ")
 			})
 			return len(lines) > 0 && strings.Contains(lines[len(lines)-1], text)
-		}))
+		})
 	}
 }
 
@@ -95,14 +97,14 @@ func (c *NodeTerminals) TypeChange(i int, line string) (wait func()) {
 	u.Press(line + "\n")
 
 	return func() {
-		require.NoError(c.t, eidertest.Until("success of "+line, func() bool {
+		testenv.Until(c.t, "success of "+line, func() bool {
 			responses := ResponseLine.FindAllString(u.Screen(), -1)[answered:]
 			if slices.Contains(responses, "UNAVAILABLE: ") {
 				answered++
 				u.Press(line + "\n")
 			}
 			return len(responses) > 0 && strings.HasSuffix(responses[0], "index=")
-		}))
+		})
 	}
 }
 
@@ -153,7 +155,6 @@ func UseTerminals(t *testing.T, size, late int, format string) {
 	c.WaitAddresses("back.zone.test.", "192.0.2.3")
 	c.WaitAddresses("www.zone.test.")
 
-	if screens := first.Screen() + c.Running[size-1].Screen(); strings.Contains(screens, "level=") {
-		t.Error("a terminal shows lines of the log")
-	}
+	screens := first.Screen() + c.Running[size-1].Screen()
+	assert.NotContains(t, screens, "level=", "a terminal shows lines of the log")
 }

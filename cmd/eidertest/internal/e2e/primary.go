@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -38,9 +39,7 @@ func CatalogStatus(t *testing.T, c *eidertest.Cluster) catalogConsumerStatus {
 		n = c.Nodes[i]
 	}
 	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "zone", "show", "--json", "-n", n.ID, "cat.test")), &z))
-	if z.Catalog == nil {
-		t.Fatal("cat.test is not a consumer catalog")
-	}
+	require.NotNil(t, z.Catalog, "cat.test is not a consumer catalog")
 	return *z.Catalog
 }
 
@@ -84,10 +83,10 @@ func StartPrimaryWith(
 	}
 	server := m.StartForTest(t, s)
 	o := &externalPrimary{Server: server, Addr: server.Addr, Dir: s.Dir}
-	require.NoError(t, eidertest.Until(m.Name+" has its zone", func() bool {
+	testenv.Until(t, m.Name+" has its zone", func() bool {
 		r, err := dns.Exchange(new(dns.Msg).SetQuestion(zones[0]+".", dns.TypeSOA), o.Addr)
 		return err == nil && len(r.Answer) == 1
-	}))
+	})
 	return o
 }
 
@@ -126,9 +125,8 @@ func (o *externalPrimary) Update(t *testing.T, zone string, fill func(m *dns.Msg
 	m.SetTsig("out.", dns.HmacSHA256, 300, time.Now().Unix())
 	client := dns.Client{Net: "tcp", TsigSecret: map[string]string{"out.": UpdateSecret}, Timeout: eidertest.Patience}
 	r, _, err := client.Exchange(m, o.Addr)
-	if err != nil || r.Rcode != dns.RcodeSuccess {
-		t.Fatalf("update: %v\n%v", err, r)
-	}
+	require.NoError(t, err, "update")
+	require.Equal(t, dns.RcodeSuccess, r.Rcode, "update")
 }
 
 // TransferOf transfers a zone and returns its sorted records and its serial, or zero values on

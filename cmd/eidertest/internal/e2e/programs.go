@@ -28,6 +28,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/others"
 )
@@ -143,7 +144,8 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 
 	ca := filepath.Join(dir, "ca.pem")
 	require.NoError(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "key.pem"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: keyDER}),
+		0o600))
 
 	config := map[string]any{"pebble": map[string]any{
 		"listenAddress": fmt.Sprintf("127.0.0.1:%d", ports[0]), "managementListenAddress": fmt.Sprintf("127.0.0.1:%d", ports[1]),
@@ -165,14 +167,14 @@ func StartPebbleWith(t *testing.T, nameServer string, keys map[string]any) Pebbl
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, DisableKeepAlives: true},
 	}
 	get := func(url string) (body []byte) {
-		require.NoError(t, eidertest.Until("the ACME server responds", func() bool {
+		testenv.Until(t, "the ACME server responds", func() bool {
 			r, err := client.Get(url)
 			if err != nil {
 				return false
 			}
 			body, err = io.ReadAll(r.Body)
 			return errors.Join(err, r.Body.Close()) == nil && r.StatusCode == http.StatusOK
-		}))
+		})
 		return body
 	}
 
@@ -231,9 +233,7 @@ func CreatePDNSDatabase(zones ...SqliteZone) func(t *testing.T, dir string) {
 		}
 
 		out, err := RunProgram(t, nil, string(schema)+sql+"COMMIT;\n", RequireProgram(t, "sqlite3", "Debian: sqlite3"), "-batch", dir+"/db")
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		require.NoError(t, err, "%v: %s", err, out)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -33,14 +34,14 @@ func WaitData(t *testing.T, n *eidertest.Node, name string, qtype uint16, want .
 // ZoneSerial returns the serial that a node serves for a zone.
 func ZoneSerial(t *testing.T, n *eidertest.Node, apex string) (serial uint32) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the node serves the SOA record", func() bool {
+	testenv.Until(t, "the node serves the SOA record", func() bool {
 		r, err := n.Ask("udp", apex, dns.TypeSOA)
 		if err != nil || len(r.Answer) != 1 {
 			return false
 		}
 		serial = r.Answer[0].(*dns.SOA).Serial
 		return true
-	}))
+	})
 	return serial
 }
 
@@ -52,16 +53,15 @@ func WaitRcode(t *testing.T, c *eidertest.Cluster, zone string, rcode int) {
 			continue
 		}
 		got := -1
-		if err := eidertest.Until(zone+" at node "+n.ID, func() bool {
+		err := eidertest.Until(zone+" at node "+n.ID, func() bool {
 			r, err := n.Ask("udp", zone+".", dns.TypeSOA)
 			if err != nil {
 				return false
 			}
 			got = r.Rcode
 			return r.Rcode == rcode && (rcode != dns.RcodeSuccess || len(r.Answer) == 1)
-		}); err != nil {
-			t.Fatalf("%v: rcode %d, want %d", err, got, rcode)
-		}
+		})
+		require.NoError(t, err, "%v: rcode %d, want %d", err, got, rcode)
 	}
 }
 
@@ -110,7 +110,7 @@ func ExchangeOnce(t *testing.T, c net.Conn, m *dns.Msg, d time.Duration) *dns.Ms
 // ExchangeUntilAnswered repeats a query until it gets a response.
 func ExchangeUntilAnswered(t *testing.T, c net.Conn, m *dns.Msg) (r *dns.Msg) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("a response", func() bool { r = ExchangeOnce(t, c, m, 5*time.Second); return r != nil }))
+	testenv.Until(t, "a response", func() bool { r = ExchangeOnce(t, c, m, 5*time.Second); return r != nil })
 	return r
 }
 
@@ -145,10 +145,10 @@ func FirstAnswer(addr, name string, qtype uint16) string {
 func WaitAddressesFrom(t *testing.T, c *eidertest.Cluster, from, name string, want ...string) {
 	t.Helper()
 	for _, node := range c.Nodes {
-		require.NoError(t, eidertest.Until(fmt.Sprintf("%s from %s is %q", name, from, want), func() bool {
+		testenv.Until(t, fmt.Sprintf("%s from %s is %q", name, from, want), func() bool {
 			_, data := QueryFromClient(t, node, from, name, dns.TypeA)
 			return slices.Equal(data, want)
-		}))
+		})
 	}
 }
 

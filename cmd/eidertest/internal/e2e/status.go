@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -27,7 +28,7 @@ type NodeStatus struct {
 func LeaderIndex(t *testing.T, c *eidertest.Cluster) int {
 	t.Helper()
 	leader := -1
-	require.NoError(t, eidertest.Until("one leader", func() bool {
+	testenv.Until(t, "one leader", func() bool {
 		counts := map[string]int{}
 		for _, node := range c.Nodes {
 			var s NodeStatus
@@ -42,7 +43,7 @@ func LeaderIndex(t *testing.T, c *eidertest.Cluster) int {
 			}
 		}
 		return false
-	}))
+	})
 	return leader
 }
 
@@ -85,10 +86,10 @@ func Readiness(node *eidertest.Node) (code int, text string) {
 // WaitLeaderKnown waits until the first node knows a leader.
 func WaitLeaderKnown(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("the node knows a leader", func() bool {
+	testenv.Until(t, "the node knows a leader", func() bool {
 		var st struct{ Leader string }
 		return c.Nodes[0].Get("/v1/status", &st) == nil && st.Leader != ""
-	}))
+	})
 }
 
 type MemberList struct {
@@ -130,10 +131,10 @@ func WaitVoters(t *testing.T, n *eidertest.Node, ids string) {
 // WaitLeader waits until node n is the leader.
 func WaitLeader(t *testing.T, n *eidertest.Node) {
 	t.Helper()
-	require.NoError(t, eidertest.Until("node "+n.ID+" is the leader", func() bool {
+	testenv.Until(t, "node "+n.ID+" is the leader", func() bool {
 		var s NodeStatus
 		return n.Get("/v1/status", &s) == nil && s.Role == "leader"
-	}))
+	})
 }
 
 func FollowerOf(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
@@ -145,6 +146,6 @@ func FollowerOf(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 func WaitFullLeader(t *testing.T, c *eidertest.Cluster) (leader, other *eidertest.Node) {
 	t.Helper()
 	i := 0
-	require.NoError(t, eidertest.Until("a full node leads", func() bool { i = LeaderIndex(t, c); return i != 0 }))
+	testenv.Until(t, "a full node leads", func() bool { i = LeaderIndex(t, c); return i != 0 })
 	return c.Nodes[i], c.Nodes[3-i]
 }

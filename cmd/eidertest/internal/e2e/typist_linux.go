@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
@@ -87,18 +88,14 @@ func (u *Typist) Press(keys string, texts ...string) {
 			}
 			return found
 		})
-		if err != nil {
-			u.t.Fatalf("after %.80q: %v; the screen shows %q", keys, err, screen)
-		}
+		require.NoError(u.t, err, "after %.80q: %v; the screen shows %q", keys, err, screen)
 	}
 }
 
 func (u *Typist) WantExit(status int) {
 	u.t.Helper()
 	_ = u.Cmd.Wait() // the status is checked
-	if got := u.Cmd.ProcessState.ExitCode(); got != status {
-		u.t.Errorf("exit status %d, want %d", got, status)
-	}
+	assert.Equal(u.t, status, u.Cmd.ProcessState.ExitCode())
 	if u.Mode() != u.Initial {
 		u.t.Errorf("the terminal has the mode %+v, want %+v", u.Mode(), u.Initial)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -16,12 +17,12 @@ import (
 func AddLeased(t *testing.T, node *eidertest.Node, lease, record string) {
 	t.Helper()
 	var got []string
-	require.NoError(t, eidertest.Until("the record is added", func() bool {
+	testenv.Until(t, "the record is added", func() bool {
 		var err error
 		got, err = node.Lines("BEGIN expires="+lease, "ADD: "+record, "COMMIT")
 		require.NoError(t, err)
 		return !strings.HasPrefix(got[len(got)-1], "UNAVAILABLE")
-	}))
+	})
 	if last := got[len(got)-1]; !strings.HasPrefix(last, "OK") && !strings.HasPrefix(last, "UNCHANGED") {
 		t.Fatalf("node %s, %s: %q", node.ID, record, got)
 	}
@@ -142,10 +143,10 @@ func StartUpdateCluster(t *testing.T) *eidertest.Cluster {
 func WaitRules(t *testing.T, c *eidertest.Cluster) {
 	t.Helper()
 	for _, n := range c.Nodes {
-		require.NoError(t, eidertest.Until("both rules", func() bool {
+		testenv.Until(t, "both rules", func() bool {
 			var rules []any
 			return n.Get("/v1/rules", &rules) == nil && len(rules) == 2
-		}))
+		})
 	}
 }
 

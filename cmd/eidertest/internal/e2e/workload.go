@@ -13,6 +13,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -107,14 +108,14 @@ func (l *Workload) count() int { l.mu.Lock(); defer l.mu.Unlock(); return len(l.
 func (l *Workload) WaitProgress() {
 	l.t.Helper()
 	n := l.count()
-	require.NoError(l.t, eidertest.Until("20 more changes", func() bool { return l.count() >= n+20 }))
+	testenv.Until(l.t, "20 more changes", func() bool { return l.count() >= n+20 })
 }
 
 // WaitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
 func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
 	l.t.Helper()
 	from := l.count()
-	require.NoError(l.t, eidertest.Until("each node acknowledges 5 changes", func() bool {
+	testenv.Until(l.t, "each node acknowledges 5 changes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		by := map[*eidertest.Node]int{}
@@ -122,7 +123,7 @@ func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
 			by[a.node]++
 		}
 		return !slices.ContainsFunc(nodes, func(n *eidertest.Node) bool { return by[n] < 5 })
-	}))
+	})
 }
 
 // DiscardAcksOf forgets the changes acknowledged by nodes whose disks are lost. If those nodes were

@@ -93,9 +93,7 @@ func (w *world) run(t *testing.T, d time.Duration, orders int) *Status {
 	running.Go(func() { m.Run(ctx, w.request, w) })
 	running.Wait()
 	<-ctx.Done()
-	if w.orders != orders {
-		t.Fatalf("%d orders, want %d; status %+v", w.orders, orders, m.Status())
-	}
+	require.Equal(t, orders, w.orders)
 	return m.Status()
 }
 
@@ -325,16 +323,15 @@ func TestSilentCADoesNotBlockAnother(t *testing.T) {
 	ended := make(chan []string, 1)
 	go func() { ended <- CA{Directory: server.URL + "/silent", Roots: roots}.Issuers(t.Context()) }()
 	<-asked
-	if got := (CA{Directory: server.URL + "/working", Roots: roots}).Issuers(t.Context()); len(got) != 1 || len(ended) > 0 {
-		t.Errorf("issuers %v; after the first request has timed out: %t", got, len(ended) > 0)
-	}
+	got := (CA{Directory: server.URL + "/working", Roots: roots}).Issuers(t.Context())
+	require.Len(t, got, 1)
+	assert.Empty(t, ended)
 }
 
 // CheckURL only parses its argument. Package testenv sets the variable.
 func TestEnvironmentExcludesOtherHosts(t *testing.T) {
 	for url, isValid := range map[string]bool{"https://ca.invalid/": false, "http://127.0.0.1/": false, "https://127.0.0.1:1/dir": true} {
-		if err := CheckURL(url); (err == nil) != isValid {
-			t.Errorf("CheckURL(%s) = %v, want success: %t", url, err, isValid)
-		}
+		err := CheckURL(url)
+		assert.Equal(t, isValid, err == nil, "CheckURL(%s) = %v, want success: %t", url, err, isValid)
 	}
 }

@@ -101,18 +101,15 @@ func (r *nameRig) addresses(label string) string {
 
 func (r *nameRig) want(when, addresses string) {
 	r.t.Helper()
-	if got := r.addresses("all"); got != addresses {
-		r.t.Errorf("%s: the name has the addresses %q, want %q", when, got, addresses)
-	}
+	got := r.addresses("all")
+	assert.Equal(r.t, addresses, got, "%s: the name has the addresses %q, want %q", when, got, addresses)
 }
 
 // secondsUntil runs until the name has certain addresses.
 func (r *nameRig) secondsUntil(addresses, failing string) (seconds int) {
 	r.t.Helper()
 	for ; r.addresses("all") != addresses; seconds++ {
-		if seconds > 3600 {
-			r.t.Fatalf("the name has the addresses %q, want %q", r.addresses("all"), addresses)
-		}
+		require.LessOrEqual(r.t, seconds, 3600)
 		r.run(1, failing)
 	}
 	return seconds
@@ -142,17 +139,13 @@ func TestElectionsAndShortRestartsChangeNothing(t *testing.T) {
 		r.run(3, "123")
 		r.run(30, "")
 	}
-	if r.proposals > 0 {
-		t.Errorf("%d proposals, want none", r.proposals)
-	}
+	assert.Zero(t, r.proposals)
 
 	r.run(30, "2")
 	r.elect()
 	r.run(5, "")
 	r.run(60, "2")
-	if r.proposals != 1 {
-		t.Errorf("%d proposals, want only the removal: a new leader must not list the node again", r.proposals)
-	}
+	assert.Equal(t, 1, r.proposals, "%d proposals, want only the removal: a new leader must not list the node again", r.proposals)
 }
 
 func TestNameIsNeverEmpty(t *testing.T) {
@@ -198,9 +191,8 @@ func TestAddressesOfOthersStay(t *testing.T) {
 	r.run(30, "")
 	r.run(30, "25")
 	r.want("two nodes fail", "1 3 4 5 99")
-	if r.proposals != 1 || r.refusal != nil {
-		t.Errorf("%d proposals and the refusal %v, want one and none", r.proposals, r.refusal)
-	}
+	assert.Equal(t, 1, r.proposals)
+	assert.NoError(t, r.refusal)
 }
 
 func TestAddressOfANodeFromAZoneFileStillFollowsIt(t *testing.T) {
@@ -214,9 +206,8 @@ func TestAddressOfANodeFromAZoneFileStillFollowsIt(t *testing.T) {
 	r.add("", "all.z.test. 20 A 192.0.2.4")
 	before := r.proposals
 	r.run(9, "2")
-	if got := r.proposals - before; got != 1 {
-		t.Errorf("%d proposals, want one that adopts the address of the new node", got)
-	}
+	got := r.proposals - before
+	assert.Equal(t, 1, got, "%d proposals, want one that adopts the address of the new node", got)
 
 	delete(r.public, "4")
 	r.run(1, "2")
@@ -240,9 +231,7 @@ func TestAnotherOwnerCannotKeepAFailedNode(t *testing.T) {
 	r.want("both have failed", "1 2 3 99")
 	r.run(30, "")
 	r.want("both have returned", "1 2 3 4 99")
-	if r.refusal != nil {
-		t.Errorf("want no refusal, got %v", r.refusal)
-	}
+	assert.NoError(t, r.refusal)
 }
 
 func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
@@ -274,9 +263,7 @@ func TestNodeThatKeepsCrashingLeaves(t *testing.T) {
 		r.run(15, "2")
 		r.run(11, "")
 	}
-	if r.proposals > 0 {
-		t.Errorf("%d proposals, want none for pairs of restarts", r.proposals)
-	}
+	assert.Zero(t, r.proposals, "%d proposals, want none for pairs of restarts", r.proposals)
 
 	for range 6 {
 		r.run(8, "2")
@@ -288,24 +275,21 @@ func TestNodeThatKeepsCrashingLeaves(t *testing.T) {
 func TestOnlyTheHTTPSNameFollowsWithItsOwner(t *testing.T) {
 	r := newNameRig(t)
 	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r.store.Must(settings.Ops...)
 	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
 	r.add(record.OwnerHTTPS, "www.z.test. 300 A 192.0.2.2")
 
 	r.run(1, "")
-	if ttl := r.rrset("dns", record.TypeA).TTL; ttl > 30 {
-		t.Errorf("the addresses of an earlier release have the TTL %d, want at most 30", ttl)
-	}
+	ttl := r.rrset("dns", record.TypeA).TTL
+	assert.LessOrEqual(t, ttl, uint32(30), "the addresses of an earlier release have the TTL %d, want at most 30", ttl)
 
 	r.run(30, "2")
 	for label, want := range map[string]string{"dns": "1 3", "www": "2"} {
 		follows := monitor.FollowsNodes(r.store.View(), record.MustName(label+".z.test."))
-		if got := r.addresses(label); got != want || follows != (label == "dns") {
-			t.Errorf("%s has the addresses %q, want %q; FollowsNodes returns %t", label, got, want, follows)
-		}
+		got := r.addresses(label)
+		assert.Equal(t, want, got)
+		assert.Equal(t, label == "dns", follows)
 	}
 }
 
@@ -316,7 +300,6 @@ func TestRefusedChangeIsReportedAndPaused(t *testing.T) {
 		return []record.Result{{Status: record.Refused, Cause: record.CauseGuard, Reason: "a guard"}}, nil
 	}
 	r.run(100, "2")
-	if r.proposals != 2 || !strings.Contains(fmt.Sprint(r.refusal), "all.z.test.: a guard") {
-		t.Errorf("%d proposals and the refusal %v, want two, and the name with the reason", r.proposals, r.refusal)
-	}
+	assert.Equal(t, 2, r.proposals)
+	assert.Contains(t, fmt.Sprint(r.refusal), "all.z.test.: a guard")
 }

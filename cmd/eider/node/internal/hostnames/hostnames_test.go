@@ -57,9 +57,9 @@ func TestAddressesSurviveRestartsWhileLookupsFail(t *testing.T) {
 		} {
 			r := testResolver(t, path, step[0], "")
 			start := time.Now()
-			if got, _ := r.Lookup(t.Context(), "ns1.test"); fmt.Sprint(got) != step[1] || time.Since(start) > grace {
-				t.Errorf("%v: %v after %v", step, got, time.Since(start))
-			}
+			got, _ := r.Lookup(t.Context(), "ns1.test")
+			assert.Equal(t, step[1], fmt.Sprint(got), "%v", step)
+			assert.LessOrEqual(t, time.Since(start), grace, "%v", step)
 			r.StartSaving(func() error { return nil })
 			synctest.Wait()
 		}
@@ -187,14 +187,10 @@ func TestFallbackIncludesLateAddresses(t *testing.T) {
 
 func TestDialTriesEachAddress(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	conn, err := testResolver(t, "", "127.0.0.2 127.0.0.1", "127.0.0.1").Dial("tcp", "ns1.test:"+port, 2*time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conn.Close()
 }

@@ -59,9 +59,7 @@ func TestNamesAreCheckedBeforeAnOrder(t *testing.T) {
 		v := storetest.NewView(t, zoneText+records+"\n")
 		names := []string{"dns.z.test", "a.dns.z.test"}
 		err := checkNames(v, func(record.Name) bool { return false }, names, func() []string { return []string{"ca.test"} })
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%q: %v, want %s", records, err, want)
-		}
+		assert.Contains(t, fmt.Sprint(err), want, "%q", records)
 	}
 }
 
@@ -73,9 +71,8 @@ func TestACLThatRefusesUnlistedClientsCausesAWarning(t *testing.T) {
 		true:  {{Allow: some}, {Deny: all}, {Allow: some, Deny: all}},
 	} {
 		for _, acl := range acls {
-			if got := withACLWarning("", acl); strings.HasPrefix(got, "query_acl") != want {
-				t.Errorf("%+v: got %q, want a warning about query_acl: %t", acl, got, want)
-			}
+			got := withACLWarning("", acl)
+			assert.Equal(t, want, strings.HasPrefix(got, "query_acl"), "%+v: got %q, want a warning about query_acl: %t", acl, got, want)
 		}
 	}
 }
@@ -100,9 +97,7 @@ func TestOmittedOptionsKeepTheirValues(t *testing.T) {
 		"requires both":                  {EABID: "other"},
 		"--directory-ca: no certificate": {DirectoryCA: "text"},
 	} {
-		if got := fmt.Sprint(old.with(&in)); !strings.Contains(got, want) {
-			t.Errorf("%+v: %s, want %s", in, got, want)
-		}
+		assert.Contains(t, fmt.Sprint(old.with(&in)), want, "%+v", in)
 	}
 }
 
@@ -110,9 +105,9 @@ func TestNodeNamesAreValidAndDistinct(t *testing.T) {
 	seen := map[string]bool{}
 	for _, id := range []string{"0", "ns1", "NS1", "ns_1", "ns.1", "ns-1", "ns1-", "xn--1"} {
 		name := nodeName(id, "dns.test")
-		if parsed, _ := parseHostName(name); parsed != name || seen[name] {
-			t.Errorf("node %s has the name %s, want a valid host name that no other node has", id, name)
-		}
+		parsed, _ := parseHostName(name)
+		assert.Equal(t, name, parsed)
+		assert.False(t, seen[name])
 		seen[name] = true
 	}
 }
@@ -210,9 +205,8 @@ func TestServeCanBeReducedInAClosedZone(t *testing.T) {
 		serve      string
 		isAccepted bool
 	}{{serveDynDNS, true}, {serveWeb, false}, {serveNone, true}, {serveNone, true}, {serveDynDNS, false}} {
-		if err := apply(&client.HTTPSRequest{Serve: step.serve}); (err == nil) != step.isAccepted {
-			t.Errorf("step %d, %s: %v", i, step.serve, err)
-		}
+		err := apply(&client.HTTPSRequest{Serve: step.serve})
+		assert.Equal(t, step.isAccepted, err == nil, "step %d, %s", i, step.serve)
 	}
 }
 
@@ -221,14 +215,11 @@ func TestAnotherKeyForTheSameBindingCausesAWarning(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	s.Secret = access.NewSecret(file)
 	first := client.HTTPSRequest{Name: "dns.z.test", AgreeTerms: true, Directory: "https://localhost/a", EABID: "k1", EABKey: "a2V5"}
-	if err := errors.Join(access.Init(file), apply(&first)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(access.Init(file), apply(&first)))
 	for _, tt := range []struct{ id, key, want string }{{"k1", "a2V5\n", ""}, {"k1", "b3RoZXI", untestedKey}, {"k2", "b3RoZXI", ""}} {
 		plan, err := s.Plan(t.Context(), st.View(), &client.HTTPSRequest{EABID: tt.id, EABKey: tt.key})
-		if err != nil || plan.Result.Warning != tt.want {
-			t.Errorf("%+v: Plan warns %q, error %v; want the warning %q", tt, plan.Result.Warning, err, tt.want)
-		}
+		require.NoError(t, err, "%+v", tt)
+		assert.Equal(t, tt.want, plan.Result.Warning, "%+v", tt)
 	}
 }
 

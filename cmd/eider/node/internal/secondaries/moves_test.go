@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
@@ -49,13 +50,9 @@ func (m *moveTest) setTargets(t *testing.T, apex record.Name, text string) {
 	}
 
 	setting, err := notify.Parse(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	value, err := setting.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	m.set(apex.String(), record.ZoneNotify, value)
 }
 
@@ -122,9 +119,8 @@ func TestStalledMoveNamesWhomItWaitsForAndHowToEndIt(t *testing.T) {
 
 		got := m.waitFor(t, tt.period)
 		isExpected := strings.Contains(got, tt.cause) && strings.HasSuffix(got, tt.advice)
-		if !isExpected || (got == "") != (tt.cause == "") {
-			t.Errorf("%s: the notice is %q, want %q and %q", tt.rule, got, tt.cause, tt.advice)
-		}
+		require.True(t, isExpected, tt.rule)
+		assert.Equal(t, tt.cause == "", got == "", tt.rule)
 
 		if tt.advice == rejoin {
 			m.set("moving.test.", record.ZoneMember)
@@ -132,9 +128,8 @@ func TestStalledMoveNamesWhomItWaitsForAndHowToEndIt(t *testing.T) {
 		} else {
 			m.setTargets(t, oldCatalog, "192.0.2.2%a")
 		}
-		if got := m.waitFor(t, tt.period); got != "" {
-			t.Errorf("%s: after the advice, the notice is %q, want none", tt.rule, got)
-		}
+		got = m.waitFor(t, tt.period)
+		assert.Empty(t, got, "%s: after the advice, the notice is %q, want none", tt.rule, got)
 	}
 }
 
@@ -148,9 +143,7 @@ func TestOverdueConnectedSecondaryIsDisconnectedUnlessOneOfItsAddressesWorks(t *
 	got := adviseRemoving(view, oldCatalog, []string{"192.0.2.1%gone", "192.0.2.2%dual"}, connections)
 
 	want := "run `eider zone set old.invalid. notify='192.0.2.1%gone,192.0.2.3%dual'`, and then `eider disconnect gone`"
-	if !strings.HasSuffix(got, want) {
-		t.Errorf("the advice is %q, want it to end with %q", got, want)
-	}
+	assert.True(t, strings.HasSuffix(got, want), "the advice is %q, want it to end with %q", got, want)
 }
 
 func TestMoveDoesNotCountSecondariesThatAreMeantToDeleteTheZone(t *testing.T) {
@@ -168,9 +161,8 @@ func TestMoveDoesNotCountSecondariesThatAreMeantToDeleteTheZone(t *testing.T) {
 			return []notify.SecondaryStatus{{Secondary: "192.0.2.1%old", Cause: notify.CauseRefused.String()}}, nil
 		})
 
-		if _, _, refused := moves.CountSecondaries(t.Context(), record.MustName("moving.test."), 0); refused != tt.want {
-			t.Errorf("%s: %d refusals are counted, want %d", tt.rule, refused, tt.want)
-		}
+		_, _, refused := moves.CountSecondaries(t.Context(), record.MustName("moving.test."), 0)
+		assert.Equal(t, tt.want, refused, "%s: %d refusals are counted, want %d", tt.rule, refused, tt.want)
 	}
 }
 

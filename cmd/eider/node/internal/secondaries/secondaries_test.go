@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
@@ -31,9 +32,7 @@ func newTestStore(t *testing.T) testStore {
 	s.create(catalog.String())
 
 	targets, err := notify.Setting{Targets: []notify.Target{target}}.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.set(catalog.String(), record.ZoneCatalog, []byte(record.CatalogProducer))
 	s.set(catalog.String(), record.ZoneFeed, []byte(record.FeedAllZones))
 	s.set(catalog.String(), record.ZoneNotify, targets)
@@ -111,9 +110,7 @@ func TestCatalogReplacesOnlyItsOwnVersions(t *testing.T) {
 		})
 		_, done := copies.checkForTransfer(zone, target) // Admit would give up on a busy host
 		<-done
-		if got := copies.Admit(access.Client{Key: target.Key}, zone); got != tt.want {
-			t.Errorf("%s: transferred: %v, want %v", tt.rule, got, tt.want)
-		}
+		assert.Equal(t, tt.want, copies.Admit(access.Client{Key: target.Key}, zone), "%s: transferred", tt.rule)
 		copies.Close()
 	}
 }
@@ -168,14 +165,11 @@ func TestHealthReportsOnlyHoldsThatTheReleaseFinds(t *testing.T) {
 		status = step.status
 		isFound := copies.CompareCatalog(t.Context(), zone).Copies[0].IsForeign
 		isReported := len(copies.HeldCatalogs()) > 0
-		if isFound != step.isHeld || isReported != step.isHeld {
-			t.Errorf("%s: found: %v, reported: %v, want %v", step.name, isFound, isReported, step.isHeld)
-		}
+		assert.Equal(t, step.isHeld, isFound, step.name)
+		assert.Equal(t, step.isHeld, isReported, step.name)
 
 		_, done := copies.checkForTransfer(zone, target)
-		if done == nil {
-			t.Fatalf("%s: the secondary would get the catalog without a check", step.name)
-		}
+		require.NotNil(t, done, "%s: the secondary would get the catalog without a check", step.name)
 		<-done
 	}
 }
@@ -184,9 +178,7 @@ func TestNoticesNameZonesThatAreLeftOutOrFollowTheirSecondary(t *testing.T) {
 	t.Parallel()
 	s := newTestStore(t).create("member.test.", "out.test.", "off.test.", "loop.test.")
 	primaries, err := secondary.EncodePrimaries([]secondary.Primary{{Addr: target.Addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.set("out.test.", record.ZoneMember)
 	s.set("off.test.", record.ZoneMember)
 	s.set("off.test.", record.ZoneFeed, []byte(record.FeedOff))
@@ -198,7 +190,5 @@ func TestNoticesNameZonesThatAreLeftOutOrFollowTheirSecondary(t *testing.T) {
 	for _, f := range new(Survey).Notices(view, access.NewCache(nil).At(view)) {
 		got = append(got, f.Code+" "+f.Zone)
 	}
-	if want := []string{"zone_follows_secondary loop.test.", "zone_left_out out.test."}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	assert.Equal(t, []string{"zone_follows_secondary loop.test.", "zone_left_out out.test."}, got)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
@@ -168,7 +167,7 @@ func TestRestoredZoneIsComparedOnceWithEachSecondaryThatIsConnectedAgain(t *test
 	c := ZoneComparer{
 		Targets: func(notify.View, record.Zone) []notify.Target { return connected },
 		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
-			t.Errorf("equal copies cause the changes %+v", changes)
+			assert.Fail(t, "equal copies cause changes", changes)
 			return nil, nil
 		},
 	}
@@ -186,9 +185,7 @@ func TestRestoredZoneIsComparedOnceWithEachSecondaryThatIsConnectedAgain(t *test
 	connected = []notify.Target{later}
 	c.compareDue(t.Context(), []record.Zone{zone}, attempts)
 
-	if want := []notify.Target{target, later}; !slices.Equal(transferred, want) {
-		t.Errorf("transferred from %v, want %v", transferred, want)
-	}
+	assert.Equal(t, []notify.Target{target, later}, transferred)
 }
 
 func TestComparisonWaitsUntilAConnectedSecondaryHasItsKey(t *testing.T) {
