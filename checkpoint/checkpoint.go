@@ -271,9 +271,9 @@ func countRefused(results []record.Result) (refused uint64) {
 		if results[i].Status == record.Refused {
 			refused++
 		}
-		for _, e := range results[i].Each {
-			if e.Status == record.Refused {
-				refused += uint64(e.Count)
+		for _, o := range results[i].Each {
+			if o.Status == record.Refused {
+				refused += uint64(o.Count)
 			}
 		}
 	}

@@ -86,10 +86,10 @@ func createZone() []record.Op {
 }
 
 // fill applies a configuration, a zone and a record. The last index is 3.
-func (m *testFSM) fill(t *testing.T) {
+func (f *testFSM) fill(t *testing.T) {
 	t.Helper()
-	m.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone()), command(t, 3, Level, zoneOps(t))})
-	require.EqualValues(t, 3, m.Applied())
+	f.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone()), command(t, 3, Level, zoneOps(t))})
+	require.EqualValues(t, 3, f.Applied())
 }
 
 func digest(s *store.Store) [32]byte {
@@ -98,18 +98,18 @@ func digest(s *store.Store) [32]byte {
 	return v.Digest()
 }
 
-// receivedFiles returns the files of received snapshots that are in the directory of m.
-func (m *testFSM) receivedFiles(t *testing.T) []string {
+// receivedFiles returns the files of received snapshots that are in the directory of f.
+func (f *testFSM) receivedFiles(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(m.dir, receivedPrefix+"*"))
+	files, err := filepath.Glob(filepath.Join(f.dir, receivedPrefix+"*"))
 	require.NoError(t, err)
 	return files
 }
 
 func TestApplyBatchReturnsAResultForEachChange(t *testing.T) {
-	m := newTestFSM(t, Options{})
+	f := newTestFSM(t, Options{})
 
-	results := m.ApplyBatch([]*raft.Log{
+	results := f.ApplyBatch([]*raft.Log{
 		configuration(1, "a", "b"),
 		command(t, 2, Level, createZone(), zoneOps(t)),
 		{Type: raft.LogNoop, Index: 3, Term: 1},
@@ -130,37 +130,37 @@ func TestApplyBatchReturnsAResultForEachChange(t *testing.T) {
 	require.Len(t, addedAgain, 1)
 	assert.Equal(t, record.Unchanged, addedAgain[0].Status)
 
-	assert.EqualValues(t, 4, m.Applied())
-	stats := m.Stats()
+	assert.EqualValues(t, 4, f.Applied())
+	stats := f.Stats()
 	assert.GreaterOrEqual(t, stats.Entries, uint64(2))
 	assert.GreaterOrEqual(t, stats.Changes, uint64(3))
 }
 
 func TestApplyBatchSkipsAppliedEntries(t *testing.T) {
-	m := newTestFSM(t, Options{})
-	m.fill(t)
-	before := digest(m.store.Store)
+	f := newTestFSM(t, Options{})
+	f.fill(t)
+	before := digest(f.store.Store)
 
-	results := m.ApplyBatch([]*raft.Log{command(t, 2, Level, zoneOps(t)), command(t, 3, Level, createZone())})
+	results := f.ApplyBatch([]*raft.Log{command(t, 2, Level, zoneOps(t)), command(t, 3, Level, createZone())})
 
 	assert.Equal(t, []any{nil, nil}, results)
-	assert.Equal(t, before, digest(m.store.Store))
+	assert.Equal(t, before, digest(f.store.Store))
 }
 
 // Observe receives a zone once for consecutive changes, with the latest serial.
 func TestObserve(t *testing.T) {
 	var observed []record.ZoneSerial
-	m := newTestFSM(t, Options{Observe: func(zones []record.ZoneSerial, more bool) {
+	f := newTestFSM(t, Options{Observe: func(zones []record.ZoneSerial, more bool) {
 		observed = append(observed[:0], zones...)
 		assert.False(t, more, "unexpected further zones")
 	}})
 
 	other := createZone()
 	other[0].Owner = record.MustName("other.test.")
-	m.ApplyBatch([]*raft.Log{command(t, 1, 1, createZone(), other)})
+	f.ApplyBatch([]*raft.Log{command(t, 1, 1, createZone(), other)})
 	add := func(text string) []record.Op { return storetest.Add(t, text+" 60 A 192.0.2.1") }
 
-	results := m.ApplyBatch([]*raft.Log{
+	results := f.ApplyBatch([]*raft.Log{
 		command(t, 2, 1, add("a.zone.test."), add("b.zone.test."), add("a.other.test.")),
 		command(t, 3, 1, add("c.zone.test."), add("c.zone.test."), add("d.zone.test.")),
 	})
@@ -186,32 +186,32 @@ func TestUnknownEntriesStopApplying(t *testing.T) {
 
 	for rule, bad := range tests {
 		t.Run(rule, func(t *testing.T) {
-			m := newTestFSM(t, Options{})
-			m.fill(t)
+			f := newTestFSM(t, Options{})
+			f.fill(t)
 
-			results := m.ApplyBatch([]*raft.Log{bad, command(t, 5, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
+			results := f.ApplyBatch([]*raft.Log{bad, command(t, 5, Level, storetest.Add(t, "b.zone.test. 60 A 192.0.2.2"))})
 
 			for i, result := range results {
 				err, _ := result.(error)
 				assert.ErrorIs(t, err, ErrStopped, "result %d", i)
 			}
-			assert.EqualValues(t, 3, m.Applied(), "after an unreadable entry 4")
+			assert.EqualValues(t, 3, f.Applied(), "after an unreadable entry 4")
 
-			_, err := m.Snapshot()
+			_, err := f.Snapshot()
 			assert.ErrorIs(t, err, ErrStopped, "snapshot of a stopped state machine")
-			assert.NotEmpty(t, m.Stats().Halted, "the statistics do not show that it has stopped")
+			assert.NotEmpty(t, f.Stats().Halted, "the statistics do not show that it has stopped")
 		})
 	}
 }
 
 // takeSnapshot performs the steps of Raft for a snapshot at index.
-func takeSnapshot(t *testing.T, m *testFSM, index uint64) {
+func takeSnapshot(t *testing.T, f *testFSM, index uint64) {
 	t.Helper()
-	snap, err := m.Snapshot()
+	snap, err := f.Snapshot()
 	require.NoError(t, err)
 	defer snap.Release()
 
-	sink, err := m.Snapshots().Create(1, index, 1, raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}}, 1, nil)
+	sink, err := f.Snapshots().Create(1, index, 1, raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}}, 1, nil)
 	require.NoError(t, err)
 	require.NoError(t, snap.Persist(sink))
 	require.NoError(t, sink.Close())
@@ -221,33 +221,33 @@ func takeSnapshot(t *testing.T, m *testFSM, index uint64) {
 // newSnapshotSource returns a filled state machine with a snapshot at index 3.
 func newSnapshotSource(t *testing.T) *testFSM {
 	t.Helper()
-	m := newTestFSM(t, Options{})
-	m.fill(t)
-	takeSnapshot(t, m, 3)
-	return m
+	f := newTestFSM(t, Options{})
+	f.fill(t)
+	takeSnapshot(t, f, 3)
+	return f
 }
 
 func TestEmptyStoreHasNoSnapshot(t *testing.T) {
-	m := newTestFSM(t, Options{})
-	list, err := m.Snapshots().List()
+	f := newTestFSM(t, Options{})
+	list, err := f.Snapshots().List()
 	require.NoError(t, err)
 	assert.Empty(t, list)
 }
 
 func TestSnapshotIsTheCheckpoint(t *testing.T) {
-	m := newTestFSM(t, Options{})
-	m.fill(t)
-	takeSnapshot(t, m, 7) // after the last entry: barriers and the first entry of a term are not passed to the state machine
+	f := newTestFSM(t, Options{})
+	f.fill(t)
+	takeSnapshot(t, f, 7) // after the last entry: barriers and the first entry of a term are not passed to the state machine
 
-	list, err := m.Snapshots().List()
+	list, err := f.Snapshots().List()
 	require.NoError(t, err)
 	require.Len(t, list, 1)
 	assert.EqualValues(t, 7, list[0].Index)
 	assert.EqualValues(t, 1, list[0].Term)
 	assert.EqualValues(t, 1, list[0].ConfigurationIndex)
 	assert.Len(t, list[0].Configuration.Servers, 1)
-	assert.EqualValues(t, 7, m.Durable())
-	assert.Empty(t, m.receivedFiles(t))
+	assert.EqualValues(t, 7, f.Durable())
+	assert.Empty(t, f.receivedFiles(t))
 }
 
 // copySnapshot transfers the snapshot of one node to another like Raft: with Open, a sink, and
@@ -372,17 +372,17 @@ func TestEntryOfAnotherClusterStopsApplying(t *testing.T) {
 		return &raft.Log{Type: raft.LogCommand, Index: index, Term: 1, Data: b}
 	}
 
-	m := newTestFSM(t, Options{})
-	m.ApplyBatch([]*raft.Log{entry(1, 7), entry(2, 7)})
-	require.Equal(t, [16]byte{7}, m.Cluster())
-	require.EqualValues(t, 2, m.Applied())
+	f := newTestFSM(t, Options{})
+	f.ApplyBatch([]*raft.Log{entry(1, 7), entry(2, 7)})
+	require.Equal(t, [16]byte{7}, f.Cluster())
+	require.EqualValues(t, 2, f.Applied())
 
-	err, _ := m.Apply(entry(3, 8)).(error)
+	err, _ := f.Apply(entry(3, 8)).(error)
 
 	assert.ErrorIs(t, err, ErrStopped)
 	assert.ErrorContains(t, err, "another cluster")
-	assert.EqualValues(t, 2, m.Applied())
-	assert.Equal(t, [16]byte{7}, m.Cluster())
+	assert.EqualValues(t, 2, f.Applied())
+	assert.Equal(t, [16]byte{7}, f.Cluster())
 }
 
 // Raft regards an unneeded snapshot as installed and may trim the log up to its index.
@@ -399,22 +399,22 @@ func TestUnneededSnapshotIsInCheckpoint(t *testing.T) {
 
 // When Raft recovers a cluster, it restores the node's own snapshot. This must not change anything.
 func TestRestoreOwnCheckpoint(t *testing.T) {
-	m := newSnapshotSource(t)
-	before := digest(m.store.Store)
-	_, body, err := m.Snapshots().Open(ownID)
+	f := newSnapshotSource(t)
+	before := digest(f.store.Store)
+	_, body, err := f.Snapshots().Open(ownID)
 	require.NoError(t, err)
 	defer body.Close()
 
-	require.NoError(t, m.Restore(body))
+	require.NoError(t, f.Restore(body))
 
-	assert.Equal(t, before, digest(m.store.Store))
-	assert.EqualValues(t, 3, m.Applied())
+	assert.Equal(t, before, digest(f.store.Store))
+	assert.EqualValues(t, 3, f.Applied())
 }
 
 func TestSnapshotIDCannotBeAPath(t *testing.T) {
-	m := newSnapshotSource(t)
+	f := newSnapshotSource(t)
 
-	_, _, err := m.Snapshots().Open("../store")
+	_, _, err := f.Snapshots().Open("../store")
 
 	assert.Error(t, err)
 }
@@ -466,69 +466,69 @@ func TestFailedInstallLeavesNothing(t *testing.T) {
 }
 
 // waitDurable waits until a checkpoint includes index.
-func waitDurable(t *testing.T, m *testFSM, index uint64) {
+func waitDurable(t *testing.T, f *testFSM, index uint64) {
 	t.Helper()
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
 
-	for m.Durable() < index {
-		m.writtenMu.Lock()
-		next := m.written
-		m.writtenMu.Unlock()
-		if m.Durable() >= index {
+	for f.Durable() < index {
+		f.writtenMu.Lock()
+		next := f.written
+		f.writtenMu.Unlock()
+		if f.Durable() >= index {
 			return
 		}
 
 		select {
 		case <-next:
 		case <-deadline.C:
-			require.FailNow(t, "the index does not become durable", "durable %d after %v, want %d", m.Durable(), patience, index)
+			require.FailNow(t, "the index does not become durable", "durable %d after %v, want %d", f.Durable(), patience, index)
 		}
 	}
 }
 
 func TestCheckpointSchedule(t *testing.T) {
 	t.Run("after FoldAge", func(t *testing.T) {
-		m := newTestFSM(t, Options{FoldAge: time.Millisecond})
-		m.fill(t)
-		waitDurable(t, m, 3)
+		fsm := newTestFSM(t, Options{FoldAge: time.Millisecond})
+		fsm.fill(t)
+		waitDurable(t, fsm, 3)
 	})
 
 	t.Run("after FoldChanges", func(t *testing.T) {
-		m := newTestFSM(t, Options{FoldChanges: 1})
-		m.fill(t)
-		waitDurable(t, m, 3)
+		fsm := newTestFSM(t, Options{FoldChanges: 1})
+		fsm.fill(t)
+		waitDurable(t, fsm, 3)
 	})
 
 	t.Run("FoldAge after another checkpoint", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			m := newTestFSM(t, Options{FoldAge: 3 * time.Second})
-			m.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone())})
+			fsm := newTestFSM(t, Options{FoldAge: 3 * time.Second})
+			fsm.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone())})
 			<-time.After(2 * time.Second)
-			require.NoError(t, m.Checkpoint())
+			require.NoError(t, fsm.Checkpoint())
 
-			m.ApplyBatch([]*raft.Log{command(t, 3, Level, zoneOps(t))})
+			fsm.ApplyBatch([]*raft.Log{command(t, 3, Level, zoneOps(t))})
 			start := time.Now()
-			waitDurable(t, m, 3)
+			waitDurable(t, fsm, 3)
 			assert.Equal(t, 3*time.Second, time.Since(start))
 		})
 	})
 
 	t.Run("when closing", func(t *testing.T) {
-		m := newTestFSM(t, Options{})
-		m.fill(t)
-		assert.Zero(t, m.Durable(), "before the first checkpoint")
+		fsm := newTestFSM(t, Options{})
+		fsm.fill(t)
+		assert.Zero(t, fsm.Durable(), "before the first checkpoint")
 
-		require.NoError(t, m.Close())
-		assert.EqualValues(t, 3, m.Durable())
+		require.NoError(t, fsm.Close())
+		assert.EqualValues(t, 3, fsm.Durable())
 	})
 
 	t.Run("failed checkpoints are reported and retried", func(t *testing.T) {
 		st := storetest.NewAt(t, record.Level1) // without entries; those of the test state their level
 		f, err := New(st.Store, Options{Dir: filepath.Dir(st.Path), FoldAge: time.Hour})
 		require.NoError(t, err)
-		m := &testFSM{FSM: f, store: st, dir: ""}
-		m.fill(t)
+		fsm := &testFSM{FSM: f, store: st, dir: ""}
+		fsm.fill(t)
 
 		moved := st.Path + ".away"
 		require.NoError(t, os.Rename(st.Path, moved))
@@ -550,10 +550,10 @@ func TestCheckpointSchedule(t *testing.T) {
 // Applying entries only waits for a checkpoint if checkpoints succeed. If the disk is full, the log
 // contains all changes that are in memory, and each attempt may take a second.
 func TestApplyingContinuesOnFullDisk(t *testing.T) {
-	m := newTestFSM(t, Options{})
+	f := newTestFSM(t, Options{})
 	failed := errors.New("no space left on device")
-	m.writeMu.Lock() // a checkpoint is in progress
-	m.writeErr.Store(&failed)
+	f.writeMu.Lock() // a checkpoint is in progress
+	f.writeErr.Store(&failed)
 	const changesPerEntry = 5000
 	applied := make(chan struct{})
 
@@ -572,7 +572,7 @@ func TestApplyingContinuesOnFullDisk(t *testing.T) {
 
 			data, err := e.AppendBinary(nil)
 			assert.NoError(t, err)
-			m.ApplyBatch([]*raft.Log{{Index: index + 1, Term: 1, Type: raft.LogCommand, Data: data}})
+			f.ApplyBatch([]*raft.Log{{Index: index + 1, Term: 1, Type: raft.LogCommand, Data: data}})
 		}
 	}()
 
@@ -582,8 +582,8 @@ func TestApplyingContinuesOnFullDisk(t *testing.T) {
 		assert.Fail(t, "applying entries is blocked")
 	}
 
-	dirty := m.FSM.store.Dirty()
-	m.writeMu.Unlock()
+	dirty := f.FSM.store.Dirty()
+	f.writeMu.Unlock()
 	<-applied
 	assert.Greater(t, dirty, maxUnwritten)
 }

@@ -17,9 +17,9 @@ import (
 )
 
 // flipBit changes the address of a.zone.test in the tree, in the index of names, or in both.
-func (m *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
+func (f *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
 	t.Helper()
-	state := view.StateOf(m.store.View())
+	state := view.StateOf(f.store.View())
 	key := record.MustName("a.zone.test.").Key()
 	zone, _ := state.Names.Zone(key)
 	entry, _ := state.Names.Find(zone.ID, key)
@@ -65,47 +65,47 @@ func TestNodeFindsDamageInItsOwnMemory(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.where, func(t *testing.T) {
-			m := newTestFSM(t, Options{})
-			m.fill(t)
-			require.NoError(t, m.Checkpoint())
-			m.flipBit(t, tt.inTree, tt.inIndex)
+			f := newTestFSM(t, Options{})
+			f.fill(t)
+			require.NoError(t, f.Checkpoint())
+			f.flipBit(t, tt.inTree, tt.inIndex)
 			if tt.isRewritten {
-				require.True(t, m.rewrite(errors.New("test")), "the rewrite failed")
+				require.True(t, f.rewrite(errors.New("test")), "the rewrite failed")
 			}
 
-			sum, isDamaged := checksum(t, m.store.Freeze())
+			sum, isDamaged := checksum(t, f.store.Freeze())
 			assert.Equal(t, tt.inTree || tt.inIndex, isDamaged)
 
-			_, snapshot, err := m.Snapshots().Open(ownID)
+			_, snapshot, err := f.Snapshots().Open(ownID)
 			if isDamaged {
 				assert.Error(t, err, "damaged data is offered as a snapshot")
 				return
 			}
 			require.NoError(t, err)
 			assert.NoError(t, snapshot.Close())
-			assert.Equal(t, m.store.Durable().Sum, sum)
+			assert.Equal(t, f.store.Durable().Sum, sum)
 		})
 	}
 }
 
 func TestDamageThatReachedTheFileOutlastsARestart(t *testing.T) {
-	m := newTestFSM(t, Options{})
-	m.fill(t)
-	require.NoError(t, m.Checkpoint())
-	m.flipBit(t, true, true)
-	m.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "a.zone.test. 60 A 192.0.2.9"))})
+	f := newTestFSM(t, Options{})
+	f.fill(t)
+	require.NoError(t, f.Checkpoint())
+	f.flipBit(t, true, true)
+	f.ApplyBatch([]*raft.Log{command(t, 4, Level, storetest.Add(t, "a.zone.test. 60 A 192.0.2.9"))})
 
-	_, isDamaged := checksum(t, m.store.Freeze())
+	_, isDamaged := checksum(t, f.store.Freeze())
 	assert.True(t, isDamaged, "a later change of the RRset hides the damage")
 
-	require.NoError(t, m.Close())
-	require.NoError(t, m.verifyFile())
-	content, err := os.ReadFile(m.store.Path)
-	require.NoError(t, errors.Join(err, os.WriteFile(m.store.Path+".copy", content, 0o600)))
+	require.NoError(t, f.Close())
+	require.NoError(t, f.verifyFile())
+	content, err := os.ReadFile(f.store.Path)
+	require.NoError(t, errors.Join(err, os.WriteFile(f.store.Path+".copy", content, 0o600)))
 
 	// The node restarts.
-	reopened := storetest.Reopen(t, m.store.Path+".copy")
-	restarted, err := New(reopened, Options{Dir: m.dir})
+	reopened := storetest.Reopen(t, f.store.Path+".copy")
+	restarted, err := New(reopened, Options{Dir: f.dir})
 	require.NoError(t, err)
 	defer restarted.Close()
 
@@ -151,8 +151,8 @@ func TestStateAtAnIndexDoesNotDependOnBatches(t *testing.T) {
 	require.NotNil(t, results[8])
 
 	var sums []uint64
-	for _, m := range []*testFSM{exact, batched} {
-		state, err := m.TakeState(t.Context(), 7)
+	for _, f := range []*testFSM{exact, batched} {
+		state, err := f.TakeState(t.Context(), 7)
 		require.NoError(t, err)
 		sum, isDamaged := checksum(t, state)
 		assert.False(t, isDamaged, "a state without a checkpoint counts as damaged")

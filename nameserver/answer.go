@@ -75,190 +75,190 @@ type scratch struct {
 const maxOptions = 7*4 + maxIdentity + 2 + cookieSize + 2 + 4 + versionSize + message.MaxSubnet
 
 func newScratch(c *counters, p *policy) *scratch {
-	w := &scratch{counts: c, policy: p, options: make([]byte, 0, maxOptions), randomState: rand.Uint32() | 1}
-	w.message.Buf = make([]byte, 0, message.MaxSize+message.Slack)
-	return w
+	s := &scratch{counts: c, policy: p, options: make([]byte, 0, maxOptions), randomState: rand.Uint32() | 1}
+	s.message.Buf = make([]byte, 0, message.MaxSize+message.Slack)
+	return s
 }
 
 // random returns a pseudorandom number (xorshift). It is not suitable for secrets.
-func (w *scratch) random() uint32 {
-	w.randomState ^= w.randomState << 13
-	w.randomState ^= w.randomState >> 17
-	w.randomState ^= w.randomState << 5
-	return w.randomState
+func (s *scratch) random() uint32 {
+	s.randomState ^= s.randomState << 13
+	s.randomState ^= s.randomState >> 17
+	s.randomState ^= s.randomState << 5
+	return s.randomState
 }
 
-// answer handles a query from packet to reply. The reply is stored in w. One store snapshot serves
+// answer handles a query from packet to reply. The reply is stored in s. One store snapshot serves
 // the whole query, so no answer mixes two versions of the data. from is the client; checks that
 // need the address are skipped if it is the zero Addr: access, rate limit, cookies.
 //
-// If the reply is nil, w.kind tells the transport what to do:
+// If the reply is nil, s.kind tells the transport what to do:
 //
 //   - msgUpdate: pass the packet to the updateLimiter.
 //   - a kind for which isSlow is true: pass it to slowPath.answer.
 //   - any other: nothing. The message is unusable, or its reply is over the rate limit.
-func (r *responder) answer(w *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
+func (r *responder) answer(s *scratch, packet []byte, from netip.Addr, t Transport) (reply []byte) {
 	// The scratch still has the state of the previous message.
-	w.from = from
-	w.kind = msgNone
-	w.signature = verifiedTSIG{}
-	w.clientView.hidden = false
-	w.subnet = nil
+	s.from = from
+	s.kind = msgNone
+	s.signature = verifiedTSIG{}
+	s.clientView.hidden = false
+	s.subnet = nil
 
 	defer func() {
 		if p := recover(); p != nil {
-			reply = r.replyAfterPanic(w, packet, t, p)
-			r.tapQuery(w, packet, reply, t)
+			reply = r.replyAfterPanic(s, packet, t, p)
+			r.tapQuery(s, packet, reply, t)
 		}
 	}()
 
-	w.kind = r.classify(w, packet, t)
-	switch w.kind {
+	s.kind = r.classify(s, packet, t)
+	switch s.kind {
 	case msgNone:
-		if w.drop == dropProxy {
-			r.dropProxyError(w.counts, w.from, unexpectedHeader(w.proxied))
+		if s.drop == dropProxy {
+			r.dropProxyError(s.counts, s.from, unexpectedHeader(s.proxied))
 		} else {
-			w.counts.countDrop(w.drop)
+			s.counts.countDrop(s.drop)
 		}
-		r.countFloodPacket(w)
+		r.countFloodPacket(s)
 		return nil
 	case msgUpdate:
 		return nil
 	}
 
 	// Probes of other nodes are answered before anything counts, limits or publishes the query.
-	if w.query.Class == message.ClassCH && r.isProbe(w) {
-		w.message.Begin(packet, w.query.QuestionSize, message.MaxSize)
-		return w.message.End(&w.query, message.FlagAA, message.NoError)
+	if s.query.Class == message.ClassCH && r.isProbe(s) {
+		s.message.Begin(packet, s.query.QuestionSize, message.MaxSize)
+		return s.message.End(&s.query, message.FlagAA, message.NoError)
 	}
 
-	if w.counts.sample() {
+	if s.counts.sample() {
 		start := time.Now()
-		defer func() { w.counts.observeLatency(time.Since(start)) }()
+		defer func() { s.counts.observeLatency(time.Since(start)) }()
 	}
 
-	if w.kind.isSlow() {
+	if s.kind.isSlow() {
 		return nil
 	}
 
-	r.checkCookie(w)
-	reply = r.respond(w, packet, t)
+	r.checkCookie(s)
+	reply = r.respond(s, packet, t)
 	if r.taps.HasSubscribers() {
-		r.tapQuery(w, packet, reply, t)
+		r.tapQuery(s, packet, reply, t)
 	}
 	return reply
 }
 
 // respond answers a message that classify has parsed.
-func (r *responder) respond(w *scratch, packet []byte, t Transport) []byte {
-	code := w.code
+func (r *responder) respond(s *scratch, packet []byte, t Transport) []byte {
+	code := s.code
 	switch {
 	case code != message.NoError:
-		return r.emptyReply(w, packet, t, code, edeNone)
-	case !w.admitted():
-		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
-	case w.query.CookieOnly: // RFC 7873 section 5.4
+		return r.emptyReply(s, packet, t, code, edeNone)
+	case !s.admitted():
+		return r.emptyReply(s, packet, t, message.Refused, edeProhibited)
+	case s.query.CookieOnly: // RFC 7873 section 5.4
 		switch {
-		case w.cookieState == cookieNone:
+		case s.cookieState == cookieNone:
 			code = message.FormErr // cookies are disabled, or the client is unknown
-		case w.cookieState == cookieClient && len(w.query.Cookie) > clientCookieSize:
+		case s.cookieState == cookieClient && len(s.query.Cookie) > clientCookieSize:
 			code = message.BadCookie // the client sent a server cookie, but an invalid one
 		}
-		return r.emptyReply(w, packet, t, code, edeNone)
+		return r.emptyReply(s, packet, t, code, edeNone)
 	}
-	return r.answerQuery(w, packet, t)
+	return r.answerQuery(s, packet, t)
 }
 
 // admitted reports whether the client may query this server, on any transport.
-func (w *scratch) admitted() bool {
-	return w.policy.access == nil || !w.from.IsValid() || w.policy.access.Of(w.from)
+func (s *scratch) admitted() bool {
+	return s.policy.access == nil || !s.from.IsValid() || s.policy.access.Of(s.from)
 }
 
 // replyAfterPanic answers SERVFAIL after a panic, so that a bug affects only the query that
 // triggered it.
-func (r *responder) replyAfterPanic(w *scratch, packet []byte, t Transport, p any) []byte {
-	w.counts.panics.Add(1)
+func (r *responder) replyAfterPanic(s *scratch, packet []byte, t Transport, p any) []byte {
+	s.counts.panics.Add(1)
 	r.log.LogAttrs(context.Background(), slog.LevelError, "query handler panicked", slog.Any("err", p))
 
 	// The panic may have occurred while the query was parsed, so the reply does not repeat its
 	// question, or rely on these options.
-	w.query.QuestionSize = 0
-	w.query.NSID = false
-	w.query.Keepalive = false
-	w.cookieState = cookieNone
-	return r.emptyReply(w, packet, t, message.ServFail, edeNone)
+	s.query.QuestionSize = 0
+	s.query.NSID = false
+	s.query.Keepalive = false
+	s.cookieState = cookieNone
+	return r.emptyReply(s, packet, t, message.ServFail, edeNone)
 }
 
 // answerQuery answers a well-formed message of opcode QUERY.
-func (r *responder) answerQuery(w *scratch, packet []byte, t Transport) []byte {
-	m := &w.query
-	switch m.Class {
+func (r *responder) answerQuery(s *scratch, packet []byte, t Transport) []byte {
+	q := &s.query
+	switch q.Class {
 	case message.ClassIN, message.ClassANY:
 	case message.ClassCH:
-		return r.answerChaos(w, packet, t)
+		return r.answerChaos(s, packet, t)
 	default:
-		return r.emptyReply(w, packet, t, message.Refused, edeNone)
+		return r.emptyReply(s, packet, t, message.Refused, edeNone)
 	}
 
 	// Other meta-types need no special case, since no name owns records of them.
-	if m.Question.Type == record.TypeNXNAME {
-		return r.emptyReply(w, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
+	if q.Question.Type == record.TypeNXNAME {
+		return r.emptyReply(s, packet, t, message.FormErr, edeInvalidType) // RFC 9824 section 3.5
 	}
-	if m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR {
-		return r.refuseTransfer(w, packet, t) // classify passes acceptable requests to the slow path
+	if q.Question.Type == record.TypeAXFR || q.Question.Type == record.TypeIXFR {
+		return r.refuseTransfer(s, packet, t) // classify passes acceptable requests to the slow path
 	}
 
-	m.Question.All = t != UDP // over UDP, a forged address could turn a large answer into an attack
-	m.Question.Key = w.key
+	q.Question.All = t != UDP // over UDP, a forged address could turn a large answer into an attack
+	q.Question.Key = s.key
 
 	view := r.options.View()
 	if view == nil {
-		return r.emptyReply(w, packet, t, message.ServFail, edeNotReady)
+		return r.emptyReply(s, packet, t, message.ServFail, edeNotReady)
 	}
 	defer view.Close()
 
-	// isStale overwrites w.answer, so it must come before resolve.
-	stale := r.isStale(w, view)
-	if stale && w.policy.stale.Refuse {
-		return r.emptyReply(w, packet, t, message.ServFail, edeInvalidData)
+	// isStale overwrites s.answer, so it must come before resolve.
+	stale := r.isStale(s, view)
+	if stale && s.policy.stale.Refuse {
+		return r.emptyReply(s, packet, t, message.ServFail, edeInvalidData)
 	}
-	if !r.resolve(w, view, t) {
-		return r.emptyReply(w, packet, t, message.FormErr, edeNone)
+	if !r.resolve(s, view, t) {
+		return r.emptyReply(s, packet, t, message.FormErr, edeNone)
 	}
 
-	code, ede := outcomeRcode(w.answer.Outcome)
+	code, ede := outcomeRcode(s.answer.Outcome)
 	if v, ok := view.(damageable); ok && v.Damaged() { // the record that could not be read may be the answer
 		code = message.Refused
 		ede = edeInvalidData
 	}
 	if code == message.Refused || code == message.ServFail {
-		if code == message.Refused && w.clientView.hidden {
+		if code == message.Refused && s.clientView.hidden {
 			ede = edeProhibited
 		}
-		return r.emptyReply(w, packet, t, code, ede)
+		return r.emptyReply(s, packet, t, code, ede)
 	}
 	if stale && ede == edeNone {
 		ede = edeStale
 	}
 
-	if action := r.limitAnswer(w, t); action != actionSend {
-		return r.limitedReply(w, packet, t, action)
+	if action := r.limitAnswer(s, t); action != actionSend {
+		return r.limitedReply(s, packet, t, action)
 	}
 
 	// From here on, ZoneVersion means that the reply has the option, not that the query had it.
-	if m.ZoneVersion {
-		m.ZoneVersion = m.Class == message.ClassIN && w.version.find(view, &w.answer, m.Question.Name)
+	if q.ZoneVersion {
+		q.ZoneVersion = q.Class == message.ClassIN && s.version.find(view, &s.answer, q.Question.Name)
 	}
 
-	r.beginReply(w, packet, t, ede)
+	r.beginReply(s, packet, t, ede)
 	var flags uint16
-	if w.answer.Authoritative && m.Class == message.ClassIN { // other classes may exist (RFC 1035 section 6.2)
+	if s.answer.Authoritative && q.Class == message.ClassIN { // other classes may exist (RFC 1035 section 6.2)
 		flags = message.FlagAA
 	}
-	if !w.message.WriteSections(&w.answer) {
+	if !s.message.WriteSections(&s.answer) {
 		flags |= message.FlagTC
 	}
-	return r.finishReply(w, t, flags, code)
+	return r.finishReply(s, t, flags, code)
 }
 
 // damageable is implemented by views that can detect corrupt data while they are read.

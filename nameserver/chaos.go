@@ -40,26 +40,26 @@ func (c *chaos) find(qname []byte) []byte {
 }
 
 // answerChaos answers a query of class CH.
-func (r *responder) answerChaos(w *scratch, packet []byte, t Transport) []byte {
-	m := &w.query
-	rdata := r.chaos.find(m.Question.Name)
-	if rdata == nil || (m.Question.Type != record.TypeTXT && m.Question.Type != record.TypeANY) {
-		return r.emptyReply(w, packet, t, message.Refused, edeNone)
+func (r *responder) answerChaos(s *scratch, packet []byte, t Transport) []byte {
+	q := &s.query
+	rdata := r.chaos.find(q.Question.Name)
+	if rdata == nil || (q.Question.Type != record.TypeTXT && q.Question.Type != record.TypeANY) {
+		return r.emptyReply(s, packet, t, message.Refused, edeNone)
 	}
-	if action := r.limitError(w, t); action != actionSend {
-		return r.limitedReply(w, packet, t, action)
+	if action := r.limitError(s, t); action != actionSend {
+		return r.limitedReply(s, packet, t, action)
 	}
 
-	m.ZoneVersion = false // the answer belongs to no zone
-	r.beginReply(w, packet, t, edeNone)
+	q.ZoneVersion = false // the answer belongs to no zone
+	r.beginReply(s, packet, t, edeNone)
 	var flags uint16 = message.FlagAA
-	if !w.message.WriteChaosTXT(rdata) {
+	if !s.message.WriteChaosTXT(rdata) {
 		flags |= message.FlagTC
 	}
-	return r.finishReply(w, t, flags, message.NoError)
+	return r.finishReply(s, t, flags, message.NoError)
 }
 
 // isProbe reports whether a message of class CH is a query for Options.ProbeName.
-func (r *responder) isProbe(w *scratch) bool {
-	return w.kind == msgQuery && w.query.QuestionSize > 0 && string(w.query.Question.Name) == r.options.ProbeName
+func (r *responder) isProbe(s *scratch) bool {
+	return s.kind == msgQuery && s.query.QuestionSize > 0 && string(s.query.Question.Name) == r.options.ProbeName
 }

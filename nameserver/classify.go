@@ -26,52 +26,52 @@ const (
 // isSlow reports whether slowPath.answer handles the message.
 func (k messageKind) isSlow() bool { return k >= msgSigned && k <= msgTKEY }
 
-// classify parses a message from w.from into w.query and returns its kind. It also sets w.code or
-// w.drop. All transports and the slow path rely on this one function. It has no other effects, so it
+// classify parses a message from s.from into s.query and returns its kind. It also sets s.code or
+// s.drop. All transports and the slow path rely on this one function. It has no other effects, so it
 // may be called again for the same message.
-func (r *responder) classify(w *scratch, packet []byte, t Transport) messageKind {
-	m := &w.query
-	if !m.ParseHeader(packet) {
-		w.drop = dropReply
+func (r *responder) classify(s *scratch, packet []byte, t Transport) messageKind {
+	q := &s.query
+	if !q.ParseHeader(packet) {
+		s.drop = dropReply
 		if len(packet) < message.HeaderSize {
-			w.drop = dropShort
+			s.drop = dropShort
 		}
 		return msgNone
 	}
-	if m.Opcode == message.OpcodeUpdate && r.options.Update != nil && t != HTTPS {
+	if q.Opcode == message.OpcodeUpdate && r.options.Update != nil && t != HTTPS {
 		return msgUpdate // Options.Update parses it
 	}
 
-	w.code = m.Parse(packet)
+	s.code = q.Parse(packet)
 	switch {
-	case w.code != message.NoError:
-		return r.classifyUnparsed(w, packet, t)
-	case (m.Question.Type == record.TypeAXFR || m.Question.Type == record.TypeIXFR) && r.acceptsTransfer(w, t):
+	case s.code != message.NoError:
+		return r.classifyUnparsed(s, packet, t)
+	case (q.Question.Type == record.TypeAXFR || q.Question.Type == record.TypeIXFR) && r.acceptsTransfer(s, t):
 		return msgTransfer // signed or not
-	case m.Signed:
+	case q.Signed:
 		return msgSigned
-	case m.Question.Type == record.TypeTKEY && r.options.Negotiator != nil && t != HTTPS:
+	case q.Question.Type == record.TypeTKEY && r.options.Negotiator != nil && t != HTTPS:
 		return msgTKEY
 	}
 	return msgQuery
 }
 
-// classifyUnparsed is classify for a message that Query.Parse has rejected with w.code. This includes
+// classifyUnparsed is classify for a message that Query.Parse has rejected with s.code. This includes
 // valid messages with another opcode than QUERY, such as NOTIFY.
-func (r *responder) classifyUnparsed(w *scratch, packet []byte, t Transport) messageKind {
-	m := &w.query
-	if t == HTTPS && m.Opcode == message.OpcodeUpdate && w.code == message.NotImp {
-		w.code = message.Refused // implemented, but only for other transports
+func (r *responder) classifyUnparsed(s *scratch, packet []byte, t Transport) messageKind {
+	q := &s.query
+	if t == HTTPS && q.Opcode == message.OpcodeUpdate && s.code == message.NotImp {
+		s.code = message.Refused // implemented, but only for other transports
 	}
 
-	isHandledNotify := m.Opcode == message.OpcodeNotify && r.options.Notify != nil
+	isHandledNotify := q.Opcode == message.OpcodeNotify && r.options.Notify != nil
 	switch {
 	case hasProxyHeader(packet):
-		w.drop = dropProxy
+		s.drop = dropProxy
 		return msgNone
-	case isHandledNotify && w.code != message.BadVers:
+	case isHandledNotify && s.code != message.BadVers:
 		return msgNotify // signed or not
-	case m.Signed || tsig.Present(packet): // the answer must be signed, whatever else is wrong
+	case q.Signed || tsig.Present(packet): // the answer must be signed, whatever else is wrong
 		return msgSigned
 	case isHandledNotify:
 		// Unsupported EDNS version: the slow path parses the whole message, which may be FORMERR.

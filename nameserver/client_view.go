@@ -54,15 +54,15 @@ func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 }
 
 // resolve looks up the answer to the query in a snapshot, as its client sees it, and stores it in
-// w.answer. It returns false if the client subnet option is malformed.
-func (r *responder) resolve(w *scratch, snapshot View, t Transport) bool {
-	viewName, alternatives, ok := r.clientViewName(w, snapshot)
+// s.answer. It returns false if the client subnet option is malformed.
+func (r *responder) resolve(s *scratch, snapshot View, t Transport) bool {
+	viewName, alternatives, ok := r.clientViewName(s, snapshot)
 	if !ok {
 		return false
 	}
 
-	c := &w.clientView
-	question := &w.query.Question
+	c := &s.clientView
+	question := &s.query.Question
 	reader := lookup.Reader(snapshot)
 	if viewName != "" || alternatives != nil {
 		source, ok := snapshot.(views.Source)
@@ -74,17 +74,17 @@ func (r *responder) resolve(w *scratch, snapshot View, t Transport) bool {
 	}
 
 	if pools, ok := snapshot.(views.PoolSource); ok && pools.HasShares() {
-		if c.pools.Reset(reader, pools, viewName, w.from, question.Type) {
+		if c.pools.Reset(reader, pools, viewName, s.from, question.Type) {
 			reader = &c.pools
 		}
 	}
 
-	if rules := r.options.Guards(snapshot); rules != nil || w.policy.expired.Len() > 0 {
+	if rules := r.options.Guards(snapshot); rules != nil || s.policy.expired.Len() > 0 {
 		c.Reader = reader
 		c.rules = rules
-		c.expired = w.policy.expired
+		c.expired = s.policy.expired
 		c.isSOA = question.Type == record.TypeSOA
-		c.client = access.Client{From: w.from.Unmap(), Key: w.signature.key, TLS: t.Encrypted()}
+		c.client = access.Client{From: s.from.Unmap(), Key: s.signature.key, TLS: t.Encrypted()}
 		reader = c
 	}
 
@@ -93,7 +93,7 @@ func (r *responder) resolve(w *scratch, snapshot View, t Transport) bool {
 	if versioned, ok := snapshot.(interface{ Version() uint64 }); ok {
 		question.Version = versioned.Version()
 	}
-	lookup.Resolve(reader, question, &w.answer)
+	lookup.Resolve(reader, question, &s.answer)
 
 	// The scratch outlives the query, and the layers would keep the snapshot in memory.
 	if c.Reader != nil || c.records.Source != nil || c.pools.Reader != nil {
@@ -104,28 +104,28 @@ func (r *responder) resolve(w *scratch, snapshot View, t Transport) bool {
 
 	// Weighted pools depend on the resolver's address, so they do not affect the scope.
 	if !c.records.DiffersInOtherViews() { // clients in other networks get the same answer
-		w.scope = 0
+		s.scope = 0
 	}
 	return true
 }
 
 // clientViewName returns the name of the client's DNS view (split horizon), or an empty string. If
 // the client subnet option decided, alternatives are the views that clients in other networks may
-// be in. ok is false if the option is malformed. It also sets w.subnet and w.scope for the reply.
-func (r *responder) clientViewName(w *scratch, v View) (name string, alternatives []string, ok bool) {
-	option := w.query.Subnet
-	w.scope = 0
+// be in. ok is false if the option is malformed. It also sets s.subnet and s.scope for the reply.
+func (r *responder) clientViewName(s *scratch, v View) (name string, alternatives []string, ok bool) {
+	option := s.query.Subnet
+	s.scope = 0
 	if r.options.Views == nil {
 		return "", nil, true
 	}
 
 	table := r.options.Views(v)
-	if table == nil || !w.from.IsValid() {
+	if table == nil || !s.from.IsValid() {
 		return "", nil, true
 	}
 
 	if option == nil || len(table.GeoViews()) == 0 {
-		return table.Of(w.from), nil, true
+		return table.Of(s.from), nil, true
 	}
 
 	client, length, known, ok := message.ParseSubnet(option)
@@ -133,22 +133,22 @@ func (r *responder) clientViewName(w *scratch, v View) (name string, alternative
 		return "", nil, false
 	}
 	if !known { // an unsupported address family
-		return table.Of(w.from), nil, true
+		return table.Of(s.from), nil, true
 	}
 
-	w.subnet = option
+	s.subnet = option
 	if length == 0 { // the client opted out (RFC 7871 section 7.1.2), so the resolver's address is used
-		return table.Of(w.from), nil, true
+		return table.Of(s.from), nil, true
 	}
 
-	name, scope, byClient := table.OfSubnet(w.from, client)
+	name, scope, byClient := table.OfSubnet(s.from, client)
 	if !byClient {
 		return name, nil, true
 	}
 	if name == "" && client.IsPrivate() { // it says nothing about the location (RFC 7871 section 11.3)
-		name = table.Of(w.from)
+		name = table.Of(s.from)
 		scope = length
 	}
-	w.scope = uint8(min(scope, length)) // the scope must not exceed the length that the resolver sent
+	s.scope = uint8(min(scope, length)) // the scope must not exceed the length that the resolver sent
 	return name, table.GeoViews(), true
 }

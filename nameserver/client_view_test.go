@@ -102,10 +102,10 @@ func BenchmarkAnswerInView(b *testing.B) {
 
 		for _, client := range clients {
 			b.Run("kind="+q.kind+"/views="+client.name, func(b *testing.B) {
-				w := client.server.responder.newWorkerScratch()
+				s := client.server.responder.newWorkerScratch()
 				from := netip.MustParseAddr(client.from)
 				for b.Loop() {
-					client.server.responder.answer(w, p, from, UDP)
+					client.server.responder.answer(s, p, from, UDP)
 				}
 			})
 		}

@@ -134,7 +134,7 @@ func (l *connLimiter) admit(c *clientConn) bool {
 // makeRoomForClient reports whether a client may open a connection. At its limit, it evicts one of
 // the client's connections. The caller holds l.mu.
 func (l *connLimiter) makeRoomForClient(prefix netip.Prefix) bool {
-	sameClient := func(o *clientConn) bool { return o.prefix == prefix }
+	sameClient := func(c *clientConn) bool { return c.prefix == prefix }
 	return l.prefixes[prefix] < l.maxPerClient || l.evictIdle(sameClient) || l.evictStuck(sameClient)
 }
 

@@ -57,10 +57,10 @@ const (
 )
 
 // checkCookie checks the cookie of the query and prepares that of the reply.
-func (r *responder) checkCookie(w *scratch) {
-	w.cookieState = cookieNone
-	received := w.query.Cookie
-	if received == nil || !w.from.IsValid() {
+func (r *responder) checkCookie(s *scratch) {
+	s.cookieState = cookieNone
+	received := s.query.Cookie
+	if received == nil || !s.from.IsValid() {
 		return
 	}
 	secrets := r.cookieSecrets.Load()
@@ -69,28 +69,28 @@ func (r *responder) checkCookie(w *scratch) {
 	}
 
 	now := r.clock.unix.Load()
-	w.cookieState = cookieClient
-	copy(w.cookie[:], received[:clientCookieSize])
+	s.cookieState = cookieClient
+	copy(s.cookie[:], received[:clientCookieSize])
 	if len(received) == cookieSize {
-		secret, age := secrets.verify(received, w.from, now)
+		secret, age := secrets.verify(received, s.from, now)
 		if secret != nil {
-			w.cookieState = cookieValid
-			w.counts.cookies.Add(1)
+			s.cookieState = cookieValid
+			s.counts.cookies.Add(1)
 
 			// A cookie made with Next is kept: that key is about to become Current on this node, too.
 			needsRenewal := age > cookieRenewAge || secret == &secrets.Previous
 			if !needsRenewal {
-				copy(w.cookie[:], received)
+				copy(s.cookie[:], received)
 				return
 			}
 		}
 	}
 
 	// Issue a new server cookie. The hash comes last, since it covers the bytes before it.
-	issued := w.cookie[:]
+	issued := s.cookie[:]
 	binary.BigEndian.PutUint32(issued[cookieVersionAt:], cookieVersion<<24) // with the reserved bytes
 	binary.BigEndian.PutUint32(issued[cookieTimeAt:], now)
-	binary.LittleEndian.PutUint64(issued[cookieHashAt:], cookieHash(&secrets.Current, issued, w.from))
+	binary.LittleEndian.PutUint64(issued[cookieHashAt:], cookieHash(&secrets.Current, issued, s.from))
 }
 
 // verify returns the key with which a server cookie was made for this address, and the age of the
@@ -135,43 +135,43 @@ func cookieHash(secret *CookieSecret, cookie []byte, from netip.Addr) uint64 {
 func sipHash(key *[16]byte, b []byte) uint64 {
 	k0 := binary.LittleEndian.Uint64(key[:])
 	k1 := binary.LittleEndian.Uint64(key[8:])
-	v := sipState{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573}
+	s := sipState{k0 ^ 0x736f6d6570736575, k1 ^ 0x646f72616e646f6d, k0 ^ 0x6c7967656e657261, k1 ^ 0x7465646279746573}
 	last := uint64(len(b)) << 56
 
 	for ; len(b) >= 8; b = b[8:] {
-		v.mix(binary.LittleEndian.Uint64(b))
+		s.mix(binary.LittleEndian.Uint64(b))
 	}
 
 	for i, c := range b {
 		last |= uint64(c) << (8 * i)
 	}
-	v.mix(last)
+	s.mix(last)
 
-	v.v2 ^= 0xff
+	s.v2 ^= 0xff
 	for range 4 {
-		v.round()
+		s.round()
 	}
-	return v.v0 ^ v.v1 ^ v.v2 ^ v.v3
+	return s.v0 ^ s.v1 ^ s.v2 ^ s.v3
 }
 
 type sipState struct{ v0, v1, v2, v3 uint64 }
 
-func (v *sipState) mix(m uint64) {
-	v.v3 ^= m
-	v.round()
-	v.round()
-	v.v0 ^= m
+func (s *sipState) mix(m uint64) {
+	s.v3 ^= m
+	s.round()
+	s.round()
+	s.v0 ^= m
 }
 
-func (v *sipState) round() {
-	v.v0 += v.v1
-	v.v1 = bits.RotateLeft64(v.v1, 13) ^ v.v0
-	v.v0 = bits.RotateLeft64(v.v0, 32)
-	v.v2 += v.v3
-	v.v3 = bits.RotateLeft64(v.v3, 16) ^ v.v2
-	v.v0 += v.v3
-	v.v3 = bits.RotateLeft64(v.v3, 21) ^ v.v0
-	v.v2 += v.v1
-	v.v1 = bits.RotateLeft64(v.v1, 17) ^ v.v2
-	v.v2 = bits.RotateLeft64(v.v2, 32)
+func (s *sipState) round() {
+	s.v0 += s.v1
+	s.v1 = bits.RotateLeft64(s.v1, 13) ^ s.v0
+	s.v0 = bits.RotateLeft64(s.v0, 32)
+	s.v2 += s.v3
+	s.v3 = bits.RotateLeft64(s.v3, 16) ^ s.v2
+	s.v0 += s.v3
+	s.v3 = bits.RotateLeft64(s.v3, 21) ^ s.v0
+	s.v2 += s.v1
+	s.v1 = bits.RotateLeft64(s.v1, 17) ^ s.v2
+	s.v2 = bits.RotateLeft64(s.v2, 32)
 }

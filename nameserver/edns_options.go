@@ -13,21 +13,21 @@ import (
 const subnetScopeAt = 3
 
 // appendSubnet appends the option of the reply: a copy of the query's with the scope of the answer.
-func (w *scratch) appendSubnet(dst []byte) []byte {
-	dst = append(dst, 0, message.OptionSubnet, 0, byte(len(w.subnet)))
+func (s *scratch) appendSubnet(dst []byte) []byte {
+	dst = append(dst, 0, message.OptionSubnet, 0, byte(len(s.subnet)))
 	start := len(dst)
-	dst = append(dst, w.subnet...)
-	dst[start+subnetScopeAt] = w.scope
+	dst = append(dst, s.subnet...)
+	dst[start+subnetScopeAt] = s.scope
 	return dst
 }
 
 // appendExpire adds the EXPIRE option: the value of the SOA, since every node is a primary (RFC
 // 7314 section 3), or the remaining time if this is a secondary zone (section 4).
-func (r *responder) appendExpire(w *scratch) {
-	if len(w.answer.Answer) == 0 || w.answer.Answer[0].Set == nil || w.answer.Answer[0].Type != record.TypeSOA {
+func (r *responder) appendExpire(s *scratch) {
+	if len(s.answer.Answer) == 0 || s.answer.Answer[0].Set == nil || s.answer.Answer[0].Type != record.TypeSOA {
 		return
 	}
-	it := w.answer.Answer[0].Set.Data()
+	it := s.answer.Answer[0].Set.Data()
 	if !it.Next() {
 		return
 	}
@@ -36,14 +36,14 @@ func (r *responder) appendExpire(w *scratch) {
 		return
 	}
 
-	if zone, labels := w.answer.QuestionZone(); labels >= 0 && r.options.Left != nil {
+	if zone, labels := s.answer.QuestionZone(); labels >= 0 && r.options.Left != nil {
 		if left, secondary := r.options.Left(zone); secondary {
 			soa.Expire = left
 		}
 	}
 
-	w.options = append(w.options, 0, message.OptionExpire, 0, 4)
-	w.options = binary.BigEndian.AppendUint32(w.options, soa.Expire)
+	s.options = append(s.options, 0, message.OptionExpire, 0, 4)
+	s.options = binary.BigEndian.AppendUint32(s.options, soa.Expire)
 }
 
 // versionSize is the length of the ZONEVERSION option's data: label count, type and serial (RFC

@@ -29,9 +29,9 @@ type floodFilter struct {
 
 // countFloodPacket counts a useless packet for the flood filter. Packets from a proxy are ignored,
 // since filtering its address would affect all of its clients.
-func (r *responder) countFloodPacket(w *scratch) {
-	if w.policy.rate != nil && w.from.IsValid() && !w.proxied {
-		w.counts.floodSources.Add(ratelimit.ClientPrefix(w.from), r.floodHashFactor)
+func (r *responder) countFloodPacket(s *scratch) {
+	if s.policy.rate != nil && s.from.IsValid() && !s.proxied {
+		s.counts.floodSources.Add(ratelimit.ClientPrefix(s.from), r.floodHashFactor)
 	}
 }
 

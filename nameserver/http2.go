@@ -105,10 +105,10 @@ func (s *httpsServer) serveHTTP2(c *clientConn) {
 }
 
 // runHTTP2 answers the requests read from in until the connection ends.
-func (s *httpsServer) runHTTP2(q *multiplexedConn, in io.Reader, write func([]byte) error) {
+func (s *httpsServer) runHTTP2(c *multiplexedConn, in io.Reader, write func([]byte) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &http2Conn{
-		server: s, conn: q, reader: bufio.NewReader(in), write: write, ctx: ctx,
+		server: s, conn: c, reader: bufio.NewReader(in), write: write, ctx: ctx,
 		window: http2Window, initialWindow: http2Window, streams: make(map[uint32]*http2Stream),
 	}
 	h.headers = hpack.NewEncoder(&h.headerBlock)
@@ -127,7 +127,7 @@ func (s *httpsServer) runHTTP2(q *multiplexedConn, in io.Reader, write func([]by
 	if h.disconnected {
 		cancel()
 	}
-	q.close()
+	c.close()
 	cancel()
 
 	h.mu.Lock()

@@ -135,9 +135,9 @@ func (s *httpsServer) serveConn(c *clientConn) {
 // singleListener is a listener that accepts one given connection.
 type singleListener struct{ conn *tlsConn }
 
-func (h *singleListener) Accept() (net.Conn, error) {
-	conn := h.conn
-	h.conn = nil
+func (l *singleListener) Accept() (net.Conn, error) {
+	conn := l.conn
+	l.conn = nil
 	if conn == nil {
 		return nil, net.ErrClosed
 	}
@@ -145,19 +145,19 @@ func (h *singleListener) Accept() (net.Conn, error) {
 }
 
 // Close closes the connection if it was not accepted because the server is shutting down.
-func (h *singleListener) Close() error {
-	if h.conn != nil {
-		return h.conn.Close()
+func (l *singleListener) Close() error {
+	if l.conn != nil {
+		return l.conn.Close()
 	}
 	return nil
 }
 
-func (h *singleListener) Addr() net.Addr { return nil }
+func (l *singleListener) Addr() net.Addr { return nil }
 
 // answerHTTP1 handles an HTTP/1.1 request.
 func (s *httpsServer) answerHTTP1(rw http.ResponseWriter, r *http.Request) {
-	q := r.Context().Value(multiplexedConnKey{}).(*multiplexedConn)
-	pending := &pendingQuery{conn: q.conn}
+	c := r.Context().Value(multiplexedConnKey{}).(*multiplexedConn)
+	pending := &pendingQuery{conn: c.conn}
 	defer pending.release()
 
 	packet, status, text := pending.readRequest(rw, r)
@@ -169,20 +169,20 @@ func (s *httpsServer) answerHTTP1(rw http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	if !q.beginAnswer() {
+	if !c.beginAnswer() {
 		return
 	}
-	defer q.endAnswer(s.options.TCPIdle)
+	defer c.endAnswer(s.options.TCPIdle)
 
 	send := func(_ *scratch, m []byte, _ bool) error {
-		defer q.trackWrite(time.Now())()
+		defer c.trackWrite(time.Now())()
 		rw.Header().Set("Content-Type", mediaDNS)
 		rw.Header().Set("Content-Length", strconv.Itoa(len(m)))
 		rw.Header().Set("Cache-Control", maxAge(m))
 		_, err := rw.Write(m)
 		return err
 	}
-	err := q.answerQueued(r.Context(), packet, pending, q.conn.from, send)
+	err := c.answerQueued(r.Context(), packet, pending, c.conn.from, send)
 	if status, text := answerError(err); status != 0 {
 		http.Error(rw, text, status)
 	}
@@ -241,30 +241,30 @@ const httpsMethods = "GET, HEAD, POST"
 type httpsRequest struct{ method, path, query, contentType string }
 
 // check validates the header. status is 0 if the request may contain a query.
-func (a *httpsRequest) check() (status int, text string) {
+func (r *httpsRequest) check() (status int, text string) {
 	switch {
-	case a.path != httpsPath:
+	case r.path != httpsPath:
 		return http.StatusNotFound, "unknown path; send DNS queries to " + httpsPath
-	case a.method == http.MethodGet, a.method == http.MethodHead:
+	case r.method == http.MethodGet, r.method == http.MethodHead:
 		return 0, ""
-	case a.method != http.MethodPost:
+	case r.method != http.MethodPost:
 		return http.StatusMethodNotAllowed, "method not allowed; use GET, HEAD or POST"
-	case a.contentType == mediaDNS:
+	case r.contentType == mediaDNS:
 		return 0, ""
 	}
-	if media, _, err := mime.ParseMediaType(a.contentType); err != nil || media != mediaDNS {
+	if media, _, err := mime.ParseMediaType(r.contentType); err != nil || media != mediaDNS {
 		return http.StatusUnsupportedMediaType, "POST requires Content-Type: " + mediaDNS
 	}
 	return 0, ""
 }
 
 // message returns the DNS message of a request that passed check. status is 0 unless it is invalid.
-func (a *httpsRequest) message(body []byte) (packet []byte, status int, text string) {
-	if a.method == http.MethodPost {
+func (r *httpsRequest) message(body []byte) (packet []byte, status int, text string) {
+	if r.method == http.MethodPost {
 		return body, 0, ""
 	}
 
-	values, _ := url.ParseQuery(a.query) // parameters that could be parsed are used despite errors in others
+	values, _ := url.ParseQuery(r.query) // parameters that could be parsed are used despite errors in others
 	encoded := values.Get("dns")
 	packet, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(encoded, "="))
 	if err != nil || encoded == "" {

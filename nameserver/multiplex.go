@@ -106,66 +106,66 @@ func newMultiplexedConn(base *transportBase, c *clientConn) *multiplexedConn {
 }
 
 // beginAnswer is called for each complete query. It returns false if the connection has ended.
-func (q *multiplexedConn) beginAnswer() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.closed {
+func (c *multiplexedConn) beginAnswer() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
 		return false
 	}
 
-	q.inProgress.Add(1)
-	q.unanswered++
-	if q.unanswered == 1 {
-		q.conn.limiter.gotQuery(q.conn)
+	c.inProgress.Add(1)
+	c.unanswered++
+	if c.unanswered == 1 {
+		c.conn.limiter.gotQuery(c.conn)
 	}
 	return true
 }
 
 // close rejects further queries and waits until all current ones are answered.
-func (q *multiplexedConn) close() {
-	q.mu.Lock()
-	q.closed = true
-	q.mu.Unlock()
-	q.inProgress.Wait()
+func (c *multiplexedConn) close() {
+	c.mu.Lock()
+	c.closed = true
+	c.mu.Unlock()
+	c.inProgress.Wait()
 }
 
 // endAnswer is called after a query is answered. It returns false if the connection must be closed.
 // Otherwise the connection may be idle for the given time.
-func (q *multiplexedConn) endAnswer(idle time.Duration) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	defer q.inProgress.Done()
-	q.lastAnswer = time.Now()
-	q.unanswered--
-	return q.unanswered > 0 || q.conn.limiter.waitQuery(q.conn, q.lastAnswer.Add(idle))
+func (c *multiplexedConn) endAnswer(idle time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer c.inProgress.Done()
+	c.lastAnswer = time.Now()
+	c.unanswered--
+	return c.unanswered > 0 || c.conn.limiter.waitQuery(c.conn, c.lastAnswer.Add(idle))
 }
 
 // idle reports whether no query is being answered, and the time of the last answer.
-func (q *multiplexedConn) idle() (since time.Time, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.lastAnswer, q.unanswered == 0
+func (c *multiplexedConn) idle() (since time.Time, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastAnswer, c.unanswered == 0
 }
 
 // trackWrite records that a write started now, until the returned function is called. evictStuck
 // uses the longest current write.
-func (q *multiplexedConn) trackWrite(now time.Time) (written func()) {
+func (c *multiplexedConn) trackWrite(now time.Time) (written func()) {
 	at := now.UnixNano()
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.writes = append(q.writes, at)
-	q.conn.writingSince.Store(q.writes[0])
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.writes = append(c.writes, at)
+	c.conn.writingSince.Store(c.writes[0])
 
 	return func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		i := slices.Index(q.writes, at)
-		q.writes = slices.Delete(q.writes, i, i+1)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		i := slices.Index(c.writes, at)
+		c.writes = slices.Delete(c.writes, i, i+1)
 		var oldest int64
-		if len(q.writes) > 0 {
-			oldest = q.writes[0]
+		if len(c.writes) > 0 {
+			oldest = c.writes[0]
 		}
-		q.conn.writingSince.Store(oldest)
+		c.conn.writingSince.Store(oldest)
 	}
 }
 
@@ -181,58 +181,58 @@ type sendFunc = func(w *scratch, m []byte, first bool) error
 
 // answerQueued waits for an answer slot of the connection until ctx is done, releases pending, and
 // answers the packet, which it owns.
-func (q *multiplexedConn) answerQueued(
+func (c *multiplexedConn) answerQueued(
 	ctx context.Context, packet []byte, pending *pendingQuery, from netip.AddrPort, send sendFunc,
 ) error {
 	select {
-	case q.slots <- struct{}{}:
+	case c.slots <- struct{}{}:
 		pending.release()
 	case <-ctx.Done():
 		pending.release()
 		return ctx.Err()
 	}
-	return q.answerInSlot(packet, from, send)
+	return c.answerInSlot(packet, from, send)
 }
 
 // answerInSlot answers a packet after the caller has acquired an answer slot, which it releases.
-func (q *multiplexedConn) answerInSlot(packet []byte, from netip.AddrPort, send sendFunc) error {
-	releaseSlot := sync.OnceFunc(func() { <-q.slots })
+func (c *multiplexedConn) answerInSlot(packet []byte, from netip.AddrPort, send sendFunc) error {
+	releaseSlot := sync.OnceFunc(func() { <-c.slots })
 	defer releaseSlot()
 
-	r := q.base.responder
-	w := r.pool.Get().(*scratch)
-	w.policy = r.policy.Load()
-	w.proxied = q.conn.proxied
-	w.port = from.Port()
+	r := c.base.responder
+	s := r.pool.Get().(*scratch)
+	s.policy = r.policy.Load()
+	s.proxied = c.conn.proxied
+	s.port = from.Port()
 	defer func() {
-		w.port = 0
-		r.pool.Put(w)
+		s.port = 0
+		r.pool.Put(s)
 	}()
 
 	hasSent := false
 	sendMessage := func(m []byte) error {
-		err := send(w, m, !hasSent)
+		err := send(s, m, !hasSent)
 		hasSent = true
 		return err
 	}
 
-	transport := q.conn.transport
-	reply := r.answer(w, packet, from.Addr(), transport)
+	transport := c.conn.transport
+	reply := r.answer(s, packet, from.Addr(), transport)
 	var err error
 	switch {
-	case w.kind == msgUpdate:
+	case s.kind == msgUpdate:
 		releaseSlot() // updates wait for the cluster, and do not need the memory of a reply
-		updates := q.base.updates
+		updates := c.base.updates
 		if !updates.acquire(1) {
 			return errManyUpdates
 		}
 		defer updates.release()
 		err = sendReply(sendMessage, updates.answer([][]byte{packet}, from, transport)[0])
-	case w.kind.isSlow():
-		if w.kind == msgTransfer || w.kind == msgTKEY {
+	case s.kind.isSlow():
+		if s.kind == msgTransfer || s.kind == msgTKEY {
 			releaseSlot() // these do not count toward maxAnswersPerConn
 		}
-		err = q.base.slowPath.answer(w, packet, from, transport, sendMessage)
+		err = c.base.slowPath.answer(s, packet, from, transport, sendMessage)
 	case reply == nil:
 		return errNotQuery
 	default:

@@ -113,27 +113,27 @@ func TestPendingQueriesAreCounted(t *testing.T) {
 // A connection can be evicted if one write is stuck, even if others succeed.
 func TestStuckWriteOfMultiplexedConnection(t *testing.T) {
 	limiter := newConnLimiter(1, 8)
-	q := &multiplexedConn{conn: pipeConn(t)}
-	require.True(t, limiter.admit(q.conn), "connection rejected")
-	require.True(t, q.beginAnswer())
+	c := &multiplexedConn{conn: pipeConn(t)}
+	require.True(t, limiter.admit(c.conn), "connection rejected")
+	require.True(t, c.beginAnswer())
 
 	longAgo := time.Now().Add(-2 * stuckAfter)
 	// The third write starts in the future, so that it is recent however long the test takes.
-	endFirst := q.trackWrite(longAgo.Add(-time.Second))
-	endSecond := q.trackWrite(longAgo)
-	endThird := q.trackWrite(time.Now().Add(testTimeout))
+	endFirst := c.trackWrite(longAgo.Add(-time.Second))
+	endSecond := c.trackWrite(longAgo)
+	endThird := c.trackWrite(time.Now().Add(testTimeout))
 
 	endFirst()
-	assert.Equal(t, longAgo.UnixNano(), q.conn.writingSince.Load())
+	assert.Equal(t, longAgo.UnixNano(), c.conn.writingSince.Load())
 
 	endSecond()
 	assert.False(t, limiter.admit(pipeConn(t)), "a connection with a recent write was evicted")
 
 	endThird()
-	assert.Zero(t, q.conn.writingSince.Load())
+	assert.Zero(t, c.conn.writingSince.Load())
 
-	endFirst = q.trackWrite(longAgo)
-	_ = q.trackWrite(longAgo)
+	endFirst = c.trackWrite(longAgo)
+	_ = c.trackWrite(longAgo)
 	endFirst()
 	assert.True(t, limiter.admit(pipeConn(t)), "a connection with a stuck write was not evicted")
 }

@@ -127,19 +127,19 @@ func (s *Server) SetStale(d time.Duration) {
 	s.responder.stale.seconds.Store(seconds)
 }
 
-// isStale reports whether the answer would be stale. It uses w.answer as temporary memory.
-func (r *responder) isStale(w *scratch, view View) bool {
+// isStale reports whether the answer would be stale. It uses s.answer as temporary memory.
+func (r *responder) isStale(s *scratch, view View) bool {
 	seconds := r.stale.seconds.Load()
 	if seconds == 0 {
 		return false
 	}
 
-	expire, ok := lookup.Expire(view, &w.query.Question, &w.answer)
+	expire, ok := lookup.Expire(view, &s.query.Question, &s.answer)
 	switch {
 	case !ok:
 		return false // in no local zone
-	case w.policy.stale.Limit > 0:
+	case s.policy.stale.Limit > 0:
 		return true // SetStale has applied the limit
 	}
-	return w.policy.stale.Expire && seconds >= expire
+	return s.policy.stale.Expire && seconds >= expire
 }

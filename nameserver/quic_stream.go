@@ -143,7 +143,7 @@ func (s *quicServer) send(q *quicConn, st *quic.Stream, w *scratch, m []byte, fi
 
 // hasKeepalive reports whether a message of any opcode has the edns-tcp-keepalive option.
 func hasKeepalive(packet []byte) bool {
-	var m message.Query
+	var q message.Query
 	_, options, _ := message.FindOPT(packet)
-	return m.ParseOptions(options) && m.Keepalive
+	return q.ParseOptions(options) && q.Keepalive
 }

@@ -60,34 +60,34 @@ const (
 	actionDrop                    // over the limit: send nothing
 )
 
-// limitAnswer applies the rate limit to w.answer.
-func (r *responder) limitAnswer(w *scratch, t Transport) limitAction {
-	if w.policy.rate == nil || t != UDP {
+// limitAnswer applies the rate limit to s.answer.
+func (r *responder) limitAnswer(s *scratch, t Transport) limitAction {
+	if s.policy.rate == nil || t != UDP {
 		return actionSend
 	}
 
-	a := &w.answer
-	key := w.rateKey[:rateKeyHead]
+	a := &s.answer
+	key := s.rateKey[:rateKeyHead]
 	switch a.Outcome {
 	case lookup.NXDomain, lookup.NoData:
 		key = binary.BigEndian.AppendUint32(key, a.Zone())
-		return r.limit(w, kindNegative, key)
+		return r.limit(s, kindNegative, key)
 	case lookup.Referral:
-		return r.limit(w, kindReferral, appendFolded(key, a.Authority[0].Owner))
+		return r.limit(s, kindReferral, appendFolded(key, a.Authority[0].Owner))
 	}
 
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
-		return r.limit(w, kindPositive, appendFolded(append(key, '*'), w.query.Question.Name[at:]))
+		return r.limit(s, kindPositive, appendFolded(append(key, '*'), s.query.Question.Name[at:]))
 	}
-	return r.limit(w, kindPositive, appendFolded(key, w.query.Question.Name))
+	return r.limit(s, kindPositive, appendFolded(key, s.query.Question.Name))
 }
 
 // limitError applies the rate limit to a response that depends on no name.
-func (r *responder) limitError(w *scratch, t Transport) limitAction {
-	if w.policy.rate == nil || t != UDP {
+func (r *responder) limitError(s *scratch, t Transport) limitAction {
+	if s.policy.rate == nil || t != UDP {
 		return actionSend
 	}
-	return r.limit(w, kindError, w.rateKey[:rateKeyHead])
+	return r.limit(s, kindError, s.rateKey[:rateKeyHead])
 }
 
 // The key under which a response is counted consists of the client prefix, the answerKind, and the zone
@@ -99,27 +99,27 @@ const (
 )
 
 // limit counts a response. The caller has filled in key except for its first rateKeyHead bytes.
-func (r *responder) limit(w *scratch, kind answerKind, key []byte) limitAction {
-	if w.cookieState == cookieValid || w.signature.key != "" || !w.from.IsValid() {
+func (r *responder) limit(s *scratch, kind answerKind, key []byte) limitAction {
+	if s.cookieState == cookieValid || s.signature.key != "" || !s.from.IsValid() {
 		return actionSend
 	}
 
-	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(w.from))
+	binary.BigEndian.PutUint64(key, ratelimit.ClientPrefix(s.from))
 	key[rateKeyKindAt] = byte(kind)
-	p := w.policy
-	if p.rate.Allow(key, r.clock.microseconds.Load()) || p.exempt.Of(w.from) {
+	p := s.policy
+	if p.rate.Allow(key, r.clock.microseconds.Load()) || p.exempt.Of(s.from) {
 		return actionSend
 	}
 
 	// Random, since counting could give one of two clients with alternating queries all replies and
 	// the other none.
-	if slip := uint32(p.limit.Slip); slip > 0 && w.random()%slip == 0 {
-		w.counts.slipped.Add(1)
+	if slip := uint32(p.limit.Slip); slip > 0 && s.random()%slip == 0 {
+		s.counts.slipped.Add(1)
 		return actionSlip
 	}
 
-	w.counts.countDrop(dropRate)
-	r.countFloodPacket(w)
+	s.counts.countDrop(dropRate)
+	r.countFloodPacket(s)
 	return actionDrop
 }
 

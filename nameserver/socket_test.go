@@ -590,9 +590,9 @@ type writeWatch struct {
 	written chan struct{}
 }
 
-func (c *writeWatch) Write(b []byte) (int, error) {
-	c.once.Do(func() { close(c.written) })
-	return c.Conn.Write(b)
+func (w *writeWatch) Write(b []byte) (int, error) {
+	w.once.Do(func() { close(w.written) })
+	return w.Conn.Write(b)
 }
 
 // Shutdown waits for a stuck write only until its context ends, and then closes the connection

@@ -97,10 +97,10 @@ func (c *counters) sample() bool { return c.received.Add(1)%latencySample == 1 }
 
 func (c *counters) countDrop(r dropReason) { c.dropped[r].Add(1) }
 
-func (c *counters) countReply(t Transport, m *message.Query, code message.Rcode, truncated bool) {
+func (c *counters) countReply(t Transport, q *message.Query, code message.Rcode, truncated bool) {
 	typeIndex := uint8(len(countedTypes))
-	if m.Question.Type < 256 && m.QuestionSize > 0 {
-		typeIndex = countedTypeIndex[m.Question.Type]
+	if q.Question.Type < 256 && q.QuestionSize > 0 {
+		typeIndex = countedTypeIndex[q.Question.Type]
 	}
 	c.replies[t][typeIndex][rcodeIndex(code)].Add(1)
 	if truncated {

@@ -13,10 +13,10 @@ func (s *Server) Tap(o tap.Options) *tap.Tap { return s.responder.taps.Open(o) }
 
 // tapQuery publishes a query and its reply, which may be nil, to all subscribers. Subscribers get
 // copies, since the worker reuses its memory.
-func (r *responder) tapQuery(w *scratch, packet, reply []byte, t Transport) {
+func (r *responder) tapQuery(s *scratch, packet, reply []byte, t Transport) {
 	r.taps.Put(&tap.Message{
-		From: netip.AddrPortFrom(w.from, w.port), By: t, Query: packet, Reply: reply, Size: len(reply),
-	}, w.random())
+		From: netip.AddrPortFrom(s.from, s.port), By: t, Query: packet, Reply: reply, Size: len(reply),
+	}, s.random())
 }
 
 // tapReplies wraps send for a query on the slow path while there are subscribers: done publishes

@@ -47,23 +47,23 @@ func (t *tcpWorker) serve(wc *workerConn) {
 		return
 	}
 
-	w := t.scratch
+	s := t.scratch
 	b := t.in[:n]
-	w.port = wc.conn.from.Port()
+	s.port = wc.conn.from.Port()
 	if isComplete(b) {
 		t.server.limiter.gotQuery(&wc.conn)
 		wc.deadline = time.Time{}
 	}
 
 	for {
-		w.outgoing = w.outgoing[:0]
-		used, unanswered := t.server.answerFastPath(&wc.conn, w, b)
+		s.outgoing = s.outgoing[:0]
+		used, unanswered := t.server.answerFastPath(&wc.conn, s, b)
 		b = b[used:]
-		unsent := t.send(wc.fd, w.outgoing)
+		unsent := t.send(wc.fd, s.outgoing)
 
 		isPartial := len(b) > 0 && !isComplete(b)
 		switch {
-		case len(unsent) == 0 && unanswered && w.kind == msgNone: // a dropped message: the rest is not usable, either
+		case len(unsent) == 0 && unanswered && s.kind == msgNone: // a dropped message: the rest is not usable, either
 			t.closeConn(wc)
 			return
 		case len(unsent) > 0 || unanswered || isPartial: // the worker would have to wait for the client or the cluster

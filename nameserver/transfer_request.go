@@ -73,41 +73,41 @@ func isTransfer(qtype record.Type, t Transport) bool {
 }
 
 // refuseTransfer answers a transfer request that acceptsTransfer rejected.
-func (r *responder) refuseTransfer(w *scratch, packet []byte, t Transport) []byte {
+func (r *responder) refuseTransfer(s *scratch, packet []byte, t Transport) []byte {
 	switch {
 	case t == HTTPS: // supports only one message per response
-		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
-	case !isTransfer(w.query.Question.Type, t):
-		return r.emptyReply(w, packet, t, message.NotImp, edeNone)
+		return r.emptyReply(s, packet, t, message.Refused, edeProhibited)
+	case !isTransfer(s.query.Question.Type, t):
+		return r.emptyReply(s, packet, t, message.NotImp, edeNone)
 	case r.options.Transfer != nil: // received over TLS 1.2
-		r.logOldTLS(w)
-		return r.emptyReply(w, packet, t, message.Refused, edeProhibited)
+		r.logOldTLS(s)
+		return r.emptyReply(s, packet, t, message.Refused, edeProhibited)
 	}
-	return r.emptyReply(w, packet, t, message.Refused, edeNone)
+	return r.emptyReply(s, packet, t, message.Refused, edeNone)
 }
 
 // logOldTLS logs that a transfer was refused because of the TLS version.
-func (r *responder) logOldTLS(w *scratch) {
+func (r *responder) logOldTLS(s *scratch) {
 	if r.oldTLSLog.Allow(time.Now()) {
 		r.log.LogAttrs(context.Background(), slog.LevelInfo, "transfer refused",
-			slog.String("zone", record.Name(w.query.Question.Name).String()), slog.String("from", w.from.String()),
+			slog.String("zone", record.Name(s.query.Question.Name).String()), slog.String("from", s.from.String()),
 			slog.String("why", "the client uses TLS 1.2; transfers over TLS require 1.3 (RFC 9103 section 7.2)"))
 	}
 }
 
-// acceptsTransfer reports whether Options.Transfer handles the transfer request in w. Otherwise
+// acceptsTransfer reports whether Options.Transfer handles the transfer request in s. Otherwise
 // answerQuery refuses it.
-func (r *responder) acceptsTransfer(w *scratch, t Transport) bool {
-	m := &w.query
-	if !isTransfer(m.Question.Type, t) || r.options.Transfer == nil {
+func (r *responder) acceptsTransfer(s *scratch, t Transport) bool {
+	q := &s.query
+	if !isTransfer(q.Question.Type, t) || r.options.Transfer == nil {
 		return false
 	}
 
-	suitableTransport := t != HTTPS && !w.oldTLS
-	if !suitableTransport || !w.admitted() {
+	suitableTransport := t != HTTPS && !s.oldTLS
+	if !suitableTransport || !s.admitted() {
 		return false
 	}
 
 	// An unsigned request for another class is left to answerQuery, like any query for that class.
-	return m.Signed || m.Class == message.ClassIN || m.Class == message.ClassANY
+	return q.Signed || q.Class == message.ClassIN || q.Class == message.ClassANY
 }

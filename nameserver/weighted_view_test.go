@@ -107,10 +107,10 @@ func BenchmarkAnswerShared(b *testing.B) {
 			s       *Server
 		}{{"none", without}, {"some", with}} {
 			b.Run("kind="+q.kind+"/weights="+of.weights, func(b *testing.B) {
-				w := of.s.responder.newWorkerScratch()
+				s := of.s.responder.newWorkerScratch()
 				from := netip.MustParseAddr("192.0.2.1")
 				for b.Loop() {
-					of.s.responder.answer(w, p, from, UDP)
+					of.s.responder.answer(s, p, from, UDP)
 				}
 			})
 		}

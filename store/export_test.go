@@ -94,20 +94,20 @@ func contentUses(v *View) (map[uint32]int, error) {
 				continue
 			}
 
-			k, _ := codec.DecodeRetained(val)
-			if k.Deleted {
+			r, _ := codec.DecodeRetained(val)
+			if r.Deleted {
 				total.Deleted++
 			}
 
-			total.Kept += k.Bytes
-			if id := k.NotesID(); id != 0 {
+			total.Kept += r.Bytes
+			if id := r.NotesID(); id != 0 {
 				uses[id]++
 			}
 			sum.Count++
-			sum.Bytes += k.Bytes
-			_, ok := readerOf(v).Get(codec.AppendAgeKey(nil, k.Index, k.ID))
-			if !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, k.Apex.Key(), k.ID)) {
-				return nil, fmt.Errorf("content %d is retained under the wrong key", k.ID)
+			sum.Bytes += r.Bytes
+			_, ok := readerOf(v).Get(codec.AppendAgeKey(nil, r.Index, r.ID))
+			if !ok || !bytes.Equal(key, codec.AppendRetainedKey(nil, r.Apex.Key(), r.ID)) {
+				return nil, fmt.Errorf("content %d is retained under the wrong key", r.ID)
 			}
 		}
 	}

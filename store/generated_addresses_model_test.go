@@ -220,8 +220,8 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 		served[z.Apex] = z.ID
 	}
 
-	for k := range v.Kept() {
-		ids[k.ID] = k.Apex
+	for zv := range v.Kept() {
+		ids[zv.ID] = zv.Apex
 	}
 
 	next := map[string]generatedName{}

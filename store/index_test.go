@@ -196,9 +196,9 @@ func TestIndexOfManyZones(t *testing.T) {
 	}
 
 	v := s.View()
-	for _, n := range []names.Index{view.StateOf(v).Names, names.Of(view.StateOf(v).Root).Freeze()} {
-		require.NoError(t, CheckIndex(withIndex(v, n)))
-		n.EachBucket(func(bucket []byte) {
+	for _, idx := range []names.Index{view.StateOf(v).Names, names.Of(view.StateOf(v).Root).Freeze()} {
+		require.NoError(t, CheckIndex(withIndex(v, idx)))
+		idx.EachBucket(func(bucket []byte) {
 			assert.LessOrEqual(t, len(bucket), 16<<10)
 		})
 	}

@@ -30,34 +30,34 @@ func previewed(t *rapid.T, v *store.View, now int64, changes []record.Change) ([
 		require.NoError(t, err)
 		return []record.Result{preview.Result}, preview.Zones
 	}
-	r, err := v.Preview(now)
+	pv, err := v.Preview(now)
 	require.NoError(t, err)
 
-	results, err := r.Propose(t.Context(), changes)
+	results, err := pv.Propose(t.Context(), changes)
 	require.NoError(t, err)
-	return results, r.Different()
+	return results, pv.Different()
 }
 
 // previewAndApply previews changes, applies them and compares the results.
-func (m *previewedStore) previewAndApply(t *rapid.T, changes ...record.Change) {
-	m.now += 1e9
-	before := m.calm.s.View()
+func (s *previewedStore) previewAndApply(t *rapid.T, changes ...record.Change) {
+	s.now += 1e9
+	before := s.calm.s.View()
 	defer before.Close()
 
 	sum := before.Digest()
-	results, diffs := previewed(t, before, m.now, changes)
+	results, diffs := previewed(t, before, s.now, changes)
 	require.Equal(t, sum, before.Digest(), "a preview changed its view")
 
 	for i := range changes {
 		encoded, err := changes[i].AppendBinary(nil)
 		require.NoError(t, err)
-		m.log = append(m.log, store.Entry{Index: uint64(len(m.log) + 1), Term: 1, Time: m.now, Level: m.level, Changes: [][]byte{encoded}})
-		applied := record.FormatReasons(m.calm.s.Apply(m.log[len(m.log)-1:])[0])[0]
+		s.log = append(s.log, store.Entry{Index: uint64(len(s.log) + 1), Term: 1, Time: s.now, Level: s.level, Changes: [][]byte{encoded}})
+		applied := record.FormatReasons(s.calm.s.Apply(s.log[len(s.log)-1:])[0])[0]
 		applied.Change = 0 // a preview has no change number
 		require.Equal(t, applied, results[i])
 	}
 
-	after := m.calm.s.View()
+	after := s.calm.s.View()
 	defer after.Close()
 	require.NoError(t, store.CheckIndex(after))
 
@@ -103,31 +103,31 @@ func TestPreviewAgainstApply(t *testing.T) {
 		defer os.RemoveAll(dir)
 
 		calm := openMachine(t, filepath.Join(dir, "store"))
-		m := &previewedStore{retainedModel: &retainedModel{t: t, level: record.LatestLevel(), calm: calm}}
-		defer func() { m.calm.s.Close() }()
+		s := &previewedStore{retainedModel: &retainedModel{t: t, level: record.LatestLevel(), calm: calm}}
+		defer func() { s.calm.s.Close() }()
 
-		m.push([]record.Op{record.CreateZoneOp(name("a.test."), 60, apexData("a.test.", 10))})
+		s.push([]record.Op{record.CreateZoneOp(name("a.test."), 60, apexData("a.test.", 10))})
 		newChange := func(ops []record.Op) record.Change {
-			m.ids++
-			return record.Change{ID: record.RequestID{byte(m.ids), byte(m.ids >> 8), 4}, By: "ann", Ops: ops}
+			s.ids++
+			return record.Change{ID: record.RequestID{byte(s.ids), byte(s.ids >> 8), 4}, By: "ann", Ops: ops}
 		}
 
 		try := func(t *rapid.T, ops []record.Op) {
-			m.last = newChange(ops)
+			s.last = newChange(ops)
 			if rapid.Bool().Draw(t, "on a serial") {
-				v := m.calm.s.View()
+				v := s.calm.s.View()
 				z, _ := v.FindZone(name("a.test."))
 				v.Close()
-				m.last.Pre = []record.Precondition{
+				s.last.Pre = []record.Precondition{
 					{Kind: record.PreSerialIs, Owner: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))},
 				}
 			}
 
-			m.previewAndApply(t, m.last)
+			s.previewAndApply(t, s.last)
 		}
 
 		t.Repeat(map[string]func(*rapid.T){
-			"one thing": func(t *rapid.T) { try(t, m.draw(t)) },
+			"one thing": func(t *rapid.T) { try(t, s.draw(t)) },
 			"records": func(t *rapid.T) {
 				ops := []record.Op{drawOp(t)}
 				for range rapid.IntRange(0, 3).Draw(t, "more") {
@@ -135,19 +135,19 @@ func TestPreviewAgainstApply(t *testing.T) {
 				}
 				try(t, ops)
 			},
-			"several in one change": func(t *rapid.T) { try(t, append(m.draw(t), m.draw(t)...)) },
+			"several in one change": func(t *rapid.T) { try(t, append(s.draw(t), s.draw(t)...)) },
 			"several changes": func(t *rapid.T) {
-				m.previewAndApply(t, newChange(m.draw(t)), newChange(m.draw(t)), newChange([]record.Op{drawOp(t)}))
+				s.previewAndApply(t, newChange(s.draw(t)), newChange(s.draw(t)), newChange([]record.Op{drawOp(t)}))
 			},
 			"the same again": func(t *rapid.T) {
-				if m.last.Ops != nil {
-					m.previewAndApply(t, m.last)
+				if s.last.Ops != nil {
+					s.previewAndApply(t, s.last)
 				}
 			},
 			"after a start": func(t *rapid.T) {
-				require.NoError(t, m.calm.s.Fold(store.LogPosition{}))
-				m.calm.s.Close()
-				m.calm = openMachine(t, m.calm.path)
+				require.NoError(t, s.calm.s.Fold(store.LogPosition{}))
+				s.calm.s.Close()
+				s.calm = openMachine(t, s.calm.path)
 			},
 		})
 	})

@@ -238,10 +238,10 @@ func (m *retainedModel) check(t *rapid.T) {
 		}
 	}
 
-	for k := range roughView.Kept() {
-		zone := k.Apex.String()
-		if then := m.versions[zone][k.Serial]; then != nil {
-			require.True(t, then.equal(contentOf(roughView, zone, k.ID)), "the retained version %d of %s has changed", k.Serial, zone)
+	for zv := range roughView.Kept() {
+		zone := zv.Apex.String()
+		if then := m.versions[zone][zv.Serial]; then != nil {
+			require.True(t, then.equal(contentOf(roughView, zone, zv.ID)), "the retained version %d of %s has changed", zv.Serial, zone)
 		}
 	}
 }

@@ -164,8 +164,8 @@ func TestRetentionLimits(t *testing.T) {
 	kept := func(s *storetest.Store) (out string) {
 		v := s.View()
 		defer v.Close()
-		for k := range v.Kept() {
-			out += strings.TrimSuffix(k.Apex.String(), ".test.")
+		for zv := range v.Kept() {
+			out += strings.TrimSuffix(zv.Apex.String(), ".test.")
 		}
 		return out
 	}

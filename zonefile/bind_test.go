@@ -93,13 +93,13 @@ var edgeCases = []string{
 // mutations returns variants of rdata with words omitted, duplicated, quoted, split, changed in
 // case or replaced.
 func mutations(text string) (out []string) {
-	r := tokenizer{}
-	if _, err := r.split([]byte(text), 0, &token{}); err != nil {
+	tok := tokenizer{}
+	if _, err := tok.split([]byte(text), 0, &token{}); err != nil {
 		return nil
 	}
 
-	words := make([]string, len(r.tokens))
-	for i, t := range r.tokens {
+	words := make([]string, len(tok.tokens))
+	for i, t := range tok.tokens {
 		words[i] = string(t.text)
 		if t.quoted {
 			words[i] = `"` + words[i] + `"`

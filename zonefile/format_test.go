@@ -161,12 +161,12 @@ func groupRRsets(rrs []RR) []record.RRset {
 
 	for _, rr := range rrs {
 		if rr.Type == record.TypeRRSIG {
-			s := find(rr.Owner, record.Covered(rr.Data), rr.TTL)
-			s.Sigs = append(s.Sigs, rr.Data)
+			r := find(rr.Owner, record.Covered(rr.Data), rr.TTL)
+			r.Sigs = append(r.Sigs, rr.Data)
 			continue
 		}
-		s := find(rr.Owner, rr.Type, rr.TTL)
-		s.Data = append(s.Data, rr.Data)
+		r := find(rr.Owner, rr.Type, rr.TTL)
+		r.Data = append(r.Data, rr.Data)
 	}
 
 	return out

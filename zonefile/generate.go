@@ -83,18 +83,18 @@ func hasQuotedRData(pattern []token) bool {
 	return false
 }
 
-// unquote splits the text of t into r.tokens, which all get the position of t.
-func (r *tokenizer) unquote(t token) *Error {
-	r.tokens = r.tokens[:0]
-	r.text = r.text[:0]
+// unquote splits the text of t into tok.tokens, which all get the position of t.
+func (tok *tokenizer) unquote(t token) *Error {
+	tok.tokens = tok.tokens[:0]
+	tok.text = tok.text[:0]
 	var open token
-	depth, err := r.split(t.text, 0, &open)
+	depth, err := tok.split(t.text, 0, &open)
 	if err != nil || depth > 0 {
 		return t.expected("rdata with all its quotes and parentheses closed")
 	}
-	for i := range r.tokens {
-		r.tokens[i].line = t.line
-		r.tokens[i].column = t.column
+	for i := range tok.tokens {
+		tok.tokens[i].line = t.line
+		tok.tokens[i].column = t.column
 	}
 	return nil
 }

@@ -131,17 +131,17 @@ type convertedNames struct {
 	first string // original and converted form
 }
 
-func (f *convertedNames) add(t token, name []byte) {
-	f.count++
-	if f.count == 1 {
-		f.first = fmt.Sprintf("%s is %s", t.text, record.Name(name))
+func (n *convertedNames) add(t token, name []byte) {
+	n.count++
+	if n.count == 1 {
+		n.first = fmt.Sprintf("%s is %s", t.text, record.Name(name))
 	}
 }
 
 // String returns a single warning for all names.
-func (f *convertedNames) String() string {
-	if f.count == 1 {
-		return f.first + " in the DNS"
+func (n *convertedNames) String() string {
+	if n.count == 1 {
+		return n.first + " in the DNS"
 	}
-	return fmt.Sprintf("%d non-ASCII names were converted to their xn-- form; for example, %s", f.count, f.first)
+	return fmt.Sprintf("%d non-ASCII names were converted to their xn-- form; for example, %s", n.count, n.first)
 }

@@ -16,19 +16,19 @@ type typeTTL struct {
 }
 
 // ttl returns the TTL of the RRset that rr belongs to.
-func (o *rrsetTTLs) ttl(rr *RR) uint32 {
+func (l *rrsetTTLs) ttl(rr *RR) uint32 {
 	if rr.Type == record.TypeRRSIG { // its TTL depends on the covered type
 		return rr.TTL
 	}
-	if o.owner != rr.Owner && !o.owner.Equal(rr.Owner) {
-		o.owner = rr.Owner
-		o.sets = o.sets[:0]
+	if l.owner != rr.Owner && !l.owner.Equal(rr.Owner) {
+		l.owner = rr.Owner
+		l.sets = l.sets[:0]
 	}
-	for i := range o.sets {
-		if o.sets[i].typ == rr.Type {
-			return o.sets[i].ttl
+	for i := range l.sets {
+		if l.sets[i].typ == rr.Type {
+			return l.sets[i].ttl
 		}
 	}
-	o.sets = append(o.sets, typeTTL{rr.Type, rr.TTL})
+	l.sets = append(l.sets, typeTTL{rr.Type, rr.TTL})
 	return rr.TTL
 }

@@ -25,12 +25,12 @@ type textWarning struct {
 }
 
 // check records the problem of a text, if any.
-func (o *textWarnings) check(t token) {
+func (w *textWarnings) check(t token) {
 	if isASCII(t.text) {
 		return
 	}
 	if problem := textProblem(t); problem != "" {
-		o.add(problem, fmt.Sprintf("the text %s %s", t, problem), t)
+		w.add(problem, fmt.Sprintf("the text %s %s", t, problem), t)
 	}
 }
 
@@ -143,22 +143,22 @@ func optionDash(text string) (dash rune, ok bool) {
 }
 
 // checkTexts records the problems of all strings of a text.
-func (o *textWarnings) checkTexts(texts []token) {
+func (w *textWarnings) checkTexts(texts []token) {
 	for i, t := range texts {
-		o.check(t)
+		w.check(t)
 		isWord := !t.quoted && !t.raw
 		if i > 0 && isWord && bytes.HasPrefix(t.text, []byte("#")) {
-			o.add("hash", "the # and the words after it are part of the text; in a zone file, comments start with a semicolon", t)
+			w.add("hash", "the # and the words after it are part of the text; in a zone file, comments start with a semicolon", t)
 		}
 	}
 
 	if note := misplacedTTLNote(texts); note != "" {
-		o.add("ttl", note, texts[0])
+		w.add("ttl", note, texts[0])
 	}
 
 	startsWithWord := !texts[0].quoted && !texts[0].raw
 	if len(texts) > 1 && startsWithWord && bytes.HasPrefix(texts[0].text, []byte("v=")) {
-		o.add("words",
+		w.add("words",
 			fmt.Sprintf("the text starting with %s has no quotes, so each word is a separate string; "+
 				"clients join the strings without spaces",
 				texts[0]),
@@ -203,20 +203,20 @@ func isUsualTTL(word string) bool {
 }
 
 // add records a problem at the position of t.
-func (o *textWarnings) add(kind, message string, t token) {
-	for i := range *o {
-		if (*o)[i].kind == kind {
-			(*o)[i].count++
+func (w *textWarnings) add(kind, message string, t token) {
+	for i := range *w {
+		if (*w)[i].kind == kind {
+			(*w)[i].count++
 			return
 		}
 	}
-	*o = append(*o, textWarning{kind: kind, count: 1, message: message, at: token{line: t.line, column: t.column}})
+	*w = append(*w, textWarning{kind: kind, count: 1, message: message, at: token{line: t.line, column: t.column}})
 }
 
 // String returns the warning and the number of other texts with the same problem.
-func (o *textWarning) String() string {
-	if o.count == 1 {
-		return o.message
+func (w *textWarning) String() string {
+	if w.count == 1 {
+		return w.message
 	}
-	return fmt.Sprintf("%s; similar warnings omitted: %d", o.message, o.count-1)
+	return fmt.Sprintf("%s; similar warnings omitted: %d", w.message, w.count-1)
 }

@@ -184,41 +184,41 @@ type tokenizer struct {
 
 // next tokenizes the next non-empty record, or returns io.EOF. The tokens are valid until the next
 // call.
-func (r *tokenizer) next() error {
+func (tok *tokenizer) next() error {
 	for {
-		if err := r.readEntry(); err != nil {
+		if err := tok.readEntry(); err != nil {
 			return err
 		}
-		if len(r.tokens) > 0 {
+		if len(tok.tokens) > 0 {
 			return nil
 		}
-		if r.hasLocalPrefix {
-			return &Error{Line: r.lines.line, Column: 1, What: "expected a POOL or an ALIAS after ;$, got nothing"}
+		if tok.hasLocalPrefix {
+			return &Error{Line: tok.lines.line, Column: 1, What: "expected a POOL or an ALIAS after ;$, got nothing"}
 		}
 	}
 }
 
 // readEntry tokenizes a line, and further ones while parentheses are open. A blank line or a
 // comment yields no tokens.
-func (r *tokenizer) readEntry() error {
-	r.tokens = r.tokens[:0]
-	r.comments = r.comments[:0]
-	r.text = r.text[:0]
-	r.canSkipEntry = false // an overlong line cannot be skipped: its rest would be read as a record
+func (tok *tokenizer) readEntry() error {
+	tok.tokens = tok.tokens[:0]
+	tok.comments = tok.comments[:0]
+	tok.text = tok.text[:0]
+	tok.canSkipEntry = false // an overlong line cannot be skipped: its rest would be read as a record
 
 	depth := 0     // number of open parentheses
 	var open token // the outermost of them
 	for isFirstLine := true; isFirstLine || depth > 0; isFirstLine = false {
-		line, err := r.lines.next()
+		line, err := tok.lines.next()
 		if errors.Is(err, io.EOF) && depth > 0 {
 			return open.errorf("expected a ) to close this (, got the end of the file")
 		}
 		if err != nil {
 			return err
 		}
-		if len(r.text)+len(line) > MaxRecordText {
+		if len(tok.text)+len(line) > MaxRecordText {
 			return &Error{
-				Line:   r.lines.line,
+				Line:   tok.lines.line,
 				Column: 1,
 				What:   fmt.Sprintf("expected the end of the record within %d bytes", MaxRecordText),
 				Err:    errTextTooLong,
@@ -226,42 +226,42 @@ func (r *tokenizer) readEntry() error {
 		}
 
 		if isFirstLine {
-			r.hasLocalPrefix = bytes.HasPrefix(line, localPrefix)
-			if r.hasLocalPrefix {
-				r.skip = len(localPrefix)
+			tok.hasLocalPrefix = bytes.HasPrefix(line, localPrefix)
+			if tok.hasLocalPrefix {
+				tok.skip = len(localPrefix)
 			}
-			r.indented = len(line) > r.skip && isBlank(line[r.skip])
+			tok.indented = len(line) > tok.skip && isBlank(line[tok.skip])
 		}
 
-		r.canSkipEntry = depth == 0 // stays set if split fails
-		if depth, err = r.split(line, depth, &open); err != nil {
+		tok.canSkipEntry = depth == 0 // stays set if split fails
+		if depth, err = tok.split(line, depth, &open); err != nil {
 			return err
 		}
-		r.canSkipEntry = false
+		tok.canSkipEntry = false
 	}
 	return nil
 }
 
 // split appends the tokens of a line. depth is the number of open parentheses before the line, and
 // the result is that after it. split stores the position of an outermost parenthesis in open.
-func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
-	start := len(r.text)
-	r.text = append(r.text, line...) // after a reallocation, earlier tokens keep the old array
-	line = r.text[start:]
+func (tok *tokenizer) split(line []byte, depth int, open *token) (int, error) {
+	start := len(tok.text)
+	tok.text = append(tok.text, line...) // after a reallocation, earlier tokens keep the old array
+	line = tok.text[start:]
 
-	at := func(i int) token { return token{line: r.lines.line, column: i + 1} }
-	i := r.skip
-	r.skip = 0
+	at := func(i int) token { return token{line: tok.lines.line, column: i + 1} }
+	i := tok.skip
+	tok.skip = 0
 	for i < len(line) {
 		switch line[i] {
 		case ' ', '\t', '\r':
 			i++
 		case ';':
-			if n := len(r.tokens); n > 0 {
-				r.comments = append(r.comments, newComment(line, i, r.lines.line, r.tokens[n-1], n-1))
+			if n := len(tok.tokens); n > 0 {
+				tok.comments = append(tok.comments, newComment(line, i, tok.lines.line, tok.tokens[n-1], n-1))
 			} else if i == 0 {
-				r.marks.addComment(line)
-				r.transfer.addComment(line, at(i))
+				tok.marks.addComment(line)
+				tok.transfer.addComment(line, at(i))
 			}
 			return depth, nil
 		case '(':
@@ -281,14 +281,14 @@ func (r *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 			if problem != "" {
 				return 0, at(i).errorf("%s", problem)
 			}
-			r.tokens = append(r.tokens, token{text: line[i+1 : i+1+n], quoted: true, line: r.lines.line, column: i + 1})
+			tok.tokens = append(tok.tokens, token{text: line[i+1 : i+1+n], quoted: true, line: tok.lines.line, column: i + 1})
 			i += n + 2
 		default:
 			n, problem := scanWord(line[i:])
 			if problem != "" {
 				return 0, at(i+n).errorf("%s", problem)
 			}
-			r.tokens = append(r.tokens, token{text: line[i : i+n], line: r.lines.line, column: i + 1})
+			tok.tokens = append(tok.tokens, token{text: line[i : i+n], line: tok.lines.line, column: i + 1})
 			i += n
 		}
 	}

@@ -22,11 +22,11 @@ import (
 )
 
 // Rules lists the access rules.
-func (s *accessOps) Rules() ([]access.Rule, error) {
-	if s.access == nil {
+func (o *accessOps) Rules() ([]access.Rule, error) {
+	if o.access == nil {
 		return nil, errNoKeys
 	}
-	return s.access.Rules()
+	return o.access.Rules()
 }
 
 // narrowMark stands for Rule.Narrow in the types of a rule, for clients that do not know that field.
@@ -54,24 +54,24 @@ func withNarrowRestored(r access.Rule) access.Rule {
 }
 
 // AddRule adds an access rule that passes checkRule.
-func (s *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
-	if s.access == nil {
+func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
+	if o.access == nil {
 		return 0, res, errNoKeys
 	}
-	if err := s.checkRule(ctx, rule); err != nil {
+	if err := o.checkRule(ctx, rule); err != nil {
 		return 0, res, err
 	}
-	return s.access.AddRule(ctx, withNarrowRestored(rule))
+	return o.access.AddRule(ctx, withNarrowRestored(rule))
 }
 
 // checkRule refuses a rule that fails CheckRuleSubject, or allows updates into a view of a signed zone.
 // A restore does not come this way, and may store such a rule.
-func (s *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
-	if err := s.accounts.CheckRuleSubject(ctx, rule); err != nil || !rule.UpdatesView() {
+func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
+	if err := o.accounts.CheckRuleSubject(ctx, rule); err != nil || !rule.UpdatesView() {
 		return err
 	}
 
-	view, _, err := s.View(ctx)
+	view, _, err := o.View(ctx)
 	if err != nil {
 		return err
 	}
@@ -98,19 +98,19 @@ func WithRuleOptions(ctx context.Context, q url.Values) (context.Context, error)
 }
 
 // RemoveRule removes the access rule with an ID.
-func (s *accessOps) RemoveRule(ctx context.Context, id int) (record.Result, error) {
-	return s.RemoveRuleWith(ctx, id, nil)
+func (o *accessOps) RemoveRule(ctx context.Context, id int) (record.Result, error) {
+	return o.RemoveRuleWith(ctx, id, nil)
 }
 
 // RemoveRuleZone removes a zone, in text form, from the access rule with an ID, and the rule with its
 // last zone.
-func (s *accessOps) RemoveRuleZone(ctx context.Context, id int, zone string) (record.Result, error) {
-	return s.RemoveRuleWith(ctx, id, url.Values{"zone": {zone}})
+func (o *accessOps) RemoveRuleZone(ctx context.Context, id int, zone string) (record.Result, error) {
+	return o.RemoveRuleWith(ctx, id, url.Values{"zone": {zone}})
 }
 
 // RemoveRuleWith is RemoveRule with the optional parameters zone and expect of a request.
-func (s *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (res record.Result, err error) {
-	if s.access == nil {
+func (o *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (res record.Result, err error) {
+	if o.access == nil {
 		return res, errNoKeys
 	}
 
@@ -127,12 +127,12 @@ func (s *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 	if err != nil {
 		return res, err
 	}
-	return s.access.RemoveRuleIf(ctx, id, apex, isExpected)
+	return o.access.RemoveRuleIf(ctx, id, apex, isExpected)
 }
 
 // ReplaceRule is like AddRule for the rule with an ID. q may have the parameter expect of a request.
-func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q url.Values) error {
-	if s.access == nil {
+func (o *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q url.Values) error {
+	if o.access == nil {
 		return errNoKeys
 	}
 
@@ -140,14 +140,14 @@ func (s *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if err != nil {
 		return err
 	}
-	if err := s.checkRule(ctx, rule); err != nil {
+	if err := o.checkRule(ctx, rule); err != nil {
 		return err
 	}
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return err
 	}
 
-	return s.access.ReplaceRuleIf(ctx, id, withNarrowRestored(rule), isExpected)
+	return o.access.ReplaceRuleIf(ctx, id, withNarrowRestored(rule), isExpected)
 }
 
 // expectedRule returns the condition of the parameter expect: that a rule is still the one that the
@@ -195,58 +195,58 @@ func keyWithSecret(key *tsig.Key) client.Key {
 }
 
 // Keys lists the TSIG keys without their secrets.
-func (s *accessOps) Keys() ([]access.KeyInfo, error) {
-	if s.access == nil {
+func (o *accessOps) Keys() ([]access.KeyInfo, error) {
+	if o.access == nil {
 		return nil, errNoKeys
 	}
-	return s.access.Keys()
+	return o.access.Keys()
 }
 
 // Key returns a TSIG key with its secret. Access is recorded in the audit log.
-func (s *accessOps) Key(ctx context.Context, caller operator.Caller, name record.Name) (client.Key, error) {
-	if s.access == nil {
+func (o *accessOps) Key(ctx context.Context, caller operator.Caller, name record.Name) (client.Key, error) {
+	if o.access == nil {
 		return client.Key{}, errNoKeys
 	}
 
-	key, err := s.access.Key(name)
+	key, err := o.access.Key(name)
 	if err != nil {
 		return client.Key{}, err
 	}
 
-	if s.audit != nil {
-		s.audit.LogAction(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", s.appliedIndex(), nil)
+	if o.audit != nil {
+		o.audit.LogAction(operator.WithCaller(ctx, caller), "secret of key "+key.Name.String()+" read", o.appliedIndex(), nil)
 	}
 	return keyWithSecret(key), nil
 }
 
 // AddKey adds a TSIG key and returns it. Without a secret, it generates one.
-func (s *accessOps) AddKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
-	return s.storeKey(ctx, caller, k, (*access.Editor).AddKey)
+func (o *accessOps) AddKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
+	return o.storeKey(ctx, caller, k, (*access.Editor).AddKey)
 }
 
 // ReplaceKey changes the secret or algorithm of a TSIG key.
-func (s *accessOps) ReplaceKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
-	return s.storeKey(ctx, caller, k, (*access.Editor).ReplaceKey)
+func (o *accessOps) ReplaceKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
+	return o.storeKey(ctx, caller, k, (*access.Editor).ReplaceKey)
 }
 
 // RotateKey gives a TSIG key another secret, by default a random one, and returns it. The default
 // algorithm is that of the key.
-func (s *accessOps) RotateKey(ctx context.Context, caller operator.Caller, in client.Key) (client.Key, error) {
-	key, err := s.rotatedKey(in)
+func (o *accessOps) RotateKey(ctx context.Context, caller operator.Caller, in client.Key) (client.Key, error) {
+	key, err := o.rotatedKey(in)
 	if err != nil {
 		return client.Key{}, err
 	}
-	return s.ReplaceKey(ctx, caller, keyWithSecret(key))
+	return o.ReplaceKey(ctx, caller, keyWithSecret(key))
 }
 
 // rotatedKey returns the key that a rotation stores.
-func (s *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
+func (o *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
 	name, err := record.ParseName(in.Name)
 	if err != nil {
 		return nil, err
 	}
 
-	keys, err := s.Keys()
+	keys, err := o.Keys()
 	if err != nil {
 		return nil, err
 	}
@@ -261,25 +261,25 @@ func (s *accessOps) rotatedKey(in client.Key) (*tsig.Key, error) {
 		return nil, err
 	}
 
-	if old, err := s.access.Key(key.Name); err == nil && hmac.Equal(old.Secret, key.Secret) {
+	if old, err := o.access.Key(key.Name); err == nil && hmac.Equal(old.Secret, key.Secret) {
 		return nil, fmt.Errorf("key %v already has this secret; specify another one, or none for a random one", key.Name)
 	}
 	return key, nil
 }
 
 // storeKey completes a key (completeKey), passes it to store, and returns it with its secret.
-func (s *accessOps) storeKey(
+func (o *accessOps) storeKey(
 	ctx context.Context, caller operator.Caller, k client.Key,
 	store func(*access.Editor, context.Context, *tsig.Key) (record.Result, error),
 ) (client.Key, error) {
-	if s.access == nil {
+	if o.access == nil {
 		return client.Key{}, errNoKeys
 	}
 	key, err := completeKey(k)
 	if err != nil {
 		return client.Key{}, err
 	}
-	_, err = store(s.access, operator.WithCaller(ctx, caller), key)
+	_, err = store(o.access, operator.WithCaller(ctx, caller), key)
 	return keyWithSecret(key), err
 }
 
@@ -298,38 +298,38 @@ func completeKey(k client.Key) (*tsig.Key, error) {
 }
 
 // RemoveKey removes a TSIG key that is not in use.
-func (s *accessOps) RemoveKey(ctx context.Context, caller operator.Caller, name record.Name) error {
-	if s.access == nil {
+func (o *accessOps) RemoveKey(ctx context.Context, caller operator.Caller, name record.Name) error {
+	if o.access == nil {
 		return errNoKeys
 	}
-	_, err := s.access.RemoveKey(operator.WithCaller(ctx, caller), name)
+	_, err := o.access.RemoveKey(operator.WithCaller(ctx, caller), name)
 	return err
 }
 
 // Keytabs lists the keytab entries of a view.
-func (s *accessOps) Keytabs(view operator.Reader) ([]client.KeytabEntry, error) {
-	if s.access == nil {
+func (o *accessOps) Keytabs(view operator.Reader) ([]client.KeytabEntry, error) {
+	if o.access == nil {
 		return nil, errNoKeys
 	}
-	return gss.Keytabs(view, s.access.Secret), nil
+	return gss.Keytabs(view, o.access.Secret), nil
 }
 
 // ImportKeytab imports a keytab file, which is encoded in base64.
-func (s *accessOps) ImportKeytab(ctx context.Context, encoded string) (out client.ImportedKeytab, err error) {
-	if s.access == nil {
+func (o *accessOps) ImportKeytab(ctx context.Context, encoded string) (out client.ImportedKeytab, err error) {
+	if o.access == nil {
 		return out, errNoKeys
 	}
 	file, err := base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return out, errors.New("keytab: invalid base64; send the output of `base64 -w0 FILE`")
 	}
-	return gss.NewEditor(s.access).Import(ctx, file)
+	return gss.NewEditor(o.access).Import(ctx, file)
 }
 
 // RemoveKeytab removes keytab entries.
-func (s *accessOps) RemoveKeytab(ctx context.Context, which client.KeytabSelection) (record.Result, error) {
-	if s.access == nil {
+func (o *accessOps) RemoveKeytab(ctx context.Context, which client.KeytabSelection) (record.Result, error) {
+	if o.access == nil {
 		return record.Result{}, errNoKeys
 	}
-	return gss.NewEditor(s.access).Remove(ctx, which.Principal, which.Version)
+	return gss.NewEditor(o.access).Remove(ctx, which.Principal, which.Version)
 }

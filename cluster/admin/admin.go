@@ -175,21 +175,21 @@ func (s *Server) ServeLines(ctx context.Context, r io.Reader, w io.Writer) error
 }
 
 // CountQueries counts the queries for a zone that this node answers. See tail.Observer.Count.
-func (s *nodeOps) CountQueries(ctx context.Context, apex record.Name, duration time.Duration) (tail.QueryCounts, error) {
-	return s.observer.Count(ctx, apex, duration)
+func (o *nodeOps) CountQueries(ctx context.Context, apex record.Name, duration time.Duration) (tail.QueryCounts, error) {
+	return o.observer.Count(ctx, apex, duration)
 }
 
 // changeTimeout returns the timeout of a change or of a request to other nodes.
-func (s *backend) changeTimeout() time.Duration {
-	if s.scaleTimeout == nil {
-		return s.timeout
+func (b *backend) changeTimeout() time.Duration {
+	if b.scaleTimeout == nil {
+		return b.timeout
 	}
-	return s.scaleTimeout(s.timeout)
+	return b.scaleTimeout(b.timeout)
 }
 
 // appliedIndex returns the index of the current view, or 0 if there is none yet.
-func (s *backend) appliedIndex() uint64 {
-	view := s.reader()
+func (b *backend) appliedIndex() uint64 {
+	view := b.reader()
 	if view == nil {
 		return 0
 	}

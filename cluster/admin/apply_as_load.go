@@ -14,12 +14,12 @@ import (
 
 // doOrLoad is like Do, but loads the resulting zone (DoWhole) if the change needs too many
 // signatures.
-func (s *changeOps) doOrLoad(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
-	res, err := s.Do(ctx, caller, c)
+func (o *changeOps) doOrLoad(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
+	res, err := o.Do(ctx, caller, c)
 	if err != nil || !res.TooLarge() {
 		return res, err
 	}
-	return s.DoWhole(ctx, caller, c, res)
+	return o.DoWhole(ctx, caller, c, res)
 }
 
 // DoWhole applies a change of one zone that was refused with the result res, since it needs more
@@ -27,8 +27,8 @@ func (s *changeOps) doOrLoad(ctx context.Context, caller operator.Caller, c reco
 // until ctx is done. If the change cannot be applied this way, it returns res. If the zone changes
 // in the meantime, the change is refused, and this result is final for its ID (LostRace). Errors
 // are the same as those of Do.
-func (s *changeOps) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
-	result, err := s.applyAsLoad(ctx, caller, c, res)
+func (o *changeOps) DoWhole(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
+	result, err := o.applyAsLoad(ctx, caller, c, res)
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = &operator.OutcomeError{
 			Text: "signing the changed zone exceeded the timeout; nothing was done: try again with a longer one, for example --timeout 10m",
@@ -77,22 +77,22 @@ func canApplyAsLoad(c *record.Change, previewed record.Result) bool {
 
 // applyAsLoad previews a change, and loads the resulting content into its zone. If that is not
 // possible (canApplyAsLoad), it returns res, the result of the ordinary attempt.
-func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
-	viewCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
-	view, err := s.confirmedView(viewCtx) // this node may lag behind the one for which the change was created
+func (o *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c record.Change, res record.Result) (record.Result, error) {
+	viewCtx, cancel := context.WithTimeout(ctx, o.changeTimeout())
+	view, err := o.confirmedView(viewCtx) // this node may lag behind the one for which the change was created
 	cancel()
 	if err != nil {
 		return res, err
 	}
 	defer view.Close()
 
-	authorized, err := operator.Authorize(operator.WithCaller(s.ctx, caller), []record.Change{c})
+	authorized, err := operator.Authorize(operator.WithCaller(o.ctx, caller), []record.Change{c})
 	if err != nil {
 		return res, err
 	}
 	c = authorized[0]
 
-	preview, err := s.previews.Preview(view, caller)
+	preview, err := o.previews.Preview(view, caller)
 	if err != nil {
 		return res, err
 	}
@@ -111,7 +111,7 @@ func (s *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 	if err != nil {
 		return res, err
 	}
-	res, _, err = d.Commit(ctx, s.As(caller))
+	res, _, err = d.Commit(ctx, o.As(caller))
 	return withWarning(res, previewed[0].Reason), err
 }
 

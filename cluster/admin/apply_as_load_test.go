@@ -25,21 +25,21 @@ type competingWriter struct {
 	remaining int // number of changes left
 }
 
-func (r *competingWriter) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if changes[0].Ops[0].Kind == record.OpLoadCommit && r.remaining > 0 {
-		r.remaining--
+func (w *competingWriter) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if changes[0].Ops[0].Kind == record.OpLoadCommit && w.remaining > 0 {
+		w.remaining--
 		op := record.Op{
 			Kind:  record.OpAdd,
-			Owner: record.MustName(fmt.Sprintf("rival%d.a.test.", r.remaining)),
+			Owner: record.MustName(fmt.Sprintf("rival%d.a.test.", w.remaining)),
 			Type:  record.TypeA,
 			TTL:   60,
 			Data:  [][]byte{{192, 0, 2, 1}},
 		}
-		if _, err := r.Proposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
+		if _, err := w.Proposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
 	}
-	return r.Proposer.Propose(ctx, changes)
+	return w.Proposer.Propose(ctx, changes)
 }
 
 // tooManySignatures is the result after which a change is applied as a load.
@@ -48,9 +48,9 @@ var tooManySignatures = record.Result{Status: record.Refused, Cause: record.Caus
 // A change applied as a load is refused if the zone has changed in the meantime. With another ID,
 // it is applied to the new version.
 func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
-	r := &competingWriter{Proposer: zonetest.NewProposer(t), remaining: 1}
-	loadZone(t, r.Proposer, "a.test", smallZone)
-	s, err := New(Options{Proposer: r, Reader: func() operator.Reader { return r.View() }})
+	w := &competingWriter{Proposer: zonetest.NewProposer(t), remaining: 1}
+	loadZone(t, w.Proposer, "a.test", smallZone)
+	s, err := New(Options{Proposer: w, Reader: func() operator.Reader { return w.View() }})
 	require.NoError(t, err)
 	defer s.Close()
 
@@ -65,14 +65,14 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 	first, hasLostRace := addAsLoad(0)
 	assert.Equal(t, record.Refused, first.Status)
 	assert.True(t, hasLostRace)
-	assert.NotContains(t, zoneContent(r.Proposer, apex), "mine.a.test.")
-	assert.Contains(t, zoneContent(r.Proposer, apex), "rival0.a.test.")
+	assert.NotContains(t, zoneContent(w.Proposer, apex), "mine.a.test.")
+	assert.Contains(t, zoneContent(w.Proposer, apex), "rival0.a.test.")
 
 	second, hasLostRace := addAsLoad(1)
 	assert.Equal(t, record.OK, second.Status)
 	assert.False(t, hasLostRace)
-	assert.Contains(t, zoneContent(r.Proposer, apex), "mine.a.test.")
-	assert.Contains(t, zoneContent(r.Proposer, apex), "rival0.a.test.")
+	assert.Contains(t, zoneContent(w.Proposer, apex), "mine.a.test.")
+	assert.Contains(t, zoneContent(w.Proposer, apex), "rival0.a.test.")
 }
 
 // A change applied as a load can finish an unconfirmed change at the same time. It contains its
@@ -113,8 +113,8 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 }
 
 // zoneContent returns the records, comments and disabled records of a zone without its serial.
-func zoneContent(d *zonetest.Proposer, apex record.Name) string {
-	v := d.View()
+func zoneContent(p *zonetest.Proposer, apex record.Name) string {
+	v := p.View()
 	defer v.Close()
 	z, _ := v.FindZone(apex)
 	var b strings.Builder

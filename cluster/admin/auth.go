@@ -21,16 +21,16 @@ import (
 
 // RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
 // the caller's credentials are no longer valid. For other requests, known is false.
-func (s *authenticator) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
+func (a *authenticator) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
 	caller, known = operator.LookupCaller(r.Context())
 	if known {
-		err = s.recheckRequest(r)
+		err = a.recheckRequest(r)
 	}
 	return caller, known, err
 }
 
 // authenticate returns the caller of a request.
-func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
+func (a *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 	c := operator.CallerOf(r.Context())
 	if c.Role != "" { // the connection has identified the caller
 		return c, nil
@@ -40,7 +40,7 @@ func (s *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 	if !ok {
 		return c, accounts.ErrNoCredentials
 	}
-	return s.accounts.AuthenticateToken(text, c.From)
+	return a.accounts.AuthenticateToken(text, c.From)
 }
 
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
@@ -70,22 +70,22 @@ const bearerChallenge = `Bearer realm="eider"`
 
 // authorize authenticates a request and checks the caller's role before the body is read. It returns
 // the request with the caller in its context. On failure, it sends the response and returns false.
-func (s *authenticator) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
-	c, err := s.authenticate(r)
+func (a *authenticator) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
+	c, err := a.authenticate(r)
 	if errors.Is(err, tokens.ErrUnconfirmed) {
 		w.Header().Set("Retry-After", "1")
 		reject(w, http.StatusServiceUnavailable, err)
 		return r, false
 	}
 	if err != nil {
-		s.accounts.CountRefusal()
+		a.accounts.CountRefusal()
 		w.Header().Set("WWW-Authenticate", bearerChallenge)
 		reject(w, http.StatusUnauthorized, err)
 		return r, false
 	}
 
 	if err := checkRole(c, r); err != nil {
-		s.accounts.CountRefusal()
+		a.accounts.CountRefusal()
 		reject(w, http.StatusForbidden, err)
 		return r, false
 	}
@@ -102,32 +102,32 @@ func reject(w http.ResponseWriter, status int, err error) {
 
 // AuthorizeMetrics returns an error if a request outside operator_loc may not read metrics.
 // Operator certificates and tokens of all roles except "rules" are sufficient.
-func (s *authenticator) AuthorizeMetrics(r *http.Request) error {
+func (a *authenticator) AuthorizeMetrics(r *http.Request) error {
 	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		_, err := s.accounts.Operator(r.TLS, r.RemoteAddr)
+		_, err := a.accounts.Operator(r.TLS, r.RemoteAddr)
 		return err
 	}
 
-	c, err := s.authenticate(r.WithContext(operator.WithCaller(r.Context(), operator.Caller{From: r.RemoteAddr})))
+	c, err := a.authenticate(r.WithContext(operator.WithCaller(r.Context(), operator.Caller{From: r.RemoteAddr})))
 	if err == nil && c.Role == tokens.Rules {
 		err = fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
 	}
 	if err != nil {
-		s.accounts.CountRefusal()
+		a.accounts.CountRefusal()
 	}
 	return err
 }
 
 // readAuthLine authenticates a line connection by its first line: AUTH: TOKEN. It stores the token in
 // c for recheckConn, and on success removes the read deadline.
-func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
+func (a *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 	setDeadline(c.SetReadDeadline, authTimeout)
 	line, err := console.ReadLine(c.in)
 	if err == nil && line.Text == "" { // sent by Client to select the line protocol
 		line, err = console.ReadLine(c.in)
 	}
 	if err == nil {
-		err = s.recheckConn(c)
+		err = a.recheckConn(c)
 	}
 	if err != nil {
 		return operator.Caller{}, err
@@ -138,7 +138,7 @@ func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 		return operator.Caller{}, errors.New("expected the first line AUTH: TOKEN")
 	}
 
-	found, err := s.accounts.AuthenticateToken(text, c.caller.From)
+	found, err := a.accounts.AuthenticateToken(text, c.caller.From)
 	if err != nil {
 		return operator.Caller{}, err
 	}
@@ -153,7 +153,7 @@ func (s *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 
 // recheckConn returns an error if the credentials of an open connection are no longer valid: its
 // token may have been removed or expired, its certificate revoked, or its CA removed.
-func (s *authenticator) recheckConn(c *adminConn) error {
+func (a *authenticator) recheckConn(c *adminConn) error {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
 		if state := conn.ConnectionState(); len(state.PeerCertificates) > 0 && !c.keys.Trusts(state, pki.RoleOperator) {
 			return accounts.ErrInvalidCertificate
@@ -161,13 +161,13 @@ func (s *authenticator) recheckConn(c *adminConn) error {
 	}
 
 	if c.certificate != nil {
-		if _, err := s.accounts.VerifyOperator(*c.certificate, ""); err != nil {
+		if _, err := a.accounts.VerifyOperator(*c.certificate, ""); err != nil {
 			return err
 		}
 	}
 
 	if c.token != "" {
-		_, err := s.accounts.VerifyToken(c.token, "")
+		_, err := a.accounts.VerifyToken(c.token, "")
 		return err
 	}
 	return nil
@@ -177,7 +177,7 @@ func (s *authenticator) recheckConn(c *adminConn) error {
 const authTimeout = 10 * time.Second
 
 // recheckRequest returns an error if the credentials of a long request are no longer valid.
-func (s *authenticator) recheckRequest(r *http.Request) error {
+func (a *authenticator) recheckRequest(r *http.Request) error {
 	conn, remote := r.Context().Value(connKey{}).(*adminConn)
 	if !remote {
 		return nil
@@ -185,15 +185,15 @@ func (s *authenticator) recheckRequest(r *http.Request) error {
 	if err := operator.CallerOf(r.Context()).Verify(); err != nil {
 		return err
 	}
-	return s.recheckConn(conn)
+	return a.recheckConn(conn)
 }
 
 // ConfirmCaller verifies the credential of a caller after this node has caught up with the
 // leader, if the route requires that (route.Route.LeaderCheck). It waits up to wait for a leader.
 // Errors wrap operator.ErrRevoked, operator.ErrDemoted or operator.ErrNoLeader.
-func (s *authenticator) ConfirmCaller(r *http.Request, target *route.Route, caller operator.Caller, wait time.Duration) error {
+func (a *authenticator) ConfirmCaller(r *http.Request, target *route.Route, caller operator.Caller, wait time.Duration) error {
 	check := target.LeaderCheck()
-	if check == route.CheckSkipped || caller.Credential == nil || s.readIndex == nil {
+	if check == route.CheckSkipped || caller.Credential == nil || a.readIndex == nil {
 		return nil
 	}
 
@@ -206,9 +206,9 @@ func (s *authenticator) ConfirmCaller(r *http.Request, target *route.Route, call
 
 	var catchUpErr error
 	if check == route.CheckAttempted {
-		catchUpErr = s.catchUpUnlessLeaderless(r.Context())
+		catchUpErr = a.catchUpUnlessLeaderless(r.Context())
 	} else {
-		catchUpErr = s.catchUp(r.Context(), wait)
+		catchUpErr = a.catchUp(r.Context(), wait)
 	}
 
 	// A credential that is invalid on this node is reported as such, even without a leader.
@@ -222,27 +222,27 @@ func (s *authenticator) ConfirmCaller(r *http.Request, target *route.Route, call
 }
 
 // catchUpUnlessLeaderless is catchUp for route.CheckAttempted: it succeeds if this node knows no leader.
-func (s *authenticator) catchUpUnlessLeaderless(ctx context.Context) error {
-	wait := s.changeTimeout()
-	err := s.catchUp(ctx, wait)
+func (a *authenticator) catchUpUnlessLeaderless(ctx context.Context) error {
+	wait := a.changeTimeout()
+	err := a.catchUp(ctx, wait)
 	if err == nil {
 		return nil
 	}
 
-	if s.status.Status().Leader != "" { // this node is far behind, or has not noticed the loss of the leader yet
-		err = s.catchUp(ctx, wait)
+	if a.status.Status().Leader != "" { // this node is far behind, or has not noticed the loss of the leader yet
+		err = a.catchUp(ctx, wait)
 	}
-	if s.status.Status().Leader == "" {
+	if a.status.Status().Leader == "" {
 		return nil
 	}
 	return err
 }
 
 // catchUp waits until this node has applied all acknowledged changes.
-func (s *authenticator) catchUp(ctx context.Context, wait time.Duration) error {
+func (a *authenticator) catchUp(ctx context.Context, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_, err := s.readIndex(ctx)
+	_, err := a.readIndex(ctx)
 	return err
 }
 

@@ -17,9 +17,9 @@ import (
 // Do proposes a change as a caller and waits for the result until ctx is done. A refusal by the
 // state machine is a result, not an error. Errors wrap ErrNoLeader if the change was not applied,
 // and ErrUnknown if it may have been.
-func (s *backend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
-	s.retainSigningSettings(c)
-	results, err := s.As(caller).Propose(ctx, []record.Change{c})
+func (b *backend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
+	b.retainSigningSettings(c)
+	results, err := b.As(caller).Propose(ctx, []record.Change{c})
 	if err == nil && len(results) != 1 {
 		err = operator.ErrNoResult
 	}
@@ -32,16 +32,16 @@ func (s *backend) Do(ctx context.Context, caller operator.Caller, c record.Chang
 // View returns a view of the store, which the caller must close. If a leader confirms it before ctx
 // is done, it contains all acknowledged changes. Otherwise confirmed is false, and the view
 // contains the data of this node. It fails if the caller of ctx turns out to have lost access.
-func (s *backend) View(ctx context.Context) (view operator.Reader, confirmed bool, err error) {
-	confirmed = s.readIndex == nil
+func (b *backend) View(ctx context.Context) (view operator.Reader, confirmed bool, err error) {
+	confirmed = b.readIndex == nil
 	if !confirmed {
-		_, err := s.readIndex(ctx)
+		_, err := b.readIndex(ctx)
 		confirmed = err == nil
 	}
 	if err := operator.CallerOf(ctx).Verify(); err != nil {
 		return nil, false, err
 	}
-	view = s.reader()
+	view = b.reader()
 	if view == nil {
 		return nil, false, operator.ErrNoData
 	}
@@ -49,37 +49,37 @@ func (s *backend) View(ctx context.Context) (view operator.Reader, confirmed boo
 }
 
 // Now returns a view of this node's data, which the caller must close.
-func (s *backend) Now() (operator.Reader, error) {
-	if view := s.reader(); view != nil {
+func (b *backend) Now() (operator.Reader, error) {
+	if view := b.reader(); view != nil {
 		return view, nil
 	}
 	return nil, operator.ErrNoData
 }
 
 // Applied waits until this node has applied an index, or ctx is done.
-func (s *backend) Applied(ctx context.Context, index uint64) error {
-	if s.wait == nil {
+func (b *backend) Applied(ctx context.Context, index uint64) error {
+	if b.wait == nil {
 		return errors.New("this node cannot wait for an index")
 	}
-	return s.wait(ctx, index)
+	return b.wait(ctx, index)
 }
 
 // Here returns a view of this node's data, or nil if there is none yet.
-func (s *backend) Here() operator.Reader { return s.reader() }
+func (b *backend) Here() operator.Reader { return b.reader() }
 
 var errNoTransfers = errors.New("this node does not transfer zones")
 
 // Refresh makes the leader check the primaries of a secondary zone for updates.
-func (s *zoneOps) Refresh(ctx context.Context, apex record.Name) error {
-	if s.transfers == nil {
+func (o *zoneOps) Refresh(ctx context.Context, apex record.Name) error {
+	if o.transfers == nil {
 		return errNoTransfers
 	}
-	return s.transfers.Refresh(ctx, apex, false)
+	return o.transfers.Refresh(ctx, apex, false)
 }
 
 // As returns a Proposer that proposes changes as a caller.
-func (s *backend) As(caller operator.Caller) operator.Proposer {
-	return &authoredProposer{s.proposer, caller}
+func (b *backend) As(caller operator.Caller) operator.Proposer {
+	return &authoredProposer{b.proposer, caller}
 }
 
 type authoredProposer struct {
@@ -103,14 +103,14 @@ func (p *authoredProposer) Propose(ctx context.Context, changes []record.Change)
 
 // retainSigningSettings stores the other signing settings of a zone in its policy, so that they
 // survive `dnssec=off`.
-func (s *backend) retainSigningSettings(changes ...record.Change) {
+func (b *backend) retainSigningSettings(changes ...record.Change) {
 	for _, c := range changes {
 		for i := range c.Ops {
 			op := &c.Ops[i]
 			if op.Kind != record.OpZoneSetting || op.Type != record.ZoneDNSSEC || len(op.Data) != 1 {
 				continue
 			}
-			view := s.reader()
+			view := b.reader()
 			if view == nil {
 				return
 			}
@@ -121,20 +121,20 @@ func (s *backend) retainSigningSettings(changes ...record.Change) {
 }
 
 // waitForConsistency waits until the current view satisfies l.
-func (s *backend) waitForConsistency(ctx context.Context, l client.Level) error {
+func (b *backend) waitForConsistency(ctx context.Context, l client.Level) error {
 	if l.Consistency == client.Local {
 		return nil
 	}
 	if l.Wait <= 0 {
-		l.Wait = s.changeTimeout()
+		l.Wait = b.changeTimeout()
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.Wait)
 	defer cancel()
 	switch {
-	case l.Consistency == client.Session && s.wait != nil:
-		return s.wait(ctx, l.Index)
-	case l.Consistency == client.Linearizable && s.readIndex != nil:
-		_, err := s.readIndex(ctx)
+	case l.Consistency == client.Session && b.wait != nil:
+		return b.wait(ctx, l.Index)
+	case l.Consistency == client.Linearizable && b.readIndex != nil:
+		_, err := b.readIndex(ctx)
 		return err
 	}
 	return errors.New("this node supports only level local")

@@ -27,26 +27,26 @@ type Checks interface {
 var errNoChecks = errors.New("this node runs no health checks")
 
 // CheckedAddresses returns all pool addresses with their state on each node.
-func (s *poolOps) CheckedAddresses(ctx context.Context) ([]checks.Address, error) {
-	if s.checks == nil {
+func (o *poolOps) CheckedAddresses(ctx context.Context) ([]checks.Address, error) {
+	if o.checks == nil {
 		return nil, errNoChecks
 	}
-	return s.checks.Addresses(ctx), nil
+	return o.checks.Addresses(ctx), nil
 }
 
 // OverrideAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (s *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
-	if s.checks == nil {
+func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
+	if o.checks == nil {
 		return total, errNoChecks
 	}
-	changes, err := s.checks.Changes(override, caller.Who)
+	changes, err := o.checks.Changes(override, caller.Who)
 	if err != nil {
 		return total, err
 	}
 	if override.State == record.Drained {
-		total.Reason = s.drainedAddressNote(override.Address)
+		total.Reason = o.drainedAddressNote(override.Address)
 	}
 	ctx = operator.WithCaller(ctx, caller)
 	for i := range changes {
@@ -56,7 +56,7 @@ func (s *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 	if len(changes) == 0 {
 		return total, nil
 	}
-	results, err := s.proposer.Propose(ctx, changes) // together, so that the leader's own changes do not interfere
+	results, err := o.proposer.Propose(ctx, changes) // together, so that the leader's own changes do not interfere
 	for _, res := range results {
 		switch res.Status {
 		case record.Refused:
@@ -72,8 +72,8 @@ func (s *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 
 // drainedAddressNote returns a note that lists the names whose responses still contain a drained
 // address or become empty, or "" if there are none.
-func (s *poolOps) drainedAddressNote(address netip.Addr) string {
-	view := s.reader()
+func (o *poolOps) drainedAddressNote(address netip.Addr) string {
+	view := o.reader()
 	if view == nil {
 		return ""
 	}
@@ -81,7 +81,7 @@ func (s *poolOps) drainedAddressNote(address netip.Addr) string {
 	if operator.FeatureLevel(view) < record.CorrectedLevel {
 		return "" // responses contain unhealthy addresses instead
 	}
-	details, ok := s.checks.(poolDetails)
+	details, ok := o.checks.(poolDetails)
 	if !ok {
 		return ""
 	}

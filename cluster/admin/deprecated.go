@@ -641,15 +641,15 @@ var ErrNoTrial = ErrNotUnconfirmed
 // ConfirmTrial is the former name of ConfirmChange.
 //
 // Deprecated: Use ConfirmChange.
-func (s *undoOps) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	return s.ConfirmChange(ctx, caller, id)
+func (o *undoOps) ConfirmTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	return o.ConfirmChange(ctx, caller, id)
 }
 
 // UndoTrial is the former name of UndoUnconfirmed.
 //
 // Deprecated: Use UndoUnconfirmed.
-func (s *undoOps) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	return s.UndoUnconfirmed(ctx, caller, id)
+func (o *undoOps) UndoTrial(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	return o.UndoUnconfirmed(ctx, caller, id)
 }
 
 // UndoTrial is the former name of UndoUnconfirmed.
@@ -662,15 +662,15 @@ func (p *Preview) UndoTrial(ctx context.Context, id string) (record.Result, hist
 // UndoTrialWithOmissions is the former name of UndoUnconfirmedWithOmissions.
 //
 // Deprecated: Use UndoUnconfirmedWithOmissions.
-func (s *undoOps) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
-	return s.UndoUnconfirmedWithOmissions(ctx, caller, id)
+func (o *undoOps) UndoTrialWithOmissions(ctx context.Context, caller operator.Caller, id string) (record.Result, history.Omissions, error) {
+	return o.UndoUnconfirmedWithOmissions(ctx, caller, id)
 }
 
 // RevertExpiredTrials is the former name of UndoOverdueChanges.
 //
 // Deprecated: Use UndoOverdueChanges.
-func (s *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
-	return s.UndoOverdueChanges(ctx, now)
+func (o *undoOps) RevertExpiredTrials(ctx context.Context, now time.Time) (undone []string, err error) {
+	return o.UndoOverdueChanges(ctx, now)
 }
 
 // Puller is the former name of Refresher.

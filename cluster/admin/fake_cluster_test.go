@@ -170,8 +170,8 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 		delete(z.sets, rrsetKey(op.Owner, op.Type))
 	case record.OpRemoveName:
 		n := len(z.sets)
-		for k, s := range z.sets {
-			if s.Owner.Equal(op.Owner) {
+		for k, r := range z.sets {
+			if r.Owner.Equal(op.Owner) {
 				delete(z.sets, k)
 			}
 		}

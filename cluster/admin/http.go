@@ -167,10 +167,10 @@ type deadlineWriter struct {
 	written bool // Write was called
 }
 
-func (f *deadlineWriter) Write(p []byte) (int, error) {
-	f.written = true
-	setDeadline(f.control.SetWriteDeadline, writeTimeout)
-	return f.w.Write(p)
+func (w *deadlineWriter) Write(p []byte) (int, error) {
+	w.written = true
+	setDeadline(w.control.SetWriteDeadline, writeTimeout)
+	return w.w.Write(p)
 }
 
 // maxAccessBodySize is the maximum size in bytes of a key, access rule or token in a request.

@@ -40,33 +40,33 @@ func (e *StatusError) Error() string { return e.Why }
 type MemberList = cluster.Members
 
 // Members returns the members known to this node.
-func (s *memberOps) Members(ctx context.Context) (MemberList, error) {
-	if s.members == nil {
+func (o *memberOps) Members(ctx context.Context) (MemberList, error) {
+	if o.members == nil {
 		return MemberList{}, errNoMembers
 	}
-	return s.members.Members(ctx), nil
+	return o.members.Members(ctx), nil
 }
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
 // upgrade, moved, transfer, leave, recover or check-remove. MemberQuery describes the parameters.
-func (s *memberOps) ActOnMembers(
+func (o *memberOps) ActOnMembers(
 	ctx context.Context, caller operator.Caller, operation string, q url.Values,
 ) (result client.MemberResult, err error) {
-	if s.members == nil {
+	if o.members == nil {
 		return result, errNoMembers
 	}
 	ctx = cluster.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
 	id := q.Get("id")
 	var status monitor.ClusterStatus
 	if operation == "leave" || operation == "remove" || operation == "check-remove" {
-		status = s.status.Cluster(ctx)
+		status = o.status.Cluster(ctx)
 		leaving := id
 		if operation == "leave" {
 			leaving = status.Asked
 		}
 		formerHosts := status.HostsOf(leaving)
 		defer func() {
-			if view := s.reader(); view != nil {
+			if view := o.reader(); view != nil {
 				if err == nil {
 					result.FormerServers, result.MoreFormerServers = monitor.CountFormerServers(view, formerHosts)
 				}
@@ -76,13 +76,13 @@ func (s *memberOps) ActOnMembers(
 	}
 	switch operation {
 	case "leave":
-		result.Index, err = s.members.Leave(ctx)
+		result.Index, err = o.members.Leave(ctx)
 	case "check-remove":
-		err = predictRemoval(s.members.Members(ctx).Nodes, status.Nodes, id)
+		err = predictRemoval(o.members.Members(ctx).Nodes, status.Nodes, id)
 	case "recover":
-		result.Epoch, err = s.members.Recover(ctx, parameters.IsTrue(q.Get("anyway")))
+		result.Epoch, err = o.members.Recover(ctx, parameters.IsTrue(q.Get("anyway")))
 	case "transfer":
-		err = s.members.TransferLeadership(ctx, id)
+		err = o.members.TransferLeadership(ctx, id)
 	case "moved":
 		op := cluster.MemberOp{Kind: cluster.MemberMoved, ID: id}
 		if op.Addr, err = netip.ParseAddr(q.Get("address")); err != nil {
@@ -90,7 +90,7 @@ func (s *memberOps) ActOnMembers(
 				http.StatusBadRequest, fmt.Sprintf("address: invalid IP address %q", operator.Truncate(q.Get("address"))),
 			}
 		}
-		result.Index, err = s.members.ChangeMembers(ctx, op)
+		result.Index, err = o.members.ChangeMembers(ctx, op)
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
 		votes := !parameters.IsFalse(q.Get("vote"))
 		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: votes}
@@ -101,7 +101,7 @@ func (s *memberOps) ActOnMembers(
 				}
 			}
 		}
-		result.Index, err = s.members.ChangeMembers(ctx, op)
+		result.Index, err = o.members.ChangeMembers(ctx, op)
 	default:
 		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", operator.Truncate(operation))}
 	}

@@ -26,14 +26,14 @@ func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Se
 			return record.Change{}, err
 		}
 		defer view.Close()
-		b, err := s.newSandbox(view, caller)
+		sandbox, err := s.newSandbox(view, caller)
 		if err != nil {
 			return record.Change{}, err
 		}
 		var changes []record.Change
-		b.applied = func(c record.Change) { changes = append(changes, c) }
+		sandbox.applied = func(c record.Change) { changes = append(changes, c) }
 		// Only the warnings about the final state count, which the commit reports.
-		if err := steps(operator.WithWarnings(operator.WithoutRequest(ctx)), b.server); err != nil {
+		if err := steps(operator.WithWarnings(operator.WithoutRequest(ctx)), sandbox.server); err != nil {
 			return record.Change{}, err
 		}
 		return joinSettingChanges(changes)

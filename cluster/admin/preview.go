@@ -19,14 +19,14 @@ import (
 // PreviewChange returns the result that Do would return for a change, and the differences it would
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
-func (s *previewer) PreviewChange(
+func (pv *previewer) PreviewChange(
 	view operator.Reader, caller operator.Caller, c record.Change,
 ) (record.Result, []history.ChangeEntry, error) {
-	p, err := s.Preview(view, caller)
+	p, err := pv.Preview(view, caller)
 	if err != nil {
 		return record.Result{}, nil, err
 	}
-	res, err := p.Do(s.ctx, c)
+	res, err := p.Do(pv.ctx, c)
 	if err != nil || res.Status == record.Refused {
 		return res, nil, err
 	}
@@ -59,15 +59,15 @@ type previewProgress struct {
 
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
 // open.
-func (s *previewer) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
-	preview, err := operator.Complete(view).Preview(s.clock().UnixNano())
+func (pv *previewer) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
+	preview, err := operator.Complete(view).Preview(pv.clock().UnixNano())
 	if errors.Is(err, store.ErrNotLoaded) {
 		return nil, fmt.Errorf("%w: this node is still starting", operator.ErrNoLeader)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &Preview{Preview: preview, Rehearsal: preview, previewer: s, view: view, previewProgress: &previewProgress{caller: caller}}, nil
+	return &Preview{Preview: preview, Rehearsal: preview, previewer: pv, view: view, previewProgress: &previewProgress{caller: caller}}, nil
 }
 
 // Propose evaluates changes in order, as the Proposer of Server.As would apply them.
@@ -220,15 +220,15 @@ func (a previewApplier) evaluate(ctx context.Context, c record.Change) (record.R
 
 // previewSigning reports whether the signer would refuse a change after the preceding ones, and the
 // result. Loads are signed in steps and not checked.
-func (s *previewer) previewSigning(preview *store.Preview, c record.Change) (res record.Result, refused bool, err error) {
-	if s.signer == nil || isLoadStep(&c) {
+func (pv *previewer) previewSigning(preview *store.Preview, c record.Change) (res record.Result, refused bool, err error) {
+	if pv.signer == nil || isLoadStep(&c) {
 		return res, false, nil
 	}
 	entry, err := preview.PreviewEntry(c)
 	if err != nil {
 		return res, false, err
 	}
-	refusal := s.signer.Foresee(entry)
+	refusal := pv.signer.Foresee(entry)
 	if refusal == nil {
 		return res, false, nil
 	}
@@ -262,9 +262,9 @@ func adaptToLevel(v operator.Reader, c *record.Change) error {
 
 // Different returns the differences caused by an applied change, as far as the journals of its
 // zones contain them.
-func (s *previewer) Different(res record.Result) []history.ChangeEntry {
+func (pv *previewer) Different(res record.Result) []history.ChangeEntry {
 	out := []history.ChangeEntry{}
-	view := s.reader()
+	view := pv.reader()
 	if view == nil {
 		return out
 	}

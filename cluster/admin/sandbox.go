@@ -38,85 +38,85 @@ func (s *sandboxTable) newSandbox(before operator.Reader, caller operator.Caller
 	if err != nil {
 		return nil, err
 	}
-	b := &Sandbox{role: caller.Role, before: before, preview: preview, configured: map[record.Name]bool{}}
+	sandbox := &Sandbox{role: caller.Role, before: before, preview: preview, configured: map[record.Name]bool{}}
 	o := Options{
-		Proposer: b, Reader: func() operator.Reader { return b.View() },
+		Proposer: sandbox, Reader: func() operator.Reader { return sandbox.View() },
 		Wait:      func(context.Context, uint64) error { return nil },
-		ReadIndex: func(context.Context) (uint64, error) { return b.View().Index(), nil },
+		ReadIndex: func(context.Context) (uint64, error) { return sandbox.View().Index(), nil },
 		Local:     s.status.localStatus, Nodes: s.status.nodes, Checks: s.status.checks, Catalogs: s.catalogs, DryRun: s.previews.dryRun,
 		Version: s.status.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, Patience: s.scaleTimeout, Clock: s.clock,
 	}
-	b.server, err = s.sandboxServer(b, o)
-	return b, err
+	sandbox.server, err = s.sandboxServer(sandbox, o)
+	return sandbox, err
 }
 
 // InSandbox returns a Server that only changes a private copy of a view, which must stay open while
 // the Server is used.
 func (s *sandboxTable) InSandbox(view operator.Reader, caller operator.Caller) (*Server, error) {
-	b, err := s.newSandbox(view, caller)
+	sandbox, err := s.newSandbox(view, caller)
 	if err != nil {
 		return nil, err
 	}
-	return b.server, nil
+	return sandbox.server, nil
 }
 
-// IsSandbox reports whether the changes of s reach no node.
-func (s *backend) IsSandbox() bool {
-	_, ok := s.proposer.(*Sandbox)
+// IsSandbox reports whether the changes of b reach no node.
+func (b *backend) IsSandbox() bool {
+	_, ok := b.proposer.(*Sandbox)
 	return ok
 }
 
 // Propose applies changes to the sandbox.
-func (b *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i := range changes {
 		for j := range changes[i].Ops {
 			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting || op.Kind == record.OpZoneUndelete {
-				b.configured[op.Owner.Lower()] = true
+				s.configured[op.Owner.Lower()] = true
 			}
 		}
 	}
-	results, err := b.preview.ProposeAuthored(ctx, changes)
+	results, err := s.preview.ProposeAuthored(ctx, changes)
 	for i := range results {
-		if b.applied != nil && results[i].Status != record.Refused {
-			b.applied(changes[i])
+		if s.applied != nil && results[i].Status != record.Refused {
+			s.applied(changes[i])
 		}
 	}
 	return results, err
 }
 
 // View returns the state after the changes so far. It need not be closed.
-func (b *Sandbox) View() *store.View {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.preview.View()
+func (s *Sandbox) View() *store.View {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.preview.View()
 }
 
 // Snapshot writes the state after the changes so far to a temporary file next to that of st.
-func (b *Sandbox) Snapshot(st *store.Store) (*store.Copy, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return st.SnapshotOf(b.preview.Preview)
+func (s *Sandbox) Snapshot(st *store.Store) (*store.Copy, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return st.SnapshotOf(s.preview.Preview)
 }
 
 // effect returns the effect of the changes so far. It stops when ctx ends.
-func (b *Sandbox) effect(ctx context.Context) (client.Effect, error) {
-	after := b.View()
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (s *Sandbox) effect(ctx context.Context) (client.Effect, error) {
+	after := s.View()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 
-	run, err := b.preview.describe(ctx)
+	run, err := s.preview.describe(ctx)
 	if err != nil {
 		return client.Effect{}, err
 	}
 
 	out := client.Effect{Diff: run.Entries, Report: run.Report()}
-	for _, apex := range slices.Sorted(maps.Keys(b.configured)) {
+	for _, apex := range slices.Sorted(maps.Keys(s.configured)) {
 		if err := ctx.Err(); err != nil {
 			return client.Effect{}, operator.DryRunError(err)
 		}
-		out.Settings = append(out.Settings, changedSettings(b.before, after, apex)...)
+		out.Settings = append(out.Settings, changedSettings(s.before, after, apex)...)
 	}
 	return out, nil
 }

@@ -39,21 +39,21 @@ type nameServerTracker interface {
 }
 
 // LacksSecondaries reports whether WaitForSecondaries has no server to wait for.
-func (s *propagationWatcher) LacksSecondaries(zones []record.ZoneSerial) bool {
-	tracker, ok := s.status.secondaries.(nameServerTracker)
+func (w *propagationWatcher) LacksSecondaries(zones []record.ZoneSerial) bool {
+	tracker, ok := w.status.secondaries.(nameServerTracker)
 	return ok && len(zones) > 0 && !tracker.HasSecondaries(zones)
 }
 
 // UnawaitedServers returns the notified name servers for which WaitForSecondaries does not wait.
-func (s *propagationWatcher) UnawaitedServers(ctx context.Context, zones []record.ZoneSerial) []notify.UnawaitedServer {
-	if tracker, ok := s.status.secondaries.(nameServerTracker); ok {
+func (w *propagationWatcher) UnawaitedServers(ctx context.Context, zones []record.ZoneSerial) []notify.UnawaitedServer {
+	if tracker, ok := w.status.secondaries.(nameServerTracker); ok {
 		return tracker.Unawaited(ctx, zones)
 	}
 	return nil
 }
 
-func (s *propagationWatcher) unprovenServers(ctx context.Context, apex record.Name) []notify.UnprovenServer {
-	if tracker, ok := s.status.secondaries.(nameServerTracker); ok {
+func (w *propagationWatcher) unprovenServers(ctx context.Context, apex record.Name) []notify.UnprovenServer {
+	if tracker, ok := w.status.secondaries.(nameServerTracker); ok {
 		return tracker.Unproven(ctx, apex)
 	}
 	return nil
@@ -64,8 +64,8 @@ func (s *propagationWatcher) unprovenServers(ctx context.Context, apex record.Na
 const maxComparisonTime = 4 * time.Second
 
 // compareCatalog returns the copies of a catalog of the cluster, and nil for other zones.
-func (s *propagationWatcher) compareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies {
-	comparer, ok := s.status.secondaries.(catalogComparer)
+func (w *propagationWatcher) compareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies {
+	comparer, ok := w.status.secondaries.(catalogComparer)
 	if !ok {
 		return nil
 	}
@@ -104,8 +104,8 @@ func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
 
 // Propagation returns the state of a zone on all nodes, based on their applied index, and on all
 // secondaries, which it queries for the SOA record.
-func (s *propagationWatcher) Propagation(ctx context.Context, view operator.Reader, z record.Zone) (out ZonePropagation, err error) {
-	if s.status.secondaries == nil {
+func (w *propagationWatcher) Propagation(ctx context.Context, view operator.Reader, z record.Zone) (out ZonePropagation, err error) {
+	if w.status.secondaries == nil {
 		return out, errNoNotify
 	}
 	out = ZonePropagation{Zone: z.Apex.String(), Serial: z.Serial, Nodes: []NodeZoneStatus{}, Secondaries: []SecondaryZoneStatus{}}
@@ -114,13 +114,13 @@ func (s *propagationWatcher) Propagation(ctx context.Context, view operator.Read
 		out.Changed = changes[0].time
 	}
 	nodes := make(chan monitor.ClusterStatus, 1)
-	go func() { nodes <- s.status.Cluster(ctx) }()
+	go func() { nodes <- w.status.Cluster(ctx) }()
 	copies := make(chan *client.CatalogCopies, 1)
-	go func() { copies <- s.compareCatalog(ctx, z) }()
+	go func() { copies <- w.compareCatalog(ctx, z) }()
 	unproven := make(chan []notify.UnprovenServer, 1)
-	go func() { unproven <- s.unprovenServers(ctx, z.Apex) }()
+	go func() { unproven <- w.unprovenServers(ctx, z.Apex) }()
 
-	secondaries, err := s.status.secondaries.Where(ctx, z.Apex)
+	secondaries, err := w.status.secondaries.Where(ctx, z.Apex)
 	out.Catalog = <-copies
 	out.Unproven = <-unproven
 	for _, n := range (<-nodes).Nodes {
@@ -175,17 +175,17 @@ func secondaryZoneStatus(status notify.SecondaryStatus, changes []zoneChange) Se
 
 // WaitForSecondaries waits until all secondaries have the zones at the given serials, or ctx is
 // done. It returns those without confirmation. It fails if this node does not notify secondaries.
-func (s *propagationWatcher) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) ([]notify.SecondaryStatus, error) {
-	if s.status.secondaries == nil {
+func (w *propagationWatcher) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) ([]notify.SecondaryStatus, error) {
+	if w.status.secondaries == nil {
 		return nil, errNoNotify
 	}
-	return s.status.secondaries.Arrived(ctx, zones)
+	return w.status.secondaries.Arrived(ctx, zones)
 }
 
 // LaggingSecondaries lists the zones of which secondaries lack changes.
-func (s *propagationWatcher) LaggingSecondaries(ctx context.Context, after string, limit int) (notify.BehindPage, error) {
-	if s.status.secondaries == nil {
+func (w *propagationWatcher) LaggingSecondaries(ctx context.Context, after string, limit int) (notify.BehindPage, error) {
+	if w.status.secondaries == nil {
 		return notify.BehindPage{}, errNoNotify
 	}
-	return s.status.secondaries.Behind(ctx, after, limit)
+	return w.status.secondaries.Behind(ctx, after, limit)
 }

@@ -267,8 +267,8 @@ func TestClientManyChanges(t *testing.T) {
 func (v *fakeView) sets() map[string]int {
 	out := map[string]int{}
 	for _, z := range v.zones {
-		for _, s := range z.sets {
-			out[s.Owner.String()] += len(s.Data)
+		for _, r := range z.sets {
+			out[r.Owner.String()] += len(r.Data)
 		}
 	}
 	return out

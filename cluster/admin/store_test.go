@@ -30,9 +30,9 @@ func TestLoadDumpLoad(t *testing.T) {
 	}
 	loadZone(t, source, "big.test", smallZone+text.String())
 
-	dumpOf := func(d *zonetest.Proposer) string {
+	dumpOf := func(p *zonetest.Proposer) string {
 		t.Helper()
-		s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+		s, err := New(Options{Proposer: p, Reader: func() operator.Reader { return p.View() }})
 		require.NoError(t, err)
 		defer s.Close()
 

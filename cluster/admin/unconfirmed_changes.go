@@ -37,11 +37,11 @@ import (
 // is confirmed in time.
 func UnconfirmedChanges(view operator.Reader, caller operator.Caller) []client.UnconfirmedChange {
 	out := []client.UnconfirmedChange{}
-	for _, t := range history.UnconfirmedChanges(view) {
+	for _, c := range history.UnconfirmedChanges(view) {
 		unconfirmed := client.UnconfirmedChange{
-			ID: t.ID, By: t.By, Mine: isAuthor(&t, caller), Until: time.Unix(0, t.Until).UTC(), Index: t.Index,
+			ID: c.ID, By: c.By, Mine: isAuthor(&c, caller), Until: time.Unix(0, c.Until).UTC(), Index: c.Index,
 		}
-		for _, z := range t.Zones {
+		for _, z := range c.Zones {
 			unconfirmed.Zones = append(unconfirmed.Zones, z.Zone)
 		}
 		out = append(out, unconfirmed)
@@ -50,8 +50,8 @@ func UnconfirmedChanges(view operator.Reader, caller operator.Caller) []client.U
 }
 
 // isAuthor reports whether the caller made the change.
-func isAuthor(t *history.UnconfirmedChange, caller operator.Caller) bool {
-	return cmp.Or(t.Author, record.ParseAttribution(t.By).Author) == record.Author(caller.Who)
+func isAuthor(c *history.UnconfirmedChange, caller operator.Caller) bool {
+	return cmp.Or(c.Author, record.ParseAttribution(c.By).Author) == record.Author(caller.Who)
 }
 
 // ErrNotUnconfirmed is wrapped by errors about changes that are not waiting for confirmation.
@@ -59,16 +59,16 @@ var ErrNotUnconfirmed = errors.New(
 	"this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
 
 // findUnconfirmed returns the change with this ID in one of the lists.
-func (s *backend) findUnconfirmed(id string, lists ...func(history.View) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
-	view, err := s.Now()
+func (b *backend) findUnconfirmed(id string, lists ...func(history.View) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
+	view, err := b.Now()
 	if err != nil {
 		return history.UnconfirmedChange{}, err
 	}
 	defer view.Close()
 	for _, list := range lists {
-		for _, t := range list(view) {
-			if t.ID == id {
-				return t, nil
+		for _, c := range list(view) {
+			if c.ID == id {
+				return c, nil
 			}
 		}
 	}
@@ -76,39 +76,39 @@ func (s *backend) findUnconfirmed(id string, lists ...func(history.View) []histo
 }
 
 // ConfirmChange confirms a change, or what remains of one that was partly undone.
-func (s *undoOps) ConfirmChange(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	t, err := s.findUnconfirmed(id, history.UnconfirmedChanges, history.PartlyUndoneChanges)
+func (o *undoOps) ConfirmChange(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	c, err := o.findUnconfirmed(id, history.UnconfirmedChanges, history.PartlyUndoneChanges)
 	if err != nil {
 		return record.Result{}, err
 	}
-	pre, op := t.EndOp()
-	return s.Do(ctx, caller, record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{op}})
+	pre, op := c.EndOp()
+	return o.Do(ctx, caller, record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{op}})
 }
 
 // UndoUnconfirmed reverts an unconfirmed change now.
-func (s *undoOps) UndoUnconfirmed(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
-	res, omissions, err := s.UndoUnconfirmedWithOmissions(ctx, caller, id)
+func (o *undoOps) UndoUnconfirmed(ctx context.Context, caller operator.Caller, id string) (record.Result, error) {
+	res, omissions, err := o.UndoUnconfirmedWithOmissions(ctx, caller, id)
 	return omissions.Annotate(res), err
 }
 
 // UndoUnconfirmedWithOmissions is UndoUnconfirmed, but returns the omissions separately instead of in a note.
-func (s *undoOps) UndoUnconfirmedWithOmissions(
+func (o *undoOps) UndoUnconfirmedWithOmissions(
 	ctx context.Context, caller operator.Caller, id string,
 ) (record.Result, history.Omissions, error) {
-	t, err := s.findUnconfirmed(id, history.UnconfirmedChanges)
+	c, err := o.findUnconfirmed(id, history.UnconfirmedChanges)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
-	return s.undo(ctx, caller, &t)
+	return o.undo(ctx, caller, &c)
 }
 
 // UndoUnconfirmed returns the expected result of Server.UndoUnconfirmedWithOmissions.
 func (p *Preview) UndoUnconfirmed(ctx context.Context, id string) (record.Result, history.Omissions, error) {
-	t, err := p.previewer.findUnconfirmed(id, history.UnconfirmedChanges)
+	c, err := p.previewer.findUnconfirmed(id, history.UnconfirmedChanges)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
-	plan, err := p.previewer.unconfirmedPlanner(p.caller, &t, nil)(p.view)
+	plan, err := p.previewer.unconfirmedPlanner(p.caller, &c, nil)(p.view)
 	if err != nil {
 		return record.Result{}, history.Omissions{}, err
 	}
@@ -124,8 +124,8 @@ func (p *Preview) UndoUnconfirmed(ctx context.Context, id string) (record.Result
 
 // UndoOverdueChanges reverts expired unconfirmed changes. The leader calls it periodically. The
 // error names the changes that could not be reverted; the next call tries again.
-func (s *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone []string, err error) {
-	view := s.Here()
+func (o *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone []string, err error) {
+	view := o.Here()
 	if view == nil {
 		return nil, nil
 	}
@@ -140,14 +140,14 @@ func (s *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone
 	for i := range expired {
 		t := &expired[i]
 		caller := operator.Caller{Who: history.AutomaticUndo}
-		if steps, waits := s.stepsBeforeUndelete(caller, t); waits {
+		if steps, waits := o.stepsBeforeUndelete(caller, t); waits {
 			for _, step := range steps {
-				_, _, _ = s.applyPlan(ctx, caller, record.MaxOps, step) // the next call tries again
+				_, _, _ = o.applyPlan(ctx, caller, record.MaxOps, step) // the next call tries again
 			}
 			continue
 		}
 
-		res, _, err := s.undo(ctx, caller, t)
+		res, _, err := o.undo(ctx, caller, t)
 		if errors.Is(err, history.ErrZoneDeleted) { // since the check above
 			continue
 		}
@@ -168,8 +168,8 @@ func (s *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone
 // stepsBeforeUndelete reports whether the undo of a change waits for a deleted zone, and returns the
 // remaining steps that restore the content of its other zones. It reads only local data: the wait can
 // last for weeks, and each confirmed view adds an entry to the log.
-func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.UnconfirmedChange) (steps []planner, waits bool) {
-	view := s.Here()
+func (o *undoOps) stepsBeforeUndelete(caller operator.Caller, c *history.UnconfirmedChange) (steps []planner, waits bool) {
+	view := o.Here()
 	if view == nil {
 		return nil, false
 	}
@@ -183,17 +183,17 @@ func (s *undoOps) stepsBeforeUndelete(caller operator.Caller, t *history.Unconfi
 		_, exists := record.ZoneAt(view, apex)
 		return !exists
 	}
-	if !slices.ContainsFunc(t.Zones, isMissing) { // avoids planning an ordinary undo twice
+	if !slices.ContainsFunc(c.Zones, isMissing) { // avoids planning an ordinary undo twice
 		return nil, false
 	}
 
-	whole, err := s.previews.unconfirmedPlanner(caller, t, nil)(view)
+	whole, err := o.previews.unconfirmedPlanner(caller, c, nil)(view)
 	if !errors.Is(err, history.ErrZoneDeleted) && (err != nil || endsUnconfirmed(&whole)) {
 		return nil, false
 	}
 
-	for i := range t.Zones {
-		step := s.previews.unconfirmedPlanner(caller, t, &t.Zones[i])
+	for i := range c.Zones {
+		step := o.previews.unconfirmedPlanner(caller, c, &c.Zones[i])
 		if plan, err := step(view); err == nil && plan.HasEffect() {
 			steps = append(steps, step)
 		}
@@ -213,24 +213,24 @@ const maxCombinedUndoOps = 1000
 
 // undo reverts an unconfirmed change: in one change, or zone by zone if that would exceed the
 // limits on signatures or size.
-func (s *undoOps) undo(
-	ctx context.Context, caller operator.Caller, t *history.UnconfirmedChange,
+func (o *undoOps) undo(
+	ctx context.Context, caller operator.Caller, c *history.UnconfirmedChange,
 ) (record.Result, history.Omissions, error) {
 	maxOps := record.MaxOps
-	if len(t.Zones) > 1 {
+	if len(c.Zones) > 1 {
 		maxOps = maxCombinedUndoOps
 	}
 
-	res, plan, err := s.applyPlan(ctx, caller, maxOps, s.previews.unconfirmedPlanner(caller, t, nil))
+	res, plan, err := o.applyPlan(ctx, caller, maxOps, o.previews.unconfirmedPlanner(caller, c, nil))
 	if err != nil || !res.TooLarge() {
 		return res, plan.Omissions, err
 	}
 
 	ctx = operator.WithoutRequest(ctx)
 	if !endsUnconfirmed(&plan) {
-		steps, _ := s.stepsBeforeUndelete(caller, t)
+		steps, _ := o.stepsBeforeUndelete(caller, c)
 		for _, step := range steps {
-			if res, _, err = s.applyPlan(ctx, caller, record.MaxOps, step); err != nil || res.Status == record.Refused {
+			if res, _, err = o.applyPlan(ctx, caller, record.MaxOps, step); err != nil || res.Status == record.Refused {
 				break
 			}
 		}
@@ -238,30 +238,30 @@ func (s *undoOps) undo(
 	}
 
 	var steps history.Plan
-	for i := range t.Zones {
-		res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.previews.unconfirmedPlanner(caller, t, &t.Zones[i]))
+	for i := range c.Zones {
+		res, plan, err = o.applyPlan(ctx, caller, record.MaxOps, o.previews.unconfirmedPlanner(caller, c, &c.Zones[i]))
 		if err != nil || res.Status == record.Refused {
 			return res, history.Omissions{}, err
 		}
 		steps.Include(&plan)
 	}
 
-	res, plan, err = s.applyPlan(ctx, caller, record.MaxOps, s.previews.unconfirmedPlanner(caller, t.WithoutContent(), nil))
+	res, plan, err = o.applyPlan(ctx, caller, record.MaxOps, o.previews.unconfirmedPlanner(caller, c.WithoutContent(), nil))
 	steps.Include(&plan)
 	return res, steps.Omissions, err
 }
 
 // unconfirmedPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
 // zone. The undo is made as the owner of that change.
-func (s *previewer) unconfirmedPlanner(caller operator.Caller, t *history.UnconfirmedChange, zone *record.UnconfirmedZone) planner {
+func (pv *previewer) unconfirmedPlanner(caller operator.Caller, c *history.UnconfirmedChange, zone *record.UnconfirmedZone) planner {
 	return func(view operator.Reader) (plan history.Plan, err error) {
 		if zone == nil {
-			plan, err = s.Restorer(view).UndoUnconfirmed(t)
+			plan, err = pv.Restorer(view).UndoUnconfirmed(c)
 		} else {
-			plan, err = s.Restorer(view).UndoUnconfirmedContent(t, *zone)
+			plan, err = pv.Restorer(view).UndoUnconfirmedContent(c, *zone)
 		}
 		mayOverride := caller.Token == "" && caller.Role != tokens.Rules // the previous content may violate guards
-		operator.ChangeOptions{Owner: t.Owner, Force: mayOverride}.AddTo(&plan.Change)
+		operator.ChangeOptions{Owner: c.Owner, Force: mayOverride}.AddTo(&plan.Change)
 		return plan, err
 	}
 }

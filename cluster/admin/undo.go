@@ -19,16 +19,16 @@ import (
 )
 
 // AgreedTime returns the time on which the nodes agree.
-func (s *backend) AgreedTime() time.Time { return s.clock() }
+func (b *backend) AgreedTime() time.Time { return b.clock() }
 
 // Restorer returns the builder of undos and rollbacks for a view.
-func (s *previewer) Restorer(view operator.Reader) *history.Restorer {
-	return &history.Restorer{View: view, Now: s.clock(), SettingName: zoneconfig.SettingKey, Check: s.checkRestoring}
+func (pv *previewer) Restorer(view operator.Reader) *history.Restorer {
+	return &history.Restorer{View: view, Now: pv.clock(), SettingName: zoneconfig.SettingKey, Check: pv.checkRestoring}
 }
 
 // checkRestoring returns an error if the signer refuses to delete a zone, or the write path refuses a
 // pool. Other changes are not checked, since that would sign or validate each step of an undo.
-func (s *previewer) checkRestoring(state *store.Preview, c record.Change) error {
+func (pv *previewer) checkRestoring(state *store.Preview, c record.Change) error {
 	var deletesZone, hasSource bool
 	for i := range c.Ops {
 		deletesZone = deletesZone || c.Ops[i].Kind == record.OpZoneDelete
@@ -38,15 +38,15 @@ func (s *previewer) checkRestoring(state *store.Preview, c record.Change) error 
 	}
 
 	if deletesZone {
-		if res, _, err := s.previewSigning(state, c); err != nil || res.Cause == record.CauseRule {
+		if res, _, err := pv.previewSigning(state, c); err != nil || res.Cause == record.CauseRule {
 			return cmp.Or(err, errors.New(res.Reason))
 		}
 	}
 
-	if !hasSource || s.dryRun == nil {
+	if !hasSource || pv.dryRun == nil {
 		return nil
 	}
-	results, err := s.dryRun(s.ctx, func() *store.View { return store.ViewOfPreview(state) }, noCommit{}, []record.Change{c})
+	results, err := pv.dryRun(pv.ctx, func() *store.View { return store.ViewOfPreview(state) }, noCommit{}, []record.Change{c})
 	if err == nil && results[0].Cause == record.CauseRule {
 		return errors.New(results[0].Reason)
 	}
@@ -70,18 +70,18 @@ const undoBasis = record.BasisRecords | record.BasisZoneAbsent | record.BasisZon
 
 // applyPlan proposes the change of a plan, unless it is empty. After a lost race, it builds the plan
 // again. A change with more than maxOps ops is refused as too large (record.Result.TooLarge).
-func (s *undoOps) applyPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
+func (o *undoOps) applyPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
 	var plan history.Plan
 	res, err := record.Retry(undoBasis, func() (res record.Result, err error) {
-		res, plan, err = s.attemptPlan(ctx, caller, maxOps, build)
+		res, plan, err = o.attemptPlan(ctx, caller, maxOps, build)
 		return res, err
 	})
 	return res, plan, err
 }
 
 // attemptPlan builds a plan from a view with all acknowledged changes, and proposes its change once.
-func (s *undoOps) attemptPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
-	view, err := s.confirmedView(ctx)
+func (o *undoOps) attemptPlan(ctx context.Context, caller operator.Caller, maxOps int, build planner) (record.Result, history.Plan, error) {
+	view, err := o.confirmedView(ctx)
 	if err != nil {
 		return record.Result{}, history.Plan{}, err
 	}
@@ -101,13 +101,13 @@ func (s *undoOps) attemptPlan(ctx context.Context, caller operator.Caller, maxOp
 		return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: tooLarge.Error()}, plan, nil
 	}
 
-	res, err := s.changes.doOrLoad(ctx, caller, plan.Change)
+	res, err := o.changes.doOrLoad(ctx, caller, plan.Change)
 	return res, plan, err
 }
 
 // confirmedView returns a view with all acknowledged changes, which the caller must close.
-func (s *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
-	view, confirmed, err := s.View(ctx)
+func (b *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
+	view, confirmed, err := b.View(ctx)
 	if err == nil && !confirmed {
 		view.Close()
 		return nil, operator.ErrNoLeader
@@ -116,11 +116,11 @@ func (s *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
 }
 
 // PlanUndo returns the undo of a change. The options are not added to its change.
-func (s *undoOps) PlanUndo(view operator.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
+func (o *undoOps) PlanUndo(view operator.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
 	if _, pending := c.Unconfirmed(view); pending && options.Confirm != 0 {
 		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
 	}
-	return s.previews.Restorer(view).UndoChange(c)
+	return o.previews.Restorer(view).UndoChange(c)
 }
 
 // PlanRollback returns the rollback of a zone for a caller. The options are not added to its change.
@@ -145,20 +145,20 @@ func ParseChangeNumber(text string) (uint64, error) {
 }
 
 // postUndo reverses a change of the history.
-func (s *undoOps) postUndo(r *request) (any, error) {
+func (o *undoOps) postUndo(r *request) (any, error) {
 	number, err := ParseChangeNumber(r.query.Get("change"))
 	if err != nil {
 		return nil, err
 	}
 
 	var reversed []history.ChangeEntry
-	out, err := s.servePlan(r, s.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
+	out, err := o.servePlan(r, o.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
 		change, err := history.FindChange(view, number)
 		if err != nil {
 			return history.Plan{}, withStatus(http.StatusNotFound, err)
 		}
 		reversed = change.Entries(view)
-		plan, err := s.PlanUndo(view, &change, options)
+		plan, err := o.PlanUndo(view, &change, options)
 		return plan, withStatus(http.StatusConflict, err)
 	})
 	if out.Status == record.OK.String() {
@@ -168,7 +168,7 @@ func (s *undoOps) postUndo(r *request) (any, error) {
 }
 
 // postRollback restores the content that a zone had at a serial, with a new serial.
-func (s *undoOps) postRollback(r *request) (any, error) {
+func (o *undoOps) postRollback(r *request) (any, error) {
 	serial, err := r.number("serial", 0)
 	if r.query.Get("serial") == "" {
 		err = errors.New("serial: missing serial to restore")
@@ -178,12 +178,12 @@ func (s *undoOps) postRollback(r *request) (any, error) {
 	}
 
 	var zone record.Zone
-	once := s.attemptPlan // another attempt would revert a change that the caller has not seen
-	out, err := s.servePlan(r, once, func(view operator.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
+	once := o.attemptPlan // another attempt would revert a change that the caller has not seen
+	out, err := o.servePlan(r, once, func(view operator.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
 		if zone, err = r.zone(view); err != nil {
 			return plan, err
 		}
-		return PlanRollback(s.previews.Restorer(view), r.caller(), zone, serial, options)
+		return PlanRollback(o.previews.Restorer(view), r.caller(), zone, serial, options)
 	})
 
 	if err == nil && len(out.Zones) == 0 { // the zone keeps its serial
@@ -194,10 +194,10 @@ func (s *undoOps) postRollback(r *request) (any, error) {
 
 // servePlan applies a plan with the options of the request. apply is applyPlan, or attemptPlan for
 // a single attempt.
-func (s *undoOps) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
+func (o *undoOps) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
 	plan func(operator.Reader, operator.ChangeOptions) (history.Plan, error),
 ) (client.ChangeResult, error) {
-	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	timeout, timeoutErr := r.timeout(o.changeTimeout())
 	options, optionsErr := operator.ParseChangeOptions(r.query)
 	if err := cmp.Or(timeoutErr, optionsErr); err != nil {
 		return client.ChangeResult{}, err

@@ -48,7 +48,7 @@ func changedResponse(res record.Result, err error) (any, error) {
 	return client.Changed{Index: res.Index}, err
 }
 
-func (s *accessOps) getKeys(*request) (any, error) { return s.Keys() }
+func (o *accessOps) getKeys(*request) (any, error) { return o.Keys() }
 
 // decodeKey returns the body of a request. Its errors never contain the secret.
 func decodeKey(r *request) (in client.Key, err error) {
@@ -61,19 +61,19 @@ func decodeKey(r *request) (in client.Key, err error) {
 	return in, nil
 }
 
-func (s *accessOps) postRotateKey(r *request) (any, error) {
+func (o *accessOps) postRotateKey(r *request) (any, error) {
 	in, err := decodeKey(r)
 	if err != nil {
 		return nil, err
 	}
-	key, err := s.rotatedKey(in)
+	key, err := o.rotatedKey(in)
 	if err != nil {
 		return nil, err
 	}
-	return changedResponse(s.access.ReplaceKey(r.Context(), key))
+	return changedResponse(o.access.ReplaceKey(r.Context(), key))
 }
 
-func (s *accessOps) postKey(r *request) (any, error) {
+func (o *accessOps) postKey(r *request) (any, error) {
 	in, err := decodeKey(r)
 	if err != nil {
 		return nil, err
@@ -82,27 +82,27 @@ func (s *accessOps) postKey(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return changedResponse(s.access.AddKey(r.Context(), key))
+	return changedResponse(o.access.AddKey(r.Context(), key))
 }
 
-func (s *accessOps) postRemoveKey(r *request) (any, error) {
+func (o *accessOps) postRemoveKey(r *request) (any, error) {
 	name, err := record.ParseName(r.query.Get("name"))
 	if err != nil {
 		return nil, err
 	}
-	return changedResponse(s.access.RemoveKey(r.Context(), name))
+	return changedResponse(o.access.RemoveKey(r.Context(), name))
 }
 
-func (s *accessOps) getKey(r *request) (any, error) {
+func (o *accessOps) getKey(r *request) (any, error) {
 	name, err := record.ParseName(r.query.Get("name"))
 	if err != nil {
 		return nil, err
 	}
-	return s.Key(r.Context(), r.caller(), name)
+	return o.Key(r.Context(), r.caller(), name)
 }
 
-func (s *accessOps) getRules(r *request) (any, error) {
-	rules, err := s.Rules()
+func (o *accessOps) getRules(r *request) (any, error) {
+	rules, err := o.Rules()
 	if level, _ := strconv.Atoi(r.query.Get("level")); level < record.Level10 {
 		for i := range rules {
 			rules[i] = level9Rule(rules[i])
@@ -111,7 +111,7 @@ func (s *accessOps) getRules(r *request) (any, error) {
 	return rules, err
 }
 
-func (s *accessOps) postRule(r *request) (any, error) {
+func (o *accessOps) postRule(r *request) (any, error) {
 	var rule access.Rule
 	if err := r.decode(&rule); err != nil {
 		return nil, fmt.Errorf("access rule: %w", err)
@@ -120,11 +120,11 @@ func (s *accessOps) postRule(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, res, err := s.AddRule(ctx, rule)
+	id, res, err := o.AddRule(ctx, rule)
 	return client.Changed{Index: res.Index, Rule: id}, err
 }
 
-func (s *accessOps) postRemoveRule(r *request) (any, error) {
+func (o *accessOps) postRemoveRule(r *request) (any, error) {
 	id, err := strconv.Atoi(r.query.Get("id"))
 	if err != nil {
 		return nil, errors.New("invalid rule ID; `eider acl list` shows the IDs")
@@ -132,16 +132,16 @@ func (s *accessOps) postRemoveRule(r *request) (any, error) {
 	if _, err := url.ParseQuery(r.URL.RawQuery); err != nil { // without zone or expect, more would be removed
 		return nil, fmt.Errorf("invalid query: %w; nothing was changed", err)
 	}
-	res, err := s.RemoveRuleWith(r.Context(), id, r.query)
+	res, err := o.RemoveRuleWith(r.Context(), id, r.query)
 	if errors.Is(err, access.ErrOtherRule) {
 		err = withStatus(http.StatusPreconditionFailed, err)
 	}
 	return changedResponse(res, err)
 }
 
-func (s *accountRoutes) getTokens(*request) (any, error) { return s.accounts.Tokens() }
+func (ar *accountRoutes) getTokens(*request) (any, error) { return ar.accounts.Tokens() }
 
-func (s *accountRoutes) postToken(r *request) (any, error) {
+func (ar *accountRoutes) postToken(r *request) (any, error) {
 	var in struct { // other fields of NewToken, such as Expires, would be ignored and are therefore refused
 		Name string
 		Role tokens.Role
@@ -153,29 +153,29 @@ func (s *accountRoutes) postToken(r *request) (any, error) {
 	if err := decoder.Decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid token: expected a JSON object with name, role and life: %w", err)
 	}
-	return s.accounts.AddToken(r.Context(), accounts.NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
+	return ar.accounts.AddToken(r.Context(), accounts.NewToken{Name: in.Name, Role: in.Role, Life: in.Life, WaitAll: in.Wait})
 }
 
-func (s *accountRoutes) postRemoveToken(r *request) (any, error) {
-	return changedResponse(s.accounts.RemoveToken(r.Context(), r.query.Get("name")))
+func (ar *accountRoutes) postRemoveToken(r *request) (any, error) {
+	return changedResponse(ar.accounts.RemoveToken(r.Context(), r.query.Get("name")))
 }
 
-func (s *accountRoutes) getUsers(*request) (any, error) { return s.accounts.People() }
+func (ar *accountRoutes) getUsers(*request) (any, error) { return ar.accounts.People() }
 
-func (s *accountRoutes) postUser(r *request) (any, error) {
+func (ar *accountRoutes) postUser(r *request) (any, error) {
 	var in accounts.NewUser
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
 	}
-	return s.accounts.AddPerson(r.Context(), in.Name, in.Role)
+	return ar.accounts.AddPerson(r.Context(), in.Name, in.Role)
 }
 
-func (s *accountRoutes) postResetUser(r *request) (any, error) {
-	return s.accounts.ResetPerson(r.Context(), r.query.Get("name"))
+func (ar *accountRoutes) postResetUser(r *request) (any, error) {
+	return ar.accounts.ResetPerson(r.Context(), r.query.Get("name"))
 }
 
-func (s *accountRoutes) postRemoveUser(r *request) (any, error) {
-	return changedResponse(s.accounts.RemovePerson(r.Context(), r.query.Get("name")))
+func (ar *accountRoutes) postRemoveUser(r *request) (any, error) {
+	return changedResponse(ar.accounts.RemovePerson(r.Context(), r.query.Get("name")))
 }
 
-func (s *accountRoutes) postWebLink(r *request) (any, error) { return s.accounts.NewLink(r.caller()) }
+func (ar *accountRoutes) postWebLink(r *request) (any, error) { return ar.accounts.NewLink(r.caller()) }

@@ -21,15 +21,15 @@ import (
 )
 
 // postPropose applies changes that the client has encoded.
-func (s *changeOps) postPropose(r *request) (any, error) {
-	return s.serveChanges(r, s.proposer.Propose)
+func (o *changeOps) postPropose(r *request) (any, error) {
+	return o.serveChanges(r, o.proposer.Propose)
 }
 
 // postPreview returns the same results as postPropose, but does not apply the changes. It needs a
 // leader, too.
-func (s *changeOps) postPreview(r *request) (any, error) {
-	return s.serveChanges(r, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-		view, confirmed, err := s.View(ctx)
+func (o *changeOps) postPreview(r *request) (any, error) {
+	return o.serveChanges(r, func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+		view, confirmed, err := o.View(ctx)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
 		}
@@ -38,7 +38,7 @@ func (s *changeOps) postPreview(r *request) (any, error) {
 			return nil, operator.ErrNoLeader
 		}
 
-		preview, err := s.previews.Preview(view, r.caller())
+		preview, err := o.previews.Preview(view, r.caller())
 		if err != nil {
 			return nil, err
 		}
@@ -48,12 +48,12 @@ func (s *changeOps) postPreview(r *request) (any, error) {
 
 // serveChanges decodes changes, passes them to propose and encodes the results. It streams the
 // response itself, and then returns nil, nil.
-func (s *changeOps) serveChanges(r *request, propose func(context.Context, []record.Change) ([]record.Result, error)) (any, error) {
+func (o *changeOps) serveChanges(r *request, propose func(context.Context, []record.Change) ([]record.Result, error)) (any, error) {
 	if t := r.Header.Get("Content-Type"); t != client.ChangesType {
 		return nil, withStatus(http.StatusUnsupportedMediaType, fmt.Errorf("invalid Content-Type %q; expected %s", t, client.ChangesType))
 	}
 
-	timeout, timeoutErr := r.timeout(s.changeTimeout())
+	timeout, timeoutErr := r.timeout(o.changeTimeout())
 	knownCauses, causesErr := r.number("causes", uint32(defaultKnownCauses))
 	if err := cmp.Or(timeoutErr, causesErr); err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	if err := s.prepareClientChanges(r.Context(), changes); err != nil {
+	if err := o.prepareClientChanges(r.Context(), changes); err != nil {
 		return nil, err
 	}
 
@@ -81,7 +81,7 @@ func (s *changeOps) serveChanges(r *request, propose func(context.Context, []rec
 	// Any other error is sent in the frames, after the results of the changes that precede it.
 	results = slices.Clone(noteMalformedRecords(changes, results))
 	for i := range results {
-		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, s.reader)
+		results[i] = console.OmitAutomaticCatalog(results[i], changes[i].Ops, o.reader)
 	}
 	results, err = translateCauses(results, err, record.Cause(min(knownCauses, uint32(record.KnownCauses))))
 	if !parameters.IsTrue(r.query.Get("numbers")) { // a client gets the numbers of changes only on request
@@ -109,16 +109,16 @@ func readChanges(r *request) ([]record.Change, error) {
 
 // prepareClientChanges checks changes that a client has encoded, and overwrites in place what
 // only the node may decide.
-func (s *changeOps) prepareClientChanges(ctx context.Context, changes []record.Change) error {
+func (o *changeOps) prepareClientChanges(ctx context.Context, changes []record.Change) error {
 	for i := range changes {
 		change := &changes[i]
 		if err := checkReservedSettings(change); err != nil {
 			return fmt.Errorf("change %d: %w", i, err)
 		}
-		if err := s.access.CheckWorkingKeys(change); err != nil {
+		if err := o.access.CheckWorkingKeys(change); err != nil {
 			return withStatus(http.StatusConflict, err)
 		}
-		s.access.KeepReencryptedKeys(change)
+		o.access.KeepReencryptedKeys(change)
 
 		// Only this node states that a change is an undo.
 		change.Undoes = ""
@@ -127,14 +127,14 @@ func (s *changeOps) prepareClientChanges(ctx context.Context, changes []record.C
 		operator.SetAuthor(ctx, change)
 	}
 
-	s.retainSigningSettings(changes...)
+	o.retainSigningSettings(changes...)
 	return nil
 }
 
 // postZone changes the settings of a zone. The body is a JSON object of keys and values; "" removes
 // a setting.
-func (s *changeOps) postZone(r *request) (any, error) {
-	timeout, timeoutErr := r.timeout(s.changeTimeout())
+func (o *changeOps) postZone(r *request) (any, error) {
+	timeout, timeoutErr := r.timeout(o.changeTimeout())
 	apex, zoneErr := r.apex()
 	if err := cmp.Or(timeoutErr, zoneErr); err != nil {
 		return nil, err
@@ -152,19 +152,19 @@ func (s *changeOps) postZone(r *request) (any, error) {
 
 	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
-	return changeResponse(s.Do(ctx, r.caller(), record.Change{Ops: ops}))
+	return changeResponse(o.Do(ctx, r.caller(), record.Change{Ops: ops}))
 }
 
 // postEndUnconfirmed confirms or reverts an unconfirmed change.
-func (s *undoOps) postEndUnconfirmed(r *request) (any, error) {
+func (o *undoOps) postEndUnconfirmed(r *request) (any, error) {
 	var res record.Result
 	var omissions history.Omissions
 	var err error
 	id := r.query.Get("id")
 	if parameters.IsTrue(r.query.Get("undo")) {
-		res, omissions, err = s.UndoUnconfirmedWithOmissions(r.Context(), r.caller(), id)
+		res, omissions, err = o.UndoUnconfirmedWithOmissions(r.Context(), r.caller(), id)
 	} else {
-		res, err = s.ConfirmChange(r.Context(), r.caller(), id)
+		res, err = o.ConfirmChange(r.Context(), r.caller(), id)
 	}
 
 	if errors.Is(err, ErrNotUnconfirmed) {
@@ -190,21 +190,21 @@ func changeResponse(res record.Result, err error) (client.ChangeResult, error) {
 }
 
 // postRefresh makes the leader check the primaries of a secondary zone.
-func (s *zoneOps) postRefresh(r *request) (any, error) {
+func (o *zoneOps) postRefresh(r *request) (any, error) {
 	apex, err := zonefile.ParseName(r.query.Get("zone"))
 	if err != nil {
 		return nil, err
 	}
 
-	if s.transfers == nil {
+	if o.transfers == nil {
 		return nil, withStatus(http.StatusNotFound, errNoTransfers)
 	}
 
 	force := parameters.IsTrue(r.query.Get("force"))
-	if overrider, ok := s.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
+	if overrider, ok := o.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
 		err = overrider.Overrule(r.Context(), apex)
 	} else {
-		err = s.transfers.Refresh(r.Context(), apex, force)
+		err = o.transfers.Refresh(r.Context(), apex, force)
 	}
 
 	if errors.Is(err, secondary.ErrNotSecondary) {
@@ -241,8 +241,8 @@ const defaultKnownCauses = record.CauseSetting + 1
 func translateCauses(results []record.Result, err error, knownCauses record.Cause) ([]record.Result, error) {
 	for i := range results {
 		for j := range results[i].Each {
-			if e := &results[i].Each[j]; e.Cause >= knownCauses {
-				e.Cause = record.CauseRule
+			if o := &results[i].Each[j]; o.Cause >= knownCauses {
+				o.Cause = record.CauseRule
 			}
 		}
 

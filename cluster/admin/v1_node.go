@@ -16,7 +16,7 @@ func (s *statusReporter) getStatus(*request) (any, error) { return s.Status(), n
 
 func (s *statusReporter) getCluster(r *request) (any, error) { return s.Cluster(r.Context()), nil }
 
-func (s *propagationWatcher) getWait(r *request) (_ any, err error) {
+func (w *propagationWatcher) getWait(r *request) (_ any, err error) {
 	f := client.WaitFor{Leader: parameters.IsTrue(r.query.Get("leader")), All: parameters.IsTrue(r.query.Get("all"))}
 	if f.Index, err = r.index(); err == nil && r.query.Get("zone") != "" {
 		f.Zone, err = r.apex()
@@ -24,69 +24,69 @@ func (s *propagationWatcher) getWait(r *request) (_ any, err error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := s.Wait(r.Context(), f)
+	status, err := w.Wait(r.Context(), f)
 	return status, withStatus(http.StatusGatewayTimeout, err)
 }
 
-func (s *memberOps) getMembers(r *request) (any, error) { return s.Members(r.Context()) }
+func (o *memberOps) getMembers(r *request) (any, error) { return o.Members(r.Context()) }
 
-func (s *memberOps) getDisks(r *request) (any, error) {
-	if s.members == nil {
+func (o *memberOps) getDisks(r *request) (any, error) {
+	if o.members == nil {
 		return nil, errNoMembers
 	}
-	return s.members.Disks(r.Context()), nil
+	return o.members.Disks(r.Context()), nil
 }
 
 // postMembers runs the membership operation named in the path. A node that leaves the cluster
 // stops, so Close waits until the response is sent.
-func (s *memberOps) postMembers(r *request) (any, error) {
+func (o *memberOps) postMembers(r *request) (any, error) {
 	operation := r.PathValue("act")
 	if operation == "leave" {
 		select {
-		case s.leaveInProgress <- struct{}{}:
+		case o.leaveInProgress <- struct{}{}:
 			defer func() {
 				_ = http.NewResponseController(r.w).Flush() // errors mean that the client has disconnected
-				<-s.leaveInProgress
+				<-o.leaveInProgress
 			}()
 		case <-r.Context().Done():
 		}
 	}
-	result, err := s.ActOnMembers(r.Context(), r.caller(), operation, r.query)
+	result, err := o.ActOnMembers(r.Context(), r.caller(), operation, r.query)
 	r.respond(result, changeError(http.StatusConflict, err))
 	return nil, nil
 }
 
 // getBackup streams a backup of this node's data. It needs no quorum.
-func (s *nodeOps) getBackup(r *request) (any, error) {
-	if s.backup == nil {
+func (o *nodeOps) getBackup(r *request) (any, error) {
+	if o.backup == nil {
 		return nil, &StatusError{http.StatusNotImplemented, "backups are not available on this node"}
 	}
-	if !s.backingUp.TryLock() { // each backup needs a copy of the store
+	if !o.backingUp.TryLock() { // each backup needs a copy of the store
 		return nil, &StatusError{http.StatusConflict, "another backup is in progress; try again later"}
 	}
-	defer s.backingUp.Unlock()
+	defer o.backingUp.Unlock()
 	out := r.stream(client.BackupType)
-	err := s.backup(out)
+	err := o.backup(out)
 	if err != nil && out.written {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a backup
 	}
 
 	isKept := !parameters.IsTrue(r.query.Get("temporary")) && !parameters.IsTrue(r.query.Get("unconfirmed"))
 	if err == nil && isKept {
-		s.RecordSavedBackup()
+		o.RecordSavedBackup()
 	}
 	return nil, withStatus(http.StatusInternalServerError, err)
 }
 
 // RecordSavedBackup makes the present time that of the last backup in the status of this node.
-func (s *nodeOps) RecordSavedBackup() {
-	if s.backupSent != nil {
-		s.backupSent()
+func (o *nodeOps) RecordSavedBackup() {
+	if o.backupSent != nil {
+		o.backupSent()
 	}
 }
 
 // getTail streams queries as they are answered.
-func (s *nodeOps) getTail(r *request) (any, error) {
+func (o *nodeOps) getTail(r *request) (any, error) {
 	filter, err := tail.Parse(r.query)
 	if err != nil {
 		return nil, err
@@ -99,7 +99,7 @@ func (s *nodeOps) getTail(r *request) (any, error) {
 		}
 		return body.control.Flush()
 	}
-	err = s.observer.Stream(r.Context(), filter, out, flush, func() error { return s.auth.recheckRequest(r.Request) })
+	err = o.observer.Stream(r.Context(), filter, out, flush, func() error { return o.auth.recheckRequest(r.Request) })
 	if errors.Is(err, tail.ErrTooManyObservers) {
 		return nil, withStatus(http.StatusTooManyRequests, err)
 	}
@@ -119,25 +119,25 @@ func (s *Server) getOpenAPI(r *request) (any, error) {
 	return nil, nil
 }
 
-func (s *nodeOps) postRotateCookies(r *request) (any, error) {
-	if s.rotateCookies == nil {
+func (o *nodeOps) postRotateCookies(r *request) (any, error) {
+	if o.rotateCookies == nil {
 		return nil, &StatusError{http.StatusNotFound, "this node does not store cookie secrets"}
 	}
-	res, err := s.rotateCookies(r.Context())
+	res, err := o.rotateCookies(r.Context())
 	return client.Rotated{Index: res.Index}, withStatus(http.StatusServiceUnavailable, err)
 }
 
-func (s *nodeOps) postReload(r *request) (any, error) {
-	if s.reload == nil {
+func (o *nodeOps) postReload(r *request) (any, error) {
+	if o.reload == nil {
 		return nil, &StatusError{http.StatusNotFound, "this node has no configuration to reload"}
 	}
 
-	result, err := s.reload()
+	result, err := o.reload()
 	for _, text := range result.Warnings {
 		operator.Warn(r.Context(), text)
 	}
-	if s.audit != nil {
-		s.audit.LogAction(r.Context(), "config reload", 0, err)
+	if o.audit != nil {
+		o.audit.LogAction(r.Context(), "config reload", 0, err)
 	}
 	return result, withStatus(http.StatusConflict, err)
 }

@@ -23,13 +23,13 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func (s *zoneOps) getDigest(_ *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getDigest(_ *request, view operator.Reader) (any, error) {
 	sum := view.Digest()
 	return client.DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
 }
 
 // getZones lists the zones that pass a filter, optionally after a name in canonical order.
-func (s *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) {
+func (o *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) {
 	var after record.Name
 	if text := r.query.Get("after"); text != "" {
 		if after, err = record.ParseName(text); err != nil {
@@ -41,14 +41,14 @@ func (s *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 	if err != nil {
 		return nil, err
 	}
-	matches, err := zonefilter.Matcher(r.Context(), view, filter, s.problems)
+	matches, err := zonefilter.Matcher(r.Context(), view, filter, o.problems)
 	if err != nil {
 		return nil, withStatus(http.StatusServiceUnavailable, err)
 	}
 
 	return writeItems(r, view, func(yield func(client.ZoneInfo) bool) {
 		for z := range operator.ZonesAfter(view, after) {
-			if matches(z) && !yield(s.zoneInfo(z)) {
+			if matches(z) && !yield(o.zoneInfo(z)) {
 				return
 			}
 		}
@@ -56,12 +56,12 @@ func (s *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 }
 
 // getDeleted lists the deleted zones that can be restored.
-func (s *zoneOps) getDeleted(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getDeleted(r *request, view operator.Reader) (any, error) {
 	return writeItems(r, view, history.DeletedZones(view))
 }
 
 // getChanges lists the recent changes of all zones, newest first.
-func (s *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
 	f, err := client.ParseChangesFilter(r.query)
 	if err == nil {
 		f.Limit, err = r.number("limit", 0)
@@ -93,11 +93,11 @@ func writeChanges(r *request, view operator.Reader, f history.Filter, entries it
 	return writeItemsAndEnd(r, view, counted, func() any { return client.HistoryEnd{End: true, ShortHistory: f.ShortHistory(view, nil)} })
 }
 
-func (s *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) {
 	return UnconfirmedChanges(view, r.caller()), nil
 }
 
-func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	out := client.ZoneDetail{
 		Zone:     zone.Apex.String(),
 		Serial:   zone.Serial,
@@ -110,18 +110,18 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		out.CompleteSince = start.Since
 	}
 	if parameters.IsTrue(r.query.Get("findings")) {
-		out.Findings = s.collector.ExamineZone(view, zone.Apex)
+		out.Findings = o.collector.ExamineZone(view, zone.Apex)
 	}
 	for i := range out.Settings {
 		out.Settings[i].Help = ""
 	}
-	if s.transfers != nil {
-		if st, ok := s.transfers.Status(zone.Apex); ok {
+	if o.transfers != nil {
+		if st, ok := o.transfers.Status(zone.Apex); ok {
 			out.Secondary = &st
 		}
 	}
-	if s.catalogs != nil {
-		if st, ok := s.catalogs.Status(zone.Apex); ok {
+	if o.catalogs != nil {
+		if st, ok := o.catalogs.Status(zone.Apex); ok {
 			out.Catalog = &st
 		}
 	}
@@ -129,7 +129,7 @@ func (s *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 }
 
 // getHistory lists the changes of a zone, newest first.
-func (s *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	limit, err := r.number("limit", 0)
 	if err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (s *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone)
 }
 
 // getDiff lists the differences between two serials, removed records first.
-func (s *zoneOps) getDiff(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getDiff(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	if r.query.Get("from") == "" {
 		return nil, errors.New("from: missing serial")
 	}
@@ -155,7 +155,7 @@ func (s *zoneOps) getDiff(r *request, view operator.Reader, zone record.Zone) (a
 	return writeItems(r, view, slices.Values(lines))
 }
 
-func (s *zoneOps) getDump(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getDump(r *request, view operator.Reader, zone record.Zone) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := r.stream("text/dns") // RFC 4027
 	if err := zonefile.FormatWithComments(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
@@ -164,7 +164,7 @@ func (s *zoneOps) getDump(r *request, view operator.Reader, zone record.Zone) (a
 	return nil, nil
 }
 
-func (s *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
 	f, err := client.ParseFilter(r.query)
 	if err != nil {
 		return nil, err

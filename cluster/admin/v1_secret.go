@@ -26,48 +26,48 @@ import (
 type peerUIDKey struct{}
 
 // getSecret returns the secret only to users who could also read it from the memory of the process.
-func (s *accessOps) getSecret(r *request) (any, error) {
+func (o *accessOps) getSecret(r *request) (any, error) {
 	uid, ok := r.Context().Value(peerUIDKey{}).(uint32)
 	isOwner := ok && (uid == 0 || int(uid) == os.Geteuid())
-	if !isOwner || s.audit == nil { // a sandbox has no audit log
+	if !isOwner || o.audit == nil { // a sandbox has no audit log
 		return nil, &StatusError{
 			http.StatusForbidden,
 			"a node returns its secret only on its Unix socket on Linux, to root or its own user; run the command on its host with sudo",
 		}
 	}
 
-	secret, err := s.access.Secret.Export()
+	secret, err := o.access.Secret.Export()
 	if err != nil {
 		return nil, withStatus(http.StatusConflict, err)
 	}
 
-	s.audit.LogAction(r.Context(), "secret of the cluster read", s.appliedIndex(), nil)
-	s.log.Warn("secret exported", slog.String("by", r.caller().Who)) // the log level may hide audit lines
+	o.audit.LogAction(r.Context(), "secret of the cluster read", o.appliedIndex(), nil)
+	o.log.Warn("secret exported", slog.String("by", r.caller().Who)) // the log level may hide audit lines
 	return client.SecretFile{Secret: secret}, nil
 }
 
 // postAdoptSecret makes the secret of this node the one for new keys, in place of a lost one. It refuses
 // while any node may still have another secret.
-func (s *accessOps) postAdoptSecret(r *request) (any, error) {
-	st := s.status.Cluster(r.Context())
+func (o *accessOps) postAdoptSecret(r *request) (any, error) {
+	st := o.status.Cluster(r.Context())
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		if n.ID == st.Asked { // this node
-			n.Conditions.Secret = s.access.Secret.Check() // the status may be some seconds old
+			n.Conditions.Secret = o.access.Secret.Check() // the status may be some seconds old
 		}
 
-		if err := checkSecretIsLost(n, s.access.Secret.Fingerprint()); err != nil {
+		if err := checkSecretIsLost(n, o.access.Secret.Fingerprint()); err != nil {
 			return nil, withStatus(http.StatusConflict, err)
 		}
 		for _, id := range n.SecretFiles {
-			if !slices.Contains(s.access.Secret.FileIDs(), id) {
+			if !slices.Contains(o.access.Secret.FileIDs(), id) {
 				return nil, withStatus(http.StatusConflict,
 					fmt.Errorf("node %s also has the secret %s, which may decrypt the keys; give it to all nodes first", n.ID, id))
 			}
 		}
 	}
 
-	return changedResponse(s.access.AdoptSecret(r.Context()))
+	return changedResponse(o.access.AdoptSecret(r.Context()))
 }
 
 // checkSecretIsLost returns an error if a node may have another secret than the one to adopt.
@@ -86,9 +86,9 @@ func checkSecretIsLost(n *monitor.NodeStatus, adopted string) error {
 }
 
 // listSecrets lists the secrets of the cluster, and the nodes that have each.
-func (s *accessOps) listSecrets(r *request) (any, error) {
-	nodes := s.status.Cluster(r.Context()).Nodes
-	found := s.access.Secret.Inventory()
+func (o *accessOps) listSecrets(r *request) (any, error) {
+	nodes := o.status.Cluster(r.Context()).Nodes
+	found := o.access.Secret.Inventory()
 
 	for i := range nodes {
 		n := &nodes[i]
@@ -107,19 +107,19 @@ func (s *accessOps) listSecrets(r *request) (any, error) {
 }
 
 // switchSecret re-encrypts the keys with the secret in the parameter id.
-func (s *accessOps) switchSecret(r *request) (any, error) {
+func (o *accessOps) switchSecret(r *request) (any, error) {
 	id := r.query.Get("id")
-	nodes := s.status.Cluster(r.Context()).Nodes
+	nodes := o.status.Cluster(r.Context()).Nodes
 	checkMembers := func() error { return withStatus(http.StatusConflict, checkMaySwitch(nodes, id)) }
 
 	// Stolen secrets are recorded before the switch, since the re-encryption hides which secret a key had.
 	if superseded, isAfterTheft := secretsOfTheft(nodes); isAfterTheft && checkMembers() == nil {
-		if err := s.access.RecordStolenSecrets(operator.WithoutRequest(r.Context()), id, superseded); err != nil {
+		if err := o.access.RecordStolenSecrets(operator.WithoutRequest(r.Context()), id, superseded); err != nil {
 			return changedResponse(record.Result{}, err)
 		}
 	}
 
-	return changedResponse(s.access.SwitchSecret(r.Context(), id, checkMembers))
+	return changedResponse(o.access.SwitchSecret(r.Context(), id, checkMembers))
 }
 
 // secretsOfTheft reports whether the rekey after a theft is unfinished, and returns the unused secrets
@@ -141,24 +141,24 @@ func latestRekey(nodes []monitor.NodeStatus) *client.Rekey {
 }
 
 // StolenKeys lists the keys of a stolen host that the cluster still uses.
-func (s *accessOps) StolenKeys() (client.StolenKeys, error) {
-	if s.access == nil {
+func (o *accessOps) StolenKeys() (client.StolenKeys, error) {
+	if o.access == nil {
 		return client.StolenKeys{}, errNoKeys
 	}
-	return s.access.Secret.StolenKeys()
+	return o.access.Secret.StolenKeys()
 }
 
 // AcceptStolenKeys ends the warning about some stolen keys, or about all if ids is empty.
-func (s *accessOps) AcceptStolenKeys(ctx context.Context, ids []string) (record.Result, error) {
-	if s.access == nil {
+func (o *accessOps) AcceptStolenKeys(ctx context.Context, ids []string) (record.Result, error) {
+	if o.access == nil {
 		return record.Result{}, errNoKeys
 	}
-	return s.access.AcceptStolenKeys(ctx, ids)
+	return o.access.AcceptStolenKeys(ctx, ids)
 }
 
-func (s *accessOps) retireSecrets(r *request) (any, error) {
-	return changedResponse(s.access.RetireSecrets(r.Context(), func(id string) error {
-		return withStatus(http.StatusConflict, checkNoneHasSecret(s.status.Cluster(r.Context()).Nodes, id))
+func (o *accessOps) retireSecrets(r *request) (any, error) {
+	return changedResponse(o.access.RetireSecrets(r.Context(), func(id string) error {
+		return withStatus(http.StatusConflict, checkNoneHasSecret(o.status.Cluster(r.Context()).Nodes, id))
 	}))
 }
 

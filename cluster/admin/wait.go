@@ -19,16 +19,16 @@ const waitPollInterval = 100 * time.Millisecond
 
 // Wait waits until the conditions are met and returns the status at that time. After a timeout, the
 // error names the missing condition.
-func (s *propagationWatcher) Wait(ctx context.Context, f client.WaitFor) (monitor.ClusterStatus, error) {
-	if f.Index > 0 && s.wait != nil {
-		if err := s.wait(ctx, f.Index); err != nil {
-			return monitor.ClusterStatus{}, fmt.Errorf("waiting for index %d, at %d: %w", f.Index, s.status.Status().Applied, err)
+func (w *propagationWatcher) Wait(ctx context.Context, f client.WaitFor) (monitor.ClusterStatus, error) {
+	if f.Index > 0 && w.wait != nil {
+		if err := w.wait(ctx, f.Index); err != nil {
+			return monitor.ClusterStatus{}, fmt.Errorf("waiting for index %d, at %d: %w", f.Index, w.status.Status().Applied, err)
 		}
 	}
 	tick := time.NewTicker(waitPollInterval)
 	defer tick.Stop()
 	for f.Zone != "" {
-		index, ok := s.hasZone(f.Zone)
+		index, ok := w.hasZone(f.Zone)
 		if ok {
 			f.Index = max(f.Index, index)
 			break
@@ -40,7 +40,7 @@ func (s *propagationWatcher) Wait(ctx context.Context, f client.WaitFor) (monito
 		}
 	}
 	for indexSet := false; ; {
-		status, missing := s.checkWait(ctx, &f, &indexSet)
+		status, missing := w.checkWait(ctx, &f, &indexSet)
 		if missing == nil {
 			return status, nil
 		}
@@ -53,8 +53,8 @@ func (s *propagationWatcher) Wait(ctx context.Context, f client.WaitFor) (monito
 }
 
 // hasZone reports whether this node has a zone, and the index of the view.
-func (s *propagationWatcher) hasZone(apex record.Name) (index uint64, ok bool) {
-	view := s.reader()
+func (w *propagationWatcher) hasZone(apex record.Name) (index uint64, ok bool) {
+	view := w.reader()
 	if view == nil {
 		return 0, false
 	}
@@ -65,9 +65,9 @@ func (s *propagationWatcher) hasZone(apex record.Name) (index uint64, ok bool) {
 
 // checkWait returns an error for the first condition of f that is not met. The first call that
 // finds all nodes following the leader sets the index that they must reach, and *indexSet.
-func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, indexSet *bool) (monitor.ClusterStatus, error) {
+func (w *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, indexSet *bool) (monitor.ClusterStatus, error) {
 	if !f.All && !f.Leader {
-		local := s.status.Status()
+		local := w.status.Status()
 		status := monitor.ClusterStatus{Asked: local.ID, Nodes: []monitor.NodeStatus{local}}
 		if local.Applied < f.Index {
 			return status, fmt.Errorf("this node has applied %d of %d", local.Applied, f.Index)
@@ -75,9 +75,9 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 		return status, nil
 	}
 
-	statusCtx, cancel := context.WithTimeout(ctx, s.changeTimeout())
+	statusCtx, cancel := context.WithTimeout(ctx, w.changeTimeout())
 	defer cancel()
-	status := s.status.Cluster(statusCtx)
+	status := w.status.Cluster(statusCtx)
 	leader := status.Leader()
 	if leader == "" {
 		return status, errors.New("no node knows a leader")
@@ -94,7 +94,7 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 	}
 
 	if !*indexSet {
-		index, err := s.acknowledgedIndex(statusCtx, status)
+		index, err := w.acknowledgedIndex(statusCtx, status)
 		if err != nil {
 			return status, err
 		}
@@ -111,8 +111,8 @@ func (s *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 		}
 	}
 
-	if f.All && s.membership != nil {
-		return status, checkNoneMissing(status, s.membership.Members(statusCtx))
+	if f.All && w.membership != nil {
+		return status, checkNoneMissing(status, w.membership.Members(statusCtx))
 	}
 	return status, nil
 }
@@ -130,11 +130,11 @@ func checkNoneMissing(status monitor.ClusterStatus, members MemberList) error {
 }
 
 // acknowledgedIndex returns an index that covers every change acknowledged so far by any node.
-func (s *propagationWatcher) acknowledgedIndex(ctx context.Context, status monitor.ClusterStatus) (uint64, error) {
-	if s.readIndex == nil {
+func (w *propagationWatcher) acknowledgedIndex(ctx context.Context, status monitor.ClusterStatus) (uint64, error) {
+	if w.readIndex == nil {
 		return status.Applied(), nil
 	}
-	return s.readIndex(ctx)
+	return w.readIndex(ctx)
 }
 
 // Interval between requests for the status of all nodes. It starts short, since most nodes apply a
@@ -148,10 +148,10 @@ const (
 
 // Served waits until all reachable nodes have applied an index, or ctx is done. It returns the IDs
 // of the nodes that have applied it and of the others. It ignores witnesses.
-func (s *propagationWatcher) Served(ctx context.Context, index uint64) (serving, behind []string) {
+func (w *propagationWatcher) Served(ctx context.Context, index uint64) (serving, behind []string) {
 	for pause := minServedInterval; ; pause = min(2*pause, maxServedInterval) {
 		statusCtx, cancel := context.WithTimeout(ctx, servedStatusTimeout)
-		status := s.status.Cluster(statusCtx)
+		status := w.status.Cluster(statusCtx)
 		cancel()
 		serving = nil
 		behind = nil

@@ -59,9 +59,9 @@ func applyOps(t *testing.T, c *client.Client, ops ...record.Op) record.Result {
 }
 
 // zoneText returns the serial of z.test and its content without the serial.
-func zoneText(t *testing.T, d *zonetest.Proposer) (serial uint32, text string) {
+func zoneText(t *testing.T, p *zonetest.Proposer) (serial uint32, text string) {
 	t.Helper()
-	v := d.View()
+	v := p.View()
 	defer v.Close()
 	z, ok := v.FindZone(record.MustName("z.test"))
 	require.True(t, ok, "the zone does not exist")

@@ -49,19 +49,19 @@ type ZoneLine struct {
 }
 
 // zoneInfo returns the list entry of a zone.
-func (s *zoneOps) zoneInfo(z record.Zone) client.ZoneInfo {
+func (o *zoneOps) zoneInfo(z record.Zone) client.ZoneInfo {
 	info := client.ZoneInfo{Zone: z.Apex.String(), Serial: z.Serial}
-	if s.transfers != nil {
+	if o.transfers != nil {
 		var st secondary.Status
-		st, info.Secondary = s.transfers.Status(z.Apex)
+		st, info.Secondary = o.transfers.Status(z.Apex)
 		info.Expired = st.Expired
 	}
 	return info
 }
 
 // ZoneLine returns the list entry of a zone. Its cost does not depend on the size of the zone.
-func (s *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
-	info := s.zoneInfo(z)
+func (o *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
+	info := o.zoneInfo(z)
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
 	policy, signed := zoneconfig.PolicyOf(view, z.Apex)
 	line.Signed = signed && !policy.Off

@@ -62,22 +62,22 @@ type revokingBackend struct {
 	revoked atomic.Bool
 }
 
-func (d *revokingBackend) Redeem(string, string) (operator.Caller, error) {
-	if d.revoked.Load() {
+func (b *revokingBackend) Redeem(string, string) (operator.Caller, error) {
+	if b.revoked.Load() {
 		return operator.Caller{}, errors.New("removed")
 	}
 	return operator.Caller{Who: "test", Role: tokens.Read}, nil
 }
 
-func (d *revokingBackend) Now() (operator.Reader, error) { return d.store.View(), nil }
+func (b *revokingBackend) Now() (operator.Reader, error) { return b.store.View(), nil }
 
-func (d *revokingBackend) Applied(ctx context.Context, _ uint64) error {
+func (b *revokingBackend) Applied(ctx context.Context, _ uint64) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (d *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
-	d.revoked.Store(true)
+func (b *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
+	b.revoked.Store(true)
 	return monitor.ClusterStatus{}
 }
 

@@ -31,23 +31,23 @@ type storeBackend struct {
 	store *storetest.Store
 }
 
-func (d *storeBackend) Redeem(string, string) (operator.Caller, error) {
+func (b *storeBackend) Redeem(string, string) (operator.Caller, error) {
 	return operator.Caller{Who: "test", Role: tokens.Admin}, nil
 }
 
-func (d *storeBackend) View(context.Context) (operator.Reader, bool, error) {
-	return d.store.View(), true, nil
+func (b *storeBackend) View(context.Context) (operator.Reader, bool, error) {
+	return b.store.View(), true, nil
 }
 
-func (d *storeBackend) Here() operator.Reader { return d.store.View() }
+func (b *storeBackend) Here() operator.Reader { return b.store.View() }
 
-func (d *storeBackend) Different(record.Result) []history.ChangeEntry { return nil }
+func (b *storeBackend) Different(record.Result) []history.ChangeEntry { return nil }
 
-func (d *storeBackend) Do(_ context.Context, _ operator.Caller, c record.Change) (record.Result, error) {
+func (b *storeBackend) Do(_ context.Context, _ operator.Caller, c record.Change) (record.Result, error) {
 	if _, err := c.AppendBinary(nil); err != nil {
 		return record.Result{}, err
 	}
-	return d.store.Apply(c)[0], nil
+	return b.store.Apply(c)[0], nil
 }
 
 // electionBackend is a node without a leader. It only receives the zone example.org if the request
@@ -57,13 +57,13 @@ type electionBackend struct {
 	elected bool
 }
 
-func (d electionBackend) View(ctx context.Context) (operator.Reader, bool, error) {
+func (b electionBackend) View(ctx context.Context) (operator.Reader, bool, error) {
 	end, _ := ctx.Deadline()
-	if patient := time.Until(end) > time.Second; !patient || !d.elected {
-		return d.store.View(), false, nil
+	if patient := time.Until(end) > time.Second; !patient || !b.elected {
+		return b.store.View(), false, nil
 	}
-	d.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-	return d.store.View(), true, nil
+	b.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+	return b.store.View(), true, nil
 }
 
 func (electionBackend) Status() monitor.NodeStatus { return monitor.NodeStatus{} }
@@ -217,10 +217,10 @@ func checkResendingKeepsSerial(t *testing.T, s *Server, read patchBody) {
 	assert.Equal(t, response.Header().Get("X-PDNS-Old-Serial"), response.Header().Get("X-PDNS-New-Serial"))
 }
 
-func (set *rrset) hasSameNameAndType(other rrset) bool {
-	ownType, _ := zonefile.ParseType(set.Type)
+func (r *rrset) hasSameNameAndType(other rrset) bool {
+	ownType, _ := zonefile.ParseType(r.Type)
 	otherType, _ := zonefile.ParseType(other.Type)
-	ownName, _ := record.ParseName(set.Name)
+	ownName, _ := record.ParseName(r.Name)
 	otherName, _ := record.ParseName(other.Name)
 	return ownType == otherType && ownName.Equal(otherName)
 }

@@ -177,7 +177,7 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 // readsState reports whether the change of a transaction depends on the current state.
 func (b *changesBody) readsState() bool {
 	expectsState := slices.ContainsFunc(b.Expect, func(p preconditionBody) bool { return p.Version != "" || len(p.Settings) > 0 })
-	return expectsState || slices.ContainsFunc(b.Ops, func(s opBody) bool { return s.readsState() })
+	return expectsState || slices.ContainsFunc(b.Ops, func(body opBody) bool { return body.readsState() })
 }
 
 // readsState reports whether the ops of a step depend on the current state.

@@ -84,10 +84,10 @@ func (s *Server) senderOf(r *http.Request) (from sender) {
 }
 
 // attachTo returns a copy of a request with the origin in its context, and the client as RemoteAddr.
-func (from *sender) attachTo(r *http.Request) *http.Request {
-	r = r.WithContext(fairshare.WithOrigin(r.Context(), from.origin))
-	if from.client.IsValid() {
-		r.RemoteAddr = from.client.String()
+func (s *sender) attachTo(r *http.Request) *http.Request {
+	r = r.WithContext(fairshare.WithOrigin(r.Context(), s.origin))
+	if s.client.IsValid() {
+		r.RemoteAddr = s.client.String()
 	}
 	return r
 }

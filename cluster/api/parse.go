@@ -152,7 +152,7 @@ func (b *parseBody) prepareReplacement(zones int) error {
 		return nil
 	}
 
-	hasParts := slices.ContainsFunc(b.Records, func(r fieldsBody) bool { return r.Parts != nil })
+	hasParts := slices.ContainsFunc(b.Records, func(body fieldsBody) bool { return body.Parts != nil })
 	if b.Text != "" || b.File != nil || hasParts {
 		return endpoint.InvalidField("replace", "only the member data of records can be replaced")
 	}
@@ -203,41 +203,41 @@ func (b *parseBody) size() int {
 }
 
 // addZone parses the input for one zone.
-func (out *parseResult) addZone(zone string, body *parseBody) {
+func (pr *parseResult) addZone(zone string, body *parseBody) {
 	if zone != "" || len(body.Records) == 0 {
-		parser, ok := out.newParser(zone, nil)
+		parser, ok := pr.newParser(zone, nil)
 		if !ok {
 			return
 		}
-		out.Zones = append(out.Zones, parsedZone{parser.Zone.String(), zonefile.ReadableName(parser.Zone)})
+		pr.Zones = append(pr.Zones, parsedZone{parser.Zone.String(), zonefile.ReadableName(parser.Zone)})
 		for _, rr := range parser.ParseText(body.Text) {
-			out.Records = append(out.Records, newParsedRecord(out.view, parser.Zone, &rr))
+			pr.Records = append(pr.Records, newParsedRecord(pr.view, parser.Zone, &rr))
 		}
-		out.addProblems(&parser, nil)
+		pr.addProblems(&parser, nil)
 	}
 	for i, r := range body.Records {
 		var parsed parsedRecord
-		if parser, ok := out.newParser(cmp.Or(r.Zone, zone), &i); ok {
+		if parser, ok := pr.newParser(cmp.Or(r.Zone, zone), &i); ok {
 			r.Name = reverseNameOf(&parser, r.Name)
 			rr := parser.ParseFields(zonefile.Fields{Name: r.Name, View: r.View, Type: r.Type, TTL: r.TTL, Data: r.Data, Parts: r.Parts})
-			parsed = newParsedRecord(out.view, parser.Zone, &rr)
-			out.addProblems(&parser, &i)
+			parsed = newParsedRecord(pr.view, parser.Zone, &rr)
+			pr.addProblems(&parser, &i)
 		}
 		parsed.Replaced = body.isReplaced != nil && body.isReplaced[i]
-		out.Records = append(out.Records, parsed)
+		pr.Records = append(pr.Records, parsed)
 	}
 }
 
 // newParser returns the parser for a typed zone name, or adds an error.
-func (out *parseResult) newParser(zone string, index *int) (parser zonefile.TypedParser, ok bool) {
+func (pr *parseResult) newParser(zone string, index *int) (parser zonefile.TypedParser, ok bool) {
 	apex, err := parseTypedZone(strings.TrimSpace(zone))
 	switch {
 	case strings.TrimSpace(zone) == "":
-		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: "expected the name of a zone"})
+		pr.Errors = append(pr.Errors, inputProblem{Record: index, Field: "zone", Text: "expected the name of a zone"})
 	case err != nil:
-		out.Errors = append(out.Errors, inputProblem{Record: index, Field: "zone", Text: err.Error()})
+		pr.Errors = append(pr.Errors, inputProblem{Record: index, Field: "zone", Text: err.Error()})
 	default:
-		return zonefile.TypedParser{Zone: apex.Lower(), ZoneOf: out.zoneOf}, true
+		return zonefile.TypedParser{Zone: apex.Lower(), ZoneOf: pr.zoneOf}, true
 	}
 	return parser, false
 }
@@ -273,9 +273,9 @@ func parseTypedZone(text string) (record.Name, error) {
 	return zonefile.ParseName(name)
 }
 
-func (out *parseResult) addProblems(parser *zonefile.TypedParser, index *int) {
-	out.Errors = appendProblems(out.Errors, parser.Errors, index)
-	out.Warnings = appendProblems(out.Warnings, parser.Warnings, index)
+func (pr *parseResult) addProblems(parser *zonefile.TypedParser, index *int) {
+	pr.Errors = appendProblems(pr.Errors, parser.Errors, index)
+	pr.Warnings = appendProblems(pr.Warnings, parser.Warnings, index)
 }
 
 func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int) []inputProblem {

@@ -22,7 +22,7 @@ func getUnconfirmed(c *endpoint.Call, view operator.Reader) error {
 func visibleUnconfirmed(c *endpoint.Call, view operator.Reader) []client.UnconfirmedChange {
 	all := admin.UnconfirmedChanges(view, c.Caller)
 	if c.IsRestricted() {
-		all = slices.DeleteFunc(all, func(t client.UnconfirmedChange) bool { return !t.Mine })
+		all = slices.DeleteFunc(all, func(change client.UnconfirmedChange) bool { return !change.Mine })
 	}
 	for i := range all {
 		all[i].By = endpoint.VisibilityOf(view).Text(all[i].By)
@@ -45,7 +45,7 @@ func callerForUnconfirmed(c *endpoint.Call, isUndo bool) (operator.Caller, error
 		return c.Caller, nil
 	}
 	id := c.R.PathValue("id")
-	if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(t client.UnconfirmedChange) bool { return t.ID == id }) {
+	if !slices.ContainsFunc(visibleUnconfirmed(c, view), func(change client.UnconfirmedChange) bool { return change.ID == id }) {
 		return c.Caller, endpoint.NotFoundf("%.20q: %v", id, admin.ErrNotUnconfirmed)
 	}
 	return c.CallerForUnconfirmed(endpoint.Unrestricted(view), id, isUndo)

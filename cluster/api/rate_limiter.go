@@ -27,20 +27,20 @@ type rateLimiter struct {
 
 // reserve reserves a change and returns how long it must wait. It returns false, and reserves
 // nothing, if that exceeds endpoint.WriteLeaderWait.
-func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration, ok bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.reservedUntil == nil {
-		p.reservedUntil = map[string]time.Time{}
+func (l *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.reservedUntil == nil {
+		l.reservedUntil = map[string]time.Time{}
 	}
-	if len(p.reservedUntil) >= maxIdleCallers {
-		for idle, until := range p.reservedUntil {
+	if len(l.reservedUntil) >= maxIdleCallers {
+		for idle, until := range l.reservedUntil {
 			if !until.After(now) {
-				delete(p.reservedUntil, idle)
+				delete(l.reservedUntil, idle)
 			}
 		}
 	}
-	until := p.reservedUntil[caller]
+	until := l.reservedUntil[caller]
 	if until.Before(now) {
 		until = now
 	}
@@ -49,13 +49,13 @@ func (p *rateLimiter) reserve(caller string, now time.Time) (wait time.Duration,
 	if wait > endpoint.WriteLeaderWait {
 		return wait, false
 	}
-	p.reservedUntil[caller] = until
+	l.reservedUntil[caller] = until
 	return max(wait, 0), true
 }
 
 // wait blocks until the caller may submit another change.
-func (p *rateLimiter) wait(ctx context.Context, caller string) error {
-	wait, ok := p.reserve(caller, time.Now())
+func (l *rateLimiter) wait(ctx context.Context, caller string) error {
+	wait, ok := l.reserve(caller, time.Now())
 	if !ok {
 		return endpoint.Errorf(http.StatusTooManyRequests, "%s has sent more than %d changes, followed by more than %d per second",
 			caller, changeBurst, time.Second/changeInterval)

@@ -35,8 +35,8 @@ func newTestAPI(t *testing.T, level uint16) testAPI {
 	return newTestAPIOf(t, s, s)
 }
 
-func newTestAPIOf(t *testing.T, s *zonetest.Proposer, p operator.Proposer) testAPI {
-	server, err := admin.New(admin.Options{Proposer: p, Reader: func() operator.Reader { return s.View() }})
+func newTestAPIOf(t *testing.T, proposer *zonetest.Proposer, p operator.Proposer) testAPI {
+	server, err := admin.New(admin.Options{Proposer: p, Reader: func() operator.Reader { return proposer.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}

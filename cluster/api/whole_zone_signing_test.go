@@ -21,28 +21,28 @@ type signingLimitBackend struct {
 	signed    map[record.RequestID]bool
 }
 
-func (d *signingLimitBackend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
-	if d.signed[c.ID] {
-		return d.storeBackend.Do(ctx, caller, c)
+func (b *signingLimitBackend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
+	if b.signed[c.ID] {
+		return b.storeBackend.Do(ctx, caller, c)
 	}
 	return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: "too many"}, nil
 }
 
-func (d *signingLimitBackend) DoWhole(
+func (b *signingLimitBackend) DoWhole(
 	ctx context.Context, caller operator.Caller, c record.Change, _ record.Result,
 ) (record.Result, error) {
 	apex := record.MustName("example.org.")
-	view := d.store.View()
+	view := b.store.View()
 	zone, _ := view.ZoneOf(apex)
 	view.Close()
-	if d.remaining > 0 {
-		d.remaining--
-		d.store.Must(record.Op{Kind: record.OpTouch, Owner: apex})
+	if b.remaining > 0 {
+		b.remaining--
+		b.store.Must(record.Op{Kind: record.OpTouch, Owner: apex})
 	}
 
-	d.signed[c.ID] = true
+	b.signed[c.ID] = true
 	c.Pre = append(c.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
-	return d.storeBackend.Do(ctx, caller, c)
+	return b.storeBackend.Do(ctx, caller, c)
 }
 
 // A change that requires signing the whole zone is repeated after concurrent changes, and applied

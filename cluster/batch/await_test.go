@@ -16,11 +16,11 @@ import (
 // blockedFSM is a state machine whose Apply blocks until the channel is closed.
 type blockedFSM chan struct{}
 
-func (s blockedFSM) Apply(*raft.Log) any { <-s; return nil }
-func (s blockedFSM) Snapshot() (raft.FSMSnapshot, error) {
+func (f blockedFSM) Apply(*raft.Log) any { <-f; return nil }
+func (f blockedFSM) Snapshot() (raft.FSMSnapshot, error) {
 	return nil, errors.New("snapshots are not supported")
 }
-func (s blockedFSM) Restore(io.ReadCloser) error { return nil }
+func (f blockedFSM) Restore(io.ReadCloser) error { return nil }
 
 // Await does not leave a goroutine behind if Raft never completes the future.
 func TestAwaitLeavesNoGoroutine(t *testing.T) {

@@ -49,7 +49,7 @@ type pendingEntries struct {
 }
 
 // propose passes an entry to Raft without waiting for it. A goroutine delivers its results.
-func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, added [][]byte) {
+func (e *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, parts []entryPart, changes, added [][]byte) {
 	logEntry := record.Entry{Cluster: b.cluster, Time: b.lastTime, Level: record.Level1, Changes: slices.Concat(changes, added)}
 	for _, c := range logEntry.Changes { // the lowest level required, so that older releases can apply it
 		logEntry.Level = max(logEntry.Level, min(record.Level(c), b.level))
@@ -62,14 +62,14 @@ func (f *pendingEntries) propose(ctx context.Context, b *Batcher, r *raft.Raft, 
 
 	entry := &pendingEntry{changes: len(changes), added: added, term: r.CurrentTerm(), done: make(chan struct{})}
 	var previous *pendingEntry
-	if len(f.list) > 0 {
-		previous = f.list[len(f.list)-1]
+	if len(e.list) > 0 {
+		previous = e.list[len(e.list)-1]
 	}
 
-	f.previousIndex = r.LastIndex()
+	e.previousIndex = r.LastIndex()
 	entry.sent = time.Now()
 	entry.future = r.Apply(data, EnqueueTimeout)
-	f.list = append(f.list, entry)
+	e.list = append(e.list, entry)
 	b.addInFlight(maxRequests(entry))
 
 	go func() {
@@ -142,42 +142,42 @@ func (e *pendingEntry) wait(ctx context.Context) ([]record.Result, uint64, error
 
 // removeCompleted removes committed and failed entries from the front of the list, and returns the
 // number of remaining ones. A committed entry advances b.confirmedTerm.
-func (f *pendingEntries) removeCompleted(b *Batcher) int {
-	for len(f.list) > 0 {
-		first := f.list[0]
+func (e *pendingEntries) removeCompleted(b *Batcher) int {
+	for len(e.list) > 0 {
+		first := e.list[0]
 		select {
 		case <-first.done:
 			if first.err == nil { // all entries committed by previous leaders are applied
 				b.confirmedTerm = first.term
 			}
-			f.list[0] = nil
-			f.list = f.list[1:]
+			e.list[0] = nil
+			e.list = e.list[1:]
 			continue
 		default:
 		}
 		break // the oldest entry is still pending
 	}
-	return len(f.list)
+	return len(e.list)
 }
 
 // waitAll waits until no entry is pending.
-func (f *pendingEntries) waitAll(b *Batcher) {
-	for _, entry := range f.list {
+func (e *pendingEntries) waitAll(b *Batcher) {
+	for _, entry := range e.list {
 		<-entry.done
 	}
-	f.removeCompleted(b)
+	e.removeCompleted(b)
 }
 
 // waitForNext waits until the next entry may be proposed: when the last one is committed and its
 // callers had time to return, or while it is being replicated to distant nodes.
-func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Raft) {
-	if f.removeCompleted(b) == 0 {
+func (e *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Raft) {
+	if e.removeCompleted(b) == 0 {
 		return
 	}
 
-	last := f.list[len(f.list)-1]
-	if f.sequential > 0 {
-		f.sequential--
+	last := e.list[len(e.list)-1]
+	if e.sequential > 0 {
+		e.sequential--
 		<-last.done
 	}
 
@@ -187,7 +187,7 @@ func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Ra
 	for {
 		select {
 		case <-last.done:
-			if f.removeCompleted(b) == 0 && last.err == nil {
+			if e.removeCompleted(b) == 0 && last.err == nil {
 				b.gather(ctx, last.callers, time.Since(last.sent))
 			}
 			return
@@ -195,10 +195,10 @@ func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Ra
 		}
 
 		// Raft's last index advances when the entry is in the local log.
-		if written == 0 && r.LastIndex() > f.previousIndex {
+		if written == 0 && r.LastIndex() > e.previousIndex {
 			written = time.Since(last.sent)
 		}
-		if written > 0 && time.Since(last.sent) >= minWriteRatio*written && f.removeCompleted(b) < maxPending {
+		if written > 0 && time.Since(last.sent) >= minWriteRatio*written && e.removeCompleted(b) < maxPending {
 			return
 		}
 	}
@@ -206,9 +206,9 @@ func (f *pendingEntries) waitForNext(ctx context.Context, b *Batcher, r *raft.Ra
 
 // requireSequential makes the next entries wait for the previous ones after a conflict. The number
 // of entries increases with each conflict.
-func (f *pendingEntries) requireSequential() {
-	f.lastSequential = min(2*f.lastSequential+1, maxSequential)
-	f.sequential = f.lastSequential
+func (e *pendingEntries) requireSequential() {
+	e.lastSequential = min(2*e.lastSequential+1, maxSequential)
+	e.sequential = e.lastSequential
 }
 
 // notifyDrained wakes all callers of Drain.

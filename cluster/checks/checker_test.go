@@ -45,7 +45,7 @@ type testCluster struct {
 }
 
 func newTestCluster(t testing.TB, pools map[string]string) *testCluster {
-	w := &testCluster{
+	tc := &testCluster{
 		t:        t,
 		pools:    map[poolName]string{},
 		observed: map[record.Subject]record.Observation{},
@@ -61,46 +61,46 @@ func newTestCluster(t testing.TB, pools map[string]string) *testCluster {
 		p, err := record.ParsePool(text)
 		require.NoError(t, err)
 		at := poolName{record.MustName("example.org."), record.MustName(owner)}
-		w.pools[at] = p.String()
-		w.answers[at] = w.expectedAnswer(at)
+		tc.pools[at] = p.String()
+		tc.answers[at] = tc.expectedAnswer(at)
 	}
-	return w
+	return tc
 }
 
 // start starts nodes until the end of the test.
-func (w *testCluster) start(ids ...string) {
+func (tc *testCluster) start(ids ...string) {
 	for _, id := range ids {
 		c := Open(Options{
 			ID: id, Labels: func() map[string]string { return nil },
 			Eyes: &Prober{
 				Guard: &Guard{},
-				Dial:  func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return w.dial(id, to.Addr()) },
+				Dial:  func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return tc.dial(id, to.Addr()) },
 			},
-			View:    func() View { return testView{w} },
-			Leading: func() bool { w.mu.Lock(); defer w.mu.Unlock(); return w.leader == id },
+			View:    func() View { return testView{tc} },
+			Leading: func() bool { tc.mu.Lock(); defer tc.mu.Unlock(); return tc.leader == id },
 			Nodes:   func() []string { return ids },
 			Voters:  func() int { return len(ids) },
-			Ask:     func(_ context.Context, to string, q []byte) ([]byte, error) { return w.request(to, q) },
+			Ask:     func(_ context.Context, to string, q []byte) ([]byte, error) { return tc.request(to, q) },
 			Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
-				return w.propose(id, changes)
+				return tc.propose(id, changes)
 			},
 		})
-		w.locked(func() { w.checkers[id] = c })
-		w.t.Cleanup(c.Close)
+		tc.locked(func() { tc.checkers[id] = c })
+		tc.t.Cleanup(c.Close)
 	}
 }
 
-func (w *testCluster) locked(f func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (tc *testCluster) locked(f func()) {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
 	f()
 }
 
-func (w *testCluster) dial(node string, to netip.Addr) (net.Conn, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.probes[to]++
-	if w.down[to] || w.isolated[node] {
+func (tc *testCluster) dial(node string, to netip.Addr) (net.Conn, error) {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	tc.probes[to]++
+	if tc.down[to] || tc.isolated[node] {
 		return nil, syscall.ECONNREFUSED
 	}
 	here, there := net.Pipe()
@@ -108,11 +108,11 @@ func (w *testCluster) dial(node string, to netip.Addr) (net.Conn, error) {
 	return here, nil
 }
 
-func (w *testCluster) request(to string, q []byte) ([]byte, error) {
-	w.mu.Lock()
-	dead := w.dead[to]
-	c := w.checkers[to]
-	w.mu.Unlock()
+func (tc *testCluster) request(to string, q []byte) ([]byte, error) {
+	tc.mu.Lock()
+	dead := tc.dead[to]
+	c := tc.checkers[to]
+	tc.mu.Unlock()
 	if dead || c == nil {
 		return nil, errors.New("node unavailable")
 	}
@@ -120,22 +120,22 @@ func (w *testCluster) request(to string, q []byte) ([]byte, error) {
 }
 
 // propose applies changes like the store.
-func (w *testCluster) propose(node string, changes []record.Change) ([]record.Result, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.leader == "" || w.dead[node] {
+func (tc *testCluster) propose(node string, changes []record.Change) ([]record.Result, error) {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	if tc.leader == "" || tc.dead[node] {
 		return nil, record.ErrNotDone
 	}
-	if w.beforeChange != nil {
-		if err := w.beforeChange(node, changes); err != nil {
+	if tc.beforeChange != nil {
+		if err := tc.beforeChange(node, changes); err != nil {
 			return nil, err
 		}
 	}
 	var out []record.Result
 	for _, c := range changes {
-		w.index++
-		if w.refused != "" && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner == record.MustName(w.refused) }) {
-			out = append(out, record.Result{Status: record.Refused, Reason: "too large", Index: w.index})
+		tc.index++
+		if tc.refused != "" && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner == record.MustName(tc.refused) }) {
+			out = append(out, record.Result{Status: record.Refused, Reason: "too large", Index: tc.index})
 			continue
 		}
 		moved := false
@@ -143,32 +143,32 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 			switch op.Kind {
 			case record.OpObserve:
 				s := record.Subject(op.Data[0])
-				now, exists := w.observed[s]
+				now, exists := tc.observed[s]
 				if was := op.Data[1]; exists != (len(was) > 0) || (exists && string(now.Encode()) != string(was)) {
 					continue // its precondition does not hold
 				}
-				delete(w.observed, s)
+				delete(tc.observed, s)
 				if len(op.Data[2]) > 0 {
 					o, err := record.DecodeObservation(op.Data[2])
-					assert.NoError(w.t, err)
-					w.observed[s] = o
+					assert.NoError(tc.t, err)
+					tc.observed[s] = o
 				}
 			case record.OpRemake:
 				at := poolName{op.Zone, op.Owner}
-				if want := w.expectedAnswer(at); w.answers[at] != want {
-					w.answers[at] = want
+				if want := tc.expectedAnswer(at); tc.answers[at] != want {
+					tc.answers[at] = want
 					moved = true
 				}
 			}
 		}
 		if moved {
-			w.authors = append(w.authors, c.By)
-			w.times = append(w.times, time.Now())
+			tc.authors = append(tc.authors, c.By)
+			tc.times = append(tc.times, time.Now())
 		}
-		out = append(out, record.Result{Status: record.OK, Index: w.index})
+		out = append(out, record.Result{Status: record.OK, Index: tc.index})
 	}
-	if w.afterChange != nil {
-		if err := w.afterChange(node, changes); err != nil {
+	if tc.afterChange != nil {
+		if err := tc.afterChange(node, changes); err != nil {
 			return nil, err
 		}
 	}
@@ -176,22 +176,22 @@ func (w *testCluster) propose(node string, changes []record.Change) ([]record.Re
 }
 
 // expectedAnswer returns the addresses of a name that follow from the decided states.
-func (w *testCluster) expectedAnswer(at poolName) string {
-	p, err := record.ParsePool(w.pools[at])
-	require.NoError(w.t, err)
+func (tc *testCluster) expectedAnswer(at poolName) string {
+	p, err := record.ParsePool(tc.pools[at])
+	require.NoError(tc.t, err)
 	var up []string
 	for _, a := range p.Groups[0] {
-		if w.observed[record.SubjectOf(a, &p.Check)].State != record.Down && w.observed[record.SubjectOf(a, nil)].State < record.Down {
+		if tc.observed[record.SubjectOf(a, &p.Check)].State != record.Down && tc.observed[record.SubjectOf(a, nil)].State < record.Down {
 			up = append(up, a.String())
 		}
 	}
 	return strings.Join(up, " ")
 }
 
-func (w *testCluster) answer(owner string) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.answers[poolName{record.MustName("example.org."), record.MustName(owner)}]
+func (tc *testCluster) answer(owner string) string {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	return tc.answers[poolName{record.MustName("example.org."), record.MustName(owner)}]
 }
 
 type testView struct{ *testCluster }
@@ -240,28 +240,28 @@ func waitForProbes() { time.Sleep(45 * time.Second) }
 
 func TestFailedAddressIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t, twoAddresses)
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, twoAddresses)
+		tc.start("0", "1", "2")
 		waitForProbes()
-		w.locked(func() { clear(w.probes) })
+		tc.locked(func() { clear(tc.probes) })
 		time.Sleep(5 * time.Minute)
 
-		w.locked(func() {
-			for a, n := range w.probes {
+		tc.locked(func() {
+			for a, n := range tc.probes {
 				assert.InDelta(t, 30, n, 1, "probes of %v in five minutes", a)
 			}
-			w.down[addr1] = true
+			tc.down[addr1] = true
 		})
 
 		time.Sleep(31 * time.Second)
-		assert.Equal(t, two, w.answer(www))
+		assert.Equal(t, two, tc.answer(www))
 
-		w.locked(func() { w.down[addr1] = false })
+		tc.locked(func() { tc.down[addr1] = false })
 		time.Sleep(31 * time.Second)
-		assert.Equal(t, one+" "+two, w.answer(www))
+		assert.Equal(t, one+" "+two, tc.answer(www))
 
 		want := []string{"check: 8.8.8.1 down, 3 of 3 nodes", "check: 8.8.8.1 up, 3 of 3 nodes"}
-		assert.Equal(t, want, w.authors)
+		assert.Equal(t, want, tc.authors)
 	})
 }
 
@@ -272,32 +272,32 @@ func TestRefusedUpdateBlocksNoOther(t *testing.T) {
 		for i := range 20 {
 			pools[fmt.Sprintf("n%d.example.org.", i)] = twoAddresses[www]
 		}
-		w := newTestCluster(t, pools)
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, pools)
+		tc.start("0", "1", "2")
 		waitForProbes()
 
-		w.locked(func() {
-			w.down[addr1] = true
-			w.refused = "n7.example.org."
+		tc.locked(func() {
+			tc.down[addr1] = true
+			tc.refused = "n7.example.org."
 		})
 		time.Sleep(31 * time.Second)
 		for owner := range pools {
-			assert.Equal(t, owner != w.refused, w.answer(owner) == two, "whether %s is updated", owner)
+			assert.Equal(t, owner != tc.refused, tc.answer(owner) == two, "whether %s is updated", owner)
 		}
 
-		first, all := w.checkers["0"].Outdated(5)
+		first, all := tc.checkers["0"].Outdated(5)
 		assert.Equal(t, 1, all)
 		assert.Equal(t, "n7.example.org.", first[0].Name)
 		assert.Equal(t, "too large", first[0].Reason)
 
-		_, all = w.checkers["1"].Outdated(5)
+		_, all = tc.checkers["1"].Outdated(5)
 		assert.Zero(t, all, "on a follower")
 
-		w.locked(func() { w.refused = "" })
+		tc.locked(func() { tc.refused = "" })
 		time.Sleep(2 * maxRetryDelay)
-		_, all = w.checkers["0"].Outdated(5)
+		_, all = tc.checkers["0"].Outdated(5)
 		assert.Zero(t, all, "after an update")
-		assert.Equal(t, two, w.answer("n7.example.org."))
+		assert.Equal(t, two, tc.answer("n7.example.org."))
 	})
 }
 
@@ -307,16 +307,16 @@ func TestOnlyDifferentResultsAreDisputed(t *testing.T) {
 		want  int
 	}{{[]string{"0"}, 0}, {[]string{"0", "1", "2"}, 1}} { // several nodes notice a failure one after the other
 		synctest.Test(t, func(t *testing.T) {
-			w := newTestCluster(t, twoAddresses)
-			w.start(tt.nodes...)
+			tc := newTestCluster(t, twoAddresses)
+			tc.start(tt.nodes...)
 			waitForProbes()
-			w.locked(func() { w.down[addr1] = true })
+			tc.locked(func() { tc.down[addr1] = true })
 			most := 0
 			for range 45 {
 				time.Sleep(time.Second)
-				most = max(most, w.checkers["0"].Stats().Disputed)
+				most = max(most, tc.checkers["0"].Stats().Disputed)
 			}
-			got := w.answer(www)
+			got := tc.answer(www)
 			assert.Equal(t, tt.want, most, "%d nodes", len(tt.nodes))
 			assert.Equal(t, two, got, "%d nodes", len(tt.nodes))
 		})
@@ -325,14 +325,14 @@ func TestOnlyDifferentResultsAreDisputed(t *testing.T) {
 
 func TestIsolatedNodeChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t, twoAddresses)
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, twoAddresses)
+		tc.start("0", "1", "2")
 		waitForProbes()
 		for _, id := range []string{"0", "1", "2"} { // including the leader
-			w.locked(func() { clear(w.isolated); w.isolated[id] = true })
+			tc.locked(func() { clear(tc.isolated); tc.isolated[id] = true })
 			time.Sleep(10 * time.Minute)
 		}
-		assert.Zero(t, w.index, "%d changes: %q", w.index, w.authors)
+		assert.Zero(t, tc.index, "%d changes: %q", tc.index, tc.authors)
 	})
 }
 
@@ -342,8 +342,8 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 	for step := range 4 {
 		t.Run(fmt.Sprint("at step ", step), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newTestCluster(t, twoAddresses)
-				w.start("0", "1", "2")
+				tc := newTestCluster(t, twoAddresses)
+				tc.start("0", "1", "2")
 				waitForProbes()
 				seen := 0
 
@@ -355,23 +355,23 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 					if seen-1 != step {
 						return nil
 					}
-					w.leader = ""
-					w.dead["0"] = true
-					time.AfterFunc(2*time.Second, func() { w.locked(func() { w.leader = "1" }) })
+					tc.leader = ""
+					tc.dead["0"] = true
+					time.AfterFunc(2*time.Second, func() { tc.locked(func() { tc.leader = "1" }) })
 					return errors.New("connection lost")
 				}
 
-				w.locked(func() {
-					w.beforeChange = failLeaderAtStep
-					w.afterChange = failLeaderAtStep
-					w.down[addr1] = true
+				tc.locked(func() {
+					tc.beforeChange = failLeaderAtStep
+					tc.afterChange = failLeaderAtStep
+					tc.down[addr1] = true
 				})
 				time.Sleep(31*time.Second + 15*time.Second) // two nodes may need an additional probe
 
-				assert.Equal(t, two, w.answer(www))
-				require.Len(t, w.authors, 1)
-				assert.Regexp(t, `^check: 8\.8\.8\.1 down, `, w.authors[0])
-				assert.True(t, w.dead["0"])
+				assert.Equal(t, two, tc.answer(www))
+				require.Len(t, tc.authors, 1)
+				assert.Regexp(t, `^check: 8\.8\.8\.1 down, `, tc.authors[0])
+				assert.True(t, tc.dead["0"])
 			})
 		})
 	}
@@ -379,30 +379,30 @@ func TestLeaderFailureDuringStateChange(t *testing.T) {
 
 func TestNoStateChangeWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t, twoAddresses)
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, twoAddresses)
+		tc.start("0", "1", "2")
 		waitForProbes()
-		_, paused := w.checkers["1"].Paused()
+		_, paused := tc.checkers["1"].Paused()
 		assert.False(t, paused, "although there is a leader")
 
 		lost := time.Now()
-		w.locked(func() {
-			w.leader = ""
-			w.down[addr1] = true
+		tc.locked(func() {
+			tc.leader = ""
+			tc.down[addr1] = true
 		})
 		time.Sleep(10 * time.Minute)
-		assert.Equal(t, one+" "+two, w.answer(www), "without a quorum")
-		assert.Zero(t, w.index)
+		assert.Equal(t, one+" "+two, tc.answer(www), "without a quorum")
+		assert.Zero(t, tc.index)
 
-		for id, c := range w.checkers {
+		for id, c := range tc.checkers {
 			since, paused := c.Paused()
 			assert.True(t, paused, "node %s", id)
 			assert.WithinDuration(t, lost, since, time.Second, "node %s", id)
 		}
 
-		w.locked(func() { w.leader = "2" })
+		tc.locked(func() { tc.leader = "2" })
 		time.Sleep(32 * time.Second)
-		assert.Equal(t, two, w.answer(www), "after the quorum was restored")
+		assert.Equal(t, two, tc.answer(www), "after the quorum was restored")
 	})
 }
 
@@ -410,23 +410,23 @@ func TestNoStateChangeWithoutQuorum(t *testing.T) {
 // hour.
 func TestFlappingServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t, map[string]string{www: one + " " + two + " check=tcp:443 every=2s"})
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, map[string]string{www: one + " " + two + " check=tcp:443 every=2s"})
+		tc.start("0", "1", "2")
 		waitForProbes()
 
 		for hour := range 2 {
-			before := len(w.authors)
+			before := len(tc.authors)
 			for range 3600 / 15 {
-				w.locked(func() { w.down[addr1] = !w.down[addr1] })
+				tc.locked(func() { tc.down[addr1] = !tc.down[addr1] })
 				time.Sleep(15 * time.Second)
 			}
 
-			changes := len(w.authors) - before
+			changes := len(tc.authors) - before
 			assert.LessOrEqual(t, changes, 20, "in hour %d", hour)
 			if hour == 0 {
 				assert.NotZero(t, changes, "in the first hour")
 			}
-			w.locked(func() { w.leader = fmt.Sprint((hour + 1) % 3) })
+			tc.locked(func() { tc.leader = fmt.Sprint((hour + 1) % 3) })
 		}
 	})
 }
@@ -434,21 +434,21 @@ func TestFlappingServer(t *testing.T) {
 // After an override has expired, the health check determines the state again.
 func TestDrainExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestCluster(t, twoAddresses)
-		w.start("0", "1", "2")
+		tc := newTestCluster(t, twoAddresses)
+		tc.start("0", "1", "2")
 		waitForProbes()
-		w.locked(func() {
-			w.observed[record.SubjectOf(addr1, nil)] = record.Observation{
+		tc.locked(func() {
+			tc.observed[record.SubjectOf(addr1, nil)] = record.Observation{
 				State: record.Drained, Since: time.Now().Unix(), Until: time.Now().Add(time.Hour).Unix(), By: "ann",
 			}
-			w.index++
+			tc.index++
 		})
 		time.Sleep(time.Second)
-		got := w.answer(www)
+		got := tc.answer(www)
 		assert.Equal(t, two, got, "the response contains %q although %s is drained", got, one)
 		time.Sleep(time.Hour)
-		got = w.answer(www)
+		got = tc.answer(www)
 		assert.Equal(t, one+" "+two, got, "the response contains %q after the override has expired", got)
-		assert.Empty(t, w.observed, "remaining observations")
+		assert.Empty(t, tc.observed, "remaining observations")
 	})
 }

@@ -24,37 +24,37 @@ type flapHistory struct {
 }
 
 // recordChange records a decided state change.
-func (s *flapHistory) recordChange(when time.Time) {
-	if when.Sub(s.holdEnd) > maxHold {
-		s.holds = 0 // it was stable since
+func (h *flapHistory) recordChange(when time.Time) {
+	if when.Sub(h.holdEnd) > maxHold {
+		h.holds = 0 // it was stable since
 	}
-	s.changes = append(s.recentChanges(when), when)
+	h.changes = append(h.recentChanges(when), when)
 }
 
-// recentChanges returns the changes within flapWindow. It filters s.changes in place, which leaves
+// recentChanges returns the changes within flapWindow. It filters h.changes in place, which leaves
 // zero times at its end; the next call drops these as too old.
-func (s *flapHistory) recentChanges(now time.Time) []time.Time {
-	return slices.DeleteFunc(s.changes, func(t time.Time) bool { return now.Sub(t) >= flapWindow })
+func (h *flapHistory) recentChanges(now time.Time) []time.Time {
+	return slices.DeleteFunc(h.changes, func(t time.Time) bool { return now.Sub(t) >= flapWindow })
 }
 
 // recordHold records that the address is held down.
-func (s *flapHistory) recordHold(until time.Time) {
-	if until.Equal(s.holdEnd) {
+func (h *flapHistory) recordHold(until time.Time) {
+	if until.Equal(h.holdEnd) {
 		return
 	}
-	s.holds = s.holds + 1
-	s.holdEnd = until
-	s.changes = nil
+	h.holds = h.holds + 1
+	h.holdEnd = until
+	h.changes = nil
 }
 
 // holdTime returns the time for which the address must be held down if its state changes now, or 0
 // if it is not flapping.
-func (s *flapHistory) holdTime(now time.Time) time.Duration {
-	if len(s.recentChanges(now))+1 < flapChanges {
+func (h *flapHistory) holdTime(now time.Time) time.Duration {
+	if len(h.recentChanges(now))+1 < flapChanges {
 		return 0
 	}
 
-	return min(minHold<<min(s.holds, 10), maxHold) // the limit of the shift prevents an overflow
+	return min(minHold<<min(h.holds, 10), maxHold) // the limit of the shift prevents an overflow
 }
 
 // changeBudget limits how often health checks change a zone: maxZoneChanges per minute. The first

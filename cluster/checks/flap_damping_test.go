@@ -11,22 +11,22 @@ import (
 
 // simulateFlapping returns the state changes of an address whose probes have the results of isDown.
 func simulateFlapping(from, to time.Time, isDown func(time.Time) (down bool)) (changes []time.Time, longest time.Duration) {
-	var s flapHistory
+	var h flapHistory
 	var held time.Time
 	down := false
 	for now := from; now.Before(to); now = now.Add(time.Second) {
 		if now.Before(held) || isDown(now) == down {
 			continue
 		}
-		if d := s.holdTime(now); d > 0 {
+		if d := h.holdTime(now); d > 0 {
 			held = now.Add(d)
 			longest = max(longest, d)
-			s.recordHold(held)
+			h.recordHold(held)
 			if down {
 				continue // the state does not change
 			}
 		} else {
-			s.recordChange(now)
+			h.recordChange(now)
 		}
 		down = !down
 		changes = append(changes, now)

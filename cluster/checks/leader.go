@@ -40,45 +40,45 @@ type reportCollector struct {
 	schedule    Schedule
 }
 
-func (n *reportCollector) reset() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.reports) > 0 {
-		clear(n.reports)
-		clear(n.lastRequest)
-		n.schedule = Schedule{}
+func (c *reportCollector) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.reports) > 0 {
+		clear(c.reports)
+		clear(c.lastRequest)
+		c.schedule = Schedule{}
 	}
 }
 
 // requestReports drops outdated reports, makes a new schedule, and sends it to the nodes whose next
 // report is due. It does not wait for their reports.
 func (c *Checker) requestReports() {
-	n := &c.reports
+	collector := &c.reports
 	now := c.o.Now()
-	n.mu.Lock()
-	defer n.mu.Unlock()
+	collector.mu.Lock()
+	defer collector.mu.Unlock()
 
 	var candidates []candidate
-	for id, received := range n.reports {
+	for id, received := range collector.reports {
 		if now.Sub(received.received) > reportLifetime {
-			delete(n.reports, id)
+			delete(collector.reports, id)
 			continue
 		}
 		candidates = append(candidates, candidate{id, received.report.Labels})
 	}
-	n.schedule = Schedule{Nodes: chooseProbers(candidates), Clock: now.UnixMilli()}
+	collector.schedule = Schedule{Nodes: chooseProbers(candidates), Clock: now.UnixMilli()}
 
-	request, err := json.Marshal(reportRequest{Schedule: &n.schedule})
+	request, err := json.Marshal(reportRequest{Schedule: &collector.schedule})
 	if err != nil {
 		return // cannot fail for this type
 	}
 
 	for _, id := range c.o.Nodes() {
-		if now.Sub(n.lastRequest[id]) < reportInterval {
+		if now.Sub(collector.lastRequest[id]) < reportInterval {
 			continue
 		}
-		n.lastRequest[id] = now.Add(reportTimeout) // prevents a second request at the same time
-		n.requests.Go(func() {
+		collector.lastRequest[id] = now.Add(reportTimeout) // prevents a second request at the same time
+		collector.requests.Go(func() {
 			ctx, cancel := context.WithTimeout(c.ctx, reportTimeout)
 			defer cancel()
 
@@ -88,30 +88,30 @@ func (c *Checker) requestReports() {
 				err = json.Unmarshal(b, &r)
 			}
 
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			n.lastRequest[id] = now
+			collector.mu.Lock()
+			defer collector.mu.Unlock()
+			collector.lastRequest[id] = now
 			switch {
 			case err == nil:
-				n.reports[id] = nodeReport{id, c.o.Now(), r}
+				collector.reports[id] = nodeReport{id, c.o.Now(), r}
 			case ctx.Err() == nil: // a failure other than a timeout or shutdown, such as a refused connection
-				delete(n.reports, id)
+				delete(collector.reports, id)
 			}
 		})
 	}
 }
 
 // proberReports returns the number of nodes in the schedule, and their latest reports.
-func (n *reportCollector) proberReports() (int, []nodeReport) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (c *reportCollector) proberReports() (int, []nodeReport) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var out []nodeReport
-	for _, id := range n.schedule.Nodes {
-		if received, ok := n.reports[id]; ok {
+	for _, id := range c.schedule.Nodes {
+		if received, ok := c.reports[id]; ok {
 			out = append(out, received)
 		}
 	}
-	return len(n.schedule.Nodes), out
+	return len(c.schedule.Nodes), out
 }
 
 // decide proposes the state changes on which the nodes agree, then the resulting addresses. Both

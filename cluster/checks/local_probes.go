@@ -73,14 +73,14 @@ func (l *localProbes) setTargets(state *poolState) {
 
 // setSchedule sets the schedule from the leader. A new leader has not received any reports yet and
 // sends an empty schedule: the nodes then continue with the previous one.
-func (l *localProbes) setSchedule(r Schedule) {
+func (l *localProbes) setSchedule(s Schedule) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.scheduled = l.now()
-	if len(r.Nodes) > 0 && len(r.Nodes) <= maxProbers {
-		l.schedule = r
+	if len(s.Nodes) > 0 && len(s.Nodes) <= maxProbers {
+		l.schedule = s
 	}
-	l.clockOffset = r.Clock - l.scheduled.UnixMilli()
+	l.clockOffset = s.Clock - l.scheduled.UnixMilli()
 }
 
 // startProbes starts all probes that are due. It does not wait for them.

@@ -24,11 +24,11 @@ func (v viewWithAlias) Makers(yield func(AddressSource) bool) {
 }
 
 func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
-	w := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.9 9.9.9.10 check=https:/"})
+	tc := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.9 9.9.9.10 check=https:/"})
 	prober := &Prober{Guard: &Guard{}}
 	c := &Checker{
 		o: Options{
-			View:  func() View { return viewWithAlias{testView{w}} },
+			View:  func() View { return viewWithAlias{testView{tc}} },
 			Eyes:  prober,
 			Now:   time.Now,
 			Nodes: func() []string { return nil },

@@ -87,15 +87,15 @@ func (n nameInView) String() string {
 }
 
 // label returns the name of a pool as users write it, with its view.
-func (x *poolIndex) label(name poolName, index int) string {
-	return nameInView{name.owner, x.views[poolPosition{name, index}]}.String()
+func (idx *poolIndex) label(name poolName, index int) string {
+	return nameInView{name.owner, idx.views[poolPosition{name, index}]}.String()
 }
 
 // labelsWithAliases returns the label of a pool, and those of the ALIAS records in its view that name it.
-func (x *poolIndex) labelsWithAliases(name poolName, index int) []string {
-	view := x.views[poolPosition{name, index}]
-	labels := []string{x.label(name, index)}
-	for _, alias := range x.aliases[nameInView{name.owner.Lower(), view}] {
+func (idx *poolIndex) labelsWithAliases(name poolName, index int) []string {
+	view := idx.views[poolPosition{name, index}]
+	labels := []string{idx.label(name, index)}
+	for _, alias := range idx.aliases[nameInView{name.owner.Lower(), view}] {
 		labels = append(labels, nameInView{alias, view}.String())
 	}
 	return labels
@@ -160,13 +160,13 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 	for _, pool := range p {
 		pool.used = false
 	}
-	v.Makers(func(m AddressSource) bool {
-		name := poolName{m.Zone, m.Owner}
-		if m.Type != record.TypePool {
-			inView := nameInView{record.Name(m.RData).Lower(), m.View}
-			out.aliases[inView] = append(out.aliases[inView], m.Owner)
+	v.Makers(func(source AddressSource) bool {
+		name := poolName{source.Zone, source.Owner}
+		if source.Type != record.TypePool {
+			inView := nameInView{record.Name(source.RData).Lower(), source.View}
+			out.aliases[inView] = append(out.aliases[inView], source.Owner)
 
-			target := record.SubjectOfTarget(record.Name(m.RData))
+			target := record.SubjectOfTarget(record.Name(source.RData))
 			out.namesByAliasTarget[target] = appendName(out.namesByAliasTarget[target], name)
 			if out.pools[name] == nil {
 				out.pools[name] = []*parsedPool{}
@@ -174,18 +174,18 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 			return true
 		}
 
-		pool := p[string(m.RData)]
+		pool := p[string(source.RData)]
 		if pool == nil {
 			var err error
-			if pool, err = parsePool(m.RData); err != nil {
+			if pool, err = parsePool(source.RData); err != nil {
 				return true // written by a newer release
 			}
-			p[string(m.RData)] = pool
+			p[string(source.RData)] = pool
 		}
 
 		pool.used = true
-		if m.View != "" {
-			out.views[poolPosition{name, len(out.pools[name])}] = m.View
+		if source.View != "" {
+			out.views[poolPosition{name, len(out.pools[name])}] = source.View
 		}
 		out.pools[name] = append(out.pools[name], pool)
 		for i, a := range pool.addresses {
@@ -298,16 +298,16 @@ func newFlapTracker() *flapTracker {
 }
 
 // update compares a state with the previous one.
-func (received *flapTracker) update(state *poolState) {
+func (t *flapTracker) update(state *poolState) {
 	for s, current := range state.observed {
-		before := received.observed[s]
+		before := t.observed[s]
 		if current.State == 0 || (current.State == before.State && current.Until == before.Until) {
 			continue
 		}
-		history := received.flaps[s]
+		history := t.flaps[s]
 		if history == nil {
 			history = new(flapHistory)
-			received.flaps[s] = history
+			t.flaps[s] = history
 		}
 		if current.Until != 0 && current.State == record.Down {
 			history.recordHold(time.Unix(current.Until, 0))
@@ -315,17 +315,17 @@ func (received *flapTracker) update(state *poolState) {
 			history.recordChange(time.Unix(current.Since, 0))
 		}
 	}
-	for s := range received.flaps {
+	for s := range t.flaps {
 		if _, exists := state.observed[s]; !exists {
-			delete(received.flaps, s)
+			delete(t.flaps, s)
 		}
 	}
-	received.observed = state.observed
+	t.observed = state.observed
 }
 
 // get returns the history of a subject.
-func (received *flapTracker) get(s record.Subject) *flapHistory {
-	if history := received.flaps[s]; history != nil {
+func (t *flapTracker) get(s record.Subject) *flapHistory {
+	if history := t.flaps[s]; history != nil {
 		return history
 	}
 	return new(flapHistory)

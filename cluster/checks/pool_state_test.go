@@ -8,18 +8,18 @@ import (
 
 // Like the store after zone undelete, testView reports that the pools are the same.
 func TestUndeletedZoneIsProbedWithoutFurtherEntries(t *testing.T) {
-	w := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.1 check=tcp:80"})
-	pools := w.pools
+	tc := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.1 check=tcp:80"})
+	pools := tc.pools
 	now := time.Unix(1e9, 0)
 	c := &Checker{
-		o:     Options{View: func() View { return testView{w} }, Now: func() time.Time { return now }},
+		o:     Options{View: func() View { return testView{tc} }, Now: func() time.Time { return now }},
 		cache: poolCache{}, flaps: newFlapTracker(), local: newLocalProbes("0", nil, nil, nil),
 	}
-	w.pools = map[poolName]string{}
-	w.index = 1
+	tc.pools = map[poolName]string{}
+	tc.index = 1
 	c.refreshState()
-	w.pools = pools
-	w.index = 2
+	tc.pools = pools
+	tc.index = 2
 	c.refreshState()
 
 	now = now.Add(2 * poolReadInterval)

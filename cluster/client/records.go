@@ -233,8 +233,8 @@ type textRRset struct {
 	Records []string `json:"records"`
 }
 
-func (s *textRRset) hasNameAndType(name, typ string) bool {
-	return strings.EqualFold(s.Name, name) && s.Type == typ
+func (r *textRRset) hasNameAndType(name, typ string) bool {
+	return strings.EqualFold(r.Name, name) && r.Type == typ
 }
 
 // parseSelector parses "NAME [[TTL] TYPE [DATA]]". It ignores the TTL.

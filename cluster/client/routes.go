@@ -233,16 +233,16 @@ type routeIndex[T any] struct {
 }
 
 // add records the property of a route. The mux serves nothing; find uses it to match URLs to patterns.
-func (x *routeIndex[T]) add(r *route.Route, property T) {
-	if x.byPattern == nil {
-		x.byPattern = map[string]T{}
+func (idx *routeIndex[T]) add(r *route.Route, property T) {
+	if idx.byPattern == nil {
+		idx.byPattern = map[string]T{}
 	}
-	x.mux.Handle(r.Pattern(), http.NotFoundHandler())
-	x.byPattern[r.Pattern()] = property
+	idx.mux.Handle(r.Pattern(), http.NotFoundHandler())
+	idx.byPattern[r.Pattern()] = property
 }
 
-func (x *routeIndex[T]) find(method string, u *url.URL) (property T, ok bool) {
-	_, pattern := x.mux.Handler(&http.Request{Method: method, URL: u})
-	property, ok = x.byPattern[pattern]
+func (idx *routeIndex[T]) find(method string, u *url.URL) (property T, ok bool) {
+	_, pattern := idx.mux.Handler(&http.Request{Method: method, URL: u})
+	property, ok = idx.byPattern[pattern]
 	return property, ok
 }

@@ -83,9 +83,9 @@ func getStream[Item any](path string, role tokens.Role, summary string, q query)
 }
 
 // endingWith declares another last line than StreamEnd.
-func (a streamRoute[Item]) endingWith(last any) streamRoute[Item] {
-	a.Out = route.Body{Of: *new(Item), Lines: true, Last: last}
-	return a
+func (r streamRoute[Item]) endingWith(last any) streamRoute[Item] {
+	r.Out = route.Body{Of: *new(Item), Lines: true, Last: last}
+	return r
 }
 
 // tailSummary describes the lines of v1Tail that are not queries.
@@ -94,13 +94,13 @@ type tailSummary struct {
 }
 
 // call passes each item to emit. It returns the index at which the items were read.
-func (a streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, emit func(Item) error) (index uint64, err error) {
-	return a.callWithEnd(ctx, c, q, emit, new(StreamEnd))
+func (r streamRoute[Item]) call(ctx context.Context, c *Client, q url.Values, emit func(Item) error) (index uint64, err error) {
+	return r.callWithEnd(ctx, c, q, emit, new(StreamEnd))
 }
 
 // callWithEnd is call, and decodes the last line into last.
-func (a streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Values, emit func(Item) error, last any) (uint64, error) {
-	resp, err := c.openStream(ctx, a.Route, q)
+func (r streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Values, emit func(Item) error, last any) (uint64, error) {
+	resp, err := c.openStream(ctx, r.Route, q)
 	if err != nil {
 		return 0, err
 	}

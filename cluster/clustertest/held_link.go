@@ -16,31 +16,31 @@ type heldConn struct {
 
 // Write succeeds even while the connection is held, as if the other process did not read. The data
 // is sent when the link is healed.
-func (l *heldConn) Write(b []byte) (int, error) {
-	limit := l.maxWrite()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.held = l.held || (limit > 0 && len(b) > limit)
-	if l.held {
-		l.buffer = append(l.buffer, b...)
+func (c *heldConn) Write(b []byte) (int, error) {
+	limit := c.maxWrite()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = c.held || (limit > 0 && len(b) > limit)
+	if c.held {
+		c.buffer = append(c.buffer, b...)
 		return len(b), nil
 	}
-	return l.Conn.Write(b)
+	return c.Conn.Write(b)
 }
 
-func (l *heldConn) hold() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.held = true
+func (c *heldConn) hold() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = true
 }
 
-func (l *heldConn) release() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.held {
-		l.held = false
-		_, _ = l.Conn.Write(l.buffer) // errors appear when waiting for the response
-		l.buffer = nil
+func (c *heldConn) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.held {
+		c.held = false
+		_, _ = c.Conn.Write(c.buffer) // errors appear when waiting for the response
+		c.buffer = nil
 	}
 }
 

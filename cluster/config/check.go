@@ -68,24 +68,24 @@ func (d *decoder) checkListenersAndPaths(c *Config) {
 				return
 			}
 
-			t, why := parseLoc(loc, network, anyHost)
+			l, why := parseLoc(loc, network, anyHost)
 			if why != "" {
 				d.problem("%s.%s: %q %s; for example %q", path, key, loc, why, example)
 				return
 			}
-			t.path = path + "." + key
-			t.loc = loc
-			t.nodeHost = hostOf(n.RaftLoc)
+			l.path = path + "." + key
+			l.loc = loc
+			l.nodeHost = hostOf(n.RaftLoc)
 
 			// raft_listen may overlap the node's own raft_loc.
 			collides := func(other listener) bool {
-				return t.overlaps(other) && (key != "raft_listen" || other.path != path+".raft_loc")
+				return l.overlaps(other) && (key != "raft_listen" || other.path != path+".raft_loc")
 			}
 			if i := slices.IndexFunc(used, collides); i >= 0 {
 				d.problem("%s: %q is already used by %s (%q); every listener needs its own address, for example %q",
-					t.path, loc, used[i].path, used[i].loc, t.nextFree(used))
+					l.path, loc, used[i].path, used[i].loc, l.nextFree(used))
 			}
-			used = append(used, t)
+			used = append(used, l)
 		}
 
 		use("raft_loc", n.RaftLoc, "tcp", "127.0.0.1:4321", false)
@@ -207,28 +207,28 @@ type listener struct {
 }
 
 // parseLoc parses host:port. If it is invalid, why is a predicate for the error message.
-func parseLoc(loc, network string, anyHost bool) (t listener, why string) {
+func parseLoc(loc, network string, anyHost bool) (l listener, why string) {
 	host, port, err := net.SplitHostPort(loc)
 	if err != nil {
-		return t, "is not host:port"
+		return l, "is not host:port"
 	}
-	t = listener{network: network, host: strings.ToLower(strings.TrimSuffix(host, "."))}
-	if t.port, err = strconv.Atoi(port); err != nil || t.port < 1 || t.port > 65535 {
-		return t, fmt.Sprintf("has the invalid port %q (must be from 1 to 65535)", port)
+	l = listener{network: network, host: strings.ToLower(strings.TrimSuffix(host, "."))}
+	if l.port, err = strconv.Atoi(port); err != nil || l.port < 1 || l.port > 65535 {
+		return l, fmt.Sprintf("has the invalid port %q (must be from 1 to 65535)", port)
 	}
-	ip, err := netip.ParseAddr(t.host)
+	ip, err := netip.ParseAddr(l.host)
 	switch {
 	case err == nil && ip.IsUnspecified():
-		t.host = ""
+		l.host = ""
 	case err == nil:
-		t.host = ip.Unmap().String()
-	case t.host != "" && !isHostName(t.host):
-		return t, "has an invalid IP address or host name"
+		l.host = ip.Unmap().String()
+	case l.host != "" && !isHostName(l.host):
+		return l, "has an invalid IP address or host name"
 	}
-	if t.host == "" && !anyHost {
-		return t, "has no host that other nodes can reach"
+	if l.host == "" && !anyHost {
+		return l, "has no host that other nodes can reach"
 	}
-	return t, ""
+	return l, ""
 }
 
 func isHostName(s string) bool {
@@ -245,28 +245,28 @@ func isHostName(s string) bool {
 
 // overlaps reports whether two listeners conflict. Wildcard and loopback addresses only conflict on
 // the same host. Host names are compared as text.
-func (t listener) overlaps(other listener) bool {
+func (l listener) overlaps(other listener) bool {
 	// QUIC uses UDP, so it can share a port number with TCP.
-	isQUICAndTCP := t.network == "quic" && other.network == "tcp"
-	isTCPAndQUIC := t.network == "tcp" && other.network == "quic"
+	isQUICAndTCP := l.network == "quic" && other.network == "tcp"
+	isTCPAndQUIC := l.network == "tcp" && other.network == "quic"
 	switch {
-	case t.port != other.port || isQUICAndTCP || isTCPAndQUIC:
+	case l.port != other.port || isQUICAndTCP || isTCPAndQUIC:
 		return false
-	case t.host == "" || other.host == "":
-		return t.nodeHost == other.nodeHost
-	case isLoopback(t.host):
-		return t.host == other.host && t.nodeHost == other.nodeHost
+	case l.host == "" || other.host == "":
+		return l.nodeHost == other.nodeHost
+	case isLoopback(l.host):
+		return l.host == other.host && l.nodeHost == other.nodeHost
 	}
-	return t.host == other.host
+	return l.host == other.host
 }
 
 // hostOf identifies the host of a node by its raft_loc.
 func hostOf(raftLoc string) string {
-	t, _ := parseLoc(raftLoc, "tcp", false)
-	if isLoopback(t.host) {
+	l, _ := parseLoc(raftLoc, "tcp", false)
+	if isLoopback(l.host) {
 		return "localhost"
 	}
-	return t.host
+	return l.host
 }
 
 func isLoopback(host string) bool {
@@ -274,11 +274,11 @@ func isLoopback(host string) bool {
 	return host == "localhost" || (err == nil && ip.IsLoopback())
 }
 
-// nextFree returns t with the next unused port, as a suggestion.
-func (t listener) nextFree(list []listener) string {
-	host, _, _ := net.SplitHostPort(t.loc)
-	for port := t.port + 1; port < 65536; port++ {
-		next := t
+// nextFree returns l with the next unused port, as a suggestion.
+func (l listener) nextFree(list []listener) string {
+	host, _, _ := net.SplitHostPort(l.loc)
+	for port := l.port + 1; port < 65536; port++ {
+		next := l
 		next.port = port
 		if !slices.ContainsFunc(list, next.overlaps) {
 			return net.JoinHostPort(host, strconv.Itoa(port))

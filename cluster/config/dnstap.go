@@ -18,35 +18,35 @@ const (
 )
 
 // Address returns the arguments for net.Dial.
-func (t Dnstap) Address() (network, address string) {
-	if IsSocketPath(t.To) {
-		return "unix", t.To
+func (dn Dnstap) Address() (network, address string) {
+	if IsSocketPath(dn.To) {
+		return "unix", dn.To
 	}
-	return "tcp", t.To
+	return "tcp", dn.To
 }
 
-func (t *Dnstap) value() value {
-	return withDefaults(t, Dnstap{Sample: 1}, objectValue(dnstapExample, fields{
-		{"to", stringValue(&t.To, `"/run/dnstap.sock" or "192.0.2.9:6000"`).required(dnstapExample)},
-		{"sample", intValue(&t.Sample, 1, maxSample, 100)},
-	})).omitIf(t.To == "").then(t.check)
+func (dn *Dnstap) value() value {
+	return withDefaults(dn, Dnstap{Sample: 1}, objectValue(dnstapExample, fields{
+		{"to", stringValue(&dn.To, `"/run/dnstap.sock" or "192.0.2.9:6000"`).required(dnstapExample)},
+		{"sample", intValue(&dn.Sample, 1, maxSample, 100)},
+	})).omitIf(dn.To == "").then(dn.check)
 }
 
-func (t *Dnstap) check(d *decoder, path string) {
-	scheme, address, isURL := strings.Cut(t.To, "://") // the syntax of CoreDNS
-	host, _, err := net.SplitHostPort(t.To)
-	switch _, why := parseLoc(t.To, "tcp", true); {
-	case t.To == "": // already reported
+func (dn *Dnstap) check(d *decoder, path string) {
+	scheme, address, isURL := strings.Cut(dn.To, "://") // the syntax of CoreDNS
+	host, _, err := net.SplitHostPort(dn.To)
+	switch _, why := parseLoc(dn.To, "tcp", true); {
+	case dn.To == "": // already reported
 	case isURL:
-		d.problem("%s.to: %q must not start with %q; for example %q", path, t.To, scheme+"://", address)
-	case IsSocketPath(t.To):
-		if len(t.To) > MaxSocketPath {
+		d.problem("%s.to: %q must not start with %q; for example %q", path, dn.To, scheme+"://", address)
+	case IsSocketPath(dn.To):
+		if len(dn.To) > MaxSocketPath {
 			d.problem("%s.to: %q has %d bytes, but the limit for a Unix socket is %d; for example \"/run/dnstap.sock\"",
-				path, t.To, len(t.To), MaxSocketPath)
+				path, dn.To, len(dn.To), MaxSocketPath)
 		}
 	case err == nil && strings.TrimSpace(host) == "":
-		d.problem("%s.to: %q has no host; for example \"127.0.0.1:6000\"", path, t.To)
+		d.problem("%s.to: %q has no host; for example \"127.0.0.1:6000\"", path, dn.To)
 	case why != "":
-		d.problem("%s.to: %q %s; for example \"192.0.2.9:6000\", or the path of a socket", path, t.To, why)
+		d.problem("%s.to: %q %s; for example \"192.0.2.9:6000\", or the path of a socket", path, dn.To, why)
 	}
 }

@@ -21,10 +21,10 @@ import (
 )
 
 // sendLines returns the response lines to input.
-func sendLines(t testing.TB, s *Console, input string) []string {
+func sendLines(t testing.TB, c *Console, input string) []string {
 	t.Helper()
 	var out bytes.Buffer
-	require.NoError(t, s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out))
+	require.NoError(t, c.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out))
 	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
 }
 
@@ -126,8 +126,8 @@ func TestServeUnavailable(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, d := newStoreConsole(t, "example.com")
-			d.fail = tt.err
+			s, p := newStoreConsole(t, "example.com")
+			p.fail = tt.err
 
 			got := sendLines(t, s, "ADD: a.example.com A 192.0.2.1\nREMOVE: a.example.com\n")
 
@@ -140,7 +140,7 @@ func TestServeUnavailable(t *testing.T) {
 
 // 10,000 lines are proposed in large batches and in order.
 func TestServeProposesBatches(t *testing.T) {
-	s, d := newStoreConsole(t, "example.com")
+	s, p := newStoreConsole(t, "example.com")
 	var in strings.Builder
 	const lines = 10000
 	for i := range lines {
@@ -159,8 +159,8 @@ func TestServeProposesBatches(t *testing.T) {
 		previous = serial
 	}
 
-	assert.LessOrEqual(t, len(d.proposals), 2*lines/maxBatch)
-	for _, changes := range d.proposals {
+	assert.LessOrEqual(t, len(p.proposals), 2*lines/maxBatch)
+	for _, changes := range p.proposals {
 		assert.LessOrEqual(t, len(changes), maxBatch)
 	}
 }
@@ -172,10 +172,10 @@ func TestIncompleteLineIsIgnored(t *testing.T) {
 		end   error
 		calls int
 	}{{io.EOF, 1}, {io.ErrUnexpectedEOF, 0}, {net.ErrClosed, 0}} {
-		s, d := newStoreConsole(t, "example.com")
+		s, p := newStoreConsole(t, "example.com")
 		in := io.MultiReader(strings.NewReader("ADD: www.example.com A 192.0.2.1"), iotest.ErrReader(tt.end))
 		err := s.Serve(t.Context(), StdinAuthor, in, io.Discard)
-		require.Len(t, d.proposals, tt.calls)
+		require.Len(t, p.proposals, tt.calls)
 		assert.Equal(t, errors.Is(tt.end, io.EOF), err == nil)
 	}
 }
@@ -222,10 +222,10 @@ func TestTransactionSizeLimit(t *testing.T) {
 
 func TestServeIDs(t *testing.T) {
 	ids := map[record.RequestID]bool{}
-	s, d := newStoreConsole(t, "example.com")
+	s, p := newStoreConsole(t, "example.com")
 	const lines = minBatchedLines - 1 // each is a change of its own
 	sendLines(t, s, strings.Repeat("ADD: a.example.com A 192.0.2.1\n", lines))
-	for _, c := range slices.Concat(d.proposals...) {
+	for _, c := range slices.Concat(p.proposals...) {
 		assert.NotEqual(t, record.RequestID{}, c.ID, "a change has no ID")
 		ids[c.ID] = true
 	}
@@ -248,12 +248,12 @@ func TestAutoZone(t *testing.T) {
 		{"a label with a dot", `ADD: a\.b.newdomain.com A 1.3.3.7`, `a\.b.newdomain.com.`, "OK"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, d := newStoreConsole(t, "example.com")
+			s, p := newStoreConsole(t, "example.com")
 			s.AutoZone.Store(true)
 			got := sendLines(t, s, tt.line+"\n")
 			assert.True(t, strings.HasPrefix(got[0], tt.want), "got %q, want %s", got[0], tt.want)
 			var created string
-			view := d.view()
+			view := p.view()
 			defer view.Close()
 			for z := range view.Zones() {
 				if z.Apex != record.MustName("example.com") {
@@ -301,13 +301,13 @@ func FuzzServeLines(f *testing.F) {
 		f.Add(seed)
 	}
 
-	_, d := newStoreConsole(f, "example.com")
+	_, p := newStoreConsole(f, "example.com")
 	f.Fuzz(func(t *testing.T, input string) {
-		view := d.View()
+		view := p.View()
 		defer view.Close()
 		preview, err := view.Preview(1) // the store stays the same for all inputs
 		require.NoError(t, err)
-		s := newConsole(preview, d.view)
+		s := newConsole(preview, p.view)
 		s.AutoZone.Store(true)
 
 		var out bytes.Buffer
@@ -332,8 +332,8 @@ func FuzzServeLines(f *testing.F) {
 
 // The line protocol with a real store.
 func TestLinesAgainstStore(t *testing.T) {
-	d := newRecordingProposer(t)
-	s := newConsole(d, d.view)
+	p := newRecordingProposer(t)
+	s := newConsole(p, p.view)
 	s.AutoZone.Store(true)
 	for _, tt := range []struct{ rule, line, want string }{
 		{"a line in the original format creates its zone", "ADD: newdomain.com A 1.3.3.7", "OK index=2 zone=newdomain.com. serial=1"},

@@ -166,18 +166,18 @@ type selectiveProposer struct {
 	calls        int
 }
 
-func (c *selectiveProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	c.calls++
-	if c.err != nil {
-		return nil, c.err
+func (p *selectiveProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	p.calls++
+	if p.err != nil {
+		return nil, p.err
 	}
 	var out []record.Result
 	for i := range changes {
-		if slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Owner.String() == c.refusedOwner }) {
+		if slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Owner.String() == p.refusedOwner }) {
 			out = append(out, record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "not this one"})
 			continue
 		}
-		res, err := c.recordingProposer.Propose(ctx, changes[i:i+1])
+		res, err := p.recordingProposer.Propose(ctx, changes[i:i+1])
 		if err != nil {
 			return out, err
 		}
@@ -196,11 +196,11 @@ func (r signedReader) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 	return r.Reader.ZoneSetting(apex, n)
 }
 
-func newSelectiveConsole(t *testing.T, c *selectiveProposer) *Console {
+func newSelectiveConsole(t *testing.T, proposer *selectiveProposer) *Console {
 	t.Helper()
 	_, p := newBatchConsole(t, record.LatestLevel())
-	c.recordingProposer = p.recordingProposer
-	return newConsole(c, func() operator.Reader { return signedReader{p.view()} })
+	proposer.recordingProposer = p.recordingProposer
+	return newConsole(proposer, func() operator.Reader { return signedReader{p.view()} })
 }
 
 func addLines(n int) string {
@@ -234,11 +234,11 @@ func TestLinesAfterMissingResultAreSkipped(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.err.Error(), func(t *testing.T) {
-			c := &selectiveProposer{err: tt.err}
+			p := &selectiveProposer{err: tt.err}
 
-			answers := sendLines(t, newSelectiveConsole(t, c), addLines(500))
+			answers := sendLines(t, newSelectiveConsole(t, p), addLines(500))
 
-			assert.Equal(t, 1, c.calls)
+			assert.Equal(t, 1, p.calls)
 			require.Len(t, answers, 500)
 			assert.Regexp(t, "^"+tt.first, answers[0])
 			assert.Regexp(t, "^"+tt.last, answers[499])

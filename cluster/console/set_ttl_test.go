@@ -80,12 +80,12 @@ func TestSetAndTTL(t *testing.T) {
 		{"an owner outside all zones", "TTL: www.example.net A 5", "NOT-FOUND", "www.example.org", ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, d := newStoreConsole(t, "example.org")
+			s, p := newStoreConsole(t, "example.org")
 			answers := sendLines(t, s, tt.input+"\n")
 			if got := answers[len(answers)-1]; !strings.HasPrefix(got, tt.want) || strings.Contains(got, "note=") {
 				t.Errorf("responses %q, want the last to start with %q", answers, tt.want)
 			}
-			if got := d.recordsAt(tt.owner); tt.has != "" && got != tt.has {
+			if got := p.recordsAt(tt.owner); tt.has != "" && got != tt.has {
 				t.Errorf("got\n%swant\n%s", got, tt.has)
 			}
 		})
@@ -98,22 +98,22 @@ type interferingProposer struct {
 	remaining int
 }
 
-func (b *interferingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if b.remaining > 0 {
-		b.remaining--
+func (p *interferingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if p.remaining > 0 {
+		p.remaining--
 		op := record.Op{
 			Kind:  record.OpAdd,
 			Flags: record.OpKeepTTL,
 			Owner: record.MustName("www.example.org"),
 			Type:  record.TypeA,
 			TTL:   60,
-			Data:  [][]byte{{192, 0, 2, byte(100 + b.remaining)}},
+			Data:  [][]byte{{192, 0, 2, byte(100 + p.remaining)}},
 		}
-		if _, err := b.recordingProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
+		if _, err := p.recordingProposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
 		}
 	}
-	return b.recordingProposer.Propose(ctx, changes)
+	return p.recordingProposer.Propose(ctx, changes)
 }
 
 // Concurrent changes between reading and proposing are preserved, and the TTL change is retried.
@@ -128,13 +128,13 @@ func TestTTLChangeRetriesAfterConflicts(t *testing.T) {
 		{3, "OK index=", 4, " 5 IN A "},
 		{100, "REFUSED: www.example.org. A is changed too often", 1 + record.MaxAttempts, " 60 IN A "},
 	} {
-		s, d := newStoreConsole(t, "example.org")
-		b := &interferingProposer{recordingProposer: d}
-		s.Proposer = b
+		s, p := newStoreConsole(t, "example.org")
+		proposer := &interferingProposer{recordingProposer: p}
+		s.Proposer = proposer
 		sendLines(t, s, "ADD: www.example.org 60 A 192.0.2.1\n")
-		b.remaining = tt.others
+		proposer.remaining = tt.others
 		got := sendLines(t, s, "TTL: www.example.org A 5\n")[0]
-		if records := d.recordsAt("www.example.org"); !strings.HasPrefix(got, tt.want) || strings.Count(records, tt.ttl) != tt.records {
+		if records := p.recordsAt("www.example.org"); !strings.HasPrefix(got, tt.want) || strings.Count(records, tt.ttl) != tt.records {
 			t.Errorf("%d concurrent changes: %q\n%s", tt.others, got, records)
 		}
 	}
@@ -142,7 +142,7 @@ func TestTTLChangeRetriesAfterConflicts(t *testing.T) {
 
 // TTL lines are proposed in batches, like other lines.
 func TestTTLChangesAreBatched(t *testing.T) {
-	s, d := newStoreConsole(t, "example.org")
+	s, p := newStoreConsole(t, "example.org")
 	var in strings.Builder
 	for i := range 1000 {
 		fmt.Fprintf(&in, "ADD: n%d.example.org A 192.0.2.1\n", i)
@@ -155,7 +155,7 @@ func TestTTLChangesAreBatched(t *testing.T) {
 			t.Fatalf("response %d: %q", i, answer)
 		}
 	}
-	if len(d.proposals) > 20 {
-		t.Errorf("%d proposals for 2000 lines", len(d.proposals))
+	if len(p.proposals) > 20 {
+		t.Errorf("%d proposals for 2000 lines", len(p.proposals))
 	}
 }

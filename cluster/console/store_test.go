@@ -30,21 +30,21 @@ func newRecordingProposer(t testing.TB) *recordingProposer {
 	return &recordingProposer{Proposer: zonetest.NewProposer(t)}
 }
 
-func (d *recordingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.fail != nil {
-		return nil, d.fail
+func (p *recordingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.fail != nil {
+		return nil, p.fail
 	}
-	d.proposals = append(d.proposals, changes)
-	return d.Proposer.Propose(ctx, changes)
+	p.proposals = append(p.proposals, changes)
+	return p.Proposer.Propose(ctx, changes)
 }
 
-func (d *recordingProposer) view() operator.Reader { return d.View() }
+func (p *recordingProposer) view() operator.Reader { return p.View() }
 
 // recordsAt returns the records of a name, one per line.
-func (d *recordingProposer) recordsAt(owner string) string {
-	v := d.View()
+func (p *recordingProposer) recordsAt(owner string) string {
+	v := p.View()
 	defer v.Close()
 	name := record.MustName(owner)
 	zone, _ := v.ZoneOf(name)
@@ -75,14 +75,14 @@ func newConsole(p operator.Proposer, reader func() operator.Reader) *Console {
 // newStoreConsole returns a Console on a new store with one zone, created at index 2.
 func newStoreConsole(t testing.TB, zone string) (*Console, *recordingProposer) {
 	t.Helper()
-	d := newRecordingProposer(t)
+	p := newRecordingProposer(t)
 	ops, err := new(zoneconfig.Template).Zone(record.MustName(zone), nil, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil {
+	if _, err := p.Propose(t.Context(), []record.Change{{Ops: ops}}); err != nil {
 		t.Fatal(err)
 	}
-	d.proposals = nil
-	return newConsole(d, d.view), d
+	p.proposals = nil
+	return newConsole(p, p.view), p
 }

@@ -98,7 +98,7 @@ func TestInvalidTransactionChangesNothing(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, d := newStoreConsole(t, "example.org")
+			s, p := newStoreConsole(t, "example.org")
 			sendLines(t, s, "ADD: www.example.org 60 A 192.0.2.2\n")
 			got := sendLines(t, s, tt.input)
 			require.Len(t, got, len(tt.want), "%d responses, want %d: %q", len(got), len(tt.want), got)
@@ -107,7 +107,7 @@ func TestInvalidTransactionChangesNothing(t *testing.T) {
 			}
 			last := got[len(got)-1]
 			assert.True(t, strings.HasSuffix(last, tt.last), "the last response is %q, want the suffix %q", last, tt.last)
-			assert.Equal(t, tt.done, !strings.Contains(d.recordsAt("www.example.org"), "192.0.2.2"))
+			assert.Equal(t, tt.done, !strings.Contains(p.recordsAt("www.example.org"), "192.0.2.2"))
 		})
 	}
 }

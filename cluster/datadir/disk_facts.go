@@ -92,8 +92,8 @@ func (f *diskFacts) readFiles(isClean bool, checkOwner func(*Identity) error) er
 // logInUseError is the path of a log that another process has opened.
 type logInUseError string
 
-func (path logInUseError) Error() string {
-	return fmt.Sprintf("open the log %s: in use by another process; is this node already running?", string(path))
+func (e logInUseError) Error() string {
+	return fmt.Sprintf("open the log %s: in use by another process; is this node already running?", string(e))
 }
 
 func exists(dir, name string) bool {

@@ -23,10 +23,10 @@ import (
 // openLog opens the log of a stopped node. kind is the storage of new entries.
 func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	t.Helper()
-	l, err := raftlog.Open(t.Context(),
+	st, err := raftlog.Open(t.Context(),
 		raftlog.Options{Dir: dir, Kind: kind, KeepEntries: 10_000, StallAfter: time.Hour, Log: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
-	return l
+	return st
 }
 
 // entries returns entries without changes, with the given range of indexes.

@@ -184,8 +184,8 @@ func findHiddenGuards(e *examination) {
 	}
 
 	guard, _ := record.DecodeGuard(value) // it was checked when it was set
-	for _, k := range guard.Keeps {
-		name := k.Under(e.zone.Apex)
+	for _, r := range guard.Keeps {
+		name := r.Under(e.zone.Apex)
 		cut := e.cutAbove(name)
 
 		exists := func(t record.Type) bool { return e.get(name, t) != nil }
@@ -196,20 +196,20 @@ func findHiddenGuards(e *examination) {
 		}
 
 		var hider string
-		if cut == "" || slices.ContainsFunc(k.Types, isInDelegation) {
+		if cut == "" || slices.ContainsFunc(r.Types, isInDelegation) {
 			hider = e.viewCutAbove(name, cut)
 		} else {
 			hider = cut.WithoutDot()
 		}
-		if hider != "" && slices.ContainsFunc(k.Types, exists) {
-			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", k.Text, e.zone.Apex, hider),
+		if hider != "" && slices.ContainsFunc(r.Types, exists) {
+			e.report(name, fmt.Sprintf("the guard %q of %s has no effect, since %s hides the record", r.Text, e.zone.Apex, hider),
 				"remove that delegation or zone, or change the guard with "+suggest.Command("eider zone set %v guard=GUARDS", e.zone.Apex))
 		}
 
 		// Guards do not stop the updates of generated addresses.
-		isMissingAddress := slices.ContainsFunc(k.Types, record.Type.Address) && !slices.ContainsFunc(k.Types, exists)
+		isMissingAddress := slices.ContainsFunc(r.Types, record.Type.Address) && !slices.ContainsFunc(r.Types, exists)
 		if isMissingAddress && hasAddressSource(e.view, name) {
-			e.report(name, fmt.Sprintf("the guard %q of %s is not met, since a POOL or ALIAS has removed the record", k.Text, e.zone.Apex),
+			e.report(name, fmt.Sprintf("the guard %q of %s is not met, since a POOL or ALIAS has removed the record", r.Text, e.zone.Apex),
 				"correct that record, which "+suggest.Command("eider record show %v", name)+" shows")
 		}
 	}

@@ -22,13 +22,13 @@ func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) 
 
 // DiffLines returns the difference between two serials as records, including generated ones.
 func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
-	s := versionsWith(view, zone, from, to)
-	d, err := between(s, from, to)
+	vs := versionsWith(view, zone, from, to)
+	d, err := between(vs, from, to)
 	if err != nil {
 		return nil, err
 	}
 	lines := diffLines(&d)
-	enabled := s.disabledAmong(from, d.Added)
+	enabled := vs.disabledAmong(from, d.Added)
 	for i := 0; i < len(lines) && len(enabled) > 0; i++ {
 		lines[i].Enabled = lines[i].Sign == "+" && enabled[ownershipKey(lines[i].Record)]
 	}
@@ -36,8 +36,8 @@ func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error)
 }
 
 // disabledAmong returns the ownershipKey of each record of sets that was disabled at a serial.
-func (s *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]bool {
-	past, err := s.stateAt(s.indexOf(serial), "")
+func (vs *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]bool {
+	past, err := vs.stateAt(vs.indexOf(serial), "")
 	if err != nil { // only the diffs of that version are left
 		return nil
 	}
@@ -53,17 +53,17 @@ func (s *versions) disabledAmong(serial uint32, sets []record.RRset) map[string]
 	return disabled
 }
 
-func between(s *versions, from, to uint32) (store.Diff, error) {
-	a, err := s.find(from)
+func between(vs *versions, from, to uint32) (store.Diff, error) {
+	a, err := vs.find(from)
 	if err != nil {
 		return store.Diff{}, err
 	}
-	b, err := s.find(to)
+	b, err := vs.find(to)
 	if err != nil {
 		return store.Diff{}, err
 	}
 	if b < a {
-		return store.Diff{}, fmt.Errorf("serial %d of %s is older than serial %d; specify the older serial first", to, s.zone.Apex, from)
+		return store.Diff{}, fmt.Errorf("serial %d of %s is older than serial %d; specify the older serial first", to, vs.zone.Apex, from)
 	}
-	return s.between(a, b)
+	return vs.between(a, b)
 }

@@ -18,7 +18,7 @@ func DeletedAbove(view View, owner record.Name) (store.ZoneVersion, bool) {
 // WasDeleted is the former name of ZoneDeletedError.
 //
 // Deprecated: use ZoneDeletedError.
-func WasDeleted(k *store.ZoneVersion) error { return ZoneDeletedError(k) }
+func WasDeleted(zv *store.ZoneVersion) error { return ZoneDeletedError(zv) }
 
 // NoZone is the former name of ZoneNotFoundError.
 //
@@ -49,7 +49,7 @@ func Lines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
 }
 
 // Deprecated: Use EndOp.
-func (t *UnconfirmedChange) Over() (record.Precondition, record.Op) { return t.EndOp() }
+func (c *UnconfirmedChange) Over() (record.Precondition, record.Op) { return c.EndOp() }
 
 // Deprecated: Use ErrLaterUnconfirmed.
 var ErrLater = ErrLaterUnconfirmed
@@ -80,16 +80,16 @@ func Rollback(view View, zone record.Zone, serial uint32) (record.Change, error)
 // Undo returns the change that undoes an unconfirmed one, and what it leaves alone.
 //
 // Deprecated: use Restorer.UndoUnconfirmed.
-func Undo(view View, t *UnconfirmedChange, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
-	plan, err := (&Restorer{View: view, Now: time.Now(), SettingName: settings}).UndoUnconfirmed(t)
+func Undo(view View, change *UnconfirmedChange, settings func(record.ZoneSetting) string) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now(), SettingName: settings}).UndoUnconfirmed(change)
 	return plan.Change, plan.NotUndone, err
 }
 
 // UndoContent returns the part of Undo that restores the records of a single zone.
 //
 // Deprecated: use Restorer.UndoUnconfirmedContent.
-func UndoContent(view View, t *UnconfirmedChange, zone record.UnconfirmedZone) (c record.Change, notUndone []string, err error) {
-	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoUnconfirmedContent(t, zone)
+func UndoContent(view View, change *UnconfirmedChange, zone record.UnconfirmedZone) (c record.Change, notUndone []string, err error) {
+	plan, err := (&Restorer{View: view, Now: time.Now()}).UndoUnconfirmedContent(change, zone)
 	return plan.Change, plan.NotUndone, err
 }
 
@@ -139,15 +139,15 @@ var ErrLaterTrial = ErrLaterUnconfirmed
 // UndoTrial is the former name of UndoUnconfirmed.
 //
 // Deprecated: Use UndoUnconfirmed.
-func (r *Restorer) UndoTrial(t *UnconfirmedChange) (Plan, error) {
-	return r.UndoUnconfirmed(t)
+func (r *Restorer) UndoTrial(c *UnconfirmedChange) (Plan, error) {
+	return r.UndoUnconfirmed(c)
 }
 
 // UndoTrialContent is the former name of UndoUnconfirmedContent.
 //
 // Deprecated: Use UndoUnconfirmedContent.
-func (r *Restorer) UndoTrialContent(t *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
-	return r.UndoUnconfirmedContent(t, zone)
+func (r *Restorer) UndoTrialContent(c *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
+	return r.UndoUnconfirmedContent(c, zone)
 }
 
 // Trial is the former name of Unconfirmed.

@@ -72,7 +72,7 @@ func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool)
 // setAgain marks a change that follows the deletion of its zone. The journal has the same diff for an
 // undelete and for a new zone with the same records, but only an undelete removes the retained version.
 func (e *ChangeEntry) setAgain(view View, apex record.Name, again bool) {
-	isDeleted := func(k store.ZoneVersion) bool { return k.Deleted && k.Serial == e.From }
+	isDeleted := func(zv store.ZoneVersion) bool { return zv.Deleted && zv.Serial == e.From }
 	e.Again = again
 	e.Recreated = again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
 }

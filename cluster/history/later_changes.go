@@ -17,26 +17,26 @@ type laterChanges struct {
 	expiredComments map[string]bool // by rrsetKey: whether its comments first changed by the end of a lease
 }
 
-func (s *versions) changesAfter(i int) laterChanges {
+func (vs *versions) changesAfter(i int) laterChanges {
 	later := laterChanges{
 		authors: map[string][]*record.Attribution{}, expired: map[string]bool{}, expiredComments: map[string]bool{},
-		added: map[recordID]bool{}, status: newUndoStatus(s.view),
+		added: map[recordID]bool{}, status: newUndoStatus(vs.view),
 	}
 
 	// A separate pass, since addRecords must know whether an even later change has undone an entry.
-	for _, v := range slices.Backward(s.list[i+1:]) {
+	for _, v := range slices.Backward(vs.list[i+1:]) {
 		if v.entry != nil {
-			later.status.addLater(s.zone.Apex, v.entry.Change, &v.entry.Attribution)
+			later.status.addLater(vs.zone.Apex, v.entry.Change, &v.entry.Attribution)
 		}
 	}
 
-	for _, v := range s.list[i+1:] {
+	for _, v := range vs.list[i+1:] {
 		d := v.entry
 		if d == nil {
 			continue
 		}
 
-		later.addRecords(d, s.zone.Serial)
+		later.addRecords(d, vs.zone.Serial)
 		later.addComments(d)
 		later.addAuthorsOfRecords(d)
 		later.addAttributes(d)

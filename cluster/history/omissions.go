@@ -52,39 +52,39 @@ func (o omission) String() string {
 	return o.Subject + " (" + o.By + ")"
 }
 
-func (p *Omissions) add(items ...omission) {
+func (om *Omissions) add(items ...omission) {
 	for _, o := range items {
-		p.items = append(p.items, o)
-		p.NotUndone = append(p.NotUndone, o.String())
+		om.items = append(om.items, o)
+		om.NotUndone = append(om.NotUndone, o.String())
 		if reason := record.ParseMessage(o.refusal).Detail; reason != "" { // the advice is for an ordinary change
-			p.Refused = append(p.Refused, refusedItem{o.String(), reason})
+			om.Refused = append(om.Refused, refusedItem{o.String(), reason})
 		}
 	}
 }
 
-func (p *Omissions) addEndedLeases(zone record.Name, count int) {
+func (om *Omissions) addEndedLeases(zone record.Name, count int) {
 	if count > 0 {
-		p.ended = append(p.ended, endedLeases{zone, count})
-		p.EndedLeases = p.EndedLeases + count
+		om.ended = append(om.ended, endedLeases{zone, count})
+		om.EndedLeases = om.EndedLeases + count
 	}
 }
 
-// clipped returns a copy of p to which later additions do not write.
-func (p *Omissions) clipped() Omissions {
-	out := *p
-	out.items = slices.Clip(p.items)
-	out.NotUndone = slices.Clip(p.NotUndone)
-	out.Refused = slices.Clip(p.Refused)
-	out.ended = slices.Clip(p.ended)
+// clipped returns a copy of om to which later additions do not write.
+func (om *Omissions) clipped() Omissions {
+	out := *om
+	out.items = slices.Clip(om.items)
+	out.NotUndone = slices.Clip(om.NotUndone)
+	out.Refused = slices.Clip(om.Refused)
+	out.ended = slices.Clip(om.ended)
 	return out
 }
 
 // Annotate returns the result of the change with a note about the omissions.
-func (p *Omissions) Annotate(res record.Result) record.Result {
+func (om *Omissions) Annotate(res record.Result) record.Result {
 	if res.HasSerialNote() { // an earlier serial is never restored
 		res.Reason = ""
 	}
-	if note := p.note(); note != "" && res.Status != record.Refused {
+	if note := om.note(); note != "" && res.Status != record.Refused {
 		res.Reason = strings.TrimSuffix(note+"; "+res.Reason, "; ")
 	}
 	return res
@@ -98,7 +98,7 @@ const (
 )
 
 // listNotUndone returns the first items of NotUndone as text.
-func (p *Omissions) listNotUndone() string { return listItems(p.NotUndone, 0) }
+func (om *Omissions) listNotUndone() string { return listItems(om.NotUndone, 0) }
 
 // listItems returns the first items as text. more is the number of further items.
 func listItems(items []string, more int) string {
@@ -111,32 +111,32 @@ func listItems(items []string, more int) string {
 }
 
 // explainNotUndone returns why the items of NotUndone stay, to follow "since it".
-func (p *Omissions) explainNotUndone() string {
+func (om *Omissions) explainNotUndone() string {
 	var refusals []string
-	for _, r := range p.Refused {
+	for _, r := range om.Refused {
 		if len(refusals) < maxRefusals && !slices.Contains(refusals, r.Reason) {
 			refusals = append(refusals, r.Reason)
 		}
 	}
 	if len(refusals) == 0 {
-		return "was changed again: " + p.listNotUndone()
+		return "was changed again: " + om.listNotUndone()
 	}
-	return "was changed again or cannot be restored: " + p.listNotUndone() + "; " + strings.Join(refusals, "; ")
+	return "was changed again or cannot be restored: " + om.listNotUndone() + "; " + strings.Join(refusals, "; ")
 }
 
-func (p *Omissions) note() string {
+func (om *Omissions) note() string {
 	var notes []string
-	if len(p.NotUndone) > 0 {
-		notes = append(notes, "not reverted, since it "+p.explainNotUndone())
+	if len(om.NotUndone) > 0 {
+		notes = append(notes, "not reverted, since it "+om.explainNotUndone())
 	}
-	if p.OtherOwners > 0 {
+	if om.OtherOwners > 0 {
 		notes = append(notes, fmt.Sprintf("records of other owners that were not rolled back: %d; "+
-			"to include them, use --owner NAME or --force", p.OtherOwners))
+			"to include them, use --owner NAME or --force", om.OtherOwners))
 	}
-	if p.EndedLeases > 0 {
-		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", p.EndedLeases))
+	if om.EndedLeases > 0 {
+		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", om.EndedLeases))
 	}
-	if p.Incomplete {
+	if om.Incomplete {
 		notes = append(notes, "some changes of owners and comments are no longer in the history, and were not reverted")
 	}
 	return strings.Join(notes, "; ")

@@ -116,13 +116,13 @@ type restoreOps struct{ removals, others, attributes []record.Op }
 func (o *restoreOps) list() []record.Op { return slices.Concat(o.removals, o.others, o.attributes) }
 
 // newZoneRestore returns the restore of the version past, which has the index at.
-func (r *Restorer) newZoneRestore(plan *Plan, s *versions, at int, past *zoneState) *zoneRestore {
-	current := s.storedState(len(s.list) - 1)
+func (r *Restorer) newZoneRestore(plan *Plan, vs *versions, at int, past *zoneState) *zoneRestore {
+	current := vs.storedState(len(vs.list) - 1)
 	z := &zoneRestore{
 		Restorer: r, plan: plan, past: past, current: current, start: current,
 		attributeLevel: hasAttributeLevel(r.View), refused: map[rrsetRef]string{},
 	}
-	if entry := s.list[at].entry; entry != nil {
+	if entry := vs.list[at].entry; entry != nil {
 		z.since = entry.Index + 1
 	}
 	return z

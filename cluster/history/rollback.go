@@ -12,31 +12,31 @@ import (
 // their attributes. Unless force is set, records that have or had another owner than the given one
 // stay as they are. The caller adds the owner and the override to the change.
 func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
-	s := versionsWith(r.View, zone, serial)
-	plan, err := r.planRollback(s, serial, owner, force)
-	if errors.Is(err, errTooLarge) && s.preferRetained() {
-		return r.planRollback(s, serial, owner, force)
+	vs := versionsWith(r.View, zone, serial)
+	plan, err := r.planRollback(vs, serial, owner, force)
+	if errors.Is(err, errTooLarge) && vs.preferRetained() {
+		return r.planRollback(vs, serial, owner, force)
 	}
 	return plan, err
 }
 
-func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
-	zone := s.zone
-	at, err := s.find(serial)
+func (r *Restorer) planRollback(vs *versions, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
+	zone := vs.zone
+	at, err := vs.find(serial)
 	if err != nil {
 		return Plan{}, err
 	}
-	past, err := s.stateAt(at, owner)
+	past, err := vs.stateAt(at, owner)
 	if err != nil {
 		return Plan{}, err
 	}
 
 	viaBase := past.base.ID != zone.ID
-	plan, err := r.rollbackTo(s, at, past, owner, force, viaBase)
+	plan, err := r.rollbackTo(vs, at, past, owner, force, viaBase)
 
 	var refused *refusedZoneError
 	if viaBase && (errors.Is(err, errTooLarge) || errors.As(err, &refused)) { // few records may need to be restored
-		if direct, directErr := r.rollbackTo(s, at, past, owner, force, false); directErr == nil {
+		if direct, directErr := r.rollbackTo(vs, at, past, owner, force, false); directErr == nil {
 			plan = direct
 			err = nil
 		}
@@ -51,38 +51,38 @@ func (r *Restorer) planRollback(s *versions, serial uint32, owner record.OwnerID
 	}
 
 	plan.Change.By = fmt.Sprintf("rollback to %d", serial)
-	plan.Incomplete = s.lacksAttributesAfter(at)
+	plan.Incomplete = vs.lacksAttributesAfter(at)
 	return plan, err
 }
 
 // rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
 // first returns to the base of that state.
-func (r *Restorer) rollbackTo(s *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	z := rollback{r.newZoneRestore(&plan, s, at, past), owner, force}
+func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
+	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
 	case viaBase:
-		z.returnTo(names)
-		names.addByOwnership(past, z.isForeign)
-		names.addByOwnership(z.current, z.isForeign)
-	case past.base.ID != s.zone.ID:
-		if err := names.addDifference(past, z.current); err != nil {
+		rb.returnTo(names)
+		names.addByOwnership(past, rb.isForeign)
+		names.addByOwnership(rb.current, rb.isForeign)
+	case past.base.ID != vs.zone.ID:
+		if err := names.addDifference(past, rb.current); err != nil {
 			return plan, err
 		}
 	}
-	if err := z.restoreNames(names, z.restoreName); err != nil {
+	if err := rb.restoreNames(names, rb.restoreName); err != nil {
 		return plan, err
 	}
-	z.addToPlan(false)
+	rb.addToPlan(false)
 	r.finish(&plan)
 	return plan, plan.checkSize()
 }
 
 // lacksAttributesAfter reports whether changes of attributes after a version may have been dropped
 // from the history.
-func (s *versions) lacksAttributesAfter(i int) bool {
-	return i+1 < len(s.list) && s.list[i+1].entry != nil && s.list[i+1].entry.Change < complete(s.view).AttributesCompleteFrom(s.zone)
+func (vs *versions) lacksAttributesAfter(i int) bool {
+	return i+1 < len(vs.list) && vs.list[i+1].entry != nil && vs.list[i+1].entry.Change < complete(vs.view).AttributesCompleteFrom(vs.zone)
 }
 
 // rollback is the restore of a zone for Restorer.Rollback.
@@ -92,19 +92,19 @@ type rollback struct {
 	force bool
 }
 
-func (z *rollback) isForeign(c record.Claim) bool { return !z.force && c.Excludes(z.owner) }
+func (rb *rollback) isForeign(c record.Claim) bool { return !rb.force && c.Excludes(rb.owner) }
 
-func (z *rollback) restoreName(name record.Name) error {
-	past := z.past.at(name)
-	current := z.current.at(name)
+func (rb *rollback) restoreName(name record.Name) error {
+	past := rb.past.at(name)
+	current := rb.current.at(name)
 	wanted := nameState{}
 	for _, id := range rrsetsOf(past, current) {
 		was := past[id]
 		is := current[id]
-		wanted[id] = z.restoreRRset(id.t, &was, &is)
+		wanted[id] = rb.restoreRRset(id.t, &was, &is)
 	}
-	for _, id := range z.keepRefused(name, wanted, current) {
-		z.plan.add(omission{Zone: z.current.zone.Apex.String(), Subject: id.describe(name), refusal: z.refused[rrsetRef{name, id}]})
+	for _, id := range rb.keepRefused(name, wanted, current) {
+		rb.plan.add(omission{Zone: rb.current.zone.Apex.String(), Subject: id.describe(name), refusal: rb.refused[rrsetRef{name, id}]})
 	}
 	for id, set := range wanted {
 		if !id.t.Address() || len(set.records) > 0 || past.hasAddressSource() == wanted.hasAddressSource() {
@@ -117,13 +117,13 @@ func (z *rollback) restoreName(name record.Name) error {
 		wanted[id] = set
 	}
 	restoreCommentedPTR(wanted, past, current, past[rrsetID{t: record.TypePTR}].comments)
-	z.restoreGeneratedDS(name, wanted, past, current)
-	z.restoreAliasAddresses(name, wanted, past, current)
-	return z.write(name, wanted, current)
+	rb.restoreGeneratedDS(name, wanted, past, current)
+	rb.restoreAliasAddresses(name, wanted, past, current)
+	return rb.write(name, wanted, current)
 }
 
 // restoreRRset returns the wanted state of an RRset.
-func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetState {
+func (rb *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetState {
 	wanted := *past
 	// The TTL, comments and signatures start as they were, but the records as they are: those of other
 	// owners and generated ones then stay without further work.
@@ -134,25 +134,25 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	for _, data := range rdataOf(t, past, current) {
 		was := past.written(t, data)
 		is := current.written(t, data)
-		restored, leaseEnded := z.restoredRecord(was, is)
-		foreign := z.isForeign(was.Claim) || z.isForeign(is.Claim)
+		restored, leaseEnded := rb.restoredRecord(was, is)
+		foreign := rb.isForeign(was.Claim) || rb.isForeign(is.Claim)
 		wouldChange := !was.same(is) || (holdsTTL(is) && past.ttl != current.ttl)
 
 		switch {
 		case leaseEnded && !is.exists:
-			z.plan.EndedLeases++
+			rb.plan.EndedLeases++
 		case foreign && wouldChange:
-			z.plan.OtherOwners++
+			rb.plan.OtherOwners++
 		case !foreign:
 			wanted.put(t, data, restored)
 			if leaseEnded {
-				z.plan.EndedLeases++
+				rb.plan.EndedLeases++
 			}
 		}
 	}
 
 	// All records of an RRset share the TTL, so restoring it would change those of other owners.
-	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && z.isForeign(r.Claim) })
+	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && rb.isForeign(r.Claim) })
 	if (!past.servesWritten() && len(past.sigs) == 0) || servesForeign {
 		wanted.owner = current.owner
 		wanted.servedTTL = current.servedTTL
@@ -162,7 +162,7 @@ func (z *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrsetS
 	}
 
 	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
-	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return z.isForeign(r.Claim) })
+	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return rb.isForeign(r.Claim) })
 	disabledForeignHoldsTTL := staysDisabled && hasForeign
 	if !past.hasWritten() || servesForeign || disabledForeignHoldsTTL {
 		wanted.ttl = current.ttl

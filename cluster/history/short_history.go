@@ -31,11 +31,11 @@ func StartOf(view View, zone record.Zone) (start Start, hasDropped bool) {
 	}
 
 	firstComplete := stored.AttributesCompleteFrom(zone) - 1 // the number of a change is one above its position
-	for seq, d := range stored.EncodedDiffs(zone) {
-		if seq >= firstComplete && !d.IsSigning() {
-			start.Since = nextSecond(time.Unix(0, d.Time()))
-			start.Index = d.Index()
-			isCreation := d.IsStart() && d.From() == 0
+	for seq, e := range stored.EncodedDiffs(zone) {
+		if seq >= firstComplete && !e.IsSigning() {
+			start.Since = nextSecond(time.Unix(0, e.Time()))
+			start.Index = e.Index()
+			isCreation := e.IsStart() && e.From() == 0
 			return start, firstComplete > 0 || !isCreation
 		}
 	}

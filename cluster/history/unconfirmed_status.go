@@ -29,11 +29,11 @@ type undoStatus struct {
 
 func newUndoStatus(view View) undoStatus {
 	s := undoStatus{map[string]string{}, map[string]map[record.Name]bool{}}
-	for _, t := range UnconfirmedChanges(view) {
-		s.unconfirmed[t.ID] = statusPending
+	for _, c := range UnconfirmedChanges(view) {
+		s.unconfirmed[c.ID] = statusPending
 	}
-	for _, t := range PartlyUndoneChanges(view) { // a zone that accepts no change has no entry for the undo
-		s.unconfirmed[t.ID] = statusPartlyUndone
+	for _, c := range PartlyUndoneChanges(view) { // a zone that accepts no change has no entry for the undo
+		s.unconfirmed[c.ID] = statusPartlyUndone
 	}
 	return s
 }
@@ -144,6 +144,6 @@ func OverdueChanges(view View, now time.Time) (ids []string) {
 const undoTimeout = 15 * time.Second
 
 // sharesZone reports whether two changes affect the same zone.
-func (t *UnconfirmedChange) sharesZone(o *UnconfirmedChange) bool {
-	return slices.ContainsFunc(t.Zones, func(z record.UnconfirmedZone) bool { return o.affects(z.Zone) })
+func (c *UnconfirmedChange) sharesZone(o *UnconfirmedChange) bool {
+	return slices.ContainsFunc(c.Zones, func(z record.UnconfirmedZone) bool { return o.affects(z.Zone) })
 }

@@ -37,15 +37,15 @@ type openBatch struct {
 
 // Batches returns the selected changes in the order in which they are undone, as far as possible
 // combined into batches.
-func (out *Selected) Batches(view View) (batches []*Change) {
+func (sel *Selected) Batches(view View) (batches []*Change) {
 	if featureLevel(view) < record.BatchUndoLevel {
-		return out.Changes
+		return sel.Changes
 	}
 
 	open := map[record.Name][]*openBatch{}
 	var previous *Change
-	for i := range out.journal {
-		entry := &out.journal[i]
+	for i := range sel.journal {
+		entry := &sel.journal[i]
 		change := entry.selected
 		zone := entry.Zone.Lower()
 		if change == nil && len(open[zone]) == 0 {
@@ -56,7 +56,7 @@ func (out *Selected) Batches(view View) (batches []*Change) {
 		var joined *openBatch
 		switch {
 		case change == nil || change == previous:
-		case isSimple && out.mayJoinBatch(change):
+		case isSimple && sel.mayJoinBatch(change):
 			change.names = changed.names
 			joined = joinBatch(open[zone], change, changed)
 			if joined == nil {
@@ -84,8 +84,8 @@ func (out *Selected) Batches(view View) (batches []*Change) {
 }
 
 // mayJoinBatch reports whether a change is complete in one zone, and does not wait for confirmation.
-func (out *Selected) mayJoinBatch(c *Change) bool {
-	return len(c.Parts) == 1 && !c.isPartial && out.status.unconfirmed[c.Attribution.Trial] == ""
+func (sel *Selected) mayJoinBatch(c *Change) bool {
+	return len(c.Parts) == 1 && !c.isPartial && sel.status.unconfirmed[c.Attribution.Trial] == ""
 }
 
 // joinBatch adds a change to the first batch that can take it, and returns that batch or nil.

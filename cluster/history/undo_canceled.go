@@ -21,12 +21,12 @@ import (
 // removes the record for 1. A repetition must not add it again for 2.
 
 // markCanceled sets the flags of the entries of the journal, which must be linked.
-func (out *Selected) markCanceled(view View, s *Selection) {
+func (sel *Selected) markCanceled(view View, s *Selection) {
 	created := map[record.Name][]*scannedEntry{} // by zone: its entries since a requested creation
 	canceledBy := map[string]*scannedEntry{}     // deletions, by the record.ChangeRef of the return
 
-	for i := range slices.Backward(out.journal) {
-		entry := &out.journal[i]
+	for i := range slices.Backward(sel.journal) {
+		entry := &sel.journal[i]
 		d, ok := entry.Diff()
 		entry.startsZone = ok && startsZone(view, &entry.JournalEntry, &d)
 		if !ok || entry.isCanceled {
@@ -65,10 +65,10 @@ func (out *Selected) markCanceled(view View, s *Selection) {
 
 // omitRestored leaves out the selected changes whose names undos have already returned to their state
 // at the start of the period.
-func (out *Selected) omitRestored(view View, s *Selection) {
+func (sel *Selected) omitRestored(view View, s *Selection) {
 	byZone := map[record.Name][]*scannedEntry{}
-	for i := range slices.Backward(out.journal) {
-		if entry := &out.journal[i]; s.covers(&entry.JournalEntry) {
+	for i := range slices.Backward(sel.journal) {
+		if entry := &sel.journal[i]; s.covers(&entry.JournalEntry) {
 			byZone[entry.Zone.Lower()] = append(byZone[entry.Zone.Lower()], entry)
 		}
 	}
@@ -77,13 +77,13 @@ func (out *Selected) omitRestored(view View, s *Selection) {
 	for _, entries := range byZone {
 		for entry := range restoredEntries(view, entries) {
 			isRestored[entry.selected] = true
-			out.Canceled = append(out.Canceled, entry.selected.Number)
+			sel.Canceled = append(sel.Canceled, entry.selected.Number)
 			entry.selected = nil
 		}
 	}
 
-	out.LeftOut.Canceled += len(isRestored)
-	out.Changes = slices.DeleteFunc(out.Changes, func(c *Change) bool { return isRestored[c] })
+	sel.LeftOut.Canceled += len(isRestored)
+	sel.Changes = slices.DeleteFunc(sel.Changes, func(c *Change) bool { return isRestored[c] })
 }
 
 // restoredEntries takes the entries of one zone in the period, oldest first. It returns the selected ones
@@ -144,7 +144,7 @@ func isRetained(view View, deletion *scannedEntry) bool {
 
 // startsZone reports whether a zone did not exist before an entry.
 func startsZone(view View, entry *store.JournalEntry, d *store.Diff) bool {
-	isReplaced := func(k store.ZoneVersion) bool { return !k.Deleted && k.Serial == 0 && k.Index == entry.Index }
+	isReplaced := func(zv store.ZoneVersion) bool { return !zv.Deleted && zv.Serial == 0 && zv.Index == entry.Index }
 	isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(entry.Zone), isReplaced) // 0 is also a serial
 	return entry.Again || isFirst
 }

@@ -58,9 +58,9 @@ func UnknownChangeError(number uint64) error {
 
 // Unconfirmed returns the change as an unconfirmed change, if it is waiting for confirmation.
 func (c *Change) Unconfirmed(view View) (UnconfirmedChange, bool) {
-	for _, t := range UnconfirmedChanges(view) {
-		if t.ID == c.Attribution.Trial && t.Index == c.Parts[0].Index {
-			return t, true
+	for _, change := range UnconfirmedChanges(view) {
+		if change.ID == c.Attribution.Trial && change.Index == c.Parts[0].Index {
+			return change, true
 		}
 	}
 	return UnconfirmedChange{}, false
@@ -112,12 +112,12 @@ func (c *Change) effects(view View) (zones []record.UnconfirmedZone) {
 // conflicts with it. If the change is waiting for confirmation, the plan also ends the wait. The
 // caller adds the owner and the override to the change.
 func (r *Restorer) UndoChange(c *Change) (Plan, error) {
-	if t, pending := c.Unconfirmed(r.View); pending {
+	if change, pending := c.Unconfirmed(r.View); pending {
 		if c.isPartial {
 			return Plan{}, fmt.Errorf("change %d is waiting for confirmation, and can only be undone in all its zones: `%s`",
 				c.Number, suggest.Command("eider undo %v", c.Number))
 		}
-		return r.UndoUnconfirmed(&t)
+		return r.UndoUnconfirmed(&change)
 	}
 
 	numbers := c.Numbers()

@@ -13,11 +13,11 @@ import (
 // Differences names the zones and RRsets that are not as they were before the first change of the
 // period. view must have the history of the selection, and may be a later one. Only zones for which
 // isOpen is true are compared.
-func (out *Selected) Differences(view View, s *Selection, isOpen func(record.Name) bool) (subjects []string) {
+func (sel *Selected) Differences(view View, s *Selection, isOpen func(record.Name) bool) (subjects []string) {
 	first := map[record.Name]*scannedEntry{}
 	hasUserChange := map[record.Name]bool{}
-	for i := range out.journal {
-		entry := &out.journal[i]
+	for i := range sel.journal {
+		entry := &sel.journal[i]
 		if !s.covers(&entry.JournalEntry) {
 			continue
 		}
@@ -75,17 +75,17 @@ type zoneComparison struct {
 
 // compareWithStateBefore returns false if the state before an entry is no longer available.
 func compareWithStateBefore(view View, zone record.Zone, entry *scannedEntry) (c zoneComparison, ok bool) {
-	s := versionsSince(view, zone, entry.Index)
-	after := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
+	vs := versionsSince(view, zone, entry.Index)
+	after := slices.IndexFunc(vs.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
 	if after <= 0 {
 		return c, false
 	}
-	past, err := s.stateAt(after-1, "")
+	past, err := vs.stateAt(after-1, "")
 	if err != nil {
 		return c, false
 	}
 
-	c = zoneComparison{past: past, current: s.storedState(len(s.list) - 1), names: nameSet{}}
+	c = zoneComparison{past: past, current: vs.storedState(len(vs.list) - 1), names: nameSet{}}
 	if past.base.ID != zone.ID {
 		return c, c.names.addDifference(past, c.current) == nil
 	}

@@ -266,10 +266,10 @@ type undoneChanges struct {
 }
 
 // undoneBefore returns the undoneChanges up to the version first. status has the later undos.
-func (s *versions) undoneBefore(first int, status undoStatus) *undoneChanges {
-	u := &undoneChanges{s, map[string][]int{}, map[int]*zoneState{}}
+func (vs *versions) undoneBefore(first int, status undoStatus) *undoneChanges {
+	u := &undoneChanges{vs, map[string][]int{}, map[int]*zoneState{}}
 	for i := 1; i <= first; i++ {
-		d := s.list[i].entry
+		d := vs.list[i].entry
 		if d == nil || status.undone(d.Change, &d.Attribution) != statusUndone {
 			continue
 		}

@@ -141,40 +141,40 @@ func Select(view View, s *Selection) *Selected {
 }
 
 // addUndos remembers what the parts of a change have undone.
-func (out *Selected) addUndos(parts []scannedEntry) {
+func (sel *Selected) addUndos(parts []scannedEntry) {
 	// An undo that has deleted a zone is no longer in effect after the return of the zone.
 	if slices.ContainsFunc(parts, func(part scannedEntry) bool { return part.isUndeleted }) {
 		return
 	}
 
 	for i := range parts {
-		out.status.addLater(parts[i].Zone, parts[i].Change(), &parts[i].Attribution)
+		sel.status.addLater(parts[i].Zone, parts[i].Change(), &parts[i].Attribution)
 	}
 
 	a := &parts[0].Attribution
-	if !a.Partly || out.status.undone(parts[0].Change(), a) == statusUndone {
+	if !a.Partly || sel.status.undone(parts[0].Change(), a) == statusUndone {
 		return
 	}
 
 	// Partly is also set if the undo only covered some zones of its change.
 	details := decodeDetails(a.Details)
 	for _, left := range details.Left {
-		out.omissions[a.Undoes] = append(out.omissions[a.Undoes], left.Zone)
+		sel.omissions[a.Undoes] = append(sel.omissions[a.Undoes], left.Zone)
 	}
 	if a.Details == "" || details.More > 0 {
-		out.omissions[a.Undoes] = append(out.omissions[a.Undoes], unknownZone)
+		sel.omissions[a.Undoes] = append(sel.omissions[a.Undoes], unknownZone)
 	}
 }
 
 // hasOmissionsIn reports whether the undo of a part of a change had to leave records of its zone alone.
-func (out *Selected) hasOmissionsIn(part *store.JournalEntry) bool {
-	zones := slices.Concat(out.omissions[record.ChangeRef(part.Change())], out.omissions[part.Attribution.Trial])
+func (sel *Selected) hasOmissionsIn(part *store.JournalEntry) bool {
+	zones := slices.Concat(sel.omissions[record.ChangeRef(part.Change())], sel.omissions[part.Attribution.Trial])
 	return slices.Contains(zones, part.Zone.String()) || slices.Contains(zones, unknownZone)
 }
 
 // consider selects the change with these parts, or counts why it is left out. It adds the author to
 // others if only that does not match.
-func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, others map[string]bool) {
+func (sel *Selected) consider(view View, s *Selection, parts []scannedEntry, others map[string]bool) {
 	number := parts[0].Change()
 	a := &parts[0].Attribution
 	isMatch := func(part scannedEntry) bool { return s.covers(&part.JournalEntry) }
@@ -190,10 +190,10 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 		}
 		return
 	case a.Undoes != "":
-		out.LeftOut.Undos++
+		sel.LeftOut.Undos++
 		return
 	case isAutomatic:
-		out.LeftOut.Automatic++
+		sel.LeftOut.Automatic++
 		return
 	}
 
@@ -208,10 +208,10 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 		case isOnlyGenerated(view, &part.JournalEntry): // nothing to undo; the change does not become partial
 		case !isMatch(*part):
 			change.isPartial = true
-		case out.status.isUndoneIn(part.Zone, number, a) || s.isRestoredWithoutEntry(view, part):
+		case sel.status.isUndoneIn(part.Zone, number, a) || s.isRestoredWithoutEntry(view, part):
 			change.isPartial = true
 			wasUndone = true
-			hasOmissions = hasOmissions || out.hasOmissionsIn(&part.JournalEntry)
+			hasOmissions = hasOmissions || sel.hasOmissionsIn(&part.JournalEntry)
 		case part.isCanceled:
 			change.isPartial = true
 			isCanceled = true
@@ -226,16 +226,16 @@ func (out *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 
 	switch {
 	case len(change.Parts) > 0:
-		out.Changes = append(out.Changes, change)
+		sel.Changes = append(sel.Changes, change)
 	case hasOmissions:
-		out.LeftOut.PartlyUndone++
+		sel.LeftOut.PartlyUndone++
 	case wasUndone:
-		out.LeftOut.Undone++
+		sel.LeftOut.Undone++
 	case isCanceled:
-		out.LeftOut.Canceled++
-		out.Canceled = append(out.Canceled, number)
+		sel.LeftOut.Canceled++
+		sel.Canceled = append(sel.Canceled, number)
 	default:
-		out.LeftOut.Automatic++
+		sel.LeftOut.Automatic++
 	}
 }
 
@@ -309,15 +309,15 @@ func isAboutWholeZone(entry *store.JournalEntry, d *store.Diff) bool {
 
 // EarlierUndo reports whether a change of Selection.Numbers has an undo in the history, and whether that
 // had to leave records alone. The change itself need not be in the history any more.
-func (out *Selected) EarlierUndo(number uint64) (exists, hasOmissions bool) {
+func (sel *Selected) EarlierUndo(number uint64) (exists, hasOmissions bool) {
 	ref := record.ChangeRef(number)
-	return out.status.partly[ref] != nil, len(out.omissions[ref]) > 0
+	return sel.status.partly[ref] != nil, len(sel.omissions[ref]) > 0
 }
 
 // ZonesWithDroppedParts returns the zones whose journals may have dropped a part of a selected change
 // that affected several zones. The undo of such a change only covers its other parts.
-func (out *Selected) ZonesWithDroppedParts(view View) []record.Name {
-	incomplete := slices.DeleteFunc(slices.Clone(out.Changes), func(c *Change) bool { return !c.hasDroppedParts })
+func (sel *Selected) ZonesWithDroppedParts(view View) []record.Name {
+	incomplete := slices.DeleteFunc(slices.Clone(sel.Changes), func(c *Change) bool { return !c.hasDroppedParts })
 	if len(incomplete) == 0 {
 		return nil
 	}

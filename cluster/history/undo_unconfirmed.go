@@ -41,8 +41,8 @@ func PartlyUndoneChanges(view View) []UnconfirmedChange {
 func unconfirmedIn(view View, first, count record.Setting) (list []UnconfirmedChange) {
 	for n := first; n < first+count; n++ {
 		if value := complete(view).Setting(n); value != nil {
-			if t, err := record.DecodeUnconfirmed(value); err == nil {
-				list = append(list, UnconfirmedChange{Trial: t, setting: n, value: slices.Clone(value)})
+			if u, err := record.DecodeUnconfirmed(value); err == nil {
+				list = append(list, UnconfirmedChange{Trial: u, setting: n, value: slices.Clone(value)})
 			}
 		}
 	}
@@ -53,15 +53,15 @@ func unconfirmedIn(view View, first, count record.Setting) (list []UnconfirmedCh
 }
 
 // affects reports whether the change affected a zone.
-func (t *UnconfirmedChange) affects(zone string) bool {
-	return slices.ContainsFunc(t.Zones, func(z record.UnconfirmedZone) bool { return z.Zone == zone })
+func (c *UnconfirmedChange) affects(zone string) bool {
+	return slices.ContainsFunc(c.Zones, func(z record.UnconfirmedZone) bool { return z.Zone == zone })
 }
 
 // EndOp returns the operation that ends the unconfirmed change, and the precondition that it is
 // still open.
-func (t *UnconfirmedChange) EndOp() (record.Precondition, record.Op) {
-	return record.SettingIs(t.setting, t.value),
-		record.DeleteSettingOp(t.setting)
+func (c *UnconfirmedChange) EndOp() (record.Precondition, record.Op) {
+	return record.SettingIs(c.setting, c.value),
+		record.DeleteSettingOp(c.setting)
 }
 
 // ErrLaterUnconfirmed is wrapped by the error of an undo if a later unconfirmed change has modified the same
@@ -76,10 +76,10 @@ var ErrZoneDeleted = errors.New("the change is undone once the zone is undeleted
 // UndoUnconfirmed returns the plan that undoes an unconfirmed change and ends the wait. RRsets and
 // settings in which a later change conflicts with it stay as they are. If a zone was deleted, the
 // plan only restores the records of the others; once that is done, the error is ErrZoneDeleted.
-func (r *Restorer) UndoUnconfirmed(t *UnconfirmedChange) (Plan, error) {
-	plan, err := r.undoUnconfirmedIn(t, t.Zones)
+func (r *Restorer) UndoUnconfirmed(c *UnconfirmedChange) (Plan, error) {
+	plan, err := r.undoUnconfirmedIn(c, c.Zones)
 	if errors.Is(err, ErrZoneDeleted) {
-		if others := r.undoBeforeUndelete(t); others.HasEffect() {
+		if others := r.undoBeforeUndelete(c); others.HasEffect() {
 			return others, nil
 		}
 	}
@@ -87,22 +87,22 @@ func (r *Restorer) UndoUnconfirmed(t *UnconfirmedChange) (Plan, error) {
 		return Plan{}, err
 	}
 
-	_, end := t.EndOp()
+	_, end := c.EndOp()
 	plan.Change.Ops = append(plan.Change.Ops, end)
 	if len(plan.NotUndone) > 0 && hasAttributeLevel(r.View) {
-		r.reportPartlyUndone(&plan, t)
+		r.reportPartlyUndone(&plan, c)
 	}
 	r.finish(&plan)
 	return plan, nil
 }
 
 // undoBeforeUndelete combines the steps of UndoUnconfirmedContent that are possible while a zone is deleted.
-func (r *Restorer) undoBeforeUndelete(t *UnconfirmedChange) Plan {
+func (r *Restorer) undoBeforeUndelete(c *UnconfirmedChange) Plan {
 	var zones []record.UnconfirmedZone
 	var deleted []omission
-	for _, zone := range t.Zones {
+	for _, zone := range c.Zones {
 		zone.Settings = nil
-		switch _, err := r.undoUnconfirmedIn(t, []record.UnconfirmedZone{zone}); {
+		switch _, err := r.undoUnconfirmedIn(c, []record.UnconfirmedZone{zone}); {
 		case errors.Is(err, ErrZoneDeleted):
 			reason := zone.Zone + " was deleted, so the rest of the change remains pending"
 			deleted = append(deleted, omission{Zone: zone.Zone, Subject: "the zone " + zone.Zone, refusal: reason})
@@ -110,7 +110,7 @@ func (r *Restorer) undoBeforeUndelete(t *UnconfirmedChange) Plan {
 			zones = append(zones, zone)
 		}
 	}
-	plan, err := r.undoUnconfirmedIn(t, zones)
+	plan, err := r.undoUnconfirmedIn(c, zones)
 	if err != nil {
 		return Plan{}
 	}
@@ -122,12 +122,12 @@ func (r *Restorer) undoBeforeUndelete(t *UnconfirmedChange) Plan {
 // UndoUnconfirmedContent returns the part of UndoUnconfirmed that restores the records of a single zone, for
 // changes that are too large to be undone at once. The unconfirmed change remains open, and a later
 // UndoUnconfirmed skips the zone.
-func (r *Restorer) UndoUnconfirmedContent(t *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
+func (r *Restorer) UndoUnconfirmedContent(c *UnconfirmedChange, zone record.UnconfirmedZone) (Plan, error) {
 	if !hasOwnStep(&zone) {
 		return Plan{}, nil
 	}
 	zone.Settings = nil
-	plan, err := r.undoUnconfirmedIn(t, []record.UnconfirmedZone{zone})
+	plan, err := r.undoUnconfirmedIn(c, []record.UnconfirmedZone{zone})
 	r.finish(&plan)
 	return plan, err
 }
@@ -137,10 +137,10 @@ func hasOwnStep(zone *record.UnconfirmedZone) bool {
 	return !zone.Made && !zone.Deleted && zone.From != zone.To
 }
 
-// WithoutContent returns the part of t that remains to be undone after UndoUnconfirmedContent for each
+// WithoutContent returns the part of c that remains to be undone after UndoUnconfirmedContent for each
 // zone.
-func (t *UnconfirmedChange) WithoutContent() *UnconfirmedChange {
-	rest := *t
+func (c *UnconfirmedChange) WithoutContent() *UnconfirmedChange {
+	rest := *c
 	rest.contentDone = true
 	return &rest
 }
@@ -168,18 +168,18 @@ func (r *Restorer) undoUnconfirmedIn(t *UnconfirmedChange, zones []record.Unconf
 }
 
 func (r *Restorer) undoUnconfirmedZone(
-	plan *Plan, t *UnconfirmedChange, effects *record.UnconfirmedZone, later []UnconfirmedChange, nameServers nameSet,
+	plan *Plan, c *UnconfirmedChange, effects *record.UnconfirmedZone, later []UnconfirmedChange, nameServers nameSet,
 ) error {
 	apex, err := record.ParseName(effects.Zone)
 	if err != nil {
 		return err
 	}
-	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: t.Owner, limited: t.Limited, unconfirmed: true, laterUnconfirmed: later}
+	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: c.Owner, limited: c.Limited, unconfirmed: true, laterUnconfirmed: later}
 	u.nameServers = nameServers
-	u.isPart = func(d *store.Diff) bool { return d.Index == t.Index && d.Attribution.Trial == t.ID }
-	u.index = t.Index
-	step, hasStep := undoSince(r.View, apex, t.ID, t.Index)
-	u.contentDone = hasStep || (t.contentDone && hasOwnStep(effects))
+	u.isPart = func(d *store.Diff) bool { return d.Index == c.Index && d.Attribution.Trial == c.ID }
+	u.index = c.Index
+	step, hasStep := undoSince(r.View, apex, c.ID, c.Index)
+	u.contentDone = hasStep || (c.contentDone && hasOwnStep(effects))
 	if step.Partly {
 		plan.add(omission{Zone: effects.Zone, Subject: "some records of " + effects.Zone})
 	}
@@ -207,7 +207,7 @@ const maxRemains = 300
 
 // reportPartlyUndone adds the operation that lists an unconfirmed change in PartlyUndoneChanges. If
 // the list is full, it replaces the oldest entry.
-func (r *Restorer) reportPartlyUndone(plan *Plan, t *UnconfirmedChange) {
+func (r *Restorer) reportPartlyUndone(plan *Plan, c *UnconfirmedChange) {
 	slot := record.SettingPartlyUndone
 	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {
 		slot++
@@ -217,7 +217,7 @@ func (r *Restorer) reportPartlyUndone(plan *Plan, t *UnconfirmedChange) {
 		unchanged, _ = listed[0].EndOp()
 	}
 
-	entry := record.Unconfirmed{ID: t.ID, By: t.By, Author: t.Author, Index: t.Index, Until: t.Until}
+	entry := record.Unconfirmed{ID: c.ID, By: c.By, Author: c.Author, Index: c.Index, Until: c.Until}
 	entry.Remains = record.Shorten(plan.listNotUndone(), maxRemains)
 	plan.Change.Pre = append(plan.Change.Pre, unchanged)
 	plan.Change.Ops = append(plan.Change.Ops, record.SetSettingOp(unchanged.Type, entry.Encode()))

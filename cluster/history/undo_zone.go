@@ -45,7 +45,7 @@ func (u *zoneUndo) skip(format string, args ...any) error {
 // leave records an omission that concerns the whole zone. If a later unconfirmed change affects the
 // zone, and so may be the cause, it returns an error instead.
 func (u *zoneUndo) leave(o omission) error {
-	if i := slices.IndexFunc(u.laterUnconfirmed, func(t UnconfirmedChange) bool { return t.affects(u.effects.Zone) }); i >= 0 {
+	if i := slices.IndexFunc(u.laterUnconfirmed, func(c UnconfirmedChange) bool { return c.affects(u.effects.Zone) }); i >= 0 {
 		return u.laterUnconfirmedError(o, u.laterUnconfirmed[i].ID)
 	}
 	u.plan.add(o)
@@ -112,12 +112,12 @@ func (u *zoneUndo) run() error {
 // undoCreation deletes a zone, unless a user has changed it since, or the deletion would be refused,
 // for example because resolvers may have its DS.
 func (u *zoneUndo) undoCreation(zone record.Zone) error {
-	s := versionsSince(u.View, zone, u.index)
-	_, last := s.span(u.isPart)
+	vs := versionsSince(u.View, zone, u.index)
+	_, last := vs.span(u.isPart)
 	if last < 0 {
-		last = s.indexOf(u.effects.To)
+		last = vs.indexOf(u.effects.To)
 	}
-	if last < 0 || !s.isCurrentContent(last) {
+	if last < 0 || !vs.isCurrentContent(last) {
 		return u.skip("the zone %s", zone.Apex)
 	}
 
@@ -129,9 +129,9 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 }
 
 // isCurrentContent reports whether a version differs from the current one only in generated records.
-func (s *versions) isCurrentContent(i int) bool {
-	past, err := s.stateAt(i, "")
-	if err != nil || past.base.ID != s.zone.ID {
+func (vs *versions) isCurrentContent(i int) bool {
+	past, err := vs.stateAt(i, "")
+	if err != nil || past.base.ID != vs.zone.ID {
 		return false
 	}
 
@@ -183,8 +183,8 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 
 // versionsAround returns the indexes of the versions before and after the change. If no diff of the
 // change is found, it goes by the serials, and adds an omission for the attributes that the change altered.
-func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
-	if first, last := s.span(u.isPart); first > 0 {
+func (u *zoneUndo) versionsAround(vs *versions) (before, after int, err error) {
+	if first, last := vs.span(u.isPart); first > 0 {
 		return first - 1, last, nil
 	}
 	if u.batchNames != nil {
@@ -196,10 +196,10 @@ func (u *zoneUndo) versionsAround(s *versions) (before, after int, err error) {
 		u.plan.add(omission{Zone: u.effects.Zone, Subject: subject})
 	}
 	if u.effects.From == u.effects.To {
-		return len(s.list) - 1, len(s.list) - 1, nil
+		return len(vs.list) - 1, len(vs.list) - 1, nil
 	}
-	if before, err = s.find(u.effects.From); err == nil {
-		after, err = s.find(u.effects.To)
+	if before, err = vs.find(u.effects.From); err == nil {
+		after, err = vs.find(u.effects.To)
 	}
 	return before, after, err
 }
@@ -214,17 +214,17 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 	empty.Change.Pre = slices.Clip(empty.Change.Pre)
 	empty.Change.Ops = slices.Clip(empty.Change.Ops)
 
-	s := versionsForUndo(u.View, zone, u.index)
-	err := u.planContent(s)
+	vs := versionsForUndo(u.View, zone, u.index)
+	err := u.planContent(vs)
 
 	// If the plan is too large for a change, try again with retained versions.
 	isTooLarge := err == nil && !u.fits(u.plan.Change.Ops)
 	needsOtherWay := isTooLarge && u.batchNames == nil // a batch is split instead
-	if needsOtherWay && (s.preferRetained() || u.direct) {
+	if needsOtherWay && (vs.preferRetained() || u.direct) {
 		*u.plan = empty
 		u.direct = false
 		u.directTooLarge = true
-		err = u.planContent(s)
+		err = u.planContent(vs)
 	}
 
 	// If a plan via a base is refused or too large, try a direct one. The direct plan is kept if it
@@ -239,7 +239,7 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 		viaBase := *u.plan
 		*u.plan = empty
 		u.direct = true
-		if u.planContent(s) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
+		if u.planContent(vs) == nil && (isRefused || u.plan.Change.Size() <= viaBase.Change.Size()) {
 			return nil
 		}
 		*u.plan = viaBase
@@ -254,26 +254,26 @@ func (u *zoneUndo) undoContent(zone record.Zone) error {
 
 // planContent makes one attempt to add the undo of the records to u.plan. It may set u.direct. Before
 // another attempt, the caller must reset the plan.
-func (u *zoneUndo) planContent(s *versions) error {
-	zone := s.zone
-	first, last, err := u.versionsAround(s)
+func (u *zoneUndo) planContent(vs *versions) error {
+	zone := vs.zone
+	first, last, err := u.versionsAround(vs)
 	if err != nil {
 		return err
 	}
 
-	later := s.changesAfter(last)
-	c := contentUndo{zoneUndo: u, later: later, undone: s.undoneBefore(first, later.status)}
-	if c.before, err = s.stateAt(first, u.owner); err != nil {
+	later := vs.changesAfter(last)
+	c := contentUndo{zoneUndo: u, later: later, undone: vs.undoneBefore(first, later.status)}
+	if c.before, err = vs.stateAt(first, u.owner); err != nil {
 		return err
 	}
-	if c.after, err = s.stateAt(last, u.owner); err != nil {
+	if c.after, err = vs.stateAt(last, u.owner); err != nil {
 		return err
 	}
 
 	// Collect the names that the change may have affected.
 	names := c.addReleasedComments()
-	c.restore = u.newZoneRestore(u.plan, s, first, c.before)
-	switch previous := s.reachable(first); {
+	c.restore = u.newZoneRestore(u.plan, vs, first, c.before)
+	switch previous := vs.reachable(first); {
 	case u.batchNames != nil:
 		if previous[last] < 0 {
 			return errBrokenBatch
@@ -281,7 +281,7 @@ func (u *zoneUndo) planContent(s *versions) error {
 		maps.Copy(names, u.batchNames)
 	case previous[last] >= 0 && (c.before.base.ID == zone.ID || c.after.base.ID != zone.ID):
 		// Diffs lead through the change, so they contain every name that it affected.
-		for _, d := range s.path(previous, last) {
+		for _, d := range vs.path(previous, last) {
 			names.addDiff(&d)
 		}
 	case c.after.base.ID == zone.ID && !u.direct: // a large load: return to the version before, and keep the later changes
@@ -485,7 +485,7 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 // checkLaterUnconfirmed returns an error if an unconfirmed change has modified an RRset since.
 func (c *contentUndo) checkLaterUnconfirmed(name record.Name, id rrsetID) error {
 	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
-		if slices.ContainsFunc(c.laterUnconfirmed, func(t UnconfirmedChange) bool { return t.ID == a.Trial }) {
+		if slices.ContainsFunc(c.laterUnconfirmed, func(change UnconfirmedChange) bool { return change.ID == a.Trial }) {
 			return c.laterUnconfirmedError(c.describe("", name, id), a.Trial)
 		}
 	}
@@ -535,7 +535,7 @@ func (u *zoneUndo) undoDeletion(apex record.Name) error {
 func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []omission) {
 	state, hasViews := withoutSecuredHistory(u.View).(interface{ ClientViews() []record.ClientView })
 	versions := u.View.KeptOf(apex)
-	at := slices.IndexFunc(versions, func(k store.ZoneVersion) bool { return k.Deleted && k.Serial == u.effects.From })
+	at := slices.IndexFunc(versions, func(zv store.ZoneVersion) bool { return zv.Deleted && zv.Serial == u.effects.From })
 	if !hasViews || at < 0 {
 		return nil, nil
 	}

@@ -39,11 +39,11 @@ type diffPath []store.Diff
 // versionsSince returns the versions of a zone from the last one before a log index on. If the chain
 // of their diffs is broken, it returns all versions.
 func versionsSince(view View, zone record.Zone, index uint64) *versions {
-	s := readVersions(view, zone, index)
-	first := slices.IndexFunc(s.list, func(v version) bool { return v.entry != nil && v.entry.Index >= index })
-	isChain := first > 0 && !slices.ContainsFunc(s.list[first:], func(v version) bool { return v.diff == nil })
+	vs := readVersions(view, zone, index)
+	first := slices.IndexFunc(vs.list, func(v version) bool { return v.entry != nil && v.entry.Index >= index })
+	isChain := first > 0 && !slices.ContainsFunc(vs.list[first:], func(v version) bool { return v.diff == nil })
 	if index == 0 || isChain {
-		return s
+		return vs
 	}
 	return readVersions(view, zone, 0)
 }
@@ -58,10 +58,10 @@ func versionsWith(view View, zone record.Zone, serials ...uint32) *versions {
 	// The search of the headers starts at the oldest one, since a secondary zone can have a serial twice.
 	index := uint64(math.MaxUint64)
 	missing := slices.Clone(serials)
-	for _, d := range stored.EncodedDiffs(zone) {
-		missing = slices.DeleteFunc(missing, func(serial uint32) bool { return serial == d.From() || serial == d.To() })
+	for _, e := range stored.EncodedDiffs(zone) {
+		missing = slices.DeleteFunc(missing, func(serial uint32) bool { return serial == e.From() || serial == e.To() })
 		if len(missing) < len(serials) {
-			index = min(index, d.Index())
+			index = min(index, e.Index())
 		}
 		if len(missing) == 0 {
 			return versionsSince(view, zone, index)
@@ -91,30 +91,30 @@ func versionsForUndo(view View, zone record.Zone, index uint64) *versions {
 
 // readVersions returns the versions of a zone that are in historySince, retained or current.
 func readVersions(view View, zone record.Zone, index uint64) *versions {
-	s := &versions{view: view, zone: zone}
-	s.addJournal(index)
+	vs := &versions{view: view, zone: zone}
+	vs.addJournal(index)
 
 	retained := view.KeptOf(zone.Apex)
-	s.prependOlder(retained)
-	if !s.endsWith(zone.Serial) {
-		s.list = append(s.list, version{serial: zone.Serial, restoredFrom: -1})
+	vs.prependOlder(retained)
+	if !vs.endsWith(zone.Serial) {
+		vs.list = append(vs.list, version{serial: zone.Serial, restoredFrom: -1})
 	}
 
 	for _, retainedVersion := range retained {
-		s.list[s.indexOf(retainedVersion.Serial)].id = retainedVersion.ID
+		vs.list[vs.indexOf(retainedVersion.Serial)].id = retainedVersion.ID
 	}
-	s.list[len(s.list)-1].id = zone.ID
-	return s
+	vs.list[len(vs.list)-1].id = zone.ID
+	return vs
 }
 
 // endsWith reports whether the last version has a serial.
-func (s *versions) endsWith(serial uint32) bool {
-	return len(s.list) > 0 && s.list[len(s.list)-1].serial == serial
+func (vs *versions) endsWith(serial uint32) bool {
+	return len(vs.list) > 0 && vs.list[len(vs.list)-1].serial == serial
 }
 
 // addJournal adds the versions before and after each change in the journal of the zone since a log index.
-func (s *versions) addJournal(index uint64) {
-	for d := range historySince(s.view, s.zone.Apex, index) {
+func (vs *versions) addJournal(index uint64) {
+	for d := range historySince(vs.view, vs.zone.Apex, index) {
 		if d.Deleted {
 			continue
 		}
@@ -124,8 +124,8 @@ func (s *versions) addJournal(index uint64) {
 		//
 		// At the start of the journal and after a gap, no entry leads to the version before this one.
 		isCreation := d.Start && d.From == 0
-		if !s.endsWith(d.From) && !isCreation {
-			s.list = append(s.list, version{serial: d.From, restoredFrom: -1})
+		if !vs.endsWith(d.From) && !isCreation {
+			vs.list = append(vs.list, version{serial: d.From, restoredFrom: -1})
 		}
 
 		next := version{serial: d.To, entry: &d, restoredFrom: -1}
@@ -133,38 +133,38 @@ func (s *versions) addJournal(index uint64) {
 		case !d.Start:
 			next.diff = &d
 		case d.Like != 0:
-			next.restoredFrom = s.indexOf(d.Like)
+			next.restoredFrom = vs.indexOf(d.Like)
 			if next.restoredFrom >= 0 && len(d.Added)+len(d.Removed)+len(d.Attributes) > 0 {
 				next.changedSince = &d
 			}
 		}
-		s.list = append(s.list, next)
+		vs.list = append(vs.list, next)
 	}
 }
 
 // prependOlder adds the retained versions that precede the start of the journal.
-func (s *versions) prependOlder(retained []store.ZoneVersion) {
+func (vs *versions) prependOlder(retained []store.ZoneVersion) {
 	var older []version
 	for _, retainedVersion := range retained {
-		if s.indexOf(retainedVersion.Serial) < 0 {
+		if vs.indexOf(retainedVersion.Serial) < 0 {
 			older = append(older, version{serial: retainedVersion.Serial, restoredFrom: -1})
 		}
 	}
 
-	for i := range s.list {
-		if s.list[i].restoredFrom >= 0 {
-			s.list[i].restoredFrom += len(older)
+	for i := range vs.list {
+		if vs.list[i].restoredFrom >= 0 {
+			vs.list[i].restoredFrom += len(older)
 		}
 	}
-	s.list = slices.Concat(older, s.list)
+	vs.list = slices.Concat(older, vs.list)
 }
 
-// preferRetained removes the diffs that follow retained versions from s, so that earlier states are derived
+// preferRetained removes the diffs that follow retained versions from vs, so that earlier states are derived
 // from these versions. It reports whether there were any. Such a diff may be too large to be reverted.
-func (s *versions) preferRetained() (found bool) {
-	for i := 1; i < len(s.list); i++ {
-		if s.list[i-1].id != 0 && s.list[i].diff != nil {
-			s.list[i].diff = nil
+func (vs *versions) preferRetained() (found bool) {
+	for i := 1; i < len(vs.list); i++ {
+		if vs.list[i-1].id != 0 && vs.list[i].diff != nil {
+			vs.list[i].diff = nil
 			found = true
 		}
 	}
@@ -172,8 +172,8 @@ func (s *versions) preferRetained() (found bool) {
 }
 
 // indexOf returns the index of the latest version with a serial, or -1.
-func (s *versions) indexOf(serial uint32) int {
-	for i, v := range slices.Backward(s.list) {
+func (vs *versions) indexOf(serial uint32) int {
+	for i, v := range slices.Backward(vs.list) {
 		if v.serial == serial {
 			return i
 		}
@@ -182,10 +182,10 @@ func (s *versions) indexOf(serial uint32) int {
 }
 
 // span returns the indexes of the first and the last version that a change led to, or -1.
-func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
+func (vs *versions) span(isPart func(*store.Diff) bool) (first, last int) {
 	first = -1
 	last = -1
-	for i, v := range s.list {
+	for i, v := range vs.list {
 		if v.entry != nil && isPart(v.entry) {
 			last = i
 			if first < 0 {
@@ -198,29 +198,29 @@ func (s *versions) span(isPart func(*store.Diff) bool) (first, last int) {
 
 // find returns the index of the last version with a serial specified by a user. Other versions with
 // that serial may only differ in their attributes.
-func (s *versions) find(serial uint32) (int, error) {
-	i := s.indexOf(serial)
+func (vs *versions) find(serial uint32) (int, error) {
+	i := vs.indexOf(serial)
 	if i < 0 {
 		return i, fmt.Errorf("serial %d of %s: %w, which range from %d to %d; `eider zone history` lists them",
-			serial, s.zone.Apex, ErrSerialUnavailable, s.list[0].serial, s.zone.Serial)
+			serial, vs.zone.Apex, ErrSerialUnavailable, vs.list[0].serial, vs.zone.Serial)
 	}
 
 	first := i
-	for first > 0 && s.list[first].diff != nil && s.list[first].diff.AttributesOnly() {
+	for first > 0 && vs.list[first].diff != nil && vs.list[first].diff.AttributesOnly() {
 		first--
 	}
-	if slices.ContainsFunc(s.list[:first], func(v version) bool { return v.serial == serial }) {
-		return i, fmt.Errorf("the zone %s had serial %d several times with different content", s.zone.Apex, serial)
+	if slices.ContainsFunc(vs.list[:first], func(v version) bool { return v.serial == serial }) {
+		return i, fmt.Errorf("the zone %s had serial %d several times with different content", vs.zone.Apex, serial)
 	}
 	return i, nil
 }
 
 // reachable finds the versions to which diffs lead from one version. For each version, the result
 // contains the previous one on the path, or -1 if it is not reachable.
-func (s *versions) reachable(from int) []int {
-	previous := make([]int, len(s.list))
+func (vs *versions) reachable(from int) []int {
+	previous := make([]int, len(vs.list))
 	restoredBy := make(map[int][]int)
-	for i, v := range s.list {
+	for i, v := range vs.list {
 		previous[i] = -1
 		if v.restoredFrom >= 0 {
 			restoredBy[v.restoredFrom] = append(restoredBy[v.restoredFrom], i)
@@ -233,13 +233,13 @@ func (s *versions) reachable(from int) []int {
 	for queue := []int{from}; len(queue) > 0; queue = queue[1:] {
 		i := queue[0]
 		next := restoredBy[i]
-		if v := s.list[i]; v.diff != nil {
+		if v := vs.list[i]; v.diff != nil {
 			next = append(slices.Clip(next), i-1)
 		}
-		if to := s.list[i].restoredFrom; to >= 0 {
+		if to := vs.list[i].restoredFrom; to >= 0 {
 			next = append(slices.Clip(next), to)
 		}
-		if i+1 < len(s.list) && s.list[i+1].diff != nil {
+		if i+1 < len(vs.list) && vs.list[i+1].diff != nil {
 			next = append(slices.Clip(next), i+1)
 		}
 
@@ -254,15 +254,15 @@ func (s *versions) reachable(from int) []int {
 }
 
 // path returns the diffs to a version, based on the result of reachable.
-func (s *versions) path(previous []int, to int) (path diffPath) {
+func (vs *versions) path(previous []int, to int) (path diffPath) {
 	for ; previous[to] != to; to = previous[to] {
 		switch from := previous[to]; {
-		case to == from+1 && s.list[to].diff != nil:
-			path = append(path, *s.list[to].diff)
-		case to == from-1 && s.list[from].diff != nil:
-			path = append(path, reversed(s.list[from].diff))
+		case to == from+1 && vs.list[to].diff != nil:
+			path = append(path, *vs.list[to].diff)
+		case to == from-1 && vs.list[from].diff != nil:
+			path = append(path, reversed(vs.list[from].diff))
 		default:
-			path = append(path, s.restoreDiff(from, to))
+			path = append(path, vs.restoreDiff(from, to))
 		}
 	}
 	slices.Reverse(path)
@@ -271,10 +271,10 @@ func (s *versions) path(previous []int, to int) (path diffPath) {
 
 // restoreDiff returns the difference between a version and one that was restored from it, in either
 // direction.
-func (s *versions) restoreDiff(from, to int) store.Diff {
+func (vs *versions) restoreDiff(from, to int) store.Diff {
 	var d store.Diff
-	a := &s.list[from]
-	b := &s.list[to]
+	a := &vs.list[from]
+	b := &vs.list[to]
 	switch {
 	case b.restoredFrom == from && b.changedSince != nil:
 		d = *b.changedSince
@@ -282,8 +282,8 @@ func (s *versions) restoreDiff(from, to int) store.Diff {
 		d = reversed(a.changedSince)
 	}
 
-	d.From = s.list[from].serial
-	d.To = s.list[to].serial
+	d.From = vs.list[from].serial
+	d.To = vs.list[to].serial
 	return d
 }
 
@@ -336,45 +336,45 @@ func withSerial(soa record.RRset, serial uint32) []record.RRset {
 
 // between returns the difference between two versions, using diffs and, if necessary, a comparison
 // of two retained versions.
-func (s *versions) between(from, to int) (store.Diff, error) {
-	fromStart := s.reachable(from)
+func (vs *versions) between(from, to int) (store.Diff, error) {
+	fromStart := vs.reachable(from)
 	if fromStart[to] >= 0 {
-		return s.path(fromStart, to).condense(), nil
+		return vs.path(fromStart, to).condense(), nil
 	}
 
 	// No diffs connect the two. The path leads from each of them to a retained version, and the
 	// comparison of these closes the gap.
-	fromEnd := s.reachable(to)
-	a := s.latestRetained(fromStart)
-	b := s.latestRetained(fromEnd)
+	fromEnd := vs.reachable(to)
+	a := vs.latestRetained(fromStart)
+	b := vs.latestRetained(fromEnd)
 	if a < 0 || b < 0 {
-		missing := s.list[from].serial
+		missing := vs.list[from].serial
 		if a >= 0 {
-			missing = s.list[to].serial
+			missing = vs.list[to].serial
 		}
 		return store.Diff{},
 			fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again, and no diff leads to it",
-				missing, s.zone.Apex, ErrSerialUnavailable)
+				missing, vs.zone.Apex, ErrSerialUnavailable)
 	}
 
-	d, ok := s.view.Difference(s.zone.Apex, s.list[a].id, s.list[b].id)
+	d, ok := vs.view.Difference(vs.zone.Apex, vs.list[a].id, vs.list[b].id)
 	if !ok {
 		return d, fmt.Errorf("the versions of %s with serials %d and %d have too many differences",
-			s.zone.Apex, s.list[from].serial, s.list[to].serial)
+			vs.zone.Apex, vs.list[from].serial, vs.list[to].serial)
 	}
-	d.From = s.list[a].serial
-	d.To = s.list[b].serial
+	d.From = vs.list[a].serial
+	d.To = vs.list[b].serial
 
-	all := append(s.path(fromStart, a), d)
-	for _, step := range slices.Backward(s.path(fromEnd, b)) {
+	all := append(vs.path(fromStart, a), d)
+	for _, step := range slices.Backward(vs.path(fromEnd, b)) {
 		all = append(all, reversed(&step))
 	}
 	return all.condense(), nil
 }
 
 // latestRetained returns the latest reachable version whose content is retained, or -1.
-func (s *versions) latestRetained(previous []int) int {
-	for i, v := range slices.Backward(s.list) {
+func (vs *versions) latestRetained(previous []int) int {
+	for i, v := range slices.Backward(vs.list) {
 		if v.id != 0 && previous[i] >= 0 {
 			return i
 		}

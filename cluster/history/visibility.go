@@ -15,15 +15,15 @@ type Visibility func(zone record.Name, owner record.OwnerID) bool
 var hiddenOmissions = omission{Subject: "data that you have no access to"}
 
 // Attribution filters the attribution of a change in a zone.
-func (sees Visibility) Attribution(zone record.Name, a record.Attribution) record.Attribution {
+func (v Visibility) Attribution(zone record.Name, a record.Attribution) record.Attribution {
 	switch {
-	case sees == nil:
+	case v == nil:
 	case a.Details != "":
 		d := decodeDetails(a.Details)
-		if !sees(zone, d.Owner) {
+		if !v(zone, d.Owner) {
 			d.Of = ""
 		}
-		d.Left = sees.filter(d.Left, d.Owner, d.More > 0)
+		d.Left = v.filter(d.Left, d.Owner, d.More > 0)
 		d.More = 0
 		a.Details = d.encode()
 	case a.Undoes != "" || a.FromText:
@@ -33,24 +33,24 @@ func (sees Visibility) Attribution(zone record.Name, a record.Attribution) recor
 }
 
 // Text filters the author and the reason of a change where they are stored as one text.
-func (sees Visibility) Text(by string) string {
-	if sees == nil {
+func (v Visibility) Text(by string) string {
+	if v == nil {
 		return by
 	}
 	return record.CutUndoDetails(by)
 }
 
 // Entry filters the author and the reason in e.
-func (sees Visibility) Entry(e *ChangeEntry) {
-	if sees != nil && e.undo != nil {
+func (v Visibility) Entry(e *ChangeEntry) {
+	if v != nil && e.undo != nil {
 		zone, _ := record.ParseName(e.Zone) // was formatted from a name
-		e.setAttribution(sees.Attribution(zone, *e.undo))
+		e.setAttribution(v.Attribution(zone, *e.undo))
 	}
 }
 
 // Omissions filters the result of an undo or a rollback.
-func (sees Visibility) Omissions(all Omissions) Omissions {
-	if sees == nil {
+func (v Visibility) Omissions(all Omissions) Omissions {
+	if v == nil {
 		return all
 	}
 	out := all
@@ -58,9 +58,9 @@ func (sees Visibility) Omissions(all Omissions) Omissions {
 	out.NotUndone = nil
 	out.Refused = nil
 	out.ended = nil
-	out.add(sees.filter(all.items, all.owner, false)...)
+	out.add(v.filter(all.items, all.owner, false)...)
 	for _, e := range all.ended {
-		if sees(e.zone, all.owner) {
+		if v(e.zone, all.owner) {
 			out.ended = append(out.ended, e)
 		} else {
 			out.EndedLeases -= e.count
@@ -71,28 +71,28 @@ func (sees Visibility) Omissions(all Omissions) Omissions {
 
 // Error filters an error that wraps ErrConflict. It returns other errors unchanged; they may name any
 // zone of the change.
-func (sees Visibility) Error(err error) error {
+func (v Visibility) Error(err error) error {
 	var conflict *conflictError
 	if !errors.As(err, &conflict) {
 		return err
 	}
-	return &conflictError{sees.Omissions(conflict.Omissions), conflict.format}
+	return &conflictError{v.Omissions(conflict.Omissions), conflict.format}
 }
 
 // filter returns the visible parts of the omissions of an undo. owner is that of the undone change.
 // hasHidden is set if other omissions were dropped already.
-func (sees Visibility) filter(items []omission, owner record.OwnerID, hasHidden bool) (visible []omission) {
+func (v Visibility) filter(items []omission, owner record.OwnerID, hasHidden bool) (visible []omission) {
 	for _, o := range items {
 		zone, err := record.ParseName(o.Zone)
-		if err != nil || !sees(zone, owner) {
+		if err != nil || !v(zone, owner) {
 			hasHidden = true
 			continue
 		}
-		if !sees(zone, o.Owner) {
+		if !v(zone, o.Owner) {
 			o.By = ""
 			o.Owner = ""
 		}
-		if !sees(zone, "") { // it may name any record of the zone
+		if !v(zone, "") { // it may name any record of the zone
 			o.refusal = ""
 		}
 		visible = append(visible, o)

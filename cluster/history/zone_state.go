@@ -34,18 +34,18 @@ type nameDiff struct {
 }
 
 // stateAt returns the version with index i.
-func (s *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, error) {
-	previous := s.reachable(i)
-	base := s.latestRetained(previous)
+func (vs *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, error) {
+	previous := vs.reachable(i)
+	base := vs.latestRetained(previous)
 	if base < 0 {
 		return nil, fmt.Errorf("serial %d of %s: %w: its content was removed when the zone was loaded or created again",
-			s.list[i].serial, s.zone.Apex, ErrSerialUnavailable)
+			vs.list[i].serial, vs.zone.Apex, ErrSerialUnavailable)
 	}
 
-	state := s.storedState(base)
+	state := vs.storedState(base)
 	state.releasedOwner = releasedOwner
 
-	path := s.path(previous, base)
+	path := vs.path(previous, base)
 	net := path.condense()
 	for _, set := range net.Removed {
 		state.diffOf(set.Owner).removed[set.Type] = set
@@ -83,16 +83,16 @@ func (z *zoneState) addUnknown(diff *store.Diff) {
 }
 
 // storedState returns the version with index i, whose content is current or retained.
-func (s *versions) storedState(i int) *zoneState {
+func (vs *versions) storedState(i int) *zoneState {
 	state := &zoneState{
-		view: s.view, zone: s.zone, classes: record.NewClassifier(s.view, s.zone.Apex), changed: map[record.Name]*nameDiff{},
-		base: record.Zone{Apex: s.zone.Apex, ID: s.list[i].id, Serial: s.list[i].serial},
+		view: vs.view, zone: vs.zone, classes: record.NewClassifier(vs.view, vs.zone.Apex), changed: map[record.Name]*nameDiff{},
+		base: record.Zone{Apex: vs.zone.Apex, ID: vs.list[i].id, Serial: vs.list[i].serial},
 	}
-	v := complete(s.view)
-	state.baseAttributes, state.ownAttributes = v.AttributesOf(s.zone.Apex, state.base.ID)
+	v := complete(vs.view)
+	state.baseAttributes, state.ownAttributes = v.AttributesOf(vs.zone.Apex, state.base.ID)
 	if !state.ownAttributes || !hasAttributeLevel(v) {
 		state.ownAttributes = false
-		state.baseAttributes, _ = v.AttributesOf(s.zone.Apex, s.zone.ID)
+		state.baseAttributes, _ = v.AttributesOf(vs.zone.Apex, vs.zone.ID)
 	}
 	return state
 }

@@ -208,9 +208,9 @@ func (z *zoneCounter) count(view operator.Reader) store.Totals {
 		for range view.Zones() {
 			z.Zones++
 		}
-		for k := range view.Kept() {
-			z.Kept += k.Octets
-			if k.Deleted {
+		for zv := range view.Kept() {
+			z.Kept += zv.Octets
+			if zv.Deleted {
 				z.Deleted++
 			}
 		}

@@ -81,21 +81,21 @@ func (k *Keeper) AllowTransitional(allows func(caID string) bool) {
 
 // trusted returns the loaded certificates, with the transitional CAs that the node trusts now.
 func (k *Keeper) trusted() *certificates {
-	s := k.state.Load()
+	certs := k.state.Load()
 	allows := k.allowsTransitional.Load()
 	if allows == nil {
-		return s
+		return certs
 	}
-	return s.withTransitional(func(ca *x509.Certificate) bool { return (*allows)(CAID(ca)) })
+	return certs.withTransitional(func(ca *x509.Certificate) bool { return (*allows)(CAID(ca)) })
 }
 
 // withTransitional returns certificates that also trust the selected transitional CAs.
-func (s *certificates) withTransitional(isSelected func(*x509.Certificate) bool) *certificates {
-	if len(s.transitional) == 0 {
-		return s
+func (certs *certificates) withTransitional(isSelected func(*x509.Certificate) bool) *certificates {
+	if len(certs.transitional) == 0 {
+		return certs
 	}
-	next := &certificates{pair: s.pair, roots: s.roots.Clone(), cas: slices.Clone(s.cas), issuer: s.issuer}
-	for _, ca := range s.transitional {
+	next := &certificates{pair: certs.pair, roots: certs.roots.Clone(), cas: slices.Clone(certs.cas), issuer: certs.issuer}
+	for _, ca := range certs.transitional {
 		if isSelected(ca) {
 			next.roots.AddCert(ca)
 			next.cas = append(next.cas, ca)

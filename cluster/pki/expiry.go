@@ -19,21 +19,21 @@ func RenewalDue(notBefore, notAfter time.Time) time.Time {
 // Expiry returns the expiration of the node's certificate, and that of the CA with the longest
 // validity among those that signed it. After that, other nodes reject this node.
 func (k *Keeper) Expiry() (cert, ca time.Time) {
-	s := k.state.Load()
-	return s.pair.Leaf.NotAfter, s.issuer.NotAfter
+	certs := k.state.Load()
+	return certs.pair.Leaf.NotAfter, certs.issuer.NotAfter
 }
 
 // RenewalDue returns the times from which the results of Expiry are reported.
 func (k *Keeper) RenewalDue() (cert, ca time.Time) {
-	s := k.state.Load()
-	return RenewalDue(s.pair.Leaf.NotBefore, s.pair.Leaf.NotAfter), RenewalDue(s.issuer.NotBefore, s.issuer.NotAfter)
+	certs := k.state.Load()
+	return RenewalDue(certs.pair.Leaf.NotBefore, certs.pair.Leaf.NotAfter), RenewalDue(certs.issuer.NotBefore, certs.issuer.NotAfter)
 }
 
 // findIssuer returns the trusted CA with the longest validity among those that signed chain.
-func (s *certificates) findIssuer(chain []*x509.Certificate) (issuer *x509.Certificate) {
-	chains, err := s.chains(chain, x509.ExtKeyUsageAny, chain[0].NotBefore)
+func (certs *certificates) findIssuer(chain []*x509.Certificate) (issuer *x509.Certificate) {
+	chains, err := certs.chains(chain, x509.ExtKeyUsageAny, chain[0].NotBefore)
 	if err != nil { // the CA is newer than the certificate; use the first one
-		return s.cas[0]
+		return certs.cas[0]
 	}
 	for _, c := range chains {
 		if root := c[len(c)-1]; issuer == nil || root.NotAfter.After(issuer.NotAfter) {
@@ -46,11 +46,11 @@ func (s *certificates) findIssuer(chain []*x509.Certificate) (issuer *x509.Certi
 // warnExpiry logs a warning once a day if a certificate expires soon.
 func (k *Keeper) warnExpiry() {
 	now := k.o.Now()
-	s := k.state.Load()
+	certs := k.state.Load()
 	k.mu.Lock()
 	due := now.Sub(k.lastWarning) >= warnInterval
 	k.mu.Unlock()
-	cert := s.pair.Leaf
+	cert := certs.pair.Leaf
 	if !due || cert == nil {
 		return
 	}
@@ -58,8 +58,8 @@ func (k *Keeper) warnExpiry() {
 	effect := "clients that verify certificates reject this node"
 	if !k.o.isPublic() {
 		effect = "other nodes reject this node"
-		if !s.issuer.NotAfter.After(cert.NotAfter) {
-			cert = s.issuer
+		if !certs.issuer.NotAfter.After(cert.NotAfter) {
+			cert = certs.issuer
 			subject = "CA certificate"
 		}
 	}

@@ -97,16 +97,16 @@ func Open(o Options) (*Keeper, error) {
 
 	k := &Keeper{o: o, done: make(chan struct{})}
 	k.versions = k.fileVersions()
-	s, err := k.load()
+	certs, err := k.load()
 	if err != nil && !o.isPublic() {
 		return nil, err
 	}
 	if err != nil {
-		s = new(certificates)
+		certs = new(certificates)
 		k.lastError = err.Error()
 		k.failed.Add(1)
 	}
-	k.state.Store(s)
+	k.state.Store(certs)
 	k.warnExpiry()
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -162,7 +162,7 @@ func (k *Keeper) OnChange(f func()) {
 func (k *Keeper) Reload() error {
 	k.mu.Lock()
 	versions := k.fileVersions() // before reading, so that the next poll notices concurrent changes
-	s, err := k.load()
+	certs, err := k.load()
 	if err != nil {
 		if err.Error() != k.lastError {
 			k.failed.Add(1)
@@ -174,7 +174,7 @@ func (k *Keeper) Reload() error {
 	}
 
 	old := k.state.Load()
-	same := k.lastError == "" && old.equal(s)
+	same := k.lastError == "" && old.equal(certs)
 	k.versions = versions
 	k.lastError = ""
 	if same {
@@ -182,12 +182,12 @@ func (k *Keeper) Reload() error {
 		return nil
 	}
 
-	k.state.Store(s)
+	k.state.Store(certs)
 	k.lastWarning = time.Time{}
 	callbacks := k.callbacks
 	k.mu.Unlock()
 
-	k.o.Log.Info("certificates reloaded", slog.Time("expires", s.pair.Leaf.NotAfter), slog.Int("cas", len(s.cas)))
+	k.o.Log.Info("certificates reloaded", slog.Time("expires", certs.pair.Leaf.NotAfter), slog.Int("cas", len(certs.cas)))
 	for _, f := range callbacks {
 		f()
 	}
@@ -212,10 +212,10 @@ func (k *Keeper) PrepareSwitch(cert, key string) (activate func(), err error) {
 	}, nil
 }
 
-func (s *certificates) equal(other *certificates) bool {
-	return slices.EqualFunc(s.cas, other.cas, (*x509.Certificate).Equal) &&
-		slices.EqualFunc(s.transitional, other.transitional, (*x509.Certificate).Equal) &&
-		slices.EqualFunc(s.pair.Certificate, other.pair.Certificate, bytes.Equal)
+func (certs *certificates) equal(other *certificates) bool {
+	return slices.EqualFunc(certs.cas, other.cas, (*x509.Certificate).Equal) &&
+		slices.EqualFunc(certs.transitional, other.transitional, (*x509.Certificate).Equal) &&
+		slices.EqualFunc(certs.pair.Certificate, other.pair.Certificate, bytes.Equal)
 }
 
 func (k *Keeper) fileVersions() (out [3]fileVersion) {
@@ -235,24 +235,24 @@ func (k *Keeper) load() (*certificates, error) {
 		return loadPublic(f)
 	}
 
-	s, err := loadCAs(f.CA)
+	certs, err := loadCAs(f.CA)
 	if err != nil {
 		return nil, withHint(err, "`eider certificate init` creates a CA and the certificates of all nodes")
 	}
-	if s.pair, err = loadPair(f.Cert, f.Key); err != nil {
+	if certs.pair, err = loadPair(f.Cert, f.Key); err != nil {
 		return nil, withHint(err,
 			fmt.Sprintf("run `%s` on the host with the CA key, then copy the certificate and key to this node",
 				suggest.Command("eider certificate node %v", k.o.Self.ID)))
 	}
 
-	chain, err := parseChain(s.pair.Certificate)
+	chain, err := parseChain(certs.pair.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
 	}
-	s = s.withTransitional(func(ca *x509.Certificate) bool { return chain[len(chain)-1].CheckSignatureFrom(ca) == nil })
+	certs = certs.withTransitional(func(ca *x509.Certificate) bool { return chain[len(chain)-1].CheckSignatureFrom(ca) == nil })
 
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		name, err := s.verify(chain, usage, clampToValidity(chain[0], k.o.Now()))
+		name, err := certs.verify(chain, usage, clampToValidity(chain[0], k.o.Now()))
 		if expired(err) {
 			name, err = NameOf(chain[0])
 		}
@@ -265,8 +265,8 @@ func (k *Keeper) load() (*certificates, error) {
 		}
 	}
 
-	s.issuer = s.findIssuer(chain)
-	return s, nil
+	certs.issuer = certs.findIssuer(chain)
+	return certs, nil
 }
 
 // clampToValidity returns the time closest to now at which the certificate is valid. A node with an
@@ -299,14 +299,14 @@ func loadCAs(path string) (*certificates, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &certificates{roots: x509.NewCertPool(), cas: bundle.CAs, transitional: bundle.Transitional}
+	certs := &certificates{roots: x509.NewCertPool(), cas: bundle.CAs, transitional: bundle.Transitional}
 	for _, c := range bundle.CAs {
 		if !c.IsCA {
 			return nil, fmt.Errorf("%s: the certificate of %q is not a CA certificate", path, c.Subject)
 		}
-		s.roots.AddCert(c)
+		certs.roots.AddCert(c)
 	}
-	return s, nil
+	return certs, nil
 }
 
 func loadPair(certFile, keyFile string) (tls.Certificate, error) {
@@ -341,24 +341,24 @@ func parseChain(raw [][]byte) ([]*x509.Certificate, error) {
 }
 
 // verify returns the name in a certificate chain that a trusted CA has signed.
-func (s *certificates) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) (Name, error) {
+func (certs *certificates) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) (Name, error) {
 	if len(chain) == 0 {
 		return Name{}, errors.New("the peer sent no certificate")
 	}
-	if _, err := s.chains(chain, usage, now); err != nil {
+	if _, err := certs.chains(chain, usage, now); err != nil {
 		return Name{}, explainValidity(err, now)
 	}
 	return NameOf(chain[0])
 }
 
 // chains returns the paths from the first certificate of chain to the trusted CAs.
-func (s *certificates) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) ([][]*x509.Certificate, error) {
+func (certs *certificates) chains(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) ([][]*x509.Certificate, error) {
 	intermediates := x509.NewCertPool()
 	for _, c := range chain[1:] {
 		intermediates.AddCert(c)
 	}
 	return chain[0].Verify(x509.VerifyOptions{
-		Roots:         s.roots,
+		Roots:         certs.roots,
 		Intermediates: intermediates,
 		CurrentTime:   now,
 		KeyUsages:     []x509.ExtKeyUsage{usage},

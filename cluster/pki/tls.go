@@ -128,7 +128,7 @@ type Client struct {
 // Config loads the files. The configuration accepts any node of the cluster, whatever its host
 // name.
 func (c Client) Config() (*tls.Config, error) {
-	s, err := loadCAs(c.CA)
+	certs, err := loadCAs(c.CA)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (c Client) Config() (*tls.Config, error) {
 	}
 	out.InsecureSkipVerify = true // VerifyConnection is used instead
 	out.VerifyConnection = func(cs tls.ConnectionState) error {
-		name, err := s.verify(cs.PeerCertificates, x509.ExtKeyUsageServerAuth, time.Now())
+		name, err := certs.verify(cs.PeerCertificates, x509.ExtKeyUsageServerAuth, time.Now())
 		switch {
 		case err != nil:
 		case name.Role != RoleNode:

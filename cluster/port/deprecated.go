@@ -43,7 +43,7 @@ func (p *Port) Recheck() { p.CloseUntrusted() }
 func (s *Stream) Here() raft.StreamLayer { return s.Loopback() }
 
 // Deprecated: Use Allow.
-func (s *LogLimiter) Now() bool { return s.Allow() }
+func (l *LogLimiter) Now() bool { return l.Allow() }
 
 // Deprecated: Use Admitter.
 type Gate = Admitter

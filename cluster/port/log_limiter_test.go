@@ -11,9 +11,9 @@ func TestLogLimiter(t *testing.T) {
 		real := startTime
 		startTime = time.Now()
 		defer func() { startTime = real }()
-		var s LogLimiter
+		var l LogLimiter
 		for i, want := range []bool{true, false, false, true, false} {
-			if got := s.Allow(); got != want {
+			if got := l.Allow(); got != want {
 				t.Errorf("after %d s: %v, want %v", 4*i, got, want)
 			}
 			time.Sleep(4 * time.Second)

@@ -249,20 +249,20 @@ func (p *Port) releaseJoin(host string) {
 type connCounts map[string]int
 
 // acquire counts a connection. It returns false if a limit is exceeded.
-func (p connCounts) acquire(host string, maxTotal, maxPerHost int) bool {
-	if p[""] >= maxTotal || p[host] >= maxPerHost {
+func (c connCounts) acquire(host string, maxTotal, maxPerHost int) bool {
+	if c[""] >= maxTotal || c[host] >= maxPerHost {
 		return false
 	}
-	p[""]++
-	p[host]++
+	c[""]++
+	c[host]++
 	return true
 }
 
-func (p connCounts) release(host string) {
-	p[""]--
-	p[host]--
-	if p[host] == 0 {
-		delete(p, host)
+func (c connCounts) release(host string) {
+	c[""]--
+	c[host]--
+	if c[host] == 0 {
+		delete(c, host)
 	}
 }
 

@@ -84,8 +84,8 @@ const logInterval = 10 * time.Second
 var startTime = time.Now()
 
 // Allow reports whether a message may be logged now. If so, the caller must log it.
-func (s *LogLimiter) Allow() bool {
+func (l *LogLimiter) Allow() bool {
 	now := int64(time.Since(startTime))
-	next := s.next.Load()
-	return now >= next && s.next.CompareAndSwap(next, now+int64(logInterval))
+	next := l.next.Load()
+	return now >= next && l.next.CompareAndSwap(next, now+int64(logInterval))
 }

@@ -151,26 +151,26 @@ type localStream struct {
 	closed chan struct{}
 }
 
-func (h *localStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+func (s *localStream) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 	dialer, acceptor := net.Pipe()
-	if !h.stream.deliver(&trackedConn{Conn: acceptor, onClose: func(c net.Conn) { c.Close() }}) {
+	if !s.stream.deliver(&trackedConn{Conn: acceptor, onClose: func(c net.Conn) { c.Close() }}) {
 		return nil, errors.Join(net.ErrClosed, dialer.Close(), acceptor.Close())
 	}
 	return dialer, nil
 }
 
 // Accept waits until the stream is closed, since there are no incoming connections.
-func (h *localStream) Accept() (net.Conn, error) {
-	<-h.closed
+func (s *localStream) Accept() (net.Conn, error) {
+	<-s.closed
 	return nil, net.ErrClosed
 }
 
-func (h *localStream) Close() error {
-	close(h.closed) // called once, by the transport
+func (s *localStream) Close() error {
+	close(s.closed) // called once, by the transport
 	return nil
 }
 
-func (h *localStream) Addr() net.Addr { return h.stream.Addr() }
+func (s *localStream) Addr() net.Addr { return s.stream.Addr() }
 
 // smallMessage exceeds the size of a heartbeat and of a packet, in bytes.
 const smallMessage = 10 << 10

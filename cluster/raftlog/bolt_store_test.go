@@ -21,14 +21,14 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler)}
 	path := filepath.Join(o.Dir, File)
 	size := os.Getpagesize()
-	l, err := Open(t.Context(), o)
+	st, err := Open(t.Context(), o)
 	require.NoError(t, err)
 	var entries []*raft.Log
 	for i := range uint64(100) {
 		entries = append(entries, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop})
 	}
 
-	require.NoError(t, errors.Join(l.SetID([16]byte{1}), l.StoreLogs(entries), l.Close()))
+	require.NoError(t, errors.Join(st.SetID([16]byte{1}), st.StoreLogs(entries), st.Close()))
 	info, err := boltfile.Walk(path, func(_, _, _ []byte) error { return nil })
 	require.NoError(t, err)
 	intact, err := os.ReadFile(path)
@@ -43,23 +43,23 @@ func TestDamagedPageCausesNoPanic(t *testing.T) {
 
 	for i, damaged := range versions {
 		require.NoError(t, os.WriteFile(path, damaged, 0o600))
-		l, openErr := Open(t.Context(), o)
+		st, openErr := Open(t.Context(), o)
 		if openErr == nil {
-			require.NoError(t, l.Close())
+			require.NoError(t, st.Close())
 			continue // an unused page
 		}
 
 		require.NoError(t, os.WriteFile(path, intact, 0o600))
-		l, err = Open(t.Context(), o)
+		st, err = Open(t.Context(), o)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(path, damaged, 0o600))
-		_, readErr := l.Gap(0)
+		_, readErr := st.Gap(0)
 
 		assert.ErrorIs(t, openErr, boltfile.ErrDamaged, "version %d", i)
 		assert.ErrorIs(t, readErr, boltfile.ErrDamaged, "version %d", i)
-		assert.NotEmpty(t, l.Failed, "version %d", i)
+		assert.NotEmpty(t, st.Failed, "version %d", i)
 
-		require.NoError(t, l.Close())
+		require.NoError(t, st.Close())
 	}
 }
 

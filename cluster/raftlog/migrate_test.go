@@ -23,26 +23,26 @@ func TestMigrationBetweenStorages(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	other := t.TempDir()
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	l := openTestLogIn(t, dir, config.LogBolt, 0, 0)
-	fill(t, l, 1, last)
-	id := l.tag.id
-	require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 7))
-	require.NoError(t, l.Close())
+	st := openTestLogIn(t, dir, config.LogBolt, 0, 0)
+	fill(t, st, 1, last)
+	id := st.tag.id
+	require.NoError(t, st.SetUint64([]byte(KeyCurrentTerm), 7))
+	require.NoError(t, st.Close())
 	boltCopy := filepath.Join(other, "bolt")
 	copyDir(t, boltCopy, dir)
 
 	check := func(t *testing.T, kind string, wal bool) {
 		t.Helper()
-		l := openTestLogIn(t, dir, kind, 0, 0)
-		checkEntries(t, l, 1, last)
-		term, err := l.GetUint64([]byte(KeyCurrentTerm))
+		st := openTestLogIn(t, dir, kind, 0, 0)
+		checkEntries(t, st, 1, last)
+		term, err := st.GetUint64([]byte(KeyCurrentTerm))
 		require.NoError(t, err)
 		require.EqualValues(t, 7, term)
-		require.Equal(t, id, l.tag.id)
-		require.Equal(t, wal, l.segments != nil)
+		require.Equal(t, id, st.tag.id)
+		require.Equal(t, wal, st.segments != nil)
 
 		if wal {
-			lastInBolt, err := l.bolt.LastIndex()
+			lastInBolt, err := st.bolt.LastIndex()
 			require.NoError(t, err)
 			require.Zero(t, lastInBolt)
 			require.DirExists(t, filepath.Join(dir, SegmentsDir))
@@ -51,7 +51,7 @@ func TestMigrationBetweenStorages(t *testing.T) {
 		}
 		require.NoDirExists(t, filepath.Join(dir, newSegmentsDir))
 
-		require.NoError(t, l.Close())
+		require.NoError(t, st.Close())
 	}
 
 	check(t, config.LogWAL, true)
@@ -86,28 +86,28 @@ func TestMigrationBetweenStorages(t *testing.T) {
 			crash: func() {
 				copyDir(t, dir, boltCopy)
 				copyDir(t, filepath.Join(dir, SegmentsDir), filepath.Join(segmentsCopy, SegmentsDir))
-				l := openTestLogIn(t, dir, "", 0, 0)
+				st := openTestLogIn(t, dir, "", 0, 0)
 
 				// Opening the log removed it.
 				require.NoError(t, os.CopyFS(filepath.Join(dir, SegmentsDir), os.DirFS(filepath.Join(segmentsCopy, SegmentsDir))))
 				tag := storageTag{id: id, wal: true, newest: 1, last: last}
-				require.NoError(t, l.bolt.Set(keyLogID, tag.encode()))
-				require.NoError(t, l.bolt.DeleteRange(1, 700))
-				require.NoError(t, l.bolt.Close())
+				require.NoError(t, st.bolt.Set(keyLogID, tag.encode()))
+				require.NoError(t, st.bolt.DeleteRange(1, 700))
+				require.NoError(t, st.bolt.Close())
 			},
 		},
 		{
 			rule: "to raft.db, after copying some entries",
 			crash: func() {
 				copyDir(t, dir, segmentsCopy)
-				l := openTestLogIn(t, dir, "", 0, 0)
+				st := openTestLogIn(t, dir, "", 0, 0)
 				for i := uint64(1); i <= 700; i++ {
 					var e raft.Log
-					require.NoError(t, l.segments.GetLog(i, &e))
-					require.NoError(t, l.bolt.StoreLog(&e))
+					require.NoError(t, st.segments.GetLog(i, &e))
+					require.NoError(t, st.bolt.StoreLog(&e))
 				}
 
-				require.NoError(t, errors.Join(l.segments.Close(), l.bolt.Close()))
+				require.NoError(t, errors.Join(st.segments.Close(), st.bolt.Close()))
 			},
 		},
 		{
@@ -134,70 +134,70 @@ func TestMigrationBetweenStorages(t *testing.T) {
 func TestDamagedEntriesAreNotMigrated(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	l := openTestLogIn(t, dir, config.LogWAL, 0, 0)
-	fill(t, l, 1, 100)
+	st := openTestLogIn(t, dir, config.LogWAL, 0, 0)
+	fill(t, st, 1, 100)
 	for i := range uint64(400) { // each in a separate append
-		fill(t, l, 101+i, 101+i)
+		fill(t, st, 101+i, 101+i)
 	}
-	require.NoError(t, l.Close())
+	require.NoError(t, st.Close())
 	flipBit(t, segments.Files(filepath.Join(dir, SegmentsDir))[0], 30_000)
 
-	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
-	last, err := l.LastIndex()
+	st = openTestLogIn(t, dir, config.LogBolt, 0, 0)
+	last, err := st.LastIndex()
 	require.NoError(t, err)
 	assert.EqualValues(t, 500, last)
-	assert.NotNil(t, l.segments)
+	assert.NotNil(t, st.segments)
 
-	_, err = l.Gap(0)
+	_, err = st.Gap(0)
 	assert.Error(t, err)
 
 	bad := uint64(0)
 	for i := uint64(1); i <= 500; i++ {
-		if l.entries.GetLog(i, new(raft.Log)) != nil {
+		if st.entries.GetLog(i, new(raft.Log)) != nil {
 			bad = i
 		}
 	}
 
-	require.NoError(t, l.DropDamaged(bad+10))
-	at, err := l.Gap(bad)
+	require.NoError(t, st.DropDamaged(bad+10))
+	at, err := st.Gap(bad)
 	assert.NoError(t, err)
 	assert.Zero(t, at, "gap after the damaged entry")
-	require.NoError(t, l.Close())
+	require.NoError(t, st.Close())
 
-	l = openTestLogIn(t, dir, config.LogBolt, 0, 0)
-	require.NoError(t, l.DropDamaged(bad+10))
-	require.NoError(t, l.DeleteRange(1, 400))
+	st = openTestLogIn(t, dir, config.LogBolt, 0, 0)
+	require.NoError(t, st.DropDamaged(bad+10))
+	require.NoError(t, st.DeleteRange(1, 400))
 }
 
 // If writing the tag fails, the next start may still read it. Entries must not be appended where
 // that start would not find them.
 func TestFailedMigration(t *testing.T) {
 	t.Parallel()
-	move := map[string]func(l *Store) error{
-		config.LogBolt: func(l *Store) error { return l.migrateToSegments(l.tag.id) },
+	move := map[string]func(st *Store) error{
+		config.LogBolt: func(st *Store) error { return st.migrateToSegments(st.tag.id) },
 		config.LogWAL:  (*Store).migrateToBolt,
 	}
 	eachKind(t, func(t *testing.T, kind string) {
 		dir := t.TempDir()
-		l := openTestLogIn(t, dir, kind, 0, 0)
-		fill(t, l, 1, 300)
-		l.meta = &failingMeta{1, l.bolt}
-		err := move[kind](l)
+		st := openTestLogIn(t, dir, kind, 0, 0)
+		fill(t, st, 1, 300)
+		st.meta = &failingMeta{1, st.bolt}
+		err := move[kind](st)
 		require.Error(t, err, "first attempt")
-		require.NoError(t, l.tolerateFailedMigration(err), "first attempt")
+		require.NoError(t, st.tolerateFailedMigration(err), "first attempt")
 		_, err = os.Lstat(filepath.Join(dir, SegmentsDir))
 		assert.Equal(t, kind == config.LogWAL, err == nil, "unused segments")
-		fill(t, l, 301, 310)
-		crash(t, l)
-		l = openTestLogIn(t, dir, "", 0, 0)
-		checkEntries(t, l, 1, 310)
+		fill(t, st, 301, 310)
+		crash(t, st)
+		st = openTestLogIn(t, dir, "", 0, 0)
+		checkEntries(t, st, 1, 310)
 
-		l.meta = &failingMeta{2, l.bolt}
-		err = move[kind](l)
-		require.ErrorIs(t, l.tolerateFailedMigration(err), errTagUncertain, "the location of the entries must be uncertain")
-		crash(t, l)
-		l = openTestLogIn(t, dir, "", 0, 0)
-		checkEntries(t, l, 1, 310)
+		st.meta = &failingMeta{2, st.bolt}
+		err = move[kind](st)
+		require.ErrorIs(t, st.tolerateFailedMigration(err), errTagUncertain, "the location of the entries must be uncertain")
+		crash(t, st)
+		st = openTestLogIn(t, dir, "", 0, 0)
+		checkEntries(t, st, 1, 310)
 	})
 }
 
@@ -208,34 +208,34 @@ type failingMeta struct {
 	to       interface{ Set(key, val []byte) error }
 }
 
-func (u *failingMeta) Set(key, val []byte) error {
-	if err := u.to.Set(key, val); err != nil {
+func (m *failingMeta) Set(key, val []byte) error {
+	if err := m.to.Set(key, val); err != nil {
 		return err
 	}
-	if u.failures > 0 {
-		u.failures--
+	if m.failures > 0 {
+		m.failures--
 		return errors.New("sync: input/output error")
 	}
 	return nil
 }
 
 // crash closes a log like a killed process.
-func crash(t *testing.T, l *Store) {
+func crash(t *testing.T, st *Store) {
 	t.Helper()
-	if l.segments != nil {
-		require.NoError(t, l.segments.Close())
+	if st.segments != nil {
+		require.NoError(t, st.segments.Close())
 	}
-	require.NoError(t, l.bolt.Close())
+	require.NoError(t, st.bolt.Close())
 }
 
 // Segments of a failed migration, for example because of a full disk, are removed.
 func TestIncompleteSegmentsAreRemoved(t *testing.T) {
 	dir := t.TempDir()
-	l := openTestLogIn(t, dir, config.LogBolt, 0, 0)
+	st := openTestLogIn(t, dir, config.LogBolt, 0, 0)
 	for _, i := range []uint64{1, 2, 4} {
-		require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: i, Term: 1}))
+		require.NoError(t, st.bolt.StoreLog(&raft.Log{Index: i, Term: 1}))
 	}
-	require.Error(t, l.migrateToSegments(l.tag.id), "migrated a log with a gap")
+	require.Error(t, st.migrateToSegments(st.tag.id), "migrated a log with a gap")
 	for _, name := range []string{newSegmentsDir, SegmentsDir} {
 		_, err := os.Lstat(filepath.Join(dir, name))
 		assert.ErrorIs(t, err, fs.ErrNotExist, "%s exists (%v)", name, err)

@@ -34,31 +34,31 @@ func OpenReadOnly(dir string) (*ReadOnly, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &ReadOnly{LogStore: bolt, bolt: bolt}
+	ro := &ReadOnly{LogStore: bolt, bolt: bolt}
 	tag, _, err := readTag(bolt)
 	if err == nil && tag.wal {
-		if d.segments, err = openSegments(dir, tag, true); err == nil {
-			d.LogStore = d.segments
+		if ro.segments, err = openSegments(dir, tag, true); err == nil {
+			ro.LogStore = ro.segments
 		}
 	}
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return d, nil
+	return ro, nil
 }
 
 // Gap is like Store.Gap. term is that of the entry at after.
-func (d *ReadOnly) Gap(after, term uint64) (uint64, error) {
-	missing, _, err := findGap(d.LogStore, d.bolt, after, term)
+func (ro *ReadOnly) Gap(after, term uint64) (uint64, error) {
+	missing, _, err := findGap(ro.LogStore, ro.bolt, after, term)
 	return missing, err
 }
 
 // Close closes the files.
-func (d *ReadOnly) Close() error {
-	if d.segments != nil {
-		return errors.Join(d.segments.Close(), d.bolt.Close())
+func (ro *ReadOnly) Close() error {
+	if ro.segments != nil {
+		return errors.Join(ro.segments.Close(), ro.bolt.Close())
 	}
-	return d.bolt.Close()
+	return ro.bolt.Close()
 }
 
 // ErrEntryDamaged means that an entry of the log cannot be read as it was written.
@@ -66,18 +66,18 @@ var ErrEntryDamaged = errors.New("damaged entry in the log")
 
 // ReadEntry is like GetLog, but verifies what it reads from disk. The error is raft.ErrLogNotFound
 // for an index outside the log. Any other wraps ErrEntryDamaged. LookAtEnds must have been called.
-func (l *Store) ReadEntry(index uint64, e *raft.Log) error {
-	if cache, ok := l.LogStore.(*cachedLog); ok && cache.get(index, e) {
+func (st *Store) ReadEntry(index uint64, e *raft.Log) error {
+	if cache, ok := st.LogStore.(*cachedLog); ok && cache.get(index, e) {
 		return nil
 	}
-	err := l.GetLog(index, e)
-	if errors.Is(err, raft.ErrLogNotFound) && l.contains(index) {
-		l.deleteMu.Lock() // the entry may just have been deleted
-		defer l.deleteMu.Unlock()
-		if !l.contains(index) {
+	err := st.GetLog(index, e)
+	if errors.Is(err, raft.ErrLogNotFound) && st.contains(index) {
+		st.deleteMu.Lock() // the entry may just have been deleted
+		defer st.deleteMu.Unlock()
+		if !st.contains(index) {
 			return err
 		}
-		if err = l.GetLog(index, e); errors.Is(err, raft.ErrLogNotFound) {
+		if err = st.GetLog(index, e); errors.Is(err, raft.ErrLogNotFound) {
 			err = errors.New("it is missing")
 		}
 	}
@@ -95,7 +95,7 @@ func (l *Store) ReadEntry(index uint64, e *raft.Log) error {
 	return nil
 }
 
-func (l *Store) contains(index uint64) bool {
-	first, last := l.Ends()
+func (st *Store) contains(index uint64) bool {
+	first, last := st.Ends()
 	return first > 0 && first <= index && index <= last.Index
 }

@@ -20,9 +20,9 @@ const KeyCurrentTerm = "CurrentTerm"
 var errTermNotStored = errors.New("append to the log: the term of the entries is not stored")
 
 // Get returns a value that Raft stores separately from the log.
-func (l *Store) Get(key []byte) ([]byte, error) { return get(l.bolt, key) }
+func (st *Store) Get(key []byte) ([]byte, error) { return get(st.bolt, key) }
 
-func (l *Store) GetUint64(key []byte) (uint64, error) { return getUint64(l.bolt, key) }
+func (st *Store) GetUint64(key []byte) (uint64, error) { return getUint64(st.bolt, key) }
 
 func get(bolt *boltStore, key []byte) ([]byte, error) {
 	b, err := bolt.Get(key)
@@ -43,34 +43,34 @@ func getUint64(bolt *boltStore, key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
-func (l *Store) Set(key, val []byte) error {
-	return l.retryWrite(key, func() error { return l.bolt.Set(key, appendChecksum(key, val)) })
+func (st *Store) Set(key, val []byte) error {
+	return st.retryWrite(key, func() error { return st.bolt.Set(key, appendChecksum(key, val)) })
 }
 
-func (l *Store) SetUint64(key []byte, val uint64) error {
-	return l.Set(key, binary.BigEndian.AppendUint64(nil, val))
+func (st *Store) SetUint64(key []byte, val uint64) error {
+	return st.Set(key, binary.BigEndian.AppendUint64(nil, val))
 }
 
 // retryWrite retries the write of a term or vote until it succeeds, since Raft panics on an error
 // and the node would stop answering queries. If the context ends first, it silently drops a term
 // but returns the error for a vote, so that no vote is given that is not on disk.
-func (l *Store) retryWrite(key []byte, write func() error) error {
+func (st *Store) retryWrite(key []byte, write func() error) error {
 	for {
-		l.lastWriteToSegments.Store(false)
+		st.lastWriteToSegments.Store(false)
 		start := time.Now()
-		err := l.timeWrite(write)
+		err := st.timeWrite(write)
 		if err == nil {
-			l.voteWrite.Store(&finishedWrite{start, time.Now()})
+			st.voteWrite.Store(&finishedWrite{start, time.Now()})
 			return nil
 		}
-		l.options.Log.Error("failed to store the term or vote; retrying", slog.String("key", string(key)), slog.Any("err", err))
+		st.options.Log.Error("failed to store the term or vote; retrying", slog.String("key", string(key)), slog.Any("err", err))
 		pause := time.NewTimer(writeRetryDelay)
 		select {
 		case <-pause.C:
-		case <-l.ctx.Done():
+		case <-st.ctx.Done():
 			pause.Stop()
 			if string(key) == KeyCurrentTerm {
-				l.termNotStored.Store(true)
+				st.termNotStored.Store(true)
 				return nil
 			}
 			return err

@@ -91,141 +91,141 @@ func openSegments(dir string, t storageTag, readOnly bool) (*segments.Log, error
 
 // openEntries opens the storage of the entries and migrates them if the configuration has changed.
 // A failed migration is not an error: the log remains as it is.
-func (l *Store) openEntries() error {
-	tag, hasID, err := readTag(l.bolt)
+func (st *Store) openEntries() error {
+	tag, hasID, err := readTag(st.bolt)
 	if err != nil {
 		return err
 	}
-	l.tag = tag
+	st.tag = tag
 
 	if tag.wal {
-		if l.segments, err = openSegments(l.options.Dir, tag, false); err != nil {
+		if st.segments, err = openSegments(st.options.Dir, tag, false); err != nil {
 			return err
 		}
-		err := l.clearBolt()
-		if err == nil && l.options.Kind == config.LogBolt { // clearBolt has removed old entries from raft.db
-			err = l.migrateToBolt()
+		err := st.clearBolt()
+		if err == nil && st.options.Kind == config.LogBolt { // clearBolt has removed old entries from raft.db
+			err = st.migrateToBolt()
 		}
-		if err := l.tolerateFailedMigration(err); err != nil {
+		if err := st.tolerateFailedMigration(err); err != nil {
 			return err
 		}
 	} else if hasID {
-		l.removeSegments()
-		if l.options.Kind == config.LogWAL {
-			if err := l.tolerateFailedMigration(l.migrateToSegments(tag.id)); err != nil {
+		st.removeSegments()
+		if st.options.Kind == config.LogWAL {
+			if err := st.tolerateFailedMigration(st.migrateToSegments(tag.id)); err != nil {
 				return err
 			}
 		}
 	}
 
-	if l.segments != nil {
-		if err := l.saveExtent(); err != nil { // the disk is full: the stored extent is outdated, and the next append retries it
-			l.options.Log.Warn("failed to store the extent of the log", slog.Any("err", err))
+	if st.segments != nil {
+		if err := st.saveExtent(); err != nil { // the disk is full: the stored extent is outdated, and the next append retries it
+			st.options.Log.Warn("failed to store the extent of the log", slog.Any("err", err))
 		}
 	}
-	l.initCache()
+	st.initCache()
 	return nil
 }
 
 // initCache creates the cache in front of the storage of the entries.
-func (l *Store) initCache() {
-	l.entries = l.bolt
-	if l.segments != nil {
-		l.entries = l.segments
+func (st *Store) initCache() {
+	st.entries = st.bolt
+	if st.segments != nil {
+		st.entries = st.segments
 	}
-	cache := newCachedLog(l.entries)
-	cache.maxBytes = cmp.Or(l.options.CacheBytes, cacheBytes)
-	l.LogStore = cache
+	cache := newCachedLog(st.entries)
+	cache.maxBytes = cmp.Or(st.options.CacheBytes, cacheBytes)
+	st.LogStore = cache
 }
 
 // saveExtent stores the extent of the segments, so that missing ones are detected later.
-func (l *Store) saveExtent() error {
-	last, err := l.segments.LastIndex()
+func (st *Store) saveExtent() error {
+	last, err := st.segments.LastIndex()
 	if err != nil {
 		return err
 	}
-	l.tagMu.Lock()
-	defer l.tagMu.Unlock()
-	return l.setExtent(l.segments.Newest(), last)
+	st.tagMu.Lock()
+	defer st.tagMu.Unlock()
+	return st.setExtent(st.segments.Newest(), last)
 }
 
 // setExtent writes the tag. The caller holds tagMu.
-func (l *Store) setExtent(newest, last uint64) error {
-	if l.tag.newest == newest && l.tag.last == last {
+func (st *Store) setExtent(newest, last uint64) error {
+	if st.tag.newest == newest && st.tag.last == last {
 		return nil
 	}
-	tag := storageTag{id: l.tag.id, wal: true, newest: newest, last: last}
-	l.lastWriteToSegments.Store(false)
-	if err := l.meta.Set(keyLogID, tag.encode()); err != nil {
+	tag := storageTag{id: st.tag.id, wal: true, newest: newest, last: last}
+	st.lastWriteToSegments.Store(false)
+	if err := st.meta.Set(keyLogID, tag.encode()); err != nil {
 		return err
 	}
-	l.tag = tag
+	st.tag = tag
 	return nil
 }
 
 // saveNewSegment stores the extent after a new segment was started. Entries are only acknowledged
 // afterwards.
-func (l *Store) saveNewSegment() error {
-	if l.segments == nil {
+func (st *Store) saveNewSegment() error {
+	if st.segments == nil {
 		return nil
 	}
-	l.tagMu.Lock()
-	known := l.tag.newest
-	l.tagMu.Unlock()
-	if l.segments.Newest() == known {
+	st.tagMu.Lock()
+	known := st.tag.newest
+	st.tagMu.Unlock()
+	if st.segments.Newest() == known {
 		return nil
 	}
-	return l.saveExtent()
+	return st.saveExtent()
 }
 
 // deleteEntries deletes entries. It reduces the stored extent before it removes entries from the
 // end of the log.
-func (l *Store) deleteEntries(low, high uint64) error {
-	if l.segments != nil {
-		first, last, err := Span(l.segments)
+func (st *Store) deleteEntries(low, high uint64) error {
+	if st.segments != nil {
+		first, last, err := Span(st.segments)
 		if err != nil {
 			return err
 		}
-		l.tagMu.Lock()
+		st.tagMu.Lock()
 		switch {
-		case high < last || low > l.tag.last:
+		case high < last || low > st.tag.last:
 		case low <= first:
-			err = l.setExtent(l.tag.newest, 0)
+			err = st.setExtent(st.tag.newest, 0)
 		default:
-			err = l.setExtent(l.tag.newest, low-1)
+			err = st.setExtent(st.tag.newest, low-1)
 		}
-		l.tagMu.Unlock()
+		st.tagMu.Unlock()
 		if err != nil {
 			return err
 		}
 	}
-	l.lastWriteToSegments.Store(l.segments != nil)
-	return l.LogStore.DeleteRange(low, high)
+	st.lastWriteToSegments.Store(st.segments != nil)
+	return st.LogStore.DeleteRange(low, high)
 }
 
 // KeptIn returns the storage of the entries as in log_store.
-func (l *Store) KeptIn() string {
-	if l.segments != nil {
+func (st *Store) KeptIn() string {
+	if st.segments != nil {
 		return config.LogWAL
 	}
 	return config.LogBolt
 }
 
 // CheckPaths returns an error if a file of the log was deleted or replaced since it was opened.
-func (l *Store) CheckPaths() error {
-	if err := boltfile.CheckPath(l.bolt.file); err != nil || l.segments == nil {
+func (st *Store) CheckPaths() error {
+	if err := boltfile.CheckPath(st.bolt.file); err != nil || st.segments == nil {
 		return err
 	}
-	return l.segments.CheckPaths()
+	return st.segments.CheckPaths()
 }
 
 // HasName reports whether File still exists somewhere, as on a volume that was unmounted. Otherwise, it can
 // only return as a copy, which lacks the later writes.
-func (l *Store) HasName() bool { return newfile.HasName(l.bolt.file) }
+func (st *Store) HasName() bool { return newfile.HasName(st.bolt.file) }
 
-func (l *Store) checkDir() error {
-	if l.options.CheckDir == nil {
+func (st *Store) checkDir() error {
+	if st.options.CheckDir == nil {
 		return nil
 	}
-	return l.options.CheckDir()
+	return st.options.CheckDir()
 }

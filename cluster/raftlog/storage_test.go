@@ -17,17 +17,17 @@ import (
 )
 
 // checkEntries fails the test unless the log contains exactly these entries, all with term 1.
-func checkEntries(t *testing.T, l *Store, first, last uint64) {
+func checkEntries(t *testing.T, st *Store, first, last uint64) {
 	t.Helper()
-	gotFirst, firstErr := l.FirstIndex()
-	gotLast, lastErr := l.LastIndex()
+	gotFirst, firstErr := st.FirstIndex()
+	gotLast, lastErr := st.LastIndex()
 	require.NoError(t, errors.Join(firstErr, lastErr))
 	require.Equal(t, first, gotFirst)
 	require.Equal(t, last, gotLast)
 
 	for i := first; i <= last && last > 0; i++ {
 		var e raft.Log
-		require.NoError(t, l.entries.GetLog(i, &e))
+		require.NoError(t, st.entries.GetLog(i, &e))
 		require.Equal(t, i, e.Index)
 		require.EqualValues(t, 1, e.Term)
 		require.NoError(t, VerifyEntry(&e))
@@ -47,60 +47,60 @@ func TestLogOperations(t *testing.T) {
 		dir := t.TempDir()
 		for _, step := range []struct {
 			rule        string
-			do          func(l *Store) error
+			do          func(st *Store) error
 			first, last uint64
 			least       uint64 // lowest possible first index after a crash
 		}{
 			{rule: "new log is empty", do: func(*Store) error { return nil }, first: 0, last: 0, least: 0},
-			{rule: "append entries", do: func(l *Store) error { fill(t, l, 1, 300); return nil }, first: 1, last: 300, least: 1},
+			{rule: "append entries", do: func(st *Store) error { fill(t, st, 1, 300); return nil }, first: 1, last: 300, least: 1},
 			{
 				rule:  "delete a conflicting suffix",
-				do:    func(l *Store) error { return l.DeleteRange(250, 300) },
+				do:    func(st *Store) error { return st.DeleteRange(250, 300) },
 				first: 1,
 				last:  249,
 				least: 1,
 			},
-			{rule: "replace it", do: func(l *Store) error { fill(t, l, 250, 260); return nil }, first: 1, last: 260, least: 1},
-			{rule: "delete a prefix", do: func(l *Store) error { return l.DeleteRange(1, 100) }, first: 101, last: 260, least: 1},
+			{rule: "replace it", do: func(st *Store) error { fill(t, st, 250, 260); return nil }, first: 1, last: 260, least: 1},
+			{rule: "delete a prefix", do: func(st *Store) error { return st.DeleteRange(1, 100) }, first: 101, last: 260, least: 1},
 			{
 				rule:  "a snapshot after the end removes all entries",
-				do:    func(l *Store) error { return l.DropStale(500) },
+				do:    func(st *Store) error { return st.DropStale(500) },
 				first: 0,
 				last:  0,
 				least: 0,
 			},
 			{
 				rule:  "append after the snapshot",
-				do:    func(l *Store) error { fill(t, l, 501, 510); return nil },
+				do:    func(st *Store) error { fill(t, st, 501, 510); return nil },
 				first: 501,
 				last:  510,
 				least: 501,
 			},
 			{
 				rule:  "delete all entries because the first one conflicts",
-				do:    func(l *Store) error { return l.DeleteRange(501, 510) },
+				do:    func(st *Store) error { return st.DeleteRange(501, 510) },
 				first: 0,
 				last:  0,
 				least: 0,
 			},
 		} {
-			l := openTestLogIn(t, dir, kind, 0, 1<<60)
-			require.NoError(t, step.do(l))
-			checkEntries(t, l, step.first, step.last)
-			require.NoError(t, l.Close())
+			st := openTestLogIn(t, dir, kind, 0, 1<<60)
+			require.NoError(t, step.do(st))
+			checkEntries(t, st, step.first, step.last)
+			require.NoError(t, st.Close())
 
 			facts, err := ReadFacts(dir)
 			require.NoError(t, err, step.rule)
 			require.Equal(t, step.last, facts.Last, step.rule)
 			require.Equal(t, kind == config.LogWAL, facts.InSegments, step.rule)
 
-			l = openTestLogIn(t, dir, kind, 0, 0)
-			first, _ := l.FirstIndex()
+			st = openTestLogIn(t, dir, kind, 0, 0)
+			first, _ := st.FirstIndex()
 			require.GreaterOrEqual(t, first, step.least, step.rule)
 			require.LessOrEqual(t, first, step.first, step.rule)
 
-			checkEntries(t, l, first, step.last)
-			require.NoError(t, l.Close())
+			checkEntries(t, st, first, step.last)
+			require.NoError(t, st.Close())
 		}
 	})
 }
@@ -118,7 +118,7 @@ func flipBit(t *testing.T, path string, at int) {
 func TestFullDiskStopsAppends(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	l := openTestLogIn(t, dir, config.LogWAL, 0, 0)
+	st := openTestLogIn(t, dir, config.LogWAL, 0, 0)
 	obstacle := filepath.Join(dir, SegmentsDir, "spare.tmp")
 	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "x"), 0o700)) // prevents creating a file there
 	next := uint64(1)
@@ -128,7 +128,7 @@ func TestFullDiskStopsAppends(t *testing.T) {
 		for i := range uint64(16) {
 			list = append(list, &raft.Log{Index: next + i, Term: 1, Type: raft.LogNoop, Data: data})
 		}
-		return l.StoreLogs(list)
+		return st.StoreLogs(list)
 	}
 	var err error
 	for range 10 {
@@ -138,21 +138,21 @@ func TestFullDiskStopsAppends(t *testing.T) {
 		next += 16
 	}
 	require.Error(t, err)
-	require.True(t, l.Degraded())
+	require.True(t, st.Degraded())
 	select {
-	case <-l.Failed:
+	case <-st.Failed:
 	default:
 		assert.Fail(t, "the error was not reported")
 	}
 	for range 2 { // immediately, and after reopening the log
-		last, err := l.LastIndex()
+		last, err := st.LastIndex()
 		require.Equal(t, next-1, last)
 		require.NoError(t, err)
 		require.NoError(t, os.RemoveAll(obstacle))
 		require.NoError(t, store())
 		next += 16
-		require.NoError(t, l.Close())
-		l = openTestLogIn(t, dir, config.LogWAL, 0, 0)
+		require.NoError(t, st.Close())
+		st = openTestLogIn(t, dir, config.LogWAL, 0, 0)
 		require.NoError(t, os.RemoveAll(obstacle))
 	}
 }
@@ -179,14 +179,14 @@ func TestOlderReleasesRejectSegmentsTag(t *testing.T) {
 func BenchmarkStoreLogs(b *testing.B) {
 	for _, kind := range []string{config.LogBolt, config.LogWAL} {
 		b.Run(fmt.Sprintf("store=%s", kind), func(b *testing.B) {
-			l, err := Open(b.Context(), Options{Dir: b.TempDir(), Kind: kind, StallAfter: stallAfter})
+			st, err := Open(b.Context(), Options{Dir: b.TempDir(), Kind: kind, StallAfter: stallAfter})
 			require.NoError(b, err)
-			defer l.Close()
-			require.NoError(b, l.SetID(newID()))
+			defer st.Close()
+			require.NoError(b, st.SetID(newID()))
 			e := &raft.Log{Index: 1, Term: 1, Data: bytes.Repeat([]byte{1}, 300)}
 			b.ReportAllocs()
 			for b.Loop() {
-				if err := l.StoreLog(e); err != nil {
+				if err := st.StoreLog(e); err != nil {
 					b.Fatal(err)
 				}
 				e = &raft.Log{Index: e.Index + 1, Term: 1, Data: e.Data}

@@ -124,65 +124,65 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the log %s: %w", path, err)
 	}
-	l := &Store{options: o, bolt: bolt, meta: bolt, ctx: ctx, Failed: make(chan error, 1)}
-	bolt.onDamage = l.reportFailure
-	if err := l.openEntries(); err != nil {
-		if l.segments != nil {
-			err = errors.Join(err, l.segments.Close())
+	st := &Store{options: o, bolt: bolt, meta: bolt, ctx: ctx, Failed: make(chan error, 1)}
+	bolt.onDamage = st.reportFailure
+	if err := st.openEntries(); err != nil {
+		if st.segments != nil {
+			err = errors.Join(err, st.segments.Close())
 		}
 		return nil, errors.Join(fmt.Errorf("open the log %s: %w", path, err), bolt.Close())
 	}
-	l.loadTerms()
-	return l, nil
+	st.loadTerms()
+	return st, nil
 }
 
 // ID returns the ID of the log. ok is false for a new log.
-func (l *Store) ID() (id [16]byte, ok bool) {
-	return l.tag.id, l.tag.id != ([16]byte{})
+func (st *Store) ID() (id [16]byte, ok bool) {
+	return st.tag.id, st.tag.id != ([16]byte{})
 }
 
 // SetID sets the ID of a new log. Raft must not be running.
-func (l *Store) SetID(id [16]byte) error {
-	if l.options.Kind == config.LogWAL {
-		if err := l.tolerateFailedMigration(l.migrateToSegments(id)); err != nil {
+func (st *Store) SetID(id [16]byte) error {
+	if st.options.Kind == config.LogWAL {
+		if err := st.tolerateFailedMigration(st.migrateToSegments(id)); err != nil {
 			return err
 		}
-		if l.segments != nil {
-			l.initCache()
+		if st.segments != nil {
+			st.initCache()
 			return nil
 		}
 	}
 	tag := storageTag{id: id}
-	if err := l.meta.Set(keyLogID, tag.encode()); err != nil {
+	if err := st.meta.Set(keyLogID, tag.encode()); err != nil {
 		return err
 	}
-	l.tag = tag
+	st.tag = tag
 	return nil
 }
 
 // Mark stores the ID of a start, and the one that the node's identity contains. Raft must not be
 // running.
-func (l *Store) Mark(boot, prior [16]byte) error {
-	return l.bolt.Set(keyBoot, append(append([]byte(nil), boot[:]...), prior[:]...))
+func (st *Store) Mark(boot, prior [16]byte) error {
+	return st.bolt.Set(keyBoot, append(append([]byte(nil), boot[:]...), prior[:]...))
 }
 
 // Close stores the extent of the segments, so that the next start detects missing ones, and closes
-// the files. l may be nil.
-func (l *Store) Close() error {
-	if l == nil {
+// the files. st may be nil.
+func (st *Store) Close() error {
+	if st == nil {
 		return nil
 	}
-	if l.segments == nil {
-		return l.bolt.Close()
+	if st.segments == nil {
+		return st.bolt.Close()
 	}
 	var err error
-	if !l.broken.Load() {
-		err = l.saveExtent()
+	if !st.broken.Load() {
+		err = st.saveExtent()
 	}
-	return errors.Join(err, l.segments.Close(), l.bolt.Close())
+	return errors.Join(err, st.segments.Close(), st.bolt.Close())
 }
 
-func (l *Store) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
+func (st *Store) StoreLog(e *raft.Log) error { return st.StoreLogs([]*raft.Log{e}) }
 
 // placeholderMark marks entries that GetLog creates. CheckSendable rejects them.
 const placeholderMark = "eider: stands for an entry of the checkpoint"
@@ -191,12 +191,12 @@ const placeholderMark = "eider: stands for an entry of the checkpoint"
 // returns a placeholder with its term. When the log is not empty, Raft looks up the entry before
 // new ones only in the log. Without the placeholder, a log that was lost or that starts after a
 // snapshot would reject all entries.
-func (l *Store) GetLog(index uint64, e *raft.Log) error {
-	err := l.LogStore.GetLog(index, e)
-	if !errors.Is(err, raft.ErrLogNotFound) || l.options.Snapshot == nil {
+func (st *Store) GetLog(index uint64, e *raft.Log) error {
+	err := st.LogStore.GetLog(index, e)
+	if !errors.Is(err, raft.ErrLogNotFound) || st.options.Snapshot == nil {
 		return err
 	}
-	if at, term := l.options.Snapshot(); at == index && term > 0 {
+	if at, term := st.options.Snapshot(); at == index && term > 0 {
 		*e = raft.Log{Index: at, Term: term, Type: raft.LogNoop, Extensions: []byte(placeholderMark)}
 		return nil
 	}
@@ -205,35 +205,35 @@ func (l *Store) GetLog(index uint64, e *raft.Log) error {
 
 // StoreLogs appends entries durably. After an error, Raft may have a wrong last index, so it must
 // be restarted.
-func (l *Store) StoreLogs(entries []*raft.Log) error {
-	if l.termNotStored.Load() {
+func (st *Store) StoreLogs(entries []*raft.Log) error {
+	if st.termNotStored.Load() {
 		return errTermNotStored
 	}
-	if last := l.end.Load(); last != nil && l.Early != nil {
-		l.Early(*last, entries)
+	if last := st.end.Load(); last != nil && st.Early != nil {
+		st.Early(*last, entries)
 	}
 
-	err := l.timeWrite(func() error { return l.store(entries) }) //chaos:append-before
+	err := st.timeWrite(func() error { return st.store(entries) }) //chaos:append-before
 	if err != nil {
-		l.reportFailure(fmt.Errorf("append to the log: %w", err))
+		st.reportFailure(fmt.Errorf("append to the log: %w", err))
 		return err
 	}
 
 	// The copies in memory change only now, so that Ends never reports an entry before it is
 	// durable.
-	l.addTerms(entries)
+	st.addTerms(entries)
 	n := 0
 	for _, e := range entries {
 		n += len(e.Data)
 	}
-	l.Bytes.Add(int64(n))
-	l.size.Add(int64(n))
-	l.first.CompareAndSwap(0, entries[0].Index) //chaos:append-after
+	st.Bytes.Add(int64(n))
+	st.size.Add(int64(n))
+	st.first.CompareAndSwap(0, entries[0].Index) //chaos:append-after
 	end := entries[len(entries)-1]
-	l.end.Store(&End{end.Index, end.Term})
+	st.end.Store(&End{end.Index, end.Term})
 	for _, e := range slices.Backward(entries) {
 		if Applies(e) {
-			l.toApply.Store(e.Index)
+			st.toApply.Store(e.Index)
 			break
 		}
 	}
@@ -246,14 +246,14 @@ func Applies(e *raft.Log) bool { return e.Type == raft.LogCommand || e.Type == r
 
 // ToApply returns the index of the newest entry that Raft passes to the state machine once it is
 // committed, or 0 if there is none. It does not wait for the disk.
-func (l *Store) ToApply() uint64 { return l.toApply.Load() }
+func (st *Store) ToApply() uint64 { return st.toApply.Load() }
 
 // End is the position of the last entry of a log.
 type End struct{ Index, Term uint64 }
 
 // Ends returns the first index and the last entry as of the last completed write. It does not wait
 // for the disk.
-func (l *Store) Ends() (first uint64, last End) { return l.first.Load(), *l.end.Load() }
+func (st *Store) Ends() (first uint64, last End) { return st.first.Load(), *st.end.Load() }
 
 // Span returns the first and the last index of a log, or zeros if it is empty.
 func Span(logs raft.LogStore) (first, last uint64, err error) {
@@ -264,35 +264,35 @@ func Span(logs raft.LogStore) (first, last uint64, err error) {
 }
 
 // LookAtEnds reads the values that Ends and ToApply return. They are 0 for an empty log.
-func (l *Store) LookAtEnds() error {
-	first, last, err := Span(l)
+func (st *Store) LookAtEnds() error {
+	first, last, err := Span(st)
 	if err != nil {
 		return err
 	}
 	var e raft.Log
 	if last > 0 {
-		if err := l.LogStore.GetLog(last, &e); err != nil {
+		if err := st.LogStore.GetLog(last, &e); err != nil {
 			return fmt.Errorf("read entry %d of the log: %w", last, err)
 		}
 	}
-	l.first.Store(first)
-	l.end.Store(&End{last, e.Term})
+	st.first.Store(first)
+	st.end.Store(&End{last, e.Term})
 	for last > 0 && !Applies(&e) {
 		last--
 		if last < first {
 			last = 0
-		} else if err := l.LogStore.GetLog(last, &e); err != nil {
+		} else if err := st.LogStore.GetLog(last, &e); err != nil {
 			return fmt.Errorf("read entry %d of the log: %w", last, err)
 		}
 	}
-	l.toApply.Store(last)
+	st.toApply.Store(last)
 	return nil
 }
 
-func (l *Store) store(entries []*raft.Log) error {
-	l.lastWriteToSegments.Store(l.segments != nil)
-	if err := l.LogStore.StoreLogs(entries); err != nil {
+func (st *Store) store(entries []*raft.Log) error {
+	st.lastWriteToSegments.Store(st.segments != nil)
+	if err := st.LogStore.StoreLogs(entries); err != nil {
 		return err
 	}
-	return l.saveNewSegment()
+	return st.saveNewSegment()
 }

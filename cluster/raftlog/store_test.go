@@ -41,19 +41,19 @@ func openTestLogIn(t *testing.T, dir, kind string, keep, safe uint64) *Store {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
-	l, err := Open(ctx, Options{
+	st, err := Open(ctx, Options{
 		Dir: dir, Kind: kind, KeepEntries: keep, StallAfter: stallAfter,
 		Log: slog.New(slog.DiscardHandler), Safe: func() uint64 { return safe },
 	})
 	require.NoError(t, err)
-	t.Cleanup(func() { l.Close() })
-	if _, there := l.ID(); !there {
-		require.NoError(t, l.SetID(newID()))
+	t.Cleanup(func() { st.Close() })
+	if _, there := st.ID(); !there {
+		require.NoError(t, st.SetID(newID()))
 	}
-	return l
+	return st
 }
 
-func fill(t *testing.T, l *Store, from, to uint64) {
+func fill(t *testing.T, st *Store, from, to uint64) {
 	t.Helper()
 	data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
 	require.NoError(t, err)
@@ -61,22 +61,22 @@ func fill(t *testing.T, l *Store, from, to uint64) {
 	for i := from; i <= to; i++ {
 		list = append(list, &raft.Log{Index: i, Term: 1, Data: data})
 	}
-	require.NoError(t, l.StoreLogs(list))
+	require.NoError(t, st.StoreLogs(list))
 }
 
 // The last entry of the checkpoint is known by its term and never sent to other nodes.
 func TestPlaceholderForLastCheckpointEntry(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 0)
-		l.options.Snapshot = func() (uint64, uint64) { return 3, 7 }
-		fill(t, l, 4, 5)
+		st := openTestLog(t, kind, 0, 0)
+		st.options.Snapshot = func() (uint64, uint64) { return 3, 7 }
+		fill(t, st, 4, 5)
 
 		var e raft.Log
-		require.NoError(t, l.GetLog(3, &e))
+		require.NoError(t, st.GetLog(3, &e))
 		require.EqualValues(t, 3, e.Index)
 		require.EqualValues(t, 7, e.Term)
 
-		assert.ErrorIs(t, l.GetLog(2, new(raft.Log)), raft.ErrLogNotFound, "previous entry")
+		assert.ErrorIs(t, st.GetLog(2, new(raft.Log)), raft.ErrLogNotFound, "previous entry")
 		assert.ErrorIs(t, CheckSendable(&e), raft.ErrLogNotFound)
 	})
 }
@@ -86,20 +86,20 @@ func TestPlaceholderForLastCheckpointEntry(t *testing.T) {
 func TestEarlyIsCalledBeforeWriting(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 0)
-		fill(t, l, 1, 3)
+		st := openTestLog(t, kind, 0, 0)
+		fill(t, st, 1, 3)
 		calls := 0
 		written := false
 
-		l.Early = func(last End, entries []*raft.Log) {
+		st.Early = func(last End, entries []*raft.Log) {
 			assert.Equal(t, End{Index: 3, Term: 1}, last)
 			assert.Len(t, entries, 1)
 			assert.False(t, written)
 			calls++
 		}
 
-		l.LogStore = &observedLog{LogStore: fullDiskLog{l.entries}, onStore: func() { written = true }}
-		require.Error(t, l.StoreLog(&raft.Log{Index: 4, Term: 1}))
+		st.LogStore = &observedLog{LogStore: fullDiskLog{st.entries}, onStore: func() { written = true }}
+		require.Error(t, st.StoreLog(&raft.Log{Index: 4, Term: 1}))
 
 		assert.Equal(t, 1, calls)
 		assert.True(t, written)

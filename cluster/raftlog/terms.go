@@ -27,60 +27,60 @@ type termList struct {
 
 // Terms returns what is known about the terms of the entries up to index. It does not wait for the
 // disk, and may be called after Close.
-func (l *Store) Terms(index uint64) progress.Terms {
+func (st *Store) Terms(index uint64) progress.Terms {
 	var at, term uint64
-	if l.options.Snapshot != nil {
-		at, term = l.options.Snapshot()
+	if st.options.Snapshot != nil {
+		at, term = st.options.Snapshot()
 	}
-	l.terms.mu.Lock()
-	defer l.terms.mu.Unlock()
-	return l.terms.trimmed.Merge(l.terms.logged.WithSnapshot(at, term)).UpTo(index).Newest(maxTerms)
+	st.terms.mu.Lock()
+	defer st.terms.mu.Unlock()
+	return st.terms.trimmed.Merge(st.terms.logged.WithSnapshot(at, term)).UpTo(index).Newest(maxTerms)
 }
 
 // KeepTerms stores the terms of committed entries that the log will not contain.
-func (l *Store) KeepTerms(committed progress.Terms) {
-	l.terms.mu.Lock()
-	before := l.terms.trimmed
+func (st *Store) KeepTerms(committed progress.Terms) {
+	st.terms.mu.Lock()
+	before := st.terms.trimmed
 	after := before.Merge(committed).Newest(maxTerms)
-	l.terms.trimmed = after
-	l.terms.mu.Unlock()
+	st.terms.trimmed = after
+	st.terms.mu.Unlock()
 	if slices.Equal(before, after) {
 		return
 	}
 	value, err := json.Marshal(after)
 	if err == nil {
-		err = l.bolt.Set(keyTerms, appendChecksum(keyTerms, value))
+		err = st.bolt.Set(keyTerms, appendChecksum(keyTerms, value))
 	}
 	if err != nil { // the log must be trimmed even if the disk is full
-		l.options.Log.Warn("failed to store the terms of old entries", slog.Any("err", err))
+		st.options.Log.Warn("failed to store the terms of old entries", slog.Any("err", err))
 	}
 }
 
 // loadTerms reads the terms. Those that it cannot read remain unknown.
-func (l *Store) loadTerms() {
+func (st *Store) loadTerms() {
 	var trimmed progress.Terms
-	if value, err := get(l.bolt, keyTerms); err != nil || json.Unmarshal(value, &trimmed) != nil {
+	if value, err := get(st.bolt, keyTerms); err != nil || json.Unmarshal(value, &trimmed) != nil {
 		trimmed = nil
 	}
-	logged := l.readTerms()
-	l.terms.mu.Lock()
-	defer l.terms.mu.Unlock()
-	l.terms.trimmed = trimmed
-	l.terms.logged = logged
+	logged := st.readTerms()
+	st.terms.mu.Lock()
+	defer st.terms.mu.Unlock()
+	st.terms.trimmed = trimmed
+	st.terms.logged = logged
 }
 
 // readTerms finds the start of each term in the log by a binary search. It returns nil after an error.
-func (l *Store) readTerms() (logged progress.Terms) {
-	first, last, err := Span(l)
+func (st *Store) readTerms() (logged progress.Terms) {
+	first, last, err := Span(st)
 	read := func(index uint64) *raft.Log {
 		e := new(raft.Log)
 		if err == nil {
-			err = l.LogStore.GetLog(index, e)
+			err = st.LogStore.GetLog(index, e)
 		}
 		return e
 	}
 	for first > 0 && first <= last && err == nil {
-		span := l.spanOf(read(first))
+		span := st.spanOf(read(first))
 		span.Last = first + uint64(sort.Search(int(last-first), func(i int) bool { return read(first+1+uint64(i)).Term != span.Term }))
 		logged = append(logged, span)
 		first = span.Last + 1
@@ -92,25 +92,25 @@ func (l *Store) readTerms() (logged progress.Terms) {
 }
 
 // spanOf returns the span of one entry. Only segments have a checksum of its time.
-func (l *Store) spanOf(e *raft.Log) progress.Span {
+func (st *Store) spanOf(e *raft.Log) progress.Span {
 	span := progress.Span{Term: e.Term, First: e.Index, Last: e.Index}
-	if e.Type == raft.LogNoop && !e.AppendedAt.IsZero() && l.segments != nil {
+	if e.Type == raft.LogNoop && !e.AppendedAt.IsZero() && st.segments != nil {
 		span.Stamp = e.AppendedAt.UnixNano()
 	}
 	return span
 }
 
 // addTerms records entries that were appended.
-func (l *Store) addTerms(entries []*raft.Log) {
-	t := &l.terms
+func (st *Store) addTerms(entries []*raft.Log) {
+	t := &st.terms
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range entries {
 		switch n := len(t.logged); {
 		case n == 0 || t.logged[n-1].Last+1 != e.Index:
-			t.logged = progress.Terms{l.spanOf(e)}
+			t.logged = progress.Terms{st.spanOf(e)}
 		case t.logged[n-1].Term != e.Term:
-			t.logged = append(t.logged.Newest(maxTerms), l.spanOf(e))
+			t.logged = append(t.logged.Newest(maxTerms), st.spanOf(e))
 		default:
 			t.logged[n-1].Last = e.Index
 		}

@@ -21,13 +21,13 @@ func TestDeleteRange(t *testing.T) {
 			{"suffix", 10_000, 0, 5500, 6000, 1, 5499},
 		} {
 			t.Run(tt.rule, func(t *testing.T) {
-				l := openTestLog(t, kind, tt.keep, tt.safe)
-				fill(t, l, 1, 6000)
-				if err := l.DeleteRange(tt.low, tt.high); err != nil {
+				st := openTestLog(t, kind, tt.keep, tt.safe)
+				fill(t, st, 1, 6000)
+				if err := st.DeleteRange(tt.low, tt.high); err != nil {
 					t.Fatal(err)
 				}
-				first, _ := l.FirstIndex()
-				last, _ := l.LastIndex()
+				first, _ := st.FirstIndex()
+				last, _ := st.LastIndex()
 				if first != tt.first || last != tt.last {
 					t.Errorf("entries %d to %d, want %d to %d", first, last, tt.first, tt.last)
 				}
@@ -47,12 +47,12 @@ func TestDropStale(t *testing.T) {
 			{"snapshot within the log", 50, 1},
 		} {
 			t.Run(tt.rule, func(t *testing.T) {
-				l := openTestLog(t, kind, 1000, 0)
-				fill(t, l, 1, 100)
-				if err := l.DropStale(tt.snapshot); err != nil {
+				st := openTestLog(t, kind, 1000, 0)
+				fill(t, st, 1, 100)
+				if err := st.DropStale(tt.snapshot); err != nil {
 					t.Fatal(err)
 				}
-				if first, err := l.FirstIndex(); err != nil || first != tt.first {
+				if first, err := st.FirstIndex(); err != nil || first != tt.first {
 					t.Errorf("first entry %d, want %d (%v)", first, tt.first, err)
 				}
 			})

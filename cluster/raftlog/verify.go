@@ -54,19 +54,19 @@ func CheckSendable(e *raft.Log) error {
 
 // Gap returns the first missing index after the given one, or 0 if the log is complete. It returns an
 // error if an entry in this range is damaged.
-func (l *Store) Gap(after uint64) (uint64, error) {
-	missing, size, err := findGap(l.LogStore, l.bolt, after, l.snapshotTerm(after))
-	l.size.Add(size)
+func (st *Store) Gap(after uint64) (uint64, error) {
+	missing, size, err := findGap(st.LogStore, st.bolt, after, st.snapshotTerm(after))
+	st.size.Add(size)
 	return missing, err
 }
 
 // WholeTo returns the last index up to which Gap finds no missing or damaged entry.
-func (l *Store) WholeTo(after uint64) uint64 {
-	missing, _, err := findGap(l.LogStore, l.bolt, after, l.snapshotTerm(after))
+func (st *Store) WholeTo(after uint64) uint64 {
+	missing, _, err := findGap(st.LogStore, st.bolt, after, st.snapshotTerm(after))
 	if missing > 0 {
 		return missing - 1
 	}
-	last, lastErr := l.LastIndex()
+	last, lastErr := st.LastIndex()
 	if err != nil || lastErr != nil {
 		return after
 	}
@@ -74,9 +74,9 @@ func (l *Store) WholeTo(after uint64) uint64 {
 }
 
 // snapshotTerm returns the term of the newest snapshot if it has the given index, otherwise 0.
-func (l *Store) snapshotTerm(index uint64) uint64 {
-	if l.options.Snapshot != nil && index > 0 {
-		if at, term := l.options.Snapshot(); at == index {
+func (st *Store) snapshotTerm(index uint64) uint64 {
+	if st.options.Snapshot != nil && index > 0 {
+		if at, term := st.options.Snapshot(); at == index {
 			return term
 		}
 	}
@@ -126,34 +126,34 @@ func findGap(logs raft.LogStore, bolt *boltStore, after, term uint64) (missing u
 // includes. A node that lags behind could not receive the damaged entry and would wait forever; now
 // it receives a snapshot. Together with findGap, which reads the remaining entries, it determines
 // the size of the log.
-func (l *Store) DropDamaged(durable uint64) error {
-	first, last, err := Span(l)
+func (st *Store) DropDamaged(durable uint64) error {
+	first, last, err := Span(st)
 	if err != nil {
 		return err
 	}
 	var bad uint64
 	var size int64
-	defer func() { l.size.Store(size) }()
-	if l.segments != nil {
-		bad, size = l.segments.Lost(durable) // segments have checksums and were verified when they were opened
+	defer func() { st.size.Store(size) }()
+	if st.segments != nil {
+		bad, size = st.segments.Lost(durable) // segments have checksums and were verified when they were opened
 	} else {
-		bad, size = l.lastDamaged(max(first, 1), min(durable, last))
+		bad, size = st.lastDamaged(max(first, 1), min(durable, last))
 	}
 	if bad == 0 {
 		return nil
 	}
-	l.options.Log.Error("removed the log up to a damaged entry that the checkpoint includes", slog.Uint64("index", bad))
-	defer l.loadTerms()
-	return l.deleteEntries(first, bad)
+	st.options.Log.Error("removed the log up to a damaged entry that the checkpoint includes", slog.Uint64("index", bad))
+	defer st.loadTerms()
+	return st.deleteEntries(first, bad)
 }
 
 // lastDamaged returns the last damaged entry in a range, or 0 if there is none, and the size of the
 // data after it.
-func (l *Store) lastDamaged(first, last uint64) (bad uint64, size int64) {
+func (st *Store) lastDamaged(first, last uint64) (bad uint64, size int64) {
 	term := uint64(0)
 	for i := first; i <= last; i++ {
 		var e raft.Log
-		err := l.entries.GetLog(i, &e)
+		err := st.entries.GetLog(i, &e)
 		if err == nil {
 			err = VerifyEntry(&e)
 		}
@@ -173,7 +173,7 @@ func (l *Store) lastDamaged(first, last uint64) (bad uint64, size int64) {
 // last the last index of the log, and durable the index of the newest snapshot. Segments can be
 // truncated without other traces. So can a bbolt file: if the newer of its two meta pages is
 // damaged, it returns to the previous transaction.
-func (l *Store) Short(applied, last, durable uint64) error { return checkEnd(applied, last, durable) }
+func (st *Store) Short(applied, last, durable uint64) error { return checkEnd(applied, last, durable) }
 
 // checkEnd returns an error if a log ends before an entry that this disk had applied. Entries are
 // in the log before they are applied, so they were lost, possibly together with later ones. A log

@@ -14,11 +14,11 @@ import (
 
 // Raft panics if an entry after the checkpoint is missing.
 func TestGapIsFound(t *testing.T) {
-	l := openTestLog(t, config.LogBolt, 0, 0)
-	fill(t, l, 1, 10)
-	fill(t, l, 15, 20)
+	st := openTestLog(t, config.LogBolt, 0, 0)
+	fill(t, st, 1, 10)
+	fill(t, st, 15, 20)
 	for after, want := range map[uint64]uint64{0: 11, 9: 11, 12: 13, 14: 0, 20: 0} {
-		got, err := l.Gap(after)
+		got, err := st.Gap(after)
 		require.NoError(t, err, "after %d", after)
 		assert.Equal(t, want, got, "after %d", after)
 	}
@@ -27,14 +27,14 @@ func TestGapIsFound(t *testing.T) {
 // The leader must not send a damaged entry, since the state machines of all other nodes would stop.
 func TestDamagedEntryIsNotSent(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 0)
-		fill(t, l, 1, 3)
+		st := openTestLog(t, kind, 0, 0)
+		fill(t, st, 1, 3)
 		data, err := (&record.Entry{Level: 1}).AppendBinary(nil)
 		require.NoError(t, err)
 		data[len(data)-1] ^= 1
 		damaged := &raft.Log{Index: 4, Term: 1, Data: data}
-		require.NoError(t, l.StoreLog(damaged))
-		at, err := l.Gap(0)
+		require.NoError(t, st.StoreLog(damaged))
+		at, err := st.Gap(0)
 		assert.ErrorIs(t, err, record.ErrEncoding, "the damage was not detected: %d", at)
 		assert.ErrorIs(t, CheckSendable(damaged), record.ErrEncoding, "the entry is sendable")
 	})
@@ -43,18 +43,18 @@ func TestDamagedEntryIsNotSent(t *testing.T) {
 // Damaged entries are deleted if the checkpoint includes them. Nodes that need them receive a
 // snapshot instead.
 func TestDropDamaged(t *testing.T) {
-	l := openTestLog(t, config.LogBolt, 0, 0)
-	fill(t, l, 1, 10)
-	require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: []byte("rotten")}))
-	require.NoError(t, l.DropDamaged(3))
-	first, err := l.FirstIndex()
+	st := openTestLog(t, config.LogBolt, 0, 0)
+	fill(t, st, 1, 10)
+	require.NoError(t, st.bolt.StoreLog(&raft.Log{Index: 4, Term: 1, Type: raft.LogCommand, Data: []byte("rotten")}))
+	require.NoError(t, st.DropDamaged(3))
+	first, err := st.FirstIndex()
 	assert.EqualValues(t, 1, first)
 	assert.NoError(t, err)
-	require.NoError(t, l.DropDamaged(6))
-	first, err = l.FirstIndex()
+	require.NoError(t, st.DropDamaged(6))
+	first, err = st.FirstIndex()
 	assert.EqualValues(t, 5, first)
 	assert.NoError(t, err)
-	at, err := l.Gap(4)
+	at, err := st.Gap(4)
 	assert.Zero(t, at, "remaining entries")
 	assert.NoError(t, err, "remaining entries")
 }
@@ -63,12 +63,12 @@ func TestDropDamaged(t *testing.T) {
 func TestDamagedTermIsFound(t *testing.T) {
 	t.Parallel()
 	for _, term := range []uint64{1, 9} {
-		l := openTestLog(t, config.LogBolt, 0, 0)
-		require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 4))
+		st := openTestLog(t, config.LogBolt, 0, 0)
+		require.NoError(t, st.SetUint64([]byte(KeyCurrentTerm), 4))
 		for i, at := range []uint64{3, 3, term, 3} {
-			require.NoError(t, l.bolt.StoreLog(&raft.Log{Index: uint64(i + 1), Term: at, Type: raft.LogNoop, AppendedAt: time.Unix(1, 0)}))
+			require.NoError(t, st.bolt.StoreLog(&raft.Log{Index: uint64(i + 1), Term: at, Type: raft.LogNoop, AppendedAt: time.Unix(1, 0)}))
 		}
-		at, err := l.Gap(0)
+		at, err := st.Gap(0)
 		assert.Error(t, err, "accepted term %d between entries with term 3: %d", term, at)
 	}
 }
@@ -78,25 +78,25 @@ func TestSizeAfterRestart(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, kind string) {
 		dir := t.TempDir()
-		l := openTestLogIn(t, dir, kind, 0, 0)
-		fill(t, l, 1, 100)
-		want := l.size.Load()
+		st := openTestLogIn(t, dir, kind, 0, 0)
+		fill(t, st, 1, 100)
+		want := st.size.Load()
 		require.NotZero(t, want)
-		require.NoError(t, l.Close())
+		require.NoError(t, st.Close())
 
 		for _, durable := range []uint64{0, 40, 100} {
-			l = openTestLogIn(t, dir, kind, 0, 0)
-			require.NoError(t, l.DropDamaged(durable))
-			at, err := l.Gap(durable)
+			st = openTestLogIn(t, dir, kind, 0, 0)
+			require.NoError(t, st.DropDamaged(durable))
+			at, err := st.Gap(durable)
 			require.NoError(t, err)
 			require.Zero(t, at)
 
 			const maxPadding = 8 * 100 // in segments
-			got := l.size.Load()
+			got := st.size.Load()
 			assert.GreaterOrEqual(t, got, want, "checkpoint at %d", durable)
 			assert.LessOrEqual(t, got, want+maxPadding, "checkpoint at %d", durable)
 
-			require.NoError(t, l.Close())
+			require.NoError(t, st.Close())
 		}
 	})
 }

@@ -15,48 +15,48 @@ import (
 
 func TestFailedAppendIsReported(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 0)
-		l.Close()
-		require.Error(t, l.StoreLog(&raft.Log{Index: 1}), "appended to a closed log")
+		st := openTestLog(t, kind, 0, 0)
+		st.Close()
+		require.Error(t, st.StoreLog(&raft.Log{Index: 1}), "appended to a closed log")
 		select {
-		case <-l.Failed:
+		case <-st.Failed:
 		default:
 			assert.Fail(t, "the error was not reported")
 		}
-		assert.True(t, l.Degraded(), "not degraded")
+		assert.True(t, st.Degraded(), "not degraded")
 	})
 }
 
 // A disk may also stall in a write of the commit hint. Since applying entries waits for it, nothing
 // more is committed.
 func TestStalledHintWrite(t *testing.T) {
-	l := openTestLog(t, config.LogBolt, 0, 0)
+	st := openTestLog(t, config.LogBolt, 0, 0)
 	h, err := OpenHint(t.TempDir(), newID())
 	require.NoError(t, err)
 	defer h.Close()
 
-	l.Hint = h
-	_, _, hangs := l.Hanging()
+	st.Hint = h
+	_, _, hangs := st.Hanging()
 	assert.False(t, hangs, "without a write")
 
 	h.writeStart.Store(time.Now().Add(-time.Minute).UnixNano())
-	file, _, _ := l.Hanging()
+	file, _, _ := st.Hanging()
 	assert.Equal(t, HintFile, file)
-	assert.True(t, l.Stalled())
-	assert.True(t, l.Degraded())
+	assert.True(t, st.Stalled())
+	assert.True(t, st.Degraded())
 
 	require.NoError(t, h.Write(1))
-	assert.False(t, l.Stalled(), "after the write")
+	assert.False(t, st.Stalled(), "after the write")
 }
 
 // The cache must preserve errors about a full disk, since they trigger the removal of quarantined
 // files.
 func TestFullDiskIsReported(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 0)
-		l.LogStore = newCachedLog(fullDiskLog{l.entries})
-		assert.ErrorIs(t, l.StoreLog(&raft.Log{Index: 1, Term: 1}), syscall.ENOSPC, "append")
-		assert.ErrorIs(t, <-l.Failed, syscall.ENOSPC, "reported error")
+		st := openTestLog(t, kind, 0, 0)
+		st.LogStore = newCachedLog(fullDiskLog{st.entries})
+		assert.ErrorIs(t, st.StoreLog(&raft.Log{Index: 1, Term: 1}), syscall.ENOSPC, "append")
+		assert.ErrorIs(t, <-st.Failed, syscall.ENOSPC, "reported error")
 	})
 }
 
@@ -73,14 +73,14 @@ type observedLog struct {
 	onDelete func(low, high uint64)
 }
 
-func (w *observedLog) StoreLogs(l []*raft.Log) error {
-	w.onStore()
-	return w.LogStore.StoreLogs(l)
+func (ol *observedLog) StoreLogs(l []*raft.Log) error {
+	ol.onStore()
+	return ol.LogStore.StoreLogs(l)
 }
 
-func (w *observedLog) DeleteRange(low, high uint64) error {
-	w.onDelete(low, high)
-	return w.LogStore.DeleteRange(low, high)
+func (ol *observedLog) DeleteRange(low, high uint64) error {
+	ol.onDelete(low, high)
+	return ol.LogStore.DeleteRange(low, high)
 }
 
 // Appends wait while a prefix is deleted, so it is deleted in batches. Hanging returns the file
@@ -88,21 +88,21 @@ func (w *observedLog) DeleteRange(low, high uint64) error {
 func TestDeletionInBatchesAndStalledFile(t *testing.T) {
 	t.Parallel()
 	eachKind(t, func(t *testing.T, kind string) {
-		l := openTestLog(t, kind, 0, 1<<60)
-		fill(t, l, 1, 3*deleteBatch)
+		st := openTestLog(t, kind, 0, 1<<60)
+		fill(t, st, 1, 3*deleteBatch)
 		maxBatch := uint64(0)
 		stalled := ""
-		l.LogStore = &observedLog{l.LogStore, func() {
-			start := l.writeStart.Swap(time.Now().Add(-time.Minute).UnixNano())
-			stalled, _, _ = l.Hanging()
-			l.writeStart.Store(start)
+		st.LogStore = &observedLog{st.LogStore, func() {
+			start := st.writeStart.Swap(time.Now().Add(-time.Minute).UnixNano())
+			stalled, _, _ = st.Hanging()
+			st.writeStart.Store(start)
 		}, func(low, high uint64) { maxBatch = max(maxBatch, high-low+1) }}
-		require.NoError(t, l.DeleteRange(1, 3*deleteBatch-10))
+		require.NoError(t, st.DeleteRange(1, 3*deleteBatch-10))
 		assert.EqualValues(t, deleteBatch, maxBatch)
-		fill(t, l, 3*deleteBatch+1, 3*deleteBatch+1)
+		fill(t, st, 3*deleteBatch+1, 3*deleteBatch+1)
 		want := map[string]string{config.LogBolt: File, config.LogWAL: SegmentsDir}[kind]
 		assert.Equal(t, want, stalled, "during a stalled append")
-		require.NoError(t, l.SetUint64([]byte(KeyCurrentTerm), 2))
-		assert.Equal(t, File, l.Target())
+		require.NoError(t, st.SetUint64([]byte(KeyCurrentTerm), 2))
+		assert.Equal(t, File, st.Target())
 	})
 }

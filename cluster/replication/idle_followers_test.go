@@ -11,8 +11,8 @@ import (
 
 func TestRepetitionsWaitForAReason(t *testing.T) {
 	const eventAt, timeout = 100 * time.Millisecond, time.Second // the latter is the library's default
-	appendEntry := func(l *Transport) { l.Notifier.signalAppended(2) }
-	fail := func(l *Transport) { l.recordExchange("b", time.Now(), io.EOF) }
+	appendEntry := func(transport *Transport) { transport.Notifier.signalAppended(2) }
+	fail := func(transport *Transport) { transport.recordExchange("b", time.Now(), io.EOF) }
 	for _, tt := range []struct {
 		rule                             string
 		isNonVoter, isDeposed, isSkipped bool
@@ -27,7 +27,9 @@ func TestRepetitionsWaitForAReason(t *testing.T) {
 		{rule: "an entry is being written", before: appendEntry, confirmedCommit: 1, commit: 1},
 		{rule: "a connection breaks", event: fail, confirmedCommit: 1, commit: 1, wait: eventAt},
 		{rule: "a connection broke recently", before: fail, confirmedCommit: 1, commit: 1},
-		{rule: "rejected", event: func(l *Transport) { l.Notifier.recordRejected("b", 1) }, confirmedCommit: 1, commit: 1, wait: eventAt},
+		{rule: "rejected", event: func(transport *Transport) {
+			transport.Notifier.recordRejected("b", 1)
+		}, confirmedCommit: 1, commit: 1, wait: eventAt},
 		{rule: "a former leader is silent", isDeposed: true, event: fail, confirmedCommit: 1, commit: 1, wait: eventAt, isSkipped: true},
 		{rule: "a new commit index", commit: 1},
 		{rule: "the last entry is not committed"},

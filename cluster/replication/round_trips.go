@@ -25,26 +25,26 @@ type tripSamples struct {
 	count   int // number of samples ever added
 }
 
-func (d *RoundTrips) add(id raft.ServerID, roundTrip time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.peers == nil {
-		d.peers = map[raft.ServerID]*tripSamples{}
+func (rt *RoundTrips) add(id raft.ServerID, roundTrip time.Duration) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	if rt.peers == nil {
+		rt.peers = map[raft.ServerID]*tripSamples{}
 	}
-	samples := d.peers[id]
+	samples := rt.peers[id]
 	if samples == nil {
 		samples = new(tripSamples)
-		d.peers[id] = samples
+		rt.peers[id] = samples
 	}
 	samples.samples[samples.count%roundTripSamples] = roundTrip
 	samples.count++
 }
 
 // Shortest returns the shortest recent round trip to a node, or 0 if it is unknown.
-func (d *RoundTrips) Shortest(id raft.ServerID) time.Duration {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	samples := d.peers[id]
+func (rt *RoundTrips) Shortest(id raft.ServerID) time.Duration {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	samples := rt.peers[id]
 	if samples == nil {
 		return 0
 	}
@@ -53,7 +53,7 @@ func (d *RoundTrips) Shortest(id raft.ServerID) time.Duration {
 
 // ToQuorum returns the round trip to the most distant voter that an election needs if the excluded
 // node is down. Other voters of the majority may be closer.
-func (d *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerID) time.Duration {
+func (rt *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerID) time.Duration {
 	var trips []time.Duration
 	voters := 0
 	for _, s := range servers {
@@ -62,7 +62,7 @@ func (d *RoundTrips) ToQuorum(servers []raft.Server, self, excluded raft.ServerI
 		}
 		voters++
 		if s.ID != self && s.ID != excluded {
-			trips = append(trips, d.Shortest(s.ID))
+			trips = append(trips, rt.Shortest(s.ID))
 		}
 	}
 	others := voters / 2 // voters of a majority other than this node

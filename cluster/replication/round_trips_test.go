@@ -11,21 +11,21 @@ import (
 
 // The shortest of the latest round trips is used, since the others include delays.
 func TestShortestRoundTrip(t *testing.T) {
-	var d RoundTrips
-	assert.Zero(t, d.Shortest("a"), "round trip without measurements")
+	var rt RoundTrips
+	assert.Zero(t, rt.Shortest("a"), "round trip without measurements")
 	for _, took := range []time.Duration{900, 210, 200, 1400} {
-		d.add("a", took*time.Millisecond)
+		rt.add("a", took*time.Millisecond)
 	}
-	assert.Equal(t, 200*time.Millisecond, d.Shortest("a"))
+	assert.Equal(t, 200*time.Millisecond, rt.Shortest("a"))
 	for range roundTripSamples { // the route has changed
-		d.add("a", 300*time.Millisecond)
+		rt.add("a", 300*time.Millisecond)
 	}
-	got := d.Shortest("a")
+	got := rt.Shortest("a")
 	assert.Equal(t, 300*time.Millisecond, got, "got %v after the change, want 300 ms", got)
 }
 
 func TestRoundTripToQuorum(t *testing.T) {
-	var d RoundTrips
+	var rt RoundTrips
 	var servers []raft.Server
 	for i, id := range []raft.ServerID{"a", "b", "c", "d", "e", "reader"} {
 		s := raft.Server{ID: id}
@@ -33,7 +33,7 @@ func TestRoundTripToQuorum(t *testing.T) {
 			s.Suffrage = raft.Nonvoter
 		}
 		servers = append(servers, s)
-		d.add(id, time.Duration(i)*time.Second)
+		rt.add(id, time.Duration(i)*time.Second)
 	}
 	for _, tt := range []struct {
 		rule    string
@@ -48,7 +48,7 @@ func TestRoundTripToQuorum(t *testing.T) {
 		{"two of four nodes", servers, "", 2 * time.Second},
 		{"two of the three remaining nodes", servers, "b", 3 * time.Second},
 	} {
-		assert.Equal(t, tt.want, d.ToQuorum(tt.servers, "a", tt.without), tt.rule)
+		assert.Equal(t, tt.want, rt.ToQuorum(tt.servers, "a", tt.without), tt.rule)
 	}
 }
 

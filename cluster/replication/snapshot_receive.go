@@ -127,104 +127,104 @@ func (t *Transport) startReceiver(ctx context.Context, snapshotID [16]byte, mess
 }
 
 func newSnapshotReceiver(ctx context.Context, snapshotID [16]byte, size int64) *snapshotReceiver {
-	a := &snapshotReceiver{
+	r := &snapshotReceiver{
 		id:       snapshotID,
 		size:     size,
 		pending:  map[int64][]byte{},
 		progress: make(chan struct{}),
 		done:     make(chan struct{}),
 	}
-	a.ctx, a.cancel = context.WithCancelCause(ctx)
-	return a
+	r.ctx, r.cancel = context.WithCancelCause(ctx)
+	return r
 }
 
 // received returns the number of bytes received without a gap.
-func (a *snapshotReceiver) received() int64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	end := a.consumed
-	for len(a.pending[end]) > 0 {
-		end += int64(len(a.pending[end]))
+func (r *snapshotReceiver) received() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	end := r.consumed
+	for len(r.pending[end]) > 0 {
+		end += int64(len(r.pending[end]))
 	}
 	return end
 }
 
-// signalProgress wakes all waiting goroutines. The caller holds a.mu.
-func (a *snapshotReceiver) signalProgress() {
-	close(a.progress)
-	a.progress = make(chan struct{})
+// signalProgress wakes all waiting goroutines. The caller holds r.mu.
+func (r *snapshotReceiver) signalProgress() {
+	close(r.progress)
+	r.progress = make(chan struct{})
 }
 
 // addPiece stores a piece. It waits while the piece is outside the receive window.
-func (a *snapshotReceiver) addPiece(ctx context.Context, offset int64, data []byte) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(data) == 0 || offset < 0 || offset+int64(len(data)) > a.size {
+func (r *snapshotReceiver) addPiece(ctx context.Context, offset int64, data []byte) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(data) == 0 || offset < 0 || offset+int64(len(data)) > r.size {
 		return fmt.Errorf("%w: data beyond the end", errInvalidPiece)
 	}
 	select {
-	case <-a.done:
-		if a.err != nil { // further pieces would be in vain
-			return a.err
+	case <-r.done:
+		if r.err != nil { // further pieces would be in vain
+			return r.err
 		}
 	default:
 	}
-	for offset >= a.consumed+receiveWindow {
-		progress := a.progress
-		a.mu.Unlock()
+	for offset >= r.consumed+receiveWindow {
+		progress := r.progress
+		r.mu.Unlock()
 		var err error
 		select {
 		case <-progress:
-		case <-a.done:
-			err = errors.Join(errOtherSnapshot, a.err)
+		case <-r.done:
+			err = errors.Join(errOtherSnapshot, r.err)
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
-		a.mu.Lock()
+		r.mu.Lock()
 		if err != nil {
 			return err
 		}
 	}
 	// A sender that resumes may repeat pieces that Raft has already read.
-	if offset >= a.consumed {
-		a.pending[offset] = data
-		a.signalProgress()
+	if offset >= r.consumed {
+		r.pending[offset] = data
+		r.signalProgress()
 	}
 	return nil
 }
 
 // Read implements io.Reader for Raft. It waits for the next piece.
-func (a *snapshotReceiver) Read(buf []byte) (int, error) {
+func (r *snapshotReceiver) Read(buf []byte) (int, error) {
 	timeout := time.NewTimer(snapshotIdleTimeout)
 	defer timeout.Stop()
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for {
-		if a.consumed == a.size {
+		if r.consumed == r.size {
 			return 0, io.EOF
 		}
-		if data := a.pending[a.consumed]; len(data) > 0 {
+		if data := r.pending[r.consumed]; len(data) > 0 {
 			n := copy(buf, data)
-			delete(a.pending, a.consumed)
-			a.consumed += int64(n)
+			delete(r.pending, r.consumed)
+			r.consumed += int64(n)
 			if n < len(data) {
-				a.pending[a.consumed] = data[n:]
+				r.pending[r.consumed] = data[n:]
 			}
-			a.signalProgress()
+			r.signalProgress()
 			return n, nil
 		}
-		progress := a.progress
-		a.mu.Unlock()
+		progress := r.progress
+		r.mu.Unlock()
 		var err error
 		select {
 		case <-progress:
 			timeout.Reset(snapshotIdleTimeout) // pieces may overtake the next one
-		case <-a.ctx.Done():
-			err = context.Cause(a.ctx)
+		case <-r.ctx.Done():
+			err = context.Cause(r.ctx)
 		case <-timeout.C:
 			err = fmt.Errorf("received nothing more of the snapshot for %v", snapshotIdleTimeout)
 		}
-		a.mu.Lock()
+		r.mu.Lock()
 		if err != nil {
 			return 0, err
 		}

@@ -28,14 +28,14 @@ func TestSnapshotTransferResumes(t *testing.T) {
 	for i := range original {
 		original[i] = byte(rand.Uint32())
 	}
-	a := newSnapshotReceiver(t.Context(), [16]byte{}, size)
+	r := newSnapshotReceiver(t.Context(), [16]byte{}, size)
 	got := make(chan []byte, 1)
 	go func() {
-		data, err := io.ReadAll(a)
+		data, err := io.ReadAll(r)
 		assert.NoError(t, err)
 		got <- data
-		a.resp.Success = true
-		close(a.done)
+		r.resp.Success = true
+		close(r.done)
 	}()
 	errLost := errors.New("connection lost")
 	var sent, pieces atomic.Int64
@@ -48,16 +48,16 @@ func TestSnapshotTransferResumes(t *testing.T) {
 		call: func(ctx context.Context, op byte, payload []byte) ([]byte, error) {
 			switch op {
 			case opBegin:
-				return binary.BigEndian.AppendUint64(nil, uint64(a.received())), nil
+				return binary.BigEndian.AppendUint64(nil, uint64(r.received())), nil
 			case opEnd:
-				<-a.done
-				return json.Marshal(a.resp)
+				<-r.done
+				return json.Marshal(r.resp)
 			}
 			sent.Add(int64(len(payload) - 8))
 			if pieces.Add(1)%20 == 0 {
 				return nil, errLost
 			}
-			return nil, a.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
+			return nil, r.addPiece(ctx, int64(binary.BigEndian.Uint64(payload)), payload[8:])
 		},
 	}
 	var resp raft.InstallSnapshotResponse
@@ -109,7 +109,7 @@ func TestFailedReadEndsTheTransferOfASnapshot(t *testing.T) {
 
 // The receiver rejects data beyond the end of the snapshot, and delays data outside its window.
 func TestSnapshotReceiverLimits(t *testing.T) {
-	a := newSnapshotReceiver(t.Context(), [16]byte{}, 3*receiveWindow)
+	r := newSnapshotReceiver(t.Context(), [16]byte{}, 3*receiveWindow)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, tt := range []struct {
@@ -125,12 +125,12 @@ func TestSnapshotReceiverLimits(t *testing.T) {
 		{"beyond the end", 3*receiveWindow - 1, 2, errInvalidPiece},
 		{"outside the window", receiveWindow, 1, context.Canceled},
 	} {
-		err := a.addPiece(ctx, tt.offset, make([]byte, tt.length))
+		err := r.addPiece(ctx, tt.offset, make([]byte, tt.length))
 		assert.ErrorIs(t, err, tt.want, "%s: addPiece = %v, want %v", tt.rule, err, tt.want)
 	}
-	assert.EqualValues(t, 10, a.received())
-	a.cancel(errOtherSnapshot)
-	_, err := io.ReadAll(a)
+	assert.EqualValues(t, 10, r.received())
+	r.cancel(errOtherSnapshot)
+	_, err := io.ReadAll(r)
 	assert.ErrorIs(t, err, errOtherSnapshot, "replaced by another snapshot")
 }
 

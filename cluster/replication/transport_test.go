@@ -19,9 +19,9 @@ const patience = 2 * time.Minute
 // fixedHealth is a LogHealth with a constant state.
 type fixedHealth struct{ stalled bool }
 
-func (d *fixedHealth) Stalled() bool { return d.stalled }
+func (h *fixedHealth) Stalled() bool { return h.stalled }
 
-func (d *fixedHealth) Degraded() bool { return d.stalled }
+func (h *fixedHealth) Degraded() bool { return h.stalled }
 
 // openGate admits every node.
 type openGate struct {

@@ -12,9 +12,9 @@ import (
 // switchableHealth is a LogHealth that can change while a transport is running.
 type switchableHealth struct{ stalled atomic.Bool }
 
-func (d *switchableHealth) Stalled() bool { return d.stalled.Load() }
+func (h *switchableHealth) Stalled() bool { return h.stalled.Load() }
 
-func (d *switchableHealth) Degraded() bool { return d.stalled.Load() }
+func (h *switchableHealth) Degraded() bool { return h.stalled.Load() }
 
 // A failed message returns to the Raft library only when the follower is reachable again.
 // Otherwise, the library would count further failures and pause for up to ten seconds after the

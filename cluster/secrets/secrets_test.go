@@ -29,31 +29,31 @@ type testCluster struct {
 	beforeApply func() // called once before the next proposal is applied
 }
 
-func (s *testCluster) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
-	s.mu.Lock()
-	f := s.beforeApply
-	s.beforeApply = nil
-	s.mu.Unlock()
+func (c *testCluster) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
+	c.mu.Lock()
+	f := c.beforeApply
+	c.beforeApply = nil
+	c.mu.Unlock()
 	if f != nil {
 		f()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
-		return nil, s.err
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err != nil {
+		return nil, c.err
 	}
-	s.proposed.Add(1)
-	return s.store.Apply(changes...), nil
+	c.proposed.Add(1)
+	return c.store.Apply(changes...), nil
 }
 
-func (s *testCluster) setBeforeApply(f func()) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.beforeApply = f
+func (c *testCluster) setBeforeApply(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.beforeApply = f
 }
 
-func (s *testCluster) setting() []byte {
-	v := s.store.View()
+func (c *testCluster) setting() []byte {
+	v := c.store.View()
 	defer v.Close()
 	return bytes.Clone(v.Setting(record.SettingCookies))
 }
@@ -80,10 +80,10 @@ func (n *testNode) publishCount() int {
 	return len(n.keys)
 }
 
-func open(t *testing.T, s *testCluster, leading func() bool) *testNode {
+func open(t *testing.T, c *testCluster, leading func() bool) *testNode {
 	t.Helper()
 	n := &testNode{}
-	n.Keeper = Open(Options{Proposer: s, Leading: leading, Setting: s.setting, Publish: func(k Keys) {
+	n.Keeper = Open(Options{Proposer: c, Leading: leading, Setting: c.setting, Publish: func(k Keys) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.keys = append(n.keys, k)
@@ -101,15 +101,15 @@ func advance(d time.Duration) {
 	synctest.Wait()
 }
 
-func runTest(t *testing.T, f func(t *testing.T, s *testCluster)) {
+func runTest(t *testing.T, f func(t *testing.T, c *testCluster)) {
 	store := storetest.New(t) // its goroutines must be outside the bubble
 	synctest.Test(t, func(t *testing.T) { f(t, &testCluster{store: store}) })
 }
 
 func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
-		leader := open(t, s, always)
-		follower := open(t, s, never)
+	runTest(t, func(t *testing.T, c *testCluster) {
+		leader := open(t, c, always)
+		follower := open(t, c, never)
 		require.Zero(t, leader.lastKeys(), "keys before the first proposal")
 
 		advance(3*pollInterval + time.Millisecond)
@@ -122,7 +122,7 @@ func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 
 		advance(Period - 10*pollInterval)
 		assert.Equal(t, first, leader.lastKeys(), "shortly before the end of the period")
-		assert.EqualValues(t, 1, s.proposed.Load())
+		assert.EqualValues(t, 1, c.proposed.Load())
 
 		advance(12 * pollInterval)
 		second := leader.lastKeys()
@@ -132,18 +132,18 @@ func TestLeaderCreatesAndRotatesKeys(t *testing.T) {
 		assert.NotEqual(t, second.Current, second.Next)
 		assert.NotZero(t, second.Next)
 		assert.Equal(t, second, follower.lastKeys())
-		assert.EqualValues(t, 2, s.proposed.Load())
+		assert.EqualValues(t, 2, c.proposed.Load())
 
-		restarted := open(t, s, never)
+		restarted := open(t, c, never)
 		assert.Equal(t, second, restarted.lastKeys(), "a new node publishes the keys immediately")
 	})
 }
 
 func TestConcurrentLeadersCreateOneKeySet(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
-		a := open(t, s, always)
-		b := open(t, s, always)
-		s.setBeforeApply(func() { b.rotateIfDue() }) // both nodes have read an empty list of keys
+	runTest(t, func(t *testing.T, c *testCluster) {
+		a := open(t, c, always)
+		b := open(t, c, always)
+		c.setBeforeApply(func() { b.rotateIfDue() }) // both nodes have read an empty list of keys
 
 		advance(3*pollInterval + time.Millisecond)
 
@@ -155,31 +155,31 @@ func TestConcurrentLeadersCreateOneKeySet(t *testing.T) {
 }
 
 func TestWithoutQuorum(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
+	runTest(t, func(t *testing.T, c *testCluster) {
 		offline := errors.New("no quorum")
-		s.err = offline
-		n := open(t, s, always)
+		c.err = offline
+		n := open(t, c, always)
 		advance(5 * pollInterval)
 		assert.Equal(t, Keys{}, n.lastKeys(), "keys were published without a quorum")
 		_, err := n.Rotate(t.Context())
 		assert.ErrorIs(t, err, offline, "Rotate")
-		s.mu.Lock()
-		s.err = nil
-		s.mu.Unlock()
+		c.mu.Lock()
+		c.err = nil
+		c.mu.Unlock()
 		advance(2 * pollInterval)
 		assert.NotEqual(t, Keys{}, n.lastKeys(), "no keys after the quorum was restored")
 	})
 }
 
 func TestRotate(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
-		n := open(t, s, never)
-		other := open(t, s, never)
+	runTest(t, func(t *testing.T, c *testCluster) {
+		n := open(t, c, never)
+		other := open(t, c, never)
 		res, err := n.Rotate(t.Context())
 		require.NoError(t, err, "first rotation by hand")
 		require.NotZero(t, res.Index, "first rotation by hand")
 		first := n.lastKeys()
-		s.setBeforeApply(func() {
+		c.setBeforeApply(func() {
 			_, err := other.Rotate(t.Context())
 			assert.NoError(t, err)
 		})
@@ -194,7 +194,7 @@ func TestRotate(t *testing.T) {
 }
 
 func TestRotationWithWrongClocks(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
+	runTest(t, func(t *testing.T, c *testCluster) {
 		now := time.Now()
 		keys := Keys{Current: Key{1}, Next: Key{2}}
 		for _, tt := range []struct {
@@ -207,7 +207,7 @@ func TestRotationWithWrongClocks(t *testing.T) {
 			{now.Add(Period - time.Second), false},
 			{now.Add(Period + time.Second), true},
 		} {
-			n := open(t, s, never)
+			n := open(t, c, never)
 			assert.Equal(t, tt.due, n.isDue(keys.encode(tt.at)))
 		}
 	})
@@ -215,13 +215,13 @@ func TestRotationWithWrongClocks(t *testing.T) {
 
 // A setting with an unknown format is neither used nor replaced.
 func TestUnknownFormatIsKept(t *testing.T) {
-	runTest(t, func(t *testing.T, s *testCluster) {
+	runTest(t, func(t *testing.T, c *testCluster) {
 		value := []byte{9, 9, 9}
-		s.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingCookies, Data: [][]byte{value}})
-		n := open(t, s, always)
+		c.store.Must(record.Op{Kind: record.OpSetting, Type: record.SettingCookies, Data: [][]byte{value}})
+		n := open(t, c, always)
 		advance(3 * pollInterval)
 		assert.Zero(t, n.lastKeys(), "the setting was used")
-		assert.Equal(t, string(value), string(s.setting()), "the setting was replaced")
+		assert.Equal(t, string(value), string(c.setting()), "the setting was replaced")
 		_, err := n.Rotate(t.Context())
 		assert.ErrorIs(t, err, errUnknownFormat, "Rotate")
 	})

@@ -101,7 +101,7 @@ func (h *topHistory) windows(span time.Duration, now time.Time) []TopLists {
 }
 
 func removeBefore(windows []TopLists, t time.Time) []TopLists {
-	return slices.DeleteFunc(windows, func(w TopLists) bool { return w.Since.Before(t) })
+	return slices.DeleteFunc(windows, func(l TopLists) bool { return l.Since.Before(t) })
 }
 
 // TopRecorder counts the most frequent names, clients and zones in a sample of the queries. It

@@ -166,8 +166,8 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 const dryRunZones = 64
 
 // validateZones reads the content of all zones and imports them into a dry run, concurrently.
-func (t *Importer) validateZones(ctx context.Context) error {
-	r, err := t.newDryRun(ctx)
+func (im *Importer) validateZones(ctx context.Context) error {
+	r, err := im.newDryRun(ctx)
 	if err != nil {
 		return fmt.Errorf("cannot prepare the dry run: %w", err)
 	}
@@ -179,18 +179,18 @@ func (t *Importer) validateZones(ctx context.Context) error {
 		workers.Go(func() {
 			for ctx.Err() == nil && failed.Load() == nil {
 				from := int(next.Add(dryRunZones)) - dryRunZones
-				if from >= len(t.tasks) {
+				if from >= len(im.tasks) {
 					return
 				}
 
 				tasks := make([]*task, 0, dryRunZones)
-				for i := range t.tasks[from:min(from+dryRunZones, len(t.tasks))] {
-					if task := &t.tasks[from+i]; !task.exists {
-						t.readZone(ctx, task)
+				for i := range im.tasks[from:min(from+dryRunZones, len(im.tasks))] {
+					if task := &im.tasks[from+i]; !task.exists {
+						im.readZone(ctx, task)
 						tasks = append(tasks, task)
 					}
 				}
-				if err := t.validateBatch(ctx, r, tasks); err != nil {
+				if err := im.validateBatch(ctx, r, tasks); err != nil {
 					failed.Store(&err)
 					return
 				}
@@ -207,8 +207,8 @@ func (t *Importer) validateZones(ctx context.Context) error {
 
 // validateBatch imports zones into the dry run, and chooses the keys of the primary ones. That comes
 // second, since the dry run may first have to skip invalid records.
-func (t *Importer) validateBatch(ctx context.Context, r *dryRun, tasks []*task) error {
-	if err := t.tryImport(ctx, r, tasks); err != nil {
+func (im *Importer) validateBatch(ctx context.Context, r *dryRun, tasks []*task) error {
+	if err := im.tryImport(ctx, r, tasks); err != nil {
 		return err
 	}
 
@@ -219,7 +219,7 @@ func (t *Importer) validateBatch(ctx context.Context, r *dryRun, tasks []*task) 
 		}
 
 		task.compareSerial()
-		task.err = t.chooseKeys(task)
+		task.err = im.chooseKeys(task)
 		if task.err == nil && task.dropsSignatures {
 			changed = append(changed, task)
 		}
@@ -228,16 +228,16 @@ func (t *Importer) validateBatch(ctx context.Context, r *dryRun, tasks []*task) 
 	if len(changed) == 0 {
 		return nil
 	}
-	return t.tryImport(ctx, r, changed)
+	return im.tryImport(ctx, r, changed)
 }
 
 // readZone reads the content of a primary zone, or the signing keys and serial of a secondary zone.
-func (t *Importer) readZone(ctx context.Context, task *task) {
+func (im *Importer) readZone(ctx context.Context, task *task) {
 	if !task.zone.Secondary() {
-		t.chooseContent(ctx, task)
+		im.chooseContent(ctx, task)
 		return
 	}
-	task.err = t.chooseKeys(task)
+	task.err = im.chooseKeys(task)
 	if task.zone.Serial != nil && task.keys != nil {
 		task.Serial = task.zone.Serial(ctx)
 	}
@@ -245,8 +245,8 @@ func (t *Importer) readZone(ctx context.Context, task *task) {
 
 // chooseContent reads the local version of a primary zone that the old server serves. If
 // there is none, it reads the one that the configuration suggests.
-func (t *Importer) chooseContent(ctx context.Context, task *task) {
-	task.Content = readContent(ctx, task.zone, t.Lenient)
+func (im *Importer) chooseContent(ctx context.Context, task *task) {
+	task.Content = readContent(ctx, task.zone, im.Lenient)
 
 	if task.served == nil || task.matches(task.served) {
 		return
@@ -257,7 +257,7 @@ func (t *Importer) chooseContent(ctx context.Context, task *task) {
 		zone.File = version.File
 		zone.Text = version.Text
 
-		if content := readContent(ctx, &zone, t.Lenient); content.matches(task.served) {
+		if content := readContent(ctx, &zone, im.Lenient); content.matches(task.served) {
 			task.zone = &zone
 			task.Content = content
 			return

@@ -15,19 +15,19 @@ type Done = Result
 // Look is the former name of Prepare.
 //
 // Deprecated: Use Prepare.
-func (t *Importer) Look(ctx context.Context) error { return t.Prepare(ctx) }
+func (im *Importer) Look(ctx context.Context) error { return im.Prepare(ctx) }
 
 // Lacks is the former name of CheckPrerequisites.
 //
 // Deprecated: Use CheckPrerequisites.
-func (t *Importer) Lacks() error { return t.CheckPrerequisites() }
+func (im *Importer) Lacks() error { return im.CheckPrerequisites() }
 
 // Nothing is the former name of IsEmpty.
 //
 // Deprecated: Use IsEmpty.
-func (t *Importer) Nothing() bool { return t.IsEmpty() }
+func (im *Importer) Nothing() bool { return im.IsEmpty() }
 
 // Bad is the former name of InvalidZones.
 //
 // Deprecated: Use InvalidZones.
-func (t *Importer) Bad() int { return t.InvalidZones() }
+func (im *Importer) Bad() int { return im.InvalidZones() }

@@ -27,13 +27,13 @@ import (
 type dryRun struct{ empty *store.View }
 
 // newDryRun returns a state with the feature level of the cluster and the views of the plan.
-func (t *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
-	if t.level < t.Plan.Level {
-		t.blocker = levelError(t.Plan.LevelFor, t.Plan.Level, t.level)
+func (im *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
+	if im.level < im.Plan.Level {
+		im.blocker = levelError(im.Plan.LevelFor, im.Plan.Level, im.level)
 	}
 
-	state := apply.NewEmptyPreviewAt(t.level)
-	if err := defineViews(ctx, state, t.Plan.Views); err != nil { // records of a view require the view
+	state := apply.NewEmptyPreviewAt(im.level)
+	if err := defineViews(ctx, state, im.Plan.Views); err != nil { // records of a view require the view
 		return nil, err
 	}
 	return &dryRun{empty: store.ViewOfPreview(state)}, nil
@@ -66,7 +66,7 @@ const maxDryRunRecords = 2_000_000
 
 // tryImport imports zones into the dry run and stores the result in each task. It skips records
 // that the state machine refuses.
-func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) error {
+func (im *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) error {
 	cluster, err := r.preview()
 	if err != nil {
 		return err
@@ -79,11 +79,11 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		case task.zone.Secondary():
 			secondaries = append(secondaries, task)
 		case task.err != nil:
-			t.skipInvalid(ctx, r, task)
+			im.skipInvalid(ctx, r, task)
 		case task.Records > maxDryRunRecords:
-			src, err := task.source(ctx, t.Lenient)
+			src, err := task.source(ctx, im.Lenient)
 			if err == nil {
-				err = zoneload.ReadSource(src, t.Lenient)
+				err = zoneload.ReadSource(src, im.Lenient)
 			}
 			task.err = err
 		default:
@@ -91,27 +91,27 @@ func (t *Importer) tryImport(ctx context.Context, r *dryRun, tasks []*task) erro
 		}
 	}
 
-	err = t.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
+	err = im.load(ctx, cluster, primaries, func(task *task, l zoneload.Loaded) {
 		task.Records = l.Records
 		task.err = l.Err
 		if l.Err != nil {
-			task.err = findError(l, t.Lenient)
-			t.skipInvalid(ctx, r, task)
+			task.err = findError(l, im.Lenient)
+			im.skipInvalid(ctx, r, task)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	return t.trySecondaries(ctx, cluster, secondaries)
+	return im.trySecondaries(ctx, cluster, secondaries)
 }
 
 // trySecondaries creates secondary zones in the dry run, and stores each refusal in its task. It
 // overwrites the slice secondaries.
-func (t *Importer) trySecondaries(ctx context.Context, cluster operator.Proposer, secondaries []*task) error {
+func (im *Importer) trySecondaries(ctx context.Context, cluster operator.Proposer, secondaries []*task) error {
 	changes := make([]record.Change, 0, len(secondaries))
 	proposed := secondaries[:0]
 	for _, task := range secondaries {
-		change, err := t.createSecondary(task)
+		change, err := im.createSecondary(task)
 		task.err = err
 		if err == nil {
 			changes = append(changes, change)
@@ -132,10 +132,10 @@ func (t *Importer) trySecondaries(ctx context.Context, cluster operator.Proposer
 }
 
 // checkGuards previews the new zones in the cluster, since the dry run lacks its guards. If that fails, Run reports the refusals.
-func (t *Importer) checkGuards(ctx context.Context, hasZones bool) {
+func (im *Importer) checkGuards(ctx context.Context, hasZones bool) {
 	var created []*task
-	for i := range t.tasks {
-		if task := &t.tasks[i]; hasZones && !task.exists && task.err == nil {
+	for i := range im.tasks {
+		if task := &im.tasks[i]; hasZones && !task.exists && task.err == nil {
 			created = append(created, task)
 		}
 	}
@@ -143,13 +143,13 @@ func (t *Importer) checkGuards(ctx context.Context, hasZones bool) {
 		changes := make([]record.Change, len(tasks))
 		for i, task := range tasks {
 			changes[i].Ops = secondary.Create(task.zone.Apex, nil)[:1] // an empty zone
-			t.Options.AddTo(&changes[i])
+			im.Options.AddTo(&changes[i])
 		}
-		results, _ := t.Node.PreviewChanges(ctx, changes)
+		results, _ := im.Node.PreviewChanges(ctx, changes)
 		for i, res := range results {
 			if res.Status == record.Refused && res.Cause == record.CauseGuard {
 				tasks[i].err = errors.New(res.Reason)
-				t.Guarded++
+				im.Guarded++
 			}
 		}
 	}
@@ -157,10 +157,10 @@ func (t *Importer) checkGuards(ctx context.Context, hasZones bool) {
 
 // checkNameServers adds a remark for new zones whose name servers are not nodes. The node decides that in a
 // dry run of its own import, for one of all zones with the same name servers.
-func (t *Importer) checkNameServers(ctx context.Context) {
+func (im *Importer) checkNameServers(ctx context.Context) {
 	groups := make(map[string][]*task)
-	for i := range t.tasks {
-		if task := &t.tasks[i]; t.Node != nil && task.err == nil && len(task.servers) > 0 {
+	for i := range im.tasks {
+		if task := &im.tasks[i]; im.Node != nil && task.err == nil && len(task.servers) > 0 {
 			key := fmt.Sprint(slices.Sorted(slices.Values(task.servers)))
 			groups[key] = append(groups[key], task)
 		}
@@ -176,7 +176,7 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 		path := "/eider/v1/zones/" + url.PathEscape(withGlue.zone.Apex.String()) + "/import?dry_run=1"
 		file := append([]byte("@ 1 SOA . . 1 1 1 1 1\n"), withGlue.serverText...)
 		var result struct{ Warnings []struct{ Code, Text string } }
-		if resp, err := t.Node.Request(ctx, http.MethodPost, path, file); err == nil {
+		if resp, err := im.Node.Request(ctx, http.MethodPost, path, file); err == nil {
 			_ = json.NewDecoder(resp.Body).Decode(&result) // the remark is only a notice
 			resp.Body.Close()
 		}
@@ -190,7 +190,7 @@ func (t *Importer) checkNameServers(ctx context.Context) {
 	}
 
 	if count > 0 {
-		t.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "",
+		im.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "",
 			"%s; this applies to %s", example, operator.Count(count, "zone"))
 	}
 }

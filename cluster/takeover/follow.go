@@ -22,30 +22,30 @@ import (
 )
 
 // planFollowing decides which zones become secondaries of Follow.
-func (t *Importer) planFollowing(ctx context.Context) {
-	key := t.Follow.Key
-	if key != "" && t.Node != nil && !slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == key }) {
-		if _, err := t.Node.Key(ctx, key); err != nil {
-			t.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
+func (im *Importer) planFollowing(ctx context.Context) {
+	key := im.Follow.Key
+	if key != "" && im.Node != nil && !slices.ContainsFunc(im.Plan.Keys, func(k plan.Key) bool { return k.Name == key }) {
+		if _, err := im.Node.Key(ctx, key); err != nil {
+			im.blocker = fmt.Errorf("cannot follow with key %v, which is not imported: %w; add it with `eider key add`", key, err)
 		}
 	}
 
 	var members cluster.Members
-	if t.Node != nil {
-		members, _ = t.Node.Members(ctx) // without them, the zones follow, and health reports failed transfers
+	if im.Node != nil {
+		members, _ = im.Node.Members(ctx) // without them, the zones follow, and health reports failed transfers
 	}
 
-	promoted := t.findPromoted(ctx)
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	promoted := im.findPromoted(ctx)
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		isPrimaryOnBoth := task.exists && !task.isSecondary && !task.zone.Secondary()
 		if isPrimaryOnBoth && !task.completesSigning && !promoted[task] {
-			t.chooseContent(ctx, task)
+			im.chooseContent(ctx, task)
 			task.compareSerial()
 		}
 		switch {
 		case promoted[task]:
-			goBack := suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+			goBack := suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, im.Follow)
 			task.staysBecause = "it was promoted; to go back: " + goBack
 		case task.err != nil:
 			task.staysBecause = "it cannot be imported"
@@ -55,21 +55,21 @@ func (t *Importer) planFollowing(ctx context.Context) {
 			task.staysBecause = "a transfer would lose its views, pools or ALIAS records; make changes on both servers"
 		case task.zone.Converted != "":
 			task.staysBecause = "a transfer would undo the conversion of its " + task.zone.Converted + "; make changes on both servers"
-		case task.mayGetLostVersion(members.Nodes, t.Follow):
+		case task.mayGetLostVersion(members.Nodes, im.Follow):
 			task.staysBecause = "the nodes might transfer it from a view that is not imported; make changes on both servers or, " +
-				"if they are in no such view: " + suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+				"if they are in no such view: " + suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, im.Follow)
 		case task.zone.Unsigned:
 			task.staysBecause = "a transfer would bring its signatures back; make changes on both servers"
 		case slices.Contains(task.zone.Settings, "catalog="+record.CatalogProducer):
 			task.staysBecause = "the cluster produces this catalog"
 		case task.served == nil && isHiddenFrom(members.Nodes, key, task.zone):
 			task.staysBecause = "the nodes are in no view that has it; make changes on both servers"
-		case task.exists && !t.hasSameRecords(ctx, task):
+		case task.exists && !im.hasSameRecords(ctx, task):
 			task.staysBecause = "it has other records in the cluster; to discard them: " +
-				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
-		case task.exists && t.hasUnservedRecords(ctx, task):
+				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, im.Follow)
+		case task.exists && im.hasUnservedRecords(ctx, task):
 			task.staysBecause = "the old server does not serve all records of its file; reload it there or, to discard them: " +
-				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, t.Follow)
+				suggest.Command("eider zone set %v primaries=%v", task.zone.Apex, im.Follow)
 		default:
 			task.follows = true
 		}
@@ -118,23 +118,23 @@ func isHiddenFrom(nodes []cluster.Member, key record.Name, zone *plan.Zone) bool
 
 // hasSameRecords reports whether a transfer would keep the records of an existing zone. It must not discard
 // changes that were made in the cluster.
-func (t *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
+func (im *Importer) hasSameRecords(ctx context.Context, existing *task) bool {
 	var dump bytes.Buffer
-	_, dumpErr := t.Node.Dump(ctx, existing.zone.Apex, &dump)
+	_, dumpErr := im.Node.Dump(ctx, existing.zone.Apex, &dump)
 	here, hereErr := readUnsigned(zoneload.TextSource("the cluster", existing.zone.Apex, bytes.NewReader(dump.Bytes())))
-	src, srcErr := existing.source(ctx, t.Lenient)
+	src, srcErr := existing.source(ctx, im.Lenient)
 	there, thereErr := readUnsigned(src)
 	if errors.Join(dumpErr, hereErr, srcErr, thereErr) != nil {
 		return false
 	}
 
-	generated, err := t.Node.GeneratedContent(ctx, here)
+	generated, err := im.Node.GeneratedContent(ctx, here)
 	return err == nil && sumRecords(here, generated.Records) == sumRecords(there, generated.Records)
 }
 
 // hasUnservedRecords reports whether the file of a zone has records that the old server has not loaded yet.
 // It is false if this host cannot tell.
-func (t *Importer) hasUnservedRecords(ctx context.Context, existing *task) bool {
+func (im *Importer) hasUnservedRecords(ctx context.Context, existing *task) bool {
 	if existing.served == nil || record.SerialLess(existing.Serial, existing.served.serial) {
 		return false
 	}
@@ -144,8 +144,8 @@ func (t *Importer) hasUnservedRecords(ctx context.Context, existing *task) bool 
 		return false
 	}
 
-	served, transferErr := t.transfer(ctx, existing.zone.Apex)
-	src, srcErr := existing.source(ctx, t.Lenient)
+	served, transferErr := im.transfer(ctx, existing.zone.Apex)
+	src, srcErr := existing.source(ctx, im.Lenient)
 	file, fileErr := readUnsigned(src)
 	return errors.Join(transferErr, srcErr, fileErr) == nil && lacksRecords(served, file)
 }
@@ -199,15 +199,15 @@ func sumRecords(content *draft.Content, generated draft.GeneratedRecords) (sum u
 }
 
 // follow makes zones secondary. It comes last, since signing can only adopt the keys of a primary zone.
-func (t *Importer) follow(ctx context.Context) error {
+func (im *Importer) follow(ctx context.Context) error {
 	var changes []record.Change
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		if !task.follows || (!task.exists && !task.isLoaded) {
 			continue
 		}
 
-		ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"primaries=" + t.Follow.String()})
+		ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"primaries=" + im.Follow.String()})
 		if err != nil {
 			return err
 		}
@@ -218,20 +218,20 @@ func (t *Importer) follow(ctx context.Context) error {
 		if task.keys != nil && (task.isLoaded || task.completesSigning) { // the old server may have newer records under a lower serial
 			change.Ops = append(change.Ops, secondary.OwnSerials(task.zone.Apex))
 		}
-		if t.level >= record.MigratedLevel {
+		if im.level >= record.MigratedLevel {
 			change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))
-			change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, t.Follow))
+			change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, im.Follow))
 		}
 		changes = append(changes, change)
 	}
 
 	for batch := range slices.Chunk(changes, batchChanges) {
-		results, err := t.proposeAll(ctx, batch)
+		results, err := im.proposeAll(ctx, batch)
 		for i, res := range results {
 			if res.Status == record.Refused {
-				t.fail("zone "+batch[i].Ops[0].Owner.String(), errors.New("cannot follow: "+res.Reason))
+				im.fail("zone "+batch[i].Ops[0].Owner.String(), errors.New("cannot follow: "+res.Reason))
 			} else {
-				t.result.Following++
+				im.result.Following++
 			}
 		}
 		if err != nil {

@@ -23,16 +23,16 @@ func (t *task) settingOps() ([]record.Op, error) {
 
 // load loads zones and their settings into a cluster or a dry run, and calls each with the result
 // of every zone.
-func (t *Importer) load(ctx context.Context, importer operator.Proposer, tasks []*task, each func(*task, zoneload.Loaded)) error {
-	return t.loadWith(ctx, importer, t.Lenient, tasks, each)
+func (im *Importer) load(ctx context.Context, importer operator.Proposer, tasks []*task, each func(*task, zoneload.Loaded)) error {
+	return im.loadWith(ctx, importer, im.Lenient, tasks, each)
 }
 
 // loadIntoCluster is like load for zones that have passed the dry run. A deleted zone continues its
 // serials, so the cluster refuses signatures for an earlier one. If the import has the keys to
 // replace them, it repeats the load leniently.
-func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func(*task, zoneload.Loaded)) error {
+func (im *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func(*task, zoneload.Loaded)) error {
 	var refused []*task
-	err := t.load(ctx, t.Options.WrapProposer(t.Node), tasks, func(task *task, l zoneload.Loaded) {
+	err := im.load(ctx, im.Options.WrapProposer(im.Node), tasks, func(task *task, l zoneload.Loaded) {
 		canBeResigned := task.Signed && task.keys != nil && task.Records <= maxDryRunRecords
 		if errors.Is(l.Err, zoneload.ErrRefused) && canBeResigned {
 			refused = append(refused, task)
@@ -43,10 +43,10 @@ func (t *Importer) loadIntoCluster(ctx context.Context, tasks []*task, each func
 	if err != nil || len(refused) == 0 {
 		return err
 	}
-	return t.loadWith(ctx, t.Options.WrapProposer(t.Node), true, refused, each)
+	return im.loadWith(ctx, im.Options.WrapProposer(im.Node), true, refused, each)
 }
 
-func (t *Importer) loadWith(
+func (im *Importer) loadWith(
 	ctx context.Context, importer operator.Proposer, lenient bool, tasks []*task, each func(*task, zoneload.Loaded),
 ) error {
 	taskOf := make(map[record.Name]*task, len(tasks))
@@ -57,7 +57,7 @@ func (t *Importer) loadWith(
 		ops, err := task.settingOps()
 		var src zoneload.Source
 		if err == nil {
-			src, err = task.source(ctx, t.Lenient)
+			src, err = task.source(ctx, im.Lenient)
 		}
 		if err != nil {
 			each(task, zoneload.Loaded{Source: src, Err: err})
@@ -70,7 +70,7 @@ func (t *Importer) loadWith(
 	}
 
 	loader := zoneload.Loader{
-		Proposer: importer, Lenient: lenient, Patience: t.Patience,
+		Proposer: importer, Lenient: lenient, Patience: im.Patience,
 		// Keep a zone that was created in the meantime.
 		Held:     func(context.Context, record.Name) (zoneload.ZoneVersion, error) { return zoneload.ZoneVersion{}, nil },
 		Settings: func(apex record.Name) []record.Op { return settings[apex.Lower()] },

@@ -47,33 +47,33 @@ func (t *task) addDifference(format string, a ...any) {
 }
 
 // askOldServer queries the zones whose files the import will read. unsigned is the result of findUnsigned.
-func (t *Importer) askOldServer(ctx context.Context, unsigned map[*task]bool) {
+func (im *Importer) askOldServer(ctx context.Context, unsigned map[*task]bool) {
 	var tasks []*task
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		hasFiles := !task.zone.Secondary() || task.zone.Keys != nil
-		mayFollow := t.Follow.Addr.IsValid() && !task.isSecondary
+		mayFollow := im.Follow.Addr.IsValid() && !task.isSecondary
 		isRead := !task.exists || mayFollow || unsigned[task]
 		if hasFiles && isRead {
-			task.unconfirmed = cmp.Or(t.Unasked, "its address is unknown")
+			task.unconfirmed = cmp.Or(im.Unasked, "its address is unknown")
 			tasks = append(tasks, task)
 		}
 	}
-	if t.OldServer == "" {
+	if im.OldServer == "" {
 		return
 	}
 
-	key := t.followKey(ctx)
+	key := im.followKey(ctx)
 	var next, unanswered atomic.Int64
 	var workers sync.WaitGroup
 	for range oldServerConnections {
 		workers.Go(func() {
-			server := oldServerConn{addr: t.OldServer, key: key}
+			server := oldServerConn{addr: im.OldServer, key: key}
 			defer server.close()
 
 			for i := next.Add(1) - 1; i < int64(len(tasks)); i = next.Add(1) - 1 {
 				task := tasks[i]
-				task.unconfirmed = t.OldServer + " does not respond over TCP"
+				task.unconfirmed = im.OldServer + " does not respond over TCP"
 				if unanswered.Load() >= maxUnanswered {
 					continue
 				}
@@ -91,16 +91,16 @@ func (t *Importer) askOldServer(ctx context.Context, unsigned map[*task]bool) {
 
 // followKey returns the TSIG key of Follow, which may select a view. It is zero if there is none;
 // planFollowing reports a key that does not exist.
-func (t *Importer) followKey(ctx context.Context) client.Key {
-	name := t.Follow.Key
-	if at := slices.IndexFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name.Equal(name) }); name != "" && at >= 0 {
-		return client.Key{Name: name.String(), Algorithm: t.Plan.Keys[at].Algorithm, Secret: t.Plan.Keys[at].Secret}
+func (im *Importer) followKey(ctx context.Context) client.Key {
+	name := im.Follow.Key
+	if at := slices.IndexFunc(im.Plan.Keys, func(k plan.Key) bool { return k.Name.Equal(name) }); name != "" && at >= 0 {
+		return client.Key{Name: name.String(), Algorithm: im.Plan.Keys[at].Algorithm, Secret: im.Plan.Keys[at].Secret}
 	}
-	if name == "" || t.Node == nil {
+	if name == "" || im.Node == nil {
 		return client.Key{}
 	}
 
-	key, err := t.Node.Key(ctx, name)
+	key, err := im.Node.Key(ctx, name)
 	if err != nil {
 		return client.Key{}
 	}
@@ -108,15 +108,15 @@ func (t *Importer) followKey(ctx context.Context) client.Key {
 }
 
 // transfer returns a zone as Follow transfers it to this host.
-func (t *Importer) transfer(ctx context.Context, apex record.Name) (*draft.Content, error) {
-	source := secondary.Client{Primary: t.Follow}
-	if key := t.followKey(ctx); key.Name != "" {
+func (im *Importer) transfer(ctx context.Context, apex record.Name) (*draft.Content, error) {
+	source := secondary.Client{Primary: im.Follow}
+	if key := im.followKey(ctx); key.Name != "" {
 		algorithm, minMAC, algorithmErr := tsig.ParseAlgorithm(key.Algorithm)
 		secret, secretErr := tsig.ParseSecret(key.Secret)
 		if err := cmp.Or(algorithmErr, secretErr); err != nil {
 			return nil, err
 		}
-		source.Key = &tsig.Key{Name: t.Follow.Key.Lower(), Algorithm: algorithm, MinMAC: minMAC, Secret: secret}
+		source.Key = &tsig.Key{Name: im.Follow.Key.Lower(), Algorithm: algorithm, MinMAC: minMAC, Secret: secret}
 	}
 	return source.AXFR(ctx, apex)
 }

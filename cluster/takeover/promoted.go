@@ -26,10 +26,10 @@ func MarkMigrated(apex record.Name, old secondary.Primary) record.Op {
 }
 
 // findPromoted returns the existing primary zones that were promoted.
-func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
+func (im *Importer) findPromoted(ctx context.Context) map[*task]bool {
 	var primaries []*task
-	for i := range t.tasks {
-		if task := &t.tasks[i]; task.exists && !task.isSecondary {
+	for i := range im.tasks {
+		if task := &im.tasks[i]; task.exists && !task.isSecondary {
 			primaries = append(primaries, task)
 		}
 	}
@@ -37,13 +37,13 @@ func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
 		return nil
 	}
 
-	wasSecondary, err := t.formerSecondaries(ctx)
+	wasSecondary, err := im.formerSecondaries(ctx)
 	if err != nil {
-		t.Plan.Difference(plan.Location{File: "the cluster"}, "check the list of zones that will follow",
+		im.Plan.Difference(plan.Location{File: "the cluster"}, "check the list of zones that will follow",
 			"cannot read the history, so zones that were promoted before feature level %d may follow again: %v", record.MigratedLevel, err)
 	}
 
-	promoted := t.findMarked(ctx, primaries)
+	promoted := im.findMarked(ctx, primaries)
 	for _, task := range primaries {
 		promoted[task] = promoted[task] || wasSecondary[task.zone.Apex.Lower()]
 	}
@@ -52,9 +52,9 @@ func (t *Importer) findPromoted(ctx context.Context) map[*task]bool {
 
 // findMarked returns the zones that have the mark of MarkMigrated. If the preview fails, the precondition
 // in follow protects them.
-func (t *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]bool {
+func (im *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]bool {
 	marked := make(map[*task]bool)
-	if t.level < record.MigratedLevel {
+	if im.level < record.MigratedLevel {
 		return marked
 	}
 
@@ -62,10 +62,10 @@ func (t *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]
 		changes := make([]record.Change, len(tasks))
 		for i, task := range tasks {
 			changes[i].Pre = []record.Precondition{neverFollowed(task.zone.Apex)}
-			changes[i].Ops = []record.Op{MarkMigrated(task.zone.Apex, t.Follow)}
+			changes[i].Ops = []record.Op{MarkMigrated(task.zone.Apex, im.Follow)}
 		}
 
-		results, _ := t.Node.PreviewChanges(ctx, changes)
+		results, _ := im.Node.PreviewChanges(ctx, changes)
 		for i, res := range results {
 			marked[tasks[i]] = res.Status == record.Refused && res.Cause == record.CauseSetting
 		}
@@ -75,11 +75,11 @@ func (t *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]
 
 // formerSecondaries returns the zones, in lower case, whose primaries were removed according to the
 // retained history. A deleted zone of the same name does not count.
-func (t *Importer) formerSecondaries(ctx context.Context) (map[record.Name]bool, error) {
+func (im *Importer) formerSecondaries(ctx context.Context) (map[record.Name]bool, error) {
 	wasSecondary := make(map[record.Name]bool)
 
 	// One request serves all zones, since the node would read all settings again for each zone.
-	_, err := t.Node.Changes(ctx, history.Filter{All: true}, func(entry history.ChangeEntry) error {
+	_, err := im.Node.Changes(ctx, history.Filter{All: true}, func(entry history.ChangeEntry) error {
 		event := entry.Event
 		isAboutPrimaries := event != nil && event.Kind == "setting" && event.Name == "primaries"
 		isPromotion := isAboutPrimaries && event.Action == "removed"

@@ -26,25 +26,25 @@ const maxZonesPerRule = record.MaxSetting / len(`"a.",`)
 // all zones share, including those of the cluster, becomes one rule for every zone. It would also
 // apply to skipped zones if they are loaded later, so a remark is added. Other rules list the zones
 // that share them. Existing zones get no rules, since an operator may have removed them.
-func (t *Importer) planRules(existing []access.Rule) error {
-	t.checkExposure(existing)
-	t.reportMissingRules(existing)
+func (im *Importer) planRules(existing []access.Rule) error {
+	im.checkExposure(existing)
+	im.reportMissingRules(existing)
 
-	consumer := slices.ContainsFunc(t.tasks, func(task task) bool {
+	consumer := slices.ContainsFunc(im.tasks, func(task task) bool {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
 	})
 	limit := record.MaxCredentials
-	if t.level < record.CredentialsLevel {
+	if im.level < record.CredentialsLevel {
 		limit = record.MaxAccess
 	}
 
-	p, err := t.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
+	p, err := im.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
 	if errors.Is(err, errTooManyRules) {
-		lists := t.level >= record.CredentialsLevel
-		p, err = t.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: lists})
-		skipped := slices.IndexFunc(t.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
+		lists := im.level >= record.CredentialsLevel
+		p, err = im.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: lists})
+		skipped := slices.IndexFunc(im.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
 		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
-			t.Plan.NotImported(t.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
+			im.Plan.NotImported(im.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
 				"access rules for all zones also apply to skipped zones if you load them later")
 		}
 	}
@@ -52,54 +52,55 @@ func (t *Importer) planRules(existing []access.Rule) error {
 	if errors.Is(err, errTooManyRules) {
 		err = fmt.Errorf("%w: the import exceeds the limit of %d access rules; %s; "+
 			"to restrict queries to all zones, run `eider config set query_acl.allow=PREFIXES` and add --without query; "+
-			"--without transfer,update skips the other rules, which you can add with `eider acl add`", err, limit, t.mergeAdvice())
+			"--without transfer,update skips the other rules, which you can add with `eider acl add`", err, limit, im.mergeAdvice())
 	}
 	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > limit*3/4 {
-		t.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
+		im.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
 
 	exceptsKeys := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 }
-	if t.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
-		t.blocker = cmp.Or(t.blocker, levelError("access rules that except a key", record.ExceptKeysLevel, t.level))
+	if im.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
+		im.blocker = cmp.Or(im.blocker, levelError("access rules that except a key", record.ExceptKeysLevel, im.level))
 	}
 
-	t.rules = p.rules
-	t.existingRules = p.existing
-	for i := range t.keys {
-		t.keys[i].skippedRules = p.skipped[t.keys[i].key.Name]
+	im.rules = p.rules
+	im.existingRules = p.existing
+	for i := range im.keys {
+		im.keys[i].skippedRules = p.skipped[im.keys[i].key.Name]
 	}
 	return err
 }
 
 // reportMissingRules names the rules of the old server that existing zones lack. They may be new, an earlier
 // run may have skipped them because of a conflicting key, or an operator may have removed them.
-func (t *Importer) reportMissingRules(existing []access.Rule) {
-	inCluster := t.indexRules(existing)
-	for i := range t.tasks {
-		task := &t.tasks[i]
+func (im *Importer) reportMissingRules(existing []access.Rule) {
+	inCluster := im.indexRules(existing)
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		if !task.exists {
 			continue
 		}
 
 		for _, r := range task.zone.Rules {
-			id := t.ruleID(&r)
+			id := im.ruleID(&r)
 			_, isForZone := inCluster[zoneRule{task.zone.Apex.Lower(), id}]
 			_, isForAll := inCluster[zoneRule{access.EveryZone, id}]
-			isSkipped := r.Allow&t.Without != 0 || t.conflictingKey(r.Key) != nil
+			isSkipped := r.Allow&im.Without != 0 || im.conflictingKey(r.Key) != nil
 			if isForZone || isForAll || isSkipped {
 				continue
 			}
 
 			r = r.WithZones(task.zone.Apex)
-			t.Plan.NotImported(task.zone.At, "`"+suggest.Command("eider acl add %v", audit.RuleOptions(&r))+"`, unless you have removed it",
+			im.Plan.NotImported(task.zone.At,
+				"`"+suggest.Command("eider acl add %v", audit.RuleOptions(&r))+"`, unless you have removed it",
 				"the existing zone %s lacks an access rule of the old server", task.zone.Apex)
 		}
 	}
 }
 
-func (t *Importer) mergeAdvice() string {
-	if t.level < record.CredentialsLevel {
+func (im *Importer) mergeAdvice() string {
+	if im.level < record.CredentialsLevel {
 		return "after `eider cluster upgrade finish`, the limit is higher and a rule can list many zones"
 	}
 	return "zones with the same permissions share a rule, so use the same TSIG keys for all"
@@ -126,10 +127,10 @@ type zoneRule struct {
 }
 
 // indexRules returns the position of each rule in a list, for each of its zones.
-func (t *Importer) indexRules(rules []access.Rule) map[zoneRule]int {
+func (im *Importer) indexRules(rules []access.Rule) map[zoneRule]int {
 	positions := make(map[zoneRule]int, len(rules))
 	for i := range rules {
-		id := t.ruleID(&rules[i])
+		id := im.ruleID(&rules[i])
 		for _, zone := range rules[i].Apexes() {
 			positions[zoneRule{zone.Lower(), id}] = i
 		}
@@ -139,21 +140,21 @@ func (t *Importer) indexRules(rules []access.Rule) map[zoneRule]int {
 
 // countZonesByRule returns the number of zones that will have a rule after the import, by its ID.
 // Query rules of the plan are not counted.
-func (t *Importer) countZonesByRule(inCluster map[zoneRule]int) map[int]int {
+func (im *Importer) countZonesByRule(inCluster map[zoneRule]int) map[int]int {
 	zones := make(map[int]int)
 	for key := range inCluster {
-		if t.otherZones[key.zone] {
+		if im.otherZones[key.zone] {
 			zones[key.id]++
 		}
 	}
 
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		apex := task.zone.Apex.Lower()
 		isCounted := map[int]bool{} // a zone may have equivalent rules
 		for j := range task.zone.Rules {
 			rule := &task.zone.Rules[j]
-			id := t.ruleID(rule)
+			id := im.ruleID(rule)
 			_, isInCluster := inCluster[zoneRule{apex, id}]
 			willHaveRule := isInCluster || !task.exists
 			if rule.Allow&access.Query == 0 && willHaveRule && !isCounted[id] {
@@ -166,10 +167,10 @@ func (t *Importer) countZonesByRule(inCluster map[zoneRule]int) map[int]int {
 }
 
 // buildRules returns the rules to add, or errTooManyRules.
-func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan, err error) {
+func (im *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan, err error) {
 	const planned = -1
-	inCluster := t.indexRules(existing) // the position in existing, or planned
-	zoneCount := t.countZonesByRule(inCluster)
+	inCluster := im.indexRules(existing) // the position in existing, or planned
+	zoneCount := im.countZonesByRule(inCluster)
 	p.skipped = make(map[record.Name][]string)
 
 	counted := make(map[int]bool)         // the positions that p.existing includes
@@ -195,28 +196,28 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 		}
 	}
 
-	for i := range t.tasks {
-		if t.tasks[i].exists || t.tasks[i].err != nil {
+	for i := range im.tasks {
+		if im.tasks[i].exists || im.tasks[i].err != nil {
 			continue
 		}
-		for _, r := range t.tasks[i].zone.Rules {
-			if r.Allow&t.Without != 0 {
+		for _, r := range im.tasks[i].zone.Rules {
+			if r.Allow&im.Without != 0 {
 				continue
 			}
 
-			id := t.ruleID(&r)
-			r.Zone = t.tasks[i].zone.Apex.Lower()
+			id := im.ruleID(&r)
+			r.Zone = im.tasks[i].zone.Apex.Lower()
 			_, coversEveryZone := inCluster[zoneRule{access.EveryZone, id}]
-			isSharedByAll := zoneCount[id] == len(t.tasks)+len(t.otherZones) && len(t.tasks) > 1
+			isSharedByAll := zoneCount[id] == len(im.tasks)+len(im.otherZones) && len(im.tasks) > 1
 			mayBeShared := o.everyZone && !r.UpdatesView()
 			if coversEveryZone || (isSharedByAll && mayBeShared) {
 				r.Zone = access.EveryZone
 			}
 
 			if err := r.Check(); err != nil {
-				return p, fmt.Errorf("zone %s: invalid access rule: %w", t.tasks[i].zone.Apex, err)
+				return p, fmt.Errorf("zone %s: invalid access rule: %w", im.tasks[i].zone.Apex, err)
 			}
-			if k := t.conflictingKey(r.Key); k != nil {
+			if k := im.conflictingKey(r.Key); k != nil {
 				if command := suggest.Command("eider acl add %v", audit.RuleOptions(&r)); !slices.Contains(p.skipped[r.Key], command) {
 					p.skipped[r.Key] = append(p.skipped[r.Key], command)
 				}
@@ -225,8 +226,8 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 				}
 
 				// Without any rule for queries, the zone would be public.
-				r = plan.DenyQueries().WithZones(t.tasks[i].zone.Apex.Lower())
-				id = t.ruleID(&r)
+				r = plan.DenyQueries().WithZones(im.tasks[i].zone.Apex.Lower())
+				id = im.ruleID(&r)
 			}
 
 			add(r, id)
@@ -238,7 +239,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 
 	var rules []access.Rule
 	for _, r := range p.rules {
-		if zones := listed[t.ruleID(&r)]; len(zones) > 1 {
+		if zones := listed[im.ruleID(&r)]; len(zones) > 1 {
 			rules = append(rules, r.SplitOver(zones)...)
 		} else {
 			rules = append(rules, r)
@@ -254,7 +255,7 @@ func (t *Importer) buildRules(existing []access.Rule, o ruleOptions) (p rulePlan
 // checkExposure skips zones that an existing rule would open to clients that the old server denies,
 // unless Open is set. It adds remarks about rules for credentials that the old server does not
 // know, and about zones that --without opens.
-func (t *Importer) checkExposure(existing []access.Rule) {
+func (im *Importer) checkExposure(existing []access.Rule) {
 	byZone := make(map[record.Name][]access.Rule) // existing rules, by zone
 	for _, r := range existing {
 		if r.OverHTTP() { // rules for the HTTP API do not affect DNS clients
@@ -268,9 +269,9 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 	type pair struct{ a, b int }
 	covering := make(map[pair]bool) // results of covers, by the IDs of both rules
 	covered := func(rules []access.Rule, r *access.Rule) bool {
-		b := t.ruleID(r)
+		b := im.ruleID(r)
 		for i := range rules {
-			key := pair{t.ruleID(&rules[i]), b}
+			key := pair{im.ruleID(&rules[i]), b}
 			result, known := covering[key]
 			if !known {
 				result = key.a == key.b || covers(&rules[i], r)
@@ -283,8 +284,8 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 		return false
 	}
 
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		if task.exists || task.err != nil {
 			continue
 		}
@@ -304,30 +305,30 @@ func (t *Importer) checkExposure(existing []access.Rule) {
 				r = r.WithZones(task.zone.Apex)
 				remove = suggest.Command("eider acl remove %v --zone=%v", r.ID, task.zone.Apex)
 			}
-			if t.oldServerKnowsClients(&r) && !t.Open {
+			if im.oldServerKnowsClients(&r) && !im.Open {
 				task.err = fmt.Errorf("the existing access rule %s allows clients that the old server denies; "+
 					"run `%s`, or use --open",
 					audit.RuleText(&r), remove)
 				break
 			}
-			t.Plan.Difference(task.zone.At, "`"+remove+"`, if it should not apply",
+			im.Plan.Difference(task.zone.At, "`"+remove+"`, if it should not apply",
 				"an existing access rule also applies to the imported zones: %s", audit.RuleText(&r))
 		}
 
-		if t.Without&access.Query != 0 &&
+		if im.Without&access.Query != 0 &&
 			slices.ContainsFunc(task.zone.Rules, func(r access.Rule) bool { return r.Allow&access.Query != 0 }) {
-			t.Plan.NotImported(task.zone.At, "`eider config set query_acl.allow=PREFIXES`",
+			im.Plan.NotImported(task.zone.At, "`eider config set query_acl.allow=PREFIXES`",
 				"--without query opens zones to all clients although the old server restricts queries")
 		}
 	}
 }
 
 // oldServerKnowsClients reports whether the old server accepts the credentials that a rule requires.
-func (t *Importer) oldServerKnowsClients(r *access.Rule) bool {
+func (im *Importer) oldServerKnowsClients(r *access.Rule) bool {
 	if r.UsesKerberos() {
-		return t.Plan.AcceptsKerberos
+		return im.Plan.AcceptsKerberos
 	}
-	return r.Key == "" || slices.ContainsFunc(t.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
+	return r.Key == "" || slices.ContainsFunc(im.Plan.Keys, func(k plan.Key) bool { return k.Name == r.Key })
 }
 
 // coversPrincipals reports whether rule a needs no principal, or accepts all principals of rule b.
@@ -365,7 +366,7 @@ func covers(a, b *access.Rule) bool {
 }
 
 // reportTransferQueries adds a remark if a rule for transfers opens a restricted zone to further queries.
-func (t *Importer) reportTransferQueries(z *plan.Zone) {
+func (im *Importer) reportTransferQueries(z *plan.Zone) {
 	queries := slices.DeleteFunc(slices.Clone(z.Rules), func(r access.Rule) bool { return r.Allow != access.Query })
 	opensQueries := func(transfer access.Rule) bool {
 		query := access.Rule{Allow: access.Query, Key: transfer.Key, Prefixes: transfer.Prefixes}
@@ -373,7 +374,7 @@ func (t *Importer) reportTransferQueries(z *plan.Zone) {
 	}
 
 	if len(queries) > 0 && slices.ContainsFunc(z.Rules, opensQueries) {
-		t.Plan.ZoneRemark(z, access.Query, plan.Remark{
+		im.Plan.ZoneRemark(z, access.Query, plan.Remark{
 			Code: "transfer_queries", What: "clients that may transfer a zone may also query it",
 		})
 	}
@@ -404,7 +405,7 @@ type ruleKey struct {
 
 // ruleID returns a number that identifies the content of a rule without its zone: equal rules have
 // the same ID.
-func (t *Importer) ruleID(r *access.Rule) int {
+func (im *Importer) ruleID(r *access.Rule) int {
 	key := ruleKey{
 		key:         r.Key,
 		owner:       r.Owner,
@@ -426,28 +427,28 @@ func (t *Importer) ruleID(r *access.Rule) int {
 		typeCount:   len(r.Types),
 		exceptKeys:  unsafe.SliceData(r.ExceptKeys),
 	}
-	if id, ok := t.ruleKeys[key]; ok {
+	if id, ok := im.ruleKeys[key]; ok {
 		return id
 	}
-	if t.ruleKeys == nil {
-		t.ruleKeys = make(map[ruleKey]int)
-		t.ruleIDs = make(map[string]int)
+	if im.ruleKeys == nil {
+		im.ruleKeys = make(map[ruleKey]int)
+		im.ruleIDs = make(map[string]int)
 	}
 	text := everyZoneText(*r)
-	id, ok := t.ruleIDs[text]
+	id, ok := im.ruleIDs[text]
 	if !ok {
-		id = len(t.ruleIDs)
-		t.ruleIDs[text] = id
+		id = len(im.ruleIDs)
+		im.ruleIDs[text] = id
 	}
-	t.ruleKeys[key] = id
+	im.ruleKeys[key] = id
 	return id
 }
 
 // conflictingKey returns the task for key if the cluster has a different key of that name,
 // otherwise nil. A rule for such a key would allow the wrong clients.
-func (t *Importer) conflictingKey(key record.Name) *keyTask {
-	if i := slices.IndexFunc(t.keys, func(k keyTask) bool { return k.conflicts && k.key.Name == key }); i >= 0 {
-		return &t.keys[i]
+func (im *Importer) conflictingKey(key record.Name) *keyTask {
+	if i := slices.IndexFunc(im.keys, func(k keyTask) bool { return k.conflicts && k.key.Name == key }); i >= 0 {
+		return &im.keys[i]
 	}
 	return nil
 }

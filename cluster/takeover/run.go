@@ -50,45 +50,45 @@ const (
 // Run adds keys, the keytab, access rules, views and zones, in this order, so that no zone is ever
 // served without its rules. After an error, the result describes the progress, and another run
 // continues from there.
-func (t *Importer) Run(ctx context.Context) (Result, error) {
-	for i := range t.tasks {
-		if t.tasks[i].exists {
-			t.result.Here++
+func (im *Importer) Run(ctx context.Context) (Result, error) {
+	for i := range im.tasks {
+		if im.tasks[i].exists {
+			im.result.Here++
 		} else {
-			t.result.Left++
+			im.result.Left++
 		}
 	}
 
 	steps := []func(context.Context) error{
-		t.addKeys, t.addKeytab, t.addRules, t.addViews, t.addSecondaries, t.addPrimaries, t.completeSigning, t.follow,
+		im.addKeys, im.addKeytab, im.addRules, im.addViews, im.addSecondaries, im.addPrimaries, im.completeSigning, im.follow,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
-			return t.result, err
+			return im.result, err
 		}
 	}
-	return t.result, nil
+	return im.result, nil
 }
 
-func (t *Importer) fail(what string, err error) {
-	t.result.Failures = append(t.result.Failures, fmt.Sprintf("%s: %v", what, err))
+func (im *Importer) fail(what string, err error) {
+	im.result.Failures = append(im.result.Failures, fmt.Sprintf("%s: %v", what, err))
 }
 
 // countZone counts a new zone. note is that of its change, and may be empty.
-func (t *Importer) countZone(note string) {
-	t.result.Zones++
+func (im *Importer) countZone(note string) {
+	im.result.Zones++
 	if note != "" {
-		t.result.Notes = append(t.result.Notes, note)
+		im.result.Notes = append(im.result.Notes, note)
 	}
 }
 
 // retry calls do until the cluster has a leader, for up to Patience.
-func (t *Importer) retry(ctx context.Context, do func(context.Context) error) error {
-	return sleep.Retry(ctx, retryPause, t.Patience, operator.LacksLeader, func() error { return do(ctx) })
+func (im *Importer) retry(ctx context.Context, do func(context.Context) error) error {
+	return sleep.Retry(ctx, retryPause, im.Patience, operator.LacksLeader, func() error { return do(ctx) })
 }
 
-func (t *Importer) addKeys(ctx context.Context) error {
-	for _, k := range t.keys {
+func (im *Importer) addKeys(ctx context.Context) error {
+	for _, k := range im.keys {
 		if k.conflicts {
 			text := "the cluster has a key of this name with a different secret, which is unchanged"
 			if len(k.skippedRules) > 0 {
@@ -96,33 +96,33 @@ func (t *Importer) addKeys(ctx context.Context) error {
 					operator.Count(len(k.skippedRules), "access rule"),
 					strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; "))
 			}
-			t.fail("key "+k.key.Name.String(), errors.New(text))
+			im.fail("key "+k.key.Name.String(), errors.New(text))
 		}
 		if k.exists {
 			continue
 		}
-		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := t.Node.AddKey(ctx, client.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
+		err := im.retry(ctx, func(ctx context.Context) error {
+			_, err := im.Node.AddKey(ctx, client.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("key %s: %w", k.key.Name, err)
 		}
-		t.result.Keys++
+		im.result.Keys++
 	}
 	return nil
 }
 
-func (t *Importer) addRules(ctx context.Context) error {
-	for _, r := range t.rules {
-		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := t.Node.AddRule(ctx, r)
+func (im *Importer) addRules(ctx context.Context) error {
+	for _, r := range im.rules {
+		err := im.retry(ctx, func(ctx context.Context) error {
+			_, err := im.Node.AddRule(ctx, r)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("rule %s: %w", audit.RuleText(&r), err)
 		}
-		t.result.Rules++
+		im.result.Rules++
 	}
 	return nil
 }
@@ -135,10 +135,10 @@ func newChange(ops ...record.Op) record.Change {
 }
 
 // propose proposes ops as one change. If the cluster refuses it, refused is the reason.
-func (t *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err error) {
+func (im *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err error) {
 	c := newChange(ops...)
-	err = t.retry(ctx, func(ctx context.Context) error {
-		results, err := t.Node.Propose(ctx, []record.Change{c})
+	err = im.retry(ctx, func(ctx context.Context) error {
+		results, err := im.Node.Propose(ctx, []record.Change{c})
 		if err == nil && results[0].Status == record.Refused {
 			refused = errors.New(results[0].Reason)
 		}
@@ -148,9 +148,9 @@ func (t *Importer) propose(ctx context.Context, ops ...record.Op) (refused, err 
 }
 
 // proposeAll proposes changes with the Options. After an error, it returns the results so far.
-func (t *Importer) proposeAll(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
-	err = t.retry(ctx, func(ctx context.Context) error {
-		part, err := t.Options.WrapProposer(t.Node).Propose(ctx, changes[len(results):])
+func (im *Importer) proposeAll(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
+	err = im.retry(ctx, func(ctx context.Context) error {
+		part, err := im.Options.WrapProposer(im.Node).Propose(ctx, changes[len(results):])
 		results = append(results, part...)
 		return err
 	})
@@ -158,7 +158,7 @@ func (t *Importer) proposeAll(ctx context.Context, changes []record.Change) (res
 }
 
 // createSecondary returns the change that creates a secondary zone.
-func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
+func (im *Importer) createSecondary(task *task) (c record.Change, err error) {
 	settings, err := task.settingOps()
 	if err != nil {
 		return c, err
@@ -176,42 +176,42 @@ func (t *Importer) createSecondary(task *task) (c record.Change, err error) {
 }
 
 // addSecondaries creates the secondary zones.
-func (t *Importer) addSecondaries(ctx context.Context) error {
+func (im *Importer) addSecondaries(ctx context.Context) error {
 	var changes []record.Change
 	var created []*task
 	flush := func() error {
-		results, err := t.proposeAll(ctx, changes)
+		results, err := im.proposeAll(ctx, changes)
 		for i, res := range results {
-			t.result.Left--
+			im.result.Left--
 			if res.Status == record.Refused {
-				t.fail("zone "+changes[i].Pre[0].Owner.String(), errors.New(res.Reason))
+				im.fail("zone "+changes[i].Pre[0].Owner.String(), errors.New(res.Reason))
 				continue
 			}
-			t.countZone(res.Reason)
+			im.countZone(res.Reason)
 			if err == nil {
-				err = t.sign(ctx, created[i])
+				err = im.sign(ctx, created[i])
 			}
 		}
 
 		changes = changes[:0]
 		created = created[:0]
-		t.progress()
+		im.progress()
 		return err
 	}
 
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		if task.exists || !task.zone.Secondary() {
 			continue
 		}
 
-		c, err := t.createSecondary(task)
+		c, err := im.createSecondary(task)
 		if task.err != nil {
 			err = task.err
 		}
 		if err != nil {
-			t.result.Left--
-			t.fail("zone "+task.zone.Apex.String(), err)
+			im.result.Left--
+			im.fail("zone "+task.zone.Apex.String(), err)
 			continue
 		}
 
@@ -230,26 +230,26 @@ func (t *Importer) addSecondaries(ctx context.Context) error {
 	return flush()
 }
 
-func (t *Importer) progress() {
-	if t.Progress != nil {
-		t.Progress(t.result.Zones, t.result.Zones+t.result.Left)
+func (im *Importer) progress() {
+	if im.Progress != nil {
+		im.Progress(im.result.Zones, im.result.Zones+im.result.Left)
 	}
 }
 
 // addPrimaries loads the primary zones in batches.
-func (t *Importer) addPrimaries(ctx context.Context) error {
+func (im *Importer) addPrimaries(ctx context.Context) error {
 	var batch []*task
 	size := 0
 	flush := func() error {
 		var created []*task
-		err := t.loadIntoCluster(ctx, batch, func(task *task, l zoneload.Loaded) {
-			t.result.Left--
+		err := im.loadIntoCluster(ctx, batch, func(task *task, l zoneload.Loaded) {
+			im.result.Left--
 			if l.Err != nil {
-				t.fail("zone "+task.zone.Apex.String(), l.Err)
+				im.fail("zone "+task.zone.Apex.String(), l.Err)
 				return
 			}
-			t.countZone(l.Note)
-			t.result.Records += l.Records
+			im.countZone(l.Note)
+			im.result.Records += l.Records
 			task.isLoaded = true
 			task.loadedRecords = l.Records
 			task.loadedSerial = l.Serial
@@ -258,27 +258,27 @@ func (t *Importer) addPrimaries(ctx context.Context) error {
 
 		for _, task := range created {
 			if err == nil {
-				err = t.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
+				err = im.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
 			}
 			if err == nil {
-				err = t.sign(ctx, task)
+				err = im.sign(ctx, task)
 			}
 		}
 
 		batch = batch[:0]
 		size = 0
-		t.progress()
+		im.progress()
 		return err
 	}
 
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		switch {
 		case task.exists || task.zone.Secondary():
 			continue
 		case task.err != nil:
-			t.result.Left--
-			t.fail("zone "+task.zone.Apex.String(), task.err)
+			im.result.Left--
+			im.fail("zone "+task.zone.Apex.String(), task.err)
 			continue
 		}
 
@@ -316,12 +316,12 @@ func countFitting(ops []record.Op) int {
 
 // addAnnotations adds the comments and disabled records that did not fit into the zone's first
 // change.
-func (t *Importer) addAnnotations(ctx context.Context, apex record.Name, ops []record.Op) error {
+func (im *Importer) addAnnotations(ctx context.Context, apex record.Name, ops []record.Op) error {
 	for len(ops) > 0 {
 		n := countFitting(ops)
-		refused, err := t.propose(ctx, ops[:n]...)
+		refused, err := im.propose(ctx, ops[:n]...)
 		if refused != nil {
-			t.fail("comments and disabled records of zone "+apex.String(), refused)
+			im.fail("comments and disabled records of zone "+apex.String(), refused)
 		}
 		if err != nil {
 			return fmt.Errorf("comments and disabled records of zone %s: %w", apex, err)

@@ -22,9 +22,9 @@ import (
 const maxShown = 20
 
 // InvalidZones returns the number of zones that cannot be imported.
-func (t *Importer) InvalidZones() (n int) {
-	for i := range t.tasks {
-		if t.tasks[i].err != nil {
+func (im *Importer) InvalidZones() (n int) {
+	for i := range im.tasks {
+		if im.tasks[i].err != nil {
 			n++
 		}
 	}
@@ -32,25 +32,25 @@ func (t *Importer) InvalidZones() (n int) {
 }
 
 // Show writes the plan as human-readable text.
-func (t *Importer) Show(w io.Writer) {
-	t.showZones(w)
-	t.showOldServer(w)
-	t.showKeys(w)
-	t.showKeytab(w)
-	t.showRules(w)
-	t.showViews(w)
-	t.showRemarks(w)
+func (im *Importer) Show(w io.Writer) {
+	im.showZones(w)
+	im.showOldServer(w)
+	im.showKeys(w)
+	im.showKeytab(w)
+	im.showRules(w)
+	im.showViews(w)
+	im.showRemarks(w)
 
-	if t.blocker != nil {
-		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", t.blocker)
+	if im.blocker != nil {
+		fmt.Fprintf(w, "\nThe import cannot run yet: %v\n", im.blocker)
 	}
 }
 
-func (t *Importer) showZones(w io.Writer) {
+func (im *Importer) showZones(w io.Writer) {
 	var created, existing, signed, invalid, following, staying []string
 	records := 0
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		if task.follows {
 			following = append(following, task.zone.Apex.String())
 		} else if task.staysBecause != "" {
@@ -68,22 +68,22 @@ func (t *Importer) showZones(w io.Writer) {
 			invalid = append(invalid, fmt.Sprintf("%s: %s", task.zone.Apex, task.err))
 		default:
 			records += task.Records
-			created = append(created, task.describe(t.Without))
+			created = append(created, task.describe(im.Without))
 		}
 	}
 
-	fmt.Fprintf(w, "From %s: %s, %s.\n", t.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
+	fmt.Fprintf(w, "From %s: %s, %s.\n", im.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
 	showList(w, "Existing zones to sign", signed)
 	showList(w, "Zones that cannot be imported", invalid)
-	showList(w, "Zones that will follow "+t.Follow.String(), following)
+	showList(w, "Zones that will follow "+im.Follow.String(), following)
 	showList(w, "Zones that --follow skips", staying)
 }
 
-func (t *Importer) showKeys(w io.Writer) {
+func (im *Importer) showKeys(w io.Writer) {
 	var keys, same, conflicting []string
-	for _, k := range t.keys {
+	for _, k := range im.keys {
 		text := k.key.Name.String()
 		switch {
 		case k.conflicts:
@@ -100,10 +100,10 @@ func (t *Importer) showKeys(w io.Writer) {
 	showList(w, "Existing TSIG keys with a different secret (unchanged; their access rules are skipped)", conflicting)
 }
 
-func (t *Importer) showRules(w io.Writer) {
+func (im *Importer) showRules(w io.Writer) {
 	var rules []string
-	for i := range t.rules {
-		r := t.rules[i]
+	for i := range im.rules {
+		r := im.rules[i]
 		others := len(r.Zones) - maxShownZones
 		if others > 0 {
 			r = r.WithZones(r.Zones[:maxShownZones]...)
@@ -113,25 +113,25 @@ func (t *Importer) showRules(w io.Writer) {
 		if others > 0 {
 			text += " (and " + operator.Count(others, "other zone") + ")"
 		}
-		if deniesQueries(t.rules[i]) {
+		if deniesQueries(im.rules[i]) {
 			text += "  # denies all queries"
 		}
-		if except := plan.ExceptAddresses(t.rules[i].Prefixes); except != "" {
+		if except := plan.ExceptAddresses(im.rules[i].Prefixes); except != "" {
 			text += "  # all except " + except
 		}
 		rules = append(rules, text)
 	}
 
 	showList(w, "Access rules to add (--zone '*' means all zones, including future ones)", rules)
-	if t.existingRules > 0 {
-		fmt.Fprintf(w, "Existing access rules (unchanged): %d\n", t.existingRules)
+	if im.existingRules > 0 {
+		fmt.Fprintf(w, "Existing access rules (unchanged): %d\n", im.existingRules)
 	}
 }
 
-func (t *Importer) showViews(w io.Writer) {
+func (im *Importer) showViews(w io.Writer) {
 	var views, old []string
-	for i := range t.views {
-		if v := &t.views[i]; v.exists {
+	for i := range im.views {
+		if v := &im.views[i]; v.exists {
 			old = append(old, v.Name)
 		} else {
 			views = append(views, v.String())
@@ -143,12 +143,12 @@ func (t *Importer) showViews(w io.Writer) {
 }
 
 // showOldServer writes what the old server contradicts or has not confirmed, and what prevents a promotion.
-func (t *Importer) showOldServer(w io.Writer) {
+func (im *Importer) showOldServer(w io.Writer) {
 	var differing, unpromotable, reasons []string
 	unconfirmed := make(map[string][]string) // zones by reason
 
-	for i := range t.tasks {
-		task := &t.tasks[i]
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		zone := task.zone.Apex.String()
 
 		for _, difference := range task.differences {
@@ -168,7 +168,7 @@ func (t *Importer) showOldServer(w io.Writer) {
 		unconfirmed[reason] = append(unconfirmed[reason], zone)
 	}
 
-	showList(w, "Differences between the files and "+cmp.Or(t.OldServer, "the old server"), differing)
+	showList(w, "Differences between the files and "+cmp.Or(im.OldServer, "the old server"), differing)
 	showList(w, "Zones that `zone promote` will refuse", unpromotable)
 	if len(unpromotable) > 0 {
 		fmt.Fprint(w, "      instead: to promote such a zone without a comparison, `eider zone set ZONE primaries=`\n")
@@ -303,8 +303,8 @@ func withZoneNames(r plan.Remark, zones []string) plan.Remark {
 }
 
 // showRemarks writes the remarks and groups those that differ only in their location and their zone.
-func (t *Importer) showRemarks(w io.Writer) {
-	groups := groupRemarks(t.Plan.Remarks)
+func (im *Importer) showRemarks(w io.Writer) {
+	groups := groupRemarks(im.Plan.Remarks)
 	for _, lost := range [2]bool{true, false} {
 		title := "Differences in behavior"
 		if lost {
@@ -374,17 +374,17 @@ type zoneJSON struct {
 
 // WriteJSON writes the plan as one JSON object per line: zones, keys, keytab entries, views, rules
 // and remarks.
-func (t *Importer) WriteJSON(w io.Writer) error {
+func (im *Importer) WriteJSON(w io.Writer) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
 
-	for i := range t.tasks {
-		if err := enc.Encode(t.tasks[i].toJSON()); err != nil {
+	for i := range im.tasks {
+		if err := enc.Encode(im.tasks[i].toJSON()); err != nil {
 			return err
 		}
 	}
 
-	for _, k := range t.keys {
+	for _, k := range im.keys {
 		err := enc.Encode(map[string]any{
 			"key":          k.key.Name.String(),
 			"algorithm":    k.key.Algorithm,
@@ -397,12 +397,12 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 		}
 	}
 
-	for _, k := range t.keytab {
+	for _, k := range im.keytab {
 		err := enc.Encode(map[string]any{
 			"keytab":           k.Principal,
 			"kvno":             k.Version,
 			"encryption_types": k.Types,
-			"at":               t.Plan.Keytab.At,
+			"at":               im.Plan.Keytab.At,
 			"here":             k.exists,
 		})
 		if err != nil {
@@ -410,26 +410,26 @@ func (t *Importer) WriteJSON(w io.Writer) error {
 		}
 	}
 
-	if t.blocker != nil {
-		if err := enc.Encode(map[string]any{"lacks": t.blocker.Error()}); err != nil {
+	if im.blocker != nil {
+		if err := enc.Encode(map[string]any{"lacks": im.blocker.Error()}); err != nil {
 			return err
 		}
 	}
 
-	for i := range t.views {
-		err := enc.Encode(map[string]any{"view": t.views[i].Name, "prefixes": t.views[i].Prefixes, "here": t.views[i].exists})
+	for i := range im.views {
+		err := enc.Encode(map[string]any{"view": im.views[i].Name, "prefixes": im.views[i].Prefixes, "here": im.views[i].exists})
 		if err != nil {
 			return err
 		}
 	}
 
-	for i := range t.rules {
-		if err := enc.Encode(map[string]any{"rule": &t.rules[i]}); err != nil {
+	for i := range im.rules {
+		if err := enc.Encode(map[string]any{"rule": &im.rules[i]}); err != nil {
 			return err
 		}
 	}
 
-	for _, r := range t.Plan.Remarks {
+	for _, r := range im.Plan.Remarks {
 		if err := enc.Encode(map[string]any{"remark": withZoneNames(r, []string{r.Concerns})}); err != nil {
 			return err
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 // findUnsigned returns the existing zones that the old server signs, but the cluster does not.
-func (t *Importer) findUnsigned(ctx context.Context) (map[*task]bool, error) {
+func (im *Importer) findUnsigned(ctx context.Context) (map[*task]bool, error) {
 	byApex := make(map[record.Name]*task)
-	for i := range t.tasks {
-		if task := &t.tasks[i]; task.exists && task.zone.Keys != nil && !task.zone.Unsigned {
+	for i := range im.tasks {
+		if task := &im.tasks[i]; task.exists && task.zone.Keys != nil && !task.zone.Unsigned {
 			byApex[task.zone.Apex.Lower()] = task
 		}
 	}
@@ -24,7 +24,7 @@ func (t *Importer) findUnsigned(ctx context.Context) (map[*task]bool, error) {
 		return nil, nil
 	}
 
-	signed, err := t.Node.DNSSEC(ctx, "")
+	signed, err := im.Node.DNSSEC(ctx, "")
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (t *Importer) findUnsigned(ctx context.Context) (map[*task]bool, error) {
 
 // planCompletion decides whether to sign an existing zone that findUnsigned has returned. It does so only
 // if the zone is exactly as an interrupted import leaves it. Disabling DNSSEC, for example, raises the serial.
-func (t *Importer) planCompletion(ctx context.Context, existing *task) {
+func (im *Importer) planCompletion(ctx context.Context, existing *task) {
 	if existing.isSecondary || existing.zone.Secondary() {
 		existing.addDifference("the old server signs it, but the cluster does not have the keys")
 		return
@@ -50,10 +50,10 @@ func (t *Importer) planCompletion(ctx context.Context, existing *task) {
 
 	// The copy keeps an unreadable file from counting as an error of a zone that needs no import.
 	candidate := *existing
-	t.chooseContent(ctx, &candidate)
+	im.chooseContent(ctx, &candidate)
 
-	isUntouched := candidate.err == nil && candidate.Serial == existing.serial && t.hasSameRecords(ctx, &candidate)
-	if isUntouched && t.chooseKeys(&candidate) == nil {
+	isUntouched := candidate.err == nil && candidate.Serial == existing.serial && im.hasSameRecords(ctx, &candidate)
+	if isUntouched && im.chooseKeys(&candidate) == nil {
 		candidate.completesSigning = true
 		*existing = candidate
 		return
@@ -64,12 +64,12 @@ func (t *Importer) planCompletion(ctx context.Context, existing *task) {
 }
 
 // completeSigning signs the zones that an earlier run has left unsigned.
-func (t *Importer) completeSigning(ctx context.Context) error {
-	for i := range t.tasks {
-		if !t.tasks[i].completesSigning {
+func (im *Importer) completeSigning(ctx context.Context) error {
+	for i := range im.tasks {
+		if !im.tasks[i].completesSigning {
 			continue
 		}
-		if err := t.sign(ctx, &t.tasks[i]); err != nil {
+		if err := im.sign(ctx, &im.tasks[i]); err != nil {
 			return err
 		}
 	}
@@ -78,47 +78,47 @@ func (t *Importer) completeSigning(ctx context.Context) error {
 
 // sign imports the DNSSEC keys of a zone and enables signing. Until then, the zone is served with
 // its imported signatures, if any.
-func (t *Importer) sign(ctx context.Context, task *task) error {
+func (im *Importer) sign(ctx context.Context, task *task) error {
 	if task.keys == nil {
 		return nil
 	}
 
-	err := t.enableSigning(ctx, task)
+	err := im.enableSigning(ctx, task)
 	if err != nil && ctx.Err() == nil {
-		t.withdraw(ctx, task, err)
+		im.withdraw(ctx, task, err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	t.result.Signed++
+	im.result.Signed++
 
-	err = t.finishSignedZone(ctx, task)
+	err = im.finishSignedZone(ctx, task)
 	if err != nil && ctx.Err() == nil {
-		t.fail("zone "+task.zone.Apex.String(), fmt.Errorf("imported and signed, but incomplete: %w", err))
+		im.fail("zone "+task.zone.Apex.String(), fmt.Errorf("imported and signed, but incomplete: %w", err))
 		return nil
 	}
 	return err
 }
 
-func (t *Importer) enableSigning(ctx context.Context, task *task) error {
+func (im *Importer) enableSigning(ctx context.Context, task *task) error {
 	ops, err := zoneconfig.ParseSettings(task.zone.Apex, []string{"dnssec=" + task.policy})
 	if err != nil {
 		return err
 	}
 
-	err = t.retry(ctx, func(ctx context.Context) error { return t.Node.ImportZoneKeys(ctx, task.zone.Apex, task.keys) })
+	err = im.retry(ctx, func(ctx context.Context) error { return im.Node.ImportZoneKeys(ctx, task.zone.Apex, task.keys) })
 	if err != nil {
 		return err
 	}
-	return cmp.Or(t.propose(ctx, ops...))
+	return cmp.Or(im.propose(ctx, ops...))
 }
 
 // finishSignedZone makes the changes that would have invalidated the imported signatures.
-func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
+func (im *Importer) finishSignedZone(ctx context.Context, task *task) error {
 	var deferred []record.Op
 	if task.merged != nil {
-		if err := t.raiseSerial(ctx, task.merged.latestSOA); err != nil {
+		if err := im.raiseSerial(ctx, task.merged.latestSOA); err != nil {
 			return err
 		}
 		deferred = task.merged.deferred
@@ -126,36 +126,36 @@ func (t *Importer) finishSignedZone(ctx context.Context, task *task) error {
 
 	for len(deferred) > 0 {
 		n := countFitting(deferred)
-		if err := cmp.Or(t.propose(ctx, deferred[:n]...)); err != nil {
+		if err := cmp.Or(im.propose(ctx, deferred[:n]...)); err != nil {
 			return err
 		}
-		t.result.Records += n
+		im.result.Records += n
 		deferred = deferred[n:]
 	}
 
 	if !task.hasSigningState {
 		return nil
 	}
-	return cmp.Or(t.propose(ctx, record.RemoveRRsetOp("", task.zone.Apex, record.TypeBINDSigning)))
+	return cmp.Or(im.propose(ctx, record.RemoveRRsetOp("", task.zone.Apex, record.TypeBINDSigning)))
 }
 
 // raiseSerial gives a zone a later serial than that of an SOA record, unless the record is zero.
-func (t *Importer) raiseSerial(ctx context.Context, soa zonefile.RR) error {
+func (im *Importer) raiseSerial(ctx context.Context, soa zonefile.RR) error {
 	latest, ok := record.ParseSOA(soa.Data)
 	if !ok {
 		return nil
 	}
 
-	zone, err := t.Node.Zone(ctx, soa.Owner)
+	zone, err := im.Node.Zone(ctx, soa.Owner)
 	if err != nil || int32(zone.Serial-latest.Serial) > 0 { // RFC 1982
 		return err
 	}
-	return cmp.Or(t.propose(ctx, record.ReplaceOp(soa.Owner, soa.Owner, soa.Type, soa.TTL, record.WithSerial(soa.Data, latest.Serial+1))))
+	return cmp.Or(im.propose(ctx, record.ReplaceOp(soa.Owner, soa.Owner, soa.Type, soa.TTL, record.WithSerial(soa.Data, latest.Serial+1))))
 }
 
 // withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created
 // it and nobody has changed it. Resolvers would reject it while the parent zone has a DS record.
-func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
+func (im *Importer) withdraw(ctx context.Context, task *task, cause error) {
 	apex := task.zone.Apex
 	task.follows = false
 
@@ -167,14 +167,14 @@ func (t *Importer) withdraw(ctx context.Context, task *task, cause error) {
 			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: task.loadedSerial})
 		}
 
-		results, err := t.proposeAll(ctx, []record.Change{deletion})
+		results, err := im.proposeAll(ctx, []record.Change{deletion})
 		if err == nil && !slices.ContainsFunc(results, func(res record.Result) bool { return res.Status == record.Refused }) {
-			t.result.Zones--
-			t.result.Records -= task.loadedRecords
-			t.fail("zone "+apex.String(), fmt.Errorf("deleted again, since it cannot be signed: %w", cause))
+			im.result.Zones--
+			im.result.Records -= task.loadedRecords
+			im.fail("zone "+apex.String(), fmt.Errorf("deleted again, since it cannot be signed: %w", cause))
 			return
 		}
 	}
 
-	t.fail("zone "+apex.String(), fmt.Errorf("imported, but not signed yet: %w; remove the cause, and repeat the command", cause))
+	im.fail("zone "+apex.String(), fmt.Errorf("imported, but not signed yet: %w; remove the cause, and repeat the command", cause))
 }

@@ -135,7 +135,7 @@ func (t *task) localKeys(use *keyUse) ([]dnssec.Key, error) {
 }
 
 // findKeys returns the keys of a zone that the old server signs, and the evidence that has chosen them.
-func (t *Importer) findKeys(task *task) ([]dnssec.Key, *keyUse, error) {
+func (im *Importer) findKeys(task *task) ([]dnssec.Key, *keyUse, error) {
 	served := task.served
 	switch {
 	case served == nil:
@@ -147,7 +147,7 @@ func (t *Importer) findKeys(task *task) ([]dnssec.Key, *keyUse, error) {
 		// Without a common key, this is another server or view. A zone cannot follow that one.
 		isTransferable := task.merged == nil && !task.hasLocal && task.zone.Converted == ""
 		hasOneSource := !task.zone.Secondary() && task.zone.LostClients == nil
-		mayFollow := t.Follow.Addr.IsValid() && isTransferable && hasOneSource
+		mayFollow := im.Follow.Addr.IsValid() && isTransferable && hasOneSource
 		if err != nil || mayFollow {
 			return keys, &served.keyUse, err
 		}
@@ -188,7 +188,7 @@ func hasKey(keys []dnssec.Key, dnskey []byte) bool {
 
 // chooseKeys sets the keys and the policy with which the cluster is to sign a zone. It returns an error
 // if the old server signs the zone, and the cluster cannot.
-func (t *Importer) chooseKeys(task *task) error {
+func (im *Importer) chooseKeys(task *task) error {
 	if task.zone.Unsigned {
 		return nil
 	}
@@ -198,7 +198,7 @@ func (t *Importer) chooseKeys(task *task) error {
 		return nil
 	}
 
-	keys, use, err := t.findKeys(task)
+	keys, use, err := im.findKeys(task)
 	if err == nil && len(keys) == 0 && len(use.published) == 0 {
 		err = errors.New("no keys found")
 	}

@@ -24,14 +24,14 @@ type skippedRecord struct {
 
 // skipInvalid removes the records that make the state machine refuse a zone. If that does not help,
 // item.err is the reason. It does not change a file that the old server itself rejects.
-func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
+func (im *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	if z := item.zone; z.File != "" && z.Text != nil && !item.fromText {
 		if _, err := z.Text(ctx); err != nil && !errors.Is(err, exec.ErrNotFound) {
 			return
 		}
 	}
 
-	records, out, err := readRecords(ctx, item, t.Lenient)
+	records, out, err := readRecords(ctx, item, im.Lenient)
 	if err != nil {
 		return // item.err is set already
 	}
@@ -42,7 +42,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 		}
 		return plan.Location{File: file, Line: line}
 	}
-	refused, err := t.findRefused(ctx, r, item.zone, records)
+	refused, err := im.findRefused(ctx, r, item.zone, records)
 	if err != nil {
 		item.err = err
 		return
@@ -77,7 +77,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	}
 
 	content := Content{filtered: bytes.NewReader(text), skipped: out}
-	content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, t.Lenient)
+	content.err = content.summarize(item.zone, item.zone.Source(), content.filtered, im.Lenient)
 	if content.err != nil {
 		return
 	}
@@ -85,7 +85,7 @@ func (t *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 
 	cluster, err := r.preview()
 	if err == nil {
-		err = t.load(ctx, cluster, []*task{item}, func(_ *task, l zoneload.Loaded) {
+		err = im.load(ctx, cluster, []*task{item}, func(_ *task, l zoneload.Loaded) {
 			item.Records = l.Records
 			item.err = l.Err
 		})
@@ -124,7 +124,7 @@ func readRecords(ctx context.Context, task *task, lenient bool) (records []zonef
 
 // findRefused adds the records of a zone one by one. For each record it returns the reason why the
 // state machine refuses it, or an empty string if the record is valid.
-func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, records []zonefile.RR) ([]string, error) {
+func (im *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, records []zonefile.RR) ([]string, error) {
 	var apex []byte
 	var order [3][]int // delegations, then POOL and ALIAS, then the records that may conflict with these
 	for i := range records {
@@ -151,7 +151,7 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 		zone:    &plan.Zone{At: z.At, Apex: z.Apex, Text: func(context.Context) ([]byte, error) { return apex, nil }},
 		Content: Content{fromText: true},
 	}
-	if bad := t.load(ctx, cluster, []*task{zone}, func(_ *task, l zoneload.Loaded) { err = l.Err }); bad != nil || err != nil {
+	if bad := im.load(ctx, cluster, []*task{zone}, func(_ *task, l zoneload.Loaded) { err = l.Err }); bad != nil || err != nil {
 		return nil, errors.Join(bad, err)
 	}
 
@@ -197,11 +197,11 @@ func (t *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, rec
 }
 
 // reportSkipped adds a remark for each skipped record of a zone.
-func (t *Importer) reportSkipped(task *task) {
+func (im *Importer) reportSkipped(task *task) {
 	if task.err != nil {
 		return
 	}
 	for _, out := range task.skipped {
-		t.Plan.NotImported(out.at, "", "record %s: %s", out.record, out.reason)
+		im.Plan.NotImported(out.at, "", "record %s: %s", out.record, out.reason)
 	}
 }

@@ -94,63 +94,63 @@ type keyTask struct {
 
 // Prepare compares the plan with the cluster and validates all new zones, so that problems are
 // known before anything changes.
-func (t *Importer) Prepare(ctx context.Context) error {
-	existing, rules, err := t.readCluster(ctx)
+func (im *Importer) Prepare(ctx context.Context) error {
+	existing, rules, err := im.readCluster(ctx)
 	if err != nil {
 		return err
 	}
-	if err := t.compareKeytab(ctx); err != nil {
+	if err := im.compareKeytab(ctx); err != nil {
 		return err
 	}
-	t.createTasks(existing)
+	im.createTasks(existing)
 
-	unsigned, err := t.findUnsigned(ctx)
+	unsigned, err := im.findUnsigned(ctx)
 	if err != nil {
 		return err
 	}
-	t.askOldServer(ctx, unsigned)
-	if err := t.validateZones(ctx); err != nil {
+	im.askOldServer(ctx, unsigned)
+	if err := im.validateZones(ctx); err != nil {
 		return err
 	}
 	for task := range unsigned {
-		t.planCompletion(ctx, task)
+		im.planCompletion(ctx, task)
 	}
 
-	t.checkGuards(ctx, len(existing) > 0)
-	for i := range t.tasks {
-		t.reportSkipped(&t.tasks[i])
-		t.reportViews(&t.tasks[i])
-		t.checkViewUpdates(&t.tasks[i], rules)
-		t.reportDifferences(&t.tasks[i])
+	im.checkGuards(ctx, len(existing) > 0)
+	for i := range im.tasks {
+		im.reportSkipped(&im.tasks[i])
+		im.reportViews(&im.tasks[i])
+		im.checkViewUpdates(&im.tasks[i], rules)
+		im.reportDifferences(&im.tasks[i])
 	}
-	t.reportKeyConflicts()
-	t.checkNameServers(ctx)
+	im.reportKeyConflicts()
+	im.checkNameServers(ctx)
 
-	if t.Follow.Addr.IsValid() {
-		t.planFollowing(ctx)
+	if im.Follow.Addr.IsValid() {
+		im.planFollowing(ctx)
 	}
-	if err := t.compareViews(ctx); err != nil {
+	if err := im.compareViews(ctx); err != nil {
 		return err
 	}
-	if err := t.planRules(rules); err != nil {
+	if err := im.planRules(rules); err != nil {
 		return err
 	}
-	return t.checkSecret(ctx)
+	return im.checkSecret(ctx)
 }
 
 // readCluster returns the zones of the cluster, by their apex in lower case, and its access rules.
-// It also sets t.keys and t.level. Without a node, the cluster counts as empty.
-func (t *Importer) readCluster(ctx context.Context) (map[record.Name]client.ZoneInfo, []access.Rule, error) {
+// It also sets im.keys and im.level. Without a node, the cluster counts as empty.
+func (im *Importer) readCluster(ctx context.Context) (map[record.Name]client.ZoneInfo, []access.Rule, error) {
 	zones := make(map[record.Name]client.ZoneInfo)
-	if t.Node == nil {
-		t.level = record.LatestLevel()
-		for i := range t.Plan.Keys {
-			t.keys = append(t.keys, keyTask{key: &t.Plan.Keys[i]})
+	if im.Node == nil {
+		im.level = record.LatestLevel()
+		for i := range im.Plan.Keys {
+			im.keys = append(im.keys, keyTask{key: &im.Plan.Keys[i]})
 		}
 		return zones, nil, nil
 	}
 
-	_, err := t.Node.Zones(ctx, func(z client.ZoneInfo) error {
+	_, err := im.Node.Zones(ctx, func(z client.ZoneInfo) error {
 		apex, err := record.ParseName(z.Zone)
 		zones[apex.Lower()] = z
 		return err
@@ -159,15 +159,15 @@ func (t *Importer) readCluster(ctx context.Context) (map[record.Name]client.Zone
 		return nil, nil, err
 	}
 
-	rules, err := t.Node.Rules(ctx)
+	rules, err := im.Node.Rules(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := t.compareKeys(ctx); err != nil {
+	if err := im.compareKeys(ctx); err != nil {
 		return nil, nil, err
 	}
 
-	t.level, err = t.Node.FeatureLevel(ctx)
+	im.level, err = im.Node.FeatureLevel(ctx)
 	return zones, rules, err
 }
 
@@ -177,55 +177,55 @@ func levelError(features string, required, level uint16) error {
 		features, required, max(level, 1))
 }
 
-// createTasks creates a task for each zone of the plan, and sets t.otherZones to the existing zones
+// createTasks creates a task for each zone of the plan, and sets im.otherZones to the existing zones
 // that the plan lacks.
-func (t *Importer) createTasks(existing map[record.Name]client.ZoneInfo) {
-	t.tasks = make([]task, len(t.Plan.Zones))
-	for i := range t.tasks {
-		z := &t.Plan.Zones[i]
+func (im *Importer) createTasks(existing map[record.Name]client.ZoneInfo) {
+	im.tasks = make([]task, len(im.Plan.Zones))
+	for i := range im.tasks {
+		z := &im.Plan.Zones[i]
 		info, ok := existing[z.Apex.Lower()]
-		t.tasks[i] = task{zone: z, exists: ok, serial: info.Serial, isSecondary: info.Secondary}
+		im.tasks[i] = task{zone: z, exists: ok, serial: info.Serial, isSecondary: info.Secondary}
 		if len(z.InViews) > 0 {
-			t.tasks[i].merged = mergeViews(z, t.Lenient)
-			t.tasks[i].zone = &t.tasks[i].merged.Zone
+			im.tasks[i].merged = mergeViews(z, im.Lenient)
+			im.tasks[i].zone = &im.tasks[i].merged.Zone
 		}
 	}
 
-	t.otherZones = make(map[record.Name]bool)
+	im.otherZones = make(map[record.Name]bool)
 	for apex := range existing {
-		t.otherZones[apex] = true
+		im.otherZones[apex] = true
 	}
-	for i := range t.tasks {
-		delete(t.otherZones, t.tasks[i].zone.Apex.Lower())
+	for i := range im.tasks {
+		delete(im.otherZones, im.tasks[i].zone.Apex.Lower())
 	}
 }
 
 // reportDifferences adds remarks about the transfers and signatures of a zone that can be imported.
-func (t *Importer) reportDifferences(task *task) {
+func (im *Importer) reportDifferences(task *task) {
 	if task.err != nil {
 		return
 	}
 
-	t.reportTransferQueries(task.zone)
-	if len(t.Plan.Views) > 0 && !slices.Contains(task.zone.Settings, "notify=off") {
-		t.Plan.ZoneRemark(task.zone, access.Notify, plan.Remark{
+	im.reportTransferQueries(task.zone)
+	if len(im.Plan.Views) > 0 && !slices.Contains(task.zone.Settings, "notify=off") {
+		im.Plan.ZoneRemark(task.zone, access.Notify, plan.Remark{
 			Code: "notify_shared", Instead: "`eider zone set ZONE notify=only:ADDR,ADDR`, to choose the servers",
 			What: "NOTIFY goes to the secondaries of all views, also of one with `notify no`; " +
 				"an address that a name server has only in a view gets it once an access rule lets it transfer its version",
 		})
 	}
 	if task.zone.Secondary() && !task.exists {
-		t.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
+		im.Plan.Difference(task.zone.At, "add the nodes to `allow-transfer` and `also-notify`, or their equivalents, on the primaries",
 			"each node transfers secondary zones from its own address and serves them after the first transfer; "+
 				"the primaries must allow that")
 	}
 	if task.keys != nil && len(task.keyUse.published) == 0 {
-		t.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
+		im.Plan.Difference(task.zone.At, "`eider dnssec ds-seen ZONE TAG`, if `dig DS ZONE` shows one",
 			"zones without stored signatures are signed with their existing keys; "+
 				"the cluster does not know yet which DS records the parent zone has")
 	}
 	if task.Signed && task.keys == nil && !task.zone.Unsigned {
-		t.Plan.Difference(task.zone.At,
+		im.Plan.Difference(task.zone.At,
 			"re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer",
 			"signatures in zone files are served unchanged and become invalid when the zone is modified")
 	}
@@ -233,8 +233,8 @@ func (t *Importer) reportDifferences(task *task) {
 
 // reportKeyConflicts adds a remark for each zone whose primaries or NOTIFY targets use a key that
 // has a different secret in the cluster.
-func (t *Importer) reportKeyConflicts() {
-	for _, k := range t.keys {
+func (im *Importer) reportKeyConflicts() {
+	for _, k := range im.keys {
 		if !k.conflicts {
 			continue
 		}
@@ -244,10 +244,10 @@ func (t *Importer) reportKeyConflicts() {
 			servers := strings.FieldsFunc(setting, func(r rune) bool { return r == ',' || r == '#' })
 			return slices.ContainsFunc(servers, func(server string) bool { return strings.HasSuffix(server, suffix) })
 		}
-		for i := range t.tasks {
-			task := &t.tasks[i]
+		for i := range im.tasks {
+			task := &im.tasks[i]
 			if !task.exists && task.err == nil && slices.ContainsFunc(task.zone.Settings, usesKey) {
-				t.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys",
+				im.Plan.NotImported(task.zone.At, "run `eider key remove` first, or rename one of the keys",
 					"key %s has a different secret in the cluster, so primaries and NOTIFY targets will reject it", k.key.Name)
 			}
 		}
@@ -255,28 +255,28 @@ func (t *Importer) reportKeyConflicts() {
 }
 
 // CheckPrerequisites returns an error if the cluster cannot run the import yet.
-func (t *Importer) CheckPrerequisites() error { return t.blocker }
+func (im *Importer) CheckPrerequisites() error { return im.blocker }
 
 // checkSecret verifies that the node can seal keys, if the import adds any.
-func (t *Importer) checkSecret(ctx context.Context) error {
-	if t.blocker != nil {
+func (im *Importer) checkSecret(ctx context.Context) error {
+	if im.blocker != nil {
 		return nil
 	}
-	needs := slices.ContainsFunc(t.keys, func(k keyTask) bool { return !k.exists }) || t.countNewKeytabEntries() > 0 ||
-		slices.ContainsFunc(t.tasks, func(task task) bool { return task.keys != nil })
-	if !needs || t.Node == nil {
+	needs := slices.ContainsFunc(im.keys, func(k keyTask) bool { return !k.exists }) || im.countNewKeytabEntries() > 0 ||
+		slices.ContainsFunc(im.tasks, func(task task) bool { return task.keys != nil })
+	if !needs || im.Node == nil {
 		return nil
 	}
-	st, err := t.Node.Status(ctx)
+	st, err := im.Node.Status(ctx)
 	if err == nil && st.SecretID == "none" {
-		t.blocker = errors.New("the node has no secret to encrypt keys with; run `eider key init-secret`, and copy the file to every node")
+		im.blocker = errors.New("the node has no secret to encrypt keys with; run `eider key init-secret`, and copy the file to every node")
 	}
 	return err
 }
 
 // compareKeys compares the TSIG keys of the plan with those of the cluster.
-func (t *Importer) compareKeys(ctx context.Context) error {
-	existing, err := t.Node.Keys(ctx)
+func (im *Importer) compareKeys(ctx context.Context) error {
+	existing, err := im.Node.Keys(ctx)
 	if err != nil {
 		return err
 	}
@@ -290,43 +290,45 @@ func (t *Importer) compareKeys(ctx context.Context) error {
 		names[name.Lower()] = true
 	}
 
-	for _, key := range t.Plan.Refused {
+	for _, key := range im.Plan.Refused {
 		if names[key] {
-			t.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster",
+			im.Plan.NotImported(plan.Location{File: "the cluster"}, "`eider key remove`, or import into another cluster",
 				"key %s exists in the cluster, but the old server refuses it; requests signed with it get the same access as unsigned ones",
 				key)
 		}
 	}
 
-	for i := range t.Plan.Keys {
-		k := keyTask{key: &t.Plan.Keys[i], exists: names[t.Plan.Keys[i].Name]}
+	for i := range im.Plan.Keys {
+		k := keyTask{key: &im.Plan.Keys[i], exists: names[im.Plan.Keys[i].Name]}
 		if k.exists {
-			stored, err := t.Node.Key(ctx, k.key.Name)
+			stored, err := im.Node.Key(ctx, k.key.Name)
 			if err != nil {
 				return fmt.Errorf("key %s: %w", k.key.Name, err)
 			}
 			k.conflicts = stored.Secret != k.key.Secret || stored.Algorithm != k.key.Algorithm
 		}
-		t.keys = append(t.keys, k)
+		im.keys = append(im.keys, k)
 	}
 	return nil
 }
 
 // IsEmpty reports whether there is nothing to import.
-func (t *Importer) IsEmpty() bool {
-	for i := range t.tasks {
-		task := &t.tasks[i]
+func (im *Importer) IsEmpty() bool {
+	for i := range im.tasks {
+		task := &im.tasks[i]
 		isCreated := !task.exists && task.err == nil
 		if isCreated || task.follows || task.completesSigning {
 			return false
 		}
 	}
-	for _, k := range t.keys {
+	for _, k := range im.keys {
 		if !k.exists {
 			return false
 		}
 	}
-	return len(t.rules) == 0 && t.countNewKeytabEntries() == 0 && !slices.ContainsFunc(t.views, func(v viewTask) bool { return !v.exists })
+	return len(im.rules) == 0 && im.countNewKeytabEntries() == 0 && !slices.ContainsFunc(im.views, func(v viewTask) bool {
+		return !v.exists
+	})
 }
 
 // errTooManyRules means that the import would exceed the limit of access rules.

@@ -38,19 +38,19 @@ type mergedZone struct {
 
 // mergeViews returns a zone whose Text includes the records of z.InViews.
 func mergeViews(z *plan.Zone, lenient bool) *mergedZone {
-	v := &mergedZone{Zone: *z, original: z, lenient: lenient}
-	v.File = ""
-	v.Include = nil
-	v.FileTTL = 0
-	v.LastTTL = 0
-	v.Text = v.text
-	v.Alternatives = nil
-	return v
+	zone := &mergedZone{Zone: *z, original: z, lenient: lenient}
+	zone.File = ""
+	zone.Include = nil
+	zone.FileTTL = 0
+	zone.LastTTL = 0
+	zone.Text = zone.text
+	zone.Alternatives = nil
+	return zone
 }
 
 // summary formats the number of records per view.
-func (v *mergedZone) summary() (text string) {
-	for _, d := range v.diffs {
+func (z *mergedZone) summary() (text string) {
+	for _, d := range z.diffs {
 		if d.records > 0 && !d.presigned {
 			text += fmt.Sprintf(", including %d for view %s", d.records, d.view)
 		}
@@ -59,35 +59,35 @@ func (v *mergedZone) summary() (text string) {
 }
 
 // text returns the merged zone in zone file format.
-func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
-	v.diffs = v.diffs[:0]
-	v.deferred = nil
-	base, err := loadZoneData(ctx, v.original, v.lenient)
+func (z *mergedZone) text(ctx context.Context) ([]byte, error) {
+	z.diffs = z.diffs[:0]
+	z.deferred = nil
+	base, err := loadZoneData(ctx, z.original, z.lenient)
 	if err != nil {
 		return nil, err
 	}
 
-	signed := v.Keys != nil && !v.Unsigned
-	presigned := base.hasSignatures && !v.Unsigned && !signed
+	signed := z.Keys != nil && !z.Unsigned
+	presigned := base.hasSignatures && !z.Unsigned && !signed
 
-	versions := make([]*zoneData, len(v.InViews))
-	for i, in := range v.InViews {
-		if versions[i], err = loadZoneData(ctx, in.Zone, v.lenient); err != nil {
+	versions := make([]*zoneData, len(z.InViews))
+	for i, in := range z.InViews {
+		if versions[i], err = loadZoneData(ctx, in.Zone, z.lenient); err != nil {
 			return nil, fmt.Errorf("in view %s: %w", in.View, err)
 		}
 	}
-	if v.Private && !signed && !presigned {
-		base.keepNameServers(v.Apex.Lower(), versions)
+	if z.Private && !signed && !presigned {
+		base.keepNameServers(z.Apex.Lower(), versions)
 	}
 
 	var viewText []byte
 	serial := base.serial
 	serials := map[uint32]bool{base.serial: true}
-	for i, in := range v.InViews {
+	for i, in := range z.InViews {
 		other := versions[i]
 		d := viewDiff{view: in.View, presigned: presigned, soaDiffers: !bytes.Equal(record.WithSerial(other.soa, base.serial), base.soa)}
 		d.losesSignatures = other.hasSignatures && !in.Zone.Unsigned && !base.hasSignatures
-		d.acceptsUpdates = v.UpdatesView(in.View)
+		d.acceptsUpdates = z.UpdatesView(in.View)
 		serials[other.serial] = true
 		if int32(other.serial-serial) > 0 { // keep the highest (RFC 1982), so that the secondaries of all views follow
 			serial = other.serial
@@ -97,23 +97,23 @@ func (v *mergedZone) text(ctx context.Context) ([]byte, error) {
 			d.records++
 			switch {
 			case signed:
-				v.deferred = append(v.deferred, record.AddOp("", rr.Owner, rr.Type, 0, rr.Data))
+				z.deferred = append(z.deferred, record.AddOp("", rr.Owner, rr.Type, 0, rr.Data))
 			case !presigned:
 				viewText = append(zonefile.AppendRR(viewText, rr), '\n')
 			}
 		}
-		v.diffs = append(v.diffs, d)
+		z.diffs = append(z.diffs, d)
 	}
 
-	v.serials = len(serials)
+	z.serials = len(serials)
 
 	var b []byte
 	for _, rr := range base.records {
 		if rr.Type == record.TypeSOA && serial != base.serial {
-			v.latestSOA = rr
-			v.latestSOA.Data = record.WithSerial(rr.Data, serial)
+			z.latestSOA = rr
+			z.latestSOA.Data = record.WithSerial(rr.Data, serial)
 			if !presigned && !signed { // a signature covers the serial
-				rr = v.latestSOA
+				rr = z.latestSOA
 			}
 		}
 		b = append(zonefile.AppendRR(b, rr), '\n')
@@ -134,9 +134,9 @@ type zoneData struct {
 // loadZoneData parses a zone from the same source as readContent.
 func loadZoneData(ctx context.Context, z *plan.Zone, lenient bool) (*zoneData, error) {
 	if z.File != "" {
-		c, err := parseZoneData(z, z.File, nil, lenient)
+		zd, err := parseZoneData(z, z.File, nil, lenient)
 		if err == nil || z.Text == nil {
-			return c, err
+			return zd, err
 		}
 	}
 	b, err := z.Text(ctx)
@@ -147,17 +147,17 @@ func loadZoneData(ctx context.Context, z *plan.Zone, lenient bool) (*zoneData, e
 }
 
 func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneData, error) {
-	c := &zoneData{names: make(map[record.Name][]record.RRset)}
+	zd := &zoneData{names: make(map[record.Name][]record.RRset)}
 	o := readOptions(z, nil, lenient)
 	if text != nil {
 		o.Content = bytes.NewReader(text)
 	}
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		c.records = append(c.records, rr)
-		c.hasSignatures = c.hasSignatures || rr.Type == record.TypeRRSIG
+		zd.records = append(zd.records, rr)
+		zd.hasSignatures = zd.hasSignatures || rr.Type == record.TypeRRSIG
 		if soa, ok := record.ParseSOA(rr.Data); ok && rr.Type == record.TypeSOA {
-			c.soa = rr.Data
-			c.serial = soa.Serial
+			zd.soa = rr.Data
+			zd.serial = soa.Serial
 		}
 
 		if rr.Type == record.TypeSOA || rr.Type == record.TypeBINDSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
@@ -165,35 +165,35 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 		}
 
 		owner := rr.Owner.Lower()
-		sets := c.names[owner]
-		at, found := slices.BinarySearchFunc(sets, rr.Type, func(s record.RRset, t record.Type) int { return cmp.Compare(s.Type, t) })
+		sets := zd.names[owner]
+		at, found := slices.BinarySearchFunc(sets, rr.Type, func(r record.RRset, t record.Type) int { return cmp.Compare(r.Type, t) })
 		if !found {
 			sets = slices.Insert(sets, at, record.RRset{Type: rr.Type, TTL: rr.TTL})
-			c.names[owner] = sets
+			zd.names[owner] = sets
 		}
 		if i, found := record.SearchRData(rr.Type, sets[at].Data, rr.Data); !found {
 			sets[at].Data = slices.Insert(sets[at].Data, i, rr.Data)
 		}
 		return nil
 	})
-	return c, err
+	return zd, err
 }
 
-// keepNameServers reduces c to the SOA and NS records of its apex, and the delegations whose DS records all
+// keepNameServers reduces zd to the SOA and NS records of its apex, and the delegations whose DS records all
 // versions share, since a view cannot have these. It also keeps the shared addresses of their name servers.
-func (c *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
+func (zd *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
 	isShared := func(owner record.Name, t record.Type) bool {
-		set := c.rrset(owner, t)
+		set := zd.rrset(owner, t)
 		differs := func(other *zoneData) bool { return !set.SameData(other.rrset(owner, t)) }
 		return len(set.Data) > 0 && !slices.ContainsFunc(versions, differs)
 	}
 
 	isCut := map[record.Name]bool{}
 	isServer := map[record.Name]bool{}
-	for owner := range c.names {
+	for owner := range zd.names {
 		if owner == apex || isShared(owner, record.TypeDS) {
 			isCut[owner] = true
-			for _, server := range c.rrset(owner, record.TypeNS).Data {
+			for _, server := range zd.rrset(owner, record.TypeNS).Data {
 				isServer[record.Name(server).Lower()] = true
 			}
 		}
@@ -206,36 +206,36 @@ func (c *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
 		return !t.Address() || !isServer[owner] || !isShared(owner, t)
 	}
 
-	c.records = slices.DeleteFunc(c.records, func(rr zonefile.RR) bool { return isRemoved(rr.Owner.Lower(), rr.Type) })
-	for owner, sets := range c.names {
-		c.names[owner] = slices.DeleteFunc(slices.Clone(sets), func(set record.RRset) bool { return isRemoved(owner, set.Type) })
+	zd.records = slices.DeleteFunc(zd.records, func(rr zonefile.RR) bool { return isRemoved(rr.Owner.Lower(), rr.Type) })
+	for owner, sets := range zd.names {
+		zd.names[owner] = slices.DeleteFunc(slices.Clone(sets), func(set record.RRset) bool { return isRemoved(owner, set.Type) })
 	}
 }
 
 // rrset returns an RRset of a name in lower case, which is empty if it does not exist.
-func (c *zoneData) rrset(owner record.Name, t record.Type) *record.RRset {
-	if at := slices.IndexFunc(c.names[owner], func(set record.RRset) bool { return set.Type == t }); at >= 0 {
-		return &c.names[owner][at]
+func (zd *zoneData) rrset(owner record.Name, t record.Type) *record.RRset {
+	if at := slices.IndexFunc(zd.names[owner], func(set record.RRset) bool { return set.Type == t }); at >= 0 {
+		return &zd.names[owner][at]
 	}
 	return &record.RRset{}
 }
 
-// viewRecords returns the records that turn c into other for the clients of a view. In a signed
+// viewRecords returns the records that turn zd into other for the clients of a view. In a signed
 // zone, a name must have the same types in all views.
-func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out []zonefile.RR) {
-	owners := make([]record.Name, 0, len(c.names))
-	for owner := range c.names {
+func (zd *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out []zonefile.RR) {
+	owners := make([]record.Name, 0, len(zd.names))
+	for owner := range zd.names {
 		owners = append(owners, owner)
 	}
 	for owner := range other.names {
-		if c.names[owner] == nil {
+		if zd.names[owner] == nil {
 			owners = append(owners, owner)
 		}
 	}
 	slices.Sort(owners)
 
 	for _, owner := range owners {
-		existing := c.names[owner]
+		existing := zd.names[owner]
 		want := other.names[owner]
 		if signed && !slices.EqualFunc(existing, want, func(a, b record.RRset) bool { return a.Type == b.Type }) {
 			d.typesDiffer++
@@ -258,7 +258,7 @@ func (c *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out [
 }
 
 // reportViews adds remarks about differences between views that are not imported.
-func (t *Importer) reportViews(task *task) {
+func (im *Importer) reportViews(task *task) {
 	if task.merged == nil || task.err != nil {
 		return
 	}
@@ -272,31 +272,31 @@ func (t *Importer) reportViews(task *task) {
 				"use --unsigned if no client validates it, or `--view NAME` into a separate cluster", d.view)
 			return
 		case d.presigned && d.records > 0:
-			t.Plan.NotImported(at,
+			im.Plan.NotImported(at,
 				"provide the keys, so that the cluster signs the zone; or remove the DS record from the parent zone and use --unsigned",
 				"presigned zones cannot differ by view: clients of view %s get the default records", d.view)
 		case d.typesDiffer > 0:
-			t.Plan.NotImported(at, "a separate zone with `eider acl add --zone ZONE --prefix PREFIX --allow query --hidden`; "+
+			im.Plan.NotImported(at, "a separate zone with `eider acl add --zone ZONE --prefix PREFIX --allow query --hidden`; "+
 				"or remove the DS record from the parent zone and use --unsigned",
 				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
 				d.view, operator.Count(d.typesDiffer, "name"))
 		case d.unsupported > 0:
-			t.Plan.NotImported(at, "", "the records in view %s of types that cannot differ by view, such as DS", d.view)
+			im.Plan.NotImported(at, "", "the records in view %s of types that cannot differ by view, such as DS", d.view)
 		}
 		if d.losesSignatures {
-			t.Plan.NotImported(at, "`--view NAME` into a separate cluster", "the signatures of zone %s in view %s", task.zone.Apex, d.view)
+			im.Plan.NotImported(at, "`--view NAME` into a separate cluster", "the signatures of zone %s in view %s", task.zone.Apex, d.view)
 		}
 		if d.soaDiffers {
-			t.Plan.Difference(at, "", "the SOA record cannot differ by view: clients of view %s get the default one", d.view)
+			im.Plan.Difference(at, "", "the SOA record cannot differ by view: clients of view %s get the default one", d.view)
 		}
 	}
 
 	isPresigned := slices.ContainsFunc(task.merged.diffs, func(d viewDiff) bool { return d.presigned })
 	if isPresigned && task.merged.latestSOA.Data != nil {
-		t.Plan.NotImported(task.zone.At, "force a transfer on the secondaries of that view",
+		im.Plan.NotImported(task.zone.At, "force a transfer on the secondaries of that view",
 			"the later serial of a view: the signatures of zone %s cover the default one", task.zone.Apex)
 	} else if task.merged.serials > 1 {
-		t.Plan.Difference(task.zone.At, "",
+		im.Plan.Difference(task.zone.At, "",
 			"the serial cannot differ by view: the highest is used, so that the secondaries of all views keep updating")
 	}
 }

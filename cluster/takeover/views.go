@@ -36,40 +36,40 @@ func (v *viewTask) String() string {
 
 // compareViews compares the views of the plan with those of the cluster, and blocks the import if clients
 // would get the wrong records.
-func (t *Importer) compareViews(ctx context.Context) error {
-	if len(t.Plan.Views) == 0 {
+func (im *Importer) compareViews(ctx context.Context) error {
+	if len(im.Plan.Views) == 0 {
 		return nil
 	}
 	var existing []zoneconfig.CountedView
-	if t.level < record.ViewsLevel {
-		t.blocker = levelError("views", record.ViewsLevel, t.level)
-	} else if t.Node != nil {
+	if im.level < record.ViewsLevel {
+		im.blocker = levelError("views", record.ViewsLevel, im.level)
+	} else if im.Node != nil {
 		var err error
-		if existing, err = client.RouteViews.Call(ctx, t.Node, nil, client.NoBody{}); err != nil {
+		if existing, err = client.RouteViews.Call(ctx, im.Node, nil, client.NoBody{}); err != nil {
 			return err
 		}
 	}
 
-	for _, v := range t.Plan.Views {
+	for _, v := range im.Plan.Views {
 		at := slices.IndexFunc(existing, func(other zoneconfig.CountedView) bool { return other.Name == v.Name })
-		t.views = append(t.views, viewTask{ClientView: v, exists: at >= 0})
+		im.views = append(im.views, viewTask{ClientView: v, exists: at >= 0})
 		if at >= 0 {
-			t.blocker = cmp.Or(t.blocker, t.checkSameClients(v, existing[at].ClientView))
+			im.blocker = cmp.Or(im.blocker, im.checkSameClients(v, existing[at].ClientView))
 			continue
 		}
 
 		for _, other := range existing {
-			t.blocker = cmp.Or(t.blocker, t.checkSeparate(v, other))
+			im.blocker = cmp.Or(im.blocker, im.checkSeparate(v, other))
 		}
 	}
 	return nil
 }
 
 // checkSameClients returns an error if a new zone has records for a view that has other clients in the cluster.
-func (t *Importer) checkSameClients(v, existing record.ClientView) error {
+func (im *Importer) checkSameClients(v, existing record.ClientView) error {
 	isSame := slices.Equal(sortedPrefixes(existing.Prefixes), sortedPrefixes(v.Prefixes)) &&
 		slices.Equal(slices.Sorted(slices.Values(existing.Locations())), slices.Sorted(slices.Values(v.Locations())))
-	if isSame || !t.addsRecordsTo(v.Name) {
+	if isSame || !im.addsRecordsTo(v.Name) {
 		return nil
 	}
 
@@ -78,8 +78,8 @@ func (t *Importer) checkSameClients(v, existing record.ClientView) error {
 }
 
 // addsRecordsTo reports whether a new zone has a version of its own in a view.
-func (t *Importer) addsRecordsTo(view string) bool {
-	return slices.ContainsFunc(t.tasks, func(task task) bool {
+func (im *Importer) addsRecordsTo(view string) bool {
+	return slices.ContainsFunc(im.tasks, func(task task) bool {
 		isCreated := (!task.exists || task.completesSigning) && task.err == nil
 		return isCreated && slices.ContainsFunc(task.zone.InViews, func(in plan.InView) bool { return in.View == view })
 	})
@@ -87,7 +87,7 @@ func (t *Importer) addsRecordsTo(view string) bool {
 
 // checkSeparate returns an error if a new view and an existing one compete for clients. A client is in
 // one view for all zones, so it would lose the records of the view with the shorter prefix.
-func (t *Importer) checkSeparate(v record.ClientView, existing zoneconfig.CountedView) error {
+func (im *Importer) checkSeparate(v record.ClientView, existing zoneconfig.CountedView) error {
 	for _, location := range v.Locations() {
 		if slices.Contains(existing.Locations(), location) {
 			return viewConflict(location, existing.Name, v.Name)
@@ -99,13 +99,13 @@ func (t *Importer) checkSeparate(v record.ClientView, existing zoneconfig.Counte
 			if added == present {
 				return viewConflict(added.String(), existing.Name, v.Name)
 			}
-			if !added.Overlaps(present) || t.importsView(existing.Name) {
+			if !added.Overlaps(present) || im.importsView(existing.Name) {
 				continue
 			}
 
 			losesRecords := existing.Names > 0
 			if added.Bits() < present.Bits() {
-				losesRecords = t.addsRecordsTo(v.Name)
+				losesRecords = im.addsRecordsTo(v.Name)
 			}
 			if losesRecords {
 				arguments := strings.Fields((&viewTask{ClientView: v}).String())
@@ -118,8 +118,8 @@ func (t *Importer) checkSeparate(v record.ClientView, existing zoneconfig.Counte
 	return nil
 }
 
-func (t *Importer) importsView(name string) bool {
-	return slices.ContainsFunc(t.Plan.Views, func(v record.ClientView) bool { return v.Name == name })
+func (im *Importer) importsView(name string) bool {
+	return slices.ContainsFunc(im.Plan.Views, func(v record.ClientView) bool { return v.Name == name })
 }
 
 func viewConflict(clients, existing, imported string) error {
@@ -130,7 +130,7 @@ func viewConflict(clients, existing, imported string) error {
 
 // checkViewUpdates removes the rules for updates into a view that the cluster would refuse, and reports
 // the limits of the others. existing are the rules of the cluster.
-func (t *Importer) checkViewUpdates(task *task, existing []access.Rule) {
+func (im *Importer) checkViewUpdates(task *task, existing []access.Rule) {
 	z := task.zone
 	updatesView := func(r access.Rule) bool { return r.UpdatesView() }
 	hasOwnKey := func(r access.Rule) bool {
@@ -138,17 +138,17 @@ func (t *Importer) checkViewUpdates(task *task, existing []access.Rule) {
 		return r.UpdatesView() && r.Key != "" && slices.ContainsFunc(existing, limitsKey)
 	}
 
-	if t.level < record.ViewUpdateLevel {
-		t.Plan.CloseUpdates(z, updatesView, "`eider cluster upgrade finish` before the import",
+	if im.level < record.ViewUpdateLevel {
+		im.Plan.CloseUpdates(z, updatesView, "`eider cluster upgrade finish` before the import",
 			"updates into a view are refused until all nodes are upgraded")
 	}
 	if task.keys != nil || (task.Signed && !z.Unsigned) {
-		t.Plan.CloseUpdates(z, updatesView, "a separate zone for these names", "updates into a view are refused, since the zone is signed")
+		im.Plan.CloseUpdates(z, updatesView, "a separate zone for these names", "updates into a view are refused, since the zone is signed")
 	}
-	t.Plan.CloseUpdates(z, hasOwnKey, "another key", "updates into a view are refused for a key that has a rule with --own in the cluster")
+	im.Plan.CloseUpdates(z, hasOwnKey, "another key", "updates into a view are refused for a key that has a rule with --own in the cluster")
 
 	if slices.ContainsFunc(z.Rules, updatesView) {
-		t.Plan.ZoneRemark(z, access.Update, plan.Remark{
+		im.Plan.ZoneRemark(z, access.Update, plan.Remark{
 			Code: "updates_limited", Instead: "a separate zone for the hosts of a view",
 			What: "updates into a view cannot change the records that it shares with the default ones, or delete a name that has " +
 				"default records; `zone replace`, and `zone sync` without --owner, remove the hosts that they have added",
@@ -157,19 +157,19 @@ func (t *Importer) checkViewUpdates(task *task, existing []access.Rule) {
 }
 
 // addViews creates the views. They must exist before their records.
-func (t *Importer) addViews(ctx context.Context) error {
-	for _, v := range t.views {
+func (im *Importer) addViews(ctx context.Context) error {
+	for _, v := range im.views {
 		if v.exists {
 			continue
 		}
-		err := t.retry(ctx, func(ctx context.Context) error {
-			_, err := client.RouteSetView.Call(ctx, t.Node, nil, v.ClientView)
+		err := im.retry(ctx, func(ctx context.Context) error {
+			_, err := client.RouteSetView.Call(ctx, im.Node, nil, v.ClientView)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("view %s: %w", v.Name, err)
 		}
-		t.result.Views++
+		im.result.Views++
 	}
 	return nil
 }

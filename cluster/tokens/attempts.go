@@ -76,16 +76,16 @@ func acquireHashSlot(ctx context.Context, pool *fairshare.Pool, c fairshare.Clie
 
 // verify compares a password with its hash. If p is nil, it does the same work, so that neither the
 // response nor its time reveals which users exist.
-func (t *attemptLimiter) verify(ctx context.Context, name string, p *passwordHash, text string, now time.Time) error {
+func (l *attemptLimiter) verify(ctx context.Context, name string, p *passwordHash, text string, now time.Time) error {
 	origin := fairshare.OriginOf(ctx)
-	uncount, err := t.countAttempt(name, origin, now)
+	uncount, err := l.countAttempt(name, origin, now)
 	if err != nil {
 		return err
 	}
-	pool := t.strangers
+	pool := l.strangers
 	client := fairshare.Client{Network: origin.Network()}
 	if origin.Browser != "" {
-		pool = t.known
+		pool = l.known
 		client = fairshare.Client{Credential: name}
 	}
 	release, err := acquireHashSlot(ctx, pool, client)
@@ -94,7 +94,7 @@ func (t *attemptLimiter) verify(ctx context.Context, name string, p *passwordHas
 		return err
 	}
 	if p == nil {
-		p = &passwordHash{Salt: make([]byte, saltSize), Rounds: t.rounds}
+		p = &passwordHash{Salt: make([]byte, saltSize), Rounds: l.rounds}
 	}
 	start := time.Now()
 	switch {
@@ -112,21 +112,21 @@ func (t *attemptLimiter) verify(ctx context.Context, name string, p *passwordHas
 
 // countAttempt counts an attempt as a failure until uncount is called, so that simultaneous attempts
 // cannot exceed the limits.
-func (t *attemptLimiter) countAttempt(name string, origin fairshare.Origin, now time.Time) (uncount func(), err error) {
+func (l *attemptLimiter) countAttempt(name string, origin fairshare.Origin, now time.Time) (uncount func(), err error) {
 	keys := []failureKey{{name: name, browser: origin.Browser}}
 	if network := origin.Network(); origin.Browser == "" && network != "" {
 		keys = append(keys, failureKey{name: name, network: network})
 	}
 	isOver := func(since time.Time) bool { return now.Sub(since).Abs() >= failureWindow } // a corrected clock steps back
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if isOver(t.pruned) {
-		maps.DeleteFunc(t.failures, func(_ failureKey, count *failureCount) bool { return isOver(count.since) })
-		t.pruned = now
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isOver(l.pruned) {
+		maps.DeleteFunc(l.failures, func(_ failureKey, count *failureCount) bool { return isOver(count.since) })
+		l.pruned = now
 	}
 	counts := make([]*failureCount, len(keys))
 	for i, key := range keys {
-		counts[i] = t.failures[key]
+		counts[i] = l.failures[key]
 		switch isTotal := key == (failureKey{name: name}); {
 		case counts[i] == nil || isOver(counts[i].since):
 			counts[i] = &failureCount{since: now}
@@ -139,15 +139,15 @@ func (t *attemptLimiter) countAttempt(name string, origin fairshare.Origin, now 
 	}
 	for i, key := range keys {
 		counts[i].n++
-		t.failures[key] = counts[i]
+		l.failures[key] = counts[i]
 	}
 	return func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		for i, key := range keys {
 			counts[i].n--
-			if counts[i].n == 0 && t.failures[key] == counts[i] {
-				delete(t.failures, key)
+			if counts[i].n == 0 && l.failures[key] == counts[i] {
+				delete(l.failures, key)
 			}
 		}
 	}, nil

@@ -50,7 +50,7 @@ type People = UserStore
 // NewPeople is the former name of NewUserStore.
 //
 // Deprecated: use NewUserStore.
-func NewPeople(k *Keeper) *People { return NewUserStore(k) }
+func NewPeople(s *Keeper) *People { return NewUserStore(s) }
 
 // NoPersonError is the former name of NoUserError.
 //

@@ -51,14 +51,14 @@ func (p *passwordHash) matches(text string) bool {
 }
 
 // hashPassword hashes the new password of a user who has proved their identity.
-func (t *attemptLimiter) hashPassword(ctx context.Context, name, text string) (*passwordHash, error) {
+func (l *attemptLimiter) hashPassword(ctx context.Context, name, text string) (*passwordHash, error) {
 	if n := utf8.RuneCountInString(text); n < minPassword || len(text) > maxPassword {
 		return nil, fmt.Errorf("%w: it has %d characters; use at least %d characters and at most %d bytes",
 			ErrInvalidPassword, n, minPassword, maxPassword)
 	}
-	p := &passwordHash{Salt: make([]byte, saltSize), Rounds: t.rounds}
+	p := &passwordHash{Salt: make([]byte, saltSize), Rounds: l.rounds}
 	_, _ = rand.Read(p.Salt) // never fails
-	release, err := acquireHashSlot(ctx, t.known, fairshare.Client{Credential: name})
+	release, err := acquireHashSlot(ctx, l.known, fairshare.Client{Credential: name})
 	if err != nil {
 		return nil, err
 	}

@@ -15,11 +15,11 @@ import (
 // beforeRotationLevel is a view of a cluster that is being upgraded.
 type beforeRotationLevel struct{ Reader }
 
-func (v beforeRotationLevel) Setting(id record.Setting) []byte {
+func (l beforeRotationLevel) Setting(id record.Setting) []byte {
 	if id == record.SettingLevel {
 		return []byte{0, record.TokenRotationLevel - 1}
 	}
-	return v.Reader.Setting(id)
+	return l.Reader.Setting(id)
 }
 
 func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {

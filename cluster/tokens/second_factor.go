@@ -80,11 +80,11 @@ func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 		if u.Factor == nil {
 			continue
 		}
-		v := slots.Sealed{
+		s := slots.Sealed{
 			Label: "a second factor", AdditionalData: sealContext(u.Name), Ciphertext: u.Factor.Sealed, Setting: userList.Setting(slot),
 			Replacement: func() string { return suggest.Command("eider user remove-2fa %v", u.Name) },
 		}
-		if !yield(v) {
+		if !yield(s) {
 			return false
 		}
 	}

@@ -92,8 +92,8 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 
 	var listed []byte
 	view := k.View()
-	EachSealed(view, func(v slots.Sealed) bool {
-		listed, err = k.Secret.Open(v.AdditionalData, v.Ciphertext)
+	EachSealed(view, func(sealed slots.Sealed) bool {
+		listed, err = k.Secret.Open(sealed.AdditionalData, sealed.Ciphertext)
 		return true
 	})
 

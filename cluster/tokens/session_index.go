@@ -26,34 +26,34 @@ type sessionIndex struct {
 }
 
 func readSessionIndex(view slots.Reader) *sessionIndex {
-	x := &sessionIndex{entries: make([]ListedSession, sessionList.Used(view)), slots: map[string]int{}, notBefore: map[identity]int64{}}
-	for i := range x.entries {
+	idx := &sessionIndex{entries: make([]ListedSession, sessionList.Used(view)), slots: map[string]int{}, notBefore: map[identity]int64{}}
+	for i := range idx.entries {
 		e, ok := sessionList.Decode(view.Setting(sessionList.Setting(i)))
 		if !ok {
 			continue
 		}
-		x.entries[i] = e
+		idx.entries[i] = e
 		if e.ID != "" {
-			x.slots[e.ID] = i
+			idx.slots[e.ID] = i
 		} else if e.Session != nil {
-			x.notBefore[e.Session.identity()] = max(x.notBefore[e.Session.identity()], e.NotBefore)
+			idx.notBefore[e.Session.identity()] = max(idx.notBefore[e.Session.identity()], e.NotBefore)
 		}
 	}
-	return x
+	return idx
 }
 
 // hasEnded reports whether a session was ended. s may be nil.
-func (x *sessionIndex) hasEnded(id string, s *Session) bool {
-	if slot, ok := x.slots[id]; ok {
-		return x.entries[slot].Ended
+func (idx *sessionIndex) hasEnded(id string, s *Session) bool {
+	if slot, ok := idx.slots[id]; ok {
+		return idx.entries[slot].Ended
 	}
-	return s != nil && s.Started < x.notBefore[s.identity()]
+	return s != nil && s.Started < idx.notBefore[s.identity()]
 }
 
 // slotsOf returns the slots of an identity that have not expired.
-func (x *sessionIndex) slotsOf(who identity, now time.Time) (own []int) {
-	for i := range x.entries {
-		if e := &x.entries[i]; e.Session != nil && e.Session.identity() == who && now.Before(e.Until) {
+func (idx *sessionIndex) slotsOf(who identity, now time.Time) (own []int) {
+	for i := range idx.entries {
+		if e := &idx.entries[i]; e.Session != nil && e.Session.identity() == who && now.Before(e.Until) {
 			own = append(own, i)
 		}
 	}
@@ -61,10 +61,10 @@ func (x *sessionIndex) slotsOf(who identity, now time.Time) (own []int) {
 }
 
 // largestIdentity returns the identity with the most entries.
-func (x *sessionIndex) largestIdentity() (largest identity) {
+func (idx *sessionIndex) largestIdentity() (largest identity) {
 	counts := map[identity]int{}
-	for i := range x.entries {
-		if s := x.entries[i].Session; s != nil {
+	for i := range idx.entries {
+		if s := idx.entries[i].Session; s != nil {
 			counts[s.identity()]++
 			if counts[s.identity()] > counts[largest] {
 				largest = s.identity()
@@ -81,23 +81,23 @@ func mayMergeSessions(view slots.Reader) bool {
 
 // insert stores an entry which is not listed. It reuses the slots of expired
 // entries. If the identity has reached its limit, or the list is full, it merges two other entries.
-func (x *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.Time) error {
+func (idx *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.Time) error {
 	var own []int
 	if entry.Session != nil {
-		own = x.slotsOf(entry.Session.identity(), now)
+		own = idx.slotsOf(entry.Session.identity(), now)
 	}
-	free := slices.IndexFunc(x.entries, func(e ListedSession) bool { return !now.Before(e.Until) })
+	free := slices.IndexFunc(idx.entries, func(s ListedSession) bool { return !now.Before(s.Until) })
 	switch isAtLimit := len(own) >= MaxIdentitySessions; {
 	case !mayMergeSessions(edit):
 		if isAtLimit && !entry.Ended {
 			return ErrTooManySessions
 		}
 	case isAtLimit:
-		x.mergeAndInsert(edit, own, entry)
+		idx.mergeAndInsert(edit, own, entry)
 		return nil
-	case free < 0 && len(x.entries) == sessionList.Limit:
-		if most := x.slotsOf(x.largestIdentity(), now); len(most) > 1 {
-			x.mergeAndInsert(edit, most, entry)
+	case free < 0 && len(idx.entries) == sessionList.Limit:
+		if most := idx.slotsOf(idx.largestIdentity(), now); len(most) > 1 {
+			idx.mergeAndInsert(edit, most, entry)
 			return nil
 		}
 	}
@@ -111,7 +111,7 @@ func (x *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.T
 
 // mergeAndInsert replaces two of the slots of an identity with a "not before" time and the new
 // entry. It prefers an earlier such time, then ended sessions, then the oldest.
-func (x *sessionIndex) mergeAndInsert(edit *slots.Edit, own []int, entry *ListedSession) {
+func (idx *sessionIndex) mergeAndInsert(edit *slots.Edit, own []int, entry *ListedSession) {
 	rank := func(e *ListedSession) int {
 		switch {
 		case e.ID == "":
@@ -122,12 +122,12 @@ func (x *sessionIndex) mergeAndInsert(edit *slots.Edit, own []int, entry *Listed
 		return 2
 	}
 	slices.SortStableFunc(own, func(i, j int) int {
-		a := &x.entries[i]
-		b := &x.entries[j]
+		a := &idx.entries[i]
+		b := &idx.entries[j]
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Session.Started, b.Session.Started))
 	})
-	a := &x.entries[own[0]]
-	b := &x.entries[own[1]]
+	a := &idx.entries[own[0]]
+	b := &idx.entries[own[1]]
 	merged := ListedSession{
 		Ended: true, Session: &Session{Kind: a.Session.Kind, Name: a.Session.Name},
 		Until: slices.MaxFunc([]time.Time{a.Until, b.Until}, time.Time.Compare), NotBefore: max(a.endingTime(), b.endingTime()),

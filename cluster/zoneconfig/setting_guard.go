@@ -64,20 +64,20 @@ func parseRemovals(text string) (int, error) {
 }
 
 // parseKeep parses a condition such as "www A|AAAA".
-func parseKeep(rule string) (k record.RequiredRRset, err error) {
+func parseKeep(rule string) (r record.RequiredRRset, err error) {
 	owner, types, ok := strings.Cut(rule, " ")
 	if !ok || strings.Contains(types, " ") {
-		return k, fmt.Errorf("invalid guard condition %q; %w", operator.Truncate(rule), errGuardFormat)
+		return r, fmt.Errorf("invalid guard condition %q; %w", operator.Truncate(rule), errGuardFormat)
 	}
 
-	k.Name = record.Root
+	r.Name = record.Root
 	if owner != "@" {
 		if strings.HasSuffix(owner, ".") {
-			return k, fmt.Errorf("%q: names in guards are relative to the zone and have no final dot; use @ for the apex",
+			return r, fmt.Errorf("%q: names in guards are relative to the zone and have no final dot; use @ for the apex",
 				operator.Truncate(rule))
 		}
-		if k.Name, err = zonefile.ParseName(owner); err != nil {
-			return k, err
+		if r.Name, err = zonefile.ParseName(owner); err != nil {
+			return r, err
 		}
 	}
 
@@ -85,11 +85,11 @@ func parseKeep(rule string) (k record.RequiredRRset, err error) {
 	for _, typeName := range strings.Split(types, "|") {
 		t, ok := zonefile.ParseType(typeName)
 		if !ok || t.Meta() || record.MadeBySigning(t, true) {
-			return k, fmt.Errorf("%q: unsupported record type %q", operator.Truncate(rule), operator.Truncate(typeName))
+			return r, fmt.Errorf("%q: unsupported record type %q", operator.Truncate(rule), operator.Truncate(typeName))
 		}
-		k.Types = append(k.Types, t)
+		r.Types = append(r.Types, t)
 		names = append(names, zonefile.TypeString(t))
 	}
-	k.Text = owner + " " + strings.Join(names, "|")
-	return k, nil
+	r.Text = owner + " " + strings.Join(names, "|")
+	return r, nil
 }

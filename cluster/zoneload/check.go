@@ -70,7 +70,7 @@ func GuardViolations(src Source, g *record.Guard) (violations []string, err erro
 			apexes = append(apexes, apex)
 		}
 		for i := range g.Keeps {
-			if k := &g.Keeps[i]; slices.Contains(k.Types, rr.Type) && rr.Owner.Equal(k.Under(apex)) {
+			if r := &g.Keeps[i]; slices.Contains(r.Types, rr.Type) && rr.Owner.Equal(r.Under(apex)) {
 				satisfied[place{apex, i}] = true
 			}
 		}

@@ -15,9 +15,9 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // versionsIn returns a function that reads the version of a zone from the store.
-func versionsIn(d *zonetest.Proposer) func(context.Context, record.Name) (ZoneVersion, error) {
+func versionsIn(p *zonetest.Proposer) func(context.Context, record.Name) (ZoneVersion, error) {
 	return func(_ context.Context, apex record.Name) (ZoneVersion, error) {
-		v := d.View()
+		v := p.View()
 		defer v.Close()
 		z, ok := v.FindZone(apex)
 		return ZoneVersion{ok, z.Serial}, nil

@@ -28,18 +28,18 @@ func BenchmarkLoad(b *testing.B) {
 	}
 	for _, bb := range []struct {
 		name string
-		load func(d *zonetest.Proposer) error
+		load func(p *zonetest.Proposer) error
 	}{
-		{"one=large", func(d *zonetest.Proposer) error {
-			_, err := loadFiles(b, Loader{Proposer: d}, large)
+		{"one=large", func(p *zonetest.Proposer) error {
+			_, err := loadFiles(b, Loader{Proposer: p}, large)
 			return err
 		}},
-		{"many=small", func(d *zonetest.Proposer) error {
-			_, err := loadFiles(b, Loader{Proposer: d}, dir)
+		{"many=small", func(p *zonetest.Proposer) error {
+			_, err := loadFiles(b, Loader{Proposer: p}, dir)
 			return err
 		}},
-		{"one=content", func(d *zonetest.Proposer) error {
-			_, err := draft.Load{}.Run(b.Context(), d, content)
+		{"one=content", func(p *zonetest.Proposer) error {
+			_, err := draft.Load{}.Run(b.Context(), p, content)
 			return err
 		}},
 	} {

@@ -51,8 +51,8 @@ func randomZones(t *testing.T, r *rand.Rand, n int) (paths []string) {
 }
 
 // storeContent returns the visible content of a store.
-func storeContent(d *zonetest.Proposer) string {
-	v := d.View()
+func storeContent(p *zonetest.Proposer) string {
+	v := p.View()
 	defer v.Close()
 	var b strings.Builder
 	for z := range v.Zones() {
@@ -117,9 +117,10 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 
 				sources, err := ParseSources(files)
 				require.NoError(t, err)
-				err = l.Load(t.Context(), sources, func(o Loaded) {
+				err = l.Load(t.Context(), sources, func(loaded Loaded) {
 					reported[i] = append(reported[i], fmt.Sprintf("%s %v: %d records, serial %d, unchanged %t, %q, %v",
-						filepath.Base(o.Source.Path), o.Zone, o.Records, o.Serial, o.Unchanged, o.Note, o.Err))
+						filepath.Base(loaded.Source.Path), loaded.Zone, loaded.Records, loaded.Serial, loaded.Unchanged, loaded.Note,
+						loaded.Err))
 				})
 				require.NoError(t, err)
 				assert.Equal(t, i == 0, counter.batches > 0, "whether zones have shared a change")
@@ -138,10 +139,10 @@ type lossyProposer struct {
 	calls int
 }
 
-func (f *lossyProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	results, err := f.Proposer.Propose(ctx, changes)
-	f.calls++
-	if f.calls%2 == 1 {
+func (p *lossyProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	results, err := p.Proposer.Propose(ctx, changes)
+	p.calls++
+	if p.calls%2 == 1 {
 		return nil, fmt.Errorf("the response was lost: %w", operator.ErrUnknown)
 	}
 	return results, err

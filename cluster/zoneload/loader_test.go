@@ -58,14 +58,14 @@ func loadFiles(t testing.TB, l Loader, args ...string) ([]string, error) {
 	sources, err := ParseSources(args)
 	require.NoError(t, err)
 	var got []string
-	err = l.Load(t.Context(), sources, func(o Loaded) {
+	err = l.Load(t.Context(), sources, func(loaded Loaded) {
 		switch {
-		case o.Err != nil:
-			got = append(got, "bad "+o.Err.Error())
-		case o.Unchanged:
-			got = append(got, "there "+o.Zone.String())
+		case loaded.Err != nil:
+			got = append(got, "bad "+loaded.Err.Error())
+		case loaded.Unchanged:
+			got = append(got, "there "+loaded.Zone.String())
 		default:
-			got = append(got, fmt.Sprintf("loaded %s %d", o.Zone, o.Records))
+			got = append(got, fmt.Sprintf("loaded %s %d", loaded.Zone, loaded.Records))
 		}
 	})
 	return got, err
@@ -351,7 +351,7 @@ func TestLoadStopsWithContext(t *testing.T) {
 			var reported []Loaded
 			l := Loader{Proposer: f, Ready: ready}
 
-			err = l.Load(ctx, sources, func(o Loaded) { reported = append(reported, o) })
+			err = l.Load(ctx, sources, func(loaded Loaded) { reported = append(reported, loaded) })
 
 			assert.ErrorIs(t, err, tt.want)
 			require.Len(t, reported, 1)
@@ -660,10 +660,10 @@ type editingProposer struct {
 	edit func()
 }
 
-func (m *editingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if m.edit != nil {
-		m.edit()
-		m.edit = nil
+func (p *editingProposer) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if p.edit != nil {
+		p.edit()
+		p.edit = nil
 	}
-	return m.Proposer.Propose(ctx, changes)
+	return p.Proposer.Propose(ctx, changes)
 }

@@ -18,24 +18,24 @@ type recordBuffer struct {
 }
 
 // omits reports whether a record of the file is not loaded.
-func (f *recordBuffer) omits(rr *zonefile.RR) bool { return f.omitsAutomatic && rr.IsAutomatic() }
+func (b *recordBuffer) omits(rr *zonefile.RR) bool { return b.omitsAutomatic && rr.IsAutomatic() }
 
 // fits reports whether all records fit into one change.
-func (f *recordBuffer) fits() bool { return f.sorted == nil && !f.discarded }
+func (b *recordBuffer) fits() bool { return b.sorted == nil && !b.discarded }
 
-func (f *recordBuffer) add(rr zonefile.RR) error {
+func (b *recordBuffer) add(rr zonefile.RR) error {
 	switch {
-	case f.discarded, f.omits(&rr):
-	case f.sorted != nil:
-		f.discardOnError(f.sorted.Add(rr))
+	case b.discarded, b.omits(&rr):
+	case b.sorted != nil:
+		b.discardOnError(b.sorted.Add(rr))
 	default:
-		f.packed.Add(recordOf(rr))
-		if !f.packed.Fits() {
-			f.sorted = new(sorted.Records)
-			f.discardOnError(f.packed.Each(func(r draft.Record) error {
-				return f.sorted.Add(zonefile.RR{Owner: r.Owner, Type: r.Type, TTL: r.TTL, Data: r.Data})
+		b.packed.Add(recordOf(rr))
+		if !b.packed.Fits() {
+			b.sorted = new(sorted.Records)
+			b.discardOnError(b.packed.Each(func(r draft.Record) error {
+				return b.sorted.Add(zonefile.RR{Owner: r.Owner, Type: r.Type, TTL: r.TTL, Data: r.Data})
 			}))
-			f.packed = draft.Pack{}
+			b.packed = draft.Pack{}
 		}
 	}
 	return nil
@@ -46,40 +46,40 @@ func recordOf(rr zonefile.RR) draft.Record {
 }
 
 // discardOnError discards the records if storing them failed.
-func (f *recordBuffer) discardOnError(err error) {
+func (b *recordBuffer) discardOnError(err error) {
 	if err != nil {
-		f.close()
-		f.discarded = true
+		b.close()
+		b.discarded = true
 	}
 }
 
 // each passes all records to fn, in canonical order if they are sorted. If they were discarded, it
 // reads the file again.
-func (f *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Record) error) error {
-	if f.sorted != nil {
-		f.discardOnError(f.sorted.Sort())
+func (b *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Record) error) error {
+	if b.sorted != nil {
+		b.discardOnError(b.sorted.Sort())
 	}
 	emit := func(rr zonefile.RR) error {
-		if f.omits(&rr) {
+		if b.omits(&rr) {
 			return nil
 		}
 		return fn(recordOf(rr))
 	}
 	switch {
-	case f.discarded:
+	case b.discarded:
 		_, err := zonefile.ReadFile(path, o, emit)
 		return err
-	case f.sorted != nil:
-		return f.sorted.Each(emit)
+	case b.sorted != nil:
+		return b.sorted.Each(emit)
 	}
-	return f.packed.Each(fn)
+	return b.packed.Each(fn)
 }
 
 // close releases the records.
-func (f *recordBuffer) close() {
-	if f.sorted != nil {
-		_ = f.sorted.Close() // the data is no longer needed
+func (b *recordBuffer) close() {
+	if b.sorted != nil {
+		_ = b.sorted.Close() // the data is no longer needed
 	}
-	f.packed = draft.Pack{}
-	f.sorted = nil
+	b.packed = draft.Pack{}
+	b.sorted = nil
 }

@@ -144,70 +144,70 @@ type nameWarning struct {
 // maxNameWarnings is the maximum number of these warnings per file.
 const maxNameWarnings = 100
 
-func (w *nameChecker) add(rr zonefile.RR) {
-	if !rr.Owner.Equal(w.owner) {
-		w.owner = rr.Owner
-		w.cname = false
-		w.otherData = false
-		w.cnameReported = false
-		w.count = 0
+func (c *nameChecker) add(rr zonefile.RR) {
+	if !rr.Owner.Equal(c.owner) {
+		c.owner = rr.Owner
+		c.cname = false
+		c.otherData = false
+		c.cnameReported = false
+		c.count = 0
 	}
 
-	if rr.Type != w.lastType {
-		w.lastType = rr.Type
-		w.count = 0
+	if rr.Type != c.lastType {
+		c.lastType = rr.Type
+		c.count = 0
 	}
-	w.count++
-	if w.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
-		w.warn(rr, zonefile.TooManyRecords(rr.Owner, rr.Type))
+	c.count++
+	if c.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
+		c.warn(rr, zonefile.TooManyRecords(rr.Owner, rr.Type))
 	}
 
 	if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
-		w.warn(rr, f.Error())
+		c.warn(rr, f.Error())
 	}
 
 	if rr.Type == record.TypeSOA {
-		w.apex = rr.Owner
+		c.apex = rr.Owner
 	}
-	if w.apex != "" {
-		if mistake := zonefile.LikelyMistake(w.apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
+	if c.apex != "" {
+		if mistake := zonefile.LikelyMistake(c.apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
 			finding := findingAt(rr, mistake)
 			finding.Code = zonefile.CodeLikelyMistake
 			finding.Owner = rr.Owner
-			w.collect(nameWarning{Finding: finding})
+			c.collect(nameWarning{Finding: finding})
 		}
 	}
 
 	switch rr.Type {
 	case record.TypeCNAME:
-		w.cname = true
+		c.cname = true
 	case record.TypeRRSIG, record.TypeNSEC, record.TypeNSEC3: // allowed next to a CNAME (RFC 4034 section 4)
 	default:
-		w.otherData = true
+		c.otherData = true
 	}
-	if w.cname && w.otherData && !w.cnameReported {
-		w.cnameReported = true
-		w.warnAboutCNAME(rr)
+	if c.cname && c.otherData && !c.cnameReported {
+		c.cnameReported = true
+		c.warnAboutCNAME(rr)
 	}
 }
 
-func (w *nameChecker) warn(rr zonefile.RR, message string) {
-	w.collect(nameWarning{Finding: findingAt(rr, message)})
+func (c *nameChecker) warn(rr zonefile.RR, message string) {
+	c.collect(nameWarning{Finding: findingAt(rr, message)})
 }
 
-func (w *nameChecker) warnAboutCNAME(rr zonefile.RR) {
+func (c *nameChecker) warnAboutCNAME(rr zonefile.RR) {
 	message := fmt.Sprintf("%s has a CNAME and other data; both are stored", rr.Owner)
-	w.collect(nameWarning{Finding: findingAt(rr, message), isAboutCNAME: true})
+	c.collect(nameWarning{Finding: findingAt(rr, message), isAboutCNAME: true})
 }
 
 func findingAt(rr zonefile.RR, message string) zonefile.Finding {
 	return zonefile.Finding{File: rr.File, Line: rr.Line, Column: rr.Column, What: message}
 }
 
-func (w *nameChecker) collect(warning nameWarning) {
-	if len(w.warnings) == maxNameWarnings {
-		w.omitted++
+func (c *nameChecker) collect(warning nameWarning) {
+	if len(c.warnings) == maxNameWarnings {
+		c.omitted++
 		return
 	}
-	w.warnings = append(w.warnings, warning)
+	c.warnings = append(c.warnings, warning)
 }

@@ -22,11 +22,11 @@ type ZoneVersion struct {
 }
 
 // Still returns the precondition that the zone still has this version.
-func (h ZoneVersion) Still(apex record.Name) []record.Precondition {
-	if !h.Exists {
+func (v ZoneVersion) Still(apex record.Name) []record.Precondition {
+	if !v.Exists {
 		return []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
 	}
-	return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: h.Serial}}
+	return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: v.Serial}}
 }
 
 // ChangedMeanwhile explains a refusal caused by a precondition of Still. It returns "" for other
@@ -126,9 +126,9 @@ func (r *loadRun) recordVersion(ctx context.Context, apex record.Name) error {
 	if _, known := r.versions[apex]; known {
 		return nil
 	}
-	h, err := r.Held(ctx, apex)
+	v, err := r.Held(ctx, apex)
 	if err == nil {
-		r.versions[apex] = h
+		r.versions[apex] = v
 	}
 	return err
 }
@@ -152,14 +152,14 @@ func (r *loadRun) preconditions(apex record.Name) []record.Precondition {
 }
 
 // recordResult records the version of a loaded zone.
-func (r *loadRun) recordResult(o *Loaded, res record.Result) {
+func (r *loadRun) recordResult(l *Loaded, res record.Result) {
 	switch {
-	case o.Err != nil && res.Cause == record.CauseExists && r.synthesizedSOA[o.Zone.Lower()]:
-		o.Err = NoSOA(o.Source.Path, o.Zone)
-	case r.Held != nil && o.Err == nil:
+	case l.Err != nil && res.Cause == record.CauseExists && r.synthesizedSOA[l.Zone.Lower()]:
+		l.Err = NoSOA(l.Source.Path, l.Zone)
+	case r.Held != nil && l.Err == nil:
 		r.versionsMu.Lock()
 		defer r.versionsMu.Unlock()
-		r.versions[o.Zone.Lower()] = ZoneVersion{true, o.Serial}
+		r.versions[l.Zone.Lower()] = ZoneVersion{true, l.Serial}
 	}
 }
 

@@ -128,21 +128,21 @@ func (p *Plan) HasChanges() bool {
 	return slices.ContainsFunc(p.Zones, func(z *ZonePlan) bool { return len(z.Changes) > 0 })
 }
 
-func (z *ZonePlan) addTo(n *Counts) {
+func (z *ZonePlan) addTo(counts *Counts) {
 	switch {
 	case z.Create:
-		n.Created++
+		counts.Created++
 	case len(z.Changes) > 0:
-		n.Changed++
+		counts.Changed++
 	}
-	n.Conflicts += len(z.Conflicts)
+	counts.Conflicts += len(z.Conflicts)
 	for i := range z.Changes {
 		c := &z.Changes[i]
-		n.Added = n.Added + len(c.Add)
-		n.Removed = n.Removed + len(c.Remove)
-		n.Adopted = n.Adopted + len(c.Adopt)
+		counts.Added = counts.Added + len(c.Add)
+		counts.Removed = counts.Removed + len(c.Remove)
+		counts.Adopted = counts.Adopted + len(c.Adopt)
 		if c.OldTTL != c.TTL {
-			n.TTLs++
+			counts.TTLs++
 		}
 	}
 }

@@ -46,9 +46,9 @@ func (sets nameSets) has(t record.Type) bool { return len(sets.find(t).Data) > 0
 type nameIndex map[record.Name]nameSets
 
 // add adds an RRset. Its signatures join the RRSIG RRset of the name.
-func (names nameIndex) add(set ownedSet) {
+func (idx nameIndex) add(set ownedSet) {
 	name := set.Owner.Lower()
-	sets := names[name]
+	sets := idx[name]
 	sigs := set.Sigs
 	set.Sigs = nil
 	if len(set.Data) > 0 {
@@ -62,7 +62,7 @@ func (names nameIndex) add(set ownedSet) {
 		}
 		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
 	}
-	names[name] = sets
+	idx[name] = sets
 }
 
 // writtenSets omits the records that the cluster generates from the zone itself.

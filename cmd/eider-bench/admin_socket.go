@@ -24,13 +24,13 @@ func dialAdmin(n *eidertest.Node) (*adminConn, error) {
 	return &adminConn{conn, bufio.NewReader(conn)}, nil
 }
 
-func (l *adminConn) line(text string) (string, error) {
-	if err := l.conn.SetDeadline(time.Now().Add(eidertest.Patience)); err != nil {
+func (c *adminConn) line(text string) (string, error) {
+	if err := c.conn.SetDeadline(time.Now().Add(eidertest.Patience)); err != nil {
 		return "", err
 	}
-	if _, err := fmt.Fprintln(l.conn, text); err != nil {
+	if _, err := fmt.Fprintln(c.conn, text); err != nil {
 		return "", err
 	}
-	answer, err := l.in.ReadString('\n')
+	answer, err := c.in.ReadString('\n')
 	return strings.TrimSuffix(answer, "\n"), err
 }

@@ -35,14 +35,14 @@ func quantilesOf(d []time.Duration) quantiles {
 	return quantiles{at(0), at(0.5), at(0.99), at(1), len(d)}
 }
 
-func (t quantiles) String() string {
-	switch t.Count {
+func (q quantiles) String() string {
+	switch q.Count {
 	case 0:
 		return "nothing measured"
 	case 1:
-		return fmt.Sprintf("%.1f ms", t.Median)
+		return fmt.Sprintf("%.1f ms", q.Median)
 	}
-	return fmt.Sprintf("min %.2f  median %.2f  p99 %.2f  max %.2f ms  (n=%d)", t.Min, t.Median, t.P99, t.Max, t.Count)
+	return fmt.Sprintf("min %.2f  median %.2f  p99 %.2f  max %.2f ms  (n=%d)", q.Min, q.Median, q.P99, q.Max, q.Count)
 }
 
 // rate is the throughput and latency of acknowledged changes.
@@ -120,12 +120,12 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 	conns := min(clients, commitConns*len(c.Nodes))
 	list := make([]*adminConn, conns)
 	for i := range list {
-		l, err := dialAdmin(c.Nodes[i%len(c.Nodes)])
+		conn, err := dialAdmin(c.Nodes[i%len(c.Nodes)])
 		if err != nil {
 			return rate{}, err
 		}
-		defer l.conn.Close()
-		list[i] = l
+		defer conn.conn.Close()
+		list[i] = conn
 	}
 
 	var mu sync.Mutex
@@ -136,13 +136,13 @@ func commit(c *eidertest.Cluster, clients int, each time.Duration) (rate, error)
 	var errs []error
 
 	end := time.Now().Add(each)
-	for i, l := range list {
+	for i, conn := range list {
 		share := clients / conns
 		if i < clients%conns {
 			share++
 		}
 		wg.Go(func() {
-			mine, acked, failed, err := l.runClients(share, fmt.Sprintf("c%d-%d-%d", clients, each.Milliseconds(), i), end)
+			mine, acked, failed, err := conn.runClients(share, fmt.Sprintf("c%d-%d-%d", clients, each.Milliseconds(), i), end)
 			mu.Lock()
 			defer mu.Unlock()
 			r.Failed += failed
@@ -178,8 +178,8 @@ func waitServedByAll(c *eidertest.Cluster, names []string) error {
 
 // runClients simulates several clients on one connection: each response triggers the next line. It
 // returns the latency of each OK before end, and the last acknowledged name.
-func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took []time.Duration, acked string, failed int, err error) {
-	if err := l.conn.SetDeadline(end.Add(eidertest.Patience)); err != nil {
+func (c *adminConn) runClients(clients int, prefix string, end time.Time) (took []time.Duration, acked string, failed int, err error) {
+	if err := c.conn.SetDeadline(end.Add(eidertest.Patience)); err != nil {
 		return nil, "", 0, err
 	}
 
@@ -193,7 +193,7 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 		name := fmt.Sprintf("%s-%d.bench.test.", prefix, sent)
 		sent++
 		waiting = append(waiting, line{name, time.Now()})
-		_, err := fmt.Fprintf(l.conn, "ADD: %s A 192.0.2.1\n", name)
+		_, err := fmt.Fprintf(c.conn, "ADD: %s A 192.0.2.1\n", name)
 		return err
 	}
 
@@ -204,7 +204,7 @@ func (l *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 	}
 
 	for len(waiting) > 0 {
-		answer, err := l.in.ReadString('\n')
+		answer, err := c.in.ReadString('\n')
 		if err != nil {
 			return nil, "", 0, err
 		}

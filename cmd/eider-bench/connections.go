@@ -113,8 +113,8 @@ func readPackets(file string) ([][]byte, error) {
 	s := bufio.NewScanner(f)
 	for s.Scan() {
 		name, qtype, _ := strings.Cut(s.Text(), " ")
-		k := query{name: name, qtype: dns.StringToType[qtype]}
-		b, err := k.message(false).Pack()
+		q := query{name: name, qtype: dns.StringToType[qtype]}
+		b, err := q.message(false).Pack()
 		if err != nil {
 			return nil, err
 		}

@@ -30,13 +30,13 @@ type wanCluster struct {
 	mesh *mesh.Mesh
 }
 
-func (f *wanCluster) stop() {
-	f.StopAll()
-	f.mesh.Close()
+func (c *wanCluster) stop() {
+	c.StopAll()
+	c.mesh.Close()
 }
 
-// startWAN starts three nodes whose links all have the properties w.
-func (s *session) startWAN(name string, w mesh.Conditions, extra map[string]any) (*wanCluster, error) {
+// startWAN starts three nodes whose links all have the properties conditions.
+func (s *session) startWAN(name string, conditions mesh.Conditions, extra map[string]any) (*wanCluster, error) {
 	c, err := s.newCluster(3, name, extra)
 	if err != nil {
 		return nil, err
@@ -45,29 +45,29 @@ func (s *session) startWAN(name string, w mesh.Conditions, extra map[string]any)
 	if err != nil {
 		return nil, err
 	}
-	m.Each(func(from, to int) { m.Set(from, to, w) })
-	f := &wanCluster{c, m}
+	m.Each(func(from, to int) { m.Set(from, to, conditions) })
+	cluster := &wanCluster{c, m}
 	if err := startUp(c); err != nil {
-		f.stop()
+		cluster.stop()
 		return nil, err
 	}
-	return f, nil
+	return cluster, nil
 }
 
 // distance measures a cluster that spans continents. Consecutive workloads with run share one
 // cluster, which is stopped before a standalone workload starts its own.
 func distance(s *session) error {
 	chosen := strings.Split(s.workloads, ",")
-	var f *wanCluster
+	var c *wanCluster
 	for _, part := range wanWorkloads {
 		if s.workloads != "" && !slices.Contains(chosen, part.name) {
 			continue
 		}
 
 		if part.standalone != nil {
-			if f != nil {
-				f.stop()
-				f = nil
+			if c != nil {
+				c.stop()
+				c = nil
 			}
 			if err := part.standalone(s); err != nil {
 				return fmt.Errorf("%s: %w", part.name, err)
@@ -75,19 +75,19 @@ func distance(s *session) error {
 			continue
 		}
 
-		if f == nil {
+		if c == nil {
 			var err error
-			if f, err = s.startWAN("apart", mesh.Conditions{Delay: wanRTT / 2}, nil); err != nil {
+			if c, err = s.startWAN("apart", mesh.Conditions{Delay: wanRTT / 2}, nil); err != nil {
 				return err
 			}
 			defer func() {
-				if f != nil {
-					f.stop()
+				if c != nil {
+					c.stop()
 				}
 			}()
 		}
 
-		if err := part.run(s, f); err != nil {
+		if err := part.run(s, c); err != nil {
 			return fmt.Errorf("%s: %w", part.name, err)
 		}
 	}
@@ -115,51 +115,51 @@ func wanWorkloadNames() (names []string) {
 }
 
 // wanLatency measures the latency of sequential changes at the leader and at a follower.
-func (s *session) wanLatency(f *wanCluster) error {
-	at, err := waitLeader(f.Cluster)
+func (s *session) wanLatency(c *wanCluster) error {
+	at, err := waitLeader(c.Cluster)
 	if err != nil {
 		return err
 	}
 	for _, where := range []struct {
 		name string
 		node int
-	}{{"at the leader", at}, {"at another node", (at + 1) % len(f.Nodes)}} {
-		l, err := dialAdmin(f.Nodes[where.node])
+	}{{"at the leader", at}, {"at another node", (at + 1) % len(c.Nodes)}} {
+		conn, err := dialAdmin(c.Nodes[where.node])
 		if err != nil {
 			return err
 		}
 		var took []time.Duration
 		for i := range s.scaled(30) {
 			start := time.Now()
-			answer, err := l.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i))
+			answer, err := conn.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i))
 			if err != nil || !strings.HasPrefix(answer, "OK") {
-				l.conn.Close()
+				conn.conn.Close()
 				return errors.Join(fmt.Errorf("a change %s: %s", where.name, answer), err)
 			}
 			took = append(took, time.Since(start))
 		}
-		l.conn.Close()
-		t := quantilesOf(took)
-		s.value(fmt.Sprintf("%v, a change %s", wanRTT, where.name), t)
-		s.note(fmt.Sprintf("%v, round trips %s", wanRTT, where.name), "%.2f", t.Median/float64(wanRTT.Milliseconds()))
+		conn.conn.Close()
+		q := quantilesOf(took)
+		s.value(fmt.Sprintf("%v, a change %s", wanRTT, where.name), q)
+		s.note(fmt.Sprintf("%v, round trips %s", wanRTT, where.name), "%.2f", q.Median/float64(wanRTT.Milliseconds()))
 	}
 	return nil
 }
 
 // wanThroughput measures many clients, spread over the nodes, that each wait for their response.
-func (s *session) wanThroughput(f *wanCluster) error {
-	at, err := waitLeader(f.Cluster)
+func (s *session) wanThroughput(c *wanCluster) error {
+	at, err := waitLeader(c.Cluster)
 	if err != nil {
 		return err
 	}
-	r, err := commit(f.Cluster, wanClients, max(time.Duration(20*s.scale)*time.Second, 2*time.Second))
+	r, err := commit(c.Cluster, wanClients, max(time.Duration(20*s.scale)*time.Second, 2*time.Second))
 	if err != nil {
 		return err
 	}
 	ideal := 0.0 // without queueing: one round trip at the leader, two at a follower
 	for i := range wanClients {
 		trips := 2
-		if i%len(f.Nodes) == at {
+		if i%len(c.Nodes) == at {
 			trips = 1
 		}
 		ideal += 1 / (float64(trips) * wanRTT.Seconds())
@@ -170,17 +170,17 @@ func (s *session) wanThroughput(f *wanCluster) error {
 }
 
 // wanFailover repeatedly kills the leader and measures the time without a successful change.
-func (s *session) wanFailover(f *wanCluster) error {
+func (s *session) wanFailover(c *wanCluster) error {
 	var gaps []time.Duration
 	for round := range s.scaled(10) {
-		if err := waitAll(f.Cluster); err != nil {
+		if err := waitAll(c.Cluster); err != nil {
 			return err
 		}
-		at, err := waitLeader(f.Cluster)
+		at, err := waitLeader(c.Cluster)
 		if err != nil {
 			return err
 		}
-		took, err := f.failover(at, round)
+		took, err := c.failover(at, round)
 		if err != nil {
 			return fmt.Errorf("round %d: %w", round, err)
 		}
@@ -190,14 +190,14 @@ func (s *session) wanFailover(f *wanCluster) error {
 	return nil
 }
 
-// failover kills the leader, f.Nodes[at], while clients write through the other nodes. It returns the
+// failover kills the leader, c.Nodes[at], while clients write through the other nodes. It returns the
 // time from the kill to the first change that a new leader committed. Unless a client has failed, it
 // then starts the killed node again. round makes the added names unique.
 //
 // A response does not tell which leader committed the change, and responses of the old one may still
 // be on their way after the kill. So a success only counts from two round trips after the kill on,
 // and the result is never shorter than that.
-func (f *wanCluster) failover(at, round int) (time.Duration, error) {
+func (c *wanCluster) failover(at, round int) (time.Duration, error) {
 	var mu sync.Mutex          // guards killed, done and errs
 	var killed, done time.Time // of the kill, and of the first success that counts; zero until then
 	var wg sync.WaitGroup
@@ -205,19 +205,19 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 
 	// Eight clients at each follower send one change after the other, until any of them has set done.
 	// A client continues after an error response, but gives up if its connection fails.
-	for i, n := range f.Nodes {
+	for i, n := range c.Nodes {
 		if i == at {
 			continue
 		}
 		for k := range 8 {
 			wg.Go(func() {
-				l, err := dialAdmin(n)
+				conn, err := dialAdmin(n)
 				if err == nil {
-					defer l.conn.Close()
+					defer conn.conn.Close()
 				}
 				for j := 0; err == nil; j++ {
 					answer := ""
-					answer, err = l.line(fmt.Sprintf("ADD: d%d-%d-%d-%d.bench.test A 192.0.2.1", round, i, k, j))
+					answer, err = conn.line(fmt.Sprintf("ADD: d%d-%d-%d-%d.bench.test A 192.0.2.1", round, i, k, j))
 
 					mu.Lock()
 					isFromNewLeader := !killed.IsZero() && time.Since(killed) > 2*wanRTT
@@ -243,13 +243,13 @@ func (f *wanCluster) failover(at, round int) (time.Duration, error) {
 	mu.Lock()
 	killed = time.Now()
 	mu.Unlock()
-	f.Nodes[at].Kill()
+	c.Nodes[at].Kill()
 
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return 0, err
 	}
-	return done.Sub(killed), f.Nodes[at].Start()
+	return done.Sub(killed), c.Nodes[at].Start()
 }
 
 // wanElections counts unnecessary elections at several round-trip times in parallel, with one
@@ -273,13 +273,13 @@ func (s *session) wanElections() error {
 // report. The number of elections in that line is the growth of the Raft term.
 func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	link := mesh.Conditions{Delay: rtt / 2, Jitter: time.Duration(wanJitter * float64(rtt) / 2), Loss: wanLoss}
-	f, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link, nil)
+	c, err := s.startWAN(fmt.Sprintf("peace%v", rtt), link, nil)
 	if err != nil {
 		return "the cluster did not start", nil // a result, not an error
 	}
-	defer f.stop()
+	defer c.stop()
 
-	before, err := f.term()
+	before, err := c.term()
 	if err != nil {
 		return "", err
 	}
@@ -290,16 +290,16 @@ func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	failed := 0
 	end := time.Now().Add(each)
 
-	for _, n := range f.Nodes {
-		l, err := dialAdmin(n)
+	for _, n := range c.Nodes {
+		conn, err := dialAdmin(n)
 		if err != nil {
 			return "", err
 		}
-		defer l.conn.Close()
+		defer conn.conn.Close()
 
 		wg.Go(func() {
 			for i := 0; time.Now().Before(end); i++ {
-				answer, err := l.line(fmt.Sprintf("ADD: p%s-%d.bench.test A 192.0.2.1", n.ID, i))
+				answer, err := conn.line(fmt.Sprintf("ADD: p%s-%d.bench.test A 192.0.2.1", n.ID, i))
 				mu.Lock()
 				if err == nil && strings.HasPrefix(answer, "OK") {
 					done++
@@ -316,13 +316,13 @@ func (s *session) countElections(rtt, each time.Duration) (string, error) {
 	}
 
 	wg.Wait()
-	after, err := f.term()
+	after, err := c.term()
 	return fmt.Sprintf("%.0f; link %v; %d changes succeeded, %d failed", after-before, link, done, failed), err
 }
 
 // term returns the highest term of any node.
-func (f *wanCluster) term() (newest float64, err error) {
-	for _, n := range f.Nodes {
+func (c *wanCluster) term() (newest float64, err error) {
+	for _, n := range c.Nodes {
 		term, err := n.Figure("eider_raft_term")
 		if err != nil {
 			return 0, err

@@ -21,27 +21,27 @@ const wanBandwidth = 12_500_000
 // wanSnapshots wipes a remote node and measures its snapshot transfer, as well as the latency of
 // changes at the leader during it. It then repeats this with periodic connection resets.
 func (s *session) wanSnapshots() error {
-	f, err := s.startWAN("snapshot", mesh.Conditions{},
+	c, err := s.startWAN("snapshot", mesh.Conditions{},
 		map[string]any{"limits": map[string]any{"trailing_entries": 64, "snapshot_entries": 128}})
 	if err != nil {
 		return err
 	}
-	defer f.stop()
+	defer c.stop()
 	records := s.scaled(700_000)
 	file := filepath.Join(s.dir, "far.zone")
 	last := fmt.Sprintf("h%d.million.test.", records-1)
 	if err := writeZone(file, records); err != nil {
 		return err
 	}
-	if err := runEider(f.Cluster, "zone", "load", "-n", "0", "million.test="+file); err != nil {
+	if err := runEider(c.Cluster, "zone", "load", "-n", "0", "million.test="+file); err != nil {
 		return err
 	}
 	for _, resets := range []bool{false, true} {
-		at, err := waitLeader(f.Cluster)
+		at, err := waitLeader(c.Cluster)
 		if err != nil {
 			return err
 		}
-		if err := f.resync(s, at, (at+1)%3, last, resets); err != nil {
+		if err := c.resync(s, at, (at+1)%3, last, resets); err != nil {
 			return err
 		}
 	}
@@ -49,8 +49,8 @@ func (s *session) wanSnapshots() error {
 }
 
 // resync wipes node at and measures the time until it serves the name last again.
-func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets bool) error {
-	n := f.Nodes[at]
+func (c *wanCluster) resync(s *session, leaderIndex, at int, last string, resets bool) error {
+	n := c.Nodes[at]
 	label := "100 Mbit/s, 200ms"
 	if resets {
 		label += ", breaks"
@@ -61,11 +61,11 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	}
 
 	changesLeft := 200 // more than the log retains
-	before, err := f.changesUntil(leaderIndex, func() bool { changesLeft--; return changesLeft == 0 })
+	before, err := c.changesUntil(leaderIndex, func() bool { changesLeft--; return changesLeft == 0 })
 	if err != nil {
 		return err
 	}
-	if err := allCheckpointed(f.Cluster); err != nil {
+	if err := allCheckpointed(c.Cluster); err != nil {
 		return err
 	}
 
@@ -74,15 +74,15 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 		return err
 	}
 
-	f.mesh.Each(func(from, to int) {
+	c.mesh.Each(func(from, to int) {
 		if from == at || to == at {
-			f.mesh.Set(from, to, mesh.Conditions{Delay: wanRTT / 2, Rate: wanBandwidth})
+			c.mesh.Set(from, to, mesh.Conditions{Delay: wanRTT / 2, Rate: wanBandwidth})
 		}
 	})
-	defer f.mesh.Each(func(from, to int) { f.mesh.Set(from, to, mesh.Conditions{}) })
+	defer c.mesh.Each(func(from, to int) { c.mesh.Set(from, to, mesh.Conditions{}) })
 
 	start := time.Now()
-	passed := f.mesh.Passed(leaderIndex, at)
+	passed := c.mesh.Passed(leaderIndex, at)
 	if err := n.Start(); err != nil {
 		return err
 	}
@@ -94,10 +94,10 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 	lastCut := time.Now()
 	ended := false
 	var waitErr error
-	during, err := f.changesUntil(leaderIndex, func() bool {
+	during, err := c.changesUntil(leaderIndex, func() bool {
 		if resets && time.Since(lastCut) > 4*time.Second {
 			lastCut = time.Now()
-			f.mesh.Cut(leaderIndex, at)
+			c.mesh.Cut(leaderIndex, at)
 		}
 		select {
 		case waitErr = <-done:
@@ -115,7 +115,7 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 		return errors.Join(fmt.Errorf("%s: the node caught up without a snapshot", label), err)
 	}
 
-	transferred := f.mesh.Passed(leaderIndex, at) - passed
+	transferred := c.mesh.Passed(leaderIndex, at) - passed
 	size := int64(0)
 	if info, err := os.Stat(filepath.Join(n.DataDir, "store.db")); err == nil {
 		size = info.Size()
@@ -129,18 +129,18 @@ func (f *wanCluster) resync(s *session, leaderIndex, at int, last string, resets
 
 // changesUntil makes up to 50 sequential changes per second at a node until done returns true, and
 // returns their latencies.
-func (f *wanCluster) changesUntil(at int, done func() bool) (took []time.Duration, err error) {
-	l, err := dialAdmin(f.Nodes[at])
+func (c *wanCluster) changesUntil(at int, done func() bool) (took []time.Duration, err error) {
+	conn, err := dialAdmin(c.Nodes[at])
 	if err != nil {
 		return nil, err
 	}
-	defer l.conn.Close()
+	defer conn.conn.Close()
 	begin := time.Now()
 	for i := 0; time.Since(begin) < 2*eidertest.Patience; i++ {
 		start := time.Now()
 		answer := ""
 		for !strings.HasPrefix(answer, "OK") && !strings.HasPrefix(answer, "UNCHANGED") { // a busy host may cause an election
-			if answer, err = l.line(fmt.Sprintf("ADD: s%d-%d.bench.test A 192.0.2.1", begin.UnixNano(), i)); err != nil {
+			if answer, err = conn.line(fmt.Sprintf("ADD: s%d-%d.bench.test A 192.0.2.1", begin.UnixNano(), i)); err != nil {
 				return nil, err
 			}
 		}

@@ -30,9 +30,9 @@ func dialDNS(network string, port int) (dnsConn, error) {
 	return dnsConn{conn}, nil
 }
 
-func (k *query) message(do bool) *dns.Msg {
+func (q *query) message(do bool) *dns.Msg {
 	m := new(dns.Msg)
-	m.SetQuestion(k.name, k.qtype)
+	m.SetQuestion(q.name, q.qtype)
 	m.RecursionDesired = false
 	if do {
 		m.SetEdns0(1232, true)
@@ -40,8 +40,8 @@ func (k *query) message(do bool) *dns.Msg {
 	return m
 }
 
-func (c dnsConn) exchange(k *query, do bool, timeout time.Duration) (*dns.Msg, error) {
-	m := k.message(do)
+func (c dnsConn) exchange(q *query, do bool, timeout time.Duration) (*dns.Msg, error) {
+	m := q.message(do)
 	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
@@ -60,49 +60,49 @@ func (c dnsConn) exchange(k *query, do bool, timeout time.Duration) (*dns.Msg, e
 }
 
 // checkResponse compares a response with the expected one.
-func (k *query) checkResponse(m *dns.Msg, do bool) error {
+func (q *query) checkResponse(m *dns.Msg, do bool) error {
 	wrong := func(what string, got, want any) error {
-		return fmt.Errorf("%s %s: %s is %v, not %v", k.name, dns.TypeToString[k.qtype], what, got, want)
+		return fmt.Errorf("%s %s: %s is %v, not %v", q.name, dns.TypeToString[q.qtype], what, got, want)
 	}
 
-	if m.Rcode != k.rcode {
-		return wrong("rcode", dns.RcodeToString[m.Rcode], dns.RcodeToString[k.rcode])
+	if m.Rcode != q.rcode {
+		return wrong("rcode", dns.RcodeToString[m.Rcode], dns.RcodeToString[q.rcode])
 	}
 	if !m.Response || m.Truncated {
 		return wrong("QR, TC", []bool{m.Response, m.Truncated}, []bool{true, false})
 	}
-	if aa := k.referral == nil; m.Authoritative != aa {
+	if aa := q.referral == nil; m.Authoritative != aa {
 		return wrong("AA", m.Authoritative, aa)
 	}
 
-	if got := recordTexts(m.Answer, 0); !slices.Equal(got, k.answer) {
-		return wrong("the answer", got, k.answer)
+	if got := recordTexts(m.Answer, 0); !slices.Equal(got, q.answer) {
+		return wrong("the answer", got, q.answer)
 	}
 	switch {
-	case k.referral != nil:
-		if got := recordTexts(m.Ns, dns.TypeNS); !slices.Equal(got, k.referral) {
-			return wrong("the referral", got, k.referral)
+	case q.referral != nil:
+		if got := recordTexts(m.Ns, dns.TypeNS); !slices.Equal(got, q.referral) {
+			return wrong("the referral", got, q.referral)
 		}
-	case k.negative != "":
+	case q.negative != "":
 		isExpectedSOA := func(rr dns.RR) bool {
-			return rr.Header().Rrtype == dns.TypeSOA && strings.EqualFold(rr.Header().Name, k.negative)
+			return rr.Header().Rrtype == dns.TypeSOA && strings.EqualFold(rr.Header().Name, q.negative)
 		}
 		if !slices.ContainsFunc(m.Ns, isExpectedSOA) {
-			return wrong("the authority section", m.Ns, "the SOA of "+k.negative)
+			return wrong("the authority section", m.Ns, "the SOA of "+q.negative)
 		}
 	}
 
 	if !do {
 		return nil
 	}
-	return k.checkDNSSECRecords(m)
+	return q.checkDNSSECRecords(m)
 }
 
 // checkDNSSECRecords checks that a response has signatures, and NSEC, NSEC3 or DS records if it has
 // no answer. It does not validate them.
-func (k *query) checkDNSSECRecords(m *dns.Msg) error {
+func (q *query) checkDNSSECRecords(m *dns.Msg) error {
 	section := m.Answer
-	if k.answer == nil {
+	if q.answer == nil {
 		section = m.Ns
 	}
 
@@ -117,7 +117,7 @@ func (k *query) checkDNSSECRecords(m *dns.Msg) error {
 			return ok && sig.TypeCovered == t && strings.EqualFold(sig.Hdr.Name, rr.Header().Name)
 		})
 		if !isSigned {
-			return fmt.Errorf("%s %s: no signature over %v", k.name, dns.TypeToString[k.qtype], rr)
+			return fmt.Errorf("%s %s: no signature over %v", q.name, dns.TypeToString[q.qtype], rr)
 		}
 	}
 
@@ -125,8 +125,8 @@ func (k *query) checkDNSSECRecords(m *dns.Msg) error {
 		t := rr.Header().Rrtype
 		return t == dns.TypeNSEC || t == dns.TypeNSEC3 || t == dns.TypeDS
 	})
-	if k.answer == nil && !hasDenialOrDS {
-		return fmt.Errorf("%s %s: no NSEC, NSEC3 or DS", k.name, dns.TypeToString[k.qtype])
+	if q.answer == nil && !hasDenialOrDS {
+		return fmt.Errorf("%s %s: no NSEC, NSEC3 or DS", q.name, dns.TypeToString[q.qtype])
 	}
 	return nil
 }
@@ -164,12 +164,12 @@ func (in *instance) checkSample(w *workload, list []query) error {
 
 	count := min(sampleSize, len(list))
 	for i := range count {
-		k := &list[i*(len(list)/count)]
-		m, err := c.exchange(k, w.do, eidertest.Patience)
+		q := &list[i*(len(list)/count)]
+		m, err := c.exchange(q, w.do, eidertest.Patience)
 		if err != nil {
 			return err
 		}
-		if err := k.checkResponse(m, w.do); err != nil {
+		if err := q.checkResponse(m, w.do); err != nil {
 			return err
 		}
 	}

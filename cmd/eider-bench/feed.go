@@ -221,10 +221,10 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 }
 
 // pipeline sends lines without waiting, and expects OK for each.
-func (l *adminConn) pipeline(lines []string) error {
-	go fmt.Fprintln(l.conn, strings.Join(lines, "\n")) // a failure ends the responses, too
+func (c *adminConn) pipeline(lines []string) error {
+	go fmt.Fprintln(c.conn, strings.Join(lines, "\n")) // a failure ends the responses, too
 	for _, line := range lines {
-		answer, err := l.in.ReadString('\n')
+		answer, err := c.in.ReadString('\n')
 		if err != nil {
 			return err
 		}

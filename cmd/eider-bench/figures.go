@@ -48,8 +48,8 @@ func (s *session) figures() (list figures) {
 }
 
 // find returns the figure with that name, or nil.
-func (list *figures) find(name string) *figure {
-	for _, f := range *list {
+func (figs *figures) find(name string) *figure {
+	for _, f := range *figs {
 		if f.Name == name {
 			return f
 		}
@@ -58,14 +58,14 @@ func (list *figures) find(name string) *figure {
 }
 
 // addRound adds the samples of a round to their figures.
-func (list *figures) addRound(samples []sample) {
+func (figs *figures) addRound(samples []sample) {
 	for _, s := range samples {
-		if list.find(s.figure) == nil {
-			*list = append(*list, &figure{Name: s.figure, Values: map[string][]float64{}, Ratios: map[string][]float64{}})
+		if figs.find(s.figure) == nil {
+			*figs = append(*figs, &figure{Name: s.figure, Values: map[string][]float64{}, Ratios: map[string][]float64{}})
 		}
 	}
 
-	for _, f := range *list {
+	for _, f := range *figs {
 		f.addRound(samples)
 	}
 }
@@ -87,10 +87,10 @@ func (f *figure) addRound(samples []sample) {
 }
 
 // print writes a table with a row for each figure and a column for each server.
-func (list *figures) print(out io.Writer, servers []string) {
+func (figs *figures) print(out io.Writer, servers []string) {
 	w := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(w, "\n  median; eider/it (range)\t%s\n", strings.Join(servers, "\t"))
-	for _, f := range *list {
+	for _, f := range *figs {
 		fmt.Fprint(w, "  ", f.Name)
 		for _, server := range servers {
 			fmt.Fprint(w, "\t", f.format(server))

@@ -72,16 +72,16 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 		return 0, err
 	}
 
-	l, err := dialAdmin(c.Nodes[(at+1)%len(c.Nodes)])
+	conn, err := dialAdmin(c.Nodes[(at+1)%len(c.Nodes)])
 	if err != nil {
 		return 0, err
 	}
-	defer l.conn.Close()
+	defer conn.conn.Close()
 
 	i := 0
 	add := func() bool {
 		i++
-		answer, err := l.line(fmt.Sprintf("ADD: g%d-%d-%d.bench.test A 192.0.2.1", f.name[0], round, i))
+		answer, err := conn.line(fmt.Sprintf("ADD: g%d-%d-%d.bench.test A 192.0.2.1", f.name[0], round, i))
 		return err == nil && strings.HasPrefix(answer, "OK")
 	}
 	for range 20 {

@@ -197,9 +197,9 @@ func (s *session) measureRestart(node *eidertest.Node, zones smallZones, name st
 			return fmt.Errorf("no change succeeded after a restart: %s", answer)
 		}
 		time.Sleep(time.Millisecond)
-		if l, err := dialAdmin(node); err == nil {
-			answer, _ = l.line(record)
-			_ = l.conn.Close()
+		if c, err := dialAdmin(node); err == nil {
+			answer, _ = c.line(record)
+			_ = c.conn.Close()
 		}
 	}
 	changed := time.Since(begin)

@@ -121,9 +121,9 @@ func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 }
 
 // addSeparately adds count new names, with changePause after each.
-func (l *adminConn) addSeparately(count int) error {
+func (c *adminConn) addSeparately(count int) error {
 	for range count {
-		response, err := l.line(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", time.Now().UnixNano()))
+		response, err := c.line(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", time.Now().UnixNano()))
 		if err != nil {
 			return err
 		}

@@ -211,18 +211,18 @@ func memoryLine(r *rand.Rand, prefix string, i int, d *dataset) string {
 
 // changes makes sequential changes at a steady rate, spread over the zone.
 func (m *memoryRun) changes(d *dataset, duration time.Duration) error {
-	l, err := dialAdmin(m.node)
+	c, err := dialAdmin(m.node)
 	if err != nil {
 		return err
 	}
-	defer l.conn.Close()
+	defer c.conn.Close()
 	r := rand.New(rand.NewPCG(19, 20))
 	tick := time.NewTicker(time.Second / memoryRate)
 	defer tick.Stop()
 	done := 0
 	for end := time.Now().Add(duration); time.Now().Before(end); done++ {
 		<-tick.C
-		if answer, err := l.line(memoryLine(r, "c", done, d)); err != nil || !strings.HasPrefix(answer, "OK") {
+		if answer, err := c.line(memoryLine(r, "c", done, d)); err != nil || !strings.HasPrefix(answer, "OK") {
 			return fmt.Errorf("change %d: %s (%w)", done, answer, err)
 		}
 	}

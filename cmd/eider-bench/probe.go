@@ -98,24 +98,24 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
 
-	var r probeOutput
-	if err := json.Unmarshal(out, &r); err != nil {
+	var o probeOutput
+	if err := json.Unmarshal(out, &o); err != nil {
 		return pacedResult{}, fmt.Errorf("the probe: %w", err)
 	}
-	p := r.summarize()
+	p := o.summarize()
 	p.serverTime = after - before
 	return p, nil
 }
 
-func (r *probeOutput) summarize() pacedResult {
-	p := pacedResult{sent: len(r.Latency), late: r.Late, dropped: r.Dropped}
-	for i, l := range r.Latency {
+func (o *probeOutput) summarize() pacedResult {
+	p := pacedResult{sent: len(o.Latency), late: o.Late, dropped: o.Dropped}
+	for i, l := range o.Latency {
 		if l == 0 {
 			p.lost++
 			continue
 		}
 		p.latency = append(p.latency, l)
-		if len(r.Stalled) != 0 && !r.Stalled[i] {
+		if len(o.Stalled) != 0 && !o.Stalled[i] {
 			p.calm = append(p.calm, l)
 		}
 	}
@@ -134,26 +134,26 @@ func probeMain(args []string) {
 	if err == nil {
 		packets, err = readMessages(os.Stdin)
 	}
-	var r probeOutput
+	var o probeOutput
 	switch {
 	case err != nil:
 	case args[2] == randomArrivals:
 		debug.SetGCPercent(-1) // the process runs for only seconds
-		r, err = probe(port, randomSchedule(len(packets), rate), true, packets)
+		o, err = probe(port, randomSchedule(len(packets), rate), true, packets)
 	case args[2] == saturatingArrivals:
-		r, err = saturate(port, packets)
+		o, err = saturate(port, packets)
 	default:
 		if e := enterRealTime(); e != nil {
 			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its queries may be late:", e)
 		}
 		watched := watchCores()
-		r, err = probe(port, steadySchedule(len(packets), rate), false, packets)
+		o, err = probe(port, steadySchedule(len(packets), rate), false, packets)
 		if list, ok := watched(); ok {
-			r.Stalled = markStalled(r.sentAt, r.Latency, list)
+			o.Stalled = markStalled(o.sentAt, o.Latency, list)
 		}
 	}
 	if err == nil {
-		err = json.NewEncoder(os.Stdout).Encode(&r)
+		err = json.NewEncoder(os.Stdout).Encode(&o)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "eider-bench: probe:", err)

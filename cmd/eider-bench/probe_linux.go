@@ -62,17 +62,17 @@ func dialProbe(port int) (int, error) {
 
 // saturate keeps the server's queue from running empty. A client that sends single packets over
 // loopback is too slow for that, so the kernel splits one buffer into packets, which must have one size.
-func saturate(port int, packets [][]byte) (r probeOutput, err error) {
+func saturate(port int, packets [][]byte) (o probeOutput, err error) {
 	fd, err := dialProbe(port)
 	if err != nil {
-		return r, err
+		return o, err
 	}
 	defer unix.Close(fd)
 	if err := unix.SetsockoptInt(fd, unix.SOL_UDP, unix.UDP_SEGMENT, len(packets[0])); err != nil {
-		return r, fmt.Errorf("enable UDP segmentation: %w", err)
+		return o, fmt.Errorf("enable UDP segmentation: %w", err)
 	}
 	sent := make([]int64, 0, len(packets))
-	r.Latency = make([]time.Duration, len(packets))
+	o.Latency = make([]time.Duration, len(packets))
 	for outstanding, lastSent := 0, time.Now(); err == nil && (outstanding > 0 || len(sent) < len(packets)); {
 		next := packets[len(sent):min(len(sent)+saturationBatch, len(packets))]
 		switch {
@@ -82,27 +82,27 @@ func saturate(port int, packets [][]byte) (r probeOutput, err error) {
 			sent = append(sent, slices.Repeat([]int64{lastSent.UnixNano()}, len(next))...)
 			err = unix.Send(fd, slices.Concat(next...), 0)
 		case time.Since(lastSent) > probeTimeout:
-			return r, nil // the rest is lost
+			return o, nil // the rest is lost
 		default:
-			outstanding, err = receiveAnswers(fd, sent, r.Latency, outstanding)
+			outstanding, err = receiveAnswers(fd, sent, o.Latency, outstanding)
 		}
 	}
-	return r, err
+	return o, err
 }
 
 // probe sends the packets from one thread, at the times in schedule. A latency runs from the actual
 // send time to the kernel's receive timestamp (SO_TIMESTAMPNS), so it excludes the probe's own wake-up.
-func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r probeOutput, err error) {
+func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (o probeOutput, err error) {
 	fd, err := dialProbe(port)
 	if err != nil {
-		return r, err
+		return o, err
 	}
 	defer unix.Close(fd)
 
 	sent := make([]int64, len(packets))
-	r.sentAt = sent
-	r.Latency = make([]time.Duration, len(packets))
-	r.Late = make([]time.Duration, len(packets))
+	o.sentAt = sent
+	o.Latency = make([]time.Duration, len(packets))
+	o.Late = make([]time.Duration, len(packets))
 
 	left := len(packets)
 	start := monotonic() + int64(time.Millisecond)
@@ -114,18 +114,18 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 			}
 		}
 
-		r.Late[i] = time.Duration(max(0, monotonic()-due))
+		o.Late[i] = time.Duration(max(0, monotonic()-due))
 		sent[i] = time.Now().UnixNano()
 		if err := unix.Send(fd, packet, 0); err != nil {
-			return r, fmt.Errorf("send: %w", err)
+			return o, fmt.Errorf("send: %w", err)
 		}
 
 		mayDeferReading := spin && i+1 < len(packets) && i%maxUnread != 0
 		if mayDeferReading && start+int64(schedule[i+1])-monotonic() < readTime {
 			continue
 		}
-		if left, err = receiveAnswers(fd, sent[:i+1], r.Latency, left); err != nil {
-			return r, err
+		if left, err = receiveAnswers(fd, sent[:i+1], o.Latency, left); err != nil {
+			return o, err
 		}
 	}
 
@@ -134,13 +134,13 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (r p
 		timeout = spinTimeout
 	}
 	for end := monotonic() + int64(timeout); left > 0 && monotonic() < end; sleepUntil(monotonic() + int64(time.Millisecond)) {
-		if left, err = receiveAnswers(fd, sent, r.Latency, left); err != nil {
-			return r, err
+		if left, err = receiveAnswers(fd, sent, o.Latency, left); err != nil {
+			return o, err
 		}
 	}
 
-	r.Dropped = droppedPackets(fd)
-	return r, nil
+	o.Dropped = droppedPackets(fd)
+	return o, nil
 }
 
 // droppedPackets returns the number of packets that the kernel has dropped at a socket, or 0 if it

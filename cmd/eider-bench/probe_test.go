@@ -35,22 +35,22 @@ func TestProbe(t *testing.T) {
 		binary.BigEndian.PutUint16(packets[i], uint16(i))
 	}
 
-	var r probeOutput
-	for try := 1; try == 1 || (r.summarize().lost > 1 && try <= 5); try++ { // retry if the server got no CPU for probeTimeout
+	var o probeOutput
+	for try := 1; try == 1 || (o.summarize().lost > 1 && try <= 5); try++ { // retry if the server got no CPU for probeTimeout
 		var err error
-		r, err = probe(port, steadySchedule(len(packets), 10_000), false, packets)
+		o, err = probe(port, steadySchedule(len(packets), 10_000), false, packets)
 		require.NoError(t, err)
 	}
 
-	assert.Zero(t, r.Latency[silent])
-	assert.GreaterOrEqual(t, r.Latency[slow], takes)
-	for i, l := range r.Latency {
+	assert.Zero(t, o.Latency[silent])
+	assert.GreaterOrEqual(t, o.Latency[slow], takes)
+	for i, l := range o.Latency {
 		if i != silent {
 			assert.Positive(t, l, "query %d", i)
 		}
 	}
 
-	p := r.summarize()
+	p := o.summarize()
 	assert.Equal(t, 10, p.sent)
 	assert.Equal(t, 1, p.lost)
 	assert.Zero(t, p.dropped)
@@ -69,8 +69,8 @@ func TestSaturate(t *testing.T) {
 	}
 	port := serveAnswers(t, func(uint16) bool { return true })
 	err := eidertest.Until("all queries are answered", func() bool { // the server may get no CPU for probeTimeout
-		r, err := saturate(port, packets)
-		return err == nil && len(r.summarize().latency) == len(packets)
+		o, err := saturate(port, packets)
+		return err == nil && len(o.summarize().latency) == len(packets)
 	})
 	require.NoError(t, err)
 }

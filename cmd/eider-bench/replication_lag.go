@@ -92,9 +92,9 @@ func (t *updateTarget) waitCaughtUp() (time.Duration, error) {
 
 // waitServed queries a node until it serves name.
 func (t *updateTarget) waitServed(c dnsConn, name string) error {
-	k := query{name: name, qtype: dns.TypeA}
+	q := query{name: name, qtype: dns.TypeA}
 	return eidertest.Until("a node has "+name, func() bool {
-		m, err := c.exchange(&k, false, time.Second)
+		m, err := c.exchange(&q, false, time.Second)
 		return err == nil && len(m.Answer) == 1
 	})
 }

@@ -421,13 +421,13 @@ func (t *updateTarget) verify() error {
 		}
 		defer c.Close()
 		for i := t.first; i <= last; i += max(1, last/300) {
-			k := query{name: t.owner(i), qtype: dns.TypeA}
-			m, err := c.exchange(&k, false, eidertest.Patience)
+			q := query{name: t.owner(i), qtype: dns.TypeA}
+			m, err := c.exchange(&q, false, eidertest.Patience)
 			if err != nil {
 				return err
 			}
 			if len(m.Answer) != 1 {
-				return fmt.Errorf("port %d does not have %s, which was acknowledged", port, k.name)
+				return fmt.Errorf("port %d does not have %s, which was acknowledged", port, q.name)
 			}
 		}
 	}

@@ -101,76 +101,76 @@ type faultyCluster struct {
 func startFaultyCluster(t *testing.T, bin string, n int, env ...string) *faultyCluster {
 	c, err := eidertest.New(bin, t.TempDir(), n, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "1m"}})
 	require.NoError(t, err)
-	r := &faultyCluster{T: t, c: c}
+	cluster := &faultyCluster{T: t, c: c}
 	t.Cleanup(c.StopAll)
 	for _, node := range c.Nodes {
 		node.Env = append(node.Env, env...)
 	}
-	r.run("key", "init-secret")
-	r.must(c.StartAll())
-	r.run("cluster", "wait", "--all")
+	cluster.run("key", "init-secret")
+	cluster.must(c.StartAll())
+	cluster.run("cluster", "wait", "--all")
 
 	file := filepath.Join(c.Dir, "zone")
-	r.must(os.WriteFile(file, []byte(spoilingZone), 0o600))
+	cluster.must(os.WriteFile(file, []byte(spoilingZone), 0o600))
 	parentFile := filepath.Join(c.Dir, "above")
-	r.must(os.WriteFile(parentFile, []byte(spoilingZone+"kid NS ns.kid\nns.kid A 127.0.0.1\n"), 0o600))
+	cluster.must(os.WriteFile(parentFile, []byte(spoilingZone+"kid NS ns.kid\nns.kid A 127.0.0.1\n"), 0o600))
 	load := []string{"zone", "load", "ds.test=" + parentFile, "kid.ds.test=" + file, "load.test=" + file}
 	for _, s := range spoiled {
 		load = append(load, s.zone+".test="+file)
 	}
 
-	r.run(load...)
+	cluster.run(load...)
 	for _, s := range spoiled {
-		r.run("zone", "set", s.zone+".test", "parent=off", "dnssec="+cmp.Or(s.policy, "on"))
-		r.addAnchor(s.zone + ".test.")
+		cluster.run("zone", "set", s.zone+".test", "parent=off", "dnssec="+cmp.Or(s.policy, "on"))
+		cluster.addAnchor(s.zone + ".test.")
 	}
 
 	for _, zone := range []string{"ds.test", "load.test"} {
-		r.run("zone", "set", zone, "dnssec=on,propagation=1s")
-		r.addAnchor(zone + ".")
+		cluster.run("zone", "set", zone, "dnssec=on,propagation=1s")
+		cluster.addAnchor(zone + ".")
 	}
-	return r
+	return cluster
 }
 
 // load replaces load.test with a zone large enough to be signed in steps before the commit.
-func (r *faultyCluster) load() (out string, err error) {
-	r.Helper()
+func (c *faultyCluster) load() (out string, err error) {
+	c.Helper()
 	var large strings.Builder
 	large.WriteString(spoilingZone + "spoiled A 192.0.2.9\n")
 	for i := range 5000 { // more than 8192 signatures
 		fmt.Fprintf(&large, "h%d A 192.0.2.1\n", i)
 	}
-	file := filepath.Join(r.c.Dir, "large")
-	r.must(os.WriteFile(file, []byte(large.String()), 0o600))
-	return r.c.Run("zone", "replace", "-c", r.c.Config, "load.test", file)
+	file := filepath.Join(c.c.Dir, "large")
+	c.must(os.WriteFile(file, []byte(large.String()), 0o600))
+	return c.c.Run("zone", "replace", "-c", c.c.Config, "load.test", file)
 }
 
-func (r *faultyCluster) must(err error) {
-	r.Helper()
+func (c *faultyCluster) must(err error) {
+	c.Helper()
 	if err != nil {
-		r.Fatal(err)
+		c.Fatal(err)
 	}
 }
 
-func (r *faultyCluster) run(args ...string) string {
-	r.Helper()
-	out, err := r.c.Run(append(args, "-c", r.c.Config)...)
+func (c *faultyCluster) run(args ...string) string {
+	c.Helper()
+	out, err := c.c.Run(append(args, "-c", c.c.Config)...)
 	isUndecided := func() bool { return strings.Contains(out, "outcome unknown") || strings.Contains(out, "not done") }
 	for end := time.Now().Add(eidertest.Patience); err != nil && isUndecided() && time.Now().Before(end); {
-		out, err = r.c.Run(append(args, "-c", r.c.Config)...) // the commands are idempotent
+		out, err = c.c.Run(append(args, "-c", c.c.Config)...) // the commands are idempotent
 	}
 
-	require.NoError(r, err, "%v: %s", args, out)
+	require.NoError(c, err, "%v: %s", args, out)
 	return out
 }
 
 // addAnchor records the KSK of a zone as a trust anchor.
-func (r *faultyCluster) addAnchor(zone string) {
-	r.Helper()
-	r.must(eidertest.Until("the keys of "+zone, func() bool {
-		for _, data := range r.c.Nodes[0].Data(zone, dns.TypeDNSKEY) {
+func (c *faultyCluster) addAnchor(zone string) {
+	c.Helper()
+	c.must(eidertest.Until("the keys of "+zone, func() bool {
+		for _, data := range c.c.Nodes[0].Data(zone, dns.TypeDNSKEY) {
 			if strings.HasPrefix(data, "257 ") {
-				r.anchors = append(r.anchors, zone+" IN DNSKEY "+data)
+				c.anchors = append(c.anchors, zone+" IN DNSKEY "+data)
 				return true
 			}
 		}
@@ -179,55 +179,55 @@ func (r *faultyCluster) addAnchor(zone string) {
 }
 
 // change sends the lines and returns the response to the last. All others must succeed.
-func (r *faultyCluster) change(zone, lines string) string {
-	r.Helper()
+func (c *faultyCluster) change(zone, lines string) string {
+	c.Helper()
 	if lines == "" {
 		lines = "ADD: spoiled.%[1]s A 192.0.2.9"
 	}
-	answers, err := r.c.Nodes[0].Lines(strings.Split(strings.ReplaceAll(lines, "%[1]s", zone+".test"), "; ")...)
-	r.must(err)
+	answers, err := c.c.Nodes[0].Lines(strings.Split(strings.ReplaceAll(lines, "%[1]s", zone+".test"), "; ")...)
+	c.must(err)
 	for _, a := range answers[:len(answers)-1] {
 		if !strings.HasPrefix(a, "OK") {
-			r.Fatalf("%s: %s", zone, a)
+			c.Fatalf("%s: %s", zone, a)
 		}
 	}
 	return answers[len(answers)-1]
 }
 
 // resolver starts an Unbound that uses only node, and returns a function that queries it.
-func (r *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype uint16) *dns.Msg {
-	r.Helper()
+func (c *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype uint16) *dns.Msg {
+	c.Helper()
 	path, err := findProgram("unbound")
 	if err != nil {
-		r.Skip(err)
+		c.Skip(err)
 	}
-	dir := r.TempDir()
+	dir := c.TempDir()
 	free, err := eidertest.FreePorts(1)
-	r.must(err)
+	c.must(err)
 
 	text := fmt.Sprintf("server:\n  interface: 127.0.0.1@%d\n  directory: %q\n  username: \"\"\n  chroot: \"\"\n"+
 		"  pidfile: \"\"\n  use-syslog: no\n  do-daemonize: no\n  do-ip6: no\n"+
 		"  do-not-query-localhost: no\n  local-zone: \"test.\" nodefault\n  num-threads: 1\n  module-config: \"validator iterator\"\n",
 		free[0], dir)
 
-	for _, a := range r.anchors {
+	for _, a := range c.anchors {
 		text += fmt.Sprintf("  trust-anchor: %q\n", a)
 	}
 	text += "remote-control:\n  control-enable: no\n"
-	for _, a := range r.anchors {
+	for _, a := range c.anchors {
 		text += fmt.Sprintf("stub-zone:\n  name: %q\n  stub-addr: %s\n", strings.Fields(a)[0], strings.Replace(node.Query, ":", "@", 1))
 	}
 
 	config := filepath.Join(dir, "unbound.conf")
-	r.must(os.WriteFile(config, []byte(text), 0o600))
+	c.must(os.WriteFile(config, []byte(text), 0o600))
 	server, err := others.Run("unbound", dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config)
-	r.must(err)
-	r.Cleanup(server.Stop)
-	r.must(server.Await())
+	c.must(err)
+	c.Cleanup(server.Stop)
+	c.must(server.Await())
 
 	return func(name string, qtype uint16) (answer *dns.Msg) {
-		r.Helper()
-		r.must(eidertest.Until("unbound answers", func() bool {
+		c.Helper()
+		c.must(eidertest.Until("unbound answers", func() bool {
 			m := new(dns.Msg).SetQuestion(name, qtype)
 			m.AuthenticatedData = true
 			got, _, err := (&dns.Client{Timeout: resolverTimeout}).Exchange(m, server.Addr)
@@ -251,16 +251,16 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 	require.NoError(t, err)
 
 	t.Run("without validation", func(t *testing.T) {
-		r := startFaultyCluster(t, bin, 1, "EIDER_UNPROVED=1")
+		c := startFaultyCluster(t, bin, 1, "EIDER_UNPROVED=1")
 		for _, s := range spoiled {
-			assert.Regexp(t, "^OK", r.change(s.zone, s.change), s.zone)
+			assert.Regexp(t, "^OK", c.change(s.zone, s.change), s.zone)
 		}
-		_, err := r.load()
+		_, err := c.load()
 		assert.NoError(t, err, "zone load")
 
-		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
-		r.must(eidertest.Until("a wrong DS", func() bool { return len(r.c.Nodes[0].Data("kid.ds.test.", dns.TypeDS)) > 0 }))
-		query := r.resolver(r.c.Nodes[0])
+		c.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
+		c.must(eidertest.Until("a wrong DS", func() bool { return len(c.c.Nodes[0].Data("kid.ds.test.", dns.TypeDS)) > 0 }))
+		query := c.resolver(c.c.Nodes[0])
 		for _, s := range append(spoiled, spoiled[0]) {
 			name := testName(s.name, s.zone)
 			if s.qtype == 0 {
@@ -275,28 +275,28 @@ func TestLongNothingBogusIsAnswered(t *testing.T) {
 	})
 
 	t.Run("with validation", func(t *testing.T) {
-		r := startFaultyCluster(t, bin, 3)
+		c := startFaultyCluster(t, bin, 3)
 		for _, s := range spoiled {
-			answer := r.change(s.zone, s.change)
+			answer := c.change(s.zone, s.change)
 			assert.Contains(t, answer, "resolvers would reject "+s.zone+".test. after this change, so it was not applied", s.zone)
 		}
 
-		out, err := r.load()
+		out, err := c.load()
 		require.Error(t, err, "zone load")
 		assert.Contains(t, out, "resolvers would reject load.test.")
 
-		r.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
-		r.must(eidertest.Until("the alarms", func() bool {
+		c.run("zone", "set", "kid.ds.test", "dnssec=on,propagation=1s")
+		c.must(eidertest.Until("the alarms", func() bool {
 			logs := ""
-			for _, node := range r.c.Nodes {
+			for _, node := range c.c.Nodes {
 				logs += node.Log()
 			}
 			return strings.Contains(logs, "matches none of its keys, so it was not added to ds.test.") &&
-				strings.Contains(r.run("cluster", "status"), "Let another node sign")
+				strings.Contains(c.run("cluster", "status"), "Let another node sign")
 		}))
 
-		for _, node := range r.c.Nodes {
-			query := r.resolver(node)
+		for _, node := range c.c.Nodes {
+			query := c.resolver(node)
 			for _, s := range spoiled {
 				for _, q := range []struct {
 					name  string

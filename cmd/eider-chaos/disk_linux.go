@@ -145,37 +145,37 @@ func (d *disks) unmount() {
 }
 
 // powerCut cuts the power of one node and restarts it.
-func powerCut(f *injection) {
-	n := f.randomNode()
-	f.log("cuts the power of %s", n.ID)
-	if f.cutPower(n) {
-		f.rejoin(n)
+func powerCut(inj *injection) {
+	n := inj.randomNode()
+	inj.log("cuts the power of %s", n.ID)
+	if inj.cutPower(n) {
+		inj.rejoin(n)
 	}
 }
 
 // powerAll cuts the power of all nodes at once. Acknowledged changes must survive, since they were
 // on a majority of the disks.
-func powerAll(f *injection) {
-	f.log("cuts the power of all nodes")
-	if !f.cutPower(f.s.nodes...) {
+func powerAll(inj *injection) {
+	inj.log("cuts the power of all nodes")
+	if !inj.cutPower(inj.s.nodes...) {
 		return
 	}
-	for _, n := range f.s.nodes {
-		f.start(n)
+	for _, n := range inj.s.nodes {
+		inj.start(n)
 	}
-	if err := f.s.waitHealthy(healTimeout); err != nil {
-		f.s.fail("%v: cluster did not recover: %v", f.fault, err)
+	if err := inj.s.waitHealthy(healTimeout); err != nil {
+		inj.s.fail("%v: cluster did not recover: %v", inj.fault, err)
 		return
 	}
-	for _, n := range f.s.nodes {
+	for _, n := range inj.s.nodes {
 		n.markRecovered()
 	}
 }
 
-func (f *injection) cutPower(nodes ...*node) bool {
+func (inj *injection) cutPower(nodes ...*node) bool {
 	for _, n := range nodes {
 		n.markDataLost()
-		f.mayCause(n, damageProblems...)
+		inj.mayCause(n, damageProblems...)
 	}
-	return f.check(f.s.disks.cutPower(nodes...))
+	return inj.check(inj.s.disks.cutPower(nodes...))
 }

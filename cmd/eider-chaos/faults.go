@@ -303,82 +303,82 @@ type injection struct {
 	rnd *rand.Rand
 }
 
-func (f *injection) log(format string, args ...any) {
-	f.s.logf("#%d %s %s", f.number, f.kind.name, fmt.Sprintf(format, args...))
+func (inj *injection) log(format string, args ...any) {
+	inj.s.logf("#%d %s %s", inj.number, inj.kind.name, fmt.Sprintf(format, args...))
 }
 
 // perform injects the fault and ends it.
-func (f *injection) perform() {
-	f.log("started")
-	if f.kind.name != calm {
-		f.mayCause(nil, commonProblems...)
+func (inj *injection) perform() {
+	inj.log("started")
+	if inj.kind.name != calm {
+		inj.mayCause(nil, commonProblems...)
 	}
-	f.kind.run(f)
-	f.s.observer.endFault(f.number)
-	f.log("finished")
-	if f.kind.lasting {
-		f.s.observer.awaitNoProblems(f.ctx)
+	inj.kind.run(inj)
+	inj.s.observer.endFault(inj.number)
+	inj.log("finished")
+	if inj.kind.lasting {
+		inj.s.observer.awaitNoProblems(inj.ctx)
 	}
 }
 
 // mayCause tells the oracle that the fault explains problems of n or, if n is nil, all with these codes.
-func (f *injection) mayCause(n *node, codes ...string) {
-	e := excuse{fault: f.number, codes: codes, ended: never}
+func (inj *injection) mayCause(n *node, codes ...string) {
+	e := excuse{fault: inj.number, codes: codes, ended: never}
 	if n != nil {
 		e.node = n.ID
 	}
-	f.s.observer.excuse(e)
+	inj.s.observer.excuse(e)
 }
 
 // hold waits for the length of the fault.
-func (f *injection) hold() { f.wait(f.length) }
+func (inj *injection) hold() { inj.wait(inj.length) }
 
-func (f *injection) wait(d time.Duration) { sleep(f.ctx, d) }
+func (inj *injection) wait(d time.Duration) { sleep(inj.ctx, d) }
 
 // activeUntil reports whether end is still ahead and the run has not been stopped.
-func (f *injection) activeUntil(end time.Time) bool {
-	return time.Now().Before(end) && f.ctx.Err() == nil
+func (inj *injection) activeUntil(end time.Time) bool {
+	return time.Now().Before(end) && inj.ctx.Err() == nil
 }
 
 // require fails the run unless cond becomes true within healTimeout, and reports whether it did.
-func (f *injection) require(what string, cond func() bool) bool {
-	for end := time.Now().Add(healTimeout); f.activeUntil(end); f.wait(100 * time.Millisecond) {
+func (inj *injection) require(what string, cond func() bool) bool {
+	for end := time.Now().Add(healTimeout); inj.activeUntil(end); inj.wait(100 * time.Millisecond) {
 		if cond() {
 			return true
 		}
 	}
-	if f.ctx.Err() == nil {
-		f.s.fail("%v: timed out after %v waiting until %s", f.fault, healTimeout, what)
+	if inj.ctx.Err() == nil {
+		inj.s.fail("%v: timed out after %v waiting until %s", inj.fault, healTimeout, what)
 	}
 	return false
 }
 
 // check fails the run if err is not nil, and reports whether it is nil.
-func (f *injection) check(err error) bool {
+func (inj *injection) check(err error) bool {
 	if err != nil {
-		f.s.fail("%v: %v", f.fault, err)
+		inj.s.fail("%v: %v", inj.fault, err)
 	}
 	return err == nil
 }
 
-func (f *injection) randomNode() *node { return f.s.nodes[f.rnd.IntN(len(f.s.nodes))] }
+func (inj *injection) randomNode() *node { return inj.s.nodes[inj.rnd.IntN(len(inj.s.nodes))] }
 
 // leader returns the current leader, or a random node if there is none.
-func (f *injection) leader() *node {
-	other := f.randomNode()
-	if i := f.s.leader(); i >= 0 {
-		return f.s.nodes[i]
+func (inj *injection) leader() *node {
+	other := inj.randomNode()
+	if i := inj.s.leader(); i >= 0 {
+		return inj.s.nodes[i]
 	}
 	return other
 }
 
 // follower returns a random node that is not the leader, if there is one.
-func (f *injection) follower() *node {
-	others := f.s.except(f.leader())
+func (inj *injection) follower() *node {
+	others := inj.s.except(inj.leader())
 	if len(others) == 0 {
-		return f.s.nodes[0]
+		return inj.s.nodes[0]
 	}
-	return others[f.rnd.IntN(len(others))]
+	return others[inj.rnd.IntN(len(others))]
 }
 
 // except returns all other nodes.
@@ -387,9 +387,9 @@ func (s *session) except(n *node) []*node {
 }
 
 // randomNodes returns count distinct nodes.
-func (f *injection) randomNodes(count int) []*node {
-	out := slices.Clone(f.s.nodes)
-	f.rnd.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
+func (inj *injection) randomNodes(count int) []*node {
+	out := slices.Clone(inj.s.nodes)
+	inj.rnd.Shuffle(len(out), func(i, j int) { out[i], out[j] = out[j], out[i] })
 	return out[:count]
 }
 
@@ -400,156 +400,156 @@ func nodeIDs(nodes []*node) (out []string) {
 	return out
 }
 
-func (f *injection) start(n *node) { f.check(n.start()) }
+func (inj *injection) start(n *node) { inj.check(n.start()) }
 
-func (f *injection) kill(nodes ...*node) {
-	f.log("kills %v", nodeIDs(nodes))
+func (inj *injection) kill(nodes ...*node) {
+	inj.log("kills %v", nodeIDs(nodes))
 	for _, n := range nodes {
 		n.kill()
 	}
-	f.hold()
+	inj.hold()
 	for _, n := range nodes {
-		f.start(n)
+		inj.start(n)
 	}
 }
 
-func (f *injection) pause(nodes ...*node) {
-	f.log("pauses %v for %v", nodeIDs(nodes), f.length)
+func (inj *injection) pause(nodes ...*node) {
+	inj.log("pauses %v for %v", nodeIDs(nodes), inj.length)
 	for _, n := range nodes {
 		n.pause()
 	}
-	f.hold()
+	inj.hold()
 	for _, n := range nodes {
 		n.resume()
 	}
 }
 
 // restart shuts the leader down gracefully and starts it again.
-func restart(f *injection) {
-	n := f.leader()
-	f.log("stops %s", n.ID)
-	f.terminate(n)
-	f.hold()
-	f.start(n)
+func restart(inj *injection) {
+	n := inj.leader()
+	inj.log("stops %s", n.ID)
+	inj.terminate(n)
+	inj.hold()
+	inj.start(n)
 }
 
-func (f *injection) terminate(n *node) {
+func (inj *injection) terminate(n *node) {
 	if err := n.terminate(); err != nil {
-		f.s.fail("node %s did not shut down cleanly: %v\n%s", n.ID, err, tail(n.Log()))
+		inj.s.fail("node %s did not shut down cleanly: %v\n%s", n.ID, err, tail(n.Log()))
 	}
 }
 
 // churn forces repeated elections by pausing each new leader.
-func churn(f *injection) {
-	for end := time.Now().Add(f.length); f.activeUntil(end); {
-		n := f.leader()
-		f.log("pauses %s", n.ID)
+func churn(inj *injection) {
+	for end := time.Now().Add(inj.length); inj.activeUntil(end); {
+		n := inj.leader()
+		inj.log("pauses %s", n.ID)
 		n.pause()
-		f.wait(1200 * time.Millisecond)
+		inj.wait(1200 * time.Millisecond)
 		n.resume()
-		f.wait(300 * time.Millisecond)
+		inj.wait(300 * time.Millisecond)
 	}
 }
 
 // transfers moves leadership to a random node every transferInterval. A transfer may fail because
 // the target is unreachable; the history shows whether writes continue.
-func transfers(f *injection) {
-	for end := time.Now().Add(f.length); f.activeUntil(end); f.wait(transferInterval) {
-		n := f.randomNode()
-		f.log("to %s: %v", n.ID, f.transfer(n))
+func transfers(inj *injection) {
+	for end := time.Now().Add(inj.length); inj.activeUntil(end); inj.wait(transferInterval) {
+		n := inj.randomNode()
+		inj.log("to %s: %v", n.ID, inj.transfer(n))
 	}
 }
 
 const transferInterval = 2 * time.Second
 
 // transfer requests a leadership transfer to n through a random node.
-func (f *injection) transfer(n *node) error {
-	ctx, cancel := context.WithTimeout(f.ctx, proposeTimeout)
+func (inj *injection) transfer(n *node) error {
+	ctx, cancel := context.WithTimeout(inj.ctx, proposeTimeout)
 	defer cancel()
-	return f.randomNode().client.TransferLeadership(ctx, n.ID)
+	return inj.randomNode().client.TransferLeadership(ctx, n.ID)
 }
 
 // partition separates nodes from all others, in both directions.
-func (f *injection) partition(nodes ...*node) {
-	in := make([]bool, len(f.s.nodes))
+func (inj *injection) partition(nodes ...*node) {
+	in := make([]bool, len(inj.s.nodes))
 	for _, n := range nodes {
 		in[n.index] = true
 	}
-	f.blockLinks(fmt.Sprintf("%v from the others", nodeIDs(nodes)), func(from, to int) bool { return in[from] != in[to] })
+	inj.blockLinks(fmt.Sprintf("%v from the others", nodeIDs(nodes)), func(from, to int) bool { return in[from] != in[to] })
 }
 
 // blockLinks blocks the matching links for the length of the fault. Half of the time it also resets
 // their connections; otherwise these stall.
-func (f *injection) blockLinks(what string, match func(from, to int) bool) {
-	cut := f.rnd.IntN(2) == 0
-	f.log("blocks %s for %v, connections reset: %t", what, f.length, cut)
-	f.s.mesh.Each(func(from, to int) {
+func (inj *injection) blockLinks(what string, match func(from, to int) bool) {
+	cut := inj.rnd.IntN(2) == 0
+	inj.log("blocks %s for %v, connections reset: %t", what, inj.length, cut)
+	inj.s.mesh.Each(func(from, to int) {
 		if match(from, to) {
-			f.s.mesh.Shut(from, to)
+			inj.s.mesh.Shut(from, to)
 			if cut {
-				f.s.mesh.Cut(from, to)
+				inj.s.mesh.Cut(from, to)
 			}
 		}
 	})
-	f.hold()
-	f.s.mesh.Heal()
+	inj.hold()
+	inj.s.mesh.Heal()
 }
 
 // bridge splits the cluster into two halves and one node that reaches both.
-func bridge(f *injection) {
-	order := f.randomNodes(len(f.s.nodes))
+func bridge(inj *injection) {
+	order := inj.randomNodes(len(inj.s.nodes))
 	side := make([]int, len(order)) // 0: the bridge
 	for i, n := range order[1:] {
 		side[n.index] = 1 + i%2
 	}
-	f.blockLinks(fmt.Sprintf("all links that bypass %s", order[0].ID), func(from, to int) bool {
+	inj.blockLinks(fmt.Sprintf("all links that bypass %s", order[0].ID), func(from, to int) bool {
 		return side[from] != 0 && side[to] != 0 && side[from] != side[to]
 	})
 }
 
 // flap blocks and unblocks random links.
-func flap(f *injection) {
-	f.log("flaps links")
-	for end := time.Now().Add(f.length); f.activeUntil(end); {
-		f.s.mesh.Each(func(from, to int) {
-			switch f.rnd.IntN(3) {
+func flap(inj *injection) {
+	inj.log("flaps links")
+	for end := time.Now().Add(inj.length); inj.activeUntil(end); {
+		inj.s.mesh.Each(func(from, to int) {
+			switch inj.rnd.IntN(3) {
 			case 0:
-				f.s.mesh.Shut(from, to)
+				inj.s.mesh.Shut(from, to)
 			case 1:
-				f.s.mesh.Open(from, to)
+				inj.s.mesh.Open(from, to)
 			}
 		})
-		f.wait(50*time.Millisecond + time.Duration(f.rnd.Int64N(int64(350*time.Millisecond))))
+		inj.wait(50*time.Millisecond + time.Duration(inj.rnd.Int64N(int64(350*time.Millisecond))))
 	}
-	f.s.mesh.Heal()
+	inj.s.mesh.Heal()
 }
 
-func slowLinks(f *injection) {
-	f.log("slows links")
-	f.s.mesh.Each(func(from, to int) {
-		f.s.mesh.Slow(from, to, time.Duration(f.rnd.Int64N(int64(80*time.Millisecond))))
+func slowLinks(inj *injection) {
+	inj.log("slows links")
+	inj.s.mesh.Each(func(from, to int) {
+		inj.s.mesh.Slow(from, to, time.Duration(inj.rnd.Int64N(int64(80*time.Millisecond))))
 	})
-	f.hold()
-	f.s.mesh.Heal()
+	inj.hold()
+	inj.s.mesh.Heal()
 }
 
 // resets repeatedly resets random connections.
-func resets(f *injection) {
-	f.log("resets connections")
-	for end := time.Now().Add(f.length); f.activeUntil(end); {
-		f.s.mesh.Cut(f.randomNode().index, f.randomNode().index)
-		f.wait(time.Duration(f.rnd.Int64N(int64(100 * time.Millisecond))))
+func resets(inj *injection) {
+	inj.log("resets connections")
+	for end := time.Now().Add(inj.length); inj.activeUntil(end); {
+		inj.s.mesh.Cut(inj.randomNode().index, inj.randomNode().index)
+		inj.wait(time.Duration(inj.rnd.Int64N(int64(100 * time.Millisecond))))
 	}
 }
 
-func (f *injection) fillDisks(nodes ...*node) {
-	f.log("fills the disk of %v", nodeIDs(nodes))
+func (inj *injection) fillDisks(nodes ...*node) {
+	inj.log("fills the disk of %v", nodeIDs(nodes))
 	for _, n := range nodes {
-		f.mayCause(n, "disk_full", "disk_error", "replication_stopped")
-		f.check(f.s.disks.fill(n))
+		inj.mayCause(n, "disk_full", "disk_error", "replication_stopped")
+		inj.check(inj.s.disks.fill(n))
 	}
-	f.hold()
+	inj.hold()
 	for _, n := range nodes {
-		f.s.disks.free(n)
+		inj.s.disks.free(n)
 	}
 }

@@ -17,11 +17,11 @@ import (
 const repairDelay = 15 * time.Second
 
 // wipe kills a node, empties its data directory and restarts it.
-func wipe(f *injection) {
-	n := f.randomNode()
-	f.log("kills and wipes %s", n.ID)
-	f.killAndWipe(n)
-	f.rejoin(n)
+func wipe(inj *injection) {
+	n := inj.randomNode()
+	inj.log("kills and wipes %s", n.ID)
+	inj.killAndWipe(n)
+	inj.rejoin(n)
 }
 
 // clearDir removes the content of dir but not dir, which may be a mount point.
@@ -39,37 +39,37 @@ func clearDir(dir string) error {
 }
 
 // damage kills a node, corrupts one of its files and restarts it.
-func damage(f *injection, file string) {
-	n := f.randomNode()
+func damage(inj *injection, file string) {
+	n := inj.randomNode()
 	n.kill()
 	n.markDataLost()
-	f.mayCause(n, damageProblems...)
+	inj.mayCause(n, damageProblems...)
 	path := filepath.Join(n.DataDir, file)
 	if list, err := filepath.Glob(filepath.Join(path, "*.seg")); err == nil && len(list) > 0 { // a directory of segments
-		path = list[f.rnd.IntN(len(list))]
+		path = list[inj.rnd.IntN(len(list))]
 		file = filepath.Join(file, filepath.Base(path))
 	}
-	what, err := f.corrupt(path, f.rnd.IntN(corruptions))
-	f.check(err)
-	f.log("kills %s and damages %s: %s", n.ID, file, what)
-	f.rejoin(n)
+	what, err := inj.corrupt(path, inj.rnd.IntN(corruptions))
+	inj.check(err)
+	inj.log("kills %s and damages %s: %s", n.ID, file, what)
+	inj.rejoin(n)
 }
 
 // rot stops a node cleanly and corrupts a file without changing its size or modification time.
-func rot(f *injection) {
-	n := f.randomNode()
-	f.terminate(n)
+func rot(inj *injection) {
+	n := inj.randomNode()
+	inj.terminate(n)
 	n.markDataLost()
-	f.mayCause(n, damageProblems...)
+	inj.mayCause(n, damageProblems...)
 	files := []string{"store.db", "raft.db", newestSegment(n)}
-	file := files[f.rnd.IntN(len(files))]
+	file := files[inj.rnd.IntN(len(files))]
 	path := filepath.Join(n.DataDir, file)
-	if info, err := os.Stat(path); f.check(err) {
-		what, err := f.corrupt(path, []int{flipBits, zeroPage}[f.rnd.IntN(2)])
-		f.check(errors.Join(err, os.Chtimes(path, time.Time{}, info.ModTime())))
-		f.log("stops %s and damages %s: %s", n.ID, file, what)
+	if info, err := os.Stat(path); inj.check(err) {
+		what, err := inj.corrupt(path, []int{flipBits, zeroPage}[inj.rnd.IntN(2)])
+		inj.check(errors.Join(err, os.Chtimes(path, time.Time{}, info.ModTime())))
+		inj.log("stops %s and damages %s: %s", n.ID, file, what)
 	}
-	f.rejoin(n)
+	inj.rejoin(n)
 }
 
 // newestSegment returns the file to which the log of n is appended, relative to its data directory.
@@ -83,12 +83,12 @@ func newestSegment(n *node) string {
 
 // deleteFiles deletes files under a running node. The node must write them again, with a new
 // incarnation if it lost its log, and must then survive a kill.
-func deleteFiles(f *injection) {
-	n := f.randomNode()
-	f.mayCause(n, damageProblems...)
+func deleteFiles(inj *injection) {
+	n := inj.randomNode()
+	inj.mayCause(n, damageProblems...)
 	identity := filepath.Join(n.DataDir, datadir.IdentityFile)
 	before, err := datadir.ReadIdentity(identity)
-	f.check(err)
+	inj.check(err)
 	choices := []struct {
 		files    []string
 		losesLog bool
@@ -100,23 +100,23 @@ func deleteFiles(f *injection) {
 		{[]string{newestSegment(n)}, true},
 		{[]string{"store.db", datadir.IdentityFile, "commit-hint", "raft.db", "raft.wal"}, true},
 	}
-	choice := choices[f.rnd.IntN(len(choices))]
-	f.log("deletes %v of %s", choice.files, n.ID)
+	choice := choices[inj.rnd.IntN(len(choices))]
+	inj.log("deletes %v of %s", choice.files, n.ID)
 	for _, file := range choice.files {
-		f.check(os.RemoveAll(filepath.Join(n.DataDir, file)))
+		inj.check(os.RemoveAll(filepath.Join(n.DataDir, file)))
 	}
-	f.require("node "+n.ID+" writes its files again", func() bool {
+	inj.require("node "+n.ID+" writes its files again", func() bool {
 		after, err := datadir.ReadIdentity(identity)
 		_, storeErr := os.Stat(filepath.Join(n.DataDir, "store.db"))
 		_, hintErr := os.Stat(filepath.Join(n.DataDir, "commit-hint"))
 		isNew := after.Incarnation != before.Incarnation
-		return errors.Join(err, storeErr, hintErr) == nil && isNew == choice.losesLog && f.s.checkHealth() == nil
+		return errors.Join(err, storeErr, hintErr) == nil && isNew == choice.losesLog && inj.s.checkHealth() == nil
 	})
 	n.kill()
-	if f.ctx.Err() != nil { // the node may not have had the time
+	if inj.ctx.Err() != nil { // the node may not have had the time
 		n.markDataLost()
 	}
-	f.rejoin(n)
+	inj.rejoin(n)
 }
 
 // Values of log_store.
@@ -126,12 +126,12 @@ const (
 )
 
 // damageLog corrupts raft.db or, with the segmented log, usually one of the segments.
-func damageLog(f *injection) {
+func damageLog(inj *injection) {
 	file := "raft.db"
-	if f.s.logStore == logWAL && f.rnd.IntN(4) > 0 {
+	if inj.s.logStore == logWAL && inj.rnd.IntN(4) > 0 {
 		file = "raft.wal"
 	}
-	damage(f, file)
+	damage(inj, file)
 }
 
 // pageSize is the bbolt page size in bytes.
@@ -148,13 +148,13 @@ func usedPages(b []byte) (pages []int) {
 }
 
 // randomUsedOffset returns an offset in a non-zero page of b.
-func (f *injection) randomUsedOffset(b []byte) int {
+func (inj *injection) randomUsedOffset(b []byte) int {
 	pages := usedPages(b)
 	if len(pages) == 0 {
-		return f.rnd.IntN(len(b))
+		return inj.rnd.IntN(len(b))
 	}
-	from := pages[f.rnd.IntN(len(pages))]
-	return from + f.rnd.IntN(min(pageSize, len(b)-from))
+	from := pages[inj.rnd.IntN(len(pages))]
+	return from + inj.rnd.IntN(min(pageSize, len(b)-from))
 }
 
 // The ways to corrupt a file.
@@ -168,7 +168,7 @@ const (
 
 // corrupt flips bits in a file, zeroes a page, truncates it or removes it. It preserves holes, so
 // that it needs no disk space.
-func (f *injection) corrupt(path string, how int) (what string, err error) {
+func (inj *injection) corrupt(path string, how int) (what string, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil || len(b) == 0 {
 		return "missing or empty", nil
@@ -180,11 +180,11 @@ func (f *injection) corrupt(path string, how int) (what string, err error) {
 	defer func() { err = errors.Join(err, file.Close()) }()
 	switch how {
 	case flipBits:
-		flips := 1 + f.rnd.IntN(3)
+		flips := 1 + inj.rnd.IntN(3)
 		var at []int
 		for range flips {
-			i := f.randomUsedOffset(b)
-			b[i] ^= 1 << f.rnd.IntN(8)
+			i := inj.randomUsedOffset(b)
+			b[i] ^= 1 << inj.rnd.IntN(8)
 			at = append(at, i)
 			if _, err := file.WriteAt(b[i:i+1], int64(i)); err != nil {
 				return "", err
@@ -192,12 +192,12 @@ func (f *injection) corrupt(path string, how int) (what string, err error) {
 		}
 		return fmt.Sprintf("a bit flipped at %v of %d", at, len(b)), nil
 	case zeroPage:
-		from := f.randomUsedOffset(b) / pageSize * pageSize
+		from := inj.randomUsedOffset(b) / pageSize * pageSize
 		to := min(from+pageSize, len(b))
 		_, err := file.WriteAt(make([]byte, to-from), int64(from))
 		return fmt.Sprintf("zeroes from %d to %d of %d", from, to, len(b)), err
 	case truncate:
-		keep := f.randomUsedOffset(b)
+		keep := inj.randomUsedOffset(b)
 		return fmt.Sprintf("truncated from %d to %d", len(b), keep), file.Truncate(int64(keep))
 	default:
 		return "removed", os.Remove(path)
@@ -206,20 +206,20 @@ func (f *injection) corrupt(path string, how int) (what string, err error) {
 
 // rejoin starts a node that lost data and waits until it has caught up. If the node reports that it
 // cannot recover, rejoin wipes it as an operator would.
-func (f *injection) rejoin(n *node) {
-	f.start(n)
+func (inj *injection) rejoin(n *node) {
+	inj.start(n)
 	deadline := time.Now().Add(repairDelay)
 	for n.Running() {
-		if f.s.checkHealth() == nil {
+		if inj.s.checkHealth() == nil {
 			n.markRecovered()
-			f.log("node %s caught up", n.ID)
+			inj.log("node %s caught up", n.ID)
 			return
 		}
 		if st, ok := n.status(); time.Now().After(deadline) && (!ok || st.Error != "") {
 			break
 		}
 		if time.Now().After(deadline.Add(healTimeout)) {
-			f.s.fail("%v: node %s neither recovered nor reported an error: %v\n%s", f.fault, n.ID, f.s.checkHealth(), tail(n.Log()))
+			inj.s.fail("%v: node %s neither recovered nor reported an error: %v\n%s", inj.fault, n.ID, inj.s.checkHealth(), tail(n.Log()))
 			return
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -227,21 +227,21 @@ func (f *injection) rejoin(n *node) {
 	reason := "its process refused to start: " + lastLine(n.Log())
 	if n.Running() {
 		st, _ := n.status()
-		reason = fmt.Sprintf("%v; status: %s %s; last log line: %s", f.s.checkHealth(), st.Role, st.Error, lastLine(n.Log()))
+		reason = fmt.Sprintf("%v; status: %s %s; last log line: %s", inj.s.checkHealth(), st.Role, st.Error, lastLine(n.Log()))
 	}
-	f.repair(n, reason)
+	inj.repair(n, reason)
 }
 
 // repair wipes a node that needs an operator, and waits until it has caught up.
-func (f *injection) repair(n *node, reason string) {
-	f.log("node %s did not recover automatically: %s", n.ID, reason)
-	f.s.mu.Lock()
-	f.s.repairs = append(f.s.repairs, fmt.Sprintf("#%d %s: node %s: %s", f.number, f.kind.name, n.ID, reason))
-	f.s.mu.Unlock()
-	f.killAndWipe(n)
-	f.start(n)
-	if err := f.s.waitHealthy(healTimeout); err != nil {
-		f.s.fail("%v: node %s did not rejoin after it was wiped: %v\n%s", f.fault, n.ID, err, tail(n.Log()))
+func (inj *injection) repair(n *node, reason string) {
+	inj.log("node %s did not recover automatically: %s", n.ID, reason)
+	inj.s.mu.Lock()
+	inj.s.repairs = append(inj.s.repairs, fmt.Sprintf("#%d %s: node %s: %s", inj.number, inj.kind.name, n.ID, reason))
+	inj.s.mu.Unlock()
+	inj.killAndWipe(n)
+	inj.start(n)
+	if err := inj.s.waitHealthy(healTimeout); err != nil {
+		inj.s.fail("%v: node %s did not rejoin after it was wiped: %v\n%s", inj.fault, n.ID, err, tail(n.Log()))
 		return
 	}
 	n.markRecovered()

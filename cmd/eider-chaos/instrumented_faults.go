@@ -20,9 +20,9 @@ const (
 	clockJump = 3600
 )
 
-func (f *injection) randomInstrumented() *node {
-	list := f.s.instrumentedNodes()
-	return list[f.rnd.IntN(len(list))]
+func (inj *injection) randomInstrumented() *node {
+	list := inj.s.instrumentedNodes()
+	return list[inj.rnd.IntN(len(list))]
 }
 
 func (s *session) instrumentedNodes() (out []*node) {
@@ -34,48 +34,48 @@ func (s *session) instrumentedNodes() (out []*node) {
 	return out
 }
 
-func (f *injection) setFaults(n *node, lines ...string) { f.check(n.setFaults(lines...)) }
+func (inj *injection) setFaults(n *node, lines ...string) { inj.check(n.setFaults(lines...)) }
 
 // holdAndClear waits for the length of the fault, then clears the faults of all instrumented nodes.
-func (f *injection) holdAndClear() {
-	f.hold()
-	for _, n := range f.s.instrumentedNodes() {
-		f.setFaults(n)
+func (inj *injection) holdAndClear() {
+	inj.hold()
+	for _, n := range inj.s.instrumentedNodes() {
+		inj.setFaults(n)
 	}
 }
 
 // killAtPoint crashes a running node at a random point.
-func killAtPoint(f *injection) {
-	n := f.randomInstrumented()
+func killAtPoint(inj *injection) {
+	n := inj.randomInstrumented()
 	var names []string
 	for _, p := range points {
-		isReachable := !p.wal || f.s.logStore == logWAL
+		isReachable := !p.wal || inj.s.logStore == logWAL
 		if !p.install && !p.signed && isReachable {
 			names = append(names, p.name)
 		}
 	}
-	point := names[f.rnd.IntN(len(names))]
-	pass := 1 + f.rnd.IntN(3)
+	point := names[inj.rnd.IntN(len(names))]
+	pass := 1 + inj.rnd.IntN(3)
 
-	f.log("kills node %s at %s, pass %d", n.ID, point, pass)
+	inj.log("kills node %s at %s, pass %d", n.ID, point, pass)
 	n.setMayExit(true)
-	f.setFaults(n, fmt.Sprintf("kill %s %d", point, pass))
-	reached := f.waitForCrash(n, pointWait, func() bool { return false })
-	f.setFaults(n)
+	inj.setFaults(n, fmt.Sprintf("kill %s %d", point, pass))
+	reached := inj.waitForCrash(n, pointWait, func() bool { return false })
+	inj.setFaults(n)
 	n.kill()
-	f.log("reached: %t", reached)
+	inj.log("reached: %t", reached)
 
-	f.hold()
-	f.start(n)
+	inj.hold()
+	inj.start(n)
 	n.setMayExit(false)
 }
 
 // waitForCrash reports whether the process exits within timeout. It gives up once never returns
 // true.
-func (f *injection) waitForCrash(n *node, timeout time.Duration, never func() bool) bool {
-	for end := time.Now().Add(timeout); f.activeUntil(end) && !never(); f.wait(10 * time.Millisecond) {
+func (inj *injection) waitForCrash(n *node, timeout time.Duration, never func() bool) bool {
+	for end := time.Now().Add(timeout); inj.activeUntil(end) && !never(); inj.wait(10 * time.Millisecond) {
 		if !n.Running() {
-			f.s.count("killed at a point")
+			inj.s.count("killed at a point")
 			return true
 		}
 	}
@@ -83,112 +83,112 @@ func (f *injection) waitForCrash(n *node, timeout time.Duration, never func() bo
 }
 
 // killAndWipe kills a node and empties its data directory, so that it needs a snapshot.
-func (f *injection) killAndWipe(n *node) {
+func (inj *injection) killAndWipe(n *node) {
 	n.kill()
 	n.markDataLost()
 	n.wasFlipped = false
-	f.check(clearDir(n.DataDir))
+	inj.check(clearDir(n.DataDir))
 }
 
 // killDuringInstall crashes an empty node while it receives or installs a snapshot.
-func killDuringInstall(f *injection) {
-	n := f.randomInstrumented()
+func killDuringInstall(inj *injection) {
+	n := inj.randomInstrumented()
 	var names []string
 	for _, p := range points {
 		if p.install {
 			names = append(names, p.name)
 		}
 	}
-	point := names[f.rnd.IntN(len(names))]
+	point := names[inj.rnd.IntN(len(names))]
 	pass := 1
 	if point == "receive" {
-		pass = 1 + f.rnd.IntN(4)
+		pass = 1 + inj.rnd.IntN(4)
 	}
-	f.log("wipes node %s and kills it at %s, pass %d", n.ID, point, pass)
-	f.killAndWipe(n)
-	f.setFaults(n, fmt.Sprintf("kill %s %d", point, pass))
-	f.start(n)
+	inj.log("wipes node %s and kills it at %s, pass %d", n.ID, point, pass)
+	inj.killAndWipe(n)
+	inj.setFaults(n, fmt.Sprintf("kill %s %d", point, pass))
+	inj.start(n)
 	// Early in a run the others still have the entire log and send no snapshot.
-	f.log("reached: %t", f.waitForCrash(n, installWait, func() bool { return f.s.checkHealth() == nil }))
-	f.setFaults(n)
+	inj.log("reached: %t", inj.waitForCrash(n, installWait, func() bool { return inj.s.checkHealth() == nil }))
+	inj.setFaults(n)
 	n.kill()
-	f.rejoin(n)
+	inj.rejoin(n)
 }
 
 // damageInstall corrupts a received snapshot. The node must reject it and get another one.
-func damageInstall(f *injection) {
-	n := f.randomInstrumented()
-	f.log("wipes node %s and corrupts the snapshot it receives", n.ID)
-	f.killAndWipe(n)
-	f.mayCause(n, damageProblems...)
-	f.setFaults(n, fmt.Sprintf("damage %d", 1+f.rnd.IntN(8)))
-	f.rejoin(n)
-	f.setFaults(n)
+func damageInstall(inj *injection) {
+	n := inj.randomInstrumented()
+	inj.log("wipes node %s and corrupts the snapshot it receives", n.ID)
+	inj.killAndWipe(n)
+	inj.mayCause(n, damageProblems...)
+	inj.setFaults(n, fmt.Sprintf("damage %d", 1+inj.rnd.IntN(8)))
+	inj.rejoin(n)
+	inj.setFaults(n)
 }
 
 // slowDisk delays every sync.
-func slowDisk(f *injection) {
-	for _, n := range f.s.instrumentedNodes() {
-		d := 10*time.Millisecond + time.Duration(f.rnd.Int64N(int64(150*time.Millisecond)))
-		f.log("slows the disk of %s by %v per sync", n.ID, d)
-		f.mayCause(n, "disk_slow")
-		f.setFaults(n, fmt.Sprintf("sync %v", d))
+func slowDisk(inj *injection) {
+	for _, n := range inj.s.instrumentedNodes() {
+		d := 10*time.Millisecond + time.Duration(inj.rnd.Int64N(int64(150*time.Millisecond)))
+		inj.log("slows the disk of %s by %v per sync", n.ID, d)
+		inj.mayCause(n, "disk_slow")
+		inj.setFaults(n, fmt.Sprintf("sync %v", d))
 	}
-	f.holdAndClear()
+	inj.holdAndClear()
 }
 
 // stall blocks all syncs of n.
-func (f *injection) stall(n *node) {
-	f.mayCause(n, "disk_error", "disk_slow")
-	f.setFaults(n, "stall")
+func (inj *injection) stall(n *node) {
+	inj.mayCause(n, "disk_error", "disk_slow")
+	inj.setFaults(n, "stall")
 }
 
 // stallOne blocks all syncs of one node.
-func stallOne(f *injection) {
-	n := f.randomInstrumented()
-	f.log("stalls the disk of %s", n.ID)
-	f.stall(n)
-	f.hold()
-	f.setFaults(n)
+func stallOne(inj *injection) {
+	n := inj.randomInstrumented()
+	inj.log("stalls the disk of %s", n.ID)
+	inj.stall(n)
+	inj.hold()
+	inj.setFaults(n)
 }
 
 // stallLeader blocks all syncs of the leader, which must step down.
-func stallLeader(f *injection) {
-	n := f.randomInstrumented()
-	if err := f.makeLeader(n); err != nil {
-		f.log("skipped: %v", err)
+func stallLeader(inj *injection) {
+	n := inj.randomInstrumented()
+	if err := inj.makeLeader(n); err != nil {
+		inj.log("skipped: %v", err)
 		return
 	}
-	f.log("stalls the disk of leader %s", n.ID)
-	f.stall(n)
+	inj.log("stalls the disk of leader %s", n.ID)
+	inj.stall(n)
 	started := time.Now()
-	timeout := failoverTimeout + busyHostSlack + 5*f.s.maxRTT
-	for f.s.leader() == n.index || f.s.leader() < 0 {
+	timeout := failoverTimeout + busyHostSlack + 5*inj.s.maxRTT
+	for inj.s.leader() == n.index || inj.s.leader() < 0 {
 		if time.Since(started) > timeout {
-			f.s.fail("%v: no new leader %v after the disk of leader %s stalled", f.fault, timeout, n.ID)
+			inj.s.fail("%v: no new leader %v after the disk of leader %s stalled", inj.fault, timeout, n.ID)
 			break
 		}
-		f.wait(20 * time.Millisecond)
+		inj.wait(20 * time.Millisecond)
 	}
 	took := time.Since(started)
-	f.s.recordFailover(took)
-	f.log("new leader after %v", took.Round(10*time.Millisecond))
-	f.hold()
-	f.setFaults(n)
-	if err := f.s.waitHealthy(healTimeout); err != nil {
-		f.s.fail("%v: cluster did not recover: %v", f.fault, err)
+	inj.s.recordFailover(took)
+	inj.log("new leader after %v", took.Round(10*time.Millisecond))
+	inj.hold()
+	inj.setFaults(n)
+	if err := inj.s.waitHealthy(healTimeout); err != nil {
+		inj.s.fail("%v: cluster did not recover: %v", inj.fault, err)
 	}
 }
 
 // makeLeader transfers leadership to n.
-func (f *injection) makeLeader(n *node) error {
+func (inj *injection) makeLeader(n *node) error {
 	var last error
 	for range 10 {
-		if f.leader() == n {
+		if inj.leader() == n {
 			return nil
 		}
-		last = f.transfer(n)
-		if err := f.s.waitHealthy(healTimeout); err != nil {
+		last = inj.transfer(n)
+		if err := inj.s.waitHealthy(healTimeout); err != nil {
 			return err
 		}
 	}
@@ -196,36 +196,36 @@ func (f *injection) makeLeader(n *node) error {
 }
 
 // jumpClocks sets wall clocks an hour ahead or back for the length of the fault.
-func jumpClocks(f *injection) {
-	f.mayCause(nil, "clock_wrong")
-	for _, n := range f.s.instrumentedNodes() {
-		by := clockJump * (2*f.rnd.IntN(2) - 1)
-		f.log("moves the clock of %s by %d s", n.ID, by)
-		f.setFaults(n, fmt.Sprintf("clock %d", by))
+func jumpClocks(inj *injection) {
+	inj.mayCause(nil, "clock_wrong")
+	for _, n := range inj.s.instrumentedNodes() {
+		by := clockJump * (2*inj.rnd.IntN(2) - 1)
+		inj.log("moves the clock of %s by %d s", n.ID, by)
+		inj.setFaults(n, fmt.Sprintf("clock %d", by))
 	}
-	f.holdAndClear()
+	inj.holdAndClear()
 }
 
 // abortInstalls repeatedly resets the connections to an empty node, each time after more bytes, and
 // finally lets it receive its snapshot.
-func abortInstalls(f *injection) {
-	n := f.randomNode()
-	f.log("wipes node %s and aborts its snapshot transfers", n.ID)
-	f.killAndWipe(n)
+func abortInstalls(inj *injection) {
+	n := inj.randomNode()
+	inj.log("wipes node %s and aborts its snapshot transfers", n.ID)
+	inj.killAndWipe(n)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for left := int64(8 << 10); left < 4<<20; left *= 2 {
-			limit := left + f.rnd.Int64N(left)
-			f.s.mesh.Each(func(from, to int) {
+			limit := left + inj.rnd.Int64N(left)
+			inj.s.mesh.Each(func(from, to int) {
 				if to == n.index {
-					f.s.mesh.CutAfter(from, to, limit)
+					inj.s.mesh.CutAfter(from, to, limit)
 				}
 			})
-			f.wait(700 * time.Millisecond)
+			inj.wait(700 * time.Millisecond)
 		}
-		f.s.mesh.Each(func(from, to int) { f.s.mesh.CutAfter(from, to, 0) })
+		inj.s.mesh.Each(func(from, to int) { inj.s.mesh.CutAfter(from, to, 0) })
 	}()
-	f.rejoin(n)
+	inj.rejoin(n)
 	<-done
 }

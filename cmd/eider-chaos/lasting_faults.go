@@ -29,104 +29,104 @@ const (
 )
 
 // holdUntilJudged waits for the length of the fault, and until its symptoms are reported or gone.
-func (f *injection) holdUntilJudged() {
-	f.hold()
-	f.s.observer.awaitReports(f.ctx)
+func (inj *injection) holdUntilJudged() {
+	inj.hold()
+	inj.s.observer.awaitReports(inj.ctx)
 }
 
 // requireChanges fails the run unless changes succeed at nodes, although the fault continues.
-func (f *injection) requireChanges(nodes []*node) {
-	since := f.s.now()
-	f.require(fmt.Sprintf("changes succeed at the nodes %v", nodeIDs(nodes)), func() bool {
-		r, _, ok := f.s.observer.latest(since)
+func (inj *injection) requireChanges(nodes []*node) {
+	since := inj.s.now()
+	inj.require(fmt.Sprintf("changes succeed at the nodes %v", nodeIDs(nodes)), func() bool {
+		r, _, ok := inj.s.observer.latest(since)
 		return ok && !slices.ContainsFunc(nodes, func(n *node) bool { return slices.Contains(r.samples[n.index].symptoms, failsChanges) })
 	})
 }
 
 // dropLargeToFollower lets only small packets reach a follower, such as heartbeats.
-func dropLargeToFollower(f *injection) {
-	n := f.follower()
-	f.log("drops large packets to %s", n.ID)
-	for _, other := range f.s.except(n) {
-		f.s.mesh.DropLarge(other.index, n.index)
+func dropLargeToFollower(inj *injection) {
+	n := inj.follower()
+	inj.log("drops large packets to %s", n.ID)
+	for _, other := range inj.s.except(n) {
+		inj.s.mesh.DropLarge(other.index, n.index)
 	}
-	f.log("sends a large change: %v", f.s.observer.change(f.leader(), "large", largeChange))
-	f.holdUntilJudged()
-	f.s.mesh.Heal()
+	inj.log("sends a large change: %v", inj.s.observer.change(inj.leader(), "large", largeChange))
+	inj.holdUntilJudged()
+	inj.s.mesh.Heal()
 }
 
 // dropLargeFromLeader lets only small packets leave the leader. Another node must take over.
-func dropLargeFromLeader(f *injection) {
-	n := f.leader()
-	f.log("drops large packets from leader %s", n.ID)
-	for _, other := range f.s.except(n) {
-		f.s.mesh.DropLarge(n.index, other.index)
+func dropLargeFromLeader(inj *injection) {
+	n := inj.leader()
+	inj.log("drops large packets from leader %s", n.ID)
+	for _, other := range inj.s.except(n) {
+		inj.s.mesh.DropLarge(n.index, other.index)
 	}
-	f.log("sends a large change: %v", f.s.observer.change(n, "large", largeChange))
-	if len(f.s.nodes) > 2 { // otherwise the others are no majority
-		f.requireChanges(f.s.except(n))
+	inj.log("sends a large change: %v", inj.s.observer.change(n, "large", largeChange))
+	if len(inj.s.nodes) > 2 { // otherwise the others are no majority
+		inj.requireChanges(inj.s.except(n))
 	}
-	f.holdUntilJudged()
-	f.s.mesh.Heal()
+	inj.holdUntilJudged()
+	inj.s.mesh.Heal()
 }
 
 // dropLargeToLeader lets only small packets pass from a follower to the leader, so that the follower
 // can forward only small changes.
-func dropLargeToLeader(f *injection) {
-	n := f.follower()
-	leader := f.leader()
-	f.log("drops large packets from %s to leader %s", n.ID, leader.ID)
-	f.s.mesh.DropLarge(n.index, leader.index)
-	f.log("sends a large change: %v", f.s.observer.change(n, "large", largeChange))
-	f.holdUntilJudged()
-	f.s.mesh.Heal()
+func dropLargeToLeader(inj *injection) {
+	n := inj.follower()
+	leader := inj.leader()
+	inj.log("drops large packets from %s to leader %s", n.ID, leader.ID)
+	inj.s.mesh.DropLarge(n.index, leader.index)
+	inj.log("sends a large change: %v", inj.s.observer.change(n, "large", largeChange))
+	inj.holdUntilJudged()
+	inj.s.mesh.Heal()
 }
 
 // closeLeader blocks the connections to the leader, but not those that it dials.
-func closeLeader(f *injection) {
-	n := f.leader()
-	f.log("blocks connections to leader %s", n.ID)
-	for _, other := range f.s.except(n) {
-		f.s.mesh.DropDials(other.index, n.index)
-		f.s.mesh.Cut(other.index, n.index)
+func closeLeader(inj *injection) {
+	n := inj.leader()
+	inj.log("blocks connections to leader %s", n.ID)
+	for _, other := range inj.s.except(n) {
+		inj.s.mesh.DropDials(other.index, n.index)
+		inj.s.mesh.Cut(other.index, n.index)
 	}
-	f.holdUntilJudged()
-	f.s.mesh.Heal()
+	inj.holdUntilJudged()
+	inj.s.mesh.Heal()
 }
 
 // isolate separates a node from all others.
-func isolate(f *injection) {
-	n := f.randomNode()
-	f.log("isolates %s", n.ID)
-	for _, other := range f.s.except(n) {
-		f.s.mesh.Shut(n.index, other.index)
-		f.s.mesh.Shut(other.index, n.index)
+func isolate(inj *injection) {
+	n := inj.randomNode()
+	inj.log("isolates %s", n.ID)
+	for _, other := range inj.s.except(n) {
+		inj.s.mesh.Shut(n.index, other.index)
+		inj.s.mesh.Shut(other.index, n.index)
 	}
-	f.holdUntilJudged()
-	f.s.mesh.Heal()
+	inj.holdUntilJudged()
+	inj.s.mesh.Heal()
 }
 
 // blockLog stops reading the standard error of the leader. The other nodes then restart and take
 // the lead in turn, which the blocked node logs. Changes must continue at all nodes.
-func blockLog(f *injection) {
-	n := f.leader()
+func blockLog(inj *injection) {
+	n := inj.leader()
 	resume := n.SuspendLog()
 	defer resume()
 	if err := fillPipe(fmt.Sprintf("/proc/%d/fd/2", n.Pid())); err != nil {
-		f.log("skipped: %v", err)
+		inj.log("skipped: %v", err)
 		return
 	}
-	f.log("blocks the log of leader %s", n.ID)
-	for _, other := range f.s.except(n) {
-		f.terminate(other)
-		f.wait(time.Second)
-		f.start(other)
-		f.requireChanges(f.s.nodes)
+	inj.log("blocks the log of leader %s", n.ID)
+	for _, other := range inj.s.except(n) {
+		inj.terminate(other)
+		inj.wait(time.Second)
+		inj.start(other)
+		inj.requireChanges(inj.s.nodes)
 
-		f.log("transfers leadership to %s: %v", other.ID, f.transfer(other))
-		f.requireChanges(f.s.nodes)
+		inj.log("transfers leadership to %s: %v", other.ID, inj.transfer(other))
+		inj.requireChanges(inj.s.nodes)
 	}
-	f.holdUntilJudged()
+	inj.holdUntilJudged()
 }
 
 // fillPipe writes to a pipe until it stays full.
@@ -154,59 +154,59 @@ func fillPipe(path string) error {
 }
 
 // leaderOrFollower returns an instrumented node, which is the leader half of the time.
-func (f *injection) leaderOrFollower() *node {
-	n := f.randomInstrumented()
-	if f.rnd.IntN(2) == 0 {
-		f.log("makes %s the leader: %v", n.ID, f.makeLeader(n))
+func (inj *injection) leaderOrFollower() *node {
+	n := inj.randomInstrumented()
+	if inj.rnd.IntN(2) == 0 {
+		inj.log("makes %s the leader: %v", n.ID, inj.makeLeader(n))
 	}
 	return n
 }
 
 // slowDiskLong delays the syncs of a node by more than the limit of disk_slow.
-func slowDiskLong(f *injection) {
-	n := f.leaderOrFollower()
-	d := 300*time.Millisecond + time.Duration(f.rnd.Int64N(int64(300*time.Millisecond)))
-	f.log("slows the disk of %s by %v per sync", n.ID, d)
+func slowDiskLong(inj *injection) {
+	n := inj.leaderOrFollower()
+	d := 300*time.Millisecond + time.Duration(inj.rnd.Int64N(int64(300*time.Millisecond)))
+	inj.log("slows the disk of %s by %v per sync", n.ID, d)
 
-	f.mayCause(n, "disk_slow", "disk_error")
-	f.setFaults(n, fmt.Sprintf("sync %v", d))
+	inj.mayCause(n, "disk_slow", "disk_error")
+	inj.setFaults(n, fmt.Sprintf("sync %v", d))
 
 	// Queries and changes do not show a slow disk, so the observer is told of this symptom. Each call of
 	// declare or setFaults replaces the previous list.
-	f.s.observer.declare(finding{n.ID, hasSlowDisk})
-	f.holdUntilJudged()
+	inj.s.observer.declare(finding{n.ID, hasSlowDisk})
+	inj.holdUntilJudged()
 
-	f.s.observer.declare() // no symptoms
-	f.setFaults(n)         // no faults
+	inj.s.observer.declare() // no symptoms
+	inj.setFaults(n)         // no faults
 }
 
 // stallLong blocks all syncs of a node. Changes must continue at the others.
-func stallLong(f *injection) {
-	n := f.leaderOrFollower()
-	f.log("stalls the disk of %s", n.ID)
-	f.stall(n)
-	if len(f.s.nodes) > 2 { // otherwise the others are no majority
-		f.requireChanges(f.s.except(n))
+func stallLong(inj *injection) {
+	n := inj.leaderOrFollower()
+	inj.log("stalls the disk of %s", n.ID)
+	inj.stall(n)
+	if len(inj.s.nodes) > 2 { // otherwise the others are no majority
+		inj.requireChanges(inj.s.except(n))
 	}
-	f.holdUntilJudged()
-	f.setFaults(n) // no faults
+	inj.holdUntilJudged()
+	inj.setFaults(n) // no faults
 }
 
 // flipMemory changes a record in the memory of a node. The first time, the node must repair itself.
 // It may ask for the operator a second time, or if -eider names another version than the instrumented build.
-func flipMemory(f *injection) {
-	if len(f.s.nodes) < 3 {
-		f.log("skipped: it needs three nodes")
+func flipMemory(inj *injection) {
+	if len(inj.s.nodes) < 3 {
+		inj.log("skipped: it needs three nodes")
 		return
 	}
 
-	n := f.randomNode()
-	f.mayCause(n, "node_diverged", "file_quarantined")
-	f.mayCause(nil, "dnssec_invalid")
+	n := inj.randomNode()
+	inj.mayCause(n, "node_diverged", "file_quarantined")
+	inj.mayCause(nil, "dnssec_invalid")
 
 	right := net.ParseIP(quietAddress)
 	wrong := slices.Clone(right)
-	wrong[f.rnd.IntN(len(wrong))] ^= 1 << f.rnd.IntN(8)
+	wrong[inj.rnd.IntN(len(wrong))] ^= 1 << inj.rnd.IntN(8)
 	serves := func(address net.IP) bool {
 		return slices.Equal(n.Data(quietName, dns.TypeAAAA), []string{address.String()})
 	}
@@ -215,74 +215,74 @@ func flipMemory(f *injection) {
 	err := n.ReplaceInMemory(right, wrong)
 	n.setState(up)
 	if errors.Is(err, errors.ErrUnsupported) {
-		f.log("skipped: %v", err)
+		inj.log("skipped: %v", err)
 		return
 	}
-	f.check(err)
-	f.log("flips a bit in the memory of %s, which serves it: %t", n.ID, serves(wrong))
+	inj.check(err)
+	inj.log("flips a bit in the memory of %s, which serves it: %t", n.ID, serves(wrong))
 
 	reports := func(text string) bool {
-		r, _, _ := f.s.observer.latest(0)
+		r, _, _ := inj.s.observer.latest(0)
 		return len(r.samples) > 0 && strings.Contains(strings.Join(monitor.Texts(r.samples[n.index].problems), "\n"), text)
 	}
 
 	// Wait until the node serves the right address, or reports one of the two accepted reasons not to.
-	f.require("node "+n.ID+" is repaired", func() bool {
+	inj.require("node "+n.ID+" is repaired", func() bool {
 		if serves(right) {
 			return true
 		}
 		if n.wasFlipped && reports("already repaired") {
 			return true
 		}
-		return f.s.instrumented != "" && reports("runs another release")
+		return inj.s.instrumented != "" && reports("runs another release")
 	})
-	if f.ctx.Err() != nil {
+	if inj.ctx.Err() != nil {
 		return
 	}
 
 	if !serves(right) {
-		f.holdUntilJudged()
-		f.repair(n, "its data still differs")
+		inj.holdUntilJudged()
+		inj.repair(n, "its data still differs")
 		return
 	}
 
-	f.log("node %s is repaired", n.ID)
+	inj.log("node %s is repaired", n.ID)
 	n.wasFlipped = true
 	n.kill() // the repair must last; this also drops the wrong copies in the cache of its log
-	f.rejoin(n)
+	inj.rejoin(n)
 }
 
 // stepClocks sets all clocks weeks ahead, and then back. For this time, all nodes run the
 // instrumented build.
-func stepClocks(f *injection) {
-	f.mayCause(nil, "clock_wrong", "signatures_expiring", "dnssec_invalid")
+func stepClocks(inj *injection) {
+	inj.mayCause(nil, "clock_wrong", "signatures_expiring", "dnssec_invalid")
 	// product are the nodes that do not run the instrumented build yet. They return to their own at the end.
-	product := slices.DeleteFunc(slices.Clone(f.s.nodes), func(n *node) bool { return n.controlFile != "" })
+	product := slices.DeleteFunc(slices.Clone(inj.s.nodes), func(n *node) bool { return n.controlFile != "" })
 	restartAll := func(configure func(*node)) {
 		for _, n := range product {
-			f.terminate(n)
+			inj.terminate(n)
 			configure(n)
-			f.start(n)
-			f.check(f.s.waitHealthy(healTimeout))
+			inj.start(n)
+			inj.check(inj.s.waitHealthy(healTimeout))
 		}
 	}
 
-	restartAll(f.s.instrument)
+	restartAll(inj.s.instrument)
 	for _, step := range []time.Duration{clockStep, 0} {
-		f.log("sets all clocks to %v after the real time", step)
-		for _, n := range f.s.nodes {
-			f.setFaults(n, fmt.Sprintf("clock %d", int64(step.Seconds())))
+		inj.log("sets all clocks to %v after the real time", step)
+		for _, n := range inj.s.nodes {
+			inj.setFaults(n, fmt.Sprintf("clock %d", int64(step.Seconds())))
 		}
-		f.s.observer.setClockStep(step)
-		f.wait(f.length / 2)
+		inj.s.observer.setClockStep(step)
+		inj.wait(inj.length / 2)
 
-		f.require("all nodes serve valid signatures", func() bool {
-			return !slices.ContainsFunc(f.s.nodes, func(n *node) bool {
+		inj.require("all nodes serve valid signatures", func() bool {
+			return !slices.ContainsFunc(inj.s.nodes, func(n *node) bool {
 				answer := n.quietAnswer()
 				return len(answer) < 2 || len(checkQuietAnswer(answer, time.Now().Add(step))) > 0
 			})
 		})
-		f.s.observer.awaitReports(f.ctx)
+		inj.s.observer.awaitReports(inj.ctx)
 	}
 
 	restartAll(func(n *node) {

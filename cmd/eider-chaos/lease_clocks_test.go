@@ -102,21 +102,21 @@ func wrongClock(t *testing.T, bin string, offset int, leader string) {
 }
 
 // setClock shifts the clock of node 0, and waits until the node reports it.
-func (l *skewedCluster) setClock(offset int) {
-	l.must(l.skewed.setFaults(fmt.Sprint("clock ", offset)))
-	l.must(eidertest.Until("the clock is set", func() bool {
+func (c *skewedCluster) setClock(offset int) {
+	c.must(c.skewed.setFaults(fmt.Sprint("clock ", offset)))
+	c.must(eidertest.Until("the clock is set", func() bool {
 		var st struct{ Clock time.Time }
-		return l.skewed.Get("/v1/status", &st) == nil && (time.Until(st.Clock)-time.Duration(offset)*time.Second).Abs() < time.Minute
+		return c.skewed.Get("/v1/status", &st) == nil && (time.Until(st.Clock)-time.Duration(offset)*time.Second).Abs() < time.Minute
 	}))
 }
 
-func (l *skewedCluster) elect(id string) {
-	l.must(eidertest.Until("node "+id+" leads", func() bool {
+func (c *skewedCluster) elect(id string) {
+	c.must(eidertest.Until("node "+id+" leads", func() bool {
 		var st struct{ Leader string }
-		if l.c.Nodes[1].Get("/v1/status", &st) == nil && st.Leader == id {
+		if c.c.Nodes[1].Get("/v1/status", &st) == nil && st.Leader == id {
 			return true
 		}
-		_, _ = l.c.Run("cluster", "transfer-leader", id, "-c", l.c.Config, "-n", "1")
+		_, _ = c.c.Run("cluster", "transfer-leader", id, "-c", c.c.Config, "-n", "1")
 		return false
 	}))
 }

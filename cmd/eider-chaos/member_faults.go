@@ -12,13 +12,13 @@ const memberTimeout = 5 * time.Second
 
 // changeMember requests an operation on n through another node. If disturb is true, the leader is
 // killed at a random moment during the request.
-func (f *injection) changeMember(kind cluster.MemberKind, n *node, disturb bool) error {
+func (inj *injection) changeMember(kind cluster.MemberKind, n *node, disturb bool) error {
 	via := n
-	if others := f.s.except(n); len(others) > 0 {
-		via = others[f.rnd.IntN(len(others))]
+	if others := inj.s.except(n); len(others) > 0 {
+		via = others[inj.rnd.IntN(len(others))]
 	}
 	result := make(chan error)
-	leader := f.leader()
+	leader := inj.leader()
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 		defer cancel()
@@ -26,21 +26,21 @@ func (f *injection) changeMember(kind cluster.MemberKind, n *node, disturb bool)
 		result <- err
 	}()
 	if disturb && leader.snapshot().state == up {
-		time.Sleep(time.Duration(f.rnd.Int64N(int64(20 * time.Millisecond))))
-		f.log("kills leader %s", leader.ID)
+		time.Sleep(time.Duration(inj.rnd.Int64N(int64(20 * time.Millisecond))))
+		inj.log("kills leader %s", leader.ID)
 		leader.kill()
-		f.start(leader)
+		inj.start(leader)
 	}
 	err := <-result
-	f.log("%s %s at %s: %v", kind, n.ID, via.ID, err)
+	inj.log("%s %s at %s: %v", kind, n.ID, via.ID, err)
 	return err
 }
 
 // insist repeats an operation until it succeeds and done returns true, even if the run is over.
-func (f *injection) insist(kind cluster.MemberKind, n *node, done func() bool) {
-	for end := time.Now().Add(healTimeout); f.changeMember(kind, n, false) != nil || !done(); time.Sleep(500 * time.Millisecond) {
+func (inj *injection) insist(kind cluster.MemberKind, n *node, done func() bool) {
+	for end := time.Now().Add(healTimeout); inj.changeMember(kind, n, false) != nil || !done(); time.Sleep(500 * time.Millisecond) {
 		if time.Now().After(end) {
-			f.s.fail("%v: %s %s has no effect after %v: %v", f.fault, kind, n.ID, healTimeout, f.s.checkHealth())
+			inj.s.fail("%v: %s %s has no effect after %v: %v", inj.fault, kind, n.ID, healTimeout, inj.s.checkHealth())
 			return
 		}
 	}
@@ -48,36 +48,36 @@ func (f *injection) insist(kind cluster.MemberKind, n *node, done func() bool) {
 
 // changeVoters demotes and promotes a node while leaders are killed, often during a network fault.
 // Requests may fail, or take effect late.
-func changeVoters(f *injection) {
-	n := f.randomNode()
-	for end := time.Now().Add(f.length); f.activeUntil(end); {
+func changeVoters(inj *injection) {
+	n := inj.randomNode()
+	for end := time.Now().Add(inj.length); inj.activeUntil(end); {
 		for _, kind := range []cluster.MemberKind{cluster.MemberDemote, cluster.MemberPromote} {
-			_ = f.changeMember(kind, n, f.rnd.IntN(3) == 0) // it is logged
-			f.wait(time.Duration(f.rnd.Int64N(int64(2 * time.Second))))
+			_ = inj.changeMember(kind, n, inj.rnd.IntN(3) == 0) // it is logged
+			inj.wait(time.Duration(inj.rnd.Int64N(int64(2 * time.Second))))
 		}
 	}
-	f.insist(cluster.MemberPromote, n, func() bool { return f.s.waitHealthy(memberTimeout) == nil })
+	inj.insist(cluster.MemberPromote, n, func() bool { return inj.s.waitHealthy(memberTimeout) == nil })
 }
 
 // removeMember removes a dead node, and lets it join with an empty disk. The leader is killed during
 // both operations.
-func removeMember(f *injection) {
-	if len(f.s.nodes) < 3 {
-		f.log("skipped: it needs three nodes")
+func removeMember(inj *injection) {
+	if len(inj.s.nodes) < 3 {
+		inj.log("skipped: it needs three nodes")
 		return
 	}
-	n := f.randomNode()
-	f.mayCause(nil, "join_request", "former_name_server")
-	f.killAndWipe(n)
+	n := inj.randomNode()
+	inj.mayCause(nil, "join_request", "former_name_server")
+	inj.killAndWipe(n)
 	isRemoved := func() bool {
-		members, err := f.s.except(n)[0].client.Members(context.Background())
-		return err == nil && len(members.Nodes) < len(f.s.nodes)
+		members, err := inj.s.except(n)[0].client.Members(context.Background())
+		return err == nil && len(members.Nodes) < len(inj.s.nodes)
 	}
-	_ = f.changeMember(cluster.MemberRemove, n, true) // it is logged
-	f.require("node "+n.ID+" is removed", func() bool { return isRemoved() || f.changeMember(cluster.MemberRemove, n, false) == nil })
-	f.hold()
-	if f.changeMember(cluster.MemberJoin, n, true) != nil {
-		f.insist(cluster.MemberJoin, n, func() bool { return true })
+	_ = inj.changeMember(cluster.MemberRemove, n, true) // it is logged
+	inj.require("node "+n.ID+" is removed", func() bool { return isRemoved() || inj.changeMember(cluster.MemberRemove, n, false) == nil })
+	inj.hold()
+	if inj.changeMember(cluster.MemberJoin, n, true) != nil {
+		inj.insist(cluster.MemberJoin, n, func() bool { return true })
 	}
-	f.rejoin(n)
+	inj.rejoin(n)
 }

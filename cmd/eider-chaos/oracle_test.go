@@ -133,7 +133,7 @@ func TestProblemsMustHaveAFault(t *testing.T) {
 		{"a notice of damage stays", fault("b", "file_quarantined", 0), "file_quarantined", 200, -1, ""},
 		{"a notice without damage", nil, "file_quarantined", 200, 20, "without a fault"},
 	} {
-		got, text := judgeRounds(tt.excuses, func(second int, a, _ *sample) { list(second <= tt.last, tt.code, "b", a) })
+		got, text := judgeRounds(tt.excuses, func(second int, s, _ *sample) { list(second <= tt.last, tt.code, "b", s) })
 		assert.Equal(t, tt.want, got, tt.rule)
 		assert.Contains(t, text, tt.wantText, tt.rule)
 	}

@@ -7,105 +7,105 @@ import (
 )
 
 // copyDisk returns the files of a node, like a snapshot of its virtual machine.
-func (f *injection) copyDisk(n *node) map[string][]byte {
+func (inj *injection) copyDisk(n *node) map[string][]byte {
 	n.kill()
 	files, err := readTree(n.DataDir)
-	f.check(err)
-	f.start(n)
-	f.check(f.s.waitHealthy(healTimeout))
+	inj.check(err)
+	inj.start(n)
+	inj.check(inj.s.waitHealthy(healTimeout))
 	return files
 }
 
 // revertDisk kills a node and replaces its files with the result of copyDisk.
-func (f *injection) revertDisk(n *node, files map[string][]byte) {
+func (inj *injection) revertDisk(n *node, files map[string][]byte) {
 	n.kill()
 	n.markDataLost()
-	f.mayCause(n, damageProblems...)
-	f.check(writeTree(n.DataDir, files))
+	inj.mayCause(n, damageProblems...)
+	inj.check(writeTree(n.DataDir, files))
 }
 
 // revertOne starts a node from an earlier copy of its disk while the others run. No change is lost.
-func revertOne(f *injection) {
-	n := f.randomNode()
-	files := f.copyDisk(n)
-	f.hold()
-	f.log("reverts the disk of %s", n.ID)
-	f.revertDisk(n, files)
-	f.rejoin(n)
+func revertOne(inj *injection) {
+	n := inj.randomNode()
+	files := inj.copyDisk(n)
+	inj.hold()
+	inj.log("reverts the disk of %s", n.ID)
+	inj.revertDisk(n, files)
+	inj.rejoin(n)
 }
 
 // revertQuorum reverts a disk while the other nodes that have a change are down. The change may be
 // lost, but then these nodes must be reported when they return. The clients pause, so that their
 // history stays complete.
-func revertQuorum(f *injection) {
-	s := f.s
+func revertQuorum(inj *injection) {
+	s := inj.s
 	if len(s.nodes) < 3 || len(s.nodes)%2 == 0 {
-		f.log("skipped: it needs an odd number of nodes from 3")
+		inj.log("skipped: it needs an odd number of nodes from 3")
 		return
 	}
 
 	s.operating.Lock()
 	defer s.operating.Unlock()
 
-	order := f.randomNodes(len(s.nodes))
+	order := inj.randomNodes(len(s.nodes))
 	reverted := order[0]
 	holders := order[1 : 1+len(order)/2]
 	lagging := order[1+len(order)/2:]
 
-	files := f.copyDisk(reverted)
-	if err := f.makeLeader(holders[0]); err != nil { // the lagging nodes must know the term of the change
-		f.log("skipped: %v", err)
+	files := inj.copyDisk(reverted)
+	if err := inj.makeLeader(holders[0]); err != nil { // the lagging nodes must know the term of the change
+		inj.log("skipped: %v", err)
 		return
 	}
-	f.requireChanges(s.nodes) // all nodes have the changes of the clients
+	inj.requireChanges(s.nodes) // all nodes have the changes of the clients
 
 	for _, n := range lagging {
 		n.kill()
 	}
 	const label = "lost"
 	text := func(n *node) []string { return n.Data(label+"."+healthZone, dns.TypeTXT) }
-	f.require("a majority accepts a change", func() bool { return s.observer.change(holders[0], label, 0) == nil })
+	inj.require("a majority accepts a change", func() bool { return s.observer.change(holders[0], label, 0) == nil })
 	acknowledged := text(holders[0])
 	hasChange := func(n *node) bool { return slices.Equal(text(n), acknowledged) }
 	for _, n := range holders {
-		f.require("node "+n.ID+" applies the change", func() bool { return hasChange(n) })
+		inj.require("node "+n.ID+" applies the change", func() bool { return hasChange(n) })
 	}
 
-	f.log("stops %v, reverts the disk of %s, and starts it with %v", nodeIDs(holders), reverted.ID, nodeIDs(lagging))
+	inj.log("stops %v, reverts the disk of %s, and starts it with %v", nodeIDs(holders), reverted.ID, nodeIDs(lagging))
 	for _, n := range holders {
-		f.mayCause(n, "changes_lost")
-		f.terminate(n)
+		inj.mayCause(n, "changes_lost")
+		inj.terminate(n)
 	}
 
-	f.revertDisk(reverted, files)
+	inj.revertDisk(reverted, files)
 	for _, n := range append([]*node{reverted}, lagging...) {
-		f.start(n)
+		inj.start(n)
 	}
-	f.holdUntilJudged()
+	inj.holdUntilJudged()
 
 	var findings []finding
 	for _, n := range holders {
-		f.start(n)
+		inj.start(n)
 		findings = append(findings, finding{n.ID, holdsLost})
 	}
-	f.require("a change succeeds", func() bool { return s.observer.change(lagging[0], "later", 0) == nil })
+	inj.require("a change succeeds", func() bool { return s.observer.change(lagging[0], "later", 0) == nil })
 
 	if hasChange(lagging[0]) {
-		f.log("the change has survived")
+		inj.log("the change has survived")
 	} else {
 		s.observer.declare(findings...)
-		s.observer.awaitReports(f.ctx)
+		s.observer.awaitReports(inj.ctx)
 		s.observer.declare()
 		for _, n := range holders {
 			if !hasChange(n) {
-				s.fail("%v: node %s has dropped the last copy of an acknowledged change", f.fault, n.ID)
+				s.fail("%v: node %s has dropped the last copy of an acknowledged change", inj.fault, n.ID)
 			}
-			f.killAndWipe(n) // as the problem advises
-			f.start(n)
+			inj.killAndWipe(n) // as the problem advises
+			inj.start(n)
 		}
 	}
 
-	if f.check(s.waitHealthy(healTimeout)) {
+	if inj.check(s.waitHealthy(healTimeout)) {
 		for _, n := range order {
 			n.markRecovered()
 		}

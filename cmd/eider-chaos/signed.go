@@ -108,13 +108,13 @@ type signingStatus struct {
 	} `json:"keys"`
 }
 
-func (z *signingStatus) String() string {
-	return fmt.Sprintf("%s, secure %t, next %q, waits for %q, %s, keys %+v", z.State, z.Secure, z.Next, z.Waits, z.Error, z.Keys)
+func (s *signingStatus) String() string {
+	return fmt.Sprintf("%s, secure %t, next %q, waits for %q, %s, keys %+v", s.State, s.Secure, s.Next, s.Waits, s.Error, s.Keys)
 }
 
 // tags returns the sorted key tags of the DNSKEY RRset.
-func (z *signingStatus) tags() (tags []uint16) {
-	for _, k := range z.Keys {
+func (s *signingStatus) tags() (tags []uint16) {
+	for _, k := range s.Keys {
 		if k.Shown {
 			tags = append(tags, k.Tag)
 		}
@@ -125,17 +125,17 @@ func (z *signingStatus) tags() (tags []uint16) {
 
 // status returns the signing status from the first node that responds. It is zero if the zone is
 // unsigned.
-func (r *signedRun) status() (z signingStatus, ok bool) {
+func (r *signedRun) status() (s signingStatus, ok bool) {
 	for _, n := range r.nodes {
 		var list []signingStatus
 		if n.snapshot().state == up && n.Get("/v1/dnssec", &list) == nil {
 			if len(list) > 0 {
-				z = list[0]
+				s = list[0]
 			}
-			return z, true
+			return s, true
 		}
 	}
-	return z, false
+	return s, false
 }
 
 // runSigned performs the signed-zone run and reports whether it passed.
@@ -229,8 +229,8 @@ func (r *signedRun) start() error {
 // step performs st and waits until it has taken effect on every node and in the parent zone.
 func (r *signedRun) step(ctx context.Context, number int, st *signedStep) {
 	started := r.now()
-	z, _ := r.status()
-	before := z.tags()
+	s, _ := r.status()
+	before := s.tags()
 	r.logf("step %d, %v: from keys %v, load %s", number, st, before, loadAverage())
 
 	defer r.killer.setClock(-1, 0)

@@ -37,73 +37,73 @@ type leaderKiller struct {
 }
 
 // stop disables the crash points and restarts the nodes that crashed.
-func (m *leaderKiller) stop(ctx context.Context) {
-	m.stopped.Store(true)
-	m.writeControlFiles()
-	for _, n := range m.r.nodes {
+func (k *leaderKiller) stop(ctx context.Context) {
+	k.stopped.Store(true)
+	k.writeControlFiles()
+	for _, n := range k.r.nodes {
 		sleep(ctx, 50*time.Millisecond) // time to read the control file, or to crash
-		m.restartIfCrashed(ctx, n)
+		k.restartIfCrashed(ctx, n)
 	}
 }
 
-func (m *leaderKiller) run(ctx context.Context) {
-	m.writeControlFiles()
+func (k *leaderKiller) run(ctx context.Context) {
+	k.writeControlFiles()
 	for sleep(ctx, 20*time.Millisecond) {
-		for _, n := range m.r.nodes {
-			m.restartIfCrashed(ctx, n)
+		for _, n := range k.r.nodes {
+			k.restartIfCrashed(ctx, n)
 		}
 	}
 }
 
 // restartIfCrashed restarts n if it stopped at a crash point.
-func (m *leaderKiller) restartIfCrashed(ctx context.Context, n *node) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (k *leaderKiller) restartIfCrashed(ctx context.Context, n *node) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	if n.snapshot().state != up || n.Running() {
 		return
 	}
-	m.kills.Add(1)
-	m.writeControlFiles()
+	k.kills.Add(1)
+	k.writeControlFiles()
 	n.kill()
 	if !n.hasLogged(n.snapshot(), "chaos: killed at") { // queued lines may follow it
-		m.r.fail("node %s exited unexpectedly: %s", n.ID, tail(n.Log()))
+		k.r.fail("node %s exited unexpectedly: %s", n.ID, tail(n.Log()))
 	}
-	m.r.logf("node %s: %s", n.ID, lastLine(n.Log()))
-	m.r.count("leaders killed at a transition")
+	k.r.logf("node %s: %s", n.ID, lastLine(n.Log()))
+	k.r.count("leaders killed at a transition")
 	sleep(ctx, restartDelay)
 	if err := n.start(); err != nil {
-		m.r.fail("%v", err)
+		k.r.fail("%v", err)
 	}
 }
 
 // setClock skews the wall clock of one node by the given seconds and resets all others.
-func (m *leaderKiller) setClock(node int, seconds int64) {
-	m.controlMu.Lock()
-	m.skewedNode = node
-	m.skew = seconds
-	m.controlMu.Unlock()
+func (k *leaderKiller) setClock(node int, seconds int64) {
+	k.controlMu.Lock()
+	k.skewedNode = node
+	k.skew = seconds
+	k.controlMu.Unlock()
 	if node >= 0 {
-		m.r.logf("the clock of node %d is off by %d s", node, seconds)
-		m.r.count("clocks skewed")
+		k.r.logf("the clock of node %d is off by %d s", node, seconds)
+		k.r.count("clocks skewed")
 	}
-	m.writeControlFiles()
+	k.writeControlFiles()
 }
 
 // writeControlFiles sets the next crash point on all nodes, since any of them may become leader,
 // and the clock skew.
-func (m *leaderKiller) writeControlFiles() {
-	m.controlMu.Lock()
-	defer m.controlMu.Unlock()
-	for i, n := range m.r.nodes {
-		lines := []string{"kill " + transitionPoints[m.kills.Load()%int64(len(transitionPoints))] + " 1"}
-		if m.stopped.Load() {
+func (k *leaderKiller) writeControlFiles() {
+	k.controlMu.Lock()
+	defer k.controlMu.Unlock()
+	for i, n := range k.r.nodes {
+		lines := []string{"kill " + transitionPoints[k.kills.Load()%int64(len(transitionPoints))] + " 1"}
+		if k.stopped.Load() {
 			lines = nil
 		}
-		if i == m.skewedNode {
-			lines = append(lines, fmt.Sprintf("clock %d", m.skew))
+		if i == k.skewedNode {
+			lines = append(lines, fmt.Sprintf("clock %d", k.skew))
 		}
 		if err := n.setFaults(lines...); err != nil {
-			m.r.fail("%v", err)
+			k.r.fail("%v", err)
 		}
 	}
 }

@@ -222,7 +222,7 @@ func (w *zoneWatch) saveZone(name string, records map[string]bool) {
 }
 
 // verify runs the verifiers on a transferred zone.
-func (w *zoneWatch) verify(n *node, list []dns.RR, c *zoneVersion) {
+func (w *zoneWatch) verify(n *node, list []dns.RR, version *zoneVersion) {
 	path := filepath.Join(w.r.dir, "transferred"+n.ID)
 	var b strings.Builder
 	for _, rr := range list[:len(list)-1] {
@@ -233,7 +233,7 @@ func (w *zoneWatch) verify(n *node, list []dns.RR, c *zoneVersion) {
 		return
 	}
 	for _, v := range verifiers {
-		if v[0] == singleKeyVerifier && len(c.tags) > 1 {
+		if v[0] == singleKeyVerifier && len(version.tags) > 1 {
 			continue
 		}
 		w.r.count("verified by " + v[0])

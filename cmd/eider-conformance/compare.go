@@ -73,61 +73,61 @@ func (v *verdict) class() string {
 }
 
 // compare compares the responses to a query.
-func (r *runner) compare(s *serverSet, a *query) verdict {
+func (r *runner) compare(s *serverSet, q *query) verdict {
 	v := verdict{differing: make(map[string]string), explained: make(map[string]bool)}
 	last := len(s.peers)
-	if !s.loaded[last][a.family.Number] {
+	if !s.loaded[last][q.family.Number] {
 		v.skipped = "zones refused by Eider"
 		return v
 	}
-	if s.resigned[a.family.Number] {
+	if s.resigned[q.family.Number] {
 		v.skipped = "signatures renewed during the queries"
 		return v
 	}
 
-	c := diff.Case{Type: a.q.Type, TCP: a.q.TCP, DO: a.q.DO, Size: maxUDPSize(a), Name: wireName(a.q.Name), Zones: a.zones}
+	c := diff.Case{Type: q.q.Type, TCP: q.q.TCP, DO: q.q.DO, Size: maxUDPSize(q), Name: wireName(q.q.Name), Zones: q.zones}
 	if c.Name == "" {
 		v.invalid = "invalid query name"
 		return v
 	}
 
-	c.Ours, c.OursWhole, v.invalid = a.parseReplies(last)
+	c.Ours, c.OursWhole, v.invalid = q.parseReplies(last)
 	if v.invalid != "" {
 		return v
 	}
 	complete := c.Ours
-	if a.tcpReplies != nil {
+	if q.tcpReplies != nil {
 		complete = c.OursWhole
 	}
-	v.invalid = reply.Validate(c.Name, a.q.Type, complete)
+	v.invalid = reply.Validate(c.Name, q.q.Type, complete)
 	if v.invalid != "" {
 		return v
 	}
 
 	// NSD and Knot clear CD, so it is not part of the comparison.
 	hasCD := c.Ours.Flags&reply.CD != 0
-	if hasCD != a.q.CD {
+	if hasCD != q.q.CD {
 		v.invalid = "CD is not copied from the query (RFC 4035 section 3.1.6)"
 	}
 
-	for i := range a.replies {
-		p := a.replies[i]
-		if a.tcpReplies != nil {
-			p = a.tcpReplies[i]
+	for i := range q.replies {
+		p := q.replies[i]
+		if q.tcpReplies != nil {
+			p = q.tcpReplies[i]
 		}
-		if r, _ := parseReply(p); r != nil && s.loaded[i][a.family.Number] {
+		if r, _ := parseReply(p); r != nil && s.loaded[i][q.family.Number] {
 			c.All = append(c.All, r.Sections[reply.Answer]...)
 		}
 	}
 
 	for i, p := range s.peers {
-		if !s.loaded[i][a.family.Number] {
+		if !s.loaded[i][q.family.Number] {
 			continue
 		}
 
 		c.Peer = p.Name
 		var problem string
-		c.Theirs, c.TheirsWhole, problem = a.parseReplies(i)
+		c.Theirs, c.TheirsWhole, problem = q.parseReplies(i)
 		if problem != "" { // the peer probably crashed
 			v.differing[p.Name] = problem
 			v.explained[p.Name] = true
@@ -150,13 +150,13 @@ func (r *runner) compare(s *serverSet, a *query) verdict {
 
 // parseReplies parses the first response of a server and, if the query was repeated over TCP, the
 // response to that. problem describes why one of them is unusable.
-func (a *query) parseReplies(server int) (first, overTCP *reply.Reply, problem string) {
-	first, problem = parseReply(a.replies[server])
-	if problem != "" || a.tcpReplies == nil {
+func (q *query) parseReplies(server int) (first, overTCP *reply.Reply, problem string) {
+	first, problem = parseReply(q.replies[server])
+	if problem != "" || q.tcpReplies == nil {
 		return first, nil, problem
 	}
 
-	overTCP, problem = parseReply(a.tcpReplies[server])
+	overTCP, problem = parseReply(q.tcpReplies[server])
 	return first, overTCP, problem
 }
 
@@ -172,11 +172,11 @@ func parseReply(p []byte) (*reply.Reply, string) {
 }
 
 // maxUDPSize returns the size limit of a UDP response to the query.
-func maxUDPSize(a *query) int {
-	if !a.q.EDNS {
+func maxUDPSize(q *query) int {
+	if !q.q.EDNS {
 		return 512
 	}
-	return min(max(512, int(a.q.Size)), 1232)
+	return min(max(512, int(q.q.Size)), 1232)
 }
 
 // describeZones describes a family's zones for the rules.

@@ -248,23 +248,23 @@ func (s *serverSet) sendAll(queries []*query) error {
 	round := func(some []*query, tcp bool, keep func(*query) *[][]byte) error {
 		errs := make([]error, len(servers))
 		var wg sync.WaitGroup
-		for _, a := range some {
-			*keep(a) = make([][]byte, len(servers))
+		for _, q := range some {
+			*keep(q) = make([][]byte, len(servers))
 		}
 
 		for i, srv := range servers {
 			wg.Go(func() {
 				packets := make([][]byte, len(some))
-				for k, a := range some {
-					packets[k] = a.q.Packet()
+				for k, q := range some {
+					packets[k] = q.q.Packet()
 				}
 				var replies [][]byte
 				replies, errs[i] = srv.Ask(packets, tcp)
 				if errs[i] != nil {
 					return
 				}
-				for k, a := range some {
-					(*keep(a))[i] = replies[k]
+				for k, q := range some {
+					(*keep(q))[i] = replies[k]
 				}
 			})
 		}
@@ -273,15 +273,15 @@ func (s *serverSet) sendAll(queries []*query) error {
 	}
 
 	var udp, tcp, truncated []*query
-	for _, a := range queries {
-		if a.q.TCP {
-			tcp = append(tcp, a)
+	for _, q := range queries {
+		if q.q.TCP {
+			tcp = append(tcp, q)
 		} else {
-			udp = append(udp, a)
+			udp = append(udp, q)
 		}
 	}
 
-	first := func(a *query) *[][]byte { return &a.replies }
+	first := func(q *query) *[][]byte { return &q.replies }
 	if err := round(udp, false, first); err != nil {
 		return err
 	}
@@ -289,15 +289,15 @@ func (s *serverSet) sendAll(queries []*query) error {
 		return err
 	}
 
-	for _, a := range udp {
-		for _, p := range a.replies {
+	for _, q := range udp {
+		for _, p := range q.replies {
 			if len(p) > 2 && p[2]&(reply.TC>>8) != 0 {
-				truncated = append(truncated, a)
+				truncated = append(truncated, q)
 				break
 			}
 		}
 	}
-	return round(truncated, true, func(a *query) *[][]byte { return &a.tcpReplies })
+	return round(truncated, true, func(q *query) *[][]byte { return &q.tcpReplies })
 }
 
 // batch serves the families, queries them and compares the responses.

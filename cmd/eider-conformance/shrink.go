@@ -14,8 +14,8 @@ const (
 
 // failure is a query with an unexplained difference.
 type failure struct {
-	a *query
-	v verdict
+	query *query
+	v     verdict
 }
 
 // report minimizes and prints one failure of each class, up to the limit of -failures.
@@ -33,7 +33,7 @@ func (r *runner) report(fs []failure) error {
 			fmt.Fprintf(r.log, "and %d more classes\n", len(pick)-i)
 			break
 		}
-		fmt.Fprintf(r.log, "=== seed %d, family %d: %s\n%s\n", r.o.seed, f.a.family.Number, f.a.q, f.v.class())
+		fmt.Fprintf(r.log, "=== seed %d, family %d: %s\n%s\n", r.o.seed, f.query.family.Number, f.query.q, f.v.class())
 		small, err := r.shrink(f)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (r *runner) report(fs []failure) error {
 // unexplained.
 func (r *runner) shrink(f failure) (failure, error) {
 	best := f
-	keep := f.a.family.All(f.a.q)
+	keep := f.query.family.All(f.query.q)
 	for round, chunks := 0, 4; round < maxRounds; round++ {
 		steps := reductions(keep, chunks)
 		found, results, err := r.tryReductions(f, keep, steps)
@@ -228,7 +228,7 @@ func (r *runner) serveVariants(f failure, variants []gen.Keep) (failed []bool, f
 	var families []*gen.Family
 	var queries []*query
 	for i, k := range variants {
-		v, q, err := f.a.family.Variant(k, i+1)
+		v, q, err := f.query.family.Variant(k, i+1)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -253,9 +253,9 @@ func (r *runner) serveVariants(f failure, variants []gen.Keep) (failed []bool, f
 
 // print writes the zones, the query and all responses.
 func (f failure) print(r *runner) {
-	fmt.Fprintf(r.log, "--- query: %s\n--- %s\n", f.a.q, f.v.class())
+	fmt.Fprintf(r.log, "--- query: %s\n--- %s\n", f.query.q, f.v.class())
 
-	for _, z := range f.a.family.Zones {
+	for _, z := range f.query.family.Zones {
 		how := "unsigned"
 		if s := z.Sign; s != nil {
 			how = fmt.Sprintf("signed, %+v", *s)
@@ -269,17 +269,17 @@ func (f failure) print(r *runner) {
 		}
 	}
 
-	for i, p := range f.a.replies {
+	for i, p := range f.query.replies {
 		reply, text := parseReply(p)
 		if reply != nil {
 			text = reply.Show()
 		}
 		fmt.Fprintf(r.log, "--- %s\n%s", r.sum.name(i), text)
 
-		if f.a.tcpReplies == nil {
+		if f.query.tcpReplies == nil {
 			continue
 		}
-		reply, text = parseReply(f.a.tcpReplies[i])
+		reply, text = parseReply(f.query.tcpReplies[i])
 		if reply != nil {
 			text = reply.Show()
 		}

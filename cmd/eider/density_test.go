@@ -197,3 +197,28 @@ func TestOnlyTestedAssignmentsAreAllowed(t *testing.T) {
 		assert.Equal(t, hidden, got, "%s: hidden is %t, want %t", statement, got, hidden)
 	}
 }
+
+// A receiver keeps its name when its type is renamed, and then misleads.
+func TestLintReceiversAbbreviateTheirTypes(t *testing.T) {
+	lintOnly(t)
+	method := regexp.MustCompile(`(?m)^func \(([a-zA-Z]\w*) \*?(\w+)`)
+	eachSource(t, func(name, text string) {
+		if path.Ext(name) != ".go" {
+			return
+		}
+		for _, m := range method.FindAllStringSubmatch(text, -1) {
+			assert.True(t, abbreviates(m[1], m[2]), "%s: name the receiver %s after its type %s", name, m[1], m[2])
+		}
+	})
+}
+
+// abbreviates reports whether the letters of name occur in typeName in their order, from the start of a word on.
+func abbreviates(name, typeName string) bool {
+	if name == "tx" { // as in bbolt and database/sql
+		return typeName == "transaction"
+	}
+
+	first := `(^(?i:` + name[:1] + `)|` + strings.ToUpper(name[:1]) + `)`
+	rest := strings.Join(strings.Split(name[1:], ""), ".*")
+	return regexp.MustCompile(first + `(?i).*` + rest).MatchString(typeName)
+}

@@ -17,9 +17,9 @@ const module = "github.com/eider-dns/eider/"
 type patterns []string
 
 // match returns the number of elements in the most specific pattern for a package, or 0 if there is none.
-func (list patterns) match(name string) int {
+func (p patterns) match(name string) int {
 	for ; name != "."; name = path.Dir(name) {
-		for _, pattern := range list {
+		for _, pattern := range p {
 			if ok, _ := path.Match(pattern, name); ok {
 				return strings.Count(name, "/") + 1
 			}
@@ -28,7 +28,7 @@ func (list patterns) match(name string) int {
 	return 0
 }
 
-func (list patterns) has(name string) bool { return list.match(name) > 0 }
+func (p patterns) has(name string) bool { return p.match(name) > 0 }
 
 // layers lists the layers from the bottom. A package belongs to the layer with the most specific
 // pattern, and imports none of a higher layer.

@@ -57,11 +57,11 @@ func writeManual(app *cli.App, dir string) error {
 }
 
 func writePageHeader(w io.Writer, name, usage string) {
-	b := buildinfo.Current()
-	day, _, _ := strings.Cut(b.Date, "T")
+	info := buildinfo.Current()
+	day, _, _ := strings.Cut(info.Date, "T")
 	day = strings.ReplaceAll(escapeRoff(day), `\-`, "-") // mandoc does not parse dates with escapes
 	fmt.Fprintf(w, ".TH %s 1 \"%s\" \"eider %s\"\n.SH NAME\n%s \\- %s\n",
-		strings.ToUpper(escapeRoff(name)), day, escapeRoff(b.Version), escapeRoff(name), escapeRoff(usage))
+		strings.ToUpper(escapeRoff(name)), day, escapeRoff(info.Version), escapeRoff(name), escapeRoff(usage))
 }
 
 // writeNounPage writes the page of a top-level command with its subcommands. The flags that select

@@ -140,7 +140,7 @@ func (f facts) withoutHiddenComments(states ...facts) facts {
 }
 
 // anyKind returns the same key for a served and a disabled record.
-func (k fact) anyKind() fact { return fact{zone: k.zone, name: k.name, rrtype: k.rrtype, data: k.data} }
+func (f fact) anyKind() fact { return fact{zone: f.zone, name: f.name, rrtype: f.rrtype, data: f.data} }
 
 // applyLines applies the lines of a difference that have a sign. Lines only have the owners and leases
 // that change, which it stores in ownerships.

@@ -27,10 +27,10 @@ func showVersion(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
 		return err
 	}
-	b := buildinfo.Current()
+	info := buildinfo.Current()
 	if c.Bool("json") {
-		return output.JSON(c, b)
+		return output.JSON(c, info)
 	}
-	output.Line(c, "%s", b)
+	output.Line(c, "%s", info)
 	return nil
 }

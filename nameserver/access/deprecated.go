@@ -20,7 +20,7 @@ type Seldom = LogLimiter
 // Now is the former name of Allow.
 //
 // Deprecated: Use Allow.
-func (s *LogLimiter) Now(at time.Time) bool { return s.Allow(at) }
+func (l *LogLimiter) Now(at time.Time) bool { return l.Allow(at) }
 
 // ErrClosed is the former name of ErrUndecryptableKey.
 //

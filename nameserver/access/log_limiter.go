@@ -14,8 +14,8 @@ const minLogInterval = time.Second
 type LogLimiter struct{ last atomic.Int64 }
 
 // Allow reports whether a line may be logged at this time.
-func (s *LogLimiter) Allow(at time.Time) bool {
+func (l *LogLimiter) Allow(at time.Time) bool {
 	now := at.UnixNano()
-	last := s.last.Load()
-	return (now-last >= int64(minLogInterval) || now < last) && s.last.CompareAndSwap(last, now)
+	last := l.last.Load()
+	return (now-last >= int64(minLogInterval) || now < last) && l.last.CompareAndSwap(last, now)
 }

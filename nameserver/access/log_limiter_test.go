@@ -6,7 +6,7 @@ import (
 )
 
 func TestLogLimiter(t *testing.T) {
-	var s LogLimiter
+	var l LogLimiter
 	at := time.Unix(1_700_000_000, 0)
 	for _, tt := range []struct {
 		after time.Duration
@@ -19,7 +19,7 @@ func TestLogLimiter(t *testing.T) {
 		{time.Second + 1, false},
 		{-time.Hour, true},
 	} {
-		if got := s.Allow(at.Add(tt.after)); got != tt.want {
+		if got := l.Allow(at.Add(tt.after)); got != tt.want {
 			t.Errorf("%v after the first line: got %v, want %v", tt.after, got, tt.want)
 		}
 	}

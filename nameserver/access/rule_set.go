@@ -47,22 +47,22 @@ func (s *ruleSet) add(r *Rule) {
 	}
 }
 
-func (x *ruleIndex) add(r *Rule) {
+func (idx *ruleIndex) add(r *Rule) {
 	switch {
 	case r.Key != "":
-		appendTo(&x.byKey, r.Key, r)
+		appendTo(&idx.byKey, r.Key, r)
 	case r.Token != "":
-		appendTo(&x.byToken, r.Token, r)
+		appendTo(&idx.byToken, r.Token, r)
 	case r.Person != "":
-		appendTo(&x.byUser, r.Person, r)
+		appendTo(&idx.byUser, r.Person, r)
 	case r.Group != "":
-		appendTo(&x.byGroup, r.Group, r)
+		appendTo(&idx.byGroup, r.Group, r)
 	case r.UsesKerberos():
-		appendTo(&x.byKerberos, string(r.Principal)+r.Realm, r)
+		appendTo(&idx.byKerberos, string(r.Principal)+r.Realm, r)
 	default:
 		for _, p := range r.Prefixes {
-			appendTo(&x.byPrefix, p.Masked(), r)
-			if lengths := x.lengthsFor(p.Addr()); !slices.Contains(*lengths, p.Bits()) {
+			appendTo(&idx.byPrefix, p.Masked(), r)
+			if lengths := idx.lengthsFor(p.Addr()); !slices.Contains(*lengths, p.Bits()) {
 				*lengths = append(*lengths, p.Bits())
 			}
 		}
@@ -76,11 +76,11 @@ func appendTo[K comparable](m *map[K][]*Rule, key K, r *Rule) {
 	(*m)[key] = append((*m)[key], r)
 }
 
-func (x *ruleIndex) lengthsFor(a netip.Addr) *[]int {
+func (idx *ruleIndex) lengthsFor(a netip.Addr) *[]int {
 	if a.Is4() {
-		return &x.lengths4
+		return &idx.lengths4
 	}
-	return &x.lengths6
+	return &idx.lengths6
 }
 
 func (s *ruleSet) usesKerberos() bool { return s != nil && s.hasKerberos }
@@ -101,30 +101,30 @@ func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 		return slices.ContainsFunc(s.list(), matches)
 	}
 
-	x := s.index
-	for _, rules := range [...][]*Rule{x.byKey[client.Key], x.byToken[client.Token], x.byToken[AnyToken], x.byUser[client.Person]} {
+	idx := s.index
+	for _, rules := range [...][]*Rule{idx.byKey[client.Key], idx.byToken[client.Token], idx.byToken[AnyToken], idx.byUser[client.Person]} {
 		if slices.ContainsFunc(rules, matches) {
 			return true
 		}
 	}
 
 	for _, group := range client.Groups {
-		if slices.ContainsFunc(x.byGroup[group], matches) {
+		if slices.ContainsFunc(idx.byGroup[group], matches) {
 			return true
 		}
 	}
 
 	if p := client.Principal; p != "" {
 		for _, name := range [...]string{string(p), string(p.pattern()), p.Realm()} {
-			if slices.ContainsFunc(x.byKerberos[name], matches) {
+			if slices.ContainsFunc(idx.byKerberos[name], matches) {
 				return true
 			}
 		}
 	}
 
 	from := client.From.Unmap()
-	for _, bits := range *x.lengthsFor(from) {
-		if p, err := from.Prefix(bits); err == nil && slices.ContainsFunc(x.byPrefix[p], matches) {
+	for _, bits := range *idx.lengthsFor(from) {
+		if p, err := from.Prefix(bits); err == nil && slices.ContainsFunc(idx.byPrefix[p], matches) {
 			return true
 		}
 	}

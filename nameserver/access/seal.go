@@ -98,14 +98,14 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 	room := 0 // bytes left in the last change
 	thefts := readThefts(view)
 	var exposed []fingerprintID
-	for v := range s.unsettled(view, set, thefts) {
-		if opens(current, v) {
+	for sealed := range s.unsettled(view, set, thefts) {
+		if opens(current, sealed) {
 			continue
 		}
 
-		ciphertext := set.known.reencrypt(v, current)
+		ciphertext := set.known.reencrypt(sealed, current)
 		if ciphertext == nil {
-			lacksSecret = lacksSecret || v.Context == ""
+			lacksSecret = lacksSecret || sealed.Context == ""
 			continue
 		}
 
@@ -118,11 +118,11 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 		}
 
 		last := &changes[len(changes)-1]
-		op := v.ReplaceOp(ciphertext)
+		op := sealed.ReplaceOp(ciphertext)
 		last.Ops = append(last.Ops, op)
 		room -= len(op.Owner) + 2*len(ciphertext)
 
-		if id, isStolen := thefts.identify(set.known, v); isStolen {
+		if id, isStolen := thefts.identify(set.known, sealed); isStolen {
 			exposed = append(exposed, id)
 		}
 	}
@@ -132,10 +132,10 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 }
 
 // reencrypt returns the ciphertext of a value for another secret, or nil if l does not decrypt it.
-func (l secretList) reencrypt(v slots.Sealed, next []byte) []byte {
+func (l secretList) reencrypt(s slots.Sealed, next []byte) []byte {
 	for _, secret := range l {
-		if text, err := unseal(secret, v.AdditionalData, v.Ciphertext); err == nil {
-			ciphertext, _ := encrypt(next, v.AdditionalData, text) // the size of the secret is valid
+		if text, err := unseal(secret, s.AdditionalData, s.Ciphertext); err == nil {
+			ciphertext, _ := encrypt(next, s.AdditionalData, text) // the size of the secret is valid
 			return ciphertext
 		}
 	}

@@ -256,8 +256,8 @@ var errOtherSecret = errors.New("encrypted with another secret than this node ha
 
 // open decrypts a key.
 func (s *Secret) open(k sealedKey) (*tsig.Key, error) {
-	v := k.value()
-	text, err := s.Open(v.AdditionalData, v.Ciphertext)
+	sealed := k.value()
+	text, err := s.Open(sealed.AdditionalData, sealed.Ciphertext)
 	switch {
 	case errors.Is(err, errOtherSecret):
 		return nil, fmt.Errorf("key %s was %w", k.Name, err)

@@ -61,9 +61,9 @@ func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.
 		return s.storedWithContexts(view)
 	}
 
-	isSettled := func(v slots.Sealed) bool {
-		_, isStolen := t.identify(set.known, v)
-		return !isStolen && opens(active, v)
+	isSettled := func(sealed slots.Sealed) bool {
+		_, isStolen := t.identify(set.known, sealed)
+		return !isStolen && opens(active, sealed)
 	}
 	basis := fmt.Sprint(fingerprintText(active), t.secrets, t.keys)
 	return keysAnd(view, s.listUnsettled(basis, isSettled))
@@ -73,9 +73,9 @@ func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.
 func keysAnd(view Reader, others iter.Seq[slots.Sealed]) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
 		for slot, k := range keyList.All(view) {
-			v := k.value()
-			v.Setting = keyList.Setting(slot)
-			if !yield(v) {
+			s := k.value()
+			s.Setting = keyList.Setting(slot)
+			if !yield(s) {
 				return
 			}
 		}
@@ -88,14 +88,14 @@ func keysAnd(view Reader, others iter.Seq[slots.Sealed]) iter.Seq[slots.Sealed] 
 // stored omits the security contexts, whose loss does no lasting harm.
 func (s *Secret) stored(view Reader) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
-		s.storedWithContexts(view)(func(v slots.Sealed) bool { return v.Context != "" || yield(v) })
+		s.storedWithContexts(view)(func(sealed slots.Sealed) bool { return sealed.Context != "" || yield(sealed) })
 	}
 }
 
 // anyStored reports whether an encrypted value matches.
 func (s *Secret) anyStored(view Reader, matches func(slots.Sealed) bool) bool {
-	for v := range s.stored(view) {
-		if matches(v) {
+	for sealed := range s.stored(view) {
+		if matches(sealed) {
 			return true
 		}
 	}
@@ -107,11 +107,11 @@ func (s *Secret) isNeeded(view Reader) bool {
 }
 
 func (s *Secret) opensAny(view Reader, secret []byte) bool {
-	return s.anyStored(view, func(v slots.Sealed) bool { return opens(secret, v) })
+	return s.anyStored(view, func(sealed slots.Sealed) bool { return opens(secret, sealed) })
 }
 
-func opens(secret []byte, v slots.Sealed) bool {
-	_, err := unseal(secret, v.AdditionalData, v.Ciphertext)
+func opens(secret []byte, s slots.Sealed) bool {
+	_, err := unseal(secret, s.AdditionalData, s.Ciphertext)
 	return err == nil
 }
 
@@ -130,7 +130,7 @@ func (s *Secret) isOfCluster(view Reader, secret []byte) bool {
 	case choice.IsSwitched, choice.HasReplaced(id):
 		return false
 	}
-	return !s.anyStored(view, func(v slots.Sealed) bool { return !opens(secret, v) })
+	return !s.anyStored(view, func(sealed slots.Sealed) bool { return !opens(secret, sealed) })
 }
 
 // forSealing returns the secret for new ciphertexts. An error wraps ErrNoSecret.
@@ -206,22 +206,22 @@ func (s *Secret) Check() (state SecretState) {
 	}
 
 	hasClusterSecret := slices.ContainsFunc(set.inFiles, func(secret []byte) bool { return s.isOfCluster(view, secret) })
-	for v := range s.unsettled(view, set, readThefts(view)) {
-		if v.Context != "" { // see stored
+	for sealed := range s.unsettled(view, set, readThefts(view)) {
+		if sealed.Context != "" { // see stored
 			continue
 		}
-		switch at := set.known.indexFor(v); {
+		switch at := set.known.indexFor(sealed); {
 		case at >= 0 && at < len(set.inFiles):
 			continue
 		case at >= 0:
 			state.Remembered++
-		case v.IsDeleted && hasClusterSecret: // an operator could neither replace nor remove it
+		case sealed.IsDeleted && hasClusterSecret: // an operator could neither replace nor remove it
 			continue
 		}
 
 		state.Unusable++
 		if len(state.Labels) < maxLabels {
-			state.Labels = append(state.Labels, v.Label)
+			state.Labels = append(state.Labels, sealed.Label)
 		}
 	}
 

@@ -90,11 +90,11 @@ func (s *Secret) inventory(view Reader) SecretInventory {
 	}
 
 	counts := make([]int, len(set.known))
-	for v := range s.storedWithContexts(view) {
-		if at := set.known.indexFor(v); at >= 0 {
+	for sealed := range s.storedWithContexts(view) {
+		if at := set.known.indexFor(sealed); at >= 0 {
 			counts[at]++
-		} else if v.Context == "" {
-			inv.Undecryptable = append(inv.Undecryptable, v.Label)
+		} else if sealed.Context == "" {
+			inv.Undecryptable = append(inv.Undecryptable, sealed.Label)
 		}
 	}
 

@@ -51,8 +51,8 @@ func (l secretList) startingWith(id string) secretList {
 }
 
 // indexFor returns the index of the secret that decrypts a value, or -1.
-func (l secretList) indexFor(v slots.Sealed) int {
-	return slices.IndexFunc(l, func(secret []byte) bool { return opens(secret, v) })
+func (l secretList) indexFor(s slots.Sealed) int {
+	return slices.IndexFunc(l, func(secret []byte) bool { return opens(secret, s) })
 }
 
 // secretSet has the secrets of a node. It is immutable.

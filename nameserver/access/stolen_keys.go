@@ -124,13 +124,13 @@ func (id fingerprintID) String() string { return hex.EncodeToString(id[:]) }
 
 // identify returns the fingerprint of the key in a value, if that key is stolen. It does not recognize a
 // value that none of the secrets decrypts.
-func (t thefts) identify(secrets secretList, v slots.Sealed) (id fingerprintID, isStolen bool) {
-	if len(t.secrets) == 0 || v.Context != "" { // a security context expires within an hour
+func (t thefts) identify(secrets secretList, s slots.Sealed) (id fingerprintID, isStolen bool) {
+	if len(t.secrets) == 0 || s.Context != "" { // a security context expires within an hour
 		return id, false
 	}
 
 	for _, secret := range secrets {
-		key, err := unseal(secret, v.AdditionalData, v.Ciphertext)
+		key, err := unseal(secret, s.AdditionalData, s.Ciphertext)
 		if err != nil {
 			continue
 		}
@@ -254,14 +254,14 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 		}
 
 		set, _ := s.reload()
-		for v := range s.unsettled(view, set, t) {
-			id, isStolen := t.identify(set.known, v)
+		for sealed := range s.unsettled(view, set, t) {
+			id, isStolen := t.identify(set.known, sealed)
 			if !isStolen || t.accepted[id] {
 				continue
 			}
 
-			isGone := v.IsDeleted || (v.IsUnused != nil && v.IsUnused())
-			if !isGone && !yield(id, v) {
+			isGone := sealed.IsDeleted || (sealed.IsUnused != nil && sealed.IsUnused())
+			if !isGone && !yield(id, sealed) {
 				return
 			}
 		}
@@ -276,8 +276,8 @@ func (s *Secret) StolenIn(view Reader) func(slots.Sealed) bool {
 	}
 
 	set, _ := s.reload() // a node without the secret cannot use the value either
-	return func(v slots.Sealed) bool {
-		id, isStolen := t.identify(set.known, v)
+	return func(sealed slots.Sealed) bool {
+		id, isStolen := t.identify(set.known, sealed)
 		return isStolen && !t.accepted[id]
 	}
 }
@@ -287,10 +287,10 @@ func (s *Secret) CountStolenKeys() (count int, labels []string) {
 	view := s.view()
 	defer view.Close()
 
-	for _, v := range s.stolenValues(view, readThefts(view)) {
+	for _, sealed := range s.stolenValues(view, readThefts(view)) {
 		count++
 		if len(labels) < maxLabels {
-			labels = append(labels, v.Label)
+			labels = append(labels, sealed.Label)
 		}
 	}
 	return count, labels
@@ -310,21 +310,21 @@ func (s *Secret) StolenKeys() (StolenKeys, error) {
 	choice := SecretChoiceOf(view)
 	replaced := slices.Concat(choice.Retired, choice.Previous)
 	out := StolenKeys{IsRecorded: len(replaced) > 0 && t.secrets[replaced[len(replaced)-1]], Keys: []StolenKey{}}
-	for id, v := range s.stolenValues(view, t) {
-		key := StolenKey{ID: id.String(), Label: v.Label, Replacement: replacementOf(v)}
-		if v.Replacement == nil {
-			key.Zone = v.Zone.String()
+	for id, sealed := range s.stolenValues(view, t) {
+		key := StolenKey{ID: id.String(), Label: sealed.Label, Replacement: replacementOf(sealed)}
+		if sealed.Replacement == nil {
+			key.Zone = sealed.Zone.String()
 		}
 		out.Keys = append(out.Keys, key)
 	}
 	return out, nil
 }
 
-func replacementOf(v slots.Sealed) string {
-	if v.Replacement != nil {
-		return v.Replacement()
+func replacementOf(s slots.Sealed) string {
+	if s.Replacement != nil {
+		return s.Replacement()
 	}
-	return suggest.Command("eider dnssec roll %v", v.Zone) + "  # unless it is running; the key counts until the rollover has ended"
+	return suggest.Command("eider dnssec roll %v", s.Zone) + "  # unless it is running; the key counts until the rollover has ended"
 }
 
 // AcceptStolenKeys ends the warning about some stolen keys, or about all if ids is empty.

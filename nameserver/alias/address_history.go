@@ -30,48 +30,48 @@ type sighting struct {
 //
 // If the addresses were stable until now, a change is applied immediately. Addresses that disappear
 // and return are kept as long as they do.
-func (f *addressHistory) update(now time.Time, found []netip.Addr) []netip.Addr {
+func (h *addressHistory) update(now time.Time, found []netip.Addr) []netip.Addr {
 	if len(found) == 0 {
-		return f.addresses
+		return h.addresses
 	}
-	f.record(now, found)
-	missing := slices.DeleteFunc(slices.Clone(f.addresses), func(a netip.Addr) bool { return slices.Contains(found, a) })
+	h.record(now, found)
+	missing := slices.DeleteFunc(slices.Clone(h.addresses), func(a netip.Addr) bool { return slices.Contains(found, a) })
 	switch {
-	case len(missing) == 0 && len(found) == len(f.addresses):
-	case len(f.addresses) == 0:
-		f.addresses = sorted(found)
-	case now.Sub(f.changedAt) < minStableTime:
-	case len(missing) > 0 && !slices.ContainsFunc(missing, func(a netip.Addr) bool { return !f.isRotating(now, a) }):
+	case len(missing) == 0 && len(found) == len(h.addresses):
+	case len(h.addresses) == 0:
+		h.addresses = sorted(found)
+	case now.Sub(h.changedAt) < minStableTime:
+	case len(missing) > 0 && !slices.ContainsFunc(missing, func(a netip.Addr) bool { return !h.isRotating(now, a) }):
 	default:
-		f.addresses = sorted(found)
-		f.changedAt = now
+		h.addresses = sorted(found)
+		h.changedAt = now
 	}
-	return f.addresses
+	return h.addresses
 }
 
-func (f *addressHistory) record(now time.Time, found []netip.Addr) {
-	if f.seen == nil {
-		f.seen = make(map[netip.Addr]sighting)
+func (h *addressHistory) record(now time.Time, found []netip.Addr) {
+	if h.seen == nil {
+		h.seen = make(map[netip.Addr]sighting)
 	}
 	for _, a := range found {
-		s, known := f.seen[a]
-		if known && s.lastSeen.Before(f.lastLookup) {
+		s, known := h.seen[a]
+		if known && s.lastSeen.Before(h.lastLookup) {
 			s.returnedAt = now
 		}
 		s.lastSeen = now
-		f.seen[a] = s
+		h.seen[a] = s
 	}
-	for a, s := range f.seen {
+	for a, s := range h.seen {
 		if now.Sub(s.lastSeen) >= minStableTime {
-			delete(f.seen, a)
+			delete(h.seen, a)
 		}
 	}
-	f.lastLookup = now
+	h.lastLookup = now
 }
 
 // isRotating reports whether a missing address recently disappeared and returned.
-func (f *addressHistory) isRotating(now time.Time, a netip.Addr) bool {
-	s, known := f.seen[a]
+func (h *addressHistory) isRotating(now time.Time, a netip.Addr) bool {
+	s, known := h.seen[a]
 	return known && !s.returnedAt.IsZero() && now.Sub(s.returnedAt) < minStableTime
 }
 

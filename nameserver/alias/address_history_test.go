@@ -35,13 +35,13 @@ func TestFollow(t *testing.T) {
 		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			var f addressHistory
+			var h addressHistory
 			now := time.Unix(1e9, 0)
 			uses := strings.Fields(tt.uses)
 			for i, look := range strings.Fields(tt.looks) {
 				found := addrs(strings.Trim(strings.ReplaceAll(look, "+", " "), "-"))
 				want := addrs(strings.Trim(strings.ReplaceAll(uses[i], "+", " "), "-"))
-				if got := f.update(now, found); !slices.Equal(got, want) {
+				if got := h.update(now, found); !slices.Equal(got, want) {
 					t.Fatalf("query %d returned %v: got %v, want %v", i+1, found, got, want)
 				}
 				now = now.Add(time.Minute)
@@ -53,12 +53,12 @@ func TestFollow(t *testing.T) {
 // If the provider returns another of many addresses each minute, the serial changes once in ten
 // minutes.
 func TestRotatingAddresses(t *testing.T) {
-	var f addressHistory
+	var h addressHistory
 	now := time.Unix(1e9, 0)
 	changes := 0
 	for i := range 600 {
-		before := f.addresses
-		if !slices.Equal(f.update(now, []netip.Addr{netip.AddrFrom4([4]byte{198, 51, 100, byte(i % 200)})}), before) {
+		before := h.addresses
+		if !slices.Equal(h.update(now, []netip.Addr{netip.AddrFrom4([4]byte{198, 51, 100, byte(i % 200)})}), before) {
 			changes++
 		}
 		now = now.Add(time.Minute)

@@ -36,44 +36,44 @@ type testStore struct {
 
 // newTestStore returns a store with a zone and the target of one ALIAS record.
 func newTestStore(t *testing.T, target, zone string) *testStore {
-	w := &testStore{
+	s := &testStore{
 		Store:        storetest.New(t),
 		targets:      []record.Name{record.MustName(target)},
 		observations: map[record.Subject]record.Observation{},
 	}
-	w.LoadText(zone)
-	return w
+	s.LoadText(zone)
+	return s
 }
 
 type testView struct {
 	*store.View
-	w *testStore
+	store *testStore
 }
 
-func (v testView) Targets() []record.Name { return v.w.targets }
+func (v testView) Targets() []record.Name { return v.store.targets }
 
 func (v testView) Observation(s record.Subject) (record.Observation, bool) {
-	o, ok := v.w.observations[s]
+	o, ok := v.store.observations[s]
 	return o, ok
 }
 
 func (v testView) Observations() iter.Seq2[record.Subject, record.Observation] {
-	return maps.All(v.w.observations)
+	return maps.All(v.store.observations)
 }
 
 // addresses returns the addresses for names with this target.
-func (w *testStore) addresses(target string) string {
+func (s *testStore) addresses(target string) string {
 	var out []string
-	for _, a := range w.observations[record.SubjectOfTarget(record.MustName(target))].Addresses {
+	for _, a := range s.observations[record.SubjectOfTarget(record.MustName(target))].Addresses {
 		out = append(out, a.String())
 	}
 	return strings.Join(out, " ")
 }
 
-func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) *Follower {
+func newTestFollower(t *testing.T, s *testStore, resolvers ...resolver.Servers) *Follower {
 	f := &Follower{querySlots: make(chan struct{}, maxParallelQueries), targets: make(map[record.Subject]*target)}
 	f.options = Options{
-		View:    func() View { return testView{View: w.View(), w: w} },
+		View:    func() View { return testView{View: s.View(), store: s} },
 		Leading: func() bool { return true },
 		Log:     slog.New(slog.DiscardHandler),
 	}
@@ -83,13 +83,13 @@ func newTestFollower(t *testing.T, w *testStore, resolvers ...resolver.Servers) 
 		for _, c := range changes {
 			data := c.Ops[0].Data
 			if len(data[2]) == 0 {
-				delete(w.observations, record.Subject(data[0]))
+				delete(s.observations, record.Subject(data[0]))
 				continue
 			}
 			o, err := record.DecodeObservation(data[2])
 			assert.NoError(t, err)
 
-			w.observations[record.Subject(data[0])] = o
+			s.observations[record.Subject(data[0])] = o
 		}
 
 		return make([]record.Result, len(changes)), nil
@@ -206,14 +206,14 @@ func TestTargets(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			w := newTestStore(t, tt.target, zone)
-			f := newTestFollower(t, w, servers)
+			s := newTestStore(t, tt.target, zone)
+			f := newTestFollower(t, s, servers)
 
 			now := time.Now()
 			for i, list := range tt.answers {
 				setAnswers(list)
 				f.step(t, now)
-				assert.Equal(t, tt.want[i], w.addresses(tt.target), "query %d", i+1)
+				assert.Equal(t, tt.want[i], s.addresses(tt.target), "query %d", i+1)
 
 				now = now.Add(maxQueryInterval)
 			}
@@ -232,24 +232,24 @@ func TestTargets(t *testing.T) {
 
 // Changes in zones of this cluster apply at the next update.
 func TestLocalChangesAreFollowedImmediately(t *testing.T) {
-	w := newTestStore(t, "lb.example.org.", "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n")
-	f := newTestFollower(t, w)
+	s := newTestStore(t, "lb.example.org.", "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n")
+	f := newTestFollower(t, s)
 	now := time.Now()
 	f.step(t, now)
 
 	for i := range 5 {
 		want := fmt.Sprintf("192.0.2.%d", 10+i)
-		w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A "+want))
+		s.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A "+want))
 		f.step(t, now)
-		assert.Equal(t, want, w.addresses("lb.example.org."))
+		assert.Equal(t, want, s.addresses("lb.example.org."))
 	}
 
-	w.targets = nil
+	s.targets = nil
 	f.step(t, now)
 	assert.Empty(t, f.Targets(), "unused target is still updated")
 
 	f.step(t, now.Add(2*sweepInterval))
-	assert.Empty(t, w.addresses("lb.example.org."))
+	assert.Empty(t, s.addresses("lb.example.org."))
 }
 
 // comparingView is a testView whose targets and observations change only through the Follower.
@@ -268,22 +268,22 @@ func (v comparingView) Zone(key []byte) (record.ZoneRef, bool) {
 }
 
 func TestOnlyRelatedChangesRepeatLookups(t *testing.T) {
-	w := newTestStore(t, "www.example.org.",
+	s := newTestStore(t, "www.example.org.",
 		"$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nwww CNAME LB\nlb 60 A 192.0.2.2\n")
 	lookups := 0
-	f := newTestFollower(t, w)
-	f.options.View = func() View { return comparingView{testView: testView{View: w.View(), w: w}, lookups: &lookups} }
+	f := newTestFollower(t, s)
+	f.options.View = func() View { return comparingView{testView: testView{View: s.View(), store: s}, lookups: &lookups} }
 	now := time.Now()
 	f.step(t, now)
 
 	lookups = 0
-	w.Must(storetest.Add(t, "other.example.org. 60 A 192.0.2.3")...)
+	s.Must(storetest.Add(t, "other.example.org. 60 A 192.0.2.3")...)
 	f.step(t, now)
 	assert.Zero(t, lookups, "after an unrelated change")
 
-	w.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A 192.0.2.4"))
+	s.Must(storetest.Op(t, record.OpReplaceRRset, "lb.example.org. 60 A 192.0.2.4"))
 	f.step(t, now)
-	assert.Equal(t, "192.0.2.4", w.addresses("www.example.org."), "after a change behind the CNAME record")
+	assert.Equal(t, "192.0.2.4", s.addresses("www.example.org."), "after a change behind the CNAME record")
 }
 
 func TestUnusedAddressesOfAViewRemainForAnUndoUntilTheyExpire(t *testing.T) {
@@ -295,7 +295,7 @@ func TestUnusedAddressesOfAViewRemainForAnUndoUntilTheyExpire(t *testing.T) {
 	subjectsAfter := func(age time.Duration) []record.Subject {
 		before := s.View()
 		defer before.Close()
-		view := testView{View: before, w: &testStore{observations: maps.Collect(before.Observations())}}
+		view := testView{View: before, store: &testStore{observations: maps.Collect(before.Observations())}}
 		for _, change := range deleteUnused(view, nil, start.Add(age)) {
 			s.Must(change.Ops...)
 		}

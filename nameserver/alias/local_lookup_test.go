@@ -19,38 +19,38 @@ const localTarget = "lb.example.org."
 
 // followLocalTarget returns a leader that has resolved localTarget in a zone with some records.
 func followLocalTarget(t *testing.T, records string) (*Follower, *testStore) {
-	w := &testStore{
+	s := &testStore{
 		Store:        storetest.New(t),
 		targets:      []record.Name{record.MustName(localTarget)},
 		observations: map[record.Subject]record.Observation{},
 	}
-	w.LoadText("$ORIGIN example.org.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\n" + records)
+	s.LoadText("$ORIGIN example.org.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\n" + records)
 
 	emptyAnswers := resolvertest.Serve(t, func(dns.Question, *dns.Msg) {})
-	f := newTestFollower(t, w, resolver.Servers{emptyAnswers})
+	f := newTestFollower(t, s, resolver.Servers{emptyAnswers})
 	f.step(t, time.Now())
-	return f, w
+	return f, s
 }
 
 func TestUnusedLocalAddressesAreDeletedAtOnce(t *testing.T) {
-	f, w := followLocalTarget(t, "lb A 192.0.2.2\n")
-	require.Equal(t, "192.0.2.2", w.addresses(localTarget))
+	f, s := followLocalTarget(t, "lb A 192.0.2.2\n")
+	require.Equal(t, "192.0.2.2", s.addresses(localTarget))
 
-	w.targets = nil
+	s.targets = nil
 	f.step(t, time.Now())
 
-	assert.Empty(t, w.observations)
+	assert.Empty(t, s.observations)
 }
 
 func TestAliasLosesItsAddressesWithItsPool(t *testing.T) {
-	f, w := followLocalTarget(t, "lb POOL 192.0.2.2 else nothing\n")
-	require.Equal(t, "192.0.2.2", w.addresses(localTarget))
+	f, s := followLocalTarget(t, "lb POOL 192.0.2.2 else nothing\n")
+	require.Equal(t, "192.0.2.2", s.addresses(localTarget))
 
 	drain := record.Observe("192.0.2.2", nil, &record.Observation{State: record.Drained})
-	w.Apply(record.Change{Ops: []record.Op{drain, record.Remake(record.MustName("example.org"), record.MustName(localTarget))}})
+	s.Apply(record.Change{Ops: []record.Op{drain, record.Remake(record.MustName("example.org"), record.MustName(localTarget))}})
 	f.step(t, time.Now())
 
-	assert.Empty(t, w.addresses(localTarget))
+	assert.Empty(t, s.addresses(localTarget))
 }
 
 func TestResolversGetTheNameBelowADelegation(t *testing.T) {
@@ -62,9 +62,9 @@ func TestResolversGetTheNameBelowADelegation(t *testing.T) {
 }
 
 func TestManyIPv4AddressesLeaveRoomForIPv6(t *testing.T) {
-	_, w := followLocalTarget(t, "$GENERATE 1-100 lb A 192.0.2.$\nlb AAAA 2001:db8::1\n")
+	_, s := followLocalTarget(t, "$GENERATE 1-100 lb A 192.0.2.$\nlb AAAA 2001:db8::1\n")
 
-	addresses := strings.Fields(w.addresses(localTarget))
+	addresses := strings.Fields(s.addresses(localTarget))
 
 	assert.Len(t, addresses, record.MaxObserved)
 	assert.Contains(t, addresses, "2001:db8::1")
@@ -81,8 +81,8 @@ func (wildcardAliasView) TargetAt(_ uint32, name record.Name, _ string) record.N
 }
 
 func TestAliasThatAnswersForItsOwnTargetIsReported(t *testing.T) {
-	f, w := followLocalTarget(t, "* A 192.0.2.2\n")
-	f.options.View = func() View { return wildcardAliasView{testView{w.View(), w}} }
+	f, s := followLocalTarget(t, "* A 192.0.2.2\n")
+	f.options.View = func() View { return wildcardAliasView{testView{s.View(), s}} }
 
 	f.step(t, time.Now())
 
@@ -91,12 +91,12 @@ func TestAliasThatAnswersForItsOwnTargetIsReported(t *testing.T) {
 }
 
 func TestLocalCNAMEThatLeadsElsewhereIsNoRotation(t *testing.T) {
-	f, w := followLocalTarget(t, "lb CNAME blue.elsewhere.test.\n")
+	f, s := followLocalTarget(t, "lb CNAME blue.elsewhere.test.\n")
 	target := f.targets[record.SubjectOfTarget(record.MustName(localTarget))]
 	target.update(time.Now(), addrs("1"))
 	target.update(time.Now(), addrs("2"))
 
-	w.Must(storetest.Op(t, record.OpReplaceRRset, localTarget+" 60 CNAME green.elsewhere.test."))
+	s.Must(storetest.Op(t, record.OpReplaceRRset, localTarget+" 60 CNAME green.elsewhere.test."))
 	f.step(t, time.Now())
 
 	assert.Equal(t, addrs("3"), target.update(time.Now(), addrs("3")))

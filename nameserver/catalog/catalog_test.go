@@ -36,51 +36,51 @@ type fixture struct {
 }
 
 func newFixture(t testing.TB, catalogs ...string) *fixture {
-	x := &fixture{Store: storetest.New(t), t: t}
+	f := &fixture{Store: storetest.New(t), t: t}
 	for _, c := range catalogs {
-		x.Must(secondary.Create(record.MustName(c), primaries)...)
-		x.Must(record.SetZoneSettingOp(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
+		f.Must(secondary.Create(record.MustName(c), primaries)...)
+		f.Must(record.SetZoneSettingOp(record.MustName(c), record.ZoneCatalog, []byte("consumer")))
 	}
 
-	x.follower = &Follower{
+	f.follower = &Follower{
 		options: Options{
-			View: func() View { return x.View() }, Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler),
+			View: func() View { return f.View() }, Leading: func() bool { return true }, Log: slog.New(slog.DiscardHandler),
 			Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
-				return x.Apply(changes...), nil
+				return f.Apply(changes...), nil
 			},
 		},
 		loggedProblems: map[record.Name]string{}, loggedRefusals: map[record.Name]string{},
 	}
 
-	x.follower.lastStats.Store(&Stats{})
-	return x
+	f.follower.lastStats.Store(&Stats{})
+	return f
 }
 
 // settle applies changes until all zones match the catalogs.
-func (x *fixture) settle() {
-	x.t.Helper()
+func (f *fixture) settle() {
+	f.t.Helper()
 	for now, n := time.Unix(0, 0), 0; ; n++ {
-		x.follower.compareAll(context.Background(), now)
-		if x.follower.nextComparison.After(now) {
+		f.follower.compareAll(context.Background(), now)
+		if f.follower.nextComparison.After(now) {
 			return
 		}
-		require.NotEqual(x.t, 10, n, "the changes do not end")
+		require.NotEqual(f.t, 10, n, "the changes do not end")
 	}
 }
 
 // list replaces the content of a catalog as after a transfer.
-func (x *fixture) list(apex string, serial int, lines ...string) {
-	x.t.Helper()
+func (f *fixture) list(apex string, serial int, lines ...string) {
+	f.t.Helper()
 	name := record.MustName(apex)
-	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: name, Type: record.ZoneSecondary})
-	x.LoadText(strings.ReplaceAll(fmt.Sprintf(head, serial)+strings.Join(lines, "\n")+"\n", "cat.", apex))
-	x.Must(record.SetZoneSettingOp(name, record.ZoneSecondary, primaries),
+	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: name, Type: record.ZoneSecondary})
+	f.LoadText(strings.ReplaceAll(fmt.Sprintf(head, serial)+strings.Join(lines, "\n")+"\n", "cat.", apex))
+	f.Must(record.SetZoneSettingOp(name, record.ZoneSecondary, primaries),
 		record.SetZoneSettingOp(name, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
 }
 
 // zones returns all zones with their catalogs.
-func (x *fixture) zones() string {
-	v := x.View()
+func (f *fixture) zones() string {
+	v := f.View()
 	defer v.Close()
 	var out []string
 
@@ -99,25 +99,25 @@ func (x *fixture) zones() string {
 }
 
 // zoneID returns the ID of a zone's content, which changes when the zone is reset.
-func (x *fixture) zoneID(apex string) uint32 {
-	v := x.View()
+func (f *fixture) zoneID(apex string) uint32 {
+	v := f.View()
 	defer v.Close()
 	z, _ := v.FindZone(record.MustName(apex))
 	return z.ID
 }
 
 // publish replaces the members of the catalog "cat.", and applies all changes.
-func (x *fixture) publish(serial int, members ...string) {
-	x.t.Helper()
-	x.list("cat.", serial, append([]string{version}, members...)...)
-	x.settle()
+func (f *fixture) publish(serial int, members ...string) {
+	f.t.Helper()
+	f.list("cat.", serial, append([]string{version}, members...)...)
+	f.settle()
 }
 
 // counts contains the numbers of a Status.
 type counts struct{ members, zones, create, change, reset, remove, clashes int }
 
-func (x *fixture) counts() counts {
-	s := x.status()
+func (f *fixture) counts() counts {
+	s := f.status()
 	return counts{
 		members: s.Members,
 		zones:   s.Zones,
@@ -137,58 +137,58 @@ const (
 // following returns a fixture whose catalog "cat." has these members at serial 1.
 // It also has a zone of its own, and a catalog that was never transferred.
 func following(t *testing.T, members ...string) *fixture {
-	x := newFixture(t, "cat.", "other.")
-	x.LoadText("mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n")
-	x.publish(1, members...)
-	return x
+	f := newFixture(t, "cat.", "other.")
+	f.LoadText("mine.test. 60 SOA ns. h. 1 1 1 1 1\nmine.test. 60 NS ns.\n")
+	f.publish(1, members...)
+	return f
 }
 
 // RFC 9432 section 4.1. Unknown properties are ignored.
 func TestMembersAreCreated(t *testing.T) {
-	x := following(t,
+	f := following(t,
 		"x.zones.cat. 0 PTR A.test.", "y.zones.cat. 0 PTR b.test.", `group.y.zones.cat. 0 TXT "blue"`,
 		`foo.ext.y.zones.cat. 0 TXT "z"`, `a.b.c.d.cat. 0 TXT "z"`, "coo.nobody.zones.cat. 0 PTR z.")
 
-	assert.Equal(t, "a.test.=cat.x b.test.=cat.yblue mine.test.", x.zones())
-	assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
-	assert.False(t, x.status().Held)
+	assert.Equal(t, "a.test.=cat.x b.test.=cat.yblue mine.test.", f.zones())
+	assert.Equal(t, counts{members: 2, zones: 2}, f.counts())
+	assert.False(t, f.status().Held)
 }
 
 // RFC 9432 section 5.4.
 func TestNewLabelResetsTheZone(t *testing.T) {
-	x := following(t, memberA, memberB)
-	a := x.zoneID("a.test.")
-	b := x.zoneID("b.test.")
+	f := following(t, memberA, memberB)
+	a := f.zoneID("a.test.")
+	b := f.zoneID("b.test.")
 
-	x.publish(2, "z.zones.cat. 0 PTR a.test.", memberB)
+	f.publish(2, "z.zones.cat. 0 PTR a.test.", memberB)
 
-	assert.Equal(t, "a.test.=cat.z b.test.=cat.y mine.test.", x.zones())
-	assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
-	assert.NotEqual(t, a, x.zoneID("a.test."))
-	assert.Equal(t, b, x.zoneID("b.test."))
-	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 2, Zones: 2, Created: 2, Reset: 1}, x.follower.Stats())
+	assert.Equal(t, "a.test.=cat.z b.test.=cat.y mine.test.", f.zones())
+	assert.Equal(t, counts{members: 2, zones: 2}, f.counts())
+	assert.NotEqual(t, a, f.zoneID("a.test."))
+	assert.Equal(t, b, f.zoneID("b.test."))
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 2, Zones: 2, Created: 2, Reset: 1}, f.follower.Stats())
 }
 
 func TestNewGroupDoesNotResetTheZone(t *testing.T) {
-	x := following(t, memberB, `group.y.zones.cat. 0 TXT "blue"`)
-	before := x.zoneID("b.test.")
+	f := following(t, memberB, `group.y.zones.cat. 0 TXT "blue"`)
+	before := f.zoneID("b.test.")
 
-	x.publish(2, memberB, `group.y.zones.cat. 0 TXT "red"`)
+	f.publish(2, memberB, `group.y.zones.cat. 0 TXT "red"`)
 
-	assert.Equal(t, "b.test.=cat.yred mine.test.", x.zones())
-	assert.Equal(t, counts{members: 1, zones: 1}, x.counts())
-	assert.Equal(t, before, x.zoneID("b.test."))
+	assert.Equal(t, "b.test.=cat.yred mine.test.", f.zones())
+	assert.Equal(t, counts{members: 1, zones: 1}, f.counts())
+	assert.Equal(t, before, f.zoneID("b.test."))
 }
 
 // RFC 9432 section 5.2.
 func TestMembersDoNotReplaceExistingZones(t *testing.T) {
-	x := following(t, memberA, memberB)
+	f := following(t, memberA, memberB)
 
-	x.publish(2, memberA, "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.", "s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
+	f.publish(2, memberA, "m.zones.cat. 0 PTR mine.test.", "o.zones.cat. 0 PTR other.", "s.zones.cat. 0 PTR cat.", "r.zones.cat. 0 PTR .")
 
-	assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
-	assert.Equal(t, counts{members: 5, zones: 1, clashes: 4}, x.counts())
-	assert.False(t, x.status().Held)
+	assert.Equal(t, "a.test.=cat.x mine.test.", f.zones())
+	assert.Equal(t, counts{members: 5, zones: 1, clashes: 4}, f.counts())
+	assert.False(t, f.status().Held)
 }
 
 func TestInvalidCatalogChangesNothingUntilItIsRepaired(t *testing.T) {
@@ -222,18 +222,18 @@ func TestInvalidCatalogChangesNothingUntilItIsRepaired(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			x := following(t, memberA)
+			f := following(t, memberA)
 
-			x.list("cat.", 2, tt.lines...)
-			x.settle()
+			f.list("cat.", 2, tt.lines...)
+			f.settle()
 
-			assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
-			assert.Equal(t, counts{zones: 1}, x.counts())
-			assert.False(t, x.status().Held)
-			assert.Regexp(t, "^invalid catalog: .*"+tt.why, x.status().Problem)
+			assert.Equal(t, "a.test.=cat.x mine.test.", f.zones())
+			assert.Equal(t, counts{zones: 1}, f.counts())
+			assert.False(t, f.status().Held)
+			assert.Regexp(t, "^invalid catalog: .*"+tt.why, f.status().Problem)
 
-			x.publish(3, memberA, memberB)
-			assert.Equal(t, counts{members: 2, zones: 2}, x.counts())
+			f.publish(3, memberA, memberB)
+			assert.Equal(t, counts{members: 2, zones: 2}, f.counts())
 		})
 	}
 }
@@ -243,68 +243,68 @@ func TestManyRemovalsNeedAConfirmation(t *testing.T) {
 	for i := range 3 * MaxRemovals {
 		many = append(many, fmt.Sprintf("m%02d.zones.cat. 0 PTR m%02d.test.", i, i))
 	}
-	x := following(t, many...)
-	require.Equal(t, counts{members: 30, zones: 30}, x.counts())
-	full := x.zones()
+	f := following(t, many...)
+	require.Equal(t, counts{members: 30, zones: 30}, f.counts())
+	full := f.zones()
 
-	x.publish(2, "n.zones.cat. 0 PTR new.test.")
-	assert.Equal(t, full+" new.test.=cat.n", x.zones())
-	assert.Equal(t, counts{members: 1, zones: 31, remove: 30}, x.counts())
-	assert.True(t, x.status().Held)
+	f.publish(2, "n.zones.cat. 0 PTR new.test.")
+	assert.Equal(t, full+" new.test.=cat.n", f.zones())
+	assert.Equal(t, counts{members: 1, zones: 31, remove: 30}, f.counts())
+	assert.True(t, f.status().Held)
 
-	x.Must(confirmFor(t, "cat.", 1))
-	x.settle()
-	assert.True(t, x.status().Held, "confirmed for an earlier serial")
-	assert.Equal(t, 30, x.follower.Stats().Held)
+	f.Must(confirmFor(t, "cat.", 1))
+	f.settle()
+	assert.True(t, f.status().Held, "confirmed for an earlier serial")
+	assert.Equal(t, 30, f.follower.Stats().Held)
 
-	x.Must(confirmFor(t, "cat.", 2))
-	x.settle()
-	assert.Equal(t, "mine.test. new.test.=cat.n", x.zones())
-	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 1, Zones: 1, Created: 31, Removed: 30}, x.follower.Stats())
+	f.Must(confirmFor(t, "cat.", 2))
+	f.settle()
+	assert.Equal(t, "mine.test. new.test.=cat.n", f.zones())
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Members: 1, Zones: 1, Created: 31, Removed: 30}, f.follower.Stats())
 }
 
 func TestManuallyDeletedMemberIsCreatedAgain(t *testing.T) {
-	x := following(t, memberA)
-	x.Must(record.DeleteZoneOp(record.MustName("a.test.")))
+	f := following(t, memberA)
+	f.Must(record.DeleteZoneOp(record.MustName("a.test.")))
 
-	x.publish(2, memberA)
+	f.publish(2, memberA)
 
-	assert.Equal(t, "a.test.=cat.x mine.test.", x.zones())
-	assert.Equal(t, counts{members: 1, zones: 1}, x.counts())
+	assert.Equal(t, "a.test.=cat.x mine.test.", f.zones())
+	assert.Equal(t, counts{members: 1, zones: 1}, f.counts())
 }
 
 func TestMembersFollowTheTemplate(t *testing.T) {
 	const template = `{"primaries":["192.0.2.9"]}`
-	x := following(t, memberA)
+	f := following(t, memberA)
 
-	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneTemplate, []byte(template)))
-	x.settle()
+	f.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneTemplate, []byte(template)))
+	f.settle()
 
-	v := x.View()
+	v := f.View()
 	defer v.Close()
 	assert.JSONEq(t, template, string(v.ZoneSetting(record.MustName("a.test."), record.ZoneSecondary)))
 }
 
 func TestMemberThatBecamePrimaryIsNotDeleted(t *testing.T) {
-	x := following(t, memberA)
-	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("a.test."), Type: record.ZoneSecondary})
+	f := following(t, memberA)
+	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("a.test."), Type: record.ZoneSecondary})
 
-	x.publish(2)
+	f.publish(2)
 
-	assert.Equal(t, "a.test. mine.test.", x.zones())
-	assert.Zero(t, x.counts())
-	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Created: 1}, x.follower.Stats())
+	assert.Equal(t, "a.test. mine.test.", f.zones())
+	assert.Zero(t, f.counts())
+	assert.Equal(t, Stats{Catalogs: 2, Broken: 1, Created: 1}, f.follower.Stats())
 }
 
 func TestFormerCatalogIsNoLongerFollowed(t *testing.T) {
-	x := following(t, memberA)
-	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("cat."), Type: record.ZoneCatalog})
+	f := following(t, memberA)
+	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("cat."), Type: record.ZoneCatalog})
 
-	x.publish(2)
+	f.publish(2)
 
-	_, ok := x.follower.Status(record.MustName("cat."))
+	_, ok := f.follower.Status(record.MustName("cat."))
 	assert.False(t, ok)
-	assert.Contains(t, x.zones(), "a.test.")
+	assert.Contains(t, f.zones(), "a.test.")
 }
 
 // confirmFor returns the op that confirms removals for a serial.
@@ -334,20 +334,20 @@ func TestChangeOfOwnership(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			x := newFixture(t, "cat.", "new.")
-			x.publish(1, memberA)
-			before := x.zoneID("a.test.")
+			f := newFixture(t, "cat.", "new.")
+			f.publish(1, memberA)
+			before := f.zoneID("a.test.")
 
-			x.list("cat.", 2, version, memberA, tt.coo)
-			x.list("new.", 1, version, tt.label+".zones.cat. 0 PTR a.test.")
-			x.settle()
+			f.list("cat.", 2, version, memberA, tt.coo)
+			f.list("new.", 1, version, tt.label+".zones.cat. 0 PTR a.test.")
+			f.settle()
 
-			assert.Equal(t, tt.want, x.zones())
-			assert.Equal(t, tt.reset, x.zoneID("a.test.") != before, "the zone is reset")
+			assert.Equal(t, tt.want, f.zones())
+			assert.Equal(t, tt.reset, f.zoneID("a.test.") != before, "the zone is reset")
 
-			x.publish(3)
+			f.publish(3)
 			if strings.Contains(tt.want, "new.") {
-				assert.Equal(t, tt.want, x.zones(), "after the old catalog removed the member")
+				assert.Equal(t, tt.want, f.zones(), "after the old catalog removed the member")
 			}
 		})
 	}
@@ -389,22 +389,22 @@ func TestCircularChangeOfOwnership(t *testing.T) {
 			if tt.coo["three."] != "" {
 				catalogs = append(catalogs, "three.")
 			}
-			x := newFixture(t, catalogs...)
-			x.list("one.", 1, version, "x.zones.one. 0 PTR a.test.")
-			x.settle()
+			f := newFixture(t, catalogs...)
+			f.list("one.", 1, version, "x.zones.one. 0 PTR a.test.")
+			f.settle()
 
 			for _, c := range catalogs {
 				lines := []string{version, "x.zones." + c + " 0 PTR a.test."}
 				if coo := tt.coo[c]; coo != "" {
 					lines = append(lines, "coo.x.zones."+c+" 0 PTR "+coo)
 				}
-				x.list(c, 2, lines...)
+				f.list(c, 2, lines...)
 			}
 
-			x.settle()
+			f.settle()
 
-			s := x.follower.Stats()
-			assert.Equal(t, tt.want, x.zones())
+			s := f.follower.Stats()
+			assert.Equal(t, tt.want, f.zones())
 			assert.Equal(t, tt.clashes, s.Clashes)
 			assert.Zero(t, s.Reset)
 		})
@@ -413,37 +413,37 @@ func TestCircularChangeOfOwnership(t *testing.T) {
 
 // A new leader continues the work, and changes based on an outdated state have no effect.
 func TestNewLeaderContinues(t *testing.T) {
-	x := newFixture(t, "cat.")
-	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
-	p := x.follower.planFor(record.MustName("cat."))
+	f := newFixture(t, "cat.")
+	f.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
+	p := f.follower.planFor(record.MustName("cat."))
 	late := p.changes()
 
-	x.Apply(late[1]) // then the leader failed
-	x.settle()
+	f.Apply(late[1]) // then the leader failed
+	f.settle()
 	want := "a.test.=cat.a b.test.=cat.b c.test.=cat.c"
-	require.Equal(t, want, x.zones(), "after the change of leaders")
-	assert.EqualValues(t, 2, x.follower.Stats().Created)
+	require.Equal(t, want, f.zones(), "after the change of leaders")
+	assert.EqualValues(t, 2, f.follower.Stats().Created)
 
-	x.list("cat.", 2, version, "b.zones.cat. 0 PTR b.test.")
-	p = x.follower.planFor(record.MustName("cat."))
-	x.list("cat.", 3, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
+	f.list("cat.", 2, version, "b.zones.cat. 0 PTR b.test.")
+	p = f.follower.planFor(record.MustName("cat."))
+	f.list("cat.", 3, version, "a.zones.cat. 0 PTR a.test.", "b.zones.cat. 0 PTR b.test.", "c.zones.cat. 0 PTR c.test.")
 
 	for _, c := range append(late, p.changes()...) {
 		c.ID = record.RequestID{}
-		assert.Equal(t, record.Refused, x.Apply(c)[0].Status, "outdated change")
+		assert.Equal(t, record.Refused, f.Apply(c)[0].Status, "outdated change")
 	}
-	assert.Equal(t, want, x.zones(), "outdated changes were applied")
+	assert.Equal(t, want, f.zones(), "outdated changes were applied")
 }
 
 // A catalog that is a member of another catalog is not followed.
 func TestNestedCatalogIsIgnored(t *testing.T) {
-	x := newFixture(t, "cat.")
-	x.list("cat.", 1, version, "n.zones.cat. 0 PTR inner.")
-	x.settle()
+	f := newFixture(t, "cat.")
+	f.list("cat.", 1, version, "n.zones.cat. 0 PTR inner.")
+	f.settle()
 
-	x.Must(record.SetZoneSettingOp(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
+	f.Must(record.SetZoneSettingOp(record.MustName("inner."), record.ZoneCatalog, []byte("consumer")))
 
-	s, ok := x.follower.Status(record.MustName("inner."))
+	s, ok := f.follower.Status(record.MustName("inner."))
 	require.True(t, ok)
 	assert.Equal(t, errNested.Error(), s.Problem)
 }
@@ -451,7 +451,7 @@ func TestNestedCatalogIsIgnored(t *testing.T) {
 // While removals wait for confirmation, zones from other catalogs must not raise the limit for
 // unconfirmed removals.
 func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
-	x := newFixture(t, "cat.", "new.")
+	f := newFixture(t, "cat.", "new.")
 	old := []string{version}
 	now := []string{version}
 	for i := range 200 {
@@ -461,9 +461,9 @@ func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 		now = append(now, fmt.Sprintf("b%03d.zones.cat. 0 PTR b%03d.test.", i, i))
 	}
 
-	x.list("cat.", 1, old...)
-	x.list("new.", 1, now...)
-	x.settle()
+	f.list("cat.", 1, old...)
+	f.list("new.", 1, now...)
+	f.settle()
 	now = now[:6:6] // 15 members were removed by mistake
 
 	for i := range 200 {
@@ -471,44 +471,44 @@ func TestChangeOfOwnershipDoesNotConfirmRemovals(t *testing.T) {
 		now = append(now, fmt.Sprintf("a%03d.zones.cat. 0 PTR a%03d.test.", i, i))
 	}
 
-	x.list("cat.", 2, old...)
-	x.list("new.", 2, now...)
-	x.settle()
+	f.list("cat.", 2, old...)
+	f.list("new.", 2, now...)
+	f.settle()
 
-	has := x.zones()
+	has := f.zones()
 	assert.Contains(t, has, "b019.test.")
 	assert.Contains(t, has, "a100.test.=new.")
 }
 
 func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
-	x := newFixture(t, "cat.")
-	x.LoadText("p.test. 60 SOA ns. h. 1 1 1 1 1\np.test. 60 NS ns.\nw.kid.p.test. 60 A 192.0.2.1\n")
+	f := newFixture(t, "cat.")
+	f.LoadText("p.test. 60 SOA ns. h. 1 1 1 1 1\np.test. 60 NS ns.\nw.kid.p.test. 60 A 192.0.2.1\n")
 	parent := record.MustName("p.test.")
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "w.kid A", Name: record.MustName("w.kid."), Types: []record.Type{1}}}}
-	x.Must(record.SetZoneSettingOp(parent, record.ZoneGuard, guard.Encode()))
+	f.Must(record.SetZoneSettingOp(parent, record.ZoneGuard, guard.Encode()))
 
-	x.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "k.zones.cat. 0 PTR kid.p.test.", "z.zones.cat. 0 PTR zzzz.test.")
-	x.settle()
-	s := x.status()
+	f.list("cat.", 1, version, "a.zones.cat. 0 PTR a.test.", "k.zones.cat. 0 PTR kid.p.test.", "z.zones.cat. 0 PTR zzzz.test.")
+	f.settle()
+	s := f.status()
 	assert.Equal(t, 2, s.Zones, "with the guard")
 	assert.Zero(t, s.Create)
 	assert.Equal(t, []string{"kid.p.test."}, s.Guarded)
 
-	x.Must(record.Op{Kind: record.OpZoneSetting, Owner: parent, Type: record.ZoneGuard})
-	x.follower.compareAll(t.Context(), x.follower.nextComparison)
-	s = x.status()
+	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: parent, Type: record.ZoneGuard})
+	f.follower.compareAll(t.Context(), f.follower.nextComparison)
+	s = f.status()
 	assert.Equal(t, 3, s.Zones, "without it")
 	assert.Nil(t, s.Guarded)
 }
 
 func TestExpiredCatalogChangesNoZone(t *testing.T) {
-	x := newFixture(t, "cat.")
-	x.publish(1, memberA)
-	x.list("cat.", 2, version, memberB)
-	x.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneRefresh, []byte(`{"checked":1,"expires":2}`)))
+	f := newFixture(t, "cat.")
+	f.publish(1, memberA)
+	f.list("cat.", 2, version, memberB)
+	f.Must(record.SetZoneSettingOp(record.MustName("cat."), record.ZoneRefresh, []byte(`{"checked":1,"expires":2}`)))
 
-	x.settle()
+	f.settle()
 
-	assert.Equal(t, "a.test.=cat.x", x.zones())
-	assert.Contains(t, x.status().Problem, "has expired")
+	assert.Equal(t, "a.test.=cat.x", f.zones())
+	assert.Contains(t, f.status().Problem, "has expired")
 }

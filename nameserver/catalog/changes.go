@@ -47,28 +47,28 @@ func (p *plan) confirmationChange() record.Change {
 }
 
 // createOps returns the ops that create a zone.
-func (p *plan) createOps(s *zoneChange) []record.Op {
-	setOrigin := record.SetZoneSettingOp(s.apex, record.ZoneOrigin, p.origin(s.member))
-	return slices.Concat(secondary.Create(s.apex, p.memberPrimaries()), []record.Op{setOrigin}, s.kept)
+func (p *plan) createOps(c *zoneChange) []record.Op {
+	setOrigin := record.SetZoneSettingOp(c.apex, record.ZoneOrigin, p.origin(c.member))
+	return slices.Concat(secondary.Create(c.apex, p.memberPrimaries()), []record.Op{setOrigin}, c.kept)
 }
 
 // settingOps returns the ops that update the settings of a zone.
-func (p *plan) settingOps(s *zoneChange) []record.Op {
+func (p *plan) settingOps(c *zoneChange) []record.Op {
 	return []record.Op{
-		record.SetZoneSettingOp(s.apex, record.ZoneSecondary, p.memberPrimaries()),
-		record.SetZoneSettingOp(s.apex, record.ZoneOrigin, p.origin(s.member)),
+		record.SetZoneSettingOp(c.apex, record.ZoneSecondary, p.memberPrimaries()),
+		record.SetZoneSettingOp(c.apex, record.ZoneOrigin, p.origin(c.member)),
 	}
 }
 
-func (p *plan) newChange(s *zoneChange, exists bool, ops ...record.Op) record.Change {
+func (p *plan) newChange(c *zoneChange, exists bool, ops ...record.Op) record.Change {
 	pre := p.preconditions()
 	if exists {
-		pre = append(pre, record.ZoneSettingIs(s.apex, record.ZoneOrigin, s.origin))
+		pre = append(pre, record.ZoneSettingIs(c.apex, record.ZoneOrigin, c.origin))
 	} else {
-		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: s.apex})
+		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: c.apex})
 	}
-	if s.oldOwner != nil {
-		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Owner: s.oldOwner.apex, Serial: s.oldOwner.serial})
+	if c.oldOwner != nil {
+		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Owner: c.oldOwner.apex, Serial: c.oldOwner.serial})
 	}
 	return p.authoredChange(pre, ops...)
 }

@@ -108,7 +108,7 @@ func setsOf(octets []byte) (sets []record.RRset) {
 		if !owner.Valid() || (rrtype == record.TypePTR && !record.Name(data).Valid()) {
 			continue
 		}
-		i := slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == rrtype && s.Owner.Equal(owner) })
+		i := slices.IndexFunc(sets, func(r record.RRset) bool { return r.Type == rrtype && r.Owner.Equal(owner) })
 		if i < 0 {
 			i = len(sets)
 			sets = append(sets, record.RRset{Owner: owner, Type: rrtype})

@@ -185,11 +185,11 @@ func (w *worker) close() {
 func (w *worker) probe() error {
 	w.query([]Question{DNSSECQuestion(record.Root, dns.TypeSOA)})
 	for _, s := range []struct {
-		name string
-		a    *client
+		name   string
+		client *client
 	}{{"OLD", w.old}, {"NEW", w.new}} {
-		if s.a.replies[0] == nil {
-			return fmt.Errorf("%s (%s) replies neither over UDP nor over TCP", s.name, s.a.addr)
+		if s.client.replies[0] == nil {
+			return fmt.Errorf("%s (%s) replies neither over UDP nor over TCP", s.name, s.client.addr)
 		}
 	}
 	return nil

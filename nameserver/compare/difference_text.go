@@ -83,11 +83,11 @@ func (d Difference) Lines() (out []string) {
 	return out
 }
 
-func (s ReplyText) header() string {
-	if s.Rcode == "" {
+func (t ReplyText) header() string {
+	if t.Rcode == "" {
 		return "no reply"
 	}
-	return strings.Join(append([]string{s.Rcode}, s.Flags...), " ")
+	return strings.Join(append([]string{t.Rcode}, t.Flags...), " ")
 }
 
 // linesOnlyIn returns the records in of that are not in other, with mark as a prefix.

@@ -87,23 +87,23 @@ func newQuestionCache() *questionCache {
 }
 
 // contains reports whether a question occurred before, ignoring case, and remembers it.
-func (s *questionCache) contains(q *Question) bool {
-	s.buf = append(s.buf[:0], q.Name...)
-	for i, c := range s.buf {
+func (qc *questionCache) contains(q *Question) bool {
+	qc.buf = append(qc.buf[:0], q.Name...)
+	for i, c := range qc.buf {
 		if c >= 'A' && c <= 'Z' { // label lengths are at most 63, so they are not affected
-			s.buf[i] = c + 'a' - 'A'
+			qc.buf[i] = c + 'a' - 'A'
 		}
 	}
-	s.buf = binary.BigEndian.AppendUint16(s.buf, q.Type)
-	s.buf = binary.BigEndian.AppendUint16(s.buf, q.Flags)
+	qc.buf = binary.BigEndian.AppendUint16(qc.buf, q.Type)
+	qc.buf = binary.BigEndian.AppendUint16(qc.buf, q.Flags)
 	if q.EDNS {
-		s.buf = binary.BigEndian.AppendUint16(s.buf, q.Size)
+		qc.buf = binary.BigEndian.AppendUint16(qc.buf, q.Size)
 	}
 	if q.DO {
-		s.buf = append(s.buf, 1)
+		qc.buf = append(qc.buf, 1)
 	}
-	h := maphash.Bytes(s.seed, s.buf) | 1 // 0 means that the slot is empty
-	at := &s.slots[h>>1%cacheSlots]
+	h := maphash.Bytes(qc.seed, qc.buf) | 1 // 0 means that the slot is empty
+	at := &qc.slots[h>>1%cacheSlots]
 	previous := *at
 	*at = h
 	return previous == h

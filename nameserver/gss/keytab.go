@@ -101,11 +101,11 @@ func HasKeytab(view slots.Reader) bool {
 // yield does.
 func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 	for slot, e := range keytabList.All(view) {
-		v := slots.Sealed{
+		s := slots.Sealed{
 			Label: "keytab entry " + e.key(), AdditionalData: e.sealContext(), Ciphertext: e.Sealed, Setting: keytabList.Setting(slot),
 			Replacement: e.replacement,
 		}
-		if !yield(v) {
+		if !yield(s) {
 			return false
 		}
 	}

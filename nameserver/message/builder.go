@@ -42,34 +42,34 @@ type Builder struct {
 
 // Begin writes the header and an exact copy of the question of the query in packet. limit is the
 // maximum size of the reply without its OPT record, in bytes.
-func (m *Builder) Begin(packet []byte, questionSize, limit int) {
-	m.Buf = append(m.Buf[:0], packet[:HeaderSize+questionSize]...)
-	binary.BigEndian.PutUint64(m.Buf[4:], 0) // the counts of all four sections
+func (b *Builder) Begin(packet []byte, questionSize, limit int) {
+	b.Buf = append(b.Buf[:0], packet[:HeaderSize+questionSize]...)
+	binary.BigEndian.PutUint64(b.Buf[4:], 0) // the counts of all four sections
 	if questionSize > 0 {
-		m.Buf[5] = 1 // the low byte of the number of questions
+		b.Buf[5] = 1 // the low byte of the number of questions
 	}
 
-	m.limit = limit
-	m.count = [3]uint16{}
-	m.names.reset()
+	b.limit = limit
+	b.count = [3]uint16{}
+	b.names.reset()
 }
 
 // WriteSections writes the RRsets of an answer, and omits additional ones that do not fit. It returns
 // false if a required one is missing (RFC 2181 section 9): any in the answer or authority section, or
 // in-domain glue (RFC 9471 section 3).
-func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
+func (b *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 	for i, entries := range [2][]lookup.Entry{a.Answer, a.Authority} {
 		for k := range entries {
-			if !m.writeRRset(&entries[k], i) {
+			if !b.writeRRset(&entries[k], i) {
 				return false
 			}
 		}
 	}
 
-	mark := len(m.Buf)
+	mark := len(b.Buf)
 	for k := range a.Additional {
-		if e := &a.Additional[k]; !m.writeRRset(e, additionalSection) && e.Required {
-			return m.writeRequiredFirst(a, mark)
+		if e := &a.Additional[k]; !b.writeRRset(e, additionalSection) && e.Required {
+			return b.writeRequiredFirst(a, mark)
 		}
 	}
 	return true
@@ -77,15 +77,15 @@ func (m *Builder) WriteSections(a *lookup.Answer) (whole bool) {
 
 // writeRequiredFirst writes the additional section again, starting at mark and with the required
 // RRsets first. It is called if these did not fit after the others.
-func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
-	m.Buf = m.Buf[:mark]
-	m.count[additionalSection] = 0
-	m.names.truncate(mark)
+func (b *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
+	b.Buf = b.Buf[:mark]
+	b.count[additionalSection] = 0
+	b.names.truncate(mark)
 
 	whole = true
 	for _, required := range [2]bool{true, false} {
 		for k := range a.Additional {
-			if e := &a.Additional[k]; e.Required == required && !m.writeRRset(e, additionalSection) && required {
+			if e := &a.Additional[k]; e.Required == required && !b.writeRRset(e, additionalSection) && required {
 				whole = false
 			}
 		}
@@ -94,48 +94,48 @@ func (m *Builder) writeRequiredFirst(a *lookup.Answer, mark int) (whole bool) {
 }
 
 // writeRRset writes an RRset with its signatures, or nothing if it does not fit.
-func (m *Builder) writeRRset(e *lookup.Entry, section int) bool {
-	mark := len(m.Buf)
-	count := m.count[section]
-	if m.writeRecords(e, section) {
+func (b *Builder) writeRRset(e *lookup.Entry, section int) bool {
+	mark := len(b.Buf)
+	count := b.count[section]
+	if b.writeRecords(e, section) {
 		return true
 	}
 
-	m.Buf = m.Buf[:mark]
-	m.count[section] = count
-	m.names.truncate(mark)
+	b.Buf = b.Buf[:mark]
+	b.count[section] = count
+	b.names.truncate(mark)
 	return false
 }
 
 // writeRecords writes and counts the records of e. After false, the caller must undo both.
-func (m *Builder) writeRecords(e *lookup.Entry, section int) bool {
+func (b *Builder) writeRecords(e *lookup.Entry, section int) bool {
 	owner := ownerRef{entry: e}
 	if e.Tail >= 0 && len(e.Owner) > 1 {
 		owner.pointer = pointerMark | uint16(HeaderSize+e.Tail) // the owner is a suffix of the question's name
 	}
 
 	if e.Set == nil {
-		m.count[section]++
-		return m.writeRecord(&owner, record.TypeCNAME, e.TTL, e.Target)
+		b.count[section]++
+		return b.writeRecord(&owner, record.TypeCNAME, e.TTL, e.Target)
 	}
 
 	if !e.OnlySigs {
 		it := e.Set.Data()
 		for it.Next() {
-			if !m.writeRecord(&owner, e.Type, e.TTL, it.RData()) {
+			if !b.writeRecord(&owner, e.Type, e.TTL, it.RData()) {
 				return false
 			}
-			m.count[section]++
+			b.count[section]++
 		}
 	}
 
 	if e.Sigs {
 		it := e.Set.Sigs()
 		for it.Next() {
-			if !m.writeRecord(&owner, record.TypeRRSIG, e.TTL, it.RData()) {
+			if !b.writeRecord(&owner, record.TypeRRSIG, e.TTL, it.RData()) {
 				return false
 			}
-			m.count[section]++
+			b.count[section]++
 		}
 	}
 	return true
@@ -149,92 +149,92 @@ type ownerRef struct {
 
 // writeRecord writes one record, and sets owner.pointer for the next one if it can. It returns false
 // if the record does not fit, and may then leave some or all of it in Buf.
-func (m *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata []byte) bool {
-	start := len(m.Buf)
-	if start+pointerSize+recordFixedSize > m.limit {
+func (b *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata []byte) bool {
+	start := len(b.Buf)
+	if start+pointerSize+recordFixedSize > b.limit {
 		return false
 	}
 
 	switch {
 	case owner.pointer != 0:
-		m.Buf = append(m.Buf, byte(owner.pointer>>8), byte(owner.pointer))
+		b.Buf = append(b.Buf, byte(owner.pointer>>8), byte(owner.pointer))
 	case len(owner.entry.Owner) == 1: // the root
-		m.Buf = append(m.Buf, 0)
+		b.Buf = append(b.Buf, 0)
 	default:
-		m.Buf = m.names.append(m.Buf, owner.entry.Owner)
-		if m.Buf[start] >= pointerMark>>8 { // the whole name became a pointer
-			owner.pointer = binary.BigEndian.Uint16(m.Buf[start:])
+		b.Buf = b.names.append(b.Buf, owner.entry.Owner)
+		if b.Buf[start] >= pointerMark>>8 { // the whole name became a pointer
+			owner.pointer = binary.BigEndian.Uint16(b.Buf[start:])
 		} else if start <= maxPointer {
 			owner.pointer = pointerMark | uint16(start)
 		}
 	}
 
 	// Type, class, TTL and the length of the uncompressed RDATA.
-	m.Buf = append(m.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl),
+	b.Buf = append(b.Buf, byte(t>>8), byte(t), 0, ClassIN, byte(ttl>>24), byte(ttl>>16), byte(ttl>>8), byte(ttl),
 		byte(len(rdata)>>8), byte(len(rdata)))
 
 	offset, count := record.CompressibleNames(t)
 	if count == 0 {
-		if len(m.Buf)+len(rdata) > m.limit {
+		if len(b.Buf)+len(rdata) > b.limit {
 			return false
 		}
-		m.Buf = append(m.Buf, rdata...)
+		b.Buf = append(b.Buf, rdata...)
 		return true
 	}
 
-	rdataStart := len(m.Buf)
-	m.Buf = append(m.Buf, rdata[:offset]...)
+	rdataStart := len(b.Buf)
+	b.Buf = append(b.Buf, rdata[:offset]...)
 	rdata = rdata[offset:]
 	for range count {
 		end := NameEnd(rdata, 0)
-		m.Buf = m.names.append(m.Buf, rdata[:end])
+		b.Buf = b.names.append(b.Buf, rdata[:end])
 		rdata = rdata[end:]
 	}
-	m.Buf = append(m.Buf, rdata...)
+	b.Buf = append(b.Buf, rdata...)
 
 	// Compression may have shortened the RDATA.
-	binary.BigEndian.PutUint16(m.Buf[rdataStart-2:], uint16(len(m.Buf)-rdataStart))
-	return len(m.Buf) <= m.limit
+	binary.BigEndian.PutUint16(b.Buf[rdataStart-2:], uint16(len(b.Buf)-rdataStart))
+	return len(b.Buf) <= b.limit
 }
 
 // WriteOPT writes the OPT record of a reply, regardless of the limit. size is the UDP size that the
 // server accepts, do the flag DNSSEC OK, and options are encoded options.
-func (m *Builder) WriteOPT(size int, code Rcode, do bool, options []byte) {
+func (b *Builder) WriteOPT(size int, code Rcode, do bool, options []byte) {
 	var flags byte
 	if do {
 		flags = flagDO
 	}
 
 	// Owner (the root), type[2], size[2], the bits of code that the header lacks, version, flags[2], length[2].
-	m.Buf = append(m.Buf, 0, 0, byte(record.TypeOPT), byte(size>>8), byte(size), byte(code>>4), 0, flags, 0,
+	b.Buf = append(b.Buf, 0, 0, byte(record.TypeOPT), byte(size>>8), byte(size), byte(code>>4), 0, flags, 0,
 		byte(len(options)>>8), byte(len(options)))
-	m.Buf = append(m.Buf, options...)
-	m.count[additionalSection]++
+	b.Buf = append(b.Buf, options...)
+	b.count[additionalSection]++
 }
 
 // WriteChaosTXT writes a TXT record of class CH for the name of the question to the answer section.
 // It returns false if the record does not fit.
-func (m *Builder) WriteChaosTXT(rdata []byte) bool {
-	if len(m.Buf)+pointerSize+recordFixedSize+len(rdata) > m.limit {
+func (b *Builder) WriteChaosTXT(rdata []byte) bool {
+	if len(b.Buf)+pointerSize+recordFixedSize+len(rdata) > b.limit {
 		return false
 	}
 
 	// The owner is a pointer to the question, and the TTL is 0.
-	m.Buf = append(m.Buf, 0xc0, HeaderSize, 0, byte(record.TypeTXT), 0, ClassCH, 0, 0, 0, 0, byte(len(rdata)>>8), byte(len(rdata)))
-	m.Buf = append(m.Buf, rdata...)
-	m.count[answerSection]++
+	b.Buf = append(b.Buf, 0xc0, HeaderSize, 0, byte(record.TypeTXT), 0, ClassCH, 0, 0, 0, 0, byte(len(rdata)>>8), byte(len(rdata)))
+	b.Buf = append(b.Buf, rdata...)
+	b.count[answerSection]++
 	return true
 }
 
 // End fills in the header and returns the message, which is Buf itself. To flags it adds QR, the
 // opcode, RD and CD of the query, and the low four bits of code; WriteOPT takes the other bits.
-func (m *Builder) End(q *Query, flags uint16, code Rcode) []byte {
+func (b *Builder) End(q *Query, flags uint16, code Rcode) []byte {
 	flags |= FlagQR | q.flags&(FlagRD|FlagCD) | uint16(q.Opcode)<<11 | uint16(code)&15
-	binary.BigEndian.PutUint16(m.Buf[2:], flags)
-	for i, n := range m.count {
-		binary.BigEndian.PutUint16(m.Buf[6+2*i:], n) // after ID, flags and the number of questions
+	binary.BigEndian.PutUint16(b.Buf[2:], flags)
+	for i, n := range b.count {
+		binary.BigEndian.PutUint16(b.Buf[6+2*i:], n) // after ID, flags and the number of questions
 	}
-	return m.Buf
+	return b.Buf
 }
 
 const (

@@ -50,72 +50,72 @@ type Query struct {
 	CookieOnly bool   // has no question, only a cookie (RFC 7873 section 5.4)
 }
 
-// ParseHeader resets m and parses the header. It reports whether the message is a query. Replies and
+// ParseHeader resets q and parses the header. It reports whether the message is a query. Replies and
 // messages that are too short get no answer, so that two servers cannot answer each other in a loop.
-func (m *Query) ParseHeader(p []byte) bool {
-	*m = Query{PayloadSize: MinUDP}
+func (q *Query) ParseHeader(p []byte) bool {
+	*q = Query{PayloadSize: MinUDP}
 	if len(p) < HeaderSize {
 		return false
 	}
-	m.flags = binary.BigEndian.Uint16(p[2:])
-	m.Opcode = int(m.flags >> 11 & 15) // the four bits after QR
-	return m.flags&FlagQR == 0
+	q.flags = binary.BigEndian.Uint16(p[2:])
+	q.Opcode = int(q.flags >> 11 & 15) // the four bits after QR
+	return q.flags&FlagQR == 0
 }
 
 // Parse parses everything after the header in one pass. ParseHeader must have accepted p. The name of
 // the question, Cookie and Subnet then point into p.
-func (m *Query) Parse(p []byte) Rcode {
-	if m.Opcode != OpcodeQuery {
-		return m.parseUnsupported(p)
+func (q *Query) Parse(p []byte) Rcode {
+	if q.Opcode != OpcodeQuery {
+		return q.parseUnsupported(p)
 	}
 
 	switch binary.BigEndian.Uint16(p[questionCountAt:]) { // RFC 9619
 	case 0:
-		return m.parseCookieOnly(p)
+		return q.parseCookieOnly(p)
 	case 1: // the usual query, which is parsed below
 	default:
-		return m.parseOPTOnly(p, FormErr)
+		return q.parseOPTOnly(p, FormErr)
 	}
 
-	at := m.parseQuestion(p)
+	at := q.parseQuestion(p)
 	if at < 0 {
 		return FormErr
 	}
-	return m.parseRecords(p, at)
+	return q.parseRecords(p, at)
 }
 
 // parseQuestion parses the only question and returns its end, or -1 if it is malformed.
-func (m *Query) parseQuestion(p []byte) int {
+func (q *Query) parseQuestion(p []byte) int {
 	at := NameEnd(p, HeaderSize)
 	if at < 0 || at+4 > len(p) { // type and class follow the name
 		return -1
 	}
 
-	m.Question.Name = p[HeaderSize:at]
-	m.Question.Type = record.Type(binary.BigEndian.Uint16(p[at:]))
-	m.Class = binary.BigEndian.Uint16(p[at+2:])
+	q.Question.Name = p[HeaderSize:at]
+	q.Question.Type = record.Type(binary.BigEndian.Uint16(p[at:]))
+	q.Class = binary.BigEndian.Uint16(p[at+2:])
 	at += 4
-	m.QuestionSize = at - HeaderSize
+	q.QuestionSize = at - HeaderSize
 	return at
 }
 
 // parseUnsupported parses a message of an opcode that is not implemented, with or without a
 // question: some opcodes use none (RFC 8490 section 5.4). EDNS applies to all opcodes (RFC 6891
 // section 7).
-func (m *Query) parseUnsupported(p []byte) Rcode {
+func (q *Query) parseUnsupported(p []byte) Rcode {
 	at := HeaderSize
 	switch binary.BigEndian.Uint16(p[questionCountAt:]) {
 	case 0: // the records follow the header
 	case 1:
-		at = m.parseQuestion(p)
+		at = q.parseQuestion(p)
 		if at < 0 {
 			return NotImp
 		}
 	default:
-		return m.parseOPTOnly(p, NotImp)
+		return q.parseOPTOnly(p, NotImp)
 	}
 
-	if m.parseRecords(p, at) == BadVers {
+	if q.parseRecords(p, at) == BadVers {
 		return BadVers
 	}
 	return NotImp
@@ -123,9 +123,9 @@ func (m *Query) parseUnsupported(p []byte) Rcode {
 
 // parseOPTOnly looks for an OPT record in a message that is otherwise not parsed: every reply to a
 // client that sent one must contain one (RFC 6891 section 7).
-func (m *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
+func (q *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
 	version, _, ok := FindOPT(p)
-	m.EDNS = ok
+	q.EDNS = ok
 	if version != 0 {
 		return BadVers
 	}
@@ -133,10 +133,10 @@ func (m *Query) parseOPTOnly(p []byte, code Rcode) Rcode {
 }
 
 // parseCookieOnly parses a query without a question, which is valid only with a cookie.
-func (m *Query) parseCookieOnly(p []byte) Rcode {
-	code := m.parseRecords(p, HeaderSize)
-	m.CookieOnly = code == NoError && m.Cookie != nil
-	if code == NoError && !m.CookieOnly {
+func (q *Query) parseCookieOnly(p []byte) Rcode {
+	code := q.parseRecords(p, HeaderSize)
+	q.CookieOnly = code == NoError && q.Cookie != nil
+	if code == NoError && !q.CookieOnly {
 		return FormErr
 	}
 	return code
@@ -157,12 +157,12 @@ func NameEnd(p []byte, at int) int {
 }
 
 // parseRecords parses the sections after the question, at p[at:]. Only OPT and TSIG matter.
-func (m *Query) parseRecords(p []byte, at int) Rcode {
+func (q *Query) parseRecords(p []byte, at int) Rcode {
 	// before is the number of records before the additional section.
 	before := int(binary.BigEndian.Uint16(p[answerCountAt:])) + int(binary.BigEndian.Uint16(p[authorityCountAt:]))
 	additional := int(binary.BigEndian.Uint16(p[additionalCountAt:]))
 	if before+additional > maxRecords {
-		return m.parseOPTOnly(p, FormErr)
+		return q.parseOPTOnly(p, FormErr)
 	}
 
 	for i := range before + additional {
@@ -181,25 +181,25 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 
 		switch record.Type(binary.BigEndian.Uint16(fixed)) {
 		case record.TypeTSIG:
-			m.Signed = true // the slow path verifies it
+			q.Signed = true // the slow path verifies it
 		case record.TypeOPT:
-			isMisplaced := m.EDNS || !hasRootName || i < before // RFC 6891 section 6.1.1
-			if isMisplaced || !m.ParseOptions(p[at:at+length]) {
-				m.EDNS = true
+			isMisplaced := q.EDNS || !hasRootName || i < before // RFC 6891 section 6.1.1
+			if isMisplaced || !q.ParseOptions(p[at:at+length]) {
+				q.EDNS = true
 				return FormErr
 			}
 
 			// In an OPT record, fixed is type[2], UDP size[2], extended rcode, version, flags[2], length[2].
-			m.EDNS = true
-			m.PayloadSize = max(MinUDP, int(binary.BigEndian.Uint16(fixed[2:])))
-			m.version = fixed[5]
-			m.DO = fixed[6]&flagDO != 0
-			m.Question.DNSSEC = m.DO
+			q.EDNS = true
+			q.PayloadSize = max(MinUDP, int(binary.BigEndian.Uint16(fixed[2:])))
+			q.version = fixed[5]
+			q.DO = fixed[6]&flagDO != 0
+			q.Question.DNSSEC = q.DO
 		}
 		at += length
 	}
 
-	if m.version != 0 {
+	if q.version != 0 {
 		return BadVers // RFC 6891 section 6.1.3
 	}
 	return NoError
@@ -207,7 +207,7 @@ func (m *Query) parseRecords(p []byte, at int) Rcode {
 
 // ParseOptions parses the options of an OPT record and ignores unknown ones (RFC 6891 section
 // 6.1.2). It returns false if they are malformed.
-func (m *Query) ParseOptions(b []byte) bool {
+func (q *Query) ParseOptions(b []byte) bool {
 	for len(b) > 0 {
 		if len(b) < optionHeaderSize {
 			return false
@@ -220,28 +220,28 @@ func (m *Query) ParseOptions(b []byte) bool {
 
 		switch code {
 		case OptionNSID:
-			m.NSID = true
+			q.NSID = true
 		case OptionVersion:
-			if n > optionHeaderSize || m.ZoneVersion {
+			if n > optionHeaderSize || q.ZoneVersion {
 				return false // a query has at most one, which is empty (RFC 9660 section 3.2.1)
 			}
-			m.ZoneVersion = true
+			q.ZoneVersion = true
 		case OptionSubnet:
-			if m.Subnet == nil {
-				m.Subnet = b[optionHeaderSize:n]
+			if q.Subnet == nil {
+				q.Subnet = b[optionHeaderSize:n]
 			}
 		case OptionExpire:
-			m.Expire = true
+			q.Expire = true
 		case OptionKeepalive:
-			m.Keepalive = true
+			q.Keepalive = true
 		case OptionPadding:
-			m.Padding = true
+			q.Padding = true
 		case OptionCookie:
 			if !validCookieLength(n - optionHeaderSize) {
 				return false // RFC 7873 section 5.2.2
 			}
-			if m.Cookie == nil { // only the first one is used (RFC 7873 section 5.2)
-				m.Cookie = b[optionHeaderSize:n]
+			if q.Cookie == nil { // only the first one is used (RFC 7873 section 5.2)
+				q.Cookie = b[optionHeaderSize:n]
 			}
 		}
 		b = b[n:]

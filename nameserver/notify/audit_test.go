@@ -108,16 +108,16 @@ func TestNewLeaderContinuesTheAudit(t *testing.T) {
 }
 
 func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
 	catalog := record.MustName("other.test.")
 	set := func(apex record.Name, n record.ZoneSetting, value []byte) {
-		b.store.Must(record.SetZoneSettingOp(apex, n, value))
+		ts.store.Must(record.SetZoneSettingOp(apex, n, value))
 	}
 	set(catalog, record.ZoneCatalog, []byte(record.CatalogProducer))
 	set(catalog, record.ZoneFeed, []byte(record.FeedNotify))
 
-	s := b.simulate(t, at)
+	s := ts.simulate(t, at)
 	s.leading = true
 	s.auditor.progress = resumeAudit(nil, s.now)
 	s.auditor.auditNewTargets()
@@ -126,7 +126,7 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 		rule, want string
 		change     func()
 	}{
-		{rule: "a catalog gets a target", want: "[other.test.]", change: func() { b.setTargets(t, "other.test.", at.at()) }},
+		{rule: "a catalog gets a target", want: "[other.test.]", change: func() { ts.setTargets(t, "other.test.", at.at()) }},
 		{
 			rule: "a zone joins it",
 			want: "[third.test.]",
@@ -138,7 +138,7 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 			rule: "a zone is loaded, and then joins it",
 			want: "[restored.test.]",
 			change: func() {
-				b.store.LoadText("$ORIGIN restored.test.\n@ 60 SOA a. b. 1 2 3 4 5\n@ 60 NS a.\n")
+				ts.store.LoadText("$ORIGIN restored.test.\n@ 60 SOA a. b. 1 2 3 4 5\n@ 60 NS a.\n")
 				set(record.MustName("restored.test."), record.ZoneMember, record.Member{Catalog: catalog}.Encode())
 			},
 		},
@@ -159,10 +159,10 @@ func TestNewTargetsAreAuditedAtOnce(t *testing.T) {
 
 // A restore can remove a target, and `connect` add it again, before the audit reads the targets.
 func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
-	b.setTargets(t, "other.test.", at.at())
-	s := b.simulate(t, at)
+	ts.setTargets(t, "other.test.", at.at())
+	s := ts.simulate(t, at)
 	s.leading = true
 	s.auditor.progress = resumeAudit(nil, s.now)
 	s.auditor.auditNewTargets()
@@ -172,11 +172,11 @@ func TestTargetThatReturnsBetweenPollsIsAudited(t *testing.T) {
 	unfinished := s.queue.addJob(jobKey{apex: apex, to: Configured(view, apex).Targets[0]}, s.now)
 	view.Close()
 
-	b.setTargets(t, "other.test.", newSecondary(t).at())
+	ts.setTargets(t, "other.test.", newSecondary(t).at())
 	_, _, _, ok := s.currentZone(unfinished)
 	require.False(t, ok, "the job continues without its target")
 
-	b.setTargets(t, "other.test.", at.at())
+	ts.setTargets(t, "other.test.", at.at())
 	s.auditor.auditNewTargets()
 
 	assert.Equal(t, []record.Name{apex}, s.auditedZones())

@@ -50,15 +50,15 @@ type soaStatus struct {
 // classify evaluates the response to an SOA query, given the current serial of the zone. If two
 // serials differ by 2^31, neither is earlier (RFC 1982 section 3.2), and no secondary changes from
 // one to the other.
-func classify(a response, serial uint32) soaStatus {
-	status := soaStatus{rcode: a.rcode, hasSerial: a.rcode == 0 && a.hasSOA, serial: a.serial}
+func classify(r response, serial uint32) soaStatus {
+	status := soaStatus{rcode: r.rcode, hasSerial: r.rcode == 0 && r.hasSOA, serial: r.serial}
 	switch {
-	case a.rcode == message.ServFail:
+	case r.rcode == message.ServFail:
 		status.cause = CauseExpired
 	case !status.hasSerial:
 		status.cause = CauseRefused
-	case a.serial == serial:
-	case record.SerialLess(a.serial, serial):
+	case r.serial == serial:
+	case record.SerialLess(r.serial, serial):
 		status.cause = CauseOldSerial
 	default:
 		status.cause = CauseNewerSerial

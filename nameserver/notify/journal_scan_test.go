@@ -18,15 +18,15 @@ import (
 
 // addZones creates the zones z0.test. and so on with these targets, and returns the log index of
 // each one's last change.
-func (b *testSender) addZones(t *testing.T, n int, to string) (indexes []uint64) {
+func (ts *testSender) addZones(t *testing.T, n int, to string) (indexes []uint64) {
 	t.Helper()
 	for i := range n {
-		b.store.LoadText(fmt.Sprintf("$ORIGIN z%d.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n", i))
-		b.store.Must(storetest.Add(t, fmt.Sprintf("a.z%d.test. 60 A 192.0.2.1", i))...)
-		view := b.store.View()
+		ts.store.LoadText(fmt.Sprintf("$ORIGIN z%d.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n", i))
+		ts.store.Must(storetest.Add(t, fmt.Sprintf("a.z%d.test. 60 A 192.0.2.1", i))...)
+		view := ts.store.View()
 		indexes = append(indexes, view.Index())
 		view.Close()
-		b.setTargets(t, fmt.Sprintf("z%d.test.", i), to)
+		ts.setTargets(t, fmt.Sprintf("z%d.test.", i), to)
 	}
 
 	return indexes
@@ -35,12 +35,12 @@ func (b *testSender) addZones(t *testing.T, n int, to string) (indexes []uint64)
 // A new leader continues from the lag of the previous one: it notifies later changes, and queries
 // the SOA of secondaries that lacked earlier ones, the latest change first.
 func TestNewLeaderContinuesFromLag(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	one := newSecondary(t)
 	two := newSecondary(t)
 	first := netip.MustParseAddrPort(one.LocalAddr().String())
 	second := netip.MustParseAddrPort(two.LocalAddr().String())
-	at := b.addZones(t, 8, "only:"+one.at()+","+two.at())
+	at := ts.addZones(t, 8, "only:"+one.at()+","+two.at())
 
 	tests := []struct {
 		rule string
@@ -64,7 +64,7 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := b.simulate(t, one)
+			s := ts.simulate(t, one)
 			s.leading = true
 			s.previousLag = tt.from
 			s.takeOver(s.now)
@@ -95,29 +95,29 @@ func TestNewLeaderContinuesFromLag(t *testing.T) {
 // newLeader returns a leader with this number of zones and one secondary.
 func newLeader(t *testing.T, zones int) *simulation {
 	t.Helper()
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
-	b.addZones(t, zones, "only:"+at.at())
-	s := b.simulate(t, at)
+	ts.addZones(t, zones, "only:"+at.at())
+	s := ts.simulate(t, at)
 	s.leading = true
 	return s
 }
 
 // Zones without a journal are checked, too.
 func TestScanIncludesZonesWithoutJournal(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
-	b.addZones(t, 3, "only:"+at.at())
+	ts.addZones(t, 3, "only:"+at.at())
 
-	b.store.Must(record.SetZoneSettingOp(record.MustName("z1.test."), record.ZoneJournal, record.JournalBounds{Bytes: 1}.Append(nil)))
-	b.change(t, "b.z1.test.")
-	view := b.store.View()
+	ts.store.Must(record.SetZoneSettingOp(record.MustName("z1.test."), record.ZoneJournal, record.JournalBounds{Bytes: 1}.Append(nil)))
+	ts.change(t, "b.z1.test.")
+	view := ts.store.View()
 	defer view.Close()
 
 	zone, _ := view.FindZone(record.MustName("z1.test."))
 	require.Zero(t, lastChange(view, zone), "the journal still exists")
 
-	s := b.simulate(t, at)
+	s := ts.simulate(t, at)
 	s.leading = true
 	s.takeOver(s.now)
 
@@ -174,18 +174,18 @@ func TestSilentSecondaryWithoutLag(t *testing.T) {
 // A new leader first waits until it has applied the changes that the previous one notified, but not
 // forever, since the cluster may have been recovered from an earlier state.
 func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
-	b := newTestSender(t)
-	s := b.simulate(t, newSecondary(t))
-	view := b.store.View()
+	ts := newTestSender(t)
+	s := ts.simulate(t, newSecondary(t))
+	view := ts.store.View()
 	told := view.Index() + 2
 	view.Close()
 
 	s.previousLag = &lag{All: told, Unsent: told}
-	b.leading.Store(true)
+	ts.leading.Store(true)
 	s.poll(s.now)
 	require.False(t, s.leading, "started before all changes were applied")
 
-	b.change(t, "a.third.test.")
+	ts.change(t, "a.third.test.")
 	s.poll(s.now.Add(time.Second))
 	require.True(t, s.leading, "not started")
 	require.NotNil(t, s.scan)

@@ -52,67 +52,67 @@ type testSender struct {
 
 func newTestSender(t *testing.T) *testSender {
 	t.Helper()
-	b := &testSender{store: storetest.New(t)}
-	b.store.LoadText(zoneText, otherText, thirdText)
+	ts := &testSender{store: storetest.New(t)}
+	ts.store.LoadText(zoneText, otherText, thirdText)
 	path := filepath.Join(t.TempDir(), "secret.key")
 	require.NoError(t, access.Init(path))
 	sealed := access.NewSecret(path)
 
-	b.keys = &access.Editor{
+	ts.keys = &access.Editor{
 		Secret: sealed,
-		View:   func() access.View { return b.store.View() },
+		View:   func() access.View { return ts.store.View() },
 		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
-			return b.store.Apply(c...), nil
+			return ts.store.Apply(c...), nil
 		},
 	}
 
-	b.addKey(t, "k.")
+	ts.addKey(t, "k.")
 	cache := access.NewCache(sealed)
-	b.Sender = New(Options{
-		Log:     slog.New(slog.NewTextHandler(&b.log, nil)),
-		View:    func() View { return b.store.View() },
-		Leading: b.leading.Load,
+	ts.Sender = New(Options{
+		Log:     slog.New(slog.NewTextHandler(&ts.log, nil)),
+		View:    func() View { return ts.store.View() },
+		Leading: ts.leading.Load,
 		Own:     []netip.AddrPort{netip.MustParseAddrPort("127.0.0.3:53")},
 		Access: func() *access.Snapshot {
-			v := b.store.View()
+			v := ts.store.View()
 			defer v.Close()
 			return cache.At(v)
 		},
 	})
-	t.Cleanup(b.Close)
-	b.setTargets(t, "example.org.", "off")
-	return b
+	t.Cleanup(ts.Close)
+	ts.setTargets(t, "example.org.", "off")
+	return ts
 }
 
-func (b *testSender) addKey(t *testing.T, name string) {
+func (ts *testSender) addKey(t *testing.T, name string) {
 	t.Helper()
 	key := &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: keySecret}
-	_, err := b.keys.AddKey(t.Context(), key)
+	_, err := ts.keys.AddKey(t.Context(), key)
 	require.NoError(t, err)
 }
 
 // setTargets sets the NOTIFY targets of a zone.
-func (b *testSender) setTargets(t *testing.T, zone, text string) {
+func (ts *testSender) setTargets(t *testing.T, zone, text string) {
 	t.Helper()
 	s, err := Parse(text)
 	require.NoError(t, err)
 	value, err := s.Encode()
 	require.NoError(t, err)
-	b.store.Must(record.SetZoneSettingOp(record.MustName(zone), record.ZoneNotify, value))
+	ts.store.Must(record.SetZoneSettingOp(record.MustName(zone), record.ZoneNotify, value))
 }
 
 // change changes a zone.
-func (b *testSender) change(t *testing.T, name string) uint32 {
+func (ts *testSender) change(t *testing.T, name string) uint32 {
 	t.Helper()
-	res := b.store.Must(storetest.Add(t, name+" 60 TXT "+fmt.Sprint(time.Now().UnixNano()))...)
-	b.Changed(res.Zones, false)
+	res := ts.store.Must(storetest.Add(t, name+" 60 TXT "+fmt.Sprint(time.Now().UnixNano()))...)
+	ts.Changed(res.Zones, false)
 	return res.Zones[0].Serial
 }
 
 // startLeading makes this node the leader, right after a change of a zone.
-func (b *testSender) startLeading(zone string) {
-	b.Changed([]record.ZoneSerial{{Zone: record.MustName(zone)}}, false)
-	b.leading.Store(true)
+func (ts *testSender) startLeading(zone string) {
+	ts.Changed([]record.ZoneSerial{{Zone: record.MustName(zone)}}, false)
+	ts.leading.Store(true)
 }
 
 // secondary receives NOTIFYs.
@@ -171,10 +171,10 @@ func (s *secondary) receive(within time.Duration, reply int) (*dns.Msg, []byte) 
 // with known addresses, without duplicates, the primary in the SOA, the cluster's nodes, and
 // documentation addresses that were not configured.
 func TestTargets(t *testing.T) {
-	b := newTestSender(t)
-	b.routes.mu.Lock()
-	b.routes.find = nil // all addresses have a route, even on a host without IPv6
-	b.routes.mu.Unlock()
+	ts := newTestSender(t)
+	ts.routes.mu.Lock()
+	ts.routes.find = nil // all addresses have a route, even on a host without IPv6
+	ts.routes.mu.Unlock()
 
 	tests := []struct{ name, zone, setting, want string }{
 		{
@@ -191,14 +191,14 @@ func TestTargets(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			if tt.setting != "" {
-				b.setTargets(t, tt.zone, tt.setting)
+				ts.setTargets(t, tt.zone, tt.setting)
 			}
-			v := b.store.View()
+			v := ts.store.View()
 			defer v.Close()
 			z, _ := v.FindZone(record.MustName(tt.zone))
 			_, soa := soaOf(v, z)
 
-			assert.Equal(t, tt.want, Setting{Targets: b.targets(v, z, soa)}.String())
+			assert.Equal(t, tt.want, Setting{Targets: ts.targets(v, z, soa)}.String())
 		})
 	}
 }
@@ -278,11 +278,11 @@ func TestParseColonPort(t *testing.T) {
 // A change is notified immediately, signed with the key of the target. Changes in quick succession
 // share a few messages, the last of which has the last serial.
 func TestChangesAreNotified(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	s := newSecondary(t)
-	b.setTargets(t, "other.test.", s.at()+"%k")
+	ts.setTargets(t, "other.test.", s.at()+"%k")
 
-	b.startLeading("other.test.")
+	ts.startLeading("other.test.")
 	first, raw := s.receive(testTimeout, dns.RcodeSuccess) // a new leader notifies recent changes
 	require.NotNil(t, first)
 	require.Equal(t, dns.OpcodeNotify, first.Opcode)
@@ -294,7 +294,7 @@ func TestChangesAreNotified(t *testing.T) {
 	var last uint32
 	begin := time.Now()
 	for range 100 {
-		last = b.change(t, "a.other.test.")
+		last = ts.change(t, "a.other.test.")
 	}
 
 	for n := 1; ; n++ {
@@ -307,8 +307,8 @@ func TestChangesAreNotified(t *testing.T) {
 		}
 	}
 
-	testenv.Until(t, "no job is waiting", func() bool { return b.Stats().Waiting == 0 })
-	st := b.Stats()
+	testenv.Until(t, "no job is waiting", func() bool { return ts.Stats().Waiting == 0 })
+	st := ts.Stats()
 	assert.NotZero(t, st.Answered)
 	assert.Zero(t, st.Refused)
 	assert.Zero(t, st.Failed)
@@ -316,10 +316,10 @@ func TestChangesAreNotified(t *testing.T) {
 
 // RFC 1996 section 3.6: a NOTIFY is repeated until there is a response, which may be an error.
 func TestRetry(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	s := newSecondary(t)
-	b.setTargets(t, "other.test.", s.at())
-	b.startLeading("other.test.")
+	ts.setTargets(t, "other.test.", s.at())
+	ts.startLeading("other.test.")
 
 	m, _ := s.receive(testTimeout, noReply)
 	again, _ := s.receive(testTimeout, dns.RcodeRefused)
@@ -327,16 +327,16 @@ func TestRetry(t *testing.T) {
 	require.NotNil(t, again)
 	require.Equal(t, "other.test.", again.Question[0].Name)
 
-	testenv.Until(t, "the job has ended", func() bool { st := b.Stats(); return st.Refused == 1 && st.Waiting == 0 })
+	testenv.Until(t, "the job has ended", func() bool { st := ts.Stats(); return st.Refused == 1 && st.Waiting == 0 })
 }
 
 // RFC 8945 section 5.3.2: responses with a wrong signature, and unsigned errors, are ignored. They
 // are not logged, and the valid response is still accepted.
 func TestForgedReplies(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	s := newSecondary(t)
-	b.setTargets(t, "other.test.", s.at()+"%k")
-	b.startLeading("other.test.")
+	ts.setTargets(t, "other.test.", s.at()+"%k")
+	ts.startLeading("other.test.")
 
 	reply := func(m *dns.Msg, rcode int, secret []byte) {
 		r := new(dns.Msg)
@@ -367,29 +367,29 @@ func TestForgedReplies(t *testing.T) {
 			reply(m, dns.RcodeSuccess, keySecret)
 		}
 
-		return b.Stats().Answered == 1
+		return ts.Stats().Answered == 1
 	})
 
-	b.Close()
-	st := b.Stats()
+	ts.Close()
+	st := ts.Stats()
 	assert.Zero(t, st.Refused)
 	assert.Zero(t, st.Failed)
-	assert.Empty(t, b.log.String())
+	assert.Empty(t, ts.log.String())
 }
 
 // Only the leader sends NOTIFYs. A new leader notifies recent changes, since the previous one may
 // not have done so.
 func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	s := newSecondary(t)
-	b.setTargets(t, "other.test.", s.at())
-	b.setTargets(t, "third.test.", s.at())
+	ts.setTargets(t, "other.test.", s.at())
+	ts.setTargets(t, "third.test.", s.at())
 
-	serial := b.change(t, "a.other.test.")
+	serial := ts.change(t, "a.other.test.")
 	m, _ := s.receive(3*pollInterval, noReply)
 	require.Nil(t, m, "a follower has sent a NOTIFY")
 
-	b.startLeading("third.test.")
+	ts.startLeading("third.test.")
 	told := []string{}
 	for len(told) < 2 {
 		m, _ := s.receive(testTimeout, dns.RcodeSuccess)
@@ -405,8 +405,8 @@ func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
 	slices.Sort(told)
 	assert.Equal(t, []string{"other.test.", "third.test."}, told)
 
-	b.leading.Store(false)
-	testenv.Until(t, "all jobs are removed", func() bool { return b.Stats().Waiting == 0 })
+	ts.leading.Store(false)
+	testenv.Until(t, "all jobs are removed", func() bool { return ts.Stats().Waiting == 0 })
 }
 
 // Any packet is either rejected or parsed without a panic.
@@ -424,12 +424,12 @@ func FuzzAnswer(f *testing.F) {
 }
 
 func TestNotifyIsSentOnceItsKeyExists(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	to := newSecondary(t)
-	b.setTargets(t, "third.test.", "only:"+to.at()+"%later")
-	s := b.simulate(t, to)
+	ts.setTargets(t, "third.test.", "only:"+to.at()+"%later")
+	s := ts.simulate(t, to)
 
-	view := b.store.View()
+	view := ts.store.View()
 	zone, _ := view.FindZone(record.MustName("third.test."))
 	s.scheduleZone(view, zone, s.now, func() bool { return false })
 	view.Close()
@@ -439,7 +439,7 @@ func TestNotifyIsSentOnceItsKeyExists(t *testing.T) {
 		s.resumeKeyless(s.now)
 	}
 
-	b.addKey(t, "later.")
+	ts.addKey(t, "later.")
 	s.resumeKeyless(s.now)
 	j := s.nextMessage(time.Second)
 	require.NotNil(t, j, "no message was sent within a second after the key was added")
@@ -453,9 +453,9 @@ type simulation struct {
 	now time.Time
 }
 
-func (b *testSender) simulate(t *testing.T, from *secondary) *simulation {
+func (ts *testSender) simulate(t *testing.T, from *secondary) *simulation {
 	t.Helper()
-	st := newState(b.Sender)
+	st := newState(ts.Sender)
 	st.sockets[0] = from.socket(t)
 	return &simulation{senderState: st, t: t, now: time.Now()}
 }
@@ -527,10 +527,10 @@ func (b between) assertContains(t *testing.T, count int, what string) {
 // have refreshed the zone itself. Then it is queried at increasing intervals until it has the
 // change.
 func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
-	b.store.LoadText("$ORIGIN day.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n")
-	b.setTargets(t, "day.test.", at.at())
+	ts.store.LoadText("$ORIGIN day.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n")
+	ts.setTargets(t, "day.test.", at.at())
 
 	answers := func(notifyRcode, queryRcode uint8, serial uint32) func(*simulation, *job) {
 		return func(s *simulation, j *job) {
@@ -658,7 +658,7 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := b.simulate(t, at)
+			s := ts.simulate(t, at)
 			begin := s.now
 			notifies := 0
 			queries := 0
@@ -705,7 +705,7 @@ func TestNotifyUntilSecondaryIsCurrent(t *testing.T) {
 // New changes are notified without delay even if other secondaries do not respond, refuse, or lack
 // many zones. An address that responds again receives what it missed.
 func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	silent := newSecondary(t)
 	healthy := newSecondary(t)
 	var zones []string
@@ -716,7 +716,7 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		names = append(names, record.MustName(fmt.Sprintf("z%d.test.", i)))
 	}
 
-	b.store.LoadText(zones...)
+	ts.store.LoadText(zones...)
 	var ops []record.Op
 	for i, name := range names {
 		to := silent.at()
@@ -727,9 +727,9 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 		value, _ := setting.Encode()
 		ops = append(ops, record.SetZoneSettingOp(name, record.ZoneNotify, value))
 	}
-	b.store.Must(ops...)
+	ts.store.Must(ops...)
 
-	s := b.simulate(t, silent)
+	s := ts.simulate(t, silent)
 	s.scheduleZones(slices.Values(names[1:]), s.now)
 
 	// The healthy secondary is notified of each change at once.
@@ -783,22 +783,22 @@ func TestFailingAddressDoesNotDelayOthers(t *testing.T) {
 
 // A change is notified when all nodes serve it. Changes made in the meantime cause another NOTIFY.
 func TestNotifyAfterNodesServeChange(t *testing.T) {
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	at := newSecondary(t)
-	b.setTargets(t, "other.test.", at.at())
-	b.options.Served = func(context.Context, uint64) {}
-	s := b.simulate(t, at)
+	ts.setTargets(t, "other.test.", at.at())
+	ts.options.Served = func(context.Context, uint64) {}
+	s := ts.simulate(t, at)
 	other := slices.Values([]record.Name{record.MustName("other.test.")})
 
 	s.scheduleZones(other, s.now)
 	require.Nil(t, s.nextMessage(time.Minute), "NOTIFY for a change that is not served yet")
 	require.Len(t, s.held, 1)
 
-	view := b.store.View()
+	view := ts.store.View()
 	index := view.Index()
 	view.Close()
 
-	b.change(t, "a.other.test.")
+	ts.change(t, "a.other.test.")
 	s.scheduleZones(other, s.now)
 	s.resumeHeld(index, s.now)
 	j := s.nextMessage(0)

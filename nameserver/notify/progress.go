@@ -46,13 +46,13 @@ func (st *senderState) queryBetweenNotifies(j *job, now time.Time) {
 
 // handleProgress processes the response to an SOA query while a NOTIFY for a later change is due.
 // The job continues, whatever the response is.
-func (st *senderState) handleProgress(j *job, a response, now time.Time) {
+func (st *senderState) handleProgress(j *job, r response, now time.Time) {
 	zone, _, _, ok := st.currentZone(j)
 	if !ok {
 		return
 	}
 
-	j.status = classify(a, zone.Serial)
+	j.status = classify(r, zone.Serial)
 	j.recordProgress(zone.Serial, now)
 
 	switch {

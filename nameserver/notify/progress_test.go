@@ -25,17 +25,17 @@ func TestSecondaryOfABusyZoneIsBehindOnlyIfItLacksAnOldChange(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestSender(t)
+			ts := newTestSender(t)
 			at := newSecondary(t)
-			b.store.LoadText("$ORIGIN busy.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n")
-			b.setTargets(t, "busy.test.", at.at())
-			s := b.simulate(t, at)
+			ts.store.LoadText("$ORIGIN busy.test.\n@ 300 SOA ns admin 10 86400 3 4 5\n@ 300 NS ns\n")
+			ts.setTargets(t, "busy.test.", at.at())
+			s := ts.simulate(t, at)
 
 			serials := []uint32{10}
 			wasBehind := false
 			for range duration / tt.interval {
-				serials = append(serials, b.change(t, "www.busy.test."))
-				view := b.options.View()
+				serials = append(serials, ts.change(t, "www.busy.test."))
+				view := ts.options.View()
 				zone, _ := view.FindZone(record.MustName("busy.test."))
 				s.scheduleZone(view, zone, s.now, func() bool { return false })
 				view.Close()
@@ -46,7 +46,7 @@ func TestSecondaryOfABusyZoneIsBehindOnlyIfItLacksAnOldChange(t *testing.T) {
 			}
 
 			assert.Equal(t, tt.isBehind, wasBehind, "reported as behind")
-			assert.GreaterOrEqual(t, int(b.counters.sent.Load()), int(duration/time.Second), "at least one message per second")
+			assert.GreaterOrEqual(t, int(ts.counters.sent.Load()), int(duration/time.Second), "at least one message per second")
 		})
 	}
 }

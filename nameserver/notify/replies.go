@@ -157,22 +157,22 @@ func (st *senderState) handleReply(r reply, now time.Time) {
 }
 
 // handleSOA processes the response to an SOA query.
-func (st *senderState) handleSOA(j *job, a response, now time.Time) {
+func (st *senderState) handleSOA(j *job, r response, now time.Time) {
 	zone, _, _, ok := st.currentZone(j)
 	if !ok {
 		return
 	}
 
 	before := j.status.cause
-	j.status = classify(a, zone.Serial)
+	j.status = classify(r, zone.Serial)
 	if j.status.hasSerial {
 		st.auditor.progress.markAnswering(j.to.Addr)
 	}
 
 	switch {
-	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(a.serial, j.notifiedSerial):
+	case j.status.cause == 0, j.status.cause == CauseOldSerial && !record.SerialLess(r.serial, j.notifiedSerial):
 		// There is a separate NOTIFY for later changes.
-		st.confirmed.add(j.jobKey, a.serial, now)
+		st.confirmed.add(j.jobKey, r.serial, now)
 		st.removeJob(j)
 		if before != 0 {
 			st.recheckAddress(j.to.Addr, now)
@@ -320,21 +320,21 @@ type confirmation struct {
 }
 
 // add stores a confirmation. At maxConfirmations, a new key replaces the one that was added first.
-func (a *confirmations) add(k jobKey, serial uint32, now time.Time) {
-	if a.byJob == nil {
-		a.byJob = make(map[jobKey]confirmation)
+func (c *confirmations) add(k jobKey, serial uint32, now time.Time) {
+	if c.byJob == nil {
+		c.byJob = make(map[jobKey]confirmation)
 	}
 
-	if _, known := a.byJob[k]; !known {
-		if len(a.order) < maxConfirmations {
-			a.order = append(a.order, k)
+	if _, known := c.byJob[k]; !known {
+		if len(c.order) < maxConfirmations {
+			c.order = append(c.order, k)
 		} else {
-			delete(a.byJob, a.order[a.next])
-			a.order[a.next] = k
-			a.next = (a.next + 1) % maxConfirmations
+			delete(c.byJob, c.order[c.next])
+			c.order[c.next] = k
+			c.next = (c.next + 1) % maxConfirmations
 		}
 	}
-	a.byJob[k] = confirmation{serial, now}
+	c.byJob[k] = confirmation{serial, now}
 }
 
 // requestersInterval is the minimum interval at which a follower reports transfer requests to the

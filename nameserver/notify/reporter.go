@@ -30,7 +30,7 @@ func (st *senderState) reporter() reporter {
 }
 
 func (r reporter) statusOf(j *job) SecondaryStatus {
-	p := SecondaryStatus{
+	s := SecondaryStatus{
 		Zone:      j.apex.String(),
 		Secondary: j.to.String(),
 		Since:     j.behindSince.UTC(),
@@ -38,9 +38,9 @@ func (r reporter) statusOf(j *job) SecondaryStatus {
 		Why:       r.sender.describe(j.to, j.status, j),
 	}
 	if j.status.hasSerial {
-		p.Serial = &j.status.serial
+		s.Serial = &j.status.serial
 	}
-	return p
+	return s
 }
 
 // statusOfZone returns the secondaries of a zone whose status is known.

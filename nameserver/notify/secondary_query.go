@@ -58,8 +58,8 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	if err != nil {
 		s.options.Log.Debug("leader not available for the status of secondaries", slog.Any("err", err))
 	}
-	for _, p := range list {
-		known[p.Secondary] = p
+	for _, status := range list {
+		known[status.Secondary] = status
 	}
 
 	out := make([]SecondaryStatus, len(targets))
@@ -69,8 +69,8 @@ func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus
 	}
 	running.Wait()
 
-	differsFromLeader := func(p SecondaryStatus) bool {
-		return p.Has != known[p.Secondary].Has && p.Cause != CauseNoResponse.String()
+	differsFromLeader := func(status SecondaryStatus) bool {
+		return status.Has != known[status.Secondary].Has && status.Cause != CauseNoResponse.String()
 	}
 	if err == nil && slices.ContainsFunc(out, differsFromLeader) {
 		// Makes the leader query them, too.
@@ -391,13 +391,13 @@ func (st *senderState) queryFallback(j *job) {
 }
 
 // handleFallback processes the result of a fallback query.
-func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
+func (st *senderState) handleFallback(r fallbackResult, now time.Time) {
 	st.fallbacks--
-	if c.hasSerial {
-		st.auditor.progress.markAnswering(c.to.Addr)
+	if r.hasSerial {
+		st.auditor.progress.markAnswering(r.to.Addr)
 	}
-	j := st.queue.findJob(c.jobKey)
-	if j == nil || !c.hasSerial {
+	j := st.queue.findJob(r.jobKey)
+	if j == nil || !r.hasSerial {
 		return
 	}
 
@@ -405,7 +405,7 @@ func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 	if j.action == actionTimeout {
 		j.badReply = nil
 		st.forgetMessage(j)
-		st.handleSOA(j, response{hasSOA: true, serial: c.serial}, now)
+		st.handleSOA(j, response{hasSOA: true, serial: r.serial}, now)
 		return
 	}
 
@@ -415,11 +415,11 @@ func (st *senderState) handleFallback(c fallbackResult, now time.Time) {
 	}
 
 	// The zone may have changed during the query.
-	j.status = classify(response{hasSOA: true, serial: c.serial}, zone.Serial)
+	j.status = classify(response{hasSOA: true, serial: r.serial}, zone.Serial)
 	j.recordProgress(zone.Serial, now)
 
-	if zone.Serial == c.serial {
-		st.confirmed.add(j.jobKey, c.serial, now)
+	if zone.Serial == r.serial {
+		st.confirmed.add(j.jobKey, r.serial, now)
 		if j.pendingFrom == 0 {
 			st.removeJob(j)
 		}

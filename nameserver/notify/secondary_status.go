@@ -156,8 +156,8 @@ func (s *Sender) Behind(ctx context.Context, after string, limit int) (BehindPag
 	return queryLeader[BehindPage](ctx, s, leaderQuery{After: after, Limit: limit})
 }
 
-// Key returns the value of after with which a list continues after p.
-func (p SecondaryStatus) Key() string { return p.Zone + " " + p.Secondary }
+// Key returns the value of after with which a list continues after s.
+func (s SecondaryStatus) Key() string { return s.Zone + " " + s.Secondary }
 
 // unconfirmedSecondaries returns the secondaries of a zone that have not been confirmed, after the
 // time since, to have this serial or a later one. It queries them immediately, since they may have

@@ -16,16 +16,16 @@ import (
 // Each address has its own rate, also if one is silent, and a single change overtakes a bulk change.
 func TestSingleChangeOvertakesBulkChange(t *testing.T) {
 	const zones, secondaries, rate = 200, 10, 20
-	b := newTestSender(t)
+	ts := newTestSender(t)
 	silent := newSecondary(t)
 	targets := []string{silent.at()}
 	for range secondaries - 1 {
 		targets = append(targets, newSecondary(t).at())
 	}
-	b.addZones(t, zones+1, "only:"+strings.Join(targets, ","))
-	b.SetRate(rate)
+	ts.addZones(t, zones+1, "only:"+strings.Join(targets, ","))
+	ts.SetRate(rate)
 
-	s := b.simulate(t, silent)
+	s := ts.simulate(t, silent)
 	s.leading = true
 	var names []record.Name
 	for i := range zones + 1 {

@@ -138,29 +138,29 @@ func (a *Asker) findServers(
 }
 
 // combine combines the responses of all servers.
-func (out Answer) combine(sets [][][]byte, ttls []uint32, everyone bool) (Answer, error) {
+func (a Answer) combine(sets [][][]byte, ttls []uint32, everyone bool) (Answer, error) {
 	answered := 0
 	first := -1
 	var errs []error
-	for i := range out.Servers {
-		if err := out.Servers[i].Err; err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", out.Servers[i].Name, err))
+	for i := range a.Servers {
+		if err := a.Servers[i].Err; err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", a.Servers[i].Name, err))
 			continue
 		}
 		answered++
-		out.TTL = max(out.TTL, ttls[i])
+		a.TTL = max(a.TTL, ttls[i])
 		if first < 0 {
 			first = i
 		} else if !slices.EqualFunc(sets[first], sets[i], bytes.Equal) {
-			return out, fmt.Errorf("%w: different responses: %s has %s, %s has %s",
-				ErrUnsure, out.Servers[first].Name, describeDS(sets[first]), out.Servers[i].Name, describeDS(sets[i]))
+			return a, fmt.Errorf("%w: different responses: %s has %s, %s has %s",
+				ErrUnsure, a.Servers[first].Name, describeDS(sets[first]), a.Servers[i].Name, describeDS(sets[i]))
 		}
 	}
 	if answered*2 <= len(sets) || (everyone && answered < len(sets)) {
-		return out, fmt.Errorf("%w: %d of %d name servers responded: %w", ErrUnsure, answered, len(sets), errors.Join(errs...))
+		return a, fmt.Errorf("%w: %d of %d name servers responded: %w", ErrUnsure, answered, len(sets), errors.Join(errs...))
 	}
-	out.DS = sets[first]
-	return out, nil
+	a.DS = sets[first]
+	return a, nil
 }
 
 func describeDS(ds [][]byte) string {

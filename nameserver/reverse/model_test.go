@@ -41,7 +41,7 @@ type modelZone struct {
 }
 
 func (z *modelZone) has(name record.Name, t record.Type) bool {
-	return slices.ContainsFunc(z.sets, func(s record.RRset) bool { return s.Type == t && s.Owner.Equal(name) })
+	return slices.ContainsFunc(z.sets, func(r record.RRset) bool { return r.Type == t && r.Owner.Equal(name) })
 }
 
 // serves reports whether the zone is authoritative for a name.
@@ -49,10 +49,10 @@ func (z *modelZone) serves(all []modelZone, name record.Name) bool {
 	isInChild := slices.ContainsFunc(all, func(child modelZone) bool {
 		return name.In(child.apex) && len(child.apex) > len(z.apex)
 	})
-	isOccluded := slices.ContainsFunc(z.sets, func(s record.RRset) bool {
-		delegates := s.Type == record.TypeNS && !s.Owner.Equal(z.apex)
-		redirects := s.Type == record.TypeDNAME && !s.Owner.Equal(name)
-		return name.In(s.Owner) && (delegates || redirects)
+	isOccluded := slices.ContainsFunc(z.sets, func(r record.RRset) bool {
+		delegates := r.Type == record.TypeNS && !r.Owner.Equal(z.apex)
+		redirects := r.Type == record.TypeDNAME && !r.Owner.Equal(name)
+		return name.In(r.Owner) && (delegates || redirects)
 	})
 	return name.In(z.apex) && !isInChild && !isOccluded
 }
@@ -115,8 +115,8 @@ func modelHostsOf(zones []modelZone, addr string) []record.RRset {
 
 func modelRank(zones []modelZone, name record.Name) int {
 	for _, z := range zones {
-		for _, s := range z.sets {
-			if s.Type == record.TypeMX && slices.ContainsFunc(s.Data, func(d []byte) bool { return name.Equal(record.Name(d[2:])) }) {
+		for _, r := range z.sets {
+			if r.Type == record.TypeMX && slices.ContainsFunc(r.Data, func(d []byte) bool { return name.Equal(record.Name(d[2:])) }) {
 				return 2
 			}
 		}
@@ -131,9 +131,9 @@ func modelRank(zones []modelZone, name record.Name) int {
 // modelChoice returns the host that replaces current, or current itself.
 func modelChoice(zones []modelZone, hosts []record.RRset, current record.RRset) record.RRset {
 	home := zones[slices.IndexFunc(zones, func(z modelZone) bool { return z.serves(zones, current.Owner) })]
-	for _, h := range hosts {
-		if home.serves(zones, h.Owner) && modelRank(zones, h.Owner) > modelRank(zones, current.Owner) {
-			return h
+	for _, r := range hosts {
+		if home.serves(zones, r.Owner) && modelRank(zones, r.Owner) > modelRank(zones, current.Owner) {
+			return r
 		}
 	}
 	return current
@@ -168,10 +168,10 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 					continue
 				}
 
-				recordOf := func(s record.RRset) ptrRecord {
-					return ptrRecord{zone: apex, name: text, target: s.Owner.Lower().String()}
+				recordOf := func(rset record.RRset) ptrRecord {
+					return ptrRecord{zone: apex, name: text, target: rset.Owner.Lower().String()}
 				}
-				chosen := hosts[max(0, slices.IndexFunc(hosts, func(s record.RRset) bool { return current[recordOf(s)] != 0 }))]
+				chosen := hosts[max(0, slices.IndexFunc(hosts, func(rset record.RRset) bool { return current[recordOf(rset)] != 0 }))]
 				chosen = modelChoice(zones, hosts, chosen)
 				want[recordOf(chosen)] = chosen.TTL
 			}

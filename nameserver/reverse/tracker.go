@@ -293,11 +293,11 @@ func (r removals) add(addr netip.Addr, h host) {
 	r[addr][h] = true
 }
 
-func (x addressIndex) remove(r removals) {
+func (idx addressIndex) remove(r removals) {
 	for addr, removed := range r {
-		x[addr] = slices.DeleteFunc(x[addr], func(h host) bool { return removed[h] })
-		if len(x[addr]) == 0 {
-			delete(x, addr)
+		idx[addr] = slices.DeleteFunc(idx[addr], func(h host) bool { return removed[h] })
+		if len(idx[addr]) == 0 {
+			delete(idx, addr)
 		}
 	}
 }

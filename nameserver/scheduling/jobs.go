@@ -22,21 +22,21 @@ const (
 type Jobs struct{ byName sync.Map }
 
 // Add returns a new job, which replaces any with the same name. Operators see the name.
-func (s *Jobs) Add(name string) *Job {
+func (js *Jobs) Add(name string) *Job {
 	j := new(Job)
-	if s != nil {
-		s.byName.Store(name, j)
+	if js != nil {
+		js.byName.Store(name, j)
 	}
 	return j
 }
 
 // Failures returns the Failure of each job that has one, by name. It never waits for a job.
-func (s *Jobs) Failures() map[string]string {
-	if s == nil {
+func (js *Jobs) Failures() map[string]string {
+	if js == nil {
 		return nil
 	}
 	var out map[string]string
-	for name, job := range s.byName.Range {
+	for name, job := range js.byName.Range {
 		if text := job.(*Job).Failure(); text != "" {
 			if out == nil {
 				out = map[string]string{}

@@ -137,15 +137,15 @@ type question struct {
 // may limit the use of a connection, so a failure before the first record is repeated on a new one.
 func (c *Client) query(ctx context.Context, q question, read func(*exchange) error) error {
 	if conn := c.slot.take(c.Primary); conn != nil {
-		x := c.newExchange(conn, q)
-		err := x.run(ctx, read)
+		ex := c.newExchange(conn, q)
+		err := ex.run(ctx, read)
 
-		if err != nil && (x.hasRecords || errors.Is(err, os.ErrDeadlineExceeded)) {
+		if err != nil && (ex.hasRecords || errors.Is(err, os.ErrDeadlineExceeded)) {
 			c.slot.avoidsReuse = true
 		}
 
 		_, hasRcode := errors.AsType[rcodeError](err)
-		isFinal := x.hasRecords || (hasRcode && !c.slot.isInherited)
+		isFinal := ex.hasRecords || (hasRcode && !c.slot.isInherited)
 		if err == nil || isFinal || ctx.Err() != nil {
 			return err
 		}
@@ -174,7 +174,7 @@ func (c *Client) newExchange(conn net.Conn, q question) *exchange {
 	var id [2]byte
 	_, _ = rand.Read(id[:]) // never fails
 
-	x := &exchange{
+	ex := &exchange{
 		question: q,
 		client:   c,
 		conn:     conn,
@@ -183,102 +183,102 @@ func (c *Client) newExchange(conn net.Conn, q question) *exchange {
 		stall:    c.Limits.Stall,
 		deadline: time.Now().Add(q.timeout),
 	}
-	if x.stall <= 0 {
-		x.stall = DefaultStall
+	if ex.stall <= 0 {
+		ex.stall = DefaultStall
 	}
-	return x
+	return ex
 }
 
 // run sends the question and calls read. Then it returns the connection to the slot, or closes it.
-func (x *exchange) run(ctx context.Context, read func(*exchange) error) error {
-	stop := context.AfterFunc(ctx, x.close)
-	err := x.send()
+func (ex *exchange) run(ctx context.Context, read func(*exchange) error) error {
+	stop := context.AfterFunc(ctx, ex.close)
+	err := ex.send()
 	if err == nil {
-		err = read(x)
+		err = read(ex)
 	}
 	isOpen := stop()
 
-	isIdle := err == nil && x.isComplete && x.r.Buffered() == 0
+	isIdle := err == nil && ex.isComplete && ex.r.Buffered() == 0
 	if isOpen && isIdle {
-		x.client.slot.keep(x.client.Primary, x.conn)
+		ex.client.slot.keep(ex.client.Primary, ex.conn)
 	} else {
-		x.close()
+		ex.close()
 	}
 	return err
 }
 
-func (x *exchange) send() error {
-	msg := newQuery(x.id, x.apex, x.qtype, x.soa, x.expire)
-	if key := x.client.Key; key != nil {
-		msg, x.signed = tsig.SignRequest(msg, key, x.client.now())
+func (ex *exchange) send() error {
+	msg := newQuery(ex.id, ex.apex, ex.qtype, ex.soa, ex.expire)
+	if key := ex.client.Key; key != nil {
+		msg, ex.signed = tsig.SignRequest(msg, key, ex.client.now())
 	}
 
-	_ = x.conn.SetWriteDeadline(time.Now().Add(x.stall))
-	_, err := x.conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...))
+	_ = ex.conn.SetWriteDeadline(time.Now().Add(ex.stall))
+	_, err := ex.conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(msg))), msg...))
 	return explainNetworkError(err)
 }
 
-func (x *exchange) close() { x.conn.Close() }
+func (ex *exchange) close() { ex.conn.Close() }
 
 // readMessage reads the next message of the response.
-func (x *exchange) readMessage() error {
-	x.count++
-	if x.count > maxMessages {
+func (ex *exchange) readMessage() error {
+	ex.count++
+	if ex.count > maxMessages {
 		return fmt.Errorf("%w: too many messages", errMessage)
 	}
 
 	start := time.Now()
-	deadline := start.Add(x.stall)
-	if deadline.After(x.deadline) {
-		deadline = x.deadline
+	deadline := start.Add(ex.stall)
+	if deadline.After(ex.deadline) {
+		deadline = ex.deadline
 	}
-	_ = x.conn.SetReadDeadline(deadline)
+	_ = ex.conn.SetReadDeadline(deadline)
 
 	var length [2]byte
-	if _, err := io.ReadFull(x.r, length[:]); err != nil {
+	if _, err := io.ReadFull(ex.r, length[:]); err != nil {
 		return wrapEOF(err)
 	}
 
 	n := int(binary.BigEndian.Uint16(length[:]))
-	if cap(x.buf) < n {
-		x.buf = make([]byte, max(n, 2*cap(x.buf)))
+	if cap(ex.buf) < n {
+		ex.buf = make([]byte, max(n, 2*cap(ex.buf)))
 	}
-	msg := x.buf[:n]
-	if _, err := io.ReadFull(x.r, msg); err != nil {
+	msg := ex.buf[:n]
+	if _, err := io.ReadFull(ex.r, msg); err != nil {
 		return wrapEOF(err)
 	}
 
-	if err := x.checkRate(n, time.Since(start)); err != nil {
+	if err := ex.checkRate(n, time.Since(start)); err != nil {
 		return err
 	}
 
 	end := n
-	if x.signed != nil {
+	if ex.signed != nil {
 		var err error
-		if end, err = x.signed.Check(msg, x.client.now()); err != nil {
+		if end, err = ex.signed.Check(msg, ex.client.now()); err != nil {
 			if len(msg) >= headerSize && msg[3]&15 != 0 {
 				return fmt.Errorf("%w (%w)", rcodeError(msg[3]&15), err)
 			}
 			return err
 		}
 	}
-	return x.reply.parseHeader(msg, end, x.id, x.apex, x.qtype, x.count == 1)
+	return ex.reply.parseHeader(msg, end, ex.id, ex.apex, ex.qtype, ex.count == 1)
 }
 
 // checkRate returns errSlow if the primary has sent too little.
-func (x *exchange) checkRate(octets int, took time.Duration) error {
-	x.received = x.received + octets
-	x.waited = x.waited + took
-	least, within := x.client.Limits.minRate()
-	if x.waited < within {
+func (ex *exchange) checkRate(octets int, took time.Duration) error {
+	ex.received = ex.received + octets
+	ex.waited = ex.waited + took
+	least, within := ex.client.Limits.minRate()
+	if ex.waited < within {
 		return nil
 	}
-	if x.received < least {
+	if ex.received < least {
 		return fmt.Errorf("%w: received %d bytes in %v; the minimum is %d in %v",
-			errSlow, x.received, x.waited.Round(time.Millisecond), least, within)
+			errSlow, ex.received, ex.waited.Round(time.Millisecond), least, within)
 	}
-	x.received = 0
-	x.waited = 0
+	ex.received = 0
+	ex.waited = 0
 	return nil
 }
 
@@ -291,8 +291,8 @@ func wrapEOF(err error) error {
 }
 
 // checkSigned returns an error if the response has to be signed and its end is not.
-func (x *exchange) checkSigned() error {
-	if x.signed != nil && !x.signed.AllVerified() {
+func (ex *exchange) checkSigned() error {
+	if ex.signed != nil && !ex.signed.AllVerified() {
 		return fmt.Errorf("%w: the last message is not signed", errMessage)
 	}
 	return nil
@@ -300,14 +300,14 @@ func (x *exchange) checkSigned() error {
 
 // readRecords passes the records of all messages to add until that returns done. add must not retain
 // the pointer.
-func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
+func (ex *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 	current := new(rr)
 	for empty := 0; ; {
-		if err := x.readMessage(); err != nil {
+		if err := ex.readMessage(); err != nil {
 			return err
 		}
 
-		if x.reply.answers > 0 {
+		if ex.reply.answers > 0 {
 			empty = 0
 		} else {
 			empty++
@@ -317,7 +317,7 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 		}
 
 		for {
-			r, ok, err := x.reply.next()
+			r, ok, err := ex.reply.next()
 			if err != nil {
 				return err
 			}
@@ -334,10 +334,10 @@ func (x *exchange) readRecords(add func(r *rr) (done bool, err error)) error {
 				continue
 			}
 
-			if x.reply.answers > 0 {
+			if ex.reply.answers > 0 {
 				return fmt.Errorf("%w: records after the last SOA", errMessage)
 			}
-			return x.checkSigned()
+			return ex.checkSigned()
 		}
 	}
 }
@@ -377,36 +377,36 @@ func (c *Client) soa(
 	ctx context.Context, apex record.Name, t record.Type, current []byte, edns bool,
 ) (soa []byte, expire uint32, err error) {
 	q := question{apex: apex, qtype: t, soa: current, expire: edns, timeout: soaTimeout}
-	err = c.query(ctx, q, func(x *exchange) (err error) {
-		soa, expire, err = x.readSOA()
-		x.isComplete = t == record.TypeSOA // of a transfer, only the first message was read
+	err = c.query(ctx, q, func(ex *exchange) (err error) {
+		soa, expire, err = ex.readSOA()
+		ex.isComplete = t == record.TypeSOA // of a transfer, only the first message was read
 		return err
 	})
 	return soa, expire, err
 }
 
 // readSOA returns the results of Client.SOA from the first message of the response.
-func (x *exchange) readSOA() (soa []byte, expire uint32, err error) {
-	if err := x.readMessage(); err != nil {
+func (ex *exchange) readSOA() (soa []byte, expire uint32, err error) {
+	if err := ex.readMessage(); err != nil {
 		return nil, 0, err
 	}
-	if err := x.checkSigned(); err != nil {
+	if err := ex.checkSigned(); err != nil {
 		return nil, 0, err
 	}
 	for {
-		r, ok, err := x.reply.next()
+		r, ok, err := ex.reply.next()
 		switch {
 		case err != nil:
 			return nil, 0, err
 		case !ok:
 			return nil, 0, fmt.Errorf("%w: no SOA; the primary does not have the zone", errMessage)
-		case r.t == record.TypeSOA && r.owner.Equal(x.apex):
-			if !x.reply.aa && x.qtype == record.TypeSOA {
+		case r.t == record.TypeSOA && r.owner.Equal(ex.apex):
+			if !ex.reply.aa && ex.qtype == record.TypeSOA {
 				return nil, 0, fmt.Errorf("%w: not authoritative; the zone may have expired on the primary", errMessage)
 			}
 			numbers, _ := record.ParseSOA(r.data)
 			expire = numbers.Expire
-			if e, ok := x.reply.expireOption(); ok {
+			if e, ok := ex.reply.expireOption(); ok {
 				expire = min(e, expire)
 			}
 			if numbers.Expire < minExpire {
@@ -486,10 +486,10 @@ func (c *Client) receive(ctx context.Context, apex record.Name, t record.Type, s
 		q.timeout = DefaultTime
 	}
 
-	err := c.query(ctx, q, func(x *exchange) error {
-		err := x.readRecords(reader.add)
-		x.hasRecords = reader.count > 0
-		x.isComplete = reader.count > 1 // more may follow the SOA of a version that is not newer
+	err := c.query(ctx, q, func(ex *exchange) error {
+		err := ex.readRecords(reader.add)
+		ex.hasRecords = reader.count > 0
+		ex.isComplete = reader.count > 1 // more may follow the SOA of a version that is not newer
 		return err
 	})
 	if err == nil && reader.skipped > 0 && c.Warn != nil {

@@ -44,51 +44,51 @@ type zoneState struct {
 // mustKeepRecords reports whether a transfer with this serial must not change the zone. Its secondaries
 // would not notice that, and would later apply differences to other records than those of the cluster.
 // A zone with its own serials has no such problem, but may lose the changes that it got as a primary zone.
-func (h *zoneState) mustKeepRecords(serial uint32) bool {
+func (zs *zoneState) mustKeepRecords(serial uint32) bool {
 	switch {
-	case h.mode != refreshNormal:
+	case zs.mode != refreshNormal:
 		return false
-	case h.ownSerials:
-		return h.wasPrimary && h.primarySerial != unknownSerial && record.SerialLess(serial, h.primarySerial)
+	case zs.ownSerials:
+		return zs.wasPrimary && zs.primarySerial != unknownSerial && record.SerialLess(serial, zs.primarySerial)
 	}
-	return h.isPublished && serial == h.primarySerial
+	return zs.isPublished && serial == zs.primarySerial
 }
 
 // preconditions requires that the zone still has the primary's version with this serial, and the
 // same primaries.
-func (h *zoneState) preconditions(serial uint32) []record.Precondition {
-	same := record.Precondition{Kind: record.PreSerialIs, Owner: h.zone.Apex, Serial: serial}
-	if h.ownSerials {
-		same = record.ZoneSettingIs(h.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))
+func (zs *zoneState) preconditions(serial uint32) []record.Precondition {
+	same := record.Precondition{Kind: record.PreSerialIs, Owner: zs.zone.Apex, Serial: serial}
+	if zs.ownSerials {
+		same = record.ZoneSettingIs(zs.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))
 	}
 	return []record.Precondition{
 		same,
-		record.ZoneSettingIs(h.zone.Apex, record.ZoneSecondary, h.setting),
+		record.ZoneSettingIs(zs.zone.Apex, record.ZoneSecondary, zs.setting),
 	}
 }
 
 // refreshOps returns the ops that record a successful refresh up to this serial.
-func (h *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
-	return append(h.serialOps(serial), record.SetZoneSettingOp(h.zone.Apex, record.ZoneRefresh, r.encode()))
+func (zs *zoneState) refreshOps(r Refreshed, serial uint32) []record.Op {
+	return append(zs.serialOps(serial), record.SetZoneSettingOp(zs.zone.Apex, record.ZoneRefresh, r.encode()))
 }
 
 // change converts an IXFR step to one change, so that the zone's own secondaries see the same
 // serials. Signatures are removed first and added last, since they belong to an RRset.
-func (s *Step) change(h *zoneState, by string, pre []record.Precondition, more ...record.Op) (record.Change, error) {
-	removed := h.primaryRecords(s.Removed)
-	soa := []rr{h.primarySOA(s)}
-	added := h.primaryRecords(s.Added)
+func (s *Step) change(zs *zoneState, by string, pre []record.Precondition, more ...record.Op) (record.Change, error) {
+	removed := zs.primaryRecords(s.Removed)
+	soa := []rr{zs.primarySOA(s)}
+	added := zs.primaryRecords(s.Added)
 
 	const signatures, otherRecords = true, false
 	ops := slices.Concat(
-		s.ops(record.OpRemove, h.zone.Apex, removed, signatures),
-		s.ops(record.OpRemove, h.zone.Apex, removed, otherRecords),
-		s.ops(record.OpAdd, h.zone.Apex, soa, otherRecords),
-		s.ops(record.OpAdd, h.zone.Apex, added, otherRecords),
-		s.ops(record.OpAdd, h.zone.Apex, added, signatures),
+		s.ops(record.OpRemove, zs.zone.Apex, removed, signatures),
+		s.ops(record.OpRemove, zs.zone.Apex, removed, otherRecords),
+		s.ops(record.OpAdd, zs.zone.Apex, soa, otherRecords),
+		s.ops(record.OpAdd, zs.zone.Apex, added, otherRecords),
+		s.ops(record.OpAdd, zs.zone.Apex, added, signatures),
 		more)
 
-	c := record.Change{ID: newID(), By: by, Pre: append(h.preconditions(s.From), pre...), Ops: ops}
+	c := record.Change{ID: newID(), By: by, Pre: append(zs.preconditions(s.From), pre...), Ops: ops}
 	if len(ops) > record.MaxOps {
 		return c, fmt.Errorf("%w: a step of %d ops exceeds the limit of a change", ErrIncrement, len(ops))
 	}
@@ -132,32 +132,32 @@ func newID() (id record.RequestID) {
 
 // commitSteps commits each step of an IXFR as one change. If the error wraps ErrIncrement, the
 // steps do not match the local zone.
-func (p *Refresher) commitSteps(ctx context.Context, h *zoneState, steps []Step, now Refreshed) error {
-	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && !h.ownSerials {
-		return p.commitValidatedSteps(ctx, h, steps, now, pre, true)
+func (rf *Refresher) commitSteps(ctx context.Context, zs *zoneState, steps []Step, now Refreshed) error {
+	if pre, validated := rf.options.Validator.Precondition(zs.zone.Apex); validated && !zs.ownSerials {
+		return rf.commitValidatedSteps(ctx, zs, steps, now, pre, true)
 	}
 
 	changes := make([]record.Change, len(steps))
 	for i := range steps {
-		more := h.serialOps(steps[i].To)
+		more := zs.serialOps(steps[i].To)
 		if i == len(steps)-1 {
-			more = h.refreshOps(now, steps[i].To)
+			more = zs.refreshOps(now, steps[i].To)
 		}
 
 		var err error
-		if changes[i], err = steps[i].change(h, now.author(), nil, more...); err != nil {
+		if changes[i], err = steps[i].change(zs, now.author(), nil, more...); err != nil {
 			return err
 		}
 	}
 
 	// Each step requires the serial of the previous one, so a refusal also stops the rest of its batch.
 	for batch := range slices.Chunk(changes, stepsPerProposal) {
-		results, err := p.propose(ctx, batch)
+		results, err := rf.propose(ctx, batch)
 		for _, res := range results {
 			refusal := refusalError(res)
 			if errors.Is(refusal, errGuard) && len(steps) > 1 {
 				// A later step may repair the zone. As with AXFR, the guard judges the newest version.
-				return p.commitSteps(ctx, h, []Step{mergeSteps(steps)}, now)
+				return rf.commitSteps(ctx, zs, []Step{mergeSteps(steps)}, now)
 			}
 			if refusal != nil {
 				return refusal
@@ -186,30 +186,30 @@ func refusalError(res record.Result) error {
 
 // commitContent commits a whole zone: as a difference if the serial is higher and the difference
 // fits into one change, otherwise as a load.
-func (p *Refresher) commitContent(ctx context.Context, h *zoneState, content *draft.Content, now Refreshed) error {
-	if err := p.checkSignatures(h, content); err != nil {
+func (rf *Refresher) commitContent(ctx context.Context, zs *zoneState, content *draft.Content, now Refreshed) error {
+	if err := rf.checkSignatures(zs, content); err != nil {
 		return err
 	}
 	next := draft.Draft{
 		Whole: content,
 		Flags: transferFlags,
-		Pre:   h.preconditions(h.primarySerial),
-		More:  h.refreshOps(now, content.Serial()),
+		Pre:   zs.preconditions(zs.primarySerial),
+		More:  zs.refreshOps(now, content.Serial()),
 		By:    now.author(),
 	}
-	if h.ownSerials { // a load must take the same records from the primary as a difference
+	if zs.ownSerials { // a load must take the same records from the primary as a difference
 		if err := content.Check(); err != nil {
 			return err
 		}
-		next.SetSource(h.zone.Apex, h.primaryRRsets(content.RRsets()))
+		next.SetSource(zs.zone.Apex, zs.primaryRRsets(content.RRsets()))
 	}
 
 	var d *draft.Diff
-	hasContent := h.transferred || (h.wasPrimary && h.isSigned)
-	mustKeepRecords := h.mustKeepRecords(content.Serial())
+	hasContent := zs.transferred || (zs.wasPrimary && zs.isSigned)
+	mustKeepRecords := zs.mustKeepRecords(content.Serial())
 	if hasContent || mustKeepRecords || content.Records() <= record.MaxOps { // for a new zone, the difference would be as large as the zone
 		var err error
-		switch d, err = p.diff(h, content); {
+		switch d, err = rf.diff(zs, content); {
 		case err != nil:
 			return err
 		case d.Empty():
@@ -217,27 +217,27 @@ func (p *Refresher) commitContent(ctx context.Context, h *zoneState, content *dr
 			next.By = ""
 		case mustKeepRecords && changesData(d):
 			return fmt.Errorf("primary %s: it has other records than the cluster under serial %d, and the local serial is %d; %w",
-				now.Primary, content.Serial(), h.primarySerial, errStaleSerial)
-		case h.ownSerials || record.SerialLess(h.primarySerial, content.Serial()):
+				now.Primary, content.Serial(), zs.primarySerial, errStaleSerial)
+		case zs.ownSerials || record.SerialLess(zs.primarySerial, content.Serial()):
 			// A change must increase the serial. Only a load can keep or lower it.
 			next.Diff = d
 		}
 	}
-	if pre, validated := p.options.Validator.Precondition(h.zone.Apex); validated && (!h.ownSerials || h.leavesSigning) {
+	if pre, validated := rf.options.Validator.Precondition(zs.zone.Apex); validated && (!zs.ownSerials || zs.leavesSigning) {
 		next.Pre = append(next.Pre, pre)
-		switch verdict, err := p.options.Validator.CheckContent(ctx, content, d, now.Primary); {
+		switch verdict, err := rf.options.Validator.CheckContent(ctx, content, d, now.Primary); {
 		case err != nil:
 			return err
 		case verdict != nil && verdict.Err != nil:
-			return p.storeVerdict(ctx, h, h.primarySerial, verdict)
+			return rf.storeVerdict(ctx, zs, zs.primarySerial, verdict)
 		case verdict != nil:
 			next.More = append(next.More, verdict.Op())
 		}
 	}
-	if h.mode == refreshOverride {
+	if zs.mode == refreshOverride {
 		next.More = append(next.More, record.OverrideAllOp())
 	}
-	res, _, err := next.Commit(ctx, proposeFunc(p.propose))
+	res, _, err := next.Commit(ctx, proposeFunc(rf.propose))
 	if err == nil {
 		err = refusalError(res)
 	}
@@ -248,20 +248,20 @@ func (p *Refresher) commitContent(ctx context.Context, h *zoneState, content *dr
 func changesData(d *draft.Diff) bool { return !slices.EqualFunc(d.Removed, d.Added, record.SameData) }
 
 // diff returns the difference between the local zone and content.
-func (p *Refresher) diff(h *zoneState, content *draft.Content) (*draft.Diff, error) {
-	view := p.options.View()
+func (rf *Refresher) diff(zs *zoneState, content *draft.Content) (*draft.Diff, error) {
+	view := rf.options.View()
 	defer view.Close()
 
-	z, ok := view.FindZone(h.zone.Apex)
-	if !ok || z.ID != h.zone.ID {
+	z, ok := view.FindZone(zs.zone.Apex)
+	if !ok || z.ID != zs.zone.ID {
 		return nil, errChanged
 	}
-	if z.Serial != h.zone.Serial && !h.ownSerials { // with own serials, new signatures may have increased it
+	if z.Serial != zs.zone.Serial && !zs.ownSerials { // with own serials, new signatures may have increased it
 		return nil, errChanged
 	}
 
-	h.zone.Serial = z.Serial
-	return draft.Compare(z.Apex, h.primaryRRsets(view.RRsets(z.ID, z.Apex)), h.primaryRRsets(content.RRsets()), transferFlags, true), nil
+	zs.zone.Serial = z.Serial
+	return draft.Compare(z.Apex, zs.primaryRRsets(view.RRsets(z.ID, z.Apex)), zs.primaryRRsets(content.RRsets()), transferFlags, true), nil
 }
 
 type proposeFunc func(ctx context.Context, changes []record.Change) ([]record.Result, error)
@@ -271,15 +271,15 @@ func (f proposeFunc) Propose(ctx context.Context, changes []record.Change) ([]re
 }
 
 // propose proposes changes with proposeTimeout.
-func (p *Refresher) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (rf *Refresher) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	return p.options.Propose(ctx, changes)
+	return rf.options.Propose(ctx, changes)
 }
 
 // proposeOne proposes a change, and returns a refusal as an error.
-func (p *Refresher) proposeOne(ctx context.Context, c record.Change) error {
-	results, err := p.propose(ctx, []record.Change{c})
+func (rf *Refresher) proposeOne(ctx context.Context, c record.Change) error {
+	results, err := rf.propose(ctx, []record.Change{c})
 	if err == nil && len(results) == 1 {
 		err = refusalError(results[0])
 	}

@@ -13,27 +13,27 @@ import (
 // commitValidatedSteps commits the steps of an IXFR to a zone with record.ZoneValidation. It merges
 // them into one change, since signers may publish broken versions in between. If they exceed
 // record.MaxValidatedChange, each half is committed in this way.
-func (p *Refresher) commitValidatedSteps(
-	ctx context.Context, h *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool,
+func (rf *Refresher) commitValidatedSteps(
+	ctx context.Context, zs *zoneState, steps []Step, now Refreshed, pre record.Precondition, isLast bool,
 ) error {
 	step := mergeSteps(steps)
-	largestVerdict := record.SetZoneSettingOp(h.zone.Apex, record.ZoneValidated, make([]byte, record.MaxSetting))
-	c, err := step.change(h, now.author(), []record.Precondition{pre}, append(h.refreshOps(now, step.To), largestVerdict)...)
+	largestVerdict := record.SetZoneSettingOp(zs.zone.Apex, record.ZoneValidated, make([]byte, record.MaxSetting))
+	c, err := step.change(zs, now.author(), []record.Precondition{pre}, append(zs.refreshOps(now, step.To), largestVerdict)...)
 	if half := len(steps) / 2; err != nil && half > 0 {
-		err := p.commitValidatedSteps(ctx, h, steps[:half], now, pre, false)
+		err := rf.commitValidatedSteps(ctx, zs, steps[:half], now, pre, false)
 		if errors.Is(err, errGuard) {
 			return fmt.Errorf("%w: the steps exceed one change, and a version in between violates a guard", ErrIncrement)
 		}
 		if err != nil {
 			return err
 		}
-		return p.commitValidatedSteps(ctx, h, steps[half:], now, pre, isLast)
+		return rf.commitValidatedSteps(ctx, zs, steps[half:], now, pre, isLast)
 	}
 	if err != nil {
 		return err
 	}
 	c.Ops = c.Ops[:len(c.Ops)-1]
-	verdict, res, err := p.options.Validator.CheckChange(ctx, h.zone.Apex, c, now.Primary)
+	verdict, res, err := rf.options.Validator.CheckChange(ctx, zs.zone.Apex, c, now.Primary)
 	if err = errors.Join(err, refusalError(res)); err != nil {
 		return err
 	}
@@ -42,11 +42,11 @@ func (p *Refresher) commitValidatedSteps(
 	case verdict.Err == nil:
 		c.Ops = append(c.Ops, verdict.Op())
 	case isLast:
-		return p.storeVerdict(ctx, h, step.From, verdict)
+		return rf.storeVerdict(ctx, zs, step.From, verdict)
 	default:
 		return fmt.Errorf("%w: the steps exceed one change, and serial %d in between is invalid", ErrIncrement, step.To)
 	}
-	return p.proposeOne(ctx, c)
+	return rf.proposeOne(ctx, c)
 }
 
 // mergeSteps returns one step with the effect of consecutive ones. A record that is removed and
@@ -87,19 +87,19 @@ func mergeSteps(steps []Step) Step {
 
 // storeVerdict stores a verdict without a new version while the zone has this serial of the primary.
 // It returns the error of the verdict.
-func (p *Refresher) storeVerdict(ctx context.Context, h *zoneState, serial uint32, verdict *validation.Verdict) error {
+func (rf *Refresher) storeVerdict(ctx context.Context, zs *zoneState, serial uint32, verdict *validation.Verdict) error {
 	return errors.Join(verdict.Err,
-		p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
+		rf.proposeOne(ctx, record.Change{ID: newID(), Pre: zs.preconditions(serial), Ops: []record.Op{verdict.Op()}}))
 }
 
 // validateServed validates the served version if necessary, after a primary has confirmed it.
-func (p *Refresher) validateServed(ctx context.Context, h *zoneState, primary string) error {
-	if h.ownSerials {
+func (rf *Refresher) validateServed(ctx context.Context, zs *zoneState, primary string) error {
+	if zs.ownSerials {
 		return nil
 	}
-	verdict, err := p.options.Validator.CheckServed(ctx, h.zone.Apex, primary)
+	verdict, err := rf.options.Validator.CheckServed(ctx, zs.zone.Apex, primary)
 	if verdict == nil {
 		return err
 	}
-	return p.storeVerdict(ctx, h, h.primarySerial, verdict)
+	return rf.storeVerdict(ctx, zs, zs.primarySerial, verdict)
 }

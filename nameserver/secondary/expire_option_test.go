@@ -47,26 +47,26 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 		setting, err := EncodePrimaries(tt.primaries)
 		require.NoError(t, err)
 		s.Must(Create(zoneName, setting)...)
-		u := Open(Options{
+		rf := Open(Options{
 			View: func() View { return s.View() }, Access: access.NewCache(access.NewSecret("")), Leading: func() bool { return true },
 			Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return s.Apply(c...), nil },
 			Expired: func(map[uint32]struct{}) {}, Now: time.Now, Rand: func() float64 { return 0 },
 		})
-		t.Cleanup(u.Close)
-		b := &testSecondary{t: t}
+		t.Cleanup(rf.Close)
+		ts := &testSecondary{t: t}
 		for range 2 { // the first refresh transfers the zone, the second one finds the same serial
-			testenv.Until(b.t, "the zone is refreshed", func() bool {
-				st, _ := u.Status(zoneName)
+			testenv.Until(ts.t, "the zone is refreshed", func() bool {
+				st, _ := rf.Status(zoneName)
 				return st.Checked > 0 && !st.Pulling && time.Until(st.Next) > time.Second
 			})
-			st, _ := u.Status(zoneName)
+			st, _ := rf.Status(zoneName)
 			left := time.Until(time.Unix(st.Expires, 0))
 			assert.LessOrEqual(t, left, tt.left+time.Second, tt.name)
 			assert.GreaterOrEqual(t, left, tt.left/2, tt.name)
 			next := time.Until(st.Next)
 			assert.LessOrEqual(t, next, tt.next, tt.name)
 			assert.GreaterOrEqual(t, next, tt.next/2, tt.name)
-			require.NoError(t, u.Refresh(t.Context(), zoneName, false))
+			require.NoError(t, rf.Refresh(t.Context(), zoneName, false))
 		}
 	}
 }

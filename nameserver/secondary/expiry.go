@@ -46,47 +46,47 @@ type soaChecker interface {
 //
 // If that view was on the file, call it again when the store is loaded, before any entry is applied.
 // That call is cheap, and spares the first change from reading all zones again.
-func (p *Refresher) FindExpired() { p.updateExpired() }
+func (rf *Refresher) FindExpired() { rf.updateExpired() }
 
 // updateExpired follows the changes of zones, and the passing of time.
-func (p *Refresher) updateExpired() {
-	now := p.options.AgreedTime().Unix()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View() // opened after locking, so that it is not older than the view used by Changed
+func (rf *Refresher) updateExpired() {
+	now := rf.options.AgreedTime().Unix()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View() // opened after locking, so that it is not older than the view used by Changed
 	defer view.Close()
-	isSetBack := now < p.clock.Swap(now)
-	p.followLifetimes(view, now, isSetBack)
-	for end := p.expirations.Due(time.Unix(now, 0)); end != nil; end = p.expirations.Due(time.Unix(now, 0)) {
+	isSetBack := now < rf.clock.Swap(now)
+	rf.followLifetimes(view, now, isSetBack)
+	for end := rf.expirations.Due(time.Unix(now, 0)); end != nil; end = rf.expirations.Due(time.Unix(now, 0)) {
 		end.Remove()
-		p.setExpired(p.lifetimes[end.Value].id, true)
+		rf.setExpired(rf.lifetimes[end.Value].id, true)
 	}
-	if p.publishExpired() && p.expired.Len() > 0 {
-		p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "secondary zones expired or await a transfer", slog.Int("zones", p.expired.Len()))
+	if rf.publishExpired() && rf.expired.Len() > 0 {
+		rf.options.Log.LogAttrs(rf.ctx, slog.LevelWarn, "secondary zones expired or await a transfer", slog.Int("zones", rf.expired.Len()))
 	}
 }
 
 // followLifetimes updates the lifetimes of the zones that have changed since the last call, or of all
-// zones. p.mu must be held.
-func (p *Refresher) followLifetimes(view View, now int64, all bool) {
-	update := func(apex record.Name) { p.updateLifetime(view, apex, now) }
-	isKnown := p.lifetimeWatcher.Changed(view, update) || (!p.expiryStale && view.Settings() == p.expirySettings)
-	p.expirySettings = view.Settings()
-	p.expiryStale = false
+// zones. rf.mu must be held.
+func (rf *Refresher) followLifetimes(view View, now int64, all bool) {
+	update := func(apex record.Name) { rf.updateLifetime(view, apex, now) }
+	isKnown := rf.lifetimeWatcher.Changed(view, update) || (!rf.expiryStale && view.Settings() == rf.expirySettings)
+	rf.expirySettings = view.Settings()
+	rf.expiryStale = false
 
 	// The watcher cannot compare a view with one on the file, but loading the file changes no zone.
 	if indexed, ok := view.(indexedView); ok {
-		isKnown = isKnown || (p.fileIndex != 0 && p.fileIndex == indexed.Index())
-		p.fileIndex = 0
+		isKnown = isKnown || (rf.fileIndex != 0 && rf.fileIndex == indexed.Index())
+		rf.fileIndex = 0
 		if !indexed.Resident() {
-			p.fileIndex = indexed.Index()
+			rf.fileIndex = indexed.Index()
 		}
 	}
 	if isKnown && !all {
 		return
 	}
 
-	for apex := range p.lifetimes {
+	for apex := range rf.lifetimes {
 		update(apex)
 	}
 	for zone := range view.ZoneSettings(record.ZoneSecondary) {
@@ -110,9 +110,9 @@ func findWithoutOwnSOA(view zoneLister, fn func(apex record.Name)) {
 	}
 }
 
-// updateLifetime reads the state of a zone, which may have been deleted. p.mu must be held.
-func (p *Refresher) updateLifetime(view View, apex record.Name, now int64) {
-	old := p.lifetimes[apex]
+// updateLifetime reads the state of a zone, which may have been deleted. rf.mu must be held.
+func (rf *Refresher) updateLifetime(view View, apex record.Name, now int64) {
+	old := rf.lifetimes[apex]
 	isSecondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
 	quick, canCheck := view.(soaChecker)
 	hasOwnSOA := canCheck && quick.HasOwnSOA(apex)
@@ -129,97 +129,97 @@ func (p *Refresher) updateLifetime(view View, apex record.Name, now int64) {
 
 	if old != nil {
 		old.end.Remove()
-		delete(p.lifetimes, apex)
+		delete(rf.lifetimes, apex)
 		if old.isEmptyPrimary {
-			p.emptyPrimaries--
+			rf.emptyPrimaries--
 		}
 		if old.id != zone.ID || !canExpire {
-			p.expiresAt.Delete(old.id)
+			rf.expiresAt.Delete(old.id)
 		}
 		if old.id != zone.ID {
-			p.setExpired(old.id, false)
+			rf.setExpired(old.id, false)
 		}
 	}
 
 	isExpired := isPlaceholder || (canExpire && now > refreshed.Expires)
-	p.setExpired(zone.ID, isExpired)
+	rf.setExpired(zone.ID, isExpired)
 	if !isPlaceholder && !canExpire {
 		return
 	}
 
 	l := &lifetime{id: zone.ID, isEmptyPrimary: !isSecondary, end: due.Item[record.Name]{Value: apex}}
-	p.lifetimes[apex] = l
+	rf.lifetimes[apex] = l
 	if isPlaceholder {
 		l.placeholder = zone
 	}
 	if l.isEmptyPrimary {
-		p.emptyPrimaries++
+		rf.emptyPrimaries++
 	}
 
 	if canExpire {
-		p.expiresAt.Store(zone.ID, refreshed.Expires)
+		rf.expiresAt.Store(zone.ID, refreshed.Expires)
 	}
 	if !isExpired {
-		p.expirations.Set(&l.end, time.Unix(refreshed.Expires+1, 0))
+		rf.expirations.Set(&l.end, time.Unix(refreshed.Expires+1, 0))
 	}
 }
 
-func (p *Refresher) setExpired(id uint32, isExpired bool) {
-	if p.expired.Has(id) != isExpired {
-		p.expired = p.expired.With(id, isExpired)
-		p.isUnpublished = true
+func (rf *Refresher) setExpired(id uint32, isExpired bool) {
+	if rf.expired.Has(id) != isExpired {
+		rf.expired = rf.expired.With(id, isExpired)
+		rf.isUnpublished = true
 	}
 }
 
-// publishExpired passes on the expired zones, and reports whether they have changed. p.mu must be held.
-func (p *Refresher) publishExpired() bool {
-	if !p.isUnpublished {
+// publishExpired passes on the expired zones, and reports whether they have changed. rf.mu must be held.
+func (rf *Refresher) publishExpired() bool {
+	if !rf.isUnpublished {
 		return false
 	}
-	p.isUnpublished = false
-	if p.options.ExpiredSet != nil {
-		p.options.ExpiredSet(p.expired)
+	rf.isUnpublished = false
+	if rf.options.ExpiredSet != nil {
+		rf.options.ExpiredSet(rf.expired)
 	}
-	if p.options.Expired != nil {
-		p.options.Expired(p.expired.Map())
+	if rf.options.Expired != nil {
+		rf.options.Expired(rf.expired.Map())
 	}
 	return true
 }
 
 // EmptyPrimaries returns the number of zones that became primary before their first transfer, and
 // still have no records.
-func (p *Refresher) EmptyPrimaries() (count int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View()
+func (rf *Refresher) EmptyPrimaries() (count int) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View()
 	defer view.Close()
-	p.followLifetimes(view, p.clock.Load(), false)
-	p.publishExpired()
-	return p.emptyPrimaries
+	rf.followLifetimes(view, rf.clock.Load(), false)
+	rf.publishExpired()
+	return rf.emptyPrimaries
 }
 
 // setFormerExpiry sets the expiration time of a former primary zone if none of its primaries
 // responds: the EXPIRE interval of its SOA after the first attempt (RFC 1035 section 3.3.13).
 // Releases with feature level 5 or lower would treat such a zone as never transferred.
-func (p *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
-	h, ok := p.readZone(z)
-	lacksExpiry := ok && h.wasPrimary && !h.refreshed.Former
-	if !lacksExpiry || ctx.Err() != nil || !p.hasLevel(record.CorrectedLevel) {
+func (rf *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
+	zs, ok := rf.readZone(z)
+	lacksExpiry := ok && zs.wasPrimary && !zs.refreshed.Former
+	if !lacksExpiry || ctx.Err() != nil || !rf.hasLevel(record.CorrectedLevel) {
 		return nil
 	}
 
-	soa, ok := record.ParseSOA(p.currentSOA(h))
+	soa, ok := record.ParseSOA(rf.currentSOA(zs))
 	if !ok {
 		return nil
 	}
 
-	r := Refreshed{Expires: p.options.AgreedTime().Unix() + int64(soa.Expire), Former: true}
-	return p.proposeOne(ctx, record.Change{ID: newID(), Pre: h.preconditions(h.primarySerial), Ops: h.refreshOps(r, h.primarySerial)})
+	r := Refreshed{Expires: rf.options.AgreedTime().Unix() + int64(soa.Expire), Former: true}
+	return rf.proposeOne(ctx, record.Change{ID: newID(), Pre: zs.preconditions(zs.primarySerial), Ops: zs.refreshOps(r, zs.primarySerial)})
 }
 
 // hasLevel reports whether the cluster has a feature level, so that all nodes support its features.
-func (p *Refresher) hasLevel(wanted uint16) bool {
-	view := p.options.View()
+func (rf *Refresher) hasLevel(wanted uint16) bool {
+	view := rf.options.View()
 	defer view.Close()
 	return record.ClusterLevel(view) >= wanted
 }
@@ -227,27 +227,27 @@ func (p *Refresher) hasLevel(wanted uint16) bool {
 // Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a
 // second. The zone's own secondaries receive it (RFC 7314 section 4). ok is false for other zones
 // and for very recent contents. It uses neither locks nor the clock.
-func (p *Refresher) Left(zone uint32) (seconds uint32, ok bool) {
-	value, _ := p.expiresAt.Load(zone)
+func (rf *Refresher) Left(zone uint32) (seconds uint32, ok bool) {
+	value, _ := rf.expiresAt.Load(zone)
 	expires, ok := value.(int64)
-	return uint32(min(max(expires-p.clock.Load(), 0), math.MaxUint32)), ok
+	return uint32(min(max(expires-rf.clock.Load(), 0), math.MaxUint32)), ok
 }
 
 // Changed is called with the zones whose content has changed in the current view, before the change
 // is acknowledged, so that a new and still empty zone is never served. more means that there are
 // other zones.
-func (p *Refresher) Changed(zones []record.ZoneSerial, more bool) {
-	now := p.options.AgreedTime().Unix()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View()
+func (rf *Refresher) Changed(zones []record.ZoneSerial, more bool) {
+	now := rf.options.AgreedTime().Unix()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View()
 	defer view.Close()
 	for _, z := range zones {
-		p.updateLifetime(view, z.Zone.Lower(), now)
+		rf.updateLifetime(view, z.Zone.Lower(), now)
 	}
 	if more {
-		p.expiryStale = true
-		p.followLifetimes(view, now, false)
+		rf.expiryStale = true
+		rf.followLifetimes(view, now, false)
 	}
-	p.publishExpired()
+	rf.publishExpired()
 }

@@ -22,9 +22,9 @@ type searchCounter struct {
 	searches *atomic.Int64
 }
 
-func (v searchCounter) Zones() iter.Seq[record.Zone] {
-	v.searches.Add(1)
-	return v.View.Zones()
+func (c searchCounter) Zones() iter.Seq[record.Zone] {
+	c.searches.Add(1)
+	return c.View.Zones()
 }
 
 func TestStartSearchesZonesOnce(t *testing.T) {
@@ -48,7 +48,7 @@ func TestStartSearchesZonesOnce(t *testing.T) {
 	defer restarted.Close()
 
 	var searches, expired atomic.Int64
-	p := Open(Options{
+	rf := Open(Options{
 		View:    func() View { return searchCounter{View: restarted.View(), searches: &searches} },
 		Access:  access.NewCache(access.NewSecret("")),
 		Leading: func() bool { return false },
@@ -56,13 +56,13 @@ func TestStartSearchesZonesOnce(t *testing.T) {
 
 		SkipsFirstSearch: true,
 	})
-	defer p.Close()
+	defer rf.Close()
 
-	p.FindExpired()
+	rf.FindExpired()
 	assert.EqualValues(t, 2, expired.Load(), "before the store is loaded")
 
 	require.NoError(t, restarted.Load(t.Context()))
-	p.FindExpired()
-	assert.Equal(t, 1, p.EmptyPrimaries(), "after the store is loaded")
+	rf.FindExpired()
+	assert.Equal(t, 1, rf.EmptyPrimaries(), "after the store is loaded")
 	assert.EqualValues(t, 1, searches.Load())
 }

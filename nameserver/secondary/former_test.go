@@ -17,26 +17,26 @@ import (
 // A former primary zone expires if its primaries never respond. After a response, it has the
 // content of the primary.
 func TestFormerPrimaryZoneExpires(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.waitForSerial(1)
+	ts := newTestSecondary(t, nil)
+	ts.waitForSerial(1)
 	dead := startPrimary(t, nil)
 	silent, err := EncodePrimaries([]Primary{dead.addr()})
 	require.NoError(t, err)
 	dead.l.Close()
-	b.change(primariesOp())
-	b.change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
-	b.change(primariesOp(silent))
-	testenv.Until(b.t, "the zone has an expiration time",
-		func() bool { s, _ := b.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
-	assert.Zero(t, b.expiredZones.Load(), "expired immediately")
-	b.clockOffset.Store(70) // its SOA says 60
-	testenv.Until(b.t, "the zone has expired", func() bool { return b.expiredZones.Load() == 1 })
+	ts.change(primariesOp())
+	ts.change(storetest.Add(t, "here.z.test. 60 A 192.0.2.9")...)
+	ts.change(primariesOp(silent))
+	testenv.Until(ts.t, "the zone has an expiration time",
+		func() bool { s, _ := ts.secondary.Status(zoneName); return s.Former && s.Expires > time.Now().Unix() })
+	assert.Zero(t, ts.expiredZones.Load(), "expired immediately")
+	ts.clockOffset.Store(70) // its SOA says 60
+	testenv.Until(ts.t, "the zone has expired", func() bool { return ts.expiredZones.Load() == 1 })
 
-	good, err := EncodePrimaries([]Primary{b.primary.addr()})
+	good, err := EncodePrimaries([]Primary{ts.primary.addr()})
 	require.NoError(t, err)
-	b.change(primariesOp(good))
-	b.waitForSerial(1) // a lower serial is now accepted
-	testenv.Until(b.t, "the zone is served", func() bool { return b.expiredZones.Load() == 0 })
+	ts.change(primariesOp(good))
+	ts.waitForSerial(1) // a lower serial is now accepted
+	testenv.Until(ts.t, "the zone is served", func() bool { return ts.expiredZones.Load() == 0 })
 }
 
 // Secondaries of the cluster compare serials, so they would never get the primary's records.
@@ -46,48 +46,48 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 		name        string
 		isPublished bool
 		atPrimary   string
-		repair      func(b *testSecondary) // nil if the transfer is accepted
+		repair      func(ts *testSecondary) // nil if the transfer is accepted
 		wantSerial  int
 	}{
 		{"no secondaries", false, remote, nil, 2},
 		{"the same records", true, local, nil, 2},
 		{"another TTL", true, "here.z.test. 900 MX 1 a.test.", nil, 2},
-		{"until a higher serial", true, remote, func(b *testSecondary) {
-			b.addVersions([]string{remote})
-			require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, false))
+		{"until a higher serial", true, remote, func(ts *testSecondary) {
+			ts.addVersions([]string{remote})
+			require.NoError(ts.t, ts.secondary.Refresh(ts.t.Context(), zoneName, false))
 		}, 3},
-		{"until it is forced", true, remote, func(b *testSecondary) {
-			require.NoError(b.t, b.secondary.Refresh(b.t.Context(), zoneName, true))
+		{"until it is forced", true, remote, func(ts *testSecondary) {
+			require.NoError(ts.t, ts.secondary.Refresh(ts.t.Context(), zoneName, true))
 		}, 2},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			b := newTestSecondary(t, nil)
-			b.waitForSerial(1)
-			b.isPublished.Store(test.isPublished)
+			ts := newTestSecondary(t, nil)
+			ts.waitForSerial(1)
+			ts.isPublished.Store(test.isPublished)
 
-			b.change(primariesOp())
-			b.change(storetest.Add(t, local)...)
-			b.addVersions([]string{test.atPrimary})
-			setting, err := EncodePrimaries([]Primary{b.primary.addr()})
+			ts.change(primariesOp())
+			ts.change(storetest.Add(t, local)...)
+			ts.addVersions([]string{test.atPrimary})
+			setting, err := EncodePrimaries([]Primary{ts.primary.addr()})
 			require.NoError(t, err)
-			b.change(primariesOp(setting))
+			ts.change(primariesOp(setting))
 
 			if test.repair != nil {
-				testenv.Until(b.t, "the transfer is refused", func() bool {
-					s, _ := b.secondary.Status(zoneName)
+				testenv.Until(ts.t, "the transfer is refused", func() bool {
+					s, _ := ts.secondary.Status(zoneName)
 					return strings.Contains(s.Error, "other records than the cluster under serial 2")
 				})
-				test.repair(b)
+				test.repair(ts)
 			}
 
-			testenv.Until(b.t, "the zone was transferred", func() bool {
-				view := b.store.View()
+			testenv.Until(ts.t, "the zone was transferred", func() bool {
+				view := ts.store.View()
 				defer view.Close()
 				refreshed, _ := DecodeRefreshed(view.ZoneSetting(zoneName, record.ZoneRefresh))
 				return refreshed.Checked > 0
 			})
-			b.waitForSerial(test.wantSerial)
+			ts.waitForSerial(test.wantSerial)
 		})
 	}
 }
@@ -113,11 +113,11 @@ func TestCaseIsNoChangeOfData(t *testing.T) {
 	}
 }
 
-func (b *testSecondary) change(ops ...record.Op) {
-	b.t.Helper()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.store.Must(ops...)
+func (ts *testSecondary) change(ops ...record.Op) {
+	ts.t.Helper()
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.store.Must(ops...)
 }
 
 // primariesOp returns the op that sets the primaries of the zone; without a value, it removes them.

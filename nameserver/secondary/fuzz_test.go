@@ -23,9 +23,9 @@ type fakeConn struct {
 	*bytes.Reader
 }
 
-func (h fakeConn) Read(b []byte) (int, error)      { return h.Reader.Read(b) }
-func (h fakeConn) SetReadDeadline(time.Time) error { return nil }
-func (h fakeConn) Close() error                    { return nil }
+func (c fakeConn) Read(b []byte) (int, error)      { return c.Reader.Read(b) }
+func (c fakeConn) SetReadDeadline(time.Time) error { return nil }
+func (c fakeConn) Close() error                    { return nil }
 
 // framed returns messages in the format for TCP.
 func framed(t testing.TB, messages ...*dns.Msg) (out []byte) {
@@ -72,7 +72,7 @@ func FuzzTransferIn(f *testing.F) {
 			currentSerial: 5,
 		}
 
-		x := &exchange{
+		ex := &exchange{
 			client:   &Client{},
 			r:        bufio.NewReader(bytes.NewReader(octets)),
 			conn:     fakeConn{Reader: bytes.NewReader(nil)},
@@ -82,9 +82,9 @@ func FuzzTransferIn(f *testing.F) {
 		}
 
 		if incremental {
-			x.qtype = record.TypeIXFR
+			ex.qtype = record.TypeIXFR
 		}
-		if x.readRecords(tr.add) != nil {
+		if ex.readRecords(tr.add) != nil {
 			return
 		}
 
@@ -99,12 +99,12 @@ func FuzzTransferIn(f *testing.F) {
 		view := s.View()
 		zone, _ := view.FindZone(zoneName)
 		view.Close()
-		h := &zoneState{zone: zone, setting: setting}
+		zs := &zoneState{zone: zone, setting: setting}
 
 		for i := range tr.steps {
 			step := &tr.steps[i]
 			step.From = zone.Serial
-			c, err := step.change(h, "primary 192.0.2.1", nil)
+			c, err := step.change(zs, "primary 192.0.2.1", nil)
 			if err != nil {
 				continue
 			}

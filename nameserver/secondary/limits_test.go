@@ -113,8 +113,8 @@ func (s *testSource) serve(c net.Conn, done <-chan struct{}) {
 // newPrimaryGroup starts a Refresher for zones, which maps each zone to the address of its source.
 func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]string, sources map[string]*testSource) *primaryGroup {
 	t.Helper()
-	x := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.New(t)}, primaries: map[netip.Addr]*testSource{}}
-	x.leading.Store(true)
+	g := &primaryGroup{testSecondary: &testSecondary{t: t, store: storetest.New(t)}, primaries: map[netip.Addr]*testSource{}}
+	g.leading.Store(true)
 	done := make(chan struct{})
 	ports := map[string]string{}
 
@@ -140,21 +140,21 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 	}
 
 	for zone, addr := range zones {
-		x.store.Must(Create(record.MustName(zone), primariesAt(t, ports[addr]))...)
+		g.store.Must(Create(record.MustName(zone), primariesAt(t, ports[addr]))...)
 	}
 
-	x.secondary = Open(Options{
-		View:    func() View { return x.store.View() },
+	g.secondary = Open(Options{
+		View:    func() View { return g.store.View() },
 		Access:  access.NewCache(access.NewSecret("")),
-		Propose: x.Propose,
-		Leading: x.leading.Load,
-		Expired: func(zones map[uint32]struct{}) { x.expiredZones.Store(int64(len(zones))) },
+		Propose: g.Propose,
+		Leading: g.leading.Load,
+		Expired: func(zones map[uint32]struct{}) { g.expiredZones.Store(int64(len(zones))) },
 		Limits:  limits,
 		Memory:  memory,
 		Rand:    func() float64 { return 0 },
 	})
 	t.Cleanup(func() {
-		x.secondary.Close()
+		g.secondary.Close()
 		close(done)
 		for _, s := range sources {
 			s.l.Close()
@@ -162,11 +162,11 @@ func newPrimaryGroup(t *testing.T, limits Limits, memory int, zones map[string]s
 		}
 	})
 
-	return x
+	return g
 }
 
-func (x *primaryGroup) isTransferred(zone string) bool {
-	v := x.store.View()
+func (g *primaryGroup) isTransferred(zone string) bool {
+	v := g.store.View()
 	defer v.Close()
 	r, _ := DecodeRefreshed(v.ZoneSetting(record.MustName(zone), record.ZoneRefresh))
 	return r.Checked > 0
@@ -185,19 +185,19 @@ func TestSlowPrimaries(t *testing.T) {
 		zones[fmt.Sprintf("good%d.test.", i)] = "127.0.0.1"
 	}
 
-	x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: 20 * time.Second, Least: 1 << 20}, 0, zones,
+	g := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: 20 * time.Second, Least: 1 << 20}, 0, zones,
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": slow[0], "127.0.0.3": slow[1]})
 
 	for i := range 20 {
-		testenv.Until(x.t, "the zones of the good primary are transferred", func() bool {
-			return x.isTransferred(fmt.Sprintf("good%d.test.", i))
+		testenv.Until(g.t, "the zones of the good primary are transferred", func() bool {
+			return g.isTransferred(fmt.Sprintf("good%d.test.", i))
 		})
 	}
 
 	for _, s := range slow {
 		assert.LessOrEqual(t, s.maxOpen.Load(), int64(maxTransfersPerPrimary))
 	}
-	assert.False(t, x.isTransferred("slow0.test."), "an endless transfer was committed")
+	assert.False(t, g.isTransferred("slow0.test."), "an endless transfer was committed")
 }
 
 // A transfer is canceled if the primary sends less than the minimum rate.
@@ -217,11 +217,11 @@ func TestMinimumRate(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			x := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0,
+			g := newPrimaryGroup(t, Limits{Stall: testTimeout, Pace: time.Second, Least: 30_000}, 0,
 				map[string]string{"a.test.": "127.0.0.1"}, map[string]*testSource{"127.0.0.1": tt.s})
-			testenv.Until(x.t, "the transfer ends", func() bool {
-				s, _ := x.secondary.Status(record.MustName("a.test."))
-				return x.isTransferred("a.test.") == !tt.slow && strings.Contains(s.Error, errSlow.Error()) == tt.slow
+			testenv.Until(g.t, "the transfer ends", func() bool {
+				s, _ := g.secondary.Status(record.MustName("a.test."))
+				return g.isTransferred("a.test.") == !tt.slow && strings.Contains(s.Error, errSlow.Error()) == tt.slow
 			})
 		})
 	}
@@ -238,27 +238,27 @@ func TestSharedMemory(t *testing.T) {
 		zones[fmt.Sprintf("bad%d.test.", i)] = []string{"127.0.0.2", "127.0.0.3"}[i%2]
 	}
 
-	x := newPrimaryGroup(t, Limits{}, bound, zones,
+	g := newPrimaryGroup(t, Limits{}, bound, zones,
 		map[string]*testSource{"127.0.0.1": good, "127.0.0.2": hostile[0], "127.0.0.3": hostile[1]})
 
-	testenv.Until(x.t, "transfers are canceled", func() bool {
-		s := x.secondary.Stats()
+	testenv.Until(g.t, "transfers are canceled", func() bool {
+		s := g.secondary.Stats()
 		require.LessOrEqual(t, s.Memory, bound)
 		return s.Crowded > 8
 	})
 
 	for range 3 {
-		testenv.Until(x.t, "the good zone is transferred", func() bool { return x.isTransferred("good.test.") })
-		require.NoError(t, x.secondary.Refresh(t.Context(), record.MustName("good.test."), true))
+		testenv.Until(g.t, "the good zone is transferred", func() bool { return g.isTransferred("good.test.") })
+		require.NoError(t, g.secondary.Refresh(t.Context(), record.MustName("good.test."), true))
 	}
 
-	testenv.Until(x.t, "the status contains the reason", func() bool {
-		st, _ := x.secondary.Status(record.MustName("bad0.test."))
+	testenv.Until(g.t, "the status contains the reason", func() bool {
+		st, _ := g.secondary.Status(record.MustName("bad0.test."))
 		return strings.Contains(st.Error, errMemory.Error())
 	})
 
-	x.leading.Store(false)
-	testenv.Until(x.t, "all memory is released", func() bool { s := x.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
+	g.leading.Store(false)
+	testenv.Until(g.t, "all memory is released", func() bool { s := g.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
 }
 
 // The reserved memory covers the allocated one for records of any size.
@@ -353,16 +353,16 @@ func TestCompleteTransferKeepsItsReservation(t *testing.T) {
 // Refused clients get the same response to a NOTIFY for a secondary zone, another zone and an
 // unknown name.
 func TestRefusedNotifyHidesZones(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.waitForSerial(1)
-	b.store.LoadText("own.test. 60 SOA ns.own.test. h.own.test. 1 1 1 60 1\nown.test. 60 NS ns.own.test.\n")
+	ts := newTestSecondary(t, nil)
+	ts.waitForSerial(1)
+	ts.store.LoadText("own.test. 60 SOA ns.own.test. h.own.test. 1 1 1 60 1\nown.test. 60 NS ns.own.test.\n")
 
 	replyHeader := func(zone string) []byte {
 		m := new(dns.Msg).SetNotify(zone)
 		m.Id = 7
 		packed, err := m.Pack()
 		require.NoError(t, err)
-		reply := b.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)
+		reply := ts.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)
 		return reply[:headerSize]
 	}
 
@@ -375,12 +375,12 @@ func TestRefusedNotifyHidesZones(t *testing.T) {
 
 // The log explains why a NOTIFY was refused, without repeating it for each message.
 func TestRefusedNotifiesAreLogged(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.waitForSerial(1)
-	primary := b.primary.addr()
+	ts := newTestSecondary(t, nil)
+	ts.waitForSerial(1)
+	primary := ts.primary.addr()
 	setting, err := EncodePrimaries([]Primary{{Addr: primary.Addr, Key: record.MustName("xfr.")}})
 	require.NoError(t, err)
-	b.store.Must(Create(record.MustName("keyed.test."), setting)...)
+	ts.store.Must(Create(record.MustName("keyed.test."), setting)...)
 	now := time.Now()
 
 	tests := []struct {
@@ -395,14 +395,14 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.want, func(t *testing.T) {
 			var lines strings.Builder
-			p := &Refresher{options: b.secondary.options}
-			p.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
-			p.options.Now = func() time.Time { return now }
+			rf := &Refresher{options: ts.secondary.options}
+			rf.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
+			rf.options.Now = func() time.Time { return now }
 			packed, err := new(dns.Msg).SetNotify(tt.zone).Pack()
 			require.NoError(t, err)
 
 			for range 20 {
-				p.Notify(packed, netip.AddrPortFrom(tt.from, 53), access.UDP)
+				rf.Notify(packed, netip.AddrPortFrom(tt.from, 53), access.UDP)
 			}
 
 			assert.Equal(t, 1, strings.Count(lines.String(), "notify refused"))
@@ -413,7 +413,7 @@ func TestRefusedNotifiesAreLogged(t *testing.T) {
 
 // RFC 6891 section 6.1.1: the response to a NOTIFY with an OPT record has one, too.
 func TestNotifyWithEDNS(t *testing.T) {
-	b := newTestSecondary(t, nil)
+	ts := newTestSecondary(t, nil)
 
 	for _, edns := range []bool{false, true} {
 		m := new(dns.Msg).SetNotify("z.test.")
@@ -424,7 +424,7 @@ func TestNotifyWithEDNS(t *testing.T) {
 		require.NoError(t, err)
 
 		reply := new(dns.Msg)
-		require.NoError(t, reply.Unpack(b.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)))
+		require.NoError(t, reply.Unpack(ts.secondary.Notify(packed, netip.MustParseAddrPort("192.0.2.9:53"), access.UDP)))
 		assert.Equal(t, edns, reply.IsEdns0() != nil, "OPT in the query")
 	}
 }
@@ -442,22 +442,22 @@ func BenchmarkIdle(b *testing.B) {
 		s.Must(append(Create(apex, setting), record.SetZoneSettingOp(apex, record.ZoneRefresh, refreshed.encode()))...)
 	}
 
-	p := Open(Options{
+	rf := Open(Options{
 		View: func() View { return s.View() }, Access: access.NewCache(access.NewSecret("")), Leading: func() bool { return false },
 		Expired: func(map[uint32]struct{}) {}, Now: func() time.Time { return now },
 	})
 
-	p.Close()
-	p.syncTasks()
-	for _, z := range p.tasks {
-		p.schedule(z, now.Add(time.Hour*24*365))
+	rf.Close()
+	rf.syncTasks()
+	for _, z := range rf.tasks {
+		rf.schedule(z, now.Add(time.Hour*24*365))
 	}
 	b.ReportAllocs()
 
 	for b.Loop() {
 		now = now.Add(time.Second)
-		p.updateExpired()
-		p.syncTasks()
-		p.startRefreshes(context.Background())
+		rf.updateExpired()
+		rf.syncTasks()
+		rf.startRefreshes(context.Background())
 	}
 }

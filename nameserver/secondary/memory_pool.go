@@ -62,20 +62,20 @@ type reservation struct {
 // newReservation adds a reservation. cancel is called from any goroutine if the transfer has to
 // free its memory. The caller calls close at the end.
 func (m *memoryPool) newReservation(end context.CancelCauseFunc) *reservation {
-	h := &reservation{pool: m, cancel: end}
+	r := &reservation{pool: m, cancel: end}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.reservations[h] = struct{}{}
-	return h
+	m.reservations[r] = struct{}{}
+	return r
 }
 
 // acquire reserves n bytes. If another transfer has to be canceled, it waits for that.
-func (h *reservation) acquire(ctx context.Context, n int) error {
-	if h == nil {
+func (r *reservation) acquire(ctx context.Context, n int) error {
+	if r == nil {
 		return nil
 	}
-	for h.spare < n {
-		wait, err := h.grow(max(n, memoryStep))
+	for r.spare < n {
+		wait, err := r.grow(max(n, memoryStep))
 		switch {
 		case err != nil:
 			return err
@@ -88,25 +88,25 @@ func (h *reservation) acquire(ctx context.Context, n int) error {
 			return context.Cause(ctx)
 		}
 	}
-	h.spare -= n
+	r.spare -= n
 	return nil
 }
 
 // grow reserves n bytes, or cancels the largest transfer and returns a channel that is closed when
 // memory was released.
-func (h *reservation) grow(n int) (wait <-chan struct{}, err error) {
-	m := h.pool
+func (r *reservation) grow(n int) (wait <-chan struct{}, err error) {
+	m := r.pool
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.used+n <= m.limit {
 		m.used = m.used + n
-		h.size = h.size + n
-		h.spare = h.spare + n
+		r.size = r.size + n
+		r.spare = r.spare + n
 		return nil, nil
 	}
 	// A canceled transfer keeps its memory until its goroutine releases it. Callers that find it again
 	// wait for that release, and it is counted once.
-	largest := h
+	largest := r
 	for other := range m.reservations {
 		if !other.isComplete && other.size > largest.size {
 			largest = other
@@ -117,7 +117,7 @@ func (h *reservation) grow(n int) (wait <-chan struct{}, err error) {
 		m.evicted++
 	}
 	err = fmt.Errorf("%w: the limit is %d bytes; to raise it: eider config set limits.pull_memory=BYTES", errMemory, m.limit)
-	if largest == h {
+	if largest == r {
 		return nil, err
 	}
 	largest.cancel(err)
@@ -125,42 +125,42 @@ func (h *reservation) grow(n int) (wait <-chan struct{}, err error) {
 }
 
 // markComplete prevents that the transfer is canceled, since everything was received.
-func (h *reservation) markComplete() error {
-	h.pool.mu.Lock()
-	defer h.pool.mu.Unlock()
-	if h.canceled {
+func (r *reservation) markComplete() error {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	if r.canceled {
 		return errMemory
 	}
-	h.isComplete = true
+	r.isComplete = true
 	return nil
 }
 
 // isSmall reports whether the transfer has needed the least amount, and the pool has plenty left.
-func (h *reservation) isSmall() bool {
-	h.pool.mu.Lock()
-	defer h.pool.mu.Unlock()
-	return h.size <= memoryStep && h.pool.used <= h.pool.limit/4
+func (r *reservation) isSmall() bool {
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	return r.size <= memoryStep && r.pool.used <= r.pool.limit/4
 }
 
 // release releases all memory. The reservation can be used again.
-func (h *reservation) release() {
-	m := h.pool
+func (r *reservation) release() {
+	m := r.pool
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.used -= h.size
-	h.size = 0
-	h.spare = 0
-	h.isComplete = false
+	m.used -= r.size
+	r.size = 0
+	r.spare = 0
+	r.isComplete = false
 	close(m.freed)
 	m.freed = make(chan struct{})
 }
 
 // close releases all memory and removes the reservation.
-func (h *reservation) close() {
-	h.release()
-	h.pool.mu.Lock()
-	defer h.pool.mu.Unlock()
-	delete(h.pool.reservations, h)
+func (r *reservation) close() {
+	r.release()
+	r.pool.mu.Lock()
+	defer r.pool.mu.Unlock()
+	delete(r.pool.reservations, r)
 }
 
 // stats returns the reserved bytes and the number of canceled transfers.

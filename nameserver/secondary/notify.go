@@ -27,22 +27,22 @@ const (
 // addresses of the zone's primaries, unless they are signed with another key than the primary's, and from
 // clients with permission by an access rule. The SOA in the message is ignored: an accepted NOTIFY
 // causes one SOA query at most.
-func (p *Refresher) Notify(packet []byte, from netip.AddrPort, t access.Transport) []byte {
+func (rf *Refresher) Notify(packet []byte, from netip.AddrPort, t access.Transport) []byte {
 	if len(packet) < headerSize || packet[2]&0x80 != 0 || packet[2]>>3&15 != opcodeNotify {
 		return nil
 	}
 
 	apex, end, code := parseNotify(packet)
-	view := p.options.View()
+	view := rf.options.View()
 	defer view.Close()
-	snapshot := p.options.Access.At(view)
+	snapshot := rf.options.Access.At(view)
 
 	client := access.Client{From: from.Addr().Unmap(), TLS: t.Encrypted()}
 	keyUnavailable := false
 	signed, _, err := tsig.Verify(packet, func(name record.Name) (key *tsig.Key) {
 		key, keyUnavailable = snapshot.Key(name)
 		return key
-	}, p.options.AgreedTime())
+	}, rf.options.AgreedTime())
 	switch {
 	case errors.Is(err, tsig.ErrFormat):
 		code = rcodeFormErr
@@ -56,22 +56,22 @@ func (p *Refresher) Notify(packet []byte, from netip.AddrPort, t access.Transpor
 
 	reason := ""
 	if code == rcodeNoError {
-		code, reason = p.authorize(view, snapshot, client, apex)
+		code, reason = rf.authorize(view, snapshot, client, apex)
 	}
 	switch code {
 	case rcodeNoError:
-		p.count(&p.stats.notifies)
-		if p.refreshOnNotify(apex, client.From) != nil {
+		rf.count(&rf.stats.notifies)
+		if rf.refreshOnNotify(apex, client.From) != nil {
 			return nil // the primary will send it again
 		}
 	case rcodeRefused, rcodeNotAuth:
-		p.count(&p.stats.refused)
-		p.logRefused(apex, from, signed, reason)
+		rf.count(&rf.stats.refused)
+		rf.logRefused(apex, from, signed, reason)
 	}
 
 	reply := notifyReply(packet, end, code, signed, t)
 	if signed != nil {
-		return signed.Sign(reply, p.options.AgreedTime())
+		return signed.Sign(reply, rf.options.AgreedTime())
 	}
 	return reply
 }
@@ -122,8 +122,8 @@ func parseNotify(packet []byte) (apex record.Name, end, code int) {
 }
 
 // logRefused logs why a NOTIFY was refused, since the response contains only the rcode.
-func (p *Refresher) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.Request, reason string) {
-	if !p.refusedLog.Allow(p.options.Now()) {
+func (rf *Refresher) logRefused(apex record.Name, from netip.AddrPort, signed *tsig.Request, reason string) {
+	if !rf.refusedLog.Allow(rf.options.Now()) {
 		return
 	}
 	key := ""
@@ -133,14 +133,14 @@ func (p *Refresher) logRefused(apex record.Name, from netip.AddrPort, signed *ts
 			reason = signed.Error.String()
 		}
 	}
-	p.options.Log.Info("notify refused", slog.String("zone", apex.String()),
+	rf.options.Log.Info("notify refused", slog.String("zone", apex.String()),
 		slog.String("from", from.Addr().Unmap().String()), slog.String("key", key), slog.String("why", reason))
 }
 
 // authorize decides whether a NOTIFY is accepted, and otherwise returns the reason. Clients without
 // permission get the same response for all names, so that it does not disclose which zones exist.
 // Clients with permission get NOTAUTH if the zone is not secondary.
-func (p *Refresher) authorize(view View, snapshot *access.Snapshot, client access.Client, apex record.Name) (code int, reason string) {
+func (rf *Refresher) authorize(view View, snapshot *access.Snapshot, client access.Client, apex record.Name) (code int, reason string) {
 	allowed := snapshot.Allows(client, access.Notify, apex, "", 0)
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	switch {

@@ -41,14 +41,14 @@ func Uncomputed(owner record.Name, t record.Type, data []byte) string {
 }
 
 // warnUncomputed logs a warning about the first ALIAS or LUA record from PowerDNS in a transfer.
-func (p *Refresher) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset]) {
+func (rf *Refresher) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset]) {
 	for set := range sets {
 		if set.Type != TypePowerDNSAlias && set.Type != TypePowerDNSLUA {
 			continue
 		}
 		for _, data := range set.Data {
 			if why := Uncomputed(set.Owner, set.Type, data); why != "" {
-				p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "name without address in a transferred zone",
+				rf.options.Log.LogAttrs(rf.ctx, slog.LevelWarn, "name without address in a transferred zone",
 					slog.String("zone", apex.String()), slog.String("why", why))
 				return
 			}

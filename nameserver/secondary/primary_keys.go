@@ -40,28 +40,28 @@ func CompareKeys(theirs, ours [][]byte, signers []uint16) string {
 
 // publishedKeys queries the DNSKEY records of a zone, and returns their RDATA.
 func (c *Client) publishedKeys(ctx context.Context, apex record.Name) (keys [][]byte, err error) {
-	err = c.query(ctx, question{apex: apex, qtype: record.TypeDNSKEY, timeout: soaTimeout}, func(x *exchange) (err error) {
-		keys, err = x.readKeys()
-		x.isComplete = true
+	err = c.query(ctx, question{apex: apex, qtype: record.TypeDNSKEY, timeout: soaTimeout}, func(ex *exchange) (err error) {
+		keys, err = ex.readKeys()
+		ex.isComplete = true
 		return err
 	})
 	return keys, err
 }
 
-func (x *exchange) readKeys() (keys [][]byte, err error) {
-	if err := x.readMessage(); err != nil {
+func (ex *exchange) readKeys() (keys [][]byte, err error) {
+	if err := ex.readMessage(); err != nil {
 		return nil, err
 	}
-	if err := x.checkSigned(); err != nil {
+	if err := ex.checkSigned(); err != nil {
 		return nil, err
 	}
 
 	for {
-		r, ok, err := x.reply.next()
+		r, ok, err := ex.reply.next()
 		if err != nil || !ok {
 			return keys, err
 		}
-		if r.t == record.TypeDNSKEY && r.owner.Equal(x.apex) {
+		if r.t == record.TypeDNSKEY && r.owner.Equal(ex.apex) {
 			keys = append(keys, r.data)
 		}
 	}
@@ -69,8 +69,8 @@ func (x *exchange) readKeys() (keys [][]byte, err error) {
 
 // ownKeys returns the published keys of a zone that the cluster signs, and the tags of those that have
 // signed its SOA record. It returns none for other zones.
-func (p *Refresher) ownKeys(apex record.Name) (published [][]byte, signers []uint16) {
-	view := p.options.View()
+func (rf *Refresher) ownKeys(apex record.Name) (published [][]byte, signers []uint16) {
+	view := rf.options.View()
 	defer view.Close()
 
 	zone, exists := view.FindZone(apex)
@@ -101,13 +101,13 @@ func (p *Refresher) ownKeys(apex record.Name) (published [][]byte, signers []uin
 
 // compareWithPrimary compares the keys of a zone with those of the primary that has just responded. The
 // result is zero if they match. ok is false if the primary has not revealed its keys.
-func (p *Refresher) compareWithPrimary(ctx context.Context, z *task) (difference KeyDifference, ok bool) {
-	ours, signers := p.ownKeys(z.apex)
+func (rf *Refresher) compareWithPrimary(ctx context.Context, z *task) (difference KeyDifference, ok bool) {
+	ours, signers := rf.ownKeys(z.apex)
 	if len(ours) == 0 {
 		return KeyDifference{}, true
 	}
 
-	client, err := p.newClient(z.primaries[z.lastGood])
+	client, err := rf.newClient(z.primaries[z.lastGood])
 	if err != nil {
 		return KeyDifference{}, false
 	}
@@ -125,26 +125,26 @@ func (p *Refresher) compareWithPrimary(ctx context.Context, z *task) (difference
 	return KeyDifference{Zone: z.apex.String(), Primary: client.Primary.String(), Cause: cause}, true
 }
 
-// setKeyDifference stores a result of compareWithPrimary. p.mu must be held.
-func (p *Refresher) setKeyDifference(apex record.Name, difference KeyDifference) {
+// setKeyDifference stores a result of compareWithPrimary. rf.mu must be held.
+func (rf *Refresher) setKeyDifference(apex record.Name, difference KeyDifference) {
 	if difference == (KeyDifference{}) {
-		delete(p.keyDifferences, apex)
+		delete(rf.keyDifferences, apex)
 		return
 	}
 
-	if p.keyDifferences == nil {
-		p.keyDifferences = make(map[record.Name]KeyDifference)
+	if rf.keyDifferences == nil {
+		rf.keyDifferences = make(map[record.Name]KeyDifference)
 	}
-	p.keyDifferences[apex] = difference
+	rf.keyDifferences[apex] = difference
 }
 
 // KeyDifferences returns the total number of zones whose primary had other keys at the last refresh,
 // and the first of them in a stable order, up to limit. Only the leader knows them.
-func (p *Refresher) KeyDifferences(limit int) (first []KeyDifference, total int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rf *Refresher) KeyDifferences(limit int) (first []KeyDifference, total int) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
 
-	for _, difference := range p.keyDifferences {
+	for _, difference := range rf.keyDifferences {
 		first = append(first, difference)
 	}
 	slices.SortFunc(first, func(a, b KeyDifference) int { return cmp.Compare(a.Zone, b.Zone) })

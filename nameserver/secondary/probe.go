@@ -10,18 +10,18 @@ import (
 
 // EachZone calls fn for each secondary zone while this node is the leader. primaries is equal for
 // zones with the same primaries. fn must not call the Refresher.
-func (p *Refresher) EachZone(fn func(apex record.Name, primaries string, isFailing bool)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for apex, z := range p.tasks {
-		fn(apex, string(z.setting), p.failing[apex] != nil)
+func (rf *Refresher) EachZone(fn func(apex record.Name, primaries string, isFailing bool)) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	for apex, z := range rf.tasks {
+		fn(apex, string(z.setting), rf.failing[apex] != nil)
 	}
 }
 
 // Probe reports whether any primary of a secondary zone starts a transfer to this node. It works on
 // every node, and changes nothing.
-func (p *Refresher) Probe(ctx context.Context, apex record.Name) bool {
-	view := p.options.View()
+func (rf *Refresher) Probe(ctx context.Context, apex record.Name) bool {
+	view := rf.options.View()
 	zone, exists := view.FindZone(apex)
 	primaries, err := DecodePrimaries(view.ZoneSetting(apex, record.ZoneSecondary))
 	state := zoneState{zone: zone, primarySerial: zone.Serial}
@@ -36,12 +36,12 @@ func (p *Refresher) Probe(ctx context.Context, apex record.Name) bool {
 	// The primaries are tried at once, since a silent one would use up the time of the caller.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	current := p.currentSOA(&state)
+	current := rf.currentSOA(&state)
 	var hasSucceeded atomic.Bool
 	var probes sync.WaitGroup
 	for _, primary := range primaries {
 		probes.Go(func() {
-			if p.startsTransfer(ctx, primary, apex, current) {
+			if rf.startsTransfer(ctx, primary, apex, current) {
 				hasSucceeded.Store(true)
 				cancel()
 			}
@@ -53,8 +53,8 @@ func (p *Refresher) Probe(ctx context.Context, apex record.Name) bool {
 
 // startsTransfer reports whether a primary sends the first message of a transfer. It tries IXFR
 // first, which is cheap for the primary.
-func (p *Refresher) startsTransfer(ctx context.Context, primary Primary, apex record.Name, current []byte) bool {
-	client, err := p.newClient(primary)
+func (rf *Refresher) startsTransfer(ctx context.Context, primary Primary, apex record.Name, current []byte) bool {
+	client, err := rf.newClient(primary)
 	if err != nil {
 		return false
 	}

@@ -41,21 +41,21 @@ var ErrNotSecondary = errors.New("not a secondary zone")
 
 // Refresh makes the leader refresh a zone immediately. With force, the whole zone is transferred
 // regardless of its serial. It does not wait for the result.
-func (p *Refresher) Refresh(ctx context.Context, apex record.Name, force bool) error {
+func (rf *Refresher) Refresh(ctx context.Context, apex record.Name, force bool) error {
 	if force {
-		return p.requestWithMode(ctx, apex, refreshForced)
+		return rf.requestWithMode(ctx, apex, refreshForced)
 	}
-	return p.requestWithMode(ctx, apex, refreshNormal)
+	return rf.requestWithMode(ctx, apex, refreshNormal)
 }
 
 // Overrule is Refresh with force that also ignores the zone's guard.
-func (p *Refresher) Overrule(ctx context.Context, apex record.Name) error {
-	return p.requestWithMode(ctx, apex, refreshOverride)
+func (rf *Refresher) Overrule(ctx context.Context, apex record.Name) error {
+	return rf.requestWithMode(ctx, apex, refreshOverride)
 }
 
-func (p *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode refreshMode) error {
+func (rf *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode refreshMode) error {
 	apex = apex.Lower()
-	view := p.options.View()
+	view := rf.options.View()
 	secondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
 	if mode == refreshOverride && view.ZoneSetting(apex, record.ZoneGuard) == nil {
 		mode = refreshForced // also supported by leaders with older releases
@@ -65,20 +65,20 @@ func (p *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode 
 	case !secondary:
 		return fmt.Errorf("%v is %w; run `%s` to make it one",
 			apex, ErrNotSecondary, suggest.Command("eider zone set %v primaries=ADDR", apex))
-	case p.options.Leading():
-		p.scheduleNow(apex, mode, netip.Addr{})
+	case rf.options.Leading():
+		rf.scheduleNow(apex, mode, netip.Addr{})
 		return nil
-	case p.options.Tell == nil:
+	case rf.options.Tell == nil:
 		return errors.New("no leader is available")
 	}
 	message := [...]byte{refreshNormal: requestRefresh, refreshForced: requestForce, refreshOverride: requestOverride}[mode]
 	ctx, cancel := context.WithTimeout(ctx, leaderRequestTimeout)
 	defer cancel()
-	return p.options.Tell(ctx, append([]byte{message}, apex...))
+	return rf.options.Tell(ctx, append([]byte{message}, apex...))
 }
 
 // Told processes a request that another node has passed to Options.Tell.
-func (p *Refresher) Told(message []byte) error {
+func (rf *Refresher) Told(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
@@ -106,23 +106,23 @@ func (p *Refresher) Told(message []byte) error {
 		return errors.New("invalid refresh request: no zone")
 	}
 
-	if !p.options.Leading() {
+	if !rf.options.Leading() {
 		return errors.New("this node is not the leader")
 	}
-	p.scheduleNow(apex.Lower(), mode, from)
+	rf.scheduleNow(apex.Lower(), mode, from)
 	return nil
 }
 
 // scheduleNow schedules an immediate refresh, or another one if one is running. from is the sender of
 // a NOTIFY, or zero.
-func (p *Refresher) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr) {
-	now := p.options.Now()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View()
+func (rf *Refresher) scheduleNow(apex record.Name, mode refreshMode, from netip.Addr) {
+	now := rf.options.Now()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View()
 	defer view.Close()
-	p.syncTask(view, apex, now) // the zone or its primaries may be new
-	z := p.tasks[apex]
+	rf.syncTask(view, apex, now) // the zone or its primaries may be new
+	z := rf.tasks[apex]
 	if z == nil {
 		return
 	}
@@ -136,7 +136,7 @@ func (p *Refresher) scheduleNow(apex record.Name, mode refreshMode, from netip.A
 	if z.refreshing {
 		z.refreshAgain = true
 	} else if !isWaiting {
-		p.schedule(z, now)
+		rf.schedule(z, now)
 	}
 }
 
@@ -158,72 +158,72 @@ func (r leaderRequest) isRecent(now time.Time) bool {
 
 // refreshOnNotify requests a refresh after a NOTIFY. Frequent NOTIFYs are combined. It fails if the
 // leader cannot be reached.
-func (p *Refresher) refreshOnNotify(apex record.Name, from netip.Addr) error {
+func (rf *Refresher) refreshOnNotify(apex record.Name, from netip.Addr) error {
 	n := notification{apex.Lower(), from}
-	if p.options.Leading() {
-		return p.passToLeader(n)
+	if rf.options.Leading() {
+		return rf.passToLeader(n)
 	}
-	now := p.options.Now()
-	p.mu.Lock()
-	last, known := p.leaderRequests[n]
+	now := rf.options.Now()
+	rf.mu.Lock()
+	last, known := rf.leaderRequests[n]
 	if known && last.isRecent(now) {
-		p.leaderRequests[n] = leaderRequest{last.at, true}
-		p.mu.Unlock()
+		rf.leaderRequests[n] = leaderRequest{last.at, true}
+		rf.mu.Unlock()
 		return nil
 	}
-	if len(p.leaderRequests) < maxLeaderRequests {
-		p.leaderRequests[n] = leaderRequest{at: now}
+	if len(rf.leaderRequests) < maxLeaderRequests {
+		rf.leaderRequests[n] = leaderRequest{at: now}
 	}
-	p.mu.Unlock()
-	return p.passToLeader(n)
+	rf.mu.Unlock()
+	return rf.passToLeader(n)
 }
 
-func (p *Refresher) passToLeader(n notification) error {
+func (rf *Refresher) passToLeader(n notification) error {
 	switch {
-	case p.options.Leading():
-		p.scheduleNow(n.apex, refreshNormal, n.from)
+	case rf.options.Leading():
+		rf.scheduleNow(n.apex, refreshNormal, n.from)
 		return nil
-	case p.options.Tell == nil || !p.hasLevel(record.CatalogFeedLevel):
-		return p.Refresh(p.ctx, n.apex, false)
+	case rf.options.Tell == nil || !rf.hasLevel(record.CatalogFeedLevel):
+		return rf.Refresh(rf.ctx, n.apex, false)
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, leaderRequestTimeout)
+	ctx, cancel := context.WithTimeout(rf.ctx, leaderRequestTimeout)
 	defer cancel()
 	from := n.from.As16()
-	return p.options.Tell(ctx, slices.Concat([]byte{requestNotified}, from[:], []byte(n.apex)))
+	return rf.options.Tell(ctx, slices.Concat([]byte{requestNotified}, from[:], []byte(n.apex)))
 }
 
 // sendPendingRequests sends requests for NOTIFYs that arrived soon after a previous one: the leader
 // may have queried the SOA before. These NOTIFYs are acknowledged, so a failed request is repeated.
-func (p *Refresher) sendPendingRequests() {
-	now := p.options.Now()
+func (rf *Refresher) sendPendingRequests() {
+	now := rf.options.Now()
 	var list []notification
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for n, request := range p.leaderRequests {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	for n, request := range rf.leaderRequests {
 		switch {
 		case request.isRecent(now):
 		case !request.pending:
-			delete(p.leaderRequests, n)
-		case !p.isSendingPending:
+			delete(rf.leaderRequests, n)
+		case !rf.isSendingPending:
 			list = append(list, n)
-			p.leaderRequests[n] = leaderRequest{at: now}
+			rf.leaderRequests[n] = leaderRequest{at: now}
 		}
 	}
 	if len(list) == 0 {
 		return
 	}
-	p.isSendingPending = true
-	p.running.Go(func() {
+	rf.isSendingPending = true
+	rf.running.Go(func() {
 		for ; len(list) > 0; list = list[1:] {
-			if err := p.passToLeader(list[0]); err != nil && !errors.Is(err, ErrNotSecondary) {
+			if err := rf.passToLeader(list[0]); err != nil && !errors.Is(err, ErrNotSecondary) {
 				break
 			}
 		}
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.isSendingPending = false
+		rf.mu.Lock()
+		defer rf.mu.Unlock()
+		rf.isSendingPending = false
 		for _, n := range list {
-			p.leaderRequests[n] = leaderRequest{now, true}
+			rf.leaderRequests[n] = leaderRequest{now, true}
 		}
 	})
 }
@@ -244,9 +244,9 @@ type Status struct {
 }
 
 // Status returns the status of a zone. If it is not secondary, ok is false and only Expired is set.
-func (p *Refresher) Status(apex record.Name) (s Status, ok bool) {
+func (rf *Refresher) Status(apex record.Name) (s Status, ok bool) {
 	apex = apex.Lower()
-	view := p.options.View()
+	view := rf.options.View()
 	defer view.Close()
 
 	zone, found := view.FindZone(apex)
@@ -265,10 +265,10 @@ func (p *Refresher) Status(apex record.Name) (s Status, ok bool) {
 	s.Refreshed, _ = DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh))
 	s.Serial = primarySerial(view, apex)
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s.Expired = p.expired.Has(zone.ID)
-	if z := p.tasks[apex]; z != nil {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	s.Expired = rf.expired.Has(zone.ID)
+	if z := rf.tasks[apex]; z != nil {
 		s.Leading = true
 		s.Next = z.next
 		s.Pulling = z.refreshing
@@ -295,13 +295,13 @@ type Failure struct {
 
 // Failing returns the total number of zones that could not be refreshed from any primary, and the
 // first of them in a stable order, up to limit.
-func (p *Refresher) Failing(limit int) (first []Failure, total int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View()
+func (rf *Refresher) Failing(limit int) (first []Failure, total int) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View()
 	defer view.Close()
 	var failing []*task
-	for _, z := range p.failing {
+	for _, z := range rf.failing {
 		if z.isFailing(view) && !errors.Is(z.lastErr, validation.ErrRefused) { // package validation reports these
 			failing = append(failing, z)
 		}
@@ -320,7 +320,7 @@ type stats struct {
 	current, axfr, ixfr, fallback, failed, notifies, refused atomic.Uint64
 }
 
-func (p *Refresher) count(n *atomic.Uint64) { n.Add(1) }
+func (rf *Refresher) count(n *atomic.Uint64) { n.Add(1) }
 
 // Stats are statistics since the start of this node.
 type Stats struct {
@@ -340,23 +340,23 @@ type Stats struct {
 }
 
 // Stats returns the current statistics.
-func (p *Refresher) Stats() Stats {
-	_, failing := p.Failing(0)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	s := &p.stats
-	used, crowded := p.memory.stats()
+func (rf *Refresher) Stats() Stats {
+	_, failing := rf.Failing(0)
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	s := &rf.stats
+	used, crowded := rf.memory.stats()
 	return Stats{
-		Pulling: p.slots.used + p.slots.yielded, Memory: used, Crowded: crowded,
+		Pulling: rf.slots.used + rf.slots.yielded, Memory: used, Crowded: crowded,
 		Current: s.current.Load(), AXFR: s.axfr.Load(), IXFR: s.ixfr.Load(), Fallback: s.fallback.Load(), Failed: s.failed.Load(),
-		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(p.tasks), Failing: failing, Expired: p.expired.Len(),
+		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(rf.tasks), Failing: failing, Expired: rf.expired.Len(),
 	}
 }
 
 // ReadZone transfers a zone from any server, with the keys, limits and source addresses of this node.
 // It stores nothing.
-func (p *Refresher) ReadZone(ctx context.Context, apex record.Name, from Primary) (iter.Seq[record.RRset], error) {
-	c, err := p.newClient(from)
+func (rf *Refresher) ReadZone(ctx context.Context, apex record.Name, from Primary) (iter.Seq[record.RRset], error) {
+	c, err := rf.newClient(from)
 	if err != nil {
 		return nil, err
 	}

@@ -8,13 +8,13 @@ import (
 )
 
 func TestZonesAreRefreshedAfterStep(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.waitForSerial(1)
-	b.frozenClock.Store(time.Now().UnixNano()) // no refresh becomes due
-	b.agreedOffset.Store(40 * 86400)
-	testenv.Until(b.t, "the zone expires after the new time", func() bool {
-		b.secondary.Replan()
-		s, _ := b.secondary.Status(zoneName)
-		return s.Expires > b.secondary.options.AgreedTime().Unix()
+	ts := newTestSecondary(t, nil)
+	ts.waitForSerial(1)
+	ts.frozenClock.Store(time.Now().UnixNano()) // no refresh becomes due
+	ts.agreedOffset.Store(40 * 86400)
+	testenv.Until(ts.t, "the zone expires after the new time", func() bool {
+		ts.secondary.Replan()
+		s, _ := ts.secondary.Status(zoneName)
+		return s.Expires > ts.secondary.options.AgreedTime().Unix()
 	})
 }

@@ -186,7 +186,7 @@ func New(o Options) *Refresher {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	p := &Refresher{
+	rf := &Refresher{
 		options:         o,
 		leaderRequests:  make(map[notification]leaderRequest),
 		invalidSettings: make(map[record.Name]string),
@@ -197,78 +197,78 @@ func New(o Options) *Refresher {
 		memory:          newMemoryPool(o.Memory),
 		slotFreed:       make(chan struct{}, 1),
 	}
-	p.clearTasks()
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	return p
+	rf.clearTasks()
+	rf.ctx, rf.cancel = context.WithCancel(context.Background())
+	return rf
 }
 
 // Start starts refreshing and expiring zones. Call it at most once, before Close.
-func (p *Refresher) Start() {
-	if !p.options.SkipsFirstSearch {
-		p.updateExpired()
+func (rf *Refresher) Start() {
+	if !rf.options.SkipsFirstSearch {
+		rf.updateExpired()
 	}
-	p.running.Go(p.run)
+	rf.running.Go(rf.run)
 }
 
 // Open starts a Refresher, which runs until Close.
 func Open(o Options) *Refresher {
-	p := New(o)
-	p.Start()
-	return p
+	rf := New(o)
+	rf.Start()
+	return rf
 }
 
 // SetMemory changes Options.Memory. It may be called at any time.
-func (p *Refresher) SetMemory(octets int) { p.memory.setLimit(octets) }
+func (rf *Refresher) SetMemory(octets int) { rf.memory.setLimit(octets) }
 
 // Close stops all transfers. A proposed change may still be committed.
-func (p *Refresher) Close() {
-	p.cancel()
-	p.running.Wait()
+func (rf *Refresher) Close() {
+	rf.cancel()
+	rf.running.Wait()
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.slots.closeIdle()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	rf.slots.closeIdle()
 }
 
-func (p *Refresher) run() {
+func (rf *Refresher) run() {
 	t := scheduling.NewTicker(pollInterval)
 	defer t.Stop()
 	var leading leadership
 	defer leading.stop()
-	job := p.options.Jobs.Add("refreshing secondary zones") // works on the leader, and partly each node
+	job := rf.options.Jobs.Add("refreshing secondary zones") // works on the leader, and partly each node
 	defer job.End()
 	for {
 		job.Step()
 		isPoll := false
 		select {
-		case <-p.ctx.Done():
+		case <-rf.ctx.Done():
 			return
-		case <-p.slotFreed:
+		case <-rf.slotFreed:
 		case <-t.C:
 			isPoll = true
 		}
-		switch now := p.options.Leading(); {
+		switch now := rf.options.Leading(); {
 		case now && leading.ctx == nil:
-			leading.ctx, leading.cancel = context.WithCancel(p.ctx)
+			leading.ctx, leading.cancel = context.WithCancel(rf.ctx)
 		case !now && leading.ctx != nil:
 			leading.stop()
-			p.clearTasks()
+			rf.clearTasks()
 		}
 		if isPoll {
-			p.updateExpired()
-			p.removeOldUnreachable()
+			rf.updateExpired()
+			rf.removeOldUnreachable()
 			if leading.ctx != nil {
-				p.syncTasks()
+				rf.syncTasks()
 			}
-			p.sendPendingRequests()
+			rf.sendPendingRequests()
 		}
 
-		p.mu.Lock()
+		rf.mu.Lock()
 		if leading.ctx != nil {
-			p.startRefreshes(leading.ctx)
+			rf.startRefreshes(leading.ctx)
 		}
-		p.slots.closeIdle()
-		p.mu.Unlock()
+		rf.slots.closeIdle()
+		rf.mu.Unlock()
 	}
 }
 
@@ -286,33 +286,33 @@ func (l *leadership) stop() {
 }
 
 // clearTasks is called when another node becomes the leader.
-func (p *Refresher) clearTasks() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rf *Refresher) clearTasks() {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
 
-	p.tasks = make(map[record.Name]*task)
-	p.failing = make(map[record.Name]*task)
-	p.syncedSettings = 0
-	p.timers = new(due.Queue[*task])
-	p.ready = make(map[netip.Addr]*due.Queue[*task])
-	p.taskWatcher = store.ZoneWatcher{Serials: true}
-	p.keyDifferences = nil
+	rf.tasks = make(map[record.Name]*task)
+	rf.failing = make(map[record.Name]*task)
+	rf.syncedSettings = 0
+	rf.timers = new(due.Queue[*task])
+	rf.ready = make(map[netip.Addr]*due.Queue[*task])
+	rf.taskWatcher = store.ZoneWatcher{Serials: true}
+	rf.keyDifferences = nil
 }
 
 // syncTasks updates the tasks after a change of settings.
-func (p *Refresher) syncTasks() {
-	now := p.options.Now()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	view := p.options.View() // opened after locking, so that it includes the results of finished refreshes
+func (rf *Refresher) syncTasks() {
+	now := rf.options.Now()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	view := rf.options.View() // opened after locking, so that it includes the results of finished refreshes
 	defer view.Close()
-	update := func(apex record.Name) { p.syncTask(view, apex, now) }
-	isKnown := p.taskWatcher.Changed(view, update) || (view.Settings() == p.syncedSettings && p.syncedSettings != 0)
-	p.syncedSettings = view.Settings()
+	update := func(apex record.Name) { rf.syncTask(view, apex, now) }
+	isKnown := rf.taskWatcher.Changed(view, update) || (view.Settings() == rf.syncedSettings && rf.syncedSettings != 0)
+	rf.syncedSettings = view.Settings()
 	if isKnown {
 		return
 	}
-	for apex := range p.tasks {
+	for apex := range rf.tasks {
 		update(apex)
 	}
 	for zone := range view.ZoneSettings(record.ZoneSecondary) {
@@ -321,29 +321,29 @@ func (p *Refresher) syncTasks() {
 }
 
 // syncTask adds, replaces or removes the task of a zone.
-func (p *Refresher) syncTask(view View, apex record.Name, now time.Time) {
-	t := p.tasks[apex]
+func (rf *Refresher) syncTask(view View, apex record.Name, now time.Time) {
+	t := rf.tasks[apex]
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	zone, _ := view.FindZone(apex)
 	if t != nil {
-		if string(t.setting) == string(value) && !p.wasReset(view, t, zone) {
+		if string(t.setting) == string(value) && !rf.wasReset(view, t, zone) {
 			return
 		}
 		t.timer.Remove()
-		delete(p.tasks, apex)
-		delete(p.failing, apex)
-		delete(p.keyDifferences, apex)
+		delete(rf.tasks, apex)
+		delete(rf.failing, apex)
+		delete(rf.keyDifferences, apex)
 	}
 
 	if value == nil {
-		delete(p.invalidSettings, apex)
+		delete(rf.invalidSettings, apex)
 		return
 	}
 	primaries, err := DecodePrimaries(value)
 	if err != nil {
-		if p.invalidSettings[apex] != string(value) {
-			p.invalidSettings[apex] = string(value)
-			p.options.Log.LogAttrs(p.ctx, slog.LevelError, "invalid primaries of a secondary zone",
+		if rf.invalidSettings[apex] != string(value) {
+			rf.invalidSettings[apex] = string(value)
+			rf.options.Log.LogAttrs(rf.ctx, slog.LevelError, "invalid primaries of a secondary zone",
 				slog.String("zone", apex.String()), slog.Any("err", err))
 		}
 		return
@@ -351,28 +351,28 @@ func (p *Refresher) syncTask(view View, apex record.Name, now time.Time) {
 
 	t = &task{apex: apex, contentID: zone.ID, setting: append([]byte(nil), value...), primaries: primaries}
 	t.timer.Value = t
-	p.tasks[apex] = t
+	rf.tasks[apex] = t
 
 	// After a change of the leader, the zones are refreshed within takeOverTime, at random times to
 	// spread the load.
 	if r, ok := DecodeRefreshed(view.ZoneSetting(apex, record.ZoneRefresh)); ok && r.Checked > 0 {
 		t.checked = true
-		now = now.Add(time.Duration(p.options.Rand() * float64(takeOverTime)))
+		now = now.Add(time.Duration(rf.options.Rand() * float64(takeOverTime)))
 		t.lastGood = max(0, slices.IndexFunc(primaries, func(m Primary) bool { return m.String() == r.Primary }))
 	}
-	p.schedule(t, now)
+	rf.schedule(t, now)
 }
 
 // schedule sets the time of the next refresh of a zone whose refresh is not running.
-func (p *Refresher) schedule(z *task, next time.Time) {
+func (rf *Refresher) schedule(z *task, next time.Time) {
 	z.next = next
-	p.timers.Set(&z.timer, next)
+	rf.timers.Set(&z.timer, next)
 }
 
 // wasReset reports whether a zone has to be transferred as if it were new: because it was deleted
 // and created again, or was a primary zone in between, which may have changed it. A zone that was
 // never transferred keeps its retry delay.
-func (p *Refresher) wasReset(view View, z *task, zone record.Zone) bool {
+func (rf *Refresher) wasReset(view View, z *task, zone record.Zone) bool {
 	value := view.ZoneSetting(zone.Apex, record.ZoneRefresh)
 	if z.contentID != zone.ID {
 		z.contentID = zone.ID
@@ -393,38 +393,38 @@ func (p *Refresher) wasReset(view View, z *task, zone record.Zone) bool {
 // takeOverTime is the time in which a new leader refreshes all zones.
 const takeOverTime = 5 * time.Second
 
-// startRefreshes starts the refreshes that are due, as far as there are free slots. p.mu must be held.
-func (p *Refresher) startRefreshes(ctx context.Context) {
-	now := p.options.Now()
-	for first := p.timers.Due(now); first != nil; first = p.timers.Due(now) {
-		p.markReady(first.Value, p.firstAddress(first.Value))
+// startRefreshes starts the refreshes that are due, as far as there are free slots. rf.mu must be held.
+func (rf *Refresher) startRefreshes(ctx context.Context) {
+	now := rf.options.Now()
+	for first := rf.timers.Due(now); first != nil; first = rf.timers.Due(now) {
+		rf.markReady(first.Value, rf.firstAddress(first.Value))
 	}
-	for addr, queue := range p.ready { // an address without a free slot has a running refresh, so there are few
+	for addr, queue := range rf.ready { // an address without a free slot has a running refresh, so there are few
 		for queue.First() != nil {
-			s := p.slots.acquire(addr)
+			s := rf.slots.acquire(addr)
 			if s == nil {
 				break
 			}
 
 			z := queue.First().Value
-			if other := p.firstAddress(z); other != addr { // it has become unreachable
-				p.slots.release(s)
-				p.markReady(z, other)
+			if other := rf.firstAddress(z); other != addr { // it has become unreachable
+				rf.slots.release(s)
+				rf.markReady(z, other)
 				continue
 			}
-			p.startRefresh(ctx, z, s)
+			rf.startRefresh(ctx, z, s)
 		}
 		if queue.First() == nil {
-			delete(p.ready, addr)
+			delete(rf.ready, addr)
 		}
-		if p.slots.used == maxTransfers {
+		if rf.slots.used == maxTransfers {
 			return
 		}
 	}
 }
 
 // firstAddress selects the primary that the next refresh of a zone queries first, and returns its address.
-func (p *Refresher) firstAddress(z *task) netip.Addr {
+func (rf *Refresher) firstAddress(z *task) netip.Addr {
 	z.notifier = netip.Addr{}
 	if len(z.notifiers) > 0 {
 		z.notifier = z.notifiers[0]
@@ -439,7 +439,7 @@ func (p *Refresher) firstAddress(z *task) netip.Addr {
 	default:
 		z.lastGood = 0
 	}
-	z.lastGood = p.primaryOrder(z)[0]
+	z.lastGood = rf.primaryOrder(z)[0]
 	return z.primaries[z.lastGood].Addr.Addr()
 }
 
@@ -447,19 +447,19 @@ func (p *Refresher) firstAddress(z *task) netip.Addr {
 const requestLead = maxTimer
 
 // markReady makes a task that is due wait for a slot of an address.
-func (p *Refresher) markReady(z *task, addr netip.Addr) {
-	if p.ready[addr] == nil {
-		p.ready[addr] = new(due.Queue[*task])
+func (rf *Refresher) markReady(z *task, addr netip.Addr) {
+	if rf.ready[addr] == nil {
+		rf.ready[addr] = new(due.Queue[*task])
 	}
 	at := z.next
 	if z.isRequested {
 		at = at.Add(-requestLead)
 	}
-	p.ready[addr].Set(&z.timer, at)
+	rf.ready[addr].Set(&z.timer, at)
 }
 
 // startRefresh starts a refresh that holds a slot.
-func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
+func (rf *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 	z.timer.Remove()
 	z.notifiers = z.notifiers[min(len(z.notifiers), 1):]
 	z.refreshing = true
@@ -468,23 +468,23 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 	z.slot = s
 	mode := z.mode
 	z.mode = refreshNormal
-	p.running.Go(func() {
-		soa, err := p.refreshZone(ctx, z, mode)
+	rf.running.Go(func() {
+		soa, err := rf.refreshZone(ctx, z, mode)
 
 		var keys KeyDifference
 		hasCompared := false
 		if err == nil {
-			keys, hasCompared = p.compareWithPrimary(ctx, z)
-		} else if h, ok := p.readZone(z); ok && h.transferred && soa.Retry == 0 {
-			soa, _ = record.ParseSOA(p.currentSOA(h)) // for its RETRY interval
+			keys, hasCompared = rf.compareWithPrimary(ctx, z)
+		} else if zs, ok := rf.readZone(z); ok && zs.transferred && soa.Retry == 0 {
+			soa, _ = record.ParseSOA(rf.currentSOA(zs)) // for its RETRY interval
 		}
 
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.slots.release(z.slot)
+		rf.mu.Lock()
+		defer rf.mu.Unlock()
+		rf.slots.release(z.slot)
 		z.slot = nil
-		p.signalFreeSlot()
-		if p.tasks[z.apex] != z {
+		rf.signalFreeSlot()
+		if rf.tasks[z.apex] != z {
 			return
 		}
 
@@ -492,7 +492,7 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 		z.awaitsBusy = errors.Is(err, errNoSlot) && mode == refreshNormal && !z.awaitsBusy
 		if z.awaitsBusy {
 			z.refreshing = false
-			p.schedule(z, p.options.Now())
+			rf.schedule(z, rf.options.Now())
 			return
 		}
 
@@ -503,9 +503,9 @@ func (p *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 		}
 
 		z.keepForcedMode(mode, err)
-		p.finishRefresh(z, soa, err)
+		rf.finishRefresh(z, soa, err)
 		if hasCompared {
-			p.setKeyDifference(z.apex, keys)
+			rf.setKeyDifference(z.apex, keys)
 		}
 	})
 }
@@ -516,26 +516,26 @@ const maxForcedRetries = 3
 
 // keepForcedMode makes the next refresh repeat a forced one that has failed. It overrides no guard, since
 // the primary may have another version by then.
-func (z *task) keepForcedMode(mode refreshMode, err error) {
-	if err == nil || mode == refreshNormal || z.forcedRetries == maxForcedRetries {
-		z.forcedRetries = 0
+func (t *task) keepForcedMode(mode refreshMode, err error) {
+	if err == nil || mode == refreshNormal || t.forcedRetries == maxForcedRetries {
+		t.forcedRetries = 0
 		return
 	}
 
-	z.failures = z.forcedRetries // earlier failures must not delay it
-	z.forcedRetries++
-	z.mode = max(z.mode, refreshForced)
+	t.failures = t.forcedRetries // earlier failures must not delay it
+	t.forcedRetries++
+	t.mode = max(t.mode, refreshForced)
 }
 
 // finishRefresh schedules the next refresh of a zone.
-func (p *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
+func (rf *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
 	z.refreshing = false
 	z.lastErr = err
-	jitter := 1 - p.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
-	now := p.options.Now()
+	jitter := 1 - rf.options.Rand()/10 // up to 10 % earlier, so that zones do not stay synchronized
+	now := rf.options.Now()
 
 	if err == nil {
-		delete(p.failing, z.apex)
+		delete(rf.failing, z.apex)
 		z.failures = 0
 		z.checked = true
 		z.next = now.Add(time.Duration(float64(clampTimer(soa.Refresh)) * jitter))
@@ -545,17 +545,17 @@ func (p *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
 			wait = min(wait, clampTimer(soa.Retry))
 		}
 
-		p.failing[z.apex] = z
+		rf.failing[z.apex] = z
 		z.failures++
 		if z.failures == 1 || z.failures&(z.failures-1) == 0 { // 1, 2, 4, 8, ...
-			p.options.Log.LogAttrs(p.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
+			rf.options.Log.LogAttrs(rf.ctx, slog.LevelWarn, "failed to refresh a secondary zone",
 				slog.String("zone", z.apex.String()), slog.Int("failures", z.failures), slog.Any("err", err))
 		}
 
 		z.next = now.Add(time.Duration(float64(wait) * jitter))
-		if l := p.lifetimes[z.apex]; l != nil && errors.Is(err, errStaleSerial) {
+		if l := rf.lifetimes[z.apex]; l != nil && errors.Is(err, errStaleSerial) {
 			// The lower serial is accepted when the zone has expired.
-			if left := l.end.Time().Sub(p.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
+			if left := l.end.Time().Sub(rf.options.AgreedTime()); left > 0 && left < z.next.Sub(now) {
 				z.next = now.Add(left)
 			}
 		}
@@ -564,7 +564,7 @@ func (p *Refresher) finishRefresh(z *task, soa record.SOA, err error) {
 	if z.refreshAgain {
 		z.next = now.Add(pollInterval) // frequent requests do not cause continuous transfers
 	}
-	p.schedule(z, z.next)
+	rf.schedule(z, z.next)
 }
 
 // clampTimer limits a timer of an SOA.

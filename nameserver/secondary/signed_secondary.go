@@ -17,24 +17,24 @@ import (
 
 // checkSignatures refuses a signed zone if its signatures would have to be served, but cannot be.
 // Those of the cluster can replace them if it publishes the same keys, as after an import.
-func (p *Refresher) checkSignatures(h *zoneState, content *draft.Content) error {
-	if !h.ownSerials || h.leavesSigning {
+func (rf *Refresher) checkSignatures(zs *zoneState, content *draft.Content) error {
+	if !zs.ownSerials || zs.leavesSigning {
 		return nil
 	}
-	if h.isSigned && h.transferred {
+	if zs.isSigned && zs.transferred {
 		return nil
 	}
 
-	apex := h.zone.Apex
+	apex := zs.zone.Apex
 	theirs := dnskeys(apex, content.RRsets())
-	if len(theirs) > 0 && !h.isSigned {
+	if len(theirs) > 0 && !zs.isSigned {
 		return fmt.Errorf("the primary sends %v signed with serial %d, which is lower than the local serial %d; increase it on the primary",
-			apex, content.Serial(), h.zone.Serial)
+			apex, content.Serial(), zs.zone.Serial)
 	}
 
-	view := p.options.View()
+	view := rf.options.View()
 	defer view.Close()
-	ours := dnskeys(apex, view.RRsets(h.zone.ID, ""))
+	ours := dnskeys(apex, view.RRsets(zs.zone.ID, ""))
 	if slices.ContainsFunc(theirs, func(key []byte) bool { return !record.HasRData(record.TypeDNSKEY, ours, key) }) {
 		// Ending the signing is no remedy: it asks the parent zone to delete the DS record.
 		return fmt.Errorf("the primary signs %v with keys that the cluster does not publish, and resolvers may expect them: "+
@@ -67,30 +67,30 @@ func OwnSerials(apex record.Name) record.Op {
 }
 
 // serialOps returns the op that stores the primary's serial, if the zone has its own serials.
-func (h *zoneState) serialOps(serial uint32) []record.Op {
+func (zs *zoneState) serialOps(serial uint32) []record.Op {
 	switch {
-	case !h.ownSerials:
+	case !zs.ownSerials:
 		return nil
-	case h.leavesSigning:
-		return []record.Op{record.DeleteZoneSettingOp(h.zone.Apex, record.ZonePrimarySerial)}
+	case zs.leavesSigning:
+		return []record.Op{record.DeleteZoneSettingOp(zs.zone.Apex, record.ZonePrimarySerial)}
 	}
-	return []record.Op{record.SetZoneSettingOp(h.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))}
+	return []record.Op{record.SetZoneSettingOp(zs.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))}
 }
 
 // isGenerated reports whether a signer creates an RRset.
-func (h *zoneState) isGenerated(owner record.Name, t record.Type) bool {
-	atApex := owner.Equal(h.zone.Apex)
+func (zs *zoneState) isGenerated(owner record.Name, t record.Type) bool {
+	atApex := owner.Equal(zs.zone.Apex)
 	return record.MadeBySigning(t, atApex) || (atApex && t == record.TypeBINDSigning)
 }
 
 // primaryRecords returns the records that are taken from the primary.
-func (h *zoneState) primaryRecords(list []rr) []rr {
-	if !h.ownSerials || h.leavesSigning {
+func (zs *zoneState) primaryRecords(list []rr) []rr {
+	if !zs.ownSerials || zs.leavesSigning {
 		return list
 	}
 	var out []rr
 	for _, r := range list {
-		if !h.isGenerated(r.owner, r.t) {
+		if !zs.isGenerated(r.owner, r.t) {
 			out = append(out, r)
 		}
 	}
@@ -98,26 +98,26 @@ func (h *zoneState) primaryRecords(list []rr) []rr {
 }
 
 // primarySOA returns the SOA record that is taken from a step.
-func (h *zoneState) primarySOA(s *Step) rr {
+func (zs *zoneState) primarySOA(s *Step) rr {
 	soa := s.SOA
-	if h.ownSerials && !h.leavesSigning {
-		soa.data = h.localSOA(soa.data, slices.ContainsFunc(s.Added, func(r rr) bool { return r.t == record.TypeRRSIG }))
+	if zs.ownSerials && !zs.leavesSigning {
+		soa.data = zs.localSOA(soa.data, slices.ContainsFunc(s.Added, func(r rr) bool { return r.t == record.TypeRRSIG }))
 	}
 	return soa
 }
 
 // primaryRRsets returns the RRsets that are taken from the primary.
-func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	if !h.ownSerials || h.leavesSigning {
+func (zs *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if !zs.ownSerials || zs.leavesSigning {
 		return sets
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if len(set.Data) == 0 || h.isGenerated(set.Owner, set.Type) {
+			if len(set.Data) == 0 || zs.isGenerated(set.Owner, set.Type) {
 				continue
 			}
 			if set.Type == record.TypeSOA {
-				set.Data = [][]byte{h.localSOA(set.Data[0], len(set.Sigs) > 0)}
+				set.Data = [][]byte{zs.localSOA(set.Data[0], len(set.Sigs) > 0)}
 			}
 			set.Sigs = nil
 			if !yield(set) {
@@ -130,13 +130,13 @@ func (h *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.R
 // localSOA returns SOA rdata with the local serial, which the state machine then increases. A
 // later serial stays in the first transfer, and if the primary signs the zone, too: that server may have
 // secondaries which move to the cluster.
-func (h *zoneState) localSOA(data []byte, isSigned bool) []byte {
+func (zs *zoneState) localSOA(data []byte, isSigned bool) []byte {
 	soa, _ := record.ParseSOA(data)
-	followsPrimary := !h.transferred || (isSigned && h.isSigned)
-	if followsPrimary && record.SerialLess(h.zone.Serial, soa.Serial) {
+	followsPrimary := !zs.transferred || (isSigned && zs.isSigned)
+	if followsPrimary && record.SerialLess(zs.zone.Serial, soa.Serial) {
 		return data
 	}
-	return record.WithSerial(data, h.zone.Serial)
+	return record.WithSerial(data, zs.zone.Serial)
 }
 
 // dnskeys returns the DNSKEY records of a zone, whose RRsets start with those of the apex.
@@ -154,10 +154,10 @@ func dnskeys(apex record.Name, sets iter.Seq[record.RRset]) [][]byte {
 
 // rejectZONEMD refuses an IXFR for a zone with a ZONEMD record. Its digest covers records that are
 // not stored here, so it can only be verified with a whole transfer.
-func rejectZONEMD(h *zoneState, steps []Step) error {
+func rejectZONEMD(zs *zoneState, steps []Step) error {
 	for i := range steps {
 		for j := range steps[i].Added {
-			if r := &steps[i].Added[j]; r.t == record.TypeZONEMD && r.owner.Equal(h.zone.Apex) {
+			if r := &steps[i].Added[j]; r.t == record.TypeZONEMD && r.owner.Equal(zs.zone.Apex) {
 				return fmt.Errorf("%w: verifying the ZONEMD record requires the whole zone", ErrIncrement)
 			}
 		}

@@ -92,19 +92,19 @@ type transferSlots struct {
 }
 
 // acquire returns a slot for addr, or nil if none is available.
-func (p *transferSlots) acquire(addr netip.Addr) *slot {
-	n := p.byAddress[addr]
-	isFull := p.used >= maxTransfers || n >= maxTransfersPerPrimary
+func (ts *transferSlots) acquire(addr netip.Addr) *slot {
+	n := ts.byAddress[addr]
+	isFull := ts.used >= maxTransfers || n >= maxTransfersPerPrimary
 	needsSharedSlot := n > 0
-	if isFull || (needsSharedSlot && p.used >= sharedSlots) {
+	if isFull || (needsSharedSlot && ts.used >= sharedSlots) {
 		return nil
 	}
 
-	p.used++
-	p.byAddress[addr]++
-	for i, s := range p.idle {
+	ts.used++
+	ts.byAddress[addr]++
+	for i, s := range ts.idle {
 		if s.addr == addr {
-			p.idle = slices.Delete(p.idle, i, i+1)
+			ts.idle = slices.Delete(ts.idle, i, i+1)
 			s.isInherited = true
 			return s
 		}
@@ -113,74 +113,74 @@ func (p *transferSlots) acquire(addr netip.Addr) *slot {
 }
 
 // release frees a slot. nil ends a refresh that has yielded its slot.
-func (p *transferSlots) release(s *slot) {
+func (ts *transferSlots) release(s *slot) {
 	if s == nil {
-		p.yielded--
+		ts.yielded--
 		return
 	}
 
-	p.used--
-	p.byAddress[s.addr]--
-	if p.byAddress[s.addr] == 0 {
-		delete(p.byAddress, s.addr)
+	ts.used--
+	ts.byAddress[s.addr]--
+	if ts.byAddress[s.addr] == 0 {
+		delete(ts.byAddress, s.addr)
 	}
-	p.idle = append(p.idle, s)
+	ts.idle = append(ts.idle, s)
 }
 
 // yield frees the slot of a refresh that continues.
-func (p *transferSlots) yield(z *task) {
-	p.release(z.slot)
-	p.yielded++
+func (ts *transferSlots) yield(z *task) {
+	ts.release(z.slot)
+	ts.yielded++
 	z.slot = nil
 }
 
 // closeIdle closes the connections that no zone has taken over. They have no unsent data, so it does not block.
-func (p *transferSlots) closeIdle() {
-	for _, s := range p.idle {
+func (ts *transferSlots) closeIdle() {
+	for _, s := range ts.idle {
 		s.close()
 	}
-	p.idle = nil
+	ts.idle = nil
 }
 
 // signalFreeSlot makes Refresher.run start the next refresh.
-func (p *Refresher) signalFreeSlot() {
+func (rf *Refresher) signalFreeSlot() {
 	select {
-	case p.slotFreed <- struct{}{}:
+	case rf.slotFreed <- struct{}{}:
 	default:
 	}
 }
 
 // moveSlot exchanges the slot of a refresh for one of another primary. After an error, it has none.
-func (p *Refresher) moveSlot(z *task, index int) error {
+func (rf *Refresher) moveSlot(z *task, index int) error {
 	to := z.primaries[index]
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	defer p.signalFreeSlot()
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	defer rf.signalFreeSlot()
 
-	p.slots.yield(z)
-	z.slot = p.slots.acquire(to.Addr.Addr())
+	rf.slots.yield(z)
+	z.slot = rf.slots.acquire(to.Addr.Addr())
 	if z.slot == nil {
 		z.busyPrimary = index
 		return fmt.Errorf("primary %v: %w", to, errNoSlot)
 	}
 
-	p.slots.yielded--
+	rf.slots.yielded--
 	return nil
 }
 
 // yieldSlot passes the slot of a zone that has arrived to a waiting one, if there is any. It then waits for
 // the end of the commitInterval, so that the zones of that interval share a log entry.
-func (p *Refresher) yieldSlot(ctx context.Context, z *task) {
-	p.mu.Lock()
-	isWanted := p.ready[z.slot.addr] != nil && p.slots.yielded < maxYielded
+func (rf *Refresher) yieldSlot(ctx context.Context, z *task) {
+	rf.mu.Lock()
+	isWanted := rf.ready[z.slot.addr] != nil && rf.slots.yielded < maxYielded
 	if isWanted {
-		p.slots.yield(z)
+		rf.slots.yield(z)
 	}
-	p.mu.Unlock()
+	rf.mu.Unlock()
 
 	if isWanted {
-		p.signalFreeSlot()
+		rf.signalFreeSlot()
 		now := time.Now()
 		sleep.For(ctx, commitInterval-now.Sub(now.Truncate(commitInterval)))
 	}

@@ -22,10 +22,10 @@ import (
 
 // Some slots are reserved for primaries that have none.
 func TestTransferSlots(t *testing.T) {
-	p := transferSlots{byAddress: map[netip.Addr]int{}}
+	ts := transferSlots{byAddress: map[netip.Addr]int{}}
 	at := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}) }
 	acquireAll := func(i int) (n int) {
-		for p.acquire(at(i)) != nil {
+		for ts.acquire(at(i)) != nil {
 			n++
 		}
 		return n
@@ -37,11 +37,11 @@ func TestTransferSlots(t *testing.T) {
 	for i := range maxTransfers - sharedSlots {
 		assert.Equal(t, 1, acquireAll(100+i), "reserved slots of primary %d", 100+i)
 	}
-	assert.Nil(t, p.acquire(at(200)), "exceeded the number of slots")
+	assert.Nil(t, ts.acquire(at(200)), "exceeded the number of slots")
 
-	p.release(&slot{addr: at(100)})
-	assert.NotNil(t, p.acquire(at(200)), "a released slot is not available")
-	assert.Nil(t, p.acquire(at(201)))
+	ts.release(&slot{addr: at(100)})
+	assert.NotNil(t, ts.acquire(at(200)), "a released slot is not available")
+	assert.Nil(t, ts.acquire(at(201)))
 }
 
 // anyZone answers a query as a primary that has all zones.
@@ -75,7 +75,7 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 	blocked, unblock := context.WithCancel(t.Context())
 
 	start := time.Now()
-	p := Open(Options{
+	rf := Open(Options{
 		View:    func() View { return s.View() },
 		Leading: func() bool { return true },
 		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
@@ -87,14 +87,14 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 			return s.Apply(changes...), nil
 		},
 	})
-	t.Cleanup(p.Close)
+	t.Cleanup(rf.Close)
 
 	testenv.Until(t, "all zones arrive", func() bool { return proposals.Load() == zones })
 	generations := 1 + int(time.Since(start)/maxReuseTime)
 	assert.LessOrEqual(t, int(connections.Load()), generations*maxTransfersPerPrimary)
 
 	unblock()
-	testenv.Until(t, "all refreshes end", func() bool { return p.Stats().Pulling == 0 })
+	testenv.Until(t, "all refreshes end", func() bool { return rf.Stats().Pulling == 0 })
 }
 
 func TestFailureOnAnInheritedConnectionIsRepeatedOnANewOne(t *testing.T) {

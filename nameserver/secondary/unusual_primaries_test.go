@@ -55,11 +55,11 @@ func TestPrimaryThatRefusesQueriesIsFollowed(t *testing.T) {
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			t.Parallel()
-			b := newTestSecondary(t, nil)
-			b.waitForSerial(1)
-			b.primary.mu.Lock()
-			reply := b.primary.reply
-			b.primary.reply = func(q *dns.Msg) []*dns.Msg {
+			ts := newTestSecondary(t, nil)
+			ts.waitForSerial(1)
+			ts.primary.mu.Lock()
+			reply := ts.primary.reply
+			ts.primary.reply = func(q *dns.Msg) []*dns.Msg {
 				if !slices.Contains(tt.refused, q.Question[0].Qtype) {
 					return reply(q)
 				}
@@ -67,11 +67,11 @@ func TestPrimaryThatRefusesQueriesIsFollowed(t *testing.T) {
 				m.Rcode = tt.rcode
 				return []*dns.Msg{m}
 			}
-			b.primary.mu.Unlock()
-			b.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
-			b.waitForSerial(2)
-			before := b.secondary.stats.current.Load()
-			testenv.Until(b.t, "a refresh finds the zone current", func() bool { return b.secondary.stats.current.Load() > before })
+			ts.primary.mu.Unlock()
+			ts.addVersions([]string{"a.z.test. 60 A 192.0.2.1"})
+			ts.waitForSerial(2)
+			before := ts.secondary.stats.current.Load()
+			testenv.Until(ts.t, "a refresh finds the zone current", func() bool { return ts.secondary.stats.current.Load() > before })
 		})
 	}
 }
@@ -142,8 +142,8 @@ func TestTransferUsesTheConnectionOfTheSOAQuery(t *testing.T) {
 }
 
 func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
-	b := newTestSecondary(t, nil)
-	b.waitForSerial(1)
+	ts := newTestSecondary(t, nil)
+	ts.waitForSerial(1)
 	refusing := startPrimary(t, func(q *dns.Msg) []*dns.Msg {
 		if q.Question[0].Qtype == dns.TypeSOA {
 			return []*dns.Msg{answer(t, q, "SOA 2")}
@@ -153,14 +153,14 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 		return []*dns.Msg{m}
 	})
 
-	both, err := EncodePrimaries([]Primary{b.primary.addr(), refusing.addr()})
+	both, err := EncodePrimaries([]Primary{ts.primary.addr(), refusing.addr()})
 	require.NoError(t, err)
 	setPrimaries := record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{both}}
-	_, err = b.Propose(t.Context(), []record.Change{{Ops: []record.Op{setPrimaries}}})
+	_, err = ts.Propose(t.Context(), []record.Change{{Ops: []record.Op{setPrimaries}}})
 	require.NoError(t, err)
 
-	testenv.Until(b.t, "the refused transfer is reported", func() bool {
-		_, failing := b.secondary.Failing(1)
+	testenv.Until(ts.t, "the refused transfer is reported", func() bool {
+		_, failing := ts.secondary.Failing(1)
 		return failing == 1
 	})
 
@@ -168,9 +168,9 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 	refusing.mu.Lock()
 	refusing.reply = func(q *dns.Msg) []*dns.Msg { return []*dns.Msg{new(dns.Msg).SetRcode(q, dns.RcodeServerFailure)} }
 	refusing.mu.Unlock()
-	before := b.secondary.stats.current.Load()
-	testenv.Until(b.t, "further refreshes", func() bool { return b.secondary.stats.current.Load() >= before+2 })
-	_, failing := b.secondary.Failing(1)
+	before := ts.secondary.stats.current.Load()
+	testenv.Until(ts.t, "further refreshes", func() bool { return ts.secondary.stats.current.Load() >= before+2 })
+	_, failing := ts.secondary.Failing(1)
 	assert.Equal(t, 1, failing, "the zone counts as up to date")
 }
 

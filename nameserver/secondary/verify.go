@@ -20,21 +20,21 @@ type recordKey struct {
 // verifySteps verifies the ZONEMD record that the zone has after the steps of an IXFR (RFC 8976
 // section 4), before they are committed. It needs the memory of a whole transfer, with the same
 // limits. Its errors wrap ErrIncrement, so that the whole zone is transferred, once.
-func (p *Refresher) verifySteps(ctx context.Context, memory *reservation, h *zoneState, steps []Step) error {
-	if h.ownSerials { // a local ZONEMD record covers other records
-		return rejectZONEMD(h, steps)
+func (rf *Refresher) verifySteps(ctx context.Context, memory *reservation, zs *zoneState, steps []Step) error {
+	if zs.ownSerials { // a local ZONEMD record covers other records
+		return rejectZONEMD(zs, steps)
 	}
 
-	view := p.options.View()
+	view := rf.options.View()
 	defer view.Close()
-	if z, ok := view.FindZone(h.zone.Apex); !ok || z.ID != h.zone.ID || z.Serial != h.zone.Serial {
+	if z, ok := view.FindZone(zs.zone.Apex); !ok || z.ID != zs.zone.ID || z.Serial != zs.zone.Serial {
 		return errChanged
 	}
-	if !hasZONEMD(view, h, steps) {
+	if !hasZONEMD(view, zs, steps) {
 		return nil
 	}
 
-	content, err := p.contentAfter(ctx, memory, view, h, changedRecords(steps), steps[len(steps)-1].SOA)
+	content, err := rf.contentAfter(ctx, memory, view, zs, changedRecords(steps), steps[len(steps)-1].SOA)
 	if err == nil {
 		_, err = zonemd.Verify(content.Apex(), content.RRsets())
 	}
@@ -66,16 +66,16 @@ func keyOf(r *rr) recordKey {
 }
 
 // hasZONEMD reports whether the zone has a ZONEMD record, or gets one.
-func hasZONEMD(view View, h *zoneState, steps []Step) bool {
+func hasZONEMD(view View, zs *zoneState, steps []Step) bool {
 	for i := range steps {
 		for j := range steps[i].Added {
-			if r := &steps[i].Added[j]; r.t == record.TypeZONEMD && r.owner.Equal(h.zone.Apex) {
+			if r := &steps[i].Added[j]; r.t == record.TypeZONEMD && r.owner.Equal(zs.zone.Apex) {
 				return true
 			}
 		}
 	}
-	for set := range view.RRsets(h.zone.ID, h.zone.Apex) {
-		if !set.Owner.Equal(h.zone.Apex) || set.Type > record.TypeZONEMD {
+	for set := range view.RRsets(zs.zone.ID, zs.zone.Apex) {
+		if !set.Owner.Equal(zs.zone.Apex) || set.Type > record.TypeZONEMD {
 			return false
 		}
 		if set.Type == record.TypeZONEMD {
@@ -86,10 +86,10 @@ func hasZONEMD(view View, h *zoneState, steps []Step) bool {
 }
 
 // contentAfter returns the content of the zone with the changed records and the new SOA.
-func (p *Refresher) contentAfter(
-	ctx context.Context, memory *reservation, view View, h *zoneState, changed map[recordKey]*rr, soa rr,
+func (rf *Refresher) contentAfter(
+	ctx context.Context, memory *reservation, view View, zs *zoneState, changed map[recordKey]*rr, soa rr,
 ) (*draft.Content, error) {
-	c := draft.New(h.zone.Apex, p.options.Limits.Bounds)
+	c := draft.New(zs.zone.Apex, rf.options.Limits.Bounds)
 	keep := func(set *record.RRset, t record.Type, data [][]byte) error {
 		for _, d := range data {
 			_, isChanged := changed[recordKey{set.Owner.Lower(), t, string(record.Canonical(t, d))}]
@@ -107,7 +107,7 @@ func (p *Refresher) contentAfter(
 		return nil
 	}
 
-	for set := range view.RRsets(h.zone.ID, h.zone.Apex) {
+	for set := range view.RRsets(zs.zone.ID, zs.zone.Apex) {
 		if err := keep(&set, set.Type, set.Data); err != nil {
 			return nil, err
 		}

@@ -33,30 +33,30 @@ type clockReading struct {
 // now returns the time for signatures, which is that of the majority of nodes: a leader whose clock
 // is hours ahead would otherwise create signatures that are not yet valid. The first call waits up
 // to maxClockWait until the clocks have been compared.
-func (s *clusterClock) now() time.Time {
-	if now, compared := s.Time(); compared {
+func (cc *clusterClock) now() time.Time {
+	if now, compared := cc.Time(); compared {
 		return now
 	}
 	select {
-	case <-s.clocksCompared:
-	case <-s.ctx.Done():
+	case <-cc.clocksCompared:
+	case <-cc.ctx.Done():
 	case <-time.After(maxClockWait):
-		s.markClocksCompared()
+		cc.markClocksCompared()
 	}
-	return s.nowOrLocal()
+	return cc.nowOrLocal()
 }
 
 // nowOrLocal returns the cluster time, or the local time if the clocks have not been compared yet.
-func (s *clusterClock) nowOrLocal() time.Time {
-	if now, compared := s.Time(); compared {
+func (cc *clusterClock) nowOrLocal() time.Time {
+	if now, compared := cc.Time(); compared {
 		return now
 	}
 	return time.Now()
 }
 
 // Time returns the time of the majority of nodes; compared is false if it is not known yet.
-func (s *clusterClock) Time() (now time.Time, compared bool) {
-	if r := s.reading.Load(); r != nil {
+func (cc *clusterClock) Time() (now time.Time, compared bool) {
+	if r := cc.reading.Load(); r != nil {
 		return r.cluster.Add(time.Since(r.local)), true
 	}
 	return time.Time{}, false
@@ -64,27 +64,27 @@ func (s *clusterClock) Time() (now time.Time, compared bool) {
 
 // compareClocks regularly measures the offset of the local clock to the majority. Until the
 // first comparison, the signer has used the wall clock, which showed start.
-func (s *clusterClock) compareClocks(start time.Time) {
+func (cc *clusterClock) compareClocks(start time.Time) {
 	previous := &clockReading{local: start, cluster: start.Round(0)}
 	warned := false
 	for wait := clockRetryInterval; ; {
 		local := time.Now()
-		if ahead, ok := s.options.Ahead(s.ctx); ok {
+		if ahead, ok := cc.options.Ahead(cc.ctx); ok {
 			// Round(0) removes the monotonic reading, so that a time is compared by the wall clock.
 			r := &clockReading{local: local, cluster: local.Round(0).Add(ahead), took: time.Since(local)}
 			if jump := time.Since(local.Round(0)) - r.took; jump.Abs() > time.Second {
 				continue // the offset may refer to the wall clock before or after its jump
 			}
 
-			s.trackSteps(r, previous)
+			cc.trackSteps(r, previous)
 			previous = r
-			s.reading.Store(r)
-			s.markClocksCompared()
+			cc.reading.Store(r)
+			cc.markClocksCompared()
 			wait = clockInterval
 
 			isOff := ahead.Abs() > clockWarnOffset
 			if isOff && !warned {
-				s.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority",
+				cc.options.Log.Warn("local clock differs from the majority; signatures use the time of the majority",
 					slog.Duration("ahead", -ahead.Round(time.Second))) // of the local clock
 			}
 			warned = isOff
@@ -92,8 +92,8 @@ func (s *clusterClock) compareClocks(start time.Time) {
 
 		select {
 		case <-time.After(wait):
-		case <-s.compareNow:
-		case <-s.ctx.Done():
+		case <-cc.compareNow:
+		case <-cc.ctx.Done():
 			return
 		}
 	}

@@ -28,8 +28,8 @@ const (
 )
 
 // checkTime refuses a time that is certainly wrong, since its signatures would replace valid ones.
-func (s *clusterClock) checkTime(now time.Time) error {
-	if now.Before(s.options.NotBefore) {
+func (cc *clusterClock) checkTime(now time.Time) error {
+	if now.Before(cc.options.NotBefore) {
 		return refusalf("cannot sign with the wrong date %s; set the clocks of the nodes", now.UTC().Format(time.DateOnly))
 	}
 	return nil
@@ -37,15 +37,15 @@ func (s *clusterClock) checkTime(now time.Time) error {
 
 // Replan compares the clocks at once. If the time has stepped, all signatures are checked again. It
 // does not block.
-func (s *clusterClock) Replan() {
+func (cc *clusterClock) Replan() {
 	select {
-	case s.compareNow <- struct{}{}:
+	case cc.compareNow <- struct{}{}:
 	default:
 	}
 }
 
 // trackSteps copies the steps of the previous reading, and adds one if r does not continue it.
-func (s *clusterClock) trackSteps(r, previous *clockReading) {
+func (cc *clusterClock) trackSteps(r, previous *clockReading) {
 	r.lastStep = previous.lastStep
 	r.gaps = previous.gaps
 
@@ -55,7 +55,7 @@ func (s *clusterClock) trackSteps(r, previous *clockReading) {
 		return
 	}
 
-	gaps := append(slices.Clone(s.gapsAt(expected.Unix()).List()), rollover.Gap{From: expected.Unix(), To: r.cluster.Unix()})
+	gaps := append(slices.Clone(cc.gapsAt(expected.Unix()).List()), rollover.Gap{From: expected.Unix(), To: r.cluster.Unix()})
 	for i := range gaps {
 		gaps[i].To = min(gaps[i].To, r.cluster.Unix()) // after a step back, the rest will elapse after all
 	}
@@ -64,8 +64,8 @@ func (s *clusterClock) trackSteps(r, previous *clockReading) {
 }
 
 // lastClockStep returns the local time of the latest step, or the zero time. Earlier plans are void.
-func (s *clusterClock) lastClockStep() time.Time {
-	if r := s.reading.Load(); r != nil {
+func (cc *clusterClock) lastClockStep() time.Time {
+	if r := cc.reading.Load(); r != nil {
 		return r.lastStep
 	}
 	return time.Time{}
@@ -73,11 +73,11 @@ func (s *clusterClock) lastClockStep() time.Time {
 
 // gapsAt returns the periods that the cluster time has skipped until now, in Unix seconds: the stored
 // ones, and those that this node has noticed.
-func (s *clusterClock) gapsAt(now int64) *rollover.Gaps {
-	view := s.options.View()
+func (cc *clusterClock) gapsAt(now int64) *rollover.Gaps {
+	view := cc.options.View()
 	gaps := storedGaps(view)
 	view.Close()
-	if r := s.reading.Load(); r != nil {
+	if r := cc.reading.Load(); r != nil {
 		gaps = append(gaps, r.gaps...)
 	}
 	return pastGaps(gaps, now)
@@ -103,32 +103,32 @@ func storedGaps(view *store.View) (list []rollover.Gap) {
 }
 
 // storeGaps replicates the gaps that this leader has noticed, so that they outlast restarts.
-func (s *clusterClock) storeGaps(ctx context.Context) {
-	job := s.options.Jobs.Add("recording clock steps") // works on the leader
+func (cc *clusterClock) storeGaps(ctx context.Context) {
+	job := cc.options.Jobs.Add("recording clock steps") // works on the leader
 	defer job.End()
 
 	for range scheduling.Ticks(ctx, time.Second) {
 		job.Step()
-		change, isDue := s.gapsChange()
+		change, isDue := cc.gapsChange()
 		if !isDue {
 			continue
 		}
-		if err := s.propose(ctx, change); err != nil && ctx.Err() == nil {
-			s.options.Log.Warn("failed to store a step of the agreed time; will retry", slog.Any("err", err))
+		if err := cc.propose(ctx, change); err != nil && ctx.Err() == nil {
+			cc.options.Log.Warn("failed to store a step of the agreed time; will retry", slog.Any("err", err))
 		}
 	}
 }
 
 // gapsChange returns the change that adds the gaps of this node to the stored ones, if any are missing.
-func (s *clusterClock) gapsChange() (c record.Change, isDue bool) {
-	r := s.reading.Load()
+func (cc *clusterClock) gapsChange() (c record.Change, isDue bool) {
+	r := cc.reading.Load()
 	if r == nil || len(r.gaps) == 0 {
 		return c, false
 	}
 
-	view := s.options.View()
+	view := cc.options.View()
 	defer view.Close()
-	now := s.now().Unix()
+	now := cc.now().Unix()
 	all := pastGaps(append(storedGaps(view), r.gaps...), now).List()
 	if view.Level() < record.ClockGapsLevel || slices.Equal(all, pastGaps(storedGaps(view), now).List()) {
 		return c, false

@@ -72,12 +72,12 @@ func Reasons() (list []string) { return WaitReasons() }
 // Ended is the former name of HasExpiredSignature.
 //
 // Deprecated: Use HasExpiredSignature.
-func (z *Status) Ended(now time.Time) bool { return z.HasExpiredSignature(now) }
+func (s *Status) Ended(now time.Time) bool { return s.HasExpiredSignature(now) }
 
 // ForParent is the former name of KeysForParent.
 //
 // Deprecated: Use KeysForParent.
-func (z *Status) ForParent() (keys []Key, early bool) { return z.KeysForParent() }
+func (s *Status) ForParent() (keys []Key, early bool) { return s.KeysForParent() }
 
 // Waiting is the former name of ZonesNeedingOperator.
 //

@@ -21,60 +21,60 @@ const maxUnconfirmedSets = 10_000
 // the signatures.
 type invalidSets map[[sha256.Size]byte]bool
 
-func (v invalidSets) contains(set record.Set) bool { return len(v) > 0 && v[sha256.Sum256(set)] }
+func (s invalidSets) contains(set record.Set) bool { return len(s) > 0 && s[sha256.Sum256(set)] }
 
 // union returns a new map with the RRsets of both.
-func (v invalidSets) union(other invalidSets) invalidSets {
+func (s invalidSets) union(other invalidSets) invalidSets {
 	all := invalidSets{}
-	maps.Copy(all, v)
+	maps.Copy(all, s)
 	maps.Copy(all, other)
 	return all
 }
 
 // queueInvalidSet passes an RRset with an invalid signature to confirmInvalidSets. Followers do
 // so, too: the comparison exposes a leader whose corrupt data matches the signature.
-func (s *repairQueue) queueInvalidSet(apex record.Name, set record.Set) {
-	if s.options.ConfirmData == nil {
+func (q *repairQueue) queueInvalidSet(apex record.Name, set record.Set) {
+	if q.options.ConfirmData == nil {
 		return
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.unconfirmed[apex] == nil {
-		s.unconfirmed[apex] = invalidSets{}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.unconfirmed[apex] == nil {
+		q.unconfirmed[apex] = invalidSets{}
 	}
-	if len(s.unconfirmed[apex]) < maxUnconfirmedSets {
-		s.unconfirmed[apex][sha256.Sum256(set)] = true
+	if len(q.unconfirmed[apex]) < maxUnconfirmedSets {
+		q.unconfirmed[apex][sha256.Sum256(set)] = true
 	}
 
 	select {
-	case s.foundInvalid <- struct{}{}:
+	case q.foundInvalid <- struct{}{}:
 	default:
 	}
 }
 
 // confirmInvalidSets requests passes for the queued RRsets that a comparison confirms, until the
 // Signer is closed. It drops the others, which revalidation queues again.
-func (s *repairQueue) confirmInvalidSets() {
+func (q *repairQueue) confirmInvalidSets() {
 	for {
 		select {
-		case <-s.foundInvalid:
-		case <-s.ctx.Done():
+		case <-q.foundInvalid:
+		case <-q.ctx.Done():
 			return
 		}
 
-		s.mu.Lock()
-		found := s.unconfirmed
-		s.unconfirmed = make(map[record.Name]invalidSets)
-		s.mu.Unlock()
-		if len(found) == 0 || !s.options.ConfirmData(s.ctx) {
+		q.mu.Lock()
+		found := q.unconfirmed
+		q.unconfirmed = make(map[record.Name]invalidSets)
+		q.mu.Unlock()
+		if len(found) == 0 || !q.options.ConfirmData(q.ctx) {
 			continue
 		}
 
 		for apex, sets := range found {
-			s.options.Log.Info("majority confirmed the data of RRsets with invalid signatures",
+			q.options.Log.Info("majority confirmed the data of RRsets with invalid signatures",
 				slog.String("zone", apex.String()), slog.Int("rrsets", len(sets)))
-			s.requestPass(apex, sets)
+			q.requestPass(apex, sets)
 		}
 	}
 }

@@ -15,8 +15,8 @@ import (
 // Import stores keys that a zone is signed with on another server, so that the cluster can continue
 // with them once signing is enabled. It replaces keys that were imported earlier, and keys whose
 // secret is lost. Signs is the role of a key; one without a role is only published.
-func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.Key) error {
-	view := s.options.View()
+func (e *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.Key) error {
+	view := e.options.View()
 	defer view.Close()
 
 	zone, exists := view.FindZone(apex)
@@ -28,17 +28,17 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 	case err != nil && !errors.Is(err, errNoKeys):
 		return err
 	case view.ZoneSetting(apex, record.ZoneDNSSEC) != nil || (err == nil && !state.Imported):
-		repair, err := s.keyring.replaceLostKeys(view, apex, list)
+		repair, err := e.keyring.replaceLostKeys(view, apex, list)
 		if err != nil {
 			return refusalf("%v", err)
 		}
 		if len(repair.Ops) > 0 {
-			return s.propose(ctx, repair)
+			return e.propose(ctx, repair)
 		}
 		return refusalf("the cluster already signs %v with its own keys", apex)
 	}
 
-	now := s.clock.now()
+	now := e.clock.now()
 	state = State{Imported: true, Roll: rollover.New(now.Unix()), GeneratedDS: state.GeneratedDS}
 	published := dnskeys(view.Content(zone.ID), apex)
 	list = distinctKeys(list)
@@ -61,7 +61,7 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 		stored := rollover.Key{
 			Algorithm: key.Algorithm(), KSK: key.Signs&dnssec.SignsKeys != 0, ZSK: key.Signs&dnssec.SignsZone != 0, Made: now.Unix(),
 		}
-		_, op, err := s.keyring.addKey(apex, &state, stored, key)
+		_, op, err := e.keyring.addKey(apex, &state, stored, key)
 		if err != nil {
 			return err
 		}
@@ -75,15 +75,15 @@ func (s *keyEditor) Import(ctx context.Context, apex record.Name, list []dnssec.
 	}
 
 	pre := record.ZoneSettingIs(apex, record.ZoneSigning, before)
-	return s.propose(ctx, record.Change{
+	return e.propose(ctx, record.Change{
 		Pre: []record.Precondition{pre},
 		Ops: append(ops, settingOp(apex, record.ZoneSigning, state.encode())),
 	})
 }
 
 // Export returns the keys of a zone, including their private keys.
-func (s *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
-	view := s.options.View()
+func (e *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
+	view := e.options.View()
 	defer view.Close()
 
 	setting := func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
@@ -95,7 +95,7 @@ func (s *keyEditor) Export(apex record.Name) (list []dnssec.Key, err error) {
 		return nil, err
 	}
 
-	all, err := s.keyring.decryptAll(apex, &state, setting)
+	all, err := e.keyring.decryptAll(apex, &state, setting)
 	for _, k := range all {
 		if k != nil && k.Private != nil {
 			list = append(list, *k)

@@ -65,8 +65,8 @@ func (s *zoneScanner) rolloverFacts(cfg *signingConfig, view *store.View, now ti
 }
 
 // timeFacts returns the facts that determine when a wait ends. now is in Unix seconds.
-func (s *clusterClock) timeFacts(p Policy, now int64) rollover.Facts {
-	return rollover.Facts{Now: now, Propagation: int64(p.propagation() / time.Second), Gaps: s.gapsAt(now)}
+func (cc *clusterClock) timeFacts(p Policy, now int64) rollover.Facts {
+	return rollover.Facts{Now: now, Propagation: int64(p.propagation() / time.Second), Gaps: cc.gapsAt(now)}
 }
 
 // nextState returns the state after the next rollover step, if one is possible.
@@ -93,17 +93,17 @@ func nextState(st State, f rollover.Facts) (State, rollover.Move) {
 }
 
 // advanceRollover takes the next rollover step of a zone whose signatures all match its state.
-func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zoneProgress) (more bool, err error) {
-	now := s.clock.now()
-	if err := s.clock.checkTime(now); err != nil {
+func (m *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zoneProgress) (more bool, err error) {
+	now := m.clock.now()
+	if err := m.clock.checkTime(now); err != nil {
 		return false, err
 	}
 
-	f := s.scanner.rolloverFacts(cfg, view, now)
-	st, move := s.nextSignedState(cfg, f, p.appliedIndex)
+	f := m.scanner.rolloverFacts(cfg, view, now)
+	st, move := m.nextSignedState(cfg, f, p.appliedIndex)
 	if !st.equals(cfg.state) {
 		// The TTLs in f may be too small, but finding the true ones takes a scan of the zone.
-		st, move = s.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
+		st, move = m.nextSignedState(cfg, withCachedTTLs(f, cfg, view), p.appliedIndex)
 	}
 
 	isBetweenMoves := move == rollover.None && !st.Roll.Resigning()
@@ -112,7 +112,7 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		st.Chain, newChain = cfg.nextChain(st.Chain)
 	}
 
-	keyOps, err := s.renewKeys(cfg, &st, move, now)
+	keyOps, err := m.renewKeys(cfg, &st, move, now)
 	if err != nil {
 		return false, err
 	}
@@ -121,13 +121,13 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 		p.stall.recordRest()
 		checkInterval := min(max(cfg.policy.propagation()/rolloverChecksPerPropagation, tickInterval), time.Minute)
 		p.nextRolloverCheck = time.Now().Add(checkInterval)
-		p.settledUntil = time.Now().Add(s.settledFor(cfg, f, checkInterval))
+		p.settledUntil = time.Now().Add(m.settledFor(cfg, f, checkInterval))
 		return false, nil
 	}
 
 	changesServedData := move != rollover.None || newChain
 	if changesServedData {
-		err := s.validateRollover(view, cfg, &st, keyOps)
+		err := m.validateRollover(view, cfg, &st, keyOps)
 		if _, isBogus := errors.AsType[*bogusError](err); isBogus {
 			p.nextRolloverCheck = time.Now().Add(revalidationInterval) // the operator has been alerted
 			return false, nil
@@ -140,14 +140,14 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 	change := record.Change{Pre: cfg.stateUnchanged()}
 	change.Ops = append(keyOps, settingOp(cfg.zone.Apex, record.ZoneSigning, st.encode()))
 	if move != rollover.None {
-		s.options.Log.Info("key rollover advanced", slog.String("zone", cfg.zone.Apex.String()), slog.String("move", move.String()))
+		m.options.Log.Info("key rollover advanced", slog.String("zone", cfg.zone.Apex.String()), slog.String("move", move.String()))
 	}
 
 	if !changesServedData { // the serial stays, so secondaries transfer nothing
 		change.By = stepAuthor
-		err = s.propose(s.ctx, change)
+		err = m.propose(m.ctx, change)
 	} else {
-		err = s.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change) //chaos:move-before
+		err = m.pacer.proposeStep(&step{apex: cfg.zone.Apex}, change) //chaos:move-before
 	}
 	if errors.Is(err, errConcurrentChange) { //chaos:move-after
 		return true, nil
@@ -159,8 +159,8 @@ func (s *maintainer) advanceRollover(cfg *signingConfig, view *store.View, p *zo
 
 	// The zone has requested a DS until now, so the parent zone may have added it since a confirmation.
 	reliesOnConfirmation := move == rollover.Ask && st.Roll.Want == 0 && st.isSeenWithoutDS()
-	if reliesOnConfirmation && s.options.VerifyDelegation != nil {
-		s.options.VerifyDelegation(cfg.zone.Apex)
+	if reliesOnConfirmation && m.options.VerifyDelegation != nil {
+		m.options.VerifyDelegation(cfg.zone.Apex)
 	}
 	return true, nil
 }
@@ -184,7 +184,7 @@ func (cfg *signingConfig) nextChain(chain dnssec.Chains) (next dnssec.Chains, ha
 
 // renewKeys removes unused keys from st and, unless a rollover is in progress, adds successors for
 // ZSKs whose lifetime has ended. It returns the ops that delete and store these keys.
-func (s *maintainer) renewKeys(cfg *signingConfig, st *State, move rollover.Move, now time.Time) (ops []record.Op, err error) {
+func (m *maintainer) renewKeys(cfg *signingConfig, st *State, move rollover.Move, now time.Time) (ops []record.Op, err error) {
 	st.removeUnusedKeys(now, func(id uint8) {
 		ops = append(ops, settingOp(cfg.zone.Apex, record.ZoneKey+record.ZoneSetting(id), nil))
 	})
@@ -194,7 +194,7 @@ func (s *maintainer) renewKeys(cfg *signingConfig, st *State, move rollover.Move
 		return ops, nil
 	}
 
-	newKeyOps, err := s.replaceZSKs(cfg, st, now)
+	newKeyOps, err := m.replaceZSKs(cfg, st, now)
 	if err != nil {
 		return nil, err
 	}
@@ -208,9 +208,9 @@ const maxSkippedChecks = 64
 // settledFor returns for how long advanceRollover has nothing to do in a zone that does not change, as
 // a multiple of interval. It looks ahead with the rules themselves, so a wait that has ended by then
 // shows as a change of the state.
-func (s *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval time.Duration) time.Duration {
+func (m *maintainer) settledFor(cfg *signingConfig, f rollover.Facts, interval time.Duration) time.Duration {
 	// The scan of the current state may find a larger TTL than f has.
-	if s.scanner.lastScan(cfg.zone.Apex).signingSetting != string(cfg.setting(record.ZoneSigning)) {
+	if m.scanner.lastScan(cfg.zone.Apex).signingSetting != string(cfg.setting(record.ZoneSigning)) {
 		return 0
 	}
 
@@ -267,13 +267,13 @@ func (cfg *signingConfig) stateChange(next State) record.Change {
 // nextSignedState returns the next state of a zone whose signatures all match its current state. since
 // is a log index at which that state was stored already. Asking all nodes whether they have applied it
 // is costly, so that is done only if the result depends on it.
-func (s *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since uint64) (State, rollover.Move) {
+func (m *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since uint64) (State, rollover.Move) {
 	f.Swept = true // no signature of an earlier state is left
 	st, move := nextState(cfg.state, f)
 
 	f.Applied = true
 	stateIfApplied, moveIfApplied := nextState(cfg.state, f)
-	if !stateIfApplied.equals(st) && s.options.Applied(s.ctx, since) {
+	if !stateIfApplied.equals(st) && m.options.Applied(m.ctx, since) {
 		return stateIfApplied, moveIfApplied
 	}
 	return st, move
@@ -281,7 +281,7 @@ func (s *maintainer) nextSignedState(cfg *signingConfig, f rollover.Facts, since
 
 // replaceZSKs generates new keys for ZSKs whose lifetime has ended. With a lifetime, the cluster
 // manages the ZSKs, so it also releases those that it has kept since the import.
-func (s *maintainer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (ops []record.Op, err error) {
+func (m *maintainer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (ops []record.Op, err error) {
 	if cfg.policy.ZSK == 0 {
 		return nil, nil
 	}
@@ -289,12 +289,12 @@ func (s *maintainer) replaceZSKs(cfg *signingConfig, st *State, now time.Time) (
 	st.Roll = st.Roll.Release(now.Unix(), cfg.keptKeys(RolloverRequest{ZSK: true}))
 
 	hasEnded := func(k rollover.Key) bool { return cfg.policy.hasZSKEnded(k, now.Unix()) }
-	return s.keyring.replaceKeys(cfg, st, hasEnded, 0, now)
+	return m.keyring.replaceKeys(cfg, st, hasEnded, 0, now)
 }
 
 // replaceKeys generates successors for the selected keys of the cluster, and wants these instead.
 // Keys that share a role get one successor. algorithm is that of the new keys; 0 keeps it.
-func (r *keyring) replaceKeys(
+func (kr *keyring) replaceKeys(
 	cfg *signingConfig, st *State, isSelected func(rollover.Key) bool, algorithm uint8, now time.Time,
 ) (ops []record.Op, err error) {
 	var successors []rollover.Key
@@ -321,7 +321,7 @@ func (r *keyring) replaceKeys(
 	}
 
 	for _, next := range successors {
-		added, op, err := r.generate(cfg.zone.Apex, st, next, settingsAfter(cfg.setting, ops))
+		added, op, err := kr.generate(cfg.zone.Apex, st, next, settingsAfter(cfg.setting, ops))
 		if err != nil {
 			return nil, err
 		}
@@ -345,16 +345,16 @@ func (s *State) removeUnusedKeys(now time.Time, onRemove func(id uint8)) {
 }
 
 // propose proposes one change.
-func (s *environment) propose(ctx context.Context, c record.Change) error {
-	return s.proposeChanges(ctx, []record.Change{c})
+func (e *environment) propose(ctx context.Context, c record.Change) error {
+	return e.proposeChanges(ctx, []record.Change{c})
 }
 
 // proposeChanges proposes changes and returns the first refusal, as errConcurrentChange if a
 // precondition on a setting has failed.
-func (s *environment) proposeChanges(ctx context.Context, changes []record.Change) error {
+func (e *environment) proposeChanges(ctx context.Context, changes []record.Change) error {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	results, err := s.options.Propose(ctx, changes)
+	results, err := e.options.Propose(ctx, changes)
 	if err != nil {
 		return err
 	}
@@ -373,9 +373,9 @@ func (s *environment) proposeChanges(ctx context.Context, changes []record.Chang
 
 // editState changes the signing state of a zone, and increments its serial. edit modifies cfg.state,
 // and returns further ops or errUnchanged. It is called again if another change came first.
-func (s *environment) editState(ctx context.Context, apex record.Name, edit func(cfg *signingConfig) ([]record.Op, error)) error {
+func (e *environment) editState(ctx context.Context, apex record.Name, edit func(cfg *signingConfig) ([]record.Op, error)) error {
 	for {
-		view := s.options.View()
+		view := e.options.View()
 		cfg, err := readSigningConfig(view, apex)
 		if errors.Is(err, ErrNotSigned) {
 			err = explainNotSigned(view, apex)
@@ -396,7 +396,7 @@ func (s *environment) editState(ctx context.Context, apex record.Name, edit func
 
 		change.Ops = append([]record.Op{record.TouchOp(apex)}, change.Ops...)
 		change.Ops = append(change.Ops, settingOp(apex, record.ZoneSigning, cfg.state.encode()))
-		if err := s.propose(ctx, change); !errors.Is(err, errConcurrentChange) || ctx.Err() != nil {
+		if err := e.propose(ctx, change); !errors.Is(err, errConcurrentChange) || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -424,29 +424,29 @@ func (r RolloverRequest) changesAlgorithm(roll *rollover.State) bool {
 
 // Roll starts a key rollover, or replaces the goal of one by another algorithm. The steps follow as soon
 // as the rollover rules allow them.
-func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRequest) error {
-	return s.editState(ctx, apex, func(cfg *signingConfig) (ops []record.Op, err error) {
+func (e *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRequest) error {
+	return e.editState(ctx, apex, func(cfg *signingConfig) (ops []record.Op, err error) {
 		if cfg.policy.Off {
 			return nil, refusalf("signing of %v is being disabled, so its keys cannot be replaced", apex)
 		}
 
 		// A rollover to a stolen key never ends, and neither does one to an algorithm that the registrar
 		// refuses. A mere repetition, however, would discard a key whose DS may be on its way.
-		view := s.options.View()
+		view := e.options.View()
 		defer view.Close()
 		cfg.state = cfg.state.withObservedDS()
 		roll := &cfg.state.Roll
-		hasOtherGoal := which.changesAlgorithm(roll) || roll.Want&s.thefts.stolenKeys(view, cfg) != 0
+		hasOtherGoal := which.changesAlgorithm(roll) || roll.Want&e.thefts.stolenKeys(view, cfg) != 0
 		if roll.Published() != roll.Want && !hasOtherGoal {
 			return nil, refusalf("a key rollover of %v is already in progress; `%s` shows what it waits for, "+
 				"and a rollover to another --algorithm replaces it",
 				apex, suggest.Command("eider dnssec status %v", apex))
 		}
 
-		now := s.clock.now()
+		now := e.clock.now()
 		*roll = roll.Release(now.Unix(), cfg.keptKeys(which))
 
-		if ops, err = s.keyring.replaceKeys(cfg, &cfg.state, which.selects, which.Algorithm, now); err != nil {
+		if ops, err = e.keyring.replaceKeys(cfg, &cfg.state, which.selects, which.Algorithm, now); err != nil {
 			return nil, err
 		}
 		if len(ops) == 0 {
@@ -458,14 +458,14 @@ func (s *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 
 // SawDS records the DS RRset that a user found in the parent zone: its key tags, or none if there
 // is no DS. ttl is its TTL; 0 means the known one, or else a day. Tags that match no key are refused.
-func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
-	view := s.options.View()
+func (e *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
+	view := e.options.View()
 	canEndWithoutDS := view.Level() >= record.ParentVerdictLevel
 	view.Close()
 
-	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
+	return e.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
-		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: s.clock.now().Unix()}
+		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: e.clock.now().Unix()}
 		removalIsNotRequested := roll.Want == 0 && roll.Ask != 0
 		seen.Early = roll.AskedAt == 0 || removalIsNotRequested
 
@@ -483,7 +483,7 @@ func (s *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 		if seen.TTL != 0 && cfg.storesHistory {
 			cfg.state.replaceAssumedTTL(seen)
 		}
-		s.clock.recordParentDS(cfg, seen)
+		e.clock.recordParentDS(cfg, seen)
 		return nil, nil
 	})
 }

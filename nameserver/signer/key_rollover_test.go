@@ -84,8 +84,8 @@ func TestRolloverContinuesAfterOffAndOn(t *testing.T) {
 // countUsedKeys returns the number of encrypted keys that are not only kept after a rollover. It closes view.
 func countUsedKeys(view *store.View) (used int) {
 	defer view.Close()
-	signer.EachSealed(view, func(v slots.Sealed) bool {
-		if !v.IsUnused() {
+	signer.EachSealed(view, func(s slots.Sealed) bool {
+		if !s.IsUnused() {
 			used++
 		}
 		return true

@@ -39,11 +39,11 @@ type keyring struct {
 
 // verifier returns a verifier for signatures of a DNSKEY. It is faster if the private key is
 // cached.
-func (r *keyring) verifier(dnskey []byte) *validator.Key {
-	r.mu.Lock()
-	v := r.verifiers[string(dnskey)]
-	pair := r.byDNSKEY[string(dnskey)]
-	r.mu.Unlock()
+func (kr *keyring) verifier(dnskey []byte) *validator.Key {
+	kr.mu.Lock()
+	v := kr.verifiers[string(dnskey)]
+	pair := kr.byDNSKEY[string(dnskey)]
+	kr.mu.Unlock()
 	if v != nil {
 		return v
 	}
@@ -54,23 +54,23 @@ func (r *keyring) verifier(dnskey []byte) *validator.Key {
 		v = validator.NewKeyPair(dnskey, pair.Private)
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.verifiers == nil || len(r.verifiers) >= maxCachedKeys {
-		r.verifiers = make(map[string]*validator.Key)
+	kr.mu.Lock()
+	defer kr.mu.Unlock()
+	if kr.verifiers == nil || len(kr.verifiers) >= maxCachedKeys {
+		kr.verifiers = make(map[string]*validator.Key)
 	}
-	r.verifiers[string(dnskey)] = v
+	kr.verifiers[string(dnskey)] = v
 	return v
 }
 
 // encrypt returns the value of the setting that stores a key, with the private key encrypted as
 // PKCS #8.
-func (r *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
+func (kr *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
 	private, err := k.MarshalPrivate()
 	if err != nil {
 		return nil, err
 	}
-	sealed, err := r.sealer.Seal(sealContext(apex, k.DNSKEY), private)
+	sealed, err := kr.sealer.Seal(sealContext(apex, k.DNSKEY), private)
 	if err != nil {
 		return nil, err
 	}
@@ -78,11 +78,11 @@ func (r *keyring) encrypt(apex record.Name, k *dnssec.Key) ([]byte, error) {
 }
 
 // decrypt decrypts a key from the value of its setting.
-func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
+func (kr *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	cacheKey := string(apex.Lower()) + "\x00" + string(value)
-	r.mu.Lock()
-	k := r.bySetting[cacheKey]
-	r.mu.Unlock()
+	kr.mu.Lock()
+	k := kr.bySetting[cacheKey]
+	kr.mu.Unlock()
 	if k != nil {
 		return k, nil
 	}
@@ -91,7 +91,7 @@ func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 	if !ok {
 		return nil, fmt.Errorf("cannot read a key of %v", apex)
 	}
-	private, err := r.sealer.Open(sealContext(apex, dnskey), sealed)
+	private, err := kr.sealer.Open(sealContext(apex, dnskey), sealed)
 	if err != nil {
 		return nil, fmt.Errorf("key %d of %v %w: %w", dnssec.KeyTag(dnskey), apex, errUndecryptable, err)
 	}
@@ -100,15 +100,15 @@ func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 		return nil, fmt.Errorf("key %d of %v: %w", dnssec.KeyTag(dnskey), apex, err)
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.bySetting == nil || len(r.bySetting) >= maxCachedKeys {
-		r.bySetting = make(map[string]*dnssec.Key)
-		r.byDNSKEY = make(map[string]*dnssec.Key)
+	kr.mu.Lock()
+	defer kr.mu.Unlock()
+	if kr.bySetting == nil || len(kr.bySetting) >= maxCachedKeys {
+		kr.bySetting = make(map[string]*dnssec.Key)
+		kr.byDNSKEY = make(map[string]*dnssec.Key)
 	}
-	r.bySetting[cacheKey] = &parsed
-	r.byDNSKEY[string(dnskey)] = &parsed
-	delete(r.verifiers, string(dnskey)) // it does not use the private key yet
+	kr.bySetting[cacheKey] = &parsed
+	kr.byDNSKEY[string(dnskey)] = &parsed
+	delete(kr.verifiers, string(dnskey)) // it does not use the private key yet
 	return &parsed, nil
 }
 
@@ -116,7 +116,7 @@ func (r *keyring) decrypt(apex record.Name, value []byte) (*dnssec.Key, error) {
 type settingReader func(record.ZoneSetting) []byte
 
 // decryptAll decrypts all keys of a zone. Keys of other signers have no private key.
-func (r *keyring) decryptAll(apex record.Name, s *State, setting settingReader) (all zoneKeys, err error) {
+func (kr *keyring) decryptAll(apex record.Name, s *State, setting settingReader) (all zoneKeys, err error) {
 	for _, k := range s.Roll.Keys {
 		value := setting(record.ZoneKey + record.ZoneSetting(k.ID))
 		if value == nil {
@@ -127,7 +127,7 @@ func (r *keyring) decryptAll(apex record.Name, s *State, setting settingReader) 
 			all[k.ID] = &dnssec.Key{DNSKEY: dnskey}
 			continue
 		}
-		if all[k.ID], err = r.decrypt(apex, value); err != nil {
+		if all[k.ID], err = kr.decrypt(apex, value); err != nil {
 			return all, err
 		}
 	}
@@ -144,7 +144,7 @@ func publicKeys(s *State, setting settingReader) (all [rollover.MaxKeys][]byte) 
 
 // generate creates a key for a zone, adds it to s, and returns its bit and the op that stores it. The
 // caller adds the bit to Roll.Want.
-func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting settingReader) (rollover.Set, record.Op, error) {
+func (kr *keyring) generate(apex record.Name, s *State, k rollover.Key, setting settingReader) (rollover.Set, record.Op, error) {
 	var tags []uint16 // with equal key tags, resolvers would have to try both keys
 	for _, dnskey := range storedDNSKEYs(s, setting) {
 		tags = append(tags, dnssec.KeyTag(dnskey))
@@ -158,12 +158,12 @@ func (r *keyring) generate(apex record.Name, s *State, k rollover.Key, setting s
 	if err != nil {
 		return 0, record.Op{}, err
 	}
-	return r.addKey(apex, s, k, &key)
+	return kr.addKey(apex, s, k, &key)
 }
 
 // addKey adds an existing key to the state of a zone.
-func (r *keyring) addKey(apex record.Name, s *State, k rollover.Key, key *dnssec.Key) (rollover.Set, record.Op, error) {
-	sealed, err := r.encrypt(apex, key)
+func (kr *keyring) addKey(apex record.Name, s *State, k rollover.Key, key *dnssec.Key) (rollover.Set, record.Op, error) {
+	sealed, err := kr.encrypt(apex, key)
 	if err != nil {
 		return 0, record.Op{}, err
 	}

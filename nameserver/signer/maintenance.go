@@ -98,58 +98,58 @@ func (p *zoneProgress) nextVisit() time.Time {
 }
 
 // maintainZones renews signatures and advances key rollovers while this node is the leader.
-func (s *maintainer) maintainZones() {
+func (m *maintainer) maintainZones() {
 	var zones *agenda[zoneProgress] // nil unless this node is the leader
 	stalled := stalledZones{}
 	var nextHandOver, lastStep time.Time
 	ticker := scheduling.NewTicker(tickInterval)
 	defer ticker.Stop()
-	job := s.options.Jobs.Add("signing zones") // works on the leader
+	job := m.options.Jobs.Add("signing zones") // works on the leader
 	defer job.End()
 
-	for busy := false; busy || ticker.Wait(s.ctx); {
+	for busy := false; busy || ticker.Wait(m.ctx); {
 		job.Step()
 		busy = false
-		if s.ctx.Err() != nil {
+		if m.ctx.Err() != nil {
 			return
 		}
-		if !s.options.Leading() {
+		if !m.options.Leading() {
 			zones = nil
-			s.loads.clearLoads()
+			m.loads.clearLoads()
 			job.Finish(nil)
 			continue
 		}
 
 		// After a clock step, other signatures are due, so the progress of all zones is discarded.
-		if step := s.clock.lastClockStep(); zones == nil || !step.Equal(lastStep) {
+		if step := m.clock.lastClockStep(); zones == nil || !step.Equal(lastStep) {
 			lastStep = step
-			zones = newAgenda[zoneProgress](&s.options)
+			zones = newAgenda[zoneProgress](&m.options)
 		}
 
 		// This leader cannot change a zone whose keys it cannot decrypt, but another node may be able to.
-		mustHandOver := s.scanner.undecryptableZones.Load() > 0 && s.options.HandOver != nil
+		mustHandOver := m.scanner.undecryptableZones.Load() > 0 && m.options.HandOver != nil
 		if now := time.Now(); mustHandOver && now.After(nextHandOver) {
 			nextHandOver = now.Add(leaderTransferInterval)
-			if err := s.options.HandOver(s.ctx); err != nil {
-				s.options.Log.Warn("failed to transfer leadership to a node that can decrypt all zone keys", slog.Any("err", err))
+			if err := m.options.HandOver(m.ctx); err != nil {
+				m.options.Log.Warn("failed to transfer leadership to a node that can decrypt all zone keys", slog.Any("err", err))
 			}
 		}
 
-		view := s.options.View()
+		view := m.options.View()
 		zones.update(view)
 		view.Close()
 
-		busy = s.loads.signLoads()
-		s.repairs.scheduleRequestedPasses(zones)
+		busy = m.loads.signLoads()
+		m.repairs.scheduleRequestedPasses(zones)
 		for _, z := range zones.takeDue(time.Now()) {
 			job.Step()
-			more := s.visitZone(z.apex, &z.state)
+			more := m.visitZone(z.apex, &z.state)
 			zones.schedule(z, z.state.nextVisit())
 			busy = busy || more
 
 			if z.state.stall.isStalled() && !stalled[z.apex.Lower()] {
 				stalled[z.apex.Lower()] = true
-				s.options.Log.Error("signing made no progress; pausing between attempts", slog.String("zone", z.apex.String()))
+				m.options.Log.Error("signing made no progress; pausing between attempts", slog.String("zone", z.apex.String()))
 			}
 		}
 		job.Finish(stalled.report(zones))
@@ -157,9 +157,9 @@ func (s *maintainer) maintainZones() {
 }
 
 // visitZone is maintainZone for a zone that has changed or is due. It delays the retry of a step that fails.
-func (s *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
+func (m *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
 	p.settledUntil = time.Time{}
-	more, err := s.maintainZone(apex, p)
+	more, err := m.maintainZone(apex, p)
 	if err == nil {
 		if more {
 			p.retryDelay = 0
@@ -167,8 +167,8 @@ func (s *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
 		return more
 	}
 
-	if s.ctx.Err() == nil {
-		s.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", apex.String()), slog.Any("err", err))
+	if m.ctx.Err() == nil {
+		m.options.Log.Warn("failed to sign a zone; will retry", slog.String("zone", apex.String()), slog.Any("err", err))
 	}
 	p.retryDelay = min(max(2*p.retryDelay, minRetryDelay), maxRetryDelay)
 	p.nextPass = time.Now().Add(p.retryDelay)
@@ -177,11 +177,11 @@ func (s *maintainer) visitZone(apex record.Name, p *zoneProgress) (more bool) {
 }
 
 // maintainZone takes the next step for one zone and reports whether another one is due immediately.
-func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err error) {
-	view := s.options.View()
+func (m *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool, err error) {
+	view := m.options.View()
 	defer view.Close()
 
-	at := visitTime{cluster: s.clock.now(), local: time.Now()}
+	at := visitTime{cluster: m.clock.now(), local: time.Now()}
 	cfg, err := readSigningConfig(view, apex) // an error is returned only when the zone is due, which spaces the retries
 	p.resetIfChanged(&cfg, view)
 	if at.local.Before(p.nextVisit()) {
@@ -190,30 +190,30 @@ func (s *maintainer) maintainZone(apex record.Name, p *zoneProgress) (more bool,
 
 	switch {
 	case errors.Is(err, errNoKeys) && cfg.policy.Off:
-		return false, s.removePolicy(apex, &cfg, view)
+		return false, m.removePolicy(apex, &cfg, view)
 	case errors.Is(err, errNoKeys): // signing was enabled while the previous signatures were being removed
 		p.stall.recordAttempt(cfg.policy)
-		return false, s.pacer.proposeStep(&step{apex: apex}, record.Change{})
+		return false, m.pacer.proposeStep(&step{apex: apex}, record.Change{})
 	case errors.Is(err, ErrNotSigned):
 		return false, nil
 	case err != nil:
 		return false, err
 	case cfg.state.Ending || cfg.state.isFinished():
 		p.signedWith = ""
-		return true, s.advanceEnding(&cfg, view, p)
+		return true, m.advanceEnding(&cfg, view, p)
 	}
 
 	if ops := cfg.mergeDuplicateKeys(); len(ops) > 0 {
 		change := cfg.stateChange(cfg.state)
 		change.Ops = append(change.Ops, ops...)
-		return true, s.pacer.proposeStep(&step{apex: apex}, change)
+		return true, m.pacer.proposeStep(&step{apex: apex}, change)
 	}
 
 	// An overdue pass takes precedence, since rollover checks may always be due.
 	if p.fullySigned && at.local.Before(p.nextPass) {
-		return s.advanceRollover(&cfg, view, p)
+		return m.advanceRollover(&cfg, view, p)
 	}
-	return s.advancePass(apex, &cfg, view, p, at)
+	return m.advancePass(apex, &cfg, view, p, at)
 }
 
 // visitTime is the start of a visit to a zone, by both clocks.
@@ -260,10 +260,10 @@ func (p *zoneProgress) resetIfChanged(cfg *signingConfig, view *store.View) {
 
 // advancePass searches the next part of a zone for due RRsets, and signs them. It reports whether
 // another step is due immediately.
-func (s *maintainer) advancePass(
+func (m *maintainer) advancePass(
 	apex record.Name, cfg *signingConfig, view *store.View, p *zoneProgress, at visitTime,
 ) (more bool, err error) {
-	keys, err := s.keyring.decryptAll(apex, &cfg.state, cfg.setting)
+	keys, err := m.keyring.decryptAll(apex, &cfg.state, cfg.setting)
 	if err != nil {
 		return false, err
 	}
@@ -285,12 +285,12 @@ func (s *maintainer) advancePass(
 	}
 
 	params.IsInvalid = p.findInvalid
-	pace := s.pacer.currentPace()
+	pace := m.pacer.currentPace()
 	due, done := p.pass.Step(&params, content, p.dueAt.UnixNano(), pace.rrsets)
 	if len(due) > 0 {
 		p.foundDue = true
 		p.foundExpired = p.foundExpired || hasExpired(content, due, at.cluster)
-		if err := s.signDue(&step{apex: apex, due: due, invalid: p.invalid, workers: pace.workers}, content, p); err != nil {
+		if err := m.signDue(&step{apex: apex, due: due, invalid: p.invalid, workers: pace.workers}, content, p); err != nil {
 			p.pass = dnssec.Pass{}
 			return false, err
 		}
@@ -299,7 +299,7 @@ func (s *maintainer) advancePass(
 	// While resolvers may reject the zone, signing takes precedence over queries and other changes.
 	mayBeBogus := p.foundExpired || p.repaired != 0
 	if !mayBeBogus {
-		s.pacer.yield(at.local)
+		m.pacer.yield(at.local)
 	}
 	if !done {
 		return true, nil
@@ -307,7 +307,7 @@ func (s *maintainer) advancePass(
 
 	p.finishPass(&params, cfg.policy, at.local)
 	if p.fullySigned && p.repaired > 0 {
-		return true, s.finishRepair(cfg, p)
+		return true, m.finishRepair(cfg, p)
 	}
 	return !p.fullySigned, nil
 }
@@ -346,13 +346,13 @@ func signaturesID(z *dnssec.Zone) string {
 
 // proposeStep proposes a change that increments the zone's serial, signs what is due and contains
 // the ops of change.
-func (s *pacer) proposeStep(st *step, change record.Change) error {
-	st.id = s.newStepID()
+func (p *pacer) proposeStep(st *step, change record.Change) error {
+	st.id = p.newStepID()
 	change.ID = st.id
 	change.By = stepAuthor
 	change.Ops = append([]record.Op{record.TouchOp(st.apex)}, change.Ops...)
 
-	s.currentStep.Store(st)
-	defer s.currentStep.Store(nil)
-	return s.propose(s.ctx, change)
+	p.currentStep.Store(st)
+	defer p.currentStep.Store(nil)
+	return p.propose(p.ctx, change)
 }

@@ -171,8 +171,8 @@ func (s *State) syncOtherSignersKeys(z *store.PreviewedZone, p Policy, f rollove
 
 // pollOtherSigners queries the name servers of the other signers for their DNSKEY RRset and records
 // changes.
-func (s *delegationKeeper) pollOtherSigners(ctx context.Context, apex record.Name) error {
-	view := s.options.View()
+func (k *delegationKeeper) pollOtherSigners(ctx context.Context, apex record.Name) error {
+	view := k.options.View()
 	cfg, err := readSigningConfig(view, apex)
 
 	view.Close()
@@ -186,13 +186,13 @@ func (s *delegationKeeper) pollOtherSigners(ctx context.Context, apex record.Nam
 
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	at := s.clock.now().Unix()
+	at := k.clock.now().Unix()
 	published, ttl, err := parent.Keys(ctx, apex, servers)
 	if err != nil {
 		return err
 	}
 
-	return s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
+	return k.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		if !cfg.state.Roll.IsMultiSigner() {
 			return nil, errUnchanged
 		}

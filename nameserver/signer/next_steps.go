@@ -66,12 +66,12 @@ func (l *stepList) addOperatorStep(what, format string, a ...any) {
 func (l *stepList) addWait(what, format string, a ...any) { l.add("waiting", what, format, a...) }
 
 // Steps returns what remains to be done for the zone, in order.
-func (z *Status) Steps(now time.Time) []Step {
-	l := stepList{Status: z}
+func (s *Status) Steps(now time.Time) []Step {
+	l := stepList{Status: s}
 	l.addProblems(now)
-	switch z.State {
+	switch s.State {
 	case StateFailed:
-		l.addOperatorStep(StepFailed, "%s", z.Error)
+		l.addOperatorStep(StepFailed, "%s", s.Error)
 		return l.steps
 	case StateSigning:
 		l.addWait(StepSigning, "for the whole zone to be signed; until then it is served unsigned")
@@ -81,43 +81,43 @@ func (z *Status) Steps(now time.Time) []Step {
 		return l.steps
 	}
 
-	if z.Withheld != "" && z.State == StateSigned {
-		l.addOperatorStep(StepWithheld, "publish no DS now: %s", z.ExplainWithheld(z.Zone))
+	if s.Withheld != "" && s.State == StateSigned {
+		l.addOperatorStep(StepWithheld, "publish no DS now: %s", s.ExplainWithheld(s.Zone))
 	}
-	if z.Revoked {
+	if s.Revoked {
 		l.addOperatorStep(StepRevoked, "check the parent zone again (%s): it still had only the DS of a leaving key, "+
-			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", z.Zone))
+			"so the last ds-seen is revoked, and that key stays", suggest.Command("eider zone delegation %v", s.Zone))
 	}
-	if z.AwaitsParent() {
+	if s.AwaitsParent() {
 		l.addParentDSSteps()
 		l.addReasonToConfirm()
 	}
 	l.addRolloverWait()
-	if text := z.describeNextStep(); text != "" {
+	if text := s.describeNextStep(); text != "" {
 		l.add("then", StepKeys, "%s", text)
 	}
 	l.addStepWithoutDS()
-	if z.Elsewhere != nil {
+	if s.Elsewhere != nil {
 		l.addMultiSignerSteps()
 	}
-	if z.State == StateLeaving {
+	if s.State == StateLeaving {
 		l.add("then", StepUnsigned, "the zone is unsigned")
 		l.addStepToLeaveOtherSigners()
-	} else if z.UnsignedParent != "" {
+	} else if s.UnsignedParent != "" {
 		l.add("until", StepInsecure, "%s is signed, too, resolvers without a trust anchor for the zone treat it as unsigned",
-			z.UnsignedParent)
+			s.UnsignedParent)
 	}
 	return l.steps
 }
 
 // HasExpiredSignature reports whether a signature of the zone has expired.
-func (z *Status) HasExpiredSignature(now time.Time) bool {
-	return !z.Expires.IsZero() && z.Expires.Before(now)
+func (s *Status) HasExpiredSignature(now time.Time) bool {
+	return !s.Expires.IsZero() && s.Expires.Before(now)
 }
 
 // bogusNote returns the end of a sentence about a problem that makes the zone bogus.
-func (z *Status) bogusNote() string {
-	if z.Bogus {
+func (s *Status) bogusNote() string {
+	if s.Bogus {
 		return "; until then validating resolvers reject the zone"
 	}
 	return ""
@@ -236,8 +236,8 @@ func (l *stepList) addReasonToConfirm() {
 }
 
 // isRequestFulfilled reports whether the cluster has seen a DS for exactly the requested keys.
-func (z *Status) isRequestFulfilled() bool {
-	return z.requestsOwnDS() && !slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Asked != k.AtParent })
+func (s *Status) isRequestFulfilled() bool {
+	return s.requestsOwnDS() && !slices.ContainsFunc(s.Keys, func(k Key) bool { return k.Asked != k.AtParent })
 }
 
 // addStepWithoutDS adds how to end the rollover of a zone that is not known to have a DS.
@@ -307,21 +307,21 @@ var rolloverStepTexts = map[string]string{
 }
 
 // describeNextStep describes the next rollover step; "" if there is none.
-func (z *Status) describeNextStep() string {
+func (s *Status) describeNextStep() string {
 	switch {
-	case z.Next == "ask" && z.State == StateLeaving:
+	case s.Next == "ask" && s.State == StateLeaving:
 		return "the removal of the DS is requested from the parent zone (CDS)"
-	case z.Next == "ask" && !z.requestsOwnDS():
+	case s.Next == "ask" && !s.requestsOwnDS():
 		return "the DS is requested from the parent zone (CDS)"
-	case z.Next == "resign" && z.State == StateLeaving:
+	case s.Next == "resign" && s.State == StateLeaving:
 		return "its signatures are removed"
 	}
-	return rolloverStepTexts[z.Next]
+	return rolloverStepTexts[s.Next]
 }
 
-func (z *Status) requestedTags() string {
+func (s *Status) requestedTags() string {
 	var tags []string
-	for _, k := range z.Keys {
+	for _, k := range s.Keys {
 		if k.Asked {
 			tags = append(tags, fmt.Sprint(k.Tag))
 		}
@@ -340,9 +340,9 @@ func withoutMultiSigner(policy string) string {
 // KeysForParent returns the keys for which the parent zone needs DS records. early means that it
 // must not have them yet, since resolvers still have the zone cached as unsigned (until
 // Request.From, if known).
-func (z *Status) KeysForParent() (keys []Key, early bool) {
-	early = !z.requestsOwnDS()
-	for _, k := range z.Keys {
+func (s *Status) KeysForParent() (keys []Key, early bool) {
+	early = !s.requestsOwnDS()
+	for _, k := range s.Keys {
 		isNeeded := k.Asked
 		if early {
 			isOwnKSK := k.KSK && !k.Other
@@ -356,8 +356,8 @@ func (z *Status) KeysForParent() (keys []Key, early bool) {
 }
 
 // requestsOwnDS reports whether a DS for a key of this cluster is requested from the parent zone.
-func (z *Status) requestsOwnDS() bool {
-	return slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Asked && !k.Other })
+func (s *Status) requestsOwnDS() bool {
+	return slices.ContainsFunc(s.Keys, func(k Key) bool { return k.Asked && !k.Other })
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -84,13 +84,13 @@ func TestStatusSaysOnlyWhatWasObserved(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			z := Status{Secure: true}
+			s := Status{Secure: true}
 
-			z.addVerdict(configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified).judgeParent(view))
+			s.addVerdict(configWithDS(ObservedDS{Keys: 1, At: 2, Queried: tt.isQueried}, tt.verified).judgeParent(view))
 
-			assert.Equal(t, tt.want, z.ParentDS)
-			assert.Equal(t, tt.isSecure, z.Secure)
-			assert.Equal(t, tt.want == "", z.Checked.IsZero(), "only a verdict has a time")
+			assert.Equal(t, tt.want, s.ParentDS)
+			assert.Equal(t, tt.isSecure, s.Secure)
+			assert.Equal(t, tt.want == "", s.Checked.IsZero(), "only a verdict has a time")
 		})
 	}
 }

@@ -73,22 +73,22 @@ func (st *step) workFor(apex record.Name) (due []dnssec.Touched, workers int) {
 }
 
 // changedWithin reports whether the last change of others is more recent than d.
-func (s *pacer) changedWithin(d time.Duration) bool {
-	last := s.lastChange.Load()
+func (p *pacer) changedWithin(d time.Duration) bool {
+	last := p.lastChange.Load()
 	return last != nil && time.Since(*last) < d
 }
 
-func (s *pacer) queryLoad() QueryLoad {
-	if s.options.QueryLoad == nil {
+func (p *pacer) queryLoad() QueryLoad {
+	if p.options.QueryLoad == nil {
 		return NoQueries
 	}
-	return s.options.QueryLoad()
+	return p.options.QueryLoad()
 }
 
 // currentPace returns the pace of the next step, according to whether the leader is busy or idle.
-func (s *pacer) currentPace() pace {
-	if s.changedWithin(quietTime) || s.queryLoad() != NoQueries {
-		return pace{rrsets: busyRRsets(time.Duration(s.timePerRRset.Load()))}
+func (p *pacer) currentPace() pace {
+	if p.changedWithin(quietTime) || p.queryLoad() != NoQueries {
+		return pace{rrsets: busyRRsets(time.Duration(p.timePerRRset.Load()))}
 	}
 	cpus := runtime.GOMAXPROCS(0)
 	return pace{rrsets: min(cpus*rrsetsPerCPU, maxSignatures/maxSignaturesPerRRset), workers: cpus}
@@ -101,44 +101,44 @@ func busyRRsets(perRRset time.Duration) int {
 
 // yield pauses while changes or many queries arrive, at most for the duration of the work that began
 // at start. It returns false if the Signer was closed. Only maintainZones calls it.
-func (s *pacer) yield(start time.Time) bool {
-	s.pendingPause += time.Since(start)
-	if s.pendingPause < minPause {
-		return s.ctx.Err() == nil
+func (p *pacer) yield(start time.Time) bool {
+	p.pendingPause += time.Since(start)
+	if p.pendingPause < minPause {
+		return p.ctx.Err() == nil
 	}
 
-	end := time.Now().Add(min(s.pendingPause, maxPause))
-	s.pendingPause = 0
-	for time.Now().Before(end) && (s.changedWithin(changeGap) || s.queryLoad() == ManyQueries) {
-		if !sleep.For(s.ctx, changeGap) {
+	end := time.Now().Add(min(p.pendingPause, maxPause))
+	p.pendingPause = 0
+	for time.Now().Before(end) && (p.changedWithin(changeGap) || p.queryLoad() == ManyQueries) {
+		if !sleep.For(p.ctx, changeGap) {
 			return false
 		}
 	}
-	return s.ctx.Err() == nil
+	return p.ctx.Err() == nil
 }
 
 // newStepID returns an ID by which Complete recognizes the change of a step: stepPrefix, followed by
 // random bytes.
-func (s *pacer) newStepID() (id record.RequestID) {
-	_, _ = rand.Read(id[copy(id[:], s.stepPrefix[:]):]) // never fails
+func (p *pacer) newStepID() (id record.RequestID) {
+	_, _ = rand.Read(id[copy(id[:], p.stepPrefix[:]):]) // never fails
 	return id
 }
 
 // findStep returns the current step if it is one of the changes, or nil. It records the time if
 // there are changes of others.
-func (s *pacer) findStep(changes [][]byte) (found *step) {
-	current := s.currentStep.Load()
+func (p *pacer) findStep(changes [][]byte) (found *step) {
+	current := p.currentStep.Load()
 	hasOthers := false
 	for _, c := range changes {
 		id := record.IDOf(c)
-		hasOthers = hasOthers || !bytes.HasPrefix(id[:], s.stepPrefix[:])
+		hasOthers = hasOthers || !bytes.HasPrefix(id[:], p.stepPrefix[:])
 		if current != nil && id == current.id {
 			found = current
 		}
 
 	}
 	if hasOthers {
-		s.lastChange.Store(new(time.Now()))
+		p.lastChange.Store(new(time.Now()))
 	}
 	return found
 }

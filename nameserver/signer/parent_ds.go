@@ -174,16 +174,16 @@ const dsAuditInterval = day
 
 // syncParentDS updates the DS RRsets in the parent zones of this cluster, until ctx is cancelled at
 // the end of this node's leadership.
-func (s *delegationKeeper) syncParentDS(ctx context.Context) {
-	zones := newAgenda[string](&s.options)           // the state of a zone is the last error that was logged for it
-	job := s.options.Jobs.Add("updating DS records") // works on the leader
+func (k *delegationKeeper) syncParentDS(ctx context.Context) {
+	zones := newAgenda[string](&k.options)           // the state of a zone is the last error that was logged for it
+	job := k.options.Jobs.Add("updating DS records") // works on the leader
 	defer job.End()
 
 	for now := range scheduling.Ticks(ctx, tickInterval) {
 		job.Step()
-		for _, z := range s.takeOutdatedDS(zones, now) {
+		for _, z := range k.takeOutdatedDS(zones, now) {
 			job.Step()
-			err := s.updateParentDS(ctx, z.apex)
+			err := k.updateParentDS(ctx, z.apex)
 			if ctx.Err() != nil {
 				return
 			}
@@ -195,20 +195,20 @@ func (s *delegationKeeper) syncParentDS(ctx context.Context) {
 			zones.schedule(z, time.Now().Add(minRetryDelay))
 			if z.state != err.Error() {
 				z.state = err.Error()
-				s.options.Log.Warn("failed to update the DS in the parent zone", slog.String("zone", z.apex.String()), slog.Any("err", err))
+				k.options.Log.Warn("failed to update the DS in the parent zone", slog.String("zone", z.apex.String()), slog.Any("err", err))
 			}
 		}
 	}
 }
 
 // takeOutdatedDS updates the agenda, and takes the due zones that need updateParentDS.
-func (s *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) (outdated []*agendaZone[string]) {
-	view := s.options.View()
+func (k *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) (outdated []*agendaZone[string]) {
+	view := k.options.View()
 	defer view.Close()
 
 	zones.update(view)
 	for _, z := range zones.takeDue(now) {
-		if _, _, isOutdated := s.readOutdatedDS(view, z.apex); isOutdated {
+		if _, _, isOutdated := k.readOutdatedDS(view, z.apex); isOutdated {
 			outdated = append(outdated, z)
 			continue
 		}
@@ -220,7 +220,7 @@ func (s *delegationKeeper) takeOutdatedDS(zones *agenda[string], now time.Time) 
 
 // readOutdatedDS returns a zone and its delegation if the cluster maintains its DS RRset, and that
 // RRset or the record of it in the signing state has to change.
-func (s *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d delegation, isOutdated bool) {
+func (k *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (cfg signingConfig, d delegation, isOutdated bool) {
 	d, isLocal := localDelegation(view, apex)
 	if !isLocal {
 		return cfg, d, false
@@ -229,7 +229,7 @@ func (s *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (c
 	if err != nil || !cfg.state.publishesKeys() || cfg.state.Ending {
 		return cfg, d, false
 	}
-	if len(cfg.dsOps(&d, s.thefts.stolenKeys(view, &cfg))) > 0 {
+	if len(cfg.dsOps(&d, k.thefts.stolenKeys(view, &cfg))) > 0 {
 		return cfg, d, true
 	}
 
@@ -249,10 +249,10 @@ func (s *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (c
 
 // updateParentDS takes one step: it updates the DS of a signed zone in its parent zone, or records that DS
 // in the zone's state once all nodes serve it.
-func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name) error {
-	view := s.options.View()
+func (k *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name) error {
+	view := k.options.View()
 	defer view.Close()
-	cfg, d, isOutdated := s.readOutdatedDS(view, apex)
+	cfg, d, isOutdated := k.readOutdatedDS(view, apex)
 	if !isOutdated {
 		return nil
 	}
@@ -260,39 +260,39 @@ func (s *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 	// A record must be listed before it can get into a dump.
 	if generated, hasNew := cfg.generatedDS(); hasNew {
 		cfg.state.GeneratedDS = generated
-		return s.storeState(ctx, &cfg)
+		return k.storeState(ctx, &cfg)
 	}
 
-	if ops := cfg.dsOps(&d, s.thefts.stolenKeys(view, &cfg)); len(ops) > 0 {
-		if err := s.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
+	if ops := cfg.dsOps(&d, k.thefts.stolenKeys(view, &cfg)); len(ops) > 0 {
+		if err := k.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
 			return err
 		}
 		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}
 		change := record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(cfg.stateUnchanged(), delegated)}
-		err := s.propose(ctx, change)
+		err := k.propose(ctx, change)
 		if errors.Is(err, errConcurrentChange) {
 			return nil
 		}
 		if err == nil {
-			s.options.Log.Info("updated the DS in the parent zone",
+			k.options.Log.Info("updated the DS in the parent zone",
 				slog.String("zone", apex.String()), slog.String("above", d.zone.Apex.String()))
 		}
 		return err
 	}
 
 	// Until all nodes have the DS RRset, resolvers may still receive the previous one. The next round asks again.
-	if !s.options.Applied(ctx, view.Index()) {
+	if !k.options.Applied(ctx, view.Index()) {
 		return nil
 	}
-	seen := ObservedDS{TTL: d.dsTTL, At: max(s.clock.now().Unix(), cfg.state.Roll.AskedAt)}
+	seen := ObservedDS{TTL: d.dsTTL, At: max(k.clock.now().Unix(), cfg.state.Roll.AskedAt)}
 	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
-	s.clock.recordParentDS(&cfg, seen)
-	return s.storeState(ctx, &cfg)
+	k.clock.recordParentDS(&cfg, seen)
+	return k.storeState(ctx, &cfg)
 }
 
 // storeState stores cfg.state, unless another change came first. No served data changes, so the serial stays.
-func (s *delegationKeeper) storeState(ctx context.Context, cfg *signingConfig) error {
-	err := s.propose(ctx, cfg.stateChange(cfg.state))
+func (k *delegationKeeper) storeState(ctx context.Context, cfg *signingConfig) error {
+	err := k.propose(ctx, cfg.stateChange(cfg.state))
 	if errors.Is(err, errConcurrentChange) {
 		return nil
 	}

@@ -109,25 +109,25 @@ type zonePolls struct {
 
 // advanceIfDue reports whether to poll now, and then schedules the next poll: at increasing intervals
 // while a change is expected, otherwise after idleInterval. servers is the setting with the addresses.
-func (q *poll) advanceIfDue(cfg *signingConfig, servers string, waiting bool, idleInterval time.Duration, now time.Time) bool {
+func (p *poll) advanceIfDue(cfg *signingConfig, servers string, waiting bool, idleInterval time.Duration, now time.Time) bool {
 	basis := pollBasis{
 		servers:      servers,
 		requestedAt:  cfg.state.Roll.AskedAt,
 		verification: string(cfg.setting(record.ZoneDelegation)),
 		hasWrongDS:   cfg.hasWrongDS(),
 	}
-	if q.next.IsZero() || q.basis != basis {
-		*q = poll{basis: basis, interval: cfg.policy.propagation() / firstPollDivisor}
+	if p.next.IsZero() || p.basis != basis {
+		*p = poll{basis: basis, interval: cfg.policy.propagation() / firstPollDivisor}
 	}
 
 	switch {
-	case now.Before(q.next):
+	case now.Before(p.next):
 		return false
 	case waiting, basis.hasWrongDS:
-		q.next = now.Add(max(q.interval, tickInterval))
-		q.interval = min(2*q.interval, maxPollInterval)
+		p.next = now.Add(max(p.interval, tickInterval))
+		p.interval = min(2*p.interval, maxPollInterval)
 	default:
-		q.next = now.Add(idleInterval)
+		p.next = now.Add(idleInterval)
 	}
 	return true
 }
@@ -180,14 +180,14 @@ func (p *zonePolls) advance(view *store.View, apex record.Name, now time.Time) (
 
 // pollServers queries the parent zones of signed zones for their DS RRset, and other signers for
 // their DNSKEY RRset, until ctx is cancelled at the end of this node's leadership.
-func (s *delegationKeeper) pollServers(ctx context.Context) {
-	zones := newAgenda[zonePolls](&s.options)
-	job := s.options.Jobs.Add("querying parent zones") // works on the leader
+func (k *delegationKeeper) pollServers(ctx context.Context) {
+	zones := newAgenda[zonePolls](&k.options)
+	job := k.options.Jobs.Add("querying parent zones") // works on the leader
 	defer job.End()
 
 	for now := range scheduling.Ticks(ctx, tickInterval) {
 		job.Step()
-		due := s.takeDueTargets(zones, now)
+		due := k.takeDueTargets(zones, now)
 		if len(due) == 0 {
 			continue
 		}
@@ -200,7 +200,7 @@ func (s *delegationKeeper) pollServers(ctx context.Context) {
 			job.Step() // a round with many slow servers must not count as a stalled job
 			running.Go(func() {
 				defer func() { <-slots }()
-				hasFailed[i] = !s.pollAndLog(ctx, target)
+				hasFailed[i] = !k.pollAndLog(ctx, target)
 			})
 		}
 		running.Wait()
@@ -217,15 +217,15 @@ func (s *delegationKeeper) pollServers(ctx context.Context) {
 // retryParentPoll moves the next poll of a parent zone to a time, unless it is earlier already.
 func retryParentPoll(zones *agenda[zonePolls], apex record.Name, at time.Time) {
 	apex = apex.Lower()
-	if q := &zones.zones[apex].state.parent; q.next.After(at) {
-		q.next = at
+	if p := &zones.zones[apex].state.parent; p.next.After(at) {
+		p.next = at
 		zones.makeDue(apex) // the next round schedules the visit for the new time
 	}
 }
 
 // takeDueTargets returns the targets to poll now, and schedules their next polls.
-func (s *delegationKeeper) takeDueTargets(zones *agenda[zonePolls], now time.Time) (due []pollTarget) {
-	view := s.options.View()
+func (k *delegationKeeper) takeDueTargets(zones *agenda[zonePolls], now time.Time) (due []pollTarget) {
+	view := k.options.View()
 	defer view.Close()
 
 	zones.update(view)
@@ -238,12 +238,12 @@ func (s *delegationKeeper) takeDueTargets(zones *agenda[zonePolls], now time.Tim
 }
 
 // pollAndLog polls one target. It logs a failure, and reports whether the poll has succeeded.
-func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) (ok bool) {
+func (k *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) (ok bool) {
 	var err error
 	if target.otherSigners {
-		err = s.pollOtherSigners(ctx, target.apex)
+		err = k.pollOtherSigners(ctx, target.apex)
 	} else {
-		err = s.pollParent(ctx, target.apex)
+		err = k.pollParent(ctx, target.apex)
 	}
 
 	// The loss of leadership cancels all polls, which says nothing about the servers.
@@ -253,9 +253,9 @@ func (s *delegationKeeper) pollAndLog(ctx context.Context, target pollTarget) (o
 
 	zone := slog.String("zone", target.apex.String())
 	if target.otherSigners {
-		s.options.Log.Info("failed to query the DNSKEY records of other signers", zone, slog.Any("err", err))
+		k.options.Log.Info("failed to query the DNSKEY records of other signers", zone, slog.Any("err", err))
 	} else {
-		s.options.Log.Info("failed to query the DS in the parent zone", zone, slog.Any("err", err))
+		k.options.Log.Info("failed to query the DS in the parent zone", zone, slog.Any("err", err))
 	}
 	return false
 }
@@ -273,13 +273,13 @@ func (s *State) latestDS() rollover.Version { return s.Roll.DS[len(s.Roll.DS)-1]
 
 // hasWrongDS reports whether the last poll has found DS records of which none matches a published key.
 func (cfg *signingConfig) hasWrongDS() bool {
-	p := cfg.state.Parent
-	return p != nil && cfg.compareDS(p.Keys, p.Strange) == parent.DSWrong
+	d := cfg.state.Parent
+	return d != nil && cfg.compareDS(d.Keys, d.Strange) == parent.DSWrong
 }
 
 // pollParent queries the DS RRset of a zone, and stores what is new about it in the signing state.
-func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) error {
-	view := s.options.View()
+func (k *delegationKeeper) pollParent(ctx context.Context, apex record.Name) error {
+	view := k.options.View()
 	setting := string(view.ZoneSetting(apex, record.ZoneParent))
 	view.Close()
 	servers, err := ParseParent(setting)
@@ -291,27 +291,27 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 
-	queriedAt := s.clock.now()
+	queriedAt := k.clock.now()
 	var client parent.Asker
-	if s.options.Resolvers != nil {
-		client.Resolvers = s.options.Resolvers()
+	if k.options.Resolvers != nil {
+		client.Resolvers = k.options.Resolvers()
 	}
 	answer, err := client.DS(ctx, apex, servers)
 	if err != nil {
 		failure := FailedPoll{Servers: setting, Error: fmt.Sprintf("%.*s", maxPollError, err)}
-		return errors.Join(err, s.storeFailedPoll(term, apex, failure))
+		return errors.Join(err, k.storeFailedPoll(term, apex, failure))
 	}
 
 	// editState increments the serial. A confirmation needs no new one, so it is proposed separately.
 	var confirmation record.Change
-	err = s.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
+	err = k.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		seen := ObservedDS{TTL: answer.TTL, At: queriedAt.Unix(), Queried: true}
 		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
 
 		hadFailed := cfg.state.FailedPoll != FailedPoll{}
 		cfg.state.FailedPoll = FailedPoll{}
 
-		outcome := s.mergeDS(cfg, seen)
+		outcome := k.mergeDS(cfg, seen)
 		if outcome == dsChanged {
 			return nil, nil
 		}
@@ -324,15 +324,15 @@ func (s *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 		return err
 	}
 
-	if err := s.propose(ctx, confirmation); !errors.Is(err, errConcurrentChange) {
+	if err := k.propose(ctx, confirmation); !errors.Is(err, errConcurrentChange) {
 		return err
 	}
-	return s.pollParent(ctx, apex) // within the same deadline
+	return k.pollParent(ctx, apex) // within the same deadline
 }
 
 // storeFailedPoll stores the first failure with some servers while the zone waits for its parent.
-func (s *delegationKeeper) storeFailedPoll(ctx context.Context, apex record.Name, failure FailedPoll) error {
-	view := s.options.View()
+func (k *delegationKeeper) storeFailedPoll(ctx context.Context, apex record.Name, failure FailedPoll) error {
+	view := k.options.View()
 	defer view.Close()
 
 	cfg, err := readSigningConfig(view, apex)
@@ -344,7 +344,7 @@ func (s *delegationKeeper) storeFailedPoll(ctx context.Context, apex record.Name
 	}
 
 	cfg.state.FailedPoll = failure
-	return s.storeState(ctx, &cfg)
+	return k.storeState(ctx, &cfg)
 }
 
 // dsOutcome is the effect of an observed DS RRset on the signing state.
@@ -358,7 +358,7 @@ const (
 
 // mergeDS writes seen to cfg.state, the caller's copy of the signing state, unless it adds nothing
 // to the previous observation.
-func (s *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcome {
+func (k *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcome {
 	previous := cfg.state.Parent // the last observation, or nil
 	latest := cfg.state.latestDS()
 	sameKeys := previous != nil && previous.Keys == seen.Keys && previous.Strange == seen.Strange
@@ -370,12 +370,12 @@ func (s *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcom
 
 		// The previous observation was not a query: `eider dnssec ds-seen`, for example, supplies
 		// only key tags. Store that the complete records have now been compared.
-		s.clock.recordParentDS(cfg, seen)
+		k.clock.recordParentDS(cfg, seen)
 		return dsConfirmed
 	}
 
 	stillWithoutDS := previous == nil && seen.isEmpty() && !cfg.state.Roll.HasDS()
-	s.clock.recordParentDS(cfg, seen)
+	k.clock.recordParentDS(cfg, seen)
 	if sameKeys || stillWithoutDS {
 		return dsConfirmed
 	}

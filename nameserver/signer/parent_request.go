@@ -24,16 +24,16 @@ type ParentRequest struct {
 }
 
 // AwaitsParent reports whether the parent zone has to change its DS records now.
-func (z *Status) AwaitsParent() bool {
-	return z.Request.IsOpen || z.Waits == "parent" // nodes of earlier releases send no Request
+func (s *Status) AwaitsParent() bool {
+	return s.Request.IsOpen || s.Waits == "parent" // nodes of earlier releases send no Request
 }
 
 // HasLocalParent reports whether the cluster updates the DS records itself.
-func (z *Status) HasLocalParent() bool { return z.Above != nil && !z.Above.Lacks }
+func (s *Status) HasLocalParent() bool { return s.Above != nil && !s.Above.Lacks }
 
 // SeesParent reports whether the cluster notices a change of the DS records without `ds-seen`.
-func (z *Status) SeesParent() bool {
-	return z.HasLocalParent() || (z.Looks && z.Request.PollError == "")
+func (s *Status) SeesParent() bool {
+	return s.HasLocalParent() || (s.Looks && s.Request.PollError == "")
 }
 
 // parentRequest returns Status.Request. verdict is Status.ParentDS.

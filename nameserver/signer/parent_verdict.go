@@ -146,24 +146,24 @@ func (cfg *signingConfig) keysAtParent() rollover.Set {
 }
 
 // addVerdict sets the fields about the parent zone, and corrects those that rest on the signing state.
-func (z *Status) addVerdict(v ParentVerdict) {
-	z.ParentDS = v.DS
-	z.Checked = v.Checked
+func (s *Status) addVerdict(v ParentVerdict) {
+	s.ParentDS = v.DS
+	s.Checked = v.Checked
 	if v.LacksKeys {
-		z.Withheld = WithheldElsewhere
+		s.Withheld = WithheldElsewhere
 	}
 
 	// With other signers, "missing" allows for their DS records.
-	hasNoDS := v.isVerified && v.DS == parent.DSMissing && z.Elsewhere == nil
+	hasNoDS := v.isVerified && v.DS == parent.DSMissing && s.Elsewhere == nil
 	switch {
 	case v.hasLeft, hasNoDS:
-		z.Secure = false
-		z.Bogus = false
-		z.WrongDS = false
+		s.Secure = false
+		s.Bogus = false
+		s.WrongDS = false
 	case v.isVerified && v.DS == parent.DSWrong:
-		z.Secure = false
-		z.Bogus = true
-		z.WrongDS = true
+		s.Secure = false
+		s.Bogus = true
+		s.WrongDS = true
 	}
 }
 
@@ -175,18 +175,18 @@ const (
 
 // ExplainWithheld returns the reason for Withheld and the next step. zone is the argument of the
 // suggested command.
-func (z *Status) ExplainWithheld(zone string) string {
+func (s *Status) ExplainWithheld(zone string) string {
 	switch {
-	case z.Withheld == WithheldElsewhere:
+	case s.Withheld == WithheldElsewhere:
 		return "the zone is delegated to servers without its keys, so a DS record would make resolvers reject it; " +
 			"correct the delegation, and run `" + suggest.Command("eider zone delegation %v", zone) + "`"
-	case z.replacesKSK() && !z.NeedsNewKeys():
+	case s.replacesKSK() && !s.NeedsNewKeys():
 		return "the key is stolen; wait until the rollover requests the DS record of the new key"
 	}
 	return "the key is stolen; replace it with `" + suggest.Command("eider dnssec roll %v", zone) + "`"
 }
 
 // replacesKSK reports whether a rollover has yet to remove a key-signing key.
-func (z *Status) replacesKSK() bool {
-	return z.State == StateSigned && slices.ContainsFunc(z.Keys, func(k Key) bool { return k.KSK && k.Shown && k.Leaves })
+func (s *Status) replacesKSK() bool {
+	return s.State == StateSigned && slices.ContainsFunc(s.Keys, func(k Key) bool { return k.KSK && k.Shown && k.Leaves })
 }

@@ -72,7 +72,7 @@ func TestDSOfStolenKeyIsWithheldUntilItIsReplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var stolen []byte
-		isStolen := func(v slots.Sealed) bool { return stolen != nil && bytes.HasSuffix(v.AdditionalData, stolen) }
+		isStolen := func(s slots.Sealed) bool { return stolen != nil && bytes.HasSuffix(s.AdditionalData, stolen) }
 		n := openWith(t, true, 1, func(o *signer.Options) {
 			o.StolenIn = func(*store.View) func(slots.Sealed) bool { return isStolen }
 		})

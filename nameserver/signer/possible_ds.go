@@ -173,8 +173,8 @@ func (s *State) awaitsRemovalOfDS() bool {
 }
 
 // recordParentDS stores the result of a poll, a confirmation, or the DS RRset of a local parent zone.
-func (s *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
-	state := cfg.state.withParentDS(s.timeFacts(cfg.policy, seen.At))
+func (cc *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
+	state := cfg.state.withParentDS(cc.timeFacts(cfg.policy, seen.At))
 
 	// Times are whole seconds, and this observation must count as later than the stored verification.
 	verifiedAt := cfg.verification().Checked.Unix()

@@ -16,19 +16,19 @@ import (
 
 // requestPass asks maintainZones for a pass over a zone before the next one is due. The pass also
 // signs the confirmed RRsets again.
-func (s *repairQueue) requestPass(apex record.Name, confirmed invalidSets) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.requestedPasses[apex] = s.requestedPasses[apex].union(confirmed)
+func (q *repairQueue) requestPass(apex record.Name, confirmed invalidSets) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.requestedPasses[apex] = q.requestedPasses[apex].union(confirmed)
 }
 
 // scheduleRequestedPasses makes the requested passes due. A zone with an unfinished pass needs
 // another only for confirmed RRsets: if that pass misses other errors, revalidation repeats the request.
-func (s *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (q *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 
-	for apex, confirmed := range s.requestedPasses {
+	for apex, confirmed := range q.requestedPasses {
 		z := zones.zones[apex.Lower()]
 		if z == nil {
 			continue
@@ -47,18 +47,18 @@ func (s *repairQueue) scheduleRequestedPasses(zones *agenda[zoneProgress]) {
 			p.nextPass = time.Time{}
 		}
 	}
-	clear(s.requestedPasses)
+	clear(q.requestedPasses)
 }
 
 // signDue proposes a step of a pass. It counts the errors that the step repairs, and logs the first.
-func (s *maintainer) signDue(st *step, content dnssec.Content, p *zoneProgress) error {
-	served := validator.Zone{Content: content, Apex: st.apex, Ring: s.keyring.verifier}
+func (m *maintainer) signDue(st *step, content dnssec.Content, p *zoneProgress) error {
+	served := validator.Zone{Content: content, Apex: st.apex, Ring: m.keyring.verifier}
 	damage := served.Damage(st.due)
-	if err := s.pacer.proposeStep(st, record.Change{}); err != nil { //chaos:repair
+	if err := m.pacer.proposeStep(st, record.Change{}); err != nil { //chaos:repair
 		return err
 	}
 	if len(damage) > 0 && p.repaired == 0 {
-		s.options.Log.Warn("repairing a signed zone", slog.String("zone", st.apex.String()), slog.String("err", damage[0].String()))
+		m.options.Log.Warn("repairing a signed zone", slog.String("zone", st.apex.String()), slog.String("err", damage[0].String()))
 	}
 	p.repaired += len(damage)
 	return nil
@@ -66,10 +66,10 @@ func (s *maintainer) signDue(st *step, content dnssec.Content, p *zoneProgress) 
 
 // finishRepair stores the time of a repair in the signing state, so that the status of each node
 // shows it.
-func (s *maintainer) finishRepair(cfg *signingConfig, p *zoneProgress) error {
+func (m *maintainer) finishRepair(cfg *signingConfig, p *zoneProgress) error {
 	state := cfg.state
-	state.Repaired = s.clock.now().Unix()
-	err := s.propose(s.ctx, cfg.stateChange(state))
+	state.Repaired = m.clock.now().Unix()
+	err := m.propose(m.ctx, cfg.stateChange(state))
 	if err != nil {
 		p.signedWith = "" // the next pass tries again
 		if errors.Is(err, errConcurrentChange) {
@@ -78,7 +78,7 @@ func (s *maintainer) finishRepair(cfg *signingConfig, p *zoneProgress) error {
 		return err
 	}
 
-	s.options.Log.Info("signed zone repaired", slog.String("zone", cfg.zone.Apex.String()), slog.Int("errors", p.repaired))
+	m.options.Log.Info("signed zone repaired", slog.String("zone", cfg.zone.Apex.String()), slog.Int("errors", p.repaired))
 	p.repaired = 0
 	return nil
 }

@@ -52,18 +52,18 @@ type revalidation struct {
 }
 
 // revalidateZones validates the signed zones until the Signer is closed.
-func (s *revalidator) revalidateZones() {
+func (rv *revalidator) revalidateZones() {
 	allZones := revalidation{}
 	invalidZones := revalidation{invalidOnly: true}
-	job := s.options.Jobs.Add("validating signatures") // works on each node
+	job := rv.options.Jobs.Add("validating signatures") // works on each node
 
-	for wait := time.Second; sleep.For(s.ctx, scheduling.UntilNextTick(wait)); {
+	for wait := time.Second; sleep.For(rv.ctx, scheduling.UntilNextTick(wait)); {
 		job.Step()
 		start := time.Now()
 		watch := scheduling.StartStopwatch()
 		for more := true; more && time.Since(start) < revalidationTime; {
-			more = s.revalidateStep(&invalidZones)
-			more = s.revalidateStep(&allZones) || more
+			more = rv.revalidateStep(&invalidZones)
+			more = rv.revalidateStep(&allZones) || more
 		}
 		job.End()
 		wait = max(time.Second, min(revalidationPauseFactor*watch.Cost(), maxRevalidationPause))
@@ -71,19 +71,19 @@ func (s *revalidator) revalidateZones() {
 }
 
 // revalidateStep validates the next names. It reports whether more work is due immediately.
-func (s *revalidator) revalidateStep(r *revalidation) bool {
-	view := s.options.View()
+func (rv *revalidator) revalidateStep(r *revalidation) bool {
+	view := rv.options.View()
 	defer view.Close()
 
 	if len(r.zones) == 0 {
 		before := r.differences
-		if s.options.Differences != nil {
-			r.differences = s.options.Differences()
+		if rv.options.Differences != nil {
+			r.differences = rv.options.Differences()
 		}
 		if time.Now().Before(r.next) && r.differences == before {
 			return false
 		}
-		r.start(s, view)
+		r.start(rv, view)
 		if len(r.zones) == 0 {
 			return false
 		}
@@ -92,7 +92,7 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 	apex := r.zones[0].Apex
 	cfg, err := readSigningConfig(view, apex)
 	if err != nil || !cfg.state.publishesKeys() || cfg.state.Ending { // served unsigned, or scanZones reports the error
-		s.alarms.clear(alarmInvalid, apex)
+		rv.alarms.clear(alarmInvalid, apex)
 		r.nextZone()
 		return true
 	}
@@ -102,30 +102,30 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 	check := validator.Zone{
 		Content:   view.Content(cfg.zone.ID),
 		Apex:      apex,
-		Now:       s.clock.nowOrLocal().UnixNano(),
+		Now:       rv.clock.nowOrLocal().UnixNano(),
 		DS:        parentDS(view, apex),
 		Lost:      hasBrokenDS(view),
-		OnInvalid: func(set record.Set) { s.repairs.queueInvalidSet(apex, set) },
+		OnInvalid: func(set record.Set) { rv.repairs.queueInvalidSet(apex, set) },
 	}
 	validCount, problems, done := r.walk.Step(&check, version{cfg.zone.ID, cfg.zone.Serial}, revalidationBatchSize)
-	s.revalidated.Add(uint64(validCount))
+	rv.revalidated.Add(uint64(validCount))
 
 	if len(problems) > 0 {
 		if r.problemCount == 0 {
 			r.firstProblem = problems[0]
 		}
 		r.problemCount += len(problems)
-		s.reportProblems(apex, r)
+		rv.reportProblems(apex, r)
 	}
 
-	if !r.requested && s.options.Leading() && slices.ContainsFunc(problems, isDamage) {
+	if !r.requested && rv.options.Leading() && slices.ContainsFunc(problems, isDamage) {
 		r.requested = true
-		s.repairs.requestPass(apex, nil)
+		rv.repairs.requestPass(apex, nil)
 	}
 
 	if done {
-		if r.problemCount == 0 && s.alarms.clear(alarmInvalid, apex) {
-			s.options.Log.Info("signed zone validates again", slog.String("zone", apex.String()))
+		if r.problemCount == 0 && rv.alarms.clear(alarmInvalid, apex) {
+			rv.options.Log.Info("signed zone validates again", slog.String("zone", apex.String()))
 		}
 		r.nextZone()
 	}
@@ -137,28 +137,28 @@ func (s *revalidator) revalidateStep(r *revalidation) bool {
 func isDamage(p validator.Problem) bool { return p.Kind != validator.KindTime && !p.IsUnmatchedDS() }
 
 // start begins a pass with the first zone.
-func (r *revalidation) start(s *revalidator, view *store.View) {
+func (r *revalidation) start(rv *revalidator, view *store.View) {
 	if !r.invalidOnly {
-		interval := min(cmp.Or(s.options.VerifyEvery, revalidationInterval), revalidationInterval)
-		r.zones = s.zones.listSignedZones(view)
+		interval := min(cmp.Or(rv.options.VerifyEvery, revalidationInterval), revalidationInterval)
+		r.zones = rv.zones.listSignedZones(view)
 		r.next = time.Now().Add(interval)
 		return
 	}
 
 	r.next = time.Now().Add(invalidZoneInterval)
-	found := s.alarms.zones(alarmInvalid)
+	found := rv.alarms.zones(alarmInvalid)
 	if len(found) == 0 {
 		return
 	}
 
-	for _, zone := range s.zones.listSignedZones(view) {
+	for _, zone := range rv.zones.listSignedZones(view) {
 		if apex := zone.Apex.Lower(); found[apex] {
 			r.zones = append(r.zones, zone)
 			delete(found, apex)
 		}
 	}
 	for apex := range found { // the cluster no longer signs it
-		s.alarms.clear(alarmInvalid, apex)
+		rv.alarms.clear(alarmInvalid, apex)
 	}
 }
 
@@ -168,14 +168,14 @@ func (r *revalidation) nextZone() {
 }
 
 // reportProblems raises an alarm about the errors found in a zone so far.
-func (s *revalidator) reportProblems(apex record.Name, r *revalidation) {
+func (rv *revalidator) reportProblems(apex record.Name, r *revalidation) {
 	summary := summarizeFirst(r.firstProblem, r.problemCount)
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. ", apex, summary)
 	switch first := r.firstProblem; {
 	case first.IsUnmatchedDS():
 		text += fmt.Sprintf("To fix it, run `%s`", suggest.Command("eider record remove %v DS", first.Owner))
 	case first.Kind == validator.KindTime: // the data is intact
-		text += clockAdvice(s.clock.nowOrLocal())
+		text += clockAdvice(rv.clock.nowOrLocal())
 	default:
 		text += "The leader repairs missing signatures and the NSEC chain, and invalid signatures if other voters have the same data; " +
 			"`eider dnssec status` shows when it did. "
@@ -185,8 +185,8 @@ func (s *revalidator) reportProblems(apex record.Name, r *revalidation) {
 			suggest.Command("eider zone show %v", apex))
 	}
 
-	if s.alarms.raise(alarmInvalid, apex, text) {
-		s.options.Log.Error("signed zone failed validation", slog.String("zone", apex.String()), slog.String("err", summary))
+	if rv.alarms.raise(alarmInvalid, apex, text) {
+		rv.options.Log.Error("signed zone failed validation", slog.String("zone", apex.String()), slog.String("err", summary))
 	}
 }
 

@@ -54,9 +54,9 @@ func eachSealedKey(apex record.Name, setting settingReader, isDeleted bool, yiel
 		}
 
 		label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
-		v := slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
-		v.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
-		if !yield(v) {
+		s := slots.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
+		s.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
+		if !yield(s) {
 			return false
 		}
 	}
@@ -71,7 +71,7 @@ func isUnusedKey(state []byte, id uint8) bool {
 
 // replaceLostKeys returns a change that encrypts those keys of list again that a zone has, but that
 // this node cannot decrypt. It has no ops if there are none.
-func (r *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dnssec.Key) (c record.Change, err error) {
+func (kr *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dnssec.Key) (c record.Change, err error) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		stored := bytes.Clone(view.ZoneSetting(apex, n))
 		dnskey, sealed, _ := record.SplitZoneKey(stored)
@@ -79,11 +79,11 @@ func (r *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dns
 		if at < 0 || len(sealed) == 0 {
 			continue
 		}
-		if _, err := r.decrypt(apex, stored); err == nil {
+		if _, err := kr.decrypt(apex, stored); err == nil {
 			continue
 		}
 
-		value, err := r.encrypt(apex, &list[at])
+		value, err := kr.encrypt(apex, &list[at])
 		if err != nil {
 			return c, err
 		}

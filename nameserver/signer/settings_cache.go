@@ -17,10 +17,10 @@ type settingCache[T any] struct {
 }
 
 // read returns the decoded value of a setting. Errors are not cached.
-func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (T, error) {
-	m.mu.Lock()
-	value, known := m.values[string(setting)]
-	m.mu.Unlock()
+func (c *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (T, error) {
+	c.mu.Lock()
+	value, known := c.values[string(setting)]
+	c.mu.Unlock()
 	if known {
 		return value, nil
 	}
@@ -30,12 +30,12 @@ func (m *settingCache[T]) read(setting []byte, decode func([]byte) (T, error)) (
 		return value, err
 	}
 
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.values == nil || len(m.values) >= maxCachedSettings {
-		m.values = make(map[string]T)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.values == nil || len(c.values) >= maxCachedSettings {
+		c.values = make(map[string]T)
 	}
-	m.values[string(setting)] = value
+	c.values[string(setting)] = value
 	return value, nil
 }
 

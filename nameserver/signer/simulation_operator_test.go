@@ -44,71 +44,71 @@ var actions = []action{
 	{name: "change the leader", weight: 2, do: func(w *simulation) { w.changeLeader(pick(w, 0, 2*time.Minute)) }},
 }
 
-func pick[T any](w *simulation, choices ...T) T { return choices[w.random.IntN(len(choices))] }
+func pick[T any](s *simulation, choices ...T) T { return choices[s.random.IntN(len(choices))] }
 
-func (w *simulation) actAtRandom() {
+func (s *simulation) actAtRandom() {
 	var weighted []action
 	for _, a := range actions {
 		weighted = append(weighted, slices.Repeat([]action{a}, a.weight)...)
 	}
 
-	next := pick(w, weighted...)
-	w.logf("%s", next.name)
-	next.do(w)
+	next := pick(s, weighted...)
+	s.logf("%s", next.name)
+	next.do(s)
 }
 
 // try proposes a change that may be refused.
-func (w *simulation) try(ops ...record.Op) (isApplied bool) {
-	results, err := w.proposeAndResolve(w.t.Context(), []record.Change{{Ops: ops}})
-	require.NoError(w.t, err)
+func (s *simulation) try(ops ...record.Op) (isApplied bool) {
+	results, err := s.proposeAndResolve(s.t.Context(), []record.Change{{Ops: ops}})
+	require.NoError(s.t, err)
 	if results[0].Status == record.Refused {
-		w.logf("  refused: %s", results[0].Reason)
+		s.logf("  refused: %s", results[0].Reason)
 	}
 	return results[0].Status == record.OK
 }
 
-func (w *simulation) changeTTL() {
-	ttl := pick[uint32](w, 1, 5, 30)
-	op := pick(w, soaOp(ttl, ttl), hostWithTTL("www", ttl), hostInView(10*ttl))
-	w.logf("  %v %d", op.Type, ttl)
-	w.try(op)
+func (s *simulation) changeTTL() {
+	ttl := pick[uint32](s, 1, 5, 30)
+	op := pick(s, soaOp(ttl, ttl), hostWithTTL("www", ttl), hostInView(10*ttl))
+	s.logf("  %v %d", op.Type, ttl)
+	s.try(op)
 }
 
-func (w *simulation) setPolicy(policy string) {
-	w.logf("  dnssec=%s", policy)
-	w.try(w.policyOp(policy + ",propagation=2s"))
+func (s *simulation) setPolicy(policy string) {
+	s.logf("  dnssec=%s", policy)
+	s.try(s.policyOp(policy + ",propagation=2s"))
 }
 
-func (w *simulation) enable() {
-	w.setPolicy(pick(w, "on", "on,ksk+zsk,zsk=90d", "on,nsec3", "on,nsec,ksk+zsk,ed25519"))
+func (s *simulation) enable() {
+	s.setPolicy(pick(s, "on", "on,ksk+zsk,zsk=90d", "on,nsec3", "on,nsec,ksk+zsk,ed25519"))
 }
 
-func (w *simulation) disable() {
-	if w.random.IntN(5) > 0 {
-		w.setPolicy("off")
+func (s *simulation) disable() {
+	if s.random.IntN(5) > 0 {
+		s.setPolicy("off")
 		return
 	}
 
-	w.locked(func() {
-		for _, ds := range w.resolver.bindingDS() {
-			w.resolver.excused[cacheKey(ds)] = true
+	s.locked(func() {
+		for _, ds := range s.resolver.bindingDS() {
+			s.resolver.excused[cacheKey(ds)] = true
 		}
 	})
 
-	w.setPolicy("off,force")
-	w.publishDS(nil)
+	s.setPolicy("off,force")
+	s.publishDS(nil)
 }
 
-func (w *simulation) rollAnyKey() {
-	which := pick(w, []signer.RolloverRequest{
+func (s *simulation) rollAnyKey() {
+	which := pick(s, []signer.RolloverRequest{
 		{ZSK: true}, {KSK: true}, {KSK: true, ZSK: true}, {Algorithm: dnssec.ED25519}, {Algorithm: dnssec.ECDSAP256SHA256},
 	}...)
-	w.logf("  %+v: %v", which, w.signer.Roll(w.t.Context(), apex, which))
+	s.logf("  %+v: %v", which, s.signer.Roll(s.t.Context(), apex, which))
 }
 
 // finalDS returns the DS records of the published keys that are to stay.
-func (w *simulation) finalDS() (ds [][]byte) {
-	status, _ := w.statusIfSigned()
+func (s *simulation) finalDS() (ds [][]byte) {
+	status, _ := s.statusIfSigned()
 	if status.State != signer.StateSigned {
 		return nil
 	}
@@ -122,22 +122,22 @@ func (w *simulation) finalDS() (ds [][]byte) {
 }
 
 // publishEarly does not wait for the request. It omits a DS that would itself break signed data.
-func (w *simulation) publishEarly() {
-	ds := w.finalDS()
+func (s *simulation) publishEarly() {
+	ds := s.finalDS()
 	var isHarmless bool
-	w.locked(func() { isHarmless = len(ds) > 0 && w.resolver.validateWith(ds, time.Now()) == nil })
-	if isHarmless && !w.isRefused(ds) {
-		w.locked(func() { w.resolver.publishedEarly[cacheKey(ds)] = time.Now() })
-		w.publishDS(ds)
+	s.locked(func() { isHarmless = len(ds) > 0 && s.resolver.validateWith(ds, time.Now()) == nil })
+	if isHarmless && !s.isRefused(ds) {
+		s.locked(func() { s.resolver.publishedEarly[cacheKey(ds)] = time.Now() })
+		s.publishDS(ds)
 	}
 }
 
-func (w *simulation) followCDS() {
-	switch cds := w.records(apex, record.TypeCDS); {
+func (s *simulation) followCDS() {
+	switch cds := s.records(apex, record.TypeCDS); {
 	case contains(cds, dnssec.DeleteCDS):
-		w.publishDS(nil)
+		s.publishDS(nil)
 	case len(cds) > 0:
-		w.publishDS(cds)
+		s.publishDS(cds)
 	}
 }
 
@@ -149,33 +149,33 @@ func tagsOf(ds [][]byte) (tags []uint16) {
 }
 
 // confirm runs ds-seen, which may be false.
-func (w *simulation) confirm(ds [][]byte) {
-	err := w.signer.SawDS(w.t.Context(), apex, tagsOf(ds), time.Duration(w.dsTTL)*time.Second)
-	w.logf("  ds-seen %.3x: %v", ds, err)
-	if err != nil || w.parent.isManaged() {
+func (s *simulation) confirm(ds [][]byte) {
+	err := s.signer.SawDS(s.t.Context(), apex, tagsOf(ds), time.Duration(s.dsTTL)*time.Second)
+	s.logf("  ds-seen %.3x: %v", ds, err)
+	if err != nil || s.parent.isManaged() {
 		return
 	}
 
-	w.hasConfirmedNone = len(ds) == 0
-	if actual := cacheKey(w.parentDS()); actual != cacheKey(ds) {
-		w.locked(func() { w.resolver.excused[actual] = true })
+	s.hasConfirmedNone = len(ds) == 0
+	if actual := cacheKey(s.parentDS()); actual != cacheKey(ds) {
+		s.locked(func() { s.resolver.excused[actual] = true })
 	}
 }
 
 // confirmTooSoon confirms what the registry has only been asked for. The leader usually verifies that.
-func (w *simulation) confirmTooSoon() {
-	w.confirm(pick(w, w.finalDS(), w.finalDS(), nil))
-	if w.random.IntN(4) > 0 {
-		w.wait(time.Second)
-		w.verifyDelegation()
+func (s *simulation) confirmTooSoon() {
+	s.confirm(pick(s, s.finalDS(), s.finalDS(), nil))
+	if s.random.IntN(4) > 0 {
+		s.wait(time.Second)
+		s.verifyDelegation()
 	}
 }
 
 // verifyDelegation stores a result. If that shows in time that only leaving keys have a DS, the excuse
 // of a false confirmation ends.
-func (w *simulation) verifyDelegation() {
-	ds := w.parentDS()
-	published := w.records(apex, record.TypeDNSKEY)
+func (s *simulation) verifyDelegation() {
+	ds := s.parentDS()
+	published := s.records(apex, record.TypeDNSKEY)
 	matching := slices.DeleteFunc(slices.Clone(ds), func(rdata []byte) bool { return !record.IsDSOf(apex, rdata, published...) })
 
 	result := map[string]any{"checked": time.Now().Truncate(time.Second), "ds": "missing"}
@@ -185,73 +185,73 @@ func (w *simulation) verifyDelegation() {
 	if tags := tagsOf(matching); len(tags) > 0 {
 		result["ds"] = "matches"
 		result["key_tag"] = tags[0]
-		if w.level >= record.Level13 {
-			result["key_tags"] = string(w.encodeJSON([][]uint16{tags}))
-			result["ds_ttl"] = w.dsTTL
+		if s.level >= record.Level13 {
+			result["key_tags"] = string(s.encodeJSON([][]uint16{tags}))
+			result["ds_ttl"] = s.dsTTL
 		}
 	}
 
-	areLeaving := !slices.ContainsFunc(w.finalDS(), func(rdata []byte) bool { return contains(ds, rdata) })
-	w.locked(func() {
-		if areLeaving && w.resolver.validateWith(ds, time.Time{}) == nil {
-			delete(w.resolver.excused, cacheKey(ds))
+	areLeaving := !slices.ContainsFunc(s.finalDS(), func(rdata []byte) bool { return contains(ds, rdata) })
+	s.locked(func() {
+		if areLeaving && s.resolver.validateWith(ds, time.Time{}) == nil {
+			delete(s.resolver.excused, cacheKey(ds))
 		}
 	})
 
-	w.logf("  verified: %v %.3x", result["ds"], matching)
-	w.try(record.SetZoneSettingOp(apex, record.ZoneDelegation, w.encodeJSON(result)))
+	s.logf("  verified: %v %.3x", result["ds"], matching)
+	s.try(record.SetZoneSettingOp(apex, record.ZoneDelegation, s.encodeJSON(result)))
 }
 
-func (w *simulation) encodeJSON(value any) []byte {
+func (s *simulation) encodeJSON(value any) []byte {
 	encoded, err := json.Marshal(value)
-	require.NoError(w.t, err)
+	require.NoError(s.t, err)
 	return encoded
 }
 
-func (w *simulation) togglePolling() {
-	if w.parent != remoteParent && w.parent != hiddenParent {
+func (s *simulation) togglePolling() {
+	if s.parent != remoteParent && s.parent != hiddenParent {
 		return
 	}
 
-	w.isPolled = !w.isPolled
-	w.logf("  polled: %t", w.isPolled)
-	if w.isPolled {
-		w.try(setParent(w.registry.address))
+	s.isPolled = !s.isPolled
+	s.logf("  polled: %t", s.isPolled)
+	if s.isPolled {
+		s.try(setParent(s.registry.address))
 	} else {
-		w.try(record.DeleteZoneSettingOp(apex, record.ZoneParent))
+		s.try(record.DeleteZoneSettingOp(apex, record.ZoneParent))
 	}
 }
 
-func (w *simulation) importAgain() {
-	if keys, err := w.signer.Export(apex); err == nil {
-		require.Error(w.t, w.signer.Import(w.t.Context(), apex, keys), "the zone is signed already")
+func (s *simulation) importAgain() {
+	if keys, err := s.signer.Export(apex); err == nil {
+		require.Error(s.t, s.signer.Import(s.t.Context(), apex, keys), "the zone is signed already")
 	}
 }
 
-func (w *simulation) deleteZone() {
+func (s *simulation) deleteZone() {
 	// The manual allows the deletion of a zone without a request, in spite of an early DS.
 	var hasUnrequestedDS bool
-	w.locked(func() { hasUnrequestedDS = len(w.resolver.publishedEarly) > 0 && !w.hasRequestedDS })
+	s.locked(func() { hasUnrequestedDS = len(s.resolver.publishedEarly) > 0 && !s.hasRequestedDS })
 	if hasUnrequestedDS {
 		return
 	}
 
 	// The signer must not act between the two changes, while the resolver finds no zone.
-	w.signer.Close()
-	if w.tryChange(record.DeleteZoneOp(apex)).Status == record.OK {
-		if cached := w.resolver.bindingDS(); len(cached) > 0 {
-			w.failure = fmt.Errorf("the zone was deleted while the DS %.3x is cached", cached)
+	s.signer.Close()
+	if s.tryChange(record.DeleteZoneOp(apex)).Status == record.OK {
+		if cached := s.resolver.bindingDS(); len(cached) > 0 {
+			s.failure = fmt.Errorf("the zone was deleted while the DS %.3x is cached", cached)
 		}
-		w.do(record.UndeleteZoneOp(apex, 0))
+		s.do(record.UndeleteZoneOp(apex, 0))
 	}
 
-	w.changeLeader(0)
+	s.changeLeader(0)
 }
 
-func (w *simulation) restore() {
-	if state := w.setting(record.ZoneSigning); state != nil {
+func (s *simulation) restore() {
+	if state := s.setting(record.ZoneSigning); state != nil {
 		restored := signer.RestoredState(state, time.Now().Unix())
-		w.try(record.SetZoneSettingOp(apex, record.ZoneSigning, restored).WithFlags(record.OpSigner))
+		s.try(record.SetZoneSettingOp(apex, record.ZoneSigning, restored).WithFlags(record.OpSigner))
 	}
 }
 
@@ -269,37 +269,37 @@ func signingSettings() []record.ZoneSetting {
 	return list
 }
 
-func (w *simulation) backUp() {
-	w.backup = &savedZone{dnskeys: w.records(apex, record.TypeDNSKEY), settings: map[record.ZoneSetting][]byte{}}
+func (s *simulation) backUp() {
+	s.backup = &savedZone{dnskeys: s.records(apex, record.TypeDNSKEY), settings: map[record.ZoneSetting][]byte{}}
 	for _, n := range signingSettings() {
-		w.backup.settings[n] = w.setting(n)
+		s.backup.settings[n] = s.setting(n)
 	}
 }
 
 // restoreDeleted takes the steps of `eider restore` for the keys of a deleted zone. The records stay the same.
-func (w *simulation) restoreDeleted() {
-	status, _ := w.statusIfSigned()
-	if w.backup == nil || (status.State != signer.StateSigned && status.State != signer.StateLeaving) {
+func (s *simulation) restoreDeleted() {
+	status, _ := s.statusIfSigned()
+	if s.backup == nil || (status.State != signer.StateSigned && status.State != signer.StateLeaving) {
 		return
 	}
 
-	if w.isLarge { // it would need a load
+	if s.isLarge { // it would need a load
 		return
 	}
 
 	// If the zone has started again with other keys, a restore can only warn.
-	for _, saved := range w.backup.dnskeys {
+	for _, saved := range s.backup.dnskeys {
 		if !slices.ContainsFunc(status.Keys, func(k signer.Key) bool { return bytes.Equal(k.DNSKEY, saved) }) {
 			return
 		}
 	}
 
-	w.signer.Close()
-	ops := w.recreationOps()
-	w.do(record.DeleteZoneOp(apex).WithFlags(record.OpLenient))
+	s.signer.Close()
+	ops := s.recreationOps()
+	s.do(record.DeleteZoneOp(apex).WithFlags(record.OpLenient))
 
-	setting := func(n record.ZoneSetting) []byte { return w.backup.settings[n] }
-	if deleted := w.lastDeletedVersion(); signer.SupersedesBackup(deleted.Setting, w.backup.dnskeys, false) {
+	setting := func(n record.ZoneSetting) []byte { return s.backup.settings[n] }
+	if deleted := s.lastDeletedVersion(); signer.SupersedesBackup(deleted.Setting, s.backup.dnskeys, false) {
 		setting = deleted.Setting
 	}
 
@@ -315,20 +315,20 @@ func (w *simulation) restoreDeleted() {
 		}
 	}
 
-	w.do(ops...)
-	w.changeLeader(0)
+	s.do(ops...)
+	s.changeLeader(0)
 }
 
-func (w *simulation) lastDeletedVersion() store.ZoneVersion {
-	view := w.store.View()
+func (s *simulation) lastDeletedVersion() store.ZoneVersion {
+	view := s.store.View()
 	defer view.Close()
 	versions := view.KeptOf(apex)
 	return versions[len(versions)-1]
 }
 
 // recreationOps returns the ops that create the zone with its records, without those that signing adds.
-func (w *simulation) recreationOps() []record.Op {
-	view := w.store.View()
+func (s *simulation) recreationOps() []record.Op {
+	view := s.store.View()
 	defer view.Close()
 
 	zone, _ := view.FindZone(apex)
@@ -341,15 +341,15 @@ func (w *simulation) recreationOps() []record.Op {
 		}
 	}
 
-	if w.isPolled {
-		ops = append(ops, setParent(w.registry.address))
+	if s.isPolled {
+		ops = append(ops, setParent(s.registry.address))
 	}
 	return ops
 }
 
 // followAdvice does what the status says, and reports whether nothing remains to be done.
-func (w *simulation) followAdvice() (isDone bool) {
-	status, isSigned := w.statusIfSigned()
+func (s *simulation) followAdvice() (isDone bool) {
+	status, isSigned := s.statusIfSigned()
 	if !isSigned {
 		return true
 	}
@@ -360,13 +360,13 @@ func (w *simulation) followAdvice() (isDone bool) {
 			continue
 		}
 		isDone = false
-		w.logf("advice: %s %.60s", step.Who, step.Text)
+		s.logf("advice: %s %.60s", step.Who, step.Text)
 
 		switch step.What {
 		case signer.StepCaches:
-			w.changeLeader(time.Until(step.Until))
+			s.changeLeader(time.Until(step.Until))
 		case signer.StepDS, signer.StepNoDS, signer.StepRemoveDS:
-			w.handOverDS(&status)
+			s.handOverDS(&status)
 		}
 	}
 
@@ -374,7 +374,7 @@ func (w *simulation) followAdvice() (isDone bool) {
 }
 
 // handOverDS gives the registry the records that are safe to publish.
-func (w *simulation) handOverDS(status *signer.Status) {
+func (s *simulation) handOverDS(status *signer.Status) {
 	var ds [][]byte
 	if keys, isEarly := status.KeysForParent(); status.State == signer.StateSigned && !isEarly {
 		for _, key := range keys {
@@ -383,19 +383,19 @@ func (w *simulation) handOverDS(status *signer.Status) {
 	}
 	ds = record.SortRData(record.TypeDS, ds)
 
-	if w.isRefused(ds) {
-		w.logf("  back to ECDSA: %v", w.signer.Roll(w.t.Context(), apex, signer.RolloverRequest{Algorithm: dnssec.ECDSAP256SHA256}))
+	if s.isRefused(ds) {
+		s.logf("  back to ECDSA: %v", s.signer.Roll(s.t.Context(), apex, signer.RolloverRequest{Algorithm: dnssec.ECDSAP256SHA256}))
 		return
 	}
 
-	w.hasConfirmedNone = false
-	w.publishDS(ds)
+	s.hasConfirmedNone = false
+	s.publishDS(ds)
 	if status.Looks && status.SeesParent() {
-		w.changeLeader(0) // saves the wait for the next poll
+		s.changeLeader(0) // saves the wait for the next poll
 	} else {
-		w.confirm(ds)
+		s.confirm(ds)
 	}
 
-	w.wait(time.Second)
-	w.verifyDelegation()
+	s.wait(time.Second)
+	s.verifyDelegation()
 }

@@ -19,29 +19,29 @@ func TestUnconfirmedDSDoesNotMakeZoneBogus(t *testing.T) {
 		name string
 		do   func(*simulation)
 	}{
-		{name: "published early, and rolled at once", do: func(w *simulation) {
-			w.publishEarly()
-			w.roll(signer.RolloverRequest{KSK: true})
+		{name: "published early, and rolled at once", do: func(s *simulation) {
+			s.publishEarly()
+			s.roll(signer.RolloverRequest{KSK: true})
 		}},
-		{name: "removed just before the first poll", do: func(w *simulation) {
-			w.wait(20 * time.Second)
-			w.followCDS()
-			w.publishDS(nil)
-			w.setPolicy("off")
-			w.togglePolling()
+		{name: "removed just before the first poll", do: func(s *simulation) {
+			s.wait(20 * time.Second)
+			s.followCDS()
+			s.publishDS(nil)
+			s.setPolicy("off")
+			s.togglePolling()
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newSimulation(t, seedWithRemoteParent, registry)
-				require.Equal(t, remoteParent, w.parent)
-				w.locked(func() { w.dsTTL = 60 })
-				w.setPolicy("on")
-				w.wait(time.Second)
+				s := newSimulation(t, seedWithRemoteParent, registry)
+				require.Equal(t, remoteParent, s.parent)
+				s.locked(func() { s.dsTTL = 60 })
+				s.setPolicy("on")
+				s.wait(time.Second)
 
-				tt.do(w)
+				tt.do(s)
 
-				w.wait(time.Minute)
+				s.wait(time.Minute)
 			})
 		})
 	}

@@ -89,208 +89,208 @@ func TestNoActionMakesZoneBogus(t *testing.T) {
 }
 
 func newSimulation(t *testing.T, seed uint64, registry *registry) *simulation {
-	w := &simulation{random: rand.New(rand.NewPCG(seed, 2)), registry: registry, resolver: newCachingResolver()}
-	w.parent = pick(w, remoteParent, remoteParent, remoteParent, signedParent, unsignedParent, foreignParent, hiddenParent)
-	w.dsTTL = pick[uint32](w, 1, 20, 60)
-	registry.publish(nil, w.dsTTL)
+	s := &simulation{random: rand.New(rand.NewPCG(seed, 2)), registry: registry, resolver: newCachingResolver()}
+	s.parent = pick(s, remoteParent, remoteParent, remoteParent, signedParent, unsignedParent, foreignParent, hiddenParent)
+	s.dsTTL = pick[uint32](s, 1, 20, 60)
+	registry.publish(nil, s.dsTTL)
 	registry.isDown.Store(false)
-	if !w.parent.isManaged() {
-		w.refusedAlgorithm = pick[uint8](w, 0, 0, dnssec.ED25519)
+	if !s.parent.isManaged() {
+		s.refusedAlgorithm = pick[uint8](s, 0, 0, dnssec.ED25519)
 	}
 
-	extraHosts := pick(w, 0, 0, 0, 14)
-	w.isLarge = extraHosts > 0
-	if w.isLarge {
+	extraHosts := pick(s, 0, 0, 0, 14)
+	s.isLarge = extraHosts > 0
+	if s.isLarge {
 		signer.Thresholds{WalkedNames: 5, ValidatedNames: 5, Signatures: 32}.Apply(t)
 	}
 
-	w.node = openAt(t, pick(w, record.Level12, record.LatestLevel(), record.LatestLevel()), true, 1, func(*signer.Options) {})
-	w.logf("level %d, %d further hosts, parent %s, TTL of the DS %d", w.level, extraHosts, w.parent, w.dsTTL)
+	s.node = openAt(t, pick(s, record.Level12, record.LatestLevel(), record.LatestLevel()), true, 1, func(*signer.Options) {})
+	s.logf("level %d, %d further hosts, parent %s, TTL of the DS %d", s.level, extraHosts, s.parent, s.dsTTL)
 	t.Cleanup(func() {
-		w.signer.Close()
+		s.signer.Close()
 		if t.Failed() {
-			t.Logf("%s\n%s", strings.Join(w.history, "\n"), w.setting(record.ZoneSigning))
+			t.Logf("%s\n%s", strings.Join(s.history, "\n"), s.setting(record.ZoneSigning))
 		}
 	})
 
-	w.do(officeView, hostWithTTL("www", 5))
+	s.do(officeView, hostWithTTL("www", 5))
 	for i := range extraHosts {
-		w.do(hostWithTTL(fmt.Sprint("h", i), 1))
+		s.do(hostWithTTL(fmt.Sprint("h", i), 1))
 	}
-	w.createParent()
+	s.createParent()
 
-	w.options.Propose = w.proposeAndResolve
-	w.changeLeader(0)
-	return w
+	s.options.Propose = s.proposeAndResolve
+	s.changeLeader(0)
+	return s
 }
 
-func (w *simulation) createParent() {
-	if w.parent == remoteParent {
+func (s *simulation) createParent() {
+	if s.parent == remoteParent {
 		return
 	}
 
-	w.addParentZone(w.dsTTL)
-	switch w.parent {
+	s.addParentZone(s.dsTTL)
+	switch s.parent {
 	case hiddenParent:
-		w.do(record.RemoveRRsetOp(parentApex, apex, record.TypeNS))
+		s.do(record.RemoveRRsetOp(parentApex, apex, record.TypeNS))
 	case signedParent:
-		w.signParentZone()
+		s.signParentZone()
 	case foreignParent:
-		w.signElsewhere(parentApex, 1, generateKeys(w.t))
+		s.signElsewhere(parentApex, 1, generateKeys(s.t))
 	}
 }
 
-func (w *simulation) run() {
-	parentSerial := w.serialOf(parentApex)
-	pick(w, w.enable, w.enable, w.takeOver)()
+func (s *simulation) run() {
+	parentSerial := s.serialOf(parentApex)
+	pick(s, s.enable, s.enable, s.takeOver)()
 
 	for range carelessActions {
-		w.wait(pick[time.Duration](w, 0, 1, 1, 3, 8, 20) * time.Second)
-		w.actAtRandom()
+		s.wait(pick[time.Duration](s, 0, 1, 1, 3, 8, 20) * time.Second)
+		s.actAtRandom()
 	}
 
-	if w.level < record.FailedPollLevel { // the status cannot show that polls fail
-		w.registry.isDown.Store(false)
+	if s.level < record.FailedPollLevel { // the status cannot show that polls fail
+		s.registry.isDown.Store(false)
 	}
 
 	// The first poll of a leader corrects a false confirmation, and with it the advice.
-	w.changeLeader(time.Second)
-	w.wait(time.Second)
-	for round := 0; !w.followAdvice(); round++ {
-		require.Less(w.t, round, maxAdviceRounds, "the advice does not end the procedure")
-		w.wait(2 * time.Second)
+	s.changeLeader(time.Second)
+	s.wait(time.Second)
+	for round := 0; !s.followAdvice(); round++ {
+		require.Less(s.t, round, maxAdviceRounds, "the advice does not end the procedure")
+		s.wait(2 * time.Second)
 	}
 
-	w.assertAtRest()
-	w.assertAsInStatus()
-	w.assertParentIsValid(parentSerial)
+	s.assertAtRest()
+	s.assertAsInStatus()
+	s.assertParentIsValid(parentSerial)
 }
 
 // takeOver starts with the keys and signatures of another server, for which the parent zone has a DS.
-func (w *simulation) takeOver() {
-	keys := pick(w, generateKeys, rsaKeys)(w.t)
-	w.signElsewhere(apex, pick[uint32](w, 5, 50), keys)
-	w.locked(func() { w.resolver = newCachingResolver() })
-	w.publishDS([][]byte{dsOf(keys[0].DNSKEY)})
+func (s *simulation) takeOver() {
+	keys := pick(s, generateKeys, rsaKeys)(s.t)
+	s.signElsewhere(apex, pick[uint32](s, 5, 50), keys)
+	s.locked(func() { s.resolver = newCachingResolver() })
+	s.publishDS([][]byte{dsOf(keys[0].DNSKEY)})
 
-	copies := pick(w, 1, 2)
-	w.logf("import %d copies of keys with the algorithm %d", copies, keys[0].Algorithm())
-	require.NoError(w.t, w.signer.Import(w.t.Context(), apex, slices.Repeat(keys, copies)))
-	w.enable()
+	copies := pick(s, 1, 2)
+	s.logf("import %d copies of keys with the algorithm %d", copies, keys[0].Algorithm())
+	require.NoError(s.t, s.signer.Import(s.t.Context(), apex, slices.Repeat(keys, copies)))
+	s.enable()
 }
 
-func (w *simulation) logf(format string, a ...any) {
-	w.history = append(w.history, fmt.Sprint(time.Now().Unix(), " ")+fmt.Sprintf(format, a...))
+func (s *simulation) logf(format string, a ...any) {
+	s.history = append(s.history, fmt.Sprint(time.Now().Unix(), " ")+fmt.Sprintf(format, a...))
 }
 
 // wait lets the signer work, and ends the test if it has broken a rule.
-func (w *simulation) wait(d time.Duration) {
+func (s *simulation) wait(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
-	w.resolve()
-	w.locked(func() { require.NoError(w.t, w.failure) })
+	s.resolve()
+	s.locked(func() { require.NoError(s.t, s.failure) })
 }
 
 // locked runs f with entryMu.
-func (w *simulation) locked(f func()) {
-	w.entryMu.Lock()
-	defer w.entryMu.Unlock()
+func (s *simulation) locked(f func()) {
+	s.entryMu.Lock()
+	defer s.entryMu.Unlock()
 	f()
 }
 
 // changeLeader starts a signer that knows only the replicated state. The time without one costs no CPU.
-func (w *simulation) changeLeader(outage time.Duration) {
-	w.options.Jobs = new(scheduling.Jobs)
-	w.restartAfter(outage)
-	w.wait(0)
+func (s *simulation) changeLeader(outage time.Duration) {
+	s.options.Jobs = new(scheduling.Jobs)
+	s.restartAfter(outage)
+	s.wait(0)
 }
 
-func (w *simulation) proposeAndResolve(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	w.entryMu.Lock()
-	w.entries++
-	if w.entries > maxEntries {
-		w.failure = cmp.Or(w.failure, errors.New("the signer loops"))
+func (s *simulation) proposeAndResolve(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	s.entryMu.Lock()
+	s.entries++
+	if s.entries > maxEntries {
+		s.failure = cmp.Or(s.failure, errors.New("the signer loops"))
 	}
-	failure := w.failure
-	w.entryMu.Unlock()
+	failure := s.failure
+	s.entryMu.Unlock()
 	if failure != nil {
 		return nil, failure
 	}
 
-	defer w.resolve()
-	return w.propose(ctx, changes)
+	defer s.resolve()
+	return s.propose(ctx, changes)
 }
 
 // resolve lets the resolver query the zone and its parent.
-func (w *simulation) resolve() {
-	w.entryMu.Lock()
-	defer w.entryMu.Unlock()
+func (s *simulation) resolve() {
+	s.entryMu.Lock()
+	defer s.entryMu.Unlock()
 
-	view := w.store.View()
+	view := s.store.View()
 	defer view.Close()
 	zone, _ := view.FindZone(apex)
-	w.resolver.queryZone(view.Content(zone.ID))
-	w.resolver.ds.serve(cachedRRset{values: w.parentDS(), ttl: w.dsTTL})
-	w.failure = cmp.Or(w.failure, w.resolver.validate())
+	s.resolver.queryZone(view.Content(zone.ID))
+	s.resolver.ds.serve(cachedRRset{values: s.parentDS(), ttl: s.dsTTL})
+	s.failure = cmp.Or(s.failure, s.resolver.validate())
 
-	cds := w.records(apex, record.TypeCDS)
+	cds := s.records(apex, record.TypeCDS)
 	requestsDS := len(cds) > 0 && !contains(cds, dnssec.DeleteCDS)
-	w.hasRequestedDS = (w.hasRequestedDS || requestsDS) && len(w.records(apex, record.TypeDNSKEY)) > 0
+	s.hasRequestedDS = (s.hasRequestedDS || requestsDS) && len(s.records(apex, record.TypeDNSKEY)) > 0
 }
 
-func (w *simulation) parentDS() [][]byte {
-	if w.parent.isManaged() {
-		return w.records(parentApex, record.TypeDS)
+func (s *simulation) parentDS() [][]byte {
+	if s.parent.isManaged() {
+		return s.records(parentApex, record.TypeDS)
 	}
-	return w.registry.ds.Load().Data
+	return s.registry.ds.Load().Data
 }
 
 // isRefused reports whether the registrar refuses a DS RRset.
-func (w *simulation) isRefused(ds [][]byte) bool {
-	return slices.ContainsFunc(ds, func(rdata []byte) bool { return rdata[2] == w.refusedAlgorithm })
+func (s *simulation) isRefused(ds [][]byte) bool {
+	return slices.ContainsFunc(ds, func(rdata []byte) bool { return rdata[2] == s.refusedAlgorithm })
 }
 
-func (w *simulation) publishDS(ds [][]byte) {
-	if w.isRefused(ds) {
-		w.logf("  the registrar refuses %.3x", ds)
+func (s *simulation) publishDS(ds [][]byte) {
+	if s.isRefused(ds) {
+		s.logf("  the registrar refuses %.3x", ds)
 		return
 	}
 
-	w.logf("  the parent has %.3x", ds)
-	if w.parent.isManaged() {
-		w.try(record.ReplaceOp(parentApex, apex, record.TypeDS, w.dsTTL, ds...))
+	s.logf("  the parent has %.3x", ds)
+	if s.parent.isManaged() {
+		s.try(record.ReplaceOp(parentApex, apex, record.TypeDS, s.dsTTL, ds...))
 		return
 	}
 
-	if w.hasConfirmedNone && cacheKey(ds) != cacheKey(w.parentDS()) {
-		w.locked(func() { w.resolver.excused[cacheKey(ds)] = true })
+	if s.hasConfirmedNone && cacheKey(ds) != cacheKey(s.parentDS()) {
+		s.locked(func() { s.resolver.excused[cacheKey(ds)] = true })
 	}
-	w.registry.publish(ds, w.dsTTL)
-	w.resolve()
+	s.registry.publish(ds, s.dsTTL)
+	s.resolve()
 }
 
-func (w *simulation) assertAtRest() {
+func (s *simulation) assertAtRest() {
 	// The status does not mention a change of the chain, and a new TTL of the chain waits for the next pass.
-	w.changeLeader(0)
-	w.wait(10 * time.Second)
-	assert.Empty(w.t, w.options.Jobs.Failures())
-	serial := w.serialOf(apex)
+	s.changeLeader(0)
+	s.wait(10 * time.Second)
+	assert.Empty(s.t, s.options.Jobs.Failures())
+	serial := s.serialOf(apex)
 
-	w.changeLeader(10 * time.Minute)
-	w.wait(5 * time.Second)
-	assert.Equal(w.t, serial, w.serialOf(apex), "the serial has risen without a renewal")
+	s.changeLeader(10 * time.Minute)
+	s.wait(5 * time.Second)
+	assert.Equal(s.t, serial, s.serialOf(apex), "the serial has risen without a renewal")
 
 	var before, after int
-	w.locked(func() { before = w.entries })
-	w.wait(5 * time.Second)
-	w.locked(func() { after = w.entries })
-	assert.Equal(w.t, before, after, "the signer still proposes changes")
+	s.locked(func() { before = s.entries })
+	s.wait(5 * time.Second)
+	s.locked(func() { after = s.entries })
+	assert.Equal(s.t, before, after, "the signer still proposes changes")
 }
 
-func (w *simulation) assertAsInStatus() {
-	status, isSigned := w.statusIfSigned()
+func (s *simulation) assertAsInStatus() {
+	status, isSigned := s.statusIfSigned()
 	if !isSigned {
-		assert.Empty(w.t, w.signedRRsets())
+		assert.Empty(s.t, s.signedRRsets())
 		return
 	}
 
@@ -300,26 +300,26 @@ func (w *simulation) assertAsInStatus() {
 			wanted = append(wanted, key.DNSKEY)
 		}
 	}
-	assert.ElementsMatch(w.t, wanted, w.records(apex, record.TypeDNSKEY))
-	assert.Equal(w.t, w.parent != unsignedParent, status.Secure, "secure")
+	assert.ElementsMatch(s.t, wanted, s.records(apex, record.TypeDNSKEY))
+	assert.Equal(s.t, s.parent != unsignedParent, status.Secure, "secure")
 
 	// Without an option, the zone keeps its chain.
 	options := strings.Split(status.Policy, ",")
-	keepsNSEC3 := !slices.Contains(options, "nsec") && len(w.records(apex, record.TypeNSEC3PARAM)) > 0
+	keepsNSEC3 := !slices.Contains(options, "nsec") && len(s.records(apex, record.TypeNSEC3PARAM)) > 0
 	denial := dnssec.NSEC
 	if keepsNSEC3 || slices.Contains(options, "nsec3") {
 		denial = dnssec.NSEC3
 	}
-	w.verifyAsFromScratch("at rest", denial)
+	s.verifyAsFromScratch("at rest", denial)
 }
 
-func (w *simulation) assertParentIsValid(firstSerial uint32) {
-	switch w.parent {
+func (s *simulation) assertParentIsValid(firstSerial uint32) {
+	switch s.parent {
 	case foreignParent:
-		assert.Equal(w.t, firstSerial, w.serialOf(parentApex), "a change has invalidated the signatures of the parent zone")
+		assert.Equal(s.t, firstSerial, s.serialOf(parentApex), "a change has invalidated the signatures of the parent zone")
 	case signedParent:
-		report, err := w.signer.Check(parentApex)
-		require.NoError(w.t, err)
-		assert.Empty(w.t, report.Problems)
+		report, err := s.signer.Check(parentApex)
+		require.NoError(s.t, err)
+		assert.Empty(s.t, report.Problems)
 	}
 }

@@ -87,7 +87,7 @@ type FailedPoll struct {
 }
 
 // isEmpty reports whether the RRset was empty.
-func (s *ObservedDS) isEmpty() bool { return s.Keys == 0 && !s.Strange }
+func (d *ObservedDS) isEmpty() bool { return d.Keys == 0 && !d.Strange }
 
 // confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
 // once all nodes serve the request.

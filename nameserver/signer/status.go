@@ -243,18 +243,18 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 
 // addWarnings sets the fields for settings that will cause some resolvers to reject the zone or to
 // treat it as unsigned.
-func (out *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
+func (s *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
 	apexKey := cfg.zone.Apex.Key()
 	left := uint32(dnssec.MinRemainingValidity(cfg.policy.validity()) / time.Second)
 	if set := c.Get(apexKey, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
-			out.SOAExpire = soa.Expire
-			out.LeastLeft = left
+			s.SOAExpire = soa.Expire
+			s.LeastLeft = left
 		}
 	}
 	if set := c.Get(apexKey, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
 		if n := dnssec.Iterations(set.First()); n > dnssec.MaxSafeIterations {
-			out.Iterations = n
+			s.Iterations = n
 		}
 	}
 }

@@ -50,14 +50,14 @@ func (t *thefts) stolenKeys(view *store.View, cfg *signingConfig) (keys rollover
 }
 
 // withholdStolenKeys sets Withheld if a thief has a key that the parent zone would be asked to trust.
-func (z *Status) withholdStolenKeys() {
-	keys, _ := z.KeysForParent()
+func (s *Status) withholdStolenKeys() {
+	keys, _ := s.KeysForParent()
 	if slices.ContainsFunc(keys, func(k Key) bool { return k.Stolen }) {
-		z.Withheld = WithheldStolen
+		s.Withheld = WithheldStolen
 	}
 }
 
 // NeedsNewKeys reports whether the zone would keep a stolen key, even after a rollover in progress.
-func (z *Status) NeedsNewKeys() bool {
-	return slices.ContainsFunc(z.Keys, func(k Key) bool { return k.Stolen && !k.Leaves })
+func (s *Status) NeedsNewKeys() bool {
+	return slices.ContainsFunc(s.Keys, func(k Key) bool { return k.Stolen && !k.Leaves })
 }

@@ -17,8 +17,8 @@ import (
 // stealKeys makes all current keys of the zone count as stolen.
 func (n *node) stealKeys() {
 	keys := n.status().Keys
-	isStolen := func(v slots.Sealed) bool {
-		return slices.ContainsFunc(keys, func(k signer.Key) bool { return bytes.HasSuffix(v.AdditionalData, k.DNSKEY) })
+	isStolen := func(s slots.Sealed) bool {
+		return slices.ContainsFunc(keys, func(k signer.Key) bool { return bytes.HasSuffix(s.AdditionalData, k.DNSKEY) })
 	}
 
 	n.options.StolenIn = func(*store.View) func(slots.Sealed) bool { return isStolen }

@@ -70,8 +70,8 @@ func (s *State) remainder(options Policy) []byte {
 }
 
 // advanceEnding proposes a step that removes signatures, or skips a part of the zone that has none.
-func (s *maintainer) advanceEnding(cfg *signingConfig, view *store.View, p *zoneProgress) error {
-	defer s.pacer.yield(time.Now())
+func (m *maintainer) advanceEnding(cfg *signingConfig, view *store.View, p *zoneProgress) error {
+	defer m.pacer.yield(time.Now())
 
 	params := unsignParams(cfg.zone.Apex, &cfg.state, cfg.setting)
 	first, next := params.Unsign(view.Content(cfg.zone.ID), p.unsignedTo, 1)
@@ -80,7 +80,7 @@ func (s *maintainer) advanceEnding(cfg *signingConfig, view *store.View, p *zone
 		return nil
 	}
 
-	err := s.pacer.proposeStep(&step{apex: cfg.zone.Apex, zoneID: cfg.zone.ID, unsignedTo: p.unsignedTo}, record.Change{})
+	err := m.pacer.proposeStep(&step{apex: cfg.zone.Apex, zoneID: cfg.zone.ID, unsignedTo: p.unsignedTo}, record.Change{})
 	if err != nil {
 		return err
 	}
@@ -95,10 +95,10 @@ func (s *maintainer) advanceEnding(cfg *signingConfig, view *store.View, p *zone
 
 // removePolicy is the last step of disabling signing, after the signatures and keys are removed. It
 // stores the options of the policy for a later dnssec=on (MergePolicy).
-func (s *maintainer) removePolicy(apex record.Name, cfg *signingConfig, view *store.View) error {
+func (m *maintainer) removePolicy(apex record.Name, cfg *signingConfig, view *store.View) error {
 	ops := append(cfg.removeDSOps(view), record.DeleteZoneSettingOp(apex, record.ZoneDNSSEC))
 	if remainder := cfg.state.remainder(cfg.policy.options()); remainder != nil {
 		ops = append(ops, settingOp(apex, record.ZoneSigning, remainder))
 	}
-	return s.propose(s.ctx, record.Change{By: stepAuthor, Pre: cfg.stateUnchanged(), Ops: ops})
+	return m.propose(m.ctx, record.Change{By: stepAuthor, Pre: cfg.stateUnchanged(), Ops: ops})
 }

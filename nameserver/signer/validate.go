@@ -107,7 +107,7 @@ func parentDS(view *store.View, apex record.Name) [][]byte {
 
 // validateDS reports an error if ops would create a DS RRset in the parent zone that matches no key
 // of the signed zone. Removals are allowed if the RRset already matched none.
-func (s *delegationKeeper) validateDS(view *store.View, apex record.Name, d *delegation, ops []record.Op) error {
+func (k *delegationKeeper) validateDS(view *store.View, apex record.Name, d *delegation, ops []record.Op) error {
 	set := slices.Clone(d.ds)
 	adds := false
 	for i := range ops {
@@ -127,13 +127,13 @@ func (s *delegationKeeper) validateDS(view *store.View, apex record.Name, d *del
 		isAllowed = !validator.MatchesDS(apex, dnssec.UsableDS(d.ds), keys)
 	}
 	if isAllowed {
-		s.alarms.clear(alarmWrongDS, apex)
+		k.alarms.clear(alarmWrongDS, apex)
 		return nil
 	}
 
 	err := fmt.Errorf("the new DS for %v matches none of its keys, so it was not added to %v: resolvers would reject the zone",
 		apex, d.zone.Apex)
-	s.alarms.raise(alarmWrongDS, apex, err.Error()+". "+bogusAdvice)
+	k.alarms.raise(alarmWrongDS, apex, err.Error()+". "+bogusAdvice)
 	return err
 }
 
@@ -161,30 +161,30 @@ type alarm struct {
 }
 
 // alertIfBogus raises an alarm about a refused change if err is a *bogusError. It returns err.
-func (s *bogusReporter) alertIfBogus(err error) error {
+func (r *bogusReporter) alertIfBogus(err error) error {
 	b, ok := errors.AsType[*bogusError](err)
 	if !ok {
 		return err
 	}
 
-	s.bogusChanges.Add(1)
+	r.bogusChanges.Add(1)
 	text := fmt.Sprintf("%s. Changes to the zone are refused, and the previous version is served. %s", b, bogusAdvice)
-	s.alarms.raise(alarmRefusal, b.apex, text)
+	r.alarms.raise(alarmRefusal, b.apex, text)
 
 	all := make([]string, 0, len(b.problems))
 	for _, f := range b.problems[:min(len(b.problems), maxListed)] {
 		all = append(all, f.String())
 	}
-	s.options.Log.Error("new signatures failed validation and were not proposed",
+	r.options.Log.Error("new signatures failed validation and were not proposed",
 		slog.String("zone", b.apex.String()), slog.String("err", strings.Join(all, "; ")))
 	return err
 }
 
 // clearRefusals removes the alarms about refused changes for zones that were signed successfully.
-func (s *bogusReporter) clearRefusals(entry *store.PreviewedEntry) {
+func (r *bogusReporter) clearRefusals(entry *store.PreviewedEntry) {
 	for i := range entry.Zones {
-		if s.alarms.clear(alarmRefusal, entry.Zones[i].Apex) {
-			s.options.Log.Info("zone signed successfully again", slog.String("zone", entry.Zones[i].Apex.String()))
+		if r.alarms.clear(alarmRefusal, entry.Zones[i].Apex) {
+			r.options.Log.Info("zone signed successfully again", slog.String("zone", entry.Zones[i].Apex.String()))
 		}
 	}
 }

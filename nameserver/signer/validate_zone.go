@@ -24,13 +24,13 @@ type zoneValidation struct {
 // step validates the next names of a zone that is signed with params, and reports whether all are
 // done. version identifies the content, which may change between steps; it is nil if all steps use the
 // same view. The error is a *bogusError.
-func (p *zoneValidation) step(
+func (v *zoneValidation) step(
 	c dnssec.Content, params *dnssec.Zone, keyring func([]byte) *validator.Key, version any,
 ) (done bool, err error) {
 	next := &validator.ApexState{}
 	next.Keys, next.Param = params.ApexRData(c)
-	if apexVersion := fmt.Sprintf("%x %x", next.Keys, next.Param); apexVersion != p.version {
-		*p = zoneValidation{version: apexVersion}
+	if apexVersion := fmt.Sprintf("%x %x", next.Keys, next.Param); apexVersion != v.version {
+		*v = zoneValidation{version: apexVersion}
 	}
 
 	if len(next.Keys) == 0 {
@@ -39,9 +39,9 @@ func (p *zoneValidation) step(
 
 	// Each signature was verified when it was created, so the walk does not repeat that.
 	z := validator.Zone{Content: c, Apex: params.Apex, Next: next, Ring: keyring, Verified: true}
-	_, problems, done := p.walk.Step(&z, version, maxValidatedNames)
+	_, problems, done := v.walk.Step(&z, version, maxValidatedNames)
 	if len(problems) > 0 {
-		*p = zoneValidation{}
+		*v = zoneValidation{}
 		return false, &bogusError{params.Apex, problems}
 	}
 	return done, nil
@@ -49,25 +49,25 @@ func (p *zoneValidation) step(
 
 // validateRollover validates a zone before ops change its signing state to st. It yields after each
 // step.
-func (s *maintainer) validateRollover(view *store.View, cfg *signingConfig, st *State, ops []record.Op) error {
-	keys, err := s.keyring.decryptAll(cfg.zone.Apex, st, settingsAfter(cfg.setting, ops))
+func (m *maintainer) validateRollover(view *store.View, cfg *signingConfig, st *State, ops []record.Op) error {
+	keys, err := m.keyring.decryptAll(cfg.zone.Apex, st, settingsAfter(cfg.setting, ops))
 	if err != nil {
 		return err
 	}
 
-	var p zoneValidation
+	var v zoneValidation
 	content := view.Content(cfg.zone.ID)
 	params := signingParams(content, cfg.zone.Apex, cfg.policy, st, &keys)
 	for {
 		start := time.Now()
-		done, err := p.step(content, &params, s.keyring.verifier, nil)
+		done, err := v.step(content, &params, m.keyring.verifier, nil)
 		switch {
 		case err != nil:
-			return s.bogus.alertIfBogus(err)
+			return m.bogus.alertIfBogus(err)
 		case done:
 			return nil
-		case !s.pacer.yield(start):
-			return s.ctx.Err()
+		case !m.pacer.yield(start):
+			return m.ctx.Err()
 		}
 	}
 }
@@ -119,8 +119,8 @@ const maxReportedProblems = 100
 
 // Check validates all signatures and denials of a zone as this node serves it, and its ZONEMD
 // record. Any server may have signed it.
-func (s *delegationKeeper) Check(apex record.Name) (Report, error) {
-	view := s.options.View()
+func (k *delegationKeeper) Check(apex record.Name) (Report, error) {
+	view := k.options.View()
 	defer view.Close()
 
 	zone, ok := view.FindZone(apex)
@@ -133,7 +133,7 @@ func (s *delegationKeeper) Check(apex record.Name) (Report, error) {
 	if view.ZoneSetting(apex, record.ZoneDNSSEC) == nil {
 		verify = validator.VerifyActiveChain
 	}
-	out.Signatures, out.Problems = verify(view.Content(zone.ID), zone.Apex, s.clock.now().UnixNano(), maxReportedProblems)
+	out.Signatures, out.Problems = verify(view.Content(zone.ID), zone.Apex, k.clock.now().UnixNano(), maxReportedProblems)
 	if _, err := zonemd.Verify(zone.Apex, view.RRsets(zone.ID, "")); err != nil {
 		out.Problems = append(out.Problems, out.Zone+": "+err.Error())
 	}

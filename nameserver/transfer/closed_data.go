@@ -15,23 +15,23 @@ import (
 // mayRevealClosedData reports whether a record that was removed since the client's serial may come
 // from a closed zone that the client may not read. The journal does not record the origin of
 // records, so the result is true in case of doubt.
-func (a *session) mayRevealClosedData(view store.Reader) bool {
-	rules := a.server.options.Access.At(view)
-	if !rules.HasZonesClosedTo(a.client) {
+func (s *session) mayRevealClosedData(view store.Reader) bool {
+	rules := s.server.options.Access.At(view)
+	if !rules.HasZonesClosedTo(s.client) {
 		return false
 	}
 
-	zone, _ := view.FindZone(a.req.apex)
+	zone, _ := view.FindZone(s.req.apex)
 	isClosedName := func(rdata []byte) bool {
 		source, _ := view.ZoneOf(record.Name(rdata))
-		return rules.IsNameClosedTo(a.client, record.Name(rdata), source.Apex)
+		return rules.IsNameClosedTo(s.client, record.Name(rdata), source.Apex)
 	}
 
 	for entry := range view.Recent(zone.Apex) {
 		if entry.AttributesOnly() {
 			continue
 		}
-		if !record.SerialLess(a.req.serial, entry.To) {
+		if !record.SerialLess(s.req.serial, entry.To) {
 			break
 		}
 

@@ -32,7 +32,7 @@ func normalize(rrs []dns.RR) []string {
 // randomChange changes anything that is visible in a zone: records, TTLs, upper and lower case,
 // signatures with and without their RRsets, only the SOA, whole names, several names at once,
 // reloaded content, and a recreated zone.
-func (b *testServer) randomChange(rnd *rand.Rand) {
+func (s *testServer) randomChange(rnd *rand.Rand) {
 	rr := func() string {
 		owner := fmt.Sprintf("%s%d.example.org.", []string{"r", "R", "*.r", "r.s"}[rnd.IntN(4)], rnd.IntN(3))
 		ttl := 60 + 60*rnd.IntN(2)
@@ -50,35 +50,35 @@ func (b *testServer) randomChange(rnd *rand.Rand) {
 	apex := record.MustName("example.org.")
 	switch n := rnd.IntN(40); n {
 	case 0:
-		b.store.LoadText(zoneText + fmt.Sprintf("loaded %d A 192.0.2.99\n", 60+rnd.IntN(9)))
+		s.store.LoadText(zoneText + fmt.Sprintf("loaded %d A 192.0.2.99\n", 60+rnd.IntN(9)))
 	case 1:
 		made := record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300}
-		soa := storetest.Op(b.tb, record.OpAdd, "example.org. 300 SOA ns1 admin 1 2 3 86400 5")
-		ns := storetest.Op(b.tb, record.OpAdd, "example.org. 300 NS ns1")
+		soa := storetest.Op(s.tb, record.OpAdd, "example.org. 300 SOA ns1 admin 1 2 3 86400 5")
+		ns := storetest.Op(s.tb, record.OpAdd, "example.org. 300 NS ns1")
 		made.Data = [][]byte{soa.Data[0], ns.Data[0]}
 		if rnd.IntN(2) == 0 {
-			b.store.Must(record.DeleteZoneOp(apex), made)
+			s.store.Must(record.DeleteZoneOp(apex), made)
 			return
 		}
-		b.store.Must(record.DeleteZoneOp(apex))
-		b.store.Must(made)
+		s.store.Must(record.DeleteZoneOp(apex))
+		s.store.Must(made)
 
 	case 2, 3:
-		b.store.Must(storetest.Add(b.tb, fmt.Sprintf("example.org. %d SOA ns%d admin 1 2 3 86400 5", 300+rnd.IntN(2), rnd.IntN(3)))...)
+		s.store.Must(storetest.Add(s.tb, fmt.Sprintf("example.org. %d SOA ns%d admin 1 2 3 86400 5", 300+rnd.IntN(2), rnd.IntN(3)))...)
 	case 4:
 		bounds := record.JournalBounds{Count: uint32(5 + rnd.IntN(60))}.Append(nil)
-		b.store.Must(record.SetZoneSettingOp(apex, record.ZoneJournal, bounds))
+		s.store.Must(record.SetZoneSettingOp(apex, record.ZoneJournal, bounds))
 
 	default:
 		var ops []record.Op
 		for range 1 + rnd.IntN(4) {
-			op := storetest.Op(b.tb, []record.OpKind{record.OpAdd, record.OpAdd, record.OpRemove, record.OpReplaceRRset}[rnd.IntN(4)], rr())
+			op := storetest.Op(s.tb, []record.OpKind{record.OpAdd, record.OpAdd, record.OpRemove, record.OpReplaceRRset}[rnd.IntN(4)], rr())
 			if rnd.IntN(8) == 0 {
 				op = record.RemoveNameOp("", op.Owner)
 			}
 			ops = append(ops, op)
 		}
-		b.store.Apply(record.Change{Ops: ops}) // removing missing records is refused
+		s.store.Apply(record.Change{Ops: ops}) // removing missing records is refused
 	}
 }
 
@@ -87,25 +87,25 @@ func (b *testServer) randomChange(rnd *rand.Rand) {
 func TestIXFRFromEverySerial(t *testing.T) {
 	var whole, increments int
 	for seed := range uint64(12) {
-		b := newTestServer(t, Options{Rate: -1}, zoneText)
+		s := newTestServer(t, Options{Rate: -1}, zoneText)
 		rnd := rand.New(rand.NewPCG(seed, 5))
 		at := map[uint32][]string{}
 		for step := range 80 {
 			if seed%4 == 3 && step%20 == 5 { // a recreated zone is not signed
-				b.store.Must(record.SetZoneSettingOp(record.MustName("example.org."), record.ZoneDNSSEC, []byte{byte(step)}))
+				s.store.Must(record.SetZoneSettingOp(record.MustName("example.org."), record.ZoneDNSSEC, []byte{byte(step)}))
 			}
 
-			rrs := b.axfr()
+			rrs := s.axfr()
 			serial := rrs[0].(*dns.SOA).Serial
 			list := normalize(rrs)
 			if earlier, ok := at[serial]; ok {
 				require.Equal(t, earlier, list, "seed %d: the zone has changed without a new serial", seed)
 			}
 			at[serial] = list
-			b.randomChange(rnd)
+			s.randomChange(rnd)
 		}
 
-		rrs := b.axfr()
+		rrs := s.axfr()
 		newest := rrs[0].(*dns.SOA).Serial
 		want := normalize(rrs)
 		at[newest] = want
@@ -114,7 +114,7 @@ func TestIXFRFromEverySerial(t *testing.T) {
 			for _, tcp := range []bool{true, false} {
 				m := newQuery(dns.TypeIXFR, serial)
 				m.SetEdns0(1232, false)
-				rrs, _, _ := b.query(m, localAddr, tcp)
+				rrs, _, _ := s.query(m, localAddr, tcp)
 				switch {
 				case len(rrs) == 1:
 					if tcp {
@@ -145,17 +145,17 @@ func TestIXFRRevealsNoRecordsOfAFormerZone(t *testing.T) {
 	for i := range 40 { // so that the differences are smaller than the zone
 		text += fmt.Sprintf("host%d.example.org. 60 A 192.0.2.5\n", i)
 	}
-	b := newTestServer(t, Options{Rate: -1}, text+"former.example.org. 60 TXT private\n")
-	formerSerial := b.axfr()[0].(*dns.SOA).Serial
+	s := newTestServer(t, Options{Rate: -1}, text+"former.example.org. 60 TXT private\n")
+	formerSerial := s.axfr()[0].(*dns.SOA).Serial
 
-	b.store.Must(record.DeleteZoneOp(record.MustName("example.org.")))
-	b.store.LoadText(text)
-	firstSerial := b.axfr()[0].(*dns.SOA).Serial
-	b.store.Must(storetest.Add(t, "later.example.org. 60 A 192.0.2.6")...)
+	s.store.Must(record.DeleteZoneOp(record.MustName("example.org.")))
+	s.store.LoadText(text)
+	firstSerial := s.axfr()[0].(*dns.SOA).Serial
+	s.store.Must(storetest.Add(t, "later.example.org. 60 A 192.0.2.6")...)
 
 	for _, tcp := range []bool{true, false} {
-		assert.NotContains(t, strings.Join(texts(b.ixfr(formerSerial, tcp)), "\n"), "private", "TCP %v", tcp)
-		assert.Len(t, b.ixfr(firstSerial, tcp), 5, "TCP %v", tcp)
+		assert.NotContains(t, strings.Join(texts(s.ixfr(formerSerial, tcp)), "\n"), "private", "TCP %v", tcp)
+		assert.Len(t, s.ixfr(firstSerial, tcp), 5, "TCP %v", tcp)
 	}
 }
 

@@ -32,33 +32,33 @@ type ixfrBody struct {
 }
 
 // addToTotals updates the size and the other properties for a record.
-func (c *ixfrBody) addToTotals(apex []byte, r *resourceRecord) {
-	c.size += r.size()
+func (b *ixfrBody) addToTotals(apex []byte, r *resourceRecord) {
+	b.size += r.size()
 	switch {
 	case r.t == record.TypeNSEC3PARAM:
-		c.changesNSEC3 = true
+		b.changesNSEC3 = true
 	case r.t == record.TypeNSEC && bytes.EqualFold(r.owner, apex): // a changed record occurs twice
-		c.changesNSEC = !c.changesNSEC
+		b.changesNSEC = !b.changesNSEC
 	case r.t == record.TypeNSEC3:
 		// Algorithm[1], flags[1], iterations[2], length of the salt[1], salt.
 		params := r.rdata[:min(len(r.rdata), 5+int(r.rdata[4]))] // including the flags (RFC 5155 section 3.2)
-		c.mixedNSEC3 = c.mixedNSEC3 || (c.nsec3Params != nil && !bytes.Equal(params, c.nsec3Params))
-		c.nsec3Params = params
+		b.mixedNSEC3 = b.mixedNSEC3 || (b.nsec3Params != nil && !bytes.Equal(params, b.nsec3Params))
+		b.nsec3Params = params
 	}
 }
 
 // measureDiffs determines the properties of differences that are too long to be combined.
-func measureDiffs(apex []byte, diffs iter.Seq[store.Diff]) (c ixfrBody) {
+func measureDiffs(apex []byte, diffs iter.Seq[store.Diff]) (b ixfrBody) {
 	for d := range diffs {
 		for _, sets := range [...][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				for r := range records(&sets[i]) {
-					c.addToTotals(apex, &r)
+					b.addToTotals(apex, &r)
 				}
 			}
 		}
 	}
-	return c
+	return b
 }
 
 // nsec3ChangeFactor is the factor for the size of an IXFR that changes NSEC3 parameters: replacing
@@ -69,13 +69,13 @@ const nsec3ChangeFactor = 4
 // zone is sent if it is not longer (RFC 1995 section 5), or if the kind of NSEC or NSEC3 chain
 // changes: Knot DNS 3.2 crashes on such an IXFR, and again at each start. It reads only as much of
 // the zone as the IXFR is long.
-func (c *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
-	if c.changesNSEC3 || c.changesNSEC {
+func (b *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
+	if b.changesNSEC3 || b.changesNSEC {
 		return false
 	}
 
-	remaining := c.size
-	if c.mixedNSEC3 { // a change of opt-out: in small steps for large zones, otherwise at once
+	remaining := b.size
+	if b.mixedNSEC3 { // a change of opt-out: in small steps for large zones, otherwise at once
 		remaining *= nsec3ChangeFactor
 	}
 	view.EachSet(zone, func(name []byte, t record.Type, set record.Set) bool {
@@ -100,7 +100,7 @@ func rrsetSize(owner int, t record.Type, set record.Set) (n int) {
 // differences, or a single combined one if that is shorter (RFC 1995 section 5). The result depends
 // only on the journal, so it is the same on all nodes. ok is false if the differences exceed
 // maxBytes.
-func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody, ok bool) {
+func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (b ixfrBody, ok bool) {
 	var all []resourceRecord
 	diffCount := 0
 	size := 0
@@ -130,7 +130,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 
 		diffCount++
 		if size > maxBytes {
-			return c, false
+			return b, false
 		}
 	}
 
@@ -140,24 +140,24 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (c ixfrBody
 		}
 	}
 
-	c.records = all
+	b.records = all
 	for i := range all {
-		c.addToTotals(apex, &all[i])
+		b.addToTotals(apex, &all[i])
 	}
-	return c, true
+	return b, true
 }
 
 // records returns the records of an RRset, followed by its signatures.
-func records(s *record.RRset) iter.Seq[resourceRecord] {
+func records(r *record.RRset) iter.Seq[resourceRecord] {
 	return func(yield func(resourceRecord) bool) {
-		owner := []byte(s.Owner)
-		for _, rdata := range s.Data {
-			if !yield(resourceRecord{owner, s.Type, s.TTL, rdata}) {
+		owner := []byte(r.Owner)
+		for _, rdata := range r.Data {
+			if !yield(resourceRecord{owner, r.Type, r.TTL, rdata}) {
 				return
 			}
 		}
-		for _, rdata := range s.Sigs {
-			if !yield(resourceRecord{owner, record.TypeRRSIG, s.TTL, rdata}) {
+		for _, rdata := range r.Sigs {
+			if !yield(resourceRecord{owner, record.TypeRRSIG, r.TTL, rdata}) {
 				return
 			}
 		}

@@ -9,13 +9,13 @@ import (
 // external-dns then never try to remove other records. Owners change without a new serial, so the
 // serial does not identify this content: every transfer is a full one, also for IXFR.
 
-// sendOwnRecords sends the records of a.ownerID in the format of an AXFR, without signatures. It
+// sendOwnRecords sends the records of s.ownerID in the format of an AXFR, without signatures. It
 // adds the NS records of the apex, because dnspython and others reject a zone without them.
-func (a *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
-	if err := a.sendRecord(a.soa); err != nil {
+func (s *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
+	if err := s.sendRecord(s.soa); err != nil {
 		return err
 	}
-	if err := a.sendSelected(view, zone.Apex, record.TypeNS, func([]byte) bool { return true }); err != nil {
+	if err := s.sendSelected(view, zone.Apex, record.TypeNS, func([]byte) bool { return true }); err != nil {
 		return err
 	}
 
@@ -23,18 +23,18 @@ func (a *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 		if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
 			continue
 		}
-		isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == a.ownerID }
-		if err := a.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
+		isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == s.ownerID }
+		if err := s.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
 			return err
 		}
 	}
 
-	return a.sendRecord(a.soa)
+	return s.sendRecord(s.soa)
 }
 
 // sendSelected sends the selected records of an RRset, which need not exist.
-func (a *session) sendSelected(view View, name record.Name, t record.Type, selected func(rdata []byte) bool) error {
-	set := view.Get(a.zone, name.Key(), t)
+func (s *session) sendSelected(view View, name record.Name, t record.Type, selected func(rdata []byte) bool) error {
+	set := view.Get(s.zone, name.Key(), t)
 	if set == nil {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (a *session) sendSelected(view View, name record.Name, t record.Type, selec
 		if !selected(it.RData()) {
 			continue
 		}
-		if err := a.sendRecord(resourceRecord{owner, t, set.TTL(), it.RData()}); err != nil {
+		if err := s.sendRecord(resourceRecord{owner, t, set.TTL(), it.RData()}); err != nil {
 			return err
 		}
 	}

@@ -39,15 +39,15 @@ const (
 
 // sendAXFR sends the whole zone between two copies of the SOA (RFC 5936 section 2.2), including
 // glue and occluded records (section 3.5). Signatures follow the RRset that they cover.
-func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa record.Set) error {
-	if err := a.sendRRset(a.soa.owner, record.TypeSOA, soa); err != nil {
+func (s *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa record.Set) error {
+	if err := s.sendRRset(s.soa.owner, record.TypeSOA, soa); err != nil {
 		return err
 	}
 
 	each := view.EachSet
-	if a.viewName != "" {
+	if s.viewName != "" {
 		each = func(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool) {
-			view.EachInView(zone, a.viewName, fn)
+			view.EachInView(zone, s.viewName, fn)
 		}
 	}
 
@@ -62,22 +62,22 @@ func (a *session) sendAXFR(view store.Reader, zone uint32, apexKey []byte, soa r
 		if owner, err = names.Name(name); err != nil {
 			return false
 		}
-		err = a.sendRRset(set.WireOwner(owner), t, set)
+		err = s.sendRRset(set.WireOwner(owner), t, set)
 		return err == nil
 	})
 	if err != nil {
 		return err
 	}
 
-	return a.sendRecord(a.soa)
+	return s.sendRecord(s.soa)
 }
 
 // sendRRset sends the records of an RRset, followed by its signatures.
-func (a *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
+func (s *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
 	ttl := set.TTL()
 	it := set.Data()
 	for it.Next() {
-		if err := a.sendRecord(resourceRecord{owner, t, ttl, it.RData()}); err != nil {
+		if err := s.sendRecord(resourceRecord{owner, t, ttl, it.RData()}); err != nil {
 			return err
 		}
 	}
@@ -87,7 +87,7 @@ func (a *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
 	}
 	it = set.Sigs()
 	for it.Next() {
-		if err := a.sendRecord(resourceRecord{owner, record.TypeRRSIG, ttl, it.RData()}); err != nil {
+		if err := s.sendRecord(resourceRecord{owner, record.TypeRRSIG, ttl, it.RData()}); err != nil {
 			return err
 		}
 	}
@@ -96,33 +96,33 @@ func (a *session) sendRRset(owner []byte, t record.Type, set record.Set) error {
 
 // sendIXFR sends the differences between two copies of the SOA: each consists of the old SOA
 // and the deleted records, then the new SOA and the added records (RFC 1995 section 4). It reads
-// diffs only if c has no records, because they were too long to be held in memory.
-func (a *session) sendIXFR(c *ixfrBody, diffs iter.Seq[store.Diff]) error {
-	if err := a.sendRecord(a.soa); err != nil {
+// diffs only if b has no records, because they were too long to be held in memory.
+func (s *session) sendIXFR(b *ixfrBody, diffs iter.Seq[store.Diff]) error {
+	if err := s.sendRecord(s.soa); err != nil {
 		return err
 	}
 
-	if c.records == nil {
-		if err := a.sendDiffs(diffs); err != nil {
+	if b.records == nil {
+		if err := s.sendDiffs(diffs); err != nil {
 			return err
 		}
 	}
-	for _, r := range c.records {
-		if err := a.sendRecord(r); err != nil {
+	for _, r := range b.records {
+		if err := s.sendRecord(r); err != nil {
 			return err
 		}
 	}
 
-	return a.sendRecord(a.soa)
+	return s.sendRecord(s.soa)
 }
 
 // sendDiffs sends the differences of the journal one by one, so their total size is not limited.
-func (a *session) sendDiffs(diffs iter.Seq[store.Diff]) error {
+func (s *session) sendDiffs(diffs iter.Seq[store.Diff]) error {
 	for d := range diffs {
 		for _, sets := range [...][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
 				for r := range records(&sets[i]) {
-					if err := a.sendRecord(r); err != nil {
+					if err := s.sendRecord(r); err != nil {
 						return err
 					}
 				}
@@ -134,36 +134,36 @@ func (a *session) sendDiffs(diffs iter.Seq[store.Diff]) error {
 
 // sendRecord adds a record to the current message. If it doesn't fit, sendRecord sends that message
 // and starts the next one, which may exceed messageSize for the sake of this record.
-func (a *session) sendRecord(r resourceRecord) error {
-	if !a.writing {
-		a.startMessage()
+func (s *session) sendRecord(r resourceRecord) error {
+	if !s.writing {
+		s.startMessage()
 	}
 
-	if !a.packer.add(r.owner, r.t, r.ttl, r.rdata, min(messageSize, a.maxSize)) {
-		if a.packer.count > 0 {
-			if err := a.sendMessage(); err != nil {
+	if !s.packer.add(r.owner, r.t, r.ttl, r.rdata, min(messageSize, s.maxSize)) {
+		if s.packer.count > 0 {
+			if err := s.sendMessage(); err != nil {
 				return err
 			}
-			a.startMessage()
+			s.startMessage()
 		}
-		if !a.packer.add(r.owner, r.t, r.ttl, r.rdata, a.maxSize) {
+		if !s.packer.add(r.owner, r.t, r.ttl, r.rdata, s.maxSize) {
 			return errTooLong
 		}
 	}
 
-	a.records++
+	s.records++
 	return nil
 }
 
 // trailerSize returns the maximum number of bytes after the records of a message.
-func (a *session) trailerSize() int {
+func (s *session) trailerSize() int {
 	n := 0
-	if a.sig != nil {
-		n = a.sig.Size()
+	if s.sig != nil {
+		n = s.sig.Size()
 	}
-	if a.req.edns && (!a.hasSent || a.isPadded()) {
+	if s.req.edns && (!s.hasSent || s.isPadded()) {
 		n += optSize + expireOptionSize
-		if a.isPadded() {
+		if s.isPadded() {
 			n += message.PaddingHeader
 		}
 	}
@@ -172,97 +172,97 @@ func (a *session) trailerSize() int {
 
 // isPadded reports whether messages are padded. Then each message has an OPT record, provided that
 // the client supports EDNS.
-func (a *session) isPadded() bool { return a.transport.Pads(a.req.padding) }
+func (s *session) isPadded() bool { return s.transport.Pads(s.req.padding) }
 
 // startMessage starts a message. Only the first one contains the question (RFC 5936 section 2.2.1).
-func (a *session) startMessage() {
+func (s *session) startMessage() {
 	var header [headerSize]byte
-	copy(header[:], a.req.msg[:idSize])
+	copy(header[:], s.req.msg[:idSize])
 	header[flagsAt] = flagQR | flagAA
 
 	var question []byte
-	if !a.hasSent {
+	if !s.hasSent {
 		header[questionCountLowAt] = 1
-		question = a.req.msg[headerSize : headerSize+a.req.questionLen]
+		question = s.req.msg[headerSize : headerSize+s.req.questionLen]
 	}
 
-	a.packer.begin(header[:], question)
-	a.writing = true
-	a.maxSize = maxMessage - a.trailerSize()
+	s.packer.begin(header[:], question)
+	s.writing = true
+	s.maxSize = maxMessage - s.trailerSize()
 }
 
 // sendMessage adds the trailer to the current message, sends it, and waits as the rate limit requires.
 // Unless Options.PlainThreads is set, it also yields the CPU. Otherwise a goroutine that answers
 // queries could wait 10 ms for the Go scheduler, and up to 4 ms for the kernel.
-func (a *session) sendMessage() error {
-	binary.BigEndian.PutUint16(a.packer.b[answerCountAt:], a.packer.count)
-	if !a.hasSent || a.isPadded() {
-		a.packer.b = a.appendOPT(a.packer.b, a.soa.rdata)
+func (s *session) sendMessage() error {
+	binary.BigEndian.PutUint16(s.packer.b[answerCountAt:], s.packer.count)
+	if !s.hasSent || s.isPadded() {
+		s.packer.b = s.appendOPT(s.packer.b, s.soa.rdata)
 	}
 
-	if a.sig != nil {
-		if a.signer == nil {
-			a.signer = a.sig.Signer()
+	if s.sig != nil {
+		if s.signer == nil {
+			s.signer = s.sig.Signer()
 		}
-		a.packer.b = a.signer.Sign(a.packer.b, a.server.options.Now())
+		s.packer.b = s.signer.Sign(s.packer.b, s.server.options.Now())
 	}
 
-	if err := a.server.ctx.Err(); err != nil {
+	if err := s.server.ctx.Err(); err != nil {
 		return err
 	}
-	if took := a.server.options.Now().Sub(a.started); took > maxDuration {
+	if took := s.server.options.Now().Sub(s.started); took > maxDuration {
 		return errTooSlow
 	}
-	if err := a.send(a.packer.b); err != nil {
+	if err := s.send(s.packer.b); err != nil {
 		return err
 	}
 
-	a.bytesSent += len(a.packer.b)
-	a.server.counters.bytesSent.Add(uint64(len(a.packer.b)))
-	a.server.counters.records.Add(uint64(a.packer.count))
-	a.hasSent = true
-	a.writing = false
+	s.bytesSent += len(s.packer.b)
+	s.server.counters.bytesSent.Add(uint64(len(s.packer.b)))
+	s.server.counters.records.Add(uint64(s.packer.count))
+	s.hasSent = true
+	s.writing = false
 
-	if !a.server.options.PlainThreads {
+	if !s.server.options.PlainThreads {
 		scheduling.Yield()
 	}
-	return a.server.pacer.wait(a.server.ctx, len(a.packer.b))
+	return s.server.pacer.wait(s.server.ctx, len(s.packer.b))
 }
 
 // appendOPT appends the OPT record to the message b and counts it in the header, if the client
 // supports EDNS. soa is the RDATA of the zone's SOA; if it is nil, there is no EXPIRE option.
-func (a *session) appendOPT(b, soa []byte) []byte {
-	if !a.req.edns {
+func (s *session) appendOPT(b, soa []byte) []byte {
+	if !s.req.edns {
 		return b
 	}
 
 	b[additionalCountLowAt]++
 	optionsStart := len(b) + optSize
-	b = a.appendOptions(b, soa)
-	if !a.isPadded() {
+	b = s.appendOptions(b, soa)
+	if !s.isPadded() {
 		return b
 	}
 
 	signature := 0
-	if a.sig != nil {
-		signature = a.sig.Size()
+	if s.sig != nil {
+		signature = s.sig.Size()
 	}
 	return message.Pad(b, len(b)-optionsStart, signature)
 }
 
 // appendOptions appends the OPT record, with the remaining time until the zone expires if the
 // client requested it (RFC 7314).
-func (a *session) appendOptions(b, soa []byte) []byte {
+func (s *session) appendOptions(b, soa []byte) []byte {
 	// The root as owner, the type, the UDP size as class, and a TTL of 0: no extended rcode or flags.
-	b = append(b, 0, 0, byte(record.TypeOPT), byte(a.server.options.MaxUDP>>8), byte(a.server.options.MaxUDP), 0, 0, 0, 0)
+	b = append(b, 0, 0, byte(record.TypeOPT), byte(s.server.options.MaxUDP>>8), byte(s.server.options.MaxUDP), 0, 0, 0, 0)
 
 	numbers, ok := record.ParseSOA(soa)
-	if !a.req.expire || !ok {
+	if !s.req.expire || !ok {
 		return append(b, 0, 0) // the length of the RDATA: no options
 	}
 
-	if a.server.options.Left != nil {
-		if left, secondary := a.server.options.Left(a.zone); secondary {
+	if s.server.options.Left != nil {
+		if left, secondary := s.server.options.Left(s.zone); secondary {
 			numbers.Expire = left
 		}
 	}
@@ -275,80 +275,80 @@ func (a *session) appendOptions(b, soa []byte) []byte {
 // sendUDP responds to an IXFR query with one message: the differences if they fit and are better
 // than an AXFR, otherwise only the SOA, so that the client repeats the query over TCP (RFC 1995
 // section 2). diffs is nil if there are no differences that the client may get.
-func (a *session) sendUDP(view store.Reader, diffs iter.Seq[store.Diff]) error {
+func (s *session) sendUDP(view store.Reader, diffs iter.Seq[store.Diff]) error {
 	if diffs == nil {
-		return a.sendSOA()
+		return s.sendSOA()
 	}
-	c, ok := condense(a.soa.owner, diffs, maxCondenseBytesUDP)
-	if !ok || !c.isBetterThanAXFR(view, a.zone) || a.mayRevealClosedData(view) {
-		return a.sendSOA()
+	b, ok := condense(s.soa.owner, diffs, maxCondenseBytesUDP)
+	if !ok || !b.isBetterThanAXFR(view, s.zone) || s.mayRevealClosedData(view) {
+		return s.sendSOA()
 	}
 
-	a.packer = a.server.pool.Get().(*packer)
-	defer a.server.pool.Put(a.packer)
-	a.startMessage()
+	s.packer = s.server.pool.Get().(*packer)
+	defer s.server.pool.Put(s.packer)
+	s.startMessage()
 
-	limit := min(a.req.size, a.server.options.MaxUDP) - a.trailerSize()
-	fits := func(r resourceRecord) bool { return a.packer.add(r.owner, r.t, r.ttl, r.rdata, limit) }
-	ok = fits(a.soa)
-	for _, r := range c.records {
+	limit := min(s.req.size, s.server.options.MaxUDP) - s.trailerSize()
+	fits := func(r resourceRecord) bool { return s.packer.add(r.owner, r.t, r.ttl, r.rdata, limit) }
+	ok = fits(s.soa)
+	for _, r := range b.records {
 		if ok = ok && fits(r); !ok {
 			break
 		}
 	}
-	if !ok || !fits(a.soa) {
-		return a.sendSOA()
+	if !ok || !fits(s.soa) {
+		return s.sendSOA()
 	}
 
-	a.started = a.server.options.Now()
-	a.server.counters.ixfr.Add(1)
-	return a.sendMessage()
+	s.started = s.server.options.Now()
+	s.server.counters.ixfr.Add(1)
+	return s.sendMessage()
 }
 
 // sendSOA responds with only the SOA. If even that is too long for UDP, the response is truncated
 // (TC). If sendUDP has started a message, sendSOA discards it and uses the same packer.
-func (a *session) sendSOA() error {
-	if a.packer == nil {
-		a.packer = a.server.pool.Get().(*packer)
-		defer a.server.pool.Put(a.packer)
+func (s *session) sendSOA() error {
+	if s.packer == nil {
+		s.packer = s.server.pool.Get().(*packer)
+		defer s.server.pool.Put(s.packer)
 	}
 
-	a.startMessage()
+	s.startMessage()
 	limit := maxMessage
-	if a.transport == access.UDP {
-		limit = min(a.req.size, a.server.options.MaxUDP)
+	if s.transport == access.UDP {
+		limit = min(s.req.size, s.server.options.MaxUDP)
 	}
 
 	switch {
-	case a.ownerID != "": // only over UDP; the SOA could mean that the client is up to date
-		a.packer.b[flagsAt] |= flagTC
-	case a.packer.add(a.soa.owner, a.soa.t, a.soa.ttl, a.soa.rdata, limit-a.trailerSize()):
+	case s.ownerID != "": // only over UDP; the SOA could mean that the client is up to date
+		s.packer.b[flagsAt] |= flagTC
+	case s.packer.add(s.soa.owner, s.soa.t, s.soa.ttl, s.soa.rdata, limit-s.trailerSize()):
 	// The SOA fits, and is now in the message.
-	case a.transport != access.UDP:
+	case s.transport != access.UDP:
 		return errTooLong
 	default:
-		a.packer.b[flagsAt] |= flagTC
+		s.packer.b[flagsAt] |= flagTC
 	}
 
-	a.started = a.server.options.Now()
-	a.server.counters.soaOnly.Add(1)
-	return a.sendMessage()
+	s.started = s.server.options.Now()
+	s.server.counters.soaOnly.Add(1)
+	return s.sendMessage()
 }
 
 // sendError responds with an error code, signed if the query was signed.
-func (a *session) sendError(code rcode) error {
+func (s *session) sendError(code rcode) error {
 	b := make([]byte, headerSize, minUDP)
-	copy(b, a.req.msg[:idSize])
+	copy(b, s.req.msg[:idSize])
 	b[flagsAt] = flagQR
 	b[rcodeAt] = byte(code)
-	if a.req.questionLen > 0 {
+	if s.req.questionLen > 0 {
 		b[questionCountLowAt] = 1
-		b = append(b, a.req.msg[headerSize:headerSize+a.req.questionLen]...)
+		b = append(b, s.req.msg[headerSize:headerSize+s.req.questionLen]...)
 	}
 
-	b = a.appendOPT(b, nil)
-	if a.sig != nil {
-		b = a.sig.Sign(b, a.server.options.Now())
+	b = s.appendOPT(b, nil)
+	if s.sig != nil {
+		b = s.sig.Sign(b, s.server.options.Now())
 	}
-	return a.send(b)
+	return s.send(b)
 }

@@ -259,52 +259,52 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 }
 
 // authorize checks whether the client may transfer the zone, and logs refusals by signature or rule.
-// It sets a.sig and a.client, and on success a.ownerID. ok is false for a query without a response.
-func (a *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
-	rules := a.server.options.Access.At(view)
-	requester, sig, err := rules.VerifyQuery(a.req.msg, from.Addr(), a.server.options.FindContext, a.server.options.Now())
-	requester.TLS = a.transport.Encrypted()
-	a.sig = sig
-	a.client = requester
+// It sets s.sig and s.client, and on success s.ownerID. ok is false for a query without a response.
+func (s *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
+	rules := s.server.options.Access.At(view)
+	requester, sig, err := rules.VerifyQuery(s.req.msg, from.Addr(), s.server.options.FindContext, s.server.options.Now())
+	requester.TLS = s.transport.Encrypted()
+	s.sig = sig
+	s.client = requester
 
-	_, zoneExists := view.FindZone(a.req.apex)
+	_, zoneExists := view.FindZone(s.req.apex)
 	switch {
 	case err != nil && !errors.Is(err, tsig.ErrFormat): // another node can respond
-		if a.server.refusalLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Error("failed to respond to a transfer query", slog.Any("err", err))
+		if s.server.refusalLog.Allow(s.server.options.Now()) {
+			s.server.options.Log.Error("failed to respond to a transfer query", slog.Any("err", err))
 		}
 		return 0, false
 	case err != nil:
 		return formErr, true
 	case sig != nil && !sig.Good():
-		a.logRefusal(from, sig.KeyName(), sig.Error.String())
+		s.logRefusal(from, sig.KeyName(), sig.Error.String())
 		return notAuth, true
 	case sig != nil && sig.Key == nil:
-		a.logRefusal(from, sig.KeyName(), "Kerberos cannot sign transfers; use a TSIG key, or no signature")
+		s.logRefusal(from, sig.KeyName(), "Kerberos cannot sign transfers; use a TSIG key, or no signature")
 		return refused, true
-	case !wellFormed && !zoneExists && a.req.questionLen > 0: // report the unknown zone first
+	case !wellFormed && !zoneExists && s.req.questionLen > 0: // report the unknown zone first
 		return notAuth, true
 	case !wellFormed:
 		return formErr, true
-	case a.req.class != classIN:
+	case s.req.class != classIN:
 		return refused, true
 	case !zoneExists && sig != nil: // only clients with a key can find out which zones exist
 		return notAuth, true
-	case !rules.AllowsTransfer(requester, complete(view), a.req.apex):
-		a.logRefusal(from, requester.Key, "no access rule allows it")
+	case !rules.AllowsTransfer(requester, complete(view), s.req.apex):
+		s.logRefusal(from, requester.Key, "no access rule allows it")
 		return refused, true
 	case !zoneExists:
 		return notAuth, true
 	}
 
-	a.ownerID = rules.Writer(requester, a.req.apex).ID
+	s.ownerID = rules.Writer(requester, s.req.apex).ID
 	return noError, true
 }
 
 // logRefusal logs which client was refused, and why.
-func (a *session) logRefusal(from netip.AddrPort, key record.Name, why string) {
-	if a.server.refusalLog.Allow(a.server.options.Now()) {
-		a.server.options.Log.Info("transfer refused", slog.String("zone", a.req.apex.String()),
+func (s *session) logRefusal(from netip.AddrPort, key record.Name, why string) {
+	if s.server.refusalLog.Allow(s.server.options.Now()) {
+		s.server.options.Log.Info("transfer refused", slog.String("zone", s.req.apex.String()),
 			slog.String("from", from.Addr().String()), slog.String("key", keyText(key)), slog.String("why", why))
 	}
 }
@@ -317,83 +317,83 @@ func keyText(key record.Name) string {
 }
 
 // respond sends the records that the client lacks (RFC 1995 sections 2 and 4).
-func (a *session) respond(view store.Reader, zone record.Zone) error {
+func (s *session) respond(view store.Reader, zone record.Zone) error {
 	apexKey := zone.Apex.Key()
 	soa := view.Get(zone.ID, apexKey, record.TypeSOA)
 	if soa == nil || soa.Count() == 0 {
-		a.server.counters.failed.Add(1)
-		return a.sendError(servFail)
+		s.server.counters.failed.Add(1)
+		return s.sendError(servFail)
 	}
 
 	it := soa.Data()
 	it.Next()
-	a.zone = zone.ID
-	a.soa = resourceRecord{owner: []byte(soa.Owner(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
+	s.zone = zone.ID
+	s.soa = resourceRecord{owner: []byte(soa.Owner(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
 
-	rules := a.server.options.Access.At(view)
+	rules := s.server.options.Access.At(view)
 	// view may be newer than the one that was authorized. A limit in either of them applies.
-	a.ownerID = cmp.Or(a.ownerID, rules.Writer(a.client, zone.Apex).ID)
+	s.ownerID = cmp.Or(s.ownerID, rules.Writer(s.client, zone.Apex).ID)
 
 	var diffs iter.Seq[store.Diff]
-	if a.req.t == record.TypeIXFR && a.ownerID == "" {
-		if !record.SerialLess(a.req.serial, zone.Serial) {
-			return a.sendSOA() // the client has the current or a later serial
+	if s.req.t == record.TypeIXFR && s.ownerID == "" {
+		if !record.SerialLess(s.req.serial, zone.Serial) {
+			return s.sendSOA() // the client has the current or a later serial
 		}
-		diffs, _ = view.Journal(zone.Apex, a.req.serial)
+		diffs, _ = view.Journal(zone.Apex, s.req.serial)
 	}
 
-	a.viewName = rules.ViewFor(a.client, zone.Apex)
-	if a.viewName != "" {
+	s.viewName = rules.ViewFor(s.client, zone.Apex)
+	if s.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}
-	if diffs != nil && (precedesRelease(view, zone.Apex, a.req.serial) || precedesDeletion(view, zone.Apex, a.req.serial)) {
+	if diffs != nil && (precedesRelease(view, zone.Apex, s.req.serial) || precedesDeletion(view, zone.Apex, s.req.serial)) {
 		diffs = nil
 	}
-	if diffs != nil && a.server.formerRules.mayHaveServed(view, rules, zone.Apex, a.req.serial) {
+	if diffs != nil && s.server.formerRules.mayHaveServed(view, rules, zone.Apex, s.req.serial) {
 		diffs = nil
 	}
 
-	if a.transport == access.UDP {
-		return a.sendUDP(view, diffs)
+	if s.transport == access.UDP {
+		return s.sendUDP(view, diffs)
 	}
 
-	release, ok := a.server.acquireSlot(a.client)
+	release, ok := s.server.acquireSlot(s.client)
 	if !ok {
-		a.server.counters.busy.Add(1)
-		return a.sendError(servFail)
+		s.server.counters.busy.Add(1)
+		return s.sendError(servFail)
 	}
 	defer release()
 
-	a.started = a.server.options.Now()
-	a.packer = a.server.pool.Get().(*packer)
-	defer a.server.pool.Put(a.packer)
+	s.started = s.server.options.Now()
+	s.packer = s.server.pool.Get().(*packer)
+	defer s.server.pool.Put(s.packer)
 
-	counter := &a.server.counters.axfr
+	counter := &s.server.counters.axfr
 	var err error
-	if c, ok := a.buildIXFR(view, diffs); ok {
-		counter = &a.server.counters.ixfr
-		err = a.sendIXFR(&c, diffs)
-	} else if a.ownerID != "" {
-		err = a.sendOwnRecords(view, zone)
+	if b, ok := s.buildIXFR(view, diffs); ok {
+		counter = &s.server.counters.ixfr
+		err = s.sendIXFR(&b, diffs)
+	} else if s.ownerID != "" {
+		err = s.sendOwnRecords(view, zone)
 	} else {
 		diffs = nil
-		err = a.sendAXFR(view, zone.ID, apexKey, soa)
+		err = s.sendAXFR(view, zone.ID, apexKey, soa)
 	}
 	if err == nil {
-		err = a.sendMessage()
+		err = s.sendMessage()
 	}
 
 	if err != nil {
-		a.server.counters.failed.Add(1)
-		a.server.options.Log.Info("transfer aborted",
-			slog.String("zone", zone.Apex.String()), slog.Int("records", a.records), slog.Any("err", err))
+		s.server.counters.failed.Add(1)
+		s.server.options.Log.Info("transfer aborted",
+			slog.String("zone", zone.Apex.String()), slog.Int("records", s.records), slog.Any("err", err))
 		return err
 	}
 
 	counter.Add(1)
-	a.server.options.Log.Debug("transfer sent",
+	s.server.options.Log.Debug("transfer sent",
 		slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(zone.Serial)), slog.Bool("whole", diffs == nil),
-		slog.Int("records", a.records), slog.Int("octets", a.bytesSent), slog.Duration("took", a.server.options.Now().Sub(a.started)))
+		slog.Int("records", s.records), slog.Int("octets", s.bytesSent), slog.Duration("took", s.server.options.Now().Sub(s.started)))
 	return nil
 }
 
@@ -430,14 +430,14 @@ func precedesDeletion(view store.Reader, apex record.Name, serial uint32) bool {
 }
 
 // buildIXFR creates the content of an IXFR; false: the whole zone must be sent.
-func (a *session) buildIXFR(view store.Reader, diffs iter.Seq[store.Diff]) (c ixfrBody, ok bool) {
+func (s *session) buildIXFR(view store.Reader, diffs iter.Seq[store.Diff]) (b ixfrBody, ok bool) {
 	if diffs == nil {
-		return c, false
+		return b, false
 	}
-	if c, ok = condense(a.soa.owner, diffs, maxCondenseBytes); !ok {
-		c = measureDiffs(a.soa.owner, diffs)
+	if b, ok = condense(s.soa.owner, diffs, maxCondenseBytes); !ok {
+		b = measureDiffs(s.soa.owner, diffs)
 	}
-	return c, c.isBetterThanAXFR(view, a.zone) && !a.mayRevealClosedData(view)
+	return b, b.isBetterThanAXFR(view, s.zone) && !s.mayRevealClosedData(view)
 }
 
 // acquireSlot waits for a free slot of the client and of the Server, up to slotWait. If ok is true,

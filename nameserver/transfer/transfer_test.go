@@ -60,15 +60,15 @@ type testServer struct {
 
 func newTestServer(tb testing.TB, o Options, text string) *testServer {
 	tb.Helper()
-	b := &testServer{store: storetest.New(tb), tb: tb}
-	b.store.LoadText(text)
+	s := &testServer{store: storetest.New(tb), tb: tb}
+	s.store.LoadText(text)
 	path := filepath.Join(tb.TempDir(), "secret.key")
 	require.NoError(tb, access.Init(path))
 	sealed := access.NewSecret(path)
 
 	editor := &access.Editor{
-		Secret: sealed, View: func() access.View { return b.store.View() },
-		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return b.store.Apply(c...), nil },
+		Secret: sealed, View: func() access.View { return s.store.View() },
+		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) { return s.store.Apply(c...), nil },
 	}
 
 	for _, name := range []string{"good.", "other.", "updates.", "covert."} {
@@ -88,11 +88,11 @@ func newTestServer(tb testing.TB, o Options, text string) *testServer {
 		require.NoError(tb, err)
 	}
 
-	o.View = func() View { return b.store.View() }
+	o.View = func() View { return s.store.View() }
 	o.Access = access.NewCache(sealed)
-	b.Server = New(o)
-	tb.Cleanup(b.Close)
-	return b
+	s.Server = New(o)
+	tb.Cleanup(s.Close)
+	return s
 }
 
 func newQuery(t uint16, serial uint32) *dns.Msg {
@@ -119,17 +119,17 @@ func transportFor(tcp bool) access.Transport {
 }
 
 // query sends a query and returns the records of all messages of the response, and its code.
-func (b *testServer) query(m *dns.Msg, from netip.AddrPort, tcp bool) (rrs []dns.RR, rcode, messages int) {
-	b.tb.Helper()
-	err := b.Handle(pack(b.tb, m), from, transportFor(tcp), func(msg []byte) error {
+func (s *testServer) query(m *dns.Msg, from netip.AddrPort, tcp bool) (rrs []dns.RR, rcode, messages int) {
+	s.tb.Helper()
+	err := s.Handle(pack(s.tb, m), from, transportFor(tcp), func(msg []byte) error {
 		r := new(dns.Msg)
-		require.NoError(b.tb, r.Unpack(msg))
-		require.True(b.tb, r.Response)
-		require.Equal(b.tb, m.Id, r.Id)
-		require.Empty(b.tb, r.Ns)
-		require.Equal(b.tb, messages == 0, len(r.Question) == 1, "only the first message has the question")
+		require.NoError(s.tb, r.Unpack(msg))
+		require.True(s.tb, r.Response)
+		require.Equal(s.tb, m.Id, r.Id)
+		require.Empty(s.tb, r.Ns)
+		require.Equal(s.tb, messages == 0, len(r.Question) == 1, "only the first message has the question")
 		if r.Rcode == 0 {
-			require.True(b.tb, r.Authoritative)
+			require.True(s.tb, r.Authoritative)
 		}
 
 		rrs = append(rrs, r.Answer...)
@@ -137,39 +137,39 @@ func (b *testServer) query(m *dns.Msg, from netip.AddrPort, tcp bool) (rrs []dns
 		messages++
 		return nil
 	})
-	require.NoError(b.tb, err)
+	require.NoError(s.tb, err)
 
 	return rrs, rcode, messages
 }
 
 // axfr returns the records of a full transfer to an authorized client.
-func (b *testServer) axfr() []dns.RR {
-	b.tb.Helper()
-	rrs, _, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
+func (s *testServer) axfr() []dns.RR {
+	s.tb.Helper()
+	rrs, _, _ := s.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 	return rrs
 }
 
 // ixfr returns the records of the response to an authorized client that has this serial.
-func (b *testServer) ixfr(serial uint32, tcp bool) []dns.RR {
-	b.tb.Helper()
-	rrs, rcode, _ := b.query(newQuery(dns.TypeIXFR, serial), localAddr, tcp)
-	require.Equal(b.tb, dns.RcodeSuccess, rcode)
+func (s *testServer) ixfr(serial uint32, tcp bool) []dns.RR {
+	s.tb.Helper()
+	rrs, rcode, _ := s.query(newQuery(dns.TypeIXFR, serial), localAddr, tcp)
+	require.Equal(s.tb, dns.RcodeSuccess, rcode)
 	return rrs
 }
 
 // onlyReply returns a response that consists of one message, and its size.
-func (b *testServer) onlyReply(query []byte, from netip.AddrPort, by access.Transport) (reply *dns.Msg, size int) {
-	b.tb.Helper()
+func (s *testServer) onlyReply(query []byte, from netip.AddrPort, by access.Transport) (reply *dns.Msg, size int) {
+	s.tb.Helper()
 	var messages [][]byte
-	err := b.Handle(query, from, by, func(msg []byte) error {
+	err := s.Handle(query, from, by, func(msg []byte) error {
 		messages = append(messages, slices.Clone(msg))
 		return nil
 	})
-	require.NoError(b.tb, err)
-	require.Len(b.tb, messages, 1)
+	require.NoError(s.tb, err)
+	require.Len(s.tb, messages, 1)
 
 	reply = new(dns.Msg)
-	require.NoError(b.tb, reply.Unpack(messages[0]))
+	require.NoError(s.tb, reply.Unpack(messages[0]))
 	return reply, len(messages[0])
 }
 
@@ -184,16 +184,16 @@ func texts(rrs []dns.RR) []string {
 // RFC 5936 section 3: a transfer contains all records of the zone once, including glue, occluded
 // names, wildcards and signatures. The SOA is first and last. The case of names is preserved.
 func TestAXFR(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText)
+	s := newTestServer(t, Options{}, zoneText)
 
-	rrs, _, messages := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
+	rrs, _, messages := s.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 
 	got := texts(rrs)
 	require.Equal(t, 1, messages)
 	require.Equal(t, got[len(got)-1], got[0])
 	require.Equal(t, dns.TypeSOA, rrs[0].Header().Rrtype)
 
-	v := b.store.View()
+	v := s.store.View()
 	defer v.Close()
 	want := strings.Split(strings.TrimSpace(storetest.Spaces(storetest.Dump(v, "example.org."))), "\n")
 	for i := range want {
@@ -209,7 +209,7 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 	for i := range 5000 {
 		fmt.Fprintf(&text, "h%d.sub%d A 10.0.%d.%d\n", i, i%7, i/256, i%256)
 	}
-	b := newTestServer(t, Options{Rate: -1}, text.String())
+	s := newTestServer(t, Options{Rate: -1}, text.String())
 
 	m := newQuery(dns.TypeAXFR, 0)
 	msg, asked := tsig.SignRequest(pack(t, m),
@@ -217,7 +217,7 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 	var rrs []dns.RR
 	messages := 0
 
-	err := b.Handle(msg, remoteAddr, access.TCP, func(msg []byte) error {
+	err := s.Handle(msg, remoteAddr, access.TCP, func(msg []byte) error {
 		assert.LessOrEqual(t, len(msg), messageSize+256)
 		end, err := asked.Check(msg, time.Now())
 		if err != nil {
@@ -233,9 +233,9 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 		rrs = append(rrs, r.Answer...)
 		messages++
 
-		b.store.Must(storetest.Add(t, fmt.Sprintf("new%d.example.org. 60 A 192.0.2.99", messages))...)
+		s.store.Must(storetest.Add(t, fmt.Sprintf("new%d.example.org. 60 A 192.0.2.99", messages))...)
 		host := 4999 - messages
-		b.store.Must(storetest.Remove(t, fmt.Sprintf("h%d.sub%d.example.org. 300 A 10.0.%d.%d", host, host%7, host/256, host%256))...)
+		s.store.Must(storetest.Remove(t, fmt.Sprintf("h%d.sub%d.example.org. 300 A 10.0.%d.%d", host, host%7, host/256, host%256))...)
 		return nil
 	})
 	require.NoError(t, err)
@@ -252,12 +252,12 @@ func TestAXFRWhileTheZoneChanges(t *testing.T) {
 }
 
 // history makes random changes and returns the zone content for each serial.
-func history(t *testing.T, b *testServer, n int) map[uint32][]string {
+func history(t *testing.T, s *testServer, n int) map[uint32][]string {
 	t.Helper()
 	at := map[uint32][]string{}
 	rnd := rand.New(rand.NewPCG(1, 2))
 	note := func() {
-		rrs := b.axfr()
+		rrs := s.axfr()
 		list := texts(rrs[:len(rrs)-1])
 		slices.Sort(list)
 		at[rrs[0].(*dns.SOA).Serial] = list
@@ -275,7 +275,7 @@ func history(t *testing.T, b *testServer, n int) map[uint32][]string {
 			op = storetest.Op(t, record.OpReplaceRRset, rr)
 		}
 
-		b.store.Apply(record.Change{Ops: []record.Op{op}}) // removing missing records is refused
+		s.store.Apply(record.Change{Ops: []record.Op{op}}) // removing missing records is refused
 		note()
 	}
 
@@ -367,18 +367,18 @@ func TestIXFRFallsBackToWholeZone(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestServer(t, Options{}, zoneText+textRecords(20))
+			s := newTestServer(t, Options{}, zoneText+textRecords(20))
 			serial := uint32(100)
 			if tt.before != nil {
-				serial = b.store.Must(tt.before...).Zones[0].Serial
+				serial = s.store.Must(tt.before...).Zones[0].Serial
 			}
-			b.store.Must(tt.after...)
+			s.store.Must(tt.after...)
 
-			overTCP := b.ixfr(serial, true)
-			overUDP, _, _ := b.query(newQuery(dns.TypeIXFR, serial).SetEdns0(1232, false), localAddr, false)
+			overTCP := s.ixfr(serial, true)
+			overUDP, _, _ := s.query(newQuery(dns.TypeIXFR, serial).SetEdns0(1232, false), localAddr, false)
 
 			if tt.whole {
-				assert.Equal(t, texts(b.axfr()), texts(overTCP))
+				assert.Equal(t, texts(s.axfr()), texts(overTCP))
 				assert.Len(t, overUDP, 1)
 			} else {
 				assert.Equal(t, dns.TypeSOA, overTCP[1].Header().Rrtype)
@@ -391,38 +391,38 @@ func TestIXFRFallsBackToWholeZone(t *testing.T) {
 func TestIXFRAfterOptOutDependsOnTheSizeOfTheZone(t *testing.T) {
 	chain := nsec3Chain(t, "1 0 0 -")
 	for n, whole := range map[int]bool{0: true, 20: false} {
-		b := newTestServer(t, Options{}, zoneText+textRecords(n))
-		serial := b.store.Must(chain...).Zones[0].Serial
-		b.store.Must(append([]record.Op{removalOf(chain[0]), removalOf(chain[1])}, nsec3Chain(t, "1 1 0 -")...)...)
+		s := newTestServer(t, Options{}, zoneText+textRecords(n))
+		serial := s.store.Must(chain...).Zones[0].Serial
+		s.store.Must(append([]record.Op{removalOf(chain[0]), removalOf(chain[1])}, nsec3Chain(t, "1 1 0 -")...)...)
 
-		isWhole := b.ixfr(serial, true)[1].Header().Rrtype != dns.TypeSOA
+		isWhole := s.ixfr(serial, true)[1].Header().Rrtype != dns.TypeSOA
 
 		assert.Equal(t, whole, isWhole, "zone with %d other records", n)
 	}
 }
 
 func TestIXFRLongerThanTheZoneIsTheWholeZone(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText+textRecords(20))
+	s := newTestServer(t, Options{}, zoneText+textRecords(20))
 	for i := range 20 { // replace all of them
-		b.store.Must(storetest.Add(t, fmt.Sprintf("text%d.example.org. 300 TXT %s", i, strings.Repeat("u", 230)))...)
-		b.store.Must(storetest.Remove(t, fmt.Sprintf("text%d.example.org. 300 TXT %s", i, strings.Repeat("t", 230)))...)
+		s.store.Must(storetest.Add(t, fmt.Sprintf("text%d.example.org. 300 TXT %s", i, strings.Repeat("u", 230)))...)
+		s.store.Must(storetest.Remove(t, fmt.Sprintf("text%d.example.org. 300 TXT %s", i, strings.Repeat("t", 230)))...)
 	}
 
-	assert.Equal(t, texts(b.axfr()), texts(b.ixfr(100, true)))
+	assert.Equal(t, texts(s.axfr()), texts(s.ixfr(100, true)))
 }
 
 // RFC 1995: the increment from any serial of the journal results in the current zone, over TCP and
 // UDP, and is not longer than necessary.
 func TestIXFR(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText+textRecords(100))
-	at := history(t, b, 60)
+	s := newTestServer(t, Options{}, zoneText+textRecords(100))
+	at := history(t, s, 60)
 	newest := slices.Max(slices.Collect(maps.Keys(at)))
 
 	for serial, zone := range at {
 		for _, tcp := range []bool{true, false} {
 			m := newQuery(dns.TypeIXFR, serial)
 			m.SetEdns0(1232, false)
-			rrs, _, n := b.query(m, localAddr, tcp)
+			rrs, _, n := s.query(m, localAddr, tcp)
 			if serial == newest {
 				require.Len(t, rrs, 1, "current serial")
 				assert.Equal(t, newest, rrs[0].(*dns.SOA).Serial)
@@ -447,11 +447,11 @@ func TestIXFRWithLongJournal(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds of CPU time")
 	}
-	b := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondenseBytes/2/250))
+	s := newTestServer(t, Options{Rate: -1}, zoneText+textRecords(5*maxCondenseBytes/2/250))
 	bounds := record.JournalBounds{Count: 10_000, Bytes: 4 * maxCondenseBytes}.Append(nil)
-	b.store.Must(record.SetZoneSettingOp(record.MustName("example.org."), record.ZoneJournal, bounds))
+	s.store.Must(record.SetZoneSettingOp(record.MustName("example.org."), record.ZoneJournal, bounds))
 
-	before := b.axfr()
+	before := s.axfr()
 	have := texts(before[:len(before)-1])
 	var lines [2][]string
 	for i := range 64 {
@@ -460,38 +460,38 @@ func TestIXFRWithLongJournal(t *testing.T) {
 	changes := 0
 
 	for size := 0; size <= maxCondenseBytes; size += 32 * 240 {
-		b.store.Must(storetest.Add(t, lines[changes%2]...)...)
+		s.store.Must(storetest.Add(t, lines[changes%2]...)...)
 		if changes > 0 {
-			b.store.Must(storetest.Remove(t, lines[(changes+1)%2]...)...)
+			s.store.Must(storetest.Remove(t, lines[(changes+1)%2]...)...)
 		}
 		changes++
 	}
 
-	after := b.axfr()
+	after := s.axfr()
 	want := texts(after[:len(after)-1])
 	slices.Sort(want)
-	rrs := b.ixfr(100, true)
+	rrs := s.ixfr(100, true)
 	assert.GreaterOrEqual(t, len(rrs), changes*32)
 	assert.Equal(t, want, applyIXFR(t, have, rrs))
-	assert.Len(t, b.ixfr(100, false), 1, "over UDP")
+	assert.Len(t, s.ixfr(100, false), 1, "over UDP")
 }
 
 // The rate of log lines about refused queries is limited.
 func TestRefusalsDoNotFillTheLog(t *testing.T) {
 	var lines strings.Builder
 	now := time.Unix(1_700_000_000, 0)
-	b := newTestServer(t, Options{Log: slog.New(slog.NewTextHandler(&lines, nil)), Now: func() time.Time { return now }}, zoneText)
+	s := newTestServer(t, Options{Log: slog.New(slog.NewTextHandler(&lines, nil)), Now: func() time.Time { return now }}, zoneText)
 
 	for range 3 {
 		for range 50 {
-			_, code, _ := b.query(newQuery(dns.TypeIXFR, 100), remoteAddr, false)
+			_, code, _ := s.query(newQuery(dns.TypeIXFR, 100), remoteAddr, false)
 			require.Equal(t, dns.RcodeRefused, code)
 		}
 		now = now.Add(time.Second)
 	}
 
 	assert.Equal(t, 3, strings.Count(lines.String(), "transfer refused"))
-	assert.EqualValues(t, 150, b.Stats().Refused)
+	assert.EqualValues(t, 150, s.Stats().Refused)
 }
 
 // RFC 1035 section 4.2.1: UDP responses never exceed the client's maximum size, even if the SOA is
@@ -501,12 +501,12 @@ func TestIXFROverUDPFits(t *testing.T) {
 	apex := strings.Repeat("a."+label+".", 3) + "org."
 	server := strings.Repeat(label+".", 4)
 	admin := strings.Repeat(strings.Repeat("h", 60)+".", 4)
-	b := newTestServer(t, Options{}, fmt.Sprintf("$ORIGIN %s\n@ 300 SOA %s %s 100 1 1 1 1\n@ 300 NS %s\n", apex, server, admin, server))
+	s := newTestServer(t, Options{}, fmt.Sprintf("$ORIGIN %s\n@ 300 SOA %s %s 100 1 1 1 1\n@ 300 NS %s\n", apex, server, admin, server))
 
 	editor := &access.Editor{
-		View: func() access.View { return b.store.View() },
+		View: func() access.View { return s.store.View() },
 		Propose: func(_ context.Context, c []record.Change) ([]record.Result, error) {
-			return b.store.Apply(c...), nil
+			return s.store.Apply(c...), nil
 		},
 	}
 
@@ -520,7 +520,7 @@ func TestIXFROverUDPFits(t *testing.T) {
 			m.SetEdns0(size, false)
 		}
 
-		reply, length := b.onlyReply(pack(t, m), localAddr, access.UDP)
+		reply, length := s.onlyReply(pack(t, m), localAddr, access.UDP)
 
 		assert.LessOrEqual(t, length, max(512, int(size)))
 		if size == 1232 {
@@ -551,12 +551,12 @@ func TestIXFRWithoutIncrements(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestServer(t, Options{}, zoneText+textRecords(20))
+			s := newTestServer(t, Options{}, zoneText+textRecords(20))
 
-			rrs := b.ixfr(tt.serial, tt.tcp)
+			rrs := s.ixfr(tt.serial, tt.tcp)
 
 			if tt.whole {
-				assert.Equal(t, texts(b.axfr()), texts(rrs))
+				assert.Equal(t, texts(s.axfr()), texts(rrs))
 			} else {
 				assert.Len(t, rrs, 1)
 			}
@@ -565,14 +565,14 @@ func TestIXFRWithoutIncrements(t *testing.T) {
 }
 
 func TestLongIncrementNeedsTCP(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText+textRecords(20))
-	b.store.Must(storetest.Add(t, `many.example.org. 60 TXT "`+strings.Repeat("x", 200)+`"`)...)
+	s := newTestServer(t, Options{}, zoneText+textRecords(20))
+	s.store.Must(storetest.Add(t, `many.example.org. 60 TXT "`+strings.Repeat("x", 200)+`"`)...)
 	for i := range 8 {
-		b.store.Must(storetest.Add(t, fmt.Sprintf(`many.example.org. 60 TXT "%d%s"`, i, strings.Repeat("x", 200)))...)
+		s.store.Must(storetest.Add(t, fmt.Sprintf(`many.example.org. 60 TXT "%d%s"`, i, strings.Repeat("x", 200)))...)
 	}
 
-	assert.Len(t, b.ixfr(100, false), 1, "over UDP")
-	assert.Len(t, b.ixfr(100, true), 4+9, "over TCP")
+	assert.Len(t, s.ixfr(100, false), 1, "over UDP")
+	assert.Len(t, s.ixfr(100, true), 4+9, "over TCP")
 }
 
 // transferRequest is a combination for TestTransferAccess. The key "wrong." is "good." with a wrong secret.
@@ -618,7 +618,7 @@ func (r transferRequest) wantRcode() int {
 
 // Only authorized transfers succeed, for all combinations of transport, operation and key.
 func TestTransferAccess(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText)
+	s := newTestServer(t, Options{}, zoneText)
 	for _, from := range []netip.AddrPort{localAddr, remoteAddr} {
 		for _, by := range []access.Transport{access.UDP, access.TCP, access.TLS, access.QUIC} {
 			for _, qtype := range []uint16{dns.TypeAXFR, dns.TypeIXFR} {
@@ -627,7 +627,7 @@ func TestTransferAccess(t *testing.T) {
 						request := transferRequest{from: from, by: by, qtype: qtype, key: key, zone: zone}
 						what := fmt.Sprintf("%s of %s from %v over %v with key %q", dns.TypeToString[qtype], zone, from, by, key)
 
-						reply, _ := b.onlyReply(request.pack(t), from, by)
+						reply, _ := s.onlyReply(request.pack(t), from, by)
 
 						assert.Equal(t, request.wantRcode(), reply.Rcode, what)
 						assert.Equal(t, key != "", reply.IsTsig() != nil, "signature of the reply to %s", what)
@@ -644,7 +644,7 @@ func TestTransferAccess(t *testing.T) {
 // An IXFR query without the client's SOA is a format error, but an unknown zone is reported first,
 // as in other servers.
 func TestIXFRWithoutSOA(t *testing.T) {
-	b := newTestServer(t, Options{}, zoneText)
+	s := newTestServer(t, Options{}, zoneText)
 	for apex, want := range map[string]int{
 		"example.org.":     dns.RcodeFormatError,
 		"www.example.org.": dns.RcodeNotAuth,
@@ -652,7 +652,7 @@ func TestIXFRWithoutSOA(t *testing.T) {
 	} {
 		m := new(dns.Msg)
 		m.SetQuestion(apex, dns.TypeIXFR)
-		_, code, _ := b.query(m, localAddr, true)
+		_, code, _ := s.query(m, localAddr, true)
 		assert.Equal(t, want, code, apex)
 	}
 }
@@ -677,12 +677,12 @@ func TestExpire(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			b := newTestServer(t, Options{Left: func(uint32) (uint32, bool) { return tt.left, tt.left > 0 }}, zoneText)
+			s := newTestServer(t, Options{Left: func(uint32) (uint32, bool) { return tt.left, tt.left > 0 }}, zoneText)
 			m := newQuery(dns.TypeAXFR, 0)
 			m.SetEdns0(1232, false)
 			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Empty: true})
 
-			reply, _ := b.onlyReply(pack(t, m), localAddr, access.TCP)
+			reply, _ := s.onlyReply(pack(t, m), localAddr, access.TCP)
 
 			require.NotNil(t, reply.IsEdns0())
 			require.Len(t, reply.IsEdns0().Option, 1)
@@ -694,7 +694,7 @@ func TestExpire(t *testing.T) {
 // A query beyond the limit gets SERVFAIL instead of waiting forever. The slot becomes free when a
 // client disconnects or the server is closed.
 func TestQuota(t *testing.T) {
-	b := newTestServer(t, Options{Max: 2}, zoneText)
+	s := newTestServer(t, Options{Max: 2}, zoneText)
 	stuck := make(chan struct{})
 	release := make(chan struct{})
 	goOn := sync.OnceFunc(func() { close(release) })
@@ -703,7 +703,7 @@ func TestQuota(t *testing.T) {
 	request := pack(t, newQuery(dns.TypeAXFR, 0))
 	var first sync.WaitGroup
 	first.Go(func() {
-		err := b.Handle(request, localAddr, access.TCP, func([]byte) error {
+		err := s.Handle(request, localAddr, access.TCP, func([]byte) error {
 			close(stuck)
 			<-release
 			return errors.New("client disconnected")
@@ -712,22 +712,22 @@ func TestQuota(t *testing.T) {
 	})
 
 	<-stuck
-	_, code, _ := b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
+	_, code, _ := s.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 	assert.Equal(t, dns.RcodeServerFailure, code, "second transfer of a client with one slot")
 
-	_, code, _ = b.query(newQuery(dns.TypeIXFR, 100), localAddr, true)
+	_, code, _ = s.query(newQuery(dns.TypeIXFR, 100), localAddr, true)
 	assert.Equal(t, dns.RcodeSuccess, code, "a query that needs no slot was refused")
 
 	goOn()
 	first.Wait()
-	_, code, _ = b.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
+	_, code, _ = s.query(newQuery(dns.TypeAXFR, 0), localAddr, true)
 	assert.Equal(t, dns.RcodeSuccess, code, "after the first transfer")
 
-	b.Close()
-	err := b.Handle(pack(t, newQuery(dns.TypeAXFR, 0)), localAddr, access.TCP, func([]byte) error { return nil })
+	s.Close()
+	err := s.Handle(pack(t, newQuery(dns.TypeAXFR, 0)), localAddr, access.TCP, func([]byte) error { return nil })
 	assert.Error(t, err, "transfer from a closed server")
 
-	st := b.Stats()
+	st := s.Stats()
 	assert.Zero(t, st.Open)
 	assert.EqualValues(t, 1, st.AXFR)
 	assert.EqualValues(t, 1, st.Busy)
@@ -790,42 +790,42 @@ func TestSlotsPerClient(t *testing.T) {
 
 // Any query results in a valid response or none.
 func FuzzHandle(f *testing.F) {
-	b := newTestServer(f, Options{}, zoneText)
+	s := newTestServer(f, Options{}, zoneText)
 	for _, m := range []*dns.Msg{newQuery(dns.TypeAXFR, 0), newQuery(dns.TypeIXFR, 100), newQuery(dns.TypeIXFR, 7)} {
 		f.Add(pack(f, m), true)
 		f.Add(sign(f, m, "good.", secret), false)
 	}
 
 	f.Fuzz(func(t *testing.T, msg []byte, tcp bool) {
-		before := b.Stats().Failed
-		_ = b.Handle(msg, localAddr, transportFor(tcp), func(reply []byte) error {
+		before := s.Stats().Failed
+		_ = s.Handle(msg, localAddr, transportFor(tcp), func(reply []byte) error {
 			require.NoError(t, new(dns.Msg).Unpack(reply), "%x: invalid response %x", msg, reply)
 			return nil
 		})
-		require.Equal(t, before, b.Stats().Failed, "%x failed", msg)
+		require.Equal(t, before, s.Stats().Failed, "%x failed", msg)
 	})
 }
 
 // A signed query gets all changes confirmed before it, on any node, even if this node lacks the
 // zone.
 func TestSignedTransferIncludesNewZone(t *testing.T) {
-	var b *testServer
+	var s *testServer
 	caught := 0
-	b = newTestServer(t, Options{CatchUp: func() {
+	s = newTestServer(t, Options{CatchUp: func() {
 		caught++
 		if caught == 1 {
-			b.store.LoadText("$ORIGIN example.org.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\n")
+			s.store.LoadText("$ORIGIN example.org.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\n")
 		}
 	}}, "$ORIGIN other.test.\n@ 300 SOA a b 1 2 3 4 5\n@ 300 NS a\n")
 
-	unsigned, _ := b.onlyReply(pack(t, newQuery(dns.TypeAXFR, 0)), localAddr, access.TCP)
+	unsigned, _ := s.onlyReply(pack(t, newQuery(dns.TypeAXFR, 0)), localAddr, access.TCP)
 	assert.Equal(t, dns.RcodeNotAuth, unsigned.Rcode)
 
-	unknownKey, _ := b.onlyReply(sign(t, newQuery(dns.TypeAXFR, 0), "nobody.", secret), localAddr, access.TCP)
+	unknownKey, _ := s.onlyReply(sign(t, newQuery(dns.TypeAXFR, 0), "nobody.", secret), localAddr, access.TCP)
 	assert.Equal(t, dns.RcodeNotAuth, unknownKey.Rcode)
 	assert.Zero(t, caught, "the node has caught up for an unauthenticated client")
 
-	signed, _ := b.onlyReply(sign(t, newQuery(dns.TypeAXFR, 0), "good.", secret), localAddr, access.TCP)
+	signed, _ := s.onlyReply(sign(t, newQuery(dns.TypeAXFR, 0), "good.", secret), localAddr, access.TCP)
 	assert.Equal(t, dns.RcodeSuccess, signed.Rcode)
 	assert.Positive(t, caught)
 }

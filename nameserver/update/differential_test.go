@@ -50,15 +50,15 @@ var referenceServers = []referenceServer{
 }
 
 // start runs the server until the end of the test.
-func (p *referenceServer) start(t *testing.T) (addr string) {
+func (rs *referenceServer) start(t *testing.T) (addr string) {
 	t.Helper()
-	s := p.with
+	s := rs.with
 	s.Dir = t.TempDir()
-	s.Zones = []others.Zone{{Apex: "example.org", File: filepath.Join(s.Dir, "zone"), More: p.zone}}
+	s.Zones = []others.Zone{{Apex: "example.org", File: filepath.Join(s.Dir, "zone"), More: rs.zone}}
 	require.NoError(t, os.WriteFile(s.Zones[0].File, []byte(zoneText), 0o644))
-	addr = p.make.StartForTest(t, s).Addr
+	addr = rs.make.StartForTest(t, s).Addr
 
-	err := eidertest.Until(p.name+" serves the zone", func() bool {
+	err := eidertest.Until(rs.name+" serves the zone", func() bool {
 		r, _, err := new(dns.Client).Exchange(new(dns.Msg).SetQuestion("example.org.", dns.TypeSOA), addr)
 		return err == nil && r.Rcode == dns.RcodeSuccess
 	})
@@ -210,9 +210,9 @@ func TestDifferential(t *testing.T) {
 	}
 }
 
-func compareWith(t *testing.T, p *referenceServer) {
-	addr := p.start(t)
-	b := newTestServer(t, localRule())
+func compareWith(t *testing.T, rs *referenceServer) {
+	addr := rs.start(t)
+	s := newTestServer(t, localRule())
 	conn, err := dns.DialTimeout("tcp", addr, eidertest.Patience)
 	require.NoError(t, err)
 	defer func() { _ = conn.Close() }()
@@ -229,7 +229,7 @@ func compareWith(t *testing.T, p *referenceServer) {
 
 	for i := range *differential {
 		m := g.message(t, uint16(i))
-		if rule := p.skipReason(m); rule != "" {
+		if rule := rs.skipReason(m); rule != "" {
 			why[rule]++
 			continue
 		}
@@ -238,11 +238,11 @@ func compareWith(t *testing.T, p *referenceServer) {
 		theirs, err := exchange(&conn, addr, wire)
 		require.NoError(t, err, "message %d", i)
 
-		ours := b.rcodeFor(t, wire, localAddr, true)
+		ours := s.rcodeFor(t, wire, localAddr, true)
 		codes[dns.RcodeToString[ours]]++
 		if ours != theirs.Rcode {
-			rule := p.explainDifference(m, ours, theirs.Rcode)
-			require.NotEmpty(t, rule, "eider returns %s and %s %s for\n%v", dns.RcodeToString[ours], p.name,
+			rule := rs.explainDifference(m, ours, theirs.Rcode)
+			require.NotEmpty(t, rule, "eider returns %s and %s %s for\n%v", dns.RcodeToString[ours], rs.name,
 				dns.RcodeToString[theirs.Rcode], m)
 			why[rule]++
 		}
@@ -251,8 +251,8 @@ func compareWith(t *testing.T, p *referenceServer) {
 			continue
 		}
 
-		mine := p.normalize(contents(strings.Split(b.dump(), "\n")))
-		its := p.normalize(transferZone(t, addr))
+		mine := rs.normalize(contents(strings.Split(s.dump(), "\n")))
+		its := rs.normalize(transferZone(t, addr))
 		require.Equal(t, its, mine, "different zones after message %d\n%v\nprevious zone: %q", i, m, before)
 		before = mine
 	}
@@ -289,8 +289,8 @@ func exchange(conn **dns.Conn, addr string, wire []byte) (*dns.Msg, error) {
 
 // normalize removes the TTLs from the records of Knot DNS. If an existing record is added again,
 // the new one replaces it (RFC 2136 section 3.4.2.2), but Knot DNS keeps the old TTL.
-func (p *referenceServer) normalize(records []string) []string {
-	if p.name == "Knot" {
+func (rs *referenceServer) normalize(records []string) []string {
+	if rs.name == "Knot" {
 		for i, r := range records {
 			f := strings.SplitN(r, " ", 3)
 			records[i] = f[0] + " " + f[len(f)-1]
@@ -302,8 +302,8 @@ func (p *referenceServer) normalize(records []string) []string {
 
 // skipReason returns the reason why the server is known to process a message differently, or "".
 // Such messages are not sent, because the zones would differ from then on.
-func (p *referenceServer) skipReason(m *dns.Msg) string {
-	if p.name != "Knot" {
+func (rs *referenceServer) skipReason(m *dns.Msg) string {
+	if rs.name != "Knot" {
 		return ""
 	}
 
@@ -321,7 +321,7 @@ func (p *referenceServer) skipReason(m *dns.Msg) string {
 }
 
 // explainDifference returns the reason why different response codes are both acceptable, or "".
-func (p *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string {
+func (rs *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string {
 	format, outside := faults(m)
 	isJustified := func(rcode int) bool {
 		isMalformed := rcode == dns.RcodeFormatError && format
@@ -333,7 +333,7 @@ func (p *referenceServer) explainDifference(m *dns.Msg, ours, theirs int) string
 	case isJustified(ours) && isJustified(theirs):
 		return "RFC 2136 sections 3.2.5 and 3.4.1.3: the message has two errors, and either can be reported"
 
-	case p.name == "Knot" && isJustified(ours) && slices.Contains(unmet, theirs):
+	case rs.name == "Knot" && isJustified(ours) && slices.Contains(unmet, theirs):
 		return "RFC 2136 sections 3.2 and 3.4.1: Knot DNS checks prerequisites before the format of updates; " +
 			"eider and BIND check the format first"
 	}

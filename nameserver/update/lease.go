@@ -77,18 +77,18 @@ func (l lease) repeatWindow() time.Duration {
 
 // setWriter determines the owner and the leases for the change of a message. If an access rule
 // limits the lease of an added record, it shortens the granted lease accordingly.
-func (a *request) setWriter(change *record.Change) {
-	w := a.snapshot.Writer(a.client, a.message.zone)
-	granted := &a.message.lease
-	if granted.records != 0 && slices.ContainsFunc(a.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
+func (req *request) setWriter(change *record.Change) {
+	w := req.snapshot.Writer(req.client, req.message.zone)
+	granted := &req.message.lease
+	if granted.records != 0 && slices.ContainsFunc(req.message.ops, func(op record.Op) bool { return op.Kind == record.OpAdd }) {
 		w.Lease = granted.records
 		w.KeyLease = granted.keys
 	}
 	if w.Limited {
-		grants := make([]record.Grant, len(a.message.ops))
-		for i, op := range a.message.ops {
-			grants[i] = a.snapshot.Grant(a.client, a.message.zone, op.Owner, op.Type)
-			grants[i].ReplacesPTR = i == 0 && a.message.replacesPTR
+		grants := make([]record.Grant, len(req.message.ops))
+		for i, op := range req.message.ops {
+			grants[i] = req.snapshot.Grant(req.client, req.message.zone, op.Owner, op.Type)
+			grants[i].ReplacesPTR = i == 0 && req.message.replacesPTR
 			if op.Kind == record.OpAdd {
 				granted.shorten(op.Type, grants[i].MaxLease(op.Type))
 			}

@@ -19,9 +19,9 @@ import (
 func newLeaseServer(t *testing.T) *testServer {
 	limited := keyRule("good.")
 	limited.Own = true
-	b := newTestServer(t, localRule(), limited)
-	b.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: 30 * time.Second, Max: time.Hour, MaxKey: 2 * time.Hour} }
-	return b
+	s := newTestServer(t, localRule(), limited)
+	s.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: 30 * time.Second, Max: time.Hour, MaxKey: 2 * time.Hour} }
+	return s
 }
 
 // withLease adds an Update Lease option with data in hexadecimal.
@@ -44,7 +44,7 @@ func leaseRequest(t *testing.T, option string) []byte {
 }
 
 func TestLeaseIsGrantedWithinLimits(t *testing.T) {
-	b := newLeaseServer(t)
+	s := newLeaseServer(t)
 	tests := []struct{ name, requested, granted string }{
 		{name: "within the limits", requested: "00000064", granted: "00000064"},
 		{name: "too short", requested: "00000000", granted: "0000001e"},
@@ -56,7 +56,7 @@ func TestLeaseIsGrantedWithinLimits(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			reply := b.Handle(leaseRequest(t, tt.requested), localAddr, false)
+			reply := s.Handle(leaseRequest(t, tt.requested), localAddr, false)
 
 			assert.Equal(t, dns.RcodeSuccess, int(reply[3]&15))
 			assert.Equal(t, tt.granted, hex.EncodeToString(optionOf(reply, message.OptionLease)))
@@ -65,10 +65,10 @@ func TestLeaseIsGrantedWithinLimits(t *testing.T) {
 }
 
 func TestLeaseOfInvalidLengthIsAFormatError(t *testing.T) {
-	b := newLeaseServer(t)
+	s := newLeaseServer(t)
 
 	for _, requested := range []string{"", "000064", "000000640000", "000000640000006400"} {
-		reply := b.Handle(leaseRequest(t, requested), localAddr, false)
+		reply := s.Handle(leaseRequest(t, requested), localAddr, false)
 
 		assert.Equal(t, dns.RcodeFormatError, int(reply[3]&15), "%q", requested)
 		assert.Empty(t, optionOf(reply, message.OptionLease), "%q", requested)
@@ -76,56 +76,56 @@ func TestLeaseOfInvalidLengthIsAFormatError(t *testing.T) {
 }
 
 func TestTruncatedOptionIsAFormatError(t *testing.T) {
-	b := newLeaseServer(t)
-	before := b.dump()
+	s := newLeaseServer(t)
+	before := s.dump()
 
 	for _, claimed := range []byte{2, 8} {
 		msg := leaseRequest(t, "00000064")
 		msg[len(msg)-leaseSize-1] = claimed // the length of the option
 
-		assert.EqualValues(t, dns.RcodeFormatError, b.Handle(msg, localAddr, false)[3]&15, "length %d", claimed)
-		assert.Equal(t, before, b.dump(), "length %d", claimed)
+		assert.EqualValues(t, dns.RcodeFormatError, s.Handle(msg, localAddr, false)[3]&15, "length %d", claimed)
+		assert.Equal(t, before, s.dump(), "length %d", claimed)
 	}
 }
 
 // A client may refresh its lease with the same bytes from the same socket.
 func TestIdenticalRefreshRenewsLeaseWithoutNewSerial(t *testing.T) {
-	b := newLeaseServer(t)
+	s := newLeaseServer(t)
 	now := time.Unix(1_800_000_000, 0)
-	b.options.Now = func() time.Time { return now }
+	s.options.Now = func() time.Time { return now }
 	msg := leaseRequest(t, "0000001e")
 
 	id := func() record.RequestID {
-		a := request{server: b.Server, msg: msg, from: localAddr, message: updateMessage{lease: lease{records: 30}}}
-		return a.requestID()
+		req := request{server: s.Server, msg: msg, from: localAddr, message: updateMessage{lease: lease{records: 30}}}
+		return req.requestID()
 	}
 
 	first := id()
-	b.Handle(msg, localAddr, false)
-	before := b.dump()
+	s.Handle(msg, localAddr, false)
+	before := s.dump()
 
 	now = now.Add(time.Second)
 	assert.Equal(t, first, id(), "a retransmission is not recognized")
 
 	now = now.Add(2 * time.Second)
 	assert.NotEqual(t, first, id(), "a refresh counts as a retransmission")
-	require.NotNil(t, optionOf(b.Handle(msg, localAddr, false), message.OptionLease), "after the refresh")
-	assert.Equal(t, before, b.dump())
+	require.NotNil(t, optionOf(s.Handle(msg, localAddr, false), message.OptionLease), "after the refresh")
+	assert.Equal(t, before, s.dump())
 }
 
 func TestConflictFitsIntoSmallestUDPMessage(t *testing.T) {
-	b := newLeaseServer(t)
+	s := newLeaseServer(t)
 	long := strings.Repeat(strings.Repeat(`\255`, 59)+".", 4) + "example.org."
-	b.Handle(pack(t, updateMsg(t, 1, "", long+" 60 IN A 192.0.2.1")), localAddr, false)
+	s.Handle(pack(t, updateMsg(t, 1, "", long+" 60 IN A 192.0.2.1")), localAddr, false)
 	m := withLease(t, updateMsg(t, 2, "", long+" 60 IN A 192.0.2.2|h.example.org. 60 IN A 192.0.2.2"), "00000064")
 	msg := sign(t, m, "good.", secret, time.Now())
 
-	reply := b.Handle(msg, localAddr, false)
+	reply := s.Handle(msg, localAddr, false)
 	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
 	assert.LessOrEqual(t, len(reply), message.MinUDP)
 	assert.Contains(t, string(optionOf(reply, message.OptionEDE)), `\255`)
 
-	reply = b.Server.Handle([][]byte{msg}, localAddr, access.QUIC)[0]
+	reply = s.Server.Handle([][]byte{msg}, localAddr, access.QUIC)[0]
 	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msg, reply))
 	assert.Zero(t, len(reply)%message.PaddingBlock)
 	assert.NotNil(t, optionOf(reply, message.OptionLease))

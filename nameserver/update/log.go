@@ -8,63 +8,63 @@ import (
 )
 
 // logRefusal logs why a message was refused, because the client only gets the response code.
-func (a *request) logRefusal(code rcode) {
-	if code != refused && code != notAuth && a.message.invalidRecord == nil {
+func (req *request) logRefusal(code rcode) {
+	if code != refused && code != notAuth && req.message.invalidRecord == nil {
 		return
 	}
 
-	isDenied := code == refused && a.message.invalidRecord == nil
-	if isDenied && a.sig == nil && a.snapshot.ExpectsKerberos(a.message.zone) {
-		a.logger().Debug("update refused", slog.String("why", "not signed")) // Kerberos clients always try that first
+	isDenied := code == refused && req.message.invalidRecord == nil
+	if isDenied && req.sig == nil && req.snapshot.ExpectsKerberos(req.message.zone) {
+		req.logger().Debug("update refused", slog.String("why", "not signed")) // Kerberos clients always try that first
 		return
 	}
 
 	why := "no access rule allows it"
 	switch {
-	case a.refusal != nil:
-		why = a.refusal.Error()
-	case a.context != nil && a.sig.Error == tsig.BadTime:
-		why = a.server.options.Kerberos.ReportClock(a.client, a.sig.Time())
-	case a.sig != nil && !a.sig.Good():
-		why = a.sig.Error.String()
+	case req.refusal != nil:
+		why = req.refusal.Error()
+	case req.context != nil && req.sig.Error == tsig.BadTime:
+		why = req.server.options.Kerberos.ReportClock(req.client, req.sig.Time())
+	case req.sig != nil && !req.sig.Good():
+		why = req.sig.Error.String()
 	case code == notAuth:
 		why = "not a zone of this cluster"
-	case a.message.invalidRecord != nil:
-		why = a.message.invalidRecord.Error()
-	case a.client.Principal != "":
-		why = a.notAllowed(&record.Op{Owner: a.message.zone}).Error()
+	case req.message.invalidRecord != nil:
+		why = req.message.invalidRecord.Error()
+	case req.client.Principal != "":
+		why = req.notAllowed(&record.Op{Owner: req.message.zone}).Error()
 	}
 
-	if isDenied && a.client.Principal != "" {
-		a.server.options.Kerberos.ReportNoRule(a.client, why)
+	if isDenied && req.client.Principal != "" {
+		req.server.options.Kerberos.ReportNoRule(req.client, why)
 	}
-	if a.server.refusalLog.Allow(a.server.options.Now()) {
-		a.logger().Info("update refused", slog.String("why", why))
+	if req.server.refusalLog.Allow(req.server.options.Now()) {
+		req.logger().Info("update refused", slog.String("why", why))
 	}
 }
 
 // logResult logs why updates were not applied, since most clients do not show extended errors.
-func (a *request) logResult(code rcode, why string) {
+func (req *request) logResult(code rcode, why string) {
 	switch {
-	case !a.server.resultLog.Allow(a.server.options.Now()):
+	case !req.server.resultLog.Allow(req.server.options.Now()):
 	case code == noError:
-		a.logger().Info("update partially applied", slog.String("why", why))
+		req.logger().Info("update partially applied", slog.String("why", why))
 	default:
-		a.logger().Info("update refused", slog.String("why", why))
+		req.logger().Info("update refused", slog.String("why", why))
 	}
 }
 
 // logger returns a logger with the zone and the client of the message.
-func (a *request) logger() *slog.Logger {
+func (req *request) logger() *slog.Logger {
 	zone := ""
 	signer := slog.String("key", "")
-	if a.message.zone != "" {
-		zone = a.message.zone.String()
+	if req.message.zone != "" {
+		zone = req.message.zone.String()
 	}
-	if a.client.Principal != "" {
-		signer = slog.String("principal", string(a.client.Principal))
-	} else if a.sig != nil {
-		signer = slog.String("key", a.sig.KeyName().String())
+	if req.client.Principal != "" {
+		signer = slog.String("principal", string(req.client.Principal))
+	} else if req.sig != nil {
+		signer = slog.String("key", req.sig.KeyName().String())
 	}
-	return a.server.options.Log.With(slog.String("zone", zone), slog.String("from", a.from.Addr().Unmap().String()), signer)
+	return req.server.options.Log.With(slog.String("zone", zone), slog.String("from", req.from.Addr().Unmap().String()), signer)
 }

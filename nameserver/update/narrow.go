@@ -21,47 +21,47 @@ type NameView interface {
 	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
 }
 
-// findContext is a tsig.ContextFunc. It stores the context in a, or the reason for its absence.
-func (a *request) findContext(name record.Name) tsig.Context {
-	if a.server.options.Kerberos == nil {
+// findContext is a tsig.ContextFunc. It stores the context in req, or the reason for its absence.
+func (req *request) findContext(name record.Name) tsig.Context {
+	if req.server.options.Kerberos == nil {
 		return nil
 	}
-	a.context, a.refusal = a.server.options.Kerberos.FindContext(name)
-	if a.refusal != nil {
+	req.context, req.refusal = req.server.options.Kerberos.FindContext(name)
+	if req.refusal != nil {
 		return nil
 	}
-	return a.context
+	return req.context
 }
 
 // narrowOps replaces the ops of the message with those that its rules allow, or returns the
 // reason for a refusal.
-func (a *request) narrowOps() error {
-	view := a.server.options.NameView()
+func (req *request) narrowOps() error {
+	view := req.server.options.NameView()
 	defer view.Close()
-	zone, _ := view.Zone(a.message.zone.Key()) // if it was just deleted, the state machine refuses the change
-	requested := a.message.ops
-	a.message.ops = nil
+	zone, _ := view.Zone(req.message.zone.Key()) // if it was just deleted, the state machine refuses the change
+	requested := req.message.ops
+	req.message.ops = nil
 	for _, op := range requested {
-		if err := a.addNarrowed(view, zone.ID, op); err != nil {
+		if err := req.addNarrowed(view, zone.ID, op); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
-	if op.Kind == record.OpRemoveName && !a.allows(&op) {
-		return a.addNameRemoval(view, zone, op)
+func (req *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
+	if op.Kind == record.OpRemoveName && !req.allows(&op) {
+		return req.addNameRemoval(view, zone, op)
 	}
 
-	isOwnPTR, mayReplace := a.snapshot.AllowsOwnPTR(a.client, a.message.zone, op.Owner)
+	isOwnPTR, mayReplace := req.snapshot.AllowsOwnPTR(req.client, req.message.zone, op.Owner)
 	isOwnPTR = isOwnPTR && op.Type == record.TypePTR
 
-	host := a.client.Principal.Host()
+	host := req.client.Principal.Host()
 	isHost := func(target []byte) bool { return record.Name(target).Equal(host) }
 	namesHost := len(op.Data) > 0 && isHost(op.Data[0])
 	address, _ := op.Owner.ReverseAddress()
-	isFromAddress := a.transport != access.UDP && address == a.client.From.WithZone("")
+	isFromAddress := req.transport != access.UDP && address == req.client.From.WithZone("")
 
 	// A replacement adds a record for this host, or removes others.
 	mayReplaceOthers := isOwnPTR && mayReplace && isFromAddress
@@ -69,14 +69,14 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 
 	switch {
 	case mayReplaceOthers && isReplacement:
-		if !a.message.replacesPTR {
+		if !req.message.replacesPTR {
 			removal := record.RemoveRRsetOp(op.Zone, op.Owner, op.Type).WithFlags(record.OpUpdate)
-			a.message.ops = slices.Insert(a.message.ops, 0, removal)
-			a.message.replacesPTR = true
+			req.message.ops = slices.Insert(req.message.ops, 0, removal)
+			req.message.replacesPTR = true
 		}
-	case a.allows(&op), isOwnPTR && namesHost && op.Kind == record.OpRemove:
+	case req.allows(&op), isOwnPTR && namesHost && op.Kind == record.OpRemove:
 	case !isOwnPTR:
-		return a.notAllowed(&op)
+		return req.notAllowed(&op)
 	case len(op.Data) > 0 && !namesHost:
 		return fmt.Errorf("a PTR record of this machine must point to %v", host)
 	default:
@@ -94,34 +94,34 @@ func (a *request) addNarrowed(view NameView, zone uint32, op record.Op) error {
 		}
 	}
 
-	a.message.ops = append(a.message.ops, op)
+	req.message.ops = append(req.message.ops, op)
 	return nil
 }
 
 // addNameRemoval adds the removal of each type that the rules list, if the op would remove no others.
-func (a *request) addNameRemoval(view NameView, zone uint32, op record.Op) error {
-	types := slices.DeleteFunc(a.snapshot.ListedTypes(a.client, a.message.zone, op.Owner), record.Type.Local)
+func (req *request) addNameRemoval(view NameView, zone uint32, op record.Op) error {
+	types := slices.DeleteFunc(req.snapshot.ListedTypes(req.client, req.message.zone, op.Owner), record.Type.Local)
 	if len(types) == 0 {
-		return a.notAllowed(&op)
+		return req.notAllowed(&op)
 	}
-	writer := a.snapshot.Writer(a.client, a.message.zone)
+	writer := req.snapshot.Writer(req.client, req.message.zone)
 
 	var sets []record.TypeSet
-	if a.client.View == "" {
+	if req.client.View == "" {
 		sets, _ = view.Node(zone, op.Owner.Key(), nil)
 	} else {
 		op.Flags |= record.OpWhole // the state machine refuses the deletion if a record remains
 	}
 
 	for _, set := range sets {
-		isAffected := !writer.Limited || len(view.ClaimsOf(a.message.zone, op.Owner, set.Type).OwnedBy(writer.ID)) > 0
+		isAffected := !writer.Limited || len(view.ClaimsOf(req.message.zone, op.Owner, set.Type).OwnedBy(writer.ID)) > 0
 		if isAffected && !slices.Contains(types, set.Type) {
 			return fmt.Errorf("the update removes all records of %v, and no access rule allows the type %v there", op.Owner, set.Type)
 		}
 	}
 	op.Kind = record.OpRemoveRRset
 	for _, op.Type = range types {
-		if err := a.addNarrowed(view, zone, op); err != nil {
+		if err := req.addNarrowed(view, zone, op); err != nil {
 			return err
 		}
 	}
@@ -129,14 +129,14 @@ func (a *request) addNameRemoval(view NameView, zone uint32, op record.Op) error
 }
 
 // notAllowed returns the reason for the refusal of an op that no rule covers.
-func (a *request) notAllowed(op *record.Op) error {
+func (req *request) notAllowed(op *record.Op) error {
 	text := "no access rule allows updates of " + op.Owner.String()
 	if op.Type != 0 {
 		text += " " + op.Type.String()
 	}
 
-	switch host := a.client.Principal.Host(); {
-	case a.client.Principal == "":
+	switch host := req.client.Principal.Host(); {
+	case req.client.Principal == "":
 	case host == "":
 		text += "; rules with self do not apply, since the principal is not a machine"
 	case !host.Equal(op.Owner):

@@ -60,7 +60,7 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 
 			before := s.store.View()
 			defer before.Close()
-			a := request{
+			req := request{
 				server:    s.Server,
 				snapshot:  s.options.Access.At(before),
 				transport: access.TCP,
@@ -68,17 +68,17 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 				message:   updateMessage{zone: zone, ops: []record.Op{tt.op}},
 			}
 			if tt.overUDP {
-				a.transport = access.UDP
+				req.transport = access.UDP
 			}
 
-			err := a.narrowOps()
+			err := req.narrowOps()
 			require.Equal(t, tt.isRefused, err != nil, "got the error %v; want a refusal: %t", err, tt.isRefused)
 			if tt.isRefused {
 				return
 			}
 
-			change := record.Change{Ops: a.message.ops}
-			a.setWriter(&change)
+			change := record.Change{Ops: req.message.ops}
+			req.setWriter(&change)
 			res := s.store.Apply(change)[0]
 			require.Equal(t, record.OK, res.Status, "got %v (%s), want OK", res.Status, res.Reason)
 
@@ -107,16 +107,16 @@ func TestKeyRemovesANameOnlyIfItsRuleCoversAllRecords(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			rule := keyRule("good.")
 			rule.Types = []record.Type{record.TypeA, record.TypeTXT}
-			b := newTestServer(t, rule)
-			before := b.dump()
+			s := newTestServer(t, rule)
+			before := s.dump()
 
-			code := b.rcodeFor(t, sign(t, updateMsg(t, 1, "", tt.updates), "good.", secret, time.Now()), remoteAddr, false)
+			code := s.rcodeFor(t, sign(t, updateMsg(t, 1, "", tt.updates), "good.", secret, time.Now()), remoteAddr, false)
 
 			assert.Equal(t, tt.want, code)
 			if tt.wantRemoved {
-				assert.NotContains(t, b.dump(), "a.ent")
+				assert.NotContains(t, s.dump(), "a.ent")
 			} else {
-				assert.Equal(t, before, b.dump())
+				assert.Equal(t, before, s.dump())
 			}
 		})
 	}
@@ -125,15 +125,15 @@ func TestKeyRemovesANameOnlyIfItsRuleCoversAllRecords(t *testing.T) {
 func TestRemovalOfANameSparesATypeThatArrivesMeanwhile(t *testing.T) {
 	rule := keyRule("good.")
 	rule.Types = []record.Type{record.TypeA}
-	b := newTestServer(t, rule)
-	b.fail = func() error {
-		b.store.Must(storetest.Add(t, "a.ent.example.org. 60 TXT late")...)
+	s := newTestServer(t, rule)
+	s.fail = func() error {
+		s.store.Must(storetest.Add(t, "a.ent.example.org. 60 TXT late")...)
 		return nil
 	}
 
-	code := b.rcodeFor(t, sign(t, updateMsg(t, 1, "", "a.ent.example.org. 0 ANY ANY"), "good.", secret, time.Now()), remoteAddr, false)
+	code := s.rcodeFor(t, sign(t, updateMsg(t, 1, "", "a.ent.example.org. 0 ANY ANY"), "good.", secret, time.Now()), remoteAddr, false)
 
 	assert.Equal(t, dns.RcodeSuccess, code)
-	assert.Contains(t, b.dump(), `"late"`)
-	assert.NotContains(t, b.dump(), "192.0.2.20")
+	assert.Contains(t, s.dump(), `"late"`)
+	assert.NotContains(t, s.dump(), "192.0.2.20")
 }

@@ -94,7 +94,7 @@ func everyFrom(first, end int) (all []int) {
 // Records that other servers cannot parse are refused, because secondaries would refuse a zone with
 // them. Existing ones, for example from a primary, can be removed.
 func TestAddedRDataIsComplete(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	rejections := []int{dns.RcodeFormatError, dns.RcodeRefused} // REFUSED for a digest that is valid but too short
 
 	for i, example := range recordExamples {
@@ -103,8 +103,8 @@ func TestAddedRDataIsComplete(t *testing.T) {
 
 			for n := range len(data) + 1 {
 				id := uint16(i<<8 | n)
-				addition := b.rcodeFor(t, rawUpdate(id, qtype, data[:n], false), localAddr, true)
-				removal := b.rcodeFor(t, rawUpdate(id, qtype, data[:n], true), localAddr, true)
+				addition := s.rcodeFor(t, rawUpdate(id, qtype, data[:n], false), localAddr, true)
+				removal := s.rcodeFor(t, rawUpdate(id, qtype, data[:n], true), localAddr, true)
 
 				if n == len(data) || slices.Contains(example.ends, n) {
 					assert.Equal(t, dns.RcodeSuccess, addition, "adding %d bytes", n)
@@ -118,15 +118,15 @@ func TestAddedRDataIsComplete(t *testing.T) {
 }
 
 func TestIncompleteRDataCanBeRemoved(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	msg := rawUpdate(1, record.Type(dns.TypeLOC), []byte{0}, true)
 
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, msg, localAddr, true))
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, msg, localAddr, true))
 }
 
 // The owner of an NSEC3 record is a hash (RFC 5155 section 3).
 func TestAddedNSEC3HasAHash(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	for owner, want := range map[string]int{
 		"0p9mhaveqvm6t7vbl5lop2u3t2rp3tom.example.org.": dns.RcodeSuccess,
 		"0P9MHAVEQVM6T7VBL5LOP2U3T2RP3TOM.example.org.": dns.RcodeSuccess,
@@ -134,7 +134,7 @@ func TestAddedNSEC3HasAHash(t *testing.T) {
 		"example.org.":     dns.RcodeRefused,
 	} {
 		msg := pack(t, updateMsg(t, 7, "", owner+" 60 IN NSEC3 1 0 0 - 2t7b4g4vsa5smi47k61mv5bv1a22bojr A"))
-		assert.Equal(t, want, b.rcodeFor(t, msg, localAddr, true), owner)
+		assert.Equal(t, want, s.rcodeFor(t, msg, localAddr, true), owner)
 	}
 }
 

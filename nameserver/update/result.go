@@ -39,18 +39,18 @@ func (s *Server) Stats() Stats {
 
 // replyTo returns the response for the result of the message's change. It also updates the counters
 // of Stats, and logs why updates were not applied.
-func (a *request) replyTo(res *record.Result) []byte {
+func (req *request) replyTo(res *record.Result) []byte {
 	code := resultCode(res)
-	counters := &a.server.counters
-	hasLease := a.message.lease.records != 0
-	if res.HasConflict() && !hasLease && a.transfersOwnRecords() {
+	counters := &req.server.counters
+	hasLease := req.message.lease.records != 0
+	if res.HasConflict() && !hasLease && req.transfersOwnRecords() {
 		code = noError
 	}
 
 	var options []byte
 	if code == noError && hasLease {
 		counters.leases.Add(1)
-		options = a.message.lease.appendOption(options)
+		options = req.message.lease.appendOption(options)
 	}
 
 	switch {
@@ -61,17 +61,17 @@ func (a *request) replyTo(res *record.Result) []byte {
 	case code == refused && res.Cause == record.CauseGuard:
 		counters.protected.Add(1)
 	case code == noError || isPrerequisiteFailure(code):
-		return a.reply(code, options...) // needs no explanation
+		return req.reply(code, options...) // needs no explanation
 	}
 
 	// Some or all updates were not applied. The log and the client get the reason.
-	a.logResult(code, res.Reason)
+	req.logResult(code, res.Reason)
 
 	text := res.Reason
 	if res.Status == record.Refused {
 		text = record.ParseMessage(text).Detail // the advice is for users of the CLI
 	}
-	return a.reply(code, a.appendError(options, text)...)
+	return req.reply(code, req.appendError(options, text)...)
 }
 
 // isPrerequisiteFailure reports whether a code is the answer to a prerequisite, which needs no reason.
@@ -85,29 +85,29 @@ func isPrerequisiteFailure(code rcode) bool {
 
 // refusalReply returns the response to a message that is rejected before it becomes a change for the
 // cluster. If the message adds an invalid record, the response says what is wrong with that record.
-func (a *request) refusalReply(code rcode) []byte {
-	if a.message.invalidRecord == nil {
-		return a.reply(code)
+func (req *request) refusalReply(code rcode) []byte {
+	if req.message.invalidRecord == nil {
+		return req.reply(code)
 	}
-	return a.reply(code, a.appendError(nil, a.message.invalidRecord.Error())...)
+	return req.reply(code, req.appendError(nil, req.message.invalidRecord.Error())...)
 }
 
 // transfersOwnRecords reports whether a rule that limits the client to its own records in the zone
 // also allows transfers. Such a client sees the outcome in its next transfer, so replyTo hides a
 // conflict from it, unless it asked for a lease: after an error, external-dns would exit, and stop
 // maintaining its other records.
-func (a *request) transfersOwnRecords() bool {
-	return slices.ContainsFunc(a.snapshot.RulesFor(a.client, access.Transfer), func(r access.Rule) bool {
-		return r.Limits(a.client, a.message.zone)
+func (req *request) transfersOwnRecords() bool {
+	return slices.ContainsFunc(req.snapshot.RulesFor(req.client, access.Transfer), func(r access.Rule) bool {
+		return r.Limits(req.client, req.message.zone)
 	})
 }
 
 // appendError appends an Extended DNS Error to the options of a response. Over UDP, it shortens the
 // text to the message size that all clients support, and omits the option if not even its start fits.
-func (a *request) appendError(options []byte, text string) []byte {
-	if a.transport == access.UDP {
+func (req *request) appendError(options []byte, text string) []byte {
+	if req.transport == access.UDP {
 		const errorSize = 6 // option code, length and INFO-CODE
-		room := message.MinUDP - headerSize - a.message.questionLen - message.OPTSize - len(options) - errorSize - a.signatureSize()
+		room := message.MinUDP - headerSize - req.message.questionLen - message.OPTSize - len(options) - errorSize - req.signatureSize()
 		if room < 0 {
 			return options
 		}
@@ -118,9 +118,9 @@ func (a *request) appendError(options []byte, text string) []byte {
 }
 
 // signatureSize returns the size of the TSIG record of the response in bytes.
-func (a *request) signatureSize() int {
-	if a.sig == nil {
+func (req *request) signatureSize() int {
+	if req.sig == nil {
 		return 0
 	}
-	return a.sig.Size()
+	return req.sig.Size()
 }

@@ -199,24 +199,24 @@ func (s *Server) checkAll(messages []*request, tries uint8, isCurrent bool, repl
 	defer view.Close()
 
 	snapshot := s.options.Access.At(view)
-	for _, a := range messages {
-		a.snapshot = snapshot
-		a.tries = tries
-		a.message = updateMessage{}
-		a.mayBeOutdated = false
-		a.context = nil
-		a.refusal = nil
-		replies[a.index] = nil // remove the result of an earlier check
+	for _, req := range messages {
+		req.snapshot = snapshot
+		req.tries = tries
+		req.message = updateMessage{}
+		req.mayBeOutdated = false
+		req.context = nil
+		req.refusal = nil
+		replies[req.index] = nil // remove the result of an earlier check
 
-		code, decided := a.check(view)
+		code, decided := req.check(view)
 		switch {
 		case !decided:
-			accepted = append(accepted, a)
-		case a.mayBeOutdated && !isCurrent:
+			accepted = append(accepted, req)
+		case req.mayBeOutdated && !isCurrent:
 			outdated = true
-		case !a.noReply:
-			replies[a.index] = a.refusalReply(code)
-			a.logRefusal(code)
+		case !req.noReply:
+			replies[req.index] = req.refusalReply(code)
+			req.logRefusal(code)
 		}
 	}
 	return accepted, outdated
@@ -242,50 +242,50 @@ type request struct {
 
 // check performs all checks that don't need the cluster (RFC 2136 sections 3.1, 3.3, 3.4.1). Access
 // is checked first, so that prerequisites reveal nothing to unauthorized clients. If decided is
-// true, the response has this code, or there is no response if a.noReply is set.
-func (a *request) check(view View) (code rcode, decided bool) {
+// true, the response has this code, or there is no response if req.noReply is set.
+func (req *request) check(view View) (code rcode, decided bool) {
 	undecryptable := false
-	sig, end, err := tsig.VerifyWithContexts(a.msg, func(name record.Name) *tsig.Key {
+	sig, end, err := tsig.VerifyWithContexts(req.msg, func(name record.Name) *tsig.Key {
 		var key *tsig.Key
-		key, undecryptable = a.snapshot.Key(name)
+		key, undecryptable = req.snapshot.Key(name)
 		return key
-	}, a.findContext, a.server.options.Now())
-	undecryptable = undecryptable || errors.Is(a.refusal, access.ErrUndecryptableKey)
+	}, req.findContext, req.server.options.Now())
+	undecryptable = undecryptable || errors.Is(req.refusal, access.ErrUndecryptableKey)
 	switch {
 	case err != nil:
 		return formErr, true
 	case undecryptable && sig != nil && !sig.Good():
-		a.noReply = true // the key exists; a node with the secret can respond
-		if a.server.undecryptableLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Error("cannot decrypt a TSIG key or Kerberos context: the cluster's secret is missing or wrong",
+		req.noReply = true // the key exists; a node with the secret can respond
+		if req.server.undecryptableLog.Allow(req.server.options.Now()) {
+			req.server.options.Log.Error("cannot decrypt a TSIG key or Kerberos context: the cluster's secret is missing or wrong",
 				slog.String("key", sig.KeyName().String()))
 		}
 		return 0, true
 	}
 
-	a.sig = sig
-	a.client = access.Client{From: a.from.Addr().Unmap(), TLS: a.transport.Encrypted()}
-	version, options, edns := message.FindOPT(a.msg)
-	a.message.edns = edns
-	a.message.padded = a.transport.Pads(message.HasOption(options, message.OptionPadding))
+	req.sig = sig
+	req.client = access.Client{From: req.from.Addr().Unmap(), TLS: req.transport.Encrypted()}
+	version, options, edns := message.FindOPT(req.msg)
+	req.message.edns = edns
+	req.message.padded = req.transport.Pads(message.HasOption(options, message.OptionPadding))
 
 	signed := 0 // the number of TSIG records
 	if sig != nil {
 		signed = 1
-		if a.context != nil && sig.Error != tsig.BadSig {
-			a.client.Principal = a.context.Principal
+		if req.context != nil && sig.Error != tsig.BadSig {
+			req.client.Principal = req.context.Principal
 		}
 		if !sig.Good() {
-			_, _ = a.message.decodeZone(a.msg[:end]) // for the response
-			a.mayBeOutdated = sig.Error == tsig.BadKey || sig.Error == tsig.BadSig
+			_, _ = req.message.decodeZone(req.msg[:end]) // for the response
+			req.mayBeOutdated = sig.Error == tsig.BadKey || sig.Error == tsig.BadSig
 			return notAuth, true
 		}
 		if sig.Key != nil {
-			a.client.Key = sig.Key.Name
+			req.client.Key = sig.Key.Name
 		}
 	}
 
-	c, code := a.message.decodeZone(a.msg[:end])
+	c, code := req.message.decodeZone(req.msg[:end])
 	if version != 0 {
 		return badVers, true // RFC 6891 section 6.1.3
 	}
@@ -296,41 +296,41 @@ func (a *request) check(view View) (code rcode, decided bool) {
 		return formErr, true // RFC 6891 section 7
 	}
 
-	key := a.message.zone.Key()
+	key := req.message.zone.Key()
 	ref, ok := view.Zone(key)
 	switch {
-	case a.message.class != classIN:
+	case req.message.class != classIN:
 		return notAuth, true
 	case !ok || ref.KeyLen != len(key):
 		// The zone section must name an apex, not a name within a zone.
-		a.mayBeOutdated = true
+		req.mayBeOutdated = true
 		return notAuth, true
 	}
 
-	a.client.View, a.refusal = a.snapshot.UpdateView(a.client, a.message.zone)
-	if a.refusal != nil || !a.snapshot.Allows(a.client, access.Update, a.message.zone, "", 0) {
-		a.mayBeOutdated = true
+	req.client.View, req.refusal = req.snapshot.UpdateView(req.client, req.message.zone)
+	if req.refusal != nil || !req.snapshot.Allows(req.client, access.Update, req.message.zone, "", 0) {
+		req.mayBeOutdated = true
 		return refused, true
 	}
 
 	// Like a query. The records would never be served, and the client sees no warning.
 	if soa := view.Get(ref.ID, key, record.TypeSOA); soa != nil && record.IsSkippedSOA(soa.First()) {
-		a.mayBeOutdated = true
+		req.mayBeOutdated = true
 		return servFail, true
 	}
 
-	if code := a.message.decode(c, signed); code != noError {
+	if code := req.message.decode(c, signed); code != noError {
 		return code, true
 	}
-	mayLease := a.client.View == "" && a.server.supportsLeases(view) // records of views have no lease
+	mayLease := req.client.View == "" && req.server.supportsLeases(view) // records of views have no lease
 	if option, ok := message.FindOption(options, message.OptionLease); ok && mayLease {
-		if a.message.lease, ok = a.server.options.LeaseLimits().grant(option); !ok {
+		if req.message.lease, ok = req.server.options.LeaseLimits().grant(option); !ok {
 			return formErr, true
 		}
 	}
 
-	if !a.checkOps() || !a.mayTestPrerequisites(key) {
-		a.mayBeOutdated = true
+	if !req.checkOps() || !req.mayTestPrerequisites(key) {
+		req.mayBeOutdated = true
 		return refused, true
 	}
 	return 0, false
@@ -340,15 +340,15 @@ func (a *request) check(view View) (code rcode, decided bool) {
 // the zone with this apex key. A prerequisite reveals whether records exist, so the client must be
 // allowed to query the zone, or to update those records. In a view, any type at their name suffices: a
 // DHCP server tests the whole name, and its key may be for a view that its address cannot query.
-func (a *request) mayTestPrerequisites(apexKey []byte) bool {
-	if a.snapshot.MayQuery(a.client, apexKey) {
+func (req *request) mayTestPrerequisites(apexKey []byte) bool {
+	if req.snapshot.MayQuery(req.client, apexKey) {
 		return true
 	}
 
-	for i := range a.message.pre {
-		p := &a.message.pre[i]
-		isOwnName := a.client.View != "" && a.snapshot.AllowsName(a.client, a.message.zone, p.Owner)
-		if !isOwnName && !a.snapshot.Allows(a.client, access.Update, a.message.zone, p.Owner, p.Type) {
+	for i := range req.message.pre {
+		p := &req.message.pre[i]
+		isOwnName := req.client.View != "" && req.snapshot.AllowsName(req.client, req.message.zone, p.Owner)
+		if !isOwnName && !req.snapshot.Allows(req.client, access.Update, req.message.zone, p.Owner, p.Type) {
 			return false
 		}
 	}
@@ -356,47 +356,47 @@ func (a *request) mayTestPrerequisites(apexKey []byte) bool {
 }
 
 // checkOps reports whether the rules allow all updates. It may replace the ops of the message with
-// narrower ones, and set a.refusal.
-func (a *request) checkOps() bool {
+// narrower ones, and set req.refusal.
+func (req *request) checkOps() bool {
 	hasEmptyRecord := func(op record.Op) bool { return len(op.Data) > 0 && len(op.Data[0]) == 0 }
-	if a.client.View != "" && slices.ContainsFunc(a.message.ops, hasEmptyRecord) {
-		a.refusal = errors.New("a view cannot have a record without data")
+	if req.client.View != "" && slices.ContainsFunc(req.message.ops, hasEmptyRecord) {
+		req.refusal = errors.New("a view cannot have a record without data")
 		return false
 	}
 
-	isDenied := func(op record.Op) bool { return !a.allows(&op) }
-	if a.client.Principal == "" && !slices.ContainsFunc(a.message.ops, isDenied) {
+	isDenied := func(op record.Op) bool { return !req.allows(&op) }
+	if req.client.Principal == "" && !slices.ContainsFunc(req.message.ops, isDenied) {
 		return true
 	}
-	if a.server.options.NameView == nil {
+	if req.server.options.NameView == nil {
 		return false
 	}
 
-	a.refusal = a.narrowOps()
-	return a.refusal == nil
+	req.refusal = req.narrowOps()
+	return req.refusal == nil
 }
 
-func (a *request) allows(op *record.Op) bool {
-	return a.snapshot.Allows(a.client, access.Update, a.message.zone, op.Owner, op.Type)
+func (req *request) allows(op *record.Op) bool {
+	return req.snapshot.Allows(req.client, access.Update, req.message.zone, op.Owner, op.Type)
 }
 
 // warn logs a warning if the message added a record that secondaries may refuse, or more records of
 // a type than they accept.
-func (a *request) warn() {
+func (req *request) warn() {
 	var view View
-	for i := range a.message.ops {
-		op := &a.message.ops[i]
+	for i := range req.message.ops {
+		op := &req.message.ops[i]
 		if op.Kind != record.OpAdd {
 			continue
 		}
 
-		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && a.server.warningLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Warn("secondaries may refuse the zone",
-				slog.String("zone", a.message.zone.String()), slog.String("why", f.Error()))
+		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && req.server.warningLog.Allow(req.server.options.Now()) {
+			req.server.options.Log.Warn("secondaries may refuse the zone",
+				slog.String("zone", req.message.zone.String()), slog.String("why", f.Error()))
 		}
 
 		if view == nil {
-			view = a.server.options.View()
+			view = req.server.options.View()
 			if view == nil {
 				return
 			}
@@ -409,8 +409,8 @@ func (a *request) warn() {
 			continue
 		}
 		set := view.Get(zone.ID, key, op.Type)
-		if set != nil && set.Count() > zonefile.MaxRecordsPerType && a.server.warningLog.Allow(a.server.options.Now()) {
-			a.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", a.message.zone.String()),
+		if set != nil && set.Count() > zonefile.MaxRecordsPerType && req.server.warningLog.Allow(req.server.options.Now()) {
+			req.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", req.message.zone.String()),
 				slog.String("why", zonefile.TooManyRecords(op.Owner, op.Type)))
 		}
 	}
@@ -422,21 +422,21 @@ func (a *request) warn() {
 func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]byte) (again []*request) {
 	var changes []record.Change
 	var proposed []*request
-	for _, a := range accepted {
-		pre, ops := a.message.inView(a.client.View)
-		pre = append([]record.Precondition{a.snapshot.Precondition()}, pre...)
-		if a.context != nil {
-			pre = slices.Insert(pre, 0, a.context.Precondition)
+	for _, req := range accepted {
+		pre, ops := req.message.inView(req.client.View)
+		pre = append([]record.Precondition{req.snapshot.Precondition()}, pre...)
+		if req.context != nil {
+			pre = slices.Insert(pre, 0, req.context.Precondition)
 		}
-		change := record.Change{ID: a.requestID(), By: a.author(), Pre: pre, Ops: ops}
-		a.setWriter(&change)
+		change := record.Change{ID: req.requestID(), By: req.author(), Pre: pre, Ops: ops}
+		req.setWriter(&change)
 
 		if err := change.Fits(); err != nil { // one that is too large must not affect the others
-			replies[a.index] = a.replyTo(&record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()})
+			replies[req.index] = req.replyTo(&record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: err.Error()})
 			continue
 		}
 
-		release, ok := s.admit(pendingKey{change.ID, a.from}, a.client, a.transport != access.UDP)
+		release, ok := s.admit(pendingKey{change.ID, req.from}, req.client, req.transport != access.UDP)
 		if !ok {
 			break // later messages may depend on this one
 		}
@@ -444,7 +444,7 @@ func (s *Server) propose(ctx context.Context, accepted []*request, replies [][]b
 		defer release()
 
 		changes = append(changes, change)
-		proposed = append(proposed, a)
+		proposed = append(proposed, req)
 	}
 	if len(changes) == 0 {
 		return nil
@@ -517,16 +517,16 @@ func resultCode(res *record.Result) rcode {
 // with the same key may send identical updates, and both must be applied. Later, an identical
 // message counts as repeated, even from another socket or with a client clock that is ahead. For
 // unsigned messages, the socket and a time window are included.
-func (a *request) requestID() record.RequestID {
+func (req *request) requestID() record.RequestID {
 	h := sha256.New()
-	from := a.from.String()
+	from := req.from.String()
 	sender := uint32(0)
-	now := a.server.options.Now()
+	now := req.server.options.Now()
 
-	if a.sig != nil {
-		h.Write([]byte("signed\x00" + string(a.sig.KeyName())))
-		h.Write(a.sig.Sum())
-		if now.Sub(a.sig.Time()).Abs() < sameSocketTime {
+	if req.sig != nil {
+		h.Write([]byte("signed\x00" + string(req.sig.KeyName())))
+		h.Write(req.sig.Sum())
+		if now.Sub(req.sig.Time()).Abs() < sameSocketTime {
 			socket := sha256.Sum256([]byte(from))
 			// Neither 0 nor the largest value, which record.SenderID reserves.
 			sender = binary.BigEndian.Uint32(socket[:])>>1 | 1
@@ -534,13 +534,13 @@ func (a *request) requestID() record.RequestID {
 	} else { // the hash includes the socket
 		h.Write([]byte("unsigned\x00" + from + "\x00"))
 		var w [8]byte
-		binary.BigEndian.PutUint64(w[:], uint64(now.UnixNano()/int64(a.message.lease.repeatWindow())))
+		binary.BigEndian.PutUint64(w[:], uint64(now.UnixNano()/int64(req.message.lease.repeatWindow())))
 		h.Write(w[:])
-		h.Write(a.msg)
+		h.Write(req.msg)
 	}
 
-	if a.tries > 0 { // the refusal is stored under the previous ID, also for other nodes
-		h.Write([]byte{a.tries})
+	if req.tries > 0 { // the refusal is stored under the previous ID, also for other nodes
+		h.Write([]byte{req.tries})
 	}
 	sum := h.Sum(nil)
 	return record.SenderID([11]byte(sum), sender)
@@ -548,14 +548,14 @@ func (a *request) requestID() record.RequestID {
 
 // author returns the author of the change for the history of the zone. It is the same on every node
 // for a repeated message.
-func (a *request) author() string {
-	if a.client.Principal != "" {
-		return a.client.Principal.Author()
+func (req *request) author() string {
+	if req.client.Principal != "" {
+		return req.client.Principal.Author()
 	}
-	if a.sig != nil {
-		return record.Author("key " + a.client.Key.String())
+	if req.sig != nil {
+		return record.Author("key " + req.client.Key.String())
 	}
-	return record.Author("update from " + a.client.From.String())
+	return record.Author("update from " + req.client.From.String())
 }
 
 // admit registers a waiting message, until the caller calls release. It fails if too many messages
@@ -588,28 +588,28 @@ func (s *Server) admit(k pendingKey, client access.Client, tcp bool) (release fu
 
 // reply returns the response (RFC 2136 section 3.8), signed if the message was signed. options are
 // encoded EDNS options; they are omitted if the client does not use EDNS.
-func (a *request) reply(code rcode, options ...byte) []byte {
+func (req *request) reply(code rcode, options ...byte) []byte {
 	out := make([]byte, headerSize, 512)
-	copy(out, a.msg[:2]) // the ID
+	copy(out, req.msg[:2]) // the ID
 	out[flagsAt] = flagQR | opcodeUpdate<<3
 	out[rcodeAt] = byte(code) & 15 // the other bits are in the OPT record
-	if a.message.questionLen > 0 {
+	if req.message.questionLen > 0 {
 		out[zoneCountLowAt] = 1
-		out = append(out, a.msg[headerSize:headerSize+a.message.questionLen]...)
+		out = append(out, req.msg[headerSize:headerSize+req.message.questionLen]...)
 	}
 
-	if a.message.edns {
+	if req.message.edns {
 		out[additionalCountLowAt]++
 		// Owner (the root), type[2], UDP size[2], the high bits of code, version, flags[2].
 		out = append(out, 0, 0, byte(record.TypeOPT), replyUDP>>8, replyUDP&0xff, byte(code)>>4, 0, 0, 0)
 		out = append(binary.BigEndian.AppendUint16(out, uint16(len(options))), options...)
-		if a.message.padded {
-			out = message.Pad(out, len(options), a.signatureSize())
+		if req.message.padded {
+			out = message.Pad(out, len(options), req.signatureSize())
 		}
 	}
 
-	if a.sig != nil {
-		out = a.sig.Sign(out, a.server.options.Now())
+	if req.sig != nil {
+		out = req.sig.Sign(out, req.server.options.Now())
 	}
 	return out
 }

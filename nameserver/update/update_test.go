@@ -57,26 +57,26 @@ type testServer struct {
 
 func newTestServer(t testing.TB, rules ...access.Rule) *testServer {
 	t.Helper()
-	b := &testServer{store: storetest.New(t)}
-	b.store.LoadText(zoneText)
+	s := &testServer{store: storetest.New(t)}
+	s.store.LoadText(zoneText)
 	path := filepath.Join(t.TempDir(), "secret.key")
 	require.NoError(t, access.Init(path))
 	sealed := access.NewSecret(path)
 
 	propose := func(_ context.Context, changes []record.Change) ([]record.Result, error) {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.proposed++
-		if b.fail != nil {
-			if err := b.fail(); err != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.proposed++
+		if s.fail != nil {
+			if err := s.fail(); err != nil {
 				return nil, err
 			}
 		}
 
-		return b.store.Apply(changes...), nil
+		return s.store.Apply(changes...), nil
 	}
 
-	editor := &access.Editor{Secret: sealed, View: func() access.View { return b.store.View() }, Propose: propose}
+	editor := &access.Editor{Secret: sealed, View: func() access.View { return s.store.View() }, Propose: propose}
 	for _, name := range []string{"good.", "other.", "host.example.org."} {
 		key := &tsig.Key{Name: record.MustName(name), Algorithm: tsig.SHA256, MinMAC: 32, Secret: secret}
 		_, err := editor.AddKey(t.Context(), key)
@@ -88,22 +88,22 @@ func newTestServer(t testing.TB, rules ...access.Rule) *testServer {
 		require.NoError(t, err)
 	}
 
-	b.Server = New(Options{
-		View: func() View { return b.store.View() }, NameView: func() NameView { return b.store.View() },
+	s.Server = New(Options{
+		View: func() View { return s.store.View() }, NameView: func() NameView { return s.store.View() },
 		Access: access.NewCache(sealed), Propose: propose,
 	})
-	t.Cleanup(b.Close)
-	b.proposed = 0
-	return b
+	t.Cleanup(s.Close)
+	s.proposed = 0
+	return s
 }
 
 // Handle calls Server.Handle for one message.
-func (b *testServer) Handle(msg []byte, from netip.AddrPort, tcp bool) []byte {
+func (s *testServer) Handle(msg []byte, from netip.AddrPort, tcp bool) []byte {
 	by := access.UDP
 	if tcp {
 		by = access.TCP
 	}
-	return b.Server.Handle([][]byte{msg}, from, by)[0]
+	return s.Server.Handle([][]byte{msg}, from, by)[0]
 }
 
 func localRule() access.Rule {
@@ -201,14 +201,14 @@ func rcodeOf(t testing.TB, msg, reply []byte) int {
 }
 
 // rcodeFor handles a message, and returns the code of the response.
-func (b *testServer) rcodeFor(t testing.TB, msg []byte, from netip.AddrPort, tcp bool) int {
+func (s *testServer) rcodeFor(t testing.TB, msg []byte, from netip.AddrPort, tcp bool) int {
 	t.Helper()
-	reply := b.Handle(msg, from, tcp)
+	reply := s.Handle(msg, from, tcp)
 	return rcodeOf(t, msg, reply)
 }
 
-func (b *testServer) dump() string {
-	v := b.store.View()
+func (s *testServer) dump() string {
+	v := s.store.View()
 	defer v.Close()
 	return "\n" + storetest.Dump(v, "example.org.")
 }
@@ -568,13 +568,13 @@ func TestRFC2136(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestServer(t, localRule())
-			before := b.dump()
+			s := newTestServer(t, localRule())
+			before := s.dump()
 			msg := pack(t, updateMsg(t, 77, tt.pre, tt.updates))
 
-			require.Equal(t, tt.want, b.rcodeFor(t, msg, localAddr, false))
+			require.Equal(t, tt.want, s.rcodeFor(t, msg, localAddr, false))
 
-			after := b.dump()
+			after := s.dump()
 			if tt.want != dns.RcodeSuccess {
 				assert.Equal(t, before, after)
 			}
@@ -638,12 +638,12 @@ func TestMessageFormat(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			b := newTestServer(t, localRule())
-			before := b.dump()
+			s := newTestServer(t, localRule())
+			before := s.dump()
 
-			assert.Equal(t, tt.want, b.rcodeFor(t, tt.msg, localAddr, true))
+			assert.Equal(t, tt.want, s.rcodeFor(t, tt.msg, localAddr, true))
 			if tt.want != dns.RcodeSuccess {
-				assert.Equal(t, before, b.dump(), "the zone was changed")
+				assert.Equal(t, before, s.dump(), "the zone was changed")
 			}
 		})
 	}
@@ -754,14 +754,14 @@ func TestAccess(t *testing.T) {
 			for _, m := range messages {
 				for _, from := range []netip.AddrPort{localAddr, remoteAddr} {
 					for _, tcp := range []bool{false, true} {
-						b := newTestServer(t, tt.rules...)
+						s := newTestServer(t, tt.rules...)
 						want := m.want
 						if want == dns.RcodeSuccess && !tt.allow(asked{from: from, key: m.key}) {
 							want = dns.RcodeRefused
 						}
 
-						assert.Equal(t, want, b.rcodeFor(t, m.msg, from, tcp), "%s from %v, tcp %v", m.name, from.Addr(), tcp)
-						assert.Equal(t, want == dns.RcodeSuccess, strings.Contains(b.dump(), "192.0.2.77"), "%s from %v, tcp %v", m.name,
+						assert.Equal(t, want, s.rcodeFor(t, m.msg, from, tcp), "%s from %v, tcp %v", m.name, from.Addr(), tcp)
+						assert.Equal(t, want == dns.RcodeSuccess, strings.Contains(s.dump(), "192.0.2.77"), "%s from %v, tcp %v", m.name,
 							from.Addr(), tcp)
 					}
 				}
@@ -812,12 +812,12 @@ func TestRefusalsAreLogged(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var lines strings.Builder
-			b := newTestServer(t, keyRule("good."))
-			b.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
-			b.options.Now = func() time.Time { return now }
+			s := newTestServer(t, keyRule("good."))
+			s.options.Log = slog.New(slog.NewTextHandler(&lines, nil))
+			s.options.Now = func() time.Time { return now }
 
 			for range 20 {
-				b.Handle(tt.msg, remoteAddr, false)
+				s.Handle(tt.msg, remoteAddr, false)
 			}
 
 			if tt.want == "" {
@@ -835,7 +835,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 func TestAccessCoversTheWholeMessage(t *testing.T) {
 	r := localRule()
 	r.Types = []record.Type{record.TypeA}
-	b := newTestServer(t, r)
+	s := newTestServer(t, r)
 
 	for updates, want := range map[string]int{
 		"x.example.org. 60 IN A 192.0.2.1":                                      dns.RcodeSuccess,
@@ -845,64 +845,64 @@ func TestAccessCoversTheWholeMessage(t *testing.T) {
 		"y.example.org. 60 IN A 192.0.2.1|y.example.org. 60 IN AAAA 2001:db8::": dns.RcodeRefused,
 	} {
 		msg := pack(t, updateMsg(t, 5, "", updates))
-		assert.Equal(t, want, b.rcodeFor(t, msg, localAddr, false), updates)
+		assert.Equal(t, want, s.rcodeFor(t, msg, localAddr, false), updates)
 	}
-	assert.NotContains(t, b.dump(), "\ny.", "a message was partially applied")
+	assert.NotContains(t, s.dump(), "\ny.", "a message was partially applied")
 }
 
 // A repeated message gets the same response and is applied once.
 func TestRepeatedMessageIsAppliedOnce(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	const pre, add = "new.example.org. 0 NONE ANY", "new.example.org. 60 IN A 192.0.2.77"
 	msg := pack(t, updateMsg(t, 1, pre, add))
-	require.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, msg, localAddr, false))
+	require.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, msg, localAddr, false))
 
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, msg, localAddr, false), "the same message, although the name now exists")
-	assert.Equal(t, dns.RcodeYXDomain, b.rcodeFor(t, pack(t, updateMsg(t, 2, pre, add)), localAddr, false), "another ID")
-	assert.Equal(t, dns.RcodeYXDomain, b.rcodeFor(t, msg, netip.MustParseAddrPort("127.0.0.2:5353"), false), "another client")
-	assert.Equal(t, 1, strings.Count(b.dump(), "192.0.2.77"))
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, msg, localAddr, false), "the same message, although the name now exists")
+	assert.Equal(t, dns.RcodeYXDomain, s.rcodeFor(t, pack(t, updateMsg(t, 2, pre, add)), localAddr, false), "another ID")
+	assert.Equal(t, dns.RcodeYXDomain, s.rcodeFor(t, msg, netip.MustParseAddrPort("127.0.0.2:5353"), false), "another client")
+	assert.Equal(t, 1, strings.Count(s.dump(), "192.0.2.77"))
 }
 
 func TestRepeatedSignedMessageIsAppliedOnce(t *testing.T) {
-	b := newTestServer(t, localRule(), keyRule("good."))
+	s := newTestServer(t, localRule(), keyRule("good."))
 	second := time.Unix(time.Now().Unix(), 0)
 	signed := sign(t, updateMsg(t, 3, "two.example.org. 0 NONE ANY", "two.example.org. 60 IN A 192.0.2.78"), "good.", secret, second)
 
 	// In the second of signing, another address may be another client with the same update.
-	b.options.Now = func() time.Time { return second.Add(800 * time.Millisecond) }
-	require.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, signed, localAddr, false))
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, signed, localAddr, false))
-	assert.Equal(t, dns.RcodeYXDomain, b.rcodeFor(t, signed, remoteAddr, false))
+	s.options.Now = func() time.Time { return second.Add(800 * time.Millisecond) }
+	require.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, signed, localAddr, false))
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, signed, localAddr, false))
+	assert.Equal(t, dns.RcodeYXDomain, s.rcodeFor(t, signed, remoteAddr, false))
 
 	// Later, it is the same message, from any address.
-	b.options.Now = func() time.Time { return second.Add(1200 * time.Millisecond) }
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, signed, remoteAddr, false))
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, signed, localAddr, false))
-	assert.Equal(t, 1, strings.Count(b.dump(), "192.0.2.78"))
+	s.options.Now = func() time.Time { return second.Add(1200 * time.Millisecond) }
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, signed, remoteAddr, false))
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, signed, localAddr, false))
+	assert.Equal(t, 1, strings.Count(s.dump(), "192.0.2.78"))
 }
 
 func TestRepetitionMayOvertakeTheFirstMessage(t *testing.T) {
-	b := newTestServer(t, localRule(), keyRule("good."))
+	s := newTestServer(t, localRule(), keyRule("good."))
 	second := time.Unix(time.Now().Unix(), 0)
 	overtaken := sign(t, updateMsg(t, 4, "three.example.org. 0 NONE ANY", "three.example.org. 60 IN A 192.0.2.79"), "good.", secret, second)
 
-	b.options.Now = func() time.Time { return second.Add(1200 * time.Millisecond) }
-	require.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, overtaken, remoteAddr, false))
+	s.options.Now = func() time.Time { return second.Add(1200 * time.Millisecond) }
+	require.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, overtaken, remoteAddr, false))
 
-	b.options.Now = func() time.Time { return second.Add(800 * time.Millisecond) }
-	assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, overtaken, localAddr, false))
+	s.options.Now = func() time.Time { return second.Add(800 * time.Millisecond) }
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, overtaken, localAddr, false))
 }
 
 // A signed message is recognized even if data outside its MAC was changed, so it cannot be
 // replayed.
 func TestModifiedReplayIsNotApplied(t *testing.T) {
-	b := newTestServer(t, keyRule("good."))
+	s := newTestServer(t, keyRule("good."))
 	now := time.Now()
-	b.options.Now = func() time.Time { return now.Add(5 * time.Second) }
+	s.options.Now = func() time.Time { return now.Add(5 * time.Second) }
 	signed := sign(t, updateMsg(t, 3, "", "new.example.org. 60 IN A 192.0.2.77"), "good.", secret, now)
-	require.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, signed, localAddr, false))
+	require.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, signed, localAddr, false))
 
-	b.store.Apply(record.Change{Ops: []record.Op{record.RemoveNameOp("", record.MustName("new.example.org."))}})
+	s.store.Apply(record.Change{Ops: []record.Op{record.RemoveNameOp("", record.MustName("new.example.org."))}})
 	for form, change := range map[string]func(msg []byte){
 		"other message ID (RFC 8945 section 4.2, Original ID)": func(msg []byte) { msg[1]++ },
 		"key name in upper case": func(msg []byte) {
@@ -912,25 +912,25 @@ func TestModifiedReplayIsNotApplied(t *testing.T) {
 		again := bytes.Clone(signed)
 		change(again)
 
-		assert.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, again, remoteAddr, false), form)
-		require.NotContains(t, b.dump(), "192.0.2.77", "%s: the update was applied again", form)
+		assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, again, remoteAddr, false), form)
+		require.NotContains(t, s.dump(), "192.0.2.77", "%s: the update was applied again", form)
 	}
 }
 
 // RFC 8945 section 10.3: an intercepted UPDATE remains valid for the fudge time, or longer if the
 // client's clock is ahead. It is still applied only once.
 func TestReplayWithClientClockAhead(t *testing.T) {
-	b := newTestServer(t, keyRule("good."))
+	s := newTestServer(t, keyRule("good."))
 	signedAt := time.Now()
 	msg := sign(t, updateMsg(t, 3, "", "new.example.org. 60 IN A 192.0.2.77"), "good.", secret, signedAt)
 
 	for i, here := range []time.Duration{-time.Minute, -10 * time.Second, -500 * time.Millisecond, 0, 500 * time.Millisecond, time.Minute} {
-		b.options.Now = func() time.Time { return signedAt.Add(here) }
+		s.options.Now = func() time.Time { return signedAt.Add(here) }
 		from := netip.AddrPortFrom(remoteAddr.Addr(), uint16(1024+i))
 
-		require.Equal(t, dns.RcodeSuccess, b.rcodeFor(t, msg, from, false), "%v after the signing time", here)
-		require.Equal(t, i == 0, strings.Contains(b.dump(), "192.0.2.77"), "%v after the signing time, attempt %d", here, i+1)
-		b.store.Apply(record.Change{Ops: []record.Op{record.RemoveNameOp("", record.MustName("new.example.org."))}})
+		require.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, msg, from, false), "%v after the signing time", here)
+		require.Equal(t, i == 0, strings.Contains(s.dump(), "192.0.2.77"), "%v after the signing time, attempt %d", here, i+1)
+		s.store.Apply(record.Change{Ops: []record.Op{record.RemoveNameOp("", record.MustName("new.example.org."))}})
 	}
 }
 
@@ -964,16 +964,16 @@ func TestPrerequisitesNeedQueryAccess(t *testing.T) {
 // An outdated node may use old rules. An update is only applied if they are still valid in the
 // cluster.
 func TestOutdatedRulesAreChecked(t *testing.T) {
-	b := newTestServer(t, localRule(), keyRule("good."))
-	editor := &access.Editor{View: func() access.View { return b.store.View() }, Propose: b.options.Propose}
-	now := b.options.View
+	s := newTestServer(t, localRule(), keyRule("good."))
+	editor := &access.Editor{View: func() access.View { return s.store.View() }, Propose: s.options.Propose}
+	now := s.options.View
 	fallBehind := func() { // use the current view until the node applies another change
-		old := b.store.View()
-		at := b.store.Applied()
+		old := s.store.View()
+		at := s.store.Applied()
 		t.Cleanup(old.Close)
 
-		b.options.View = func() View {
-			if b.store.Applied() > at+1 {
+		s.options.View = func() View {
+			if s.store.Applied() > at+1 {
 				return now()
 			}
 			return sharedView{old}
@@ -989,18 +989,18 @@ func TestOutdatedRulesAreChecked(t *testing.T) {
 	_, err := editor.RemoveRule(t.Context(), 1) // not the rule of the key
 	require.NoError(t, err)
 	for range 2 { // a repeated message gets the same response
-		got := b.rcodeFor(t, first, remoteAddr, false)
+		got := s.rcodeFor(t, first, remoteAddr, false)
 		assert.Equal(t, dns.RcodeSuccess, got, "rule still exists")
-		assert.Equal(t, 1, strings.Count(b.dump(), "192.0.2.77"))
+		assert.Equal(t, 1, strings.Count(s.dump(), "192.0.2.77"))
 	}
 
 	fallBehind()
 	_, err = editor.RemoveRule(t.Context(), 2)
 	require.NoError(t, err)
 	second := msg("two.example.org.")
-	got := b.rcodeFor(t, second, remoteAddr, false)
+	got := s.rcodeFor(t, second, remoteAddr, false)
 	assert.Equal(t, dns.RcodeRefused, got, "rule was removed")
-	assert.NotContains(t, b.dump(), "two.")
+	assert.NotContains(t, s.dump(), "two.")
 }
 
 // If a new key, rule or zone could permit a message, it is refused only after the node has caught
@@ -1027,8 +1027,8 @@ func TestRefusalsWaitForCatchUp(t *testing.T) {
 	for _, catchesUp := range []bool{false, true} {
 		for name, tt := range messages {
 			t.Run(fmt.Sprintf("%s, caught up: %t", name, catchesUp), func(t *testing.T) {
-				b := newTestServer(t)
-				b.options.CatchUp = func(context.Context) error {
+				s := newTestServer(t)
+				s.options.CatchUp = func(context.Context) error {
 					if !catchesUp {
 						return errors.New("no leader")
 					}
@@ -1039,7 +1039,7 @@ func TestRefusalsWaitForCatchUp(t *testing.T) {
 				if !catchesUp && !tt.sure {
 					want = noResponse
 				}
-				assert.Equal(t, want, b.rcodeFor(t, tt.msg, localAddr, false))
+				assert.Equal(t, want, s.rcodeFor(t, tt.msg, localAddr, false))
 			})
 		}
 	}
@@ -1047,16 +1047,16 @@ func TestRefusalsWaitForCatchUp(t *testing.T) {
 
 func TestManyRefusalsShareFewCatchUps(t *testing.T) {
 	msg := pack(t, updateMsg(t, 7, "", "new.example.org. 60 IN A 192.0.2.77"))
-	b := newTestServer(t)
+	s := newTestServer(t)
 	var asked atomic.Int32
-	b.options.CatchUp = func(context.Context) error { asked.Add(1); return nil }
+	s.options.CatchUp = func(context.Context) error { asked.Add(1); return nil }
 	start := time.Now()
 	var all sync.WaitGroup
 
 	for range 100 {
 		all.Go(func() {
 			for range 3 {
-				b.Handle(msg, localAddr, false)
+				s.Handle(msg, localAddr, false)
 			}
 		})
 	}
@@ -1068,17 +1068,17 @@ func TestManyRefusalsShareFewCatchUps(t *testing.T) {
 // If the node cannot catch up, waiting messages of unauthorized clients occupy only a part of the
 // slots for UPDATE messages.
 func TestCatchUpWaitersAreLimited(t *testing.T) {
-	b := newTestServer(t)
+	s := newTestServer(t)
 	caughtUp := make(chan struct{})
 	catchUp := sync.OnceFunc(func() { close(caughtUp) })
 	defer catchUp()
 
-	b.options.CatchUp = func(context.Context) error { <-caughtUp; return nil }
+	s.options.CatchUp = func(context.Context) error { <-caughtUp; return nil }
 	msg := pack(t, updateMsg(t, 7, "", "new.example.org. 60 IN A 192.0.2.77"))
 	const more = 50
 	answers := make(chan []byte, maxCatchUpWaiters+more)
 	for range maxCatchUpWaiters + more {
-		go func() { answers <- b.Handle(msg, localAddr, false) }()
+		go func() { answers <- s.Handle(msg, localAddr, false) }()
 	}
 
 	for range more {
@@ -1089,13 +1089,13 @@ func TestCatchUpWaitersAreLimited(t *testing.T) {
 	for range maxCatchUpWaiters {
 		require.NotNil(t, <-answers, "a waiting message got no response")
 	}
-	assert.Equal(t, dns.RcodeRefused, b.rcodeFor(t, msg, localAddr, false))
+	assert.Equal(t, dns.RcodeRefused, s.rcodeFor(t, msg, localAddr, false))
 }
 
 // An update that exceeds the limits of a change is refused, and those that came with it are done.
 // RRSIG records that cover NS need the most room (record.Change.AppendProposal).
 func TestTooLargeUpdateIsRefusedAlone(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	long := strings.Repeat(strings.Repeat("x", 60)+".", 3) + strings.Repeat("y", 50) + ".example.org."
 	large := updateMsg(t, 1, "", "")
 	for i := range 700 {
@@ -1105,7 +1105,7 @@ func TestTooLargeUpdateIsRefusedAlone(t *testing.T) {
 	small := updateMsg(t, 2, "", "new.example.org. 60 IN A 192.0.2.77")
 	msgs := [][]byte{pack(t, large), pack(t, small)}
 
-	replies := b.Server.Handle(msgs, localAddr, access.TCP)
+	replies := s.Server.Handle(msgs, localAddr, access.TCP)
 
 	assert.Equal(t, dns.RcodeRefused, rcodeOf(t, msgs[0], replies[0]), "large update")
 	assert.Equal(t, dns.RcodeSuccess, rcodeOf(t, msgs[1], replies[1]), "small update")
@@ -1118,19 +1118,19 @@ func (sharedView) Close() {}
 
 // A panic only affects the response to one message.
 func TestPanicLeavesNoMessageRegistered(t *testing.T) {
-	b := newTestServer(t, localRule())
-	b.options.Propose = func(context.Context, []record.Change) ([]record.Result, error) { panic("a bug") }
+	s := newTestServer(t, localRule())
+	s.options.Propose = func(context.Context, []record.Change) ([]record.Result, error) { panic("a bug") }
 	msg := pack(t, updateMsg(t, 1, "", "new.example.org. 60 IN A 192.0.2.77"))
 
-	assert.Nil(t, b.Handle(msg, localAddr, false))
-	assert.Empty(t, b.pending)
-	assert.Empty(t, b.waiting)
+	assert.Nil(t, s.Handle(msg, localAddr, false))
+	assert.Empty(t, s.pending)
+	assert.Empty(t, s.waiting)
 }
 
 // delayProposals makes each proposal take some time, as during an election.
-func (b *testServer) delayProposals(hold time.Duration) {
-	propose := b.options.Propose
-	b.options.Propose = func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (s *testServer) delayProposals(hold time.Duration) {
+	propose := s.options.Propose
+	s.options.Propose = func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		select {
 		case <-time.After(hold):
 			return propose(ctx, changes)
@@ -1144,12 +1144,12 @@ func (b *testServer) delayProposals(hold time.Duration) {
 func TestMaxWait(t *testing.T) {
 	for delay, want := range map[time.Duration]int{4 * time.Second: dns.RcodeSuccess, 6 * time.Second: noResponse} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newTestServer(t, localRule())
+			s := newTestServer(t, localRule())
 			msg := pack(t, updateMsg(t, 1, "", "new.example.org. 60 IN A 192.0.2.77"))
-			b.delayProposals(delay)
+			s.delayProposals(delay)
 			start := time.Now()
 
-			assert.Equal(t, want, b.rcodeFor(t, msg, localAddr, false), "decision after %v", delay)
+			assert.Equal(t, want, s.rcodeFor(t, msg, localAddr, false), "decision after %v", delay)
 			assert.Equal(t, min(delay, maxWait), time.Since(start))
 		})
 	}
@@ -1159,8 +1159,8 @@ func TestMaxWait(t *testing.T) {
 // limited.
 func TestWaitingMessagesAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newTestServer(t, localRule())
-		b.delayProposals(time.Second)
+		s := newTestServer(t, localRule())
+		s.delayProposals(time.Second)
 		var answered sync.WaitGroup
 		var answers atomic.Int64
 
@@ -1168,7 +1168,7 @@ func TestWaitingMessagesAreLimited(t *testing.T) {
 			m := pack(t, updateMsg(t, 100+i, "", "new.example.org. 60 IN A 192.0.2.77"))
 			for range 2 {
 				answered.Go(func() {
-					if b.Handle(m, localAddr, false) != nil {
+					if s.Handle(m, localAddr, false) != nil {
 						answers.Add(1)
 					}
 				})
@@ -1184,11 +1184,11 @@ func TestWaitingMessagesAreLimited(t *testing.T) {
 // shorter.
 func TestContextIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newTestServer(t, localRule())
+		s := newTestServer(t, localRule())
 		contexts := make(map[context.Context]bool)
 		var mu sync.Mutex
 
-		b.options.Propose = func(ctx context.Context, _ []record.Change) ([]record.Result, error) {
+		s.options.Propose = func(ctx context.Context, _ []record.Change) ([]record.Result, error) {
 			mu.Lock()
 			contexts[ctx] = true
 			mu.Unlock()
@@ -1201,7 +1201,7 @@ func TestContextIsShared(t *testing.T) {
 			msg := pack(t, updateMsg(t, i, "", "new.example.org. 60 IN A 192.0.2.77"))
 			answered.Go(func() {
 				start := time.Now()
-				assert.Nil(t, b.Handle(msg, localAddr, false))
+				assert.Nil(t, s.Handle(msg, localAddr, false))
 				took := time.Since(start)
 				assert.LessOrEqual(t, took, maxWait, "message %d", i)
 				assert.GreaterOrEqual(t, took, maxWait-contextReuse, "message %d", i)
@@ -1231,7 +1231,7 @@ func BenchmarkHandle(b *testing.B) {
 // Messages that are received together are proposed together in their order, and each gets its own
 // response.
 func TestBatchIsProposedOnce(t *testing.T) {
-	b := newTestServer(t, localRule())
+	s := newTestServer(t, localRule())
 	add := func(id uint16, pre, text string) []byte { return pack(t, updateMsg(t, id, pre, text)) }
 	msgs := [][]byte{
 		add(1, "", "one.example.org. 60 IN A 192.0.2.1"),
@@ -1242,9 +1242,9 @@ func TestBatchIsProposedOnce(t *testing.T) {
 		add(6, "one.example.org. 0 ANY CNAME", "three.example.org. 60 IN A 192.0.2.3"),
 	}
 
-	replies := b.Server.Handle(msgs, localAddr, access.TCP)
+	replies := s.Server.Handle(msgs, localAddr, access.TCP)
 
-	assert.Equal(t, 1, b.proposed)
+	assert.Equal(t, 1, s.proposed)
 	var rcodes []int
 	for i, reply := range replies {
 		rcodes = append(rcodes, rcodeOf(t, msgs[i], reply))
@@ -1254,8 +1254,8 @@ func TestBatchIsProposedOnce(t *testing.T) {
 
 // Any input results in a valid response or none, and only updates that a rule allows are proposed.
 func FuzzHandle(f *testing.F) {
-	b := newTestServer(f, localRule())
-	o := b.options
+	server := newTestServer(f, localRule())
+	o := server.options
 	f.Add(pack(f, updateMsg(f, 77, "www.example.org. 0 ANY A", "new.example.org. 60 IN MX 1 mx.example.org.|www.example.org. 0 ANY ANY")))
 	f.Add(sign(f, updateMsg(f, 77, "", "new.example.org. 60 IN A 192.0.2.77"), "good.", secret, time.Now()))
 	var last []record.Change

@@ -24,20 +24,20 @@ func inView(rule access.Rule, view string) access.Rule {
 
 // newViewServer returns a server whose zone has records in the views office and guest.
 func newViewServer(t *testing.T, rules ...access.Rule) *testServer {
-	b := newTestServer(t, rules...)
-	b.store.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)),
+	s := newTestServer(t, rules...)
+	s.store.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)),
 		record.SetSettingOp(record.SettingView+1, []byte(`{"name":"guest"}`)))
-	b.store.Must(storetest.Add(t,
+	s.store.Must(storetest.Add(t,
 		"www.example.org.@office 60 A 10.0.0.10", "a.ent.example.org.@office 0 NOTHING", "ghost.example.org.@office 0 NOTHING",
 		"pc.example.org.@office 60 A 10.0.0.20", "pc.example.org.@office 60 TXT id", "pc.example.org.@guest 60 A 10.7.0.20",
 		"ref.example.org.@office 60 CNAME pc.example.org.", "visitor.example.org.@guest 60 A 10.7.0.21",
 		"pool.example.org. 60 POOL 192.0.2.7", "own-pool.example.org.@office 60 POOL 192.0.2.8")...)
-	return b
+	return s
 }
 
 // allRecords returns the records of the zone with those of views, and without the SOA record.
-func (b *testServer) allRecords() (lines []string) {
-	view := b.store.View()
+func (s *testServer) allRecords() (lines []string) {
+	view := s.store.View()
 	defer view.Close()
 
 	zone, _ := view.FindZone(record.MustName("example.org."))
@@ -53,7 +53,7 @@ func (b *testServer) allRecords() (lines []string) {
 }
 
 // update sends a message from localAddr in which ~ stands for the zone, and returns the code and the changes.
-func (b *testServer) update(t *testing.T, key, pre, updates string) (code int, changes []string) {
+func (s *testServer) update(t *testing.T, key, pre, updates string) (code int, changes []string) {
 	expand := strings.NewReplacer("~", "example.org.").Replace
 	m := updateMsg(t, 1, expand(pre), expand(updates))
 	msg := pack(t, m)
@@ -61,9 +61,9 @@ func (b *testServer) update(t *testing.T, key, pre, updates string) (code int, c
 		msg = sign(t, m, key, secret, time.Now())
 	}
 
-	before := b.allRecords()
-	code = b.rcodeFor(t, msg, localAddr, false)
-	after := b.allRecords()
+	before := s.allRecords()
+	code = s.rcodeFor(t, msg, localAddr, false)
+	after := s.allRecords()
 
 	for sign, lists := range map[string][2][]string{"-": {before, after}, "+": {after, before}} {
 		for _, line := range lists[0] {
@@ -144,14 +144,14 @@ func TestUpdatesIntoAView(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			rule.Types = tt.types
-			b := newViewServer(t, rule)
-			soa := b.dump()
+			s := newViewServer(t, rule)
+			soa := s.dump()
 
-			code, changes := b.update(t, "good.", tt.pre, tt.updates)
+			code, changes := s.update(t, "good.", tt.pre, tt.updates)
 
 			assert.Equal(t, dns.RcodeToString[tt.code], dns.RcodeToString[code])
 			assert.ElementsMatch(t, lines(tt.changes), changes)
-			assert.Equal(t, tt.changes == "", soa == b.dump(), "only a change raises the serial")
+			assert.Equal(t, tt.changes == "", soa == s.dump(), "only a change raises the serial")
 		})
 	}
 }
@@ -197,13 +197,13 @@ func TestRulesSelectTheViewOfAnUpdate(t *testing.T) {
 }
 
 func TestUpdateIntoAViewGetsNoLease(t *testing.T) {
-	b := newViewServer(t, inView(localRule(), "office"))
-	b.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: time.Second, Max: time.Hour, MaxKey: time.Hour} }
+	s := newViewServer(t, inView(localRule(), "office"))
+	s.options.LeaseLimits = func() LeaseLimits { return LeaseLimits{Min: time.Second, Max: time.Hour, MaxKey: time.Hour} }
 	m := updateMsg(t, 1, "", "new.example.org. 60 IN A 10.0.0.30").SetEdns0(1232, false)
 	m.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_UL{Code: dns.EDNS0UL, Lease: 60}}
 
 	var response dns.Msg
-	require.NoError(t, response.Unpack(b.Handle(pack(t, m), localAddr, false)))
+	require.NoError(t, response.Unpack(s.Handle(pack(t, m), localAddr, false)))
 
 	assert.Equal(t, dns.RcodeSuccess, response.Rcode)
 	assert.Empty(t, response.IsEdns0().Option)

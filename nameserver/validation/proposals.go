@@ -95,7 +95,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		return slices.Clone(j.refusal), nil
 	}
 
-	if at := slices.IndexFunc(j.verdicts, func(r *Verdict) bool { return r.Err != nil }); at >= 0 {
+	if at := slices.IndexFunc(j.verdicts, func(verdict *Verdict) bool { return verdict.Err != nil }); at >= 0 {
 		refused := j.verdicts[at]
 		if hasVersion(&c) { // a mistaken edit needs no alert
 			storeVerdict(ctx, refused, next)
@@ -140,10 +140,10 @@ func hasVersion(c *record.Change) bool {
 }
 
 // storeVerdict stores a verdict. If that fails, the next version is validated completely.
-func storeVerdict(ctx context.Context, r *Verdict, next ProposeFunc) {
+func storeVerdict(ctx context.Context, v *Verdict, next ProposeFunc) {
 	c := record.Change{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: r.apex, Serial: r.state.Serial}},
-		Ops: []record.Op{r.Op()},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: v.apex, Serial: v.state.Serial}},
+		Ops: []record.Op{v.Op()},
 	}
 	_, _ = rand.Read(c.ID[:]) // never fails
 	_, _ = next(ctx, []record.Change{c})

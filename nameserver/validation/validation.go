@@ -96,7 +96,7 @@ type Verdict struct {
 
 // Op returns the op that stores the verdict: with the version if that is accepted, otherwise in a
 // change that requires the served serial.
-func (r *Verdict) Op() record.Op { return r.state.op(r.apex) }
+func (v *Verdict) Op() record.Op { return v.state.op(v.apex) }
 
 // version is a candidate for the next version of a zone.
 type version struct {

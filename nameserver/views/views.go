@@ -61,15 +61,15 @@ func New(list []record.ClientView, geoIP *countries.Map) *Table {
 }
 
 // viewOfLocation returns the view of a country, otherwise of its continent, and the reason.
-func viewOfLocation(list []record.ClientView, p countries.Location) (name, reason string) {
+func viewOfLocation(list []record.ClientView, l countries.Location) (name, reason string) {
 	for _, v := range list {
-		if slices.Contains(v.Countries, p.Country) {
-			return v.Name, record.CountryWord + p.Country
+		if slices.Contains(v.Countries, l.Country) {
+			return v.Name, record.CountryWord + l.Country
 		}
 	}
 	for _, v := range list {
-		if slices.Contains(v.Continents, p.Continent) {
-			return v.Name, record.ContinentWord + p.Continent
+		if slices.Contains(v.Continents, l.Continent) {
+			return v.Name, record.ContinentWord + l.Continent
 		}
 	}
 	return "", ""

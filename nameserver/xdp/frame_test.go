@@ -19,15 +19,15 @@ type frame struct {
 	change   func(ip []byte) // called before the IPv4 checksum is computed
 }
 
-func (x frame) bytes() []byte {
-	from := netip.MustParseAddrPort(x.from)
-	to := netip.MustParseAddrPort(x.to)
+func (fr frame) bytes() []byte {
+	from := netip.MustParseAddrPort(fr.from)
+	to := netip.MustParseAddrPort(fr.to)
 	f := []byte("\x02\x00\x00\x00\x00\x01\x02\x00\x00\x00\x00\x02")
-	if x.tag != 0 {
-		f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, etherVLAN), 0x6000|x.tag) // with a priority
+	if fr.tag != 0 {
+		f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, etherVLAN), 0x6000|fr.tag) // with a priority
 	}
 
-	size := uint16(udpSize + len(x.payload))
+	size := uint16(udpSize + len(fr.payload))
 	if from.Addr().Is4() {
 		f = binary.BigEndian.AppendUint16(f, etherIPv4)
 		f = append(f, 0x45, 0, 0, 0, 0, 1, 0, 0, 64, protocolUDP, 0, 0)
@@ -40,18 +40,18 @@ func (x frame) bytes() []byte {
 	f = append(append(f, from.Addr().AsSlice()...), to.Addr().AsSlice()...)
 	f = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(f, from.Port()), to.Port())
 	f = append(binary.BigEndian.AppendUint16(f, size), 0, 0)
-	f = append(f, x.payload...)
+	f = append(f, fr.payload...)
 	header := ipv6Size
 	if from.Addr().Is4() {
 		header = ipv4Size
 	}
 
-	ip := f[len(f)-len(x.payload)-udpSize-header:]
+	ip := f[len(f)-len(fr.payload)-udpSize-header:]
 	if from.Addr().Is4() {
 		binary.BigEndian.PutUint16(ip[2:], uint16(len(ip)))
 	}
-	if x.change != nil {
-		x.change(ip)
+	if fr.change != nil {
+		fr.change(ip)
 	}
 	if from.Addr().Is4() {
 		binary.LittleEndian.PutUint16(ip[10:], ^fold(sum(ip[:ipv4Size])))
@@ -76,16 +76,16 @@ var samples = []frame{
 func TestReplies(t *testing.T) {
 	const reply = "a reply of odd length"
 
-	for _, x := range samples {
-		t.Run(fmt.Sprintf("from %s with tag %d", x.from, x.tag), func(t *testing.T) {
-			f := x.bytes()
+	for _, fr := range samples {
+		t.Run(fmt.Sprintf("from %s with tag %d", fr.from, fr.tag), func(t *testing.T) {
+			f := fr.bytes()
 			padded := append(bytes.Clone(f), 0xee, 0xee, 0xee)
 
 			h, ok := Read(padded)
 			require.True(t, ok)
-			assert.Equal(t, x.from, h.From.String())
-			assert.Equal(t, x.to, h.To.String())
-			assert.Equal(t, x.payload, padded[h.Start:h.End])
+			assert.Equal(t, fr.from, h.From.String())
+			assert.Equal(t, fr.to, h.To.String())
+			assert.Equal(t, fr.payload, padded[h.Start:h.End])
 
 			out := make([]byte, 4096)
 			copy(out[h.Start:], reply)
@@ -153,8 +153,8 @@ func TestDamagedFrames(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	for _, x := range samples {
-		f.Add(x.bytes())
+	for _, fr := range samples {
+		f.Add(fr.bytes())
 	}
 
 	f.Fuzz(func(t *testing.T, frame []byte) {

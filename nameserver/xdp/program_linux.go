@@ -80,8 +80,8 @@ func newTables(queues int) (m tables, err error) {
 	return m, nil
 }
 
-func (m *tables) close() {
-	for _, x := range []*ebpf.Map{m.sockets, m.endpoints, m.filtered, m.dropped} {
+func (t *tables) close() {
+	for _, x := range []*ebpf.Map{t.sockets, t.endpoints, t.filtered, t.dropped} {
 		_ = x.Close() // does nothing for nil
 	}
 }

@@ -17,11 +17,11 @@ import (
 const maxAttributeJournal = MaxJournal / 4
 
 // appendAttributeDiff appends a diff to the attribute journal of a zone and applies the limits.
-func (js *journalStore) appendAttributeDiff(z *zoneState, d *journal.Writer) {
+func (js *journalStore) appendAttributeDiff(z *zoneState, w *journal.Writer) {
 	seq := js.counters.NextDiff
 	js.counters.NextDiff++
 
-	val := js.linkDiff(js.ch.stamp(d), z.id, seq).Append(nil)
+	val := js.linkDiff(js.ch.stamp(w), z.id, seq).Append(nil)
 	js.tree.Put(layout.AppendDiff(nil, layout.AttributeJournal, z.id, seq), val)
 	js.tree.Put(layout.AppendSeq(nil, layout.Order, seq), binary.BigEndian.AppendUint32(nil, z.id))
 
@@ -124,19 +124,19 @@ func (js *journalStore) isAttributeDiff(zone uint32, seq uint64) bool {
 	return is
 }
 
-// linkDiff links d, which gets the sequence number seq, to the previous diffs of the same change.
+// linkDiff links w, which gets the sequence number seq, to the previous diffs of the same change.
 // An undo finds all of them by these links, or notices that one was dropped. journal.Writer.Part is
 // the position of a diff in its change; it is unrelated to the parts of independent_ops.go.
-func (js *journalStore) linkDiff(d *journal.Writer, zone uint32, seq uint64) *journal.Writer {
+func (js *journalStore) linkDiff(w *journal.Writer, zone uint32, seq uint64) *journal.Writer {
 	if js.level < linkedDiffsLevel || js.ch.independent {
-		return d
+		return w
 	}
 
 	ch := js.ch
 
 	// Mark the previous diff as continued. It may be in either journal.
-	d.Part = ch.diffs
-	if d.Part > 0 {
+	w.Part = ch.diffs
+	if w.Part > 0 {
 		for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
 			key := layout.AppendDiff(nil, space, ch.lastDiffZone, seq-1)
 			if val, ok := js.tree.Get(key); ok {
@@ -147,5 +147,5 @@ func (js *journalStore) linkDiff(d *journal.Writer, zone uint32, seq uint64) *jo
 
 	ch.diffs++
 	ch.lastDiffZone = zone
-	return d
+	return w
 }

@@ -63,29 +63,29 @@ func (as *attributeStore) mayHaveOwnership(op *record.Op) bool {
 }
 
 // readOwnership returns a copy of the ownerships of an RRset.
-func (as *attributeStore) readOwnership(s rrsetRef) record.Claims {
-	id := as.idOf(s.z)
+func (as *attributeStore) readOwnership(ref rrsetRef) record.Claims {
+	id := as.idOf(ref.z)
 	if id == 0 {
 		return nil
 	}
-	val, _ := as.tree.Get(layout.AppendSet(nil, layout.Claim, id, s.name, s.t))
+	val, _ := as.tree.Get(layout.AppendSet(nil, layout.Claim, id, ref.name, ref.t))
 	list, _ := record.DecodeClaims(bytes.Clone(val))
 	return list
 }
 
 // writeOwnership replaces the ownerships old of an RRset, and updates the index of leases.
-func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) error {
+func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) error {
 	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
 	if len(old)+len(list) == 0 {
 		return nil
 	}
 
-	id, err := as.ensureID(s.z)
+	id, err := as.ensureID(ref.z)
 	if err != nil {
 		return err
 	}
 
-	key := layout.AppendSet(nil, layout.Claim, id, s.name, s.t)
+	key := layout.AppendSet(nil, layout.Claim, id, ref.name, ref.t)
 	if len(list) == 0 {
 		as.ch.changed = as.delete(key) || as.ch.changed
 	} else {
@@ -101,20 +101,20 @@ func (as *attributeStore) writeOwnership(s rrsetRef, old, list record.Claims) er
 		return nil
 	}
 	if oldExpiry != 0 {
-		as.delete(layout.AppendLease(nil, id, oldExpiry, s.name, s.t))
+		as.delete(layout.AppendLease(nil, id, oldExpiry, ref.name, ref.t))
 	}
 	if newExpiry != 0 {
-		as.put(layout.AppendLease(nil, id, newExpiry, s.name, s.t), []byte(s.z.apex))
+		as.put(layout.AppendLease(nil, id, newExpiry, ref.name, ref.t), []byte(ref.z.apex))
 	}
 	return nil
 }
 
-// ownedSetsAt returns the RRsets with owners or leases at the name of s.
-func (as *attributeStore) ownedSetsAt(s rrsetRef) (sets []rrsetRef) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, as.idOf(s.z)), s.name...), 0)
+// ownedSetsAt returns the RRsets with owners or leases at the name of ref.
+func (as *attributeStore) ownedSetsAt(ref rrsetRef) (sets []rrsetRef) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, as.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
-		_, _, s.t, _ = layout.SplitSet(key)
-		sets = append(sets, s)
+		_, _, ref.t, _ = layout.SplitSet(key)
+		sets = append(sets, ref)
 	}
 	return sets
 }
@@ -165,11 +165,11 @@ func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name,
 
 // disabledRecords returns the disabled records of an RRset that can have owners or leases: none
 // below level 7.
-func (as *attributeStore) disabledRecords(s rrsetRef) [][]byte {
+func (as *attributeStore) disabledRecords(ref rrsetRef) [][]byte {
 	if as.level < ownedValueLevel {
 		return nil
 	}
-	return as.readCommentsAndDisabled(as.idOf(s.z), s.name, s.t).Disabled
+	return as.readCommentsAndDisabled(as.idOf(ref.z), ref.name, ref.t).Disabled
 }
 
 // ttlOfDisabled returns the TTL of the disabled records of an RRset, or that of tg if it has none.
@@ -270,8 +270,8 @@ func attributesOf(root *tree.Node, apexKey []byte) journal.AttributeSource {
 // retainedAttributes returns the attributes of a retained version of a zone in a state.
 func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.AttributeSource {
 	value, _ := root.Get(codec.AppendRetainedKey(nil, z.apexKey, content))
-	k, _ := codec.DecodeRetained(value)
-	return journal.AttributeSource{Root: root, ID: k.NotesID()}
+	r, _ := codec.DecodeRetained(value)
+	return journal.AttributeSource{Root: root, ID: r.NotesID()}
 }
 
 // copyAttributes stores a copy of the attributes for a retained version, and returns its settings.

@@ -39,19 +39,19 @@ func (s *storedRRset) decode() decodedRRset {
 	return out
 }
 
-func (s *decodedRRset) serves(rdata []byte) bool { return record.HasRData(s.t, s.served, rdata) }
+func (r *decodedRRset) serves(rdata []byte) bool { return record.HasRData(r.t, r.served, rdata) }
 
-func (s *decodedRRset) has(rdata []byte) bool {
-	return s.serves(rdata) || record.HasRData(s.t, s.Note.Disabled, rdata)
+func (r *decodedRRset) has(rdata []byte) bool {
+	return r.serves(rdata) || record.HasRData(r.t, r.Note.Disabled, rdata)
 }
 
 // servesUserData reports whether the RRset serves records of users: neither generated addresses nor
 // only automatic PTR records.
-func (s *decodedRRset) servesUserData() bool {
-	return !s.generated && slices.ContainsFunc(s.served, func(d []byte) bool { return s.Claims.Of(s.t, d).Owner != record.OwnerReverse })
+func (r *decodedRRset) servesUserData() bool {
+	return !r.generated && slices.ContainsFunc(r.served, func(d []byte) bool { return r.Claims.Of(r.t, d).Owner != record.OwnerReverse })
 }
 
-func (s *decodedRRset) hasRecords() bool { return len(s.served)+len(s.Note.Disabled) > 0 }
+func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Note.Disabled) > 0 }
 
 // storedIn returns an RRset of some content, with its attributes under an attributes ID.
 func storedIn(root *tree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
@@ -92,9 +92,9 @@ func (s *storedRRset) detach() {
 // settleRRset drops the attributes of records that are gone, and refuses changes of the records of
 // other owners.
 func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error {
-	s := rrsetRef{z, previous.name, previous.t}
+	ref := rrsetRef{z, previous.name, previous.t}
 	attributesID := ar.attributes.idOf(z)
-	current := storedIn(ar.tree.Root, z.id, attributesID, s.name, s.t)
+	current := storedIn(ar.tree.Root, z.id, attributesID, ref.name, ref.t)
 
 	// Nobody owned the RRset, and it has no attributes to drop.
 	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
@@ -105,12 +105,12 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 
 	// A user may have disabled a record since the leader planned an automatic PTR record.
 	isAutomatic := ar.ch.writer.ID == record.OwnerReverse
-	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(s.t, is.served, was.served)) > 0 {
-		return refuse(record.ReasonRRsetExists, s.ownerName(), s.t)
+	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(ref.t, is.served, was.served)) > 0 {
+		return refuse(record.ReasonRRsetExists, ref.ownerName(), ref.t)
 	}
 
 	stored := is.Attributes
-	if ar.rrsets.isGenerated(s) {
+	if ar.rrsets.isGenerated(ref) {
 		is.served = nil // they belong to their POOL or ALIAS
 		was.generated = bytes.Equal(previous.set, current.set)
 	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
@@ -119,52 +119,52 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	}
 	is.alignAttributes(z)
 
-	if err := ar.checkSettled(s, &was, &is); err != nil {
+	if err := ar.checkSettled(ref, &was, &is); err != nil {
 		return err
 	}
 
 	// alignAttributes only removes ownerships, so an equal count means an equal list.
 	if len(is.Claims) != len(stored.Claims) {
-		if err := ar.attributes.writeOwnership(s, stored.Claims, is.Claims); err != nil {
+		if err := ar.attributes.writeOwnership(ref, stored.Claims, is.Claims); err != nil {
 			return err
 		}
 	}
 	if is.Note.Equal(&stored.Note) {
 		return nil
 	}
-	return ar.attributes.writeCommentsAndDisabled(attributesID, s.ownerName(), s.name, s.t, &is.Note)
+	return ar.attributes.writeCommentsAndDisabled(attributesID, ref.ownerName(), ref.name, ref.t, &is.Note)
 }
 
 // alignAttributes makes the attributes of an RRset in z agree with its records.
-func (s *decodedRRset) alignAttributes(z *zoneState) {
+func (r *decodedRRset) alignAttributes(z *zoneState) {
 	// A record is served or disabled, never both.
-	s.Note.Disabled = record.WithoutRDataFold(s.t, s.Note.Disabled, s.served)
+	r.Note.Disabled = record.WithoutRDataFold(r.t, r.Note.Disabled, r.served)
 
 	// An RRset has one TTL.
 	mayChangeTTL := z.writes.has(clientRecords|clientAttributes) || z.isNew()
-	if len(s.Note.Disabled) > 0 && s.servesUserData() && mayChangeTTL {
-		s.Note.TTL = s.ttl
+	if len(r.Note.Disabled) > 0 && r.servesUserData() && mayChangeTTL {
+		r.Note.TTL = r.ttl
 	}
 
-	s.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c record.Claim) bool { return !s.has(c.RData) })
+	r.Claims = slices.DeleteFunc(slices.Clone(r.Claims), func(c record.Claim) bool { return !r.has(c.RData) })
 }
 
 // checkSettled checks the net effect on an RRset against its owners. Of the guard of its zone, it
 // only checks new leases of disabled records; guardRules.check does the rest.
-func (ar *attributeRules) checkSettled(s rrsetRef, was, is *decodedRRset) error {
+func (ar *attributeRules) checkSettled(ref rrsetRef, was, is *decodedRRset) error {
 	// Owners are not protected against the signer and the primary.
-	byClient := s.z.writes.has(clientRecords | clientAttributes)
-	isExempt := ar.isMaintainedDS(s) || ar.ch.limited.hasReplacedPTRs(s)
+	byClient := ref.z.writes.has(clientRecords | clientAttributes)
+	isExempt := ar.isMaintainedDS(ref) || ar.ch.limited.hasReplacedPTRs(ref)
 	if byClient && ar.ch.enforces(record.OverrideOwners) && !isExempt {
 		for _, owner := range ar.otherOwnersAffected(was, is) {
-			if err := ar.ch.violateOwner(s, s.ownerName(), owner); err != nil {
+			if err := ar.ch.violateOwner(ref, ref.ownerName(), owner); err != nil {
 				return err
 			}
 		}
 	}
 
-	if ar.ch.writer.LeaseOf(s.t) != 0 && ar.guards.guardOf(s.z.apexKey) != nil && leasesDisabledRecord(was, is) {
-		return ar.guards.violateLeaseGuard(s, s.ownerName())
+	if ar.ch.writer.LeaseOf(ref.t) != 0 && ar.guards.guardOf(ref.z.apexKey) != nil && leasesDisabledRecord(was, is) {
+		return ar.guards.violateLeaseGuard(ref, ref.ownerName())
 	}
 	return nil
 }

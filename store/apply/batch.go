@@ -16,22 +16,22 @@ type exclusions struct {
 }
 
 // add excludes what made a run fail: a change that panicked, or zones that would stay unsigned.
-func (v *exclusions) add(f *failedRun) {
+func (e *exclusions) add(f *failedRun) {
 	if f.unsignable == nil {
-		if v.panicked == nil {
-			v.panicked = make(map[position]error)
+		if e.panicked == nil {
+			e.panicked = make(map[position]error)
 		}
-		v.panicked[f.at] = errors.New(f.panicValue)
+		e.panicked[f.at] = errors.New(f.panicValue)
 		return
 	}
 
-	if v.unsignable == nil {
-		v.unsignable = make(map[int]unsignableZones)
+	if e.unsignable == nil {
+		e.unsignable = make(map[int]unsignableZones)
 	}
-	if v.unsignable[f.at.entry] == nil {
-		v.unsignable[f.at.entry] = make(unsignableZones)
+	if e.unsignable[f.at.entry] == nil {
+		e.unsignable[f.at.entry] = make(unsignableZones)
 	}
-	maps.Copy(v.unsignable[f.at.entry], f.unsignable)
+	maps.Copy(e.unsignable[f.at.entry], f.unsignable)
 }
 
 // failedRun is the reason to run a batch again.

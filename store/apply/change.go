@@ -268,10 +268,10 @@ func (ch *changeState) touchedIn(id uint32) (writes []undoEntry) {
 }
 
 // resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
-func (ch *changeState) resolveSet(op *record.Op) (s rrsetRef, err error) {
-	s = rrsetRef{name: op.Owner.Key(), t: op.Type}
-	s.z, err = ch.zoneFor(op.Zone, op.Owner, s.name, op.Type)
-	return s, err
+func (ch *changeState) resolveSet(op *record.Op) (ref rrsetRef, err error) {
+	ref = rrsetRef{name: op.Owner.Key(), t: op.Type}
+	ref.z, err = ch.zoneFor(op.Zone, op.Owner, ref.name, op.Type)
+	return ref, err
 }
 
 // lastSerial returns the serial of the zone with that apex, or that of its tombstone.
@@ -355,13 +355,13 @@ func (ch *changeState) isMaintenance(c *record.Change) bool {
 	return ch.level >= maintenanceLevel && !slices.ContainsFunc(c.Ops, hasOtherEffect)
 }
 
-// stamp sets the index, time and attribution of the current change in d, and returns d.
-func (ch *changeState) stamp(d *journal.Writer) *journal.Writer {
-	d.Index = ch.index
-	d.Time = ch.time
-	d.By = ch.by.text
-	d.Attribution = ch.by.fields
-	return d
+// stamp sets the index, time and attribution of the current change in w, and returns w.
+func (ch *changeState) stamp(w *journal.Writer) *journal.Writer {
+	w.Index = ch.index
+	w.Time = ch.time
+	w.By = ch.by.text
+	w.Attribution = ch.by.fields
+	return w
 }
 
 // attribution is what the history stores about the current change: fields, or one text for a change
@@ -404,10 +404,10 @@ func (a *attribution) asciiText() string {
 }
 
 // completeImport sets the attribution of the diff of an OpZoneImport.
-func (a *attribution) completeImport(d *journal.Writer, op *record.Op) {
+func (a *attribution) completeImport(w *journal.Writer, op *record.Op) {
 	if a.inFields {
-		d.Attribution = a.fields.OfImport(op)
+		w.Attribution = a.fields.OfImport(op)
 	} else {
-		d.By = op.ImportedBy(a.text)
+		w.By = op.ImportedBy(a.text)
 	}
 }

@@ -18,13 +18,13 @@ func (ar *automaticRecords) classifier(z *zoneState) record.Classifier {
 // currentZones implements record.ZoneSettings for the state within a change.
 type currentZones struct{ tx *transaction }
 
-func (s currentZones) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
-	return s.tx.zoneSettingValue(apex.Key(), n)
+func (z currentZones) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	return z.tx.zoneSettingValue(apex.Key(), n)
 }
 
-func (s currentZones) ZoneOf(name record.Name) (record.Zone, bool) {
+func (z currentZones) ZoneOf(name record.Name) (record.Zone, bool) {
 	key := name.Key()
-	ref, ok := names.ZoneIn(s.tx.tree.Root, key)
+	ref, ok := names.ZoneIn(z.tx.tree.Root, key)
 	if !ok {
 		return record.Zone{}, false
 	}

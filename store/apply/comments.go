@@ -75,14 +75,14 @@ func (ar *attributeRules) dateComments(note *record.Note) {
 
 // ownDisabled gives the records that an OpNote disables the owner and the lease of the writer,
 // like records that it adds.
-func (ar *attributeRules) ownDisabled(s rrsetRef, op *record.Op) error {
+func (ar *attributeRules) ownDisabled(ref rrsetRef, op *record.Op) error {
 	w := &ar.ch.writer
-	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.Claimable(s.t, s.z.isApex(s.name)) {
+	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
 		return nil
 	}
 
 	disabling := record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]} // without the comments
-	return ar.assignOwnership(s, &disabling, ar.attributes.readOwnership(s), servedOnly)
+	return ar.assignOwnership(ref, &disabling, ar.attributes.readOwnership(ref), servedOnly)
 }
 
 // removesOnlyDisabled reports whether an op removes disabled records next to a POOL or an ALIAS,
@@ -93,12 +93,12 @@ func (ar *attributeRules) removesOnlyDisabled(op *record.Op) bool {
 		return false
 	}
 
-	s, err := ar.ch.resolveSet(op)
-	if err != nil || !ar.rrsets.hasSource(s.z, s.name) {
+	ref, err := ar.ch.resolveSet(op)
+	if err != nil || !ar.rrsets.hasSource(ref.z, ref.name) {
 		return false
 	}
 	_, err = ar.rrsets.checkRData(op.Type, op.Data)
-	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, ar.attributes.disabledRecords(s))) == 0
+	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, ar.attributes.disabledRecords(ref))) == 0
 }
 
 // updateDisabled applies the flag OpNoted after an op.

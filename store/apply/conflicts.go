@@ -145,12 +145,12 @@ func (lw *limitedWriter) outdatedAddresses(plan *limitedPlan, keyOf func(record.
 			continue
 		}
 
-		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
-		served, _ := lw.othersIn(s)
-		ownerships := lw.attributes.readOwnership(s)
-		isOutdated := func(d []byte) bool { return ownerships.Of(s.t, d).Owner == "" && !p.name.repeated[string(d)] }
+		ref, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
+		served, _ := lw.othersIn(ref)
+		ownerships := lw.attributes.readOwnership(ref)
+		isOutdated := func(d []byte) bool { return ownerships.Of(ref.t, d).Owner == "" && !p.name.repeated[string(d)] }
 
-		if len(lw.ownRecords(s)) > 0 && slices.ContainsFunc(served, isOutdated) {
+		if len(lw.ownRecords(ref)) > 0 && slices.ContainsFunc(served, isOutdated) {
 			c := lw.newConflict(record.ConflictTaken, p, &foreignSet{name: p.name.name, t: p.Type})
 			c.Detail = record.DetailOutdated
 			conflicts = append(conflicts, c)

@@ -5,4 +5,4 @@ import "github.com/eider-dns/eider/store/record"
 // Plan is the former name of PreviewEntry.
 //
 // Deprecated: Use PreviewEntry.
-func (r *Preview) Plan(c record.Change) (*PreviewedEntry, error) { return r.PreviewEntry(c) }
+func (pv *Preview) Plan(c record.Change) (*PreviewedEntry, error) { return pv.PreviewEntry(c) }

@@ -68,11 +68,11 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		db.digests.write(z, serial, algorithm)
 	}
 
-	d := db.startDiff(z, serial)
+	w := db.startDiff(z, serial)
 	newSOA, _ := db.tree.Get(soaKey)
-	d.AddRRset(soaKey, oldSOA, newSOA, true, true) // first, as in an IXFR (RFC 1995, section 4)
-	db.fillDiff(d, z, writes, soaKey)
-	db.addWrittenAttributes(d, z)
+	w.AddRRset(soaKey, oldSOA, newSOA, true, true) // first, as in an IXFR (RFC 1995, section 4)
+	db.fillDiff(w, z, writes, soaKey)
+	db.addWrittenAttributes(w, z)
 
 	// The version is retained under z.serial, which must still be the previous one.
 	if db.needsPreviousVersion(z) {
@@ -84,9 +84,9 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 	db.ch.changed = true
 	db.serials.writeZone(z)
 	db.advancePastUsedSerial(z)
-	db.journals.appendDiff(z, db.journals.linkDiff(d, z.id, db.counters.NextDiff))
+	db.journals.appendDiff(z, db.journals.linkDiff(w, z.id, db.counters.NextDiff))
 
-	if d.Signed && db.signed.scope != nil {
+	if w.Signed && db.signed.scope != nil {
 		touched := db.signed.scope.zone(z.apexKey)
 		for i := range writes {
 			touched.count(db.signed.scope, writes[i].key)
@@ -97,20 +97,20 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 
 // startDiff resets db.diff to an empty diff from the serial of z to the next one, and returns it.
 func (db *diffBuilder) startDiff(z *zoneState, serial uint32) *journal.Writer {
-	d := &db.diff
-	d.Reset()
-	d.From = z.serial
-	d.To = serial
-	d.Signed = db.expectsSigningChange(z)
-	db.ch.stamp(d)
+	w := &db.diff
+	w.Reset()
+	w.From = z.serial
+	w.To = serial
+	w.Signed = db.expectsSigningChange(z)
+	db.ch.stamp(w)
 
 	// Most RRsets have lost their signatures, so secondaries should transfer the whole zone. The diff
 	// becomes a start. Its field Like names the version that it restores.
 	if z.signing.signedRoot != nil {
-		d.Start = true
-		d.Like = z.serial
+		w.Start = true
+		w.Like = z.serial
 	}
-	return d
+	return w
 }
 
 // expectsSigningChange reports whether a signing change for z follows in this entry. One also follows
@@ -141,7 +141,7 @@ func (db *diffBuilder) alignSerial(z *zoneState) {
 
 // fillDiff adds the modified RRsets of z to a diff, except for the key skip. It stops once the diff
 // is too large for the journal.
-func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undoEntry, skip []byte) {
+func (db *diffBuilder) fillDiff(w *journal.Writer, z *zoneState, writes []undoEntry, skip []byte) {
 	maxBytes := math.MaxInt
 	if len(writes) > maxLinearSearch {
 		// The same limit as in appendDiff, so that no partial diff is stored.
@@ -149,18 +149,18 @@ func (db *diffBuilder) fillDiff(d *journal.Writer, z *zoneState, writes []undoEn
 	}
 
 	for i := range writes {
-		if len(d.Removed)+len(d.Added) > maxBytes {
+		if len(w.Removed)+len(w.Added) > maxBytes {
 			return
 		}
 		if u := &writes[i]; string(u.key) != string(skip) {
 			val, has := db.tree.Get(u.key)
-			d.AddRRset(u.key, u.old, val, u.had, has)
+			w.AddRRset(u.key, u.old, val, u.had, has)
 		}
 	}
 }
 
-// addWrittenAttributes adds the attributes that the change has modified in a zone to d.
-func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
+// addWrittenAttributes adds the attributes that the change has modified in a zone to w.
+func (db *diffBuilder) addWrittenAttributes(w *journal.Writer, z *zoneState) {
 	isAttribute := func(u undoEntry) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
 	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
@@ -168,16 +168,16 @@ func (db *diffBuilder) addWrittenAttributes(d *journal.Writer, z *zoneState) {
 
 	if id := db.attributes.idOf(z); id != 0 {
 		for _, was := range db.attributes.writtenRRsets(z) {
-			d.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(db.tree.Root, id, was.name, was.t), db.ch.restoring)
+			w.AddAttributes(was.name, was.t, was.StoredAttributes, journal.AttributesIn(db.tree.Root, id, was.name, was.t), db.ch.restoring)
 		}
 	}
 }
 
 // finishSigning finishes a signing change. Its writes belong to the serial of the previous changes.
-func (db *diffBuilder) finishSigning(m *signedZoneChange) error {
+func (db *diffBuilder) finishSigning(c *signedZoneChange) error {
 	ch := db.ch
 	for i := range ch.zones {
-		if z := &ch.zones[i]; string(z.apexKey) != m.apexKey || z.isLoad() {
+		if z := &ch.zones[i]; string(z.apexKey) != c.apexKey || z.isLoad() {
 			return refuse(record.ReasonSigningOtherZone, z.apex)
 		}
 	}
@@ -189,11 +189,11 @@ func (db *diffBuilder) finishSigning(m *signedZoneChange) error {
 		return nil
 	}
 
-	d := &db.diff
-	*d = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: d.Removed[:0], Added: d.Added[:0]}
-	db.ch.stamp(d)
-	db.fillDiff(d, z, writes, nil)
-	db.journals.appendSigningDiff(z, d)
+	w := &db.diff
+	*w = journal.Writer{From: z.serial, To: z.serial, Signed: true, Removed: w.Removed[:0], Added: w.Added[:0]}
+	db.ch.stamp(w)
+	db.fillDiff(w, z, writes, nil)
+	db.journals.appendSigningDiff(z, w)
 
 	ch.changed = true
 	return nil
@@ -209,17 +209,17 @@ func (db *diffBuilder) appendImport(z *zoneState, op *record.Op) {
 
 // finishAttributes stores the effect of a change on a zone that keeps its serial.
 func (db *diffBuilder) finishAttributes(z *zoneState) {
-	d := &db.diff
-	d.Reset()
-	db.addWrittenAttributes(d, z)
-	if len(d.Attributes) == 0 {
+	w := &db.diff
+	w.Reset()
+	db.addWrittenAttributes(w, z)
+	if len(w.Attributes) == 0 {
 		return
 	}
 
-	d.From = z.serial
-	d.To = z.serial
+	w.From = z.serial
+	w.To = z.serial
 	z.effect.attributeDiff = true
-	db.journals.appendAttributeDiff(z, d)
+	db.journals.appendAttributeDiff(z, w)
 }
 
 // finishNewContent is finishZone for a zone with new content.

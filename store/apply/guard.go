@@ -115,19 +115,19 @@ func (gr *guardRules) checkRequiredSets(z *zoneState, g *record.Guard, writes []
 	}
 
 	for i := range g.Keeps {
-		k := &g.Keeps[i]
-		name := k.Under(z.apex)
-		v := guardViolation(z, k.Text, name)
+		r := &g.Keeps[i]
+		name := r.Under(z.apex)
+		v := guardViolation(z, r.Text, name)
 
 		var err error
 		switch {
 		case name == "":
-			err = gr.ch.violate(v, record.ReasonGuardName, k.Text, z.apex)
-		case gr.hasAny(z.id, name.Key(), k.Types): // the condition holds
+			err = gr.ch.violate(v, record.ReasonGuardName, r.Text, z.apex)
+		case gr.hasAny(z.id, name.Key(), r.Types): // the condition holds
 		case z.pending.has(checkNewGuard):
-			err = gr.ch.violate(v, record.ReasonGuardUnmet, k.Text, name)
-		case gr.hadAny(z, name.Key(), k.Types, writes):
-			err = gr.ch.violate(v, record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+			err = gr.ch.violate(v, record.ReasonGuardUnmet, r.Text, name)
+		case gr.hadAny(z, name.Key(), r.Types, writes):
+			err = gr.ch.violate(v, record.ReasonGuardKeeps, z.apex, r.Text, guardAuthor(g.By), name)
 		}
 		if err != nil {
 			return err
@@ -144,9 +144,9 @@ func (gr *guardRules) checkNewAliases(z *zoneState, g *record.Guard, writes []un
 	}
 
 	for i := range g.Keeps {
-		k := &g.Keeps[i]
-		name := k.Under(z.apex)
-		if name == "" || !gr.aliasWillRemove(z, name.Key(), k.Types) {
+		r := &g.Keeps[i]
+		name := r.Under(z.apex)
+		if name == "" || !gr.aliasWillRemove(z, name.Key(), r.Types) {
 			continue
 		}
 
@@ -155,7 +155,7 @@ func (gr *guardRules) checkNewAliases(z *zoneState, g *record.Guard, writes []un
 			continue
 		}
 
-		err := gr.ch.violate(guardViolation(z, k.Text, name), record.ReasonGuardKeeps, z.apex, k.Text, guardAuthor(g.By), name)
+		err := gr.ch.violate(guardViolation(z, r.Text, name), record.ReasonGuardKeeps, z.apex, r.Text, guardAuthor(g.By), name)
 		if err != nil {
 			return err
 		}

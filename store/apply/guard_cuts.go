@@ -107,9 +107,9 @@ func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undoE
 	}
 
 	after := zoneVersion{gr.setsOf(z.id), gr.wasZone} // checkChildZone checks new zones
-	for _, k := range gr.newlyHidden(z, g, writes, after) {
-		name := k.Under(z.apex)
-		err := gr.ch.violate(guardViolation(z, k.Text, name), record.ReasonGuardHidden, z.apex, k.Text, guardAuthor(g.By), name)
+	for _, r := range gr.newlyHidden(z, g, writes, after) {
+		name := r.Under(z.apex)
+		err := gr.ch.violate(guardViolation(z, r.Text, name), record.ReasonGuardHidden, z.apex, r.Text, guardAuthor(g.By), name)
 		if err != nil {
 			return err
 		}
@@ -143,10 +143,10 @@ func (gr *guardRules) checkChildZone(apex record.Name, apexKey []byte) error {
 	}
 
 	after := zoneVersion{gr.setsOf(parent.id), func(key []byte) bool { return bytes.Equal(key, apexKey) }}
-	for _, k := range gr.newlyHidden(parent, g, gr.undo.writes, after) {
-		if name := k.Under(parent.apex); name.In(apex) {
-			v := guardViolation(parent, k.Text, name)
-			if err := gr.ch.violate(v, record.ReasonGuardChild, parent.apex, k.Text, guardAuthor(g.By), name, apex); err != nil {
+	for _, r := range gr.newlyHidden(parent, g, gr.undo.writes, after) {
+		if name := r.Under(parent.apex); name.In(apex) {
+			v := guardViolation(parent, r.Text, name)
+			if err := gr.ch.violate(v, record.ReasonGuardChild, parent.apex, r.Text, guardAuthor(g.By), name, apex); err != nil {
 				return err
 			}
 		}
@@ -162,8 +162,8 @@ func (gr *guardRules) protectsFromCuts() bool {
 // cut. An address that becomes glue is among them: otherwise a delegation could hide any address by naming it.
 func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undoEntry, after zoneVersion) (hidden []record.RequiredRRset) {
 	before := zoneVersion{gr.setsBefore(z, writes), gr.wasZone}
-	for _, k := range g.Keeps {
-		name := k.Under(z.apex)
+	for _, r := range g.Keeps {
+		name := r.Under(z.apex)
 		if name == "" {
 			continue
 		}
@@ -180,10 +180,10 @@ func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undoEn
 			is := after.inView(cut.View)
 			_, oldDepth := was.highestCut(z.apexKey, name.Key())
 			_, newDepth := is.highestCut(z.apexKey, name.Key())
-			return newDepth < oldDepth && was.serves(z.apexKey, name, k.Types, true) && !is.serves(z.apexKey, name, k.Types, false)
+			return newDepth < oldDepth && was.serves(z.apexKey, name, r.Types, true) && !is.serves(z.apexKey, name, r.Types, false)
 		}
 		if slices.ContainsFunc(cuts, isHiddenInView) {
-			hidden = append(hidden, k)
+			hidden = append(hidden, r)
 		}
 	}
 	return hidden

@@ -225,19 +225,19 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 	}
 
 	for i := range g.Keeps {
-		k := &g.Keeps[i]
-		name := k.Under(z.apex)
+		r := &g.Keeps[i]
+		name := r.Under(z.apex)
 		if name == "" {
 			continue
 		}
 
 		key := name.Key()
 		hasPermanent := func(id uint32, valueOf func([]byte) []byte) bool {
-			return slices.ContainsFunc(k.Types, func(t record.Type) bool { return gr.hasPermanentRecord(rrsetRef{z, key, t}, id, valueOf) })
+			return slices.ContainsFunc(r.Types, func(t record.Type) bool { return gr.hasPermanentRecord(rrsetRef{z, key, t}, id, valueOf) })
 		}
-		if gr.hasAny(z.id, key, k.Types) && !hasPermanent(z.id, valueNow) && hasPermanent(previousID, gr.valueBefore) {
-			v := guardViolation(z, k.Text, name)
-			if err := gr.ch.violate(v, record.ReasonLeasesOnly, z.apex, k.Text, guardAuthor(g.By), name); err != nil {
+		if gr.hasAny(z.id, key, r.Types) && !hasPermanent(z.id, valueNow) && hasPermanent(previousID, gr.valueBefore) {
+			v := guardViolation(z, r.Text, name)
+			if err := gr.ch.violate(v, record.ReasonLeasesOnly, z.apex, r.Text, guardAuthor(g.By), name); err != nil {
 				return err
 			}
 		}
@@ -247,24 +247,24 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 
 // hasPermanentRecord reports whether an RRset has a record without a lease in the content id.
 // valueOf reads the state before or after the change.
-func (gr *guardRules) hasPermanentRecord(s rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
+func (gr *guardRules) hasPermanentRecord(ref rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
 	ownershipOf := func(t record.Type) record.Claims {
-		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(s.z), s.name, t)))
+		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(ref.z), ref.name, t)))
 		return ownerships
 	}
-	data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(s.t), id, s.name, s.t)))
-	ownerships := ownershipOf(s.t)
+	data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(ref.t), id, ref.name, ref.t)))
+	ownerships := ownershipOf(ref.t)
 
 	// Generated addresses end with their source.
-	if source, _ := gr.rrsets.sourceAt(s.z, s.name); source != 0 && s.t.Address() && len(ownerships) == 0 {
+	if source, _ := gr.rrsets.sourceAt(ref.z, ref.name); source != 0 && ref.t.Address() && len(ownerships) == 0 {
 		return len(data) > 0 && ownershipOf(source).FirstExpiry() == 0
 	}
-	return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(s.t, d).Expires == 0 })
+	return slices.ContainsFunc(data, func(d []byte) bool { return ownerships.Of(ref.t, d).Expires == 0 })
 }
 
 // violateLeaseGuard is violate for a permanent record that gets a lease in a zone with a guard.
-func (gr *guardRules) violateLeaseGuard(s rrsetRef, name record.Name) error {
-	v := guardViolation(s.z, gr.guardOf(s.z.apexKey).String(), s.ownerName())
-	v.Type = s.t
-	return gr.ch.violate(v, record.ReasonLeaseGuard, name, s.t, s.z.apex)
+func (gr *guardRules) violateLeaseGuard(ref rrsetRef, name record.Name) error {
+	v := guardViolation(ref.z, gr.guardOf(ref.z.apexKey).String(), ref.ownerName())
+	v.Type = ref.t
+	return gr.ch.violate(v, record.ReasonLeaseGuard, name, ref.t, ref.z.apex)
 }

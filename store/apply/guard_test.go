@@ -20,17 +20,17 @@ func guard(apex string, removals int, keeps ...string) record.Op {
 	g := record.Guard{Removals: removals}
 	for _, text := range keeps {
 		at, types, _ := strings.Cut(text, " ")
-		k := record.RequiredRRset{Text: text, Name: record.Root}
+		r := record.RequiredRRset{Text: text, Name: record.Root}
 		if at != "@" {
-			k.Name = name(at + ".")
+			r.Name = name(at + ".")
 		}
 
 		for _, word := range strings.Split(types, "|") {
 			t, _ := record.ParseType(word)
-			k.Types = append(k.Types, t)
+			r.Types = append(r.Types, t)
 		}
 
-		g.Keeps = append(g.Keeps, k)
+		g.Keeps = append(g.Keeps, r)
 	}
 
 	return zoneSet(apex, record.ZoneGuard, string(g.Encode()))
@@ -157,14 +157,14 @@ type guarded struct {
 	now time.Duration
 }
 
-func (s *guarded) do(each bool, ops ...record.Op) record.Result {
-	s.t.Helper()
+func (g *guarded) do(each bool, ops ...record.Op) record.Result {
+	g.t.Helper()
 	c := record.Change{By: "token dhcp", Ops: ops, Each: each, Level: record.LatestLevel()}
 	encoded, err := c.AppendBinary(nil)
-	require.NoError(s.t, err)
+	require.NoError(g.t, err)
 
-	results := s.Store.Store.Apply([]store.Entry{
-		{Index: s.Applied() + 1, Term: 1, Time: int64(1e18) + int64(s.now), Level: record.Level(encoded), Changes: [][]byte{encoded}},
+	results := g.Store.Store.Apply([]store.Entry{
+		{Index: g.Applied() + 1, Term: 1, Time: int64(1e18) + int64(g.now), Level: record.Level(encoded), Changes: [][]byte{encoded}},
 	})
 	return record.FormatReasons(results[0])[0]
 }
@@ -173,69 +173,69 @@ func host(n int) string { return fmt.Sprintf("h%d.big.test. 60 A 192.0.2.1", n) 
 
 // openGuarded returns a store with a zone of 1000 RRsets, of which less than 30 % may be removed.
 func openGuarded(t *testing.T) *guarded {
-	s := &guarded{Store: storetest.New(t), t: t}
+	g := &guarded{Store: storetest.New(t), t: t}
 	var zone strings.Builder
 	zone.WriteString("big.test. 60 SOA a. b. 1 1 1 1 1\nbig.test. 60 NS a.\n")
 	for n := range 999 {
 		zone.WriteString(host(n) + "\n")
 	}
 
-	s.LoadText(zone.String())
-	require.Equal(t, record.OK, s.do(false, guard("big.test.", 30)).Status)
+	g.LoadText(zone.String())
+	require.Equal(t, record.OK, g.do(false, guard("big.test.", 30)).Status)
 
-	return s
+	return g
 }
 
 // openAtRemovalLimit returns the store of openGuarded after the hosts 0 to 298 have been removed.
 func openAtRemovalLimit(t *testing.T) *guarded {
 	t.Helper()
-	s := openGuarded(t)
+	g := openGuarded(t)
 	for n := range 299 {
-		s.now += 5 * time.Second
-		require.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(n))...).Status, "removal %d", n)
+		g.now += 5 * time.Second
+		require.Equal(t, record.OK, g.do(false, storetest.Remove(t, host(n))...).Status, "removal %d", n)
 	}
-	return s
+	return g
 }
 
 func TestRemovalsCountOverAnHour(t *testing.T) {
-	s := openAtRemovalLimit(t)
+	g := openAtRemovalLimit(t)
 
-	refused := s.do(false, storetest.Remove(t, host(299))...)
+	refused := g.do(false, storetest.Remove(t, host(299))...)
 	want := `big.test. has the guard "removals<30%", set by "token dhcp", and would lose 300 of 1000 RRsets within an hour`
 	assert.Equal(t, record.CauseGuard, refused.Cause)
 	assert.Contains(t, refused.Reason, want)
 
-	s.now += 30 * time.Minute
-	assert.Equal(t, record.CauseGuard, s.do(false, storetest.Remove(t, host(300))...).Cause, "half an hour later")
+	g.now += 30 * time.Minute
+	assert.Equal(t, record.CauseGuard, g.do(false, storetest.Remove(t, host(300))...).Cause, "half an hour later")
 
-	s.now += 30 * time.Minute
-	assert.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(300))...).Status, "an hour later")
+	g.now += 30 * time.Minute
+	assert.Equal(t, record.OK, g.do(false, storetest.Remove(t, host(300))...).Status, "an hour later")
 }
 
 func TestAdditionsOffsetRemovals(t *testing.T) {
-	s := openAtRemovalLimit(t)
+	g := openAtRemovalLimit(t)
 
 	for n := range 3 {
 		for range 20 { // added and removed again
-			s.do(false, storetest.Add(t, host(2000+n))...)
-			require.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(2000+n))...).Status)
+			g.do(false, storetest.Add(t, host(2000+n))...)
+			require.Equal(t, record.OK, g.do(false, storetest.Remove(t, host(2000+n))...).Status)
 		}
 	}
 
-	s.do(false, storetest.Add(t, host(298))...)
-	assert.Equal(t, record.OK, s.do(false, storetest.Remove(t, host(299))...).Status,
+	g.do(false, storetest.Add(t, host(298))...)
+	assert.Equal(t, record.OK, g.do(false, storetest.Remove(t, host(299))...).Status,
 		"after one was added again, no other can be removed instead")
 }
 
 // Guards are checked for each of several independent ops.
 func TestGuardOfIndependentOps(t *testing.T) {
-	s := openGuarded(t)
+	g := openGuarded(t)
 	var ops []record.Op
 	for n := range 400 {
 		ops = append(ops, storetest.Remove(t, host(n))...)
 	}
 
-	res := s.do(true, ops...)
+	res := g.do(true, ops...)
 
 	removed := 0
 	for i := range ops {
@@ -248,7 +248,7 @@ func TestGuardOfIndependentOps(t *testing.T) {
 	}
 	assert.Equal(t, 299, removed)
 
-	forced := s.do(false, append(storetest.Remove(t, host(500)), record.OverrideAllOp())...)
+	forced := g.do(false, append(storetest.Remove(t, host(500)), record.OverrideAllOp())...)
 	assert.Equal(t, record.OK, forced.Status)
 }
 

@@ -69,15 +69,15 @@ func (js *journalStore) setHead(zone uint32, h journal.Head) {
 }
 
 // appendDiff appends a diff to the journal of a zone and applies the limits.
-func (js *journalStore) appendDiff(z *zoneState, d *journal.Writer) {
-	js.appendDiffTo(z.id, js.bounds(z.apexKey), d)
+func (js *journalStore) appendDiff(z *zoneState, w *journal.Writer) {
+	js.appendDiffTo(z.id, js.bounds(z.apexKey), w)
 }
 
 // appendDiffTo appends a diff to the journal of a zone id. A diff that exceeds the limits replaces
 // the journal with an empty one.
-func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, d *journal.Writer) {
+func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, w *journal.Writer) {
 	h := js.head(zone)
-	js.val = d.Append(js.val[:0])
+	js.val = w.Append(js.val[:0])
 	size := uint64(len(js.val))
 
 	// Looking for unconfirmed changes costs a search, which is needed only if a diff may be

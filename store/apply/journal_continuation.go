@@ -65,16 +65,16 @@ func (db *diffBuilder) continueJournal(z *zoneState) {
 		}
 	}
 
-	d := &db.diff
-	d.From = z.previous.serial
-	d.To = z.serial
-	d.Signed = signed
+	w := &db.diff
+	w.From = z.previous.serial
+	w.To = z.serial
+	w.Signed = signed
 	if db.level >= contentOriginLevel {
-		d.AutoZone = z.origin == contentInvented
-		d.Replaced = hasDiff
+		w.AutoZone = z.origin == contentInvented
+		w.Replaced = hasDiff
 	}
 	db.advancePastUsedSerial(z)
-	db.journals.appendDiff(z, db.journals.linkDiff(db.ch.stamp(d), z.id, db.counters.NextDiff))
+	db.journals.appendDiff(z, db.journals.linkDiff(db.ch.stamp(w), z.id, db.counters.NextDiff))
 
 	if z.previous.wasCurrent {
 		db.retainOrDropPrevious(z, previousAttributes, hasDiff)
@@ -106,10 +106,10 @@ func (db *diffBuilder) compareAttributes(previous journal.AttributeSource, z *zo
 // diffSinceRollback adds the effects of this change on restored content to db.diff. If they exceed
 // the journal, the content counts as new.
 func (db *diffBuilder) diffSinceRollback(z *zoneState) {
-	d := &db.diff
+	w := &db.diff
 	if db.level >= record.AttributesLevel && !db.compareAttributes(retainedAttributes(db.stateBefore(), z, z.id), z) {
-		d.Attributes = nil
-		d.Like = 0
+		w.Attributes = nil
+		w.Like = 0
 		return
 	}
 
@@ -128,19 +128,19 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 		}
 	}
 	record.Set(before).SetSerial(z.restoredSerial)
-	d.AddRRset(soaKey, before, soa, true, true)
+	w.AddRRset(soaKey, before, soa, true, true)
 
 	maxBytes := db.roomIn(db.journals.bounds(z.apexKey))
 	for i := range writes {
 		if u := &writes[i]; !bytes.Equal(u.key, soaKey) {
 			val, has := db.tree.Get(u.key)
-			d.AddRRset(u.key, u.old, val, u.had, has)
+			w.AddRRset(u.key, u.old, val, u.had, has)
 		}
-		if d.Size() > maxBytes {
-			d.Removed = d.Removed[:0]
-			d.Added = d.Added[:0]
-			d.Attributes = nil
-			d.Like = 0
+		if w.Size() > maxBytes {
+			w.Removed = w.Removed[:0]
+			w.Added = w.Added[:0]
+			w.Attributes = nil
+			w.Like = 0
 			return
 		}
 	}

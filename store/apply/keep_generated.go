@@ -62,10 +62,10 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	if !k.classifier.Reverse {
 		return nil
 	}
-	for _, s := range ar.attributes.ownedPTRs(z, z.apexKey) {
-		ownerships := ar.attributes.readOwnership(s)
-		k.keep(s, ownerships)
-		if err := k.takeOver(s, ownerships); err != nil {
+	for _, ref := range ar.attributes.ownedPTRs(z, z.apexKey) {
+		ownerships := ar.attributes.readOwnership(ref)
+		k.keep(ref, ownerships)
+		if err := k.takeOver(ref, ownerships); err != nil {
 			return err
 		}
 	}
@@ -119,41 +119,41 @@ type generatedKeeper struct {
 }
 
 // isRemoved reports whether an op of the change removes a record.
-func (k *generatedKeeper) isRemoved(s rrsetRef, rdata []byte) bool {
-	return slices.ContainsFunc(k.removals[string(s.name)], func(op record.Op) bool {
-		return op.Type == s.t && (op.Kind == record.OpRemoveRRset || contains(s.t, op.Data, rdata))
+func (k *generatedKeeper) isRemoved(ref rrsetRef, rdata []byte) bool {
+	return slices.ContainsFunc(k.removals[string(ref.name)], func(op record.Op) bool {
+		return op.Type == ref.t && (op.Kind == record.OpRemoveRRset || contains(ref.t, op.Data, rdata))
 	})
 }
 
 // keep copies the generated records of an RRset if they survive the load.
-func (k *generatedKeeper) keep(s rrsetRef, ownerships record.Claims) {
-	previous := names.SetIn(k.root, k.z.previous.id, s.name, s.t)
+func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Claims) {
+	previous := names.SetIn(k.root, k.z.previous.id, ref.name, ref.t)
 	if previous == nil || k.room == 0 {
 		return
 	}
 
-	name := previous.Owner(s.ownerName())
-	isLoaded := func(t record.Type) bool { return names.SetIn(k.root, k.z.id, s.name, t) != nil }
+	name := previous.Owner(ref.ownerName())
+	isLoaded := func(t record.Type) bool { return names.SetIn(k.root, k.z.id, ref.name, t) != nil }
 	data, ttl := recordsOf(previous)
-	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
+	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, ref.name, ref.t))
 	data = slices.DeleteFunc(data, func(d []byte) bool {
-		isGenerated := k.classifier.ClassOf(name, s.t, ownerships.Of(s.t, d)) == record.ClassGenerated
-		return !isGenerated || record.HasRData(s.t, loaded, d) || k.isRemoved(s, d)
+		isGenerated := k.classifier.ClassOf(name, ref.t, ownerships.Of(ref.t, d)) == record.ClassGenerated
+		return !isGenerated || record.HasRData(ref.t, loaded, d) || k.isRemoved(ref, d)
 	})
 
-	if len(data) == 0 || !record.SurvivesReplacement(s.t, isLoaded) {
+	if len(data) == 0 || !record.SurvivesReplacement(ref.t, isLoaded) {
 		return
 	}
 
-	if k.from.rrsets.write(target{z: k.z, owner: name, name: s.name, t: s.t, ttl: ttl, keepTTL: true}, data, nil, mergeRecords) != nil {
+	if k.from.rrsets.write(target{z: k.z, owner: name, name: ref.name, t: ref.t, ttl: ttl, keepTTL: true}, data, nil, mergeRecords) != nil {
 		return // the load excludes it, for example by a DNAME record
 	}
 	k.room--
 }
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.
-func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
-	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, s.name, s.t))
+func (k *generatedKeeper) takeOver(ref rrsetRef, ownerships record.Claims) error {
+	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, ref.name, ref.t))
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil
 	}
@@ -161,7 +161,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	list := slices.Clone(ownerships)
 	changed := false
 	for i, c := range ownerships {
-		if record.HasRData(s.t, loaded, c.RData) && k.classifier.ClassOf(s.ownerName(), s.t, c) == record.ClassGenerated {
+		if record.HasRData(ref.t, loaded, c.RData) && k.classifier.ClassOf(ref.ownerName(), ref.t, c) == record.ClassGenerated {
 			list[i].Owner = k.from.ch.writer.ID
 			changed = true
 		}
@@ -170,7 +170,7 @@ func (k *generatedKeeper) takeOver(s rrsetRef, ownerships record.Claims) error {
 	if !changed {
 		return nil
 	}
-	return k.from.attributes.writeOwnership(s, ownerships, list)
+	return k.from.attributes.writeOwnership(ref, ownerships, list)
 }
 
 // replaceAutomaticPTRs removes the automatic PTR records that conflict with the records that an
@@ -188,21 +188,23 @@ func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 		return
 	}
 
-	s, err := ar.ch.resolveSet(op)
+	ref, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return // the op reports it
 	}
 
-	classifier := ar.classifier(s.z)
+	classifier := ar.classifier(ref.z)
 	if !classifier.Reverse {
 		return
 	}
 
-	sets := []rrsetRef{{s.z, s.name, record.TypePTR}}
+	sets := []rrsetRef{{ref.z, ref.name, record.TypePTR}}
 	switch {
 	case op.Type == record.TypeDNAME:
-		sets = slices.DeleteFunc(ar.attributes.ownedPTRs(s.z, s.name), func(below rrsetRef) bool { return len(below.name) == len(s.name) })
-	case op.Type == record.TypeCNAME && ar.rrsets.findNeighbors(s.z, s.name, record.TypePTR).types > 0:
+		sets = slices.DeleteFunc(ar.attributes.ownedPTRs(ref.z, ref.name), func(below rrsetRef) bool {
+			return len(below.name) == len(ref.name)
+		})
+	case op.Type == record.TypeCNAME && ar.rrsets.findNeighbors(ref.z, ref.name, record.TypePTR).types > 0:
 		return // the op has no effect next to other types, or replaces a CNAME
 	}
 
@@ -212,18 +214,18 @@ func (ar *automaticRecords) replaceAutomaticPTRs(op *record.Op) {
 }
 
 // removeAutomaticPTRs removes the automatic records of a PTR RRset, except for those that op writes.
-func (ar *automaticRecords) removeAutomaticPTRs(s rrsetRef, op *record.Op, classifier *record.Classifier) {
-	name := s.ownerName()
+func (ar *automaticRecords) removeAutomaticPTRs(ref rrsetRef, op *record.Op, classifier *record.Classifier) {
+	name := ref.ownerName()
 	var replaced [][]byte
-	for _, c := range ar.attributes.readOwnership(s) {
-		isWritten := op.Type == s.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
-		if !isWritten && classifier.ClassOf(name, s.t, c) == record.ClassGenerated {
+	for _, c := range ar.attributes.readOwnership(ref) {
+		isWritten := op.Type == ref.t && slices.ContainsFunc(op.Data, func(d []byte) bool { return record.EqualFold(d, c.RData) })
+		if !isWritten && classifier.ClassOf(name, ref.t, c) == record.ClassGenerated {
 			replaced = append(replaced, c.RData)
 		}
 	}
 
-	existing, _ := ar.rrsets.recordsIn(s.z.id, s)
-	if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(s.t, existing, d) }) {
-		ar.rrsets.removeFrom(target{z: s.z, owner: name, name: s.name, t: s.t}, s.t, replaced, nil)
+	existing, _ := ar.rrsets.recordsIn(ref.z.id, ref)
+	if slices.ContainsFunc(replaced, func(d []byte) bool { return record.HasRData(ref.t, existing, d) }) {
+		ar.rrsets.removeFrom(target{z: ref.z, owner: name, name: ref.name, t: ref.t}, ref.t, replaced, nil)
 	}
 }

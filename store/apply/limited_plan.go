@@ -117,60 +117,60 @@ func (lw *limitedWriter) planLimited(ops []record.Op) (*limitedPlan, error) {
 }
 
 // planOp adds an op to the plan of its name.
-func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
-	data := p.Data
-	switch p.Kind {
+func (lw *limitedWriter) planOp(plan *limitedPlan, o *limitedOp) error {
+	data := o.Data
+	switch o.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
 	case record.OpNote:
-		if p.Type == 0 || len(data) == 0 {
-			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+		if o.Type == 0 || len(data) == 0 {
+			return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
 		}
 		data = data[1:]
 	case record.OpAttributes:
 		data = nil
-		if p.Type == 0 {
-			return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+		if o.Type == 0 {
+			return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
 		}
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
-		return refuse(record.ReasonLimitedOp, p.Kind, p.Owner)
+		return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
 	default:
 		return nil
 	}
 
-	if !p.Owner.Valid() {
-		return refuse(record.ReasonOpWithoutOwner, p.Kind)
+	if !o.Owner.Valid() {
+		return refuse(record.ReasonOpWithoutOwner, o.Kind)
 	}
-	s, err := lw.ch.resolveSet(p.Op)
+	ref, err := lw.ch.resolveSet(o.Op)
 	if err != nil {
 		return err
 	}
 
-	if _, err := lw.rrsets.checkRData(p.Type, data); err != nil {
+	if _, err := lw.rrsets.checkRData(o.Type, data); err != nil {
 		return err
 	}
 
-	id := zonedName{s.z.id, p.Owner.Lower()}
+	id := zonedName{ref.z.id, o.Owner.Lower()}
 	if plan.byName[id] == nil {
-		n := lw.inspectName(s)
-		n.first = p
+		n := lw.inspectName(ref)
+		n.first = o
 		n.repeated = map[string]bool{}
 		plan.byName[id] = n
 		plan.names = append(plan.names, n)
 	}
-	p.name = plan.byName[id]
-	lw.dropRepeatedRecords(s, p)
+	o.name = plan.byName[id]
+	lw.dropRepeatedRecords(ref, o)
 
-	switch n := p.name; {
+	switch n := o.name; {
 	case n.conflict != nil:
-	case p.grant.Denied:
-		n.conflict = lw.newConflict(record.ConflictDenied, p, nil)
-	case p.repeats:
-	case p.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)):
-		n.conflict = lw.newConflict(record.ConflictZoneData, p, nil)
+	case o.grant.Denied:
+		n.conflict = lw.newConflict(record.ConflictDenied, o, nil)
+	case o.repeats:
+	case o.Kind != record.OpRemoveName && !record.Claimable(ref.t, ref.z.isApex(ref.name)):
+		n.conflict = lw.newConflict(record.ConflictZoneData, o, nil)
 	default:
-		if other := lw.obstacleTo(s, p); other != nil {
-			n.conflict = lw.newConflict(record.ConflictTaken, p, other)
-			n.conflict.Detail = lw.conflictDetail(s, p)
+		if other := lw.obstacleTo(ref, o); other != nil {
+			n.conflict = lw.newConflict(record.ConflictTaken, o, other)
+			n.conflict.Detail = lw.conflictDetail(ref, o)
 		}
 	}
 	return nil
@@ -178,30 +178,30 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, p *limitedOp) error {
 
 // dropRepeatedRecords removes the served records of others from those that a sharing writer adds. Domain
 // controllers send all their records again, including those that were imported.
-func (lw *limitedWriter) dropRepeatedRecords(s rrsetRef, p *limitedOp) {
-	if lw.level < sharedRecordsLevel || !p.grant.Shared || !p.WritesRecords() {
+func (lw *limitedWriter) dropRepeatedRecords(ref rrsetRef, o *limitedOp) {
+	if lw.level < sharedRecordsLevel || !o.grant.Shared || !o.WritesRecords() {
 		return
 	}
 
-	served, _ := lw.othersIn(s)
-	narrowed := *p.Op
+	served, _ := lw.othersIn(ref)
+	narrowed := *o.Op
 	narrowed.Data = nil
-	for _, d := range p.Data {
-		if record.HasRData(s.t, served, d) {
-			p.name.repeated[string(d)] = true
+	for _, d := range o.Data {
+		if record.HasRData(ref.t, served, d) {
+			o.name.repeated[string(d)] = true
 		} else {
 			narrowed.Data = append(narrowed.Data, d)
 		}
 	}
 
-	p.repeats = p.Kind == record.OpAdd && len(narrowed.Data) == 0
-	if !p.repeats {
-		p.Op = &narrowed
+	o.repeats = o.Kind == record.OpAdd && len(narrowed.Data) == 0
+	if !o.repeats {
+		o.Op = &narrowed
 	}
 }
 
-func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, other *foreignSet) *record.Conflict {
-	c := &record.Conflict{Kind: kind, Writer: lw.ch.writer.ID, Zone: p.name.apex, Name: p.name.name, Type: p.Type, Time: lw.time / 1e9}
+func (lw *limitedWriter) newConflict(kind record.ConflictKind, o *limitedOp, other *foreignSet) *record.Conflict {
+	c := &record.Conflict{Kind: kind, Writer: lw.ch.writer.ID, Zone: o.name.apex, Name: o.name.name, Type: o.Type, Time: lw.time / 1e9}
 	if other != nil {
 		c.OtherName = other.name
 		c.OtherType = other.t
@@ -209,11 +209,12 @@ func (lw *limitedWriter) newConflict(kind record.ConflictKind, p *limitedOp, oth
 	return c
 }
 
-// inspectName returns the state of the name of s.
-func (lw *limitedWriter) inspectName(s rrsetRef) *limitedName {
-	n := &limitedName{zonedName: zonedName{s.z.id, s.ownerName()}, apex: s.z.apex, foreign: slices.Collect(lw.foreignSets(s, false))}
+// inspectName returns the state of the name of ref.
+func (lw *limitedWriter) inspectName(ref rrsetRef) *limitedName {
+	n := &limitedName{zonedName: zonedName{ref.z.id, ref.ownerName()}, apex: ref.z.apex,
+		foreign: slices.Collect(lw.foreignSets(ref, false))}
 
-	for _, set := range lw.attributes.ownedSetsAt(s) {
+	for _, set := range lw.attributes.ownedSetsAt(ref) {
 		n.hasOwn = n.hasOwn || len(lw.ownRecords(set)) > 0
 		n.isHeld = n.isHeld || lw.holdsRRset(set)
 	}
@@ -221,8 +222,10 @@ func (lw *limitedWriter) inspectName(s rrsetRef) *limitedName {
 }
 
 // holdsRRset reports whether the writer has a record in an RRset that gives it a right to the name.
-func (lw *limitedWriter) holdsRRset(s rrsetRef) bool {
-	return slices.ContainsFunc(lw.attributes.readOwnership(s), func(c record.Claim) bool { return c.Owner == lw.ch.writer.ID && !c.Shared })
+func (lw *limitedWriter) holdsRRset(ref rrsetRef) bool {
+	return slices.ContainsFunc(lw.attributes.readOwnership(ref), func(c record.Claim) bool {
+		return c.Owner == lw.ch.writer.ID && !c.Shared
+	})
 }
 
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
@@ -257,58 +260,58 @@ func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSe
 // obstacleTo returns an RRset whose records of others conflict with an op, or nil. Adding needs a
 // right to the name (obstacleToAdding). A removal conflicts only if it names a served record of
 // others, or if it addresses RRsets of others at a name where the writer has nothing.
-func (lw *limitedWriter) obstacleTo(s rrsetRef, p *limitedOp) *foreignSet {
-	n := p.name
-	same := n.find(func(f foreignSet) bool { return f.t == s.t })
-	served, disabled := lw.othersIn(s)
+func (lw *limitedWriter) obstacleTo(ref rrsetRef, o *limitedOp) *foreignSet {
+	n := o.name
+	same := n.find(func(f foreignSet) bool { return f.t == ref.t })
+	served, disabled := lw.othersIn(ref)
 	overlaps := func(list, sorted [][]byte) bool {
-		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(s.t, sorted, d) })
+		return slices.ContainsFunc(list, func(d []byte) bool { return record.HasRData(ref.t, sorted, d) })
 	}
-	added := addedData(p.Op)
-	comments := hasUserComments(p.Op)
+	added := addedData(o.Op)
+	comments := hasUserComments(o.Op)
 
 	switch {
-	case p.Kind == record.OpAttributes: // it may restore disabled records; an earlier op for served ones has been checked
-		needsFreeName := n.first == p && !n.hasOwn && !p.grant.Shared
+	case o.Kind == record.OpAttributes: // it may restore disabled records; an earlier op for served ones has been checked
+		needsFreeName := n.first == o && !n.hasOwn && !o.grant.Shared
 		return n.find(func(f foreignSet) bool { return needsFreeName && !f.isZoneData })
 	case len(added) > 0 || comments:
 		commentsOnForeign := comments && same != nil
 		if commentsOnForeign || overlaps(added, served) || overlaps(added, disabled) {
 			return same
 		}
-		return lw.obstacleToAdding(s, p, same)
-	case p.Kind == record.OpRemove && overlaps(p.Data, served):
+		return lw.obstacleToAdding(ref, o, same)
+	case o.Kind == record.OpRemove && overlaps(o.Data, served):
 		return same
-	case p.Kind == record.OpRemove, p.Kind == record.OpNote, n.hasOwn, p.grant.Shared: // it only removes own records, if any
+	case o.Kind == record.OpRemove, o.Kind == record.OpNote, n.hasOwn, o.grant.Shared: // it only removes own records, if any
 		return nil
 	}
-	return n.find(func(f foreignSet) bool { return p.Kind == record.OpRemoveName || (f.t == s.t && f.isServed) })
+	return n.find(func(f foreignSet) bool { return o.Kind == record.OpRemoveName || (f.t == ref.t && f.isServed) })
 }
 
 // obstacleToAdding is obstacleTo for an op that adds records or comments. same is its RRset if that
-// has records of others. It sets p.joins.
-func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreignSet) *foreignSet {
-	n := p.name
+// has records of others. It sets o.joins.
+func (lw *limitedWriter) obstacleToAdding(ref rrsetRef, o *limitedOp, same *foreignSet) *foreignSet {
+	n := o.name
 
 	// At the apex, DNS UPDATE would ignore a CNAME record. Other ops are refused there.
-	includesZoneData := s.t == record.TypeCNAME && p.HasFlag(record.OpUpdate)
+	includesZoneData := ref.t == record.TypeCNAME && o.HasFlag(record.OpUpdate)
 	excluded := n.find(func(f foreignSet) bool {
 		counts := !f.isZoneData || includesZoneData
-		return f.isServed && counts && excludes(s.t, f.t)
+		return f.isServed && counts && excludes(ref.t, f.t)
 	})
 	if excluded != nil {
 		return excluded
 	}
 
 	// The writer may extend an RRset that it holds, and repeat its own records.
-	own := lw.ownRecords(s)
-	if lw.holdsRRset(s) || (len(own) > 0 && len(record.WithoutRDataFold(s.t, addedData(p.Op), own)) == 0) {
+	own := lw.ownRecords(ref)
+	if lw.holdsRRset(ref) || (len(own) > 0 && len(record.WithoutRDataFold(ref.t, addedData(o.Op), own)) == 0) {
 		return nil
 	}
 
-	hidesNamesBelow := s.t == record.TypeNS || s.t == record.TypeDNAME
+	hidesNamesBelow := ref.t == record.TypeNS || ref.t == record.TypeDNAME
 	if hidesNamesBelow {
-		if below := lw.firstForeignBelow(s, n); below != nil {
+		if below := lw.firstForeignBelow(ref, n); below != nil {
 			return below
 		}
 	}
@@ -317,30 +320,30 @@ func (lw *limitedWriter) obstacleToAdding(s rrsetRef, p *limitedOp, same *foreig
 	// only against keys.
 	other := same
 	if other == nil {
-		other = n.find(func(f foreignSet) bool { return !f.isZoneData || s.t.IsKey() })
+		other = n.find(func(f foreignSet) bool { return !f.isZoneData || ref.t.IsKey() })
 	}
-	isShareable := s.t != record.TypeDS && s.t != record.TypeCNAME && !s.t.IsAddressSource()
+	isShareable := ref.t != record.TypeDS && ref.t != record.TypeCNAME && !ref.t.IsAddressSource()
 
 	switch {
 	case other == nil:
 		return nil
-	case hidesNamesBelow, s.t.IsKey() && s.z.isApex(s.name):
+	case hidesNamesBelow, ref.t.IsKey() && ref.z.isApex(ref.name):
 		return other
 	case n.isHeld && same == nil:
-		return n.find(func(f foreignSet) bool { return s.t == record.TypeDS && f.t == record.TypeNS }) // the delegation is not its own
-	case p.grant.Shared && isShareable:
-		p.joins = true
+		return n.find(func(f foreignSet) bool { return ref.t == record.TypeDS && f.t == record.TypeNS }) // the delegation is not its own
+	case o.grant.Shared && isShareable:
+		o.joins = true
 		return nil
 	}
 	return other
 }
 
-// firstForeignBelow returns the first RRset with records of others below the name of s, or nil. It
+// firstForeignBelow returns the first RRset with records of others below the name of ref, or nil. It
 // caches the result in n.
-func (lw *limitedWriter) firstForeignBelow(s rrsetRef, n *limitedName) *foreignSet {
+func (lw *limitedWriter) firstForeignBelow(ref rrsetRef, n *limitedName) *foreignSet {
 	if !n.scannedBelow {
 		n.scannedBelow = true
-		for f := range lw.foreignSets(s, true) {
+		for f := range lw.foreignSets(ref, true) {
 			n.foreignBelow = &f
 			break
 		}
@@ -374,41 +377,41 @@ func hasUserComments(op *record.Op) bool {
 
 // ownRecords returns the writer's served and disabled records of an RRset. Until the end of the
 // change, they include those that it has removed.
-func (lw *limitedWriter) ownRecords(s rrsetRef) [][]byte {
-	return lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)
+func (lw *limitedWriter) ownRecords(ref rrsetRef) [][]byte {
+	return lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID)
 }
 
 // othersIn returns the records of an RRset that the writer does not own and cannot take over.
-func (lw *limitedWriter) othersIn(s rrsetRef) (served, disabled [][]byte) {
-	ownerships := lw.attributes.readOwnership(s)
-	isAvailable := func(d []byte) bool { return ownerships.Of(s.t, d).IsAvailableTo(lw.ch.writer.ID) }
-	disabled = slices.DeleteFunc(lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).Disabled, isAvailable)
-	if !lw.rrsets.isGenerated(s) { // otherwise their POOL or ALIAS decides
-		served, _ = lw.rrsets.recordsIn(s.z.id, s)
+func (lw *limitedWriter) othersIn(ref rrsetRef) (served, disabled [][]byte) {
+	ownerships := lw.attributes.readOwnership(ref)
+	isAvailable := func(d []byte) bool { return ownerships.Of(ref.t, d).IsAvailableTo(lw.ch.writer.ID) }
+	disabled = slices.DeleteFunc(lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(ref.z), ref.name, ref.t).Disabled, isAvailable)
+	if !lw.rrsets.isGenerated(ref) { // otherwise their POOL or ALIAS decides
+		served, _ = lw.rrsets.recordsIn(ref.z.id, ref)
 	}
 	return slices.DeleteFunc(served, isAvailable), disabled
 }
 
 // conflictDetail returns the detail of the conflict of an op with records of others.
-func (lw *limitedWriter) conflictDetail(s rrsetRef, p *limitedOp) record.ConflictDetail {
-	served, disabled := lw.othersIn(s)
-	data := addedData(p.Op)
-	if p.Kind == record.OpRemove {
-		data = p.Data
+func (lw *limitedWriter) conflictDetail(ref rrsetRef, o *limitedOp) record.ConflictDetail {
+	served, disabled := lw.othersIn(ref)
+	data := addedData(o.Op)
+	if o.Kind == record.OpRemove {
+		data = o.Data
 	}
 
-	shared := *p
+	shared := *o
 	shared.grant.Shared = true
 
-	namesForeign := slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(s.t, served, d) })
+	namesForeign := slices.ContainsFunc(data, func(d []byte) bool { return record.HasRData(ref.t, served, d) })
 	switch {
-	case !namesForeign && hasUserComments(p.Op) && len(served)+len(disabled) > 0:
+	case !namesForeign && hasUserComments(o.Op) && len(served)+len(disabled) > 0:
 		return record.DetailComment
-	case p.grant.Shared && lw.level >= sharedRecordsLevel:
+	case o.grant.Shared && lw.level >= sharedRecordsLevel:
 		return record.DetailShared
 	case namesForeign:
 		return record.DetailRecord
-	case len(addedData(p.Op)) > 0 && lw.obstacleTo(s, &shared) == nil:
+	case len(addedData(o.Op)) > 0 && lw.obstacleTo(ref, &shared) == nil:
 		return record.DetailShareable
 	}
 	return record.DetailExclusive

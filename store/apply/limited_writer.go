@@ -62,36 +62,36 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 
 // applyWithGrantedLease calls applyNarrowed with the lease that the grant of the op allows. Each op
 // may fall under another access rule, so the writer has this lease for one op only.
-func (lw *limitedWriter) applyWithGrantedLease(p *limitedOp) error {
+func (lw *limitedWriter) applyWithGrantedLease(o *limitedOp) error {
 	requested := lw.ch.writer
-	lease := record.ShorterLease(requested.LeaseOf(p.Type), p.grant.MaxLease(p.Type))
-	if lease != 0 && len(addedData(p.Op)) > 0 {
+	lease := record.ShorterLease(requested.LeaseOf(o.Type), o.grant.MaxLease(o.Type))
+	if lease != 0 && len(addedData(o.Op)) > 0 {
 		lw.ch.limited.renewed = true
 	}
 
 	lw.ch.writer.Lease = lease
 	lw.ch.writer.KeyLease = 0
-	err := lw.applyNarrowed(p)
+	err := lw.applyNarrowed(o)
 	lw.ch.writer = requested
 	return err
 }
 
 // applyNarrowed applies an op to the writer's own records.
-func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
-	s, err := lw.ch.resolveSet(p.Op)
+func (lw *limitedWriter) applyNarrowed(o *limitedOp) error {
+	ref, err := lw.ch.resolveSet(o.Op)
 	if err != nil {
 		return err
 	}
 
-	own := lw.ownRecords(s)
-	ops := append(lw.narrowToOwn(s, p, own), lw.disabledRemovals(s, p.Op)...)
+	own := lw.ownRecords(ref)
+	ops := append(lw.narrowToOwn(ref, o, own), lw.disabledRemovals(ref, o.Op)...)
 	if len(ops) == 0 {
 		lw.ch.absentTargets++
 	}
 
-	if p.Kind == record.OpReplaceRRset { // the records that stay keep their leases
-		lw.ch.replacedName = p.Owner
-		lw.ch.replacedType = p.Type
+	if o.Kind == record.OpReplaceRRset { // the records that stay keep their leases
+		lw.ch.replacedName = o.Owner
+		lw.ch.replacedType = o.Type
 	}
 	for i := range ops {
 		if err := lw.next.applyOp(&ops[i]); err != nil {
@@ -99,45 +99,45 @@ func (lw *limitedWriter) applyNarrowed(p *limitedOp) error {
 		}
 	}
 
-	if !p.joins {
+	if !o.joins {
 		return nil
 	}
-	return lw.markShared(p.Op, own)
+	return lw.markShared(o.Op, own)
 }
 
 // markShared sets record.Claim.Shared for the records that an op has added, except for those that
 // the writer owned before.
 func (lw *limitedWriter) markShared(op *record.Op, ownedBefore [][]byte) error {
-	s, err := lw.ch.resolveSet(op)
+	ref, err := lw.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 
-	old := lw.attributes.readOwnership(s)
+	old := lw.attributes.readOwnership(ref)
 	list := slices.Clone(old)
-	for _, d := range record.WithoutRDataFold(s.t, addedData(op), ownedBefore) {
-		if at, found := list.Search(s.t, d); found {
+	for _, d := range record.WithoutRDataFold(ref.t, addedData(op), ownedBefore) {
+		if at, found := list.Search(ref.t, d); found {
 			list[at].Shared = true
 		}
 	}
-	return lw.attributes.writeOwnership(s, old, list)
+	return lw.attributes.writeOwnership(ref, old, list)
 }
 
 // narrowToOwn returns the ops that have the effect of an op on the writer's own records. own are
 // those of its RRset.
-func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) []record.Op {
-	op := *p.Op
-	isFreeName := len(p.name.foreign) == 0
+func (lw *limitedWriter) narrowToOwn(ref rrsetRef, o *limitedOp, own [][]byte) []record.Op {
+	op := *o.Op
+	isFreeName := len(o.name.foreign) == 0
 	if op.Kind == record.OpRemoveName && !isFreeName {
-		return lw.narrowRemoveName(s, op)
+		return lw.narrowRemoveName(ref, op)
 	}
 
 	// Without records of others in the RRset, most ops stay as they are.
-	foreignServed, foreignDisabled := lw.othersIn(s)
+	foreignServed, foreignDisabled := lw.othersIn(ref)
 	isFreeRRset := len(foreignServed)+len(foreignDisabled) == 0
 	adds := len(addedData(&op)) > 0
 	needsNoOwnRecords := isFreeName || adds
-	if isFreeRRset && (needsNoOwnRecords || lw.servesOwn(s, own)) {
+	if isFreeRRset && (needsNoOwnRecords || lw.servesOwn(ref, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
 			op.Flags &^= record.OpNoted // its comments are not the writer's
 		}
@@ -150,16 +150,16 @@ func (lw *limitedWriter) narrowToOwn(s rrsetRef, p *limitedOp, own [][]byte) []r
 			return nil
 		}
 		if len(foreignDisabled) > 0 {
-			op.TTL = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
+			op.TTL = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(ref.z), ref.name, ref.t).TTL
 		}
 		op.Data = append([][]byte{nil}, op.Data[1:]...)
 		return []record.Op{op}
 	}
 
 	if len(foreignServed) > 0 || (len(foreignDisabled) > 0 && !lw.ch.restoring) {
-		lw.keepSharedTTL(s, &op)
+		lw.keepSharedTTL(ref, &op)
 	}
-	if !op.HasFlag(record.OpNoted) && lw.rrsets.isGenerated(s) {
+	if !op.HasFlag(record.OpNoted) && lw.rrsets.isGenerated(ref) {
 		own = nil // they are disabled, and removing served addresses would be refused
 	}
 	return splitIntoRecords(op, own)
@@ -209,14 +209,14 @@ func splitIntoRecords(op record.Op, own [][]byte) (ops []record.Op) {
 }
 
 // keepSharedTTL makes an op keep the TTL of an RRset with records of others, and warns if it has another.
-func (lw *limitedWriter) keepSharedTTL(s rrsetRef, op *record.Op) {
-	served, ttl := lw.rrsets.recordsIn(s.z.id, s)
+func (lw *limitedWriter) keepSharedTTL(ref rrsetRef, op *record.Op) {
+	served, ttl := lw.rrsets.recordsIn(ref.z.id, ref)
 	if len(served) == 0 {
-		ttl = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(s.z), s.name, s.t).TTL
+		ttl = lw.attributes.readCommentsAndDisabled(lw.attributes.idOf(ref.z), ref.name, ref.t).TTL
 	}
 
 	if !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl && len(addedData(op)) > 0 {
-		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, ref.t, ttl)
 	}
 
 	op.Flags |= record.OpKeepTTL
@@ -224,10 +224,10 @@ func (lw *limitedWriter) keepSharedTTL(s rrsetRef, op *record.Op) {
 
 // servesOwn reports whether an RRset has the records own, or is generated from a POOL or an ALIAS of
 // the writer.
-func (lw *limitedWriter) servesOwn(s rrsetRef, own [][]byte) bool {
-	if lw.rrsets.isGenerated(s) {
-		s.t, _ = lw.rrsets.sourceAt(s.z, s.name)
-		own = lw.ownRecords(s)
+func (lw *limitedWriter) servesOwn(ref rrsetRef, own [][]byte) bool {
+	if lw.rrsets.isGenerated(ref) {
+		ref.t, _ = lw.rrsets.sourceAt(ref.z, ref.name)
+		own = lw.ownRecords(ref)
 	}
 	return len(own) > 0
 }
@@ -261,8 +261,8 @@ func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []rec
 
 // renewName renews the writer's records at the name of an op whose types have an imposed lease, so
 // that none of them expires before the others. It shortens no lease that is within its limit.
-func (lw *limitedWriter) renewName(p *limitedOp) error {
-	at, err := lw.ch.resolveSet(p.Op)
+func (lw *limitedWriter) renewName(o *limitedOp) error {
+	at, err := lw.ch.resolveSet(o.Op)
 	if err != nil {
 		return err
 	}
@@ -272,7 +272,7 @@ func (lw *limitedWriter) renewName(p *limitedOp) error {
 	mayLeasePermanent := lw.guards.guardOf(at.z.apexKey) == nil // see checkNewLeases
 
 	for _, s := range lw.attributes.ownedSetsAt(at) {
-		limit := p.grant.MaxLease(s.t)
+		limit := o.grant.MaxLease(s.t)
 		if limit == 0 {
 			continue
 		}
@@ -334,13 +334,13 @@ func (lw *limitedWriter) linkExternalDNSMarkers(plan *limitedPlan) {
 			continue
 		}
 
-		s, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
+		ref, _ := lw.ch.resolveSet(p.Op) // planOp has checked it
 		adds := slices.ContainsFunc(addedData(p.Op), record.IsMarkerText)
-		if !adds && !slices.ContainsFunc(lw.ownRecords(s), record.IsMarkerText) {
+		if !adds && !slices.ContainsFunc(lw.ownRecords(ref), record.IsMarkerText) {
 			continue
 		}
 
-		if marked := plan.byName[zonedName{s.z.id, name}]; marked != nil {
+		if marked := plan.byName[zonedName{ref.z.id, name}]; marked != nil {
 			links = append(links, markerLink{marker: p.name, marked: marked})
 			continue
 		}
@@ -350,7 +350,7 @@ func (lw *limitedWriter) linkExternalDNSMarkers(plan *limitedPlan) {
 		}
 
 		// The record was in an earlier request, since external-dns splits large ones.
-		marked := lw.inspectName(rrsetRef{z: s.z, name: name.Key()})
+		marked := lw.inspectName(rrsetRef{z: ref.z, name: name.Key()})
 		if other := marked.find(func(f foreignSet) bool { return !f.isZoneData }); other != nil && !marked.hasOwn {
 			marked.conflict = lw.newConflict(record.ConflictTaken, &limitedOp{Op: p.Op, name: marked}, other)
 			p.name.partner = marked
@@ -384,22 +384,22 @@ func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (re
 			return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 		}
 
-		s, err := lw.ch.resolveSet(op)
+		ref, err := lw.ch.resolveSet(op)
 		if err != nil {
 			return nil, err
 		}
 
-		_, disabled := lw.othersIn(s)
-		foreign := slices.Collect(lw.foreignSets(s, false))
+		_, disabled := lw.othersIn(ref)
+		foreign := slices.Collect(lw.foreignSets(ref, false))
 		hasOtherTypes := slices.ContainsFunc(foreign, func(f foreignSet) bool { return f.t != record.TypePTR })
 		if len(foreign) == 0 || hasOtherTypes || len(disabled) > 0 {
 			continue
 		}
 
-		replaced = append(replaced, zonedName{s.z.id, s.ownerName()})
-		old := lw.attributes.readOwnership(s)
+		replaced = append(replaced, zonedName{ref.z.id, ref.ownerName()})
+		old := lw.attributes.readOwnership(ref)
 		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != lw.ch.writer.ID })
-		if err := lw.attributes.writeOwnership(s, old, own); err != nil {
+		if err := lw.attributes.writeOwnership(ref, old, own); err != nil {
 			return nil, err
 		}
 
@@ -411,6 +411,6 @@ func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (re
 }
 
 // hasReplacedPTRs reports whether replacePTRs has removed an RRset. plan may be nil.
-func (plan *limitedPlan) hasReplacedPTRs(s rrsetRef) bool {
-	return plan != nil && s.t == record.TypePTR && slices.Contains(plan.replacedPTRs, zonedName{s.z.id, s.ownerName()})
+func (plan *limitedPlan) hasReplacedPTRs(ref rrsetRef) bool {
+	return plan != nil && ref.t == record.TypePTR && slices.Contains(plan.replacedPTRs, zonedName{ref.z.id, ref.ownerName()})
 }

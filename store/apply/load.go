@@ -421,7 +421,7 @@ func (lo *loadOps) repeatsLastVersion(load *zoneState, last uint32) bool {
 	}
 
 	list := lo.retained.versionsOf(load.apexKey)
-	i := slices.IndexFunc(list, func(k codec.Retained) bool { return k.Deleted && k.Serial == last })
+	i := slices.IndexFunc(list, func(r codec.Retained) bool { return r.Deleted && r.Serial == last })
 	return i >= 0 && lo.sameContent(load.id, list[i].ID, isIdentical)
 }
 

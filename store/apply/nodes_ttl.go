@@ -29,19 +29,19 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 			continue
 		}
 
-		s := rrsetRef{z, previous.name, previous.t}
+		ref := rrsetRef{z, previous.name, previous.t}
 		kept := previous.set.TTL()
-		data, ttl := recordsOf(slices.Clone(names.SetIn(ar.tree.Root, z.id, s.name, s.t)))
+		data, ttl := recordsOf(slices.Clone(names.SetIn(ar.tree.Root, z.id, ref.name, ref.t)))
 		if ttl <= kept || ar.hasExternalSignaturesOrDigest(z) { // another TTL would invalidate them
 			continue
 		}
 
-		tg := target{z: z, owner: s.ownerName(), name: s.name, t: s.t, ttl: kept}
+		tg := target{z: z, owner: ref.ownerName(), name: ref.name, t: ref.t, ttl: kept}
 		if err := ar.rrsets.write(tg, data, nil, mergeRecords); err != nil {
 			return err
 		}
 		if ar.ch.warning == nil {
-			ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, s.ownerName(), s.t, kept)
+			ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, ref.ownerName(), ref.t, kept)
 		}
 	}
 	return nil

@@ -168,25 +168,25 @@ func (ar *attributeRules) checkAllOwnership(z *zoneState) error {
 }
 
 // checkOwnership is settleOwnerships for one RRset and its value before the change.
-func (ar *attributeRules) checkOwnership(s rrsetRef, previous record.Set) error {
-	old := ar.attributes.readOwnership(s)
+func (ar *attributeRules) checkOwnership(ref rrsetRef, previous record.Set) error {
+	old := ar.attributes.readOwnership(ref)
 	if len(old) == 0 {
 		return nil
 	}
 
-	data, ttl := ar.rrsets.recordsIn(s.z.id, s)
-	if ar.rrsets.isGenerated(s) {
+	data, ttl := ar.rrsets.recordsIn(ref.z.id, ref)
+	if ar.rrsets.isGenerated(ref) {
 		data = nil // they belong to their POOL or ALIAS
 	}
 	hasOtherTTL := len(previous) > 0 && previous.TTL() != ttl
-	isProtected := s.z.writes.has(clientRecords) && ar.ch.enforces(record.OverrideOwners) && !ar.isMaintainedDS(s)
+	isProtected := ref.z.writes.has(clientRecords) && ar.ch.enforces(record.OverrideOwners) && !ar.isMaintainedDS(ref)
 
 	var remaining record.Claims
 	for _, c := range old {
-		exists := record.HasRData(s.t, data, c.RData)
+		exists := record.HasRData(ref.t, data, c.RData)
 		isAffected := len(previous) > 0 && (!exists || hasOtherTTL)
 		if isProtected && isAffected && c.Excludes(ar.ch.writer.ID) {
-			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+			if err := ar.ch.violateOwner(ref, ref.ownerName(), c.Owner); err != nil {
 				return err
 			}
 		}
@@ -198,7 +198,7 @@ func (ar *attributeRules) checkOwnership(s rrsetRef, previous record.Set) error 
 	if len(remaining) == len(old) {
 		return nil
 	}
-	return ar.attributes.writeOwnership(s, old, remaining)
+	return ar.attributes.writeOwnership(ref, old, remaining)
 }
 
 // commentsSince returns the comments and disabled records of a zone that have changed since an earlier

@@ -362,18 +362,18 @@ func (ro *recordOps) spelledAsByOwners(tg *target) [][]byte {
 		return tg.data
 	}
 
-	s := rrsetRef{tg.z, tg.name, tg.t}
-	ownerships := ro.attributes.readOwnership(s)
-	served, _ := ro.rrsets.recordsIn(s.z.id, s)
+	ref := rrsetRef{tg.z, tg.name, tg.t}
+	ownerships := ro.attributes.readOwnership(ref)
+	served, _ := ro.rrsets.recordsIn(ref.z.id, ref)
 
 	others := slices.DeleteFunc(served, func(d []byte) bool {
-		return !ownerships.Of(s.t, d).Excludes(ro.ch.writer.ID) || !record.HasRData(s.t, tg.data, d)
+		return !ownerships.Of(ref.t, d).Excludes(ro.ch.writer.ID) || !record.HasRData(ref.t, tg.data, d)
 	})
 	if len(others) == 0 {
 		return tg.data
 	}
 
-	return record.SortRData(s.t, slices.Concat(others, record.WithoutRDataFold(s.t, tg.data, others)))
+	return record.SortRData(ref.t, slices.Concat(others, record.WithoutRDataFold(ref.t, tg.data, others)))
 }
 
 // target is the RRset that an op changes.
@@ -401,7 +401,7 @@ type rrsetRef struct {
 	t    record.Type
 }
 
-func (s rrsetRef) ownerName() record.Name {
-	name, _ := record.NameFromKey(s.name)
+func (ref rrsetRef) ownerName() record.Name {
+	name, _ := record.NameFromKey(ref.name)
 	return name
 }

@@ -60,9 +60,9 @@ func (ch *changeState) violate(v Violation, n record.ReasonNumber, args ...any) 
 }
 
 // violateOwner is violate for a record of another owner.
-func (ch *changeState) violateOwner(s rrsetRef, name record.Name, owner record.OwnerID) error {
-	v := Violation{Kind: record.OverrideOwners, Zone: s.z.apex, Name: s.ownerName(), Type: s.t, Owner: owner}
-	return ch.violate(v, record.ReasonOtherOwner, name, s.t, owner)
+func (ch *changeState) violateOwner(ref rrsetRef, name record.Name, owner record.OwnerID) error {
+	v := Violation{Kind: record.OverrideOwners, Zone: ref.z.apex, Name: ref.ownerName(), Type: ref.t, Owner: owner}
+	return ch.violate(v, record.ReasonOtherOwner, name, ref.t, owner)
 }
 
 func guardViolation(z *zoneState, guard string, name record.Name) Violation {
@@ -71,13 +71,13 @@ func guardViolation(z *zoneState, guard string, name record.Name) Violation {
 
 // Violations returns the owners and guards that the changes so far have overridden, and all those
 // that the changes which one of them refused would have to override.
-func (r *Preview) Violations() []Violation { return r.violations.list }
+func (pv *Preview) Violations() []Violation { return pv.violations.list }
 
 // applyAndList applies a change, and adds its violations to those of the preview.
-func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
+func (pv *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	var found violationList
-	r.m.scratch.ch.violations = &found
-	res := r.applyEncoded(encoded)
+	pv.m.scratch.ch.violations = &found
+	res := pv.applyEncoded(encoded)
 
 	if res.Status == record.Refused && res.Cause != record.CauseGuard {
 		return res
@@ -85,8 +85,8 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 
 	// Apply the change to a copy with all overrides, so that it does not stop at the first violation.
 	if res.Status == record.Refused {
-		root, entries, at := r.State()
-		forced := NewPreview(root, entries, at.Index, at.Level, r.now)
+		root, entries, at := pv.State()
+		forced := NewPreview(root, entries, at.Index, at.Level, pv.now)
 		forced.m.scratch.ch.violations = &found
 		c.ID = record.RequestID{}
 		c.Ops = append(slices.Clip(c.Ops), record.OverrideAllOp())
@@ -96,7 +96,7 @@ func (r *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	}
 
 	for _, v := range found.list {
-		r.violations.add(v)
+		pv.violations.add(v)
 	}
 	return res
 }

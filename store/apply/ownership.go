@@ -53,48 +53,48 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 		return ar.records.addOrReplace(op)
 	}
 
-	s, err := ar.ch.resolveSet(op)
+	ref, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return ar.records.addOrReplace(op) // it may find another zone, or reports the error
 	}
 
 	writer := &ar.ch.writer
-	lease := writer.LeaseOf(s.t)
-	if !record.Claimable(s.t, s.z.isApex(s.name)) {
+	lease := writer.LeaseOf(ref.t)
+	if !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
 		if lease != 0 {
-			return refuse(record.ReasonLeaseType, op.Owner, s.t)
+			return refuse(record.ReasonLeaseType, op.Owner, ref.t)
 		}
 		return ar.records.addOrReplace(op)
 	}
 
-	old := ar.attributes.readOwnership(s)
+	old := ar.attributes.readOwnership(ref)
 	if writer.ID == "" && lease == 0 && len(old) == 0 {
 		return ar.records.addOrReplace(op)
 	}
 
-	if _, err := ar.rrsets.checkRData(s.t, op.Data); err != nil {
+	if _, err := ar.rrsets.checkRData(ref.t, op.Data); err != nil {
 		return err
 	}
-	served, ttl := ar.rrsets.recordsIn(s.z.id, s)
+	served, ttl := ar.rrsets.recordsIn(ref.z.id, ref)
 	assigning := *op // has the records that get the owner and the lease of the writer
 	keepsOwners := ar.level >= keptOwnersLevel && op.Kind == record.OpReplaceRRset && op.HasFlag(record.OpIfAbsent)
 	if keepsOwners && !writer.Limited {
-		assigning.Data = record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), served)
+		assigning.Data = record.WithoutRDataFold(ref.t, record.SortRData(ref.t, op.Data), served)
 	}
 	if len(assigning.Data) == 0 {
 		return ar.records.addOrReplace(op)
 	}
 
-	if err := ar.checkNewLeases(s, &assigning, old, served); err != nil {
+	if err := ar.checkNewLeases(ref, &assigning, old, served); err != nil {
 		return err
 	}
 
 	// An RRset has one TTL, so adding a record with another would modify the records of others.
-	isForeign := func(c record.Claim) bool { return c.Excludes(writer.ID) && record.HasRData(s.t, served, c.RData) }
+	isForeign := func(c record.Claim) bool { return c.Excludes(writer.ID) && record.HasRData(ref.t, served, c.RData) }
 	changesTTL := op.Kind == record.OpAdd && !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl
 	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < ownedValueLevel
 	if changesTTL && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
-		ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, s.t, ttl)
+		ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, ref.t, ttl)
 		keepingTTL := *op
 		keepingTTL.Flags |= record.OpKeepTTL
 		op = &keepingTTL
@@ -104,11 +104,11 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 		return err
 	}
 
-	// The op has looked up a zone, which may have invalidated s.z.
-	if s, err = ar.ch.resolveSet(op); err != nil {
+	// The op has looked up a zone, which may have invalidated ref.z.
+	if ref, err = ar.ch.resolveSet(op); err != nil {
 		return err
 	}
-	return ar.assignOwnership(s, &assigning, old, scope)
+	return ar.assignOwnership(ref, &assigning, old, scope)
 }
 
 // mayAssignOwnership reports whether an OpAdd or OpReplaceRRset may change the ownerships of its records.
@@ -132,14 +132,14 @@ func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
 // that violates the guard, since guards do not apply when a lease ends. Below AttributesLevel, it is
 // also refused in an unconfirmed change, whose undo would not revert it. existing are the served
 // records of the RRset, and old are its ownerships, both before the op.
-func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
-	isPermanent := func(d []byte) bool { return record.HasRData(s.t, existing, d) && old.Of(s.t, d).Expires == 0 }
+func (ar *attributeRules) checkNewLeases(ref rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
+	isPermanent := func(d []byte) bool { return record.HasRData(ref.t, existing, d) && old.Of(ref.t, d).Expires == 0 }
 	switch {
-	case ar.ch.writer.LeaseOf(s.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent): // no permanent record gets a lease
+	case ar.ch.writer.LeaseOf(ref.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent): // no permanent record gets a lease
 	case ar.ch.unconfirmed && ar.level < record.AttributesLevel:
-		return refuse(record.ReasonLeaseUnconfirmed, op.Owner, s.t)
-	case ar.guards.guardOf(s.z.apexKey) != nil:
-		return ar.guards.violateLeaseGuard(s, op.Owner)
+		return refuse(record.ReasonLeaseUnconfirmed, op.Owner, ref.t)
+	case ar.guards.guardOf(ref.z.apexKey) != nil:
+		return ar.guards.violateLeaseGuard(ref, op.Owner)
 	}
 	return nil
 }
@@ -159,11 +159,11 @@ func (ar *attributeRules) checkNewLeases(s rrsetRef, op *record.Op, old record.C
 //
 // Of the state of the change, it reads the writer and the RRset of the last OpReplaceRRset. It may
 // set the warning and record violations.
-func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.Claims, scope opScope) error {
+func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old record.Claims, scope opScope) error {
 	writer := &ar.ch.writer
-	disabled := ar.attributes.disabledRecords(s)
-	written := ar.recordsWrittenBy(op, s, disabled)
-	ar.warnIfAllForeign(s, op, old, written)
+	disabled := ar.attributes.disabledRecords(ref)
+	written := ar.recordsWrittenBy(op, ref, disabled)
+	ar.warnIfAllForeign(ref, op, old, written)
 
 	// Input lines replace an RRset by an OpReplaceRRset for its first record and an OpAdd for each
 	// other one. Like the first, these do not make leased records permanent.
@@ -171,25 +171,25 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 	keepsLeases := writer.Reassign || op.Kind != record.OpAdd || continuesReplacement
 
 	addsToEnable := scope == servedAndDisabled && op.Kind == record.OpAdd
-	lease := int64(writer.LeaseOf(s.t)) // seconds; 0: the writer gives no lease
-	leaseStart := ar.ch.leaseStart()    // Unix seconds
+	lease := int64(writer.LeaseOf(ref.t)) // seconds; 0: the writer gives no lease
+	leaseStart := ar.ch.leaseStart()      // Unix seconds
 
 	list := slices.Clone(old)
 	for _, rdata := range written {
-		c := old.Of(s.t, rdata)
+		c := old.Of(ref.t, rdata)
 		isForeign := c.Excludes(writer.ID)
 		if isForeign {
 			// Adding a record that another owner already has is no error, and does not take it over.
 			if lease == 0 && !writer.Reassign {
 				continue
 			}
-			if err := ar.ch.violateOwner(s, op.Owner, c.Owner); err != nil {
+			if err := ar.ch.violateOwner(ref, op.Owner, c.Owner); err != nil {
 				return err
 			}
 		}
 
 		// Enabling a disabled automatic PTR record does not take it over.
-		wasDisabled := record.HasRData(s.t, disabled, rdata)
+		wasDisabled := record.HasRData(ref.t, disabled, rdata)
 		staysAutomatic := wasDisabled && addsToEnable && c.Owner == record.OwnerReverse
 		if (!isForeign && !staysAutomatic) || writer.Reassign {
 			c.Owner = writer.ID
@@ -203,39 +203,39 @@ func (ar *attributeRules) assignOwnership(s rrsetRef, op *record.Op, old record.
 		case !wasDisabled: // adding a record without a lease makes it permanent
 			c.Expires = 0
 		case c.Expires != 0 && scope == servedOnly && ar.ch.warning == nil: // a disabled record keeps its lease
-			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, s.t)
+			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, ref.t)
 		}
-		list = list.With(s.t, c)
+		list = list.With(ref.t, c)
 	}
 
-	return ar.attributes.writeOwnership(s, old, list)
+	return ar.attributes.writeOwnership(ref, old, list)
 }
 
 // recordsWrittenBy returns the records of an applied op as they are stored. disabled are the disabled
 // records of its RRset. For an OpNote, the result is filtered in place from disabled, which overwrites
 // the caller's slice.
-func (ar *attributeRules) recordsWrittenBy(op *record.Op, s rrsetRef, disabled [][]byte) [][]byte {
-	stored, _ := ar.rrsets.recordsIn(s.z.id, s)
+func (ar *attributeRules) recordsWrittenBy(op *record.Op, ref rrsetRef, disabled [][]byte) [][]byte {
+	stored, _ := ar.rrsets.recordsIn(ref.z.id, ref)
 	if op.Kind == record.OpNote {
 		stored = disabled
-	} else if s.t.IsAddressSource() {
+	} else if ref.t.IsAddressSource() {
 		return stored // a POOL or ALIAS is the only record of its RRset
 	}
 
-	given := record.SortRData(s.t, op.Data)
-	return slices.DeleteFunc(stored, func(d []byte) bool { return !record.HasRData(s.t, given, d) })
+	given := record.SortRData(ref.t, op.Data)
+	return slices.DeleteFunc(stored, func(d []byte) bool { return !record.HasRData(ref.t, given, d) })
 }
 
 // warnIfAllForeign sets the warning of the change if all records that an op has written are foreign.
 // An earlier warning stays, and there is none for an OpNote or a change that overrides owners.
-func (ar *attributeRules) warnIfAllForeign(s rrsetRef, op *record.Op, old record.Claims, written [][]byte) {
-	isAvailable := func(d []byte) bool { return !old.Of(s.t, d).Excludes(ar.ch.writer.ID) }
+func (ar *attributeRules) warnIfAllForeign(ref rrsetRef, op *record.Op, old record.Claims, written [][]byte) {
+	isAvailable := func(d []byte) bool { return !old.Of(ref.t, d).Excludes(ar.ch.writer.ID) }
 	if len(written) == 0 || slices.ContainsFunc(written, isAvailable) {
 		return
 	}
 
 	if !ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
-		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, s.t, old.Of(s.t, written[0]).Owner)
+		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, ref.t, old.Of(ref.t, written[0]).Owner)
 	}
 }
 
@@ -264,9 +264,9 @@ func (ar *attributeRules) checkOwners(z *zoneState, writes []undoEntry) error {
 
 // isMaintainedDS reports whether an RRset is the DS of a zone that the cluster signs, or has signed
 // until this change. The signer changes it with ordinary ops.
-func (ar *attributeRules) isMaintainedDS(s rrsetRef) bool {
-	return s.t == record.TypeDS &&
-		(ar.clusterSigns(s.name) || ar.undo.isRecorded(codec.AppendZoneSettingKey(nil, s.name, record.ZoneDNSSEC)))
+func (ar *attributeRules) isMaintainedDS(ref rrsetRef) bool {
+	return ref.t == record.TypeDS &&
+		(ar.clusterSigns(ref.name) || ar.undo.isRecorded(codec.AppendZoneSettingKey(nil, ref.name, record.ZoneDNSSEC)))
 }
 
 // maxLoadedOwnerships is the maximum number of RRsets that one load gives an owner. Each blocks other
@@ -295,13 +295,13 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	for _, space := range [...]byte{layout.RRset, layout.Source} {
 		for p := range scan.Pairs(root, previousID, root, z.id, space) {
 			_, name, t, _ := layout.SplitSet(p.Key)
-			s := rrsetRef{z, name, t}
+			ref := rrsetRef{z, name, t}
 			if !p.Has && t.IsAddressSource() && ar.level >= ownedValueLevel {
-				if err := ar.ownFormerlyGenerated(s); err != nil {
+				if err := ar.ownFormerlyGenerated(ref); err != nil {
 					return err
 				}
 			}
-			if !p.Has || !record.Claimable(t, z.isApex(name)) || ar.rrsets.isGenerated(s) {
+			if !p.Has || !record.Claimable(t, z.isApex(name)) || ar.rrsets.isGenerated(ref) {
 				continue
 			}
 
@@ -316,7 +316,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 			if count > maxLoadedOwnerships {
 				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedOwnerships)
 			}
-			if err := ar.ownAdded(s, added); err != nil {
+			if err := ar.ownAdded(ref, added); err != nil {
 				return err
 			}
 		}
@@ -325,20 +325,20 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 }
 
 // ownAdded makes the writer the owner of served records of an RRset, as an OpReplaceRRset would.
-func (ar *attributeRules) ownAdded(s rrsetRef, data [][]byte) error {
-	op := record.Op{Kind: record.OpReplaceRRset, Owner: s.ownerName(), Data: data}
-	return ar.assignOwnership(s, &op, ar.attributes.readOwnership(s), servedOnly)
+func (ar *attributeRules) ownAdded(ref rrsetRef, data [][]byte) error {
+	op := record.Op{Kind: record.OpReplaceRRset, Owner: ref.ownerName(), Data: data}
+	return ar.assignOwnership(ref, &op, ar.attributes.readOwnership(ref), servedOnly)
 }
 
 // ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They count as
 // added even if the POOL or ALIAS generated the same ones.
-func (ar *attributeRules) ownFormerlyGenerated(s rrsetRef) error {
-	for _, s.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
-		data, _ := ar.rrsets.recordsIn(s.z.id, s)
-		if len(data) == 0 || ar.rrsets.isGenerated(s) {
+func (ar *attributeRules) ownFormerlyGenerated(ref rrsetRef) error {
+	for _, ref.t = range [...]record.Type{record.TypeA, record.TypeAAAA} {
+		data, _ := ar.rrsets.recordsIn(ref.z.id, ref)
+		if len(data) == 0 || ar.rrsets.isGenerated(ref) {
 			continue
 		}
-		if err := ar.ownAdded(s, data); err != nil {
+		if err := ar.ownAdded(ref, data); err != nil {
 			return err
 		}
 	}
@@ -352,14 +352,14 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 		return refuse(record.ReasonBadMarker, op.Kind)
 	}
 
-	s, err := ar.ch.resolveSet(op)
+	ref, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 
 	// The op has the agreed time. Leases that were renewed since it was proposed stay.
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
-	old := ar.attributes.readOwnership(s)
+	old := ar.attributes.readOwnership(ref)
 	var remaining record.Claims
 	var ended [][]byte
 	for _, c := range old {
@@ -370,8 +370,8 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 		}
 	}
 
-	isSecondary := ar.isSecondary(s.z.apexKey) // its records now belong to the primary
-	if err := ar.attributes.writeOwnership(s, old, remaining); err != nil {
+	isSecondary := ar.isSecondary(ref.z.apexKey) // its records now belong to the primary
+	if err := ar.attributes.writeOwnership(ref, old, remaining); err != nil {
 		return err
 	}
 	if len(ended) == 0 || isSecondary {
@@ -384,7 +384,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too
 			return err
 		}
-		if ar.rrsets.isGenerated(s) {
+		if ar.rrsets.isGenerated(ref) {
 			return nil
 		}
 	}

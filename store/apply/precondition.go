@@ -124,12 +124,12 @@ func (pr *preconditionRules) checkZone(p *record.Precondition, z *zoneState) err
 }
 
 // rrsetDigest returns the record.RRsetDigest of an RRset.
-func (pr *preconditionRules) rrsetDigest(s rrsetRef) []byte {
-	set := storedIn(pr.tree.Root, s.z.id, pr.attributes.idOf(s.z), s.name, s.t).decode()
-	if s.t.Address() && pr.rrsets.isGenerated(s) {
+func (pr *preconditionRules) rrsetDigest(ref rrsetRef) []byte {
+	set := storedIn(pr.tree.Root, ref.z.id, pr.attributes.idOf(ref.z), ref.name, ref.t).decode()
+	if ref.t.Address() && pr.rrsets.isGenerated(ref) {
 		set.served = nil
 	}
-	return record.RRsetDigest(s.t, set.ttl, set.served, &set.Attributes)
+	return record.RRsetDigest(ref.t, set.ttl, set.served, &set.Attributes)
 }
 
 // readRRset returns the sorted records of an RRset. For type RRSIG, it returns all signatures of

@@ -38,34 +38,34 @@ type Preview struct {
 // NewPreview returns a preview on a root with that number of entries, at a log index and feature
 // level. now is the time for all of its changes, in Unix nanoseconds.
 func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now int64) *Preview {
-	r := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
-	r.at.Chain.Since = math.MaxUint64 // never compared
-	r.m.tree.Tree = tree.Fork(root, entries)
-	r.m.counters = codec.ReadCounters(scan.Reader{Root: root})
-	r.m.scratch.signed.isPreview = true
-	return r
+	pv := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
+	pv.at.Chain.Since = math.MaxUint64 // never compared
+	pv.m.tree.Tree = tree.Fork(root, entries)
+	pv.m.counters = codec.ReadCounters(scan.Reader{Root: root})
+	pv.m.scratch.signed.isPreview = true
+	return pv
 }
 
 // PreviewChange applies one change to a new preview. For a known request id, it returns the stored
 // result.
-func PreviewChange(r *Preview, c record.Change) (Previewed, error) {
-	r.loadStoredResults(c.ID)
-	results, err := r.Propose(context.Background(), []record.Change{c})
+func PreviewChange(pv *Preview, c record.Change) (Previewed, error) {
+	pv.loadStoredResults(c.ID)
+	results, err := pv.Propose(context.Background(), []record.Change{c})
 	if err != nil {
 		return Previewed{}, err
 	}
-	return Previewed{Result: results[0], Zones: r.Different()}, nil
+	return Previewed{Result: results[0], Zones: pv.Different()}, nil
 }
 
 // RRsets iterates over the content of a zone after the changes so far, like View.RRsets. Apply no
 // changes during the iteration.
-func (r *Preview) RRsets(apex record.Name) iter.Seq[record.RRset] {
-	z, _ := codec.ReadZone(r.m.tree.Root, apex.Key()) // id 0 has no content
-	return scan.Reader{Root: r.m.tree.Root}.RRsets(z.ID, "")
+func (pv *Preview) RRsets(apex record.Name) iter.Seq[record.RRset] {
+	z, _ := codec.ReadZone(pv.m.tree.Root, apex.Key()) // id 0 has no content
+	return scan.Reader{Root: pv.m.tree.Root}.RRsets(z.ID, "")
 }
 
 // Propose applies changes one after the other, each in a log entry of its own.
-func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (pv *Preview) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	out := make([]record.Result, 0, len(changes))
 	for i := range changes {
 		if err := ctx.Err(); err != nil {
@@ -77,47 +77,47 @@ func (r *Preview) Propose(ctx context.Context, changes []record.Change) ([]recor
 			return out, fmt.Errorf("invalid change: %w", err)
 		}
 
-		out = append(out, r.applyAndList(changes[i], encoded))
+		out = append(out, pv.applyAndList(changes[i], encoded))
 	}
 	return out, nil
 }
 
 // applyEncoded applies one change as the next entry.
-func (r *Preview) applyEncoded(encoded []byte) record.Result {
-	entry := Entry{Index: r.at.Index + 1, Time: r.now, Level: record.Level(encoded), Changes: [][]byte{encoded}}
-	results := r.m.applyBatch([]Entry{entry}, &r.at)[0]
+func (pv *Preview) applyEncoded(encoded []byte) record.Result {
+	entry := Entry{Index: pv.at.Index + 1, Time: pv.now, Level: record.Level(encoded), Changes: [][]byte{encoded}}
+	results := pv.m.applyBatch([]Entry{entry}, &pv.at)[0]
 	results[0].Change = 0 // another change will get this number
-	r.m.tree.written.Reset()
+	pv.m.tree.written.Reset()
 
-	ch := &r.m.scratch.ch
+	ch := &pv.m.scratch.ch
 	for i := range ch.zones {
 		if z := &ch.zones[i]; !z.isLoad() {
-			r.zones = append(r.zones, string(z.apexKey))
+			pv.zones = append(pv.zones, string(z.apexKey))
 		}
 	}
 
-	r.restores = r.restores || ch.restoring
+	pv.restores = pv.restores || ch.restoring
 	ch.reset()
 
 	for _, z := range results[0].Zones { // a change with Each has reset the list of zones
-		r.zones = append(r.zones, string(z.Zone.Key()))
+		pv.zones = append(pv.zones, string(z.Zone.Key()))
 	}
 	return record.FormatReasons(results)[0]
 }
 
 // loadStoredResults finds the stored results of a request id. It scans all of them, since views
 // have no index for them.
-func (r *Preview) loadStoredResults(id record.RequestID) {
+func (pv *Preview) loadStoredResults(id record.RequestID) {
 	if id == (record.RequestID{}) {
 		return
 	}
 
 	same, first := id.Equivalents()
-	for key, val := range (scan.Reader{Root: r.base}).Prefix([]byte{layout.Request}) {
+	for key, val := range (scan.Reader{Root: pv.base}).Prefix([]byte{layout.Request}) {
 		known, _, ok := codec.SplitRequest(val)
 		isSameRequest := known == id || known == same || known == first
 		if ok && isSameRequest {
-			r.m.requests.load(known, binary.BigEndian.Uint64(key[1:]))
+			pv.m.requests.load(known, binary.BigEndian.Uint64(key[1:]))
 		}
 	}
 }
@@ -134,20 +134,20 @@ type ZoneDiff struct {
 const maxPreviewDiff = 1 << 20
 
 // Different returns the effects of the changes so far on the zones that they have used.
-func (r *Preview) Different() []ZoneDiff { return slices.Collect(r.ZoneDiffs()) }
+func (pv *Preview) Different() []ZoneDiff { return slices.Collect(pv.ZoneDiffs()) }
 
 // ZoneDiffs is Different for a caller that may stop early. Apply no changes during the iteration.
-func (r *Preview) ZoneDiffs() iter.Seq[ZoneDiff] {
+func (pv *Preview) ZoneDiffs() iter.Seq[ZoneDiff] {
 	return func(yield func(ZoneDiff) bool) {
 		left := maxPreviewDiff
 		seen := map[string]bool{}
-		for _, apexKey := range r.zones {
+		for _, apexKey := range pv.zones {
 			if seen[apexKey] {
 				continue
 			}
 
 			seen[apexKey] = true
-			d, size, differs := r.diffZone([]byte(apexKey), left)
+			d, size, differs := pv.diffZone([]byte(apexKey), left)
 			if differs && !yield(d) {
 				return
 			}
@@ -158,22 +158,22 @@ func (r *Preview) ZoneDiffs() iter.Seq[ZoneDiff] {
 
 // diffZone returns the difference between a zone in the view and in the preview, and its size in
 // bytes.
-func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int, differs bool) {
-	before := r.base
-	after := r.m.tree.Root
+func (pv *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int, differs bool) {
+	before := pv.base
+	after := pv.m.tree.Root
 	previous, had := codec.ReadZone(before, apexKey)
 	current, has := codec.ReadZone(after, apexKey)
 
-	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: r.at.Index, Time: r.now, Start: !had, Deleted: !has}
-	attributesFit := r.at.Level < record.AttributesLevel || !has ||
-		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2, r.restores)
+	w := journal.Writer{From: previous.Serial, To: current.Serial, Index: pv.at.Index, Time: pv.now, Start: !had, Deleted: !has}
+	attributesFit := pv.at.Level < record.AttributesLevel || !has ||
+		w.CompareAttributes(attributesOf(before, apexKey), attributesOf(after, apexKey), maxBytes/2, pv.restores)
 	sameRecords := previous.ID == current.ID && previous.Serial == current.Serial
 	if sameRecords && len(w.Attributes) == 0 {
 		return out, 0, false
 	}
 
-	w.By = r.m.scratch.ch.by.text
-	w.Attribution = r.m.scratch.ch.by.fields
+	w.By = pv.m.scratch.ch.by.text
+	w.Attribution = pv.m.scratch.ch.by.fields
 	out.Zone = current.Apex
 	if !has {
 		out.Zone = previous.Apex
@@ -183,7 +183,7 @@ func (r *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size int
 	switch {
 	case sameRecords:
 	case previous.ID == current.ID:
-		out.Cut = !r.diffContent(current.ID, apexKey, maxBytes, &w)
+		out.Cut = !pv.diffContent(current.ID, apexKey, maxBytes, &w)
 	default:
 		c := journal.Comparison{
 			Root:         after,
@@ -231,11 +231,11 @@ func diffSpaces(before, after *tree.Node, id uint32, spaces []byte, fn func(key,
 
 // diffContent adds the differences within one content to w. It returns false if they are too large.
 // The cost depends on the writes to this content.
-func (r *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
+func (pv *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
 	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
 
-	before := r.base
-	after := r.m.tree.Root
+	before := pv.base
+	after := pv.m.tree.Root
 	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
 
 	err := diffSpaces(before, after, id, setSpaces, func(key, old, val []byte, had, has bool) error {
@@ -266,9 +266,9 @@ type ChangedZone struct {
 }
 
 // ProposeOnce applies a change like Propose. For a known request ID, it returns the stored result.
-func (r *Preview) ProposeOnce(ctx context.Context, c record.Change) (record.Result, error) {
-	r.loadStoredResults(c.ID)
-	results, err := r.Propose(ctx, []record.Change{c})
+func (pv *Preview) ProposeOnce(ctx context.Context, c record.Change) (record.Result, error) {
+	pv.loadStoredResults(c.ID)
+	results, err := pv.Propose(ctx, []record.Change{c})
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -277,9 +277,9 @@ func (r *Preview) ProposeOnce(ctx context.Context, c record.Change) (record.Resu
 
 // ChangedZone returns a zone after the changes so far. ok is false if it does not exist or its
 // content is unchanged. Use the result before the next change.
-func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
-	after := r.m.tree.Root
-	previous, _ := codec.ReadZone(r.base, apex.Key())
+func (pv *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
+	after := pv.m.tree.Root
+	previous, _ := codec.ReadZone(pv.base, apex.Key())
 	current, exists := codec.ReadZone(after, apex.Key())
 	if !exists || (previous.ID == current.ID && previous.Serial == current.Serial) {
 		return z, false
@@ -292,7 +292,7 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 		return z, true
 	}
 
-	_ = diffSpaces(r.base, after, current.ID, setSpaces, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
+	_ = diffSpaces(pv.base, after, current.ID, setSpaces, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
 		if _, name, t, isSet := layout.SplitSet(key); isSet {
 			z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})
 		}
@@ -302,8 +302,8 @@ func (r *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 }
 
 // ZoneSetting returns the value of a setting after the changes so far, or nil.
-func (r *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
-	value, _ := r.m.tree.Root.Get(codec.AppendZoneSettingKey(nil, apex.Key(), n))
+func (pv *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+	value, _ := pv.m.tree.Root.Get(codec.AppendZoneSettingKey(nil, apex.Key(), n))
 	return value
 }
 
@@ -316,9 +316,9 @@ func NewEmptyPreviewAt(level uint16) *Preview { return NewPreview(tree.New().Roo
 
 // State returns the state after the changes so far: an immutable root, its number of entries, and
 // the position in the log. Later changes do not affect it.
-func (r *Preview) State() (root *tree.Node, entries int, at file.Meta) {
-	if r.m.counters != codec.ReadCounters(scan.Reader{Root: r.m.tree.Root}) { // a preview of this state needs them
-		r.m.tree.Put(codec.CountersKey, r.m.counters.Append(nil))
+func (pv *Preview) State() (root *tree.Node, entries int, at file.Meta) {
+	if pv.m.counters != codec.ReadCounters(scan.Reader{Root: pv.m.tree.Root}) { // a preview of this state needs them
+		pv.m.tree.Put(codec.CountersKey, pv.m.counters.Append(nil))
 	}
-	return r.m.tree.Freeze(), r.m.tree.Entries, r.at
+	return pv.m.tree.Freeze(), pv.m.tree.Entries, pv.at
 }

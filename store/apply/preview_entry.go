@@ -97,11 +97,11 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, inde
 	// A run stops after the change that exceeds maxEntrySignatures, and has then already applied it.
 	// The preview is repeated without that change, unless it is the only one.
 	for {
-		p, after := m.applyOnFork(at, changes, time)
-		if p.changeCount <= 1 || p.signatures-p.previousSignatures <= maxEntrySignatures {
-			return p.toPreviewedEntry(m.tree.Root, after, &m.previewing)
+		s, after := m.applyOnFork(at, changes, time)
+		if s.changeCount <= 1 || s.signatures-s.previousSignatures <= maxEntrySignatures {
+			return s.toPreviewedEntry(m.tree.Root, after, &m.previewing)
 		}
-		changes = changes[:p.changeCount-1] // the last one needs an entry of its own
+		changes = changes[:s.changeCount-1] // the last one needs an entry of its own
 	}
 }
 
@@ -120,20 +120,20 @@ func mayStartSigning(op record.Op) bool {
 
 // PreviewEntry returns the effect of a change on signed zones after the changes so far, like
 // Machine.PreviewEntry. Use the result before the next change.
-func (r *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
+func (pv *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
 	c.ID = record.RequestID{}
 	encoded, err := c.AppendProposal(nil)
 	if err != nil {
 		return nil, fmt.Errorf("invalid change: %w", err)
 	}
 
-	if r.m.counters.Signed == 0 && !slices.ContainsFunc(c.Ops, mayStartSigning) {
+	if pv.m.counters.Signed == 0 && !slices.ContainsFunc(c.Ops, mayStartSigning) {
 		return &PreviewedEntry{Changes: 1}, nil
 	}
 
-	before := r.m.tree.Freeze()
-	p, after := r.m.applyOnFork(&r.at, [][]byte{encoded}, r.now)
-	return p.toPreviewedEntry(before, after, &r.m.previewing), nil
+	before := pv.m.tree.Freeze()
+	s, after := pv.m.applyOnFork(&pv.at, [][]byte{encoded}, pv.now)
+	return s.toPreviewedEntry(before, after, &pv.m.previewing), nil
 }
 
 // applyOnFork applies changes to a copy of the state. It returns their effects and the new root.
@@ -147,30 +147,30 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 		fork := &machineState{tree: trackedTree{Tree: m.tree.Fork()}, counters: m.counters}
 		fork.requests.seq = m.requests.seq // only read
 
-		p := &signingScope{zones: make(map[string]*touchedZone)}
+		s := &signingScope{zones: make(map[string]*touchedZone)}
 		b := m.previewing.reset(fork, at, excluded)
 		b.signed.isPreview = true
-		b.signed.scope = p
+		b.signed.scope = s
 
 		_, err := b.run([]Entry{entry}, at.Index)
 		b.ch.reset()
-		p.signedChanged = b.signed.changed
+		s.signedChanged = b.signed.changed
 
 		if err == nil {
-			return p, fork.tree.Freeze()
+			return s, fork.tree.Freeze()
 		}
 		excluded.add(err)
 	}
 }
 
 // toPreviewedEntry returns the recorded effects between two roots.
-func (p *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchState) *PreviewedEntry {
-	out := &PreviewedEntry{Changes: p.changeCount, Deleted: p.deleted, Split: p.split}
-	slices.SortFunc(p.signedChanged, func(a, b signedZoneChange) int { return cmp.Compare(a.apexKey, b.apexKey) })
-	for i := range p.signedChanged {
-		apexKey := p.signedChanged[i].apexKey
+func (s *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchState) *PreviewedEntry {
+	out := &PreviewedEntry{Changes: s.changeCount, Deleted: s.deleted, Split: s.split}
+	slices.SortFunc(s.signedChanged, func(a, b signedZoneChange) int { return cmp.Compare(a.apexKey, b.apexKey) })
+	for i := range s.signedChanged {
+		apexKey := s.signedChanged[i].apexKey
 		v, _ := codec.ReadZone(after, []byte(apexKey))
-		recorded := p.zone([]byte(apexKey))
+		recorded := s.zone([]byte(apexKey))
 
 		z := PreviewedZone{
 			Apex:   v.Apex,

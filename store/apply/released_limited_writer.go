@@ -58,7 +58,7 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 		return lw.next.applyOp(op) // reports the error
 	}
 
-	s, err := lw.ch.resolveSet(op)
+	ref, err := lw.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
@@ -68,10 +68,10 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 		}
 	}
 
-	ops, conflict := lw.narrow(s, op)
+	ops, conflict := lw.narrow(ref, op)
 	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
-		if data, _ := lw.rrsets.recordsIn(s.z.id, s); len(data) == 0 { // the name would then count as one of others
-			return refuse(record.ReasonLimitedDisable, op.Owner, s.t, lw.ch.writer.ID)
+		if data, _ := lw.rrsets.recordsIn(ref.z.id, ref); len(data) == 0 { // the name would then count as one of others
+			return refuse(record.ReasonLimitedDisable, op.Owner, ref.t, lw.ch.writer.ID)
 		}
 	}
 
@@ -98,25 +98,25 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 
 // narrow returns the ops that have the effect of op on the writer's own records. conflict reports
 // whether op also addresses records or names of others.
-func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	if op.Kind != record.OpRemoveName && !record.Claimable(s.t, s.z.isApex(s.name)) {
+func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
+	if op.Kind != record.OpRemoveName && !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
 		return nil, true
 	}
 
 	adds := op.Kind == record.OpAdd || (op.Kind == record.OpReplaceRRset && len(op.Data) > 0)
-	hidesNames := adds && (s.t == record.TypeNS || s.t == record.TypeDNAME)
-	if !lw.hasForeignRecords(s, hidesNames, adds && !s.t.IsKey()) {
+	hidesNames := adds && (ref.t == record.TypeNS || ref.t == record.TypeDNAME)
+	if !lw.hasForeignRecords(ref, hidesNames, adds && !ref.t.IsKey()) {
 		return []record.Op{*op}, false
 	}
 
 	if op.Kind == record.OpRemoveName {
-		return lw.removalsOfOwn(s, op)
+		return lw.removalsOfOwn(ref, op)
 	}
 
 	// Until the end of the change, own includes the records that it has removed. The writer can
 	// therefore replace its records in two ops.
-	own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)
-	foreign := lw.foreignRecords(s)
+	own := lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID)
+	foreign := lw.foreignRecords(ref)
 
 	if op.Kind == record.OpNote {
 		if len(own) == 0 || len(foreign) > 0 {
@@ -132,8 +132,8 @@ func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record
 		return []record.Op{*op}, false
 	}
 
-	data := record.WithoutRDataFold(s.t, record.SortRData(s.t, op.Data), foreign)
-	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(s.t, foreign, d) })
+	data := record.WithoutRDataFold(ref.t, record.SortRData(ref.t, op.Data), foreign)
+	conflict = slices.ContainsFunc(op.Data, func(d []byte) bool { return record.HasRData(ref.t, foreign, d) })
 
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
@@ -146,7 +146,7 @@ func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record
 	case op.Kind == record.OpAdd, op.Kind == record.OpRemove:
 		part(op.Kind, data)
 	case adds:
-		part(record.OpRemove, record.WithoutRDataFold(s.t, own, data))
+		part(record.OpRemove, record.WithoutRDataFold(ref.t, own, data))
 		part(record.OpAdd, data)
 	default:
 		part(record.OpRemove, own)
@@ -156,26 +156,26 @@ func (lw *releasedLimitedWriter) narrow(s rrsetRef, op *record.Op) (ops []record
 }
 
 // removalsOfOwn narrows OpRemoveName at a name that has records of others.
-func (lw *releasedLimitedWriter) removalsOfOwn(s rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, lw.attributes.idOf(s.z)), s.name...), 0)
+func (lw *releasedLimitedWriter) removalsOfOwn(ref rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
+	prefix := append(append(layout.AppendID(nil, layout.Claim, lw.attributes.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
-		_, _, s.t, _ = layout.SplitSet(key)
-		if own := lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
-			ops = append(ops, record.RemoveOp(s.z.apex, op.Owner, s.t, own...).WithFlags(op.Flags&^record.OpNoted))
+		_, _, ref.t, _ = layout.SplitSet(key)
+		if own := lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
+			ops = append(ops, record.RemoveOp(ref.z.apex, op.Owner, ref.t, own...).WithFlags(op.Flags&^record.OpNoted))
 		}
 	}
 	return ops, len(ops) == 0
 }
 
 // foreignRecords returns the records of an RRset that the writer does not own and cannot take over.
-func (lw *releasedLimitedWriter) foreignRecords(s rrsetRef) [][]byte {
-	if lw.rrsets.isGenerated(s) {
+func (lw *releasedLimitedWriter) foreignRecords(ref rrsetRef) [][]byte {
+	if lw.rrsets.isGenerated(ref) {
 		return nil // their POOL or ALIAS decides
 	}
-	ownerships := lw.attributes.readOwnership(s)
-	data, _ := lw.rrsets.recordsIn(s.z.id, s)
+	ownerships := lw.attributes.readOwnership(ref)
+	data, _ := lw.rrsets.recordsIn(ref.z.id, ref)
 	return slices.DeleteFunc(data, func(d []byte) bool {
-		owner := ownerships.Of(s.t, d).Owner
+		owner := ownerships.Of(ref.t, d).Owner
 		return owner == lw.ch.writer.ID || owner == record.OwnerReverse
 	})
 }

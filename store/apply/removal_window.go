@@ -118,7 +118,7 @@ func decodeRemovalWindow(v []byte) (w removalWindow) {
 func (w *removalWindow) expire(now uint32) {
 	old := func(minute uint32) bool { return int64(now)-int64(minute) >= int64(record.GuardWindow/time.Minute) }
 	w.perMinute = slices.DeleteFunc(w.perMinute, func(m minuteRemovals) bool { return old(m.minute) })
-	w.recent = slices.DeleteFunc(w.recent, func(m recentRRset) bool { return old(m.minute) })
+	w.recent = slices.DeleteFunc(w.recent, func(r recentRRset) bool { return old(r.minute) })
 }
 
 // count returns the number of RRsets that were removed and not added again.
@@ -171,8 +171,8 @@ func (w *removalWindow) trim() {
 		}
 	}
 
-	w.recent = slices.DeleteFunc(w.recent, func(m recentRRset) bool {
-		drop := m.added && additions > maxRecentAdditions
+	w.recent = slices.DeleteFunc(w.recent, func(r recentRRset) bool {
+		drop := r.added && additions > maxRecentAdditions
 		if drop {
 			additions--
 		}
@@ -190,7 +190,7 @@ func (w *removalWindow) trim() {
 // track cancels the opposite of a removal or an addition, if the window has it. An RRset that the
 // window does not have yet is stored only if remember is set.
 func (w *removalWindow) track(event recentRRset, remember bool) {
-	i := slices.IndexFunc(w.recent, func(m recentRRset) bool { return m.hash == event.hash })
+	i := slices.IndexFunc(w.recent, func(r recentRRset) bool { return r.hash == event.hash })
 	switch {
 	case i < 0 && remember:
 		w.recent = append(w.recent, event)
@@ -230,21 +230,21 @@ type rrsetChanges struct {
 }
 
 // add records an RRset that was removed (had) or added.
-func (m *rrsetChanges) add(z *zoneState, key []byte, had bool) {
-	m.anyRemoved = m.anyRemoved || had
+func (c *rrsetChanges) add(z *zoneState, key []byte, had bool) {
+	c.anyRemoved = c.anyRemoved || had
 	if !countsAsRemoval(z, key) {
 		return
 	}
 	if had {
-		m.addRemoval(rrsetHash(key))
+		c.addRemoval(rrsetHash(key))
 	} else {
-		m.addedHashes = appendTracked(m.addedHashes, rrsetHash(key))
+		c.addedHashes = appendTracked(c.addedHashes, rrsetHash(key))
 	}
 }
 
-func (m *rrsetChanges) addRemoval(sum uint64) {
-	m.removed++
-	m.removedHashes = appendTracked(m.removedHashes, sum)
+func (c *rrsetChanges) addRemoval(sum uint64) {
+	c.removed++
+	c.removedHashes = appendTracked(c.removedHashes, sum)
 }
 
 // appendTracked appends a hash to a list that has fewer than maxRecentRemovals.

@@ -48,29 +48,29 @@ func (db *diffBuilder) needsPreviousVersion(z *zoneState) bool {
 // retainModified retains the version of a zone before some writes. If db.diff exceeds the journal, it
 // becomes a start, so that the earlier diffs stay.
 func (db *diffBuilder) retainModified(z *zoneState, writes []undoEntry) {
-	d := &db.diff
+	w := &db.diff
 	atPrimary := z.writes.has(primaryRecords) // the primary has the previous content
 	isRetained := !atPrimary && db.retainBefore(z, writes, db.maxCopyBytes(writes))
 
 	// A diff that needs the higher limits displaces the history when they end. It is stored only if
 	// an automatic undo may depend on it.
 	bounds := db.journals.bounds(z.apexKey)
-	fitsLater := d.Size() <= db.roomIn(bounds)
+	fitsLater := w.Size() <= db.roomIn(bounds)
 	if !isRetained || db.retained.bounds().Age <= uint32(record.MaxConfirmTime.Seconds()) {
 		bounds = db.journals.extendIfUnconfirmed(bounds)
 	}
-	hasDiff := d.Size() <= db.roomIn(bounds)
+	hasDiff := w.Size() <= db.roomIn(bounds)
 
 	if hasDiff && !fitsLater && !atPrimary {
 		db.ch.displaces = true
 	}
 
 	if !hasDiff {
-		d.Removed = d.Removed[:0]
-		d.Added = d.Added[:0]
-		d.Attributes = nil
-		d.Start = true
-		d.Like = 0
+		w.Removed = w.Removed[:0]
+		w.Added = w.Added[:0]
+		w.Attributes = nil
+		w.Start = true
+		w.Like = 0
 	}
 
 	if !isRetained && !atPrimary {
@@ -149,11 +149,11 @@ func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64
 
 // retainPrevious retains the previous content of z with its attributes, and reports whether it fits.
 func (db *diffBuilder) retainPrevious(z *zoneState, previous previousContent, attributes journal.AttributeSource) bool {
-	k := codec.Retained{ID: previous.id, Serial: previous.serial, Signed: db.signed.hasClusterSignatures(z.apexKey), Apex: z.apex}
+	r := codec.Retained{ID: previous.id, Serial: previous.serial, Signed: db.signed.hasClusterSignatures(z.apexKey), Apex: z.apex}
 	if db.level >= record.AttributesLevel {
-		k.Settings = db.attributes.copyAttributes(attributes)
+		r.Settings = db.attributes.copyAttributes(attributes)
 	}
-	return db.retained.retain(z.apexKey, k)
+	return db.retained.retain(z.apexKey, r)
 }
 
 // previousLost records that the version before the change was not retained. hasDiff reports whether
@@ -186,10 +186,10 @@ func (ch *changeState) warnIfIrreversible() {
 }
 
 // appendSigningDiff appends the diff of a signing change. It never displaces the diffs that it signs.
-func (js *journalStore) appendSigningDiff(z *zoneState, d *journal.Writer) {
+func (js *journalStore) appendSigningDiff(z *zoneState, w *journal.Writer) {
 	bounds := js.bounds(z.apexKey)
 	if js.level >= record.RetainReplacedLevel {
-		js.val = d.Append(js.val[:0])
+		js.val = w.Append(js.val[:0])
 		size := len(js.val)
 
 		js.key = layout.AppendJournal(js.key[:0], z.id, math.MaxUint64)
@@ -208,5 +208,5 @@ func (js *journalStore) appendSigningDiff(z *zoneState, d *journal.Writer) {
 		}
 	}
 
-	js.appendDiffTo(z.id, bounds, d)
+	js.appendDiffTo(z.id, bounds, w)
 }

@@ -25,14 +25,14 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 
-	s, err := ar.ch.resolveSet(op)
+	ref, err := ar.ch.resolveSet(op)
 	if err != nil {
 		return err
 	}
 
-	s.z.writes |= clientAttributes
+	ref.z.writes |= clientAttributes
 	if op.Type == 0 {
-		return ar.returnAttributes(s.z, op.Serial())
+		return ar.returnAttributes(ref.z, op.Serial())
 	}
 
 	a, err := op.Attributes()
@@ -40,90 +40,90 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 		return refuseError(record.CauseFormat, err)
 	}
 
-	if _, err := ar.rrsets.checkRData(s.t, a.Note.Disabled); err != nil {
+	if _, err := ar.rrsets.checkRData(ref.t, a.Note.Disabled); err != nil {
 		return err
 	}
 	for _, c := range a.Claims {
-		if err := record.CheckRData(s.t, c.RData); err != nil || !c.Owner.Valid() || !record.Claimable(s.t, s.z.isApex(s.name)) {
+		if err := record.CheckRData(ref.t, c.RData); err != nil || !c.Owner.Valid() || !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
 			return refuse(record.ReasonBadNote, op.Kind)
 		}
 	}
 
 	if !ar.ch.restoring {
-		return ar.setOwnership(s, a.Claims)
+		return ar.setOwnership(ref, a.Claims)
 	}
 
-	a.Note.Disabled = record.SortRData(s.t, a.Note.Disabled)
-	return ar.restoreAttributes(s, &a, nil)
+	a.Note.Disabled = record.SortRData(ref.t, a.Note.Disabled)
+	return ar.restoreAttributes(ref, &a, nil)
 }
 
 // setOwnership gives records their ownerships (record.SetClaim), and leaves the rest of the RRset
 // as it is. The end of the change checks their previous owners.
-func (ar *attributeRules) setOwnership(s rrsetRef, ownerships record.Claims) error {
-	current := ar.attributes.readOwnership(s)
-	served, _ := ar.rrsets.recordsIn(s.z.id, s)
-	disabled := ar.attributes.disabledRecords(s)
+func (ar *attributeRules) setOwnership(ref rrsetRef, ownerships record.Claims) error {
+	current := ar.attributes.readOwnership(ref)
+	served, _ := ar.rrsets.recordsIn(ref.z.id, ref)
+	disabled := ar.attributes.disabledRecords(ref)
 	list := slices.Clone(current)
 
 	for _, c := range ownerships {
-		previous := current.Of(s.t, c.RData)
-		isServed := record.HasRData(s.t, served, c.RData)
+		previous := current.Of(ref.t, c.RData)
+		isServed := record.HasRData(ref.t, served, c.RData)
 		leasesPermanent := c.Expires != 0 && previous.Expires == 0 && isServed
 
-		if !isServed && !record.HasRData(s.t, disabled, c.RData) {
+		if !isServed && !record.HasRData(ref.t, disabled, c.RData) {
 			continue
 		}
 
 		if c.Owner != "" && c.Owner != ar.ch.writer.ID {
-			if err := ar.ch.violateOwner(s, s.ownerName(), c.Owner); err != nil {
+			if err := ar.ch.violateOwner(ref, ref.ownerName(), c.Owner); err != nil {
 				return err
 			}
 		}
-		if leasesPermanent && ar.guards.guardOf(s.z.apexKey) != nil && ar.wasPermanent(s, c.RData) { // see checkNewLeases
-			if err := ar.guards.violateLeaseGuard(s, s.ownerName()); err != nil {
+		if leasesPermanent && ar.guards.guardOf(ref.z.apexKey) != nil && ar.wasPermanent(ref, c.RData) { // see checkNewLeases
+			if err := ar.guards.violateLeaseGuard(ref, ref.ownerName()); err != nil {
 				return err
 			}
 		}
 
 		c.Expires = min(c.Expires, ar.ch.leaseStart()+int64(record.MaxLease/time.Second))
-		list = list.With(s.t, c.Restored(previous))
+		list = list.With(ref.t, c.Restored(previous))
 	}
-	return ar.attributes.writeOwnership(s, current, list)
+	return ar.attributes.writeOwnership(ref, current, list)
 }
 
 // wasPermanent reports whether a record was served without a lease before the change.
-func (ar *attributeRules) wasPermanent(s rrsetRef, rdata []byte) bool {
-	if s.z.isNew() {
+func (ar *attributeRules) wasPermanent(ref rrsetRef, rdata []byte) bool {
+	if ref.z.isNew() {
 		return true
 	}
 
-	served, _ := recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(s.t), s.z.id, s.name, s.t)))
-	ownerships, _ := record.DecodeClaims(ar.valueBefore(layout.AppendSet(nil, layout.Claim, ar.attributes.idOf(s.z), s.name, s.t)))
-	return record.HasRData(s.t, served, rdata) && ownerships.Of(s.t, rdata).Expires == 0
+	served, _ := recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(ref.t), ref.z.id, ref.name, ref.t)))
+	ownerships, _ := record.DecodeClaims(ar.valueBefore(layout.AppendSet(nil, layout.Claim, ar.attributes.idOf(ref.z), ref.name, ref.t)))
+	return record.HasRData(ref.t, served, rdata) && ownerships.Of(ref.t, rdata).Expires == 0
 }
 
 // restoreAttributes replaces the attributes of an RRset, except for the ownerships in kept.
-func (ar *attributeRules) restoreAttributes(s rrsetRef, a *record.Attributes, kept record.Claims) error {
-	current := ar.attributes.readOwnership(s)
+func (ar *attributeRules) restoreAttributes(ref rrsetRef, a *record.Attributes, kept record.Claims) error {
+	current := ar.attributes.readOwnership(ref)
 	for _, c := range a.Claims {
-		kept = kept.With(s.t, c.Restored(current.Of(s.t, c.RData)))
+		kept = kept.With(ref.t, c.Restored(current.Of(ref.t, c.RData)))
 	}
-	if err := ar.attributes.writeOwnership(s, current, kept); err != nil || (a.Note.Empty() && ar.attributes.idOf(s.z) == 0) {
+	if err := ar.attributes.writeOwnership(ref, current, kept); err != nil || (a.Note.Empty() && ar.attributes.idOf(ref.z) == 0) {
 		return err
 	}
 
-	id, err := ar.attributes.ensureID(s.z)
+	id, err := ar.attributes.ensureID(ref.z)
 	if err != nil {
 		return err
 	}
-	return ar.attributes.writeCommentsAndDisabled(id, s.ownerName(), s.name, s.t, &a.Note)
+	return ar.attributes.writeCommentsAndDisabled(id, ref.ownerName(), ref.name, ref.t, &a.Note)
 }
 
 // returnAttributes gives the records of a retained version their attributes. Other records keep
 // their ownerships, since later ops may add them again.
 func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 	versions := ar.retained.versionsOf(z.apexKey)
-	at := slices.IndexFunc(versions, func(k codec.Retained) bool { return k.Serial == serial })
+	at := slices.IndexFunc(versions, func(r codec.Retained) bool { return r.Serial == serial })
 	if at < 0 {
 		return refuse(record.ReasonNoVersion, z.apex, serial)
 	}
@@ -134,10 +134,10 @@ func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 	retained := journal.AttributeSource{Root: root, ID: version.NotesID()}
 	for _, key := range journal.DifferingAttributes(current, retained) {
 		_, name, t, _ := layout.SplitSet(key)
-		s := rrsetRef{z, name, t}
+		ref := rrsetRef{z, name, t}
 		past := storedIn(root, version.ID, retained.ID, name, t).decode()
-		kept := slices.DeleteFunc(ar.attributes.readOwnership(s), func(c record.Claim) bool { return past.has(c.RData) })
-		if err := ar.restoreAttributes(s, &past.Attributes, kept); err != nil {
+		kept := slices.DeleteFunc(ar.attributes.readOwnership(ref), func(c record.Claim) bool { return past.has(c.RData) })
+		if err := ar.restoreAttributes(ref, &past.Attributes, kept); err != nil {
 			return err
 		}
 	}

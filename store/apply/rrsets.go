@@ -115,8 +115,8 @@ func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {
 
 // recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
 // its TTL.
-func (rs *rrsetStore) recordsIn(id uint32, s rrsetRef) (data [][]byte, ttl uint32) {
-	return recordsOf(names.SetIn(rs.tree.Root, id, s.name, s.t))
+func (rs *rrsetStore) recordsIn(id uint32, ref rrsetRef) (data [][]byte, ttl uint32) {
+	return recordsOf(names.SetIn(rs.tree.Root, id, ref.name, ref.t))
 }
 
 // recordsOf returns the sorted records and the TTL of a set, which may be empty.
@@ -174,8 +174,8 @@ func (rs *rrsetStore) hasSourceOf(tg *target) bool {
 }
 
 // isGenerated reports whether a POOL or an ALIAS generates an RRset.
-func (rs *rrsetStore) isGenerated(s rrsetRef) bool {
-	return (s.t.Address() || s.t == record.TypeNoAddress) && rs.hasSource(s.z, s.name)
+func (rs *rrsetStore) isGenerated(ref rrsetRef) bool {
+	return (ref.t.Address() || ref.t == record.TypeNoAddress) && rs.hasSource(ref.z, ref.name)
 }
 
 // excludedBySource reports whether RRsets of a type cannot exist next to a POOL or an ALIAS.
@@ -382,8 +382,8 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 		return
 	}
 
-	s := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
-	rs.val = s.Append(rs.val[:0])
+	r := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
+	rs.val = r.Append(rs.val[:0])
 	rs.put(layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
 }
 
@@ -398,9 +398,9 @@ func countMissing(t record.Type, list, existing [][]byte) (n int) {
 }
 
 // deleteRRset deletes an RRset from the key space that holds it.
-func (rs *rrsetStore) deleteRRset(s rrsetRef, space byte) {
-	if s.t == record.TypeNS && space == layout.RRset && s.z.isApex(s.name) {
-		s.z.pending |= checkApexNS
+func (rs *rrsetStore) deleteRRset(ref rrsetRef, space byte) {
+	if ref.t == record.TypeNS && space == layout.RRset && ref.z.isApex(ref.name) {
+		ref.z.pending |= checkApexNS
 	}
-	rs.delete(layout.AppendSet(rs.key[:0], space, s.z.id, s.name, s.t))
+	rs.delete(layout.AppendSet(rs.key[:0], space, ref.z.id, ref.name, ref.t))
 }

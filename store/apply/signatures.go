@@ -47,23 +47,23 @@ func (ss *signatureStore) sign(op *record.Op) error {
 
 // setSignatures replaces all signatures of an RRset with sigs, which were checked. owner is its name
 // as the op has it.
-func (ss *signatureStore) setSignatures(s rrsetRef, owner record.Name, sigs [][]byte) error {
-	if len(sigs) > 0 && !allCover(sigs, s.t) {
-		return refuse(record.ReasonOtherSignatures, owner, s.t)
+func (ss *signatureStore) setSignatures(ref rrsetRef, owner record.Name, sigs [][]byte) error {
+	if len(sigs) > 0 && !allCover(sigs, ref.t) {
+		return refuse(record.ReasonOtherSignatures, owner, ref.t)
 	}
-	set, had, _ := ss.rrsets.find(s.z, s.name, s.t)
+	set, had, _ := ss.rrsets.find(ref.z, ref.name, ref.t)
 	if !had {
-		return refuse(record.ReasonSignNoRRset, owner, s.t)
+		return refuse(record.ReasonSignNoRRset, owner, ref.t)
 	}
 
 	ss.rrsets.unpack(set)
-	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: s.t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
-	if err := checkSize(owner, s.t, signed.Data, signed.Sigs, true); err != nil {
+	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: ref.t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
+	if err := checkSize(owner, ref.t, signed.Data, signed.Sigs, true); err != nil {
 		return err
 	}
 
 	ss.val = signed.Append(ss.val[:0]) // before the tree changes, which backs set
-	ss.put(layout.AppendSet(ss.key[:0], layout.Of(s.t), s.z.id, s.name, s.t), ss.val)
+	ss.put(layout.AppendSet(ss.key[:0], layout.Of(ref.t), ref.z.id, ref.name, ref.t), ss.val)
 	return nil
 }
 

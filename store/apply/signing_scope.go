@@ -32,8 +32,8 @@ type signingScope struct {
 
 // delete records the deletion of a signed zone, with its settings record.ZoneDNSSEC and
 // record.ZoneSigning.
-func (p *signingScope) delete(apex record.Name, dnssec, signing []byte) {
-	p.deleted = append(p.deleted, DeletedZone{apex, bytes.Clone(dnssec), bytes.Clone(signing)})
+func (s *signingScope) delete(apex record.Name, dnssec, signing []byte) {
+	s.deleted = append(s.deleted, DeletedZone{apex, bytes.Clone(dnssec), bytes.Clone(signing)})
 }
 
 // touchedZone is the part of a signingScope for one zone.
@@ -46,22 +46,22 @@ type touchedZone struct {
 }
 
 // startChange is called before each change. It returns false if the entry is full.
-func (p *signingScope) startChange() bool {
-	if p.signatures > maxEntrySignatures {
+func (s *signingScope) startChange() bool {
+	if s.signatures > maxEntrySignatures {
 		return false
 	}
-	p.previousSignatures = p.signatures
-	p.changeCount++
+	s.previousSignatures = s.signatures
+	s.changeCount++
 	return true
 }
 
-// zone returns the part of p for a zone, and adds it if the current change is the first to affect it.
-func (p *signingScope) zone(apexKey []byte) *touchedZone {
-	z := p.zones[string(apexKey)]
+// zone returns the part of s for a zone, and adds it if the current change is the first to affect it.
+func (s *signingScope) zone(apexKey []byte) *touchedZone {
+	z := s.zones[string(apexKey)]
 	if z == nil {
-		z = &touchedZone{first: p.changeCount - 1, counted: make(map[string]struct{}), names: make(map[string]bool)}
-		p.zones[string(apexKey)] = z
-		p.signatures++ // for the SOA
+		z = &touchedZone{first: s.changeCount - 1, counted: make(map[string]struct{}), names: make(map[string]bool)}
+		s.zones[string(apexKey)] = z
+		s.signatures++ // for the SOA
 	}
 	return z
 }
@@ -69,20 +69,20 @@ func (p *signingScope) zone(apexKey []byte) *touchedZone {
 // recordChange records that the current change affects a signed zone. A version is signed only at
 // the end of its entry. If it were retained before that, it would keep outdated signatures, and
 // compareWithBase would take them for valid.
-func (p *signingScope) recordChange(z *zoneState) {
-	touched := p.zone(z.apexKey)
+func (s *signingScope) recordChange(z *zoneState) {
+	touched := s.zone(z.apexKey)
 	touched.signingStarted = touched.signingStarted || z.signing.started
 	replaces := z.isNew() || z.isGone() || z.signing.started
 	touched.replaced = touched.replaced || replaces
 
-	if current := p.changeCount - 1; touched.replaced && touched.first < current && p.split == 0 {
-		p.split = current
+	if current := s.changeCount - 1; touched.replaced && touched.first < current && s.split == 0 {
+		s.split = current
 	}
 }
 
 // count adds a modified RRset to the estimate, by its key. It needs a signature. Its name and the
 // previous one each need an NSEC or NSEC3 record.
-func (z *touchedZone) count(p *signingScope, key []byte) {
+func (z *touchedZone) count(s *signingScope, key []byte) {
 	if _, _, t, _ := layout.SplitSet(key); t.IsAddressSource() {
 		return // the generated records are counted separately
 	}
@@ -93,11 +93,11 @@ func (z *touchedZone) count(p *signingScope, key []byte) {
 	}
 
 	z.counted[string(key)] = struct{}{}
-	p.signatures++
+	s.signatures++
 
 	if name := key[:len(key)-typeSuffixLen]; !z.names[string(name)] {
 		z.names[string(name)] = true
-		p.signatures += 2
+		s.signatures += 2
 	}
 }
 

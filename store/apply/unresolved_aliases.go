@@ -49,19 +49,19 @@ func (rg *rrsetGenerator) isResolved(z *zoneState, view string, rdata []byte) bo
 }
 
 // keepAddresses is keepUnresolved for an ALIAS outside of views.
-func (rg *rrsetGenerator) keepAddresses(s rrsetRef, alias record.Set, previousID uint32) error {
-	hasAddresses := names.SetIn(rg.tree.Root, s.z.id, s.name, record.TypeNoAddress) == nil
-	if hasAddresses || rg.isResolved(s.z, "", alias.First()) {
+func (rg *rrsetGenerator) keepAddresses(ref rrsetRef, alias record.Set, previousID uint32) error {
+	hasAddresses := names.SetIn(rg.tree.Root, ref.z.id, ref.name, record.TypeNoAddress) == nil
+	if hasAddresses || rg.isResolved(ref.z, "", alias.First()) {
 		return nil
 	}
 
-	owner := s.ownerName()
+	owner := ref.ownerName()
 	for _, t := range addresses.Types {
-		if previous := names.SetIn(rg.tree.Root, previousID, s.name, t); previous != nil {
-			rg.put(layout.AppendSet(nil, layout.RRset, s.z.id, s.name, t), appendUnsigned(nil, previous, owner, t))
+		if previous := names.SetIn(rg.tree.Root, previousID, ref.name, t); previous != nil {
+			rg.put(layout.AppendSet(nil, layout.RRset, ref.z.id, ref.name, t), appendUnsigned(nil, previous, owner, t))
 		}
 	}
-	return rg.serveKept(s.z, owner, s.name, alias.TTL())
+	return rg.serveKept(ref.z, owner, ref.name, alias.TTL())
 }
 
 // serveKept gives the addresses that an unresolved ALIAS keeps its TTL, and makes its name exist.
@@ -104,19 +104,19 @@ func (rg *rrsetGenerator) keptInView(z *zoneState, name []byte, alias *record.In
 }
 
 // keepAddressesInViews is keepUnresolved for the VIEW records of a name.
-func (rg *rrsetGenerator) keepAddressesInViews(s rrsetRef, views record.Set, previousID uint32) {
+func (rg *rrsetGenerator) keepAddressesInViews(ref rrsetRef, views record.Set, previousID uint32) {
 	for it := views.Data(); it.Next(); {
 		v, _ := record.SplitInView(it.RData())
-		if v.Type != record.TypeAlias || rg.isResolved(s.z, v.View, v.RData) {
+		if v.Type != record.TypeAlias || rg.isResolved(ref.z, v.View, v.RData) {
 			continue
 		}
 
-		owner := s.ownerName()
+		owner := ref.ownerName()
 		for _, t := range addresses.Types {
-			if previous, ok := rg.tree.Get(keyInView(previousID, s.name, v.View, t)); ok {
-				rg.put(keyInView(s.z.id, s.name, v.View, t), appendUnsigned(nil, previous, owner, t))
+			if previous, ok := rg.tree.Get(keyInView(previousID, ref.name, v.View, t)); ok {
+				rg.put(keyInView(ref.z.id, ref.name, v.View, t), appendUnsigned(nil, previous, owner, t))
 			}
 		}
-		rg.generateInViews(s.z, owner, s.name)
+		rg.generateInViews(ref.z, owner, ref.name)
 	}
 }

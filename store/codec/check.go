@@ -119,8 +119,8 @@ func ContentInUse(root *tree.Node) map[uint32]bool {
 		for _, val := range r.Prefix([]byte{space}) {
 			used[layout.ZoneID(val)] = true // all values start with the id
 			if space == layout.Kept {
-				k, _ := DecodeRetained(val)
-				used[k.NotesID()] = true
+				retained, _ := DecodeRetained(val)
+				used[retained.NotesID()] = true
 			}
 		}
 	}

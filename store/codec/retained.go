@@ -36,64 +36,64 @@ const (
 const retainedHeader = 4 + 4 + 8 + 8 + 8 + 8 + 1 + 1
 
 // Append appends the encoded value.
-func (k *Retained) Append(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint32(dst, k.ID)
-	dst = binary.BigEndian.AppendUint32(dst, k.Serial)
-	for _, n := range [4]uint64{k.Index, uint64(k.Time), k.Records, k.Bytes} {
+func (r *Retained) Append(dst []byte) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, r.ID)
+	dst = binary.BigEndian.AppendUint32(dst, r.Serial)
+	for _, n := range [4]uint64{r.Index, uint64(r.Time), r.Records, r.Bytes} {
 		dst = binary.BigEndian.AppendUint64(dst, n)
 	}
 	flag := byte(0)
-	if k.Deleted {
+	if r.Deleted {
 		flag |= retainedDeleted
 	}
-	if k.Signed {
+	if r.Signed {
 		flag |= retainedSigned
 	}
-	if k.Attribution != (record.Attribution{}) {
-		dst = k.Attribution.Append(append(dst, flag|retainedAttribution, 0))
+	if r.Attribution != (record.Attribution{}) {
+		dst = r.Attribution.Append(append(dst, flag|retainedAttribution, 0))
 	} else {
-		dst = append(append(dst, flag, byte(len(k.By))), k.By...)
+		dst = append(append(dst, flag, byte(len(r.By))), r.By...)
 	}
-	return append(append(append(dst, byte(len(k.Apex))), k.Apex...), k.Settings...)
+	return append(append(append(dst, byte(len(r.Apex))), r.Apex...), r.Settings...)
 }
 
 // DecodeRetained is the inverse of Retained.Append.
-func DecodeRetained(v []byte) (k Retained, ok bool) {
+func DecodeRetained(v []byte) (r Retained, ok bool) {
 	if len(v) < retainedHeader {
-		return k, false
+		return r, false
 	}
 
-	k.ID = binary.BigEndian.Uint32(v)
-	k.Serial = binary.BigEndian.Uint32(v[4:])
-	k.Index = binary.BigEndian.Uint64(v[8:])
-	k.Time = int64(binary.BigEndian.Uint64(v[16:]))
-	k.Records = binary.BigEndian.Uint64(v[24:])
-	k.Bytes = binary.BigEndian.Uint64(v[32:])
+	r.ID = binary.BigEndian.Uint32(v)
+	r.Serial = binary.BigEndian.Uint32(v[4:])
+	r.Index = binary.BigEndian.Uint64(v[8:])
+	r.Time = int64(binary.BigEndian.Uint64(v[16:]))
+	r.Records = binary.BigEndian.Uint64(v[24:])
+	r.Bytes = binary.BigEndian.Uint64(v[32:])
 	flags := v[40]
-	k.Deleted = flags&retainedDeleted != 0
-	k.Signed = flags&retainedSigned != 0
+	r.Deleted = flags&retainedDeleted != 0
+	r.Signed = flags&retainedSigned != 0
 
 	authorLen := int(v[41])
 	v = v[retainedHeader:]
 	if len(v) < authorLen {
-		return k, false
+		return r, false
 	}
-	k.By = string(v[:authorLen])
+	r.By = string(v[:authorLen])
 	v = v[authorLen:]
 
 	if flags&retainedAttribution != 0 {
-		if k.Attribution, v, ok = record.CutAttribution(v); !ok {
-			return k, false
+		if r.Attribution, v, ok = record.CutAttribution(v); !ok {
+			return r, false
 		}
 	}
 
 	if len(v) == 0 || len(v) < 1+int(v[0]) {
-		return k, false
+		return r, false
 	}
 	apexEnd := 1 + int(v[0])
-	k.Apex = record.Name(v[1:apexEnd])
-	k.Settings = v[apexEnd:]
-	return k, k.Apex.Valid() && EachRetainedSetting(k.Settings, func(record.ZoneSetting, []byte) {})
+	r.Apex = record.Name(v[1:apexEnd])
+	r.Settings = v[apexEnd:]
+	return r, r.Apex.Valid() && EachRetainedSetting(r.Settings, func(record.ZoneSetting, []byte) {})
 }
 
 // AppendRetainedSetting appends a setting to Retained.Settings.
@@ -115,8 +115,8 @@ func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) 
 }
 
 // NotesID returns the ID under which the attributes of the version are stored, or 0.
-func (k *Retained) NotesID() (id uint32) {
-	EachRetainedSetting(k.Settings, func(n record.ZoneSetting, value []byte) {
+func (r *Retained) NotesID() (id uint32) {
+	EachRetainedSetting(r.Settings, func(n record.ZoneSetting, value []byte) {
 		if n == record.ZoneNotes {
 			id = NotesID(value)
 		}
@@ -139,14 +139,14 @@ type RetainedTotal struct {
 const retainedTotalSize = 4 + 8
 
 // Append appends the encoded value.
-func (s RetainedTotal) Append(dst []byte) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, s.Count), s.Bytes)
+func (t RetainedTotal) Append(dst []byte) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, t.Count), t.Bytes)
 }
 
 // DecodeRetainedTotal is the inverse of RetainedTotal.Append.
-func DecodeRetainedTotal(v []byte) (s RetainedTotal, ok bool) {
+func DecodeRetainedTotal(v []byte) (total RetainedTotal, ok bool) {
 	if len(v) != retainedTotalSize {
-		return s, false
+		return total, false
 	}
 	return RetainedTotal{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
 }

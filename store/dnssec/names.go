@@ -129,8 +129,8 @@ func denialTTL(soa record.Set) uint32 {
 
 // rdataSet encodes an RRset that is not stored yet.
 func rdataSet(t record.Type, ttl uint32, data ...[]byte) record.Set {
-	s := record.RRset{Owner: record.Root, Type: t, TTL: ttl, Data: data}
-	return s.Append(nil)
+	r := record.RRset{Owner: record.Root, Type: t, TTL: ttl, Data: data}
+	return r.Append(nil)
 }
 
 // splitNSEC returns the next name and type bitmap of an NSEC.

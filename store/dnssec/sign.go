@@ -235,49 +235,49 @@ func (s *signing) existingBitmap(key []byte) (bitmap []byte) {
 }
 
 // updateName updates the signatures and the NSEC of a name, and queues its NSEC3.
-func (s *signing) updateName(n candidate) {
-	kind, _ := s.kindOf(n.key)
-	s.nodes = s.c.Node(n.key, s.nodes[:0])
-	owner := s.owner(n.key)
+func (s *signing) updateName(c candidate) {
+	kind, _ := s.kindOf(c.key)
+	s.nodes = s.c.Node(c.key, s.nodes[:0])
+	owner := s.owner(c.key)
 
 	for _, ts := range s.nodes {
 		s.visited += ts.Set.Count()
 		switch {
-		case len(n.key) == len(s.apex) && isManaged(ts.Type): // left to updateApex
+		case len(c.key) == len(s.apex) && isManaged(ts.Type): // left to updateApex
 		case !kind.signs(ts.Type):
 			s.strip(owner, ts)
-		case slices.Contains(n.types, ts.Type) || !s.isCurrent(ts.Set, s.zsks):
-			s.sign(n.key, owner, ts, s.zsks)
+		case slices.Contains(c.types, ts.Type) || !s.isCurrent(ts.Set, s.zsks):
+			s.sign(c.key, owner, ts, s.zsks)
 		}
 	}
 
-	for _, v := range s.setsInViews(n.key) {
+	for _, v := range s.setsInViews(c.key) {
 		switch {
 		case !kind.signs(v.Type):
 			s.stripInView(owner, v.view, v.Type, v.Set)
 		case !s.isCurrent(v.Set, s.zsks): // changed RRsets of a view have no signatures
-			s.sign(n.key, owner, v.TypeSet, s.zsks)
+			s.sign(c.key, owner, v.TypeSet, s.zsks)
 			if s.count <= s.limit { // otherwise sign has queued nothing
 				s.sets[len(s.sets)-1].view = v.view
 			}
 		}
 	}
 
-	existing := s.c.Get(n.key, record.TypeNSEC)
-	want := s.wantedNSEC(n.key, kind)
+	existing := s.c.Get(c.key, record.TypeNSEC)
+	want := s.wantedNSEC(c.key, kind)
 	switch {
 	case want == nil && existing == nil: // nothing to do
 	case want == nil:
 		s.remove(owner, record.TypeNSEC)
 	case existing == nil || existing.TTL() != s.denialTTL || !bytes.Equal(existing.First(), want):
-		s.replace(n.key, owner, record.TypeNSEC, s.denialTTL, s.zsks, want)
-	case slices.Contains(n.types, record.TypeNSEC) || !s.isCurrent(existing, s.zsks):
-		s.sign(n.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: existing}, s.zsks)
+		s.replace(c.key, owner, record.TypeNSEC, s.denialTTL, s.zsks, want)
+	case slices.Contains(c.types, record.TypeNSEC) || !s.isCurrent(existing, s.zsks):
+		s.sign(c.key, owner, record.TypeSet{Type: record.TypeNSEC, Set: existing}, s.zsks)
 	}
 
 	if s.param != nil {
-		s.addLinks(n.key, kind, n.links)
-	} else if s.c.Get(n.key, record.TypeNSEC3) != nil {
+		s.addLinks(c.key, kind, c.links)
+	} else if s.c.Get(c.key, record.TypeNSEC3) != nil {
 		s.remove(owner, record.TypeNSEC3)
 	}
 }

@@ -131,14 +131,14 @@ type conversion struct {
 }
 
 // rrsets returns the content to load.
-func (v *conversion) rrsets(level uint16) iter.Seq[record.RRset] {
-	generated := GeneratedIn(v.after, v.apex)
-	sets := generated.Without(v.apex, v.after.RRsets(v.next.ID, ""))
+func (c *conversion) rrsets(level uint16) iter.Seq[record.RRset] {
+	generated := GeneratedIn(c.after, c.apex)
+	sets := generated.Without(c.apex, c.after.RRsets(c.next.ID, ""))
 	if level < record.KeepGeneratedLevel {
 		return sets
 	}
 
-	generated.Records = stillGenerated{before: ClassesIn(v.before, v.apex), after: generated.Records}
+	generated.Records = stillGenerated{before: ClassesIn(c.before, c.apex), after: generated.Records}
 	return generated.WithoutAutomaticPTRs(sets)
 }
 
@@ -152,20 +152,20 @@ func (g stillGenerated) GeneratedOf(set *record.RRset) [][]byte {
 
 // generatedRemovals returns ops for the automatic PTR records and maintained DS records that the
 // change removes. A load would keep them although its content lacks them.
-func (v *conversion) generatedRemovals() (ops []record.Op) {
-	classes := ClassesIn(v.before, v.apex)
+func (c *conversion) generatedRemovals() (ops []record.Op) {
+	classes := ClassesIn(c.before, c.apex)
 	compared := map[record.Name]bool{}
-	for _, op := range v.change.Ops {
+	for _, op := range c.change.Ops {
 		name := op.Owner.Lower()
-		if !op.Kind.ChangesRecords() || compared[name] || !v.isInZone(&op) {
+		if !op.Kind.ChangesRecords() || compared[name] || !c.isInZone(&op) {
 			continue
 		}
 		compared[name] = true
 
-		after := func(t record.Type) [][]byte { return RRsetIn(v.after, v.next.ID, name, t).Data }
+		after := func(t record.Type) [][]byte { return RRsetIn(c.after, c.next.ID, name, t).Data }
 		remains := func(t record.Type) bool { return len(after(t)) > 0 }
 		for _, t := range [...]record.Type{record.TypePTR, record.TypeDS} {
-			previous := RRsetIn(v.before, v.previous.ID, name, t)
+			previous := RRsetIn(c.before, c.previous.ID, name, t)
 			removed := record.WithoutRDataFold(t, classes.GeneratedOf(&previous), after(t))
 			switch {
 			case len(removed) == 0 || !record.SurvivesReplacement(t, remains):
@@ -181,21 +181,21 @@ func (v *conversion) generatedRemovals() (ops []record.Op) {
 
 // remainingOps returns the ops that follow the commit of the load. An op is omitted only if the
 // content expresses it.
-func (v *conversion) remainingOps() []record.Op {
-	annotated := v.annotatedNames()
-	statesOwners := v.change.Marked(record.OpRestoring)
+func (c *conversion) remainingOps() []record.Op {
+	annotated := c.annotatedNames()
+	statesOwners := c.change.Marked(record.OpRestoring)
 	compared := map[rrsetID]bool{}
 
 	var ownerships, repeated []record.Op
-	for _, op := range v.change.Ops {
+	for _, op := range c.change.Ops {
 		id := rrsetID{op.Owner.Lower(), op.Type}
 		switch {
 		case op.Kind == record.OpZoneReturn:
-		case !op.Kind.ChangesRecords() || !v.isInZone(&op) || annotated[id.name]:
+		case !op.Kind.ChangesRecords() || !c.isInZone(&op) || annotated[id.name]:
 			repeated = append(repeated, op)
 		case op.WritesRecords() && !statesOwners && !compared[id]:
 			compared[id] = true
-			ownerships = append(ownerships, v.ownershipOps(&op)...)
+			ownerships = append(ownerships, c.ownershipOps(&op)...)
 		}
 	}
 	return append(ownerships, repeated...) // markers must be last
@@ -203,13 +203,13 @@ func (v *conversion) remainingOps() []record.Op {
 
 // annotatedNames returns the names at which the change affects comments or disabled records. All of
 // their ops are repeated in order, which leaves the loaded records as they are.
-func (v *conversion) annotatedNames() map[record.Name]bool {
+func (c *conversion) annotatedNames() map[record.Name]bool {
 	names := map[record.Name]bool{}
-	for _, op := range v.change.Ops {
+	for _, op := range c.change.Ops {
 		if op.Kind != record.OpNote && !op.HasFlag(record.OpNoted) {
 			continue
 		}
-		if note := v.before.NoteOf(v.apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
+		if note := c.before.NoteOf(c.apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
 			names[op.Owner.Lower()] = true
 		}
 	}
@@ -217,25 +217,25 @@ func (v *conversion) annotatedNames() map[record.Name]bool {
 }
 
 // isInZone reports whether an op on records addresses the loaded zone.
-func (v *conversion) isInZone(op *record.Op) bool {
+func (c *conversion) isInZone(op *record.Op) bool {
 	if op.Zone != "" {
-		return op.Zone.Equal(v.apex)
+		return op.Zone.Equal(c.apex)
 	}
-	zone, ok := record.ZoneFor(v.before, op.Owner, op.Type)
-	return ok && zone.Apex.Equal(v.apex)
+	zone, ok := record.ZoneFor(c.before, op.Owner, op.Type)
+	return ok && zone.Apex.Equal(c.apex)
 }
 
 // ownershipOps returns the ops for those records in the RRset of op that stay, but get an owner or
 // become permanent.
-func (v *conversion) ownershipOps(op *record.Op) (ops []record.Op) {
-	was := v.before.ClaimsOf(v.apex, op.Owner, op.Type)
-	is := v.after.ClaimsOf(v.apex, op.Owner, op.Type)
+func (c *conversion) ownershipOps(op *record.Op) (ops []record.Op) {
+	was := c.before.ClaimsOf(c.apex, op.Owner, op.Type)
+	is := c.after.ClaimsOf(c.apex, op.Owner, op.Type)
 	if len(was)+len(is) == 0 {
 		return nil
 	}
 
-	previous := RRsetIn(v.before, v.previous.ID, op.Owner, op.Type)
-	next := RRsetIn(v.after, v.next.ID, op.Owner, op.Type)
+	previous := RRsetIn(c.before, c.previous.ID, op.Owner, op.Type)
+	next := RRsetIn(c.after, c.next.ID, op.Owner, op.Type)
 	var permanent [][]byte
 	for _, data := range next.Data {
 		ownership := is.Of(op.Type, data)

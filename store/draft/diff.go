@@ -125,10 +125,10 @@ func ignoreEarlierSerial(a, b *record.RRset) {
 // removed and added. Removals precede additions, so that a CNAME can replace other data and vice
 // versa.
 func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
-	op := func(kind record.OpKind, s *record.RRset, t record.Type, removedData [][]byte) record.Op {
-		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Owner: s.Owner, Type: t, Data: removedData}
+	op := func(kind record.OpKind, r *record.RRset, t record.Type, removedData [][]byte) record.Op {
+		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Owner: r.Owner, Type: t, Data: removedData}
 		if kind == record.OpAdd || kind == record.OpReplaceRRset {
-			o.TTL = s.TTL
+			o.TTL = r.TTL
 		}
 		return o
 	}

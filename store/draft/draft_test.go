@@ -218,12 +218,12 @@ type signatureLimit struct {
 	isExceeded bool
 }
 
-func (p *signatureLimit) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	if p.isExceeded {
-		p.isExceeded = false
+func (l *signatureLimit) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	if l.isExceeded {
+		l.isExceeded = false
 		return []record.Result{{Status: record.Refused, Cause: record.CauseSignatures}}, nil
 	}
-	return p.proposer.Propose(ctx, changes)
+	return l.proposer.Propose(ctx, changes)
 }
 
 // proposer applies changes to a store at once.

@@ -30,13 +30,13 @@ func byOwner(sets iter.Seq[record.RRset]) iter.Seq[[]record.RRset] {
 }
 
 func hasAddressSource(sets []record.RRset) bool {
-	return slices.ContainsFunc(sets, func(s record.RRset) bool { return s.Type.IsAddressSource() })
+	return slices.ContainsFunc(sets, func(r record.RRset) bool { return r.Type.IsAddressSource() })
 }
 
 // withSource classifies the records of a name that has a POOL or an ALIAS.
 var withSource = record.Classifier{HasAddressSource: func(record.Name) bool { return true }}
 
-func isGenerated(s record.RRset) bool { return withSource.GeneratesRRset(s.Owner, s.Type) }
+func isGenerated(r record.RRset) bool { return withSource.GeneratesRRset(r.Owner, r.Type) }
 
 // withoutGeneratedAddresses removes the generated addresses from the old and new RRsets of an
 // owner. A new POOL or ALIAS replaces the existing addresses, so these need no removal, and the

@@ -28,11 +28,11 @@ type GeneratedRecords interface {
 
 // Without returns sets without the DNSSEC and ZONEMD records that the cluster generates again with
 // each change. The results share memory with sets.
-func (m Generated) Without(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	if !m.Digest && !m.Signatures {
+func (g Generated) Without(apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if !g.Digest && !g.Signatures {
 		return sets
 	}
-	classifier := record.Classifier{Apex: apex, Signed: m.Signatures, Digest: m.Digest}
+	classifier := record.Classifier{Apex: apex, Signed: g.Signatures, Digest: g.Digest}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if classifier.GeneratesRRset(set.Owner, record.TypeRRSIG) {
@@ -152,14 +152,14 @@ func (c *Content) removeAutomatic() {
 
 // WithoutAutomaticPTRs returns the RRsets of the current version without automatic PTR records. New
 // content must not repeat these, since they would become manual records.
-func (m Generated) WithoutAutomaticPTRs(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	if !m.Reverse || m.Records == nil {
+func (g Generated) WithoutAutomaticPTRs(sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if !g.Reverse || g.Records == nil {
 		return sets
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if set.Type == record.TypePTR {
-				set.Data = record.WithoutRData(set.Type, set.Data, m.Records.GeneratedOf(&set))
+				set.Data = record.WithoutRData(set.Type, set.Data, g.Records.GeneratedOf(&set))
 				if len(set.Data) == 0 {
 					continue
 				}
@@ -174,8 +174,8 @@ func (m Generated) WithoutAutomaticPTRs(sets iter.Seq[record.RRset]) iter.Seq[re
 // keepGenerated adds the generated records of one name that survive the replacement of the zone to
 // its new RRsets. It records the removal of the other generated records and omits them from the old
 // RRsets, so that an equal new record replaces them.
-func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8) (_, _ []record.RRset) {
-	classifier := record.Classifier{Apex: d.Apex, Catalog: m.Catalog}
+func (d *Diff) keepGenerated(g Generated, prev, next []record.RRset, flags uint8) (_, _ []record.RRset) {
+	classifier := record.Classifier{Apex: d.Apex, Catalog: g.Catalog}
 	indexOf := func(t record.Type) int {
 		return slices.IndexFunc(next, func(s record.RRset) bool { return s.Type == t })
 	}
@@ -185,8 +185,8 @@ func (d *Diff) keepGenerated(m Generated, prev, next []record.RRset, flags uint8
 		switch set := &prev[i]; {
 		case isCatalogContent:
 			generated = set.Data
-		case m.Records != nil && !set.Type.IsGenerated(): // generated addresses were omitted before
-			generated = m.Records.GeneratedOf(set)
+		case g.Records != nil && !set.Type.IsGenerated(): // generated addresses were omitted before
+			generated = g.Records.GeneratedOf(set)
 		}
 		if len(generated) == 0 {
 			continue

@@ -12,7 +12,7 @@ import (
 // a record is added.
 func (c *Content) Indexed() validator.Content {
 	c.sort()
-	x := &index{Content: c}
+	idx := &index{Content: c}
 	for i := range c.entries {
 		e := &c.entries[i]
 		if e.sig || e.t.Local() {
@@ -22,9 +22,9 @@ func (c *Content) Indexed() validator.Content {
 			continue
 		}
 		of := ownersOf(e.t)
-		x.sets[of] = append(x.sets[of], int32(i))
+		idx.sets[of] = append(idx.sets[of], int32(i))
 	}
-	return x
+	return idx
 }
 
 // index implements validator.Content for sorted entries.
@@ -47,60 +47,60 @@ func ownersOf(t record.Type) validator.Owners {
 }
 
 // find splits the RRsets into those before the owner key, its own, and those after it.
-func (x *index) find(of validator.Owners, key []byte) (before, own, after []int32) {
-	sets := x.sets[of]
-	from, _ := slices.BinarySearchFunc(sets, key, func(i int32, key []byte) int { return bytes.Compare(x.key(&x.entries[i]), key) })
+func (idx *index) find(of validator.Owners, key []byte) (before, own, after []int32) {
+	sets := idx.sets[of]
+	from, _ := slices.BinarySearchFunc(sets, key, func(i int32, key []byte) int { return bytes.Compare(idx.key(&idx.entries[i]), key) })
 	to := from
-	for to < len(sets) && bytes.Equal(x.key(&x.entries[sets[to]]), key) {
+	for to < len(sets) && bytes.Equal(idx.key(&idx.entries[sets[to]]), key) {
 		to++
 	}
 	return sets[:from], sets[from:to], sets[to:]
 }
 
-func (x *index) setAt(i int32) record.Set {
-	set, _ := x.firstRRset(x.entries[i:], x.lists[:])
-	x.encoded = set.Append(x.encoded[:0])
-	return bytes.Clone(x.encoded)
+func (idx *index) setAt(i int32) record.Set {
+	set, _ := idx.firstRRset(idx.entries[i:], idx.lists[:])
+	idx.encoded = set.Append(idx.encoded[:0])
+	return bytes.Clone(idx.encoded)
 }
 
-func (x *index) Get(key []byte, t record.Type) record.Set {
-	_, own, _ := x.find(ownersOf(t), key)
+func (idx *index) Get(key []byte, t record.Type) record.Set {
+	_, own, _ := idx.find(ownersOf(t), key)
 	for _, i := range own {
-		if x.entries[i].t == t {
-			return x.setAt(i)
+		if idx.entries[i].t == t {
+			return idx.setAt(i)
 		}
 	}
 	return nil
 }
 
-func (x *index) Node(key []byte, dst []record.TypeSet) []record.TypeSet {
-	_, own, _ := x.find(validator.OfData, key)
+func (idx *index) Node(key []byte, dst []record.TypeSet) []record.TypeSet {
+	_, own, _ := idx.find(validator.OfData, key)
 	for _, i := range own {
-		dst = append(dst, record.TypeSet{Type: x.entries[i].t, Set: x.setAt(i)})
+		dst = append(dst, record.TypeSet{Type: idx.entries[i].t, Set: idx.setAt(i)})
 	}
 	return dst
 }
 
-func (x *index) After(of validator.Owners, key, buf []byte) []byte {
-	if _, _, after := x.find(of, key); len(after) > 0 {
-		return x.appendKey(buf, after[0])
+func (idx *index) After(of validator.Owners, key, buf []byte) []byte {
+	if _, _, after := idx.find(of, key); len(after) > 0 {
+		return idx.appendKey(buf, after[0])
 	}
 	return nil
 }
 
-func (x *index) Before(of validator.Owners, key, buf []byte) []byte {
-	if before, _, _ := x.find(of, key); len(before) > 0 {
-		return x.appendKey(buf, before[len(before)-1])
+func (idx *index) Before(of validator.Owners, key, buf []byte) []byte {
+	if before, _, _ := idx.find(of, key); len(before) > 0 {
+		return idx.appendKey(buf, before[len(before)-1])
 	}
 	return nil
 }
 
 // appendKey never returns nil, although the key of the root is empty.
-func (x *index) appendKey(buf []byte, i int32) []byte {
+func (idx *index) appendKey(buf []byte, i int32) []byte {
 	if buf == nil {
 		buf = []byte{}
 	}
-	return append(buf[:0], x.key(&x.entries[i])...)
+	return append(buf[:0], idx.key(&idx.entries[i])...)
 }
 
 // Touched returns the RRsets that differ.

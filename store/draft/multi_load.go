@@ -85,46 +85,46 @@ func (l *Loader) loadParts(ctx context.Context, zones []*Zone, records func(add 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	p := &multiLoad{l: l, zones: make([]*zoneLoad, len(zones))}
+	load := &multiLoad{l: l, zones: make([]*zoneLoad, len(zones))}
 	for i, z := range zones {
-		p.zones[i] = &zoneLoad{Zone: z, pack: Pack{flags: z.recordFlags(), load: newID()}}
-		z.load = p.zones[i]
+		load.zones[i] = &zoneLoad{Zone: z, pack: Pack{flags: z.recordFlags(), load: newID()}}
+		z.load = load.zones[i]
 	}
 
-	err := p.begin(ctx)
-	if err == nil && p.anyActive() {
-		err = records(func(z *Zone, r Record) error { return p.add(ctx, z.load, r) })
+	err := load.begin(ctx)
+	if err == nil && load.anyActive() {
+		err = records(func(z *Zone, r Record) error { return load.add(ctx, z.load, r) })
 		if err == nil {
-			err = p.finish(ctx)
+			err = load.finish(ctx)
 		} else if errors.Is(err, errAllFinished) {
 			err = nil
 		}
 	}
 
-	p.drain()
-	p.abort(ctx)
+	load.drain()
+	load.abort(ctx)
 	return err
 }
 
 // begin opens all loads. An empty OpLoadSets detects a cluster that does not support that op.
-func (p *multiLoad) begin(ctx context.Context) error {
-	begins := make([]record.Change, len(p.zones))
-	for i, z := range p.zones {
+func (l *multiLoad) begin(ctx context.Context) error {
+	begins := make([]record.Change, len(l.zones))
+	for i, z := range l.zones {
 		begins[i] = record.Change{ID: z.pack.load, Ops: []record.Op{z.beginOp(z.pack.load)}}
-		if !p.l.legacy {
+		if !l.l.legacy {
 			begins[i].Ops = append(begins[i].Ops, record.LoadSetsOp(z.pack.load, z.Apex))
 		}
 	}
 
-	results, err := p.l.Propose(ctx, begins)
+	results, err := l.l.Propose(ctx, begins)
 	isRejected := len(results) == 0 && err != nil && !isRetryable(err)
-	if isRejected && !p.l.legacy {
-		p.l.legacy = true
-		return p.begin(ctx)
+	if isRejected && !l.l.legacy {
+		l.l.legacy = true
+		return l.begin(ctx)
 	}
 
 	for i, res := range results {
-		z := p.zones[i]
+		z := l.zones[i]
 		if res.Status == record.OK {
 			z.opened = true
 		} else {
@@ -136,21 +136,21 @@ func (p *multiLoad) begin(ctx context.Context) error {
 }
 
 // anyActive reports whether any zone is still being loaded.
-func (p *multiLoad) anyActive() bool {
-	return slices.ContainsFunc(p.zones, func(z *zoneLoad) bool { return !z.finished })
+func (l *multiLoad) anyActive() bool {
+	return slices.ContainsFunc(l.zones, func(z *zoneLoad) bool { return !z.finished })
 }
 
 // add collects a record, and drops it if its zone is finished. It returns errAllFinished if all are.
-func (p *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
+func (l *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
 	if z.finished {
-		if !p.anyActive() {
+		if !l.anyActive() {
 			return errAllFinished
 		}
 		return nil
 	}
 
 	if z.pack.isFull(r.Owner) {
-		if err := p.push(ctx, z); err != nil {
+		if err := l.push(ctx, z); err != nil {
 			return err
 		}
 	}
@@ -159,67 +159,67 @@ func (p *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
 }
 
 // push queues the collected records of a zone, and proposes the group when it is full.
-func (p *multiLoad) push(ctx context.Context, z *zoneLoad) error {
+func (l *multiLoad) push(ctx context.Context, z *zoneLoad) error {
 	if len(z.pack.ops) == 0 {
 		return nil
 	}
 
 	apex := z.Apex
-	if p.l.legacy {
+	if l.l.legacy {
 		apex = ""
 	}
-	p.group = append(p.group, z.pack.flush(apex))
-	p.owners = append(p.owners, z)
-	p.groupRecords += z.pack.records - z.flushed
+	l.group = append(l.group, z.pack.flush(apex))
+	l.owners = append(l.owners, z)
+	l.groupRecords += z.pack.records - z.flushed
 	z.flushed = z.pack.records
 
-	if len(p.group) < loadGroup {
+	if len(l.group) < loadGroup {
 		return nil
 	}
-	return p.send(ctx)
+	return l.send(ctx)
 }
 
 // send waits for the previous group and proposes the current one in the background.
-func (p *multiLoad) send(ctx context.Context) error {
-	if err := p.collect(); err != nil {
+func (l *multiLoad) send(ctx context.Context) error {
+	if err := l.collect(); err != nil {
 		return err
 	}
-	if len(p.group) == 0 {
+	if len(l.group) == 0 {
 		return nil
 	}
 
-	group := p.group
-	p.inFlight = p.owners
-	p.group = nil
-	p.owners = nil
-	p.reply = make(chan proposalOutcome, 1)
-	ctx, p.cancel = context.WithCancel(ctx)
+	group := l.group
+	l.inFlight = l.owners
+	l.group = nil
+	l.owners = nil
+	l.reply = make(chan proposalOutcome, 1)
+	ctx, l.cancel = context.WithCancel(ctx)
 	go func(reply chan<- proposalOutcome) {
-		results, err := p.l.Propose(ctx, group)
+		results, err := l.l.Propose(ctx, group)
 		reply <- proposalOutcome{results, err}
-	}(p.reply)
+	}(l.reply)
 
-	p.sent += p.groupRecords
-	p.groupRecords = 0
+	l.sent += l.groupRecords
+	l.groupRecords = 0
 	return nil
 }
 
 // collect waits for the results of the group in flight, calls Loader.Sent, and finishes the zones
 // with a refused change.
-func (p *multiLoad) collect() error {
-	if p.reply == nil {
+func (l *multiLoad) collect() error {
+	if l.reply == nil {
 		return nil
 	}
 
-	got := <-p.reply
-	p.cancel()
-	p.reply = nil
-	if p.l.Sent != nil {
-		p.l.Sent(p.sent)
+	got := <-l.reply
+	l.cancel()
+	l.reply = nil
+	if l.l.Sent != nil {
+		l.l.Sent(l.sent)
 	}
 
 	for i, res := range got.results {
-		if z := p.inFlight[i]; res.Status == record.Refused && !z.finished {
+		if z := l.inFlight[i]; res.Status == record.Refused && !z.finished {
 			z.finished = true
 			z.Result = res
 		}
@@ -228,33 +228,33 @@ func (p *multiLoad) collect() error {
 }
 
 // drain cancels the group in flight and waits for it.
-func (p *multiLoad) drain() {
-	if p.reply != nil {
-		p.cancel()
-		<-p.reply
-		p.reply = nil
+func (l *multiLoad) drain() {
+	if l.reply != nil {
+		l.cancel()
+		<-l.reply
+		l.reply = nil
 	}
 }
 
 // finish sends the remaining records and commits the loads.
-func (p *multiLoad) finish(ctx context.Context) error {
-	for _, z := range p.zones {
+func (l *multiLoad) finish(ctx context.Context) error {
+	for _, z := range l.zones {
 		if !z.finished {
-			if err := p.push(ctx, z); err != nil {
+			if err := l.push(ctx, z); err != nil {
 				return err
 			}
 		}
 	}
-	if err := p.send(ctx); err != nil {
+	if err := l.send(ctx); err != nil {
 		return err
 	}
-	if err := p.collect(); err != nil {
+	if err := l.collect(); err != nil {
 		return err
 	}
 
 	var commits []record.Change
 	var pending []*zoneLoad
-	for _, z := range p.zones {
+	for _, z := range l.zones {
 		if !z.finished {
 			commits = append(commits, z.commitChange(z.pack.load, z.pack.records))
 			pending = append(pending, z)
@@ -264,7 +264,7 @@ func (p *multiLoad) finish(ctx context.Context) error {
 		return nil
 	}
 
-	results, err := p.l.Propose(ctx, commits)
+	results, err := l.l.Propose(ctx, commits)
 	for i, res := range results {
 		z := pending[i]
 		z.finished = true
@@ -277,9 +277,9 @@ func (p *multiLoad) finish(ctx context.Context) error {
 
 // abort discards the uncommitted loads, if the cluster is available. It also aborts committed loads
 // with an ID: their result may be that of an earlier attempt, which leaves this one open.
-func (p *multiLoad) abort(ctx context.Context) {
+func (l *multiLoad) abort(ctx context.Context) {
 	var aborts []record.Change
-	for _, z := range p.zones {
+	for _, z := range l.zones {
 		if z.opened && (!z.committed || z.ID != (record.RequestID{})) {
 			aborts = append(aborts,
 				record.Change{ID: newID(), By: z.By, Ops: []record.Op{record.AbortLoadOp(z.pack.load, z.Apex)}})
@@ -291,5 +291,5 @@ func (p *multiLoad) abort(ctx context.Context) {
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 	defer cancel()
-	p.l.Proposer.Propose(ctx, aborts) //nolint:errcheck // an unfinished load is invisible, and the store purges it
+	l.l.Proposer.Propose(ctx, aborts) //nolint:errcheck // an unfinished load is invisible, and the store purges it
 }

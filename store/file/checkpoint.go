@@ -117,29 +117,29 @@ type checkpointRun struct {
 	written int // number of changed keys
 }
 
-func (f *checkpointRun) write(tx *bbolt.Tx) error {
+func (r *checkpointRun) write(tx *bbolt.Tx) error {
 	old, data, err := readMeta(tx)
 	if err != nil {
 		return err
 	}
-	if old.Sum != f.sum {
+	if old.Sum != r.sum {
 		// A commit whose last sync failed may have reached the file anyway, but this diff is
 		// relative to the state before it.
 		return errOtherState
 	}
 
-	f.meta.garbage = old.garbage
+	r.meta.garbage = old.garbage
 	data.FillPercent = checkpointFill
-	err = tree.Diff(f.from, f.to.Root, func(key, oldVal, val []byte, had, has bool) error {
-		f.written++
+	err = tree.Diff(r.from, r.to.Root, func(key, oldVal, val []byte, had, has bool) error {
+		r.written++
 		if had {
-			f.sum -= mixCRC(sum(key, oldVal))
+			r.sum -= mixCRC(sum(key, oldVal))
 		}
 		if has {
-			f.sum += mixCRC(sum(key, val))
-			return data.Put(key, f.encodeValue(key, val))
+			r.sum += mixCRC(sum(key, val))
+			return data.Put(key, r.encodeValue(key, val))
 		}
-		if layout.IsContent(key[0]) && !f.isLive(binary.BigEndian.Uint32(key[1:])) {
+		if layout.IsContent(key[0]) && !r.isLive(binary.BigEndian.Uint32(key[1:])) {
 			return nil // purged later
 		}
 		return data.Delete(key)
@@ -148,48 +148,48 @@ func (f *checkpointRun) write(tx *bbolt.Tx) error {
 		return err
 	}
 
-	if err := f.purge(data); err != nil {
+	if err := r.purge(data); err != nil {
 		return err
 	}
 
-	f.meta.Entries = uint64(f.to.Entries)
-	f.meta.Sum = f.sum
-	return putMeta(tx, &f.meta)
+	r.meta.Entries = uint64(r.to.Entries)
+	r.meta.Sum = r.sum
+	return putMeta(tx, &r.meta)
 }
 
 // encodeValue returns a value with its checksum, as it is stored.
-func (f *checkpointRun) encodeValue(key, val []byte) []byte {
-	if n := crcSize + len(val); cap(f.block)-len(f.block) < n {
-		f.block = make([]byte, 0, max(min(valueBlockGrowth*cap(f.block), maxValueBlock), minValueBlock, n))
+func (r *checkpointRun) encodeValue(key, val []byte) []byte {
+	if n := crcSize + len(val); cap(r.block)-len(r.block) < n {
+		r.block = make([]byte, 0, max(min(valueBlockGrowth*cap(r.block), maxValueBlock), minValueBlock, n))
 	}
-	start := len(f.block)
-	f.block = appendWithCRC(f.block, key, val)
-	return f.block[start:len(f.block):len(f.block)]
+	start := len(r.block)
+	r.block = appendWithCRC(r.block, key, val)
+	return r.block[start:len(r.block):len(r.block)]
 }
 
 // isLive reports whether the state refers to the content id. If not, it marks the ID as garbage.
-func (f *checkpointRun) isLive(id uint32) bool {
-	if id == f.lastGarbage && id != 0 {
+func (r *checkpointRun) isLive(id uint32) bool {
+	if id == r.lastGarbage && id != 0 {
 		return false
 	}
-	if f.live == nil {
-		f.live = f.inUse(f.to.Root)
+	if r.live == nil {
+		r.live = r.inUse(r.to.Root)
 	}
-	if f.live[id] {
+	if r.live[id] {
 		return true
 	}
-	f.lastGarbage = id
-	if at, found := slices.BinarySearch(f.meta.garbage, id); !found {
-		f.meta.garbage = slices.Insert(f.meta.garbage, at, id)
+	r.lastGarbage = id
+	if at, found := slices.BinarySearch(r.meta.garbage, id); !found {
+		r.meta.garbage = slices.Insert(r.meta.garbage, at, id)
 	}
 	return false
 }
 
 // purge deletes up to purgePerCheckpoint keys of garbage contents.
-func (f *checkpointRun) purge(data *bbolt.Bucket) error {
+func (r *checkpointRun) purge(data *bbolt.Bucket) error {
 	budget := threshold.Select(purgePerCheckpoint, 50)
-	for len(f.meta.garbage) > 0 {
-		id := f.meta.garbage[0]
+	for len(r.meta.garbage) > 0 {
+		id := r.meta.garbage[0]
 		for _, space := range layout.OfContent {
 			prefix := layout.AppendID(nil, space, id)
 			for budget > 0 {
@@ -209,7 +209,7 @@ func (f *checkpointRun) purge(data *bbolt.Bucket) error {
 		if budget == 0 {
 			return nil
 		}
-		f.meta.garbage = f.meta.garbage[1:]
+		r.meta.garbage = r.meta.garbage[1:]
 	}
 	return nil
 }

@@ -33,20 +33,20 @@ func openTestFile(t *testing.T, o Options) *testFile {
 }
 
 // state returns the current map at the next index.
-func (c *testFile) state() State {
-	c.index++
-	return State{Root: c.Freeze(), Entries: c.Entries, At: Meta{Index: c.index}}
+func (f *testFile) state() State {
+	f.index++
+	return State{Root: f.Freeze(), Entries: f.Entries, At: Meta{Index: f.index}}
 }
 
-func (c *testFile) checkpoint() error {
-	_, err := c.Fold(c.state())
+func (f *testFile) checkpoint() error {
+	_, err := f.Fold(f.state())
 	return err
 }
 
-func (c *testFile) checkContent(t *testing.T, want map[string]string) {
+func (f *testFile) checkContent(t *testing.T, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
-	_, _, err := c.read(t.Context(), c.db.Load(), func(key, val []byte) { got[string(key)] = string(val) })
+	_, _, err := f.read(t.Context(), f.db.Load(), func(key, val []byte) { got[string(key)] = string(val) })
 	require.NoError(t, err)
 	assert.Equal(t, want, got)
 }
@@ -55,26 +55,26 @@ func (c *testFile) checkContent(t *testing.T, want map[string]string) {
 // it only knows the earlier state: a key that the failed commit added, and that was deleted later,
 // would remain forever.
 func TestCheckpointDetectsFailedCommitThatReachedDisk(t *testing.T) {
-	c := openTestFile(t, Options{})
-	require.NoError(t, c.checkpoint())
+	f := openTestFile(t, Options{})
+	require.NoError(t, f.checkpoint())
 
 	// A commit reaches the file, and is then forgotten as if it had failed.
-	checkpointed := c.checkpointed
-	sum := c.sum
-	durable := c.durable.Load()
-	c.Put([]byte("S1"), []byte("gone soon"))
-	require.NoError(t, c.checkpoint())
-	c.checkpointed = checkpointed
-	c.sum = sum
-	c.durable.Store(durable)
+	checkpointed := f.checkpointed
+	sum := f.sum
+	durable := f.durable.Load()
+	f.Put([]byte("S1"), []byte("gone soon"))
+	require.NoError(t, f.checkpoint())
+	f.checkpointed = checkpointed
+	f.sum = sum
+	f.durable.Store(durable)
 
-	c.Delete([]byte("S1"))
-	c.Put([]byte("S2"), []byte("stays"))
-	require.ErrorIs(t, c.checkpoint(), ErrDamaged, "next fold")
+	f.Delete([]byte("S1"))
+	f.Put([]byte("S2"), []byte("stays"))
+	require.ErrorIs(t, f.checkpoint(), ErrDamaged, "next fold")
 
-	require.NoError(t, c.Rewrite(c.state(), func(string) {}))
-	assert.NoError(t, c.checkpoint(), "fold after the rewrite")
-	c.checkContent(t, map[string]string{"S2": "stays"})
+	require.NoError(t, f.Rewrite(f.state(), func(string) {}))
+	assert.NoError(t, f.checkpoint(), "fold after the rewrite")
+	f.checkContent(t, map[string]string{"S2": "stays"})
 }
 
 // The content of a replacement file, rewritten or received from another node, is only durable once
@@ -87,23 +87,23 @@ func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
 
 	tests := []struct {
 		rule      string
-		replace   func(t *testing.T, c *testFile) error
+		replace   func(t *testing.T, f *testFile) error
 		wantIndex uint64
 	}{
-		{rule: "rewritten", replace: func(_ *testing.T, c *testFile) error { return c.Rewrite(c.state(), func(string) {}) }, wantIndex: 2},
+		{rule: "rewritten", replace: func(_ *testing.T, f *testFile) error { return f.Rewrite(f.state(), func(string) {}) }, wantIndex: 2},
 		{
 			rule: "sent",
-			replace: func(t *testing.T, c *testFile) error {
+			replace: func(t *testing.T, f *testFile) error {
 				copied, err := sent.Snapshot()
 				require.NoError(t, err)
 				defer copied.Close()
 
-				received := c.path + "-received"
+				received := f.path + "-received"
 				require.NoError(t, os.Link(copied.Name(), received))
-				if _, _, err := c.Replace(received, func(_, _ []byte) {}); err != nil {
+				if _, _, err := f.Replace(received, func(_, _ []byte) {}); err != nil {
 					return err
 				}
-				return c.SyncName()
+				return f.SyncName()
 			},
 			wantIndex: 101,
 		},
@@ -113,21 +113,21 @@ func TestReplacementIsDurableAfterDirectorySync(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			for n := 1; ; n++ { // until the sync of the directory fails
 				d := new(disktest.Disk)
-				c := openTestFile(t, Options{Disk: d})
-				require.NoError(t, c.checkpoint())
+				f := openTestFile(t, Options{Disk: d})
+				require.NoError(t, f.checkpoint())
 
 				d.Arm(n, false)
-				err := tt.replace(t, c)
+				err := tt.replace(t, f)
 				require.NotEmpty(t, d.Disarm(), "none of %d calls left a file without a durable name", n-1)
-				if c.unsyncedRename == nil {
+				if f.unsyncedRename == nil {
 					continue
 				}
 
 				require.Error(t, err)
-				assert.EqualValues(t, 1, c.Durable().Index, "before the directory is synced")
+				assert.EqualValues(t, 1, f.Durable().Index, "before the directory is synced")
 
-				require.NoError(t, c.SyncName())
-				assert.Equal(t, tt.wantIndex, c.Durable().Index)
+				require.NoError(t, f.SyncName())
+				assert.Equal(t, tt.wantIndex, f.Durable().Index)
 				return
 			}
 		})

@@ -135,11 +135,11 @@ func splitRanges(data *bbolt.Bucket, parallel bool) (ranges []keyRange) {
 }
 
 // readRange reads the keys of a range, skipping garbage.
-func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, p *keyRange) error {
-	p.err = db.view(func(tx *bbolt.Tx) error {
+func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, r *keyRange) error {
+	r.err = db.view(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(dataBucket).Cursor()
 		n := 0
-		for key, stored := c.Seek(p.from); key != nil && (p.to == nil || bytes.Compare(key, p.to) < 0); key, stored = c.Next() {
+		for key, stored := c.Seek(r.from); key != nil && (r.to == nil || bytes.Compare(key, r.to) < 0); key, stored = c.Next() {
 			if n%checkEvery == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
@@ -156,13 +156,13 @@ func (f *File) readRange(ctx context.Context, db *handle, m *fileMeta, p *keyRan
 				return err
 			}
 
-			p.tree.Add(key, val)
-			p.entries++
-			p.sum += mixCRC(crc)
+			r.tree.Add(key, val)
+			r.entries++
+			r.sum += mixCRC(crc)
 		}
 
-		p.tree.Settle() // the keys are only valid during the transaction
+		r.tree.Settle() // the keys are only valid during the transaction
 		return nil
 	})
-	return p.err
+	return r.err
 }

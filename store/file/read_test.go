@@ -38,18 +38,18 @@ func TestParallelReadIsComplete(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			c := openTestFile(t, Options{NoSync: true})
+			f := openTestFile(t, Options{NoSync: true})
 			want := map[string]string{}
 			for i := range 5000 * min(1, len(tt.spaces)) {
 				key := binary.BigEndian.AppendUint32([]byte{tt.spaces[r.IntN(len(tt.spaces))]}, 7+r.Uint32N(tt.ids))
 				key = append(key, fmt.Sprintf("host%d", i)...)
-				c.Put(key, key[1:])
+				f.Put(key, key[1:])
 				want[string(key)] = string(key[1:])
 			}
-			require.NoError(t, c.checkpoint())
+			require.NoError(t, f.checkpoint())
 
-			c.parallelKeys = 0
-			read, _, err := c.read(t.Context(), c.db.Load(), nil)
+			f.parallelKeys = 0
+			read, _, err := f.read(t.Context(), f.db.Load(), nil)
 			require.NoError(t, err)
 			keys := slices.Sorted(maps.Keys(want))
 			assert.Equal(t, len(keys), read.Entries)

@@ -47,9 +47,9 @@ func (f *File) Snapshot() (*Copy, error) {
 				return err
 			}
 			c.Meta = m.Meta
-			w := &errorKeeper{Writer: spool}
-			c.Size, err = tx.WriteTo(w)
-			return cmp.Or(w.err, err)
+			k := &errorKeeper{Writer: spool}
+			c.Size, err = tx.WriteTo(k)
+			return cmp.Or(k.err, err)
 		})
 	})
 }
@@ -60,9 +60,9 @@ type errorKeeper struct {
 	err error
 }
 
-func (w *errorKeeper) Write(p []byte) (n int, err error) {
-	n, w.err = w.Writer.Write(p)
-	return n, w.err
+func (k *errorKeeper) Write(p []byte) (n int, err error) {
+	n, k.err = k.Writer.Write(p)
+	return n, k.err
 }
 
 // SnapshotOf is like Snapshot for a state in memory. It may be called at any time.

@@ -56,7 +56,7 @@ func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a Sto
 
 // AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. It does
 // add a shorter lease, and a longer one that an undo restores (isRestored). name is a record key.
-func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
+func (w *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
 	was, _ := record.DecodeClaims(old.Claims)
 	is, _ := record.DecodeClaims(val.Claims)
 	removed := was.Without(t, is)
@@ -82,7 +82,7 @@ func (d *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttrib
 	for _, field := range [attributeFields][]byte{
 		record.AppendTypeKey(bytes.Clone(name), t), removed.Append(nil), old.Note, added.Append(nil), val.Note,
 	} {
-		d.Attributes = append(binary.AppendUvarint(d.Attributes, uint64(len(field))), field...)
+		w.Attributes = append(binary.AppendUvarint(w.Attributes, uint64(len(field))), field...)
 	}
 }
 
@@ -128,15 +128,15 @@ type AttributeSource struct {
 
 // CompareAttributes adds the differences between the attributes of two versions of a zone. It
 // returns false if the diff exceeds maxBytes. See AddAttributes for isRestored.
-func (d *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRestored bool) bool {
+func (w *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRestored bool) bool {
 	for _, key := range DifferingAttributes(from, to) {
-		if d.Size() > maxBytes {
+		if w.Size() > maxBytes {
 			return false
 		}
 		_, name, t, _ := layout.SplitSet(key)
-		d.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), isRestored)
+		w.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), isRestored)
 	}
-	return d.Size() <= maxBytes
+	return w.Size() <= maxBytes
 }
 
 var errEndOfSpace = errors.New("end of the key space")

@@ -51,14 +51,14 @@ type netChange struct {
 // sum is -1, 0 or 1.
 func countRecords(net map[netRecord]netChange, sets []record.RRset, delta int) {
 	for i := range sets {
-		s := &sets[i]
-		r := netRecord{owner: string(s.Owner.Key()), t: s.Type, ttl: s.TTL}
-		for _, list := range [2][][]byte{s.Data, s.Sigs} {
+		rset := &sets[i]
+		r := netRecord{owner: string(rset.Owner.Key()), t: rset.Type, ttl: rset.TTL}
+		for _, list := range [2][][]byte{rset.Data, rset.Sigs} {
 			for _, d := range list {
 				r.data = string(d)
 				c, known := net[r]
 				if !known || (delta > 0 && c.delta == 0) {
-					c.owner = s.Owner
+					c.owner = rset.Owner
 				}
 				c.delta += delta
 				net[r] = c

@@ -62,7 +62,7 @@ func (d *Diff) MergeSigning(signing *Diff) {
 
 // DropLocal removes the records that are never sent to other servers.
 func (d *Diff) DropLocal() {
-	isLocal := func(s record.RRset) bool { return s.Type.Local() }
+	isLocal := func(r record.RRset) bool { return r.Type.Local() }
 	d.Removed = slices.DeleteFunc(d.Removed, isLocal)
 	d.Added = slices.DeleteFunc(d.Added, isLocal)
 }
@@ -73,7 +73,7 @@ func (d *Diff) DropSignatures() {
 		return
 	}
 	for _, list := range [2]*[]record.RRset{&d.Removed, &d.Added} {
-		*list = slices.DeleteFunc(*list, func(s record.RRset) bool { return len(s.Data) == 0 || s.Type.IsSignerOutput() })
+		*list = slices.DeleteFunc(*list, func(r record.RRset) bool { return len(r.Data) == 0 || r.Type.IsSignerOutput() })
 		for i := range *list {
 			(*list)[i].Sigs = nil
 		}

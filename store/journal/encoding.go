@@ -62,17 +62,17 @@ type Writer struct {
 	Ambiguous bool
 }
 
-// Reset empties d, and keeps its buffers.
-func (d *Writer) Reset() {
-	*d = Writer{Removed: d.Removed[:0], Added: d.Added[:0], Attributes: d.Attributes[:0]}
+// Reset empties w, and keeps its buffers.
+func (w *Writer) Reset() {
+	*w = Writer{Removed: w.Removed[:0], Added: w.Added[:0], Attributes: w.Attributes[:0]}
 }
 
 // Size returns the size of the records and attributes in bytes.
-func (d *Writer) Size() int { return len(d.Removed) + len(d.Added) + len(d.Attributes) }
+func (w *Writer) Size() int { return len(w.Removed) + len(w.Added) + len(w.Attributes) }
 
 // AddRRset adds the change of the RRset at key from old (if had) to val (if has). If the TTL stays,
 // it adds only the records and signatures that differ, and otherwise both RRsets as a whole.
-func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
+func (w *Writer) AddRRset(key, old, val []byte, had, has bool) {
 	_, name, t, _ := layout.SplitSet(key)
 	keepsTTL := had && has && record.Set(old).TTL() == record.Set(val).TTL()
 	if keepsTTL && !replacesSingle(old, val) {
@@ -88,74 +88,74 @@ func (d *Writer) AddRRset(key, old, val []byte, had, has bool) {
 		added.Data = record.WithoutRData(t, after.Data, before.Data)
 		added.Sigs = record.WithoutRData(record.TypeRRSIG, after.Sigs, before.Sigs)
 
-		d.Removed = appendDiffSet(d.Removed, &removed)
-		d.Added = appendDiffSet(d.Added, &added)
+		w.Removed = appendDiffSet(w.Removed, &removed)
+		w.Added = appendDiffSet(w.Added, &added)
 		return
 	}
 
 	if had {
-		d.Removed = appendDiffWhole(d.Removed, name, t, old)
+		w.Removed = appendDiffWhole(w.Removed, name, t, old)
 	}
 	if has {
-		d.Added = appendDiffWhole(d.Added, name, t, val)
+		w.Added = appendDiffWhole(w.Added, name, t, val)
 	}
 }
 
 // Append appends the encoded diff.
-func (d *Writer) Append(dst []byte) Encoded {
-	index := d.Index
-	if d.Ambiguous {
+func (w *Writer) Append(dst []byte) Encoded {
+	index := w.Index
+	if w.Ambiguous {
 		index |= diffAmbiguous
 	}
-	if d.AutoZone {
+	if w.AutoZone {
 		index |= diffAutoZone
 	}
-	if d.Replaced {
+	if w.Replaced {
 		index |= diffReplaced
 	}
 
-	dst = binary.BigEndian.AppendUint32(dst, d.From)
-	dst = binary.BigEndian.AppendUint32(dst, d.To)
+	dst = binary.BigEndian.AppendUint32(dst, w.From)
+	dst = binary.BigEndian.AppendUint32(dst, w.To)
 	dst = binary.BigEndian.AppendUint64(dst, index)
-	dst = binary.BigEndian.AppendUint64(dst, uint64(d.Time))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(w.Time))
 
-	length := uint32(len(d.Removed))
-	if d.Start {
+	length := uint32(len(w.Removed))
+	if w.Start {
 		length |= diffStart
 	}
-	if d.Deleted {
+	if w.Deleted {
 		length |= diffDeleted
 	}
-	if d.Like != 0 {
+	if w.Like != 0 {
 		length |= diffRestored
 	}
-	if d.Signed {
+	if w.Signed {
 		length |= diffSigned
 	}
-	if len(d.Attributes) > 0 || d.Part > 0 {
+	if len(w.Attributes) > 0 || w.Part > 0 {
 		length |= diffExtended
 	}
 
 	switch {
-	case d.By != "":
+	case w.By != "":
 		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
-		dst = append(append(dst, byte(len(d.By))), d.By...)
-	case d.Attribution != record.Attribution{}:
+		dst = append(append(dst, byte(len(w.By))), w.By...)
+	case w.Attribution != record.Attribution{}:
 		dst = binary.BigEndian.AppendUint32(dst, length|diffBy)
-		dst = d.Attribution.Append(append(dst, 0))
+		dst = w.Attribution.Append(append(dst, 0))
 	default:
 		dst = binary.BigEndian.AppendUint32(dst, length)
 	}
 
-	if d.Like != 0 {
-		dst = binary.BigEndian.AppendUint32(dst, d.Like)
+	if w.Like != 0 {
+		dst = binary.BigEndian.AppendUint32(dst, w.Like)
 	}
-	if len(d.Attributes) > 0 || d.Part > 0 {
-		dst = binary.AppendUvarint(dst, d.Part)
-		dst = append(binary.AppendUvarint(dst, uint64(len(d.Attributes))), d.Attributes...)
+	if len(w.Attributes) > 0 || w.Part > 0 {
+		dst = binary.AppendUvarint(dst, w.Part)
+		dst = append(binary.AppendUvarint(dst, uint64(len(w.Attributes))), w.Attributes...)
 	}
 
-	return append(append(dst, d.Removed...), d.Added...)
+	return append(append(dst, w.Removed...), w.Added...)
 }
 
 // replacesSingle reports whether both sets have a single unsigned record, and these differ, as with
@@ -168,14 +168,14 @@ func replacesSingle(a, b record.Set) bool {
 }
 
 // appendDiffWhole is appendDiffSet for all records of a stored RRset. It copies the encoding.
-func appendDiffWhole(dst, name []byte, t record.Type, v record.Set) []byte {
-	if v.Count()+v.SigCount() == 0 {
+func appendDiffWhole(dst, name []byte, t record.Type, s record.Set) []byte {
+	if s.Count()+s.SigCount() == 0 {
 		return dst
 	}
 
 	at := len(dst)
 	dst = append(dst, 0) // the length of the owner, which is set below
-	if owner := v.Owner(""); owner != "" {
+	if owner := s.Owner(""); owner != "" {
 		dst = append(dst, owner...)
 	} else {
 		dst, _ = record.AppendKeyName(dst, name)
@@ -183,19 +183,19 @@ func appendDiffWhole(dst, name []byte, t record.Type, v record.Set) []byte {
 	dst[at] = byte(len(dst) - at - 1)
 
 	dst = binary.BigEndian.AppendUint16(dst, uint16(t))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(v)))
-	return append(dst, v...)
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(s)))
+	return append(dst, s...)
 }
 
-func appendDiffSet(dst []byte, s *record.RRset) []byte {
-	if len(s.Data)+len(s.Sigs) == 0 {
+func appendDiffSet(dst []byte, r *record.RRset) []byte {
+	if len(r.Data)+len(r.Sigs) == 0 {
 		return dst
 	}
 
-	dst = append(append(dst, byte(len(s.Owner))), s.Owner...)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(s.Type))
+	dst = append(append(dst, byte(len(r.Owner))), r.Owner...)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(r.Type))
 	at := len(dst)
-	dst = s.Append(append(dst, 0, 0, 0, 0)) // after room for the length of the Set
+	dst = r.Append(append(dst, 0, 0, 0, 0)) // after room for the length of the Set
 	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }
@@ -205,35 +205,35 @@ func appendDiffSet(dst []byte, s *record.RRset) []byte {
 type Encoded []byte
 
 // From returns Diff.From.
-func (v Encoded) From() uint32 { return binary.BigEndian.Uint32(v) }
+func (e Encoded) From() uint32 { return binary.BigEndian.Uint32(e) }
 
 // To returns Diff.To.
-func (v Encoded) To() uint32 { return binary.BigEndian.Uint32(v[4:]) }
+func (e Encoded) To() uint32 { return binary.BigEndian.Uint32(e[4:]) }
 
 // Index returns Diff.Index.
-func (v Encoded) Index() uint64 { return binary.BigEndian.Uint64(v[8:]) &^ indexFlags }
+func (e Encoded) Index() uint64 { return binary.BigEndian.Uint64(e[8:]) &^ indexFlags }
 
 // IsAmbiguous returns Writer.Ambiguous.
-func (v Encoded) IsAmbiguous() bool { return binary.BigEndian.Uint64(v[8:])&diffAmbiguous != 0 }
+func (e Encoded) IsAmbiguous() bool { return binary.BigEndian.Uint64(e[8:])&diffAmbiguous != 0 }
 
-// MarkContinued sets Diff.Continued in v, and returns v.
-func (v Encoded) MarkContinued() Encoded {
-	binary.BigEndian.PutUint64(v[8:], binary.BigEndian.Uint64(v[8:])|diffContinued)
-	return v
+// MarkContinued sets Diff.Continued in e, and returns e.
+func (e Encoded) MarkContinued() Encoded {
+	binary.BigEndian.PutUint64(e[8:], binary.BigEndian.Uint64(e[8:])|diffContinued)
+	return e
 }
 
 // IsAttributesOnly returns the result of Diff.AttributesOnly.
-func (v Encoded) IsAttributesOnly() bool {
-	return v.flags()&(diffSigned|diffStart|diffDeleted|diffExtended) == diffExtended && v.From() == v.To()
+func (e Encoded) IsAttributesOnly() bool {
+	return e.flags()&(diffSigned|diffStart|diffDeleted|diffExtended) == diffExtended && e.From() == e.To()
 }
 
 // Part returns Diff.Part.
-func (v Encoded) Part() uint64 {
-	_, _, rest, ok := v.cutAttribution()
-	if v.flags()&diffRestored != 0 {
+func (e Encoded) Part() uint64 {
+	_, _, rest, ok := e.cutAttribution()
+	if e.flags()&diffRestored != 0 {
 		rest = rest[min(len(rest), 4):] // skip Diff.Like
 	}
-	if !ok || v.flags()&diffExtended == 0 {
+	if !ok || e.flags()&diffExtended == 0 {
 		return 0
 	}
 	part, _ := binary.Uvarint(rest)
@@ -241,43 +241,43 @@ func (v Encoded) Part() uint64 {
 }
 
 // Time returns Diff.Time.
-func (v Encoded) Time() int64 { return int64(binary.BigEndian.Uint64(v[16:])) }
+func (e Encoded) Time() int64 { return int64(binary.BigEndian.Uint64(e[16:])) }
 
 // IsSigned returns Diff.Signed.
-func (v Encoded) IsSigned() bool { return v.flags()&diffSigned != 0 }
+func (e Encoded) IsSigned() bool { return e.flags()&diffSigned != 0 }
 
 // IsStart returns Diff.Start.
-func (v Encoded) IsStart() bool { return v.flags()&diffStart != 0 }
+func (e Encoded) IsStart() bool { return e.flags()&diffStart != 0 }
 
 // IsDeleted returns Diff.Deleted.
-func (v Encoded) IsDeleted() bool { return v.flags()&diffDeleted != 0 }
+func (e Encoded) IsDeleted() bool { return e.flags()&diffDeleted != 0 }
 
 // flags returns the last field of the header, which also holds the length of the removed list.
-func (v Encoded) flags() uint32 { return binary.BigEndian.Uint32(v[24:]) }
+func (e Encoded) flags() uint32 { return binary.BigEndian.Uint32(e[24:]) }
 
 // IsSigning reports whether a diff belongs to a signing change. It is part of the previous diffs of
 // the same entry, since the state between them was never visible.
-func (v Encoded) IsSigning() bool {
-	return v.flags()&(diffSigned|diffStart|diffDeleted) == diffSigned && v.From() == v.To()
+func (e Encoded) IsSigning() bool {
+	return e.flags()&(diffSigned|diffStart|diffDeleted) == diffSigned && e.From() == e.To()
 }
 
 // By returns Diff.By.
-func (v Encoded) By() string {
-	by, _ := v.Attribution()
+func (e Encoded) By() string {
+	by, _ := e.Attribution()
 	return by
 }
 
 // Attribution returns Diff.By and Diff.Attribution.
-func (v Encoded) Attribution() (by string, a record.Attribution) {
-	by, a, _, _ = v.cutAttribution()
+func (e Encoded) Attribution() (by string, a record.Attribution) {
+	by, a, _, _ = e.cutAttribution()
 	return by, a
 }
 
 // cutAttribution decodes the attribution after the header, and returns the bytes after it.
-func (v Encoded) cutAttribution() (by string, a record.Attribution, rest []byte, ok bool) {
-	rest = v[HeaderSize:]
+func (e Encoded) cutAttribution() (by string, a record.Attribution, rest []byte, ok bool) {
+	rest = e[HeaderSize:]
 	switch {
-	case v.flags()&diffBy == 0:
+	case e.flags()&diffBy == 0:
 		return "", a, rest, true
 	case len(rest) == 0 || len(rest) < 1+int(rest[0]):
 		return "", a, nil, false
@@ -291,42 +291,42 @@ func (v Encoded) cutAttribution() (by string, a record.Attribution, rest []byte,
 }
 
 // Decode decodes the whole diff. It returns false if the encoding is invalid.
-func (v Encoded) Decode() (d Diff, ok bool) {
-	if len(v) < HeaderSize {
+func (e Encoded) Decode() (d Diff, ok bool) {
+	if len(e) < HeaderSize {
 		return d, false
 	}
 
-	d = Diff{From: v.From(), To: v.To(), Index: v.Index(), Time: v.Time(), Start: v.IsStart(), Deleted: v.IsDeleted(), Signed: v.IsSigned()}
-	flaggedIndex := binary.BigEndian.Uint64(v[8:])
+	d = Diff{From: e.From(), To: e.To(), Index: e.Index(), Time: e.Time(), Start: e.IsStart(), Deleted: e.IsDeleted(), Signed: e.IsSigned()}
+	flaggedIndex := binary.BigEndian.Uint64(e[8:])
 	d.Continued = flaggedIndex&diffContinued != 0
 	d.AutoZone = flaggedIndex&diffAutoZone != 0
 	d.Replaced = flaggedIndex&diffReplaced != 0
 
-	length := v.flags()
+	length := e.flags()
 	removedLen := int(length &^ diffFlags)
-	if d.By, d.Attribution, v, ok = v.cutAttribution(); !ok {
+	if d.By, d.Attribution, e, ok = e.cutAttribution(); !ok {
 		return d, false
 	}
 
 	if length&diffRestored != 0 {
-		if len(v) < 4 {
+		if len(e) < 4 {
 			return d, false
 		}
-		d.Like = binary.BigEndian.Uint32(v)
-		v = v[4:]
+		d.Like = binary.BigEndian.Uint32(e)
+		e = e[4:]
 	}
 	if length&diffExtended != 0 {
-		if v, ok = d.decodeExtension(v); !ok {
+		if e, ok = d.decodeExtension(e); !ok {
 			return d, false
 		}
 	}
 
-	if removedLen > len(v) {
+	if removedLen > len(e) {
 		return d, false
 	}
 	var removedOK, addedOK bool
-	d.Removed, removedOK = decodeDiffSets(v[:removedLen])
-	d.Added, addedOK = decodeDiffSets(v[removedLen:])
+	d.Removed, removedOK = decodeDiffSets(e[:removedLen])
+	d.Added, addedOK = decodeDiffSets(e[removedLen:])
 	return d, removedOK && addedOK
 }
 

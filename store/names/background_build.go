@@ -25,12 +25,12 @@ type Whole struct {
 
 // Later is like Of, but leaves the work to Whole.Build. The Indexer is empty until Take.
 func Later(root *tree.Node) (*Indexer, *Whole) {
-	x := New()
-	x.zoneList = nil
-	x.empty = true
-	x.rebuildViewFilter(root)
-	x.wholeBuild = &Whole{root: root}
-	return x, x.wholeBuild
+	ix := New()
+	ix.zoneList = nil
+	ix.empty = true
+	ix.rebuildViewFilter(root)
+	ix.wholeBuild = &Whole{root: root}
+	return ix, ix.wholeBuild
 }
 
 // Build builds the index. It may run on any goroutine, and returns soon after stop returns true.
@@ -38,61 +38,61 @@ func Later(root *tree.Node) (*Indexer, *Whole) {
 func (w *Whole) Build(stop func() bool) { w.once.Do(func() { w.build(stop) }) }
 
 func (w *Whole) build(stop func() bool) {
-	x := build(w.root, stop)
+	ix := build(w.root, stop)
 	w.root = nil
 	if !stop() {
-		w.result = x
+		w.result = ix
 	}
 }
 
-// Take installs the finished build w in x and applies the writes made in the meantime. Both must
+// Take installs the finished build w in ix and applies the writes made in the meantime. Both must
 // come from one call of Later. It returns false if w was already installed or was canceled.
-func (x *Indexer) Take(root *tree.Node, w *Whole) bool {
-	if x.wholeBuild != w || w.result == nil {
+func (ix *Indexer) Take(root *tree.Node, w *Whole) bool {
+	if ix.wholeBuild != w || w.result == nil {
 		return false
 	}
-	old := *x
-	*x = *w.result
-	x.viewFilter = old.viewFilter
-	x.MakeLarge(old.largeFrom, old.startBuild)
-	x.Update(root, &w.pending)
+	old := *ix
+	*ix = *w.result
+	ix.viewFilter = old.viewFilter
+	ix.MakeLarge(old.largeFrom, old.startBuild)
+	ix.Update(root, &w.pending)
 	return true
 }
 
 // addWrites records writes for Take.
-func (w *Whole) addWrites(o *Written) {
+func (w *Whole) addWrites(written *Written) {
 	start := 0
-	for _, end := range o.ends {
-		w.pending.add(o.keys[start:end])
+	for _, end := range written.ends {
+		w.pending.add(written.keys[start:end])
 		start = end
 	}
-	w.pending.dropped = append(w.pending.dropped, o.dropped...)
-	w.pending.moved = append(w.pending.moved, o.moved...)
-	w.pending.loaded += o.loaded
+	w.pending.dropped = append(w.pending.dropped, written.dropped...)
+	w.pending.moved = append(w.pending.moved, written.moved...)
+	w.pending.loaded += written.loaded
 }
 
 // deferWrites records the writes if a background build is pending, and reports whether it did. If
 // there are too many, it finishes the build, like finishLarge, and installs it.
-func (x *Indexer) deferWrites(root *tree.Node, w *Written) bool {
-	if x.wholeBuild == nil {
+func (ix *Indexer) deferWrites(root *tree.Node, w *Written) bool {
+	if ix.wholeBuild == nil {
 		return false
 	}
-	x.updateViewFilter(root, w.inViews)
-	whole := x.wholeBuild
+	ix.updateViewFilter(root, w.inViews)
+	whole := ix.wholeBuild
 	whole.addWrites(w)
 	w.Reset()
 	if len(whole.pending.ends) <= threshold.Select(maxPendingWrites, 64) {
 		return true
 	}
 	whole.Build(func() bool { return false })
-	if !x.Take(root, whole) {
+	if !ix.Take(root, whole) {
 		whole.pending.Reset() // the store is closed
 	}
 	return true
 }
 
 // None reports whether the index is still empty, except for the filter of views.
-func (n *Index) None() bool { return n.empty }
+func (idx *Index) None() bool { return idx.empty }
 
 // CountZones returns the number of zones in a tree, using the page headers.
 func CountZones(root *tree.Node) int {

@@ -21,53 +21,53 @@ type entryBatch struct {
 
 // addContent indexes the names of a content that a zone refers to, unless they are indexed already.
 // This happens when a zone is created, loaded or restored; no query needs them earlier.
-func (x *Indexer) addContent(root *tree.Node, id uint32, apex []byte) {
-	if _, known := x.contents[id]; known {
+func (ix *Indexer) addContent(root *tree.Node, id uint32, apex []byte) {
+	if _, known := ix.contents[id]; known {
 		return
 	}
-	garbage := x.dead[id] || x.deadNext[id] // entries remain from an earlier time when a zone referred to it
-	delete(x.dead, id)
-	delete(x.deadNext, id)
+	garbage := ix.dead[id] || ix.deadNext[id] // entries remain from an earlier time when a zone referred to it
+	delete(ix.dead, id)
+	delete(ix.deadNext, id)
 	c := contentInfo{apex: len(apex)}
-	if x.isLarge(root, id) {
+	if ix.isLarge(root, id) {
 		if garbage {
-			x.purge(id)
+			ix.purge(id)
 		}
-		x.startLarge(root, id, apex)
+		ix.startLarge(root, id, apex)
 		return
 	}
 	if !garbage {
-		c.completeIn = x.generation
+		c.completeIn = ix.generation
 	}
-	x.contents[id] = c
+	ix.contents[id] = c
 	for name, sets := range EachNameOf(root, id, len(apex)) {
-		x.addEntry(id, name, sets)
+		ix.addEntry(id, name, sets)
 	}
 }
 
 // addEntry adds the entry of a name to the batch, which putEntries inserts.
-func (x *Indexer) addEntry(id uint32, name []byte, sets []record.TypeSet) {
-	x.updateDepths(id, name, sets)
-	b := &x.batch
+func (ix *Indexer) addEntry(id uint32, name []byte, sets []record.TypeSet) {
+	ix.updateDepths(id, name, sets)
+	b := &ix.batch
 	start := len(b.entries)
 	b.entries = appendNameEntry(append(b.entries, 0, 0, 0, 0), id, name, sets)
 	binary.LittleEndian.PutUint32(b.entries[start:], uint32(len(b.entries)-start-4))
-	b.order = append(b.order, uint64(bucketIndex(hashName(name), x.buckets))<<32|uint64(start))
+	b.order = append(b.order, uint64(bucketIndex(hashName(name), ix.buckets))<<32|uint64(start))
 	if len(b.entries) > maxBatchBytes {
-		x.putEntries()
+		ix.putEntries()
 	}
 }
 
-func (x *Indexer) putEntries() {
-	b := &x.batch
+func (ix *Indexer) putEntries() {
+	b := &ix.batch
 	slices.Sort(b.order)
 	for i, o := range b.order {
 		if i%maxWarm == 0 {
-			x.warmBuckets(b.order[i:min(i+maxWarm, len(b.order))])
+			ix.warmBuckets(b.order[i:min(i+maxWarm, len(b.order))])
 		}
 		e := b.entries[uint32(o):]
 		e = e[4 : 4+binary.LittleEndian.Uint32(e)]
-		x.put(binary.LittleEndian.Uint32(e), entryKey(e), e)
+		ix.put(binary.LittleEndian.Uint32(e), entryKey(e), e)
 	}
 	b.entries = b.entries[:0]
 	b.order = b.order[:0]
@@ -82,11 +82,11 @@ func entryKey(e []byte) []byte {
 }
 
 // warmBuckets prefetches the buckets of batch entries.
-func (x *Indexer) warmBuckets(order []uint64) {
+func (ix *Indexer) warmBuckets(order []uint64) {
 	var addrs [maxWarm]unsafe.Pointer
 	for i, o := range order {
-		if b := uint32(o >> 32); b < x.buckets { // the table may have shrunk
-			addrs[i] = unsafe.Pointer(x.head(b))
+		if b := uint32(o >> 32); b < ix.buckets { // the table may have shrunk
+			addrs[i] = unsafe.Pointer(ix.head(b))
 		}
 	}
 	prefetch(&addrs[0], len(order))

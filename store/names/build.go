@@ -113,21 +113,21 @@ func Of(root *tree.Node) *Indexer { return build(root, func() bool { return fals
 
 // build is like Of, but returns an incomplete index soon after stop returns true.
 func build(root *tree.Node, stop func() bool) *Indexer {
-	x := New()
-	x.contents = make(map[uint32]contentInfo, CountZones(root))
+	ix := New()
+	ix.contents = make(map[uint32]contentInfo, CountZones(root))
 	for apex, val := range EachZone(root) {
-		x.contents[layout.ZoneID(val)] = contentInfo{apex: len(apex)}
+		ix.contents[layout.ZoneID(val)] = contentInfo{apex: len(apex)}
 	}
-	x.fillFrom(0, func(fn entryFunc) (complete bool) { return x.eachEntry(root, stop, fn) })
+	ix.fillFrom(0, func(fn entryFunc) (complete bool) { return ix.eachEntry(root, stop, fn) })
 	if stop() {
-		return x
+		return ix
 	}
-	x.rebuildViewFilter(root)
+	ix.rebuildViewFilter(root)
 	for apex, val := range EachZone(root) {
-		x.zones++
-		x.putListed(apex, layout.ZoneID(val))
+		ix.zones++
+		ix.putListed(apex, layout.ZoneID(val))
 	}
-	return x
+	return ix
 }
 
 // entryFunc receives an entry, which is only valid during the call.
@@ -136,7 +136,7 @@ type entryFunc func(id uint32, key, e []byte)
 // fillFrom fills an empty index. It calls each twice, first to measure the buckets, so that they
 // are packed and need little temporary memory. The number of buckets allows for extraBytes more.
 // fillFrom stops if each reports an incomplete iteration.
-func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete bool)) {
+func (ix *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete bool)) {
 	type measured struct{ hash, size uint32 } // bucketIndex uses 32 bits of a hash
 	var entries []measured
 	total := extraBytes
@@ -149,49 +149,49 @@ func (x *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete boo
 		return
 	}
 
-	x.buckets = uint32(total/(bucketSize-headSize(1))) + 1
-	plan := make([]bucketPlan, x.buckets)
+	ix.buckets = uint32(total/(bucketSize-headSize(1))) + 1
+	plan := make([]bucketPlan, ix.buckets)
 	for _, e := range entries {
-		b := &plan[bucketIndex(uint64(e.hash), x.buckets)]
+		b := &plan[bucketIndex(uint64(e.hash), ix.buckets)]
 		b.count++
 		b.size += e.size
 	}
 	entries = nil
-	x.makeBuckets(plan)
+	ix.makeBuckets(plan)
 
 	hasCrowded := slices.Contains(plan, crowdedPlan) // saves a cache miss for each entry
 	var f fillBatch
 	var deferred []deferredEntry
 	complete := each(func(id uint32, key, e []byte) {
 		h := hashName(key)
-		if hasCrowded && plan[bucketIndex(h, x.buckets)] == crowdedPlan {
+		if hasCrowded && plan[bucketIndex(h, ix.buckets)] == crowdedPlan {
 			deferred = append(deferred, deferredEntry{id, bytes.Clone(key), bytes.Clone(e)})
 		} else if f.add(h, e) {
-			x.fill(&f, plan)
+			ix.fill(&f, plan)
 		}
 	})
 	if !complete {
 		return
 	}
 
-	x.fill(&f, plan)
+	ix.fill(&f, plan)
 	for i := range deferred {
-		x.put(deferred[i].id, deferred[i].key, deferred[i].e)
+		ix.put(deferred[i].id, deferred[i].key, deferred[i].e)
 	}
 }
 
 // makeBuckets allocates the planned buckets, and resets plan to track how far they are filled.
-func (x *Indexer) makeBuckets(plan []bucketPlan) {
-	x.dirs = nil
-	x.size = 0
-	x.dirsCopied = true
+func (ix *Indexer) makeBuckets(plan []bucketPlan) {
+	ix.dirs = nil
+	ix.size = 0
+	ix.dirsCopied = true
 	for from := 0; from < len(plan); from += chunkSize {
-		x.makeChunk(x.writableChunk(uint32(from)), plan[from:min(from+chunkSize, len(plan))])
+		ix.makeChunk(ix.writableChunk(uint32(from)), plan[from:min(from+chunkSize, len(plan))])
 	}
 }
 
 // makeChunk is makeBuckets for one chunk.
-func (x *Indexer) makeChunk(c *chunk, plan []bucketPlan) {
+func (ix *Indexer) makeChunk(c *chunk, plan []bucketPlan) {
 	var counts, sizes [chunkSize]int
 	for i, b := range plan {
 		head := headSize(int(b.count))
@@ -203,7 +203,7 @@ func (x *Indexer) makeChunk(c *chunk, plan []bucketPlan) {
 			sizes[i] = headSize(0)
 			plan[i] = crowdedPlan
 		}
-		x.size += sizes[i]
+		ix.size += sizes[i]
 	}
 
 	c.allocate(&sizes)
@@ -244,18 +244,18 @@ func (f *fillBatch) add(h uint64, e []byte) bool {
 	return f.n == maxWarm
 }
 
-func (x *Indexer) fill(f *fillBatch, plan []bucketPlan) {
+func (ix *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 	var addrs [2 * maxWarm]unsafe.Pointer
 	var plans [maxWarm]*bucketPlan
 	var buckets [maxWarm]*byte
 	for i, h := range f.hashes[:f.n] {
-		plans[i] = &plan[bucketIndex(h, x.buckets)]
+		plans[i] = &plan[bucketIndex(h, ix.buckets)]
 		addrs[i] = unsafe.Pointer(plans[i])
 	}
 	prefetch(&addrs[0], f.n)
 
 	for i, h := range f.hashes[:f.n] {
-		buckets[i] = x.head(bucketIndex(h, x.buckets))
+		buckets[i] = ix.head(bucketIndex(h, ix.buckets))
 		addrs[2*i] = unsafe.Pointer(buckets[i])
 		addrs[2*i+1] = unsafe.Add(addrs[2*i], plans[i].size) // within the bucket, since an entry will be written there
 	}
@@ -278,11 +278,11 @@ func (x *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 }
 
 // eachEntry calls fn with the entries of all names and zones in root, until stop returns true.
-func (x *Indexer) eachEntry(root *tree.Node, stop func() bool, fn entryFunc) (complete bool) {
+func (ix *Indexer) eachEntry(root *tree.Node, stop func() bool, fn entryFunc) (complete bool) {
 	var w nameWalker
 	for w.seek(root, 0); w.valid; {
-		if c, ok := x.contents[w.id]; ok {
-			if !x.eachEntryOf(&w, c, stop, fn) {
+		if c, ok := ix.contents[w.id]; ok {
+			if !ix.eachEntryOf(&w, c, stop, fn) {
 				return false
 			}
 		} else if w.id == math.MaxUint32 {
@@ -293,15 +293,15 @@ func (x *Indexer) eachEntry(root *tree.Node, stop func() bool, fn entryFunc) (co
 	}
 	for apex, val := range EachZone(root) {
 		id := layout.ZoneID(val)
-		x.apexes.Add(record.KeyLabels(apex))
-		x.buf = appendZoneEntry(x.buf[:0], apex, id, x.contents[id].depths)
-		fn(0, apex, x.buf)
+		ix.apexes.Add(record.KeyLabels(apex))
+		ix.buf = appendZoneEntry(ix.buf[:0], apex, id, ix.contents[id].depths)
+		fn(0, apex, ix.buf)
 	}
 	return !stop()
 }
 
 // eachEntryOf is like eachEntry for the names of the content c, at which w is positioned.
-func (x *Indexer) eachEntryOf(w *nameWalker, c contentInfo, stop func() bool, fn entryFunc) (complete bool) {
+func (ix *Indexer) eachEntryOf(w *nameWalker, c contentInfo, stop func() bool, fn entryFunc) (complete bool) {
 	id := w.id
 	oldDepths := c.depths
 	for name, sets := range w.names(c.apex) {
@@ -309,11 +309,11 @@ func (x *Indexer) eachEntryOf(w *nameWalker, c contentInfo, stop func() bool, fn
 			return false
 		}
 		c.depths = depthsWith(c.depths, name, sets)
-		x.buf = appendNameEntry(x.buf[:0], id, name, sets)
-		fn(id, name, x.buf)
+		ix.buf = appendNameEntry(ix.buf[:0], id, name, sets)
+		fn(id, name, ix.buf)
 	}
 	if c.depths != oldDepths {
-		x.contents[id] = c
+		ix.contents[id] = c
 	}
 	return true
 }

@@ -15,20 +15,20 @@ import (
 var errStopped = errors.New("stopped")
 
 // Check is Verify for tests. It also checks the size of the buckets.
-func (n *Index) Check(root *tree.Node) error {
+func (idx *Index) Check(root *tree.Node) error {
 	size := 0
-	n.EachBucket(func(b []byte) { size += len(b) })
-	if size > int(n.buckets)*bucketSize {
-		return fmt.Errorf("%d bytes in %d buckets", size, n.buckets)
+	idx.EachBucket(func(b []byte) { size += len(b) })
+	if size > int(idx.buckets)*bucketSize {
+		return fmt.Errorf("%d bytes in %d buckets", size, idx.buckets)
 	}
-	return n.Verify(root, func() bool { return true })
+	return idx.Verify(root, func() bool { return true })
 }
 
 // Verify compares the index with root. Every name and zone must occur once with its data. Any other
 // entries must be garbage of deleted contents. It calls proceed for each name and bucket, and returns
 // an error if that returns false.
-func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
-	if n.empty {
+func (idx *Index) Verify(root *tree.Node, proceed func() bool) error {
+	if idx.empty {
 		return nil // views use the tree
 	}
 
@@ -49,36 +49,36 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 				return errStopped
 			}
 			d = depthsWith(d, name, sets)
-			if slices.Contains(n.pending, id) {
+			if slices.Contains(idx.pending, id) {
 				continue // its names are pending, so none may be indexed
 			}
 			want++
-			if problem := n.checkName(id, name, sets, &buf); problem != nil {
+			if problem := idx.checkName(id, name, sets, &buf); problem != nil {
 				err = problem
 			}
 		}
 
-		if problem := n.checkZone(apex, id, d); problem != nil {
+		if problem := idx.checkZone(apex, id, d); problem != nil {
 			err = problem
 		}
 	}
 
 	needsList := zones <= maxListedZones
-	hasList := n.zoneList != nil
-	if needsList != hasList || (needsList && len(n.zoneList) != zones) {
-		err = fmt.Errorf("the list has %d zones, want %d", len(n.zoneList), zones)
+	hasList := idx.zoneList != nil
+	if needsList != hasList || (needsList && len(idx.zoneList) != zones) {
+		err = fmt.Errorf("the list has %d zones, want %d", len(idx.zoneList), zones)
 	}
 
 	got := 0
-	for b := range n.buckets {
+	for b := range idx.buckets {
 		if !proceed() {
 			return errStopped
 		}
-		p := n.bucket(b)
+		p := idx.bucket(b)
 		for i := range p.count() {
 			id := p.zoneOf(i)
 			key := p.keyOf(i)
-			if bucketIndex(hashName(key), n.buckets) != b {
+			if bucketIndex(hashName(key), idx.buckets) != b {
 				err = fmt.Errorf("content %d: %q is in the wrong bucket", id, key)
 			}
 			if live[id] {
@@ -94,31 +94,31 @@ func (n *Index) Verify(root *tree.Node, proceed func() bool) error {
 }
 
 // checkName compares the entry of a name with its RRsets. It reuses buf.
-func (n *Index) checkName(id uint32, name []byte, sets []record.TypeSet, buf *[]byte) error {
+func (idx *Index) checkName(id uint32, name []byte, sets []record.TypeSet, buf *[]byte) error {
 	h := hashName(name)
-	p := n.bucket(bucketIndex(h, n.buckets))
-	i, _ := p.find(h, id, name)
+	b := idx.bucket(bucketIndex(h, idx.buckets))
+	i, _ := b.find(h, id, name)
 	if i < 0 {
 		return fmt.Errorf("content %d: %q is not in the index", id, name)
 	}
 	*buf = appendEntryHeader((*buf)[:0], id, name, moreInTree)
-	if bytes.HasPrefix(p[p.start(i):], *buf) {
+	if bytes.HasPrefix(b[b.start(i):], *buf) {
 		return nil // all sets are only in the tree
 	}
 	*buf = appendNameEntry((*buf)[:0], id, name, sets)
-	if !p.entryEquals(i, *buf) {
-		return fmt.Errorf("content %d: %q has other sets in the index: %q, want %q", id, name, p[p.start(i):p.start(i+1)], *buf)
+	if !b.entryEquals(i, *buf) {
+		return fmt.Errorf("content %d: %q has other sets in the index: %q, want %q", id, name, b[b.start(i):b.start(i+1)], *buf)
 	}
 	return nil
 }
 
 // checkZone checks the entry of a zone in both the list and the hash table.
-func (n *Index) checkZone(apex []byte, id uint32, d record.Depths) error {
-	ref, ok := n.Zone(apex)
+func (idx *Index) checkZone(apex []byte, id uint32, d record.Depths) error {
+	ref, ok := idx.Zone(apex)
 	if !ok || ref.ID != id || ref.KeyLen != len(apex) {
 		return fmt.Errorf("zone %q: got %v %v, want content %d", apex, ref, ok, id)
 	}
-	table := *n
+	table := *idx
 	table.zoneList = nil
 	if other, _ := table.Zone(apex); other != ref {
 		return fmt.Errorf("zone %q: got %v, in the table %v", apex, ref, other)
@@ -130,9 +130,9 @@ func (n *Index) checkZone(apex []byte, id uint32, d record.Depths) error {
 }
 
 // Garbage returns the number of entries of deleted contents.
-func (n *Index) Garbage(root *tree.Node) (entries int) {
-	for b := range n.buckets {
-		p := n.bucket(b)
+func (idx *Index) Garbage(root *tree.Node) (entries int) {
+	for b := range idx.buckets {
+		p := idx.bucket(b)
 		for i := range p.count() {
 			prefix := layout.AppendID(nil, layout.RRset, p.zoneOf(i))
 			var c tree.Cursor
@@ -145,11 +145,11 @@ func (n *Index) Garbage(root *tree.Node) (entries int) {
 }
 
 // EachBucket calls fn for all buckets, for memory statistics.
-func (n *Index) EachBucket(fn func(bucket []byte)) {
-	for b := range n.buckets {
-		fn(n.bucket(b))
+func (idx *Index) EachBucket(fn func(bucket []byte)) {
+	for b := range idx.buckets {
+		fn(idx.bucket(b))
 	}
 }
 
 // ToCome returns the number of contents whose names are not indexed yet.
-func (n *Index) ToCome() int { return len(n.pending) }
+func (idx *Index) ToCome() int { return len(idx.pending) }

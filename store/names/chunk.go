@@ -81,16 +81,16 @@ func (c *chunk) pack() {
 		sizes[i] = len(buckets[i])
 	}
 	c.allocate(&sizes)
-	for i, p := range buckets {
-		copy(c.block[c.at[i]:], p)
+	for i, b := range buckets {
+		copy(c.block[c.at[i]:], b)
 	}
 }
 
 // set stores bucket b. p must be nil or come from newBucket.
-func (x *Indexer) set(b uint32, p bucket) {
-	c := x.writableChunk(b)
+func (ix *Indexer) set(b uint32, p bucket) {
+	c := ix.writableChunk(b)
 	i := b % chunkSize
-	x.size += len(p) - len(bucketAt(c.head(i)))
+	ix.size += len(p) - len(bucketAt(c.head(i)))
 	if at := c.at[i]; at < 0 {
 		c.loose[^at] = unsafe.SliceData(p)
 		return
@@ -98,56 +98,56 @@ func (x *Indexer) set(b uint32, p bucket) {
 	c.at[i] = ^int32(len(c.loose))
 	c.loose = append(c.loose, unsafe.SliceData(p))
 	if len(c.loose) == maxLoose+1 {
-		x.unpacked = append(x.unpacked, b/chunkSize)
+		ix.unpacked = append(ix.unpacked, b/chunkSize)
 	}
 }
 
 // packChunks packs the chunks that wait for it, the most recent first, until keep remain.
-func (x *Indexer) packChunks(keep int) {
-	for len(x.unpacked) > max(keep, 0) {
-		last := len(x.unpacked) - 1
-		if from := x.unpacked[last] * chunkSize; from < x.buckets { // the table may have shrunk
-			x.writableChunk(from).pack()
+func (ix *Indexer) packChunks(keep int) {
+	for len(ix.unpacked) > max(keep, 0) {
+		last := len(ix.unpacked) - 1
+		if from := ix.unpacked[last] * chunkSize; from < ix.buckets { // the table may have shrunk
+			ix.writableChunk(from).pack()
 		}
-		x.unpacked = x.unpacked[:last]
+		ix.unpacked = ix.unpacked[:last]
 	}
 }
 
 // MoveBuckets replaces the buckets of chunk c with a copy made by move, and reports whether more
 // chunks follow.
-func (x *Indexer) MoveBuckets(c int, move func(buckets []byte) []byte) (more bool) {
+func (ix *Indexer) MoveBuckets(c int, move func(buckets []byte) []byte) (more bool) {
 	from := uint32(c) * chunkSize
-	if from < x.buckets { // the table may have shrunk
-		moved := x.writableChunk(from)
+	if from < ix.buckets { // the table may have shrunk
+		moved := ix.writableChunk(from)
 		moved.pack()
 		moved.block = move(moved.block)
 	}
-	return from+chunkSize < x.buckets
+	return from+chunkSize < ix.buckets
 }
 
 // writableChunk returns the chunk of bucket b, copying it unless it belongs to this generation.
-func (x *Indexer) writableChunk(b uint32) *chunk {
-	if !x.dirsCopied {
-		x.dirs = slices.Clone(x.dirs)
-		x.dirsCopied = true
+func (ix *Indexer) writableChunk(b uint32) *chunk {
+	if !ix.dirsCopied {
+		ix.dirs = slices.Clone(ix.dirs)
+		ix.dirsCopied = true
 	}
 	at := int(b / (dirSize * chunkSize))
-	if at == len(x.dirs) {
-		x.dirs = append(x.dirs, &directory{generation: x.generation})
+	if at == len(ix.dirs) {
+		ix.dirs = append(ix.dirs, &directory{generation: ix.generation})
 	}
-	s := &x.dirs[at]
-	if (*s).generation != x.generation {
+	s := &ix.dirs[at]
+	if (*s).generation != ix.generation {
 		copied := **s
-		copied.generation = x.generation
+		copied.generation = ix.generation
 		*s = &copied
 	}
 	c := &(*s).chunks[b/chunkSize%dirSize]
 	switch {
 	case *c == nil:
-		*c = &chunk{generation: x.generation, block: unusedBlock[:]}
-	case (*c).generation != x.generation:
+		*c = &chunk{generation: ix.generation, block: unusedBlock[:]}
+	case (*c).generation != ix.generation:
 		copied := **c
-		copied.generation = x.generation
+		copied.generation = ix.generation
 		copied.loose = append(make([]*byte, 0, len(copied.loose)+1), copied.loose...)
 		*c = &copied
 	}

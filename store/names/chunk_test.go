@@ -89,12 +89,12 @@ func TestChangedBucketsReturnToBlocks(t *testing.T) {
 	}
 }
 
-// checkLooseBuckets checks the loose buckets of n, and adds the others to inBlocks.
-func checkLooseBuckets(t *testing.T, n *Index, inBlocks map[*byte]bool) {
+// checkLooseBuckets checks the loose buckets of idx, and adds the others to inBlocks.
+func checkLooseBuckets(t *testing.T, idx *Index, inBlocks map[*byte]bool) {
 	t.Helper()
-	for b := range n.buckets {
-		c := n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize]
-		first := unsafe.SliceData(n.bucket(b))
+	for b := range idx.buckets {
+		c := idx.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize]
+		first := unsafe.SliceData(idx.bucket(b))
 		require.LessOrEqual(t, len(c.loose), maxLoose, "loose buckets in the chunk of bucket %d", b)
 
 		if c.at[b%chunkSize] > 0 {

@@ -92,7 +92,7 @@ func bucketIndex(h uint64, n uint32) uint32 {
 	return uint32(h) & (mask >> 1)
 }
 
-func (p bucket) count() int { return int(binary.LittleEndian.Uint16(p)) }
+func (b bucket) count() int { return int(binary.LittleEndian.Uint16(b)) }
 
 const tagsAt = 4 // offset of the first tag
 
@@ -107,27 +107,27 @@ func padded(n int) int { return (n + slotUnit - 1) &^ (slotUnit - 1) }
 
 func tagOf(h uint64) uint16 { return uint16(h >> 48) }
 
-func (p bucket) tag(i int) uint16 { return binary.LittleEndian.Uint16(p[tagsAt+2*i:]) }
+func (b bucket) tag(i int) uint16 { return binary.LittleEndian.Uint16(b[tagsAt+2*i:]) }
 
 // start returns the offset of entry i, or the size of the bucket if i is the count.
-func (p bucket) start(i int) int {
-	count := p.count()
+func (b bucket) start(i int) int {
+	count := b.count()
 	if i == count {
-		return len(p)
+		return len(b)
 	}
-	return int(binary.LittleEndian.Uint16(p[slotsAt(count)+2*i:])) * slotUnit
+	return int(binary.LittleEndian.Uint16(b[slotsAt(count)+2*i:])) * slotUnit
 }
 
 // find returns the index and content of an entry, or -1.
-func (p bucket) find(h uint64, zone uint32, key []byte) (int, Entry) {
-	count := p.count()
+func (b bucket) find(h uint64, zone uint32, key []byte) (int, Entry) {
+	count := b.count()
 	for i := 0; i < count; i += 4 {
-		for m := p.match(h, i); m != 0; m &= m - 1 {
+		for m := b.match(h, i); m != 0; m &= m - 1 {
 			k := i + bits.TrailingZeros64(m)/16
 			if k >= count {
 				break
 			}
-			e := p[int(binary.LittleEndian.Uint16(p[slotsAt(count)+2*k:]))*slotUnit:]
+			e := b[int(binary.LittleEndian.Uint16(b[slotsAt(count)+2*k:]))*slotUnit:]
 			if binary.LittleEndian.Uint32(e) == zone && int(binary.LittleEndian.Uint16(e[4:])) == len(key) &&
 				string(e[entryHeader:entryHeader+len(key)]) == string(key) {
 				return k, Entry{e[entryHeader+len(key):], binary.LittleEndian.Uint16(e[6:])}
@@ -147,25 +147,25 @@ type Entry struct {
 func (e *Entry) Whole() bool { return e.sets&moreInTree == 0 }
 
 // LeavesToTree reports whether the names of a content are not indexed yet.
-func (n *Index) LeavesToTree(zone uint32) bool {
-	return n.empty || (n.pending != nil && slices.Contains(n.pending, zone))
+func (idx *Index) LeavesToTree(zone uint32) bool {
+	return idx.empty || (idx.pending != nil && slices.Contains(idx.pending, zone))
 }
 
 // Zones returns the number of indexed zones.
-func (n *Index) Zones() int { return n.zones }
+func (idx *Index) Zones() int { return idx.zones }
 
 // Find returns the entry of a name in a content.
-func (n *Index) Find(zone uint32, key []byte) (e Entry, ok bool) {
+func (idx *Index) Find(zone uint32, key []byte) (e Entry, ok bool) {
 	h := hashName(key)
-	i, e := n.bucket(bucketIndex(h, n.buckets)).find(h, zone, key)
+	i, e := idx.bucket(bucketIndex(h, idx.buckets)).find(h, zone, key)
 	return e, i >= 0
 }
 
-func (n *Index) bucket(b uint32) bucket { return bucketAt(n.head(b)) }
+func (idx *Index) bucket(b uint32) bucket { return bucketAt(idx.head(b)) }
 
 // head returns a pointer to the start of bucket b.
-func (n *Index) head(b uint32) *byte {
-	return n.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize].head(b % chunkSize)
+func (idx *Index) head(b uint32) *byte {
+	return idx.dirs[b/(dirSize*chunkSize)].chunks[b/chunkSize%dirSize].head(b % chunkSize)
 }
 
 // bucketAt returns the bucket that starts at first.
@@ -183,7 +183,7 @@ const maxWarm = 32
 
 // Warm prefetches what Find will read for each key and its parent. The cache misses overlap instead
 // of being sequential; Warm only waits for the bucket heads, after requesting all of them.
-func (n *Index) Warm(keys [][]byte) {
+func (idx *Index) Warm(keys [][]byte) {
 	var hashes [2 * maxWarm]uint64
 	var heads, entries [2 * maxWarm]unsafe.Pointer
 	keys = keys[:min(len(keys), maxWarm)]
@@ -191,13 +191,13 @@ func (n *Index) Warm(keys [][]byte) {
 	for _, key := range keys {
 		hashes[m] = hashName(key)
 		m++
-		if parent := record.ParentKey(key); !n.apexes.Has(bytes.Count(parent, labelEnd)) {
+		if parent := record.ParentKey(key); !idx.apexes.Has(bytes.Count(parent, labelEnd)) {
 			hashes[m] = hashName(parent)
 			m++
 		}
 	}
 	for i := range m {
-		heads[i] = unsafe.Pointer(n.head(bucketIndex(hashes[i], n.buckets)))
+		heads[i] = unsafe.Pointer(idx.head(bucketIndex(hashes[i], idx.buckets)))
 	}
 	prefetch(&heads[0], m)
 	found := 0
@@ -211,12 +211,12 @@ func (n *Index) Warm(keys [][]byte) {
 }
 
 // firstMatch returns the first entry whose tag matches h, or nil.
-func (p bucket) firstMatch(h uint64) *byte {
-	count := p.count()
+func (b bucket) firstMatch(h uint64) *byte {
+	count := b.count()
 	for i := 0; i < count; i += 4 {
-		if m := p.match(h, i); m != 0 {
+		if m := b.match(h, i); m != 0 {
 			if k := i + bits.TrailingZeros64(m)/16; k < count {
-				return &p[p.start(k)]
+				return &b[b.start(k)]
 			}
 		}
 	}
@@ -225,9 +225,9 @@ func (p bucket) firstMatch(h uint64) *byte {
 
 // match compares the four tags from index i with that of h, and sets the high bit of each 16-bit
 // lane that matches. Lanes above the first match may be false positives.
-func (p bucket) match(h uint64, i int) uint64 {
+func (b bucket) match(h uint64, i int) uint64 {
 	const ones, highs = 0x0001000100010001, 0x8000800080008000
-	x := binary.LittleEndian.Uint64(p[tagsAt+2*i:]) ^ uint64(tagOf(h))*ones
+	x := binary.LittleEndian.Uint64(b[tagsAt+2*i:]) ^ uint64(tagOf(h))*ones
 	return (x - ones) &^ x & highs
 }
 
@@ -259,10 +259,10 @@ func (e *Entry) Get(t record.Type) (set record.Set, inTree bool) {
 }
 
 // Zone returns the closest zone that encloses the name of key.
-func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
-	if n.zoneList != nil {
-		for i := range n.zoneList {
-			z := &n.zoneList[i]
+func (idx *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
+	if idx.zoneList != nil {
+		for i := range idx.zoneList {
+			z := &idx.zoneList[i]
 			encloses := len(key) >= len(z.key) && string(key[:len(z.key)]) == string(z.key)
 			if encloses && (!ok || len(z.key) > ref.KeyLen) {
 				ref = z.ref
@@ -276,12 +276,12 @@ func (n *Index) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	// up.
 	labels := 0
 	at := 0
-	for deepest := n.apexes.Deepest(); labels < deepest && at < len(key); labels++ {
+	for deepest := idx.apexes.Deepest(); labels < deepest && at < len(key); labels++ {
 		at += bytes.IndexByte(key[at:], 0) + 1
 	}
 	for key = key[:at]; ; labels-- {
-		if n.apexes.Has(labels) {
-			if e, ok := n.Find(0, key); ok {
+		if idx.apexes.Has(labels) {
+			if e, ok := idx.Find(0, key); ok {
 				return e.zone(len(key)), true
 			}
 		}

@@ -77,20 +77,20 @@ const (
 
 // New returns the indexer of an empty tree.
 func New() *Indexer {
-	x := &Indexer{contents: make(map[uint32]contentInfo), dead: make(map[uint32]bool), deadNext: make(map[uint32]bool), generation: 1}
-	x.buckets = 1
-	x.zoneList = []listedZone{}
-	x.set(0, emptyBucket)
-	return x
+	ix := &Indexer{contents: make(map[uint32]contentInfo), dead: make(map[uint32]bool), deadNext: make(map[uint32]bool), generation: 1}
+	ix.buckets = 1
+	ix.zoneList = []listedZone{}
+	ix.set(0, emptyBucket)
+	return ix
 }
 
 var emptyBucket = newBucket(0, 0)
 
 // Freeze ends the current generation and returns an immutable Index.
-func (x *Indexer) Freeze() Index {
-	x.generation++
-	x.dirsCopied = false
-	return x.Index
+func (ix *Indexer) Freeze() Index {
+	ix.generation++
+	ix.dirsCopied = false
+	return ix.Index
 }
 
 // Written collects the names and zones whose keys may have been written.
@@ -185,14 +185,14 @@ func (w *Written) sorted() [][]byte {
 }
 
 // Update updates the index to root, given the writes since the last update. It resets w.
-func (x *Indexer) Update(root *tree.Node, w *Written) {
-	if x.deferWrites(root, w) {
+func (ix *Indexer) Update(root *tree.Node, w *Written) {
+	if ix.deferWrites(root, w) {
 		return
 	}
-	defer x.packChunks(len(x.unpacked)) // those of an earlier merge are left to Sweep
+	defer ix.packChunks(len(ix.unpacked)) // those of an earlier merge are left to Sweep
 
 	for _, id := range w.dropped {
-		x.drop(root, id)
+		ix.drop(root, id)
 	}
 
 	// The keys of zones sort after those of names.
@@ -201,62 +201,62 @@ func (x *Indexer) Update(root *tree.Node, w *Written) {
 	zones := keys[firstZone:]
 	for _, key := range zones {
 		if val, ok := root.Get(key); ok {
-			x.addContent(root, layout.ZoneID(val), key[1:])
+			ix.addContent(root, layout.ZoneID(val), key[1:])
 		}
 	}
-	x.putEntries()
+	ix.putEntries()
 
 	for _, key := range keys[:firstZone] {
 		id := binary.BigEndian.Uint32(key[1:])
-		if l := x.large[id]; l != nil {
+		if l := ix.large[id]; l != nil {
 			l.pending.add(key)
-		} else if c, ok := x.contents[id]; ok && c.completeIn != x.generation {
-			x.updateName(root, id, key[layout.IDLen:])
+		} else if c, ok := ix.contents[id]; ok && c.completeIn != ix.generation {
+			ix.updateName(root, id, key[layout.IDLen:])
 		}
 	}
 
 	for _, key := range zones {
-		x.updateZone(root, key)
+		ix.updateZone(root, key)
 	}
 	for _, m := range w.moved { // last, so that the remaining entries of a content match its data
 		if !isReferenced(root, m) {
-			x.forget(m.id)
+			ix.forget(m.id)
 		}
 	}
 
-	if x.zoneList == nil && x.zones <= maxListedZones {
-		x.zoneList = []listedZone{}
+	if ix.zoneList == nil && ix.zones <= maxListedZones {
+		ix.zoneList = []listedZone{}
 		for apex, val := range EachZone(root) {
-			x.putListed(apex, layout.ZoneID(val))
+			ix.putListed(apex, layout.ZoneID(val))
 		}
 	}
 
-	x.updateViewFilter(root, w.inViews)
-	x.finishLarge(root)
-	if len(x.dead)+len(x.deadNext) > 0 {
-		x.collect(sweepStep + len(keys) + w.loaded) // a load pays for sweeping the content it replaced
+	ix.updateViewFilter(root, w.inViews)
+	ix.finishLarge(root)
+	if len(ix.dead)+len(ix.deadNext) > 0 {
+		ix.collect(sweepStep + len(keys) + w.loaded) // a load pays for sweeping the content it replaced
 	}
 	w.Reset()
 }
 
 // drop forgets a content, unless it still exists in root.
-func (x *Indexer) drop(root *tree.Node, id uint32) {
+func (ix *Indexer) drop(root *tree.Node, id uint32) {
 	prefix := layout.AppendID(nil, layout.RRset, id)
 	var c tree.Cursor
 	if c.Seek(root, prefix) && c.HasPrefix(prefix) {
 		return // the change was refused, or the ID was reused
 	}
-	x.forget(id)
+	ix.forget(id)
 }
 
 // forget marks the entries of a content, if any, as garbage.
-func (x *Indexer) forget(id uint32) {
-	if x.large[id] != nil {
-		x.endLarge(id)
-	} else if _, ok := x.contents[id]; ok {
-		x.deadNext[id] = true
+func (ix *Indexer) forget(id uint32) {
+	if ix.large[id] != nil {
+		ix.endLarge(id)
+	} else if _, ok := ix.contents[id]; ok {
+		ix.deadNext[id] = true
 	}
-	delete(x.contents, id)
+	delete(ix.contents, id)
 }
 
 // isReferenced reports whether the zone of m exists in root and has m as its content.
@@ -266,78 +266,78 @@ func isReferenced(root *tree.Node, m movedContent) bool {
 }
 
 // updateZone updates the entry of a zone.
-func (x *Indexer) updateZone(root *tree.Node, key []byte) {
+func (ix *Indexer) updateZone(root *tree.Node, key []byte) {
 	val, ok := root.Get(key)
 	apex := key[1:]
 	if !ok {
-		if x.put(0, apex, nil) {
-			x.zones--
-			x.dropListed(apex)
+		if ix.put(0, apex, nil) {
+			ix.zones--
+			ix.dropListed(apex)
 		}
 		return
 	}
 
 	id := layout.ZoneID(val)
-	x.apexes.Add(record.KeyLabels(apex))
-	x.buf = appendZoneEntry(x.buf[:0], apex, id, x.contents[id].depths)
-	if !x.put(0, apex, x.buf) {
-		x.zones++
+	ix.apexes.Add(record.KeyLabels(apex))
+	ix.buf = appendZoneEntry(ix.buf[:0], apex, id, ix.contents[id].depths)
+	if !ix.put(0, apex, ix.buf) {
+		ix.zones++
 	}
-	x.putListed(apex, id)
+	ix.putListed(apex, id)
 }
 
 // putListed updates a zone in zoneList, if that is in use.
-func (x *Indexer) putListed(apex []byte, id uint32) {
-	if x.zoneList == nil {
+func (ix *Indexer) putListed(apex []byte, id uint32) {
+	if ix.zoneList == nil {
 		return
 	}
-	if x.zones > maxListedZones {
-		x.zoneList = nil
+	if ix.zones > maxListedZones {
+		ix.zoneList = nil
 		return
 	}
 
-	ref := record.ZoneRef{ID: id, KeyLen: len(apex), Depths: x.contents[id].depths}
-	i := x.indexInList(apex)
-	if i >= 0 && x.zoneList[i].ref == ref {
+	ref := record.ZoneRef{ID: id, KeyLen: len(apex), Depths: ix.contents[id].depths}
+	i := ix.indexInList(apex)
+	if i >= 0 && ix.zoneList[i].ref == ref {
 		return // the common case: only the serial changed
 	}
 
-	list := slices.Clone(x.zoneList)
+	list := slices.Clone(ix.zoneList)
 	if i < 0 {
 		list = append(list, listedZone{key: bytes.Clone(apex)})
 		i = len(list) - 1
 	}
 	list[i].ref = ref
-	x.zoneList = list
+	ix.zoneList = list
 }
 
-func (x *Indexer) dropListed(apex []byte) {
-	if i := x.indexInList(apex); i >= 0 {
-		x.zoneList = slices.Delete(slices.Clone(x.zoneList), i, i+1)
+func (ix *Indexer) dropListed(apex []byte) {
+	if i := ix.indexInList(apex); i >= 0 {
+		ix.zoneList = slices.Delete(slices.Clone(ix.zoneList), i, i+1)
 	}
 }
 
-func (x *Indexer) indexInList(apex []byte) int {
-	return slices.IndexFunc(x.zoneList, func(z listedZone) bool { return bytes.Equal(z.key, apex) })
+func (ix *Indexer) indexInList(apex []byte) int {
+	return slices.IndexFunc(ix.zoneList, func(z listedZone) bool { return bytes.Equal(z.key, apex) })
 }
 
 // updateName updates the entries of a name and of the empty non-terminals above it. It stops at the
 // apex: otherwise every zone would have an entry for the root, all in one bucket.
-func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
-	apex := x.contents[id].apex
+func (ix *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
+	apex := ix.contents[id].apex
 	if len(name) < apex {
 		return
 	}
 
 	// A name that exists needs an entry, and so do its ancestors.
-	sets, exists := NodeIn(root, id, name, x.sets[:0])
+	sets, exists := NodeIn(root, id, name, ix.sets[:0])
 	for exists {
-		existed := x.putName(id, name, sets)
+		existed := ix.putName(id, name, sets)
 		if existed || len(name) <= apex {
 			break // its ancestors already have entries
 		}
 		name = record.ParentKey(name)
-		if _, ok := x.Find(id, name); ok {
+		if _, ok := ix.Find(id, name); ok {
 			break
 		}
 		sets, exists = NodeIn(root, id, name, sets[:0])
@@ -345,7 +345,7 @@ func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 
 	// A name that is gone loses its entry, and so do the ancestors that existed only for it.
 	for !exists {
-		existed := x.put(id, name, nil)
+		existed := ix.put(id, name, nil)
 		if !existed || len(name) <= apex {
 			break
 		}
@@ -354,21 +354,21 @@ func (x *Indexer) updateName(root *tree.Node, id uint32, name []byte) {
 	}
 
 	clear(sets)
-	x.sets = sets[:0]
+	ix.sets = sets[:0]
 }
 
 // putName stores the entry of a name and reports whether one existed.
-func (x *Indexer) putName(id uint32, name []byte, sets []record.TypeSet) (existed bool) {
-	x.updateDepths(id, name, sets)
-	x.buf = appendNameEntry(x.buf[:0], id, name, sets)
-	return x.put(id, name, x.buf)
+func (ix *Indexer) putName(id uint32, name []byte, sets []record.TypeSet) (existed bool) {
+	ix.updateDepths(id, name, sets)
+	ix.buf = appendNameEntry(ix.buf[:0], id, name, sets)
+	return ix.put(id, name, ix.buf)
 }
 
-func (x *Indexer) updateDepths(id uint32, name []byte, sets []record.TypeSet) {
-	info := x.contents[id]
+func (ix *Indexer) updateDepths(id uint32, name []byte, sets []record.TypeSet) {
+	info := ix.contents[id]
 	if d := depthsWith(info.depths, name, sets); d != info.depths {
 		info.depths = d
-		x.contents[id] = info
+		ix.contents[id] = info
 	}
 }
 
@@ -402,13 +402,13 @@ func isWildcardKey(key []byte) bool {
 
 // put inserts or replaces the entry for a zone and key, or deletes it if e is nil. It reports
 // whether one existed.
-func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
+func (ix *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 	h := hashName(key)
-	b := bucketIndex(h, x.buckets)
-	p := x.bucket(b)
-	if len(p) > bucketCrowded && len(x.dead)+len(x.deadNext) > 0 {
-		if q := p.filter(x.alive); len(q) != len(p) {
-			x.set(b, q)
+	b := bucketIndex(h, ix.buckets)
+	p := ix.bucket(b)
+	if len(p) > bucketCrowded && len(ix.dead)+len(ix.deadNext) > 0 {
+		if q := p.filter(ix.alive); len(q) != len(p) {
+			ix.set(b, q)
 			p = q
 		}
 	}
@@ -421,107 +421,107 @@ func (x *Indexer) put(zone uint32, key, e []byte) (existed bool) {
 	switch {
 	case i >= 0 && e != nil && p.entryEquals(i, e): // usually a zone whose serial changed
 	case i >= 0:
-		x.set(b, p.splice(i, 1, h, e))
+		ix.set(b, p.splice(i, 1, h, e))
 	case e != nil:
-		x.set(b, p.splice(p.count(), 0, h, e))
+		ix.set(b, p.splice(p.count(), 0, h, e))
 	}
 
-	x.balance()
+	ix.balance()
 	return i >= 0
 }
 
 // alive reports whether an entry is not garbage.
-func (x *Indexer) alive(_ uint64, zone uint32) bool { return !x.dead[zone] && !x.deadNext[zone] }
+func (ix *Indexer) alive(_ uint64, zone uint32) bool { return !ix.dead[zone] && !ix.deadNext[zone] }
 
 // balance splits and merges buckets until their mean size is in range. The cost is amortized over
 // the insertions and deletions.
-func (x *Indexer) balance() {
-	for x.size > int(x.buckets)*bucketSize {
-		x.split()
+func (ix *Indexer) balance() {
+	for ix.size > int(ix.buckets)*bucketSize {
+		ix.split()
 	}
-	for x.buckets > 1 && x.size < int(x.buckets)*bucketSparse {
-		x.join()
+	for ix.buckets > 1 && ix.size < int(ix.buckets)*bucketSparse {
+		ix.join()
 	}
 }
 
 // split adds bucket n and moves about half of the entries of its sibling there. The sibling is the
 // bucket whose number is n without its highest bit: bucket 6 (110) is split from bucket 2 (010).
-func (x *Indexer) split() {
-	n := x.buckets
+func (ix *Indexer) split() {
+	n := ix.buckets
 	from := n - 1<<(bits.Len32(n)-1) // n without its highest bit
-	x.buckets++
+	ix.buckets++
 
-	p := x.bucket(from)
-	stay := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !x.dead[zone] })
-	if len(stay) == len(p) {
-		x.set(n, emptyBucket)
+	b := ix.bucket(from)
+	stay := b.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == from && !ix.dead[zone] })
+	if len(stay) == len(b) {
+		ix.set(n, emptyBucket)
 		return
 	}
 
-	leave := p.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !x.dead[zone] })
-	if len(leave) == len(p) {
-		leave = p.concat(emptyBucket) // a copy, since p may be part of a block
+	leave := b.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !ix.dead[zone] })
+	if len(leave) == len(b) {
+		leave = b.concat(emptyBucket) // a copy, since b may be part of a block
 	}
-	x.set(from, stay)
-	x.set(n, leave)
+	ix.set(from, stay)
+	ix.set(n, leave)
 }
 
 // join merges the last bucket into the one it was split from.
-func (x *Indexer) join() {
-	n := x.buckets - 1
+func (ix *Indexer) join() {
+	n := ix.buckets - 1
 	from := n - 1<<(bits.Len32(n)-1)
-	p := x.bucket(from).filter(x.alive)
-	q := x.bucket(n).filter(x.alive)
-	x.set(n, nil)
-	x.buckets--
-	x.set(from, p.concat(q))
+	p := ix.bucket(from).filter(ix.alive)
+	q := ix.bucket(n).filter(ix.alive)
+	ix.set(n, nil)
+	ix.buckets--
+	ix.set(from, p.concat(q))
 
 	// Release the directory or the chunk that bucket n was the first of.
 	if n%(dirSize*chunkSize) == 0 {
-		x.dirs = x.dirs[: len(x.dirs)-1 : len(x.dirs)-1]
+		ix.dirs = ix.dirs[: len(ix.dirs)-1 : len(ix.dirs)-1]
 	} else if n%chunkSize == 0 {
-		x.dirs[len(x.dirs)-1].chunks[n/chunkSize%dirSize] = nil
+		ix.dirs[len(ix.dirs)-1].chunks[n/chunkSize%dirSize] = nil
 	}
 }
 
 // Sweep removes entries of deleted contents from the next buckets, and packs as many of the buckets
 // that TakeBuilt has left loose. It reports whether there may be more.
-func (x *Indexer) Sweep(buckets int) (more bool) {
-	keep := len(x.unpacked) - max(1, buckets/chunkSize)
-	x.collect(buckets)
-	x.packChunks(keep)
-	return len(x.dead)+len(x.deadNext)+len(x.unpacked) > 0
+func (ix *Indexer) Sweep(buckets int) (more bool) {
+	keep := len(ix.unpacked) - max(1, buckets/chunkSize)
+	ix.collect(buckets)
+	ix.packChunks(keep)
+	return len(ix.dead)+len(ix.deadNext)+len(ix.unpacked) > 0
 }
 
 // collect removes garbage from the next buckets.
-func (x *Indexer) collect(steps int) {
-	for ; steps > 0 && len(x.dead)+len(x.deadNext) > 0; steps-- {
-		if x.sweep >= x.buckets || len(x.dead) == 0 { // start a pass for the contents that have waited
-			x.dead, x.deadNext = x.deadNext, x.dead
-			x.sweep = 0
-			clear(x.deadNext)
+func (ix *Indexer) collect(steps int) {
+	for ; steps > 0 && len(ix.dead)+len(ix.deadNext) > 0; steps-- {
+		if ix.sweep >= ix.buckets || len(ix.dead) == 0 { // start a pass for the contents that have waited
+			ix.dead, ix.deadNext = ix.deadNext, ix.dead
+			ix.sweep = 0
+			clear(ix.deadNext)
 			continue
 		}
 
-		p := x.bucket(x.sweep)
-		if q := p.filter(x.alive); len(q) != len(p) {
-			x.set(x.sweep, q)
+		p := ix.bucket(ix.sweep)
+		if q := p.filter(ix.alive); len(q) != len(p) {
+			ix.set(ix.sweep, q)
 		}
-		x.sweep++
+		ix.sweep++
 	}
-	x.balance()
+	ix.balance()
 }
 
 // entryEquals reports whether entry i equals e, ignoring padding.
-func (p bucket) entryEquals(i int, e []byte) bool {
-	stored := p[p.start(i):p.start(i+1)]
+func (b bucket) entryEquals(i int, e []byte) bool {
+	stored := b[b.start(i):b.start(i+1)]
 	return len(stored) == padded(len(e)) && string(stored[:len(e)]) == string(e)
 }
 
 // zoneOf returns the content ID of entry i.
-func (p bucket) zoneOf(i int) uint32 { return binary.LittleEndian.Uint32(p[p.start(i):]) }
+func (b bucket) zoneOf(i int) uint32 { return binary.LittleEndian.Uint32(b[b.start(i):]) }
 
-func (p bucket) keyOf(i int) []byte { return entryKey(p[p.start(i):]) }
+func (b bucket) keyOf(i int) []byte { return entryKey(b[b.start(i):]) }
 
 // newBucket allocates a bucket for count entries with a total padded size.
 func newBucket(count, size int) bucket {
@@ -529,40 +529,40 @@ func newBucket(count, size int) bucket {
 	if size > maxBucket {
 		panic("store: a bucket of the names index overflowed")
 	}
-	p := make(bucket, size, tree.Lined(size)) // Go aligns allocations of whole cache lines
-	p.setHeader(count)
-	return p
+	b := make(bucket, size, tree.Lined(size)) // Go aligns allocations of whole cache lines
+	b.setHeader(count)
+	return b
 }
 
-// setHeader writes the number of entries and the size of p in slotUnits, with two bytes each.
-func (p bucket) setHeader(count int) {
-	binary.LittleEndian.PutUint16(p, uint16(count))
-	binary.LittleEndian.PutUint16(p[2:], uint16(len(p)/slotUnit))
+// setHeader writes the number of entries and the size of b in slotUnits, with two bytes each.
+func (b bucket) setHeader(count int) {
+	binary.LittleEndian.PutUint16(b, uint16(count))
+	binary.LittleEndian.PutUint16(b[2:], uint16(len(b)/slotUnit))
 }
 
 // setSlot writes the tag of entry i and its offset start, given in bytes. setHeader must precede it.
-func (p bucket) setSlot(i int, tag uint16, start int) {
-	binary.LittleEndian.PutUint16(p[tagsAt+2*i:], tag)
-	binary.LittleEndian.PutUint16(p[slotsAt(p.count())+2*i:], uint16(start/slotUnit))
+func (b bucket) setSlot(i int, tag uint16, start int) {
+	binary.LittleEndian.PutUint16(b[tagsAt+2*i:], tag)
+	binary.LittleEndian.PutUint16(b[slotsAt(b.count())+2*i:], uint16(start/slotUnit))
 }
 
-// splice returns a copy of p in which replace entries (0 or 1) at i are replaced by e, which may be
+// splice returns a copy of b in which replace entries (0 or 1) at i are replaced by e, which may be
 // nil. h is the hash of the key of e.
-func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
+func (b bucket) splice(i, replace int, h uint64, e []byte) bucket {
 	added := 0
 	if e != nil {
 		added = 1
 	}
 
-	head := p.start(0)
-	from := p.start(i)
-	to := p.start(i + replace)
-	q := newBucket(p.count()+added-replace, len(p)-head-(to-from)+padded(len(e)))
+	head := b.start(0)
+	from := b.start(i)
+	to := b.start(i + replace)
+	q := newBucket(b.count()+added-replace, len(b)-head-(to-from)+padded(len(e)))
 
 	// The entries before i move only by the change in the size of the head.
 	shift := headSize(q.count()) - head
-	q.copySlots(0, p, 0, i, shift)
-	copy(q[head+shift:], p[head:from])
+	q.copySlots(0, b, 0, i, shift)
+	copy(q[head+shift:], b[head:from])
 	if e != nil {
 		q.setSlot(i, tagOf(h), from+shift)
 		copy(q[from+shift:], e)
@@ -570,53 +570,53 @@ func (p bucket) splice(i, replace int, h uint64, e []byte) bucket {
 
 	// The later entries also move by the difference between the new and the replaced entry.
 	shift += padded(len(e)) - (to - from)
-	q.copySlots(i+added, p, i+replace, p.count(), shift)
-	copy(q[to+shift:], p[to:])
+	q.copySlots(i+added, b, i+replace, b.count(), shift)
+	copy(q[to+shift:], b[to:])
 	return q
 }
 
 // copySlots copies the tags and slots [from, to) of src to index at. It adds shift, a multiple of
 // slotUnit, to their offsets.
-func (p bucket) copySlots(at int, src bucket, from, to, shift int) {
-	copy(p[tagsAt+2*at:], src[tagsAt+2*from:tagsAt+2*to])
-	slots := p[slotsAt(p.count())+2*at:]
+func (b bucket) copySlots(at int, src bucket, from, to, shift int) {
+	copy(b[tagsAt+2*at:], src[tagsAt+2*from:tagsAt+2*to])
+	slots := b[slotsAt(b.count())+2*at:]
 	old := src[slotsAt(src.count())+2*from : slotsAt(src.count())+2*to]
 	for k := 0; k+1 < len(old); k += 2 {
 		binary.LittleEndian.PutUint16(slots[k:], binary.LittleEndian.Uint16(old[k:])+uint16(shift/slotUnit))
 	}
 }
 
-// filter returns the entries of p that keep accepts. It returns p itself if that is all of them.
-func (p bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
+// filter returns the entries of b that keep accepts. It returns b itself if that is all of them.
+func (b bucket) filter(keep func(h uint64, zone uint32) bool) bucket {
 	kept := make([]int, 0, 16)
 	size := 0
-	for i := range p.count() {
-		zone := p.zoneOf(i)
-		if keep(hashName(p.keyOf(i)), zone) {
+	for i := range b.count() {
+		zone := b.zoneOf(i)
+		if keep(hashName(b.keyOf(i)), zone) {
 			kept = append(kept, i)
-			size += p.start(i+1) - p.start(i)
+			size += b.start(i+1) - b.start(i)
 		}
 	}
-	if len(kept) == p.count() {
-		return p
+	if len(kept) == b.count() {
+		return b
 	}
 
 	q := newBucket(len(kept), size)
 	end := headSize(len(kept))
 	for k, i := range kept {
-		q.setSlot(k, p.tag(i), end)
-		end += copy(q[end:], p[p.start(i):p.start(i+1)])
+		q.setSlot(k, b.tag(i), end)
+		end += copy(q[end:], b[b.start(i):b.start(i+1)])
 	}
 	return q
 }
 
-// concat returns a bucket with the entries of p and q.
-func (p bucket) concat(q bucket) bucket {
-	heads := [2]int{p.start(0), q.start(0)}
-	out := newBucket(p.count()+q.count(), len(p)-heads[0]+len(q)-heads[1])
+// concat returns a bucket with the entries of b and q.
+func (b bucket) concat(q bucket) bucket {
+	heads := [2]int{b.start(0), q.start(0)}
+	out := newBucket(b.count()+q.count(), len(b)-heads[0]+len(q)-heads[1])
 	end := headSize(out.count())
 	n := 0
-	for k, r := range [2]bucket{p, q} {
+	for k, r := range [2]bucket{b, q} {
 		for i := range r.count() {
 			out.setSlot(n, r.tag(i), end+r.start(i)-heads[k])
 			n++
@@ -628,7 +628,7 @@ func (p bucket) concat(q bucket) bucket {
 
 // MakeLarge enables background indexing for contents with at least from pages. begin is called to
 // start each build.
-func (x *Indexer) MakeLarge(from int, begin func(l *Large)) {
-	x.largeFrom = from
-	x.startBuild = begin
+func (ix *Indexer) MakeLarge(from int, begin func(l *Large)) {
+	ix.largeFrom = from
+	ix.startBuild = begin
 }

@@ -13,15 +13,15 @@ import (
 
 // addressSet returns an RRset with one A record.
 func addressSet(last byte) record.Set {
-	s := record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
-	return s.Append(nil)
+	r := record.RRset{Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
+	return r.Append(nil)
 }
 
 // Both an updated and a rebuilt index match the tree while names and zones are added and removed.
 func TestIndexMatchesTree(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	tr := tree.New()
-	x := New()
+	ix := New()
 	w := new(Written)
 	put := func(key, val []byte) { w.Note(key); tr.Put(key, val) }
 	apexes := []string{"a.test.", "b.a.test.", "test."}
@@ -51,11 +51,11 @@ func TestIndexMatchesTree(t *testing.T) {
 			}
 		}
 		root := tr.Freeze()
-		x.Update(root, w)
-		updated := x.Freeze()
+		ix.Update(root, w)
+		updated := ix.Freeze()
 		rebuilt := Of(root).Freeze()
-		for kind, n := range map[string]*Index{"updated": &updated, "rebuilt": &rebuilt} {
-			if err := n.Check(root); err != nil {
+		for kind, idx := range map[string]*Index{"updated": &updated, "rebuilt": &rebuilt} {
+			if err := idx.Check(root); err != nil {
 				t.Fatalf("round %d, %s: %v", round, kind, err)
 			}
 		}
@@ -74,10 +74,10 @@ func TestBuildStopsPromptly(t *testing.T) {
 		tr.Put(layout.AppendSet(nil, layout.RRset, id+1, apex.Key(), record.TypeA), addressSet(1))
 	}
 	root := tr.Freeze()
-	x, whole := Later(root)
+	ix, whole := Later(root)
 	calls := 0
 	whole.Build(func() bool { calls++; return calls > 10 })
-	if calls > 15 || x.Take(root, whole) {
+	if calls > 15 || ix.Take(root, whole) {
 		t.Errorf("the build continued for %d names, or produced an index", calls-10)
 	}
 }

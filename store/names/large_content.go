@@ -38,29 +38,29 @@ type Large struct {
 }
 
 // isLarge reports whether a content is indexed in the background.
-func (x *Indexer) isLarge(root *tree.Node, id uint32) bool {
+func (ix *Indexer) isLarge(root *tree.Node, id uint32) bool {
 	from := layout.AppendID(nil, layout.RRset, id)
 	to := layout.AppendID(nil, layout.RRset, id+1)
-	return x.startBuild != nil && tree.CountPages(root, from, to, x.largeFrom) >= x.largeFrom
+	return ix.startBuild != nil && tree.CountPages(root, from, to, ix.largeFrom) >= ix.largeFrom
 }
 
 // startLarge starts the background build for a content.
-func (x *Indexer) startLarge(root *tree.Node, id uint32, apex []byte) {
-	x.contents[id] = contentInfo{apex: len(apex), depths: record.AnyDepths}
-	l := &Large{id: id, apex: slices.Clone(apex), root: root, extraBytes: x.size}
-	if x.large == nil {
-		x.large = make(map[uint32]*Large)
+func (ix *Indexer) startLarge(root *tree.Node, id uint32, apex []byte) {
+	ix.contents[id] = contentInfo{apex: len(apex), depths: record.AnyDepths}
+	l := &Large{id: id, apex: slices.Clone(apex), root: root, extraBytes: ix.size}
+	if ix.large == nil {
+		ix.large = make(map[uint32]*Large)
 	}
-	x.large[id] = l
-	x.pending = append(slices.Clip(x.pending), id)
-	x.startBuild(l)
+	ix.large[id] = l
+	ix.pending = append(slices.Clip(ix.pending), id)
+	ix.startBuild(l)
 }
 
 // endLarge stops tracking a build that is finished or no longer needed.
-func (x *Indexer) endLarge(id uint32) {
-	x.large[id].canceled.Store(true)
-	delete(x.large, id)
-	x.pending = slices.DeleteFunc(slices.Clone(x.pending), func(other uint32) bool { return other == id })
+func (ix *Indexer) endLarge(id uint32) {
+	ix.large[id].canceled.Store(true)
+	delete(ix.large, id)
+	ix.pending = slices.DeleteFunc(slices.Clone(ix.pending), func(other uint32) bool { return other == id })
 }
 
 // Build builds the index. It may run on any goroutine, and returns soon after stop returns true or
@@ -68,17 +68,17 @@ func (x *Indexer) endLarge(id uint32) {
 func (l *Large) Build(stop func() bool) { l.once.Do(func() { l.build(stop) }) }
 
 func (l *Large) build(stop func() bool) {
-	x := New()
-	x.contents[l.id] = contentInfo{apex: len(l.apex)}
+	ix := New()
+	ix.contents[l.id] = contentInfo{apex: len(l.apex)}
 	ended := func() bool { return l.canceled.Load() || stop() }
-	x.fillFrom(l.extraBytes, func(fn entryFunc) (complete bool) {
+	ix.fillFrom(l.extraBytes, func(fn entryFunc) (complete bool) {
 		var w nameWalker
 		w.seek(l.root, l.id)
-		return !w.valid || w.id != l.id || x.eachEntryOf(&w, x.contents[l.id], ended, fn)
+		return !w.valid || w.id != l.id || ix.eachEntryOf(&w, ix.contents[l.id], ended, fn)
 	})
 	l.root = nil
 	if !ended() {
-		l.result = x
+		l.result = ix
 	}
 }
 
@@ -87,65 +87,65 @@ func (l *Large) Drop() { l.once.Do(func() {}) }
 
 // TakeBuilt merges a finished build into the main index, and reports whether it was still needed.
 // Call Sweep afterwards: packing all changed chunks at once could copy the whole index.
-func (x *Indexer) TakeBuilt(root *tree.Node, l *Large) bool {
-	wanted := x.large[l.id] == l && l.result != nil
+func (ix *Indexer) TakeBuilt(root *tree.Node, l *Large) bool {
+	wanted := ix.large[l.id] == l && l.result != nil
 	if wanted {
-		x.mergeLarge(root, l)
+		ix.mergeLarge(root, l)
 	}
 	return wanted
 }
 
 // mergeLarge merges a finished build into the main index and applies the writes made in the
 // meantime.
-func (x *Indexer) mergeLarge(root *tree.Node, l *Large) {
+func (ix *Indexer) mergeLarge(root *tree.Node, l *Large) {
 	part := l.result
-	for part.buckets < x.buckets {
+	for part.buckets < ix.buckets {
 		part.split()
 	}
-	for x.buckets < part.buckets {
-		x.split()
+	for ix.buckets < part.buckets {
+		ix.split()
 	}
-	if part.size > x.size { // copy the buckets of the smaller table
-		x.dirs, part.dirs = part.dirs, x.dirs
-		x.size = part.size
-		x.unpacked = part.unpacked
+	if part.size > ix.size { // copy the buckets of the smaller table
+		ix.dirs, part.dirs = part.dirs, ix.dirs
+		ix.size = part.size
+		ix.unpacked = part.unpacked
 	}
 	var full []bucket
 	for b := range part.buckets {
-		p := x.bucket(b)
+		p := ix.bucket(b)
 		q := part.bucket(b)
 		switch {
 		case q.count() == 0:
 		case p.count() == 0 || len(p)+len(q) <= bucketFull:
-			x.set(b, p.concat(q))
+			ix.set(b, p.concat(q))
 		default:
 			full = append(full, q) // put may move entries between buckets, so do it afterwards
 		}
 	}
 	for _, q := range full {
 		for i := range q.count() {
-			x.put(q.zoneOf(i), q.keyOf(i), q[q.start(i):q.start(i+1)])
+			ix.put(q.zoneOf(i), q.keyOf(i), q[q.start(i):q.start(i+1)])
 		}
 	}
-	x.balance()
-	x.endLarge(l.id)
-	x.contents[l.id] = part.contents[l.id]
+	ix.balance()
+	ix.endLarge(l.id)
+	ix.contents[l.id] = part.contents[l.id]
 	for _, key := range l.pending.sorted() {
-		x.updateName(root, l.id, key[layout.IDLen:])
+		ix.updateName(root, l.id, key[layout.IDLen:])
 	}
-	x.updateZone(root, append([]byte{layout.Zone}, l.apex...)) // updates the depths
+	ix.updateZone(root, append([]byte{layout.Zone}, l.apex...)) // updates the depths
 }
 
 // finishLarge finishes the builds during which too many names were written. It runs those that have
 // not started, since their goroutines may be waiting for a lock of the caller.
-func (x *Indexer) finishLarge(root *tree.Node) {
-	for _, l := range x.large {
+func (ix *Indexer) finishLarge(root *tree.Node) {
+	for _, l := range ix.large {
 		if len(l.pending.ends) <= threshold.Select(maxPendingNames, 32) {
 			continue
 		}
 		l.Build(func() bool { return false })
 		if l.result != nil {
-			x.mergeLarge(root, l)
+			ix.mergeLarge(root, l)
 		} else { // the store is closed
 			l.pending.Reset()
 		}
@@ -153,15 +153,15 @@ func (x *Indexer) finishLarge(root *tree.Node) {
 }
 
 // purge removes all entries of a content at once.
-func (x *Indexer) purge(id uint32) {
-	for b := range x.buckets {
-		p := x.bucket(b)
+func (ix *Indexer) purge(id uint32) {
+	for b := range ix.buckets {
+		p := ix.bucket(b)
 		for i := range p.count() {
 			if p.zoneOf(i) == id {
-				x.set(b, p.filter(func(_ uint64, zone uint32) bool { return zone != id }))
+				ix.set(b, p.filter(func(_ uint64, zone uint32) bool { return zone != id }))
 				break
 			}
 		}
 	}
-	x.balance()
+	ix.balance()
 }

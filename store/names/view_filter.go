@@ -44,114 +44,114 @@ func zoneInView(zone uint32, view string) uint32 {
 	return zone ^ uint32(maphash.String(nameSeed, view))
 }
 
-func (o *viewFilter) bitPositions(zone uint32, key []byte, kind filterKind) (a, b uint64) {
+func (f *viewFilter) bitPositions(zone uint32, key []byte, kind filterKind) (a, b uint64) {
 	h := hashName(key) + (uint64(zone)<<2|uint64(kind))*0x9e3779b97f4a7c15
-	mask := uint64(len(o.bits)*64 - 1)
+	mask := uint64(len(f.bits)*64 - 1)
 	return h & mask, bits.RotateLeft64(h, 32) & mask
 }
 
-func (o *viewFilter) has(zone uint32, key []byte, kind filterKind) bool {
-	a, b := o.bitPositions(zone, key, kind)
-	return o.bits[a/64].Load()&(1<<(a%64)) != 0 && o.bits[b/64].Load()&(1<<(b%64)) != 0
+func (f *viewFilter) has(zone uint32, key []byte, kind filterKind) bool {
+	a, b := f.bitPositions(zone, key, kind)
+	return f.bits[a/64].Load()&(1<<(a%64)) != 0 && f.bits[b/64].Load()&(1<<(b%64)) != 0
 }
 
-func (o *viewFilter) add(zone uint32, key []byte, kind filterKind) {
-	if o.has(zone, key, kind) {
+func (f *viewFilter) add(zone uint32, key []byte, kind filterKind) {
+	if f.has(zone, key, kind) {
 		return
 	}
-	a, b := o.bitPositions(zone, key, kind)
-	o.bits[a/64].Or(1 << (a % 64))
-	o.bits[b/64].Or(1 << (b % 64))
-	o.count++
+	a, b := f.bitPositions(zone, key, kind)
+	f.bits[a/64].Or(1 << (a % 64))
+	f.bits[b/64].Or(1 << (b % 64))
+	f.count++
 }
 
 // addKey adds the name of a key in layout.InView, and its ancestors.
-func (o *viewFilter) addKey(key []byte) {
+func (f *viewFilter) addKey(key []byte) {
 	zone, name, view, t, ok := layout.SplitInView(key)
 	if !ok {
 		return
 	}
 	if layout.IsShare(key) {
-		o.add(zone, name, kindWeighted)
-		o.shares.Store(true)
+		f.add(zone, name, kindWeighted)
+		f.shares.Store(true)
 		return // the name also has a regular RRset of this type
 	}
 	if t == record.TypeNS || t == record.TypeDNAME || bytes.HasSuffix(name, []byte("*\x00")) {
-		o.add(zone, subtreeKey, kindName)
+		f.add(zone, subtreeKey, kindName)
 	}
-	o.add(zone, name, kindName)
+	f.add(zone, name, kindName)
 	for len(name) > 0 {
 		name = record.ParentKey(name)
-		o.add(zone, name, kindDescendant)
-		o.add(zoneInView(zone, view), name, kindOwnDescendant)
+		f.add(zone, name, kindDescendant)
+		f.add(zoneInView(zone, view), name, kindOwnDescendant)
 	}
 }
 
 // InViews reports whether a name may have other records in some view. False is always correct.
-func (n *Index) InViews(zone uint32, key []byte) bool {
-	return n.viewFilter != nil && n.viewFilter.has(zone, key, kindName)
+func (idx *Index) InViews(zone uint32, key []byte) bool {
+	return idx.viewFilter != nil && idx.viewFilter.has(zone, key, kindName)
 }
 
 // BelowInViews is like InViews for the descendants of a name.
-func (n *Index) BelowInViews(zone uint32, key []byte) bool {
-	return n.viewFilter != nil && n.viewFilter.has(zone, key, kindDescendant)
+func (idx *Index) BelowInViews(zone uint32, key []byte) bool {
+	return idx.viewFilter != nil && idx.viewFilter.has(zone, key, kindDescendant)
 }
 
 // BelowInView is like BelowInViews for one view.
-func (n *Index) BelowInView(zone uint32, key []byte, view string) bool {
-	return n.BelowInViews(zone, key) && n.viewFilter.has(zoneInView(zone, view), key, kindOwnDescendant)
+func (idx *Index) BelowInView(zone uint32, key []byte, view string) bool {
+	return idx.BelowInViews(zone, key) && idx.viewFilter.has(zoneInView(zone, view), key, kindOwnDescendant)
 }
 
 // DeepInViews reports whether some view may have a zone cut, a DNAME or a wildcard in a content.
-func (n *Index) DeepInViews(zone uint32) bool {
-	return n.viewFilter != nil && n.viewFilter.has(zone, subtreeKey, kindName)
+func (idx *Index) DeepInViews(zone uint32) bool {
+	return idx.viewFilter != nil && idx.viewFilter.has(zone, subtreeKey, kindName)
 }
 
 // Shares reports whether a name may have weighted addresses. False is always correct.
-func (n *Index) Shares(zone uint32, key []byte) bool {
-	return n.viewFilter != nil && n.viewFilter.shares.Load() && n.viewFilter.has(zone, key, kindWeighted)
+func (idx *Index) Shares(zone uint32, key []byte) bool {
+	return idx.viewFilter != nil && idx.viewFilter.shares.Load() && idx.viewFilter.has(zone, key, kindWeighted)
 }
 
 // AnyShares reports whether any name may have weighted addresses.
-func (n *Index) AnyShares() bool { return n.viewFilter != nil && n.viewFilter.shares.Load() }
+func (idx *Index) AnyShares() bool { return idx.viewFilter != nil && idx.viewFilter.shares.Load() }
 
 // updateViewFilter adds written keys of layout.InView to the filter.
-func (x *Indexer) updateViewFilter(root *tree.Node, keys [][]byte) {
+func (ix *Indexer) updateViewFilter(root *tree.Node, keys [][]byte) {
 	if len(keys) == 0 {
 		return
 	}
-	if x.viewFilter == nil || x.viewFilter.count*filterBitsPerName > 64*len(x.viewFilter.bits) {
-		x.rebuildViewFilter(root) // includes keys
+	if ix.viewFilter == nil || ix.viewFilter.count*filterBitsPerName > 64*len(ix.viewFilter.bits) {
+		ix.rebuildViewFilter(root) // includes keys
 		return
 	}
 	space := []byte{layout.InView}
 	if c := new(tree.Cursor); !c.Seek(root, space) || !c.HasPrefix(space) {
-		x.viewFilter = nil // the last keys were deleted, so queries can skip the filter
+		ix.viewFilter = nil // the last keys were deleted, so queries can skip the filter
 		return
 	}
 	for _, key := range keys {
-		x.viewFilter.addKey(key)
+		ix.viewFilter.addKey(key)
 	}
 }
 
 // rebuildViewFilter builds a new filter with room for twice the current names.
-func (x *Indexer) rebuildViewFilter(root *tree.Node) {
+func (ix *Indexer) rebuildViewFilter(root *tree.Node) {
 	space := []byte{layout.InView}
 	n := root.Count(space, []byte{layout.InView + 1})
-	x.viewFilter = nil
+	ix.viewFilter = nil
 	if n == 0 {
 		return
 	}
 	for size := max(minFilterBits, 1<<bits.Len(uint(2*filterBitsPerName*n))); ; size *= 2 {
-		o := &viewFilter{bits: make([]atomic.Uint64, size/64)}
+		f := &viewFilter{bits: make([]atomic.Uint64, size/64)}
 		var c tree.Cursor
 		var key []byte
 		for ok := c.Seek(root, space); ok && c.HasPrefix(space); ok = c.Next() {
 			key = c.AppendKey(key[:0])
-			o.addKey(key)
+			f.addKey(key)
 		}
-		x.viewFilter = o
-		if 2*o.count*filterBitsPerName <= size { // ancestors also count
+		ix.viewFilter = f
+		if 2*f.count*filterBitsPerName <= size { // ancestors also count
 			return
 		}
 	}

@@ -40,8 +40,8 @@ func (c Claim) Restored(current Claim) Claim {
 }
 
 // Without returns the ownerships for which other has none with the same terms.
-func (list Claims) Without(t Type, other Claims) (out Claims) {
-	for _, c := range list {
+func (cs Claims) Without(t Type, other Claims) (out Claims) {
+	for _, c := range cs {
 		if !c.SameTerms(other.Of(t, c.RData)) {
 			out = append(out, c)
 		}
@@ -50,13 +50,13 @@ func (list Claims) Without(t Type, other Claims) (out Claims) {
 }
 
 // With returns the list with c in place of the ownership of the same record. It may modify the list.
-func (list Claims) With(t Type, c Claim) Claims {
-	at, found := list.Search(t, c.RData)
+func (cs Claims) With(t Type, c Claim) Claims {
+	at, found := cs.Search(t, c.RData)
 	if !found {
-		return slices.Insert(list, at, c)
+		return slices.Insert(cs, at, c)
 	}
-	list[at] = c
-	return list
+	cs[at] = c
+	return cs
 }
 
 // Equal reports whether both have the same comments and disabled records.

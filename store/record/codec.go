@@ -509,7 +509,7 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 
 // isCoded reports whether res has a coded reason.
 func (res *Result) isCoded() bool {
-	return res.Coded != "" || slices.ContainsFunc(res.Each, func(e OpOutcome) bool { return e.Coded != "" })
+	return res.Coded != "" || slices.ContainsFunc(res.Each, func(o OpOutcome) bool { return o.Coded != "" })
 }
 
 // appendReason appends a reason, as text or coded.

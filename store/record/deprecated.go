@@ -89,7 +89,7 @@ func (t Type) OfKeys() bool { return t.IsKey() }
 // End is the former name of AddOutcome.
 //
 // Deprecated: Use AddOutcome.
-func (res *Result) End(i int, e OpOutcome) { res.AddOutcome(i, e) }
+func (res *Result) End(i int, o OpOutcome) { res.AddOutcome(i, o) }
 
 // Of is the former name of ForOp.
 //
@@ -114,7 +114,7 @@ func (c *Check) Good(status int) bool { return c.AcceptsStatus(status) }
 // Alike is the former name of EqualFold.
 //
 // Deprecated: Use EqualFold.
-func (v Set) Alike(o Set) bool { return v.EqualFold(o) }
+func (s Set) Alike(o Set) bool { return s.EqualFold(o) }
 
 // Others is the former name of Equivalents.
 //
@@ -188,7 +188,7 @@ func IsTrialSetting(n Setting) bool {
 // DecodeTrial is the former name of DecodeUnconfirmed.
 //
 // Deprecated: Use DecodeUnconfirmed.
-func DecodeTrial(value []byte) (t Unconfirmed, err error) {
+func DecodeTrial(value []byte) (u Unconfirmed, err error) {
 	return DecodeUnconfirmed(value)
 }
 

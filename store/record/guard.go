@@ -28,8 +28,8 @@ type RequiredRRset struct {
 }
 
 // Under returns the absolute name in the zone apex, or "" if it would be too long.
-func (k *RequiredRRset) Under(apex Name) Name {
-	if out := k.Name[:len(k.Name)-1] + apex; out.Valid() {
+func (r *RequiredRRset) Under(apex Name) Name {
+	if out := r.Name[:len(r.Name)-1] + apex; out.Valid() {
 		return out
 	}
 	return ""
@@ -65,8 +65,8 @@ type keepJSON struct {
 // Encode is the inverse of DecodeGuard.
 func (g *Guard) Encode() []byte {
 	out := guardJSON{Removals: g.Removals, By: g.By}
-	for _, k := range g.Keeps {
-		out.Keeps = append(out.Keeps, keepJSON{k.Text, k.Name.String(), k.Types})
+	for _, r := range g.Keeps {
+		out.Keeps = append(out.Keeps, keepJSON{r.Text, r.Name.String(), r.Types})
 	}
 	b, _ := json.Marshal(out) // cannot fail
 	return b

@@ -57,31 +57,31 @@ type OpOutcome struct {
 }
 
 // hasReason reports whether the outcome has a warning or the reason of a refusal.
-func (e *OpOutcome) hasReason() bool { return e.Reason != "" || e.Coded != "" }
+func (o *OpOutcome) hasReason() bool { return o.Reason != "" || o.Coded != "" }
 
 // isSameAs reports whether two outcomes differ at most in the ops that they are for.
-func (e *OpOutcome) isSameAs(other *OpOutcome) bool {
-	hasSameReason := e.Reason == other.Reason && e.Coded == other.Coded
-	return e.Status == other.Status && e.Cause == other.Cause && hasSameReason
+func (o *OpOutcome) isSameAs(other *OpOutcome) bool {
+	hasSameReason := o.Reason == other.Reason && o.Coded == other.Coded
+	return o.Status == other.Status && o.Cause == other.Cause && hasSameReason
 }
 
 // AddOutcome records the outcome of op i. Ops must be added in order.
-func (res *Result) AddOutcome(i int, e OpOutcome) {
-	if e.Status == OK && !e.hasReason() {
+func (res *Result) AddOutcome(i int, o OpOutcome) {
+	if o.Status == OK && !o.hasReason() {
 		return // ForOp assumes this for ops that are not listed
 	}
 
 	if n := len(res.Each); n > 0 {
 		last := &res.Each[n-1]
-		if last.First+last.Count == i && last.isSameAs(&e) {
+		if last.First+last.Count == i && last.isSameAs(&o) {
 			last.Count++
 			return
 		}
 	}
 
-	e.First = i
-	e.Count = 1
-	res.Each = append(res.Each, e)
+	o.First = i
+	o.Count = 1
+	res.Each = append(res.Each, o)
 }
 
 // ForOp returns the result of op i of a change with Each, as if it had been a separate change.
@@ -91,12 +91,12 @@ func (res *Result) ForOp(i int, op *Op) Result {
 	}
 
 	out := Result{Status: OK, Index: res.Index, Reason: res.Reason, Coded: res.Coded}
-	if e := res.outcomeOf(i); e != nil {
-		out.Status = e.Status
-		out.Cause = e.Cause
-		if e.hasReason() || e.Status != OK {
-			out.Reason = e.Reason
-			out.Coded = e.Coded
+	if o := res.outcomeOf(i); o != nil {
+		out.Status = o.Status
+		out.Cause = o.Cause
+		if o.hasReason() || o.Status != OK {
+			out.Reason = o.Reason
+			out.Coded = o.Coded
 		}
 	}
 
@@ -111,11 +111,11 @@ func (res *Result) ForOp(i int, op *Op) Result {
 
 // outcomeOf returns the element of res.Each that includes op i, or nil.
 func (res *Result) outcomeOf(i int) *OpOutcome {
-	at, found := slices.BinarySearchFunc(res.Each, i, func(e OpOutcome, i int) int {
-		if i >= e.First && i < e.First+e.Count {
+	at, found := slices.BinarySearchFunc(res.Each, i, func(o OpOutcome, i int) int {
+		if i >= o.First && i < o.First+o.Count {
 			return 0
 		}
-		return e.First - i
+		return o.First - i
 	})
 	if !found {
 		return nil
@@ -214,11 +214,11 @@ func appendOutcomes(dst []byte, list []OpOutcome, coded bool) []byte {
 	}
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(list)))
 	for i := range list {
-		e := &list[i]
-		dst = binary.BigEndian.AppendUint16(dst, uint16(e.First))
-		dst = binary.BigEndian.AppendUint16(dst, uint16(e.Count))
-		dst = append(dst, byte(e.Status), byte(e.Cause))
-		dst = appendReason(dst, e.Reason, e.Coded, coded)
+		o := &list[i]
+		dst = binary.BigEndian.AppendUint16(dst, uint16(o.First))
+		dst = binary.BigEndian.AppendUint16(dst, uint16(o.Count))
+		dst = append(dst, byte(o.Status), byte(o.Cause))
+		dst = appendReason(dst, o.Reason, o.Coded, coded)
 	}
 	return dst
 }
@@ -234,15 +234,15 @@ func (r *reader) outcomes(coded bool) []OpOutcome {
 	out := make([]OpOutcome, 0, n)
 	previousEnd := 0
 	for ; n > 0 && r.err == nil; n-- {
-		e := OpOutcome{First: int(r.u16()), Count: int(r.u16()), Status: Status(r.u8()), Cause: Cause(r.u8())}
-		end := e.First + e.Count
-		hasValidRange := e.First >= previousEnd && e.Count > 0 && end <= MaxEach
-		if !hasValidRange || !isKnownOutcome(e.Status, e.Cause) {
+		o := OpOutcome{First: int(r.u16()), Count: int(r.u16()), Status: Status(r.u8()), Cause: Cause(r.u8())}
+		end := o.First + o.Count
+		hasValidRange := o.First >= previousEnd && o.Count > 0 && end <= MaxEach
+		if !hasValidRange || !isKnownOutcome(o.Status, o.Cause) {
 			r.fail("invalid op outcome")
 		}
 
-		e.Reason, e.Coded = r.reason(coded)
-		out = append(out, e)
+		o.Reason, o.Coded = r.reason(coded)
+		out = append(out, o)
 		previousEnd = end
 	}
 	return out

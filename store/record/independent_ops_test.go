@@ -20,8 +20,8 @@ func TestResultForOp(t *testing.T) {
 		{Status: Refused, Cause: CauseRule, Reason: "no"},
 		{Status: OK, Reason: "well"},
 	}
-	for i, e := range outcomes {
-		res.AddOutcome(i, e)
+	for i, o := range outcomes {
+		res.AddOutcome(i, o)
 	}
 
 	t.Run("equal outcomes are merged, and plain successes omitted", func(t *testing.T) {

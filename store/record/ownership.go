@@ -73,21 +73,21 @@ func (c Claim) Excludes(id OwnerID) bool {
 type Claims []Claim
 
 // Search returns the position of the ownership of a record of type t, or where it would be inserted.
-func (list Claims) Search(t Type, rdata []byte) (at int, found bool) {
-	return slices.BinarySearchFunc(list, rdata, func(c Claim, d []byte) int { return CompareRData(t, c.RData, d) })
+func (cs Claims) Search(t Type, rdata []byte) (at int, found bool) {
+	return slices.BinarySearchFunc(cs, rdata, func(c Claim, d []byte) int { return CompareRData(t, c.RData, d) })
 }
 
 // Of returns the ownership of a record of type t. It has no owner and no lease if there is none.
-func (list Claims) Of(t Type, rdata []byte) Claim {
-	if at, found := list.Search(t, rdata); found {
-		return list[at]
+func (cs Claims) Of(t Type, rdata []byte) Claim {
+	if at, found := cs.Search(t, rdata); found {
+		return cs[at]
 	}
 	return Claim{RData: rdata}
 }
 
 // OwnedBy returns the rdata of the records of one owner.
-func (list Claims) OwnedBy(id OwnerID) (data [][]byte) {
-	for _, c := range list {
+func (cs Claims) OwnedBy(id OwnerID) (data [][]byte) {
+	for _, c := range cs {
 		if c.Owner == id {
 			data = append(data, c.RData)
 		}
@@ -96,8 +96,8 @@ func (list Claims) OwnedBy(id OwnerID) (data [][]byte) {
 }
 
 // FirstExpiry returns the end of the lease that ends first, or 0 if there is no lease.
-func (list Claims) FirstExpiry() (first int64) {
-	for _, c := range list {
+func (cs Claims) FirstExpiry() (first int64) {
+	for _, c := range cs {
 		if c.Expires != 0 && (first == 0 || c.Expires < first) {
 			first = c.Expires
 		}
@@ -106,8 +106,8 @@ func (list Claims) FirstExpiry() (first int64) {
 }
 
 // Append appends the encoding of the list.
-func (list Claims) Append(dst []byte) []byte {
-	for _, c := range list {
+func (cs Claims) Append(dst []byte) []byte {
+	for _, c := range cs {
 		expires := uint64(c.Expires)
 		if c.Shared {
 			expires |= sharedBit

@@ -217,11 +217,11 @@ func (res *Result) formatReasons() {
 	}
 
 	for i := range res.Each {
-		if e := &res.Each[i]; e.Coded != "" {
-			e.Reason = formatCoded(e.Cause, e.Coded)
-			e.Coded = ""
-		} else if e.Cause == CauseGuard {
-			e.Reason = CutUndoDetails(e.Reason)
+		if o := &res.Each[i]; o.Coded != "" {
+			o.Reason = formatCoded(o.Cause, o.Coded)
+			o.Coded = ""
+		} else if o.Cause == CauseGuard {
+			o.Reason = CutUndoDetails(o.Reason)
 		}
 	}
 }

@@ -43,29 +43,29 @@ const (
 )
 
 // Append sorts and deduplicates Data and Sigs, which must pass CheckRData, and appends the encoding
-// of s.
-func (s *RRset) Append(dst []byte) Set {
-	s.Data = SortRData(s.Type, s.Data)
-	s.Sigs = SortRData(TypeRRSIG, s.Sigs)
+// of r.
+func (r *RRset) Append(dst []byte) Set {
+	r.Data = SortRData(r.Type, r.Data)
+	r.Sigs = SortRData(TypeRRSIG, r.Sigs)
 
 	flags := byte(0)
-	if s.Owner.Lower() != s.Owner {
+	if r.Owner.Lower() != r.Owner {
 		flags |= setFlagOwner
 	}
 	if dst == nil {
-		dst = make([]byte, 0, setHeader+dataSize(s.Data)+dataSize(s.Sigs))
+		dst = make([]byte, 0, setHeader+dataSize(r.Data)+dataSize(r.Sigs))
 	}
 
 	dst = append(dst, flags)
-	dst = binary.BigEndian.AppendUint32(dst, s.TTL)
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(s.Data)))
-	dst = binary.BigEndian.AppendUint16(dst, uint16(len(s.Sigs)))
+	dst = binary.BigEndian.AppendUint32(dst, r.TTL)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.Data)))
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.Sigs)))
 	if flags&setFlagOwner != 0 {
-		dst = append(dst, byte(len(s.Owner)))
-		dst = append(dst, s.Owner...)
+		dst = append(dst, byte(len(r.Owner)))
+		dst = append(dst, r.Owner...)
 	}
 
-	for _, list := range [2][][]byte{s.Data, s.Sigs} {
+	for _, list := range [2][][]byte{r.Data, r.Sigs} {
 		for _, rdata := range list {
 			dst = binary.BigEndian.AppendUint16(dst, uint16(len(rdata)))
 			dst = append(dst, rdata...)
@@ -75,44 +75,44 @@ func (s *RRset) Append(dst []byte) Set {
 }
 
 // TTL returns the TTL in seconds.
-func (v Set) TTL() uint32 { return binary.BigEndian.Uint32(v[1:]) }
+func (s Set) TTL() uint32 { return binary.BigEndian.Uint32(s[1:]) }
 
 // Count returns the number of records, excluding RRSIGs. A set without records holds RRSIGs that
 // arrived before their RRset, and is invisible to queries.
-func (v Set) Count() int { return int(binary.BigEndian.Uint16(v[5:])) }
+func (s Set) Count() int { return int(binary.BigEndian.Uint16(s[5:])) }
 
 // SigCount returns the number of RRSIGs.
-func (v Set) SigCount() int { return int(binary.BigEndian.Uint16(v[7:])) }
+func (s Set) SigCount() int { return int(binary.BigEndian.Uint16(s[7:])) }
 
 // Owner returns the owner in its original case. lower must be the owner in lower case.
-func (v Set) Owner(lower Name) Name {
-	if v[0]&setFlagOwner == 0 {
+func (s Set) Owner(lower Name) Name {
+	if s[0]&setFlagOwner == 0 {
 		return lower
 	}
-	return Name(v[setHeader+1 : setHeader+1+int(v[setHeader])])
+	return Name(s[setHeader+1 : setHeader+1+int(s[setHeader])])
 }
 
-// WireOwner is like Owner, but does not copy: it returns lower or a part of v.
-func (v Set) WireOwner(lower []byte) []byte {
-	if v[0]&setFlagOwner == 0 {
+// WireOwner is like Owner, but does not copy: it returns lower or a part of s.
+func (s Set) WireOwner(lower []byte) []byte {
+	if s[0]&setFlagOwner == 0 {
 		return lower
 	}
-	n := setHeader + 1 + int(v[setHeader])
-	return v[setHeader+1 : n : n]
+	n := setHeader + 1 + int(s[setHeader])
+	return s[setHeader+1 : n : n]
 }
 
 // EqualFold reports whether two sets are equal except for the case of their owners (RFC 4343
 // section 3).
-func (v Set) EqualFold(o Set) bool {
-	return bytes.Equal(v[1:setHeader], o[1:setHeader]) && bytes.Equal(v.body(), o.body())
+func (s Set) EqualFold(o Set) bool {
+	return bytes.Equal(s[1:setHeader], o[1:setHeader]) && bytes.Equal(s.body(), o.body())
 }
 
 // body returns the records and RRSIGs, which follow the header and the optional owner.
-func (v Set) body() []byte {
-	if v[0]&setFlagOwner == 0 {
-		return v[setHeader:]
+func (s Set) body() []byte {
+	if s[0]&setFlagOwner == 0 {
+		return s[setHeader:]
 	}
-	return v[setHeader+1+int(v[setHeader]):]
+	return s[setHeader+1+int(s[setHeader]):]
 }
 
 // RDatas is an iterator over rdata that never allocates. Declare it before the loop: as a loop
@@ -129,63 +129,63 @@ type RDatas struct {
 }
 
 // Data returns an iterator over the records.
-func (v Set) Data() RDatas { return RDatas{rest: v.body(), left: v.Count()} }
+func (s Set) Data() RDatas { return RDatas{rest: s.body(), left: s.Count()} }
 
 // Sigs returns an iterator over the RRSIGs.
-func (v Set) Sigs() RDatas {
-	it := v.Data()
+func (s Set) Sigs() RDatas {
+	it := s.Data()
 	for it.Next() {
 	}
-	return RDatas{rest: it.rest, left: v.SigCount()}
+	return RDatas{rest: it.rest, left: s.SigCount()}
 }
 
 // Next advances to the next rdata and reports whether there is one.
-func (it *RDatas) Next() bool {
-	if it.left == 0 {
+func (d *RDatas) Next() bool {
+	if d.left == 0 {
 		return false
 	}
-	it.left--
-	n := 2 + int(binary.BigEndian.Uint16(it.rest))
-	it.rdata = it.rest[2:n:n]
-	it.rest = it.rest[n:]
+	d.left--
+	n := 2 + int(binary.BigEndian.Uint16(d.rest))
+	d.rdata = d.rest[2:n:n]
+	d.rest = d.rest[n:]
 	return true
 }
 
 // RData returns the current rdata, which shares memory with the Set.
-func (it *RDatas) RData() []byte { return it.rdata }
+func (d *RDatas) RData() []byte { return d.rdata }
 
 // First returns the rdata of the first record, or nil.
-func (v Set) First() []byte {
-	it := v.Data()
+func (s Set) First() []byte {
+	it := s.Data()
 	it.Next()
 	return it.rdata
 }
 
 // SetSerial overwrites the serial in an SOA set, which must not be shared yet.
-func (v Set) SetSerial(serial uint32) {
-	if rdata := v.First(); len(rdata) >= soaNumbers {
+func (s Set) SetSerial(serial uint32) {
+	if rdata := s.First(); len(rdata) >= soaNumbers {
 		binary.BigEndian.PutUint32(rdata[len(rdata)-soaNumbers:], serial)
 	}
 }
 
 // Check verifies the encoding, so that the other methods cannot panic. Call it once for data from a
 // disk or the network.
-func (v Set) Check() error {
-	if len(v) < setHeader || v[0]&^setFlagOwner != 0 {
-		return NewReason(ReasonSetHeader, len(v))
+func (s Set) Check() error {
+	if len(s) < setHeader || s[0]&^setFlagOwner != 0 {
+		return NewReason(ReasonSetHeader, len(s))
 	}
 
-	if v[0]&setFlagOwner != 0 {
-		if len(v) < setHeader+1 || len(v) < setHeader+1+int(v[setHeader]) {
+	if s[0]&setFlagOwner != 0 {
+		if len(s) < setHeader+1 || len(s) < setHeader+1+int(s[setHeader]) {
 			return NewReason(ReasonSetOwner)
 		}
-		if n := Name(v[setHeader+1 : setHeader+1+int(v[setHeader])]); !n.Valid() {
+		if n := Name(s[setHeader+1 : setHeader+1+int(s[setHeader])]); !n.Valid() {
 			return NewReason(ReasonSetOwnerName)
 		}
 	}
 
-	rest := v.body()
-	for range v.Count() + v.SigCount() {
+	rest := s.body()
+	for range s.Count() + s.SigCount() {
 		if len(rest) < 2 || len(rest) < 2+int(binary.BigEndian.Uint16(rest)) {
 			return NewReason(ReasonSetRData)
 		}
@@ -197,9 +197,9 @@ func (v Set) Check() error {
 	return nil
 }
 
-// RRset decodes v. The rdata shares memory with v.
-func (v Set) RRset(lower Name, t Type) RRset {
-	return RRset{Owner: v.Owner(lower), Type: t, TTL: v.TTL(), Data: listOf(v.Data()), Sigs: listOf(v.Sigs())}
+// RRset decodes s. The rdata shares memory with s.
+func (s Set) RRset(lower Name, t Type) RRset {
+	return RRset{Owner: s.Owner(lower), Type: t, TTL: s.TTL(), Data: listOf(s.Data()), Sigs: listOf(s.Sigs())}
 }
 
 // listOf returns the remaining rdata of an iterator, or nil if there is none.

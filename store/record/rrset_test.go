@@ -50,9 +50,9 @@ func TestSetRoundTrip(t *testing.T) {
 func TestSetIsCanonical(t *testing.T) {
 	// RFC 4034 6.3: sorted and without duplicates. The caller's slice is not modified.
 	data := [][]byte{{2}, {1}, {2}, {1, 0}}
-	s := RRset{Owner: MustName("x"), Data: data}
+	r := RRset{Owner: MustName("x"), Data: data}
 
-	set := s.Append(nil)
+	set := r.Append(nil)
 
 	want := (&RRset{Owner: MustName("x"), Data: [][]byte{{1}, {1, 0}, {2}}}).Append(nil)
 	assert.Equal(t, want, set)
@@ -92,10 +92,10 @@ func FuzzSet(f *testing.F) {
 			return
 		}
 
-		s := set.RRset(Root, TypeA) // must not panic after Check
-		require.Len(t, s.Data, set.Count())
-		require.Len(t, s.Sigs, set.SigCount())
-		require.NoError(t, s.Append(nil).Check())
+		r := set.RRset(Root, TypeA) // must not panic after Check
+		require.Len(t, r.Data, set.Count())
+		require.Len(t, r.Sigs, set.SigCount())
+		require.NoError(t, r.Append(nil).Check())
 	})
 }
 

@@ -73,17 +73,17 @@ type UnconfirmedSetting struct {
 }
 
 // Encode is the inverse of DecodeUnconfirmed.
-func (t *Unconfirmed) Encode() []byte {
-	b, _ := json.Marshal(t) // cannot fail
+func (u *Unconfirmed) Encode() []byte {
+	b, _ := json.Marshal(u) // cannot fail
 	return b
 }
 
 // DecodeUnconfirmed decodes the value of a setting from SettingUnconfirmed on.
-func DecodeUnconfirmed(value []byte) (t Unconfirmed, err error) {
-	if err = json.Unmarshal(value, &t); err != nil {
+func DecodeUnconfirmed(value []byte) (u Unconfirmed, err error) {
+	if err = json.Unmarshal(value, &u); err != nil {
 		err = fmt.Errorf("decode unconfirmed change: %w", err)
 	}
-	return t, err
+	return u, err
 }
 
 // UnconfirmedID returns the short ID that users see for an unconfirmed change.

@@ -111,14 +111,14 @@ func ViewOverridesKeeping(view string, defaults, want []RRset, keep []Type) (vie
 
 // indexOfType returns the index of the RRset of type t, or -1.
 func indexOfType(sets []RRset, t Type) int {
-	return slices.IndexFunc(sets, func(s RRset) bool { return s.Type == t })
+	return slices.IndexFunc(sets, func(r RRset) bool { return r.Type == t })
 }
 
 // SameData reports whether two RRsets of one type have the same TTL and records.
-func (s *RRset) SameData(other *RRset) bool {
-	return s.TTL == other.TTL &&
-		slices.EqualFunc(SortRData(s.Type, s.Data), SortRData(s.Type, other.Data), func(a, b []byte) bool {
-			return EqualRData(s.Type, a, b)
+func (r *RRset) SameData(other *RRset) bool {
+	return r.TTL == other.TTL &&
+		slices.EqualFunc(SortRData(r.Type, r.Data), SortRData(r.Type, other.Data), func(a, b []byte) bool {
+			return EqualRData(r.Type, a, b)
 		})
 }
 

@@ -41,8 +41,8 @@ func setsOf(text string) (sets []RRset) {
 
 func textOf(sets []RRset) string {
 	var words []string
-	for _, s := range sets {
-		words = append(words, fmt.Sprintf("%v/%d/%d", s.Type, s.TTL, s.Data))
+	for _, r := range sets {
+		words = append(words, fmt.Sprintf("%v/%d/%d", r.Type, r.TTL, r.Data))
 	}
 	return strings.Join(words, " ")
 }

@@ -67,24 +67,24 @@ const servedSpaceCount = 4
 func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var cursors []*spaceCursor
 	for _, space := range spaces {
-		if w := (&spaceCursor{prefix: layout.AppendID(nil, space, zone)}); w.start(r, start) {
-			cursors = append(cursors, w)
+		if c := (&spaceCursor{prefix: layout.AppendID(nil, space, zone)}); c.start(r, start) {
+			cursors = append(cursors, c)
 		}
 	}
 	for len(cursors) > 0 {
 		least := 0
-		for i, w := range cursors[1:] {
-			if bytes.Compare(w.key[layout.IDLen:], cursors[least].key[layout.IDLen:]) < 0 {
+		for i, c := range cursors[1:] {
+			if bytes.Compare(c.key[layout.IDLen:], cursors[least].key[layout.IDLen:]) < 0 {
 				least = i + 1
 			}
 		}
-		w := cursors[least]
-		key := w.key[layout.IDLen:]
+		c := cursors[least]
+		key := c.key[layout.IDLen:]
 		n := len(key) - 3
-		if !fn(key[:n], record.Type(binary.BigEndian.Uint16(key[n+1:])), w.val) {
+		if !fn(key[:n], record.Type(binary.BigEndian.Uint16(key[n+1:])), c.val) {
 			return
 		}
-		if !w.next() {
+		if !c.next() {
 			cursors = append(cursors[:least], cursors[least+1:]...)
 		}
 	}
@@ -97,24 +97,24 @@ type spaceCursor struct {
 }
 
 // start moves to the first RRset at or after a name, and reports whether there is one.
-func (w *spaceCursor) start(r Reader, name []byte) bool {
-	return w.Seek(r, slices.Concat(w.prefix, name), w.prefix) && w.read()
+func (c *spaceCursor) start(r Reader, name []byte) bool {
+	return c.Seek(r, slices.Concat(c.prefix, name), c.prefix) && c.read()
 }
 
 // next is cursor.Next, but reads each entry in memory only once.
-func (w *spaceCursor) next() bool {
-	if w.inFile {
-		return w.Next(w.prefix)
+func (c *spaceCursor) next() bool {
+	if c.inFile {
+		return c.Next(c.prefix)
 	}
-	return w.tree.Next() && w.read()
+	return c.tree.Next() && c.read()
 }
 
 // read sets key and val, and reports whether the key has the prefix.
-func (w *spaceCursor) read() bool {
-	if !w.inFile {
-		w.key, w.val = w.tree.Read(w.key)
+func (c *spaceCursor) read() bool {
+	if !c.inFile {
+		c.key, c.val = c.tree.Read(c.key)
 	}
-	return bytes.HasPrefix(w.key, w.prefix)
+	return bytes.HasPrefix(c.key, c.prefix)
 }
 
 // SetsIn iterates over the RRsets with a zone ID in one key space of a root that is not written to.

@@ -60,23 +60,23 @@ type indexState struct {
 	byTerm  map[string][]int // in the order of their keys
 }
 
-// indexAt returns the state of x for a view. It ignores the writes of an Edit.
-func (l *List[T]) indexAt(x *Index, view Reader) *indexState {
+// indexAt returns the state of i for a view. It ignores the writes of an Edit.
+func (l *List[T]) indexAt(i *Index, view Reader) *indexState {
 	if e, ok := view.(*Edit); ok {
 		view = e.view
 	}
 	counter := view.Setting(l.Counter.Setting)
-	if s := x.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
+	if s := i.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
 		return s
 	}
 
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if s := x.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if s := i.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
 		return s
 	}
 
-	entries := x.decoder.Read(&l.Kind, view, l.decodeForIndex)
+	entries := i.decoder.Read(&l.Kind, view, l.decodeForIndex)
 	s := &indexState{counter: bytes.Clone(counter), byKey: make(map[string]int, len(entries)), byTerm: make(map[string][]int, len(entries))}
 	for slot, e := range slices.Backward(entries) { // as in Find, the first entry with a key wins
 		if e == nil {
@@ -91,7 +91,7 @@ func (l *List[T]) indexAt(x *Index, view Reader) *indexState {
 		slices.SortFunc(list, func(a, b int) int { return cmp.Compare(entries[a].key, entries[b].key) })
 	}
 
-	x.current.Store(s)
+	i.current.Store(s)
 	return s
 }
 
@@ -108,8 +108,8 @@ func (l *List[T]) decodeForIndex(_ int, value []byte) *indexEntry {
 }
 
 // Lookup is Find with an index. It does not find the entries that an Edit has added.
-func (l *List[T]) Lookup(x *Index, view Reader, key string) (entry T, slot int, ok bool) {
-	slot, ok = l.indexAt(x, view).byKey[key]
+func (l *List[T]) Lookup(i *Index, view Reader, key string) (entry T, slot int, ok bool) {
+	slot, ok = l.indexAt(i, view).byKey[key]
 	if !ok {
 		return entry, 0, false
 	}
@@ -121,9 +121,9 @@ func (l *List[T]) Lookup(x *Index, view Reader, key string) (entry T, slot int, 
 }
 
 // WithTerm iterates over the entries that have a term (List.Terms), in the order of their keys.
-func (l *List[T]) WithTerm(x *Index, view Reader, term string) iter.Seq[T] {
+func (l *List[T]) WithTerm(i *Index, view Reader, term string) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		for _, slot := range l.indexAt(x, view).byTerm[term] {
+		for _, slot := range l.indexAt(i, view).byTerm[term] {
 			entry, ok := l.Decode(view.Setting(l.Setting(slot)))
 			if ok && slices.Contains(l.Terms(entry), term) && !yield(entry) {
 				return
@@ -133,8 +133,8 @@ func (l *List[T]) WithTerm(x *Index, view Reader, term string) iter.Seq[T] {
 }
 
 // RemoveIndexed is Remove with an index.
-func (l *List[T]) RemoveIndexed(x *Index, e *Edit, key string, missing error) error {
-	_, slot, ok := l.Lookup(x, e, key)
+func (l *List[T]) RemoveIndexed(i *Index, e *Edit, key string, missing error) error {
+	_, slot, ok := l.Lookup(i, e, key)
 	if !ok {
 		return missing
 	}

@@ -210,16 +210,16 @@ type Sealed struct {
 }
 
 // ReplaceOp returns the op that replaces the ciphertext, unless that has changed by then.
-func (v *Sealed) ReplaceOp(ciphertext []byte) record.Op {
+func (s *Sealed) ReplaceOp(ciphertext []byte) record.Op {
 	place := record.SealedInSetting
 	owner := record.Root
 	switch {
-	case v.Zone != "":
+	case s.Zone != "":
 		place = record.SealedInZone
-		owner = v.Zone
-	case v.Context != "":
+		owner = s.Zone
+	case s.Context != "":
 		place = record.SealedInContext
-		owner = v.Context
+		owner = s.Context
 	}
-	return record.ReencryptOp(place, owner, v.Setting, bytes.Clone(v.Ciphertext), ciphertext)
+	return record.ReencryptOp(place, owner, s.Setting, bytes.Clone(s.Ciphertext), ciphertext)
 }

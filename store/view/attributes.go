@@ -24,8 +24,8 @@ func (v *View) AttributesOf(apex record.Name, content uint32) (a VersionAttribut
 		return VersionAttributes{v, v.attributesID(apex)}, true
 	}
 	val, _ := v.data.Get(codec.AppendRetainedKey(nil, apex.Key(), content))
-	k, _ := codec.DecodeRetained(val)
-	return VersionAttributes{v, k.NotesID()}, k.Deleted || len(k.Settings) > 0
+	r, _ := codec.DecodeRetained(val)
+	return VersionAttributes{v, r.NotesID()}, r.Deleted || len(r.Settings) > 0
 }
 
 // At returns the attributes of the RRsets of a name by their type.
@@ -101,8 +101,8 @@ type NotedSet struct {
 }
 
 // KeptNotes returns the comments and disabled records of a deleted zone.
-func (v *View) KeptNotes(k *ZoneVersion) iter.Seq[NotedSet] {
-	return v.commentsFrom(codec.NotesID(k.Setting(record.ZoneNotes)), "")
+func (v *View) KeptNotes(zv *ZoneVersion) iter.Seq[NotedSet] {
+	return v.commentsFrom(codec.NotesID(zv.Setting(record.ZoneNotes)), "")
 }
 
 // Notes iterates over the comments and disabled records of a zone in canonical order, starting at

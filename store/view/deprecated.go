@@ -35,7 +35,7 @@ func (v *View) MakersAt(zone record.Zone, owner record.Name) iter.Seq[AddressSou
 // Made is the former name of HasCurrentAddresses.
 //
 // Deprecated: Use HasCurrentAddresses.
-func (v *View) Made(m *AddressSource) bool { return v.HasCurrentAddresses(m) }
+func (v *View) Made(src *AddressSource) bool { return v.HasCurrentAddresses(src) }
 
 // Unmade is the former name of OutdatedSources.
 //

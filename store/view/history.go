@@ -170,8 +170,8 @@ func (v *View) HistorySince(apex record.Name, index uint64, signatures bool) ite
 				attributes = append(attributes, d)
 				continue
 			case !signatures && isRecreatedUnsigned:
-				d.Removed = slices.DeleteFunc(d.Removed, func(s record.RRset) bool {
-					return len(s.Data) == 0 || record.MadeBySigning(s.Type, s.Owner.Equal(z.Apex))
+				d.Removed = slices.DeleteFunc(d.Removed, func(r record.RRset) bool {
+					return len(r.Data) == 0 || record.MadeBySigning(r.Type, r.Owner.Equal(z.Apex))
 				})
 				for i := range d.Removed {
 					d.Removed[i].Sigs = nil

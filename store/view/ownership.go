@@ -24,8 +24,8 @@ func (v *View) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
 }
 
 // KeptClaimsOf is ClaimsOf for a deleted zone.
-func (v *View) KeptClaimsOf(k *ZoneVersion, name record.Name, t record.Type) record.Claims {
-	return v.ownershipIn(codec.NotesID(k.Setting(record.ZoneNotes)), name, t)
+func (v *View) KeptClaimsOf(zv *ZoneVersion, name record.Name, t record.Type) record.Claims {
+	return v.ownershipIn(codec.NotesID(zv.Setting(record.ZoneNotes)), name, t)
 }
 
 func (v *View) ownershipIn(id uint32, name record.Name, t record.Type) record.Claims {

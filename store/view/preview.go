@@ -23,11 +23,11 @@ func (v *View) Preview(now int64) (*apply.Preview, error) {
 // Unix nanoseconds, which serials may depend on. For a known request id, it returns the stored
 // result. It returns ErrNotLoaded before the store is loaded.
 func (v *View) PreviewChange(c record.Change, now int64) (apply.Previewed, error) {
-	r, err := v.Preview(now)
+	pv, err := v.Preview(now)
 	if err != nil {
 		return apply.Previewed{}, err
 	}
-	return apply.PreviewChange(r, c)
+	return apply.PreviewChange(pv, c)
 }
 
 // OfPreview returns a view of the state after the changes of a preview so far. It has no index of

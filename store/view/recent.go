@@ -32,18 +32,18 @@ type JournalEntry struct {
 }
 
 // Diff returns the decoded diff without the cluster's signatures.
-func (k JournalEntry) Diff() (journal.Diff, bool) {
-	d, ok := k.val.Decode()
+func (e JournalEntry) Diff() (journal.Diff, bool) {
+	d, ok := e.val.Decode()
 	d.DropSignatures()
-	d.SetSequence(k.seq)
+	d.SetSequence(e.seq)
 	return d, ok
 }
 
 // Change returns the number of the change that the diff belongs to.
-func (k JournalEntry) Change() uint64 { return k.seq - k.val.Part() + 1 }
+func (e JournalEntry) Change() uint64 { return e.seq - e.val.Part() + 1 }
 
 // AttributesOnly reports whether the change altered nothing that is served, and has no serial.
-func (k JournalEntry) AttributesOnly() bool { return k.val.IsAttributesOnly() }
+func (e JournalEntry) AttributesOnly() bool { return e.val.IsAttributesOnly() }
 
 // ChangeParts returns the diffs of the change with this number. complete is false if the journals
 // lack some or all of them.

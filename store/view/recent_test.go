@@ -37,12 +37,12 @@ func TestRecent(t *testing.T) {
 	for source, v := range map[string]*store.View{"memory": memoryView(t, s), "file": fileView(t, s)} {
 		t.Run(source, func(t *testing.T) {
 			show := func(apex record.Name) (got []string) {
-				for k := range v.Recent(apex) {
-					d, ok := k.Diff()
+				for e := range v.Recent(apex) {
+					d, ok := e.Diff()
 					require.True(t, ok)
-					assert.Equal(t, k.By, d.By)
-					assert.Equal(t, k.Time, d.Time)
-					got = append(got, fmt.Sprintf("%s %s %d>%d", k.Zone, k.By, d.From, d.To))
+					assert.Equal(t, e.By, d.By)
+					assert.Equal(t, e.Time, d.Time)
+					got = append(got, fmt.Sprintf("%s %s %d>%d", e.Zone, e.By, d.From, d.To))
 				}
 				return got
 			}
@@ -88,11 +88,11 @@ func TestSinceReturnsEachLaterChangeInOrder(t *testing.T) {
 		require.True(t, whole, "after %d", from.Index)
 		require.Len(t, list, len(results)-i-1, "after %d", from.Index)
 
-		for j, k := range list {
+		for j, e := range list {
 			want := results[i+1+j]
-			assert.Equal(t, want.Index, k.Index, "change %d after %d", j, from.Index)
-			assert.Equal(t, want.Zones[0].Serial, k.To, "change %d after %d", j, from.Index)
-			assert.True(t, k.Zone.Equal(want.Zones[0].Zone), "change %d after %d", j, from.Index)
+			assert.Equal(t, want.Index, e.Index, "change %d after %d", j, from.Index)
+			assert.Equal(t, want.Zones[0].Serial, e.To, "change %d after %d", j, from.Index)
+			assert.True(t, e.Zone.Equal(want.Zones[0].Zone), "change %d after %d", j, from.Index)
 		}
 	}
 

@@ -28,8 +28,8 @@ type ZoneVersion struct {
 }
 
 // Setting returns the value of a setting when the zone was deleted, or nil.
-func (k *ZoneVersion) Setting(n record.ZoneSetting) (value []byte) {
-	codec.EachRetainedSetting(k.settings, func(number record.ZoneSetting, v []byte) {
+func (zv *ZoneVersion) Setting(n record.ZoneSetting) (value []byte) {
+	codec.EachRetainedSetting(zv.settings, func(number record.ZoneSetting, v []byte) {
 		if number == n {
 			value = v
 		}
@@ -37,14 +37,14 @@ func (k *ZoneVersion) Setting(n record.ZoneSetting) (value []byte) {
 	return value
 }
 
-func zoneVersion(k *codec.Retained) ZoneVersion {
-	a := k.Attribution
-	if k.By != "" {
-		a = record.ParseAttribution(k.By)
+func zoneVersion(r *codec.Retained) ZoneVersion {
+	a := r.Attribution
+	if r.By != "" {
+		a = record.ParseAttribution(r.By)
 	}
 	return ZoneVersion{
-		Zone: record.Zone{Apex: k.Apex, ID: k.ID, Serial: k.Serial}, Deleted: k.Deleted, Index: k.Index, Time: k.Time, By: a.String(),
-		Records: k.Records, Octets: k.Bytes, settings: k.Settings,
+		Zone: record.Zone{Apex: r.Apex, ID: r.ID, Serial: r.Serial}, Deleted: r.Deleted, Index: r.Index, Time: r.Time, By: a.String(),
+		Records: r.Records, Octets: r.Bytes, settings: r.Settings,
 	}
 }
 
@@ -52,7 +52,7 @@ func zoneVersion(k *codec.Retained) ZoneVersion {
 func (v *View) Kept() iter.Seq[ZoneVersion] {
 	return func(yield func(ZoneVersion) bool) {
 		for _, val := range v.data.Prefix([]byte{layout.Kept}) {
-			if k, ok := codec.DecodeRetained(val); ok && !yield(zoneVersion(&k)) {
+			if r, ok := codec.DecodeRetained(val); ok && !yield(zoneVersion(&r)) {
 				return
 			}
 		}
@@ -63,8 +63,8 @@ func (v *View) Kept() iter.Seq[ZoneVersion] {
 func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
 	var list []codec.Retained
 	for _, val := range v.data.Prefix(codec.AppendRetainedPrefix(nil, apex.Key())) {
-		if k, ok := codec.DecodeRetained(bytes.Clone(val)); ok {
-			list = append(list, k)
+		if r, ok := codec.DecodeRetained(bytes.Clone(val)); ok {
+			list = append(list, r)
 		}
 	}
 	codec.SortRetained(list)
@@ -77,15 +77,15 @@ func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
 // KeptTotal returns the number of retained versions and their size in bytes.
 func (v *View) KeptTotal() (count int, size uint64) {
 	val, _ := v.data.Get([]byte{layout.KeptAge})
-	s, _ := codec.DecodeRetainedTotal(val)
-	return int(s.Count), s.Bytes
+	total, _ := codec.DecodeRetainedTotal(val)
+	return int(total.Count), total.Bytes
 }
 
 // KeptUntil returns the time when a version expires. It may be dropped earlier if newer ones need
 // the space.
-func (v *View) KeptUntil(k *ZoneVersion) time.Time {
+func (v *View) KeptUntil(zv *ZoneVersion) time.Time {
 	bounds, _ := record.DecodeKeptBounds(v.Setting(record.SettingKept))
-	return time.Unix(0, k.Time).Add(time.Duration(bounds.Age) * time.Second)
+	return time.Unix(0, zv.Time).Add(time.Duration(bounds.Age) * time.Second)
 }
 
 // maxDifferenceBytes is the maximum size of a generated difference in bytes. It uses memory of a
@@ -115,7 +115,7 @@ func (v *View) Difference(apex record.Name, from, to uint32) (d journal.Diff, ok
 	if v.isSignedVersion(apex, from) || v.isSignedVersion(apex, to) {
 		d.Signed = true
 		d.DropSignatures()
-		ofKeys := func(s record.RRset) bool { return s.Type.IsKey() && s.Owner.Equal(apex) }
+		ofKeys := func(r record.RRset) bool { return r.Type.IsKey() && r.Owner.Equal(apex) }
 		d.Removed = slices.DeleteFunc(d.Removed, ofKeys)
 		d.Added = slices.DeleteFunc(d.Added, ofKeys)
 	}
@@ -129,8 +129,8 @@ func (v *View) isSignedVersion(apex record.Name, id uint32) bool {
 		return v.ZoneSetting(apex, record.ZoneDNSSEC) != nil
 	}
 	val, _ := v.data.Get(codec.AppendRetainedKey(nil, apex.Key(), id))
-	k, _ := codec.DecodeRetained(val)
-	return k.Signed
+	r, _ := codec.DecodeRetained(val)
+	return r.Signed
 }
 
 // KeptDue returns the time when the oldest retained version expires. It returns false if there is
@@ -141,11 +141,11 @@ func (v *View) KeptDue() (time.Time, bool) {
 			continue
 		}
 		val, _ := v.data.Get(codec.AppendRetainedKey(nil, apexKey, binary.BigEndian.Uint32(key[len(key)-4:])))
-		k, ok := codec.DecodeRetained(val)
+		r, ok := codec.DecodeRetained(val)
 		if !ok {
 			break
 		}
-		out := zoneVersion(&k)
+		out := zoneVersion(&r)
 		return v.KeptUntil(&out), true
 	}
 	return time.Time{}, false

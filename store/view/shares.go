@@ -58,14 +58,14 @@ type shareSelection struct {
 	set    record.Set
 }
 
-func (d *shareSelection) consider(key, val []byte) {
+func (s *shareSelection) consider(key, val []byte) {
 	weight, seed, t := layout.SplitShare(key)
-	if t != d.t {
+	if t != s.t {
 		return
 	}
-	if lot := d.client.Lot(seed, weight); lot < d.lowest || d.set == nil {
-		d.lowest = lot
-		d.set = val
+	if lot := s.client.Lot(seed, weight); lot < s.lowest || s.set == nil {
+		s.lowest = lot
+		s.set = val
 	}
 }
 

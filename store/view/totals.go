@@ -38,8 +38,8 @@ var errStop = errors.New("comparison stopped")
 // given, the cost depends on the changes since.
 func countDeletedZones(v, before *View) (n int) {
 	if before == nil {
-		for k := range v.Kept() {
-			if k.Deleted {
+		for zv := range v.Kept() {
+			if zv.Deleted {
 				n++
 			}
 		}
@@ -53,10 +53,10 @@ func countDeletedZones(v, before *View) (n int) {
 		if key[0] != layout.Kept {
 			return errStop
 		}
-		if k, ok := codec.DecodeRetained(old); had && ok && k.Deleted {
+		if r, ok := codec.DecodeRetained(old); had && ok && r.Deleted {
 			n--
 		}
-		if k, ok := codec.DecodeRetained(val); has && ok && k.Deleted {
+		if r, ok := codec.DecodeRetained(val); has && ok && r.Deleted {
 			n++
 		}
 		return nil

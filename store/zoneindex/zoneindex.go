@@ -45,104 +45,104 @@ type Index[T any] struct {
 
 // Follow notes the zones that have changed, and releases the previous view. It does not wait for a
 // running search.
-func (x *Index[T]) Follow(view *store.View) {
-	if !x.mu.TryLock() {
+func (idx *Index[T]) Follow(view *store.View) {
+	if !idx.mu.TryLock() {
 		return
 	}
-	defer x.mu.Unlock()
+	defer idx.mu.Unlock()
 
-	if x.results != nil {
-		x.noteChanges(view)
+	if idx.results != nil {
+		idx.noteChanges(view)
 	}
 }
 
-func (x *Index[T]) noteChanges(view *store.View) {
-	isKnown := x.watcher.Changed(view, func(apex record.Name) {
-		if len(x.changed) <= maxChanged {
-			x.changed[apex] = true
+func (idx *Index[T]) noteChanges(view *store.View) {
+	isKnown := idx.watcher.Changed(view, func(apex record.Name) {
+		if len(idx.changed) <= maxChanged {
+			idx.changed[apex] = true
 		}
 	})
-	if !isKnown || len(x.changed) > maxChanged {
-		x.forget()
+	if !isKnown || len(idx.changed) > maxChanged {
+		idx.forget()
 	}
 }
 
-func (x *Index[T]) forget() {
-	x.watcher = store.ZoneWatcher{Serials: true}
-	x.results = nil
-	x.changed = nil
-	x.sorted = nil
+func (idx *Index[T]) forget() {
+	idx.watcher = store.ZoneWatcher{Serials: true}
+	idx.results = nil
+	idx.changed = nil
+	idx.sorted = nil
 }
 
 // Search returns the results for a view, in the canonical order of their zones. The caller must not
 // modify them.
-func (x *Index[T]) Search(view *store.View, q Query[T]) []T {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+func (idx *Index[T]) Search(view *store.View, q Query[T]) []T {
+	idx.mu.Lock()
+	defer idx.mu.Unlock()
 
-	if x.results != nil {
-		x.noteChanges(view)
+	if idx.results != nil {
+		idx.noteChanges(view)
 	}
-	if x.results == nil || x.basis != q.Basis {
-		x.examineAll(view, q)
-		return x.sorted
+	if idx.results == nil || idx.basis != q.Basis {
+		idx.examineAll(view, q)
+		return idx.sorted
 	}
 
 	needsSorting := false
-	for apex := range x.changed {
-		_, hadResult := x.results[apex]
-		delete(x.results, apex)
+	for apex := range idx.changed {
+		_, hadResult := idx.results[apex]
+		delete(idx.results, apex)
 
 		zone, exists := view.FindZone(apex)
 		isSearched := exists && (q.AllZones || view.ZoneSetting(apex, q.Setting) != nil)
-		hasResult := isSearched && x.examine(zone, q)
+		hasResult := isSearched && idx.examine(zone, q)
 		needsSorting = needsSorting || hadResult || hasResult
 	}
-	if len(x.changed) > 0 {
-		x.changed = map[record.Name]bool{} // clear would keep the size of the largest change
+	if len(idx.changed) > 0 {
+		idx.changed = map[record.Name]bool{} // clear would keep the size of the largest change
 	}
 
 	if needsSorting {
-		x.sortResults()
+		idx.sortResults()
 	}
-	return x.sorted
+	return idx.sorted
 }
 
-func (x *Index[T]) examineAll(view *store.View, q Query[T]) {
-	x.forget()
-	x.watcher.Changed(view, nil) // the first call reports no zones
-	x.basis = q.Basis
-	x.results = map[record.Name]T{}
-	x.changed = map[record.Name]bool{}
+func (idx *Index[T]) examineAll(view *store.View, q Query[T]) {
+	idx.forget()
+	idx.watcher.Changed(view, nil) // the first call reports no zones
+	idx.basis = q.Basis
+	idx.results = map[record.Name]T{}
+	idx.changed = map[record.Name]bool{}
 
 	if q.AllZones {
 		for zone := range view.Zones() {
-			x.examine(zone, q)
+			idx.examine(zone, q)
 		}
 	} else {
 		for zone := range view.ZoneSettings(q.Setting) {
-			x.examine(zone, q)
+			idx.examine(zone, q)
 		}
 	}
-	x.sortResults()
+	idx.sortResults()
 }
 
 // examine stores the result for a zone, and reports whether it has one.
-func (x *Index[T]) examine(zone record.Zone, q Query[T]) bool {
+func (idx *Index[T]) examine(zone record.Zone, q Query[T]) bool {
 	result, ok := q.Examine(zone)
 	if ok {
-		x.results[zone.Apex.Lower()] = result
+		idx.results[zone.Apex.Lower()] = result
 	}
 	return ok
 }
 
 // sortResults replaces sorted, which earlier callers may still read.
-func (x *Index[T]) sortResults() {
+func (idx *Index[T]) sortResults() {
 	var first, second [record.MaxKey]byte
 	canonical := func(a, b record.Name) int { return bytes.Compare(a.AppendKey(first[:0]), b.AppendKey(second[:0])) }
 
-	x.sorted = make([]T, 0, len(x.results))
-	for _, apex := range slices.SortedFunc(maps.Keys(x.results), canonical) {
-		x.sorted = append(x.sorted, x.results[apex])
+	idx.sorted = make([]T, 0, len(idx.results))
+	for _, apex := range slices.SortedFunc(maps.Keys(idx.results), canonical) {
+		idx.sorted = append(idx.sorted, idx.results[apex])
 	}
 }

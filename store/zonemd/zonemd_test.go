@@ -133,7 +133,7 @@ func TestGeneratedDigestsVerify(t *testing.T) {
 			}
 			assert.Equal(t, 5, h.Count())
 
-			zone := slices.DeleteFunc(slices.Clone(all), func(s record.RRset) bool { return s.Type == record.TypeZONEMD })
+			zone := slices.DeleteFunc(slices.Clone(all), func(r record.RRset) bool { return r.Type == record.TypeZONEMD })
 			zone = slices.Insert(zone, 1, digest)
 			got, err := zonemd.Verify(apex, slices.Values(zone))
 			require.NoError(t, err)

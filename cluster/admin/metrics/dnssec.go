@@ -35,23 +35,23 @@ var (
 	}
 )
 
-func (s sink) dnssec(t signer.Stats) {
+func (s sink) dnssec(stats signer.Stats) {
 	for _, state := range signer.States {
-		s.gauge(dnssecZonesDesc, float64(t.Zones[state]), state)
+		s.gauge(dnssecZonesDesc, float64(stats.Zones[state]), state)
 	}
-	if !t.Expires.IsZero() {
-		s.gauge(dnssecExpiryDesc, time.Until(t.Expires).Seconds())
+	if !stats.Expires.IsZero() {
+		s.gauge(dnssecExpiryDesc, time.Until(stats.Expires).Seconds())
 	}
-	s.gauge(dnssecClosedDesc, float64(t.Closed))
+	s.gauge(dnssecClosedDesc, float64(stats.Closed))
 	for _, reason := range signer.WaitReasons() {
-		s.gauge(rolloverWaitsDesc, t.Waits[reason].Seconds(), reason)
+		s.gauge(rolloverWaitsDesc, stats.Waits[reason].Seconds(), reason)
 	}
-	s.gauge(dnssecWrongDSDesc, float64(t.WrongDS))
-	s.gauge(dnssecFaultyDesc, float64(t.Faulty))
-	s.counter(dnssecRefusedDesc, float64(t.Refused))
-	s.counter(dnssecReviewedDesc, float64(t.Reviewed))
-	s.counter(dnssecSignaturesDesc, float64(t.Signatures))
-	s.counter(dnssecSigningDesc, t.Signing.Seconds())
+	s.gauge(dnssecWrongDSDesc, float64(stats.WrongDS))
+	s.gauge(dnssecFaultyDesc, float64(stats.Faulty))
+	s.counter(dnssecRefusedDesc, float64(stats.Refused))
+	s.counter(dnssecReviewedDesc, float64(stats.Reviewed))
+	s.counter(dnssecSignaturesDesc, float64(stats.Signatures))
+	s.counter(dnssecSigningDesc, stats.Signing.Seconds())
 }
 
 var (
@@ -74,15 +74,15 @@ var (
 	}
 )
 
-func (s sink) validation(t validation.Stats) {
-	s.gauge(validationZonesDesc, float64(t.RefusedZones), "refused")
-	s.gauge(validationZonesDesc, float64(t.InvalidZones), "invalid")
-	if !t.Expires.IsZero() {
-		s.gauge(validationExpiryDesc, time.Until(t.Expires).Seconds())
+func (s sink) validation(stats validation.Stats) {
+	s.gauge(validationZonesDesc, float64(stats.RefusedZones), "refused")
+	s.gauge(validationZonesDesc, float64(stats.InvalidZones), "invalid")
+	if !stats.Expires.IsZero() {
+		s.gauge(validationExpiryDesc, time.Until(stats.Expires).Seconds())
 	}
-	s.counter(validationsDesc, float64(t.Valid), "valid")
-	s.counter(validationsDesc, float64(t.Invalid), "invalid")
-	s.counter(validationsDesc, float64(t.Unverified), "unverified")
-	s.counter(validationSignaturesDesc, float64(t.Signatures))
-	s.counter(validationSecondsDesc, t.Took.Seconds())
+	s.counter(validationsDesc, float64(stats.Valid), "valid")
+	s.counter(validationsDesc, float64(stats.Invalid), "invalid")
+	s.counter(validationsDesc, float64(stats.Unverified), "unverified")
+	s.counter(validationSignaturesDesc, float64(stats.Signatures))
+	s.counter(validationSecondsDesc, stats.Took.Seconds())
 }

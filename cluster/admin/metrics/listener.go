@@ -219,8 +219,8 @@ var (
 	tapDescs       = []*prometheus.Desc{tapLostDesc, dnstapUpDesc, dnstapSentDesc}
 )
 
-func (s sink) taps(q *nameserver.Stats) {
-	for reader, n := range q.TapLost {
+func (s sink) taps(stats *nameserver.Stats) {
+	for reader, n := range stats.TapLost {
 		s.counter(tapLostDesc, float64(n), reader)
 	}
 }
@@ -246,9 +246,9 @@ func (s sink) negotiations(counts map[string]uint64) {
 	}
 }
 
-func (s sink) updateResults(u update.Stats) {
-	s.counter(updateConflictsDesc, float64(u.Partial), "partial")
-	s.counter(updateConflictsDesc, float64(u.Conflicts), "refused")
-	s.counter(updateConflictsDesc, float64(u.Protected), "protected")
-	s.counter(updateLeasesDesc, float64(u.Leases))
+func (s sink) updateResults(stats update.Stats) {
+	s.counter(updateConflictsDesc, float64(stats.Partial), "partial")
+	s.counter(updateConflictsDesc, float64(stats.Conflicts), "refused")
+	s.counter(updateConflictsDesc, float64(stats.Protected), "protected")
+	s.counter(updateLeasesDesc, float64(stats.Leases))
 }

@@ -42,19 +42,19 @@ var (
 	checkDescs = []*prometheus.Desc{poolMembersDesc, poolsDesc, checksDesc, checksDisputeDesc, checksPausedDesc, poolOutdatedDesc}
 )
 
-func (s sink) checks(t checks.Stats) {
-	for state, n := range t.Members {
+func (s sink) checks(stats checks.Stats) {
+	for state, n := range stats.Members {
 		s.gauge(poolMembersDesc, float64(n), state)
 	}
-	for answer, n := range t.Pools {
+	for answer, n := range stats.Pools {
 		s.gauge(poolsDesc, float64(n), answer)
 	}
-	for outcome, n := range t.Looks {
+	for outcome, n := range stats.Looks {
 		s.counter(checksDesc, float64(n), outcome)
 	}
-	s.gauge(checksDisputeDesc, float64(t.Disputed))
-	s.gauge(checksPausedDesc, boolValue(t.Paused))
-	s.gauge(poolOutdatedDesc, float64(t.Outdated))
+	s.gauge(checksDisputeDesc, float64(stats.Disputed))
+	s.gauge(checksPausedDesc, boolValue(stats.Paused))
+	s.gauge(poolOutdatedDesc, float64(stats.Outdated))
 }
 
 var (
@@ -64,10 +64,10 @@ var (
 	leaseDescs        = []*prometheus.Desc{leasesDesc, leasesOverdueDesc, leasesExpiredDesc}
 )
 
-func (s sink) leases(t leases.Stats) {
-	s.gauge(leasesDesc, float64(t.Leased))
-	s.gauge(leasesOverdueDesc, float64(t.Overdue))
-	s.counter(leasesExpiredDesc, float64(t.Expired))
+func (s sink) leases(stats leases.Stats) {
+	s.gauge(leasesDesc, float64(stats.Leased))
+	s.gauge(leasesOverdueDesc, float64(stats.Overdue))
+	s.counter(leasesExpiredDesc, float64(stats.Expired))
 }
 
 var (

@@ -313,53 +313,53 @@ func (s sink) counter(d *prometheus.Desc, v float64, labels ...string) {
 	s.ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
 }
 
-func (s sink) queries(q nameserver.Stats) {
-	for _, r := range q.Replies {
+func (s sink) queries(stats nameserver.Stats) {
+	for _, r := range stats.Replies {
 		s.counter(repliesDesc, float64(r.Count), r.Transport.String(), r.Type, r.Rcode)
 	}
-	for reason, n := range q.Dropped {
+	for reason, n := range stats.Dropped {
 		s.counter(droppedDesc, float64(n), reason)
 	}
 
-	s.counter(truncatedDesc, float64(q.Truncated))
-	s.counter(panicsDesc, float64(q.Panics))
-	s.counter(rateLimitedDesc, float64(q.Slipped))
-	s.counter(cookiesDesc, float64(q.Cookies))
-	if q.HasKernel {
-		s.counter(kernelDesc, float64(q.KernelDropped))
-		s.gauge(blockedPrefixesDesc, float64(q.HeldOff))
+	s.counter(truncatedDesc, float64(stats.Truncated))
+	s.counter(panicsDesc, float64(stats.Panics))
+	s.counter(rateLimitedDesc, float64(stats.Slipped))
+	s.counter(cookiesDesc, float64(stats.Cookies))
+	if stats.HasKernel {
+		s.counter(kernelDesc, float64(stats.KernelDropped))
+		s.gauge(blockedPrefixesDesc, float64(stats.HeldOff))
 	}
 
-	for _, x := range q.XDP {
+	for _, x := range stats.XDP {
 		s.gauge(xdpQueuesDesc, float64(x.Queues), x.Interface, x.Driver, x.Mode)
 		s.counter(xdpDesc, float64(x.Taken), x.Interface, "taken")
 		s.counter(xdpDesc, float64(x.Lost), x.Interface, "lost")
 		s.counter(xdpDesc, float64(x.HeldOff), x.Interface, "held_off")
 	}
-	for by, n := range q.Workers {
+	for by, n := range stats.Workers {
 		s.gauge(workersDesc, float64(n), by)
 	}
 
-	s.counter(updatesDesc, float64(q.Updates), "taken")
-	s.counter(updatesDesc, float64(q.UpdatesDropped), "dropped")
-	s.slowQueries(&q)
-	s.taps(&q)
+	s.counter(updatesDesc, float64(stats.Updates), "taken")
+	s.counter(updatesDesc, float64(stats.UpdatesDropped), "dropped")
+	s.slowQueries(&stats)
+	s.taps(&stats)
 
-	s.connections(&q.TCP, tcpOpenDesc, tcpDesc)
-	if q.HasTLS {
-		s.connections(&q.TLS, tlsOpenDesc, tlsDesc)
-		s.counter(tlsDesc, float64(q.HandshakesFailed), "failed")
+	s.connections(&stats.TCP, tcpOpenDesc, tcpDesc)
+	if stats.HasTLS {
+		s.connections(&stats.TLS, tlsOpenDesc, tlsDesc)
+		s.counter(tlsDesc, float64(stats.HandshakesFailed), "failed")
 	}
-	if q.HasQUIC {
-		s.connections(&q.QUIC, quicOpenDesc, quicDesc)
-		s.counter(quicDesc, float64(q.QUICFailed), "failed")
+	if stats.HasQUIC {
+		s.connections(&stats.QUIC, quicOpenDesc, quicDesc)
+		s.counter(quicDesc, float64(stats.QUICFailed), "failed")
 	}
-	if q.HasHTTPS {
-		s.connections(&q.HTTPS, httpsOpenDesc, httpsDesc)
-		s.counter(httpsDesc, float64(q.HTTPSFailed), "failed")
+	if stats.HasHTTPS {
+		s.connections(&stats.HTTPS, httpsOpenDesc, httpsDesc)
+		s.counter(httpsDesc, float64(stats.HTTPSFailed), "failed")
 	}
 
-	s.ch <- latency(q.Latency[:])
+	s.ch <- latency(stats.Latency[:])
 }
 
 func (s sink) connections(t *nameserver.TCPStats, open, total *prometheus.Desc) {

@@ -27,20 +27,20 @@ var (
 	}
 )
 
-func (s sink) secondaries(t secondary.Stats) {
-	s.gauge(secondaryZonesDesc, float64(t.Zones))
-	s.gauge(secondaryFailingDesc, float64(t.Failing))
-	s.gauge(secondaryExpiredDesc, float64(t.Expired))
-	s.gauge(secondaryTransferringDesc, float64(t.Pulling))
-	s.gauge(secondaryMemoryDesc, float64(t.Memory))
-	s.counter(secondaryAbortedDesc, float64(t.Crowded))
-	s.counter(secondaryRefreshesDesc, float64(t.Current), "current")
-	s.counter(secondaryRefreshesDesc, float64(t.Failed), "failed")
-	s.counter(secondaryTransfersDesc, float64(t.AXFR), "axfr")
-	s.counter(secondaryTransfersDesc, float64(t.IXFR), "ixfr")
-	s.counter(secondaryTransfersDesc, float64(t.Fallback), "fallback")
-	s.counter(secondaryNotifiesDesc, float64(t.Notifies), "taken")
-	s.counter(secondaryNotifiesDesc, float64(t.Refused), "refused")
+func (s sink) secondaries(stats secondary.Stats) {
+	s.gauge(secondaryZonesDesc, float64(stats.Zones))
+	s.gauge(secondaryFailingDesc, float64(stats.Failing))
+	s.gauge(secondaryExpiredDesc, float64(stats.Expired))
+	s.gauge(secondaryTransferringDesc, float64(stats.Pulling))
+	s.gauge(secondaryMemoryDesc, float64(stats.Memory))
+	s.counter(secondaryAbortedDesc, float64(stats.Crowded))
+	s.counter(secondaryRefreshesDesc, float64(stats.Current), "current")
+	s.counter(secondaryRefreshesDesc, float64(stats.Failed), "failed")
+	s.counter(secondaryTransfersDesc, float64(stats.AXFR), "axfr")
+	s.counter(secondaryTransfersDesc, float64(stats.IXFR), "ixfr")
+	s.counter(secondaryTransfersDesc, float64(stats.Fallback), "fallback")
+	s.counter(secondaryNotifiesDesc, float64(stats.Notifies), "taken")
+	s.counter(secondaryNotifiesDesc, float64(stats.Refused), "refused")
 }
 
 var (
@@ -59,15 +59,15 @@ var (
 	}
 )
 
-func (s sink) catalogs(t catalog.Stats) {
-	s.gauge(catalogsDesc, float64(t.Catalogs))
-	s.gauge(catalogsBrokenDesc, float64(t.Broken))
-	s.gauge(catalogMembersDesc, float64(t.Members))
-	s.gauge(catalogZonesDesc, float64(t.Zones))
-	s.gauge(catalogUnconfirmedDesc, float64(t.Held))
-	s.gauge(catalogClashesDesc, float64(t.Clashes))
-	s.counter(catalogChangesDesc, float64(t.Created), "created")
-	s.counter(catalogChangesDesc, float64(t.Reset), "reset")
-	s.counter(catalogChangesDesc, float64(t.Removed), "removed")
-	s.counter(catalogChangesDesc, float64(t.Failed), "failed")
+func (s sink) catalogs(stats catalog.Stats) {
+	s.gauge(catalogsDesc, float64(stats.Catalogs))
+	s.gauge(catalogsBrokenDesc, float64(stats.Broken))
+	s.gauge(catalogMembersDesc, float64(stats.Members))
+	s.gauge(catalogZonesDesc, float64(stats.Zones))
+	s.gauge(catalogUnconfirmedDesc, float64(stats.Held))
+	s.gauge(catalogClashesDesc, float64(stats.Clashes))
+	s.counter(catalogChangesDesc, float64(stats.Created), "created")
+	s.counter(catalogChangesDesc, float64(stats.Reset), "reset")
+	s.counter(catalogChangesDesc, float64(stats.Removed), "removed")
+	s.counter(catalogChangesDesc, float64(stats.Failed), "failed")
 }

@@ -29,32 +29,34 @@ var (
 	}
 )
 
-func (s sink) slowQueries(q *nameserver.Stats) {
-	s.counter(slowQueriesDesc, float64(q.Asides), "answered")
-	s.counter(slowQueriesDesc, float64(q.AsidesDropped), "dropped")
+func (s sink) slowQueries(stats *nameserver.Stats) {
+	s.counter(slowQueriesDesc, float64(stats.Asides), "answered")
+	s.counter(slowQueriesDesc, float64(stats.AsidesDropped), "dropped")
 }
 
-func (s sink) notifies(n notify.Stats) {
-	s.counter(notifiesDesc, float64(n.Sent))
-	for outcome, n := range map[string]uint64{"answered": n.Answered, "refused": n.Refused, "failed": n.Failed, "dropped": n.Dropped} {
+func (s sink) notifies(stats notify.Stats) {
+	s.counter(notifiesDesc, float64(stats.Sent))
+	for outcome, n := range map[string]uint64{"answered": stats.Answered, "refused": stats.Refused, "failed": stats.Failed,
+		"dropped": stats.Dropped} {
 		s.counter(notifyAnswersDesc, float64(n), outcome)
 	}
-	s.gauge(notifyWaitingDesc, float64(n.Waiting))
+	s.gauge(notifyWaitingDesc, float64(stats.Waiting))
 }
 
-func (s sink) outdatedZones(t notify.LagSummary) {
-	for cause, n := range t.Causes {
+func (s sink) outdatedZones(summary notify.LagSummary) {
+	for cause, n := range summary.Causes {
 		s.gauge(outdatedZonesDesc, float64(n), cause)
 	}
 }
 
-func (s sink) transfers(t transfer.Stats) {
-	s.gauge(transfersOpenDesc, float64(t.Open))
+func (s sink) transfers(stats transfer.Stats) {
+	s.gauge(transfersOpenDesc, float64(stats.Open))
 	for outcome, n := range map[string]uint64{
-		"axfr": t.AXFR, "ixfr": t.IXFR, "current": t.Current, "refused": t.Refused, "busy": t.Busy, "failed": t.Failed,
+		"axfr": stats.AXFR, "ixfr": stats.IXFR, "current": stats.Current, "refused": stats.Refused, "busy": stats.Busy,
+		"failed": stats.Failed,
 	} {
 		s.counter(transfersDesc, float64(n), outcome)
 	}
-	s.counter(transferOctetsDesc, float64(t.Octets))
-	s.counter(transferRecordsDesc, float64(t.Records))
+	s.counter(transferOctetsDesc, float64(stats.Octets))
+	s.counter(transferRecordsDesc, float64(stats.Records))
 }

@@ -23,43 +23,43 @@ type JSONArray struct {
 // arrayBufferSize is the size of the output buffer in bytes.
 const arrayBufferSize = 64 << 10
 
-func (l *JSONArray) writeHeader() {
-	if l.out != nil {
+func (a *JSONArray) writeHeader() {
+	if a.out != nil {
 		return
 	}
-	if l.Status == 0 {
-		l.Status = http.StatusOK
+	if a.Status == 0 {
+		a.Status = http.StatusOK
 	}
-	l.Call.ExtendWriteDeadline()
-	l.Call.W.Header().Set("Content-Type", "application/json")
-	l.Call.W.WriteHeader(l.Status)
-	l.out = bufio.NewWriterSize(l.Call.W, arrayBufferSize)
-	_, _ = l.out.WriteString(l.Prefix + "[") // the writer returns the error later
+	a.Call.ExtendWriteDeadline()
+	a.Call.W.Header().Set("Content-Type", "application/json")
+	a.Call.W.WriteHeader(a.Status)
+	a.out = bufio.NewWriterSize(a.Call.W, arrayBufferSize)
+	_, _ = a.out.WriteString(a.Prefix + "[") // the writer returns the error later
 }
 
 // Add appends an element. It returns false if the client has disconnected.
-func (l *JSONArray) Add(v any) bool {
+func (a *JSONArray) Add(v any) bool {
 	b, err := json.Marshal(v)
 	if err != nil {
 		panic(http.ErrAbortHandler) // the client sees an incomplete body instead of a short list
 	}
-	l.writeHeader()
-	l.count++
-	if l.count > 1 {
-		_ = l.out.WriteByte(',')
+	a.writeHeader()
+	a.count++
+	if a.count > 1 {
+		_ = a.out.WriteByte(',')
 	}
-	if l.out.Available() < len(b) {
-		l.Call.ExtendWriteDeadline()
+	if a.out.Available() < len(b) {
+		a.Call.ExtendWriteDeadline()
 	}
-	_, err = l.out.Write(b)
+	_, err = a.out.Write(b)
 	return err == nil
 }
 
 // Finish closes the array and writes the text after it.
-func (l *JSONArray) Finish(after string) error {
-	l.writeHeader()
-	_, _ = l.out.WriteString("]" + after)
-	_ = l.out.Flush() // ignore clients that have disconnected
+func (a *JSONArray) Finish(after string) error {
+	a.writeHeader()
+	_, _ = a.out.WriteString("]" + after)
+	_ = a.out.Flush() // ignore clients that have disconnected
 	return nil
 }
 
@@ -69,16 +69,16 @@ func (l *JSONArray) Finish(after string) error {
 type BoundedList[T any] []T
 
 // UnmarshalJSON returns an error if the list is too long.
-func (s *BoundedList[T]) UnmarshalJSON(b []byte) error {
+func (l *BoundedList[T]) UnmarshalJSON(b []byte) error {
 	dec := json.NewDecoder(bytes.NewReader(b))
 	if begin, err := dec.Token(); err != nil || begin != json.Delim('[') {
-		return json.Unmarshal(b, (*[]T)(s)) // null, or not a list
+		return json.Unmarshal(b, (*[]T)(l)) // null, or not a list
 	}
 	if _, strict := any(*new(T)).(interface{ RejectUnknownMembers() }); strict {
 		dec.DisallowUnknownFields() // like ReadJSON
 	}
-	for *s = (BoundedList[T]{}); dec.More(); {
-		if len(*s) == record.MaxOps {
+	for *l = (BoundedList[T]{}); dec.More(); {
+		if len(*l) == record.MaxOps {
 			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; "+
 				"send it in parts, or load a zone by `eider zone load`",
 				record.MaxOps)
@@ -87,7 +87,7 @@ func (s *BoundedList[T]) UnmarshalJSON(b []byte) error {
 		if err := dec.Decode(&element); err != nil {
 			return err
 		}
-		*s = append(*s, element)
+		*l = append(*l, element)
 	}
 	return nil
 }

@@ -89,27 +89,27 @@ func (p *Problem) position() string {
 type Problems []Problem
 
 // Add appends an error at a position, unless it is nil.
-func (list *Problems) Add(at Problem, err error) {
-	if err != nil && len(*list) < maxErrors {
+func (p *Problems) Add(at Problem, err error) {
+	if err != nil && len(*p) < maxErrors {
 		at.Text = err.Error()
 		if e := (*Error)(nil); errors.As(err, &e) {
 			at.Field = e.field
 		}
-		*list = append(*list, at)
+		*p = append(*p, at)
 	}
 }
 
 // Err returns nil if the list is empty.
-func (list Problems) Err() error {
-	if len(list) == 0 {
+func (p Problems) Err() error {
+	if len(p) == 0 {
 		return nil
 	}
-	texts := make(ErrorList, len(list))
-	for i := range list {
-		texts[i] = list[i].position() + ": " + list[i].Text
+	texts := make(ErrorList, len(p))
+	for i := range p {
+		texts[i] = p[i].position() + ": " + p[i].Text
 	}
 	e := texts.toError()
-	e.problems = list
-	e.field = list[0].Field
+	e.problems = p
+	e.field = p[0].Field
 	return e
 }

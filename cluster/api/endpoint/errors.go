@@ -101,23 +101,23 @@ type ErrorList []string
 const maxErrors = 100
 
 // Add appends an error, unless it is nil, with its position in the request.
-func (f *ErrorList) Add(position string, err error) {
-	if err != nil && len(*f) < maxErrors {
-		*f = append(*f, position+": "+err.Error())
+func (l *ErrorList) Add(position string, err error) {
+	if err != nil && len(*l) < maxErrors {
+		*l = append(*l, position+": "+err.Error())
 	}
 }
 
 // Err returns nil if the list is empty.
-func (f ErrorList) Err() error {
-	if len(f) == 0 {
+func (l ErrorList) Err() error {
+	if len(l) == 0 {
 		return nil
 	}
-	return f.toError()
+	return l.toError()
 }
 
-func (f ErrorList) toError() *Error {
-	text := f[0] + phrase.AndMore("; ", len(f)-1)
-	return &Error{Status: http.StatusUnprocessableEntity, Text: text, details: f}
+func (l ErrorList) toError() *Error {
+	text := l[0] + phrase.AndMore("; ", len(l)-1)
+	return &Error{Status: http.StatusUnprocessableEntity, Text: text, details: l}
 }
 
 // ErrorBody is the JSON of all error responses, in the format of PowerDNS.

@@ -83,8 +83,8 @@ func mayHaveDeletion(all store.Reader, zone record.Zone) bool {
 		return true
 	}
 
-	for _, d := range stored.EncodedDiffs(zone) {
-		if d.IsDeleted() {
+	for _, e := range stored.EncodedDiffs(zone) {
+		if e.IsDeleted() {
 			return true
 		}
 	}

@@ -101,10 +101,10 @@ func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[reco
 // Kept iterates over the retained versions of zones that the caller may see.
 func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
-		for k := range v.all.Kept() {
-			k.By = VisibilityOf(v).Text(k.By)
-			isReadable := v.isVisible(k.Apex) && !IsNarrow(v, k.Apex) && !IsOfFormerZone(v, k.Apex, k.Index)
-			if isReadable && !yield(k) {
+		for zv := range v.all.Kept() {
+			zv.By = VisibilityOf(v).Text(zv.By)
+			isReadable := v.isVisible(zv.Apex) && !IsNarrow(v, zv.Apex) && !IsOfFormerZone(v, zv.Apex, zv.Index)
+			if isReadable && !yield(zv) {
 				return
 			}
 		}
@@ -116,7 +116,7 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) || IsNarrow(v, apex) {
 		return nil
 	}
-	versions := slices.DeleteFunc(v.all.KeptOf(apex), func(k store.ZoneVersion) bool { return IsOfFormerZone(v, apex, k.Index) })
+	versions := slices.DeleteFunc(v.all.KeptOf(apex), func(zv store.ZoneVersion) bool { return IsOfFormerZone(v, apex, zv.Index) })
 	for i := range versions {
 		versions[i].By = VisibilityOf(v).Text(versions[i].By)
 	}
@@ -126,13 +126,13 @@ func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
 // Recent returns the last changes of a zone, or of all zones.
 func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 	return func(yield func(store.JournalEntry) bool) {
-		for k := range v.all.Recent(apex) {
-			if !IsChangeVisible(v, k.Zone, k.Attribution.Owner) || IsOfFormerZone(v, k.Zone, k.Index) {
+		for e := range v.all.Recent(apex) {
+			if !IsChangeVisible(v, e.Zone, e.Attribution.Owner) || IsOfFormerZone(v, e.Zone, e.Index) {
 				continue
 			}
-			k.Attribution = VisibilityOf(v).Attribution(k.Zone, k.Attribution)
-			k.By = k.Attribution.String()
-			if !yield(k) {
+			e.Attribution = VisibilityOf(v).Attribution(e.Zone, e.Attribution)
+			e.By = e.Attribution.String()
+			if !yield(e) {
 				return
 			}
 		}

@@ -19,7 +19,7 @@ import (
 func (c *Call) CallerForUnconfirmed(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
 	caller := c.Caller
 	unconfirmed := history.UnconfirmedChanges(view)
-	i := slices.IndexFunc(unconfirmed, func(t history.UnconfirmedChange) bool { return t.ID == id })
+	i := slices.IndexFunc(unconfirmed, func(change history.UnconfirmedChange) bool { return change.ID == id })
 	if i < 0 {
 		return caller, NotFoundf("%.20q: %v", id, admin.ErrNotUnconfirmed)
 	}
@@ -60,14 +60,14 @@ func (c *Call) CallerForUnconfirmed(view operator.Reader, id string, isUndo bool
 // checkUnconfirmedZones returns an error unless the caller has an access rule for each zone of a
 // pending change. A rule that limits the caller to its own records covers only changes made as their
 // owner.
-func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.UnconfirmedChange) error {
+func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, change *history.UnconfirmedChange) error {
 	identity := c.AccessIdentity()
-	for _, z := range t.Zones {
+	for _, z := range change.Zones {
 		apex, err := record.ParseName(z.Zone)
 		if err != nil || !rules.Allows(identity, access.Update, apex, "", 0) {
 			return Errorf(http.StatusForbidden, "no access rule allows %s to change %s; %s", c.Caller.Who, z.Zone, c.AdminContacts())
 		}
-		if w := rules.Writer(identity, apex); w.Limited && w.ID != t.Owner {
+		if w := rules.Writer(identity, apex); w.Limited && w.ID != change.Owner {
 			return Errorf(http.StatusForbidden, "%s is now limited to its own records in %s; %s", c.Caller.Who, apex, c.AdminContacts())
 		}
 	}
@@ -76,8 +76,8 @@ func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, t *history.Unconfir
 
 // unconfirmedRRsets returns the RRsets that the reverse of a pending change modifies. It returns an
 // error if that has effects which no access rule can allow.
-func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
-	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(t)
+func (c *Call) unconfirmedRRsets(view operator.Reader, change *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
+	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(change)
 	reverse := plan.Change
 	if err != nil {
 		if isUndo {
@@ -103,7 +103,7 @@ func (c *Call) unconfirmedRRsets(view operator.Reader, t *history.UnconfirmedCha
 		default:
 			return nil,
 				Errorf(http.StatusForbidden, "%s can only change records that access rules allow, but change %s affects a whole zone; %s",
-					c.Caller.Who, t.ID, c.AdminContacts())
+					c.Caller.Who, change.ID, c.AdminContacts())
 		}
 	}
 

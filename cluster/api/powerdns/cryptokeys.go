@@ -49,8 +49,8 @@ type cryptoKeyBody struct {
 type keyAlgorithm string
 
 // UnmarshalJSON accepts a string or a number.
-func (w *keyAlgorithm) UnmarshalJSON(b []byte) error {
-	*w = keyAlgorithm(strings.ToLower(strings.Trim(string(b), `"`)))
+func (a *keyAlgorithm) UnmarshalJSON(b []byte) error {
+	*a = keyAlgorithm(strings.ToLower(strings.Trim(string(b), `"`)))
 	return nil
 }
 

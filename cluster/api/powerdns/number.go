@@ -19,13 +19,13 @@ type number struct {
 func numberOf[T ~uint32 | ~uint64](n T) number { return number{uint64(n), true} }
 
 // MarshalJSON writes a missing number as 0.
-func (v number) MarshalJSON() ([]byte, error) { return strconv.AppendUint(nil, v.n, 10), nil }
+func (num number) MarshalJSON() ([]byte, error) { return strconv.AppendUint(nil, num.n, 10), nil }
 
 // UnmarshalJSON treats null as missing.
-func (v *number) UnmarshalJSON(b []byte) error {
+func (num *number) UnmarshalJSON(b []byte) error {
 	text := string(b)
 	if text == "null" {
-		*v = number{}
+		*num = number{}
 		return nil
 	}
 
@@ -43,7 +43,7 @@ func (v *number) UnmarshalJSON(b []byte) error {
 		n = uint64(f)
 	}
 
-	*v = number{n, true}
+	*num = number{n, true}
 	return nil
 }
 

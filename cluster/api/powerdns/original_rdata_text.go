@@ -149,41 +149,41 @@ func newAnnotationReader(state operator.Reader, apex record.Name) *annotationRea
 // RRset would otherwise grow quadratically.
 //
 // In an OpNote, Data[0] holds the encoded comments. If it is empty, the op keeps the current ones.
-func (z *annotationReader) track(key rrsetKey, ops []record.Op) {
-	if z == nil {
+func (r *annotationReader) track(key rrsetKey, ops []record.Op) {
+	if r == nil {
 		return
 	}
 
 	for i := range ops {
 		op := &ops[i]
 		if op.Kind == record.OpRemoveRRset {
-			z.planned[key] = plannedComments{}
+			r.planned[key] = plannedComments{}
 		}
 		if op.Kind != record.OpNote || len(op.Data[0]) == 0 || len(op.Data[0]) > record.MaxNote {
 			continue // it keeps the comments, or will be refused
 		}
 
-		if earlier := z.planned[key].op; earlier != nil {
+		if earlier := r.planned[key].op; earlier != nil {
 			earlier.Data[0] = []byte{}
 		}
 		list, _ := record.DecodeComments(op.Data[0]) // was just encoded
-		z.planned[key] = plannedComments{list, op}
+		r.planned[key] = plannedComments{list, op}
 	}
 }
 
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
 // existing ones if comments is nil, followed by the original texts of its records. The original
 // texts are omitted if the encoded comments would exceed record.MaxNote.
-func (z *annotationReader) commentsAfter(
+func (r *annotationReader) commentsAfter(
 	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
 ) []record.Comment {
 	deletesRRset := set.Records != nil && len(set.Records) == 0
-	if z == nil || changeType == "PRUNE" || deletesRRset {
+	if r == nil || changeType == "PRUNE" || deletesRRset {
 		return comments
 	}
 
-	annotation := z.state.NoteOf(z.apex, op.Owner, op.Type)
-	if planned, ok := z.planned[rrsetKey{op.Owner.Lower(), op.Type}]; ok {
+	annotation := r.state.NoteOf(r.apex, op.Owner, op.Type)
+	if planned, ok := r.planned[rrsetKey{op.Owner.Lower(), op.Type}]; ok {
 		annotation.Comments = planned.list
 	}
 
@@ -200,7 +200,7 @@ func (z *annotationReader) commentsAfter(
 	if comments == nil {
 		result = append([]record.Comment{}, existing...)
 	}
-	z.copiedExisting = z.copiedExisting || comments == nil || keepsRecords
+	r.copiedExisting = r.copiedExisting || comments == nil || keepsRecords
 
 	updated := record.Note{
 		Comments: append(slices.Clone(result), originals...),
@@ -214,18 +214,18 @@ func (z *annotationReader) commentsAfter(
 
 // ttlOf returns the TTL of an RRset, whether it is served or disabled, or that of op if it does not
 // exist.
-func (z *annotationReader) ttlOf(op *record.Op) uint32 {
-	if z == nil {
+func (r *annotationReader) ttlOf(op *record.Op) uint32 {
+	if r == nil {
 		return op.TTL
 	}
 
 	// At a delegation, the closest zone is the child, whose RRset has a TTL of its own.
-	if zone, exists := record.ZoneAt(z.state, z.apex); exists {
-		if set := operator.ReadRRset(z.state, zone, op.Owner, op.Type); len(set.Data) > 0 {
+	if zone, exists := record.ZoneAt(r.state, r.apex); exists {
+		if set := operator.ReadRRset(r.state, zone, op.Owner, op.Type); len(set.Data) > 0 {
 			return set.TTL
 		}
 	}
-	if annotation := z.state.NoteOf(z.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
+	if annotation := r.state.NoteOf(r.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
 		return annotation.TTL
 	}
 	return op.TTL

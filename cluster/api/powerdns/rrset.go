@@ -113,8 +113,8 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 		annotation, hasAnnotation := next()
 
 		// The RRsets and the annotations are merged by their order. An annotation may have no RRset.
-		isSOA := func(s *record.RRset) bool {
-			return from == "" && s.Type == record.TypeSOA && s.Owner.Equal(z.Apex)
+		isSOA := func(r *record.RRset) bool {
+			return from == "" && r.Type == record.TypeSOA && r.Owner.Equal(z.Apex)
 		}
 		yieldAnnotationAlone := func() (shouldContinue bool) {
 			if isSOA(&annotation.RRset) || hasNoVisibleAnnotation(&annotation.Note) {

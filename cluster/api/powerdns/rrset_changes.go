@@ -189,15 +189,15 @@ const maxTTL = 1<<31 - 1
 
 // checkComplete returns an error if members are missing that the changetype requires. It sets the
 // default TTL.
-func (set *rrset) checkComplete(op *record.Op, changeType string) error {
+func (r *rrset) checkComplete(op *record.Op, changeType string) error {
 	switch {
-	case changeType == "REPLACE" && set.Records == nil && set.Comments == nil:
-		return endpoint.Invalidf("No change for RRset %s IN %s: records and comments are missing", set.Name, set.Type)
-	case changeType == "REPLACE" && set.Records != nil && !set.TTL.present:
-		return endpoint.Invalidf("RRset %s IN %s: Key 'ttl' is missing", set.Name, set.Type)
-	case changeType != "REPLACE" && len(set.Records) != 1:
-		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", set.Name, set.Type, changeType)
-	case !set.TTL.present:
+	case changeType == "REPLACE" && r.Records == nil && r.Comments == nil:
+		return endpoint.Invalidf("No change for RRset %s IN %s: records and comments are missing", r.Name, r.Type)
+	case changeType == "REPLACE" && r.Records != nil && !r.TTL.present:
+		return endpoint.Invalidf("RRset %s IN %s: Key 'ttl' is missing", r.Name, r.Type)
+	case changeType != "REPLACE" && len(r.Records) != 1:
+		return endpoint.Invalidf("RRset %s IN %s: %s requires exactly one record", r.Name, r.Type, changeType)
+	case !r.TTL.present:
 		op.TTL = zoneconfig.DefaultTTL // for a new RRset
 	}
 	return nil

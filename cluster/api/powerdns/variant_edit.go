@@ -68,14 +68,14 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 // checkDeletedAddresses refuses the deletion of an address RRset if a POOL or an ALIAS among the wanted
 // RRsets of the name would supply such addresses anyway, unless the request itself sets that record.
 func checkDeletedAddresses(wanted []record.RRset, requested []record.Op) error {
-	at := slices.IndexFunc(wanted, func(s record.RRset) bool { return s.Type.IsAddressSource() })
+	at := slices.IndexFunc(wanted, func(r record.RRset) bool { return r.Type.IsAddressSource() })
 	if at < 0 || namesType(requested, wanted[at].Type) {
 		return nil
 	}
 
 	source := &wanted[at]
 	for _, op := range requested {
-		remains := slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == op.Type })
+		remains := slices.ContainsFunc(wanted, func(r record.RRset) bool { return r.Type == op.Type })
 		if op.Type.Address() && !remains && mayGenerate(source, op.Type) {
 			return endpoint.Invalidf("RRset %s IN %s: clients of the view would still get the addresses of the %s record; "+
 				"in the same request, delete that record to hide them, or send it again to serve them", op.Owner, op.Type, source.Type)
@@ -115,9 +115,9 @@ func (e *variantEdit) unchangedTypes(n *nameData, wanted []record.RRset) []recor
 	own := e.typesInView(n.viewData)
 	current := record.RRsetsInView(e.viewName, n.sets, n.viewData)
 	find := func(sets []record.RRset, t record.Type) int {
-		return slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == t })
+		return slices.IndexFunc(sets, func(r record.RRset) bool { return r.Type == t })
 	}
-	wantsHidden := slices.ContainsFunc(n.sets, func(s record.RRset) bool { return find(wanted, s.Type) >= 0 && find(current, s.Type) < 0 })
+	wantsHidden := slices.ContainsFunc(n.sets, func(r record.RRset) bool { return find(wanted, r.Type) >= 0 && find(current, r.Type) < 0 })
 
 	return slices.DeleteFunc(own, func(t record.Type) bool {
 		if t == record.Nothing {
@@ -224,7 +224,7 @@ func (e *variantEdit) sameSOA(op *record.Op) bool {
 
 // applyOp applies an op to the RRsets of its name. It may modify sets in place.
 func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
-	at := slices.IndexFunc(sets, func(s record.RRset) bool { return s.Type == op.Type })
+	at := slices.IndexFunc(sets, func(r record.RRset) bool { return r.Type == op.Type })
 	if at < 0 {
 		if op.Kind == record.OpRemove || len(op.Data) == 0 {
 			return sets
@@ -258,7 +258,7 @@ func applyOp(sets []record.RRset, op *record.Op) []record.RRset {
 func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RRset) ([]record.Op, error) {
 	for _, set := range n.sets {
 		required := set.Type == record.TypeSOA || (set.Type == record.TypeNS && n.owner.Equal(e.zone.Apex))
-		if required && !slices.ContainsFunc(wanted, func(s record.RRset) bool { return s.Type == set.Type }) {
+		if required && !slices.ContainsFunc(wanted, func(r record.RRset) bool { return r.Type == set.Type }) {
 			wanted = append(wanted, set)
 		}
 	}

@@ -172,8 +172,8 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 
 				if set.Type.IsAddressSource() && set.Owner != "" {
 					annotated.generated = endpoint.GeneratedAddresses(state, &set,
-						slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(s record.RRset) bool {
-							return s.Owner == ""
+						slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(r record.RRset) bool {
+							return r.Owner == ""
 						}))
 				}
 

@@ -447,14 +447,14 @@ func setFileWarnings(c *endpoint.Call, warnings []zonefile.Warning) {
 var placeholderMark = record.Comment{Time: 1, Account: originalTextAccount}
 
 // isPlaceholderNS reports whether the RRset is the placeholder.
-func (n *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
-	isSingleApexNS := n.Type == record.TypeNS && len(n.Data) == 1 && n.Owner.Equal(apex)
-	if !isSingleApexNS || !slices.Contains(n.annotation.Comments, placeholderMark) {
+func (r *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
+	isSingleApexNS := r.Type == record.TypeNS && len(r.Data) == 1 && r.Owner.Equal(apex)
+	if !isSingleApexNS || !slices.Contains(r.annotation.Comments, placeholderMark) {
 		return false
 	}
 
 	defaults, err := zoneconfig.DefaultZoneData(apex)
-	return err == nil && record.EqualRData(record.TypeNS, n.Data[0], defaults[1]) // defaults[0] is the SOA
+	return err == nil && record.EqualRData(record.TypeNS, r.Data[0], defaults[1]) // defaults[0] is the SOA
 }
 
 // keepNameServer adds the placeholder if ops would remove the last name server of a zone. For a

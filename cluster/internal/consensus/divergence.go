@@ -19,8 +19,8 @@ import (
 type chainedStateMachine interface{ Chain() record.Chain }
 
 // encodedChain returns the hash chain of this node, or nil if its state machine has none.
-func (m *fsm) encodedChain() []byte {
-	k, ok := m.sm.(chainedStateMachine)
+func (f *fsm) encodedChain() []byte {
+	k, ok := f.sm.(chainedStateMachine)
 	if !ok {
 		return nil
 	}

@@ -54,24 +54,24 @@ func TermOnly(dir string, c *config.Config) error {
 		return err
 	}
 
-	l, err := raftlog.Open(context.Background(),
+	st, err := raftlog.Open(context.Background(),
 		raftlog.Options{Dir: dir, Kind: c.Nodes[0].LogEngine(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
 
 	id := datadir.NewToken()
-	if err := l.SetID(id); err != nil {
+	if err := st.SetID(id); err != nil {
 		return err
 	}
 	if err := s.Change(func(i *datadir.Identity) { i.LogID = id }); err != nil {
 		return err
 	}
-	if err := l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1); err != nil {
+	if err := st.SetUint64([]byte(raftlog.KeyCurrentTerm), 1); err != nil {
 		return err
 	}
 
-	return l.Close()
+	return st.Close()
 }
 
 // YieldToEachOther changes two data directories as if their recoveries had yielded to each other.
@@ -239,16 +239,16 @@ func (n *Node) LevelOfEntry(index uint64) (uint16, error) {
 
 // changeLog changes the log of a stopped node.
 func changeLog(dir string, node config.Node, change func(*raftlog.Store) error) error {
-	l, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: node.LogEngine(), Log: slog.New(slog.DiscardHandler)})
+	st, err := raftlog.Open(context.Background(), raftlog.Options{Dir: dir, Kind: node.LogEngine(), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
-	return errors.Join(change(l), l.Close())
+	return errors.Join(change(st), st.Close())
 }
 
 // ClearTerm leaves the log of a node that was killed before it stored its first term.
 func ClearTerm(dir string, node config.Node) error {
-	return changeLog(dir, node, func(l *raftlog.Store) error { return l.SetUint64([]byte(raftlog.KeyCurrentTerm), 0) })
+	return changeLog(dir, node, func(st *raftlog.Store) error { return st.SetUint64([]byte(raftlog.KeyCurrentTerm), 0) })
 }
 
 // WriteFirstEntry leaves the log of a node that was killed just after it bootstrapped its cluster.
@@ -260,7 +260,7 @@ func WriteFirstEntry(dir string, c *config.Config, node config.Node) error {
 
 	options := raft.DefaultConfig()
 	options.LocalID = raft.ServerID(node.ID)
-	return changeLog(dir, node, func(l *raftlog.Store) error {
-		return raft.BootstrapCluster(options, l, l, raft.NewInmemSnapshotStore(), nil, first)
+	return changeLog(dir, node, func(st *raftlog.Store) error {
+		return raft.BootstrapCluster(options, st, st, raft.NewInmemSnapshotStore(), nil, first)
 	})
 }

@@ -57,91 +57,91 @@ type fsm struct {
 }
 
 // setHasVote records whether the leader counts the vote of this node.
-func (m *fsm) setHasVote(votes bool) {
+func (f *fsm) setHasVote(votes bool) {
 	if votes {
-		m.votelessAt.Store(0)
+		f.votelessAt.Store(0)
 	} else {
-		m.votelessAt.Store(m.configIndex.Load() + 1)
+		f.votelessAt.Store(f.configIndex.Load() + 1)
 	}
 }
 
 // isVoteless reports whether the leader has declared this node a non-voter since the latest
 // configuration.
-func (m *fsm) isVoteless() bool { return m.votelessAt.Load() == m.configIndex.Load()+1 }
+func (f *fsm) isVoteless() bool { return f.votelessAt.Load() == f.configIndex.Load()+1 }
 
-func (m *fsm) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
+func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // ApplyBatch writes the commit hint before it applies the entries, since they are committed.
 // Otherwise, a process that is killed in between would return to an older state than it has shown.
-func (m *fsm) ApplyBatch(logs []*raft.Log) []any {
+func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	last := logs[len(logs)-1]
-	if m.onCommit != nil {
-		m.onCommit(last.Index, last.Term) // lets followers apply the entries at the same time as this node
+	if f.onCommit != nil {
+		f.onCommit(last.Index, last.Term) // lets followers apply the entries at the same time as this node
 	}
 
-	_ = m.hint.Write(last.Index)     // diskErrors reports it
-	answers := m.sm.ApplyBatch(logs) //chaos:apply-before
-	applied := m.sm.Applied()
+	_ = f.hint.Write(last.Index)     // diskErrors reports it
+	answers := f.sm.ApplyBatch(logs) //chaos:apply-before
+	applied := f.sm.Applied()
 
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
-			m.configIndex.Store(max(m.configIndex.Load(), l.Index))
-			m.configEntry.Store(&raft.Log{Index: l.Index, Data: bytes.Clone(l.Data)})
+			f.configIndex.Store(max(f.configIndex.Load(), l.Index))
+			f.configEntry.Store(&raft.Log{Index: l.Index, Data: bytes.Clone(l.Data)})
 		}
 	}
 
-	m.notifyApplied()
+	f.notifyApplied()
 	if applied < last.Index {
-		m.onApplyStop(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
+		f.onApplyStop(fmt.Errorf("the state machine stopped at index %d, before entry %d", applied, last.Index))
 	}
-	m.waiters.publish(applied) //chaos:apply-after
-	m.activity.Record()
+	f.waiters.publish(applied) //chaos:apply-after
+	f.activity.Record()
 	return answers
 }
 
-func (m *fsm) notifyApplied() {
-	if m.onApplied != nil {
-		m.onApplied()
+func (f *fsm) notifyApplied() {
+	if f.onApplied != nil {
+		f.onApplied()
 	}
-	if m.onProgress != nil {
-		m.onProgress()
+	if f.onProgress != nil {
+		f.onProgress()
 	}
 }
 
-func (m *fsm) Snapshot() (raft.FSMSnapshot, error) {
-	s, err := m.sm.Snapshot()
+func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
+	s, err := f.sm.Snapshot()
 	if err != nil {
 		return nil, err
 	}
 	return replication.LocalSnapshot{FSMSnapshot: s}, nil
 }
 
-func (m *fsm) Restore(r io.ReadCloser) error {
-	err := m.sm.Restore(r)
-	m.loadConfigIndex()
-	m.notifyApplied()
-	m.waiters.publish(m.sm.Applied())
+func (f *fsm) Restore(r io.ReadCloser) error {
+	err := f.sm.Restore(r)
+	f.loadConfigIndex()
+	f.notifyApplied()
+	f.waiters.publish(f.sm.Applied())
 
-	if latest := newestSnapshot(m.snaps); err == nil && latest != nil && m.onInstall != nil {
-		err = m.onInstall(latest.Index)
+	if latest := newestSnapshot(f.snaps); err == nil && latest != nil && f.onInstall != nil {
+		err = f.onInstall(latest.Index)
 	}
 	return err
 }
 
 // loadConfigIndex sets configIndex from the latest snapshot.
-func (m *fsm) loadConfigIndex() {
-	if latest := newestSnapshot(m.snaps); latest != nil {
-		m.configIndex.Store(max(m.configIndex.Load(), latest.ConfigurationIndex))
+func (f *fsm) loadConfigIndex() {
+	if latest := newestSnapshot(f.snaps); latest != nil {
+		f.configIndex.Store(max(f.configIndex.Load(), latest.ConfigurationIndex))
 	}
 }
 
 // replay applies the entries of the local log that this node had applied before it stopped. Raft
 // would apply them only after a leader is elected. It stops at last or at a gap in the log, which
 // remains when a snapshot beyond its end was installed. It returns the number of applied entries.
-func (m *fsm) replay(logs raft.LogStore, last uint64, batchSize int) (applied int) {
-	next := m.sm.Applied() + 1
-	end := min(m.hint.Read(), last)
-	if latest := newestSnapshot(m.snaps); latest != nil {
+func (f *fsm) replay(logs raft.LogStore, last uint64, batchSize int) (applied int) {
+	next := f.sm.Applied() + 1
+	end := min(f.hint.Read(), last)
+	if latest := newestSnapshot(f.snaps); latest != nil {
 		next = max(next, latest.Index+1) // the log may start after the snapshot
 	}
 
@@ -150,7 +150,7 @@ func (m *fsm) replay(logs raft.LogStore, last uint64, batchSize int) (applied in
 		for ; next <= end && len(entries) < batchSize; next++ {
 			e := new(raft.Log)
 			if err := logs.GetLog(next, e); err != nil {
-				m.log.Warn("replay of the log stopped early", slog.Uint64("index", next), slog.Any("err", err))
+				f.log.Warn("replay of the log stopped early", slog.Uint64("index", next), slog.Any("err", err))
 				hasGap = true
 				break
 			}
@@ -160,7 +160,7 @@ func (m *fsm) replay(logs raft.LogStore, last uint64, batchSize int) (applied in
 		}
 
 		if len(entries) > 0 {
-			m.ApplyBatch(entries)
+			f.ApplyBatch(entries)
 			applied += len(entries)
 		}
 	}

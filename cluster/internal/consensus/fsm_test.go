@@ -21,9 +21,9 @@ func TestHintIsWrittenBeforeApplying(t *testing.T) {
 	defer h.Close()
 
 	sm := &hintObserver{hint: h}
-	m := &fsm{sm: sm, hint: h, log: slog.New(slog.DiscardHandler)}
+	f := &fsm{sm: sm, hint: h, log: slog.New(slog.DiscardHandler)}
 
-	m.ApplyBatch([]*raft.Log{{Index: 7, Type: raft.LogCommand}, {Index: 8, Type: raft.LogCommand}})
+	f.ApplyBatch([]*raft.Log{{Index: 7, Type: raft.LogCommand}, {Index: 8, Type: raft.LogCommand}})
 
 	assert.EqualValues(t, 8, sm.seen, "while entry 8 was applied")
 }
@@ -35,12 +35,12 @@ type hintObserver struct {
 	seen uint64
 }
 
-func (w *hintObserver) ApplyBatch(logs []*raft.Log) []any {
-	w.seen = w.hint.Read()
+func (o *hintObserver) ApplyBatch(logs []*raft.Log) []any {
+	o.seen = o.hint.Read()
 	return make([]any, len(logs))
 }
 
-func (w *hintObserver) Applied() uint64 { return 8 }
+func (o *hintObserver) Applied() uint64 { return 8 }
 
 func TestCanceledIndexWaiterIsRemoved(t *testing.T) {
 	var w indexWaiters

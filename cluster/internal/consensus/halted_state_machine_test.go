@@ -27,12 +27,12 @@ type haltingLedger struct {
 	after <-chan struct{} // if set, ApplyBatch waits until it is closed
 }
 
-func (s haltingLedger) ApplyBatch(logs []*raft.Log) []any {
-	if !s.stop.Load() {
-		return s.Ledger.ApplyBatch(logs)
+func (l haltingLedger) ApplyBatch(logs []*raft.Log) []any {
+	if !l.stop.Load() {
+		return l.Ledger.ApplyBatch(logs)
 	}
-	if s.after != nil {
-		<-s.after
+	if l.after != nil {
+		<-l.after
 	}
 	answers := make([]any, len(logs))
 	for i := range answers {

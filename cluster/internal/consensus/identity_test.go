@@ -262,7 +262,7 @@ func TestLogThatReturnsAsACopyIsNotUsed(t *testing.T) {
 func TestRecoveryFromAnOlderLog(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startWithRaftDirs(t, snapshotEveryEntry)
-		changeLog(t, c.Dir(0)+"-log", func(l *raftlog.Store) error { return l.Mark(datadir.NewToken(), datadir.NewToken()) })
+		changeLog(t, c.Dir(0)+"-log", func(st *raftlog.Store) error { return st.Mark(datadir.NewToken(), datadir.NewToken()) })
 
 		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
 		c.Restart(0)
@@ -315,7 +315,7 @@ func TestCrashAtEachWriteOfAnAdmission(t *testing.T) {
 		{
 			name: "ID of the log",
 			do: func(t *testing.T, dir, next string) {
-				changeLog(t, dir, func(l *raftlog.Store) error { return l.SetID(readIdentity(t, next).LogID) })
+				changeLog(t, dir, func(st *raftlog.Store) error { return st.SetID(readIdentity(t, next).LogID) })
 			},
 		},
 		{
@@ -329,7 +329,7 @@ func TestCrashAtEachWriteOfAnAdmission(t *testing.T) {
 		{
 			name: "start mark in the log",
 			do: func(t *testing.T, dir, _ string) {
-				changeLog(t, dir, func(l *raftlog.Store) error { return l.Mark(datadir.NewToken(), datadir.Token{}) })
+				changeLog(t, dir, func(st *raftlog.Store) error { return st.Mark(datadir.NewToken(), datadir.Token{}) })
 			},
 		},
 	}
@@ -378,9 +378,9 @@ func TestCrashAtEachWriteOfAFirstStart(t *testing.T) {
 
 			for _, write := range []func(*raftlog.Store) error{
 				func(*raftlog.Store) error { return nil },
-				func(l *raftlog.Store) error { return l.SetID(logID) },
+				func(st *raftlog.Store) error { return st.SetID(logID) },
 				func(*raftlog.Store) error { return s.Change(func(i *datadir.Identity) { i.LogID = logID }) },
-				func(l *raftlog.Store) error { return l.Mark(datadir.NewToken(), datadir.Token{}) },
+				func(st *raftlog.Store) error { return st.Mark(datadir.NewToken(), datadir.Token{}) },
 			}[:writes-1] {
 				changeLog(t, dir, write)
 			}
@@ -398,10 +398,10 @@ func readIdentity(t *testing.T, dir string) datadir.Identity {
 }
 
 func changeLog(t *testing.T, dir string, change func(*raftlog.Store) error) {
-	l, err := raftlog.Open(t.Context(), raftlog.Options{Dir: dir, Kind: config.LogWAL, StallAfter: time.Hour, Log: discardLog})
+	st, err := raftlog.Open(t.Context(), raftlog.Options{Dir: dir, Kind: config.LogWAL, StallAfter: time.Hour, Log: discardLog})
 	require.NoError(t, err)
-	require.NoError(t, change(l))
-	require.NoError(t, l.Close())
+	require.NoError(t, change(st))
+	require.NoError(t, st.Close())
 }
 
 func TestLostResponseToAnAdmission(t *testing.T) {

@@ -30,42 +30,42 @@ type invitedCertificates struct {
 	isRetrying bool
 }
 
-func (v *invitedCertificates) path() string { return filepath.Join(v.node.dir, datadir.InvitedFile) }
+func (ic *invitedCertificates) path() string { return filepath.Join(ic.node.dir, datadir.InvitedFile) }
 
 // resume continues with the certificates from before a restart.
-func (v *invitedCertificates) resume() {
-	v.mu.Lock()
-	defer v.mu.Unlock()
+func (ic *invitedCertificates) resume() {
+	ic.mu.Lock()
+	defer ic.mu.Unlock()
 
-	text, err := os.ReadFile(v.path())
+	text, err := os.ReadFile(ic.path())
 	if err == nil {
-		err = json.Unmarshal(text, &v.pending)
+		err = json.Unmarshal(text, &ic.pending)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		v.node.log.Warn("failed to record the certificates of nodes", slog.String("file", v.path()), slog.Any("err", err))
+		ic.node.log.Warn("failed to record the certificates of nodes", slog.String("file", ic.path()), slog.Any("err", err))
 	}
 
-	v.startRetrying()
+	ic.startRetrying()
 }
 
 // add records a certificate now or, without a quorum, as soon as there is one.
-func (v *invitedCertificates) add(ctx context.Context, c nodecerts.NodeCertificate) error {
-	if v.node.HasLeader() && v.record(ctx, []nodecerts.NodeCertificate{c}) {
+func (ic *invitedCertificates) add(ctx context.Context, c nodecerts.NodeCertificate) error {
+	if ic.node.HasLeader() && ic.record(ctx, []nodecerts.NodeCertificate{c}) {
 		return nil
 	}
 
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if err := v.store(append(slices.Clone(v.pending), c)); err != nil {
+	ic.mu.Lock()
+	defer ic.mu.Unlock()
+	if err := ic.store(append(slices.Clone(ic.pending), c)); err != nil {
 		return fmt.Errorf("keep the certificate of node %s for a later revocation: %w; make the data directory writable", c.Node, err)
 	}
-	v.startRetrying()
+	ic.startRetrying()
 	return nil
 }
 
 // record reports whether the cluster has recorded the certificates.
-func (v *invitedCertificates) record(ctx context.Context, certs []nodecerts.NodeCertificate) bool {
-	n := v.node
+func (ic *invitedCertificates) record(ctx context.Context, certs []nodecerts.NodeCertificate) bool {
+	n := ic.node
 	if n.ClusterLevel() < record.Level9 {
 		return false
 	}
@@ -78,30 +78,30 @@ func (v *invitedCertificates) record(ctx context.Context, certs []nodecerts.Node
 	return err == nil
 }
 
-// store replaces the pending certificates. The caller holds v.mu.
-func (v *invitedCertificates) store(pending []nodecerts.NodeCertificate) (err error) {
+// store replaces the pending certificates. The caller holds ic.mu.
+func (ic *invitedCertificates) store(pending []nodecerts.NodeCertificate) (err error) {
 	if len(pending) == 0 {
-		v.pending = nil
-		return os.Remove(v.path())
+		ic.pending = nil
+		return os.Remove(ic.path())
 	}
 
-	err = newfile.Replace(v.path(), 0o600, func(w io.Writer) error { return json.NewEncoder(w).Encode(pending) })
+	err = newfile.Replace(ic.path(), 0o600, func(w io.Writer) error { return json.NewEncoder(w).Encode(pending) })
 	if err == nil {
-		v.pending = pending
+		ic.pending = pending
 	}
 	return err
 }
 
-// startRetrying records the pending certificates in the background. The caller holds v.mu.
-func (v *invitedCertificates) startRetrying() {
-	if v.isRetrying || len(v.pending) == 0 {
+// startRetrying records the pending certificates in the background. The caller holds ic.mu.
+func (ic *invitedCertificates) startRetrying() {
+	if ic.isRetrying || len(ic.pending) == 0 {
 		return
 	}
 
-	v.isRetrying = true
+	ic.isRetrying = true
 	go func() {
-		for n := v.node; ; {
-			if _, err := n.WaitLeader(n.ctx); err != nil || v.retry() {
+		for n := ic.node; ; {
+			if _, err := n.WaitLeader(n.ctx); err != nil || ic.retry() {
 				return
 			}
 			if !sleep.For(n.ctx, n.tuning.Poll) {
@@ -112,18 +112,18 @@ func (v *invitedCertificates) startRetrying() {
 }
 
 // retry reports whether no certificate is left.
-func (v *invitedCertificates) retry() bool {
-	v.mu.Lock()
-	certs := v.pending
-	v.mu.Unlock()
+func (ic *invitedCertificates) retry() bool {
+	ic.mu.Lock()
+	certs := ic.pending
+	ic.mu.Unlock()
 
-	if !v.record(v.node.ctx, certs) {
+	if !ic.record(ic.node.ctx, certs) {
 		return false
 	}
 
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	_ = v.store(v.pending[len(certs):]) // it does no harm to record a certificate again
-	v.isRetrying = len(v.pending) > 0
-	return !v.isRetrying
+	ic.mu.Lock()
+	defer ic.mu.Unlock()
+	_ = ic.store(ic.pending[len(certs):]) // it does no harm to record a certificate again
+	ic.isRetrying = len(ic.pending) > 0
+	return !ic.isRetrying
 }

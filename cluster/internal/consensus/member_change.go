@@ -109,8 +109,8 @@ func addServers(t *memberTable, servers []raft.Server) {
 // recognize its text, which must not change.
 type unknownMemberError string
 
-func (id unknownMemberError) Error() string {
-	return fmt.Sprintf("there is no node %q in the cluster", string(id))
+func (e unknownMemberError) Error() string {
+	return fmt.Sprintf("there is no node %q in the cluster", string(e))
 }
 
 // expectMember allows node op.ID to join. op.By is the member that it replaces, or "".

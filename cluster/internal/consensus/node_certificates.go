@@ -50,63 +50,63 @@ type certificateRegistry struct {
 
 // startCertificateRegistry must be called before the port and Raft start.
 func (n *Node) startCertificateRegistry(keys *pki.Keeper) {
-	g := &certificateRegistry{
+	r := &certificateRegistry{
 		resources: &n.resources, settings: n.settings, propose: n.Propose, agreedTime: n.agreedTime,
 		unrecorded: map[string]nodecerts.NodeCertificate{},
 	}
 
 	describeOwn := func() {
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		g.own = nodecerts.Describe(g.id, keys.Certificate())
-		g.remember(g.own)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.own = nodecerts.Describe(r.id, keys.Certificate())
+		r.remember(r.own)
 	}
 	keys.OnChange(describeOwn)
 	describeOwn()
 
-	keys.CheckNodes(g.check)
-	n.certificates = g
-	n.fsm.onApplied = g.closeRevoked
+	keys.CheckNodes(r.check)
+	n.certificates = r
+	n.fsm.onApplied = r.closeRevoked
 	keys.AllowTransitional(n.allowsTransitional)
 
-	g.invited.node = n
-	g.invited.resume()
+	r.invited.node = n
+	r.invited.resume()
 }
 
 // Setting implements slots.Reader.
-func (g *certificateRegistry) Setting(id record.Setting) []byte { return g.settings.value(id) }
+func (r *certificateRegistry) Setting(id record.Setting) []byte { return r.settings.value(id) }
 
-// refresh decodes the list if it has changed. The caller holds g.mu.
-func (g *certificateRegistry) refresh() {
-	version := g.Setting(record.SettingNodeCertificates) // first, so that the next call notices a concurrent change
-	if bytes.Equal(version, g.version) {
+// refresh decodes the list if it has changed. The caller holds r.mu.
+func (r *certificateRegistry) refresh() {
+	version := r.Setting(record.SettingNodeCertificates) // first, so that the next call notices a concurrent change
+	if bytes.Equal(version, r.version) {
 		return
 	}
 
-	g.version = version
-	g.recorded = map[string]nodecerts.NodeCertificate{}
-	for _, c := range nodecerts.All(g) {
-		g.recorded[c.ID] = c
-		delete(g.unrecorded, c.ID)
+	r.version = version
+	r.recorded = map[string]nodecerts.NodeCertificate{}
+	for _, c := range nodecerts.All(r) {
+		r.recorded[c.ID] = c
+		delete(r.unrecorded, c.ID)
 	}
 }
 
-// remember keeps a certificate until it is recorded. The caller holds g.mu.
-func (g *certificateRegistry) remember(c nodecerts.NodeCertificate) {
-	if _, isRecorded := g.recorded[c.ID]; !isRecorded && len(g.unrecorded) < maxUnrecorded {
-		g.unrecorded[c.ID] = c
+// remember keeps a certificate until it is recorded. The caller holds r.mu.
+func (r *certificateRegistry) remember(c nodecerts.NodeCertificate) {
+	if _, isRecorded := r.recorded[c.ID]; !isRecorded && len(r.unrecorded) < maxUnrecorded {
+		r.unrecorded[c.ID] = c
 	}
 }
 
 // check returns an error if the certificate of another node is revoked.
-func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
+func (r *certificateRegistry) check(node string, cert *x509.Certificate) error {
 	c := nodecerts.Describe(node, cert)
 
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.refresh()
-	g.remember(c)
-	if g.recorded[c.ID].IsRevoked() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh()
+	r.remember(c)
+	if r.recorded[c.ID].IsRevoked() {
 		return fmt.Errorf("the certificate of node %s with the serial %s is %w; the node needs a new one",
 			node, c.Serial, clusterinfo.ErrRevoked)
 	}
@@ -114,25 +114,25 @@ func (g *certificateRegistry) check(node string, cert *x509.Certificate) error {
 }
 
 // closeRevoked checks the open connections again if the list or the rekey has changed.
-func (g *certificateRegistry) closeRevoked() {
-	version := g.Setting(record.SettingNodeCertificates)
-	rekey := g.settings.rekey()
-	if !bytes.Equal(version, g.checkedVersion) || rekey != g.checkedRekey {
-		g.checkedVersion = version
-		g.checkedRekey = rekey
-		g.port.CloseUntrusted()
+func (r *certificateRegistry) closeRevoked() {
+	version := r.Setting(record.SettingNodeCertificates)
+	rekey := r.settings.rekey()
+	if !bytes.Equal(version, r.checkedVersion) || rekey != r.checkedRekey {
+		r.checkedVersion = version
+		r.checkedRekey = rekey
+		r.port.CloseUntrusted()
 	}
 }
 
 // issuedAt returns the start of the validity of a member's recorded certificate, or the zero time.
-func (g *certificateRegistry) issuedAt(node string) time.Time {
-	if g == nil {
+func (r *certificateRegistry) issuedAt(node string) time.Time {
+	if r == nil {
 		return time.Time{}
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.refresh()
-	for _, c := range g.recorded {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh()
+	for _, c := range r.recorded {
 		if c.Node == node && c.InUse {
 			return c.NotBefore
 		}
@@ -141,19 +141,19 @@ func (g *certificateRegistry) issuedAt(node string) time.Time {
 }
 
 // addStatus sets the fields of s about certificates.
-func (g *certificateRegistry) addStatus(s *Status) {
-	if g == nil {
+func (r *certificateRegistry) addStatus(s *Status) {
+	if r == nil {
 		return
 	}
 
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.refresh()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh()
 
-	s.Certificate = g.own
+	s.Certificate = r.own
 	now := time.Now()
-	for _, c := range g.recorded {
-		if c.InUse && c.Node != g.id && now.After(pki.RenewalDue(c.NotBefore, c.Expires)) {
+	for _, c := range r.recorded {
+		if c.InUse && c.Node != r.id && now.After(pki.RenewalDue(c.NotBefore, c.Expires)) {
 			if s.ExpiringPeers == nil {
 				s.ExpiringPeers = map[string]time.Time{}
 			}
@@ -164,55 +164,55 @@ func (g *certificateRegistry) addStatus(s *Status) {
 
 // recordPoll updates the list with the responses to a poll of the leader. Handshakes alone would miss
 // a renewal, since connections outlast it.
-func (g *certificateRegistry) recordPoll(ctx context.Context, servers []raft.Server, answers map[string]Status) {
-	if g == nil {
+func (r *certificateRegistry) recordPoll(ctx context.Context, servers []raft.Server, answers map[string]Status) {
+	if r == nil {
 		return
 	}
 
-	members, unrecorded, isOutdated := g.compare(servers, answers)
-	if !isOutdated || record.DecodeLevel(g.Setting(record.SettingLevel)) < record.Level9 {
+	members, unrecorded, isOutdated := r.compare(servers, answers)
+	if !isOutdated || record.DecodeLevel(r.Setting(record.SettingLevel)) < record.Level9 {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	now, ok := g.agreedTime(ctx)
+	now, ok := r.agreedTime(ctx)
 	if !ok {
 		now = time.Time{} // no certificate counts as expired
 	}
 
-	change, err := nodecerts.Record(g, unrecorded, members, now)
-	if err != nil && g.warnings.Allow() {
-		g.log.Warn("failed to record the certificates of nodes", slog.Any("err", err))
+	change, err := nodecerts.Record(r, unrecorded, members, now)
+	if err != nil && r.warnings.Allow() {
+		r.log.Warn("failed to record the certificates of nodes", slog.Any("err", err))
 	}
 	if len(change.Ops) > 0 {
-		_, _ = g.propose(ctx, []record.Change{change}) // the next poll retries it
+		_, _ = r.propose(ctx, []record.Change{change}) // the next poll retries it
 	}
 }
 
 // compare reports whether the list differs from the responses.
-func (g *certificateRegistry) compare(
+func (r *certificateRegistry) compare(
 	servers []raft.Server, answers map[string]Status,
 ) (members nodecerts.Members, unrecorded []nodecerts.NodeCertificate, isOutdated bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.refresh()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refresh()
 
 	members = nodecerts.Members{}
 	for _, s := range servers {
 		id := string(s.ID)
 		c := answers[id].Certificate
-		if id == g.id {
-			c = g.own
+		if id == r.id {
+			c = r.own
 		}
 		members[id] = c.ID
 		if c.Node == id {
-			g.remember(c)
+			r.remember(c)
 		}
 	}
 
-	for _, c := range g.recorded {
+	for _, c := range r.recorded {
 		isOutdated = isOutdated || c.InUse != members.Use(c)
 	}
-	return members, slices.Collect(maps.Values(g.unrecorded)), isOutdated || len(g.unrecorded) > 0
+	return members, slices.Collect(maps.Values(r.unrecorded)), isOutdated || len(r.unrecorded) > 0
 }

@@ -72,7 +72,9 @@ func TestRenewalIsRecordedAndWatched(t *testing.T) {
 
 		c.Until("both certificates are recorded", func() error {
 			all, _ := nodecerts.Select(c.Ledger(leader), id, "")
-			isWrong := func(r nodecerts.NodeCertificate) bool { return r.InUse != (time.Until(r.Expires) <= 10*time.Minute) }
+			isWrong := func(certificate nodecerts.NodeCertificate) bool {
+				return certificate.InUse != (time.Until(certificate.Expires) <= 10*time.Minute)
+			}
 			if len(all) != 2 || slices.ContainsFunc(all, isWrong) {
 				return fmt.Errorf("%+v", all)
 			}

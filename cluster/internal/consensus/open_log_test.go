@@ -54,9 +54,9 @@ func TestLogWithDamagedSegmentListIsReplaced(t *testing.T) {
 // openLog opens the log of a stopped node. kind is the storage of new entries.
 func openLog(t *testing.T, dir, kind string) *raftlog.Store {
 	t.Helper()
-	l, err := raftlog.Open(t.Context(), raftlog.Options{
+	st, err := raftlog.Open(t.Context(), raftlog.Options{
 		Dir: dir, Kind: kind, KeepEntries: DefaultKeepEntries, StallAfter: DefaultStallAfter, Log: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
-	return l
+	return st
 }

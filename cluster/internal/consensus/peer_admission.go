@@ -55,52 +55,52 @@ func (n *Node) standing(peer *port.Hello) (isRemoved, isOut bool) {
 }
 
 // Self returns the handshake message of this node.
-func (g *peerAdmission) Self() port.Hello {
-	id := g.identity.Get()
+func (a *peerAdmission) Self() port.Hello {
+	id := a.identity.Get()
 	return port.Hello{Cluster: id.Cluster, Epoch: id.HandshakeEpoch(), Incarnation: id.Incarnation, ID: id.ID}
 }
 
 // Refused is called when another node rejects this one.
-func (g *peerAdmission) Refused(peer *port.Hello) {
-	id := g.identity.Get()
-	g.warnLaterEpoch(&id, peer)
+func (a *peerAdmission) Refused(peer *port.Hello) {
+	id := a.identity.Get()
+	a.warnLaterEpoch(&id, peer)
 }
 
 // Admit checks that both nodes belong to the same cluster and know each other.
-func (g *peerAdmission) Admit(peer *port.Hello) error {
-	id := g.identity.Get()
+func (a *peerAdmission) Admit(peer *port.Hello) error {
+	id := a.identity.Get()
 	switch {
 	case !id.Admitted:
 		return fmt.Errorf("node %q is not admitted to a cluster yet", id.ID)
 	case peer.Cluster != id.Cluster:
 		return fmt.Errorf("different clusters: this node belongs to %.8s, and yours to %.8s", id.Cluster, datadir.Token(peer.Cluster))
 	case datadir.EpochFromHandshake(peer.Epoch) != id.Epoch:
-		g.warnLaterEpoch(&id, peer)
+		a.warnLaterEpoch(&id, peer)
 		return fmt.Errorf("different epochs: this node is at %d, and yours at %d; the cluster was recovered without one of them",
 			id.Epoch, datadir.EpochFromHandshake(peer.Epoch))
 	case peer.Epoch != id.HandshakeEpoch():
 		return fmt.Errorf("%w: both nodes are at epoch %d, but of different recoveries", errConflictingRecovery, id.Epoch)
 	}
 
-	if g.isFenced(peer.Incarnation) {
+	if a.isFenced(peer.Incarnation) {
 		return fmt.Errorf("the disk of node %q was permanently removed from the cluster", peer.ID)
 	}
-	if err := g.checkPeer(peer); err != nil {
+	if err := a.checkPeer(peer); err != nil {
 		return err
 	}
-	g.onConnect()
+	a.onConnect()
 	return nil
 }
 
 // warnLaterEpoch logs an error about a known node with a later epoch: the cluster was recovered
 // there while this one was running. The operator must decide which one to keep. A node that starts
 // or looks for its leader yields automatically (checkDiskValid).
-func (g *peerAdmission) warnLaterEpoch(id *datadir.Identity, peer *port.Hello) {
-	counted, _ := g.countedDisk(peer.ID)
+func (a *peerAdmission) warnLaterEpoch(id *datadir.Identity, peer *port.Hello) {
+	counted, _ := a.countedDisk(peer.ID)
 	isKnown := peer.Cluster == id.Cluster && counted == peer.Incarnation
-	if !isKnown || datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || !g.logLimit.Allow() {
+	if !isKnown || datadir.EpochFromHandshake(peer.Epoch) <= id.Epoch || !a.logLimit.Allow() {
 		return
 	}
-	g.log.Error("the cluster was recovered on another node while this one is running; changes of one of them will be lost, so stop one",
+	a.log.Error("the cluster was recovered on another node while this one is running; changes of one of them will be lost, so stop one",
 		slog.String("peer", peer.ID), slog.Uint64("epoch", datadir.EpochFromHandshake(peer.Epoch)))
 }

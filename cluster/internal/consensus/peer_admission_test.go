@@ -95,16 +95,16 @@ func TestHandshakeRefusals(t *testing.T) {
 func TestAdmittedPeersAreMeasured(t *testing.T) {
 	_, s := testPort(t, "a")
 	n := &Node{measureRequests: make(chan struct{}, 1)}
-	g := testGate(s, n.requestMeasurement)
+	a := testGate(s, n.requestMeasurement)
 	stranger := &port.Hello{ID: "b", Cluster: datadir.NewToken(), Incarnation: datadir.Token{1}}
 	peer := &port.Hello{ID: "b", Incarnation: datadir.Token{1}}
 
-	require.Error(t, g.Admit(stranger))
+	require.Error(t, a.Admit(stranger))
 	assert.Empty(t, n.measureRequests)
 
-	require.NoError(t, g.Admit(peer))
+	require.NoError(t, a.Admit(peer))
 	assert.Len(t, n.measureRequests, 1)
 
-	require.NoError(t, g.Admit(peer))
+	require.NoError(t, a.Admit(peer))
 	assert.Len(t, n.measureRequests, 1, "a waiting request is not repeated")
 }

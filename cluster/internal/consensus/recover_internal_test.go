@@ -27,19 +27,19 @@ func writeShortLog(t *testing.T, dir, kind string) []byte {
 
 	s, err := datadir.OpenIdentity(dir, dir, "0", c)
 	require.NoError(t, err)
-	l := openLog(t, dir, kind)
+	st := openLog(t, dir, kind)
 	id := datadir.NewToken()
-	require.NoError(t, l.SetID(id))
+	require.NoError(t, st.SetID(id))
 	require.NoError(t, s.Change(func(i *datadir.Identity) {
 		i.LogID = id
 		i.Admitted = true
 	}))
 
-	require.NoError(t, l.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
+	require.NoError(t, st.SetUint64([]byte(raftlog.KeyCurrentTerm), 1))
 	for i := uint64(1); i <= 5; i++ {
-		require.NoError(t, l.StoreLog(&raft.Log{Index: i, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}))
+		require.NoError(t, st.StoreLog(&raft.Log{Index: i, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(conf)}))
 	}
-	require.NoError(t, l.Close())
+	require.NoError(t, st.Close())
 
 	return raft.EncodeConfiguration(conf)
 }
@@ -55,9 +55,9 @@ func TestRecoverWithLogBehindCheckpoint(t *testing.T) {
 
 			require.NoError(t, RecoverDisk(dir, dir, checkpoint, slog.New(slog.DiscardHandler)))
 
-			l := openLog(t, dir, kind)
-			defer l.Close()
-			first, last, err := raftlog.Span(l)
+			st := openLog(t, dir, kind)
+			defer st.Close()
+			first, last, err := raftlog.Span(st)
 			require.NoError(t, err)
 			assert.EqualValues(t, 101, first)
 			assert.EqualValues(t, 102, last)

@@ -38,40 +38,40 @@ type refusedHost struct {
 }
 
 // addHandshake records a handshake that either side has refused because of a certificate.
-func (f *refusals) addHandshake(refusal port.Refusal) {
+func (r *refusals) addHandshake(refusal port.Refusal) {
 	if refusal.ID != "" {
-		f.addHost(refusal.ID, refusal.Host, refusal.Err)
+		r.addHost(refusal.ID, refusal.Host, refusal.Err)
 		return
 	}
 
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if time.Since(f.handshake.at) > refusalGrace { // each new text is logged
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.handshake.at) > refusalGrace { // each new text is logged
 		text := fmt.Sprintf("a node runs at %s, but the handshake with it fails: %v", refusal.Host, refusal.Err)
-		f.handshake = timedReport{text, time.Now()}
+		r.handshake = timedReport{text, time.Now()}
 	}
 }
 
 // failedHandshake describes a recent failed handshake, or returns "".
-func (f *refusals) failedHandshake() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if time.Since(f.handshake.at) > refusalReportTime {
+func (r *refusals) failedHandshake() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.handshake.at) > refusalReportTime {
 		return ""
 	}
-	return f.handshake.text
+	return r.handshake.text
 }
 
 // addHost records that this node has refused a node with a certificate of the cluster.
-func (f *refusals) addHost(id, host string, reason error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.removeExpired()
+func (r *refusals) addHost(id, host string, reason error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.removeExpired()
 
 	key := id + " " + host
 	now := time.Now()
-	refused, isKnown := f.hosts[key]
-	if !isKnown && len(f.hosts) >= config.MaxNodes {
+	refused, isKnown := r.hosts[key]
+	if !isKnown && len(r.hosts) >= config.MaxNodes {
 		return
 	}
 	if !isKnown {
@@ -81,14 +81,14 @@ func (f *refusals) addHost(id, host string, reason error) {
 	refused.timedReport = timedReport{fmt.Sprintf("it refuses host %s as node %q: %v", host, id, reason), now}
 	if !refused.isLogged && now.Sub(refused.since) >= refusalGrace {
 		refused.isLogged = true
-		f.log.Warn("refused a host", slog.String("peer", id), slog.String("from", host), slog.Any("err", reason))
+		r.log.Warn("refused a host", slog.String("peer", id), slog.String("from", host), slog.Any("err", reason))
 	}
-	f.hosts[key] = refused
+	r.hosts[key] = refused
 }
 
 // addEarlierEpoch records a running node that a recovery has left behind, if the local node leads. Such
 // a node is not a member, so no status would show it otherwise. One with a leader is a second cluster.
-func (f *refusals) addEarlierEpoch(local, peer peerInfo) {
+func (r *refusals) addEarlierEpoch(local, peer peerInfo) {
 	isLeftBehind := peer.Cluster == local.Cluster && peer.Epoch < local.Epoch && peer.Leader == ""
 	hasData := peer.isMember() || peer.Applied > 0
 	if !local.Leads || !isLeftBehind || !hasData {
@@ -96,29 +96,29 @@ func (f *refusals) addEarlierEpoch(local, peer peerInfo) {
 	}
 
 	host, _, _ := net.SplitHostPort(peer.Address) // its configuration was validated
-	f.addHost(peer.ID, host, fmt.Errorf("it is still at epoch %d, and the cluster was recovered without it to epoch %d; "+
+	r.addHost(peer.ID, host, fmt.Errorf("it is still at epoch %d, and the cluster was recovered without it to epoch %d; "+
 		"on its host, save its data with `sudo eider backup left-behind.backup`, and start it with an empty data directory",
 		peer.Epoch, local.Epoch))
 }
 
 // removeHost forgets a host that has been admitted.
-func (f *refusals) removeHost(id, host string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.hosts, id+" "+host)
+func (r *refusals) removeHost(id, host string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.hosts, id+" "+host)
 }
 
-// removeExpired removes the hosts that have given up. The caller holds f.mu.
-func (f *refusals) removeExpired() {
-	maps.DeleteFunc(f.hosts, func(_ string, h refusedHost) bool { return time.Since(h.at) > refusalReportTime })
+// removeExpired removes the hosts that have given up. The caller holds r.mu.
+func (r *refusals) removeExpired() {
+	maps.DeleteFunc(r.hosts, func(_ string, h refusedHost) bool { return time.Since(h.at) > refusalReportTime })
 }
 
 // describeHosts returns Status.RefusedHosts.
-func (f *refusals) describeHosts() (texts []string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.removeExpired()
-	for _, h := range f.hosts {
+func (r *refusals) describeHosts() (texts []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.removeExpired()
+	for _, h := range r.hosts {
 		if h.isLogged {
 			texts = append(texts, h.text)
 		}

@@ -112,19 +112,19 @@ type rejoiner struct {
 // conflicting recovery that also yielded. It returns the Raft instance to continue with, or nil
 // when the node shuts down. If only the operator can resolve the situation, it waits for the
 // shutdown.
-func (j *rejoiner) run() *raftInstance {
+func (rj *rejoiner) run() *raftInstance {
 	tick := time.NewTicker(rejoinInterval)
 	defer tick.Stop()
 
 	for {
 		var r *raftInstance
-		switch id := j.identity.Get(); {
+		switch id := rj.identity.Get(); {
 		case id.SupersededBy > id.Epoch:
-			r = j.tryRejoin()
+			r = rj.tryRejoin()
 		case id.YieldedTo != (datadir.Token{}):
-			r = j.tryResume()
+			r = rj.tryResume()
 		default:
-			<-j.ctx.Done()
+			<-rj.ctx.Done()
 			return nil
 		}
 		if r != nil {
@@ -133,68 +133,68 @@ func (j *rejoiner) run() *raftInstance {
 
 		select {
 		case <-tick.C:
-		case reason := <-j.state.haltRequests:
+		case reason := <-rj.state.haltRequests:
 			if errors.Is(reason, ErrRemoved) {
-				j.validator.persistHalt(reason)
-				<-j.ctx.Done()
+				rj.validator.persistHalt(reason)
+				<-rj.ctx.Done()
 				return nil
 			}
-		case <-j.ctx.Done():
+		case <-rj.ctx.Done():
 			return nil
 		}
 	}
 }
 
 // tryRejoin makes one attempt to rejoin. It returns nil if it must be repeated.
-func (j *rejoiner) tryRejoin() *raftInstance {
-	leader, ok := j.findRecoveredLeader()
+func (rj *rejoiner) tryRejoin() *raftInstance {
+	leader, ok := rj.findRecoveredLeader()
 	if !ok {
 		return nil
 	}
 
-	if sm, ok := j.fsm.sm.(interface{ Checkpoint() error }); ok {
+	if sm, ok := rj.fsm.sm.(interface{ Checkpoint() error }); ok {
 		if err := sm.Checkpoint(); err != nil { // preserve the applied state, which needs the log otherwise
-			j.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
+			rj.log.Warn("failed to write a checkpoint; rejoining later", slog.Any("err", err))
 			return nil
 		}
 	}
 
-	local := j.peers.localInfo()
-	j.peers.addAppliedState(&local)
-	verdict, err := j.queryHistoryCheck(leader, local)
+	local := rj.peers.localInfo()
+	rj.peers.addAppliedState(&local)
+	verdict, err := rj.queryHistoryCheck(leader, local)
 	if err != nil {
 		return nil // retry with the next leader, or the same one later
 	}
 	if verdict.Reason != "" {
 		reason := fmt.Sprintf("%v at epoch %d, and its state is not part of the recovered history: %s",
 			errSuperseded, leader.Epoch, verdict.Reason)
-		j.discardState(leader, reason)
+		rj.discardState(leader, reason)
 		return nil
 	}
 
-	r, err := j.replaceLog(leader, local.Applied)
+	r, err := rj.replaceLog(leader, local.Applied)
 	if err != nil {
-		j.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
+		rj.log.Warn("failed to rejoin the recovered cluster", slog.Any("err", err))
 		return nil
 	}
-	j.log.Info("rejoining the recovered cluster with the existing checkpoint",
+	rj.log.Info("rejoining the recovered cluster with the existing checkpoint",
 		slog.String("leader", leader.ID), slog.Uint64("epoch", leader.Epoch), slog.Uint64("index", local.Applied))
 	return r
 }
 
 // findRecoveredLeader returns the leader of the recovered cluster. ok is false if it does not respond, or
 // if this node must not rejoin.
-func (j *rejoiner) findRecoveredLeader() (leader peerInfo, ok bool) {
-	local := j.identity.Get()
-	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
+func (rj *rejoiner) findRecoveredLeader() (leader peerInfo, ok bool) {
+	local := rj.identity.Get()
+	for _, peer := range rj.peers.queryAll(rj.peers.localInfo(), peerTimeout) {
 		switch {
 		case peer.Cluster != local.Cluster:
 		case peer.reportsRemoval(local.Cluster, local.SupersededBy):
-			j.state.requestHalt(j.removedError(peer.ID))
+			rj.state.requestHalt(rj.removedError(peer.ID))
 			return peerInfo{}, false
 		case peer.Epoch == local.Epoch && peer.Recovery == local.Recovery && peer.Leader != "":
 			// The recovery may have been started on the wrong side of a partition.
-			j.state.set(stateFailed,
+			rj.state.set(stateFailed,
 				fmt.Sprintf("%v: node %s is at epoch %d and has a leader, but the cluster was recovered at epoch %d; "+
 					"decide which one to keep, and stop the other",
 					errSuperseded, peer.ID, peer.Epoch, local.SupersededBy))
@@ -207,15 +207,15 @@ func (j *rejoiner) findRecoveredLeader() (leader peerInfo, ok bool) {
 }
 
 // queryHistoryCheck sends callCheckHistory to a leader.
-func (j *rejoiner) queryHistoryCheck(leader, local peerInfo) (verdict historyAnswer, err error) {
-	ctx, cancel := context.WithTimeout(j.ctx, peerTimeout)
+func (rj *rejoiner) queryHistoryCheck(leader, local peerInfo) (verdict historyAnswer, err error) {
+	ctx, cancel := context.WithTimeout(rj.ctx, peerTimeout)
 	defer cancel()
 
 	request, err := json.Marshal(local)
 	if err != nil {
 		return verdict, err
 	}
-	response, _, err := j.calls.Join(ctx, leader.Address, callCheckHistory, request)
+	response, _, err := rj.calls.Join(ctx, leader.Address, callCheckHistory, request)
 	if err != nil {
 		return verdict, err
 	}
@@ -226,14 +226,14 @@ func (j *rejoiner) queryHistoryCheck(leader, local peerInfo) (verdict historyAns
 
 // replaceLog keeps the checkpoint, and gives the node an empty log and a new incarnation. The leader has only
 // confirmed the applied state; later entries of the log may conflict with the recovered history.
-func (j *rejoiner) replaceLog(leader peerInfo, applied uint64) (*raftInstance, error) {
+func (rj *rejoiner) replaceLog(leader peerInfo, applied uint64) (*raftInstance, error) {
 	reason := fmt.Errorf("%w at epoch %d; the checkpoint, up to index %d, is part of the recovered history and is kept",
 		errSuperseded, leader.Epoch, applied)
-	if err := j.logFiles.quarantine(datadir.QuarantineLeftBehind, reason); err != nil {
+	if err := rj.logFiles.quarantine(datadir.QuarantineLeftBehind, reason); err != nil {
 		return nil, err
 	}
 
-	return j.reopenWith(func(i *datadir.Identity) {
+	return rj.reopenWith(func(i *datadir.Identity) {
 		i.SupersededBy = 0
 		i.NeedsAdmission = true
 	})
@@ -241,28 +241,28 @@ func (j *rejoiner) replaceLog(leader peerInfo, applied uint64) (*raftInstance, e
 
 // discardState requests a restart that moves the log and checkpoint to quarantine, and waits for
 // the shutdown. text is the reason.
-func (j *rejoiner) discardState(leader peerInfo, text string) {
+func (rj *rejoiner) discardState(leader peerInfo, text string) {
 	peers := []datadir.FormerPeer{{ID: leader.ID, Address: leader.Address}}
-	for _, s := range j.addresses.servers() {
-		if string(s.ID) != j.id && string(s.ID) != leader.ID {
+	for _, s := range rj.addresses.servers() {
+		if string(s.ID) != rj.id && string(s.ID) != leader.ID {
 			peers = append(peers, datadir.FormerPeer{ID: string(s.ID), Address: addressOf(s)})
 		}
 	}
 
-	err := j.identity.Change(func(i *datadir.Identity) {
+	err := rj.identity.Change(func(i *datadir.Identity) {
 		i.DiscardReason = text
 		i.PreRecoveryPeers = peers
 	})
 	if err != nil {
-		j.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
+		rj.log.Warn("failed to rejoin the cluster", slog.Any("err", err))
 		return
 	}
 
-	j.log.Error("restarting with an empty disk to rejoin the cluster; acknowledged changes that it lacks are moved to quarantine",
+	rj.log.Error("restarting with an empty disk to rejoin the cluster; acknowledged changes that it lacks are moved to quarantine",
 		slog.String("leader", leader.ID), slog.String("err", text))
-	j.state.set(stateFailed, text)
-	close(j.state.restartRequired)
-	<-j.ctx.Done()
+	rj.state.set(stateFailed, text)
+	close(rj.state.restartRequired)
+	<-rj.ctx.Done()
 }
 
 // Anew returns a channel that is closed when this node must be shut down and opened again. The next
@@ -273,31 +273,31 @@ func (n *Node) Anew() <-chan struct{} { return n.state.restartRequired }
 // other, because each decided with outdated information. The one with the larger recovery ID
 // resumes. Both have saved that they yielded, and only this function reverts it, so they never both
 // resume.
-func (j *rejoiner) tryResume() *raftInstance {
-	local := j.identity.Get()
-	for _, peer := range j.peers.queryAll(j.peers.localInfo(), peerTimeout) {
-		if !j.conflicts.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
+func (rj *rejoiner) tryResume() *raftInstance {
+	local := rj.identity.Get()
+	for _, peer := range rj.peers.queryAll(rj.peers.localInfo(), peerTimeout) {
+		if !rj.conflicts.yieldedToUs(peer) || peer.Recovery != local.YieldedTo || bytes.Compare(local.Recovery[:], peer.Recovery[:]) < 0 {
 			continue
 		}
 
-		r, err := j.reopenWith(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
+		r, err := rj.reopenWith(func(i *datadir.Identity) { i.YieldedTo = datadir.Token{} })
 		if err != nil {
-			j.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
+			rj.log.Warn("failed to resume after a conflicting recovery", slog.Any("err", err))
 			return nil
 		}
-		j.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
+		rj.log.Info("resumed, since the conflicting recovery also yielded", slog.String("peer", peer.ID))
 		return r
 	}
 	return nil
 }
 
 // reopenWith opens the log and then changes the identity. After an error, the log is closed.
-func (j *rejoiner) reopenWith(change func(*datadir.Identity)) (*raftInstance, error) {
-	r, err := j.logFiles.reopen()
+func (rj *rejoiner) reopenWith(change func(*datadir.Identity)) (*raftInstance, error) {
+	r, err := rj.logFiles.reopen()
 	if err != nil {
 		return nil, err
 	}
-	if err := j.identity.Change(change); err != nil {
+	if err := rj.identity.Change(change); err != nil {
 		return nil, errors.Join(err, r.close())
 	}
 	return r, nil

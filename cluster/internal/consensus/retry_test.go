@@ -23,16 +23,16 @@ type limitedMemoryLedger struct {
 	apply *atomic.Pointer[func(logs []*raft.Log)]
 }
 
-func (f limitedMemoryLedger) Requests() (decided uint64, remembered int) {
-	decided, _ = f.Ledger.Requests()
+func (l limitedMemoryLedger) Requests() (decided uint64, remembered int) {
+	decided, _ = l.Ledger.Requests()
 	return decided, 10_000
 }
 
-func (f limitedMemoryLedger) ApplyBatch(logs []*raft.Log) []any {
-	if apply := f.apply.Load(); apply != nil {
+func (l limitedMemoryLedger) ApplyBatch(logs []*raft.Log) []any {
+	if apply := l.apply.Load(); apply != nil {
 		(*apply)(logs)
 	}
-	return f.Ledger.ApplyBatch(logs)
+	return l.Ledger.ApplyBatch(logs)
 }
 
 // If the response to a change is lost, the client retries it with the same ID. After too many other

@@ -21,7 +21,7 @@ type logState struct {
 	terms []uint64
 }
 
-func (h logState) nextIndex() uint64 { return h.first + uint64(len(h.terms)) }
+func (s logState) nextIndex() uint64 { return s.first + uint64(len(s.terms)) }
 
 // operations use the disk in every way that a log does. Each returns the expected content
 // afterwards.
@@ -49,15 +49,15 @@ var operations = []struct {
 }
 
 // appendEntries appends the given number of entries, each with the given size in bytes.
-func appendEntries(n, size int) func(l *Log, h logState, term uint64) (logState, error) {
-	return func(l *Log, h logState, term uint64) (logState, error) {
-		h.terms = slices.Clone(h.terms)
+func appendEntries(n, size int) func(l *Log, s logState, term uint64) (logState, error) {
+	return func(l *Log, s logState, term uint64) (logState, error) {
+		s.terms = slices.Clone(s.terms)
 		var list []*raft.Log
 		for range n {
-			list = append(list, entry(h.nextIndex(), term, size))
-			h.terms = append(h.terms, term)
+			list = append(list, entry(s.nextIndex(), term, size))
+			s.terms = append(s.terms, term)
 		}
-		return h, l.StoreLogs(list)
+		return s, l.StoreLogs(list)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestDiskErrorsWhileWriting(t *testing.T) {
 			o.Disk = nil
 			reopened, err := Open(dir, o)
 			require.NoError(t, err, "reopening after call %d, %s", n, failed)
-			assert.True(t, slices.ContainsFunc(possible, func(h logState) bool { return checkState(reopened, h) == nil }), "call %d", n)
+			assert.True(t, slices.ContainsFunc(possible, func(s logState) bool { return checkState(reopened, s) == nil }), "call %d", n)
 
 			last, _ := reopened.LastIndex()
 			err = reopened.StoreLog(entry(max(last, possible[0].first-1)+1, 99, 10))
@@ -132,17 +132,17 @@ func TestDiskErrorsWhileWriting(t *testing.T) {
 
 // checkState returns an error if the content of a log differs from the expected one. Entries
 // deleted from the beginning may have returned.
-func checkState(l *Log, h logState) error {
+func checkState(l *Log, s logState) error {
 	last, err := l.LastIndex()
-	isRight := last == h.nextIndex()-1 || (len(h.terms) == 0 && last < h.nextIndex())
+	isRight := last == s.nextIndex()-1 || (len(s.terms) == 0 && last < s.nextIndex())
 	if err != nil || !isRight {
-		return fmt.Errorf("last entry %d, want %d: %w", last, h.nextIndex()-1, err)
+		return fmt.Errorf("last entry %d, want %d: %w", last, s.nextIndex()-1, err)
 	}
 
-	for i, term := range h.terms {
+	for i, term := range s.terms {
 		var e raft.Log
-		if err := l.GetLog(h.first+uint64(i), &e); err != nil || e.Term != term {
-			return fmt.Errorf("entry %d has term %d, want %d: %w", h.first+uint64(i), e.Term, term, err)
+		if err := l.GetLog(s.first+uint64(i), &e); err != nil || e.Term != term {
+			return fmt.Errorf("entry %d has term %d, want %d: %w", s.first+uint64(i), e.Term, term, err)
 		}
 	}
 	return nil

@@ -199,11 +199,11 @@ func (s *scanner) apply(seg *segment, at int, r record, body []byte) error {
 	return nil
 }
 
-func (s *scanner) add(index uint64, p location) {
+func (s *scanner) add(index uint64, l location) {
 	if len(s.locations) == 0 {
 		s.first = index
 	}
-	s.locations = append(s.locations, p)
+	s.locations = append(s.locations, l)
 	s.nextIndex = index + 1
 }
 

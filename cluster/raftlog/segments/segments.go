@@ -417,9 +417,9 @@ func (l *Log) CheckPaths() error {
 	return nil
 }
 
-// isBlank reports whether the file has no data at p. Headers and scrambled entries are never zeros.
-func (p location) isBlank() bool {
+// isBlank reports whether the file has no data at l. Headers and scrambled entries are never zeros.
+func (l location) isBlank() bool {
 	var b [16]byte
-	_, err := p.seg.file.ReadAt(b[:], int64(p.offset))
+	_, err := l.seg.file.ReadAt(b[:], int64(l.offset))
 	return (err == nil || errors.Is(err, io.EOF)) && b == [16]byte{}
 }

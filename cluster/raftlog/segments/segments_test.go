@@ -209,27 +209,27 @@ func readFiles(t testing.TB, dir string) fileContents {
 	return out
 }
 
-func (m fileContents) write(t testing.TB, dir string) {
+func (c fileContents) write(t testing.TB, dir string) {
 	t.Helper()
 	require.NoError(t, errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)))
-	for name, b := range m {
+	for name, b := range c {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), b, 0o600))
 	}
 }
 
 // withChange returns a copy with one changed file.
-func (m fileContents) withChange(name string, change func(b []byte) []byte) fileContents {
+func (c fileContents) withChange(name string, change func(b []byte) []byte) fileContents {
 	out := fileContents{}
-	for n, b := range m {
+	for n, b := range c {
 		out[n] = b
 	}
-	out[name] = change(bytes.Clone(m[name]))
+	out[name] = change(bytes.Clone(c[name]))
 	return out
 }
 
-func (m fileContents) newest() string {
+func (c fileContents) newest() string {
 	name := ""
-	for n := range m {
+	for n := range c {
 		name = max(name, n)
 	}
 	return name

@@ -13,9 +13,9 @@ import (
 
 // hasCatchAll reports whether some view matches all clients.
 func (r *reader) hasCatchAll(views []*statement) bool {
-	return slices.ContainsFunc(views, func(v *statement) bool {
-		clients := newScope(v.block(), nil).find("match-clients")
-		matchesByRequest := r.dependsOn(v, "match-destinations") || r.dependsOn(v, "match-recursive-only")
+	return slices.ContainsFunc(views, func(s *statement) bool {
+		clients := newScope(s.block(), nil).find("match-clients")
+		matchesByRequest := r.dependsOn(s, "match-destinations") || r.dependsOn(s, "match-recursive-only")
 		return (clients == nil || r.isAny(clients)) && !matchesByRequest
 	})
 }

@@ -27,24 +27,24 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 		return
 	}
 
-	n := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
+	u := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
 	for i := range all {
 		switch s := &all[i]; s.name() {
 		case "controls", "key", "acl":
 		case "view":
 			if s == view {
-				n.scan(s.block(), false)
+				u.scan(s.block(), false)
 			}
 		default:
-			n.scan(all[i:i+1], false)
+			u.scan(all[i:i+1], false)
 		}
 	}
 
 	remarks := len(r.plan.Remarks)
 	enter()
 	for _, k := range slices.Clone(r.plan.Keys) {
-		isOnlyDenied := n.denied[k.Name] && !n.allowed[k.Name]
-		if n.outgoing[k.Name] || (!isOnlyDenied && plan.MayAllowKey(r.viewClients.list, k.Name)) {
+		isOnlyDenied := u.denied[k.Name] && !u.allowed[k.Name]
+		if u.outgoing[k.Name] || (!isOnlyDenied && plan.MayAllowKey(r.viewClients.list, k.Name)) {
 			continue
 		}
 		r.plan.RefuseKey(k.Name)
@@ -59,7 +59,7 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 }
 
 // scan records the keys in block. not means that the block is negated.
-func (n *keyUsage) scan(block []statement, not bool) {
+func (u *keyUsage) scan(block []statement, not bool) {
 	for i := range block {
 		s := &block[i]
 		negated := not
@@ -69,53 +69,53 @@ func (n *keyUsage) scan(block []statement, not bool) {
 			words = words[1:]
 		}
 		if len(words) == 1 && !words[0].braces {
-			n.scanACL(words[0].text, negated)
+			u.scanACL(words[0].text, negated)
 		}
 		for k := range words {
 			w := &words[k]
 			switch {
 			case w.braces && s.name() == "keys": // in a server statement
 				for _, key := range w.block {
-					n.addOutgoing(key.text(0))
+					u.addOutgoing(key.text(0))
 				}
 			case w.braces:
-				n.scan(w.block, negated)
+				u.scan(w.block, negated)
 			case k == 1 && (words[0].is("key") || words[0].is("grant")):
-				n.addUse(w.text, negated)
+				u.addUse(w.text, negated)
 			case k > 0 && (words[k-1].is("key") || words[k-1].is("keys")): // ADDRESS key NAME
-				n.addOutgoing(w.text)
+				u.addOutgoing(w.text)
 			}
 		}
 	}
 }
 
 // scanACL records the keys in a named ACL.
-func (n *keyUsage) scanACL(name string, not bool) {
+func (u *keyUsage) scanACL(name string, not bool) {
 	name = strings.ToLower(name)
-	acl := n.acls[name]
+	acl := u.acls[name]
 	id := name
 	if not {
 		id = "!" + name
 	}
-	if acl != nil && !n.seen[id] {
-		n.seen[id] = true
-		n.scan(acl.block(), not)
+	if acl != nil && !u.seen[id] {
+		u.seen[id] = true
+		u.scan(acl.block(), not)
 	}
 }
 
-func (n *keyUsage) addOutgoing(text string) {
+func (u *keyUsage) addOutgoing(text string) {
 	if name, err := record.ParseName(text); err == nil {
-		n.outgoing[name.Lower()] = true
+		u.outgoing[name.Lower()] = true
 	}
 }
 
-func (n *keyUsage) addUse(text string, not bool) {
+func (u *keyUsage) addUse(text string, not bool) {
 	name, err := record.ParseName(text)
 	switch {
 	case err != nil:
 	case not:
-		n.denied[name.Lower()] = true
+		u.denied[name.Lower()] = true
 	default:
-		n.allowed[name.Lower()] = true
+		u.allowed[name.Lower()] = true
 	}
 }

@@ -271,12 +271,12 @@ type remote struct {
 	source string // the source addresses in the lists that contain it
 }
 
-// String formats m for `eider zone set`.
-func (m remote) String() string {
-	if m.key == "" {
-		return m.addr
+// String formats r for `eider zone set`.
+func (r remote) String() string {
+	if r.key == "" {
+		return r.addr
 	}
-	return m.addr + "%" + strings.TrimSuffix(m.key, ".")
+	return r.addr + "%" + strings.TrimSuffix(r.key, ".")
 }
 
 // remotes returns the servers in s and in the lists it refers to.

@@ -304,9 +304,9 @@ type includeRewriter struct {
 }
 
 // rewrite returns the path of a file that equals the one at path, except that its $INCLUDE lines are
-// resolved: a copy in w.dir, or path itself if it has no such lines. Line numbers stay the same.
-func (w *includeRewriter) rewrite(path string) (string, error) {
-	if rewritten, ok := w.copies[path]; ok {
+// resolved: a copy in r.dir, or path itself if it has no such lines. Line numbers stay the same.
+func (r *includeRewriter) rewrite(path string) (string, error) {
+	if rewritten, ok := r.copies[path]; ok {
 		return rewritten, nil
 	}
 
@@ -318,10 +318,10 @@ func (w *includeRewriter) rewrite(path string) (string, error) {
 	var out []byte
 	for line := range bytes.Lines(content) {
 		if m := includeLine.FindSubmatch(line); m != nil {
-			if w.copies[path] == "" { // before the recursion, since files may include each other
-				w.copies[path] = filepath.Join(w.dir, strconv.Itoa(len(w.copies))+".zone")
+			if r.copies[path] == "" { // before the recursion, since files may include each other
+				r.copies[path] = filepath.Join(r.dir, strconv.Itoa(len(r.copies))+".zone")
 			}
-			included, err := w.rewrite(w.resolve(string(m[2]) + string(m[3])))
+			included, err := r.rewrite(r.resolve(string(m[2]) + string(m[3])))
 			if err != nil {
 				return "", err
 			}
@@ -331,15 +331,15 @@ func (w *includeRewriter) rewrite(path string) (string, error) {
 		out = append(out, line...)
 	}
 
-	if w.copies[path] == "" {
+	if r.copies[path] == "" {
 		return path, nil
 	}
-	return w.copies[path], os.WriteFile(w.copies[path], out, 0o600)
+	return r.copies[path], os.WriteFile(r.copies[path], out, 0o600)
 }
 
 // withOriginalPaths replaces the temporary files in a message.
-func (w *includeRewriter) withOriginalPaths(message string) string {
-	for original, rewritten := range w.copies {
+func (r *includeRewriter) withOriginalPaths(message string) string {
+	for original, rewritten := range r.copies {
 		message = strings.ReplaceAll(message, rewritten, original)
 	}
 	return message

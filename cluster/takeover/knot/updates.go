@@ -71,8 +71,8 @@ func (r *reader) deniedClients(apex record.Name, in zoneItem, allow *item, befor
 		}
 
 		denied, complete := r.clientsOf(it)
-		narrowed := slices.DeleteFunc(negate(denied, complete), func(m entry) bool {
-			return !m.Unknown && r.disjoint(apex, it, allow, m.Key)
+		narrowed := slices.DeleteFunc(negate(denied, complete), func(e entry) bool {
+			return !e.Unknown && r.disjoint(apex, it, allow, e.Key)
 		})
 		if len(narrowed) == 0 {
 			continue

@@ -240,7 +240,7 @@ type remote struct {
 	certificate bool   // authenticated by certificate, or has unknown options
 }
 
-func (m remote) text() string { return m.addr + plan.KeySuffix(m.key) }
+func (r remote) text() string { return r.addr + plan.KeySuffix(r.key) }
 
 // expandGroups replaces the IDs of remote groups by their members.
 func (r *reader) expandGroups(ids []string) (out []string) {

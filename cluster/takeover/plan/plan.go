@@ -58,11 +58,11 @@ type Location struct {
 	Line int    `json:"line,omitempty"` // 1-based; 0 means the whole file
 }
 
-func (p Location) String() string {
-	if p.Line == 0 {
-		return p.File
+func (l Location) String() string {
+	if l.Line == 0 {
+		return l.File
 	}
-	return fmt.Sprintf("%s:%d", p.File, p.Line)
+	return fmt.Sprintf("%s:%d", l.File, l.Line)
 }
 
 // Plan lists everything to import. It is not safe for concurrent use.

@@ -30,12 +30,12 @@ type luaAnswer struct {
 	warnings    string             // describes the parts that Eider ignores
 }
 
-// addWarning appends a message to c.warnings.
-func (c *luaAnswer) addWarning(format string, a ...any) {
-	if c.warnings != "" {
-		c.warnings += "; "
+// addWarning appends a message to la.warnings.
+func (la *luaAnswer) addWarning(format string, a ...any) {
+	if la.warnings != "" {
+		la.warnings += "; "
 	}
-	c.warnings += fmt.Sprintf(format, a...)
+	la.warnings += fmt.Sprintf(format, a...)
 }
 
 // Reasons why a LUA record is not imported.
@@ -46,35 +46,35 @@ var (
 )
 
 // parseLUA parses the content of a LUA record: a type and quoted code. It never runs the code.
-func parseLUA(content string) (kind string, c luaAnswer, err error) {
+func parseLUA(content string) (kind string, la luaAnswer, err error) {
 	kind, quoted, _ := strings.Cut(strings.TrimSpace(content), " ")
 	kind = strings.ToUpper(kind)
 	if kind != "A" && kind != "AAAA" {
-		return kind, c, errUnsupportedCode
+		return kind, la, errUnsupportedCode
 	}
 
 	code, ok := joinStrings(quoted)
 	if !ok {
-		return kind, c, errUnsupportedCode
+		return kind, la, errUnsupportedCode
 	}
 	call, ok := parseCall(code)
 	if !ok {
-		return kind, c, errUnsupportedCode
+		return kind, la, errUnsupportedCode
 	}
 	name, ok := call.Func.(*ast.IdentExpr)
 	if !ok {
-		return kind, c, errUnsupportedCode
+		return kind, la, errUnsupportedCode
 	}
 
-	c, err = convertCall(strings.ToLower(name.Value), call.Args)
-	for _, group := range c.groups {
+	la, err = convertCall(strings.ToLower(name.Value), call.Args)
+	for _, group := range la.groups {
 		for _, a := range group {
 			if a.Is4() != (kind == "A") {
-				return kind, c, fmt.Errorf("%v is not a valid address for type %s", a, kind)
+				return kind, la, fmt.Errorf("%v is not a valid address for type %s", a, kind)
 			}
 		}
 	}
-	return kind, c, err
+	return kind, la, err
 }
 
 // parseCall returns the function call of a program that only assigns the arguments to local
@@ -143,7 +143,7 @@ func joinStrings(text string) (string, bool) {
 }
 
 // convertCall converts a call of a PowerDNS function, whose name is in lower case.
-func convertCall(function string, args []ast.Expr) (c luaAnswer, err error) {
+func convertCall(function string, args []ast.Expr) (la luaAnswer, err error) {
 	arg := func(i int) ast.Expr {
 		if i < len(args) {
 			return args[i]
@@ -153,27 +153,27 @@ func convertCall(function string, args []ast.Expr) (c luaAnswer, err error) {
 
 	switch function {
 	case "all", "pickrandom", "pickhashed":
-		c.groups, err = parseGroups(arg(0))
+		la.groups, err = parseGroups(arg(0))
 	case "pickrandomsample":
-		c.groups, err = parseGroups(arg(1))
+		la.groups, err = parseGroups(arg(1))
 	case "pickwrandom", "pickwhashed":
-		err = c.parseWeights(arg(0))
+		err = la.parseWeights(arg(0))
 	case "ifportup":
 		port, _ := intLiteral(arg(0))
-		if c.groups, err = parseGroups(arg(1)); err == nil {
-			c.check, err = record.ParseCheck(fmt.Sprintf("tcp:%d", port))
+		if la.groups, err = parseGroups(arg(1)); err == nil {
+			la.check, err = record.ParseCheck(fmt.Sprintf("tcp:%d", port))
 		}
-		c.applyOptions(arg(2))
+		la.applyOptions(arg(2))
 	case "ifurlup":
 		target, _ := stringLiteral(arg(0))
-		if c.groups, err = parseGroups(arg(1)); err == nil {
-			c.check, err = urlCheck(target)
+		if la.groups, err = parseGroups(arg(1)); err == nil {
+			la.check, err = urlCheck(target)
 		}
-		c.applyOptions(arg(2))
+		la.applyOptions(arg(2))
 	default:
-		return c, errUnsupportedCode
+		return la, errUnsupportedCode
 	}
-	return c, err
+	return la, err
 }
 
 // urlCheck returns the health check that requests a URL. It follows redirects, as PowerDNS does.
@@ -192,7 +192,7 @@ func urlCheck(target string) (record.Check, error) {
 
 // applyOptions converts the health check options of a call. Selectors are ignored: Eider serves all
 // healthy addresses.
-func (c *luaAnswer) applyOptions(e ast.Expr) {
+func (la *luaAnswer) applyOptions(e ast.Expr) {
 	table, ok := e.(*ast.TableExpr)
 	if !ok {
 		return
@@ -216,30 +216,30 @@ func (c *luaAnswer) applyOptions(e ast.Expr) {
 		case "selector", "backupSelector":
 			switch {
 			case key == "backupSelector" && value == "empty":
-				c.emptyIfDown = true
+				la.emptyIfDown = true
 			case value != "all" && value != "random" && value != "hashed":
-				c.addWarning("the client's location is ignored")
+				la.addWarning("the client's location is ignored")
 			}
 			continue
 		case "timeout", "source": // Eider has its own timeout and source address for probes
 			continue
 		default:
-			c.addWarning("option %.40s is ignored", key)
+			la.addWarning("option %.40s is ignored", key)
 			continue
 		}
 
 		// Append the option to the text of the check, and parse it again.
-		base := c.check
+		base := la.check
 		if key == "httpcode" {
 			base.From = 0 // the range of accepted statuses, which the option replaces
 			base.To = 0
 		}
 		check, err := record.ParseCheck(base.String() + more)
 		if err != nil || strings.ContainsAny(value, " \t\r\n") { // text after a space would be parsed as another option
-			c.addWarning("option %s=%.40q is ignored", key, value)
+			la.addWarning("option %s=%.40q is ignored", key, value)
 			continue
 		}
-		c.check = check
+		la.check = check
 	}
 }
 
@@ -290,14 +290,14 @@ func parseAddress(f *ast.Field) (netip.Addr, error) {
 
 // parseWeights parses {{15, '192.0.2.1'}, {100, '198.51.100.5'}}. In Eider, a client always gets
 // the same address, even if PowerDNS picks one at random for each query.
-func (c *luaAnswer) parseWeights(e ast.Expr) error {
+func (la *luaAnswer) parseWeights(e ast.Expr) error {
 	table, ok := e.(*ast.TableExpr)
 	if !ok || len(table.Fields) == 0 {
 		return errUnsupportedCode
 	}
 
 	var group []netip.Addr
-	c.weights = make(map[netip.Addr]int)
+	la.weights = make(map[netip.Addr]int)
 	maxWeight := 0
 	for _, f := range table.Fields {
 		pair, ok := f.Value.(*ast.TableExpr)
@@ -314,20 +314,20 @@ func (c *luaAnswer) parseWeights(e ast.Expr) error {
 		}
 
 		group = append(group, a)
-		c.weights[a] = weight
+		la.weights[a] = weight
 		maxWeight = max(maxWeight, weight)
 	}
-	c.groups = [][]netip.Addr{group}
+	la.groups = [][]netip.Addr{group}
 
 	if maxWeight <= record.MaxWeight {
 		return nil
 	}
-	for a, weight := range c.weights {
+	for a, weight := range la.weights {
 		if weight > 0 { // must not be rounded to zero
-			c.weights[a] = max(1, int(math.Round(float64(weight)*record.MaxWeight/float64(maxWeight))))
+			la.weights[a] = max(1, int(math.Round(float64(weight)*record.MaxWeight/float64(maxWeight))))
 		}
 	}
-	c.addWarning("weights are scaled to at most %d and rounded", record.MaxWeight)
+	la.addWarning("weights are scaled to at most %d and rounded", record.MaxWeight)
 	return nil
 }
 

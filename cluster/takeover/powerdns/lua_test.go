@@ -51,15 +51,15 @@ func TestLUA(t *testing.T) {
 		{"empty", ``, "! can run its code"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			_, c, err := parseLUA(tt.content)
+			_, la, err := parseLUA(tt.content)
 			if bad, ok := strings.CutPrefix(tt.want, "! "); ok {
 				assert.ErrorContains(t, err, bad, "got %v, want an error with %q", err, bad)
 				return
 			}
-			pool := record.Pool{Groups: c.groups, Weights: c.weights, Check: c.check}
+			pool := record.Pool{Groups: la.groups, Weights: la.weights, Check: la.check}
 			got := pool.String()
-			if c.warnings != "" {
-				got += " but " + c.warnings
+			if la.warnings != "" {
+				got += " but " + la.warnings
 			}
 			require.NoError(t, err)
 			assert.Equal(t, tt.want, got)

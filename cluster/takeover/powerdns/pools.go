@@ -21,13 +21,13 @@ type luaRecord struct {
 func (r *reader) convertLUA(d *domain, row row) bool {
 	d.noteConversion(row)
 
-	kind, c, err := parseLUA(row.content)
+	kind, la, err := parseLUA(row.content)
 	if err == nil && row.disabled {
 		err = errDisabled
 	}
 	name := strings.ToLower(strings.TrimSuffix(row.name, "."))
 	previous, hasPrevious := d.luaRecords[name]
-	if err == nil && hasPrevious && previous.check != c.check {
+	if err == nil && hasPrevious && previous.check != la.check {
 		err = errDifferentChecks
 	}
 	if err != nil {
@@ -35,26 +35,26 @@ func (r *reader) convertLUA(d *domain, row row) bool {
 			"LUA record of %s for %s in zone %s: %v", row.name, kind, d.name, err)
 		return false
 	}
-	if c.warnings != "" {
-		r.plan.Difference(d.at, "", "LUA record of %s for %s in zone %s: %s", row.name, kind, d.name, c.warnings)
+	if la.warnings != "" {
+		r.plan.Difference(d.at, "", "LUA record of %s for %s in zone %s: %s", row.name, kind, d.name, la.warnings)
 	}
 
 	if hasPrevious {
-		c.weights = mergeWeights(&previous.luaAnswer, &c)
-		for i, group := range c.groups {
+		la.weights = mergeWeights(&previous.luaAnswer, &la)
+		for i, group := range la.groups {
 			if i == len(previous.groups) {
 				previous.groups = append(previous.groups, nil)
 			}
 			previous.groups[i] = append(previous.groups[i], group...)
 		}
-		c.groups = previous.groups
-		c.emptyIfDown = c.emptyIfDown || previous.emptyIfDown
+		la.groups = previous.groups
+		la.emptyIfDown = la.emptyIfDown || previous.emptyIfDown
 	}
 
 	if d.luaRecords == nil {
 		d.luaRecords = make(map[string]luaRecord)
 	}
-	d.luaRecords[name] = luaRecord{c, row.ttl}
+	d.luaRecords[name] = luaRecord{la, row.ttl}
 	return true
 }
 

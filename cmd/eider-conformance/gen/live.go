@@ -66,13 +66,13 @@ func (b *builder) chooseLive(p *plan, z *Zone) {
 // typesByName lists the types that each lower-case name owns.
 type typesByName map[string][]uint16
 
-func (s typesByName) has(name string, t uint16) bool {
-	return slices.Contains(s[strings.ToLower(name)], t)
+func (n typesByName) has(name string, t uint16) bool {
+	return slices.Contains(n[strings.ToLower(name)], t)
 }
 
-func (s typesByName) add(rr dns.RR) {
+func (n typesByName) add(rr dns.RR) {
 	name := strings.ToLower(rr.Header().Name)
-	s[name] = append(s[name], rr.Header().Rrtype)
+	n[name] = append(n[name], rr.Header().Rrtype)
 }
 
 // fillFirst sets z.First to a part of the zone's records plus some that will be removed.
@@ -122,9 +122,9 @@ func (b *builder) fillFirst(p *plan, z *Zone) {
 }
 
 // canAdd reports whether an RRset of type t can be added to name.
-func (s typesByName) canAdd(name string, t uint16, apex string) bool {
-	own := s[strings.ToLower(name)]
-	cut := s.has(name, dns.TypeNS)
+func (n typesByName) canAdd(name string, t uint16, apex string) bool {
+	own := n[strings.ToLower(name)]
+	cut := n.has(name, dns.TypeNS)
 	switch {
 	case slices.Contains(own, t), slices.Contains(own, dns.TypeCNAME):
 		return false
@@ -135,7 +135,7 @@ func (s typesByName) canAdd(name string, t uint16, apex string) bool {
 	case t == dns.TypeDNAME && (cut || strings.HasPrefix(name, "*")):
 		return false
 	}
-	for other, types := range s {
+	for other, types := range n {
 		occluded := slices.Contains(types, dns.TypeDNAME) && under(name, other)
 		occludes := t == dns.TypeDNAME && under(other, name)
 		if other != strings.ToLower(name) && (occluded || occludes) {

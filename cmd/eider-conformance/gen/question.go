@@ -87,28 +87,28 @@ var queryTypes = []uint16{
 
 // Questions returns n queries for the family's zones.
 func (f *Family) Questions(seed uint64, n int) []Question {
-	a := queryBuilder{rng: rand.New(rand.NewPCG(seed^0x9e3779b97f4a7c15, uint64(f.Number))), f: f}
+	b := queryBuilder{rng: rand.New(rand.NewPCG(seed^0x9e3779b97f4a7c15, uint64(f.Number))), f: f}
 	for _, z := range f.Zones {
 		for _, rr := range z.Plain {
-			a.names = append(a.names, rr.Header().Name)
+			b.names = append(b.names, rr.Header().Name)
 			switch rr := rr.(type) { // also query targets within the family
 			case *dns.NS:
-				a.addTarget(rr.Ns)
+				b.addTarget(rr.Ns)
 			case *dns.CNAME:
-				a.addTarget(rr.Target)
+				b.addTarget(rr.Target)
 			case *dns.DNAME:
-				a.addTarget(rr.Target)
+				b.addTarget(rr.Target)
 			}
 		}
 		for _, c := range z.Changes() { // removed names must no longer exist
 			if !c.Add {
-				a.names = append(a.names, c.RR.Header().Name)
+				b.names = append(b.names, c.RR.Header().Name)
 			}
 		}
 	}
 	qs := make([]Question, n)
 	for i := range qs {
-		qs[i] = a.question()
+		qs[i] = b.question()
 	}
 	return qs
 }
@@ -119,75 +119,75 @@ type queryBuilder struct {
 	names []string
 }
 
-func (a *queryBuilder) addTarget(name string) {
-	if under(name, a.f.Base) {
-		a.names = append(a.names, name)
+func (b *queryBuilder) addTarget(name string) {
+	if under(name, b.f.Base) {
+		b.names = append(b.names, name)
 	}
 }
 
-func (a *queryBuilder) chance(p int) bool { return a.rng.IntN(100) < p }
+func (b *queryBuilder) chance(p int) bool { return b.rng.IntN(100) < p }
 
-func (a *queryBuilder) question() Question {
-	q := Question{Name: a.name(), Type: pick(a.rng, queryTypes)}
-	if a.chance(2) {
-		q.Type = uint16(1 + a.rng.IntN(65279))
+func (b *queryBuilder) question() Question {
+	q := Question{Name: b.name(), Type: pick(b.rng, queryTypes)}
+	if b.chance(2) {
+		q.Type = uint16(1 + b.rng.IntN(65279))
 		if (q.Type >= 128 && q.Type < 256) || q.Type == dns.TypeOPT { // Hostile covers meta-types
 			q.Type = dns.TypeA
 		}
 	}
 
-	if a.chance(35) {
-		q.Name = swapCase(a.rng, q.Name)
+	if b.chance(35) {
+		q.Name = swapCase(b.rng, q.Name)
 	}
-	if a.chance(75) {
+	if b.chance(75) {
 		q.EDNS = true
-		q.DO = a.chance(65)
-		q.Size = pick(a.rng, []uint16{1232, 1232, 1232, 4096, 512, 1400, 700, 0, 65535})
+		q.DO = b.chance(65)
+		q.Size = pick(b.rng, []uint16{1232, 1232, 1232, 4096, 512, 1400, 700, 0, 65535})
 	}
 
-	q.RD = a.chance(20)
-	q.CD = a.chance(10)
-	q.AD = a.chance(5)
-	q.TCP = a.chance(10)
+	q.RD = b.chance(20)
+	q.CD = b.chance(10)
+	q.AD = b.chance(5)
+	q.TCP = b.chance(10)
 	return q
 }
 
 // name returns an existing name or one near it.
-func (a *queryBuilder) name() string {
-	name := pick(a.rng, a.names)
-	switch n := a.rng.IntN(100); {
+func (b *queryBuilder) name() string {
+	name := pick(b.rng, b.names)
+	switch n := b.rng.IntN(100); {
 	case n < 30: // the name itself
 		return name
 	case n < 42: // an ancestor
-		for range 1 + a.rng.IntN(2) {
-			if labels := split(name); len(labels) > 2 || (a.chance(5) && len(labels) > 1) {
+		for range 1 + b.rng.IntN(2) {
+			if labels := split(name); len(labels) > 2 || (b.chance(5) && len(labels) > 1) {
 				name = join(labels[1:])
 			}
 		}
-		if a.chance(60) {
+		if b.chance(60) {
 			return name
 		}
 	case n < 55: // a sibling
 		labels := split(name)
-		labels[0] = a.label()
-		if name := join(labels); fits(name) && under(name, a.f.Base) {
+		labels[0] = b.label()
+		if name := join(labels); fits(name) && under(name, b.f.Base) {
 			return name
 		}
-		return a.f.Base
+		return b.f.Base
 	case n < 58: // one label replaced
 		labels := split(name)
-		labels[a.rng.IntN(len(labels))] = a.label()
+		labels[b.rng.IntN(len(labels))] = b.label()
 		if name := join(labels); fits(name) {
-			if under(name, a.f.Base) || !under(name, "test.") {
+			if under(name, b.f.Base) || !under(name, "test.") {
 				return name
 			}
 		}
-		return "outside." + a.f.Base
+		return "outside." + b.f.Base
 	case n < 59:
-		return pick(a.rng, []string{".", "test.", "a.elsewhere.example.", "nothing.test."})
+		return pick(b.rng, []string{".", "test.", "a.elsewhere.example.", "nothing.test."})
 	case n < 63: // close to the maximum length
 		for {
-			label := strings.Repeat("v", 1+a.rng.IntN(63))
+			label := strings.Repeat("v", 1+b.rng.IntN(63))
 			if !fits(label + "." + name) {
 				break
 			}
@@ -195,26 +195,26 @@ func (a *queryBuilder) name() string {
 		}
 		return name
 	}
-	for range 1 + a.rng.IntN(3) { // a descendant
-		if long := a.label() + "." + name; fits(long) {
+	for range 1 + b.rng.IntN(3) { // a descendant
+		if long := b.label() + "." + name; fits(long) {
 			name = long
 		}
 	}
 	return name
 }
 
-func (a *queryBuilder) label() string {
-	switch n := a.rng.IntN(100); {
+func (b *queryBuilder) label() string {
+	switch n := b.rng.IntN(100); {
 	case n < 15:
 		return "*"
 	case n < 75:
-		return pick(a.rng, a.f.labels)
+		return pick(b.rng, b.f.labels)
 	case n < 85:
-		return pick(a.rng, commonLabels)
+		return pick(b.rng, commonLabels)
 	case n < 90:
-		return pick(a.rng, oddLabels)
+		return pick(b.rng, oddLabels)
 	case n < 94:
-		return randomLabel(a.rng)
+		return randomLabel(b.rng)
 	}
-	return pick(a.rng, []string{"nx", "zz", "1", "aa", "zzzz", "wild"})
+	return pick(b.rng, []string{"nx", "zz", "1", "aa", "zzzz", "wild"})
 }

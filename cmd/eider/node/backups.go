@@ -202,12 +202,12 @@ type cancelableWriter struct {
 	step func()
 }
 
-func (u cancelableWriter) Write(p []byte) (int, error) {
-	if err := u.ctx.Err(); err != nil {
+func (w cancelableWriter) Write(p []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
 		return 0, err
 	}
-	u.step()
-	return u.w.Write(p)
+	w.step()
+	return w.w.Write(p)
 }
 
 // prefix returns the start of the file names of this node's backups.

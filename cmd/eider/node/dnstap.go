@@ -21,35 +21,35 @@ type dnstapOutput struct {
 	sender *dnstap.Sender
 }
 
-func (t *dnstapOutput) start() { t.configure(t.settings.Node.Dnstap) }
+func (o *dnstapOutput) start() { o.configure(o.settings.Node.Dnstap) }
 
-func (t *dnstapOutput) stop() { t.configure(config.Dnstap{}) }
+func (o *dnstapOutput) stop() { o.configure(config.Dnstap{}) }
 
 // configure changes the dnstap configuration. The zero value disables dnstap.
-func (t *dnstapOutput) configure(to config.Dnstap) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (o *dnstapOutput) configure(to config.Dnstap) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 
-	if to == t.config {
+	if to == o.config {
 		return
 	}
 
-	if t.sender != nil {
-		t.sender.Close()
-		t.sender = nil
+	if o.sender != nil {
+		o.sender.Close()
+		o.sender = nil
 	}
 
-	t.config = to
+	o.config = to
 	if to.To == "" {
 		return
 	}
 
 	network, address := to.Address()
-	t.sender = dnstap.Start(dnstap.Options{
+	o.sender = dnstap.Start(dnstap.Options{
 		Network: network, Address: address, Sample: to.Sample,
-		Identity: t.settings.Node.ID, Version: t.settings.version(),
-		Open: t.dns.Tap, Log: t.log.With(slog.String("of", "dnstap")),
-		Jobs: t.settings.Jobs,
+		Identity: o.settings.Node.ID, Version: o.settings.version(),
+		Open: o.dns.Tap, Log: o.log.With(slog.String("of", "dnstap")),
+		Jobs: o.settings.Jobs,
 	})
 }
 
@@ -63,13 +63,13 @@ func (q *queryRecorders) tap() func(tap.Options) *tap.Tap {
 }
 
 // stats returns the dnstap statistics, or false if dnstap is disabled.
-func (t *dnstapOutput) stats() (dnstap.Stats, bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.sender == nil {
+func (o *dnstapOutput) stats() (dnstap.Stats, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.sender == nil {
 		return dnstap.Stats{}, false
 	}
-	return t.sender.Stats(), true
+	return o.sender.Stats(), true
 }
 
 // version returns the version string for version.bind queries and dnstap.

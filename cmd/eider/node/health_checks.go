@@ -85,28 +85,28 @@ func (n *Node) resolveAddresses(ctx context.Context, name string) ([]netip.Addr,
 // checksView provides a view of the store to package checks.
 type checksView struct{ *store.View }
 
-func (p checksView) Applied() uint64 { return p.Index() }
+func (v checksView) Applied() uint64 { return v.Index() }
 
 // Same reports whether the POOL and ALIAS records (makers) and the observations are unchanged.
-func (p checksView) Same(before checks.View) (makers, observations bool) {
+func (v checksView) Same(before checks.View) (makers, observations bool) {
 	if last, ok := before.(checksView); ok {
-		return p.SameAddressSources(last.View), p.SameObservations(last.View)
+		return v.SameAddressSources(last.View), v.SameObservations(last.View)
 	}
 	return false, false
 }
 
 // ComparesZones saves package checks from reading all pools after other changes: SameAddressSources
 // notices zones that are created, replaced or deleted.
-func (p checksView) ComparesZones() bool { return true }
+func (v checksView) ComparesZones() bool { return true }
 
 // Made reports whether the addresses of a name match its POOL or ALIAS record and the observations.
-func (p checksView) Made(zone, owner record.Name) bool {
-	z, ok := p.FindZone(zone)
+func (v checksView) Made(zone, owner record.Name) bool {
+	z, ok := v.FindZone(zone)
 	if !ok {
 		return true // the zone was deleted
 	}
-	for m := range p.AddressSourcesAt(z, owner) {
-		if !p.View.HasCurrentAddresses(&m) {
+	for m := range v.AddressSourcesAt(z, owner) {
+		if !v.View.HasCurrentAddresses(&m) {
 			return false
 		}
 	}
@@ -114,14 +114,14 @@ func (p checksView) Made(zone, owner record.Name) bool {
 }
 
 // Makers iterates over the POOL and ALIAS records.
-func (p checksView) Makers(yield func(checks.AddressSource) bool) {
-	for m := range p.View.AddressSources() {
+func (v checksView) Makers(yield func(checks.AddressSource) bool) {
+	for m := range v.View.AddressSources() {
 		if !yield(checks.AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData, View: m.View}) {
 			return
 		}
 	}
 }
 
-func (p checksView) Observations(yield func(record.Subject, record.Observation) bool) {
-	p.View.Observations()(yield)
+func (v checksView) Observations(yield func(record.Subject, record.Observation) bool) {
+	v.View.Observations()(yield)
 }

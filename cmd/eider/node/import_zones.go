@@ -127,34 +127,34 @@ type importLog struct {
 	lastExisting     zoneload.Loaded // the last existing zone
 }
 
-func (t *importLog) record(l zoneload.Loaded) {
+func (il *importLog) record(l zoneload.Loaded) {
 	file := slog.String("file", l.Source.Path)
 	zone := slog.Any("zone", l.Zone)
 	switch {
 	case l.Err != nil && errors.Is(l.Err, context.Canceled):
 	case errors.Is(l.Err, zonefile.ErrInclude):
-		t.log.Error("zone file skipped", file,
+		il.log.Error("zone file skipped", file,
 			slog.Any("err", l.Err), slog.String("instead", "--include-dir DIR allows includes from more directories"))
 	case l.Err != nil:
-		t.log.Error("zone file skipped", file, slog.Any("err", l.Err))
+		il.log.Error("zone file skipped", file, slog.Any("err", l.Err))
 	case l.Ignored != "":
-		t.ignored++
-		if t.ignored <= maxLoggedZones {
-			t.unsilenced.Warn("zone file not imported", file, zone,
+		il.ignored++
+		if il.ignored <= maxLoggedZones {
+			il.unsilenced.Warn("zone file not imported", file, zone,
 				slog.String("reason", l.Ignored), slog.String("compare", l.CompareCommand()), slog.String("replace", l.ReplaceCommand()))
 		}
 	case l.Unchanged:
-		t.existing++
-		t.lastExisting = l
+		il.existing++
+		il.lastExisting = l
 	default:
-		t.loaded++
-		t.summary.AddLoaded(l.Zone.String(), l.Records)
-		t.warnAboutMixedRRsets(&l)
-		if l.Note != "" && t.loaded <= maxLoggedZones {
-			t.log.Warn("zone file", slog.String("what", zonefile.Warning{File: l.Source.Path, What: l.Note}.String()))
+		il.loaded++
+		il.summary.AddLoaded(l.Zone.String(), l.Records)
+		il.warnAboutMixedRRsets(&l)
+		if l.Note != "" && il.loaded <= maxLoggedZones {
+			il.log.Warn("zone file", slog.String("what", zonefile.Warning{File: l.Source.Path, What: l.Note}.String()))
 		}
-		if t.loaded <= maxLoggedZones {
-			t.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
+		if il.loaded <= maxLoggedZones {
+			il.log.Info("zone loaded", file, zone, slog.Int("records", l.Records),
 				slog.Uint64("serial", uint64(l.Serial)), slog.Uint64("index", l.Index), slog.Duration("took", l.Took))
 		}
 	}
@@ -162,38 +162,38 @@ func (t *importLog) record(l zoneload.Loaded) {
 
 // warnAboutMixedRRsets logs the records that a file has put beside typed ones, which a SET line would
 // have replaced.
-func (t *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
+func (il *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
 	file := slog.String("file", l.Source.Path)
 	for _, rr := range l.Mixed {
 		rrType := zonefile.TypeString(rr.Type)
 		remove := suggest.Command("eider record remove %v %v %v", rr.Owner, rrType, zonefile.FormatRData(rr.Type, rr.Data))
-		t.unsilenced.Warn("zone file added a record beside typed ones", file,
+		il.unsilenced.Warn("zone file added a record beside typed ones", file,
 			slog.Any("name", rr.Owner), slog.String("type", rrType), slog.String("remove", remove))
 	}
 }
 
 // finish logs the summary.
-func (t *importLog) finish() {
-	if t.loaded > maxLoggedZones {
-		t.log.Info("more zones loaded", slog.Int("zones", t.loaded-maxLoggedZones))
+func (il *importLog) finish() {
+	if il.loaded > maxLoggedZones {
+		il.log.Info("more zones loaded", slog.Int("zones", il.loaded-maxLoggedZones))
 	}
-	if t.ignored > maxLoggedZones {
-		t.unsilenced.Warn("more zone files not imported", slog.Int("zones", t.ignored-maxLoggedZones))
+	if il.ignored > maxLoggedZones {
+		il.unsilenced.Warn("more zone files not imported", slog.Int("zones", il.ignored-maxLoggedZones))
 	}
 
-	last := t.lastExisting
-	t.summary.Skipped = t.existing
-	switch t.existing {
+	last := il.lastExisting
+	il.summary.Skipped = il.existing
+	switch il.existing {
 	case 0:
 	case 1:
-		t.summary.SkippedFile = last.Source.Path
-		t.summary.Compare = last.CompareCommand()
-		t.log.Info("zone already exists, file skipped",
-			slog.String("file", last.Source.Path), slog.Any("zone", last.Zone), slog.String("compare", t.summary.Compare))
+		il.summary.SkippedFile = last.Source.Path
+		il.summary.Compare = last.CompareCommand()
+		il.log.Info("zone already exists, file skipped",
+			slog.String("file", last.Source.Path), slog.Any("zone", last.Zone), slog.String("compare", il.summary.Compare))
 	default:
-		t.summary.Compare = "eider zone replace --dry-run ZONE FILE"
-		t.log.Info("zones already exist, files skipped",
-			slog.Int("zones", t.existing), slog.String("compare", t.summary.Compare))
+		il.summary.Compare = "eider zone replace --dry-run ZONE FILE"
+		il.log.Info("zones already exist, files skipped",
+			slog.Int("zones", il.existing), slog.String("compare", il.summary.Compare))
 	}
 }
 

@@ -47,20 +47,20 @@ func (sr *statusReporter) zonesWithProblem(ctx context.Context, code string) ([]
 
 // collectProblemZones queries all members. Only the leader must respond: health does not have the
 // problems of an unreachable node either.
-func (sr *statusReporter) collectProblemZones(ctx context.Context, c *cluster.Node, code string) ([]record.Name, error) {
-	leader := c.Status().Leader
+func (sr *statusReporter) collectProblemZones(ctx context.Context, n *cluster.Node, code string) ([]record.Name, error) {
+	leader := n.Status().Leader
 	if leader == "" {
 		return nil, cluster.ErrNoLeader
 	}
 
-	zones, err := requestProblemZones(ctx, c, leader, code, leaderZonesTimeout)
+	zones, err := requestProblemZones(ctx, n, leader, code, leaderZonesTimeout)
 	if isUnknownRequest(err) {
 		return nil, fmt.Errorf("the leader %s runs a release without this feature; upgrade it first", leader)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("node %s: %w", leader, err)
 	}
-	if c.Status().Leader != leader { // a node that has stepped down responds without the findings of a leader
+	if n.Status().Leader != leader { // a node that has stepped down responds without the findings of a leader
 		return nil, cluster.ErrNoLeader
 	}
 
@@ -68,17 +68,17 @@ func (sr *statusReporter) collectProblemZones(ctx context.Context, c *cluster.No
 	found := make([][]record.Name, len(followers))
 	var requests sync.WaitGroup
 	for i, id := range followers {
-		requests.Go(func() { found[i], _ = requestProblemZones(ctx, c, id, code, followerZonesTimeout) })
+		requests.Go(func() { found[i], _ = requestProblemZones(ctx, n, id, code, followerZonesTimeout) })
 	}
 	requests.Wait()
 	return append(zones, slices.Concat(found...)...), nil
 }
 
-func requestProblemZones(ctx context.Context, c *cluster.Node, id, code string, timeout time.Duration) (zones []record.Name, _ error) {
+func requestProblemZones(ctx context.Context, n *cluster.Node, id, code string, timeout time.Duration) (zones []record.Name, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	response, err := c.Ask(ctx, id, append([]byte{problemZonesRequest}, code...))
+	response, err := n.Ask(ctx, id, append([]byte{problemZonesRequest}, code...))
 	if err != nil {
 		return nil, err
 	}

@@ -47,19 +47,19 @@ type queryActivity struct {
 }
 
 // update receives the total number of responses, and reports whether active has changed.
-func (w *queryActivity) update(answers uint64) (changed bool) {
-	few := answers-w.last < minActiveRate
-	w.last = answers
+func (a *queryActivity) update(answers uint64) (changed bool) {
+	few := answers-a.last < minActiveRate
+	a.last = answers
 
 	switch {
 	case !few:
-		w.quiet = 0
-		changed = !w.active
-		w.active = true
-	case w.active:
-		w.quiet++
-		changed = w.quiet >= quietSeconds
-		w.active = !changed
+		a.quiet = 0
+		changed = !a.active
+		a.active = true
+	case a.active:
+		a.quiet++
+		changed = a.quiet >= quietSeconds
+		a.active = !changed
 	}
 	return changed
 }
@@ -71,7 +71,7 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()
 
-	var w queryActivity
+	var a queryActivity
 	cpus := cpuWatcher{root: os.DirFS("/")}
 	for tick.Wait(ctx) {
 		var answers uint64
@@ -81,18 +81,18 @@ func watchQueryActivity(ctx context.Context, stats func() nameserver.Stats, tune
 			}
 		}
 
-		udpRate.Store(answers - w.last)
-		changed := w.update(answers)
-		hasUDPQueries.Store(w.active)
+		udpRate.Store(answers - a.last)
+		changed := a.update(answers)
+		hasUDPQueries.Store(a.active)
 		if !tune {
 			continue
 		}
 
 		// The runtime does not follow the CPUs while GOMAXPROCS is raised. A recount stops the world
 		// twice, so it must not be periodic.
-		cpusChanged := w.active && cpus.update()
+		cpusChanged := a.active && cpus.update()
 		if changed {
-			scheduling.SetExtraProcs(w.active)
+			scheduling.SetExtraProcs(a.active)
 		} else if cpusChanged {
 			// Resetting and raising it again makes it follow the new number of CPUs.
 			scheduling.SetExtraProcs(false)

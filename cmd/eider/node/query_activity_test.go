@@ -5,13 +5,13 @@ import "testing"
 // A node becomes active in the first busy second, and inactive after quietSeconds with few
 // responses.
 func TestAsked(t *testing.T) {
-	var w queryActivity
+	var a queryActivity
 	var answers uint64
 	second := func(n uint64, want, wantChanged bool) {
 		t.Helper()
 		answers += n
-		if changed := w.update(answers); changed != wantChanged || w.active != want {
-			t.Errorf("after %d responses in a second: active %t, changed %t; want %t, %t", n, w.active, changed, want, wantChanged)
+		if changed := a.update(answers); changed != wantChanged || a.active != want {
+			t.Errorf("after %d responses in a second: active %t, changed %t; want %t, %t", n, a.active, changed, want, wantChanged)
 		}
 	}
 	second(0, false, false)

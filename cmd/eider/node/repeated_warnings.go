@@ -58,25 +58,25 @@ func newRepeatFilter(next slog.Handler) *repeatFilter {
 	return &repeatFilter{next: next, seen: &warningCounts{last: make(map[string]warningCount)}}
 }
 
-func (q *repeatFilter) Enabled(ctx context.Context, l slog.Level) bool { return q.next.Enabled(ctx, l) }
+func (f *repeatFilter) Enabled(ctx context.Context, l slog.Level) bool { return f.next.Enabled(ctx, l) }
 
-func (q *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
+func (f *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level < slog.LevelWarn {
-		return q.next.Handle(ctx, r)
+		return f.next.Handle(ctx, r)
 	}
 
 	var key strings.Builder
-	key.WriteString(q.prefix + r.Level.String() + "\x00" + r.Message)
+	key.WriteString(f.prefix + r.Level.String() + "\x00" + r.Message)
 	var errText string
 	r.Attrs(func(a slog.Attr) bool {
-		if a.Key == "err" && !q.isRaft {
+		if a.Key == "err" && !f.isRaft {
 			errText = incidentalNumbers.ReplaceAllString(a.Value.String(), "")
 		}
 		addKey(&key, a)
 		return true
 	})
 
-	suppressed, isDue := q.seen.shouldLog(key.String(), errText, r.Time)
+	suppressed, isDue := f.seen.shouldLog(key.String(), errText, r.Time)
 	if !isDue {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (q *repeatFilter) Handle(ctx context.Context, r slog.Record) error {
 		r = r.Clone()
 		r.AddAttrs(slog.Int("repeated", suppressed))
 	}
-	return q.next.Handle(ctx, r)
+	return f.next.Handle(ctx, r)
 }
 
 func addKey(key *strings.Builder, a slog.Attr) {
@@ -95,44 +95,44 @@ func addKey(key *strings.Builder, a slog.Attr) {
 }
 
 // shouldLog reports whether to log a record now, and the number of suppressed repetitions.
-func (s *warningCounts) shouldLog(key, errText string, now time.Time) (suppressed int, isDue bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (c *warningCounts) shouldLog(key, errText string, now time.Time) (suppressed int, isDue bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	warning, isTracked := s.last[key]
+	warning, isTracked := c.last[key]
 	if isTracked && now.Sub(warning.lastLogged) < repeatInterval {
 		// A new error is logged at once, but does not start a new interval.
 		if len(warning.errors) < maxErrorsPerWarning && !slices.Contains(warning.errors, errText) {
-			s.last[key] = warningCount{lastLogged: warning.lastLogged, errors: append(warning.errors, errText)}
+			c.last[key] = warningCount{lastLogged: warning.lastLogged, errors: append(warning.errors, errText)}
 			return warning.suppressed, true
 		}
 
 		warning.suppressed++
-		s.last[key] = warning
+		c.last[key] = warning
 		return 0, false
 	}
 
-	if !isTracked && len(s.last) >= maxTrackedWarnings {
-		maps.DeleteFunc(s.last, func(_ string, v warningCount) bool { return now.Sub(v.lastLogged) >= repeatInterval })
-		if len(s.last) >= maxTrackedWarnings {
+	if !isTracked && len(c.last) >= maxTrackedWarnings {
+		maps.DeleteFunc(c.last, func(_ string, count warningCount) bool { return now.Sub(count.lastLogged) >= repeatInterval })
+		if len(c.last) >= maxTrackedWarnings {
 			return 0, true
 		}
 	}
 
-	s.last[key] = warningCount{lastLogged: now, errors: []string{errText}}
+	c.last[key] = warningCount{lastLogged: now, errors: []string{errText}}
 	return warning.suppressed, true
 }
 
-func (q *repeatFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
+func (f *repeatFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
 	var key strings.Builder
-	key.WriteString(q.prefix)
+	key.WriteString(f.prefix)
 	for _, a := range attrs {
 		addKey(&key, a)
 	}
-	isRaft := q.isRaft || slices.ContainsFunc(attrs, slog.String("part", "raft").Equal)
-	return &repeatFilter{next: q.next.WithAttrs(attrs), isRaft: isRaft, prefix: key.String(), seen: q.seen}
+	isRaft := f.isRaft || slices.ContainsFunc(attrs, slog.String("part", "raft").Equal)
+	return &repeatFilter{next: f.next.WithAttrs(attrs), isRaft: isRaft, prefix: key.String(), seen: f.seen}
 }
 
-func (q *repeatFilter) WithGroup(name string) slog.Handler {
-	return &repeatFilter{next: q.next.WithGroup(name), isRaft: q.isRaft, prefix: q.prefix + "\x00" + name, seen: q.seen}
+func (f *repeatFilter) WithGroup(name string) slog.Handler {
+	return &repeatFilter{next: f.next.WithGroup(name), isRaft: f.isRaft, prefix: f.prefix + "\x00" + name, seen: f.seen}
 }

@@ -45,12 +45,12 @@ func TestRepeatedWarningsAreCounted(t *testing.T) {
 // Warnings that all differ, possibly caused by an attacker, use a limited amount of memory.
 func TestRepeatsAreBounded(t *testing.T) {
 	var out bytes.Buffer
-	q := newRepeatFilter(slog.NewTextHandler(&out, nil))
-	log := slog.New(q)
+	f := newRepeatFilter(slog.NewTextHandler(&out, nil))
+	log := slog.New(f)
 	for i := range 3 * maxTrackedWarnings {
 		log.Warn("odd", slog.Int("number", i))
 	}
-	n := len(q.seen.last)
+	n := len(f.seen.last)
 	assert.LessOrEqual(t, n, maxTrackedWarnings, "%d warnings are tracked", n)
 	assert.Equal(t, 3*maxTrackedWarnings, strings.Count(out.String(), "\n"))
 }

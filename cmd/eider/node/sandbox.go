@@ -13,17 +13,17 @@ import (
 )
 
 // newSandboxServer implements admin.SandboxServer.
-func (n *Node) newSandboxServer(b *admin.Sandbox, o admin.Options) (*admin.Server, error) {
-	o.Signer = n.signer.InSandbox(b.View, b.Propose)
+func (n *Node) newSandboxServer(s *admin.Sandbox, o admin.Options) (*admin.Server, error) {
+	o.Signer = n.signer.InSandbox(s.View, s.Propose)
 	o.Access = &access.Editor{
-		Secret: n.secret, View: func() access.View { return b.View() }, Propose: b.Propose,
-		Uses: func(key record.Name) []string { return zoneconfig.KeyUses(b.View(), key) },
+		Secret: n.secret, View: func() access.View { return s.View() }, Propose: s.Propose,
+		Uses: func(key record.Name) []string { return zoneconfig.KeyUses(s.View(), key) },
 	}
-	o.Tokens = &tokens.Store{View: func() tokens.Reader { return b.View() }, Propose: b.Propose, Secret: n.secret, Now: n.clock.Time}
+	o.Tokens = &tokens.Store{View: func() tokens.Reader { return s.View() }, Propose: s.Propose, Secret: n.secret, Now: n.clock.Time}
 	o.WebURL = n.admin.WebURL()
 
 	o.Backup = func(w io.Writer) error {
-		file, err := b.Snapshot(n.store)
+		file, err := s.Snapshot(n.store)
 		if err != nil {
 			return err
 		}

@@ -39,28 +39,28 @@ type secretSetup struct {
 }
 
 func newSecretSetup(s *Settings, log *slog.Logger, raft *deferredRaft, view func() *store.View) *secretSetup {
-	p := &secretSetup{settings: s, log: log, raft: raft, view: view}
-	majority := secretMajority(p.reportedSecrets, func() string { return p.secret.Fingerprint() })
-	p.secret = access.NewClusterSecret(p.settings.Config.SecretFile, access.SecretCluster{
-		View: func() access.View { return p.view() }, Sealed: p.sealedValues, Majority: majority,
+	ss := &secretSetup{settings: s, log: log, raft: raft, view: view}
+	majority := secretMajority(ss.reportedSecrets, func() string { return ss.secret.Fingerprint() })
+	ss.secret = access.NewClusterSecret(ss.settings.Config.SecretFile, access.SecretCluster{
+		View: func() access.View { return ss.view() }, Sealed: ss.sealedValues, Majority: majority,
 	})
-	p.secret.SkipSettled(p.unsettledValues)
-	return p
+	ss.secret.SkipSettled(ss.unsettledValues)
+	return ss
 }
 
 // sealedValues iterates over everything that the secret encrypts ("seals"), except for TSIG keys,
 // which package access knows.
-func (p *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
-	view := p.view()
+func (ss *secretSetup) sealedValues(yield func(slots.Sealed) bool) {
+	view := ss.view()
 	defer view.Close()
 	eachSealed(view, func() bool { return signer.EachSealed(view, yield) }, yield)
 }
 
 // unsettledValues is sealedValues without the keys of the zones in which isSettled is true for all.
 // It remembers those zones while they and basis stay the same (access.Secret.SkipSettled).
-func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] {
+func (ss *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] {
 	return func(yield func(slots.Sealed) bool) {
-		view := p.view()
+		view := ss.view()
 		defer view.Close()
 
 		examine := func(zone record.Zone) (record.Name, bool) {
@@ -68,7 +68,7 @@ func (p *secretSetup) unsettledValues(basis string, isSettled func(slots.Sealed)
 		}
 		eachSigningKey := func() bool {
 			query := zoneindex.Query[record.Name]{Setting: record.ZoneSigning, Examine: examine, Basis: basis}
-			for _, apex := range p.unsettledKeys.Search(view, query) {
+			for _, apex := range ss.unsettledKeys.Search(view, query) {
 				if !signer.EachSealedOfZone(view, apex, yield) {
 					return false
 				}
@@ -91,8 +91,8 @@ func eachSealed(view *store.View, eachSigningKey func() bool, yield func(slots.S
 }
 
 // reportedSecrets returns the fingerprint that each member reports, if there are several members.
-func (p *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
-	c := p.raft.get()
+func (ss *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
+	c := ss.raft.get()
 	if c == nil {
 		return nil
 	}
@@ -110,10 +110,10 @@ func (p *secretSetup) reportedSecrets(ctx context.Context) (ids []string) {
 
 // prepare creates the secret file of a single node in its data directory. It creates none
 // for a member of a larger cluster or for existing keys, which need the original file.
-func (p *secretSetup) prepare(status cluster.Status, startedAlone bool) {
-	s := p.settings
-	if p.hasEncryptedKeys() {
-		p.warnAboutUnusedSecret()
+func (ss *secretSetup) prepare(status cluster.Status, startedAlone bool) {
+	s := ss.settings
+	if ss.hasEncryptedKeys() {
+		ss.warnAboutUnusedSecret()
 		return
 	}
 
@@ -127,32 +127,32 @@ func (p *secretSetup) prepare(status cluster.Status, startedAlone bool) {
 	}
 
 	if err := access.Init(path); err != nil {
-		p.log.Warn("failed to create the secret file", slog.Any("err", err))
+		ss.log.Warn("failed to create the secret file", slog.Any("err", err))
 		return
 	}
-	p.log.Info("secret file created; backups do not contain it, so keep a copy", slog.String("file", path))
+	ss.log.Info("secret file created; backups do not contain it, so keep a copy", slog.String("file", path))
 }
 
 // hasEncryptedKeys reports whether the store has anything that the secret encrypts.
-func (p *secretSetup) hasEncryptedKeys() bool {
-	for v := range p.sealedValues {
-		if v.Context == "" { // security contexts of GSS-TSIG do not count; they expire within an hour
+func (ss *secretSetup) hasEncryptedKeys() bool {
+	for s := range ss.sealedValues {
+		if s.Context == "" { // security contexts of GSS-TSIG do not count; they expire within an hour
 			return true
 		}
 	}
 
-	view := p.view()
+	view := ss.view()
 	defer view.Close()
 	return access.KeyCount(view) > 0
 }
 
 // warnAboutUnusedSecret logs a warning if the node once ran without a configuration, and the
 // configuration that it has now names another secret.
-func (p *secretSetup) warnAboutUnusedSecret() {
-	path := filepath.Join(p.settings.Node.DataDir, config.SecretFileName)
+func (ss *secretSetup) warnAboutUnusedSecret() {
+	path := filepath.Join(ss.settings.Node.DataDir, config.SecretFileName)
 	former := access.NewSecret(path).Fingerprint()
-	if former != access.NoSecret && !slices.Contains(p.secret.FileIDs(), former) && !p.secret.Choice().HasReplaced(former) {
-		p.log.Warn("the data directory has another secret than secret_file", slog.String("file", path))
+	if former != access.NoSecret && !slices.Contains(ss.secret.FileIDs(), former) && !ss.secret.Choice().HasReplaced(former) {
+		ss.log.Warn("the data directory has another secret than secret_file", slog.String("file", path))
 	}
 }
 

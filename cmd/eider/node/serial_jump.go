@@ -25,24 +25,24 @@ type serialJump struct {
 }
 
 // run increases serials while this node is the leader and zones remain.
-func (l *serialJump) run(term context.Context) {
+func (j *serialJump) run(term context.Context) {
 	for term.Err() == nil {
-		changes, value := l.nextChanges()
+		changes, value := j.nextChanges()
 		if len(changes) == 0 {
-			l.done = value
+			j.done = value
 			return
 		}
 
-		results, err := l.proposer.Propose(term, changes)
+		results, err := j.proposer.Propose(term, changes)
 		if err != nil {
 			return // continued at the next tick
 		}
 
-		l.lastZone = changes[len(changes)-1].Ops[0].Owner
+		j.lastZone = changes[len(changes)-1].Ops[0].Owner
 		for i := range results {
 			if results[i].Status != record.OK {
 				apex := changes[i].Ops[0].Owner
-				l.log.Warn("secondaries may keep lost changes until the zone changes",
+				j.log.Warn("secondaries may keep lost changes until the zone changes",
 					slog.String("zone", apex.String()), slog.String("why", results[i].Reason))
 			}
 		}
@@ -52,21 +52,21 @@ func (l *serialJump) run(term context.Context) {
 // nextChanges returns changes for the next zones, and the value of the setting that requires them.
 // Zones signed elsewhere keep their serial, since a new one would invalidate the signature of the
 // SOA record.
-func (l *serialJump) nextChanges() (changes []record.Change, value string) {
-	view := l.store.View()
+func (j *serialJump) nextChanges() (changes []record.Change, value string) {
+	view := j.store.View()
 	defer view.Close()
 
 	value = string(view.Setting(record.SettingSerialJump))
-	if value == l.done {
+	if value == j.done {
 		return nil, value
 	}
 
-	if value != l.current {
-		l.current = value
-		l.lastZone = ""
+	if value != j.current {
+		j.current = value
+		j.lastZone = ""
 	}
 
-	for zone := range view.ZonesAfter(l.lastZone) {
+	for zone := range view.ZonesAfter(j.lastZone) {
 		if view.ZoneSetting(zone.Apex, record.ZoneSerialJump) == nil {
 			continue
 		}

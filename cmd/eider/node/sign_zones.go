@@ -170,17 +170,17 @@ type soaSignatureCheck struct {
 }
 
 // logUnsigned logs a finding if it is about such a change.
-func (w *soaSignatureCheck) logUnsigned(f diagnose.Finding, serial uint32) {
+func (c *soaSignatureCheck) logUnsigned(f diagnose.Finding, serial uint32) {
 	if f.Code != diagnose.CodeUnsignedSOA {
 		return
 	}
 
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if time.Since(w.lastLogged) < unsignedLogInterval {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.lastLogged) < unsignedLogInterval {
 		return
 	}
 
-	w.lastLogged = time.Now()
-	w.log.Warn("signed zone changed without a new signature", slog.String("zone", f.Zone), slog.Uint64("serial", uint64(serial)))
+	c.lastLogged = time.Now()
+	c.log.Warn("signed zone changed without a new signature", slog.String("zone", f.Zone), slog.Uint64("serial", uint64(serial)))
 }

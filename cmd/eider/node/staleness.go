@@ -41,58 +41,58 @@ func staleOptions(s config.Stale) nameserver.Stale {
 }
 
 // run repeats update until ctx ends.
-func (w *stalenessMonitor) run(ctx context.Context) {
+func (m *stalenessMonitor) run(ctx context.Context) {
 	tick := scheduling.NewTicker(staleInterval)
 	defer tick.Stop()
 	for tick.Wait(ctx) {
-		w.update()
+		m.update()
 	}
 }
 
-func (w *stalenessMonitor) update() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (m *stalenessMonitor) update() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 
-	age := w.age()
-	w.dns.SetStale(age)
+	age := m.age()
+	m.dns.SetStale(age)
 
-	s := w.activeConfig().node.Stale
-	if c := w.raft.get(); c != nil {
+	s := m.activeConfig().node.Stale
+	if c := m.raft.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
 	}
 
 	exceedsLimit := s.Limit > 0 && age >= s.Limit
-	w.exceeded.Store(exceedsLimit || (s.Expire && w.hasExpiredZone(age)))
+	m.exceeded.Store(exceedsLimit || (s.Expire && m.hasExpiredZone(age)))
 }
 
 // age returns the time since this node was last up to date, or 0 if it has no data.
-func (w *stalenessMonitor) age() time.Duration {
-	if c := w.raft.get(); c != nil {
+func (m *stalenessMonitor) age() time.Duration {
+	if c := m.raft.get(); c != nil {
 		if d, ok := c.Staleness(); ok {
 			return d
 		}
-	} else if at := cluster.LastContact(w.settings.Node.DataDir); !at.IsZero() {
+	} else if at := cluster.LastContact(m.settings.Node.DataDir); !at.IsZero() {
 		return max(time.Since(at), 0)
 	}
 
-	if w.raft.isServing() {
-		return time.Since(w.startTime) // the age of the data is unknown
+	if m.raft.isServing() {
+		return time.Since(m.startTime) // the age of the data is unknown
 	}
 	return 0
 }
 
 // hasExpiredZone reports whether any zone is older than the EXPIRE field of its SOA record.
-func (w *stalenessMonitor) hasExpiredZone(age time.Duration) bool {
+func (m *stalenessMonitor) hasExpiredZone(age time.Duration) bool {
 	if age < time.Second {
 		return false
 	}
 
-	view := w.store.View()
+	view := m.store.View()
 	if view == nil {
 		return false
 	}
 	defer view.Close()
-	return w.minExpire.get(view) <= age
+	return m.minExpire.get(view) <= age
 }
 
 // minExpireCache caches the shortest EXPIRE value of all zones. Finding it requires a scan of all
@@ -108,22 +108,22 @@ type minExpireCache struct {
 // minExpirePause keeps the scans of a changing store at about a hundredth of the time.
 const minExpirePause = 100
 
-func (l *minExpireCache) get(view *store.View) time.Duration {
+func (c *minExpireCache) get(view *store.View) time.Duration {
 	begin := time.Now()
-	if l.known && (l.index == view.Index() || begin.Before(l.notBefore)) {
-		return l.expire
+	if c.known && (c.index == view.Index() || begin.Before(c.notBefore)) {
+		return c.expire
 	}
 
-	l.known = true
-	l.index = view.Index()
-	l.expire = math.MaxInt64
+	c.known = true
+	c.index = view.Index()
+	c.expire = math.MaxInt64
 	for z := range view.Zones() {
 		if set := view.Get(z.ID, z.Apex.Key(), record.TypeSOA); set != nil {
 			soa, _ := record.ParseSOA(set.First())
-			l.expire = min(l.expire, time.Duration(soa.Expire)*time.Second)
+			c.expire = min(c.expire, time.Duration(soa.Expire)*time.Second)
 		}
 	}
 
-	l.notBefore = begin.Add(minExpirePause * time.Since(begin))
-	return l.expire
+	c.notBefore = begin.Add(minExpirePause * time.Since(begin))
+	return c.expire
 }

@@ -17,10 +17,10 @@ func TestCommentsOnRecords(t *testing.T) {
 	c, token := APICluster(t)
 	pdns := APIClient{T: t, Node: c.Nodes[1], Token: token}
 	const zone = "/api/v1/servers/localhost/zones/zone.test."
-	o := &NativeAPI{Cluster: c, Token: token}
+	a := &NativeAPI{Cluster: c, Token: token}
 
 	// The PowerDNS API shows a comment from the native API.
-	o.Request(t, 200, "POST", "changes?wait=all",
+	a.Request(t, 200, "POST", "changes?wait=all",
 		`{"ops":[{"do":"add","name":"www.zone.test.","type":"A","ttl":60,"records":["192.0.2.1"]},`+
 			`{"do":"comment","name":"www.zone.test.","type":"A","comments":["rack 7"]}]}`,
 		nil)
@@ -55,7 +55,7 @@ func TestCommentsOnRecords(t *testing.T) {
 		}
 
 		for _, path := range []string{"rrsets?q=ask+bob", "zones/zone.test/rrsets?q=rack", "rrsets?name=WWW.zone.test.&type=A"} {
-			o.Request(t, 200, "GET", path, "", &found)
+			a.Request(t, 200, "GET", path, "", &found)
 			require.Len(t, found.RRsets, 1, path)
 			require.Len(t, found.RRsets[0].Comments, 2, path)
 			assert.Equal(t, "ann", found.RRsets[0].Comments[0].By, path)
@@ -75,7 +75,7 @@ func TestCommentsOnRecords(t *testing.T) {
 	})
 
 	t.Run("invalid comments are refused", func(t *testing.T) {
-		o.Request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)
-		o.Request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"www.zone.test.","type":"A","records":["192.0.2.1"]}]}`, nil)
+		a.Request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"nobody.zone.test.","type":"A","comments":["x"]}]}`, nil)
+		a.Request(t, 422, "POST", "changes", `{"ops":[{"do":"comment","name":"www.zone.test.","type":"A","records":["192.0.2.1"]}]}`, nil)
 	})
 }

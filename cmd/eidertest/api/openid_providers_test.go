@@ -65,10 +65,10 @@ func TestOpenIDProviders(t *testing.T) {
 		}
 		p.Is(claims.IDToken)
 		p.TellsLater(claims.UserInfo)
-		v := newRedirectClient(t)
-		v.get(n, openIDSignInPath)
+		client := newRedirectClient(t)
+		client.get(n, openIDSignInPath)
 		var session struct{ Who, Role string }
-		_, status, text := v.get(n, "/eider/v1/session")
+		_, status, text := client.get(n, "/eider/v1/session")
 		assert.Equal(t, http.StatusOK, status, "%s: %s\n%s", name, text, Tail(n.Log(), 1000))
 		require.NoError(t, json.Unmarshal([]byte(text), &session), "%s: %s", name, text)
 		assert.Equal(t, claims.Who, session.Who, "%s: %s", name, text)
@@ -121,11 +121,11 @@ func TestExternalURL(t *testing.T) {
 
 	p.Is(map[string]any{"preferred_username": "alice", "groups": "staff"})
 	for _, start := range []string{external, "http://" + n.HTTP} {
-		v := newRedirectClient(t)
-		v.Transport = &http.Transport{
+		client := newRedirectClient(t)
+		client.Transport = &http.Transport{
 			TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		} //nolint:gosec // the certificate of the proxy above
-		res, err := v.Get(start + openIDSignInPath)
+		res, err := client.Get(start + openIDSignInPath)
 		require.NoError(t, err)
 		res.Body.Close()
 		assert.Equal(t, external+"/ui/", res.Request.URL.String(), "signing in at %s", start)
@@ -133,12 +133,12 @@ func TestExternalURL(t *testing.T) {
 		at, err := url.Parse(external)
 		require.NoError(t, err)
 		cookies := map[string]string{}
-		for _, cookie := range v.Jar.Cookies(at) {
+		for _, cookie := range client.Jar.Cookies(at) {
 			cookies[cookie.Name] = cookie.Value
 		}
 		assert.NotEmpty(t, cookies["__Host-eider"], "cookies: %v", cookies)
 
-		res, err = v.Get(external + "/eider/v1/session")
+		res, err = client.Get(external + "/eider/v1/session")
 		require.NoError(t, err)
 		res.Body.Close()
 		assert.Equal(t, http.StatusOK, res.StatusCode, "the session behind the proxy")

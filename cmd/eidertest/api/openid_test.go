@@ -51,13 +51,13 @@ func newRedirectClient(t *testing.T) *redirectClient {
 }
 
 // get requests path from a node and returns the final URL and response.
-func (v *redirectClient) get(node *eidertest.Node, path string) (finalURL *url.URL, status int, text string) {
-	v.Helper()
-	res, err := v.Get("http://" + node.HTTP + path)
-	require.NoError(v.T, err)
+func (c *redirectClient) get(node *eidertest.Node, path string) (finalURL *url.URL, status int, text string) {
+	c.Helper()
+	res, err := c.Get("http://" + node.HTTP + path)
+	require.NoError(c.T, err)
 	defer res.Body.Close()
 	b, err := io.ReadAll(res.Body)
-	require.NoError(v.T, err)
+	require.NoError(c.T, err)
 	return res.Request.URL, res.StatusCode, string(b)
 }
 
@@ -117,13 +117,13 @@ func TestOpenIDSignIn(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			p.Is(alice)
 			tt.set()
-			v := newRedirectClient(t)
-			finalURL, _, _ := v.get(n, openIDSignInPath)
+			client := newRedirectClient(t)
+			finalURL, _, _ := client.get(n, openIDSignInPath)
 			assert.Equal(t, n.HTTP, finalURL.Host)
 			assert.Equal(t, "/ui/", finalURL.Path)
 			assert.Equal(t, strings.TrimSuffix("refused="+tt.refusal, "refused="), finalURL.Fragment)
 
-			_, status, text := v.get(n, "/eider/v1/session")
+			_, status, text := client.get(n, "/eider/v1/session")
 			var session struct{ Who, Role string }
 			if tt.refusal != "" {
 				assert.Equal(t, http.StatusUnauthorized, status, "signed in despite the refusal: %s", text)
@@ -145,17 +145,17 @@ func TestOpenIDSignIn(t *testing.T) {
 	})
 
 	t.Run("a callback cannot be replayed", func(t *testing.T) {
-		v := newRedirectClient(t)
+		client := newRedirectClient(t)
 		callback := ""
-		v.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
+		client.CheckRedirect = func(r *http.Request, _ []*http.Request) error {
 			if strings.HasSuffix(r.URL.Path, "/back") {
 				callback = r.URL.RequestURI()
 			}
 			return nil
 		}
 
-		v.get(n, openIDSignInPath)
-		finalURL, _, _ := v.get(n, callback)
+		client.get(n, openIDSignInPath)
+		finalURL, _, _ := client.get(n, callback)
 		assert.Equal(t, "refused=late", finalURL.Fragment, "redirected to %s", finalURL)
 	})
 

@@ -85,7 +85,7 @@ func runPDNSClients(t *testing.T, url, key string, httpClient *http.Client, conc
 // retried if the outcome is unknown.
 type retryTransport struct{ *testing.T }
 
-func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+func (rt retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	for {
 		start := time.Now()
 		res, err := http.DefaultTransport.RoundTrip(req)
@@ -96,7 +96,7 @@ func (s retryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return res, err
 		}
 
-		s.Logf("%s %s: no leader for %v", req.Method, req.URL.Path, elapsed)
+		rt.Logf("%s %s: no leader for %v", req.Method, req.URL.Path, elapsed)
 		_ = res.Body.Close()
 		if req.GetBody != nil {
 			if req.Body, err = req.GetBody(); err != nil {

@@ -114,7 +114,7 @@ type comparedServer struct {
 	id       *string // key ID from the latest response with one; replaces {key} in requests
 }
 
-func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error) {
+func (s comparedServer) send(r *comparedRequest) (response comparedResponse, err error) {
 	path := "/api/v1/servers/localhost" + r.path
 	if strings.HasPrefix(r.path, "/api") {
 		path = r.path
@@ -122,7 +122,7 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 	req, err := http.NewRequest(r.method, s.url+strings.ReplaceAll(path, "{key}", *s.id),
 		strings.NewReader(strings.ReplaceAll(r.body, "{key}", *s.id)))
 	if err != nil {
-		return a, err
+		return response, err
 	}
 
 	req.Header.Set("X-API-Key", s.key)
@@ -132,7 +132,7 @@ func (s comparedServer) send(r *comparedRequest) (a comparedResponse, err error)
 	client := http.Client{Timeout: eidertest.Patience}
 	res, err := client.Do(req)
 	if err != nil {
-		return a, err
+		return response, err
 	}
 	defer res.Body.Close()
 
@@ -194,23 +194,23 @@ func asJSON(v any) string {
 
 // diff describes how two responses differ, or returns "" if they are equivalent. Error texts
 // are not compared.
-func (a comparedResponse) diff(b comparedResponse) string {
-	if a.status != b.status {
+func (r comparedResponse) diff(b comparedResponse) string {
+	if r.status != b.status {
 		return "different status"
 	}
-	if a.status >= 300 {
+	if r.status >= 300 {
 		return ""
 	}
-	if a.contentType != b.contentType && !(a.contentType == "" || b.contentType == "") &&
-		strings.Split(a.contentType, ";")[0] != strings.Split(b.contentType, ";")[0] {
+	if r.contentType != b.contentType && !(r.contentType == "" || b.contentType == "") &&
+		strings.Split(r.contentType, ";")[0] != strings.Split(b.contentType, ";")[0] {
 		return "different Content-Type"
 	}
 
-	if a.contentType != "application/json" {
+	if r.contentType != "application/json" {
 		return ""
 	}
 	var x, y any
-	if json.Unmarshal([]byte(a.body), &x) != nil || json.Unmarshal([]byte(b.body), &y) != nil {
+	if json.Unmarshal([]byte(r.body), &x) != nil || json.Unmarshal([]byte(b.body), &y) != nil {
 		return "invalid JSON"
 	}
 	return diffJSON("", normalizeJSON(x), normalizeJSON(y))

@@ -17,7 +17,7 @@ import (
 func TestTemplates(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
-	o := &NativeAPI{Cluster: c, Token: token}
+	a := &NativeAPI{Cluster: c, Token: token}
 	file := filepath.Join(t.TempDir(), "mail.records")
 	require.NoError(t, os.WriteFile(file,
 		[]byte("@ NS ns1.example.net.\n@ MX 10 mail.{zone}.\nmail 5m A 192.0.2.25\n_dmarc TXT \"rua=mailto:dns@{zone}\"\n"), 0o644))
@@ -26,7 +26,7 @@ func TestTemplates(t *testing.T) {
 	t.Run("zones are created from a template", func(t *testing.T) {
 		Run(t, c, "zone", "create", "one.test", "--template", "mail", "-n", "1")
 
-		o.Request(t, 200, "POST", "changes?wait=all",
+		a.Request(t, 200, "POST", "changes?wait=all",
 			`{"ops":[{"do":"create-zone","name":"two.test.","template":"mail","servers":["ns9.example.net."]},`+
 				`{"do":"create-zone","name":"three.test."}]}`,
 			nil)
@@ -48,7 +48,7 @@ func TestTemplates(t *testing.T) {
 			assert.Error(t, err, "invalid template %s was accepted: %s", invalid, out)
 		}
 
-		o.Request(t, 422, "POST", "changes", `{"ops":[{"do":"create-zone","name":"four.test.","template":"none"}]}`, nil)
+		a.Request(t, 422, "POST", "changes", `{"ops":[{"do":"create-zone","name":"four.test.","template":"none"}]}`, nil)
 	})
 
 	t.Run("a backup restores a removed template", func(t *testing.T) {
@@ -56,18 +56,18 @@ func TestTemplates(t *testing.T) {
 		RunEider(t, c, "backup", "--socket", c.Nodes[0].Socket, backup)
 		Run(t, c, "template", "remove", "mail", "-n", "0")
 		var list []struct{ Name string }
-		o.Request(t, 200, "GET", "templates", "", &list)
+		a.Request(t, 200, "GET", "templates", "", &list)
 		assert.Empty(t, list, "templates after the removal")
 
-		o.Request(t, 404, "DELETE", "templates/mail", "", nil)
+		a.Request(t, 404, "DELETE", "templates/mail", "", nil)
 		Run(t, c, "restore", backup, "-n", "0")
-		o.Request(t, 200, "GET", "templates", "", &list)
+		a.Request(t, 200, "GET", "templates", "", &list)
 		require.Len(t, list, 1, "templates after the restore")
 		assert.Equal(t, "mail", list[0].Name)
 	})
 
 	t.Run("the API deletes and creates templates", func(t *testing.T) {
-		o.Request(t, 204, "DELETE", "templates/mail", "", nil)
-		o.Request(t, 200, "POST", "templates", `{"name":"plain","records":"@ TXT \"x\""}`, nil)
+		a.Request(t, 204, "DELETE", "templates/mail", "", nil)
+		a.Request(t, 200, "POST", "templates", `{"name":"plain","records":"@ TXT \"x\""}`, nil)
 	})
 }

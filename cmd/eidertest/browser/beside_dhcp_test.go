@@ -23,7 +23,7 @@ func startClusterWithDHCP(t *testing.T) (*eidertest.Cluster, string, *office.DHC
 }
 
 // submitAfterRenewal waits for the preview of a dialog, renews a lease, and submits the dialog once.
-func (p *tab) submitAfterRenewal(dhcp *office.DHCP) {
+func (p *browserPage) submitAfterRenewal(dhcp *office.DHCP) {
 	p.Helper()
 	p.wait(`document.querySelector('dialog #commit button:last-child:enabled')`)
 	p.check(dhcp.Renew(0))
@@ -32,7 +32,7 @@ func (p *tab) submitAfterRenewal(dhcp *office.DHCP) {
 }
 
 // commitAfterRenewal is submitAfterRenewal for the review of staged changes.
-func (p *tab) commitAfterRenewal(dhcp *office.DHCP) {
+func (p *browserPage) commitAfterRenewal(dhcp *office.DHCP) {
 	p.Helper()
 	p.waitForText("ready to commit")
 	p.check(dhcp.Renew(0))
@@ -40,13 +40,13 @@ func (p *tab) commitAfterRenewal(dhcp *office.DHCP) {
 }
 
 // appendToTextarea pastes a text, whose tabs would move the focus if it were typed.
-func (p *tab) appendToTextarea(text string) {
+func (p *browserPage) appendToTextarea(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e) => ((e.value += %q), e.dispatchEvent(new Event('input'))))(document.querySelector('dialog textarea'))`, text))
 }
 
 // previewImport opens the import of the current zone, and requests the preview of a text.
-func (p *tab) previewImport(mode, text string) {
+func (p *browserPage) previewImport(mode, text string) {
 	p.Helper()
 	p.click("Import")
 	p.appendToTextarea(text)

@@ -76,8 +76,8 @@ func startBrowser(t *testing.T) context.Context {
 	return ctx
 }
 
-// tab is a browser tab. It records page errors and requests to other hosts.
-type tab struct {
+// browserPage is a page in its own tab. It records page errors and requests to other hosts.
+type browserPage struct {
 	*testing.T
 	ctx context.Context
 
@@ -86,7 +86,7 @@ type tab struct {
 }
 
 // openSignedIn opens the web interface of a node in an isolated tab and signs in.
-func openSignedIn(t *testing.T, browser context.Context, node *eidertest.Node, token string) *tab {
+func openSignedIn(t *testing.T, browser context.Context, node *eidertest.Node, token string) *browserPage {
 	t.Helper()
 	p := openTab(t, browser, node, "http://"+node.HTTP+"/")
 	p.typeInto("input[name=token]", token+"\n")
@@ -95,11 +95,11 @@ func openSignedIn(t *testing.T, browser context.Context, node *eidertest.Node, t
 }
 
 // openTab opens a URL in a tab that shares no cookies or storage with other tabs.
-func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageURL string) *tab {
+func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageURL string) *browserPage {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
-	p := &tab{T: t, ctx: ctx}
+	p := &browserPage{T: t, ctx: ctx}
 	require.NoError(t, chromedp.Do(ctx))
 
 	require.NoError(t, chromedp.Listen(ctx, func(event any) {
@@ -138,7 +138,7 @@ func isOtherHost(requestURL, ownHost string) bool {
 	return u.Host != ownHost
 }
 
-func (p *tab) recordError(text string) {
+func (p *browserPage) recordError(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.errors = append(p.errors, text)
@@ -146,7 +146,7 @@ func (p *tab) recordError(text string) {
 
 // wantNoErrors fails the test for each recorded error that contains none of the expected strings, and
 // clears the errors. The browser logs every HTTP error response, including intended ones.
-func (p *tab) wantNoErrors(expected ...string) {
+func (p *browserPage) wantNoErrors(expected ...string) {
 	p.Helper()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -159,7 +159,7 @@ func (p *tab) wantNoErrors(expected ...string) {
 	p.errors = nil
 }
 
-func (p *tab) run(steps ...chromedp.Action[chromedp.Void]) {
+func (p *browserPage) run(steps ...chromedp.Action[chromedp.Void]) {
 	p.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, eidertest.Patience)
 	defer cancel()
@@ -167,7 +167,7 @@ func (p *tab) run(steps ...chromedp.Action[chromedp.Void]) {
 }
 
 // check fails the test if err is not nil, and prints the text of the page.
-func (p *tab) check(err error) {
+func (p *browserPage) check(err error) {
 	p.Helper()
 	if err != nil {
 		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // best effort
@@ -178,7 +178,7 @@ func (p *tab) check(err error) {
 }
 
 // eval evaluates a JavaScript expression in the page. It awaits promises.
-func eval[T any](p *tab, js string) T {
+func eval[T any](p *browserPage, js string) T {
 	p.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, eidertest.Patience)
 	defer cancel()
@@ -188,7 +188,7 @@ func eval[T any](p *tab, js string) T {
 }
 
 // wait waits until an expression is true in the page. It may refer to elements that do not exist yet.
-func (p *tab) wait(js string) {
+func (p *browserPage) wait(js string) {
 	p.Helper()
 	condition := "(() => { try { return Boolean(" + js + "); } catch (e) { if (e instanceof TypeError) return false; throw e; } })()"
 	_, err := chromedp.Run(p.ctx, chromedp.Poll[bool](condition, chromedp.WithPollingTimeout(eidertest.Patience)))
@@ -199,14 +199,14 @@ func (p *tab) wait(js string) {
 }
 
 // waitForText waits until the page contains a text.
-func (p *tab) waitForText(text string) {
+func (p *browserPage) waitForText(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf("document.body.innerText.includes(%q)", text))
 }
 
 // click waits for an enabled button or link with a text or title and clicks the first one. It finds
 // and clicks in one step, since content that is still loading may move the element.
-func (p *tab) click(text string) {
+func (p *browserPage) click(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`(() => {
 		if (document.querySelector('form[aria-busy]')) return null;
@@ -219,7 +219,7 @@ func (p *tab) click(text string) {
 }
 
 // typeInto replaces the content of a field by typing.
-func (p *tab) typeInto(selector, text string) {
+func (p *browserPage) typeInto(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`!document.querySelector('form[aria-busy]') && ((e) => (e.focus(), e.select?.(), e))(document.querySelector(%q))`,
 		selector))
@@ -227,14 +227,14 @@ func (p *tab) typeInto(selector, text string) {
 }
 
 // selectAllRows ticks the checkbox in the head of a table, and waits for the actions for a selection.
-func (p *tab) selectAllRows(table string) {
+func (p *browserPage) selectAllRows(table string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`(document.querySelector('%s thead input:not(:checked)')?.click(), `+
 		`document.querySelector('.everywhere, .chosen, .bulk'))`, table))
 }
 
 // discardStaged discards all staged changes.
-func (p *tab) discardStaged() {
+func (p *browserPage) discardStaged() {
 	p.Helper()
 	p.click("Discard")
 	p.waitForText("The staged changes are lost")
@@ -243,7 +243,7 @@ func (p *tab) discardStaged() {
 }
 
 // importFromZones opens the import on the Zones page. The file keeps its name servers.
-func (p *tab) importFromZones() {
+func (p *browserPage) importFromZones() {
 	p.Helper()
 	p.click("New zone")
 	p.clickSelector("dialog [value=import]")
@@ -252,7 +252,7 @@ func (p *tab) importFromZones() {
 }
 
 // commit commits the changes in the review dialog. It focuses the result, which otherwise expires.
-func (p *tab) commit() {
+func (p *browserPage) commit() {
 	p.Helper()
 	p.click("Commit to")
 	p.wait(`!document.querySelector('dialog') && document.querySelector('.tray').innerText.includes('committed')`)
@@ -260,7 +260,7 @@ func (p *tab) commit() {
 }
 
 // navigate changes the URL, and waits until the page has noticed that.
-func (p *tab) navigate(hash string) {
+func (p *browserPage) navigate(hash string) {
 	p.Helper()
 	eval[any](p, fmt.Sprintf(`new Promise((done) => {
 		const before = location.href;
@@ -271,7 +271,7 @@ func (p *tab) navigate(hash string) {
 }
 
 // emulate sets the color scheme and the viewport size.
-func (p *tab) emulate(scheme string, width, height int64) {
+func (p *browserPage) emulate(scheme string, width, height int64) {
 	p.Helper()
 	_, err := chromedp.Call(p.ctx, emulation.SetEmulatedMedia,
 		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
@@ -280,7 +280,7 @@ func (p *tab) emulate(scheme string, width, height int64) {
 }
 
 // screenshot saves a screenshot in the directory $PICTURES, if that is set.
-func (p *tab) screenshot(name string) {
+func (p *browserPage) screenshot(name string) {
 	p.Helper()
 	dir := os.Getenv("PICTURES")
 	if dir == "" {

@@ -11,14 +11,14 @@ import (
 )
 
 // save clicks Save and waits for the commit.
-func (p *tab) save() {
+func (p *browserPage) save() {
 	p.Helper()
 	p.click("Save")
 	p.waitForText("committed to")
 }
 
 // removeRecord commits the removal of a record.
-func (p *tab) removeRecord(label string) {
+func (p *browserPage) removeRecord(label string) {
 	p.Helper()
 	p.click("Remove " + label)
 	p.click("Review")
@@ -26,7 +26,7 @@ func (p *tab) removeRecord(label string) {
 }
 
 // waitForNoText waits until the page no longer contains a text.
-func (p *tab) waitForNoText(text string) {
+func (p *browserPage) waitForNoText(text string) {
 	p.Helper()
 	p.wait("!document.body.innerText.includes(`" + text + "`)")
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // setVisibility makes the page see its tab as "hidden" or "visible".
-func (p *tab) setVisibility(state string) {
+func (p *browserPage) setVisibility(state string) {
 	p.Helper()
 	eval[any](p, fmt.Sprintf(`{
 		Object.defineProperty(document, 'visibilityState', { value: %q, configurable: true });
@@ -22,7 +22,7 @@ func (p *tab) setVisibility(state string) {
 }
 
 // stageAddress stages a new A record in the open zone.
-func (p *tab) stageAddress(name, address string) {
+func (p *browserPage) stageAddress(name, address string) {
 	p.Helper()
 	p.click("Add record")
 	p.typeInto("[name=name]", name)

@@ -11,7 +11,7 @@ import (
 )
 
 // paste pastes text into a field with a clipboard event.
-func (p *tab) paste(selector, text string) {
+func (p *browserPage) paste(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
 	eval[any](p, fmt.Sprintf(`(() => {
@@ -25,13 +25,13 @@ func (p *tab) paste(selector, text string) {
 }
 
 // waitForValue waits until a field has a value.
-func (p *tab) waitForValue(selector, text string) {
+func (p *browserPage) waitForValue(selector, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector(%q)?.value === %q`, selector, text))
 }
 
 // selectOption waits for an option of a select element and selects it.
-func (p *tab) selectOption(selector, option string) {
+func (p *browserPage) selectOption(selector, option string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...(document.querySelector(%q)?.options ?? [])].some((o) => o.value === %q)`, selector, option))
 	eval[any](p,

@@ -15,7 +15,7 @@ const later = 1e9
 
 // enterSubmits presses Enter in a confirmation, and reports whether that submits it. The event has a
 // made-up time, in ms since the page was loaded, so that the speed of the computer does not matter.
-func (p *tab) enterSubmits(at int, isHeld bool) bool {
+func (p *browserPage) enterSubmits(at int, isHeld bool) bool {
 	p.Helper()
 	p.wait(fmt.Sprintf(`(() => {
 		const form = document.querySelector('#commit');

@@ -23,7 +23,7 @@ func hostsZone(n int) string {
 }
 
 // open loads a page from scratch, without staged changes or open forms.
-func (p *tab) open(hash string) {
+func (p *browserPage) open(hash string) {
 	p.Helper()
 	p.navigate(hash)
 	eval[any](p, `void sessionStorage.clear()`)
@@ -32,7 +32,7 @@ func (p *tab) open(hash string) {
 }
 
 // step runs a subtest that starts on a freshly loaded page.
-func (p *tab) step(name, hash string, f func()) {
+func (p *browserPage) step(name, hash string, f func()) {
 	t := p.T
 
 	t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func (p *tab) step(name, hash string, f func()) {
 
 // then runs a subtest that continues on the current page. A failure ends the test, since later
 // subtests depend on this one.
-func (p *tab) then(name string, f func()) {
+func (p *browserPage) then(name string, f func()) {
 	t := p.T
 	passed := t.Run(name, func(t *testing.T) {
 		p.T = t
@@ -60,7 +60,7 @@ func (p *tab) then(name string, f func()) {
 }
 
 // waitUncovered waits until an element is in the window and nothing covers its center.
-func (p *tab) waitUncovered(selector string) {
+func (p *browserPage) waitUncovered(selector string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e, box = e?.getBoundingClientRect()) => e?.contains(document.elementFromPoint(box.x + box.width / 2, `+
 		`box.y + box.height / 2)))(document.querySelector(%q))`,

@@ -16,7 +16,7 @@ import (
 )
 
 // waitForCommand waits until a form shows an equivalent command.
-func (p *tab) waitForCommand(want string) {
+func (p *browserPage) waitForCommand(want string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector('.command pre')?.textContent === %q`, want))
 }

@@ -29,7 +29,7 @@ func writeGeoIP(t *testing.T, dir string) string {
 }
 
 // selectFile selects a file in the file input of the dialog.
-func (p *tab) selectFile(path string) {
+func (p *browserPage) selectFile(path string) {
 	p.Helper()
 	p.wait(`document.querySelector('dialog input[type=file]')`)
 	p.run(chromedp.SetUploadFiles("dialog input[type=file]", []string{path}))

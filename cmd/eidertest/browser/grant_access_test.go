@@ -15,7 +15,7 @@ func TestLongInviteAndGrantAccess(t *testing.T) {
 	c, token := startCluster(t)
 	admin := openSignedIn(t, b, c.Nodes[0], token)
 
-	acceptLink := func(name string) *tab {
+	acceptLink := func(name string) *browserPage {
 		admin.waitForText("Link for " + name)
 		user := openTab(admin.T, b, c.Nodes[0], eval[string](admin, `document.querySelector('dialog pre').innerText`))
 		user.acceptInvite()

@@ -18,7 +18,7 @@ import (
 
 // cpuTime returns the CPU time used by the page in milliseconds. Unlike wall time, it does not depend
 // on the load of the host.
-func (p *tab) cpuTime() float64 {
+func (p *browserPage) cpuTime() float64 {
 	p.Helper()
 	got, err := chromedp.Call(p.ctx, performance.GetMetrics, cdp.Empty{})
 	p.check(err)

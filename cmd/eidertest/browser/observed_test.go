@@ -14,7 +14,7 @@ import (
 )
 
 // waitForState waits until a tab of the zone has a text, or no mark if the text is empty.
-func (p *tab) waitForState(tab, text string) {
+func (p *browserPage) waitForState(tab, text string) {
 	p.Helper()
 	mark := fmt.Sprintf(`document.querySelector('.tabs [href$="/%s"]').querySelector('.state')`, tab)
 	p.wait(fmt.Sprintf(`(%s?.textContent.trim() ?? '') === %q`, mark, text))
@@ -114,7 +114,7 @@ func TestLongObservedStates(t *testing.T) {
 }
 
 // openImportByKeyboard opens the import from the menu of a zone, which must close.
-func (p *tab) openImportByKeyboard() {
+func (p *browserPage) openImportByKeyboard() {
 	p.Helper()
 	o := newOperator(p, true)
 	o.press("Actions")

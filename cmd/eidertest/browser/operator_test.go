@@ -15,7 +15,7 @@ import (
 // clicks into a field unless Tab leads there from another field of the same form. The page counts
 // the clicks that it receives.
 type operator struct {
-	*tab
+	*browserPage
 	useKeyboard bool
 }
 
@@ -30,23 +30,23 @@ const countClicks = `{
 	}, true);
 } null`
 
-func newOperator(p *tab, useKeyboard bool) *operator {
+func newOperator(p *browserPage, useKeyboard bool) *operator {
 	eval[any](p, countClicks)
 	return &operator{p, useKeyboard}
 }
 
 // clicks returns the number of clicks so far.
-func (o *operator) clicks() int { return eval[int](o.tab, "window.clicks") }
+func (o *operator) clicks() int { return eval[int](o.browserPage, "window.clicks") }
 
 // addClicks counts clicks in windows of the browser, which the page does not see.
-func (o *operator) addClicks(n int) { eval[int](o.tab, fmt.Sprintf("window.clicks += %d", n)) }
+func (o *operator) addClicks(n int) { eval[int](o.browserPage, fmt.Sprintf("window.clicks += %d", n)) }
 
 // clickOn scrolls to the element that an expression returns, and clicks it with the mouse.
 func (o *operator) clickOn(find string) {
 	o.Helper()
 	before := o.clicks()
 	o.check(eidertest.Until("a click on "+find, func() bool {
-		at := eval[[]float64](o.tab, fmt.Sprintf(`((e) => {
+		at := eval[[]float64](o.browserPage, fmt.Sprintf(`((e) => {
 			window.target = e;
 			e?.scrollIntoView({ block: 'nearest' });
 			const box = e?.getBoundingClientRect();
@@ -64,7 +64,7 @@ func (o *operator) tabTo(find string) {
 	o.Helper()
 	o.wait(find)
 	for range 400 {
-		if eval[bool](o.tab, "document.activeElement === "+find) {
+		if eval[bool](o.browserPage, "document.activeElement === "+find) {
 			return
 		}
 		o.run(chromedp.KeyEvent("\t"))
@@ -82,7 +82,7 @@ func (o *operator) press(text string) {
 		return
 	}
 	o.tabTo(find)
-	if eval[bool](o.tab, "document.activeElement.matches('input')") {
+	if eval[bool](o.browserPage, "document.activeElement.matches('input')") {
 		o.run(chromedp.KeyEvent(" "))
 	} else {
 		o.run(chromedp.KeyEvent("\r"))
@@ -97,7 +97,7 @@ func (o *operator) focus(selector string) {
 	isNext := fmt.Sprintf(`((from, to) => from === to || Boolean(to.form && from.form === to.form && `+
 		`from.compareDocumentPosition(to) & Node.DOCUMENT_POSITION_FOLLOWING))(document.activeElement, %s)`,
 		find)
-	if o.useKeyboard || eval[bool](o.tab, isNext) {
+	if o.useKeyboard || eval[bool](o.browserPage, isNext) {
 		o.tabTo(find)
 	} else {
 		o.clickOn(find)
@@ -117,7 +117,7 @@ func (o *operator) choose(selector, name string) {
 	find := fmt.Sprintf("document.querySelector(%q)", selector)
 	o.wait(fmt.Sprintf("[...%s?.options ?? []].some((e) => e.textContent === %q)", find, name))
 	o.tabTo(find)
-	for !eval[bool](o.tab, fmt.Sprintf("%s.selectedOptions[0].textContent === %q", find, name)) {
+	for !eval[bool](o.browserPage, fmt.Sprintf("%s.selectedOptions[0].textContent === %q", find, name)) {
 		o.run(chromedp.KeyEvent(kb.ArrowDown))
 	}
 	o.addClicks(2)

@@ -13,7 +13,7 @@ import (
 )
 
 // waitForOwner waits until the Owner column of a name has a text.
-func (p *tab) waitForOwner(name, want string) {
+func (p *browserPage) waitForOwner(name, want string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody tr')].find((tr) => `+
 		`tr.querySelector('th')?.innerText === %q)?.querySelector('.owner')?.innerText.replace(/\s+/g, ' ') === %q`,
@@ -139,7 +139,7 @@ func TestLongOwners(t *testing.T) {
 }
 
 // screenshotForManual saves web.png, which the README and the manual show.
-func (p *tab) screenshotForManual(c *eidertest.Cluster) {
+func (p *browserPage) screenshotForManual(c *eidertest.Cluster) {
 	p.Helper()
 	loadZone(p.T, c, "example.com", "$TTL 1h\n@ SOA ns1 admin 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n")
 	for _, args := range []string{

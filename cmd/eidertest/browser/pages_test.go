@@ -82,7 +82,7 @@ func loadZone(t *testing.T, c *eidertest.Cluster, zone, text string) {
 }
 
 // waitServed waits until the nodes answer an A query with the wanted addresses.
-func (p *tab) waitServed(nodes []*eidertest.Node, name string, want ...string) {
+func (p *browserPage) waitServed(nodes []*eidertest.Node, name string, want ...string) {
 	p.Helper()
 	for _, n := range nodes {
 		p.check(eidertest.Until(name+" at node "+n.ID, func() bool {

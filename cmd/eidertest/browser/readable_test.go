@@ -14,7 +14,7 @@ import (
 const zoneHead = "$TTL 300\n@ SOA ns1.zone.test. host 1 3600 900 1209600 300\n@ NS ns1.zone.test.\n"
 
 // waitForTexts waits until the elements of a selector have exactly these texts, up to their first space.
-func (p *tab) waitForTexts(selector string, want ...string) {
+func (p *browserPage) waitForTexts(selector string, want ...string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...document.querySelectorAll(%q)].map((e) => e.innerText.split(' ')[0]).join() === %q`,
 		selector, strings.Join(want, ",")))

@@ -13,7 +13,7 @@ import (
 )
 
 // waitForColumn waits until the first cells of a column of the records table have these texts.
-func (p *tab) waitForColumn(selector string, want ...string) {
+func (p *browserPage) waitForColumn(selector string, want ...string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`[...document.querySelectorAll('.records tbody %s')].slice(0, %d).map((e) => e.innerText).join() === %q`,
 		selector, len(want), strings.Join(want, ",")))

@@ -64,19 +64,19 @@ func TestLongSafeguards(t *testing.T) {
 }
 
 // confirmWarning waits for a warning in a preview, and applies the action.
-func (p *tab) confirmWarning(text string) {
+func (p *browserPage) confirmWarning(text string) {
 	p.Helper()
 	p.waitForWarning(text)
 	p.submitDialog()
 }
 
-func (p *tab) waitForWarning(text string) {
+func (p *browserPage) waitForWarning(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`document.querySelector('dialog details.notice')?.innerText.includes(%q)`, text))
 }
 
 // wantOutput checks whether the output of a command contains a text.
-func (p *tab) wantOutput(c *eidertest.Cluster, command, text string, want bool) {
+func (p *browserPage) wantOutput(c *eidertest.Cluster, command, text string, want bool) {
 	p.Helper()
 	out := runEider(p.T, c, strings.Fields(command)...)
 	if want {
@@ -86,7 +86,7 @@ func (p *tab) wantOutput(c *eidertest.Cluster, command, text string, want bool) 
 	}
 }
 
-func checkAddresses(p *tab, c *eidertest.Cluster) {
+func checkAddresses(p *browserPage, c *eidertest.Cluster) {
 	p.step("the search finds whole addresses", "#/zones/zone.test.", func() {
 		p.typeInto(".search input", "192.0.2.10")
 		p.waitForTexts(".records td.data", "192.0.2.10")
@@ -110,7 +110,7 @@ func checkAddresses(p *tab, c *eidertest.Cluster) {
 	})
 }
 
-func checkEditor(p *tab, c *eidertest.Cluster) {
+func checkEditor(p *browserPage, c *eidertest.Cluster) {
 	const home = "#/zones/zone.test."
 	p.step("names wrap between labels", home, func() {
 		p.waitForText("marketingdepartment")
@@ -201,7 +201,7 @@ func checkEditor(p *tab, c *eidertest.Cluster) {
 	})
 }
 
-func checkZonePreviews(p *tab, c *eidertest.Cluster) {
+func checkZonePreviews(p *browserPage, c *eidertest.Cluster) {
 	runEider(p.T, c, "key", "add", "transfer-key")
 	p.step("New zone takes a key", "#/zones", func() {
 		p.click("New zone")
@@ -239,7 +239,7 @@ func checkZonePreviews(p *tab, c *eidertest.Cluster) {
 	})
 }
 
-func checkAccessPreviews(p *tab, c *eidertest.Cluster) {
+func checkAccessPreviews(p *browserPage, c *eidertest.Cluster) {
 	p.step("a rule that closes a zone is previewed", "#/access", func() {
 		p.click("Add rule")
 		p.selectOption("dialog [name=who]", "any")

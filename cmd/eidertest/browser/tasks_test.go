@@ -159,7 +159,7 @@ func TestLongCommonTasks(t *testing.T) {
 			}},
 			{"sign a zone and copy its DS", records("sign"), 4, func(o *operator) {
 				// Do not touch the clipboard of the host.
-				eval[any](o.tab, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`)
+				eval[any](o.browserPage, `void (navigator.clipboard.writeText = async (text) => { window.copied = text; })`)
 				o.press("DNSSEC")
 				o.press("Enable DNSSEC")
 				o.waitForText("Eider creates keys")

@@ -39,7 +39,7 @@ const (
 )
 
 // tour visits and inspects each stop.
-func (p *tab) tour(state string, stops []stop) {
+func (p *browserPage) tour(state string, stops []stop) {
 	p.Helper()
 	t := p.T
 	for _, s := range stops {
@@ -69,13 +69,13 @@ func (p *tab) tour(state string, stops []stop) {
 }
 
 // clickSelector waits for an element and clicks it, in one step, since a redraw may disable it.
-func (p *tab) clickSelector(selector string) {
+func (p *browserPage) clickSelector(selector string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e) => (e?.click(), e))(document.querySelector(%q))`, selector))
 }
 
 // openWithCoverage opens a URL with JavaScript coverage enabled from the start.
-func openWithCoverage(t *testing.T, browser context.Context, node *eidertest.Node, pageURL string) *tab {
+func openWithCoverage(t *testing.T, browser context.Context, node *eidertest.Node, pageURL string) *browserPage {
 	t.Helper()
 	p := openTab(t, browser, node, "about:blank")
 	_, err := chromedp.Call(p.ctx, profiler.Enable, cdp.Empty{})
@@ -104,7 +104,7 @@ var inspectedElsewhere = []string{
 }
 
 // add adds the coverage of a tab since the previous call.
-func (c *coverage) add(p *tab) {
+func (c *coverage) add(p *browserPage) {
 	p.Helper()
 	got, err := chromedp.Call(p.ctx, profiler.TakePreciseCoverage, cdp.Empty{})
 	p.check(err)

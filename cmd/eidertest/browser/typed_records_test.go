@@ -12,14 +12,14 @@ import (
 )
 
 // waitForHint waits until the hint of the record form has a class and contains a text.
-func (p *tab) waitForHint(class, text string) {
+func (p *browserPage) waitForHint(class, text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e) => e?.className === %q && e.textContent.includes(%q))(document.querySelector('#remark'))`, class, text))
 }
 
 // wantShown waits until `eider record show` prints some texts for a name. All white space counts as
 // one space.
-func (p *tab) wantShown(c *eidertest.Cluster, name string, texts ...string) {
+func (p *browserPage) wantShown(c *eidertest.Cluster, name string, texts ...string) {
 	p.Helper()
 	for _, text := range texts {
 		var got string
@@ -34,7 +34,7 @@ func (p *tab) wantShown(c *eidertest.Cluster, name string, texts ...string) {
 }
 
 // addRecord opens the form for a new record and fills it.
-func (p *tab) addRecord(name, recordType, data string) {
+func (p *browserPage) addRecord(name, recordType, data string) {
 	p.Helper()
 	p.click("Add record")
 	p.typeInto("[name=name]", name)
@@ -43,7 +43,7 @@ func (p *tab) addRecord(name, recordType, data string) {
 }
 
 // stageText stages lines with the text editor, and keeps all records.
-func (p *tab) stageText(lines string) {
+func (p *browserPage) stageText(lines string) {
 	p.Helper()
 	p.typeInto(".search input", "nomatch")
 	p.waitForText("0 records")
@@ -53,7 +53,7 @@ func (p *tab) stageText(lines string) {
 }
 
 // addToZones opens the form that adds a record to all zones, and fills it.
-func (p *tab) addToZones(line string) {
+func (p *browserPage) addToZones(line string) {
 	p.Helper()
 	p.clickSelector(`[aria-label="Select two.test"]`)
 	p.clickSelector(`[aria-label="Select zone.test"]`)

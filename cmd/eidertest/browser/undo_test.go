@@ -15,27 +15,27 @@ import (
 )
 
 // undo confirms the preview of an undo, and waits for a complete result.
-func (p *tab) undo() {
+func (p *browserPage) undo() {
 	p.Helper()
 	p.submitDialog()
 	p.wait(noDialog)
 }
 
 // submitDialog clicks the main button of the dialog once it is enabled.
-func (p *tab) submitDialog() {
+func (p *browserPage) submitDialog() {
 	p.Helper()
 	p.clickSelector("dialog form footer button:last-child:enabled")
 }
 
 // openEntry opens the nth entry of the history, from 1, once its summary contains a text.
-func (p *tab) openEntry(n int, summary string) {
+func (p *browserPage) openEntry(n int, summary string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e) => e.innerText.includes(%q) && (e.parentNode.open = true))(document.querySelectorAll('.entry > summary')[%d])`,
 		summary, n-1))
 }
 
 // clickInEntry clicks a button of the opened entry.
-func (p *tab) clickInEntry(text string) {
+func (p *browserPage) clickInEntry(text string) {
 	p.Helper()
 	p.wait(fmt.Sprintf(`((e) => (e?.click(), `+
 		`e))([...document.querySelectorAll('.entry[open] button')].find((e) => e.textContent.includes(%q)))`,
@@ -43,7 +43,7 @@ func (p *tab) clickInEntry(text string) {
 }
 
 // wantNoText fails the test if the page contains a text, also for screen readers.
-func (p *tab) wantNoText(text string) {
+func (p *browserPage) wantNoText(text string) {
 	p.Helper()
 	assert.NotContains(p, eval[string](p, `document.body.innerText`), text)
 }

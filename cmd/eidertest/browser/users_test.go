@@ -36,7 +36,7 @@ const checkedModes = 2
 
 // inspect checks in each display mode that the page is no wider than the window and, if axe is
 // installed, that it has no violations. The name is used for screenshots.
-func (p *tab) inspect(name string) {
+func (p *browserPage) inspect(name string) {
 	p.Helper()
 	axe, err := os.ReadFile("../../../bin/node_modules/axe-core/axe.min.js")
 	hasAxe := err == nil
@@ -67,7 +67,7 @@ func (p *tab) inspect(name string) {
 
 // violations returns the findings of axe. Its run takes several frames, so findings only count if the
 // page has not changed during it, or keeps changing.
-func (p *tab) violations() []string {
+func (p *browserPage) violations() []string {
 	p.Helper()
 	return eval[[]string](p, `(async () => {
 		for (let run = 1; ; run++) {
@@ -104,7 +104,7 @@ func invite(t *testing.T, c *eidertest.Cluster, name, role string) string {
 }
 
 // acceptInvite sets the password on an open invitation page.
-func (p *tab) acceptInvite() {
+func (p *browserPage) acceptInvite() {
 	p.Helper()
 	p.typeInto("input[name=password]", password)
 	p.typeInto("input[name=again]", password+"\n")
@@ -294,7 +294,7 @@ func TestLongSecondFactor(t *testing.T) {
 }
 
 // waitAfterRedirects waits until an expression is true, tolerating redirects in the meantime.
-func (p *tab) waitAfterRedirects(js string) {
+func (p *browserPage) waitAfterRedirects(js string) {
 	p.Helper()
 	p.check(eidertest.Until(js, func() bool {
 		ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+js+")"))
@@ -303,7 +303,7 @@ func (p *tab) waitAfterRedirects(js string) {
 }
 
 // untilReloaded runs an action that makes the page reload itself, and waits for an element of the new page.
-func (p *tab) untilReloaded(selector string, action func()) {
+func (p *browserPage) untilReloaded(selector string, action func()) {
 	p.Helper()
 	eval[bool](p, `window.isOld = true`)
 	action()
@@ -311,7 +311,7 @@ func (p *tab) untilReloaded(selector string, action func()) {
 }
 
 // signOut signs out a user without staged changes.
-func (p *tab) signOut() {
+func (p *browserPage) signOut() {
 	p.Helper()
 	p.untilReloaded("[name=token]", func() { p.click("Sign out") })
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // rows returns the records of a name in the table, as "type data [view]".
-func (p *tab) rows(name string) []string {
+func (p *browserPage) rows(name string) []string {
 	p.Helper()
 	return eval[[]string](p,
 		fmt.Sprintf(`[...document.querySelectorAll('table.records tbody tr[data-row]')]
@@ -27,7 +27,7 @@ func (p *tab) rows(name string) []string {
 }
 
 // wantRows waits until the table shows these records of a name.
-func (p *tab) wantRows(name string, want ...string) {
+func (p *browserPage) wantRows(name string, want ...string) {
 	p.Helper()
 	var got []string
 	err := eidertest.Until("the rows of "+name, func() bool {

@@ -24,20 +24,20 @@ type nativeAPI struct{ NativeAPI }
 func TestNativeAPI(t *testing.T) {
 	t.Parallel()
 	c, token := APICluster(t)
-	o := &nativeAPI{NativeAPI{Cluster: c, Token: token}}
-	t.Run("concurrent edits", o.concurrentEdits)
-	t.Run("pagination", o.pagination)
-	t.Run("history", o.history)
-	t.Run("settings and nodes", o.settings)
-	t.Run("import", o.imports)
-	t.Run("watch", o.watches)
-	t.Run("export", o.exports)
-	t.Run("queries", o.queries)
+	a := &nativeAPI{NativeAPI{Cluster: c, Token: token}}
+	t.Run("concurrent edits", a.concurrentEdits)
+	t.Run("pagination", a.pagination)
+	t.Run("history", a.history)
+	t.Run("settings and nodes", a.settings)
+	t.Run("import", a.imports)
+	t.Run("watch", a.watches)
+	t.Run("export", a.exports)
+	t.Run("queries", a.queries)
 }
 
 // Two edits conflict only on the same RRset. The loser receives the current records and their
 // author.
-func (o *nativeAPI) concurrentEdits(t *testing.T) {
+func (a *nativeAPI) concurrentEdits(t *testing.T) {
 	const www = `{"ops":[{"do":"replace","name":"desk.zone.test.","type":"A","ttl":60,"records":["%"]}],` +
 		`"expect":[{"name":"desk.zone.test.","type":"A","records":%%}]}`
 	edit := func(to, from string) string {
@@ -49,12 +49,12 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 		Diff  []struct{ By string }
 	}
 
-	o.Request(t, 200, "POST", "changes", edit("192.0.2.1", "null"), nil)
-	o.Request(t, 200, "POST", "changes?wait=all", edit("192.0.2.2", `["192.0.2.1"]`), &result, "Eider-Reason", "CHG-1")
+	a.Request(t, 200, "POST", "changes", edit("192.0.2.1", "null"), nil)
+	a.Request(t, 200, "POST", "changes?wait=all", edit("192.0.2.2", `["192.0.2.1"]`), &result, "Eider-Reason", "CHG-1")
 	require.Len(t, result.Diff, 1, "result of the change")
 	assert.Equal(t, "token robot: CHG-1", result.Diff[0].By)
 
-	o.Request(t, 200, "POST", "changes",
+	a.Request(t, 200, "POST", "changes",
 		`{"ops":[{"do":"add","name":"post.zone.test.","type":"A","records":["192.0.2.9"]}],`+
 			`"expect":[{"name":"post.zone.test.","type":"A","records":[]}]}`,
 		nil)
@@ -76,7 +76,7 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	// The loser of a conflict receives the current records.
 	for _, dry := range []string{"", "?dry_run=1"} {
 		var rejected refusal
-		o.Request(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
+		a.Request(t, 412, "POST", "changes"+dry, edit("192.0.2.3", `["192.0.2.1"]`), &rejected)
 		now := rejected.Now.RRsets
 		require.Len(t, now, 1, "conflict response")
 		assert.Equal(t, "desk.zone.test.", now[0].Name)
@@ -86,14 +86,14 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 
 	// A conflict on the serial returns the current one.
 	var rejected refusal
-	o.Request(t, 412, "POST", "changes",
+	a.Request(t, 412, "POST", "changes",
 		`{"ops":[{"do":"delete","name":"desk.zone.test.","type":"A"}],"expect":[{"zone":"zone.test.","serial":1}]}`, &rejected)
 	now := rejected.Now.Zones
 	require.Len(t, now, 1, "conflict on an old serial")
 	assert.Equal(t, result.Zones[0].Serial+1, now[0].Serial)
 
 	// All errors are reported with their positions.
-	o.Request(t, 422, "POST", "changes",
+	a.Request(t, 422, "POST", "changes",
 		`{"ops":[{"do":"add","name":"a.zone.test.","type":"A","records":["192.0.2.300"]},`+
 			`{"do":"delete","name":"b.zone.test.","type":"A"},{"do":"swap","name":"c.zone.test."}],"expect":[{"zone":"zone.test."}]}`,
 		&rejected)
@@ -102,7 +102,7 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 	assert.Regexp(t, `^ops\[0\]: `, rejected.Errors[1])
 	assert.Regexp(t, `^ops\[2\]: `, rejected.Errors[2])
 
-	o.Request(t, 200, "POST", "changes",
+	a.Request(t, 200, "POST", "changes",
 		`{"ops":[{"do":"replace","name":"post.zone.test.","type":"CNAME","records":["desk.zone.test."]},`+
 			`{"do":"delete","name":"post.zone.test.","type":"A"}]}`,
 		nil)
@@ -110,7 +110,7 @@ func (o *nativeAPI) concurrentEdits(t *testing.T) {
 
 // With any page size, each zone and RRset is listed once, in canonical order. Searches work across
 // pages.
-func (o *nativeAPI) pagination(t *testing.T) {
+func (a *nativeAPI) pagination(t *testing.T) {
 	var ops []string
 	for _, name := range []string{"b.page.test.", "a.page.test.", "page.test.", "x.a.page.test.", "*.page.test."} {
 		ops = append(ops,
@@ -119,7 +119,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 				name))
 	}
 
-	o.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
+	a.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"page.test."},`+strings.Join(ops, ",")+`]}`, nil)
 
 	t.Run("RRsets of a zone", func(t *testing.T) {
 		type page struct {
@@ -134,7 +134,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 		walk := func(query string) (names []string) {
 			for after := ""; ; {
 				var p page
-				o.Request(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
+				a.Request(t, 200, "GET", "zones/page.test/rrsets?"+query+"&after="+url.QueryEscape(after), "", &p)
 				require.Equal(t, 12, p.Total)
 
 				for _, set := range p.RRsets {
@@ -177,7 +177,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 			Parts         []struct{ What string }
 		}
 
-		o.Request(t, 200, "GET", "types", "", &types)
+		a.Request(t, 200, "GET", "types", "", &types)
 		for _, kind := range types {
 			if kind.Type == "MX" {
 				require.Len(t, kind.Parts, 2)
@@ -199,7 +199,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 				Next string
 			}
 
-			o.Request(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
+			a.Request(t, 200, "GET", "zones?limit=1&after="+after, "", &p)
 			for _, z := range p.Zones {
 				zones = append(zones, z.Name)
 				assert.NotZero(t, z.RRsets, "zone %+v", z)
@@ -222,7 +222,7 @@ func (o *nativeAPI) pagination(t *testing.T) {
 					Next   string
 				}
 
-				o.Request(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
+				a.Request(t, 200, "GET", fmt.Sprintf("rrsets?type=SOA,NS&limit=%d&after=%s", limit, url.QueryEscape(after)), "", &p)
 				for _, set := range p.RRsets {
 					found = append(found, set.Zone+set.Name+set.Type)
 				}
@@ -239,10 +239,10 @@ func (o *nativeAPI) pagination(t *testing.T) {
 		assert.Equal(t, all, searchAllZones(2))
 	})
 
-	assert.NotEmpty(t, o.Request(t, 200, "GET", "zones/page.test", "", nil).Get("ETag"), "a zone has no ETag")
+	assert.NotEmpty(t, a.Request(t, 200, "GET", "zones/page.test", "", nil).Get("ETag"), "a zone has no ETag")
 
-	o.Request(t, 404, "GET", "zones/none.test/rrsets", "", nil)
-	o.Request(t, 422, "GET", "zones/page.test/rrsets?limit=none", "", nil)
+	a.Request(t, 404, "GET", "zones/none.test/rrsets", "", nil)
+	a.Request(t, 422, "GET", "zones/page.test/rrsets?limit=none", "", nil)
 }
 
 // zoneChange is the effect of one change on a zone.
@@ -256,7 +256,7 @@ type zoneChange struct {
 }
 
 // Changes are listed per zone and across zones. Rollback and undelete work, also as dry runs.
-func (o *nativeAPI) history(t *testing.T) {
+func (a *nativeAPI) history(t *testing.T) {
 	type page struct {
 		Changes []zoneChange
 		Next    uint64
@@ -267,11 +267,11 @@ func (o *nativeAPI) history(t *testing.T) {
 		Diff  []zoneChange
 	}
 
-	o.Request(t, 200, "POST", "changes", `{"ops":[{"do":"create-zone","name":"past.test."}]}`, nil)
+	a.Request(t, 200, "POST", "changes", `{"ops":[{"do":"create-zone","name":"past.test."}]}`, nil)
 	serials := []uint32{}
 	for i := range 4 {
 		var d result
-		o.Request(t, 200, "POST", "changes?wait=all",
+		a.Request(t, 200, "POST", "changes?wait=all",
 			fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.past.test.","type":"A","ttl":60,"records":["192.0.2.%d"]}],`+
 				`"reason":"step %[1]d"}`,
 				i+1),
@@ -289,7 +289,7 @@ func (o *nativeAPI) history(t *testing.T) {
 			var all []zoneChange
 			for before := uint64(0); ; {
 				var p page
-				o.Request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
+				a.Request(t, 200, "GET", path+fmt.Sprintf("limit=1&diff=1&before=%d", before), "", &p)
 				all = append(all, p.Changes...)
 				before = p.Next
 				if before == 0 || len(all) == 4 {
@@ -309,7 +309,7 @@ func (o *nativeAPI) history(t *testing.T) {
 
 	t.Run("difference between two serials", func(t *testing.T) {
 		var diff zoneChange
-		o.Request(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
+		a.Request(t, 200, "GET", fmt.Sprintf("zones/past.test/diff?from=%d&to=%d", serials[0], serials[2]), "", &diff)
 		assert.Equal(t, 1, diff.Removed)
 		assert.Equal(t, 1, diff.Added)
 		assert.Equal(t, serials[0], diff.From)
@@ -317,13 +317,13 @@ func (o *nativeAPI) history(t *testing.T) {
 	})
 
 	t.Run("invalid parameters", func(t *testing.T) {
-		o.Request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
-		o.Request(t, 422, "GET", "changes?type=CHEESE", "", nil)
+		a.Request(t, 422, "GET", "zones/past.test/diff?from=77", "", nil)
+		a.Request(t, 422, "GET", "changes?type=CHEESE", "", nil)
 	})
 
 	t.Run("a dry run includes the warnings of zone check", func(t *testing.T) {
 		var warned struct{ Diff []struct{ Warnings []string } }
-		o.Request(t, 200, "POST", "changes?dry_run=1",
+		a.Request(t, 200, "POST", "changes?dry_run=1",
 			`{"ops":[{"do":"add","name":"past.test.","type":"MX","records":["10 nobody.past.test."]}]}`, &warned)
 		require.Len(t, warned.Diff, 1, "MX target without an address")
 		require.Len(t, warned.Diff[0].Warnings, 1)
@@ -334,46 +334,46 @@ func (o *nativeAPI) history(t *testing.T) {
 		rollback := fmt.Sprintf("zones/past.test/rollback?serial=%d", serials[1])
 		for _, dry := range []string{"&dry_run=1", "&wait=all"} {
 			var d result
-			o.Request(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
+			a.Request(t, 200, "POST", rollback+dry, "", &d, "Eider-Reason", "was better", "If-Match", fmt.Sprintf(`"%d"`, serials[3]))
 			require.Len(t, d.Diff, 1, "rollback%s", dry)
 			assert.Equal(t, 1, d.Diff[0].Added, "rollback%s", dry)
 			assert.Equal(t, fmt.Sprintf("token robot: rollback to %d: was better", serials[1]), d.Diff[0].By, "rollback%s", dry)
 		}
 
-		o.Request(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
+		a.Request(t, 412, "POST", rollback, "", nil, "If-Match", `"1"`)
 		var p struct{ RRsets []struct{ Records []string } }
-		o.Request(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
+		a.Request(t, 200, "GET", "zones/past.test/rrsets?type=A", "", &p)
 		assert.Equal(t, "192.0.2.2", p.RRsets[0].Records[0], "after the rollback")
 	})
 
 	t.Run("a deleted zone keeps its history", func(t *testing.T) {
-		o.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
+		a.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"delete-zone","name":"past.test."}]}`, nil)
 		var deleted []struct{ Zone string }
-		o.Request(t, 200, "GET", "deleted", "", &deleted)
+		a.Request(t, 200, "GET", "deleted", "", &deleted)
 		require.Len(t, deleted, 1, "deleted zones")
 		assert.Equal(t, "past.test.", deleted[0].Zone)
 
 		var deletedHistory page
-		o.Request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory)
+		a.Request(t, 200, "GET", "zones/past.test/history?limit=1", "", &deletedHistory)
 		assert.True(t, deletedHistory.Changes[0].Deleted, "last change of a deleted zone: %+v", deletedHistory)
 	})
 
 	t.Run("undelete", func(t *testing.T) {
-		o.Request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
-		o.Request(t, 404, "GET", "zones/past.test", "", nil)
-		o.Request(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
-		o.Request(t, 200, "GET", "zones/past.test", "", nil)
-		o.Request(t, 409, "POST", "zones/past.test/undelete", "", nil)
+		a.Request(t, 200, "POST", "zones/past.test/undelete?dry_run=1", "", nil)
+		a.Request(t, 404, "GET", "zones/past.test", "", nil)
+		a.Request(t, 200, "POST", "zones/past.test/undelete?wait=all", "", nil)
+		a.Request(t, 200, "GET", "zones/past.test", "", nil)
+		a.Request(t, 409, "POST", "zones/past.test/undelete", "", nil)
 	})
 }
 
 // Zone settings and cluster members can be managed as with the commands.
-func (o *nativeAPI) settings(t *testing.T) {
+func (a *nativeAPI) settings(t *testing.T) {
 	value := func(key string) (found string) {
 		var z struct {
 			Settings []struct{ Key, Value, Help string }
 		}
-		o.Request(t, 200, "GET", "zones/zone.test/settings", "", &z)
+		a.Request(t, 200, "GET", "zones/zone.test/settings", "", &z)
 
 		for _, s := range z.Settings {
 			if s.Key == key {
@@ -384,31 +384,31 @@ func (o *nativeAPI) settings(t *testing.T) {
 		return found
 	}
 
-	o.Request(t, 200, "PATCH", "zones/zone.test/settings?dry_run=1", `{"serial":"unixtime"}`, nil)
+	a.Request(t, 200, "PATCH", "zones/zone.test/settings?dry_run=1", `{"serial":"unixtime"}`, nil)
 	assert.Equal(t, "increment", value("serial"), "setting after a dry run")
 
-	o.Request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"serial":"unixtime","journal":"count:5"}`, nil)
-	o.Request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"journal":null}`, nil)
+	a.Request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"serial":"unixtime","journal":"count:5"}`, nil)
+	a.Request(t, 200, "PATCH", "zones/zone.test/settings?wait=all", `{"journal":null}`, nil)
 	assert.Equal(t, "unixtime", value("serial"))
 	assert.NotContains(t, value("journal"), "count:5,", "setting after a reset")
 
-	o.Request(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
-	o.Request(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
+	a.Request(t, 422, "PATCH", "zones/zone.test/settings", `{"serials":"unixtime"}`, nil)
+	a.Request(t, 404, "PATCH", "zones/none.test/settings", `{"serial":"unixtime"}`, nil)
 
 	t.Run("members", func(t *testing.T) {
 		var m struct{ Nodes []struct{ Voter bool } }
-		o.Request(t, 200, "GET", "members", "", &m)
+		a.Request(t, 200, "GET", "members", "", &m)
 		require.Len(t, m.Nodes, 3)
 		assert.True(t, m.Nodes[0].Voter)
 
-		o.Request(t, 200, "POST", "members/transfer?id=1", "", nil)
-		o.Request(t, 404, "POST", "members/sing", "", nil)
+		a.Request(t, 200, "POST", "members/transfer?id=1", "", nil)
+		a.Request(t, 404, "POST", "members/sing", "", nil)
 	})
 }
 
 // An import preview lists the warnings. The import is conditional on the previewed serial, whether
 // or not it fits into one change.
-func (o *nativeAPI) imports(t *testing.T) {
+func (a *nativeAPI) imports(t *testing.T) {
 	type result struct {
 		DryRun   bool `json:"dry_run"`
 		Whole    bool
@@ -444,11 +444,11 @@ func (o *nativeAPI) imports(t *testing.T) {
 		before := ""
 		path := "zones/in.test/import?mode=" + tt.mode
 		var preview, applied result
-		header := o.Request(t, 200, "POST", path+"&dry_run=1", tt.file, &preview)
+		header := a.Request(t, 200, "POST", path+"&dry_run=1", tt.file, &preview)
 		if len(preview.Diff) > 0 {
 			before = header.Get("ETag")
 		}
-		o.Request(t, 200, "POST", path+"&wait=all", tt.file, &applied, "If-Match", before)
+		a.Request(t, 200, "POST", path+"&wait=all", tt.file, &applied, "If-Match", before)
 		assert.True(t, preview.DryRun, tt.name)
 		assert.False(t, applied.DryRun, tt.name)
 		assert.Equal(t, tt.whole, preview.Whole, tt.name)
@@ -464,13 +464,13 @@ func (o *nativeAPI) imports(t *testing.T) {
 		assert.Equal(t, tt.added, added, tt.name)
 
 		var p struct{ Total int }
-		o.Request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p)
+		a.Request(t, 200, "GET", "zones/in.test/rrsets?limit=1", "", &p)
 		assert.Equal(t, tt.total, p.Total, tt.name)
 	}
 
 	t.Run("warnings have positions", func(t *testing.T) {
 		var warned result
-		o.Request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
+		a.Request(t, 200, "POST", "zones/in.test/import?dry_run=1", file("a 60 A 192.0.2.1", "a 90 A 192.0.2.2"), &warned)
 		require.Len(t, warned.Warnings, 2)
 		assert.Equal(t, 6, warned.Warnings[0].Line)
 		assert.NotZero(t, warned.Warnings[0].Column)
@@ -479,37 +479,37 @@ func (o *nativeAPI) imports(t *testing.T) {
 
 	t.Run("errors have positions", func(t *testing.T) {
 		var rejected result
-		o.Request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &rejected)
+		a.Request(t, 422, "POST", "zones/in.test/import", file("a A 192.0.2.300", "b A 192.0.2.1", "c MX mail"), &rejected)
 		require.Len(t, rejected.Errors, 2)
 		assert.Regexp(t, "^line 5:", rejected.Errors[0])
 		assert.Regexp(t, "^line 7:", rejected.Errors[1])
 
-		o.Request(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &rejected)
+		a.Request(t, 422, "POST", "zones/in.test/import", file("$INCLUDE /etc/hosts"), &rejected)
 	})
 
 	t.Run("a retry is not applied again", func(t *testing.T) {
 		for _, records := range [][]string{large[:3], large} { // applied as a difference, and as a full load
 			var first, retried struct{ Index uint64 }
 			key := []string{"Idempotency-Key", fmt.Sprint(len(records))}
-			o.Request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
-			o.Request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
-			o.Request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...)
+			a.Request(t, 200, "POST", "zones/in.test/import", file(records...), &first, key...)
+			a.Request(t, 200, "POST", "changes", `{"ops":[{"do":"delete","name":"h1.in.test.","type":"A"}]}`, nil)
+			a.Request(t, 200, "POST", "zones/in.test/import", file(records...), &retried, key...)
 			assert.Equal(t, first.Index, retried.Index)
 		}
 	})
 
 	t.Run("unmet conditions and unknown modes are refused", func(t *testing.T) {
-		o.Request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
-		o.Request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
-		o.Request(t, 409, "POST", "zones/in.test/import?mode=create", file(), nil)
-		o.Request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
+		a.Request(t, 412, "POST", "zones/in.test/import", file("a A 192.0.2.1"), nil, "If-Match", `"1"`)
+		a.Request(t, 404, "POST", "zones/none.test/import?mode=merge", "a 60 A 192.0.2.1\n", nil)
+		a.Request(t, 409, "POST", "zones/in.test/import?mode=create", file(), nil)
+		a.Request(t, 422, "POST", "zones/in.test/import?mode=mix", file(), nil)
 	})
 }
 
 // An export is one archive with a valid zone file for each zone.
-func (o *nativeAPI) exports(t *testing.T) {
+func (a *nativeAPI) exports(t *testing.T) {
 	files := func(method, path, body string) (names []string) {
-		status, text, _ := APIClient{T: t, Node: o.Cluster.Nodes[0], Token: o.Token}.Do(method, "/eider/v1/"+path, body)
+		status, text, _ := APIClient{T: t, Node: a.Cluster.Nodes[0], Token: a.Token}.Do(method, "/eider/v1/"+path, body)
 		require.Equal(t, 200, status, "%s %s: %s", method, path, text)
 
 		archive, err := zip.NewReader(strings.NewReader(text), int64(len(text)))
@@ -526,7 +526,7 @@ func (o *nativeAPI) exports(t *testing.T) {
 		return names
 	}
 
-	o.Request(t, 200, "POST", "changes?wait=all",
+	a.Request(t, 200, "POST", "changes?wait=all",
 		`{"ops":[{"do":"create-zone","name":"a_b.export.test."},{"do":"create-zone","name":"a\\/b.export.test."}]}`, nil)
 	got := files("GET", "export?q=export.test", "")
 	distinctNames := [][]string{
@@ -538,12 +538,12 @@ func (o *nativeAPI) exports(t *testing.T) {
 	got = files("POST", "export", `{"zones":["zone.test.","page.test"]}`)
 	assert.Equal(t, []string{"zone.test.zone", "page.test.zone"}, got, "export by name")
 
-	o.Request(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
+	a.Request(t, 404, "POST", "export", `{"zones":["none.test."]}`, nil)
 }
 
 // Queries are counted only for the requested zone, and only during the request.
-func (o *nativeAPI) queries(t *testing.T) {
-	o.Request(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
+func (a *nativeAPI) queries(t *testing.T) {
+	a.Request(t, 422, "GET", "zones/zone.test/queries?for=1h", "", nil)
 	testenv.Until(t, "the queries of a zone", func() bool {
 		var got struct {
 			Queries       uint64
@@ -558,14 +558,14 @@ func (o *nativeAPI) queries(t *testing.T) {
 			defer close(sent)
 			for range 20 {
 				for _, name := range []string{"www.zone.test.", "page.test."} {
-					for _, n := range o.Cluster.Nodes {
+					for _, n := range a.Cluster.Nodes {
 						_, _ = n.Ask("udp", name, dns.TypeAAAA) // some arrive before counting starts
 					}
 				}
 			}
 		}()
 
-		o.Request(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
+		a.Request(t, 200, "GET", "zones/zone.test/queries?for=1s", "", &got)
 		<-sent
 		return got.Queries > 0 && len(got.Names) == 1 && got.Names[0].Of == "www.zone.test. AAAA" &&
 			got.Names[0].Queries == got.Queries && len(got.Rcodes) == 1

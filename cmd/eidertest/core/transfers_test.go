@@ -26,13 +26,13 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "out.test")
-			o := StartPrimary(t, m, c, 3600, "out.test")
-			Run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out")
-			o.WaitInSync(t, c, "out.test")
+			p := StartPrimary(t, m, c, 3600, "out.test")
+			Run(t, c, "zone", "create", "out.test", "primaries="+strings.Replace(p.Addr, ":", "@", 1)+"%out")
+			p.WaitInSync(t, c, "out.test")
 
 			rnd := rand.New(rand.NewPCG(1, uint64(len(m.Program))))
 			for round := range 60 {
-				o.Update(t, "out.test", func(m *dns.Msg) {
+				p.Update(t, "out.test", func(m *dns.Msg) {
 					for range 1 + rnd.IntN(5) {
 						name := fmt.Sprintf("h%d.out.test.", rnd.IntN(12))
 						rr, err := dns.NewRR([]string{
@@ -56,20 +56,20 @@ func TestSecondaryFollowsPrimary(t *testing.T) {
 				if round%20 == 10 {
 					leader := c.Nodes[LeaderIndex(t, c)]
 					leader.Kill()
-					o.Update(t, "out.test", func(m *dns.Msg) {
+					p.Update(t, "out.test", func(m *dns.Msg) {
 						rr, _ := dns.NewRR(fmt.Sprintf("k%d.out.test. 60 A 192.0.2.1", round))
 						m.Insert([]dns.RR{rr})
 					})
 
-					o.WaitInSync(t, c, "out.test")
+					p.WaitInSync(t, c, "out.test")
 					require.NoError(t, leader.Start())
 				}
 				if round%6 == 0 {
-					o.WaitInSync(t, c, "out.test")
+					p.WaitInSync(t, c, "out.test")
 				}
 			}
 
-			o.WaitInSync(t, c, "out.test")
+			p.WaitInSync(t, c, "out.test")
 			ixfr := 0
 			for _, n := range c.Nodes {
 				ixfr += MetricValue(t, n, `eider_secondary_transfers_total{by="ixfr"}`)

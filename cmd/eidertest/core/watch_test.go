@@ -16,13 +16,13 @@ import (
 
 // A watcher receives each change once and in order, even after it reconnects to another node. It
 // gets a gap event if the journal is too short.
-func (o *nativeAPI) watches(t *testing.T) {
-	o.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"seen.test."}]}`, nil)
+func (a *nativeAPI) watches(t *testing.T) {
+	a.Request(t, 200, "POST", "changes?wait=all", `{"ops":[{"do":"create-zone","name":"seen.test."}]}`, nil)
 	lastID := ""
 	n := 0
 	step := func(zone string) {
 		n++
-		o.Request(t, 200, "POST", "changes?wait=all",
+		a.Request(t, 200, "POST", "changes?wait=all",
 			fmt.Sprintf(`{"ops":[{"do":"replace","name":"www.%s","type":"A","ttl":60,"records":["192.0.2.%d"]}],"reason":"step %[2]d"}`,
 				zone, n),
 			nil)
@@ -40,7 +40,7 @@ func (o *nativeAPI) watches(t *testing.T) {
 		}
 	}
 
-	events, stop := o.Watch(t, o.Cluster.Nodes[0], "")
+	events, stop := a.Watch(t, a.Cluster.Nodes[0], "")
 	for range 3 {
 		step("seen.test.")
 	}
@@ -54,7 +54,7 @@ func (o *nativeAPI) watches(t *testing.T) {
 	}
 
 	testenv.Until(t, "the nodes event has rcode counts", func() bool {
-		o.Cluster.Nodes[0].Data("www.seen.test.", dns.TypeA)
+		a.Cluster.Nodes[0].Data("www.seen.test.", dns.TypeA)
 		require.NoError(t, json.Unmarshal([]byte(NextEvent(t, events, "nodes", &lastID).Data), &nodes))
 		return len(nodes.Nodes) == 3 && nodes.Nodes[0].Rcodes["NOERROR"] > 0
 	})
@@ -64,30 +64,30 @@ func (o *nativeAPI) watches(t *testing.T) {
 	for range 4 {
 		step("seen.test.")
 	}
-	events, stop = o.Watch(t, o.Cluster.Nodes[1], lastID)
+	events, stop = a.Watch(t, a.Cluster.Nodes[1], lastID)
 	wantChanges(events, 4)
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
 
 	// A journal that is too short causes a gap event.
-	o.Request(t, 200, "PATCH", "zones/seen.test/settings?wait=all", `{"journal":"count:2"}`, nil)
+	a.Request(t, 200, "PATCH", "zones/seen.test/settings?wait=all", `{"journal":"count:2"}`, nil)
 	for range 4 {
 		step("seen.test.")
 	}
-	events, stop = o.Watch(t, o.Cluster.Nodes[2], lastID)
+	events, stop = a.Watch(t, a.Cluster.Nodes[2], lastID)
 	NextEvent(t, events, "gap", &lastID)
 	step("seen.test.")
 	wantChanges(events, n)
 	stop()
 
-	o.Request(t, 422, "GET", "watch?after=now", "", nil)
+	a.Request(t, 422, "GET", "watch?after=now", "", nil)
 
 	// The number of streams is limited.
 	for range 16 {
-		o.Watch(t, o.Cluster.Nodes[0], "")
+		a.Watch(t, a.Cluster.Nodes[0], "")
 	}
-	client := APIClient{T: t, Node: o.Cluster.Nodes[0], Token: o.Token}
+	client := APIClient{T: t, Node: a.Cluster.Nodes[0], Token: a.Token}
 	status, body, _ := client.Do("GET", "/eider/v1/watch", "")
 	assert.Equal(t, http.StatusTooManyRequests, status, "stream beyond the limit: %s", body)
 }

@@ -50,16 +50,16 @@ func runStatefulSetScenario(t *testing.T, load WorkloadRates) {
 	}
 
 	t.Log("rolling restart in reverse order")
-	l := StartWorkloadAt(t, load, p.c.Nodes...)
-	l.WaitAckedBy(p.c.Nodes...)
+	w := StartWorkloadAt(t, load, p.c.Nodes...)
+	w.WaitAckedBy(p.c.Nodes...)
 	for _, n := range slices.Backward(slices.Clone(p.c.Nodes)) {
-		l.Remove(n) // simulates preStop, which drains queries
+		w.Remove(n) // simulates preStop, which drains queries
 		p.stop(n, "TERM")
 		p.assignAddress(n)
 		p.start(n)
 		p.waitReady(n)
-		l.Add(n)
-		l.WaitAckedBy(n) // simulates minReadySeconds
+		w.Add(n)
+		w.WaitAckedBy(n) // simulates minReadySeconds
 	}
 
 	t.Log("scale up without manual approval")
@@ -67,16 +67,16 @@ func runStatefulSetScenario(t *testing.T, load WorkloadRates) {
 	p.waitReady(fourth)
 	WaitVoters(t, first, "eider-0 eider-1 eider-2 eider-3")
 	WaitData(t, fourth, "www.zone.test.", dns.TypeA, "192.0.2.80")
-	l.Add(fourth)
-	l.WaitAckedBy(fourth)
+	w.Add(fourth)
+	w.WaitAckedBy(fourth)
 
 	t.Log("scale down")
-	l.Remove(fourth)
+	w.Remove(fourth)
 	RunEider(t, p.c, "cluster", "leave", SocketOption(fourth))
 	p.waitExited(fourth)
 	WaitVoters(t, first, "eider-0 eider-1 eider-2")
 	p.c.Nodes = p.c.Nodes[:3]
-	l.StopAndVerify(p.c.Nodes...)
+	w.StopAndVerify(p.c.Nodes...)
 
 	t.Log("kill all pods and start them at new addresses")
 	for _, n := range p.c.Nodes {
@@ -90,7 +90,7 @@ func runStatefulSetScenario(t *testing.T, load WorkloadRates) {
 		WaitData(t, n, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	}
 	WantLine(t, first, "ADD: more.zone.test A 192.0.2.81", "OK")
-	l.StopAndVerify(p.c.Nodes...) // verifies the earlier changes again
+	w.StopAndVerify(p.c.Nodes...) // verifies the earlier changes again
 	for _, n := range p.c.Nodes {
 		WaitData(t, n, "more.zone.test.", dns.TypeA, "192.0.2.81")
 		p.stop(n, "TERM")

@@ -23,16 +23,16 @@ import (
 func TestSecondaryZoneIsSigned(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "example.org", "cat.test")
-	o := StartPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
-	o.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")
-	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out", "catalog=consumer")
+	p := StartPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
+	p.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")
+	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(p.Addr, ":", "@", 1)+"%out", "catalog=consumer")
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
 	Run(t, c, "zone", "set", "example.org", "dnssec=on,propagation=1s")
 	VerifyZone(t, c, "signed")
 
 	update := func(line string) {
 		t.Helper()
-		o.Update(t, "example.org", func(m *dns.Msg) {
+		p.Update(t, "example.org", func(m *dns.Msg) {
 			rr, err := dns.NewRR(line)
 			require.NoError(t, err)
 			m.Insert([]dns.RR{rr})
@@ -63,7 +63,7 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	// The catalog drops the zone while resolvers have its DS record.
 	m := regexp.MustCompile(`IN DS (\d+) `).FindStringSubmatch(Run(t, c, "dnssec", "ds", "example.org"))
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", m[1])
-	o.ChangeCatalog(t, "-a.zones PTR example.org.")
+	p.ChangeCatalog(t, "-a.zones PTR example.org.")
 
 	testenv.Until(t, "deleting the zone is refused", func() bool {
 		failed := 0
@@ -74,15 +74,15 @@ func TestSecondaryZoneIsSigned(t *testing.T) {
 	})
 
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)
-	o.ChangeCatalog(t, "a.zones PTR example.org.")
+	p.ChangeCatalog(t, "a.zones PTR example.org.")
 
 	// Without DNSSEC, the zone equals the primary's as soon as the primary's serial is higher.
 	Run(t, c, "dnssec", "ds-seen", "--ttl", "1s", "example.org", "none")
 	Run(t, c, "zone", "set", "example.org", "dnssec=off,force")
 	update("example.org. 60 SOA ns.example.org. h.example.org. 100000 1 1 3600 1")
-	o.WaitInSync(t, c, "example.org")
+	p.WaitInSync(t, c, "example.org")
 	update("last.example.org. 60 A 192.0.2.9")
-	o.WaitInSync(t, c, "example.org")
+	p.WaitInSync(t, c, "example.org")
 }
 
 // A small transfer becomes a difference, and a large one a load.

@@ -123,15 +123,15 @@ func (a accessAttempt) send(server string, timeout time.Duration) (allowed bool,
 }
 
 // attempts returns all combinations of zone, client, key, name and operation.
-func (o *importCase) attempts() (list []accessAttempt) {
-	for _, zone := range o.zones {
+func (ic *importCase) attempts() (list []accessAttempt) {
+	for _, zone := range ic.zones {
 		for _, from := range importClientAddrs {
-			for _, key := range append([]string{""}, o.keys...) {
+			for _, key := range append([]string{""}, ic.keys...) {
 				list = append(list, accessAttempt{zone, "@", "transfer", from, key})
-				for _, owner := range append([]string{"@"}, o.owners...) {
+				for _, owner := range append([]string{"@"}, ic.owners...) {
 					for _, t := range []string{"A", "TXT", "NS"} {
 						list = append(list, accessAttempt{zone, owner, "query " + t, from, key})
-						if o.make != others.NSD { // NSD does not support UPDATE
+						if ic.make != others.NSD { // NSD does not support UPDATE
 							list = append(list, accessAttempt{zone, owner, t, from, key})
 						}
 					}
@@ -152,38 +152,38 @@ func TestImportKeepsAccessOfBINDAndNSD(t *testing.T) {
 	Run(t, c, "key", "init-secret")
 	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
-	for _, o := range slices.Concat(bindImportCases, nsdImportCases) {
-		t.Run(o.make.Name+" "+o.name, func(t *testing.T) { o.test(t, c) })
+	for _, ic := range slices.Concat(bindImportCases, nsdImportCases) {
+		t.Run(ic.make.Name+" "+ic.name, func(t *testing.T) { ic.test(t, c) })
 	}
 }
 
-func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
-	RequireServers(t, o.make)
+func (ic *importCase) test(t *testing.T, c *eidertest.Cluster) {
+	RequireServers(t, ic.make)
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
 	dir := t.TempDir()
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(ports[0]), "SECRET", UpdateSecret)
 	conf := ""
 
-	for name, content := range o.files {
+	for name, content := range ic.files {
 		path := WriteFile(t, dir+"/"+name, replacer.Replace(content))
 		if slices.Contains(mainConfigNames, name) {
 			conf = path
 		}
 	}
 
-	old := o.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
-	if o.signed {
+	old := ic.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
+	if ic.signed {
 		testenv.Until(t, "all zones are signed", func() bool {
-			return !slices.ContainsFunc(o.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
+			return !slices.ContainsFunc(ic.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
 		})
 	}
 
-	out := runImport(t, c, false, append(o.flags, "--yes", conf)...)
-	WantTexts(t, out, o.wantOutput...)
+	out := runImport(t, c, false, append(ic.flags, "--yes", conf)...)
+	WantTexts(t, out, ic.wantOutput...)
 
-	if o.signed {
-		for _, zone := range o.zones {
+	if ic.signed {
+		for _, zone := range ic.zones {
 			WantTexts(t, Run(t, c, "dnssec", "check", zone), "OK zone="+zone)
 			before := publicKeysOfZone(t, old.Addr, zone)
 			after := publicKeysOfZone(t, c.Nodes[0].Query, zone)
@@ -192,19 +192,19 @@ func (o *importCase) test(t *testing.T, c *eidertest.Cluster) {
 		}
 	}
 
-	o.compareAccess(t, old.Addr, c.Nodes[0].Query)
+	ic.compareAccess(t, old.Addr, c.Nodes[0].Query)
 	if t.Failed() {
 		t.Logf("import output:\n%s", out)
 	}
 }
 
 // compareAccess sends all attempts to both servers. The node may be stricter only if the case gives a reason.
-func (o *importCase) compareAccess(t *testing.T, old, node string) {
+func (ic *importCase) compareAccess(t *testing.T, old, node string) {
 	allowedByBoth := 0
 	allowedOnlyBefore := 0
 	compared := make(map[string]bool)
 
-	for _, a := range o.attempts() {
+	for _, a := range ic.attempts() {
 		allowedNow, answer, err := a.send(node, eidertest.Patience)
 		require.NoError(t, err)
 
@@ -219,7 +219,7 @@ func (o *importCase) compareAccess(t *testing.T, old, node string) {
 
 		// NOKEY matches unsigned requests, and any client can omit its key.
 		isNewAccess := allowedNow && !allowedBefore
-		if isNewAccess && a.key != "" && o.make == others.NSD {
+		if isNewAccess && a.key != "" && ic.make == others.NSD {
 			a.key = ""
 			allowedBefore, want, err = a.send(old, timeout)
 			require.NoError(t, err)
@@ -227,31 +227,31 @@ func (o *importCase) compareAccess(t *testing.T, old, node string) {
 
 		switch {
 		case allowedNow && !allowedBefore:
-			assert.Fail(t, "Eider allows more", "%v is not allowed by %s", a, o.make.Name)
+			assert.Fail(t, "Eider allows more", "%v is not allowed by %s", a, ic.make.Name)
 		case allowedNow && answer != want:
 			assert.Equal(t, want, answer, "%v: the answers of the old server and of Eider", a)
 		case allowedBefore && !allowedNow:
 			allowedOnlyBefore++
-			assert.NotEmpty(t, o.stricterReason, "%v is allowed only by %s", a, o.make.Name)
+			assert.NotEmpty(t, ic.stricterReason, "%v is allowed only by %s", a, ic.make.Name)
 
 		case allowedNow:
 			allowedByBoth++
 			if a.operation == "transfer" && !compared[a.zone] {
 				compared[a.zone] = true
-				assert.Equal(t, o.records(t, old, a), o.records(t, node, a), "the records of %s", a.zone)
+				assert.Equal(t, ic.records(t, old, a), ic.records(t, node, a), "the records of %s", a.zone)
 			}
 		}
 	}
 
-	t.Logf("%d allowed by both, %d only by %s (%s)", allowedByBoth, allowedOnlyBefore, o.make.Name, o.stricterReason)
+	t.Logf("%d allowed by both, %d only by %s (%s)", allowedByBoth, allowedOnlyBefore, ic.make.Name, ic.stricterReason)
 	assert.NotZero(t, allowedByBoth, "no request was allowed, so nothing was compared")
 }
 
 // records transfers a zone as the client of a, and omits the records that a signer generates.
-func (o *importCase) records(t *testing.T, server string, a accessAttempt) string {
+func (ic *importCase) records(t *testing.T, server string, a accessAttempt) string {
 	t.Helper()
 	records := transferWithDig(t, server, a.from, a.key, a.zone+".")
-	if o.signed {
+	if ic.signed {
 		records = slices.DeleteFunc(records, regexp.MustCompile(`\t(SOA|DNSKEY|TYPE65534)\t`).MatchString)
 	}
 	return strings.Join(records, "\n")

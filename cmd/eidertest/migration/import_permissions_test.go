@@ -128,31 +128,31 @@ func TestImportKeepsAccessOfKnotAndPowerDNS(t *testing.T) {
 	}
 }
 
-func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir string) {
-	RequireServers(t, o.Make)
+func (ic *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir string) {
+	RequireServers(t, ic.Make)
 	free, err := eidertest.FreePorts(2)
 	require.NoError(t, err)
 	replacer := strings.NewReplacer("DIR", dir, "PORT", strconv.Itoa(free[0]), "WEB", strconv.Itoa(free[1]), "SECRET", UpdateSecret)
 	conf := ""
 
-	for name, text := range o.files {
+	for name, text := range ic.files {
 		path := WriteFile(t, dir+"/"+name, replacer.Replace(text))
 		if slices.Contains(mainConfigNames, name) && (conf == "" || name != "named.conf") {
 			conf = path
 		}
 	}
 
-	if o.prepare != nil {
-		o.prepare(t, dir)
+	if ic.prepare != nil {
+		ic.prepare(t, dir)
 	}
-	server := o.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
-	if o.after != nil {
-		o.after(t, dir, strconv.Itoa(free[0]))
+	server := ic.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	if ic.after != nil {
+		ic.after(t, dir, strconv.Itoa(free[0]))
 	}
 
 	args := []string{conf}
-	if o.args != nil {
-		args = strings.Split(replacer.Replace(strings.Join(o.args, "\n")), "\n")
+	if ic.args != nil {
+		args = strings.Split(replacer.Replace(strings.Join(ic.args, "\n")), "\n")
 	}
 
 	out := runImport(t, c, false, append(args, "--yes")...)
@@ -162,7 +162,7 @@ func (o *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir strin
 		}
 	})
 
-	for _, z := range o.zones {
+	for _, z := range ic.zones {
 		t.Run(z.apex, func(t *testing.T) {
 			t.Parallel()
 			z.compare(t, server.Addr, c.Nodes[0].Query, out)

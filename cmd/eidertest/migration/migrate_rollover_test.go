@@ -39,13 +39,13 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	testenv.Until(t, "the old server has signed the zone", func() bool { return len(exampleDNSKEYs(old.Addr)) == 2 })
 	before := exampleDNSKEYs(old.Addr)
 	anchor := before[slices.IndexFunc(before, func(k *dns.DNSKEY) bool { return k.Flags&dns.SEP != 0 })]
-	f := startDNSBalancer(t, old.Addr)
+	b := startDNSBalancer(t, old.Addr)
 	var stops []func() int
 	for range 3 { // they fetch the DNSKEY RRset at different times
 		stops = append(stops, MonitorValidation(t,
-			StartResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", f.addr})))
-		baseline := f.answeredBy(old.Addr)
-		testenv.Until(t, "the resolver sends queries", func() bool { return f.answeredBy(old.Addr) > baseline+40 })
+			StartResolver(t, unbound, strings.ReplaceAll(anchor.String(), "\t", " "), [2]string{"example.org", b.addr})))
+		baseline := b.answeredBy(old.Addr)
+		testenv.Until(t, "the resolver sends queries", func() bool { return b.answeredBy(old.Addr) > baseline+40 })
 	}
 
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -64,11 +64,11 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	Run(t, c, "zone", "set", "example.org", "notify="+strings.Replace(secondary.Addr, ":", "@", 1))
 	testenv.Until(t, "the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil })
 	all := append([]string{secondary.Addr}, servers...)
-	f.setServers(append([]string{old.Addr}, all...)...)
+	b.setServers(append([]string{old.Addr}, all...)...)
 	testenv.Until(t, "all servers receive queries", func() bool {
-		return f.answeredBy(secondary.Addr) > 20 && f.answeredBy(old.Addr) > 20
+		return b.answeredBy(secondary.Addr) > 20 && b.answeredBy(old.Addr) > 20
 	})
-	f.setServers(all...)
+	b.setServers(all...)
 	migrated := time.Now()
 	old.Stop()
 	Run(t, c, "dnssec", "roll", "--zsk", "example.org")

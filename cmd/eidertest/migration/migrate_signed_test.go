@@ -45,32 +45,32 @@ func startDNSBalancer(t *testing.T, servers ...string) *dnsBalancer {
 	t.Helper()
 	free, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
-	f := &dnsBalancer{addr: fmt.Sprintf("127.0.0.1:%d", free[0])}
-	f.setServers(servers...)
+	b := &dnsBalancer{addr: fmt.Sprintf("127.0.0.1:%d", free[0])}
+	b.setServers(servers...)
 	for _, network := range []string{"udp", "tcp"} {
-		resolvertest.Start(t, &dns.Server{Addr: f.addr, Net: network, Handler: f})
+		resolvertest.Start(t, &dns.Server{Addr: b.addr, Net: network, Handler: b})
 	}
-	return f
+	return b
 }
 
 // setServers replaces the list of servers.
-func (f *dnsBalancer) setServers(servers ...string) { f.servers.Store(&servers) }
+func (b *dnsBalancer) setServers(servers ...string) { b.servers.Store(&servers) }
 
-func (f *dnsBalancer) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
-	servers := *f.servers.Load()
+func (b *dnsBalancer) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
+	servers := *b.servers.Load()
 	server := servers[rand.IntN(len(servers))]
 	r, _, err := (&dns.Client{Net: w.LocalAddr().Network(), Timeout: eidertest.Patience}).Exchange(q, server)
 	if err != nil {
 		return // the resolver retries
 	}
-	n, _ := f.answered.LoadOrStore(server, new(atomic.Int64))
+	n, _ := b.answered.LoadOrStore(server, new(atomic.Int64))
 	n.(*atomic.Int64).Add(1)
 	_ = w.WriteMsg(r)
 }
 
 // answeredBy returns the number of queries that a server answered.
-func (f *dnsBalancer) answeredBy(server string) int64 {
-	n, ok := f.answered.Load(server)
+func (b *dnsBalancer) answeredBy(server string) int64 {
+	n, ok := b.answered.Load(server)
 	if !ok {
 		return 0
 	}

@@ -71,22 +71,22 @@ func TestLongChangeEncodingCost(t *testing.T) {
 	paths := []*changePath{{node: c.Nodes[follower]}, {node: c.Nodes[leader]}}
 	const changes = 5
 	for i := range changes {
-		for _, w := range paths {
-			w.readCounters(t)
+		for _, p := range paths {
+			p.readCounters(t)
 		}
 		start := time.Now()
 		WantLine(t, c.Nodes[follower], fmt.Sprintf("ADD: way%d.zone.test. 60 A 192.0.2.1", i), "OK")
 		elapsed := time.Since(start)
-		for _, w := range paths {
-			w.addChangeSample(w.readCounters(t))
+		for _, p := range paths {
+			p.addChangeSample(p.readCounters(t))
 		}
 
 		start = time.Now()
 		testenv.Until(t, "the cluster has been idle for longer than the change took", func() bool {
 			return time.Since(start) > 2*elapsed
 		})
-		for _, w := range paths {
-			w.addIdleSample(w.readCounters(t))
+		for _, p := range paths {
+			p.addIdleSample(p.readCounters(t))
 		}
 	}
 
@@ -135,9 +135,9 @@ func buildWithCounters(t *testing.T) string {
 func logFilesOnPaths(t *testing.T, paths []*changePath) {
 	t.Helper()
 	files := map[string]bool{}
-	for _, w := range paths {
-		for block := range w.minCounts {
-			if !w.idleBlocks[block] {
+	for _, p := range paths {
+		for block := range p.minCounts {
+			if !p.idleBlocks[block] {
 				name, _, _ := strings.Cut(block, ":")
 				files[name] = true
 			}
@@ -163,11 +163,11 @@ type changePath struct {
 func counterDirPrefix(node *eidertest.Node) string { return node.DataDir + "-counters" }
 
 // readCounters returns the counts since the previous call.
-func (w *changePath) readCounters(t *testing.T) blockCounts {
+func (p *changePath) readCounters(t *testing.T) blockCounts {
 	t.Helper()
-	dir := counterDirPrefix(w.node) + strconv.Itoa(w.samples)
-	w.samples++
-	w.node.Signal(syscall.SIGUSR2)
+	dir := counterDirPrefix(p.node) + strconv.Itoa(p.samples)
+	p.samples++
+	p.node.Signal(syscall.SIGUSR2)
 	testenv.Until(t, "the counters are written", func() bool { _, err := os.Stat(dir); return err == nil })
 	profile := dir + ".txt"
 	out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i", dir, "-o", profile).CombinedOutput()
@@ -186,25 +186,25 @@ func (w *changePath) readCounters(t *testing.T) blockCounts {
 }
 
 // addChangeSample records the counts for one change.
-func (w *changePath) addChangeSample(c blockCounts) {
-	if w.minCounts == nil {
-		w.minCounts = c
+func (p *changePath) addChangeSample(c blockCounts) {
+	if p.minCounts == nil {
+		p.minCounts = c
 	}
-	for block, n := range w.minCounts {
-		w.minCounts[block] = min(n, c[block])
-		if w.minCounts[block] == 0 {
-			delete(w.minCounts, block)
+	for block, n := range p.minCounts {
+		p.minCounts[block] = min(n, c[block])
+		if p.minCounts[block] == 0 {
+			delete(p.minCounts, block)
 		}
 	}
 }
 
 // addIdleSample records the blocks that ran while there was no change.
-func (w *changePath) addIdleSample(c blockCounts) {
-	if w.idleBlocks == nil {
-		w.idleBlocks = map[string]bool{}
+func (p *changePath) addIdleSample(c blockCounts) {
+	if p.idleBlocks == nil {
+		p.idleBlocks = map[string]bool{}
 	}
 	for block := range c {
-		w.idleBlocks[block] = true
+		p.idleBlocks[block] = true
 	}
 }
 

@@ -86,22 +86,22 @@ func TestLongDamagedDataDirs(t *testing.T) {
 				config["log_store"] = "bolt"
 			}
 
-			b := &damageFixture{
+			f := &damageFixture{
 				t:           t,
 				foreignDirs: foreignDirs,
 				rand:        rand.New(rand.NewPCG(*damageSeed, uint64(shard))),
 				c:           StartCluster(t, 3, config),
 			}
 
-			b.earlierDirs = map[string]string{}
-			b.quarantined = map[string]int{}
+			f.earlierDirs = map[string]string{}
+			f.quarantined = map[string]int{}
 			for round := shard; round < *damageRounds; round += *damageClusters {
-				if !b.round(round) {
+				if !f.round(round) {
 					break
 				}
 			}
 
-			t.Logf("%d rounds, slowest recovery %v; quarantined: %v", b.done, b.slowest.Round(time.Millisecond), b.quarantined)
+			t.Logf("%d rounds, slowest recovery %v; quarantined: %v", f.done, f.slowest.Round(time.Millisecond), f.quarantined)
 		})
 	}
 }
@@ -119,27 +119,27 @@ type damageFixture struct {
 	quarantined map[string]int
 }
 
-func (b *damageFixture) round(n int) bool {
-	t := b.t
-	victim := b.c.Nodes[b.rand.IntN(3)]
-	for range 1 + b.rand.IntN(60) {
-		b.counter++
-		if !b.change(b.c.Nodes[b.rand.IntN(3)],
-			fmt.Sprintf("BEGIN|REMOVE: count.zone.test TXT|ADD: count.zone.test TXT %d|COMMIT", b.counter)) {
+func (f *damageFixture) round(n int) bool {
+	t := f.t
+	victim := f.c.Nodes[f.rand.IntN(3)]
+	for range 1 + f.rand.IntN(60) {
+		f.counter++
+		if !f.change(f.c.Nodes[f.rand.IntN(3)],
+			fmt.Sprintf("BEGIN|REMOVE: count.zone.test TXT|ADD: count.zone.test TXT %d|COMMIT", f.counter)) {
 			return false
 		}
 	}
 
 	description := ""
-	kind := b.rand.IntN(8)
+	kind := f.rand.IntN(8)
 	switch kind {
 	case 0:
-		description = b.deleteWhileRunning(victim)
+		description = f.deleteWhileRunning(victim)
 	case 1:
-		RequireSameStores(t, b.c) // a reverted node could elect one that lags, which loses changes
+		RequireSameStores(t, f.c) // a reverted node could elect one that lags, which loses changes
 	}
 
-	if b.rand.IntN(4) == 0 {
+	if f.rand.IntN(4) == 0 {
 		victim.Kill()
 	} else if _, err := victim.Stop(); err != nil {
 		t.Errorf("round %d: stop: %v", n, err)
@@ -147,7 +147,7 @@ func (b *damageFixture) round(n int) bool {
 	snapshot := filepath.Join(t.TempDir(), fmt.Sprint(n))
 	require.NoError(t, copyDataDir(snapshot, victim.DataDir))
 
-	switch earlier := b.earlierDirs[victim.ID]; {
+	switch earlier := f.earlierDirs[victim.ID]; {
 	case kind == 0:
 	case kind == 1 && earlier != "":
 		require.NoError(t, os.RemoveAll(victim.DataDir))
@@ -155,23 +155,23 @@ func (b *damageFixture) round(n int) bool {
 		description = "reverted to an earlier round"
 
 	default:
-		description = b.damage(victim)
+		description = f.damage(victim)
 	}
 
-	b.earlierDirs[victim.ID] = snapshot
+	f.earlierDirs[victim.ID] = snapshot
 
 	stop := make(chan struct{})
 	var watching sync.WaitGroup
 	var wrong string
-	watching.Go(func() { wrong = b.watch(victim, stop) })
+	watching.Go(func() { wrong = f.watch(victim, stop) })
 	start := time.Now()
 	require.NoError(t, victim.Start())
-	recoveryErr := b.waitRecovered(n, victim)
+	recoveryErr := f.waitRecovered(n, victim)
 	close(stop)
 	watching.Wait()
 	took := time.Since(start)
-	b.slowest = max(b.slowest, took)
-	b.done++
+	f.slowest = max(f.slowest, took)
+	f.done++
 
 	switch log := victim.Log(); {
 	case !victim.Running():
@@ -189,7 +189,7 @@ func (b *damageFixture) round(n int) bool {
 		}
 		assert.NoError(t, victim.Get("/v1/status", &st), "round %d", n)
 		for _, a := range st.SetAside {
-			b.quarantined[a.File]++
+			f.quarantined[a.File]++
 		}
 		return !t.Failed()
 	}
@@ -198,7 +198,7 @@ func (b *damageFixture) round(n int) bool {
 }
 
 // change sends lines, separated by "|", to a node until it accepts them.
-func (b *damageFixture) change(node *eidertest.Node, lines string) bool {
+func (f *damageFixture) change(node *eidertest.Node, lines string) bool {
 	err := eidertest.Until("a change is accepted", func() bool {
 		responses, err := node.Lines(strings.Split(lines, "|")...)
 		last := ""
@@ -208,25 +208,25 @@ func (b *damageFixture) change(node *eidertest.Node, lines string) bool {
 		return err == nil && (strings.HasPrefix(last, "OK") || strings.HasPrefix(last, "UNCHANGED"))
 	})
 	if err != nil {
-		b.t.Errorf("node %s: %s: %v", node.ID, lines, err)
+		f.t.Errorf("node %s: %s: %v", node.ID, lines, err)
 	}
 	return err == nil
 }
 
 // deleteWhileRunning deletes one to three files of a running node and describes them. Half of the
 // time, it waits until the node has written them again.
-func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
+func (f *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
 	names := damageCandidates(node.DataDir)
-	b.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	names = names[:1+b.rand.IntN(3)]
+	f.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	names = names[:1+f.rand.IntN(3)]
 	for _, name := range names {
-		require.NoError(b.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
+		require.NoError(f.t, os.RemoveAll(filepath.Join(node.DataDir, name)))
 	}
 	description := fmt.Sprintf("%v deleted while it ran", names)
-	if b.rand.IntN(2) == 0 {
+	if f.rand.IntN(2) == 0 {
 		return description
 	}
-	testenv.Until(b.t, description+": the files exist again", func() bool {
+	testenv.Until(f.t, description+": the files exist again", func() bool {
 		return !slices.ContainsFunc(dataDirFiles, func(name string) bool {
 			_, err := os.Stat(filepath.Join(node.DataDir, name))
 			return err != nil
@@ -236,63 +236,63 @@ func (b *damageFixture) deleteWhileRunning(node *eidertest.Node) string {
 }
 
 // damage applies one to three kinds of damage to a node's files and describes them.
-func (b *damageFixture) damage(node *eidertest.Node) string {
+func (f *damageFixture) damage(node *eidertest.Node) string {
 	var actions []string
 	foreign := map[string]string{} // file -> origin
-	for range 1 + b.rand.IntN(3) {
+	for range 1 + f.rand.IntN(3) {
 		names := damageCandidates(node.DataDir)
-		name := names[b.rand.IntN(len(names))]
+		name := names[f.rand.IntN(len(names))]
 		path := filepath.Join(node.DataDir, name)
 		data, err := os.ReadFile(path)
 		if err != nil || len(data) == 0 {
 			continue // removed or emptied by an earlier step
 		}
 		info, err := os.Stat(path)
-		require.NoError(b.t, err)
+		require.NoError(f.t, err)
 		description := ""
 
-		switch kind := b.rand.IntN(9); kind {
+		switch kind := f.rand.IntN(9); kind {
 		case 0:
-			offset := b.rand.IntN(len(data))
-			require.NoError(b.t, os.Truncate(path, int64(offset)))
+			offset := f.rand.IntN(len(data))
+			require.NoError(f.t, os.Truncate(path, int64(offset)))
 			description = fmt.Sprintf("truncated at %d", offset)
 
 		case 1, 2:
-			for range 1 + b.rand.IntN(8) {
-				offset := b.rand.IntN(len(data))
-				bit := b.rand.IntN(8)
+			for range 1 + f.rand.IntN(8) {
+				offset := f.rand.IntN(len(data))
+				bit := f.rand.IntN(8)
 				if kind == 2 { // near the start of a page, where the headers are
 					offset = offset / 4096 * 4096
-					offset = min(offset+b.rand.IntN(64), len(data)-1)
+					offset = min(offset+f.rand.IntN(64), len(data)-1)
 				}
 				data[offset] ^= 1 << bit
 				description += fmt.Sprintf(" bit %d of %d", bit, offset)
 			}
-			require.NoError(b.t, os.WriteFile(path, data, 0o600))
+			require.NoError(f.t, os.WriteFile(path, data, 0o600))
 
 		case 3:
-			offset := b.rand.IntN(len(data)) / 512 * 512
-			clear(data[offset:min(offset+512<<b.rand.IntN(5), len(data))])
-			require.NoError(b.t, os.WriteFile(path, data, 0o600))
+			offset := f.rand.IntN(len(data)) / 512 * 512
+			clear(data[offset:min(offset+512<<f.rand.IntN(5), len(data))])
+			require.NoError(f.t, os.WriteFile(path, data, 0o600))
 			description = fmt.Sprintf("zeros at %d", offset)
 
 		case 4:
-			require.NoError(b.t, os.Remove(path))
+			require.NoError(f.t, os.Remove(path))
 			description = "removed"
-			if dir := filepath.Dir(path); dir != node.DataDir && b.rand.IntN(2) == 0 {
-				require.NoError(b.t, os.RemoveAll(dir))
+			if dir := filepath.Dir(path); dir != node.DataDir && f.rand.IntN(2) == 0 {
+				require.NoError(f.t, os.RemoveAll(dir))
 				description = "removed with its directory"
 			}
 
 		case 5:
 			for i := range data {
-				data[i] = byte(b.rand.Uint32())
+				data[i] = byte(f.rand.Uint32())
 			}
-			require.NoError(b.t, os.WriteFile(path, data, 0o600))
+			require.NoError(f.t, os.WriteFile(path, data, 0o600))
 			description = "noise"
 
 		default:
-			from, origin := b.source(node, kind)
+			from, origin := f.source(node, kind)
 			if from == "" || (name == "identity.json" && foreign["raft.db"] == origin) ||
 				(name == "raft.db" && foreign["identity.json"] == origin) {
 				continue // both files together would make it the directory of another node
@@ -301,12 +301,12 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 			if err != nil {
 				continue
 			}
-			require.NoError(b.t, os.WriteFile(path, other, 0o600))
+			require.NoError(f.t, os.WriteFile(path, other, 0o600))
 			foreign[name], description = origin, "replaced with the file from "+origin
 		}
 
 		// Like rot. A start after a clean stop does not verify such a file in advance.
-		if b.rand.IntN(2) == 0 && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
+		if f.rand.IntN(2) == 0 && os.Chtimes(path, time.Time{}, info.ModTime()) == nil {
 			description += ", with the same modification time"
 		}
 		actions = append(actions, name+": "+description)
@@ -317,22 +317,22 @@ func (b *damageFixture) damage(node *eidertest.Node) string {
 
 // source picks a directory to copy a file from: an earlier copy of this node, another node or
 // another cluster.
-func (b *damageFixture) source(node *eidertest.Node, kind int) (dir, origin string) {
+func (f *damageFixture) source(node *eidertest.Node, kind int) (dir, origin string) {
 	switch kind {
 	case 6:
-		return b.earlierDirs[node.ID], "an earlier round"
+		return f.earlierDirs[node.ID], "an earlier round"
 	case 7:
-		id := strconv.Itoa(b.rand.IntN(3))
+		id := strconv.Itoa(f.rand.IntN(3))
 		if id == node.ID {
 			return "", ""
 		}
-		return b.earlierDirs[id], "node " + id
+		return f.earlierDirs[id], "node " + id
 	}
-	return b.foreignDirs[node.ID], "another cluster"
+	return f.foreignDirs[node.ID], "another cluster"
 }
 
 // watch queries a node until stop is closed and describes the first wrong answer.
-func (b *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong string) {
+func (f *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong string) {
 	for {
 		select {
 		case <-stop:
@@ -348,14 +348,14 @@ func (b *damageFixture) watch(node *eidertest.Node, stop chan struct{}) (wrong s
 			if err != nil || r.Rcode == dns.RcodeRefused || r.Rcode == dns.RcodeServerFailure {
 				continue
 			}
-			if bad := b.checkResponse(name, r); bad != "" && wrong == "" {
+			if bad := f.checkResponse(name, r); bad != "" && wrong == "" {
 				wrong = bad
 			}
 		}
 	}
 }
 
-func (b *damageFixture) checkResponse(name string, r *dns.Msg) string {
+func (f *damageFixture) checkResponse(name string, r *dns.Msg) string {
 	text := ""
 	if len(r.Answer) == 1 {
 		text = strings.Trim(strings.TrimPrefix(r.Answer[0].String(), r.Answer[0].Header().String()), `"`)
@@ -365,7 +365,7 @@ func (b *damageFixture) checkResponse(name string, r *dns.Msg) string {
 	case name == "www.zone.test." && text != "192.0.2.80",
 		name == "stranger.zone.test." && r.Rcode != dns.RcodeNameError,
 		name == "count.zone.test." && text == "" && r.Rcode != dns.RcodeNameError, // the record did not exist at first
-		name == "count.zone.test." && text != "" && (err != nil || count < 1 || count > b.counter):
+		name == "count.zone.test." && text != "" && (err != nil || count < 1 || count > f.counter):
 		return fmt.Sprintf("wrong answer: %v", r)
 	}
 	return ""
@@ -374,7 +374,7 @@ func (b *damageFixture) checkResponse(name string, r *dns.Msg) string {
 // waitRecovered waits until the node has caught up, accepts changes and is a voter. Its Raft
 // configuration may be outdated, so its voter status is only trusted once it serves a change made
 // after it was admitted.
-func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
+func (f *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
 	err := eidertest.Until("the node runs Raft", func() bool {
 		var st struct {
 			Role string `json:"role"`
@@ -387,16 +387,16 @@ func (b *damageFixture) waitRecovered(n int, node *eidertest.Node) error {
 	}
 
 	// A reverted node runs Raft before it is admitted, so only the second change is certain to follow.
-	writer := b.c.Nodes[b.rand.IntN(3)]
-	if err := b.waitVoterWith(node, writer, fmt.Sprintf("192.0.2.%d", 1+n%250)); err != nil || !node.Running() {
+	writer := f.c.Nodes[f.rand.IntN(3)]
+	if err := f.waitVoterWith(node, writer, fmt.Sprintf("192.0.2.%d", 1+n%250)); err != nil || !node.Running() {
 		return err
 	}
-	return b.waitVoterWith(node, writer, fmt.Sprintf("203.0.113.%d", 1+n%250))
+	return f.waitVoterWith(node, writer, fmt.Sprintf("203.0.113.%d", 1+n%250))
 }
 
 // waitVoterWith sets an address at writer, and waits until node serves it and is a voter.
-func (b *damageFixture) waitVoterWith(node, writer *eidertest.Node, mark string) error {
-	if !b.change(writer, "BEGIN|REMOVE: mark.zone.test A|ADD: mark.zone.test A "+mark+"|COMMIT") {
+func (f *damageFixture) waitVoterWith(node, writer *eidertest.Node, mark string) error {
+	if !f.change(writer, "BEGIN|REMOVE: mark.zone.test A|ADD: mark.zone.test A "+mark+"|COMMIT") {
 		return errors.New("no change was accepted")
 	}
 	return eidertest.Until("the node has recovered", func() bool {
@@ -411,7 +411,7 @@ func (b *damageFixture) waitVoterWith(node, writer *eidertest.Node, mark string)
 			return false
 		}
 		upToDate := slices.Equal(node.Data("mark.zone.test.", dns.TypeA), []string{mark}) &&
-			slices.Equal(node.Data("count.zone.test.", dns.TypeTXT), []string{fmt.Sprintf("%q", fmt.Sprint(b.counter))})
+			slices.Equal(node.Data("count.zone.test.", dns.TypeTXT), []string{fmt.Sprintf("%q", fmt.Sprint(f.counter))})
 		return upToDate && node.Get("/v1/status", &st) == nil && st.Voter
 	})
 }

@@ -67,11 +67,11 @@ func TestLongReleasedCodecs(t *testing.T) {
 // an encoding is proposed, by index.
 func randomEncodings(t *testing.T) (encodings [][]byte, proposedFrom map[int]uint16) {
 	t.Helper()
-	d := newChangeGenerator(1, 6)
+	g := newChangeGenerator(1, 6)
 	proposedFrom = map[int]uint16{}
 
 	for range 20_000 {
-		c := d.changeOfAnyKind()
+		c := g.changeOfAnyKind()
 		_, required := c.AtLevel(6)
 		proposed, err := c.AppendBinary(nil)
 		require.NoError(t, err)
@@ -137,32 +137,32 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 }
 
 // keywords returns a text with up to two of versionKeywords.
-func (d *changeGenerator) keywords() string {
+func (g *changeGenerator) keywords() string {
 	text := "v=app1"
-	for range d.IntN(3) {
-		text += pickRandom(d, versionKeywords...)
+	for range g.IntN(3) {
+		text += pickRandom(g, versionKeywords...)
 	}
 	return text
 }
 
 // changeOfAnyKind returns a change that combines kinds, types and values at random. Most of these
 // changes make no sense to the state machine.
-func (d *changeGenerator) changeOfAnyKind() record.Change {
-	c := record.Change{Each: d.chance(15)}
-	if d.chance(50) {
-		c.By = strings.TrimSpace(d.keywords())
+func (g *changeGenerator) changeOfAnyKind() record.Change {
+	c := record.Change{Each: g.chance(15)}
+	if g.chance(50) {
+		c.By = strings.TrimSpace(g.keywords())
 	}
-	for !c.Each && d.chance(20) {
-		p := record.Precondition{Kind: record.PreKind(1 + d.IntN(int(record.PreRRsetAndTTL)))}
-		p.Type, p.Data = d.anyTypeAndData()
+	for !c.Each && g.chance(20) {
+		p := record.Precondition{Kind: record.PreKind(1 + g.IntN(int(record.PreRRsetAndTTL)))}
+		p.Type, p.Data = g.anyTypeAndData()
 		c.Pre = append(c.Pre, p)
 	}
-	for len(c.Ops) == 0 || d.chance(20) {
-		anyKind := record.OpKind(1 + d.IntN(int(record.OpExpire)))
-		op := record.Op{Kind: pickRandom(d, record.OpAdd, record.OpSetting, record.OpSetting, record.OpZoneSetting, anyKind, anyKind)}
-		op.Type, op.Data = d.anyTypeAndData()
-		if d.chance(20) {
-			op.Flags = 1 << d.IntN(8)
+	for len(c.Ops) == 0 || g.chance(20) {
+		anyKind := record.OpKind(1 + g.IntN(int(record.OpExpire)))
+		op := record.Op{Kind: pickRandom(g, record.OpAdd, record.OpSetting, record.OpSetting, record.OpZoneSetting, anyKind, anyKind)}
+		op.Type, op.Data = g.anyTypeAndData()
+		if g.chance(20) {
+			op.Flags = 1 << g.IntN(8)
 		}
 		c.Ops = append(c.Ops, op)
 	}
@@ -170,15 +170,15 @@ func (d *changeGenerator) changeOfAnyKind() record.Change {
 }
 
 // anyTypeAndData returns the number of a type or setting, and values.
-func (d *changeGenerator) anyTypeAndData() (t record.Type, data [][]byte) {
-	slot := record.Type(d.IntN(11)<<12 + pickRandom(d, 0, 63, 64, 255, 256, 999, 1000, 2047, 2048))
-	local := pickRandom(d, record.TypePool, record.TypeAlias, record.TypeView, record.TypeNoAddress)
-	t = pickRandom(d, record.Type(d.IntN(27)), record.Type(d.IntN(27)), slot, slot, record.SettingRules, local)
-	if t == record.SettingLevel && d.chance(80) {
-		return t, [][]byte{binary.BigEndian.AppendUint16(nil, uint16(d.IntN(7)))}
+func (g *changeGenerator) anyTypeAndData() (t record.Type, data [][]byte) {
+	slot := record.Type(g.IntN(11)<<12 + pickRandom(g, 0, 63, 64, 255, 256, 999, 1000, 2047, 2048))
+	local := pickRandom(g, record.TypePool, record.TypeAlias, record.TypeView, record.TypeNoAddress)
+	t = pickRandom(g, record.Type(g.IntN(27)), record.Type(g.IntN(27)), slot, slot, record.SettingRules, local)
+	if t == record.SettingLevel && g.chance(80) {
+		return t, [][]byte{binary.BigEndian.AppendUint16(nil, uint16(g.IntN(7)))}
 	}
-	for range pickRandom(d, 0, 1, 1, 1, 1, 2) {
-		data = append(data, []byte(d.keywords()))
+	for range pickRandom(g, 0, 1, 1, 1, 1, 2) {
+		data = append(data, []byte(g.keywords()))
 	}
 	return t, data
 }

@@ -23,20 +23,20 @@ type externalServer struct {
 	addrs []string // if empty, the response is NXDOMAIN
 }
 
-func (p *externalServer) setAddresses(addrs ...string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.addrs = addrs
+func (s *externalServer) setAddresses(addrs ...string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.addrs = addrs
 }
 
-func (p *externalServer) answer(q dns.Question, m *dns.Msg) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if q.Name != "lb.provider.test." || len(p.addrs) == 0 {
+func (s *externalServer) answer(q dns.Question, m *dns.Msg) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if q.Name != "lb.provider.test." || len(s.addrs) == 0 {
 		m.Rcode = dns.RcodeNameError
 		return
 	}
-	for _, a := range p.addrs {
+	for _, a := range s.addrs {
 		if (q.Qtype == dns.TypeAAAA) == strings.Contains(a, ":") {
 			m.Answer = append(m.Answer, resolvertest.RR(q.Name+" 60 "+dns.TypeToString[q.Qtype]+" "+a))
 		}
@@ -47,9 +47,9 @@ func (p *externalServer) answer(q dns.Question, m *dns.Msg) {
 // every node. It survives a leader change and keeps the last addresses if the target disappears.
 func TestAlias(t *testing.T) {
 	t.Parallel()
-	p := new(externalServer)
-	p.setAddresses("192.0.2.1", "2001:db8::1")
-	c := StartCluster(t, 3, map[string]any{"resolvers": []string{resolvertest.Serve(t, p.answer).String()}})
+	s := new(externalServer)
+	s.setAddresses("192.0.2.1", "2001:db8::1")
+	c := StartCluster(t, 3, map[string]any{"resolvers": []string{resolvertest.Serve(t, s.answer).String()}})
 	waitAnswers := func(name string, want ...string) {
 		t.Helper()
 		for _, node := range c.Nodes {
@@ -63,14 +63,14 @@ func TestAlias(t *testing.T) {
 	waitAnswers("zone.test.", "192.0.2.1")
 	WaitData(t, c.Nodes[0], "zone.test.", dns.TypeAAAA, "2001:db8::1")
 
-	p.setAddresses("192.0.2.2")
+	s.setAddresses("192.0.2.2")
 	leader := c.Nodes[LeaderIndex(t, c)]
 	leader.Signal(syscall.SIGKILL)
 	leader.Wait(eidertest.Patience)
 	require.NoError(t, leader.Start())
 	waitAnswers("zone.test.", "192.0.2.2")
 
-	p.setAddresses()
+	s.setAddresses()
 	leader = c.Nodes[LeaderIndex(t, c)]
 	leader.Signal(syscall.SIGTERM)
 	leader.Wait(eidertest.Patience)

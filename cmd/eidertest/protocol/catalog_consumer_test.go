@@ -23,15 +23,15 @@ import (
 func TestRacedCatalogConsumer(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
-	o := StartPrimary(t, others.BIND, c, 3600, "cat.test", "m1.test", "m2.test")
-	primaries := "primaries=" + strings.Replace(o.Addr, ":", "@", 1) + "%out"
-	o.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR m1.test.", "own.zones PTR zone.test.")
+	p := StartPrimary(t, others.BIND, c, 3600, "cat.test", "m1.test", "m2.test")
+	primaries := "primaries=" + strings.Replace(p.Addr, ":", "@", 1) + "%out"
+	p.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR m1.test.", "own.zones PTR zone.test.")
 	Run(t, c, "zone", "create", "cat.test", primaries, "catalog=consumer")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.WaitInSync(t, c, "m1.test")
+	p.WaitInSync(t, c, "m1.test")
 
 	// A new member is added, and an existing zone is reported as a clash.
-	o.ChangeCatalog(t, "b.zones PTR m2.test.", `group.b.zones TXT "blue"`)
+	p.ChangeCatalog(t, "b.zones PTR m2.test.", `group.b.zones TXT "blue"`)
 	WaitRcode(t, c, "m2.test", dns.RcodeSuccess)
 	assert.Contains(t, Run(t, c, "zone", "show", "m2.test"), "cat.test.,b,blue", "zone show does not name the catalog of m2.test")
 
@@ -45,7 +45,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	assert.Equal(t, dns.RcodeSuccess, r.Rcode, "a zone that existed before the catalog was removed")
 
 	// One member is removed, and the other gets a new label.
-	o.ChangeCatalog(t, "-b.zones PTR m2.test.", `-group.b.zones TXT "blue"`, "-a.zones PTR m1.test.", "again.zones PTR m1.test.")
+	p.ChangeCatalog(t, "-b.zones PTR m2.test.", `-group.b.zones TXT "blue"`, "-a.zones PTR m1.test.", "again.zones PTR m1.test.")
 	WaitRcode(t, c, "m2.test", dns.RcodeRefused)
 	resets := 0
 	testenv.Until(t, "m1.test was reset", func() bool {
@@ -56,7 +56,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 		return resets > 0
 	})
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.WaitInSync(t, c, "m1.test")
+	p.WaitInSync(t, c, "m1.test")
 	assert.Equal(t, 1, resets, "after a member's label changed")
 
 	// The leader dies while it adds many members.
@@ -66,7 +66,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("k%d.zones PTR k%d.test.", i, i))
 	}
 	leader := c.Nodes[LeaderIndex(t, c)]
-	o.ChangeCatalog(t, lines...)
+	p.ChangeCatalog(t, lines...)
 
 	testenv.Until(t, "the first new member zone exists", func() bool {
 		r, err := leader.Ask("udp", "k0.test.", dns.TypeSOA)
@@ -81,7 +81,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	for i := range lines {
 		lines[i] = "-" + lines[i]
 	}
-	o.ChangeCatalog(t, lines...)
+	p.ChangeCatalog(t, lines...)
 	testenv.Until(t, "the removals are held", func() bool { s := CatalogStatus(t, c); return s.Held && s.Remove == many })
 	assert.Contains(t, Run(t, c, "zone", "show", "cat.test"), "HELD: 150 removals")
 	assert.Equal(t, many+1, CatalogStatus(t, c).Zones, "before the removals were confirmed")
@@ -94,7 +94,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 	assert.Contains(t, Run(t, c, "zone", "refresh", "cat.test", "--confirm-removals"), "UNCHANGED", "confirmed again")
 
 	// An unknown version changes nothing.
-	o.ChangeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
+	p.ChangeCatalog(t, `-version TXT "2"`, `version TXT "3"`, "-again.zones PTR m1.test.")
 	testenv.Until(t, "the catalog version is rejected", func() bool {
 		return strings.Contains(CatalogStatus(t, c).Problem, "version")
 	})
@@ -109,12 +109,12 @@ func TestRacedCatalogConsumer(t *testing.T) {
 func TestCatalogFromKnot(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
-	o := StartPrimary(t, others.Knot, c, 3600, "idle.test")
+	p := StartPrimary(t, others.Knot, c, 3600, "idle.test")
 	for _, z := range []string{"m1.test", "m2.test"} {
-		require.NoError(t, os.WriteFile(filepath.Join(o.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(p.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
 	}
 
-	original, err := os.ReadFile(o.Config)
+	original, err := os.ReadFile(p.Config)
 	require.NoError(t, err)
 	setMembers := func(members ...string) {
 		t.Helper()
@@ -125,18 +125,18 @@ func TestCatalogFromKnot(t *testing.T) {
 				"    catalog-zone: cat.test\n    catalog-group: blue\n",
 				m, m)
 		}
-		require.NoError(t, os.WriteFile(o.Config, []byte(text), 0o600))
-		require.NoError(t, o.Signal(syscall.SIGHUP))
+		require.NoError(t, os.WriteFile(p.Config, []byte(text), 0o600))
+		require.NoError(t, p.Signal(syscall.SIGHUP))
 	}
 
 	setMembers("m1.test")
-	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(o.Addr, ":", "@", 1)+"%out", "catalog=consumer")
+	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(p.Addr, ":", "@", 1)+"%out", "catalog=consumer")
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
 
 	// One member is added, and another is removed.
 	setMembers("m1.test", "m2.test")
 	WaitRcode(t, c, "m2.test", dns.RcodeSuccess)
-	o.WaitInSync(t, c, "m2.test")
+	p.WaitInSync(t, c, "m2.test")
 	setMembers("m2.test")
 	WaitRcode(t, c, "m1.test", dns.RcodeRefused)
 
@@ -156,10 +156,10 @@ func TestManualSecondaryZones(t *testing.T) {
 	SkipIfSigned(t, "it converts a zone to a secondary zone")
 	blocks := ManualBlock(t, "primaries:") + ManualBlock(t, "catalog here:") + ManualBlock(t, "catalog elsewhere:")
 	c := StartSecondaryCluster(t, "example.net", "m1.test")
-	o := StartPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
+	p := StartPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
 	Run(t, c, "zone", "create", "example.org")
 
-	addr := strings.Replace(o.Addr, ":", "@", 1)
+	addr := strings.Replace(p.Addr, ":", "@", 1)
 	replacer := strings.NewReplacer("192.0.2.1%transfer-key",
 		addr+"%out", "192.0.2.7%transfer-key", addr+"%out", "192.0.2.1", addr, "192.0.2.2@5353", addr)
 	commands := 0
@@ -173,7 +173,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	assert.Equal(t, 11, commands)
 
 	// The secondary zones are served, and listed in the cluster's own catalog.
-	o.WaitInSync(t, c, "example.net")
+	p.WaitInSync(t, c, "example.net")
 	var state string
 	testenv.Until(t, "the state of the first transfer", func() bool {
 		state = Run(t, c, "zone", "show", "example.net")
@@ -188,7 +188,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	}
 
 	// A member of BIND's catalog becomes a zone.
-	o.Update(t, "catalog.net", func(m *dns.Msg) {
+	p.Update(t, "catalog.net", func(m *dns.Msg) {
 		for _, text := range []string{`version.catalog.net. 0 TXT "2"`, "a.zones.catalog.net. 0 PTR m1.test."} {
 			rr, err := dns.NewRR(text)
 			require.NoError(t, err)
@@ -196,5 +196,5 @@ func TestManualSecondaryZones(t *testing.T) {
 		}
 	})
 	WaitRcode(t, c, "m1.test", dns.RcodeSuccess)
-	o.WaitInSync(t, c, "m1.test")
+	p.WaitInSync(t, c, "m1.test")
 }

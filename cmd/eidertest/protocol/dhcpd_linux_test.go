@@ -100,33 +100,33 @@ const (
 
 // exchange sends a DHCP message. Unless wantReply is 0, it waits for a reply of that type and
 // stores the offered address.
-func (l *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
-	l.t.Helper()
+func (c *dhcpClient) exchange(kind, wantReply byte, options ...byte) {
+	c.t.Helper()
 	m := make([]byte, 240, 300)
 	m[0], m[1], m[2] = 1, 1, 6 // BOOTREQUEST, Ethernet
-	binary.BigEndian.PutUint32(m[4:], uint32(l.mac))
+	binary.BigEndian.PutUint32(m[4:], uint32(c.mac))
 	if kind == dhcpRelease {
-		copy(m[12:], l.addr.To4())
+		copy(m[12:], c.addr.To4())
 	}
 	copy(m[24:], []byte{192, 0, 2, 2}) // giaddr
-	copy(m[28:], []byte{2, 0, 0, 0, 0, l.mac})
+	copy(m[28:], []byte{2, 0, 0, 0, 0, c.mac})
 	copy(m[236:], []byte{0x63, 0x82, 0x53, 0x63})
-	m = append(m, 53, 1, kind, 12, byte(len(l.host)))
-	m = append(append(append(m, l.host...), options...), 255)
+	m = append(m, 53, 1, kind, 12, byte(len(c.host)))
+	m = append(append(append(m, c.host...), options...), 255)
 
 	server := &net.UDPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 67}
-	testenv.Until(l.t, fmt.Sprintf("dhcpd replies to message %d of %s", kind, l.host), func() bool {
-		_, err := l.c.WriteTo(m, server)
+	testenv.Until(c.t, fmt.Sprintf("dhcpd replies to message %d of %s", kind, c.host), func() bool {
+		_, err := c.c.WriteTo(m, server)
 		if err != nil || wantReply == 0 {
 			return err == nil
 		}
 		buf := make([]byte, 1500)
-		_ = l.c.SetReadDeadline(time.Now().Add(time.Second))
-		n, _, err := l.c.ReadFrom(buf)
-		if err != nil || n < 243 || buf[7] != l.mac || buf[242] != wantReply {
+		_ = c.c.SetReadDeadline(time.Now().Add(time.Second))
+		n, _, err := c.c.ReadFrom(buf)
+		if err != nil || n < 243 || buf[7] != c.mac || buf[242] != wantReply {
 			return false
 		}
-		l.addr = net.IP(buf[16:20])
+		c.addr = net.IP(buf[16:20])
 		return true
 	})
 }

@@ -43,33 +43,33 @@ func newEncryptedClient(t *testing.T, node *eidertest.Node, ports []int, cert *S
 	t.Helper()
 	pem, err := os.ReadFile(cert.CA)
 	require.NoError(t, err)
-	a := &encryptedClient{
+	ec := &encryptedClient{
 		from:      netip.MustParseAddr(from),
 		addrs:     map[string]string{"udp": node.Query, "tcp": node.Query},
 		tlsConfig: &tls.Config{RootCAs: x509.NewCertPool(), ServerName: TLSServerName},
 	}
-	a.tlsConfig.RootCAs.AppendCertsFromPEM(pem)
+	ec.tlsConfig.RootCAs.AppendCertsFromPEM(pem)
 	for transport, port := range map[string]int{"tls": ports[0], "quic": ports[0], "https": ports[len(ports)/2]} {
-		a.addrs[transport] = fmt.Sprintf("127.0.0.1:%d", port)
+		ec.addrs[transport] = fmt.Sprintf("127.0.0.1:%d", port)
 	}
 	if l, err := net.ListenPacket("udp", from+":0"); err != nil {
 		t.Skipf("needs %s: %v", from, err)
 	} else {
 		_ = l.Close()
 	}
-	return a
+	return ec
 }
 
 // tlsConfigFor returns the TLS configuration for an ALPN protocol.
-func (a *encryptedClient) tlsConfigFor(protocol string) *tls.Config {
-	c := a.tlsConfig.Clone()
+func (ec *encryptedClient) tlsConfigFor(protocol string) *tls.Config {
+	c := ec.tlsConfig.Clone()
 	c.NextProtos = []string{protocol}
 	return c
 }
 
 // dial connects over TCP, or over TLS if conf is not nil.
-func (a *encryptedClient) dial(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error) {
-	d := &net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}
+func (ec *encryptedClient) dial(ctx context.Context, addr string, conf *tls.Config) (net.Conn, error) {
+	d := &net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(ec.from, 0))}
 	if conf == nil {
 		return d.DialContext(ctx, "tcp", addr)
 	}
@@ -77,14 +77,14 @@ func (a *encryptedClient) dial(ctx context.Context, addr string, conf *tls.Confi
 }
 
 // dialQUIC connects over QUIC; the socket is closed with the connection.
-func (a *encryptedClient) dialQUIC(ctx context.Context) (*quic.Conn, error) {
-	socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0)))
+func (ec *encryptedClient) dialQUIC(ctx context.Context) (*quic.Conn, error) {
+	socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ec.from, 0)))
 	if err != nil {
 		return nil, err
 	}
 	transport := &quic.Transport{Conn: socket}
 	closeConns := func() { _ = transport.Close(); _ = socket.Close() }
-	conn, err := transport.Dial(ctx, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(a.addrs["quic"])), a.tlsConfigFor("doq"), nil)
+	conn, err := transport.Dial(ctx, net.UDPAddrFromAddrPort(netip.MustParseAddrPort(ec.addrs["quic"])), ec.tlsConfigFor("doq"), nil)
 	if err != nil {
 		closeConns()
 		return nil, err
@@ -94,7 +94,7 @@ func (a *encryptedClient) dialQUIC(ctx context.Context) (*quic.Conn, error) {
 }
 
 // exchange sends a packet over a new connection and returns the response.
-func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, error) {
+func (ec *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), eidertest.Patience)
 	defer cancel()
 
@@ -102,11 +102,11 @@ func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, e
 	var err error
 	switch transport {
 	case "udp":
-		response, err = a.exchangeUDP(ctx, packet)
+		response, err = ec.exchangeUDP(ctx, packet)
 	case "https":
-		response, err = a.exchangeHTTPS(ctx, packet)
+		response, err = ec.exchangeHTTPS(ctx, packet)
 	default:
-		response, err = a.exchangeStream(ctx, transport, packet)
+		response, err = ec.exchangeStream(ctx, transport, packet)
 	}
 	if err != nil {
 		return nil, err
@@ -116,9 +116,9 @@ func (a *encryptedClient) exchange(transport string, packet []byte) (*dns.Msg, e
 	return m, m.Unpack(response)
 }
 
-func (a *encryptedClient) exchangeUDP(ctx context.Context, packet []byte) ([]byte, error) {
-	dialer := net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(a.from, 0))}
-	conn, err := dialer.DialContext(ctx, "udp", a.addrs["udp"])
+func (ec *encryptedClient) exchangeUDP(ctx context.Context, packet []byte) ([]byte, error) {
+	dialer := net.Dialer{LocalAddr: net.UDPAddrFromAddrPort(netip.AddrPortFrom(ec.from, 0))}
+	conn, err := dialer.DialContext(ctx, "udp", ec.addrs["udp"])
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +141,12 @@ func (a *encryptedClient) exchangeUDP(ctx context.Context, packet []byte) ([]byt
 	return response, nil
 }
 
-func (a *encryptedClient) exchangeHTTPS(ctx context.Context, packet []byte) ([]byte, error) {
+func (ec *encryptedClient) exchangeHTTPS(ctx context.Context, packet []byte) ([]byte, error) {
 	transport := &http.Transport{
-		TLSClientConfig:   a.tlsConfig,
+		TLSClientConfig:   ec.tlsConfig,
 		ForceAttemptHTTP2: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return a.dial(ctx, a.addrs["https"], nil)
+			return ec.dial(ctx, ec.addrs["https"], nil)
 		},
 	}
 	defer transport.CloseIdleConnections()
@@ -165,10 +165,10 @@ func (a *encryptedClient) exchangeHTTPS(ctx context.Context, packet []byte) ([]b
 }
 
 // exchangeStream uses TCP, TLS or QUIC, where messages have a length prefix.
-func (a *encryptedClient) exchangeStream(ctx context.Context, transport string, packet []byte) ([]byte, error) {
+func (ec *encryptedClient) exchangeStream(ctx context.Context, transport string, packet []byte) ([]byte, error) {
 	var stream io.ReadWriteCloser
 	if transport == "quic" {
-		conn, err := a.dialQUIC(ctx)
+		conn, err := ec.dialQUIC(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -180,7 +180,7 @@ func (a *encryptedClient) exchangeStream(ctx context.Context, transport string, 
 		_ = st.SetDeadline(time.Now().Add(eidertest.Patience))
 		stream = st
 	} else {
-		conn, err := a.dial(ctx, a.addrs[transport], map[string]*tls.Config{"tls": a.tlsConfigFor("dot")}[transport])
+		conn, err := ec.dial(ctx, ec.addrs[transport], map[string]*tls.Config{"tls": ec.tlsConfigFor("dot")}[transport])
 		if err != nil {
 			return nil, err
 		}
@@ -352,7 +352,7 @@ func TestCurlOverHTTPS(t *testing.T) {
 
 // openIdleConnections opens n idle connections, 32 at a time, and returns a function that closes
 // them.
-func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n int) (closeConns func()) {
+func (ec *encryptedClient) openIdleConnections(t *testing.T, transport string, n int) (closeConns func()) {
 	t.Helper()
 	var mu sync.Mutex
 	var closers []func()
@@ -371,13 +371,13 @@ func (a *encryptedClient) openIdleConnections(t *testing.T, transport string, n 
 			var err error
 			if transport == "quic" {
 				var conn *quic.Conn
-				if conn, err = a.dialQUIC(ctx); err == nil {
+				if conn, err = ec.dialQUIC(ctx); err == nil {
 					closeConns = func() { _ = conn.CloseWithError(0, "") }
 				}
 			} else {
 				var conn net.Conn
-				conn, err = a.dial(ctx, a.addrs[transport],
-					map[string]*tls.Config{"tls": a.tlsConfigFor("dot"), "https": a.tlsConfigFor("h2")}[transport])
+				conn, err = ec.dial(ctx, ec.addrs[transport],
+					map[string]*tls.Config{"tls": ec.tlsConfigFor("dot"), "https": ec.tlsConfigFor("h2")}[transport])
 				if err == nil {
 					closeConns = func() { _ = conn.Close() }
 				}

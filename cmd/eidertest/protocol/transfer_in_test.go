@@ -23,8 +23,8 @@ import (
 func TestRacedSecondaryExpires(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "out.test", "never.test")
-	o := StartPrimary(t, others.BIND, c, 6, "out.test")
-	primaryAddr := strings.Replace(o.Addr, ":", "@", 1) + "%out"
+	p := StartPrimary(t, others.BIND, c, 6, "out.test")
+	primaryAddr := strings.Replace(p.Addr, ":", "@", 1) + "%out"
 	Run(t, c, "zone", "create", "out.test", "primaries="+primaryAddr)
 	Run(t, c, "zone", "create", "never.test", "primaries="+primaryAddr)
 
@@ -40,7 +40,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 		return r.Rcode, ede
 	}
 
-	o.WaitInSync(t, c, "out.test")
+	p.WaitInSync(t, c, "out.test")
 	for _, n := range c.Nodes {
 		rcode, ede := query(n, "never.test")
 		assert.Equal(t, dns.RcodeServerFailure, rcode, "zone that was never transferred")
@@ -50,7 +50,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 	}
 
 	// The zone expires without its primary.
-	o.Stop()
+	p.Stop()
 	for _, n := range c.Nodes {
 		testenv.Until(t, "the zone has expired", func() bool {
 			rcode, ede := query(n, "out.test")
@@ -71,10 +71,10 @@ func TestRacedSecondaryExpires(t *testing.T) {
 
 	// The primary returns with a lower serial.
 	newZone := strings.Replace(fmt.Sprintf(ExternalZone, "out.test", 3600), " 100 ", " 50 ", 1) + "anew 60 A 192.0.2.50\n"
-	require.NoError(t, os.WriteFile(filepath.Join(o.Dir, "out.test.zone"), []byte(newZone), 0o644))
-	require.NoError(t, o.Restart())
-	require.NoError(t, o.Await())
-	o.WaitInSync(t, c, "out.test") // like BIND, accept the lower serial
+	require.NoError(t, os.WriteFile(filepath.Join(p.Dir, "out.test.zone"), []byte(newZone), 0o644))
+	require.NoError(t, p.Restart())
+	require.NoError(t, p.Await())
+	p.WaitInSync(t, c, "out.test") // like BIND, accept the lower serial
 	for _, n := range c.Nodes {
 		WaitData(t, n, "anew.out.test.", dns.TypeA, "192.0.2.50")
 	}
@@ -88,11 +88,11 @@ func TestLoadFromPrimary(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "out.test")
-			o := StartPrimary(t, m, c, 3600, "out.test")
-			primaryAddr := strings.Replace(o.Addr, ":", "@", 1)
+			p := StartPrimary(t, m, c, 3600, "out.test")
+			primaryAddr := strings.Replace(p.Addr, ":", "@", 1)
 			out := Run(t, c, "zone", "load", "out.test", "--from-primary", primaryAddr, "--key", "out")
 			assert.Contains(t, out, "serial=100", "loaded")
-			o.WaitInSync(t, c, "out.test")
+			p.WaitInSync(t, c, "out.test")
 			Run(t, c, "record", "add", "x.out.test", "60", "A", "192.0.2.1")
 			for _, tt := range []struct {
 				name, want string

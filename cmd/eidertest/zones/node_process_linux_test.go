@@ -19,13 +19,13 @@ import (
 
 func TestLineThatTheTerminalHasCutIsRefused(t *testing.T) {
 	t.Parallel()
-	c := NewNodeTerminals(t, 1, "master")
-	terminal := c.Start(0)
+	terminals := NewNodeTerminals(t, 1, "master")
+	terminal := terminals.Start(0)
 	terminal.Press("", "type ADD: ")
 
 	terminal.Press("ADD: long.zone.test TXT "+strings.Repeat("word ", 1000)+"\n", "ERROR: the terminal has cut the line")
 
-	assert.Empty(t, c.Nodes[0].Data("long.zone.test.", dns.TypeTXT))
+	assert.Empty(t, terminals.Nodes[0].Data("long.zone.test.", dns.TypeTXT))
 }
 
 func TestFirstLineWaitsForTheZoneFileOfItsNode(t *testing.T) {

@@ -25,22 +25,22 @@ func TestTerminalsFollowTheMajority(t *testing.T) {
 // recordsAfterStarts starts nodes in an order, and types an ADD into the last of the first addAfter
 // nodes. It returns the resulting zone without its serial.
 func recordsAfterStarts(t *testing.T, format string, order []int, addAfter int) (records []string) {
-	c := NewNodeTerminals(t, len(order), format)
+	terminals := NewNodeTerminals(t, len(order), format)
 	waitAdded := func() {}
 	for _, i := range order {
-		c.Start(i).Press("", "answers at")
-		if len(c.Running) == addAfter {
-			waitAdded = c.TypeChange(i, "ADD: early.zone.test A 192.0.2.1")
+		terminals.Start(i).Press("", "answers at")
+		if len(terminals.Running) == addAfter {
+			waitAdded = terminals.TypeChange(i, "ADD: early.zone.test A 192.0.2.1")
 		}
-		if len(c.Running) > 1 {
-			c.WaitAllRunningAreUp()
+		if len(terminals.Running) > 1 {
+			terminals.WaitAllRunningAreUp()
 			waitAdded()
 		}
 	}
-	c.WaitAddresses("early.zone.test.", "192.0.2.1")
-	c.WaitAddresses("www.zone.test.", "192.0.2.80")
+	terminals.WaitAddresses("early.zone.test.", "192.0.2.1")
+	terminals.WaitAddresses("www.zone.test.", "192.0.2.80")
 
-	parser := dns.NewZoneParser(strings.NewReader(RunEider(t, c.Cluster, "zone", "dump", "zone.test")), "", "")
+	parser := dns.NewZoneParser(strings.NewReader(RunEider(t, terminals.Cluster, "zone", "dump", "zone.test")), "", "")
 	for rr, ok := parser.Next(); ok; rr, ok = parser.Next() {
 		if soa, isSOA := rr.(*dns.SOA); isSOA {
 			soa.Serial = 0
@@ -73,29 +73,29 @@ func TestEveryOrderOfStartsGivesTheSameRecords(t *testing.T) {
 
 func TestLogOptionsAndServicesKeepTheLogOnATerminal(t *testing.T) {
 	t.Parallel()
-	c := NewNodeTerminals(t, 3, "master")
-	c.Nodes[2].Env = []string{"EIDER_SERVICE=1"}
-	c.Start(0, "--log-level", "info").Press("", "level=INFO msg=answering")
-	c.Start(1, "--log-format", "json").Press("", `"msg":"answering"`)
-	c.Start(2).Press("", "level=INFO msg=answering")
+	terminals := NewNodeTerminals(t, 3, "master")
+	terminals.Nodes[2].Env = []string{"EIDER_SERVICE=1"}
+	terminals.Start(0, "--log-level", "info").Press("", "level=INFO msg=answering")
+	terminals.Start(1, "--log-format", "json").Press("", `"msg":"answering"`)
+	terminals.Start(2).Press("", "level=INFO msg=answering")
 }
 
 func TestSilentNodeShowsWhatNeedsAttention(t *testing.T) {
 	t.Parallel()
-	c := NewNodeTerminals(t, 1, "master")
-	c.Start(0).Press("", "loaded zone.test. (4 records)")
-	c.Kill(0)
+	terminals := NewNodeTerminals(t, 1, "master")
+	terminals.Start(0).Press("", "loaded zone.test. (4 records)")
+	terminals.Kill(0)
 
-	WriteFile(t, ZoneFile(c.Cluster), strings.Replace(TerminalZones["master"], "admin 1 ", "admin 50 ", 1))
-	u := c.Start(0, "-s")
-	u.Press("", "warning: zone file not imported", "serial 50", "--dry-run")
-	u.Press("ADD: new.zone.test A 192.0.2.1\nREMOVE: none.zone.test A\nSTATUS\n", "NOT-FOUND", "OK node=0")
-	assert.NotContains(t, u.Screen(), "OK index=", "the node is not silent")
-	assert.NotContains(t, u.Screen(), "ready", "the node is not silent")
-	c.Kill(0)
+	WriteFile(t, ZoneFile(terminals.Cluster), strings.Replace(TerminalZones["master"], "admin 1 ", "admin 50 ", 1))
+	typist := terminals.Start(0, "-s")
+	typist.Press("", "warning: zone file not imported", "serial 50", "--dry-run")
+	typist.Press("ADD: new.zone.test A 192.0.2.1\nREMOVE: none.zone.test A\nSTATUS\n", "NOT-FOUND", "OK node=0")
+	assert.NotContains(t, typist.Screen(), "OK index=", "the node is not silent")
+	assert.NotContains(t, typist.Screen(), "ready", "the node is not silent")
+	terminals.Kill(0)
 
-	require.NoError(t, c.Nodes[0].Start("-s", "-z", ZoneFile(c.Cluster)))
-	WaitLog(t, c.Nodes[0], `level=WARN msg="zone file not imported"`)
+	require.NoError(t, terminals.Nodes[0].Start("-s", "-z", ZoneFile(terminals.Cluster)))
+	WaitLog(t, terminals.Nodes[0], `level=WARN msg="zone file not imported"`)
 }
 
 func TestSocketRecipesGetEveryResponse(t *testing.T) {

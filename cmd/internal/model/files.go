@@ -90,7 +90,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 
 	conflicts := next.invalidSets()
 	for _, set := range allSets(z, next) { // a conflict skips the name in all views
-		if slices.ContainsFunc(conflicts, func(c Set) bool { return c.Name == set.Name }) {
+		if slices.ContainsFunc(conflicts, func(s Set) bool { return s.Name == set.Name }) {
 			next.copyName(z, set)
 		}
 	}

@@ -33,20 +33,20 @@ type Skipped struct {
 	counts map[string]uint64
 }
 
-func (l *Skipped) add(reason string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.counts == nil {
-		l.counts = make(map[string]uint64)
+func (s *Skipped) add(reason string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.counts == nil {
+		s.counts = make(map[string]uint64)
 	}
-	l.counts[reason]++
+	s.counts[reason]++
 }
 
 // Counts returns the number of skipped messages or lines by reason.
-func (l *Skipped) Counts() map[string]uint64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return maps.Clone(l.counts)
+func (s *Skipped) Counts() map[string]uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.counts)
 }
 
 // Reasons for skipping input. They are keys in the JSON output of `eider compare`, so they must not

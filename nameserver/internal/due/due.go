@@ -29,7 +29,7 @@ func (it *Item[T]) Remove() {
 
 // Queue contains items, the earliest first. The zero value is empty. It is not safe for concurrent use.
 type Queue[T any] struct {
-	items items[T]
+	items itemHeap[T]
 	added uint64
 }
 
@@ -59,29 +59,29 @@ func (q *Queue[T]) Due(now time.Time) *Item[T] {
 	return nil
 }
 
-// items implements heap.Interface.
-type items[T any] []*Item[T]
+// itemHeap implements heap.Interface.
+type itemHeap[T any] []*Item[T]
 
-func (h items[T]) Len() int { return len(h) }
+func (h itemHeap[T]) Len() int { return len(h) }
 
-func (h items[T]) Less(i, k int) bool {
+func (h itemHeap[T]) Less(i, k int) bool {
 	order := h[i].at.Compare(h[k].at)
 	return order < 0 || (order == 0 && h[i].order < h[k].order)
 }
 
-func (h items[T]) Swap(i, k int) {
+func (h itemHeap[T]) Swap(i, k int) {
 	h[i], h[k] = h[k], h[i]
 	h[i].index = i
 	h[k].index = k
 }
 
-func (h *items[T]) Push(x any) {
+func (h *itemHeap[T]) Push(x any) {
 	it := x.(*Item[T])
 	it.index = len(*h)
 	*h = append(*h, it)
 }
 
-func (h *items[T]) Pop() any {
+func (h *itemHeap[T]) Pop() any {
 	last := len(*h) - 1
 	it := (*h)[last]
 	(*h)[last] = nil

@@ -56,8 +56,8 @@ func Parse(origin, text string) ([]record.RRset, error) {
 	}
 	var out []record.RRset
 	for _, types := range sets {
-		for _, s := range types {
-			out = append(out, *s)
+		for _, r := range types {
+			out = append(out, *r)
 		}
 	}
 	return out, p.Err()
@@ -97,14 +97,14 @@ func (z *Zones) Add(origin, text string) error {
 	return nil
 }
 
-func (n *zone) put(key []byte, t record.Type, set record.Set) {
+func (z *zone) put(key []byte, t record.Type, set record.Set) {
 	switch t {
 	case record.TypeNSEC:
-		n.order[0] = append(n.order[0], owner{key, set})
+		z.order[0] = append(z.order[0], owner{key, set})
 	case record.TypeNSEC3:
-		n.order[1] = append(n.order[1], owner{key, set})
+		z.order[1] = append(z.order[1], owner{key, set})
 	default:
-		nd := n.nodes[string(key)]
+		nd := z.nodes[string(key)]
 		nd.sets = append(nd.sets, record.TypeSet{Type: t, Set: set})
 	}
 }
@@ -128,17 +128,17 @@ func add(sets map[record.Name]map[record.Type]*record.RRset, rr dns.RR) error {
 		types = make(map[record.Type]*record.RRset)
 		sets[name.Lower()] = types
 	}
-	s := types[covered]
-	if s == nil {
-		s = &record.RRset{Owner: name, Type: covered, TTL: h.Ttl}
-		types[covered] = s
+	r := types[covered]
+	if r == nil {
+		r = &record.RRset{Owner: name, Type: covered, TTL: h.Ttl}
+		types[covered] = r
 	}
 
 	if t == record.TypeRRSIG {
-		s.Sigs = append(s.Sigs, rdata)
+		r.Sigs = append(r.Sigs, rdata)
 	} else {
-		s.Data = append(s.Data, rdata)
-		s.TTL = h.Ttl
+		r.Data = append(r.Data, rdata)
+		r.TTL = h.Ttl
 	}
 	return nil
 }
@@ -218,11 +218,11 @@ func (z *Zones) Before(id uint32, key []byte, t record.Type, buf []byte) ([]byte
 	return append(buf, order[i-1].key...), order[i-1].set
 }
 
-func (n *zone) ordered(t record.Type) []owner {
+func (z *zone) ordered(t record.Type) []owner {
 	if t == record.TypeNSEC {
-		return n.order[0]
+		return z.order[0]
 	}
-	return n.order[1]
+	return z.order[1]
 }
 
 // after returns the index of the first owner after key.

@@ -41,7 +41,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4035 2.2: unsigned data",
 			edit: func(c content) {
-				change(c, "a.example.", record.TypeA, func(s *record.RRset) { s.Sigs = nil })
+				change(c, "a.example.", record.TypeA, func(r *record.RRset) { r.Sigs = nil })
 			},
 			at:          testTime,
 			wantProblem: "a.example. A has no valid signature with algorithm 13",
@@ -49,7 +49,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4035 5.3.3: modified data",
 			edit: func(c content) {
-				change(c, "a.example.", record.TypeA, func(s *record.RRset) { s.Data = [][]byte{{10, 0, 0, 1}} })
+				change(c, "a.example.", record.TypeA, func(r *record.RRset) { r.Data = [][]byte{{10, 0, 0, 1}} })
 			},
 			at:          testTime,
 			wantProblem: "a.example. A has an invalid signature from key",
@@ -58,7 +58,7 @@ ns.d.example. 60 A 192.0.2.1
 			rule: "RFC 4035 2.2: glue is not signed",
 			edit: func(c content) {
 				sigs := c.rrset(name("a.example."), record.TypeA).Sigs
-				change(c, "ns.d.example.", record.TypeA, func(s *record.RRset) { s.Sigs = sigs })
+				change(c, "ns.d.example.", record.TypeA, func(r *record.RRset) { r.Sigs = sigs })
 			},
 			at:          testTime,
 			wantProblem: "ns.d.example. A is signed but not authoritative",
@@ -66,7 +66,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4035 2.3: a name without its NSEC",
 			edit: func(c content) {
-				change(c, "a.example.", record.TypeNSEC, func(s *record.RRset) { s.Data = nil })
+				change(c, "a.example.", record.TypeNSEC, func(r *record.RRset) { r.Data = nil })
 			},
 			at:          testTime,
 			wantProblem: "a.example. has no NSEC",
@@ -74,7 +74,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4034 4.1.1: an NSEC that skips a name",
 			edit: func(c content) {
-				change(c, "aa.example.", record.TypeA, func(s *record.RRset) { s.Data = [][]byte{{10, 0, 0, 1}} })
+				change(c, "aa.example.", record.TypeA, func(r *record.RRset) { r.Data = [][]byte{{10, 0, 0, 1}} })
 			},
 			at:          testTime,
 			wantProblem: "a.example.: its NSEC points to b.example., but the next name is aa.example.",
@@ -82,7 +82,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4034 4.1.2: a type missing from the bitmap",
 			edit: func(c content) {
-				change(c, "a.example.", record.TypeTXT, func(s *record.RRset) { s.Data = [][]byte{{1, 'x'}} })
+				change(c, "a.example.", record.TypeTXT, func(r *record.RRset) { r.Data = [][]byte{{1, 'x'}} })
 			},
 			at:          testTime,
 			wantProblem: "a.example.: its NSEC has the wrong type bitmap",
@@ -91,7 +91,7 @@ ns.d.example. 60 A 192.0.2.1
 			rule: "RFC 4035 2.3: an NSEC at a name without data",
 			edit: func(c content) {
 				change(c, "x.example.", record.TypeNSEC,
-					func(s *record.RRset) { s.Data = c.rrset(name("b.example."), record.TypeNSEC).Data })
+					func(r *record.RRset) { r.Data = c.rrset(name("b.example."), record.TypeNSEC).Data })
 			},
 			at:          testTime,
 			wantProblem: "x.example. has a superfluous NSEC",
@@ -99,7 +99,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 4035 5.3.1: an unpublished key",
 			edit: func(c content) {
-				change(c, "example.", record.TypeDNSKEY, func(s *record.RRset) { s.Data = [][]byte{testKey(t, "other").DNSKEY} })
+				change(c, "example.", record.TypeDNSKEY, func(r *record.RRset) { r.Data = [][]byte{testKey(t, "other").DNSKEY} })
 			},
 			at:          testTime,
 			wantProblem: "which the zone does not publish",
@@ -107,7 +107,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "RFC 9276 3.2: too many iterations",
 			edit: func(c content) {
-				change(c, "example.", record.TypeNSEC3PARAM, func(s *record.RRset) { s.Data = [][]byte{{1, 0, 255, 255, 0}} })
+				change(c, "example.", record.TypeNSEC3PARAM, func(r *record.RRset) { r.Data = [][]byte{{1, 0, 255, 255, 0}} })
 			},
 			at:          testTime,
 			wantProblem: "example. uses 65535 NSEC3 iterations",
@@ -115,7 +115,7 @@ ns.d.example. 60 A 192.0.2.1
 		{
 			rule: "the zone is not signed",
 			edit: func(c content) {
-				change(c, "example.", record.TypeDNSKEY, func(s *record.RRset) { s.Data = nil })
+				change(c, "example.", record.TypeDNSKEY, func(r *record.RRset) { r.Data = nil })
 			},
 			at:          testTime,
 			wantProblem: "example. is not signed: it has no DNSKEY",

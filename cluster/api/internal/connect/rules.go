@@ -120,7 +120,7 @@ func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConne
 
 		isWide := wanted[0].Narrow && !stored.Narrow
 		stored.Narrow = stored.Narrow || isWide
-		i := slices.IndexFunc(wanted, func(w access.Rule) bool { return audit.RuleText(&w) == audit.RuleText(&stored) })
+		i := slices.IndexFunc(wanted, func(rule access.Rule) bool { return audit.RuleText(&rule) == audit.RuleText(&stored) })
 		if i >= 0 && isWide { // an earlier release has written it for a token that was removed
 			r.wideRules = append(r.wideRules, stored.ID)
 			continue

@@ -46,24 +46,24 @@ func belongsTo(s *accounts.BrowserSession, user string) bool {
 	return s.Who == user || (kind == operator.UserCaller && name == user)
 }
 
-func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e sessionSelection) error {
-	if e.user != "" {
+func endSessions(ctx context.Context, c *cli.Context, node *client.Client, selection sessionSelection) error {
+	if selection.user != "" {
 		open, err := openSessions(node, ctx)
 		if err != nil {
 			return err
 		}
 
-		open = slices.DeleteFunc(open, func(s accounts.BrowserSession) bool { return !belongsTo(&s, e.user) })
+		open = slices.DeleteFunc(open, func(s accounts.BrowserSession) bool { return !belongsTo(&s, selection.user) })
 		for i := range open {
-			e.ids = append(e.ids, open[i].ID)
+			selection.ids = append(selection.ids, open[i].ID)
 		}
-		if len(e.ids) == 0 {
-			return fmt.Errorf("%s has no open session; `eider session list` shows all open sessions", e.user)
+		if len(selection.ids) == 0 {
+			return fmt.Errorf("%s has no open session; `eider session list` shows all open sessions", selection.user)
 		}
 	}
 
 	var failed []error
-	for _, id := range e.ids {
+	for _, id := range selection.ids {
 		if _, err := client.RouteEndSession.Call(ctx, node, url.Values{"id": {id}}, client.NoBody{}); err != nil {
 			failed = append(failed, err)
 			continue
@@ -77,7 +77,7 @@ func endSessions(ctx context.Context, c *cli.Context, node *client.Client, e ses
 	}
 
 	if c.Bool("json") {
-		return output.JSON(c, map[string][]string{"ended": e.ids})
+		return output.JSON(c, map[string][]string{"ended": selection.ids})
 	}
 	return nil
 }

@@ -42,16 +42,16 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 func inviteUser(
 	do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error),
 ) command.RequestFunc[invitation] { //nolint:revive // as a method of Client
-	return func(ctx context.Context, c *cli.Context, node *client.Client, g invitation) error {
-		made, err := do(node, ctx, g.name, g.role)
+	return func(ctx context.Context, c *cli.Context, node *client.Client, i invitation) error {
+		made, err := do(node, ctx, i.name, i.role)
 		if err != nil {
 			return err
 		}
-		if g.role != "" { // not a reset
+		if i.role != "" { // not a reset
 			who := access.Client{Person: made.Name}
 			defer command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedIdentity(ctx, s, who, made.Role) })
 		}
-		made.Link = withBaseURL(made.Link, g.baseURL)
+		made.Link = withBaseURL(made.Link, i.baseURL)
 		warnBlockedPort(c, made.Link)
 		if output.DryRunOf(c) != nil { // its link is useless
 			return output.Changed(c, client.Changed{Index: made.Index}, nil)
@@ -67,16 +67,16 @@ func inviteUser(
 	}
 }
 
-func formatUser(p *tokens.User) string {
+func formatUser(u *tokens.User) string {
 	state := "set"
-	if !p.Password {
-		state = "invited until " + p.Invited.Format(time.RFC3339)
+	if !u.Password {
+		state = "invited until " + u.Invited.Format(time.RFC3339)
 	}
 	second := "none"
-	if p.Factor {
-		second = "yes, " + operator.Count(p.Paper, "recovery code")
+	if u.Factor {
+		second = "yes, " + operator.Count(u.Paper, "recovery code")
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", p.Name, p.Role, p.Made.Format(time.RFC3339), state, second)
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", u.Name, u.Role, u.Made.Format(time.RFC3339), state, second)
 }
 
 func removeSecondFactor(

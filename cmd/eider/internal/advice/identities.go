@@ -102,9 +102,9 @@ type earlierRules struct {
 	written []ruleChange
 }
 
-func (s earlierRules) Rules() []*access.Rule {
-	return slices.DeleteFunc(slices.Clone(s.State.Rules()), func(r *access.Rule) bool {
-		return slices.ContainsFunc(s.written, func(w ruleChange) bool { return w.is != nil && w.is.ID == r.ID })
+func (er earlierRules) Rules() []*access.Rule {
+	return slices.DeleteFunc(slices.Clone(er.State.Rules()), func(r *access.Rule) bool {
+		return slices.ContainsFunc(er.written, func(c ruleChange) bool { return c.is != nil && c.is.ID == r.ID })
 	})
 }
 

@@ -123,7 +123,7 @@ func TestOneZoneAmongManyHasOneBeginningAndOneEnd(t *testing.T) {
 			o := observer{delivery: delivery{Told: map[string]monitor.Problem{}}}
 			hundred := p.statusWith(t, numberedZones(100))
 			begun, _ := o.watch(hundred, nil)
-			begun = slices.DeleteFunc(begun, func(b monitor.Problem) bool { return b.Code != p.code })
+			begun = slices.DeleteFunc(begun, func(problem monitor.Problem) bool { return problem.Code != p.code })
 			require.Len(t, begun, 100, "%d problems have begun, want 100", len(begun))
 
 			for _, position := range []int{0, 100} {

@@ -110,11 +110,11 @@ func (r restoredTargets) Entries(view slots.Reader) map[string]string {
 // EachSealed passes the encrypted URL of each target to yield. It stops and returns false if yield does.
 func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 	for slot, t := range targetList.All(view) {
-		v := slots.Sealed{
+		s := slots.Sealed{
 			Label: "alert target " + t.Host, AdditionalData: t.sealContext(), Ciphertext: t.Sealed, Setting: targetList.Setting(slot),
 			Replacement: func() string { return Replacement(t.ID, t.Host) },
 		}
-		if !yield(v) {
+		if !yield(s) {
 			return false
 		}
 	}

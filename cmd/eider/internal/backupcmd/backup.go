@@ -85,8 +85,8 @@ func summarizeBackup(f *backup.File) backupSummary {
 			out.skipped = append(out.skipped, zone.Apex.String())
 		}
 	}
-	for k := range view.Kept() {
-		if k.Deleted {
+	for zv := range view.Kept() {
+		if zv.Deleted {
 			out.Deleted++
 		}
 	}

@@ -35,11 +35,11 @@ type Info struct {
 }
 
 // String omits unknown values. Without a commit it shows the module checksum.
-func (b Info) String() string {
-	if b.Module != "" && b.Commit == unknown {
-		return fmt.Sprintf("eider %s, module %s, %s", b.Version, b.Module, b.Go)
+func (info Info) String() string {
+	if info.Module != "" && info.Commit == unknown {
+		return fmt.Sprintf("eider %s, module %s, %s", info.Version, info.Module, info.Go)
 	}
-	return fmt.Sprintf("eider %s, commit %s, %s, %s", b.Version, b.Commit, b.Date, b.Go)
+	return fmt.Sprintf("eider %s, commit %s, %s, %s", info.Version, info.Commit, info.Date, info.Go)
 }
 
 // Current returns the values set by the linker, completed with those of the Go tool.
@@ -55,50 +55,50 @@ func Current() Info {
 // and the start of its hash.
 var pseudoVersion = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+|$)`)
 
-// complete completes b, as set by the linker, with the module version (go install), the
+// complete completes i, as set by the linker, with the module version (go install), the
 // state of the checkout (go build), or the commit in a pseudo-version. The default version
 // is sourceVersion.
-func complete(b Info, info *debug.BuildInfo) Info {
-	b.Module = info.Main.Sum
-	fields := []*string{&b.Version, &b.Commit, &b.Date}
+func complete(i Info, info *debug.BuildInfo) Info {
+	i.Module = info.Main.Sum
+	fields := []*string{&i.Version, &i.Commit, &i.Date}
 	for _, field := range fields {
 		if *field == unknown { // set by the Makefile without git
 			*field = ""
 		}
 	}
-	if b.Version == "" && info.Main.Version != "(devel)" {
-		b.Version = info.Main.Version
+	if i.Version == "" && info.Main.Version != "(devel)" {
+		i.Version = info.Main.Version
 	}
-	isLinked := b.Commit != ""
+	isLinked := i.Commit != ""
 	changed := false
 	for _, s := range info.Settings {
 		switch {
-		case s.Key == "vcs.revision" && b.Commit == "":
-			b.Commit = s.Value
-		case s.Key == "vcs.time" && b.Date == "":
-			b.Date = s.Value
+		case s.Key == "vcs.revision" && i.Commit == "":
+			i.Commit = s.Value
+		case s.Key == "vcs.time" && i.Date == "":
+			i.Date = s.Value
 		case s.Key == "vcs.modified":
 			changed = s.Value == "true"
 		}
 	}
-	if m := pseudoVersion.FindStringSubmatch(b.Version); m != nil {
-		b.Commit = cmp.Or(b.Commit, m[2])
+	if m := pseudoVersion.FindStringSubmatch(i.Version); m != nil {
+		i.Commit = cmp.Or(i.Commit, m[2])
 		if at, err := time.Parse("20060102150405", m[1]); err == nil {
-			b.Date = cmp.Or(b.Date, at.Format(time.RFC3339))
+			i.Date = cmp.Or(i.Date, at.Format(time.RFC3339))
 		}
-		b.Version = ""
+		i.Version = ""
 	}
-	b.Version = cmp.Or(b.Version, sourceVersion)
-	if strings.HasSuffix(b.Version, "-dev") && b.Commit != "" {
-		b.Version += fmt.Sprintf("+%.7s", b.Commit) // distinguishes builds in `eider cluster status`
+	i.Version = cmp.Or(i.Version, sourceVersion)
+	if strings.HasSuffix(i.Version, "-dev") && i.Commit != "" {
+		i.Version += fmt.Sprintf("+%.7s", i.Commit) // distinguishes builds in `eider cluster status`
 	}
-	if changed && !isLinked && b.Commit != "" {
-		b.Commit += "-dirty" // built with uncommitted changes
+	if changed && !isLinked && i.Commit != "" {
+		i.Commit += "-dirty" // built with uncommitted changes
 	}
 	for _, field := range fields {
 		*field = cmp.Or(*field, unknown)
 	}
-	return b
+	return i
 }
 
 const unknown = "unknown"

@@ -67,7 +67,7 @@ func TestEveryBuildHasAVersion(t *testing.T) {
 func TestVersionOmitsUnknownCommit(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		b    Info
+		info Info
 		want string
 	}{
 		{
@@ -86,7 +86,7 @@ func TestVersionOmitsUnknownCommit(t *testing.T) {
 			"eider unknown, commit unknown, unknown, go1.26.8",
 		},
 	} {
-		if got := tt.b.String(); got != tt.want {
+		if got := tt.info.String(); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}

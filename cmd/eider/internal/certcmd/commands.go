@@ -158,20 +158,20 @@ func OpenStore(c *cli.Context) (*Store, error) {
 }
 
 // readCAs returns the trusted CAs. A rotation puts the new one first.
-func (f *Store) readCAs() ([]*x509.Certificate, error) {
-	cas, err := pki.ReadCertificates(f.CAFile)
+func (s *Store) readCAs() ([]*x509.Certificate, error) {
+	cas, err := pki.ReadCertificates(s.CAFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w; run the command where the CA is, such as a voter with sudo, or create one: eider certificate init", err)
 	}
 	return cas, err
 }
 
-func (f *Store) loadCA() (*pki.CA, error) {
-	if _, err := f.readCAs(); err != nil {
+func (s *Store) loadCA() (*pki.CA, error) {
+	if _, err := s.readCAs(); err != nil {
 		return nil, err
 	}
 
-	ca, err := pki.LoadCA(f.CAFile, f.CAKey)
+	ca, err := pki.LoadCA(s.CAFile, s.CAKey)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("%w; run the command as the owner of the CA key, or with sudo", err)
@@ -183,29 +183,29 @@ func (f *Store) loadCA() (*pki.CA, error) {
 }
 
 // nodeCertFile returns the path of a node's certificate.
-func (f *Store) nodeCertFile(n config.Node) string {
+func (s *Store) nodeCertFile(n config.Node) string {
 	if n.CertFile != "" {
 		return n.CertFile
 	}
-	file, _ := config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
+	file, _ := config.NodeFiles(filepath.Dir(s.CAFile), n.ID)
 	return file
 }
 
 // IssueNode writes the certificate of a node and returns its path. The certificate contains the
 // hosts of all ports of the node.
-func (f *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force bool) (string, error) {
+func (s *Store) IssueNode(ca *pki.CA, n config.Node, life time.Duration, force bool) (string, error) {
 	certFile := n.CertFile
 	keyFile := n.KeyFile
 	if certFile == "" {
-		certFile, keyFile = config.NodeFiles(filepath.Dir(f.CAFile), n.ID)
+		certFile, keyFile = config.NodeFiles(filepath.Dir(s.CAFile), n.ID)
 	}
 
-	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: n.ID}
+	name := pki.Name{Cluster: s.Config.Cluster, Role: pki.RoleNode, ID: n.ID}
 	if err := Issue(ca, name, nodefiles.CertificateHosts(n), certFile, keyFile, life, force); err != nil {
 		return certFile, err
 	}
 
-	if n.ID != nodefiles.NodeID(f.Config, cmdline.FileExists) { // the service needs no other key
+	if n.ID != nodefiles.NodeID(s.Config, cmdline.FileExists) { // the service needs no other key
 		return certFile, nil
 	}
 	return certFile, nodefiles.Protect(keyFile, certFile)

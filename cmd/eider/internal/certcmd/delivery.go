@@ -13,10 +13,10 @@ import (
 )
 
 // remoteMembers returns the status of the cluster through the context of the command. The status is
-// empty unless that context uses the CA file of f.
-func (f *Store) remoteMembers(c *cli.Context) (monitor.ClusterStatus, error) {
+// empty unless that context uses the CA file of s.
+func (s *Store) remoteMembers(c *cli.Context) (monitor.ClusterStatus, error) {
 	target, err := connect.ParseTarget(c)
-	if isOwn := err == nil && nodefiles.SameFile(target.ContextCA(), f.CAFile); !isOwn {
+	if isOwn := err == nil && nodefiles.SameFile(target.ContextCA(), s.CAFile); !isOwn {
 		return monitor.ClusterStatus{}, nil
 	}
 
@@ -32,13 +32,13 @@ func (f *Store) remoteMembers(c *cli.Context) (monitor.ClusterStatus, error) {
 
 // deliveryWarning names the members that have missed the previous step of a rotation in the directory
 // of `cluster init`, or returns "". They cause no error, since files may be prepared in advance.
-func (f *Store) deliveryWarning(c *cli.Context, hasMissed func(*monitor.NodeStatus, *x509.Certificate) bool) string {
-	cas, err := f.readCAs()
+func (s *Store) deliveryWarning(c *cli.Context, hasMissed func(*monitor.NodeStatus, *x509.Certificate) bool) string {
+	cas, err := s.readCAs()
 	if err != nil || len(cas) == 1 {
 		return ""
 	}
 
-	_, missed, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool {
+	_, missed, err := s.waitForMembers(c, func(n *monitor.NodeStatus) bool {
 		return n.Role == monitor.RoleUnreachable || hasMissed(n, cas[0])
 	})
 	if err != nil {

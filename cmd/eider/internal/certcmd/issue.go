@@ -101,9 +101,9 @@ func selectNodes(c *cli.Context, s *Store) ([]config.Node, error) {
 	return nodes, nil
 }
 
-func (f *Store) issueNodes(c *cli.Context, ca *pki.CA, nodes []config.Node, validity time.Duration, force bool) error {
+func (s *Store) issueNodes(c *cli.Context, ca *pki.CA, nodes []config.Node, validity time.Duration, force bool) error {
 	for _, n := range nodes {
-		file, err := f.IssueNode(ca, n, validity, force)
+		file, err := s.IssueNode(ca, n, validity, force)
 		if err != nil {
 			return err
 		}
@@ -192,21 +192,21 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 
 // hasForeignKey reports whether --ca-key names a file that a rotation must neither replace nor delete,
 // such as the key of a company's CA. current is the CA of that key, or nil.
-func (f *Store) hasForeignKey(current *pki.CA) bool {
+func (s *Store) hasForeignKey(current *pki.CA) bool {
 	// Two clusters may have the same name. Each has its key one directory below its configuration.
-	home := filepath.Dir(filepath.Dir(f.CAKey))
-	isOfOtherCluster := cmdline.FileExists(filepath.Join(home, config.FileName)) && !nodefiles.SameFile(home, filepath.Dir(f.ConfigPath))
+	home := filepath.Dir(filepath.Dir(s.CAKey))
+	isOfOtherCluster := cmdline.FileExists(filepath.Join(home, config.FileName)) && !nodefiles.SameFile(home, filepath.Dir(s.ConfigPath))
 
-	isOwn := current != nil && current.WasCreatedFor(f.Config.Cluster) && !isOfOtherCluster
-	return !isOwn && cmdline.FileExists(f.CAKey) && !nodefiles.SameFile(f.CAKey, f.defaultKey())
+	isOwn := current != nil && current.WasCreatedFor(s.Config.Cluster) && !isOfOtherCluster
+	return !isOwn && cmdline.FileExists(s.CAKey) && !nodefiles.SameFile(s.CAKey, s.defaultKey())
 }
 
 // defaultKey returns the path of the CA key without --ca-key.
-func (f *Store) defaultKey() string {
-	if key, isOfSetup := nodefiles.CAKeyFile(filepath.Dir(f.ConfigPath), f.Config.CAFile); isOfSetup {
+func (s *Store) defaultKey() string {
+	if key, isOfSetup := nodefiles.CAKeyFile(filepath.Dir(s.ConfigPath), s.Config.CAFile); isOfSetup {
 		return key
 	}
-	return filepath.Join(filepath.Dir(f.CAFile), config.CAKeyName)
+	return filepath.Join(filepath.Dir(s.CAFile), config.CAKeyName)
 }
 
 func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
@@ -238,15 +238,15 @@ func retireCA(c *cli.Context, s *Store, _ time.Duration) error {
 }
 
 // checkIsNewest returns an error if --ca-key names the key from before a rotation, whose CA is ca.
-func (f *Store) checkIsNewest(ca *pki.CA) error {
-	cas, err := f.readCAs()
+func (s *Store) checkIsNewest(ca *pki.CA) error {
+	cas, err := s.readCAs()
 	if err != nil || cas[0].Equal(ca.Cert) {
 		return err
 	}
 
-	for _, key := range []string{strings.TrimSuffix(f.CAKey, ".old"), f.defaultKey()} {
-		if other, err := pki.LoadCA(f.CAFile, key); err == nil && cas[0].Equal(other.Cert) {
-			return fmt.Errorf("%s is the key of an old CA; name %s with --ca-key", f.CAKey, key)
+	for _, key := range []string{strings.TrimSuffix(s.CAKey, ".old"), s.defaultKey()} {
+		if other, err := pki.LoadCA(s.CAFile, key); err == nil && cas[0].Equal(other.Cert) {
+			return fmt.Errorf("%s is the key of an old CA; name %s with --ca-key", s.CAKey, key)
 		}
 	}
 	return nil
@@ -254,41 +254,41 @@ func (f *Store) checkIsNewest(ca *pki.CA) error {
 
 // checkUnambiguous returns an error if --config names another cluster than that of the working directory,
 // whose CA the command would use.
-func (f *Store) checkUnambiguous() error {
-	dir := filepath.Dir(f.ConfigPath)
-	here, _ := pki.ReadCertificates(f.CAFile) // either may be missing
-	there, _ := pki.ReadCertificates(nodefiles.Resolve(dir, f.Config.CAFile))
+func (s *Store) checkUnambiguous() error {
+	dir := filepath.Dir(s.ConfigPath)
+	here, _ := pki.ReadCertificates(s.CAFile) // either may be missing
+	there, _ := pki.ReadCertificates(nodefiles.Resolve(dir, s.Config.CAFile))
 
 	isShared := func(ca *x509.Certificate) bool { return slices.ContainsFunc(there, ca.Equal) }
 	haveOtherCAs := len(here) > 0 && len(there) > 0 && !slices.ContainsFunc(here, isShared)
 	if haveOtherCAs && cmdline.FileExists(config.FileName) {
 		return fmt.Errorf("%s belongs to the cluster of the working directory, but %s has another CA; run the command in %s",
-			f.CAFile, f.ConfigPath, dir)
+			s.CAFile, s.ConfigPath, dir)
 	}
 	return nil
 }
 
 // trustOnly removes the other CAs, and the key that rotateCA has kept. Unless force is set, it refuses
 // while certificates in this directory depend on those CAs; see checkReissued.
-func (f *Store) trustOnly(ca *x509.Certificate, force bool) error {
-	if err := f.checkReissued(ca); err != nil && !force {
+func (s *Store) trustOnly(ca *x509.Certificate, force bool) error {
+	if err := s.checkReissued(ca); err != nil && !force {
 		return err
 	}
 
 	next := pki.Bundle{CAs: []*x509.Certificate{ca}}
-	if f.isSetupHost {
-		if err := nodefiles.RemoveRetiredKeys(filepath.Dir(f.ConfigPath), f.CAFile, next); err != nil {
+	if s.isSetupHost {
+		if err := nodefiles.RemoveRetiredKeys(filepath.Dir(s.ConfigPath), s.CAFile, next); err != nil {
 			return err
 		}
 	}
-	if err := pki.WriteBundle(f.CAFile, next.CAs); err != nil {
+	if err := pki.WriteBundle(s.CAFile, next.CAs); err != nil {
 		return err
 	}
-	return f.removeOldKey()
+	return s.removeOldKey()
 }
 
-func (f *Store) removeOldKey() error {
-	if err := os.Remove(f.CAKey + ".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+func (s *Store) removeOldKey() error {
+	if err := os.Remove(s.CAKey + ".old"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
@@ -296,7 +296,7 @@ func (f *Store) removeOldKey() error {
 
 // checkReissued returns an error that lists the nodes and operators whose certificates ca did not
 // sign, and the commands that issue new ones.
-func (f *Store) checkReissued(ca *x509.Certificate) error {
+func (s *Store) checkReissued(ca *x509.Certificate) error {
 	outdated := func(file string) (until time.Time, old bool) {
 		certs, err := pki.ReadCertificates(file)
 		if err != nil || certs[0].CheckSignatureFrom(ca) == nil {
@@ -306,14 +306,14 @@ func (f *Store) checkReissued(ca *x509.Certificate) error {
 	}
 
 	var holders, commands []string
-	for _, n := range f.Config.Nodes {
-		if _, old := outdated(f.nodeCertFile(n)); old {
+	for _, n := range s.Config.Nodes {
+		if _, old := outdated(s.nodeCertFile(n)); old {
 			holders = append(holders, "node "+n.ID)
 			commands = []string{"eider certificate node --all --force"}
 		}
 	}
 
-	dir := filepath.Dir(f.CAFile)
+	dir := filepath.Dir(s.CAFile)
 	for _, name := range config.Operators(dir) {
 		file, _ := config.OperatorFiles(dir, name)
 		if until, old := outdated(file); old && time.Now().Before(until) { // an expired certificate probably belongs to a former operator

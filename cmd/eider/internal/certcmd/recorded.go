@@ -79,8 +79,8 @@ func revokeNodeCertificates(ctx context.Context, c *cli.Context, node *client.Cl
 }
 
 // addInvited adds the nodes that nodefiles.Issuer has remembered, unless the configuration lists them.
-func (f *Store) addInvited() error {
-	dir := filepath.Join(filepath.Dir(f.CAFile), "invited")
+func (s *Store) addInvited() error {
+	dir := filepath.Join(filepath.Dir(s.CAFile), "invited")
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -96,10 +96,10 @@ func (f *Store) addInvited() error {
 			return fmt.Errorf("%w; delete the file, and invite its node again if it is a member", err)
 		}
 		for _, n := range conf.Nodes {
-			if conf.Cluster == f.Config.Cluster && !slices.Contains(f.Config.IDs(), n.ID) {
+			if conf.Cluster == s.Config.Cluster && !slices.Contains(s.Config.IDs(), n.ID) {
 				n.CertFile, n.KeyFile = config.NodeFiles(dir, n.ID)
-				f.Config.Nodes = append(f.Config.Nodes, n)
-				f.hasInvited = true
+				s.Config.Nodes = append(s.Config.Nodes, n)
+				s.hasInvited = true
 			}
 		}
 	}
@@ -107,9 +107,9 @@ func (f *Store) addInvited() error {
 }
 
 // nameRecipients lists the nodes that need new files, if the configuration does not show them all.
-func (f *Store) nameRecipients(c *cli.Context) {
-	if f.hasInvited {
+func (s *Store) nameRecipients(c *cli.Context) {
+	if s.hasInvited {
 		output.Notice(c, "invited nodes need the files, too: use `eider cluster files` for each member among %s",
-			strings.Join(f.Config.IDs(), ", "))
+			strings.Join(s.Config.IDs(), ", "))
 	}
 }

@@ -43,11 +43,11 @@ func configPath(c *cli.Context) string {
 
 // locateHostFiles makes the paths of an installed host independent of the working directory. The
 // paths of other configurations stay relative to it.
-func (f *Store) locateHostFiles() {
-	dir := filepath.Dir(f.ConfigPath)
-	key, ofSetup := nodefiles.CAKeyFile(dir, f.CAFile)
-	caFile := nodefiles.Resolve(dir, f.CAFile)
-	if !f.Config.TLS() || !cmdline.FileExists(caFile) {
+func (s *Store) locateHostFiles() {
+	dir := filepath.Dir(s.ConfigPath)
+	key, ofSetup := nodefiles.CAKeyFile(dir, s.CAFile)
+	caFile := nodefiles.Resolve(dir, s.CAFile)
+	if !s.Config.TLS() || !cmdline.FileExists(caFile) {
 		return
 	}
 
@@ -56,28 +56,28 @@ func (f *Store) locateHostFiles() {
 	if !isInstalled {
 		return
 	}
-	if cmdline.FileExists(f.CAFile) && !nodefiles.SameFile(f.CAFile, caFile) { // the working directory has another CA file
+	if cmdline.FileExists(s.CAFile) && !nodefiles.SameFile(s.CAFile, caFile) { // the working directory has another CA file
 		return
 	}
 
-	f.CAFile = caFile
-	for i := range f.Config.Nodes {
-		n := &f.Config.Nodes[i]
+	s.CAFile = caFile
+	for i := range s.Config.Nodes {
+		n := &s.Config.Nodes[i]
 		n.CertFile = nodefiles.Resolve(dir, n.CertFile)
 		n.KeyFile = nodefiles.Resolve(dir, n.KeyFile)
 	}
-	if f.CAKey == "" || nodefiles.SameFile(f.CAKey, key) {
-		f.CAKey = key
-		f.isSetupHost = ofSetup
+	if s.CAKey == "" || nodefiles.SameFile(s.CAKey, key) {
+		s.CAKey = key
+		s.isSetupHost = ofSetup
 	}
 }
 
 // members returns the status of the cluster. A host of `eider setup` uses its own node, whatever the current context is.
-func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
-	if !f.isSetupHost {
-		return f.remoteMembers(c)
+func (s *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
+	if !s.isSetupHost {
+		return s.remoteMembers(c)
 	}
-	node, err := f.OwnNode()
+	node, err := s.OwnNode()
 	if err != nil {
 		return monitor.ClusterStatus{}, err
 	}
@@ -88,39 +88,39 @@ func (f *Store) members(c *cli.Context) (monitor.ClusterStatus, error) {
 }
 
 // HasKeyOfSetup reports whether this host has a CA key that it may pass on.
-func (f *Store) HasKeyOfSetup() bool { return f.isSetupHost && cmdline.FileExists(f.CAKey) }
+func (s *Store) HasKeyOfSetup() bool { return s.isSetupHost && cmdline.FileExists(s.CAKey) }
 
 // CheckWritable returns an error if root must not write the files that the configuration names.
-func (f *Store) CheckWritable() error {
-	paths := []string{f.CAFile}
-	for _, n := range f.Config.Nodes {
-		paths = append(paths, cmp.Or(n.CertFile, f.CAFile), cmp.Or(n.KeyFile, f.CAFile))
+func (s *Store) CheckWritable() error {
+	paths := []string{s.CAFile}
+	for _, n := range s.Config.Nodes {
+		paths = append(paths, cmp.Or(n.CertFile, s.CAFile), cmp.Or(n.KeyFile, s.CAFile))
 	}
-	return nodefiles.CheckWritable(filepath.Dir(f.ConfigPath), paths...)
+	return nodefiles.CheckWritable(filepath.Dir(s.ConfigPath), paths...)
 }
 
 // own returns the node of this host in the configuration.
-func (f *Store) own() (config.Node, error) {
-	return f.Config.Node(nodefiles.NodeID(f.Config, cmdline.FileExists))
+func (s *Store) own() (config.Node, error) {
+	return s.Config.Node(nodefiles.NodeID(s.Config, cmdline.FileExists))
 }
 
 // RenewOwn issues a new certificate for the node of this host.
-func (f *Store) RenewOwn() error {
-	own, err := f.own()
+func (s *Store) RenewOwn() error {
+	own, err := s.own()
 	if err != nil {
 		return err
 	}
-	ca, err := f.loadCA()
+	ca, err := s.loadCA()
 	if err == nil {
-		_, err = f.IssueNode(ca, own, pki.CALife, true)
+		_, err = s.IssueNode(ca, own, pki.CALife, true)
 	}
 	return err
 }
 
 // OwnNode returns a client of the node of this host, without connecting. The caller closes it.
-func (f *Store) OwnNode() (*client.Client, error) {
-	dir := filepath.Dir(f.ConfigPath)
-	own, err := f.own()
+func (s *Store) OwnNode() (*client.Client, error) {
+	dir := filepath.Dir(s.ConfigPath)
+	own, err := s.own()
 	if err != nil {
 		return nil, err
 	}
@@ -137,12 +137,12 @@ func (f *Store) OwnNode() (*client.Client, error) {
 
 // checkNoRekey returns an error if the nodes may still need the transitional CAs of this host, which
 // the single steps of a rotation would drop.
-func (f *Store) checkNoRekey(c *cli.Context) error {
-	if bundle, err := pki.ReadBundle(f.CAFile); err != nil || bundle.Transitional == nil {
+func (s *Store) checkNoRekey(c *cli.Context) error {
+	if bundle, err := pki.ReadBundle(s.CAFile); err != nil || bundle.Transitional == nil {
 		return nil //nolint:nilerr // the caller reads the file, too
 	}
 
-	status, err := f.members(c)
+	status, err := s.members(c)
 	if err != nil {
 		return fmt.Errorf("cannot check whether the rekey is finished: %w; start the node", err)
 	}
@@ -154,13 +154,13 @@ func (f *Store) checkNoRekey(c *cli.Context) error {
 
 // printRotationSteps prints the steps after rotate-ca. The node of this host comes last: with its old
 // certificate and both CAs, it can connect to all others in the meantime.
-func (f *Store) printRotationSteps(c *cli.Context) {
-	own := nodefiles.NodeID(f.Config, cmdline.FileExists)
-	status, err := f.members(c)
+func (s *Store) printRotationSteps(c *cli.Context) {
+	own := nodefiles.NodeID(s.Config, cmdline.FileExists)
+	status, err := s.members(c)
 	others := memberIDs(status, func(n *monitor.NodeStatus) bool { return n.ID != own })
 
 	output.Line(c, "next:")
-	output.Line(c, "  copy %s to all operators and programs", f.CAFile)
+	output.Line(c, "  copy %s to all operators and programs", s.CAFile)
 	if err != nil {
 		output.Message(c, "  start the node, and run `eider cluster invite ID` for each other member, and its command on that host")
 	} else if len(others) > 0 {
@@ -176,11 +176,11 @@ const reloadTimeout = 5 * time.Second
 
 // waitForMembers waits up to reloadTimeout until no member is outdated. It returns the last status, and
 // the IDs of the members that still are; these cause no error.
-func (f *Store) waitForMembers(c *cli.Context, isOutdated func(*monitor.NodeStatus) bool) (monitor.ClusterStatus, []string, error) {
+func (s *Store) waitForMembers(c *cli.Context, isOutdated func(*monitor.NodeStatus) bool) (monitor.ClusterStatus, []string, error) {
 	ctx, cancel := context.WithTimeout(c.Context, reloadTimeout)
 	defer cancel()
 	for {
-		status, err := f.members(c)
+		status, err := s.members(c)
 		outdated := memberIDs(status, isOutdated)
 		if err != nil || len(outdated) == 0 {
 			return status, nil, err
@@ -206,14 +206,14 @@ func usesCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
 
 // checkTrusted returns an error if a running member would reject a certificate of the new CA of a
 // rotation. Unreachable nodes cause no error, since expired certificates must remain renewable.
-func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
-	bundle, err := pki.ReadBundle(f.CAFile)
+func (s *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
+	bundle, err := pki.ReadBundle(s.CAFile)
 	// With one CA, or if the previous one has expired, there is nothing to check.
 	if cas := bundle.All(); err != nil || len(cas) == 1 || time.Now().After(cas[1].NotAfter) {
 		return err
 	}
 
-	status, lacking, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return LacksCA(n, ca) })
+	status, lacking, err := s.waitForMembers(c, func(n *monitor.NodeStatus) bool { return LacksCA(n, ca) })
 	if err != nil {
 		output.Warning(c, "cannot check whether the members have the new CA: %v", err)
 	}
@@ -231,8 +231,8 @@ func (f *Store) checkTrusted(c *cli.Context, ca *x509.Certificate) error {
 
 // checkMembers returns an error unless all members use a certificate of ca. It also returns the other
 // members that trust further CAs.
-func (f *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthers []string, err error) {
-	status, outdated, err := f.waitForMembers(c, func(n *monitor.NodeStatus) bool { return !usesCA(n, ca) })
+func (s *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthers []string, err error) {
+	status, outdated, err := s.waitForMembers(c, func(n *monitor.NodeStatus) bool { return !usesCA(n, ca) })
 	if err != nil {
 		return nil, fmt.Errorf("cannot check the certificates of the members: %w; start the node, or use --force", err)
 	}
@@ -246,31 +246,31 @@ func (f *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthe
 
 // retireOnHost is retire-ca for a host of `eider setup`, which has the files of only one node, and
 // perhaps no CA key.
-func (f *Store) retireOnHost(c *cli.Context) error {
-	if err := f.checkNoRekey(c); err != nil {
+func (s *Store) retireOnHost(c *cli.Context) error {
+	if err := s.checkNoRekey(c); err != nil {
 		return err
 	}
 
-	cas, err := f.readCAs()
+	cas, err := s.readCAs()
 	if err != nil {
 		return err
 	}
 	if len(cas) == 1 { // the host has either finished the rotation, or missed it
-		output.Written(c, f.CAFile, "ca", "", "nothing to retire: %s has only the CA %q", f.CAFile, cas[0].Subject.CommonName)
+		output.Written(c, s.CAFile, "ca", "", "nothing to retire: %s has only the CA %q", s.CAFile, cas[0].Subject.CommonName)
 		output.Notice(c, "if that is the old CA, first run `%s` on the host of rotate-ca",
-			suggest.Command("eider cluster invite %v", nodefiles.NodeID(f.Config, cmdline.FileExists)))
-		return f.removeOldKey()
+			suggest.Command("eider cluster invite %v", nodefiles.NodeID(s.Config, cmdline.FileExists)))
+		return s.removeOldKey()
 	}
 
-	remaining, err := f.checkMembers(c, cas[0])
+	remaining, err := s.checkMembers(c, cas[0])
 	if err != nil && !c.Bool("force") {
 		return err
 	}
-	if err := f.trustOnly(cas[0], c.Bool("force")); err != nil {
+	if err := s.trustOnly(cas[0], c.Bool("force")); err != nil {
 		return err
 	}
 
-	output.Written(c, f.CAFile, "ca", "", "%s contains only the newest CA: copy it to all operators and programs", f.CAFile)
+	output.Written(c, s.CAFile, "ca", "", "%s contains only the newest CA: copy it to all operators and programs", s.CAFile)
 	if len(remaining) > 0 {
 		output.Notice(c, "an old CA is still trusted by %s; unless you just did, run this command there, too",
 			strings.Join(remaining, ", "))

@@ -87,14 +87,14 @@ func showCertificates(c *cli.Context) error {
 
 // certificateFiles returns the files of the CA, the nodes and the operators that this directory
 // should have.
-func (f *Store) certificateFiles() []string {
-	dir := filepath.Dir(f.CAFile)
-	files := []string{f.CAFile}
+func (s *Store) certificateFiles() []string {
+	dir := filepath.Dir(s.CAFile)
+	files := []string{s.CAFile}
 
-	own := nodefiles.NodeID(f.Config, cmdline.FileExists)
+	own := nodefiles.NodeID(s.Config, cmdline.FileExists)
 	isHost := own != "" && !cmdline.FileExists(filepath.Join(dir, config.CAKeyName))
-	for _, n := range f.Config.Nodes {
-		if file := f.nodeCertFile(n); !isHost || n.ID == own || cmdline.FileExists(file) { // a host has only its own
+	for _, n := range s.Config.Nodes {
+		if file := s.nodeCertFile(n); !isHost || n.ID == own || cmdline.FileExists(file) { // a host has only its own
 			files = append(files, file)
 		}
 	}

@@ -85,12 +85,12 @@ func checkDataDir(c *cli.Context) error {
 	return nil
 }
 
-func printDataDirReport(c *cli.Context, v dataDirReport) error {
+func printDataDirReport(c *cli.Context, r dataDirReport) error {
 	if c.Bool("json") {
-		return output.JSON(c, v)
+		return output.JSON(c, r)
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
-	for _, f := range v.Files {
+	for _, f := range r.Files {
 		what := "OK"
 		if !f.OK {
 			what = "BAD"

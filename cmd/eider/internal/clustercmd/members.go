@@ -149,11 +149,11 @@ func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id strin
 }
 
 // missingToJoin returns what a new node still lacks, or "" if it is a member and votes as planned.
-func missingToJoin(n cluster.Member, id string, vote bool) string {
+func missingToJoin(m cluster.Member, id string, vote bool) string {
 	switch {
-	case !n.In:
+	case !m.In:
 		return fmt.Sprintf("node %s has not requested to join; start it with --join, or set \"join\" in its configuration", id)
-	case n.Voter != vote:
+	case m.Voter != vote:
 		return fmt.Sprintf("node %s has joined and is catching up", id)
 	}
 	return ""
@@ -167,7 +167,7 @@ func printJoinHint(c *cli.Context, id string, m cluster.Members) {
 	}
 
 	address := "HOST:PORT"
-	if i := slices.IndexFunc(m.Nodes, func(n cluster.Member) bool { return n.In }); i >= 0 {
+	if i := slices.IndexFunc(m.Nodes, func(member cluster.Member) bool { return member.In }); i >= 0 {
 		address = m.Nodes[i].Address
 	}
 	output.Notice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: %s",
@@ -275,7 +275,7 @@ func replaceNode(ctx context.Context, c *cli.Context, node *client.Client, ids [
 	}
 
 	op := cluster.MemberOp{Kind: cluster.MemberJoin, ID: newID, By: oldID}
-	op.Vote = slices.ContainsFunc(m.Nodes, func(n cluster.Member) bool { return n.ID == oldID && n.Voter })
+	op.Vote = slices.ContainsFunc(m.Nodes, func(member cluster.Member) bool { return member.ID == oldID && member.Voter })
 	err = changeMembers(ctx, c, node, op, func(m map[string]cluster.Member) string {
 		if m[newID].In && m[oldID].ID == "" {
 			return ""

@@ -53,8 +53,8 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 
 		zones = zones[count:]
 		hadNobody = hadNobody && done.NoSecondaries
-		for _, r := range done.Lacking {
-			lacking = append(lacking, fmt.Sprintf("%s at %s (%s)", r.Zone, r.Secondary, r.Why))
+		for _, s := range done.Lacking {
+			lacking = append(lacking, fmt.Sprintf("%s at %s (%s)", s.Zone, s.Secondary, s.Why))
 		}
 		for _, server := range done.Unawaited {
 			unawaited[server.Name+" at "+server.Address] = true

@@ -53,12 +53,12 @@ func flagValues(f cli.Flag) valueSource {
 }
 
 // argumentValues returns the source for the argument with a placeholder, or nil.
-func (l *completion) argumentValues(placeholder string) valueSource {
+func (comp *completion) argumentValues(placeholder string) valueSource {
 	if placeholder == "" {
 		return nil
 	}
-	noun := l.names[0]
-	verb := l.names[len(l.names)-1]
+	noun := comp.names[0]
+	verb := comp.names[len(comp.names)-1]
 	switch {
 	case noun == "config" && strings.HasPrefix(placeholder, "KEY"):
 		return configKeys(strings.TrimSuffix(strings.TrimPrefix(placeholder, "KEY"), "VALUE"))

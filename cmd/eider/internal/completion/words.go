@@ -119,21 +119,21 @@ func withGlobalFlags(flags []cli.Flag) []cli.Flag {
 }
 
 // candidates returns the possible words at the cursor. Not all of them start with the current word.
-func (l *completion) candidates(ctx context.Context) []string {
-	flags, args := cmdline.SplitFlags(l.known, l.words)
-	if f := flagWithoutValue(l.known, flags); f != nil {
-		flags, _ = cmdline.SplitFlags(l.known, l.words[:len(l.words)-1])
-		return l.lookUp(ctx, flagValues(f), flags)
+func (comp *completion) candidates(ctx context.Context) []string {
+	flags, args := cmdline.SplitFlags(comp.known, comp.words)
+	if f := flagWithoutValue(comp.known, flags); f != nil {
+		flags, _ = cmdline.SplitFlags(comp.known, comp.words[:len(comp.words)-1])
+		return comp.lookUp(ctx, flagValues(f), flags)
 	}
-	if strings.HasPrefix(l.word, "-") {
-		return l.unusedFlags(flags)
+	if strings.HasPrefix(comp.word, "-") {
+		return comp.unusedFlags(flags)
 	}
 	var words []string
-	if len(l.cmd.Subcommands) > 0 && cmdline.FirstArgument(l.cmd, l.words) == len(l.words) {
-		words = append(cmdline.SubcommandNames(l.cmd), "help")
+	if len(comp.cmd.Subcommands) > 0 && cmdline.FirstArgument(comp.cmd, comp.words) == len(comp.words) {
+		words = append(cmdline.SubcommandNames(comp.cmd), "help")
 	}
-	placeholder := placeholderAt(l.cmd.ArgsUsage, len(args))
-	return slices.Concat(words, literalWords(placeholder), l.lookUp(ctx, l.argumentValues(placeholder), flags))
+	placeholder := placeholderAt(comp.cmd.ArgsUsage, len(args))
+	return slices.Concat(words, literalWords(placeholder), comp.lookUp(ctx, comp.argumentValues(placeholder), flags))
 }
 
 // flagWithoutValue returns the last of the flags from cmdline.SplitFlags if its value is missing, or nil.
@@ -152,8 +152,8 @@ func flagWithoutValue(known []cli.Flag, flags []string) cli.Flag {
 }
 
 // unusedFlags returns the flags that are repeatable or not among the used words, without former names.
-func (l *completion) unusedFlags(used []string) (words []string) {
-	for _, f := range slices.Concat(l.known, []cli.Flag{cli.HelpFlag}) {
+func (comp *completion) unusedFlags(used []string) (words []string) {
+	for _, f := range slices.Concat(comp.known, []cli.Flag{cli.HelpFlag}) {
 		if !cmdline.IsRepeatable(f) &&
 			slices.ContainsFunc(used, func(word string) bool { return cmdline.FindFlag([]cli.Flag{f}, word) != nil }) {
 			continue
@@ -188,16 +188,16 @@ func literalWords(placeholder string) []string {
 
 // lookUp returns the values of a source, which may be nil. The source sees the flags of the command
 // line. It returns nothing if these are invalid, or if no node responds.
-func (l *completion) lookUp(ctx context.Context, source valueSource, flags []string) (values []string) {
+func (comp *completion) lookUp(ctx context.Context, source valueSource, flags []string) (values []string) {
 	if source == nil {
 		return nil
 	}
 	parser := &cli.App{
-		Flags: l.known, HideHelp: true, DisableSliceFlagSeparator: true,
+		Flags: comp.known, HideHelp: true, DisableSliceFlagSeparator: true,
 		Reader: strings.NewReader(""), // never prompt for a token
 		Writer: io.Discard, ErrWriter: io.Discard, ExitErrHandler: func(*cli.Context, error) {},
 		Action: func(c *cli.Context) error {
-			values = source(c, l.word)
+			values = source(c, comp.word)
 			return nil
 		},
 	}

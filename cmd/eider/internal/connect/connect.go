@@ -122,8 +122,8 @@ func (t *Target) ContextCA() string {
 
 // isRemoteCluster reports whether all addresses are the operator_loc of nodes of one cluster.
 func (t *Target) isRemoteCluster() bool {
-	return t.credentials.isRemote() && !slices.ContainsFunc(t.Addresses, func(p nodeAddress) bool {
-		network, _ := client.SplitAddr(p.Addr)
+	return t.credentials.isRemote() && !slices.ContainsFunc(t.Addresses, func(a nodeAddress) bool {
+		network, _ := client.SplitAddr(a.Addr)
 		return network == "unix"
 	})
 }
@@ -318,7 +318,7 @@ func (t *Target) startHint() string {
 
 	hint := "start a node with `" + start + "`, run the command in the directory of a node, or select a socket with --socket"
 	service := serviceAddresses()
-	usesOtherNode := len(service) > 0 && !slices.ContainsFunc(t.Addresses, func(p nodeAddress) bool { return p.Addr == service[0].Addr })
+	usesOtherNode := len(service) > 0 && !slices.ContainsFunc(t.Addresses, func(a nodeAddress) bool { return a.Addr == service[0].Addr })
 	switch {
 	case usesOtherNode:
 		hint = "start that node, or select a socket with --socket; the local service uses " + service[0].Addr
@@ -338,8 +338,8 @@ func (t *Target) startHint() string {
 }
 
 // isInDataDir reports whether an address is a socket next to the store of a node.
-func isInDataDir(p nodeAddress) bool {
-	network, path := client.SplitAddr(p.Addr)
+func isInDataDir(a nodeAddress) bool {
+	network, path := client.SplitAddr(a.Addr)
 	return network == "unix" && hasStore(filepath.Dir(path))
 }
 
@@ -353,33 +353,33 @@ func (e DeniedError) Error() string {
 
 // rejection explains a failure that shows that a node is there: it has refused the client, or the client
 // has refused its certificate. It returns nil for other failures.
-func rejection(p nodeAddress, err error, sent Credentials) error {
+func rejection(a nodeAddress, err error, sent Credentials) error {
 	var said *client.RequestError
 	var foreign *pki.RefusedError
 	var validity *pki.ValidityError
 	isRejected := isTLSAlert(err) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) // a reset can overtake the alert
-	network, _ := client.SplitAddr(p.Addr)
+	network, _ := client.SplitAddr(a.Addr)
 
 	switch {
 	case errors.As(err, &said):
-		return fmt.Errorf("%s (%s): %w", p.Addr, p.source, said)
+		return fmt.Errorf("%s (%s): %w", a.Addr, a.source, said)
 	case errors.As(err, &validity):
-		return fmt.Errorf("%s (%s): %w", p.Addr, p.source, validity)
+		return fmt.Errorf("%s (%s): %w", a.Addr, a.source, validity)
 	case errors.As(err, &foreign):
 		return fmt.Errorf("%s (%s) does not belong to the cluster of the trusted CA: %w; "+
 			"if the CA was replaced, get the new ca.pem, or renew the certificate of the node",
-			p.Addr, p.source, foreign)
+			a.Addr, a.source, foreign)
 	case isRejected && sent.checkValidity() != nil:
-		return fmt.Errorf("%s (%s) rejects the client certificate: %w", p.Addr, p.source, sent.checkValidity())
+		return fmt.Errorf("%s (%s) rejects the client certificate: %w", a.Addr, a.source, sent.checkValidity())
 	case isTLSAlert(err):
 		return fmt.Errorf("%s (%s) rejects the client certificate: %s; "+
 			"to issue one: eider certificate operator NAME; to inspect it: eider certificate show FILE; "+
 			"if it is valid, check that the node has the newest ca.pem and the correct time",
-			p.Addr, p.source, DescribeDialError(err))
+			a.Addr, a.source, DescribeDialError(err))
 	case errors.Is(err, io.EOF) && network == "tcp" && !sent.isRemote():
 		return fmt.Errorf("%s (%s) closes unencrypted connections; "+
 			"an operator_loc requires TLS: add --ca tls/ca.pem, and --cert FILE or --token-file FILE",
-			p.Addr, p.source)
+			a.Addr, a.source)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ const slowSelection = 500 * time.Millisecond
 
 // saveAddresses stores other addresses for the context. It leaves a read-only file or a link alone,
 // since another program may manage these.
-func (x *chosenContext) saveAddresses(c *cli.Context, addresses []string) error {
+func (cc *chosenContext) saveAddresses(c *cli.Context, addresses []string) error {
 	if err := checkOwnContexts(); err != nil {
 		return err
 	}
@@ -31,26 +31,26 @@ func (x *chosenContext) saveAddresses(c *cli.Context, addresses []string) error 
 			return fmt.Errorf("%s is read-only or a link", f.Path)
 		}
 
-		stored := f.Contexts[x.name]
-		if !slices.Equal(stored.Addresses, x.Addresses) {
+		stored := f.Contexts[cc.name]
+		if !slices.Equal(stored.Addresses, cc.Addresses) {
 			return fmt.Errorf("another command has changed %s", f.Path)
 		}
 
 		stored.Addresses = addresses
-		f.Contexts[x.name] = stored
+		f.Contexts[cc.name] = stored
 		if err := f.Save(); err != nil {
 			return err
 		}
-		x.Addresses = addresses
+		cc.Addresses = addresses
 		return nil
 	})(c)
 }
 
 // startWith moves the addresses before a position to the end, and saves the context, so that later commands
-// do not wait for them. It does nothing if x is nil.
-func (x *chosenContext) startWith(c *cli.Context, position int) {
-	if x != nil && position > 0 {
-		_ = x.saveAddresses(c, slices.Concat(x.Addresses[position:], x.Addresses[:position])) // the order only saves time
+// do not wait for them. It does nothing if cc is nil.
+func (cc *chosenContext) startWith(c *cli.Context, position int) {
+	if cc != nil && position > 0 {
+		_ = cc.saveAddresses(c, slices.Concat(cc.Addresses[position:], cc.Addresses[:position])) // the order only saves time
 	}
 }
 

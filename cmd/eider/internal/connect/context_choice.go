@@ -141,34 +141,34 @@ func overriddenContextHint() string {
 
 // checkOneNode returns an error if a command changes only its own node, and the context leaves open
 // which one that is.
-func (x *chosenContext) checkOneNode(c *cli.Context) error {
+func (cc *chosenContext) checkOneNode(c *cli.Context) error {
 	name := cmdline.CommandName(c)
 	changesNode := name == "config reload" || (name == "cluster recover" && c.Bool("yes"))
-	if changesNode && len(x.addresses(c)) > 1 && c.String(option.Node) == "" {
-		return cmdline.Errorf(c, "the command concerns one node, but context %s has several; select the node with -n or --socket", x.name)
+	if changesNode && len(cc.addresses(c)) > 1 && c.String(option.Node) == "" {
+		return cmdline.Errorf(c, "the command concerns one node, but context %s has several; select the node with -n or --socket", cc.name)
 	}
 	return nil
 }
 
 // addresses returns the addresses of the context, or that of --socket.
-func (x *chosenContext) addresses(c *cli.Context) (places []nodeAddress) {
+func (cc *chosenContext) addresses(c *cli.Context) (places []nodeAddress) {
 	if socket := c.String("socket"); socket != "" {
 		return []nodeAddress{{socket, "--socket"}}
 	}
-	for _, addr := range x.Addresses {
-		places = append(places, nodeAddress{addr, fmt.Sprintf("context %s", x.name)})
+	for _, addr := range cc.Addresses {
+		places = append(places, nodeAddress{addr, fmt.Sprintf("context %s", cc.name)})
 	}
 	return places
 }
 
 // complete returns the given credentials, with those of the context in place of missing ones.
-func (x *chosenContext) complete(given Credentials) Credentials {
-	given.CA = cmp.Or(given.CA, x.CA)
+func (cc *chosenContext) complete(given Credentials) Credentials {
+	given.CA = cmp.Or(given.CA, cc.CA)
 	given.ofContext = true
 	if given.Cert == "" && given.Token == "" {
-		given.Cert = x.Cert
-		given.Key = x.Key
-		given.Token = x.Token
+		given.Cert = cc.Cert
+		given.Key = cc.Key
+		given.Token = cc.Token
 	}
 	return given
 }

@@ -70,29 +70,29 @@ func mayUseKeyVariable(cert string) bool {
 // ParseCredentials reads the credentials that the flags or the environment refer to.
 func ParseCredentials(c *cli.Context) (Credentials, error) {
 	cert, key, file := credentialFiles(c)
-	p := Credentials{CA: flagOrVariable(c, "ca", option.CAVariable, true), Cert: cert, Key: key}
+	cr := Credentials{CA: flagOrVariable(c, "ca", option.CAVariable, true), Cert: cert, Key: key}
 	switch {
 	case key != "" && cert == "":
-		return p, cmdline.Errorf(c, "--cert-key requires --cert")
+		return cr, cmdline.Errorf(c, "--cert-key requires --cert")
 	case cert != "" && file != "" && c.IsSet("cert"):
-		return p, cmdline.Errorf(c, "--cert and --token-file name different identities; use one of them")
+		return cr, cmdline.Errorf(c, "--cert and --token-file name different identities; use one of them")
 	case cert != "" && file != "":
-		return p, cmdline.Errorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
+		return cr, cmdline.Errorf(c, "$%s and $%s name different identities; unset one, or use --cert or --token-file",
 			option.CertVariable, option.TokenFileVariable)
 	case cert != "" && key == "":
-		p.Key = strings.TrimSuffix(cert, ".pem") + ".key"
+		cr.Key = strings.TrimSuffix(cert, ".pem") + ".key"
 	case cert == "" && hasTokenVariable(c):
 		token := text.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
-		p.Token = strings.TrimSpace(string(token))
-		p.isTokenOfVariable = true
+		cr.Token = strings.TrimSpace(string(token))
+		cr.isTokenOfVariable = true
 	case file != "":
 		token, err := readToken(c, file)
 		if err != nil {
-			return p, fmt.Errorf("--token-file: %w", err)
+			return cr, fmt.Errorf("--token-file: %w", err)
 		}
-		p.Token = token
+		cr.Token = token
 	}
-	return p, nil
+	return cr, nil
 }
 
 // hasTokenVariable reports whether option.TokenVariable is set, and no flag or token file replaces it.
@@ -103,11 +103,11 @@ func hasTokenVariable(c *cli.Context) bool {
 }
 
 // CheckTokenVariable returns an error if the token is an invalid one from option.TokenVariable.
-func (p Credentials) CheckTokenVariable() error {
-	if !p.isTokenOfVariable {
+func (cr Credentials) CheckTokenVariable() error {
+	if !cr.isTokenOfVariable {
 		return nil
 	}
-	_, err := tokens.Parse(p.Token)
+	_, err := tokens.Parse(cr.Token)
 	return cmdline.PrefixError("$"+option.TokenVariable, err)
 }
 
@@ -134,10 +134,10 @@ func readToken(c *cli.Context, file string) (string, error) {
 	return token, nil
 }
 
-// checkValidity returns an error if p.Cert is an operator certificate that has expired or is not valid
+// checkValidity returns an error if cr.Cert is an operator certificate that has expired or is not valid
 // yet, which the TLS alert of a node does not show.
-func (p Credentials) checkValidity() error {
-	certs, _ := pki.ReadCertificates(p.Cert) // there may be none
+func (cr Credentials) checkValidity() error {
+	certs, _ := pki.ReadCertificates(cr.Cert) // there may be none
 	if len(certs) == 0 {
 		return nil
 	}
@@ -147,25 +147,25 @@ func (p Credentials) checkValidity() error {
 	switch now := time.Now(); {
 	case name.Role != pki.RoleOperator: // the advice below would not apply
 	case now.After(cert.NotAfter):
-		return fmt.Errorf("%s expired %s; renew it where the CA key is: %s", p.Cert, cert.NotAfter.UTC().Format(time.RFC3339),
+		return fmt.Errorf("%s expired %s; renew it where the CA key is: %s", cr.Cert, cert.NotAfter.UTC().Format(time.RFC3339),
 			suggest.Command("eider certificate operator %v --force", name.ID))
 	case now.Before(cert.NotBefore):
 		return fmt.Errorf("%s is not valid before %s; check the clocks of the node and of the host that issued it",
-			p.Cert, cert.NotBefore.UTC().Format(time.RFC3339))
+			cr.Cert, cert.NotBefore.UTC().Format(time.RFC3339))
 	}
 	return nil
 }
 
 // isRemote reports whether to connect to nodes over the network.
-func (p Credentials) isRemote() bool {
-	hasExplicitToken := p.Token != "" && !p.isTokenOfVariable
-	return p.CA != "" || p.Cert != "" || hasExplicitToken
+func (cr Credentials) isRemote() bool {
+	hasExplicitToken := cr.Token != "" && !cr.isTokenOfVariable
+	return cr.CA != "" || cr.Cert != "" || hasExplicitToken
 }
 
 // clientFactory returns a function that creates a client for an address. That function reads the TLS
 // files for its first network address, and is not safe for concurrent use.
-func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
-	if !p.isRemote() {
+func (cr Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.Client, error), error) {
+	if !cr.isRemote() {
 		return func(addr string) (*client.Client, error) { return client.New(addr), nil }, nil
 	}
 
@@ -180,27 +180,27 @@ func (p Credentials) clientFactory(c *cli.Context) (func(addr string) (*client.C
 		}
 
 		if conf == nil {
-			if err := p.CheckTokenVariable(); err != nil {
+			if err := cr.CheckTokenVariable(); err != nil {
 				return nil, err
 			}
-			ca, cluster, err := p.trustedCA(c)
+			ca, cluster, err := cr.trustedCA(c)
 			if err != nil {
 				return nil, err
 			}
-			if conf, err = (pki.Client{CA: ca, Cert: p.Cert, Key: p.Key, Cluster: cluster}).Config(); err != nil {
+			if conf, err = (pki.Client{CA: ca, Cert: cr.Cert, Key: cr.Key, Cluster: cluster}).Config(); err != nil {
 				return nil, err
 			}
 		}
-		return client.NewRemote(addr, conf, p.Token), nil
+		return client.NewRemote(addr, conf, cr.Token), nil
 	}, nil
 }
 
 // trustedCA returns the file of the trusted CAs, and the expected cluster name if a configuration
 // defines it. With --ca, the configuration in the working directory is used only if it has the same
 // CA: it may belong to another cluster, or be invalid.
-func (p Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
-	if p.ofContext {
-		return p.CA, "", nil
+func (cr Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
+	if cr.ofContext {
+		return cr.CA, "", nil
 	}
 
 	path := c.String(option.Config)
@@ -209,11 +209,11 @@ func (p Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
 	}
 	conf, err := config.Load(path)
 	isImplicit := !c.IsSet(option.Config)
-	isDispensable := p.CA != "" || errors.Is(err, fs.ErrNotExist)
+	isDispensable := cr.CA != "" || errors.Is(err, fs.ErrNotExist)
 	switch {
-	case err == nil && p.CA == "":
-		p.CA = conf.CAFile
-	case err == nil && isImplicit && !sameFile(conf.CAFile, p.CA):
+	case err == nil && cr.CA == "":
+		cr.CA = conf.CAFile
+	case err == nil && isImplicit && !sameFile(conf.CAFile, cr.CA):
 		conf = nil
 	case err != nil && isImplicit && isDispensable:
 		conf = nil
@@ -221,13 +221,13 @@ func (p Credentials) trustedCA(c *cli.Context) (ca, cluster string, err error) {
 		return "", "", err
 	}
 
-	if p.CA == "" {
+	if cr.CA == "" {
 		return "", "", ErrNoCA
 	}
 	if conf != nil {
 		cluster = conf.Cluster
 	}
-	return p.CA, cluster, nil
+	return cr.CA, cluster, nil
 }
 
 func sameFile(a, b string) bool {

@@ -75,7 +75,7 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 // answers queries, or "" if this host has no node.
 func LocalQueryAddress(c *cli.Context) (string, error) {
 	places, _ := NodeAddresses(c, false) // an invalid configuration has no node
-	t := &Target{Addresses: slices.DeleteFunc(places, func(p nodeAddress) bool { return !config.IsSocketPath(p.Addr) })}
+	t := &Target{Addresses: slices.DeleteFunc(places, func(a nodeAddress) bool { return !config.IsSocketPath(a.Addr) })}
 	var nodes []*client.Client
 	for _, p := range t.Addresses {
 		nodes = append(nodes, client.New(p.Addr))
@@ -181,8 +181,8 @@ func serviceAddresses() []nodeAddress {
 				places[i].Addr = filepath.Join(dir, p.Addr)
 			}
 		}
-		return slices.DeleteFunc(places, func(p nodeAddress) bool { // only one of the configured nodes runs on this host
-			return len(places) > 1 && config.IsSocketPath(p.Addr) && !cmdline.FileExists(p.Addr)
+		return slices.DeleteFunc(places, func(a nodeAddress) bool { // only one of the configured nodes runs on this host
+			return len(places) > 1 && config.IsSocketPath(a.Addr) && !cmdline.FileExists(a.Addr)
 		})
 	}
 	return nil
@@ -215,7 +215,7 @@ func configAddresses(path, id, dir string, remote bool) ([]nodeAddress, error) {
 			continue
 		}
 		SetDataDir(&n, dir)
-		if !slices.ContainsFunc(places, func(p nodeAddress) bool { return p.Addr == n.AdminLoc }) {
+		if !slices.ContainsFunc(places, func(a nodeAddress) bool { return a.Addr == n.AdminLoc }) {
 			places = append(places, nodeAddress{n.AdminLoc, fmt.Sprintf("node %s in %s", n.ID, path)})
 		}
 	}

@@ -74,16 +74,16 @@ func (f *File) Save() error {
 // ConflictsWithLocalConfig reports whether the working directory has a configuration that may describe
 // another cluster. That of the same cluster shares an address and a CA with the context: addresses
 // alone repeat in separate networks, and a copy of a cluster may have the same CA.
-func ConflictsWithLocalConfig(x Context) bool {
+func ConflictsWithLocalConfig(o Context) bool {
 	if _, err := os.Stat(option.DefaultConfig); err != nil {
 		return false
 	}
 	conf, err := config.Load(option.DefaultConfig)
-	if err != nil || !slices.ContainsFunc(conf.Nodes, func(n config.Node) bool { return slices.Contains(x.Addresses, n.OperatorLoc) }) {
+	if err != nil || !slices.ContainsFunc(conf.Nodes, func(n config.Node) bool { return slices.Contains(o.Addresses, n.OperatorLoc) }) {
 		return true
 	}
 	local, _ := pki.ReadCertificates(conf.CAFile) // an unreadable file matches nothing
-	trusted, _ := pki.ReadCertificates(x.CA)
+	trusted, _ := pki.ReadCertificates(o.CA)
 	for _, ca := range local {
 		if slices.ContainsFunc(trusted, ca.Equal) {
 			return false

@@ -110,72 +110,72 @@ func printSigningStatus(c *cli.Context, list []signer.Status, err error) error {
 	return nil
 }
 
-func printZoneSigning(c *cli.Context, z *signer.Status) {
-	output.Line(c, "%s", formatSigningState(z))
-	if hasEarlyDS(z) {
+func printZoneSigning(c *cli.Context, s *signer.Status) {
+	output.Line(c, "%s", formatSigningState(s))
+	if hasEarlyDS(s) {
 		output.Line(c, "   until the wait ends, resolvers that have cached unsigned records may reject the zone")
 	}
 
-	if !z.Checked.IsZero() {
-		output.Message(c, "   DS in the parent zone: %s, seen %s", z.ParentDS, formatTime(z.Checked))
-	} else if z.Secure && !z.HasLocalParent() {
+	if !s.Checked.IsZero() {
+		output.Message(c, "   DS in the parent zone: %s, seen %s", s.ParentDS, formatTime(s.Checked))
+	} else if s.Secure && !s.HasLocalParent() {
 		output.Message(c, "   DS in the parent zone: confirmed by a user or assumed by an import; not checked")
 	}
-	if time.Since(z.Repaired) < repairShownFor {
-		output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(z.Repaired))
+	if time.Since(s.Repaired) < repairShownFor {
+		output.Line(c, "   repaired at %s: signatures were missing or invalid, or the NSEC chain was wrong", formatTime(s.Repaired))
 	}
-	printKeptKeys(c, z)
-	for _, warning := range z.Options {
+	printKeptKeys(c, s)
+	for _, warning := range s.Options {
 		output.Message(c, "   %s; %s", warning.Cause, warning.Fix)
 	}
 
-	for _, step := range z.Steps(time.Now()) {
+	for _, step := range s.Steps(time.Now()) {
 		output.Message(c, "   %-8s %s", step.Who, step.Text)
 	}
 }
 
 // formatSigningState returns the first line of a zone's status: its state, its keys and the expiration of its signatures.
-func formatSigningState(z *signer.Status) string {
-	text := z.Zone + "  " + z.State
+func formatSigningState(s *signer.Status) string {
+	text := s.Zone + "  " + s.State
 	switch {
-	case hasEarlyDS(z):
+	case hasEarlyDS(s):
 		text += ", DS published early"
-	case z.Secure && z.Withheld == signer.WithheldElsewhere:
+	case s.Secure && s.Withheld == signer.WithheldElsewhere:
 		text += ", but delegated to servers without its keys"
-	case z.Secure:
+	case s.Secure:
 		text += ", secure"
-	case z.Bogus:
+	case s.Bogus:
 		text += ", BOGUS: validating resolvers reject it"
 	}
 
-	for _, k := range z.Keys {
+	for _, k := range s.Keys {
 		if (k.Shown || !k.Leaves) && !k.Other {
 			text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
 		}
 	}
 
 	switch {
-	case z.Expires.IsZero():
+	case s.Expires.IsZero():
 		return text
-	case z.HasExpiredSignature(time.Now()):
-		return text + "  signatures expired " + formatTime(z.Expires)
+	case s.HasExpiredSignature(time.Now()):
+		return text + "  signatures expired " + formatTime(s.Expires)
 	}
-	return text + "  signatures valid until " + formatTime(z.Expires)
+	return text + "  signatures valid until " + formatTime(s.Expires)
 }
 
 // printKeptKeys explains the keys that an import has found in the middle of a rollover.
-func printKeptKeys(c *cli.Context, z *signer.Status) {
-	for _, k := range z.Keys {
+func printKeptKeys(c *cli.Context, s *signer.Status) {
+	for _, k := range s.Keys {
 		if !k.Kept {
 			continue
 		}
 
-		until := "`" + suggest.Command("eider dnssec roll --ksk %v", z.Zone) + "`"
+		until := "`" + suggest.Command("eider dnssec roll --ksk %v", s.Zone) + "`"
 		if keyRole(k) == "ZSK" {
-			until = "`" + suggest.Command("eider dnssec roll --zsk %v", z.Zone) + "`, or set the option zsk="
+			until = "`" + suggest.Command("eider dnssec roll --zsk %v", s.Zone) + "`, or set the option zsk="
 		}
 		if !signer.CanGenerate(k.Algorithm) {
-			until = "`" + suggest.Command("eider dnssec roll --algorithm ecdsa %v", z.Zone) + "`"
+			until = "`" + suggest.Command("eider dnssec roll --algorithm ecdsa %v", s.Zone) + "`"
 		}
 		output.Message(c, "   %s %d stays published, as on the old server, until you run %s", keyRole(k), k.Tag, until)
 	}
@@ -192,25 +192,25 @@ func keyRole(k signer.Key) string {
 }
 
 // hasEarlyDS reports whether the parent zone has a DS before the zone has asked for its first one.
-func hasEarlyDS(z *signer.Status) bool {
+func hasEarlyDS(s *signer.Status) bool {
 	// With other signers, the DS is theirs, and no resolver queries this cluster yet.
-	if !z.Secure || z.Elsewhere != nil {
+	if !s.Secure || s.Elsewhere != nil {
 		return false
 	}
 
 	// A request for a stolen key was withdrawn; it is not yet to come.
-	if slices.ContainsFunc(z.Keys, func(k signer.Key) bool { return k.Stolen }) {
+	if slices.ContainsFunc(s.Keys, func(k signer.Key) bool { return k.Stolen }) {
 		return false
 	}
 
 	// A rollover puts its own steps before the request for the DS. The DS is still early while one
 	// of them is due or in progress.
-	isStepDue := z.Next == "publish" || z.Next == "resign"
-	isStepInProgress := z.Waits == "nodes" || z.Waits == "signatures"
-	isRequestDelayed := isStepDue || isStepInProgress || z.Waits == "caches"
+	isStepDue := s.Next == "publish" || s.Next == "resign"
+	isStepInProgress := s.Waits == "nodes" || s.Waits == "signatures"
+	isRequestDelayed := isStepDue || isStepInProgress || s.Waits == "caches"
 
-	_, isEarly := z.KeysForParent()
-	return isEarly && z.State == signer.StateSigned && isRequestDelayed
+	_, isEarly := s.KeysForParent()
+	return isEarly && s.State == signer.StateSigned && isRequestDelayed
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

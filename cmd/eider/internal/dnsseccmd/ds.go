@@ -25,42 +25,42 @@ import (
 
 // printDS prints the DS records that the parent zone should have. If they must not be published now,
 // a comment says so.
-func printDS(c *cli.Context, z *signer.Status) error {
-	if z.Withheld == signer.WithheldStolen {
-		return fmt.Errorf("the DS record of %s is withheld: %s", z.Zone, z.ExplainWithheld(z.Zone))
+func printDS(c *cli.Context, s *signer.Status) error {
+	if s.Withheld == signer.WithheldStolen {
+		return fmt.Errorf("the DS record of %s is withheld: %s", s.Zone, s.ExplainWithheld(s.Zone))
 	}
 	if c.Bool("json") {
-		return output.JSON(c, registrarKeys(z))
+		return output.JSON(c, registrarKeys(s))
 	}
 
-	if z.Elsewhere != nil {
-		printKeysForOtherSigners(c, z)
+	if s.Elsewhere != nil {
+		printKeysForOtherSigners(c, s)
 	}
-	if warning := publicationWarning(z); warning != "" {
+	if warning := publicationWarning(s); warning != "" {
 		output.Message(c, "; %s", warning)
 	}
-	keys, _ := z.KeysForParent()
-	printParentRecords(c, z.Zone, keys)
+	keys, _ := s.KeysForParent()
+	printParentRecords(c, s.Zone, keys)
 	return nil
 }
 
 // publicationWarning returns the reason not to publish the DS records of a zone now, or "".
-func publicationWarning(z *signer.Status) string {
-	_, isEarly := z.KeysForParent()
+func publicationWarning(s *signer.Status) string {
+	_, isEarly := s.KeysForParent()
 	switch {
-	case z.Withheld != "":
-		return "do not publish: " + z.ExplainWithheld(z.Zone)
-	case z.HasExpiredSignature(time.Now()):
+	case s.Withheld != "":
+		return "do not publish: " + s.ExplainWithheld(s.Zone)
+	case s.HasExpiredSignature(time.Now()):
 		return "do not publish: " + errExpired.Error()
 	case !isEarly:
 		return ""
 	}
 
 	until := "unsigned records have expired from caches"
-	if !z.Request.From.IsZero() {
-		until = formatTime(z.Request.From)
+	if !s.Request.From.IsZero() {
+		until = formatTime(s.Request.From)
 	}
-	return fmt.Sprintf("do not publish before %s: `%s` shows when it is safe", until, suggest.Command("eider dnssec status %v", z.Zone))
+	return fmt.Sprintf("do not publish before %s: `%s` shows when it is safe", until, suggest.Command("eider dnssec status %v", s.Zone))
 }
 
 var errExpired = errors.New("signatures have expired; with a DS record, resolvers would reject the zone")
@@ -80,9 +80,9 @@ type registrarKey struct {
 	Warning    string `json:"warning,omitempty"`
 }
 
-func registrarKeys(z *signer.Status) (list []registrarKey) {
-	warning := publicationWarning(z)
-	keys, _ := z.KeysForParent()
+func registrarKeys(s *signer.Status) (list []registrarKey) {
+	warning := publicationWarning(s)
+	keys, _ := s.KeysForParent()
 	for _, k := range keys {
 		list = append(list, registrarKey{
 			Key: k, DigestType: dnssec.DigestSHA256, Digest: k.Digest(),
@@ -125,7 +125,7 @@ func showDSOfZones(ctx context.Context, c *cli.Context, node *client.Client, zon
 		return err
 	}
 
-	return command.ReportZones(c, list, func(z *signer.Status) (string, error) { return z.Zone, printSafeDS(c, z) })
+	return command.ReportZones(c, list, func(s *signer.Status) (string, error) { return s.Zone, printSafeDS(c, s) })
 }
 
 func showSafeDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -144,59 +144,59 @@ type zoneDS struct {
 
 // printSafeDS prints the DS records of a zone if the parent zone may publish them now. The output is
 // meant for a program, which would ignore a comment.
-func printSafeDS(c *cli.Context, z *signer.Status) error {
-	keys, isEarly := z.KeysForParent()
+func printSafeDS(c *cli.Context, s *signer.Status) error {
+	keys, isEarly := s.KeysForParent()
 	switch {
-	case z.State == signer.StateFailed:
-		return errors.New(z.Error)
-	case z.State == signer.StateLeaving, z.State == signer.StateEnding:
+	case s.State == signer.StateFailed:
+		return errors.New(s.Error)
+	case s.State == signer.StateLeaving, s.State == signer.StateEnding:
 		return command.Skipped("signing is being disabled, so the parent zone should have no DS record")
-	case isEarly && z.Withheld == signer.WithheldStolen:
-		return command.Skipped(z.ExplainWithheld("ZONE"))
-	case z.State == signer.StateSigning, isEarly:
+	case isEarly && s.Withheld == signer.WithheldStolen:
+		return command.Skipped(s.ExplainWithheld("ZONE"))
+	case s.State == signer.StateSigning, isEarly:
 		return command.Skipped("a DS record is not safe yet; `eider dnssec status` shows when it is")
-	case z.HasExpiredSignature(time.Now()):
+	case s.HasExpiredSignature(time.Now()):
 		return errExpired
-	case c.Bool("pending") && !parentLacksDS(z):
-		if z.Waits == "nodes" { // the request may follow as soon as they have caught up
+	case c.Bool("pending") && !parentLacksDS(s):
+		if s.Waits == "nodes" { // the request may follow as soon as they have caught up
 			return command.Skipped("it may need a new DS record, but a node is behind; `eider cluster status` shows which")
 		}
 		return nil
-	case z.Withheld != "":
-		return command.Skipped(z.ExplainWithheld("ZONE"))
+	case s.Withheld != "":
+		return command.Skipped(s.ExplainWithheld("ZONE"))
 	case c.Bool("pending") && !slices.ContainsFunc(keys, func(k signer.Key) bool { return !k.AtParent }):
-		return explainSeenDS(z)
+		return explainSeenDS(s)
 	case c.Bool("json"):
-		return output.JSON(c, zoneDS{z.Zone, registrarKeys(z)})
+		return output.JSON(c, zoneDS{s.Zone, registrarKeys(s)})
 	}
 
-	printParentRecords(c, z.Zone, keys)
+	printParentRecords(c, s.Zone, keys)
 	return nil
 }
 
 // explainSeenDS returns what remains to be done for a zone whose DS records were seen in the parent zone.
-func explainSeenDS(z *signer.Status) error {
-	hasOldDS := slices.ContainsFunc(z.Keys, func(k signer.Key) bool { return k.AtParent && !k.Asked })
+func explainSeenDS(s *signer.Status) error {
+	hasOldDS := slices.ContainsFunc(s.Keys, func(k signer.Key) bool { return k.AtParent && !k.Asked })
 	switch {
-	case hasOldDS && z.SeesParent():
+	case hasOldDS && s.SeesParent():
 		return command.Skipped("the parent zone has the new DS record; have the old one removed")
 	case hasOldDS:
 		return command.Skipped("the parent zone has the new DS record; have the old one removed, and run `eider dnssec ds-seen ZONE TAG`")
-	case z.SeesParent():
+	case s.SeesParent():
 		return nil
 	}
 	return command.Skipped("the parent zone has the DS record; confirm it with `eider dnssec ds-seen ZONE TAG`")
 }
 
 // parentLacksDS reports whether the operator still has to hand over the requested DS records of a zone.
-func parentLacksDS(z *signer.Status) bool {
-	if z.HasLocalParent() {
+func parentLacksDS(s *signer.Status) bool {
+	if s.HasLocalParent() {
 		return false
 	}
 
-	isRefuted := z.ParentDS == parent.DSMissing || z.ParentDS == parent.DSWrong
-	isUnconfirmed := !z.Secure && z.UnsignedParent == ""
-	return z.AwaitsParent() || isUnconfirmed || isRefuted
+	isRefuted := s.ParentDS == parent.DSMissing || s.ParentDS == parent.DSWrong
+	isUnconfirmed := !s.Secure && s.UnsignedParent == ""
+	return s.AwaitsParent() || isUnconfirmed || isRefuted
 }
 
 func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
@@ -204,17 +204,17 @@ func showDS(ctx context.Context, c *cli.Context, node *client.Client, apex recor
 	if err != nil {
 		return err
 	}
-	z := &list[0]
-	switch z.State {
+	s := &list[0]
+	switch s.State {
 	case signer.StateSigned:
-		return printDS(c, z)
+		return printDS(c, s)
 	case signer.StateFailed:
-		return errors.New(z.Error)
+		return errors.New(s.Error)
 	case signer.StateSigning:
 		return fmt.Errorf("%s is still being signed; with a DS record, resolvers would reject it. `%s` shows the progress",
-			z.Zone, suggest.Command("eider dnssec status %v", z.Zone))
+			s.Zone, suggest.Command("eider dnssec status %v", s.Zone))
 	default:
-		return fmt.Errorf("%s will no longer be signed; its parent zone should have no DS record", z.Zone)
+		return fmt.Errorf("%s will no longer be signed; its parent zone should have no DS record", s.Zone)
 	}
 }
 
@@ -320,11 +320,11 @@ func isRolling(ctx context.Context, node *client.Client, apex record.Name, algor
 
 // printKeysForOtherSigners prints the keys that the other providers of a multi-signer zone must
 // publish (RFC 8901).
-func printKeysForOtherSigners(c *cli.Context, z *signer.Status) {
+func printKeysForOtherSigners(c *cli.Context, s *signer.Status) {
 	output.Line(c, "; to be published by the other signers of the zone, next to their own keys:")
-	for _, k := range z.Keys {
+	for _, k := range s.Keys {
 		if !k.Other && k.Shown && !k.Leaves {
-			output.Line(c, "%s IN DNSKEY %s", z.Zone, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY))
+			output.Line(c, "%s IN DNSKEY %s", s.Zone, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY))
 		}
 	}
 	output.Line(c, "; for the parent zone:")

@@ -84,13 +84,13 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 }
 
 // formatUnconfirmedChange formats an unconfirmed change.
-func formatUnconfirmedChange(t *client.UnconfirmedChange) string {
+func formatUnconfirmedChange(c *client.UnconfirmedChange) string {
 	mine := ""
-	if t.Mine {
+	if c.Mine {
 		mine = " (yours)"
 	}
 	return fmt.Sprintf("%s until=%s in=%s index=%d by=%q%s zones=%s",
-		t.ID, t.Until.Format(time.RFC3339), time.Until(t.Until).Round(time.Second), t.Index, t.By, mine, strings.Join(t.Zones, ","))
+		c.ID, c.Until.Format(time.RFC3339), time.Until(c.Until).Round(time.Second), c.Index, c.By, mine, strings.Join(c.Zones, ","))
 }
 
 // parseConfirmation returns the arguments, which are IDs of unconfirmed changes. It refuses --list

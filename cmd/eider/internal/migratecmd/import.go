@@ -226,22 +226,22 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		without |= op
 	}
 
-	t := takeover.Importer{
+	im := takeover.Importer{
 		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
 		Options: option.OfChange(c), Follow: follow, Progress: progressNotices(c, ""),
 	}
-	t.OldServer, t.Unasked = serverToAsk(ctx, c, node, p, follow)
-	if err := t.Prepare(ctx); err != nil {
+	im.OldServer, im.Unasked = serverToAsk(ctx, c, node, p, follow)
+	if err := im.Prepare(ctx); err != nil {
 		return err
 	}
 
 	if c.Bool("json") {
-		if err := t.WriteJSON(output.Unescaped(c.App.Writer)); err != nil {
+		if err := im.WriteJSON(output.Unescaped(c.App.Writer)); err != nil {
 			return err
 		}
 	} else {
 		var shown strings.Builder
-		t.Show(&shown)
+		im.Show(&shown)
 		fmt.Fprint(c.App.Writer, output.WithTarget(c, shown.String()))
 
 		if slices.ContainsFunc(p.Zones, func(z plan.Zone) bool { return z.File != "" }) {
@@ -251,17 +251,17 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 
 	isConnected := node != nil // otherwise the plan of a dry run assumes an empty cluster
 	switch {
-	case isConnected && t.CheckPrerequisites() != nil:
-		return fmt.Errorf("nothing was imported: %w", t.CheckPrerequisites())
-	case isConnected && t.IsEmpty() && t.InvalidZones() > 0:
+	case isConnected && im.CheckPrerequisites() != nil:
+		return fmt.Errorf("nothing was imported: %w", im.CheckPrerequisites())
+	case isConnected && im.IsEmpty() && im.InvalidZones() > 0:
 		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do",
-			operator.Count(t.InvalidZones(), "zone"))
-	case c.Bool("dry-run") && t.Guarded > 0:
-		return fmt.Errorf("nothing was changed: guards refuse %s", operator.Count(t.Guarded, "zone"))
+			operator.Count(im.InvalidZones(), "zone"))
+	case c.Bool("dry-run") && im.Guarded > 0:
+		return fmt.Errorf("nothing was changed: guards refuse %s", operator.Count(im.Guarded, "zone"))
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil
-	case t.IsEmpty():
+	case im.IsEmpty():
 		printText(c, "\nNothing to import.")
 		return nil
 	}
@@ -270,7 +270,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		return err
 	}
 
-	done, err := t.Run(ctx)
+	done, err := im.Run(ctx)
 	for _, note := range done.Notes {
 		output.Notice(c, "import: %s", note)
 	}

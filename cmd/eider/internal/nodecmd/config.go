@@ -167,9 +167,9 @@ func showConfig(c *cli.Context) error {
 const maxShownValue = 60
 
 // formatKeyChange formats a changed setting: "limits.rrl: 200 -> 100".
-func formatKeyChange(d client.KeyChange) string {
-	if max(len(d.From), len(d.To)) > maxShownValue {
-		return d.Key + ": changed"
+func formatKeyChange(c client.KeyChange) string {
+	if max(len(c.From), len(c.To)) > maxShownValue {
+		return c.Key + ": changed"
 	}
 	value := func(s string) string {
 		if s == "" {
@@ -177,7 +177,7 @@ func formatKeyChange(d client.KeyChange) string {
 		}
 		return strings.ReplaceAll(s, ",", ", ")
 	}
-	return fmt.Sprintf("%s: %s -> %s", d.Key, value(d.From), value(d.To))
+	return fmt.Sprintf("%s: %s -> %s", c.Key, value(c.From), value(c.To))
 }
 
 func reloadNodeConfig(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {

@@ -115,8 +115,8 @@ func addStartReport(narrator *narration.Narrator, s *node.Settings) {
 // reportFile appends to the file at this path for as long as it exists.
 type reportFile string
 
-func (path reportFile) Write(p []byte) (int, error) {
-	f, err := os.OpenFile(string(path), os.O_WRONLY|os.O_APPEND, 0)
+func (rf reportFile) Write(p []byte) (int, error) {
+	f, err := os.OpenFile(string(rf), os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return 0, err
 	}

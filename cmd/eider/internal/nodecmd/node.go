@@ -243,10 +243,10 @@ func localNodeID(conf *config.Config) string {
 
 // settingsFromFlags returns the settings of the node from flags and configuration.
 func settingsFromFlags(c *cli.Context, queue *logqueue.Queue) (s node.Settings, err error) {
-	b := buildinfo.Current()
+	info := buildinfo.Current()
 	s = node.Settings{
 		Config: config.Default(), Zones: c.StringSlice(option.Zone), Include: c.StringSlice(option.Include), Silent: c.Bool(option.Silent),
-		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: b.Version, Commit: b.Commit,
+		Strict: c.Bool(option.Strict), Lenient: c.Bool(option.Lenient), Version: info.Version, Commit: info.Commit,
 		DroppedLogLines: queue.DroppedLines, Jobs: new(scheduling.Jobs),
 	}
 	if err := setOutput(c, &output.EscapingWriter{Out: queue}, &s); err != nil {

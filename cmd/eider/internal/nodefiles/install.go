@@ -73,29 +73,29 @@ func (f *Files) Export(dir string) error {
 	return nil
 }
 
-// keepReplaced copies the private file that e would replace to another name, since it may be the last copy.
-func (e file) keepReplaced(dir string) error {
-	old, _ := readFile(Resolve(dir, e.path)) // usually, there is none
-	if len(old) == 0 || bytes.Equal(old, e.text) {
+// keepReplaced copies the private file that f would replace to another name, since it may be the last copy.
+func (f file) keepReplaced(dir string) error {
+	old, _ := readFile(Resolve(dir, f.path)) // usually, there is none
+	if len(old) == 0 || bytes.Equal(old, f.text) {
 		return nil
 	}
 	return file{fmt.Sprintf("replaced-%.4x.key", sha256.Sum256(old)), old, privateMode}.write(dir)
 }
 
 // write replaces the file atomically. A new file gets the owner of its directory.
-func (e file) write(dir string) error {
-	path := Resolve(dir, e.path)
+func (f file) write(dir string) error {
+	path := Resolve(dir, f.path)
 	if _, isService := serviceOwner(installed.ConfigDir()); isService && stepsTo(installed.ConfigDir(), path) != nil {
-		e.mode = serviceFileMode // at once, so that an interruption leaves no file that the node cannot read
+		f.mode = serviceFileMode // at once, so that an interruption leaves no file that the node cannot read
 	}
 	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	return newfile.Replace(path, e.mode, func(w io.Writer) error {
+	return newfile.Replace(path, f.mode, func(w io.Writer) error {
 		if temporary, ok := w.(*os.File); ok {
 			newfile.ChownLike(temporary.Name(), filepath.Dir(path))
 		}
-		_, err := w.Write(e.text)
+		_, err := w.Write(f.text)
 		return err
 	})
 }
@@ -149,13 +149,13 @@ func (f *Files) isInstalled(dir string, e file) bool {
 
 // giveToService sets the owner and mode of a file in /etc/eider, so that the service can read it. This
 // also covers a file that root has put in place, such as the copy of a secret.
-func (e file) giveToService() error {
+func (f file) giveToService() error {
 	if _, isService := serviceOwner(installed.ConfigDir()); isService {
-		return Protect(Resolve(installed.ConfigDir(), e.path))
+		return Protect(Resolve(installed.ConfigDir(), f.path))
 	}
 
 	uid, gid, _ := newfile.Owner(installed.ConfigDir()) // that of a container; the directory exists
-	if !staysWithin(installed.ConfigDir(), e.path) {
+	if !staysWithin(installed.ConfigDir(), f.path) {
 		return nil
 	}
 	root, err := os.OpenRoot(installed.ConfigDir())
@@ -163,7 +163,7 @@ func (e file) giveToService() error {
 		return err
 	}
 	defer root.Close()
-	return errors.Join(root.Chown(filepath.Dir(e.path), uid, gid), root.Chown(e.path, uid, gid), root.Chmod(e.path, e.mode))
+	return errors.Join(root.Chown(filepath.Dir(f.path), uid, gid), root.Chown(f.path, uid, gid), root.Chmod(f.path, f.mode))
 }
 
 // staysWithin reports whether a path, which need not exist, has no link that leads out of dir.

@@ -25,9 +25,9 @@ func invitedFiles(shared *config.Config, id string) (configFile, certFile, keyFi
 
 // Remember keeps the files of a node that the shared configuration lacks, so that renewals cover it.
 // That configuration stays unchanged: it may be written by hand, and its nodes found the cluster.
-func (s *Issuer) Remember(f *Files) error {
-	isHost := s.mayPassKey || s.Config.NoBootstrap // it asks the cluster for the members
-	if isHost || slices.Contains(s.Config.IDs(), f.Node.ID) {
+func (iss *Issuer) Remember(f *Files) error {
+	isHost := iss.mayPassKey || iss.Config.NoBootstrap // it asks the cluster for the members
+	if isHost || slices.Contains(iss.Config.IDs(), f.Node.ID) {
 		return nil
 	}
 
@@ -39,16 +39,17 @@ func (s *Issuer) Remember(f *Files) error {
 		return err
 	}
 
-	configFile, certFile, keyFile := invitedFiles(s.Config, f.Node.ID)
+	configFile, certFile, keyFile := invitedFiles(iss.Config, f.Node.ID)
 	for _, e := range []file{
 		{keyFile, f.text(f.Node.KeyFile), privateMode},
 		{certFile, f.text(f.Node.CertFile), publicMode},
 		{configFile, own.ConfigText, publicMode}, // last, so that it exists only if the others do
 	} {
-		if SameFile(s.dir, installed.ConfigDir()) && !staysWithin(s.dir, e.path) { // the user of the service may have made a link
-			return fmt.Errorf("%s is unreadable, or leads out of %s; move it away, and repeat the command", Resolve(s.dir, e.path), s.dir)
+		if SameFile(iss.dir, installed.ConfigDir()) && !staysWithin(iss.dir, e.path) { // the user of the service may have made a link
+			return fmt.Errorf("%s is unreadable, or leads out of %s; move it away, and repeat the command", Resolve(iss.dir, e.path),
+				iss.dir)
 		}
-		if err := e.write(s.dir); err != nil {
+		if err := e.write(iss.dir); err != nil {
 			return fmt.Errorf("keep the files of node %s for renewals: %w; make the directory writable", f.Node.ID, err)
 		}
 	}
@@ -56,9 +57,9 @@ func (s *Issuer) Remember(f *Files) error {
 }
 
 // Remembered returns a node as it was last invited, and reports whether Remember has kept it.
-func (s *Issuer) Remembered(id string) (config.Node, bool) {
-	configFile, _, _ := invitedFiles(s.Config, id)
-	conf, err := config.Load(Resolve(s.dir, configFile))
+func (iss *Issuer) Remembered(id string) (config.Node, bool) {
+	configFile, _, _ := invitedFiles(iss.Config, id)
+	conf, err := config.Load(Resolve(iss.dir, configFile))
 	if err != nil {
 		return config.Node{}, false
 	}

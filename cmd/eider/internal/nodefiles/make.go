@@ -107,40 +107,40 @@ type Issuer struct {
 
 // OpenIssuer reads a configuration and its CA. If keyFile is empty, it uses CAKeyFile.
 func OpenIssuer(configPath, keyFile string) (_ *Issuer, err error) {
-	s := &Issuer{dir: filepath.Dir(configPath)}
-	if s.ConfigText, err = readFile(configPath); err != nil {
+	iss := &Issuer{dir: filepath.Dir(configPath)}
+	if iss.ConfigText, err = readFile(configPath); err != nil {
 		return nil, fmt.Errorf("%w; run the command with sudo on a member, or in the directory of `eider cluster init`", err)
 	}
-	if s.Config, err = config.Parse(s.ConfigText, configPath); err != nil {
+	if iss.Config, err = config.Parse(iss.ConfigText, configPath); err != nil {
 		return nil, err
 	}
-	if !s.Config.TLS() {
+	if !iss.Config.TLS() {
 		return nil, fmt.Errorf("%s has no \"tls\", which invitations require; use `eider cluster admit`", configPath)
 	}
 
 	if keyFile == "" {
-		keyFile, s.mayPassKey = CAKeyFile(s.dir, s.Config.CAFile)
+		keyFile, iss.mayPassKey = CAKeyFile(iss.dir, iss.Config.CAFile)
 	}
-	s.ca, err = pki.LoadCA(Resolve(s.dir, s.Config.CAFile), keyFile)
+	iss.ca, err = pki.LoadCA(Resolve(iss.dir, iss.Config.CAFile), keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the CA key: %w; run the command with sudo on the host of a voter that has it, "+
 			"or in the directory of `eider cluster init`", err)
 	}
 
-	if s.Bundle, err = pki.ReadBundle(Resolve(s.dir, s.Config.CAFile)); err != nil {
+	if iss.Bundle, err = pki.ReadBundle(Resolve(iss.dir, iss.Config.CAFile)); err != nil {
 		return nil, err
 	}
-	s.keyText, err = readFile(keyFile)
-	return s, err
+	iss.keyText, err = readFile(keyFile)
+	return iss, err
 }
 
 // CA returns the CA that signs new certificates.
-func (s *Issuer) CA() *x509.Certificate { return s.ca.Cert }
+func (iss *Issuer) CA() *x509.Certificate { return iss.ca.Cert }
 
 // LacksSecret reports whether the directory has secrets, but not the one with this ID.
-func (s *Issuer) LacksSecret(id string) bool {
+func (iss *Issuer) LacksSecret(id string) bool {
 	var ids []string
-	for _, file := range access.SecretFiles(Resolve(s.dir, s.Config.SecretFile)) {
+	for _, file := range access.SecretFiles(Resolve(iss.dir, iss.Config.SecretFile)) {
 		if own, err := access.SecretIDOf(file); err == nil { // Complete reports the error
 			ids = append(ids, own)
 		}
@@ -150,25 +150,25 @@ func (s *Issuer) LacksSecret(id string) bool {
 
 // Complete adds a new certificate and the shared files to f, which has a configuration. With withCAKey, it
 // also adds the CA key, if that is the key of `eider setup`.
-func (s *Issuer) Complete(f *Files, withCAKey bool) error {
-	if err := f.addFrom(f.Config.CAFile, s.dir, Resolve(s.dir, s.Config.CAFile)); err != nil {
+func (iss *Issuer) Complete(f *Files, withCAKey bool) error {
+	if err := f.addFrom(f.Config.CAFile, iss.dir, Resolve(iss.dir, iss.Config.CAFile)); err != nil {
 		return err
 	}
 	cas := &f.others[len(f.others)-1]
-	if found, _ := pki.ParseBundle(cas.text); len(found.Transitional) > len(s.Bundle.Transitional) { // OpenIssuer has checked the file
-		cas.text = s.Bundle.Encode()
+	if found, _ := pki.ParseBundle(cas.text); len(found.Transitional) > len(iss.Bundle.Transitional) { // OpenIssuer has checked the file
+		cas.text = iss.Bundle.Encode()
 	}
 
-	if err := f.addCertificate(s.ca, withCAKey && s.mayPassKey); err != nil {
+	if err := f.addCertificate(iss.ca, withCAKey && iss.mayPassKey); err != nil {
 		return err
 	}
-	if err := f.addMissing(s.dir); err != nil {
+	if err := f.addMissing(iss.dir); err != nil {
 		return err
 	}
 
 	for _, e := range f.others {
-		if bytes.Contains(e.text, s.keyText) {
-			return fmt.Errorf("%s contains the CA key, which no node may read; correct the file", Resolve(s.dir, e.path))
+		if bytes.Contains(e.text, iss.keyText) {
+			return fmt.Errorf("%s contains the CA key, which no node may read; correct the file", Resolve(iss.dir, e.path))
 		}
 	}
 	return nil

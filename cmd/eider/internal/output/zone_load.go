@@ -67,19 +67,19 @@ func IsFileWarning(c *cli.Context, text string) bool {
 }
 
 // Loaded prints the result of loading one zone.
-func Loaded(c *cli.Context, o zoneload.Loaded) {
+func Loaded(c *cli.Context, l zoneload.Loaded) {
 	r := LoadResult{
-		File: o.Source.Path, Status: "OK", Records: o.Records, Serial: o.Serial, Index: o.Index, Change: o.Change,
-		Seconds: o.Took.Seconds(), Reason: o.Note,
+		File: l.Source.Path, Status: "OK", Records: l.Records, Serial: l.Serial, Index: l.Index, Change: l.Change,
+		Seconds: l.Took.Seconds(), Reason: l.Note,
 	}
-	if o.Zone != "" {
-		r.Zone = o.Zone.String()
+	if l.Zone != "" {
+		r.Zone = l.Zone.String()
 	}
 	switch {
-	case o.Err != nil:
+	case l.Err != nil:
 		r.Status = "ERROR"
-		r.Reason = o.Err.Error()
-	case o.Unchanged:
+		r.Reason = l.Err.Error()
+	case l.Unchanged:
 		r.Status = "UNCHANGED"
 		r.Reason = "the zone already exists"
 	}
@@ -87,9 +87,9 @@ func Loaded(c *cli.Context, o zoneload.Loaded) {
 	switch {
 	case c.Bool("json"):
 		JSON(c, r) //nolint:errcheck // a closed stdout is seen by the next write
-	case o.Err != nil:
-		Notice(c, "zone load: %v", o.Err)
-	case o.Unchanged:
+	case l.Err != nil:
+		Notice(c, "zone load: %v", l.Err)
+	case l.Unchanged:
 		Line(c, "UNCHANGED zone=%s already exists", r.Zone)
 	default:
 		ResultLine(c, "OK index=%d zone=%s serial=%d records=%d seconds=%.2f%s%s",

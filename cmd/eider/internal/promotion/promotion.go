@@ -248,7 +248,7 @@ func (p *promotion) selectZones(ctx context.Context) error {
 		if len(primaries) > 0 && !p.from.Addr.IsValid() {
 			p.from = primaries[0]
 		}
-		switch at := slices.IndexFunc(primaries, func(m secondary.Primary) bool { return m.Addr == p.from.Addr }); {
+		switch at := slices.IndexFunc(primaries, func(primary secondary.Primary) bool { return primary.Addr == p.from.Addr }); {
 		case at >= 0:
 			z.follows = true
 			z.key = primaries[at].Key

@@ -47,7 +47,7 @@ func Tail() *cli.Command {
 		parseTail, tailQueries)
 }
 
-func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, t tail.Filter) error {
+func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, f tail.Filter) error {
 	status, err := node.Status(ctx)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, t tai
 	if !c.Bool("json") {
 		show = (&tailColumns{out: c.App.Writer}).printQuery
 	}
-	sum, err := node.Tail(ctx, t, show)
+	sum, err := node.Tail(ctx, f, show)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func tailQueries(ctx context.Context, c *cli.Context, node *client.Client, t tai
 	if ctx.Err() != nil && output.IsTerminal(c.App.Reader) {
 		output.Line(c, "") // start a new line after the ^C of the terminal
 	}
-	return printTailSummary(c.App.Writer, t, &sum)
+	return printTailSummary(c.App.Writer, f, &sum)
 }
 
 // tailColumns prints queries in columns that grow with their content.
@@ -109,7 +109,7 @@ func (t *tailColumns) printQuery(q tail.Query) error {
 }
 
 // printTailSummary prints the most frequent names, clients and zones, and the number of queries.
-func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
+func printTailSummary(out io.Writer, f tail.Filter, sum *tail.Summary) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, list := range []struct {
 		title string
@@ -133,10 +133,10 @@ func printTailSummary(out io.Writer, t tail.Filter, sum *tail.Summary) error {
 	}
 
 	text := "; " + operator.Count(sum.Queries, "query")
-	if t.Sample > 1 {
-		text += fmt.Sprintf(", sampled 1 in %d", t.Sample)
+	if f.Sample > 1 {
+		text += fmt.Sprintf(", sampled 1 in %d", f.Sample)
 	}
-	if !t.Top {
+	if !f.Top {
 		text += fmt.Sprintf(", %d of them hidden", sum.NotShown)
 		if sum.NotShown > 0 {
 			text += fmt.Sprintf(" (limit: %d per second; use --sample for a sample, or --top to count all)", tail.MaxRate)

@@ -102,8 +102,8 @@ func combineRollovers(commands []string, forAll string) []string {
 func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error) {
 	zones, zonesErr := r.node.DNSSEC(ctx, "")
 	for i := range zones {
-		if z := &zones[i]; len(z.Keys) > 0 {
-			lines = append(lines, suggest.Command("eider dnssec roll %v", z.Zone))
+		if s := &zones[i]; len(s.Keys) > 0 {
+			lines = append(lines, suggest.Command("eider dnssec roll %v", s.Zone))
 		}
 	}
 	lines = combineRollovers(lines, "eider zone list --signed | eider dnssec roll -")

@@ -12,12 +12,12 @@ import (
 
 // restoreFormerAddrs warns of the addresses that only the nodes of the backup had. It passes them to the
 // cluster, so that its health reports the records that still have them.
-func (r *clusterSteps) restoreFormerAddrs(ctx context.Context) error {
-	saved := cluster.MembersIn(r.view.Setting)
+func (cs *clusterSteps) restoreFormerAddrs(ctx context.Context) error {
+	saved := cluster.MembersIn(cs.view.Setting)
 	if len(saved.PublicAddrs) == 0 {
 		return nil
 	}
-	st, err := r.node.Cluster(ctx)
+	st, err := cs.node.Cluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -26,19 +26,19 @@ func (r *clusterSteps) restoreFormerAddrs(ctx context.Context) error {
 		current = append(current, st.Nodes[i].ClientAddrs()...)
 	}
 	if former := formerAddrs(saved, current); former != "" {
-		r.out.Noticef("restore: warning: the nodes of the backup had addresses that this cluster lacks: %s; unless you add nodes there, "+
+		cs.out.Noticef("restore: warning: the nodes of the backup had addresses that this cluster lacks: %s; unless you add nodes there, "+
 			"update the address records of name servers and MNAMEs, the glue at the registrar, secondaries and clients", former)
 	}
-	if r.opts.DryRun { // a sandbox has no members
+	if cs.opts.DryRun { // a sandbox has no members
 		return nil
 	}
-	if err := r.storeFormerAddrs(ctx, saved, current); err != nil {
-		r.out.Noticef("restore: warning: `eider cluster health` may not report name servers at former addresses: %v", err)
+	if err := cs.storeFormerAddrs(ctx, saved, current); err != nil {
+		cs.out.Noticef("restore: warning: `eider cluster health` may not report name servers at former addresses: %v", err)
 	}
 	return nil
 }
 
-func (r *clusterSteps) storeFormerAddrs(ctx context.Context, saved cluster.StoredMembers, current []netip.AddrPort) error {
+func (cs *clusterSteps) storeFormerAddrs(ctx context.Context, saved cluster.StoredMembers, current []netip.AddrPort) error {
 	var ops []cluster.MemberOp // the latest addresses come last, since the cluster keeps a limited number
 	for addr, id := range saved.FormerAddrs {
 		ops = append(ops, cluster.MemberOp{Kind: cluster.MemberMoved, ID: id, Addr: addr})
@@ -52,7 +52,7 @@ func (r *clusterSteps) storeFormerAddrs(ctx context.Context, saved cluster.Store
 		if slices.ContainsFunc(current, func(at netip.AddrPort) bool { return at.Addr() == op.Addr }) {
 			continue
 		}
-		if _, err := r.node.ChangeMembers(ctx, op); err != nil {
+		if _, err := cs.node.ChangeMembers(ctx, op); err != nil {
 			return err
 		}
 	}

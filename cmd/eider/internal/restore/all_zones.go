@@ -19,32 +19,32 @@ import (
 // members instead. An older one does not, since its zones would vanish from the secondaries.
 
 // inspectAllZones determines the zones whose membership the cluster decides.
-func (r *zoneSteps) inspectAllZones(current *store.View) {
-	r.allZones, _ = record.AllZonesCatalog(current, current.Setting(record.SettingAllZones))
-	r.keptMembers = map[record.Name]bool{}
-	if r.allZones == "" || r.opts.Exact || r.view.ZoneSetting(r.allZones, record.ZoneCatalog) != nil {
+func (s *zoneSteps) inspectAllZones(current *store.View) {
+	s.allZones, _ = record.AllZonesCatalog(current, current.Setting(record.SettingAllZones))
+	s.keptMembers = map[record.Name]bool{}
+	if s.allZones == "" || s.opts.Exact || s.view.ZoneSetting(s.allZones, record.ZoneCatalog) != nil {
 		return
 	}
-	closed := slices.DeleteFunc(access.RulesIn(r.view), func(rule access.Rule) bool { return rule.Allow&access.Query == 0 })
-	for apex, zone := range r.savedZones {
-		hasSetting := func(n record.ZoneSetting) bool { return r.setting(zone, n) != nil }
+	closed := slices.DeleteFunc(access.RulesIn(s.view), func(rule access.Rule) bool { return rule.Allow&access.Query == 0 })
+	for apex, zone := range s.savedZones {
+		hasSetting := func(n record.ZoneSetting) bool { return s.setting(zone, n) != nil }
 		deciding := []record.ZoneSetting{record.ZoneMember, record.ZoneOrigin, record.ZoneCatalog, record.ZoneFeed}
 		isDecided := slices.ContainsFunc(deciding, hasSetting)
-		mayBeListed := r.currentZones[apex] == nil || slices.Contains(record.CatalogsOf(current, apex), r.allZones)
-		r.keptMembers[apex] = mayBeListed && !isDecided && !restrictsQueries(closed, zone.originalName)
+		mayBeListed := s.currentZones[apex] == nil || slices.Contains(record.CatalogsOf(current, apex), s.allZones)
+		s.keptMembers[apex] = mayBeListed && !isDecided && !restrictsQueries(closed, zone.originalName)
 	}
 }
 
 // checkMemberships warns of the zones that the backup would take from the secondaries of a catalog, or
 // publish there although they keep their rules for queries. The latter stay out.
-func (r *zoneSteps) checkMemberships(ctx context.Context) error {
-	current, err := r.currentState(ctx)
+func (s *zoneSteps) checkMemberships(ctx context.Context) error {
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return err
 	}
 
 	isClosed := map[record.Name]bool{}
-	isFed := map[record.Name]bool{r.allZones: r.allZones != ""}
+	isFed := map[record.Name]bool{s.allZones: s.allZones != ""}
 	for _, rule := range access.RulesIn(current) {
 		for _, apex := range rule.Apexes() {
 			apex = apex.Lower()
@@ -53,32 +53,32 @@ func (r *zoneSteps) checkMemberships(ctx context.Context) error {
 		}
 	}
 
-	for _, zone := range r.zones {
+	for _, zone := range s.zones {
 		apex := zone.Apex.Lower()
 		now, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
-		saved, _ := record.DecodeMember(r.setting(zone, record.ZoneMember))
+		saved, _ := record.DecodeMember(s.setting(zone, record.ZoneMember))
 		switch {
-		case r.keptMembers[apex] || now.Catalog == saved.Catalog:
-		case !r.isWhole && isClosed[apex] && isFed[saved.Catalog]:
-			r.keptMembers[apex] = true
-			r.out.Noticef("restore: warning: %v",
+		case s.keptMembers[apex] || now.Catalog == saved.Catalog:
+		case !s.isWhole && isClosed[apex] && isFed[saved.Catalog]:
+			s.keptMembers[apex] = true
+			s.out.Noticef("restore: warning: %v",
 				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
 		case now.Catalog != "":
-			r.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
+			s.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
 		}
 	}
 
-	if r.isWhole && !r.opts.Exact {
-		r.warnClosedMembers(current, isClosed, isFed)
+	if s.isWhole && !s.opts.Exact {
+		s.warnClosedMembers(current, isClosed, isFed)
 	}
 	return nil
 }
 
 // warnClosedMembers warns of the zones that the backup lacks, but closes with its rules for queries. They
 // stay in their catalogs, since the secondaries would otherwise delete them.
-func (r *zoneSteps) warnClosedMembers(current *store.View, wasClosed, isFed map[record.Name]bool) {
+func (s *zoneSteps) warnClosedMembers(current *store.View, wasClosed, isFed map[record.Name]bool) {
 	isClosed := map[record.Name]bool{}
-	for _, rule := range access.RulesIn(r.view) {
+	for _, rule := range access.RulesIn(s.view) {
 		for _, apex := range rule.Apexes() {
 			isClosed[apex.Lower()] = isClosed[apex.Lower()] || rule.Allow&access.Query != 0
 		}
@@ -86,23 +86,23 @@ func (r *zoneSteps) warnClosedMembers(current *store.View, wasClosed, isFed map[
 
 	for _, apex := range slices.Sorted(maps.Keys(isClosed)) {
 		member, err := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember))
-		becomesClosed := isClosed[apex] && !wasClosed[apex] && r.savedZones[apex] == nil
+		becomesClosed := isClosed[apex] && !wasClosed[apex] && s.savedZones[apex] == nil
 		if err == nil && becomesClosed && isFed[member.Catalog] {
-			r.out.Noticef("restore: warning: %s gets rules for queries from the backup, but the secondaries of the catalog %s "+
+			s.out.Noticef("restore: warning: %s gets rules for queries from the backup, but the secondaries of the catalog %s "+
 				"answer all clients; to take it from them: %s", apex, member.Catalog, suggest.Command("eider zone set %v member=", apex))
 		}
 	}
 }
 
 // warnWithdrawal warns that a zone leaves a catalog. With isFed, that has consumers even if none is known.
-func (r *zoneSteps) warnWithdrawal(current *store.View, apex, from, to record.Name, isFed bool) {
+func (s *zoneSteps) warnWithdrawal(current *store.View, apex, from, to record.Name, isFed bool) {
 	who := "its secondaries delete it"
-	if losing := notify.Withdrawn(current, r.connections, from, to); len(losing) > 0 {
+	if losing := notify.Withdrawn(current, s.connections, from, to); len(losing) > 0 {
 		who = "these secondaries delete it: " + strings.Join(losing, " ")
 	} else if !isFed {
 		return
 	}
-	r.out.Noticef("restore: warning: %s leaves the catalog %s, as in the backup, so %s; to add it again: %s",
+	s.out.Noticef("restore: warning: %s leaves the catalog %s, as in the backup, so %s; to add it again: %s",
 		apex, from, who, suggest.Command("eider zone set %v member=%v", apex, from))
 }
 
@@ -139,8 +139,8 @@ func (r *Restorer) SideEffects(ctx context.Context, node *client.Client) (withdr
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.
-func (r *inspection) stayOutOps(zone *savedZone) []record.Op {
-	if apex := zone.Apex.Lower(); r.allZones == "" || r.currentZones[apex] != nil || r.keptMembers[apex] {
+func (insp *inspection) stayOutOps(zone *savedZone) []record.Op {
+	if apex := zone.Apex.Lower(); insp.allZones == "" || insp.currentZones[apex] != nil || insp.keptMembers[apex] {
 		return nil
 	}
 	return []record.Op{record.DeleteZoneSettingOp(zone.Apex, record.ZoneMember)}

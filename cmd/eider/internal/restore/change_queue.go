@@ -23,7 +23,7 @@ type changeQueue struct {
 	size         int      // of the changes, in bytes
 }
 
-func (r *target) newQueue() *changeQueue { return &changeQueue{target: r} }
+func (t *target) newQueue() *changeQueue { return &changeQueue{target: t} }
 
 // add queues a change, and flushes the queue if it is full. what describes the change.
 func (q *changeQueue) add(ctx context.Context, what string, change record.Change) error {

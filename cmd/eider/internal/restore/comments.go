@@ -13,11 +13,11 @@ import (
 )
 
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
-func (r *attributeSteps) restoreComments(ctx context.Context) error {
-	queue := r.newQueue()
-	for _, zone := range r.zones {
+func (s *attributeSteps) restoreComments(ctx context.Context) error {
+	queue := s.newQueue()
+	for _, zone := range s.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		ops, err := r.commentOps(ctx, zone, r.currentZones[zone.Apex.Lower()] != nil && r.level >= record.CommentsLevel)
+		ops, err := s.commentOps(ctx, zone, s.currentZones[zone.Apex.Lower()] != nil && s.level >= record.CommentsLevel)
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
@@ -32,14 +32,14 @@ func (r *attributeSteps) restoreComments(ctx context.Context) error {
 
 // commentOps returns the ops that restore the comments and disabled records of a zone. replace
 // reports whether the zone may already have some.
-func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
-	for set := range r.annotatedRRsets(zone) {
+func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
+	for set := range s.annotatedRRsets(zone) {
 		op, err := record.NoteOp(zone.Apex, set.Owner, set.Type, set.Note.TTL, set.Note.Comments, set.Note.Disabled)
 		if err != nil {
 			return nil, err
 		}
 		if replace {
-			ops = append(ops, r.automaticPTRRemovals(zone, &set)...)
+			ops = append(ops, s.automaticPTRRemovals(zone, &set)...)
 		}
 		ops = append(ops, op)
 	}
@@ -52,12 +52,12 @@ func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 		return all, nil
 	}
 
-	current, err := r.currentState(ctx)
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var removals []record.Op
-	saved := r.savedAnnotations(zone)
+	saved := s.savedAnnotations(zone)
 	for set := range current.Notes(zone.Apex, "") {
 		wanted := saved[rrsetID{set.Owner.Lower(), set.Type}]
 		if len(set.Note.Comments) > 0 && len(wanted.Comments) == 0 {
@@ -65,7 +65,7 @@ func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 			removals = append(removals, op)
 		}
 		for _, d := range record.WithoutRDataFold(set.Type, set.Note.Disabled, wanted.Disabled) {
-			removals = append(removals, r.removeDisabledOp(zone, &set, d))
+			removals = append(removals, s.removeDisabledOp(zone, &set, d))
 		}
 	}
 	return append(removals, ops...), nil
@@ -73,13 +73,13 @@ func (r *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
-func (r *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
+func (s *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
 	isReversePTR := set.Type == record.TypePTR && zonefile.IsReverse(zone.Apex)
-	if r.level < record.AttributesLevel || !isReversePTR || !r.restoresOwnership(zone) {
+	if s.level < record.AttributesLevel || !isReversePTR || !s.restoresOwnership(zone) {
 		return nil
 	}
 
-	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data)
+	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type).Data)
 	if len(data) == 0 {
 		return nil
 	}
@@ -93,9 +93,9 @@ type rrsetID struct {
 }
 
 // savedAnnotations returns the result of annotatedRRsets by RRset.
-func (r *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
+func (s *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
 	annotations := map[rrsetID]record.Note{}
-	for set := range r.annotatedRRsets(zone) {
+	for set := range s.annotatedRRsets(zone) {
 		annotations[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
 	}
 	return annotations
@@ -103,9 +103,9 @@ func (r *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.No
 
 // removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the
 // restored records as they are.
-func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
+func (s *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
 	op := record.RemoveOp(zone.Apex, set.Owner, set.Type, data).WithFlags(record.OpNoted)
-	restored := draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
+	restored := draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
 		op.Kind = record.OpAdd
 		op.Flags = record.OpNoted | record.OpKeepTTL | record.OpLenient
@@ -116,8 +116,8 @@ func (r *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, 
 
 // annotatedRRsets returns the RRsets of a zone in the backup that have comments or disabled
 // records, under the new name of the zone.
-func (r *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
-	sets := r.savedNotes(zone)
+func (s *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
+	sets := s.savedNotes(zone)
 	if zone.Apex.Equal(zone.originalName) {
 		return sets
 	}
@@ -141,9 +141,9 @@ func (r *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSe
 }
 
 // savedNotes is annotatedRRsets under the original name of the zone.
-func (r *source) savedNotes(zone *savedZone) iter.Seq[store.NotedSet] {
+func (s *source) savedNotes(zone *savedZone) iter.Seq[store.NotedSet] {
 	if zone.deletedVersion != nil {
-		return r.view.KeptNotes(zone.deletedVersion)
+		return s.view.KeptNotes(zone.deletedVersion)
 	}
-	return r.view.Notes(zone.originalName, "")
+	return s.view.Notes(zone.originalName, "")
 }

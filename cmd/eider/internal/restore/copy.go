@@ -23,18 +23,18 @@ import (
 func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
 
 // reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
-func (r *target) reverseSetting(zone *savedZone, saved []byte) []byte {
+func (t *target) reverseSetting(zone *savedZone, saved []byte) []byte {
 	switch {
 	case !zone.isCopy() && string(saved) != reverse.Exclude:
 		return saved
-	case r.level < reverse.ExcludeLevel || zonefile.IsReverse(zone.Apex):
+	case t.level < reverse.ExcludeLevel || zonefile.IsReverse(zone.Apex):
 		return nil
 	}
 	return []byte(reverse.Exclude)
 }
 
 // warnOfLongNames names the records that a copy lacks, since a name does not fit below its apex.
-func (r *accessSteps) warnOfLongNames(zone *savedZone) {
+func (s *accessSteps) warnOfLongNames(zone *savedZone) {
 	var omitted []string
 	check := func(name record.Name, t record.Type, records [][]byte) {
 		isTooLong := func(data []byte) bool { return record.RDataUnder(t, data, zone.originalName, zone.Apex) == nil }
@@ -43,58 +43,58 @@ func (r *accessSteps) warnOfLongNames(zone *savedZone) {
 		}
 	}
 
-	for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, r.view.RRsets(zone.ID, "")) {
+	for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, s.view.RRsets(zone.ID, "")) {
 		check(set.Owner, set.Type, set.Data)
 	}
-	for set := range r.savedNotes(zone) {
+	for set := range s.savedNotes(zone) {
 		if len(set.Note.Disabled) > 0 {
 			check(set.Owner, set.Type, set.Note.Disabled)
 		}
 	}
 
 	if len(omitted) > 0 {
-		r.out.Noticef("restore: warning: the copy lacks records with a name that is too long below %s: %s; "+
+		s.out.Noticef("restore: warning: the copy lacks records with a name that is too long below %s: %s; "+
 			"to get them, choose a shorter name with --as", zone.Apex, phrase.ListFirst(omitted, maxNamedZones, ", "))
 	}
 }
 
 // planCopy selects the access rules for a copy: the query restrictions that the original has in the
 // cluster, or otherwise in the backup. Rules that already restrict the new name apply instead.
-func (r *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
-	if r.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
-		r.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
+func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
+	if s.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
+		s.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
 			"to prevent this, finish the upgrade and run: %s",
 			zone.Apex, suggest.Command("eider zone set %v reverse=%v", zone.Apex, reverse.Exclude))
 	}
 
 	original := *zone
 	original.Apex = zone.originalName
-	isCatalog := r.setting(&original, record.ZoneCatalog) != nil
+	isCatalog := s.setting(&original, record.ZoneCatalog) != nil
 	wanted := queryRules(rules, zone.originalName, isCatalog)
 	if len(wanted) == 0 {
-		wanted = queryRules(access.RulesIn(r.view), zone.originalName, isCatalog)
+		wanted = queryRules(access.RulesIn(s.view), zone.originalName, isCatalog)
 	}
 	if len(wanted) == 0 && !isCatalog {
 		return nil
 	}
 
 	if restrictsQueries(rules, zone.Apex) {
-		r.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
+		s.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
 			zone.Apex, zone.originalName)
 		return nil
 	}
 
-	keys, err := r.node.Keys(ctx)
+	keys, err := s.node.Keys(ctx)
 	if err != nil {
 		return err
 	}
 	for _, rule := range wanted {
 		if rule.Key == "" || slices.ContainsFunc(keys, func(key access.KeyInfo) bool { return key.Name == rule.Key.String() }) {
 			rule.Zone = zone.Apex
-			r.copyRules = append(r.copyRules, rule)
+			s.copyRules = append(s.copyRules, rule)
 		}
 	}
-	if len(r.copyRules) == 0 {
+	if len(s.copyRules) == 0 {
 		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; "+
 			"nothing was changed. Add one first: %s",
 			zone.originalName, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
@@ -116,25 +116,25 @@ func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []ac
 }
 
 // restrictCopy adds the access rules that planCopy has selected.
-func (r *accessSteps) restrictCopy(ctx context.Context) error {
+func (s *accessSteps) restrictCopy(ctx context.Context) error {
 	// The rules precede their zone, so the node would advise to remove them. Its warnings are discarded.
 	ctx = operator.WithWarnings(ctx)
 
-	for i := range r.copyRules {
-		rule := &r.copyRules[i]
-		err := r.retryWithoutLeader(ctx, func() error {
-			r.changedMore = true
-			_, err := r.node.AddRule(ctx, *rule)
+	for i := range s.copyRules {
+		rule := &s.copyRules[i]
+		err := s.retryWithoutLeader(ctx, func() error {
+			s.changedMore = true
+			_, err := s.node.AddRule(ctx, *rule)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("access rules of zone %s: %w", rule.Zone, err)
 		}
 		verb := "added"
-		if r.opts.DryRun {
+		if s.opts.DryRun {
 			verb = "would add"
 		}
-		r.out.Noticef("restore: %s an access rule for the copy: %s", verb, audit.RuleText(rule))
+		s.out.Noticef("restore: %s an access rule for the copy: %s", verb, audit.RuleText(rule))
 	}
 	return nil
 }

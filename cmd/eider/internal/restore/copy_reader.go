@@ -34,7 +34,7 @@ type copyReader struct {
 }
 
 // newCopyReader fetches the keys for some copies. Only the cluster can decrypt those of the backup.
-func (r *target) newCopyReader(ctx context.Context, copies []*zoneCopy) (*copyReader, error) {
+func (t *target) newCopyReader(ctx context.Context, copies []*zoneCopy) (*copyReader, error) {
 	reader := &copyReader{keys: map[record.Name]*tsig.Key{}, keyErrs: map[record.Name]error{}, timedOut: map[netip.AddrPort]error{}}
 	for _, c := range copies {
 		name := c.at.Key
@@ -42,8 +42,8 @@ func (r *target) newCopyReader(ctx context.Context, copies []*zoneCopy) (*copyRe
 			continue
 		}
 
-		err := r.retryWithoutLeader(ctx, func() (err error) {
-			reader.keys[name], err = r.opts.FetchKey(ctx, r.node, name)
+		err := t.retryWithoutLeader(ctx, func() (err error) {
+			reader.keys[name], err = t.opts.FetchKey(ctx, t.node, name)
 			return err
 		})
 		if _, isRefused := errors.AsType[*client.RequestError](err); err != nil && !isRefused {

@@ -147,20 +147,20 @@ func (r *Restorer) compareZone(now *client.ZoneDetail, zone *savedZone) *current
 }
 
 // hasRecordsHere reports whether the cluster had a version of a zone before the restore.
-func (r *inspection) hasRecordsHere(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
+func (insp *inspection) hasRecordsHere(zone *savedZone) bool {
+	here := insp.currentZones[zone.Apex.Lower()]
 	return here != nil && !here.isPlaceholder
 }
 
 // keepsContent reports whether the content of an existing zone is not restored.
-func (r *inspection) keepsContent(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
+func (insp *inspection) keepsContent(zone *savedZone) bool {
+	here := insp.currentZones[zone.Apex.Lower()]
 	return here != nil && here.keepsContent
 }
 
 // currentGuard returns the guard of a zone before the restore; empty if it had none.
-func (r *inspection) currentGuard(zone *savedZone) string {
-	if here := r.currentZones[zone.Apex.Lower()]; here != nil {
+func (insp *inspection) currentGuard(zone *savedZone) string {
+	if here := insp.currentZones[zone.Apex.Lower()]; here != nil {
 		return here.guard
 	}
 	return ""

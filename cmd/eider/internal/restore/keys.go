@@ -26,24 +26,24 @@ import (
 
 // checkKeys returns an error if the cluster could not sign a zone that was signed. With
 // --without-keys it records these zones in keysUnreadable instead.
-func (r *keyChecks) checkKeys(ctx context.Context) error {
+func (c *keyChecks) checkKeys(ctx context.Context) error {
 	var signed []*savedZone
-	for _, zone := range r.zones {
-		if r.setting(zone, record.ZoneDNSSEC) != nil && !r.isAlreadySigned(zone) {
+	for _, zone := range c.zones {
+		if c.setting(zone, record.ZoneDNSSEC) != nil && !c.isAlreadySigned(zone) {
 			signed = append(signed, zone)
 		}
 	}
-	if len(signed) == 0 && !r.isWhole { // no key is restored
+	if len(signed) == 0 && !c.isWhole { // no key is restored
 		return nil
 	}
-	if err := r.checkSecrets(ctx); err != nil || len(signed) == 0 {
+	if err := c.checkSecrets(ctx); err != nil || len(signed) == 0 {
 		return err
 	}
-	why, err := r.findUnreadableKeys(ctx, signed)
+	why, err := c.findUnreadableKeys(ctx, signed)
 	if err != nil {
 		return err
 	}
-	if r.opts.WithoutKeys {
+	if c.opts.WithoutKeys {
 		return nil
 	}
 	if why != "" {
@@ -51,18 +51,18 @@ func (r *keyChecks) checkKeys(ctx context.Context) error {
 			"If that file is lost, --without-keys restores such zones with their old signatures, which are not renewed; "+
 			"those with a POOL, an ALIAS or a view become unsigned", why)
 	}
-	return r.checkSameSecret(ctx)
+	return c.checkSameSecret(ctx)
 }
 
 // findUnreadableKeys records the zones whose keys cannot be decrypted, and returns the reason for
 // the first one. It previews many zones at once.
-func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
+func (c *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {
 	for len(zones) > 0 {
-		ops, count := r.batchKeyTestOps(zones)
+		ops, count := c.batchKeyTestOps(zones)
 		batch := zones[:count]
 		zones = zones[count:]
 
-		res, err := r.preview(ctx, ops)
+		res, err := c.preview(ctx, ops)
 		if err != nil {
 			return "", err
 		}
@@ -71,7 +71,7 @@ func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) 
 		}
 
 		for _, zone := range batch {
-			reason, err := r.testKeys(ctx, zone)
+			reason, err := c.testKeys(ctx, zone)
 			if err != nil {
 				return "", err
 			}
@@ -79,11 +79,11 @@ func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) 
 				continue
 			}
 
-			r.keysUnreadable[zone.Apex.Lower()] = true
+			c.keysUnreadable[zone.Apex.Lower()] = true
 			if why == "" {
 				why = zone.Apex.String() + " was signed, but cannot be signed here: " + reason
 			}
-			if !r.opts.WithoutKeys {
+			if !c.opts.WithoutKeys {
 				return why, nil
 			}
 		}
@@ -93,10 +93,10 @@ func (r *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) 
 
 // batchKeyTestOps returns the keyTestOps of the first zones, until they reach maxSettingsData, and
 // the number of these zones.
-func (r *keyChecks) batchKeyTestOps(zones []*savedZone) (ops []record.Op, count int) {
+func (c *keyChecks) batchKeyTestOps(zones []*savedZone) (ops []record.Op, count int) {
 	size := 0
 	for ; count < len(zones) && size < maxSettingsData; count++ {
-		zoneOps := r.keyTestOps(zones[count])
+		zoneOps := c.keyTestOps(zones[count])
 		for i := range zoneOps {
 			for _, data := range zoneOps[i].Data {
 				size += len(data) + len(zoneOps[i].Owner)
@@ -108,31 +108,31 @@ func (r *keyChecks) batchKeyTestOps(zones []*savedZone) (ops []record.Op, count 
 }
 
 // keyTestOps returns operations that create a zone with only its keys.
-func (r *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
-	if r.currentZones[zone.Apex.Lower()] != nil {
+func (c *keyChecks) keyTestOps(zone *savedZone) (ops []record.Op) {
+	if c.currentZones[zone.Apex.Lower()] != nil {
 		ops = append(ops, record.DeleteZoneOp(zone.Apex))
 	}
 	ops = append(ops, secondary.Create(zone.Apex, nil)[0])
-	return append(ops, r.savedKeyOps(zone)...)
+	return append(ops, c.savedKeyOps(zone)...)
 }
 
 // testKeys returns the reason if the keys of a zone cannot be decrypted. It ignores other refusals, which
 // may depend on the missing content.
-func (r *keyChecks) testKeys(ctx context.Context, zone *savedZone) (why string, err error) {
-	res, err := r.preview(ctx, r.keyTestOps(zone))
+func (c *keyChecks) testKeys(ctx context.Context, zone *savedZone) (why string, err error) {
+	res, err := c.preview(ctx, c.keyTestOps(zone))
 	why = signer.UndecryptableKeyReason(res)
 	if err != nil || why != "" || res.Status != record.Refused {
 		return why, err
 	}
 
 	// A zone with a guard, for example, cannot be deleted. Signing its present content takes longer.
-	res, err = r.preview(ctx, r.savedKeyOps(zone))
+	res, err = c.preview(ctx, c.savedKeyOps(zone))
 	return signer.UndecryptableKeyReason(res), err
 }
 
-func (r *keyChecks) preview(ctx context.Context, ops []record.Op) (res record.Result, err error) {
-	err = r.retryWithoutLeader(ctx, func() (err error) {
-		res, err = r.node.Preview(operator.WithWarnings(ctx), record.Change{Ops: ops}) // its warnings are about the empty zone
+func (c *keyChecks) preview(ctx context.Context, ops []record.Op) (res record.Result, err error) {
+	err = c.retryWithoutLeader(ctx, func() (err error) {
+		res, err = c.node.Preview(operator.WithWarnings(ctx), record.Change{Ops: ops}) // its warnings are about the empty zone
 		return err
 	})
 	return res, err
@@ -140,8 +140,8 @@ func (r *keyChecks) preview(ctx context.Context, ops []record.Op) (res record.Re
 
 // checkSameSecret returns an error if the secret of any node differs from that of the connected
 // node: each may become the leader, which signs zones.
-func (r *keyChecks) checkSameSecret(ctx context.Context) error {
-	st, err := r.node.Cluster(ctx)
+func (c *keyChecks) checkSameSecret(ctx context.Context) error {
+	st, err := c.node.Cluster(ctx)
 	if err != nil {
 		return err
 	}
@@ -168,26 +168,26 @@ func (r *keyChecks) checkSameSecret(ctx context.Context) error {
 // inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
 // working keys that they must not replace. The others become usable once the secret file is
 // installed.
-func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
-	theirs := access.KeysFingerprint(r.view)
+func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
+	theirs := access.KeysFingerprint(c.view)
 	if theirs == "" {
 		return nil
 	}
 
-	st, err := r.node.Status(ctx)
+	st, err := c.node.Status(ctx)
 	if err != nil {
 		return err
 	}
-	current, err := r.currentState(ctx)
+	current, err := c.currentState(ctx)
 	if err != nil {
 		return err
 	}
 	ours := cmp.Or(st.SecretID, access.KeysFingerprint(current)) // older nodes report no SecretID
 	if ours == "" || ours == theirs || slices.Contains(st.SecretFiles, theirs) {
-		return r.findForeignKeys(ctx, current)
+		return c.findForeignKeys(ctx, current)
 	}
 
-	keys, err := r.node.Keys(ctx)
+	keys, err := c.node.Keys(ctx)
 	if err != nil {
 		return err
 	}
@@ -197,7 +197,7 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	if isSwitched { // see checkSecrets
 		remedy = "add the secret of the backup on every host"
 	}
-	r.out.Noticef("restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them "+
+	c.out.Noticef("restore: warning: the node cannot decrypt the TSIG keys of the backup, so transfers and updates that use them "+
 		"will fail: %s. No restart is needed", remedy)
 
 	for _, key := range keys {
@@ -205,10 +205,10 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 		if err != nil || !key.Usable {
 			continue
 		}
-		r.keepWorkingKey(name)
+		c.keepWorkingKey(name)
 	}
-	if len(r.workingKeys) > 0 && !r.opts.Exact && !isSwitched {
-		r.out.Noticef("restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; " +
+	if len(c.workingKeys) > 0 && !c.opts.Exact && !isSwitched {
+		c.out.Noticef("restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; " +
 			"before you replace the secret_file, save the keys that you still need with `eider key export`")
 	}
 	return nil
@@ -216,19 +216,19 @@ func (r *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
-func (r *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
-	if r.level < record.PreviewLevel {
+func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
+	if c.level < record.PreviewLevel {
 		return nil
 	}
-	replacements := access.KeyReplacements(current, r.view)
+	replacements := access.KeyReplacements(current, c.view)
 	for _, name := range slices.Sorted(maps.Keys(replacements)) {
-		err := r.retryWithoutLeader(ctx, func() error {
-			_, err := r.node.Preview(ctx, record.Change{Ops: []record.Op{replacements[name]}})
+		err := c.retryWithoutLeader(ctx, func() error {
+			_, err := c.node.Preview(ctx, record.Change{Ops: []record.Op{replacements[name]}})
 			return err
 		})
 		var refused *client.RequestError
 		if errors.As(err, &refused) && refused.Status == http.StatusConflict {
-			r.keepWorkingKey(name)
+			c.keepWorkingKey(name)
 		} else if err != nil {
 			return fmt.Errorf("key %s: %w", name, err)
 		}
@@ -238,46 +238,46 @@ func (r *keyChecks) findForeignKeys(ctx context.Context, current *store.View) er
 
 // keepWorkingKey prevents that the key of the backup with this name, if any, replaces the current
 // one.
-func (r *keyChecks) keepWorkingKey(name record.Name) {
-	r.workingKeys = append(r.workingKeys, name.Lower())
-	if access.HasKey(r.view, name) {
-		r.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
+func (c *keyChecks) keepWorkingKey(name record.Name) {
+	c.workingKeys = append(c.workingKeys, name.Lower())
+	if access.HasKey(c.view, name) {
+		c.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
 			"to get the key of the backup, repeat the restore once the nodes have its secret", name)
 	}
 }
 
 // findUnusableKeytabs returns the keytab entries that the node cannot decrypt, if the backup has any.
-func (r *clusterSteps) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
-	if !gss.HasKeytab(r.view) {
+func (cs *clusterSteps) findUnusableKeytabs(ctx context.Context) ([]client.KeytabEntry, error) {
+	if !gss.HasKeytab(cs.view) {
 		return nil, nil
 	}
-	entries, err := r.node.Keytabs(ctx)
+	entries, err := cs.node.Keytabs(ctx)
 	return slices.DeleteFunc(entries, func(e client.KeytabEntry) bool { return e.Usable }), err
 }
 
 // warnOfUnusableKeytabs warns if restored keytab entries need another secret.
-func (r *clusterSteps) warnOfUnusableKeytabs(ctx context.Context) error {
-	unusable, err := r.findUnusableKeytabs(ctx)
+func (cs *clusterSteps) warnOfUnusableKeytabs(ctx context.Context) error {
+	unusable, err := cs.findUnusableKeytabs(ctx)
 	for _, e := range unusable {
-		r.out.Noticef("restore: warning: the node cannot decrypt the keytab entry %s kvno %d, so tickets for it will fail: "+
+		cs.out.Noticef("restore: warning: the node cannot decrypt the keytab entry %s kvno %d, so tickets for it will fail: "+
 			"copy the secret_file of the original cluster to every node, or import that keytab again", e.Principal, e.Version)
 	}
 	return err
 }
 
 // removeExtraKeytabs removes the keytab entries that are not in the backup.
-func (r *clusterSteps) removeExtraKeytabs(ctx context.Context) error {
-	current, err := r.currentState(ctx)
+func (cs *clusterSteps) removeExtraKeytabs(ctx context.Context) error {
+	current, err := cs.currentState(ctx)
 	if err != nil {
 		return err
 	}
 	noSecret := access.NewSecret("")
-	saved := gss.Keytabs(r.view, noSecret)
+	saved := gss.Keytabs(cs.view, noSecret)
 	for _, e := range gss.Keytabs(current, noSecret) {
 		if slices.ContainsFunc(saved, func(s client.KeytabEntry) bool { return s.Principal == e.Principal && s.Version == e.Version }) {
 			continue
 		}
-		if _, err := r.node.RemoveKeytab(ctx, client.KeytabSelection{Principal: e.Principal, Version: new(int64(e.Version))}); err != nil {
+		if _, err := cs.node.RemoveKeytab(ctx, client.KeytabSelection{Principal: e.Principal, Version: new(int64(e.Version))}); err != nil {
 			return err
 		}
 	}

@@ -15,39 +15,39 @@ import (
 )
 
 // readClocks compares the clocks of the nodes: that of the host of the command may be wrong.
-func (r *attributeSteps) readClocks(ctx context.Context) error {
+func (s *attributeSteps) readClocks(ctx context.Context) error {
 	begin := time.Now()
-	st, err := r.node.Cluster(ctx)
+	st, err := s.node.Cluster(ctx)
 	if err != nil {
 		return err
 	}
-	r.clocks = leases.Comparison{Begin: begin, End: time.Now()}
+	s.clocks = leases.Comparison{Begin: begin, End: time.Now()}
 	for i := range st.Nodes {
 		if clock := st.Nodes[i].Clock; !clock.IsZero() {
-			r.clocks.Clocks = append(r.clocks.Clocks, clock)
+			s.clocks.Clocks = append(s.clocks.Clocks, clock)
 		}
 	}
-	if len(r.clocks.Clocks) == 0 { // older nodes do not report it
-		r.clocks.Clocks = []time.Time{r.clocks.End}
+	if len(s.clocks.Clocks) == 0 { // older nodes do not report it
+		s.clocks.Clocks = []time.Time{s.clocks.End}
 	}
-	r.startTime = r.clocks.Now().Latest
+	s.startTime = s.clocks.Now().Latest
 	return nil
 }
 
 // hasLeases reports whether a zone is restored with any lease.
-func (r *attributeSteps) hasLeases(zone *savedZone) bool {
-	if !r.restoresOwnership(zone) {
+func (s *attributeSteps) hasLeases(zone *savedZone) bool {
+	if !s.restoresOwnership(zone) {
 		return false
 	}
 	if zone.deletedVersion != nil {
-		for set := range r.ownableRRsets(zone) {
-			if r.savedOwnerships(zone, set.Owner, set.Type).FirstExpiry() != 0 {
+		for set := range s.ownableRRsets(zone) {
+			if s.savedOwnerships(zone, set.Owner, set.Type).FirstExpiry() != 0 {
 				return true
 			}
 		}
 		return false
 	}
-	for set := range r.view.Claims(zone.Apex, "") {
+	for set := range s.view.Claims(zone.Apex, "") {
 		if set.Claims.FirstExpiry() != 0 {
 			return true
 		}
@@ -60,14 +60,14 @@ const LeaseAdvice = "`eider zone rollback` keeps the records of other owners, an
 
 // countAffectedLeases returns the number of leased records of a zone in current that the restore removes, or
 // gives another owner, another TTL or no lease.
-func (r *attributeSteps) countAffectedLeases(current *store.View, zone *savedZone) (count int) {
+func (s *attributeSteps) countAffectedLeases(current *store.View, zone *savedZone) (count int) {
 	existing, _ := current.FindZone(zone.Apex)
 	for set := range current.Claims(zone.Apex, "") {
 		served := draft.RRsetIn(current, existing.ID, set.Name, set.Type)
-		hasSavedTTL := served.TTL == draft.RRsetIn(r.view, zone.ID, set.Name, set.Type).TTL
+		hasSavedTTL := served.TTL == draft.RRsetIn(s.view, zone.ID, set.Name, set.Type).TTL
 		for _, data := range served.Data {
 			ownership := set.Claims.Of(set.Type, data)
-			saved, isSaved := r.savedOwnership(zone, set.Name, set.Type, data)
+			saved, isSaved := s.savedOwnership(zone, set.Name, set.Type, data)
 			keepsOwnership := saved.Owner == ownership.Owner && saved.Expires != 0
 			stays := isSaved && hasSavedTTL && keepsOwnership
 			if ownership.Expires != 0 && !stays {
@@ -79,19 +79,19 @@ func (r *attributeSteps) countAffectedLeases(current *store.View, zone *savedZon
 }
 
 // warnOfAffectedLeases warns if the restore of a zone removes or changes leased records.
-func (r *attributeSteps) warnOfAffectedLeases(zone *savedZone) {
-	if count := r.countAffectedLeases(r.currentView, zone); count > 0 {
-		r.out.Noticef("restore: warning: the restore of %s removes or changes %s, which their clients may still use; %s",
+func (s *attributeSteps) warnOfAffectedLeases(zone *savedZone) {
+	if count := s.countAffectedLeases(s.currentView, zone); count > 0 {
+		s.out.Noticef("restore: warning: the restore of %s removes or changes %s, which their clients may still use; %s",
 			zone.Apex, operator.Count(count, "leased record"), LeaseAdvice)
 	}
 }
 
 // startGracePeriod gives clients time to renew the leases that have ended since the backup.
-func (r *attributeSteps) startGracePeriod(ctx context.Context) error {
-	if !slices.ContainsFunc(r.zones, r.hasLeases) {
+func (s *attributeSteps) startGracePeriod(ctx context.Context) error {
+	if !slices.ContainsFunc(s.zones, s.hasLeases) {
 		return nil
 	}
-	return r.propose(ctx, "grace period for leases", []record.Op{leases.GraceOp(r.clocks.Now().Latest.Add(leases.MaxGrace))})
+	return s.propose(ctx, "grace period for leases", []record.Op{leases.GraceOp(s.clocks.Now().Latest.Add(leases.MaxGrace))})
 }
 
 // recordID identifies a record by its zone and name in lower case, its type and its data.
@@ -110,33 +110,33 @@ func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
 // findLeaseEnds stores the end that each existing record with a lease in the backup gets: a later
 // one after a renewal, and 0 if its owner has made it permanent. The load loses both: it adds records
 // without a lease, and removes those that the backup has disabled.
-func (r *attributeSteps) findLeaseEnds(ctx context.Context) error {
-	r.leaseEnds = map[recordID]int64{}
-	r.deferredLeases = map[recordID]bool{}
-	for _, zone := range r.zones {
-		if r.currentZones[zone.Apex.Lower()] == nil || !r.hasLeases(zone) {
+func (s *attributeSteps) findLeaseEnds(ctx context.Context) error {
+	s.leaseEnds = map[recordID]int64{}
+	s.deferredLeases = map[recordID]bool{}
+	for _, zone := range s.zones {
+		if s.currentZones[zone.Apex.Lower()] == nil || !s.hasLeases(zone) {
 			continue
 		}
-		isUnfinished, err := r.awaitsSavedKeys(ctx, zone)
+		isUnfinished, err := s.awaitsSavedKeys(ctx, zone)
 		if err != nil {
 			return err
 		}
 		permanent := 0
-		err = r.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
+		err = s.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
 			switch {
 			case saved.Expires == 0:
 			case rec.Expires == 0 && saved.Owner == rec.Owner && !isUnfinished:
-				r.leaseEnds[recordIDOf(rec, saved)] = 0
+				s.leaseEnds[recordIDOf(rec, saved)] = 0
 				permanent++
 			default:
-				r.leaseEnds[recordIDOf(rec, saved)] = max(rec.Expires, saved.Expires)
+				s.leaseEnds[recordIDOf(rec, saved)] = max(rec.Expires, saved.Expires)
 			}
 		})
 		if err != nil {
 			return err
 		}
 		if permanent > 0 {
-			r.out.Noticef("restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
+			s.out.Noticef("restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
 				zone.Apex, operator.Count(permanent, "record"))
 		}
 	}
@@ -145,17 +145,17 @@ func (r *attributeSteps) findLeaseEnds(ctx context.Context) error {
 
 // awaitsSavedKeys reports whether an interrupted restore has loaded a zone with its signatures, but not
 // its private keys. Such a load cannot defer records, so some may still lack their leases.
-func (r *attributeSteps) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
-	if r.mayOmitRecords(zone) || !zone.isSignedHere() {
+func (s *attributeSteps) awaitsSavedKeys(ctx context.Context, zone *savedZone) (bool, error) {
+	if s.mayOmitRecords(zone) || !zone.isSignedHere() {
 		return false, nil
 	}
-	current, err := r.currentState(ctx)
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return false, err
 	}
 	existing, ok := current.FindZone(zone.Apex)
 	keys := draft.RRsetIn(current, existing.ID, zone.Apex, record.TypeDNSKEY).Data
-	saved := draft.RRsetIn(r.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
+	saved := draft.RRsetIn(s.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
 	return ok && len(keys) > 0 && slices.EqualFunc(keys, saved, bytes.Equal), nil
 }
 
@@ -175,21 +175,21 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // leasesForContent returns the ops that give the unowned records which the load adds their leases in
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
-func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
-	if r.level < record.AttributesLevel || !r.hasLeases(zone) {
+func (s *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
+	if s.level < record.AttributesLevel || !s.hasLeases(zone) {
 		return nil
 	}
-	if r.currentGuard(zone) != "" && !r.maySetGuards() {
+	if s.currentGuard(zone) != "" && !s.maySetGuards() {
 		return nil
 	}
 
 	size := 0
-	mayDefer := r.mayOmitRecords(zone)
-	for set := range r.ownableRRsets(zone) {
-		ownerships := r.savedOwnerships(zone, set.Owner, set.Type)
+	mayDefer := s.mayOmitRecords(zone)
+	for set := range s.ownableRRsets(zone) {
+		ownerships := s.savedOwnerships(zone, set.Owner, set.Type)
 		for _, data := range set.Data {
 			saved := ownerships.Of(set.Type, data)
-			_, exists := r.leaseEnds[servedRecordID(zone, &set, saved.RData)]
+			_, exists := s.leaseEnds[servedRecordID(zone, &set, saved.RData)]
 			if saved.Owner != "" || saved.Expires == 0 || exists {
 				continue
 			}
@@ -198,8 +198,8 @@ func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 			size += opSize(&op)
 			if size <= maxLoadedLeaseData {
 				ops = append(ops, op)
-			} else if mayDefer && record.HasRData(set.Type, draft.RRsetIn(r.view, zone.ID, set.Owner, set.Type).Data, data) {
-				r.deferredLeases[servedRecordID(zone, &set, data)] = true
+			} else if mayDefer && record.HasRData(set.Type, draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type).Data, data) {
+				s.deferredLeases[servedRecordID(zone, &set, data)] = true
 			}
 		}
 	}
@@ -208,20 +208,20 @@ func (r *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 
 // mayOmitRecords reports whether the load of a zone may lack records. It must not if the zone gets
 // the signatures and the NSEC chain of the backup.
-func (r *attributeSteps) mayOmitRecords(zone *savedZone) bool {
-	return zone.plan.signing == keepsOwnKeys || !r.wasSigned(zone)
+func (s *attributeSteps) mayOmitRecords(zone *savedZone) bool {
+	return zone.plan.signing == keepsOwnKeys || !s.wasSigned(zone)
 }
 
 // withoutDeferredLeases returns the RRsets of a zone without the records for addDeferredLeases.
-func (r *attributeSteps) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
-	if len(r.deferredLeases) == 0 {
+func (s *attributeSteps) withoutDeferredLeases(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	if len(s.deferredLeases) == 0 {
 		return sets
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			all := len(set.Data)
 			set.Data = slices.DeleteFunc(slices.Clone(set.Data), func(d []byte) bool {
-				return r.deferredLeases[servedRecordID(zone, &set, d)]
+				return s.deferredLeases[servedRecordID(zone, &set, d)]
 			})
 			if (all == 0 || len(set.Data) > 0) && !yield(set) {
 				return
@@ -231,26 +231,26 @@ func (r *attributeSteps) withoutDeferredLeases(zone *savedZone, sets iter.Seq[re
 }
 
 // addDeferredLeases adds the records that the loads have omitted, each in one change with its lease.
-func (r *attributeSteps) addDeferredLeases(ctx context.Context) error {
-	if len(r.deferredLeases) == 0 {
+func (s *attributeSteps) addDeferredLeases(ctx context.Context) error {
+	if len(s.deferredLeases) == 0 {
 		return nil
 	}
-	for _, zone := range r.zones {
+	for _, zone := range s.zones {
 		var ops []record.Op
-		for set := range r.view.RRsets(zone.ID, "") {
+		for set := range s.view.RRsets(zone.ID, "") {
 			for _, data := range set.Data {
-				if !r.deferredLeases[servedRecordID(zone, &set, data)] {
+				if !s.deferredLeases[servedRecordID(zone, &set, data)] {
 					continue
 				}
 				add := record.AddOp(zone.Apex, set.Owner, set.Type, set.TTL, data).WithFlags(record.OpLenient)
-				ownership := r.savedOwnerships(zone, set.Owner, set.Type).Of(set.Type, data)
+				ownership := s.savedOwnerships(zone, set.Owner, set.Type).Of(set.Type, data)
 				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, ownership))
 			}
 		}
 		for len(ops) > 0 {
 			n := chunkLen(ops[:min(len(ops), 2*deferredLeasesPerChange)])
 			n += n % 2 // a record and its lease belong together
-			if err := r.propose(ctx, "leased records of zone "+zone.Apex.String(), ops[:n:n]); err != nil {
+			if err := s.propose(ctx, "leased records of zone "+zone.Apex.String(), ops[:n:n]); err != nil {
 				return err
 			}
 			ops = ops[n:]

@@ -15,9 +15,9 @@ import (
 )
 
 // savedLists returns the lists of a step that have entries in the backup.
-func (r *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
+func (cs *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 	for kind := range slots.Kinds() {
-		if kind.Restore == step && len(maps.Collect(kind.Values(r.view))) > 0 {
+		if kind.Restore == step && len(maps.Collect(kind.Values(cs.view))) > 0 {
 			lists = append(lists, kind)
 		}
 	}
@@ -44,18 +44,18 @@ func (s selectedViews) Setting(id record.Setting) []byte {
 
 // selectedSettings returns the settings from which lists are restored. Views apply to all zones, so a
 // restore of some zones omits those for which they have no records.
-func (r *source) selectedSettings() slots.Reader {
-	if r.isWhole {
-		return r.view
+func (s *source) selectedSettings() slots.Reader {
+	if s.isWhole {
+		return s.view
 	}
-	return selectedViews{r.view, r.usedViews()}
+	return selectedViews{s.view, s.usedViews()}
 }
 
 // usedViews returns the names of the views for which the selected zones have records.
-func (r *source) usedViews() map[string]bool {
+func (s *source) usedViews() map[string]bool {
 	names := map[string]bool{}
-	for _, zone := range r.zones {
-		for set := range r.view.RRsets(zone.ID, "") {
+	for _, zone := range s.zones {
+		for set := range s.view.RRsets(zone.ID, "") {
 			if set.Type != record.TypeView {
 				continue
 			}
@@ -69,16 +69,16 @@ func (r *source) usedViews() map[string]bool {
 }
 
 // restoreLists restores the lists of a step.
-func (r *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep) error {
-	for _, kind := range r.savedLists(step) {
+func (cs *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep) error {
+	for _, kind := range cs.savedLists(step) {
 		var failures []error
-		err := r.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
-			plan := kind.PlanRestore(current, r.selectedSettings(), !r.isWhole || step == slots.WithCredentials)
-			if r.isTest { // they concern a cluster that stays
+		err := cs.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
+			plan := kind.PlanRestore(current, cs.selectedSettings(), !cs.isWhole || step == slots.WithCredentials)
+			if cs.isTest { // they concern a cluster that stays
 				plan.Warnings = nil
 			}
 			for _, warning := range plan.Warnings {
-				r.out.Noticef("restore: warning: %s", warning)
+				cs.out.Noticef("restore: warning: %s", warning)
 			}
 			failures = plan.Errors
 			return plan.Changes, nil
@@ -90,17 +90,17 @@ func (r *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep)
 			return failures[0]
 		}
 		for _, err := range failures {
-			r.failures++
-			r.out.Noticef("restore: %v", err)
+			cs.failures++
+			cs.out.Noticef("restore: %v", err)
 		}
 	}
 	return nil
 }
 
 // restoreClusterSettings restores the values of `eider config set`.
-func (r *clusterSteps) restoreClusterSettings(ctx context.Context) error {
-	return r.applyPlan(ctx, clusterconfig.Plural, func(current *store.View) ([]record.Change, error) {
-		change, err := clusterconfig.Restore(current, r.view, r.opts.Exact)
+func (cs *clusterSteps) restoreClusterSettings(ctx context.Context) error {
+	return cs.applyPlan(ctx, clusterconfig.Plural, func(current *store.View) ([]record.Change, error) {
+		change, err := clusterconfig.Restore(current, cs.view, cs.opts.Exact)
 		if len(change.Ops) == 0 {
 			return nil, err
 		}
@@ -109,28 +109,28 @@ func (r *clusterSteps) restoreClusterSettings(ctx context.Context) error {
 }
 
 // restoreGeoIP restores the GeoIP database. With --zone, it only adds a missing one that the zones need.
-func (r *clusterSteps) restoreGeoIP(ctx context.Context) error {
-	packed, err := countries.LoadPacked(r.view)
+func (cs *clusterSteps) restoreGeoIP(ctx context.Context) error {
+	packed, err := countries.LoadPacked(cs.view)
 	if err != nil || packed == nil {
 		return err
 	}
-	if !r.isWhole {
-		isUsed := r.usedViews()
+	if !cs.isWhole {
+		isUsed := cs.usedViews()
 		needsGeoIP := func(v record.ClientView) bool { return isUsed[v.Name] && len(v.Locations()) > 0 }
-		if !slices.ContainsFunc(zoneconfig.ClientViews(r.view), needsGeoIP) {
+		if !slices.ContainsFunc(zoneconfig.ClientViews(cs.view), needsGeoIP) {
 			return nil
 		}
 	}
 
-	return r.retryWithoutLeader(ctx, func() error {
-		if !r.isWhole {
-			has, err := r.node.HasGeoIP(ctx)
+	return cs.retryWithoutLeader(ctx, func() error {
+		if !cs.isWhole {
+			has, err := cs.node.HasGeoIP(ctx)
 			if has || err != nil {
 				return err
 			}
 		}
-		r.changedMore = true
-		_, err := client.RouteSetGeoIP.Call(ctx, r.node, nil, packed)
+		cs.changedMore = true
+		_, err := client.RouteSetGeoIP.Call(ctx, cs.node, nil, packed)
 		return err
 	})
 }

@@ -17,35 +17,35 @@ import (
 // other signers that a zone has got since, and the DS records that belong to these keys.
 
 // inspectDeletedZones finds the zones that were deleted with other keys than those of the backup.
-func (r *inspection) inspectDeletedZones(current *store.View) {
-	isEarlier := func(v store.ZoneVersion) bool { return !v.Deleted || v.Time < r.file.Made.UnixNano() }
+func (insp *inspection) inspectDeletedZones(current *store.View) {
+	isEarlier := func(v store.ZoneVersion) bool { return !v.Deleted || v.Time < insp.file.Made.UnixNano() }
 
-	for _, zone := range r.zones {
+	for _, zone := range insp.zones {
 		// A zone that is unsigned in the backup stays so if it is unsigned now, or follows its primary.
-		hasOtherSource := r.hasRecordsHere(zone) || r.setting(zone, record.ZoneSecondary) != nil
-		needsNoKeys := hasOtherSource && r.setting(zone, record.ZoneDNSSEC) == nil
-		if zone.isCopy() || r.isAlreadySigned(zone) || needsNoKeys {
+		hasOtherSource := insp.hasRecordsHere(zone) || insp.setting(zone, record.ZoneSecondary) != nil
+		needsNoKeys := hasOtherSource && insp.setting(zone, record.ZoneDNSSEC) == nil
+		if zone.isCopy() || insp.isAlreadySigned(zone) || needsNoKeys {
 			continue
 		}
 
 		deletions := slices.DeleteFunc(current.KeptOf(zone.Apex), isEarlier)
 		if len(deletions) > 0 {
-			isSameZone := r.isSameCluster && zone.deletedVersion == nil && len(deletions) == 1
-			r.inspectDeletedKeys(current, zone, &deletions[len(deletions)-1], isSameZone)
+			isSameZone := insp.isSameCluster && zone.deletedVersion == nil && len(deletions) == 1
+			insp.inspectDeletedKeys(current, zone, &deletions[len(deletions)-1], isSameZone)
 		}
 	}
 }
 
 // inspectDeletedKeys lets the keys of a deleted version take the place of those in the backup, or warns.
-func (r *inspection) inspectDeletedKeys(current *store.View, zone *savedZone, deleted *store.ZoneVersion, isSameZone bool) {
-	saved := draft.RRsetIn(r.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
+func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone, deleted *store.ZoneVersion, isSameZone bool) {
+	saved := draft.RRsetIn(insp.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
 	last := draft.RRsetIn(current, deleted.ID, zone.Apex, record.TypeDNSKEY).Data
 	if len(last) == 0 || slices.EqualFunc(saved, last, slices.Equal) {
 		return
 	}
 
 	if !signer.SupersedesBackup(deleted.Setting, saved, isSameZone) {
-		r.out.Noticef("restore: warning: zone %s was deleted with other keys (key tags: %s), and does not get them back. "+
+		insp.out.Noticef("restore: warning: zone %s was deleted with other keys (key tags: %s), and does not get them back. "+
 			"If the parent zone has DS records only for these, resolvers reject the zone: replace the DS records, "+
 			"or run `%s` and `%s`",
 			zone.Apex, formatKeyTags(last), suggest.Command("eider zone delete --force %v", zone.Apex),
@@ -55,9 +55,9 @@ func (r *inspection) inspectDeletedKeys(current *store.View, zone *savedZone, de
 
 	settings := map[record.ZoneSetting][]byte{
 		record.ZoneSigning: deleted.Setting(record.ZoneSigning),
-		record.ZoneDNSSEC:  mergePolicies(r.setting(zone, record.ZoneDNSSEC), deleted.Setting(record.ZoneDNSSEC)),
+		record.ZoneDNSSEC:  mergePolicies(insp.setting(zone, record.ZoneDNSSEC), deleted.Setting(record.ZoneDNSSEC)),
 	}
-	if r.setting(zone, record.ZoneParent) == nil { // see settingToRestore
+	if insp.setting(zone, record.ZoneParent) == nil { // see settingToRestore
 		settings[record.ZoneParent] = deleted.Setting(record.ZoneParent)
 	}
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
@@ -68,7 +68,7 @@ func (r *inspection) inspectDeletedKeys(current *store.View, zone *savedZone, de
 	for _, key := range last {
 		zone.newerKeys = append(zone.newerKeys, slices.Clone(key)) // current is closed before the load
 	}
-	r.out.Noticef("restore: zone %s gets the keys that it had when it was deleted (key tags: %s), since the backup is older",
+	insp.out.Noticef("restore: zone %s gets the keys that it had when it was deleted (key tags: %s), since the backup is older",
 		zone.Apex, formatKeyTags(last))
 }
 
@@ -102,7 +102,7 @@ func dsRecords(apex record.Name, dnskeys [][]byte) (ds [][]byte) {
 
 // withNewerSigning returns the RRsets of a zone without the signatures and keys that newer keys replace,
 // and with the DS records for the newer keys of its child zones.
-func (r *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	if zone.plan.signing == keepsSignatures { // any change would break them
 		return sets
 	}
@@ -113,7 +113,7 @@ func (r *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.RRse
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if set.Type == record.TypeDS {
-				set = r.withNewerDS(set)
+				set = insp.withNewerDS(set)
 			}
 			if !yield(set) {
 				return
@@ -123,8 +123,8 @@ func (r *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.RRse
 }
 
 // withNewerDS returns a DS RRset that matches the keys with which its child zone is served after the restore.
-func (r *inspection) withNewerDS(set record.RRset) record.RRset {
-	child := cmp.Or(r.savedZones[set.Owner.Lower()], &savedZone{})
+func (insp *inspection) withNewerDS(set record.RRset) record.RRset {
+	child := cmp.Or(insp.savedZones[set.Owner.Lower()], &savedZone{})
 	matches := func(ds []byte) bool { return record.IsDSOf(set.Owner, ds, child.newerKeys...) }
 	if ds := dsRecords(set.Owner, child.newerKeys); len(ds) > 0 && !slices.ContainsFunc(set.Data, matches) {
 		set.Data = ds

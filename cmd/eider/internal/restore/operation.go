@@ -17,13 +17,13 @@ import (
 
 // restoreOverrides restores drained addresses, and those that were set up or down. The leader then
 // updates the names of their pools.
-func (r *clusterSteps) restoreOverrides(ctx context.Context) error {
-	saved := statediff.OverridesIn(r.view, r.clocks.Now().Latest)
+func (cs *clusterSteps) restoreOverrides(ctx context.Context) error {
+	saved := statediff.OverridesIn(cs.view, cs.clocks.Now().Latest)
 	if len(saved) == 0 {
 		return nil
 	}
-	r.discardCurrent()
-	return r.applyPlan(ctx, "drained addresses", func(current *store.View) (changes []record.Change, _ error) {
+	cs.discardCurrent()
+	return cs.applyPlan(ctx, "drained addresses", func(current *store.View) (changes []record.Change, _ error) {
 		var ops []record.Op
 		for _, subject := range slices.Sorted(maps.Keys(saved)) {
 			if _, exists := current.Observation(subject); !exists {
@@ -40,24 +40,24 @@ func (r *clusterSteps) restoreOverrides(ctx context.Context) error {
 
 // restoreCleanup restores the automatic removal of failed nodes. A cluster in which it was turned
 // off cannot be distinguished from one in which it was never set.
-func (r *clusterSteps) restoreCleanup(ctx context.Context) error {
-	delay := cluster.MembersIn(r.view.Setting).Cleanup
-	if delay == 0 || r.opts.DryRun { // a sandbox has no members; see finalState
+func (cs *clusterSteps) restoreCleanup(ctx context.Context) error {
+	delay := cluster.MembersIn(cs.view.Setting).Cleanup
+	if delay == 0 || cs.opts.DryRun { // a sandbox has no members; see finalState
 		return nil
 	}
-	current, err := r.currentState(ctx)
+	current, err := cs.currentState(ctx)
 	if err != nil || cluster.MembersIn(current.Setting).Cleanup != 0 {
 		return err
 	}
-	err = r.retryWithoutLeader(ctx, func() error {
-		_, err := r.node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup, For: delay})
+	err = cs.retryWithoutLeader(ctx, func() error {
+		_, err := cs.node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberCleanup, For: delay})
 		return err
 	})
 	if err != nil {
-		r.failures++
-		r.out.Noticef("restore: %v; to set it later: %s", err, suggest.Command("eider cluster cleanup %v", delay))
-	} else if !r.isTest {
-		r.out.Noticef("restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
+		cs.failures++
+		cs.out.Noticef("restore: %v; to set it later: %s", err, suggest.Command("eider cluster cleanup %v", delay))
+	} else if !cs.isTest {
+		cs.out.Noticef("restore: turned on the removal of nodes that are unreachable for %v, as in the backup; "+
 			"to turn it off: eider cluster cleanup off", delay)
 	}
 	return nil

@@ -10,16 +10,16 @@ import (
 func TestRecordsAddedAfterTheBackupHaveNoSavedOwner(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText("$ORIGIN example.org.\n@ 300 SOA ns.test. admin 1 1 1 1 1\n@ 300 NS ns.test.\nwww 300 A 192.0.2.1\n")
-	r := attributeSteps{inspection: &inspection{source: source{view: s.View()}}}
-	defer r.view.Close()
+	steps := attributeSteps{inspection: &inspection{source: source{view: s.View()}}}
+	defer steps.view.Close()
 	for line, want := range map[string]bool{
 		"www.example.org. 300 A 192.0.2.1": true,
 		"www.example.org. 300 A 192.0.2.2": false,
 		"new.example.org. 300 A 192.0.2.1": false,
 	} {
 		op := storetest.Op(t, record.OpAdd, line)
-		zone, _ := r.view.ZoneOf(op.Owner)
-		if _, ok := r.savedOwnership(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
+		zone, _ := steps.view.ZoneOf(op.Owner)
+		if _, ok := steps.savedOwnership(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
 			t.Errorf("%s: in the backup: %t, want %t", line, ok, want)
 		}
 	}

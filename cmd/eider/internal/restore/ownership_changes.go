@@ -48,65 +48,65 @@ func ListedOwnership(rec *history.Record, rdata []byte) record.Claim {
 }
 
 // Add plans to give a record the wanted owner and lease. It shortens no lease.
-func (p *OwnershipChanges) Add(rec *OwnedRecord, wanted record.Claim) {
+func (c *OwnershipChanges) Add(rec *OwnedRecord, wanted record.Claim) {
 	wanted = wanted.Restored(rec.Claim)
 	switch {
 	case wanted.SameTerms(rec.Claim) && wanted.Expires == rec.Expires:
-	case p.level >= record.AttributesLevel:
-		p.assigned.add(record.Writer{ID: wanted.Owner}, record.SetClaim(rec.Zone, rec.Name, rec.Type, wanted))
+	case c.level >= record.AttributesLevel:
+		c.assigned.add(record.Writer{ID: wanted.Owner}, record.SetClaim(rec.Zone, rec.Name, rec.Type, wanted))
 	case wanted.Shared: // its owner would get a right to the name
-		p.err = errSharedLevel
+		c.err = errSharedLevel
 	default:
-		p.addAgain(rec, wanted)
+		c.addAgain(rec, wanted)
 	}
 }
 
 // addAgain is Add for clusters without record.SetClaim: the owner adds the record again.
-func (p *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
+func (c *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
 	op := record.AddOp(rec.Zone, rec.Name, rec.Type, rec.TTL, rec.RData).WithFlags(record.OpKeepTTL | record.OpLenient)
 	if wanted.Expires == 0 && rec.Expires != 0 {
-		p.permanent.add(record.Writer{ID: rec.Owner}, op)
+		c.permanent.add(record.Writer{ID: rec.Owner}, op)
 	}
 	w := record.Writer{ID: wanted.Owner, Reassign: true}
 	if wanted.Expires > rec.Expires {
-		w.Start = p.now.Unix()
+		w.Start = c.now.Unix()
 		w.Lease = uint32(min(max(wanted.Expires-w.Start, 1), int64(record.MaxLease/time.Second)))
 	}
 	if w.ID != rec.Owner || w.Lease != 0 {
-		p.assigned.add(w, op)
+		c.assigned.add(w, op)
 	}
 }
 
 // Fail sets the error that Apply returns after it has proposed the changes.
-func (p *OwnershipChanges) Fail(err error) { p.err = err }
+func (c *OwnershipChanges) Fail(err error) { c.err = err }
 
 // list returns the changes in the order in which they must be applied.
-func (p *OwnershipChanges) list() []record.Change {
-	return append(p.permanent.changes(), p.assigned.changes()...)
+func (c *OwnershipChanges) list() []record.Change {
+	return append(c.permanent.changes(), c.assigned.changes()...)
 }
 
 // Apply proposes the changes. After a refusal, it continues with the other owners.
-func (p *OwnershipChanges) Apply(propose func([]record.Change) ([]record.Result, error)) error {
-	for changes := range slices.Chunk(p.list(), maxOwnershipChanges) {
+func (c *OwnershipChanges) Apply(propose func([]record.Change) ([]record.Result, error)) error {
+	for changes := range slices.Chunk(c.list(), maxOwnershipChanges) {
 		results, err := propose(changes)
 		if err != nil {
 			return err
 		}
 		if i := slices.IndexFunc(results, func(res record.Result) bool { return res.Status == record.Refused }); i >= 0 {
-			p.err = errors.New(results[i].Reason)
+			c.err = errors.New(results[i].Reason)
 		}
 	}
-	return p.err
+	return c.err
 }
 
 // writerChanges groups ops by their writer.
 type writerChanges map[record.Writer][]record.Op
 
-func (m writerChanges) add(w record.Writer, op record.Op) { m[w] = append(m[w], op) }
+func (c writerChanges) add(w record.Writer, op record.Op) { c[w] = append(c[w], op) }
 
 // changes returns the ops as changes of a limited size.
-func (m writerChanges) changes() (changes []record.Change) {
-	for w, ops := range m {
+func (c writerChanges) changes() (changes []record.Change) {
+	for w, ops := range c {
 		for part := range chunkOps(ops) {
 			change := record.Change{Ops: part}
 			change.SetWriter(w)

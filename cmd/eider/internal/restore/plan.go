@@ -33,50 +33,52 @@ type zonePlan struct {
 }
 
 // planZones makes the plan, and warns of the outcomes that differ from what the user may expect.
-func (r *zoneSteps) planZones(current *store.View) {
-	r.omitPlaceholders()
-	for _, zone := range r.zones {
-		zone.plan.signing = r.decideSigning(zone)
-		zone.plan.policy = r.decidePolicy(current, zone)
-		zone.plan.serial = r.decideSerial(zone)
-		if !r.isTest {
-			r.warnOfUnsigning(zone)
-			r.warnOfAffectedLeases(zone)
+func (s *zoneSteps) planZones(current *store.View) {
+	s.omitPlaceholders()
+	for _, zone := range s.zones {
+		zone.plan.signing = s.decideSigning(zone)
+		zone.plan.policy = s.decidePolicy(current, zone)
+		zone.plan.serial = s.decideSerial(zone)
+		if !s.isTest {
+			s.warnOfUnsigning(zone)
+			s.warnOfAffectedLeases(zone)
 		}
 	}
 }
 
 // omitPlaceholders keeps the existing zones of which the backup has only the placeholder from an earlier restore.
-func (r *zoneSteps) omitPlaceholders() {
-	for _, zone := range r.zones {
-		if !draft.IsSkipped(r.view, record.Zone{ID: zone.ID, Apex: zone.originalName}) || r.isTest {
+func (s *zoneSteps) omitPlaceholders() {
+	for _, zone := range s.zones {
+		if !draft.IsSkipped(s.view, record.Zone{ID: zone.ID, Apex: zone.originalName}) || s.isTest {
 			continue
 		}
 
 		outcome := "it returns SERVFAIL until you restore it from an earlier backup"
-		if r.hasRecordsHere(zone) {
+		if s.hasRecordsHere(zone) {
 			outcome = "the cluster keeps its own version"
-			r.skippedZones[zone.Apex.Lower()] = "the backup lacks its records"
-			r.failedZones[zone.Apex.Lower()] = true // so that it keeps its rules for queries
+			s.skippedZones[zone.Apex.Lower()] = "the backup lacks its records"
+			s.failedZones[zone.Apex.Lower()] = true // so that it keeps its rules for queries
 		}
-		r.out.Noticef("restore: warning: the backup lacks the records of %s, which an earlier restore had skipped; %s", zone.Apex, outcome)
+		s.out.Noticef("restore: warning: the backup lacks the records of %s, which an earlier restore had skipped; %s", zone.Apex, outcome)
 	}
-	r.zones = slices.DeleteFunc(r.zones, r.isSkipped)
+	s.zones = slices.DeleteFunc(s.zones, s.isSkipped)
 }
 
-func (r *inspection) isSkipped(zone *savedZone) bool { return r.skippedZones[zone.Apex.Lower()] != "" }
+func (insp *inspection) isSkipped(zone *savedZone) bool {
+	return insp.skippedZones[zone.Apex.Lower()] != ""
+}
 
-func (r *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
+func (s *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
 	switch {
-	case r.isAlreadySigned(zone):
+	case s.isAlreadySigned(zone):
 		return keepsOwnKeys
-	case r.setting(zone, record.ZoneDNSSEC) != nil && !r.keysUnreadable[zone.Apex.Lower()]:
+	case s.setting(zone, record.ZoneDNSSEC) != nil && !s.keysUnreadable[zone.Apex.Lower()]:
 		return getsSavedKeys
-	case !r.wasSigned(zone):
+	case !s.wasSigned(zone):
 		return staysUnsigned
 	}
 
-	for set := range r.view.RRsets(zone.ID, "") {
+	for set := range s.view.RRsets(zone.ID, "") {
 		if set.Type.Local() {
 			return losesSignatures
 		}
@@ -86,8 +88,8 @@ func (r *zoneSteps) decideSigning(zone *savedZone) signingOutcome {
 
 // decidePolicy never turns off the signing of a zone that the cluster signs. The operator may have
 // canceled that since the backup, and it would ask the parent zone to delete the DS record.
-func (r *zoneSteps) decidePolicy(current *store.View, zone *savedZone) []byte {
-	saved := r.setting(zone, record.ZoneDNSSEC)
+func (s *zoneSteps) decidePolicy(current *store.View, zone *savedZone) []byte {
+	saved := s.setting(zone, record.ZoneDNSSEC)
 	if !zone.isSignedHere() || (zone.plan.signing == keepsOwnKeys && endsSigning(saved)) {
 		return nil
 	}
@@ -103,13 +105,13 @@ func endsSigning(value []byte) bool {
 	return err == nil && policy.Off
 }
 
-func (r *zoneSteps) warnOfUnsigning(zone *savedZone) {
+func (s *zoneSteps) warnOfUnsigning(zone *savedZone) {
 	switch {
 	case zone.plan.signing == losesSignatures:
-		r.out.Noticef("restore: warning: %s becomes unsigned, since a POOL, an ALIAS or a view cannot be signed without its keys; %s",
+		s.out.Noticef("restore: warning: %s becomes unsigned, since a POOL, an ALIAS or a view cannot be signed without its keys; %s",
 			zone.Apex, removeDSAdvice)
 	case endsSigning(zone.plan.policy):
-		r.out.Noticef("restore: warning: %s has dnssec=off in the backup, so it asks the parent zone to delete its DS record; "+
+		s.out.Noticef("restore: warning: %s has dnssec=off in the backup, so it asks the parent zone to delete its DS record; "+
 			"to keep it signed: %s", zone.Apex, suggest.Command("eider zone set %v dnssec=on", zone.Apex))
 	}
 }
@@ -117,8 +119,8 @@ func (r *zoneSteps) warnOfUnsigning(zone *savedZone) {
 const removeDSAdvice = "validating resolvers reject it while they have its DS record, so have that removed from the parent zone at once"
 
 // isAlreadySigned reports whether the cluster signs a zone before the restore.
-func (r *inspection) isAlreadySigned(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
+func (insp *inspection) isAlreadySigned(zone *savedZone) bool {
+	here := insp.currentZones[zone.Apex.Lower()]
 	return here != nil && here.isSigned
 }
 
@@ -129,7 +131,7 @@ func (z *savedZone) isSignedHere() bool {
 
 // omitsGenerator reports whether a zone does not get a setting by which the cluster would change its
 // records, since that would break the signatures that it keeps.
-func (r *inspection) omitsGenerator(zone *savedZone, n record.ZoneSetting) bool {
-	generates := n == record.ZoneZONEMD || (n == record.ZoneReverse && string(r.setting(zone, n)) == record.ReverseAuto)
-	return generates && zone.plan.signing == keepsSignatures && r.keysUnreadable[zone.Apex.Lower()]
+func (insp *inspection) omitsGenerator(zone *savedZone, n record.ZoneSetting) bool {
+	generates := n == record.ZoneZONEMD || (n == record.ZoneReverse && string(insp.setting(zone, n)) == record.ReverseAuto)
+	return generates && zone.plan.signing == keepsSignatures && insp.keysUnreadable[zone.Apex.Lower()]
 }

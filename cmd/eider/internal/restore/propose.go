@@ -25,13 +25,13 @@ const maxSettingsData = 64 << 10
 const leaderRetryInterval = 200 * time.Millisecond
 
 // forceProposer overrides the guards of zones: a restore is meant to replace their content.
-func (r *target) forceProposer() operator.Proposer {
-	return operator.ChangeOptions{Force: true}.WrapProposer(r.node)
+func (t *target) forceProposer() operator.Proposer {
+	return operator.ChangeOptions{Force: true}.WrapProposer(t.node)
 }
 
 // propose proposes a change and prints a refusal; what describes the change.
-func (r *target) propose(ctx context.Context, what string, ops []record.Op) error {
-	queue := r.newQueue()
+func (t *target) propose(ctx context.Context, what string, ops []record.Op) error {
+	queue := t.newQueue()
 	if err := queue.add(ctx, what, record.Change{Ops: ops}); err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (r *target) propose(ctx context.Context, what string, ops []record.Op) erro
 }
 
 // proposeChange is proposeChanges for one change.
-func (r *target) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
-	results, err := r.proposeChanges(ctx, []record.Change{change})
+func (t *target) proposeChange(ctx context.Context, change record.Change) (record.Result, error) {
+	results, err := t.proposeChanges(ctx, []record.Change{change})
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -49,14 +49,14 @@ func (r *target) proposeChange(ctx context.Context, change record.Change) (recor
 
 // proposeChanges proposes changes. It retries for up to --retry-for if there is no leader. After an
 // error, the results are those of the first changes.
-func (r *target) proposeChanges(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
-	err = r.retryWithoutLeader(ctx, func() error {
-		part, err := r.forceProposer().Propose(ctx, changes[len(results):])
+func (t *target) proposeChanges(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
+	err = t.retryWithoutLeader(ctx, func() error {
+		part, err := t.forceProposer().Propose(ctx, changes[len(results):])
 		results = append(results, part...)
 		return err
 	})
 	for _, res := range results {
-		r.changedMore = r.changedMore || res.Status == record.OK
+		t.changedMore = t.changedMore || res.Status == record.OK
 	}
 
 	if err == nil && len(results) != len(changes) {
@@ -66,8 +66,8 @@ func (r *target) proposeChanges(ctx context.Context, changes []record.Change) (r
 }
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
-func (r *target) retryWithoutLeader(ctx context.Context, do func() error) error {
-	err := sleep.Retry(ctx, leaderRetryInterval, r.opts.Patience, operator.LacksLeader, do)
+func (t *target) retryWithoutLeader(ctx context.Context, do func() error) error {
+	err := sleep.Retry(ctx, leaderRetryInterval, t.opts.Patience, operator.LacksLeader, do)
 	if operator.LacksLeader(err) && ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -79,21 +79,21 @@ type planFunc func(current *store.View) ([]record.Change, error)
 
 // applyPlan proposes the changes of plan one after the other. After a lost race, it plans
 // again. what describes the settings.
-func (r *target) applyPlan(ctx context.Context, what string, plan planFunc) error {
+func (t *target) applyPlan(ctx context.Context, what string, plan planFunc) error {
 	res, err := record.Retry(record.BasisSettings, func() (res record.Result, err error) {
-		current, err := r.currentState(ctx)
+		current, err := t.currentState(ctx)
 		if err != nil {
 			return res, err
 		}
 		changes, err := plan(current)
 		for i := 0; i < len(changes) && err == nil && res.Status != record.Refused; i++ {
-			res, err = r.proposeChange(ctx, changes[i])
+			res, err = t.proposeChange(ctx, changes[i])
 		}
 		if err != nil {
 			return res, fmt.Errorf("%s: %w", what, err)
 		}
 		if res.LostRace(record.BasisSettings) {
-			r.discardCurrent()
+			t.discardCurrent()
 		}
 		return res, nil
 	})
@@ -139,12 +139,12 @@ func opSize(op *record.Op) int {
 // currentState returns the state of the cluster, as of the first call or the last discardCurrent.
 // It comes from a backup: no other route of any release returns the slots of keys, rules and views,
 // or encrypted keys.
-func (r *target) currentState(ctx context.Context) (*store.View, error) {
-	if r.currentView != nil {
-		return r.currentView, nil
+func (t *target) currentState(ctx context.Context) (*store.View, error) {
+	if t.currentView != nil {
+		return t.currentView, nil
 	}
-	err := r.retryWithoutLeader(ctx, func() (err error) {
-		r.currentFile, err = downloadBackup(ctx, r.node)
+	err := t.retryWithoutLeader(ctx, func() (err error) {
+		t.currentFile, err = downloadBackup(ctx, t.node)
 		var refused *client.RequestError
 		if errors.As(err, &refused) && refused.Status == http.StatusConflict { // another backup is in progress
 			return &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
@@ -154,17 +154,17 @@ func (r *target) currentState(ctx context.Context) (*store.View, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the current state of the cluster: %w", err)
 	}
-	r.currentView = r.currentFile.Store.View()
-	return r.currentView, nil
+	t.currentView = t.currentFile.Store.View()
+	return t.currentView, nil
 }
 
 // discardCurrent releases the result of currentState.
-func (r *target) discardCurrent() {
-	if r.currentView != nil {
-		r.currentView.Close()
-		r.currentFile.Close() //nolint:errcheck // only removes a temporary copy
-		r.currentView = nil
-		r.currentFile = nil
+func (t *target) discardCurrent() {
+	if t.currentView != nil {
+		t.currentView.Close()
+		t.currentFile.Close() //nolint:errcheck // only removes a temporary copy
+		t.currentView = nil
+		t.currentFile = nil
 	}
 }
 
@@ -183,6 +183,6 @@ func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, err
 
 // upToDateNode returns the client for a read after which the node has all acknowledged changes,
 // even if it lagged behind.
-func (r *target) upToDateNode() *client.Client {
-	return r.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: r.opts.Patience})
+func (t *target) upToDateNode() *client.Client {
+	return t.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: t.opts.Patience})
 }

@@ -156,23 +156,23 @@ func (r *reporter) staysSigned(d statediff.Difference) bool {
 }
 
 // reasonFor returns the reason why an item was not restored, or "" if it should have been.
-func (r *inspection) reasonFor(d statediff.Difference) string {
-	if d.Kind == statediff.Serials && r.followsPrimarySerials(d.Name) {
+func (insp *inspection) reasonFor(d statediff.Difference) string {
+	if d.Kind == statediff.Serials && insp.followsPrimarySerials(d.Name) {
 		return "a secondary zone has those of its primary"
 	}
 	if reason := neverRestored[d.Kind]; reason != "" {
 		return reason
 	}
 	if d.Kind == statediff.Overrides || d.Kind == statediff.Cleanup {
-		if r.isTest {
+		if insp.isTest {
 			return ""
 		}
 		return "the cluster keeps its own value"
 	}
 	if d.Zone != "" {
-		return r.reasonInZone(d)
+		return insp.reasonInZone(d)
 	}
-	isWorkingKey := slices.ContainsFunc(r.workingKeys, func(key record.Name) bool { return key.String() == d.Name })
+	isWorkingKey := slices.ContainsFunc(insp.workingKeys, func(key record.Name) bool { return key.String() == d.Name })
 	for kind := range slots.Kinds() {
 		switch {
 		case kind.Plural != string(d.Kind):
@@ -182,13 +182,13 @@ func (r *inspection) reasonFor(d statediff.Difference) string {
 			return "the cluster has a later one"
 		case kind.First == record.SettingNodeCertificate:
 			return "a member uses the certificate"
-		case kind.Restore == slots.WithSettings && !r.opts.WithSettings:
+		case kind.Restore == slots.WithSettings && !insp.opts.WithSettings:
 			return "to restore them, use --with-settings"
 		case kind.Restore == slots.NotRestored:
 			return "they are temporary"
 		case (kind.Restore == slots.WithCredentials || kind.First == record.SettingKeytab) && d.Change == statediff.Changed:
 			return "the cluster keeps its own of the same name"
-		case kind.Restore == slots.WithCredentials && !r.opts.WithCredentials:
+		case kind.Restore == slots.WithCredentials && !insp.opts.WithCredentials:
 			return "to restore them, use --with-credentials"
 		}
 	}
@@ -196,28 +196,28 @@ func (r *inspection) reasonFor(d statediff.Difference) string {
 }
 
 // followsPrimarySerials reports whether a restored zone gets its serials from a primary.
-func (r *inspection) followsPrimarySerials(name string) bool {
+func (insp *inspection) followsPrimarySerials(name string) bool {
 	apex, _ := record.ParseName(name) // was formatted from a name
-	zone := r.savedZones[apex.Lower()]
-	return zone != nil && r.setting(zone, record.ZoneSecondary) != nil && r.setting(zone, record.ZonePrimarySerial) == nil
+	zone := insp.savedZones[apex.Lower()]
+	return zone != nil && insp.setting(zone, record.ZoneSecondary) != nil && insp.setting(zone, record.ZonePrimarySerial) == nil
 }
 
 // reasonInZone is reasonFor for an item within a zone.
-func (r *inspection) reasonInZone(d statediff.Difference) string {
+func (insp *inspection) reasonInZone(d statediff.Difference) string {
 	apex, _ := record.ParseName(d.Zone) // was formatted from a name
-	here := r.currentZones[apex.Lower()]
+	here := insp.currentZones[apex.Lower()]
 	key, _, _ := strings.Cut(d.Name, "=")
 	isSigning := d.Kind == statediff.SigningKeys || (d.Kind == statediff.Settings && key == "dnssec")
 	isPrimariesSetting := d.Kind == statediff.Settings && (key == "primaries" || key == "from")
 	keepsContent := here != nil && here.keepsContent
 
-	zone := cmp.Or(r.savedZones[apex.Lower()], &savedZone{})
+	zone := cmp.Or(insp.savedZones[apex.Lower()], &savedZone{})
 	isOmitted := func(n record.ZoneSetting) bool {
-		return d.Kind == statediff.Settings && key == zoneconfig.SettingKey(n) && r.omitsGenerator(zone, n)
+		return d.Kind == statediff.Settings && key == zoneconfig.SettingKey(n) && insp.omitsGenerator(zone, n)
 	}
 
 	switch {
-	case isSigning && r.keysUnreadable[apex.Lower()]:
+	case isSigning && insp.keysUnreadable[apex.Lower()]:
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"
@@ -229,11 +229,11 @@ func (r *inspection) reasonInZone(d statediff.Difference) string {
 		return "the zone keeps the keys that were imported since"
 	case isOmitted(record.ZoneReverse) || isOmitted(record.ZoneZONEMD):
 		return "without the keys, generated records would break the signatures"
-	case isPrimariesSetting && r.staysPrimary[apex.Lower()]:
+	case isPrimariesSetting && insp.staysPrimary[apex.Lower()]:
 		return "that server is now a secondary of the zone, which stays primary"
-	case d.Kind == statediff.Settings && key == "member" && r.keptMembers[apex.Lower()]:
+	case d.Kind == statediff.Settings && key == "member" && insp.keptMembers[apex.Lower()]:
 		return "the zone has rules for queries"
-	case d.Kind == statediff.Records && keepsContent && r.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
+	case d.Kind == statediff.Records && keepsContent && insp.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
 		return secondaryIsKept
 	}
 	return ""

@@ -159,7 +159,7 @@ func newRestorer(file *backup.File) *Restorer {
 }
 
 // File returns the backup. It is valid until Close.
-func (r *source) File() *backup.File { return r.file }
+func (s *source) File() *backup.File { return s.file }
 
 // Close removes all temporary copies.
 func (r *Restorer) Close() error {

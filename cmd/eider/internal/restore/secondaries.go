@@ -29,25 +29,25 @@ func rulesIn(view *store.View) (rules []*access.Rule) {
 }
 
 // inspectSecondaries records the connected secondaries, and the zones that must not follow one of them.
-func (r *inspection) inspectSecondaries(current *store.View) {
-	r.connections = notify.Connections(current, rulesIn(current))
-	r.staysPrimary = map[record.Name]bool{}
-	r.heldCatalogs = map[record.Name]bool{}
-	for apex, zone := range r.savedZones {
+func (insp *inspection) inspectSecondaries(current *store.View) {
+	insp.connections = notify.Connections(current, rulesIn(current))
+	insp.staysPrimary = map[record.Name]bool{}
+	insp.heldCatalogs = map[record.Name]bool{}
+	for apex, zone := range insp.savedZones {
 		if current.ZoneSetting(apex, record.ZoneHeld) != nil {
-			r.heldCatalogs[apex] = true
+			insp.heldCatalogs[apex] = true
 		}
 
-		primaries := r.setting(zone, record.ZoneSecondary)
+		primaries := insp.setting(zone, record.ZoneSecondary)
 		if primaries == nil || current.ZoneSetting(apex, record.ZoneSecondary) != nil {
 			continue
 		}
 
 		notifiers := append(record.CatalogsOf(current, apex), apex)
-		if saved, err := record.DecodeMember(r.setting(zone, record.ZoneMember)); err == nil {
+		if saved, err := record.DecodeMember(insp.setting(zone, record.ZoneMember)); err == nil {
 			notifiers = append(notifiers, saved.Catalog)
 		}
-		r.staysPrimary[apex] = slices.ContainsFunc(notifiers, func(notifier record.Name) bool {
+		insp.staysPrimary[apex] = slices.ContainsFunc(notifiers, func(notifier record.Name) bool {
 			return record.FollowsTarget(primaries, current.ZoneSetting(notifier, record.ZoneNotify))
 		})
 	}
@@ -59,19 +59,19 @@ func isOfSecondaryZone(n record.ZoneSetting) bool {
 }
 
 // warnEarlierSerials warns of the zones that follow a primary again, whose serials their secondaries have passed.
-func (r *zoneSteps) warnEarlierSerials(ctx context.Context) error {
-	current, err := r.currentState(ctx)
+func (s *zoneSteps) warnEarlierSerials(ctx context.Context) error {
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return err
 	}
 
-	for _, zone := range r.zones {
-		here := r.currentZones[zone.Apex.Lower()]
-		if here == nil || !r.becomesSecondary(zone) || !record.SerialLess(zone.Serial, here.serial) {
+	for _, zone := range s.zones {
+		here := s.currentZones[zone.Apex.Lower()]
+		if here == nil || !s.becomesSecondary(zone) || !record.SerialLess(zone.Serial, here.serial) {
 			continue
 		}
 		if targets := notify.Configured(current, zone.Apex).Targets; len(targets) > 0 {
-			r.out.Noticef("restore: warning: %v follows its primary again, with the earlier serial %d, which these secondaries ignore: "+
+			s.out.Noticef("restore: warning: %v follows its primary again, with the earlier serial %d, which these secondaries ignore: "+
 				"%v; give the zone a serial after %d at that primary",
 				zone.Apex, zone.Serial, notify.Setting{Targets: targets}, here.serial)
 		}
@@ -81,9 +81,9 @@ func (r *zoneSteps) warnEarlierSerials(ctx context.Context) error {
 
 // usedSerialOps returns the op that restores record.ZoneUsedSerial with the content of a missing zone.
 // For an existing one, the cluster knows better what the secondaries have.
-func (r *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
-	value := r.setting(zone, record.ZoneUsedSerial)
-	if value == nil || r.level < record.UsedSerialLevel || r.hasRecordsHere(zone) {
+func (s *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
+	value := s.setting(zone, record.ZoneUsedSerial)
+	if value == nil || s.level < record.UsedSerialLevel || s.hasRecordsHere(zone) {
 		return nil
 	}
 	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, value)}
@@ -92,13 +92,13 @@ func (r *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
 // comparisonOps returns the op that lets the leader compare a secondary zone with its secondaries, unless
 // the cluster knows what it has sent them. A lost cluster may have promoted the zone, and given them
 // other records under serials of its primary. Its successor usually has the same name.
-func (r *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
-	here := r.currentZones[zone.Apex.Lower()]
-	wasServed := r.isSameCluster && here != nil && !here.awaitsTransfer
-	if wasServed || r.isTest || r.level < record.UsedSerialLevel {
+func (s *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
+	here := s.currentZones[zone.Apex.Lower()]
+	wasServed := s.isSameCluster && here != nil && !here.awaitsTransfer
+	if wasServed || s.isTest || s.level < record.UsedSerialLevel {
 		return nil
 	}
-	if r.setting(zone, record.ZoneSecondary) == nil || r.hasOwnSerials(zone) {
+	if s.setting(zone, record.ZoneSecondary) == nil || s.hasOwnSerials(zone) {
 		return nil
 	}
 	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUncompared, record.EncodeUsedSerial(zone.Serial))}
@@ -106,22 +106,22 @@ func (r *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
 
 // reportLostParts warns of the secondaries that have lost parts through the restore. It stores those
 // that were only recognized by these parts, so that health reports them, too.
-func (r *clusterSteps) reportLostParts(ctx context.Context) error {
-	if len(r.connections) == 0 {
+func (cs *clusterSteps) reportLostParts(ctx context.Context) error {
+	if len(cs.connections) == 0 {
 		return nil
 	}
-	r.discardCurrent()
-	if _, err := r.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
+	cs.discardCurrent()
+	if _, err := cs.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return err
 	}
-	current, err := r.currentState(ctx)
+	current, err := cs.currentState(ctx)
 	if err != nil {
 		return err
 	}
 
-	for _, c := range notify.BrokenSince(current, rulesIn(current), r.connections) {
-		r.out.Noticef("restore: warning: %s, as in the backup; %s", c.Problem(), c.Remedy())
-		err := r.applyPlan(ctx, "connected secondaries", func(current *store.View) ([]record.Change, error) {
+	for _, c := range notify.BrokenSince(current, rulesIn(current), cs.connections) {
+		cs.out.Noticef("restore: warning: %s, as in the backup; %s", c.Problem(), c.Remedy())
+		err := cs.applyPlan(ctx, "connected secondaries", func(current *store.View) ([]record.Change, error) {
 			change, err := c.Store(current)
 			if len(change.Ops) == 0 {
 				return nil, err
@@ -143,28 +143,28 @@ type catalogCheck struct {
 }
 
 // wasPublished reports whether secondaries could get the saved version of a catalog, or a later one, from this cluster.
-func (r *zoneSteps) wasPublished(zone *savedZone) bool {
-	here := r.currentZones[zone.Apex.Lower()]
-	return here != nil && !record.SerialLess(here.serial, zone.Serial) && !r.heldCatalogs[zone.Apex.Lower()]
+func (s *zoneSteps) wasPublished(zone *savedZone) bool {
+	here := s.currentZones[zone.Apex.Lower()]
+	return here != nil && !record.SerialLess(here.serial, zone.Serial) && !s.heldCatalogs[zone.Apex.Lower()]
 }
 
 // mayHaveUnknownCopies reports whether secondaries may have versions of a catalog that the cluster does not know.
-func (r *zoneSteps) mayHaveUnknownCopies(zone *savedZone) bool {
-	setting, _ := notify.Decode(r.setting(zone, record.ZoneNotify)) // an invalid one has no targets
-	if len(setting.Targets) == 0 || r.isTest {
+func (s *zoneSteps) mayHaveUnknownCopies(zone *savedZone) bool {
+	setting, _ := notify.Decode(s.setting(zone, record.ZoneNotify)) // an invalid one has no targets
+	if len(setting.Targets) == 0 || s.isTest {
 		return false
 	}
-	return !r.isSameCluster || !r.wasPublished(zone)
+	return !s.isSameCluster || !s.wasPublished(zone)
 }
 
 // holdDuringRestore returns the ops that hold a catalog back from its load until checkCatalog has decided.
 // Its staleSerial alone does not suffice: after the backup, a serial policy or a release may have raised the
 // serial of the copies so far that they take it for a later one.
-func (r *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
-	if r.level < record.ConnectionLevel || r.opts.DryRun {
+func (s *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
+	if s.level < record.ConnectionLevel || s.opts.DryRun {
 		return nil
 	}
-	if !r.isCatalogProducer(zone) || !r.mayHaveUnknownCopies(zone) {
+	if !s.isCatalogProducer(zone) || !s.mayHaveUnknownCopies(zone) {
 		return nil
 	}
 	return zoneconfig.HoldCatalog(zone.Apex)
@@ -172,30 +172,30 @@ func (r *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
 
 // checkCatalog asks the secondaries of a catalog whose members are restored, and which has a serial
 // that they ignore.
-func (r *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogCheck, error) {
+func (s *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogCheck, error) {
 	check := catalogCheck{serial: zone.plan.serial}
-	if !r.mayHaveUnknownCopies(zone) {
+	if !s.mayHaveUnknownCopies(zone) {
 		return check, nil
 	}
-	if r.opts.DryRun {
-		r.out.Noticef("restore: the catalog %v will be held back if its secondaries may have zones that the backup lacks; "+
+	if s.opts.DryRun {
+		s.out.Noticef("restore: the catalog %v will be held back if its secondaries may have zones that the backup lacks; "+
 			"a dry run does not ask them", zone.Apex)
 		return check, nil
 	}
 
-	found, err := client.RoutePropagation.Call(ctx, r.upToDateNode(), url.Values{"zone": {zone.Apex.String()}}, client.NoBody{})
+	found, err := client.RoutePropagation.Call(ctx, s.upToDateNode(), url.Values{"zone": {zone.Apex.String()}}, client.NoBody{})
 	if err != nil {
 		return check, fmt.Errorf("cannot compare the catalog %v with its secondaries: %w", zone.Apex, err)
 	}
 
 	check.isCompared = true
-	here := r.currentZones[zone.Apex.Lower()]
-	wasPublished := r.wasPublished(zone)
+	here := s.currentZones[zone.Apex.Lower()]
+	wasPublished := s.wasPublished(zone)
 	for _, copied := range copiesIn(found) {
 		isLater := copied.Serial == nil || record.SerialLess(zone.Serial, *copied.Serial)
 		isOurs := copied.Serial != nil && wasPublished && *copied.Serial == here.serial
 		// The serial of a catalog that was held back when the backup was made is later than unknown copies.
-		mayBeNewer := (isLater && !isOurs) || r.setting(zone, record.ZoneHeld) != nil
+		mayBeNewer := (isLater && !isOurs) || s.setting(zone, record.ZoneHeld) != nil
 		if len(copied.Extra) > 0 || (copied.Error != "" && mayBeNewer) {
 			check.obstacles = append(check.obstacles, copied.Advice(maxNamedZones))
 		}
@@ -221,7 +221,7 @@ func copiesIn(found client.ZonePropagation) (copies []client.CatalogCopy) {
 }
 
 // holdOps returns the ops that hold a catalog back, or let it replace the copies that were compared.
-func (r *zoneSteps) holdOps(apex record.Name, check catalogCheck, currentSerial uint32) []record.Op {
+func (s *zoneSteps) holdOps(apex record.Name, check catalogCheck, currentSerial uint32) []record.Op {
 	switch {
 	case !check.isCompared:
 		return nil
@@ -233,33 +233,33 @@ func (r *zoneSteps) holdOps(apex record.Name, check catalogCheck, currentSerial 
 	return zoneconfig.ReleaseCatalog(apex, check.serial)
 }
 
-func (r *zoneSteps) warnHeld(apex record.Name, check catalogCheck) {
-	r.out.Noticef("restore: warning: the catalog %v is held back, since its secondaries would delete the zones that it lacks; "+
+func (s *zoneSteps) warnHeld(apex record.Name, check catalogCheck) {
+	s.out.Noticef("restore: warning: the catalog %v is held back, since its secondaries would delete the zones that it lacks; "+
 		"they still get the changes of its members", apex)
 	for _, obstacle := range check.obstacles {
-		r.out.Noticef("restore: %s", obstacle)
+		s.out.Noticef("restore: %s", obstacle)
 	}
-	r.out.Noticef("restore: `%s` repeats the comparison; once no zone is missing, release the catalog with `%s`",
+	s.out.Noticef("restore: `%s` repeats the comparison; once no zone is missing, release the catalog with `%s`",
 		suggest.Command("eider zone propagation %v", apex), suggest.Command("eider zone refresh %v --confirm-removals", apex))
 }
 
 // announceDeletions names the zones that --exact deletes, and the secondaries that delete them, too.
-func (r *zoneSteps) announceDeletions(ctx context.Context, zones []record.Name) error {
+func (s *zoneSteps) announceDeletions(ctx context.Context, zones []record.Name) error {
 	if len(zones) == 0 {
 		return nil
 	}
-	current, err := r.currentState(ctx)
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return err
 	}
 
 	for _, apex := range zones {
 		member, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
-		if losing := notify.Withdrawn(current, r.connections, member.Catalog, ""); len(losing) > 0 {
-			r.out.Noticef("restore: warning: %v is not in the backup and will be deleted, also by these secondaries: %s",
+		if losing := notify.Withdrawn(current, s.connections, member.Catalog, ""); len(losing) > 0 {
+			s.out.Noticef("restore: warning: %v is not in the backup and will be deleted, also by these secondaries: %s",
 				apex, strings.Join(losing, " "))
-		} else if !r.opts.DryRun { // a dry run lists it among the changes
-			r.out.Noticef("restore: %v is not in the backup and will be deleted", apex)
+		} else if !s.opts.DryRun { // a dry run lists it among the changes
+			s.out.Noticef("restore: %v is not in the backup and will be deleted", apex)
 		}
 	}
 	return nil

@@ -17,13 +17,13 @@ import (
 
 // checkSecrets compares the secrets that the backup needs with those of the nodes. Later steps decide
 // about the keys that the cluster cannot decrypt.
-func (r *keyChecks) checkSecrets(ctx context.Context) error {
-	needed := BackupSecretIDs(r.File().SecretIDs, r.view)
-	if len(needed) == 0 || (r.isTest && r.opts.WithoutKeys) {
+func (c *keyChecks) checkSecrets(ctx context.Context) error {
+	needed := BackupSecretIDs(c.File().SecretIDs, c.view)
+	if len(needed) == 0 || (c.isTest && c.opts.WithoutKeys) {
 		return nil
 	}
 
-	st, err := r.node.Cluster(ctx)
+	st, err := c.node.Cluster(ctx)
 	at := slices.IndexFunc(st.Nodes, func(n monitor.NodeStatus) bool { return n.ID == st.Asked })
 	if err != nil || at < 0 || st.Nodes[at].Level < record.ReencryptLevel {
 		return err
@@ -35,11 +35,11 @@ func (r *keyChecks) checkSecrets(ctx context.Context) error {
 		other := slices.IndexFunc(st.Nodes, lacks)
 		isMissing := !slices.Contains(own.SecretFiles, id)
 		switch {
-		case id == own.SecretID, r.opts.WithoutKeys && isMissing:
-		case isMissing && r.isTest:
-			r.out.Noticef("backup verify: the keys in this backup need the secret %s", id)
+		case id == own.SecretID, c.opts.WithoutKeys && isMissing:
+		case isMissing && c.isTest:
+			c.out.Noticef("backup verify: the keys in this backup need the secret %s", id)
 		case isMissing:
-			r.out.Noticef("restore: the keys in this backup need the secret %s; "+
+			c.out.Noticef("restore: the keys in this backup need the secret %s; "+
 				"to add it, run `eider key new-secret --from FILE` on every host", id)
 		case other >= 0:
 			return fmt.Errorf("nothing was changed: node %s lacks the secret %s of the backup; "+
@@ -47,22 +47,22 @@ func (r *keyChecks) checkSecrets(ctx context.Context) error {
 		}
 	}
 
-	if saved := access.SecretChoiceOf(r.view); saved.HasReplaced(own.SecretID) && !r.isTest {
-		r.out.Noticef("restore: warning: the cluster uses the secret %s, which was replaced before this backup; afterwards, run `%s`",
+	if saved := access.SecretChoiceOf(c.view); saved.HasReplaced(own.SecretID) && !c.isTest {
+		c.out.Noticef("restore: warning: the cluster uses the secret %s, which was replaced before this backup; afterwards, run `%s`",
 			own.SecretID, suggest.Command("eider key switch-secret %v", saved.Current))
 	}
-	if !r.isTest && !slices.Equal(needed, []string{own.SecretID}) {
-		r.warnOfReplacedSecret(ctx, needed)
+	if !c.isTest && !slices.Equal(needed, []string{own.SecretID}) {
+		c.warnOfReplacedSecret(ctx, needed)
 	}
 	return nil
 }
 
 // warnOfReplacedSecret warns if the backup may predate a theft.
-func (r *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
-	found, _ := r.node.Secrets(ctx) // a warning must not stop a restore
+func (c *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
+	found, _ := c.node.Secrets(ctx) // a warning must not stop a restore
 	for _, s := range found.Secrets {
 		if s.State != access.SecretCurrent && s.State != access.SecretNew && slices.Contains(needed, s.ID) {
-			r.out.Noticef("restore: warning: the cluster has replaced the secret %s of this backup; "+
+			c.out.Noticef("restore: warning: the cluster has replaced the secret %s of this backup; "+
 				"if it was stolen, replace the restored keys: see theft.md", s.ID)
 		}
 	}
@@ -70,9 +70,9 @@ func (r *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
 
 // isOnlyReencrypted reports whether a TSIG key differs from the backup because the leader has encrypted
 // it with the current secret.
-func (r *inspection) isOnlyReencrypted(d statediff.Difference, after statediff.State) bool {
+func (insp *inspection) isOnlyReencrypted(d statediff.Difference, after statediff.State) bool {
 	isChangedKey := d.Change == statediff.Changed && string(d.Kind) == slots.KindOf(record.SettingKeys).Plural
-	return isChangedKey && r.reasonFor(d) == "" && access.SecretChoiceOf(after).IsSwitched
+	return isChangedKey && insp.reasonFor(d) == "" && access.SecretChoiceOf(after).IsSwitched
 }
 
 // BackupSecretIDs returns the secrets that a backup needs. header is its backup.Header.SecretIDs, which

@@ -14,41 +14,41 @@ import (
 )
 
 // SelectAll selects the whole backup: its zones, and also keys, access rules and other lists.
-func (r *source) SelectAll() {
-	r.isWhole = true
-	for zone := range r.view.Zones() {
-		r.addZone(&savedZone{Zone: zone, originalName: zone.Apex})
+func (s *source) SelectAll() {
+	s.isWhole = true
+	for zone := range s.view.Zones() {
+		s.addZone(&savedZone{Zone: zone, originalName: zone.Apex})
 	}
 }
 
 // HasZone reports whether Select would find a zone.
-func (r *source) HasZone(apex record.Name) bool {
-	_, found := findSavedZone(r.view, apex)
+func (s *source) HasZone(apex record.Name) bool {
+	_, found := findSavedZone(s.view, apex)
 	return found
 }
 
 // Select adds a zone to the selection. It may have been deleted before the backup was made.
-func (r *source) Select(apex record.Name) error {
-	zone, found := findSavedZone(r.view, apex)
+func (s *source) Select(apex record.Name) error {
+	zone, found := findSavedZone(s.view, apex)
 	if !found {
-		return fmt.Errorf("the backup has no zone %s%s", apex, suggestZones(r.view, apex))
+		return fmt.Errorf("the backup has no zone %s%s", apex, suggestZones(s.view, apex))
 	}
-	if r.savedZones[apex.Lower()] == nil {
-		r.addZone(&zone)
+	if s.savedZones[apex.Lower()] == nil {
+		s.addZone(&zone)
 	}
 	return nil
 }
 
 // Rename sets the new name of the only selected zone. Run then replaces no zone, even if that is its old name.
-func (r *source) Rename(apex record.Name) {
-	r.mustBeNew = true
-	r.zones[0].Apex = apex
-	r.savedZones = map[record.Name]*savedZone{apex.Lower(): r.zones[0]}
+func (s *source) Rename(apex record.Name) {
+	s.mustBeNew = true
+	s.zones[0].Apex = apex
+	s.savedZones = map[record.Name]*savedZone{apex.Lower(): s.zones[0]}
 }
 
-func (r *source) addZone(zone *savedZone) {
-	r.zones = append(r.zones, zone)
-	r.savedZones[zone.Apex.Lower()] = zone
+func (s *source) addZone(zone *savedZone) {
+	s.zones = append(s.zones, zone)
+	s.savedZones[zone.Apex.Lower()] = zone
 }
 
 // AffectedZones returns the existing zones that Run would replace and delete.
@@ -72,9 +72,9 @@ func findSavedZone(view *store.View, apex record.Name) (savedZone, bool) {
 	if zone, ok := view.FindZone(apex); ok {
 		return savedZone{Zone: zone, originalName: zone.Apex}, true
 	}
-	for _, k := range slices.Backward(view.KeptOf(apex)) {
-		if k.Deleted {
-			return savedZone{Zone: k.Zone, originalName: k.Apex, deletedVersion: &k}, true
+	for _, zv := range slices.Backward(view.KeptOf(apex)) {
+		if zv.Deleted {
+			return savedZone{Zone: zv.Zone, originalName: zv.Apex, deletedVersion: &zv}, true
 		}
 	}
 	return savedZone{}, false

@@ -17,34 +17,34 @@ import (
 // any it may have had since the backup.
 
 // decideSerial returns the serial for the content of a zone whose signingOutcome is decided.
-func (r *inspection) decideSerial(zone *savedZone) uint32 {
+func (insp *inspection) decideSerial(zone *savedZone) uint32 {
 	last := zone.Serial // the latest serial that is known: of the backup, of the deleted zone, or of a secondary
-	if deleted, ok := r.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
+	if deleted, ok := insp.view.Tombstone(zone.originalName); ok && record.SerialLess(last, deleted) {
 		last = deleted
 	}
 	if zone.newerSerial != nil && record.SerialLess(last, *zone.newerSerial) {
 		last = *zone.newerSerial
 	}
 
-	here := r.currentZones[zone.Apex.Lower()]
+	here := insp.currentZones[zone.Apex.Lower()]
 	switch {
 	case !zone.Apex.Equal(zone.originalName): // no secondary has a zone of the new name
 		return zone.Serial
-	case !r.hasOwnSerials(zone):
+	case !insp.hasOwnSerials(zone):
 		return zone.Serial
-	case r.isSameCluster && here != nil && !record.SerialLess(here.serial, last): // the cluster knows the latest serial
+	case insp.isSameCluster && here != nil && !record.SerialLess(here.serial, last): // the cluster knows the latest serial
 		return zone.Serial
 	}
 
-	policy := record.SerialPolicy(r.setting(zone, record.ZoneSerialPolicy))
-	return policy.Restored(last, r.file.Made, r.startTime)
+	policy := record.SerialPolicy(insp.setting(zone, record.ZoneSerialPolicy))
+	return policy.Restored(last, insp.file.Made, insp.startTime)
 }
 
 // hasOwnSerials reports whether the cluster chooses the serials of a zone. Otherwise they come from
 // its primary, or are covered by the signatures of another signer.
-func (r *inspection) hasOwnSerials(zone *savedZone) bool {
-	if r.setting(zone, record.ZoneSecondary) != nil {
-		return r.setting(zone, record.ZonePrimarySerial) != nil && !r.keysUnreadable[zone.Apex.Lower()]
+func (insp *inspection) hasOwnSerials(zone *savedZone) bool {
+	if insp.setting(zone, record.ZoneSecondary) != nil {
+		return insp.setting(zone, record.ZonePrimarySerial) != nil && !insp.keysUnreadable[zone.Apex.Lower()]
 	}
 	return zone.plan.signing != keepsSignatures
 }
@@ -52,43 +52,43 @@ func (r *inspection) hasOwnSerials(zone *savedZone) bool {
 // becomesSecondary reports whether a zone that is missing or primary becomes a secondary zone with
 // the serials of its primary. An ordinary load would give it a serial after its previous one, and
 // the zone would then ignore the versions of its primary.
-func (r *zoneSteps) becomesSecondary(zone *savedZone) bool {
-	if here := r.currentZones[zone.Apex.Lower()]; here != nil && (here.isSecondary || here.isSigned) {
+func (s *zoneSteps) becomesSecondary(zone *savedZone) bool {
+	if here := s.currentZones[zone.Apex.Lower()]; here != nil && (here.isSecondary || here.isSigned) {
 		return false
 	}
-	return r.setting(zone, record.ZoneSecondary) != nil && !r.hasOwnSerials(zone)
+	return s.setting(zone, record.ZoneSecondary) != nil && !s.hasOwnSerials(zone)
 }
 
 // hasSavedVersion reports whether a zone whose serials come from another server already has the
 // serial and records of the backup, for example after an interrupted restore. Loading it again
 // would increase the serial.
-func (r *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
-	here := r.currentZones[zone.Apex.Lower()]
+func (s *zoneSteps) hasSavedVersion(ctx context.Context, zone *savedZone) (bool, error) {
+	here := s.currentZones[zone.Apex.Lower()]
 	hasSavedSerial := here != nil && here.serial == zone.Serial
-	if !hasSavedSerial || here.becameSecondary || r.hasOwnSerials(zone) {
+	if !hasSavedSerial || here.becameSecondary || s.hasOwnSerials(zone) {
 		return false, nil
 	}
 
-	current, err := r.currentState(ctx)
+	current, err := s.currentState(ctx)
 	if err != nil {
 		return false, err
 	}
 	existing, ok := current.FindZone(zone.Apex)
-	return ok && draft.Compare(zone.Apex, current.RRsets(existing.ID, ""), r.zoneContent(zone), 0, true).Empty(), nil
+	return ok && draft.Compare(zone.Apex, current.RRsets(existing.ID, ""), s.zoneContent(zone), 0, true).Empty(), nil
 }
 
 // wasSigned reports whether the SOA record of a zone is signed in the backup.
-func (r *source) wasSigned(zone *savedZone) bool {
-	set := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
+func (s *source) wasSigned(zone *savedZone) bool {
+	set := s.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
 	return zone.Apex.Equal(zone.originalName) && set != nil && set.SigCount() > 0
 }
 
 // replaceSerial returns sets with the serial for the restore. If that is another one, or the cluster
 // signs the zone, it omits the ZONEMD record and the signatures of the SOA, which would be outdated.
-func (r *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func (s *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	serial := zone.plan.serial
 	signs := zone.isSignedHere()
-	if r.isCatalogProducer(zone) {
+	if s.isCatalogProducer(zone) {
 		serial = staleSerial(zone.Serial)
 	}
 	if serial == zone.Serial && !signs {
@@ -120,98 +120,98 @@ func staleSerial(serial uint32) uint32 { return max(1, serial-1<<30) }
 
 // publishCatalogs gives catalogs a serial that consumers accept, after all their members are
 // restored. A catalog that lacks members keeps its staleSerial, and counts as a failure.
-func (r *zoneSteps) publishCatalogs(ctx context.Context) error {
-	for _, zone := range r.zones {
-		if !r.isCatalogProducer(zone) {
+func (s *zoneSteps) publishCatalogs(ctx context.Context) error {
+	for _, zone := range s.zones {
+		if !s.isCatalogProducer(zone) {
 			continue
 		}
 
-		current, err := r.currentState(ctx)
+		current, err := s.currentState(ctx)
 		if err != nil {
 			return err
 		}
-		if missing := r.missingMembers(current, zone.originalName); len(missing) > 0 {
-			r.failures++
-			r.out.Noticef("restore: catalog %s lacks %s, which consumers would delete; "+
+		if missing := s.missingMembers(current, zone.originalName); len(missing) > 0 {
+			s.failures++
+			s.out.Noticef("restore: catalog %s lacks %s, which consumers would delete; "+
 				"the catalog keeps a serial that consumers ignore. "+
 				"To complete it, restore it with these members: %s",
-				zone.Apex, operator.Count(len(missing), "member zone"), r.commandFor(append(missing, zone.Apex)))
-			r.printCatalog(ctx, zone)
+				zone.Apex, operator.Count(len(missing), "member zone"), s.commandFor(append(missing, zone.Apex)))
+			s.printCatalog(ctx, zone)
 			continue
 		}
 
-		check, err := r.checkCatalog(ctx, zone)
+		check, err := s.checkCatalog(ctx, zone)
 		if err != nil {
 			return err
 		}
 		if len(check.obstacles) > 0 {
-			r.warnHeld(zone.Apex, check)
+			s.warnHeld(zone.Apex, check)
 		}
 
-		if len(check.obstacles) > 0 && r.level < record.ConnectionLevel { // only its staleSerial can hold it back
-			r.printCatalog(ctx, zone)
+		if len(check.obstacles) > 0 && s.level < record.ConnectionLevel { // only its staleSerial can hold it back
+			s.printCatalog(ctx, zone)
 			continue
 		}
 
-		now, err := r.node.Zone(ctx, zone.Apex)
+		now, err := s.node.Zone(ctx, zone.Apex)
 		if err != nil {
 			return err
 		}
 
-		policy := restoreSettingOp(zone.Apex, record.ZoneSerialPolicy, r.setting(zone, record.ZoneSerialPolicy))
-		ops := append(r.holdOps(zone.Apex, check, now.Serial), policy)
+		policy := restoreSettingOp(zone.Apex, record.ZoneSerialPolicy, s.setting(zone, record.ZoneSerialPolicy))
+		ops := append(s.holdOps(zone.Apex, check, now.Serial), policy)
 		if serial := check.serial; record.SerialLess(now.Serial, serial) {
-			soa := r.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
+			soa := s.view.Get(zone.ID, zone.originalName.Key(), record.TypeSOA)
 			ops = append(ops, record.ReplaceOp(zone.Apex, zone.Apex, record.TypeSOA, soa.TTL(), record.WithSerial(soa.First(), serial)))
 		}
-		if err := r.propose(ctx, "serial of catalog "+zone.Apex.String(), ops); err != nil {
+		if err := s.propose(ctx, "serial of catalog "+zone.Apex.String(), ops); err != nil {
 			return err
 		}
-		r.printCatalog(ctx, zone)
+		s.printCatalog(ctx, zone)
 	}
 	return nil
 }
 
 // printCatalog prints the result of loading a catalog, with its current serial in place of the
 // staleSerial of the load.
-func (r *zoneSteps) printCatalog(ctx context.Context, zone *savedZone) {
-	loaded, ok := r.loadedCatalogs[zone.Apex.Lower()]
+func (s *zoneSteps) printCatalog(ctx context.Context, zone *savedZone) {
+	loaded, ok := s.loadedCatalogs[zone.Apex.Lower()]
 	if !ok {
 		return
 	}
-	if now, err := r.node.Zone(ctx, zone.Apex); err == nil {
+	if now, err := s.node.Zone(ctx, zone.Apex); err == nil {
 		loaded.Serial = now.Serial
 		loaded.Index = now.Index
 	}
-	r.out.Loaded(loaded)
+	s.out.Loaded(loaded)
 }
 
 // commandFor returns the command that restores some zones under the same conditions. Advice never names
 // the whole backup, since that would revert the later changes of the zones that are already restored.
-func (r *inspection) commandFor(zones []record.Name) string {
+func (insp *inspection) commandFor(zones []record.Name) string {
 	var options []string
-	if r.opts.WithoutKeys {
+	if insp.opts.WithoutKeys {
 		options = append(options, "--without-keys")
 	}
 	for _, apex := range zones {
 		options = append(options, suggest.Command("--zone=%v", apex))
 	}
-	return suggest.Command("eider restore %v %v", suggest.Options(strings.Join(options, " ")), r.path)
+	return suggest.Command("eider restore %v %v", suggest.Options(strings.Join(options, " ")), insp.path)
 }
 
 // missingMembers returns the members that a catalog has in the backup, unless they were restored or
 // it already lists them.
-func (r *zoneSteps) missingMembers(current *store.View, catalog record.Name) (missing []record.Name) {
-	restored := make(map[record.Name]bool, len(r.zones))
-	for _, zone := range r.zones {
+func (s *zoneSteps) missingMembers(current *store.View, catalog record.Name) (missing []record.Name) {
+	restored := make(map[record.Name]bool, len(s.zones))
+	for _, zone := range s.zones {
 		restored[zone.Apex.Lower()] = true
 	}
-	for zone := range r.view.Zones() {
+	for zone := range s.view.Zones() {
 		isMemberIn := func(view *store.View) bool {
 			m, err := record.DecodeMember(view.ZoneSetting(zone.Apex, record.ZoneMember))
 			return err == nil && m.Catalog.Equal(catalog)
 		}
-		if isMemberIn(r.view) && !restored[zone.Apex.Lower()] && !isMemberIn(current) {
+		if isMemberIn(s.view) && !restored[zone.Apex.Lower()] && !isMemberIn(current) {
 			missing = append(missing, zone.Apex)
 		}
 	}
@@ -219,17 +219,17 @@ func (r *zoneSteps) missingMembers(current *store.View, catalog record.Name) (mi
 }
 
 // remainingSteps describes what the user has to do for a zone that the cluster cannot sign.
-func (r *zoneSteps) remainingSteps(zone *savedZone) string {
+func (s *zoneSteps) remainingSteps(zone *savedZone) string {
 	switch {
 	case zone.plan.signing == losesSignatures: // the load has its own note
 		return ""
-	case r.keysUnreadable[zone.Apex.Lower()]:
+	case s.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +
 			"Prevent changes that would break them with `" + suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex) +
 			"`. Before they expire, remove the DS record from the parent zone; see dnssec.md#lost-keys"
-	case r.neverTransferred(zone):
+	case s.neverTransferred(zone):
 		return "it was never transferred, and returns SERVFAIL until a primary responds"
-	case r.isSameCluster || r.setting(zone, record.ZoneSecondary) != nil || r.hasOwnSerials(zone):
+	case s.isSameCluster || s.setting(zone, record.ZoneSecondary) != nil || s.hasOwnSerials(zone):
 		return ""
 	}
 	return "it was signed elsewhere and keeps its serial; " +

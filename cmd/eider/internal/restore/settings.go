@@ -15,26 +15,26 @@ import (
 // restoreZoneSettings restores the settings of each zone and removes newer ones. The refresh state
 // of secondary zones is kept if they exist. Catalog memberships follow in a second pass, after all
 // catalogs exist.
-func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
+func (s *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 	settings := zoneconfig.RestoredSettings()
-	if len(r.zones) == 1 && r.currentZones[r.zones[0].Apex.Lower()] == nil { // an undo of its load deletes the settings, too
-		defer func(before bool) { r.changedMore = before }(r.changedMore)
+	if len(s.zones) == 1 && s.currentZones[s.zones[0].Apex.Lower()] == nil { // an undo of its load deletes the settings, too
+		defer func(before bool) { s.changedMore = before }(s.changedMore)
 	}
 
-	queue := r.newQueue()
+	queue := s.newQueue()
 	for _, members := range [2]bool{false, true} {
-		for _, zone := range r.zones {
+		for _, zone := range s.zones {
 			var ops []record.Op
 			for _, n := range settings {
-				if (n == record.ZoneMember) != members || (members && r.keptMembers[zone.Apex.Lower()]) {
+				if (n == record.ZoneMember) != members || (members && s.keptMembers[zone.Apex.Lower()]) {
 					continue
 				}
-				if value, ok := r.settingToRestore(zone, n); ok {
+				if value, ok := s.settingToRestore(zone, n); ok {
 					ops = append(ops, restoreSettingOp(zone.Apex, n, value))
 				}
 			}
 			if members { // again, since the leader may have finished without the secondaries of the catalog
-				ops = append(ops, r.comparisonOps(zone)...)
+				ops = append(ops, s.comparisonOps(zone)...)
 			}
 			if err := queue.add(ctx, "settings of zone "+zone.Apex.String(), record.Change{Ops: ops}); err != nil {
 				return err
@@ -50,18 +50,18 @@ func (r *zoneSteps) restoreZoneSettings(ctx context.Context) error {
 
 // settingToRestore returns the value that a zone setting gets from the backup, or nil if it is to be
 // removed. ok is false if restoreZoneSettings must leave the setting as it is.
-func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting) (value []byte, ok bool) {
-	if setting == record.ZoneSerialPolicy && r.isCatalogProducer(zone) {
+func (s *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting) (value []byte, ok bool) {
+	if setting == record.ZoneSerialPolicy && s.isCatalogProducer(zone) {
 		return nil, false // publishCatalogs restores it
 	}
-	if r.omitsGenerator(zone, setting) {
+	if s.omitsGenerator(zone, setting) {
 		return nil, true
 	}
 
-	value = r.setting(zone, setting)
+	value = s.setting(zone, setting)
 	switch setting {
 	case record.ZonePrimarySerial:
-		return value, value != nil && !r.keepsContent(zone)
+		return value, value != nil && !s.keepsContent(zone)
 	case record.ZoneParent:
 		// A signed zone stays signed. Without the setting, its key rollovers would stall, and a wrong
 		// DS record would go unnoticed.
@@ -69,12 +69,12 @@ func (r *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 		return value, value != nil || !staysSigned
 	case record.ZoneRefresh:
 		value = secondary.Restored(value)
-		return value, value != nil && !r.keepsContent(zone) && !zone.isFollowing
+		return value, value != nil && !s.keepsContent(zone) && !zone.isFollowing
 	case record.ZoneProvenServers: // of an existing zone, the cluster knows the secondaries better
-		return value, value != nil && r.level >= record.Level13 && !r.hasRecordsHere(zone)
+		return value, value != nil && s.level >= record.Level13 && !s.hasRecordsHere(zone)
 	case record.ZoneGuard: // older clusters do not support guards; for tokens, see reportGuards
-		hasGuard := value != nil || r.currentGuard(zone) != ""
-		return value, hasGuard && r.maySetGuards()
+		hasGuard := value != nil || s.currentGuard(zone) != ""
+		return value, hasGuard && s.maySetGuards()
 	}
 	return value, true
 }
@@ -88,19 +88,19 @@ func restoreSettingOp(apex record.Name, setting record.ZoneSetting, value []byte
 }
 
 // maySetGuards reports whether the credentials allow to change guards.
-func (r *target) maySetGuards() bool { return !r.node.UsesToken() }
+func (t *target) maySetGuards() bool { return !t.node.UsesToken() }
 
 // reportGuards counts each zone whose guard differs from the backup as a failure. It is used if the
 // credentials do not allow to change guards.
-func (r *zoneSteps) reportGuards(context.Context) error {
-	for _, zone := range r.zones {
+func (s *zoneSteps) reportGuards(context.Context) error {
+	for _, zone := range s.zones {
 		want := ""
-		if guard, err := record.DecodeGuard(r.setting(zone, record.ZoneGuard)); err == nil {
+		if guard, err := record.DecodeGuard(s.setting(zone, record.ZoneGuard)); err == nil {
 			want = guard.String()
 		}
-		if want != r.currentGuard(zone) {
-			r.failures++
-			r.out.Noticef("restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: %s",
+		if want != s.currentGuard(zone) {
+			s.failures++
+			s.out.Noticef("restore: guard of zone %s: %v; repeat the restore without a token, or run as a user: %s",
 				zone.Apex, operator.ErrUserRequired, suggest.Command("eider zone set %v guard=%v", zone.Apex, want))
 		}
 	}
@@ -110,46 +110,46 @@ func (r *zoneSteps) reportGuards(context.Context) error {
 // settingsForContent returns the settings to change together with the content of a zone, so that
 // this change is accepted, sent to the right secondaries and signed, and so that the content is
 // never without its guard or the query restrictions of a catalog.
-func (r *zoneSteps) settingsForContent(apex record.Name) []record.Op {
-	zone := r.savedZones[apex.Lower()]
+func (s *zoneSteps) settingsForContent(apex record.Name) []record.Op {
+	zone := s.savedZones[apex.Lower()]
 	var ops []record.Op
-	if here := r.currentZones[apex.Lower()]; here != nil && here.becameSecondary {
+	if here := s.currentZones[apex.Lower()]; here != nil && here.becameSecondary {
 		ops = []record.Op{
 			record.DeleteZoneSettingOp(zone.Apex, record.ZoneCatalog),
 			record.DeleteZoneSettingOp(zone.Apex, record.ZoneSecondary),
 		}
 	}
 
-	if r.becomesSecondary(zone) {
-		primaries := r.setting(zone, record.ZoneSecondary)
+	if s.becomesSecondary(zone) {
+		primaries := s.setting(zone, record.ZoneSecondary)
 		ops = []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneSecondary, primaries)}
-		if v := secondary.Restored(r.setting(zone, record.ZoneRefresh)); v != nil {
+		if v := secondary.Restored(s.setting(zone, record.ZoneRefresh)); v != nil {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneRefresh, v))
 		}
-		if r.currentZones[apex.Lower()] != nil { // it may have reverse=auto, which a secondary zone cannot have
+		if s.currentZones[apex.Lower()] != nil { // it may have reverse=auto, which a secondary zone cannot have
 			ops = append(ops, record.DeleteZoneSettingOp(zone.Apex, record.ZoneReverse))
 		}
 	}
 
 	settings := []record.ZoneSetting{record.ZoneNotify}
-	if string(r.setting(zone, record.ZoneReverse)) == reverse.Exclude {
+	if string(s.setting(zone, record.ZoneReverse)) == reverse.Exclude {
 		settings = append(settings, record.ZoneReverse)
 	}
-	if !r.isCatalogProducer(zone) { // a producer has no members yet
+	if !s.isCatalogProducer(zone) { // a producer has no members yet
 		settings = append(settings, record.ZoneCatalog)
 	}
 	if zone.isCopy() {
 		settings = append(settings, record.ZoneFeed)
 	}
-	if r.maySetGuards() {
+	if s.maySetGuards() {
 		settings = append(settings, record.ZoneGuard)
 	}
 
 	for _, n := range settings {
-		if v := r.setting(zone, n); v != nil {
+		if v := s.setting(zone, n); v != nil {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v))
 		}
 	}
-	return slices.Concat(ops, r.holdDuringRestore(zone), r.usedSerialOps(zone), r.comparisonOps(zone),
-		r.stayOutOps(zone), r.signingOps(zone))
+	return slices.Concat(ops, s.holdDuringRestore(zone), s.usedSerialOps(zone), s.comparisonOps(zone),
+		s.stayOutOps(zone), s.signingOps(zone))
 }

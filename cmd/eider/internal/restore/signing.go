@@ -17,46 +17,46 @@ import (
 // signingOps returns the operations that restore the keys of a signed zone. They belong to the
 // change that publishes the content: without current signatures, resolvers with a DS record would
 // reject the zone.
-func (r *inspection) signingOps(zone *savedZone) []record.Op {
+func (insp *inspection) signingOps(zone *savedZone) []record.Op {
 	if zone.plan.signing != getsSavedKeys {
 		return nil
 	}
-	return r.savedKeyOps(zone)
+	return insp.savedKeyOps(zone)
 }
 
 // savedKeyOps returns the operations that give a zone the keys, the signing state and the policy of the backup.
-func (r *inspection) savedKeyOps(zone *savedZone) []record.Op {
-	return append(r.keyOps(zone), record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, r.setting(zone, record.ZoneDNSSEC)))
+func (insp *inspection) savedKeyOps(zone *savedZone) []record.Op {
+	return append(insp.keyOps(zone), record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, insp.setting(zone, record.ZoneDNSSEC)))
 }
 
 // keyOps is savedKeyOps without the policy.
-func (r *inspection) keyOps(zone *savedZone) (ops []record.Op) {
+func (insp *inspection) keyOps(zone *savedZone) (ops []record.Op) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
-		if v := r.setting(zone, n); v != nil {
+		if v := insp.setting(zone, n); v != nil {
 			ops = append(ops, record.SetZoneSettingOp(zone.Apex, n, v).WithFlags(record.OpSigner))
 		}
 	}
-	if v := r.setting(zone, record.ZoneSigning); v != nil {
-		state := signer.RestoredState(v, r.clocks.Now().Latest.Unix())
+	if v := insp.setting(zone, record.ZoneSigning); v != nil {
+		state := signer.RestoredState(v, insp.clocks.Now().Latest.Unix())
 		ops = append(ops, record.SetZoneSettingOp(zone.Apex, record.ZoneSigning, state).WithFlags(record.OpSigner))
 	}
 	return ops
 }
 
 // hasImportedKeys reports whether a zone was saved between `dnssec import` and dnssec=on.
-func (r *inspection) hasImportedKeys(zone *savedZone) bool {
-	return r.setting(zone, record.ZoneDNSSEC) == nil && r.setting(zone, record.ZoneKey) != nil
+func (insp *inspection) hasImportedKeys(zone *savedZone) bool {
+	return insp.setting(zone, record.ZoneDNSSEC) == nil && insp.setting(zone, record.ZoneKey) != nil
 }
 
 // restoreImportedKeys restores the keys that are not in use yet, unless the cluster has keys for their zone.
-func (r *zoneSteps) restoreImportedKeys(ctx context.Context) error {
-	queue := r.newQueue()
-	for _, zone := range r.zones {
-		here := cmp.Or(r.currentZones[zone.Apex.Lower()], &currentZone{})
-		if !r.hasImportedKeys(zone) || here.isSigned || here.hasKeys {
+func (s *zoneSteps) restoreImportedKeys(ctx context.Context) error {
+	queue := s.newQueue()
+	for _, zone := range s.zones {
+		here := cmp.Or(s.currentZones[zone.Apex.Lower()], &currentZone{})
+		if !s.hasImportedKeys(zone) || here.isSigned || here.hasKeys {
 			continue
 		}
-		if err := queue.add(ctx, "imported keys of zone "+zone.Apex.String(), record.Change{Ops: r.keyOps(zone)}); err != nil {
+		if err := queue.add(ctx, "imported keys of zone "+zone.Apex.String(), record.Change{Ops: s.keyOps(zone)}); err != nil {
 			return err
 		}
 	}
@@ -65,19 +65,19 @@ func (r *zoneSteps) restoreImportedKeys(ctx context.Context) error {
 
 // warnOtherZoneKeys warns of signed zones that lack a key of the backup to which the DS record in
 // the parent zone may refer.
-func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
-	for _, zone := range r.zones {
-		if zone.plan.signing != keepsOwnKeys || r.setting(zone, record.ZoneDNSSEC) == nil {
+func (s *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
+	for _, zone := range s.zones {
+		if zone.plan.signing != keepsOwnKeys || s.setting(zone, record.ZoneDNSSEC) == nil {
 			continue
 		}
 
-		statuses, err := r.node.DNSSEC(ctx, zone.Apex)
+		statuses, err := s.node.DNSSEC(ctx, zone.Apex)
 		if err != nil {
 			return err
 		}
 
 		var kept [][]byte
-		missing := r.savedKSKs(zone)
+		missing := s.savedKSKs(zone)
 		for _, status := range statuses {
 			for _, key := range status.Keys {
 				missing = slices.DeleteFunc(missing, func(dnskey []byte) bool { return bytes.Equal(dnskey, key.DNSKEY) })
@@ -88,7 +88,7 @@ func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 		}
 
 		if len(missing) > 0 {
-			r.out.Noticef("restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
+			s.out.Noticef("restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
 				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+
 				"resolvers reject the zone: replace the DS records, or run `%s` and repeat the restore",
 				zone.Apex, formatKeyTags(kept), formatKeyTags(missing), suggest.Command("eider zone delete --force %v", zone.Apex))
@@ -99,9 +99,9 @@ func (r *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 
 // savedKSKs returns the DNSKEY rdata of the KSKs and CSKs of a zone in the backup, except for those
 // of other signers.
-func (r *inspection) savedKSKs(zone *savedZone) (keys [][]byte) {
+func (insp *inspection) savedKSKs(zone *savedZone) (keys [][]byte) {
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
-		dnskey, private, ok := record.SplitZoneKey(r.setting(zone, n))
+		dnskey, private, ok := record.SplitZoneKey(insp.setting(zone, n))
 		if ok && len(private) > 0 && dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
 			keys = append(keys, dnskey)
 		}
@@ -120,18 +120,18 @@ func formatKeyTags(keys [][]byte) string {
 
 // restoreSigning restores the DNSSEC settings, and keys that could not be restored with the
 // content.
-func (r *zoneSteps) restoreSigning(ctx context.Context) error {
-	queue := r.newQueue()
-	for _, zone := range r.zones {
+func (s *zoneSteps) restoreSigning(ctx context.Context) error {
+	queue := s.newQueue()
+	for _, zone := range s.zones {
 		policy := zone.plan.policy
 		if policy == nil {
 			continue
 		}
-		made, err := r.node.GeneratedRecords(ctx, zone.Apex)
+		made, err := s.node.GeneratedRecords(ctx, zone.Apex)
 		if err != nil {
 			return err
 		}
-		ops := r.signingOps(zone)
+		ops := s.signingOps(zone)
 		if made.Signatures {
 			ops = []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy)}
 		}

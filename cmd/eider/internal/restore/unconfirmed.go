@@ -15,8 +15,8 @@ import (
 )
 
 // warnPendingChanges warns of unconfirmed changes of the zones to restore.
-func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
-	pending, err := r.node.UnconfirmedChanges(ctx)
+func (cs *clusterSteps) warnPendingChanges(ctx context.Context) error {
+	pending, err := cs.node.UnconfirmedChanges(ctx)
 	var refused *client.RequestError
 	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no unconfirmed changes
 		return nil
@@ -24,10 +24,10 @@ func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 	for _, change := range pending {
 		zones := slices.DeleteFunc(change.Zones, func(zone string) bool {
 			apex, _ := record.ParseName(zone) // was formatted from a name
-			return r.savedZones[apex.Lower()] == nil
+			return cs.savedZones[apex.Lower()] == nil
 		})
 		if len(zones) > 0 {
-			r.out.Noticef("restore: warning: the unconfirmed change %s will be undone at %s, which can revert restored data in %s; "+
+			cs.out.Noticef("restore: warning: the unconfirmed change %s will be undone at %s, which can revert restored data in %s; "+
 				"to prevent this: %s",
 				change.ID, change.Until.Format(time.RFC3339), strings.Join(zones, ", "), suggest.Command("eider confirm %v", change.ID))
 		}
@@ -37,17 +37,17 @@ func (r *clusterSteps) warnPendingChanges(ctx context.Context) error {
 
 // warnUnconfirmedInBackup warns of the changes of the restored zones that were unconfirmed when the
 // backup was made. They may have been undone since.
-func (r *clusterSteps) warnUnconfirmedInBackup(context.Context) error {
-	for _, change := range history.UnconfirmedChanges(r.view) {
+func (cs *clusterSteps) warnUnconfirmedInBackup(context.Context) error {
+	for _, change := range history.UnconfirmedChanges(cs.view) {
 		var zones []string
 		for _, z := range change.Zones {
 			apex, _ := record.ParseName(z.Zone) // was formatted from a name
-			if r.isWhole || slices.ContainsFunc(r.zones, func(zone *savedZone) bool { return zone.originalName.Equal(apex) }) {
+			if cs.isWhole || slices.ContainsFunc(cs.zones, func(zone *savedZone) bool { return zone.originalName.Equal(apex) }) {
 				zones = append(zones, z.Zone)
 			}
 		}
 		if len(zones) > 0 {
-			r.out.Noticef(
+			cs.out.Noticef(
 				"restore: warning: the backup contains the change %s by %q, which was not confirmed when the backup was made; "+
 					"the restore does not undo it, so check the data of %s", change.ID, change.By, strings.Join(zones, ", "))
 		}

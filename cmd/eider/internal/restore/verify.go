@@ -74,8 +74,8 @@ func (r *Restorer) eachImportedKey(_ slots.Reader, yield func(slots.Sealed) bool
 // verifySealed counts a failure if a secret file is given that does not decrypt all values of a kind.
 func (r *Restorer) verifySealed(secretFile string, each func(slots.Reader, func(slots.Sealed) bool) bool, what string) {
 	secret := access.NewSecret(secretFile)
-	opens := func(v slots.Sealed) bool {
-		_, err := secret.Open(v.AdditionalData, v.Ciphertext)
+	opens := func(s slots.Sealed) bool {
+		_, err := secret.Open(s.AdditionalData, s.Ciphertext)
 		return err == nil
 	}
 	if secretFile != "" && !r.opts.WithoutKeys && !each(r.view, opens) {

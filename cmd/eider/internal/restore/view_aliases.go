@@ -12,14 +12,14 @@ import (
 
 // restoreAliasesOfViews gives the unresolved ALIAS records of views the addresses that they had in the
 // backup. A load carries such addresses only outside of views.
-func (r *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
+func (s *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
 	var changes []record.Change
-	for _, zone := range r.zones {
-		for source := range r.view.AddressSourcesOf(zone.Zone) {
+	for _, zone := range s.zones {
+		for source := range s.view.AddressSourcesOf(zone.Zone) {
 			if source.Type != record.TypeAlias || source.View == "" {
 				continue
 			}
-			if ops := r.keptAddressOps(zone, source); ops != nil {
+			if ops := s.keptAddressOps(zone, source); ops != nil {
 				changes = append(changes, record.Change{Ops: ops})
 			}
 		}
@@ -27,8 +27,8 @@ func (r *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
 
 	const batchSize = 64
 	for batch := range slices.Chunk(changes, batchSize) {
-		err := r.retryWithoutLeader(ctx, func() error {
-			_, err := r.forceProposer().Propose(ctx, batch) // a refusal means that the target is resolved
+		err := s.retryWithoutLeader(ctx, func() error {
+			_, err := s.forceProposer().Propose(ctx, batch) // a refusal means that the target is resolved
 			return err
 		})
 		if err != nil {
@@ -40,9 +40,9 @@ func (r *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
 
 // keptAddressOps returns the ops that generate the saved addresses of an ALIAS, or nil if it has none. The
 // observation exists only within their change, so no other name gets these addresses.
-func (r *zoneSteps) keptAddressOps(zone *savedZone, alias store.AddressSource) []record.Op {
+func (s *zoneSteps) keptAddressOps(zone *savedZone, alias store.AddressSource) []record.Op {
 	var saved record.Observation
-	sets, _ := r.view.InView(zone.ID, alias.Owner.Key(), alias.View, nil)
+	sets, _ := s.view.InView(zone.ID, alias.Owner.Key(), alias.View, nil)
 	for _, set := range sets {
 		for it := set.Set.Data(); set.Type.Address() && it.Next(); {
 			address, _ := netip.AddrFromSlice(it.RData())

@@ -30,8 +30,8 @@ type savedZone struct {
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
 // secondary nor a member of a catalog, and it has no secondaries.
-func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
-	value := r.view.ZoneSetting(zone.originalName, n)
+func (insp *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
+	value := insp.view.ZoneSetting(zone.originalName, n)
 	if zone.deletedVersion != nil {
 		value = zone.deletedVersion.Setting(n)
 	}
@@ -41,10 +41,10 @@ func (r *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 
 	switch {
 	case n == record.ZoneReverse:
-		return r.reverseSetting(zone, value)
-	case r.staysPrimary[zone.Apex.Lower()] && isOfSecondaryZone(n):
+		return insp.reverseSetting(zone, value)
+	case insp.staysPrimary[zone.Apex.Lower()] && isOfSecondaryZone(n):
 		return nil
-	case zone.isCopy() && n == record.ZoneFeed && r.level >= record.CatalogFeedLevel:
+	case zone.isCopy() && n == record.ZoneFeed && insp.level >= record.CatalogFeedLevel:
 		return []byte(record.FeedOff)
 	case zone.isCopy() && n == record.ZoneNotify:
 		off, _ := notify.Setting{Off: true}.Encode() // it has no values that could fail
@@ -79,21 +79,21 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 }
 
 // neverTransferred reports whether a zone is secondary and was never transferred.
-func (r *zoneSteps) neverTransferred(zone *savedZone) bool {
-	refreshed, ok := secondary.DecodeRefreshed(r.setting(zone, record.ZoneRefresh))
-	return ok && refreshed.Expires == 0 && r.setting(zone, record.ZoneSecondary) != nil
+func (s *zoneSteps) neverTransferred(zone *savedZone) bool {
+	refreshed, ok := secondary.DecodeRefreshed(s.setting(zone, record.ZoneRefresh))
+	return ok && refreshed.Expires == 0 && s.setting(zone, record.ZoneSecondary) != nil
 }
 
-func (r *zoneSteps) isCatalogProducer(zone *savedZone) bool {
-	return string(r.setting(zone, record.ZoneCatalog)) == record.CatalogProducer
+func (s *zoneSteps) isCatalogProducer(zone *savedZone) bool {
+	return string(s.setting(zone, record.ZoneCatalog)) == record.CatalogProducer
 }
 
 // zoneContent returns the RRsets of a zone. For a catalog it omits the records that the cluster
 // generates from its members.
-func (r *zoneSteps) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
-	sets := r.replaceSerial(zone, renameRRsets(zone, r.withoutDeferredLeases(zone, r.view.RRsets(zone.ID, ""))))
-	if !r.isCatalogProducer(zone) {
-		return r.withNewerSigning(zone, sets)
+func (s *zoneSteps) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
+	sets := s.replaceSerial(zone, renameRRsets(zone, s.withoutDeferredLeases(zone, s.view.RRsets(zone.ID, ""))))
+	if !s.isCatalogProducer(zone) {
+		return s.withNewerSigning(zone, sets)
 	}
 	catalog := record.Classifier{Apex: zone.Apex, Catalog: true}
 	return func(yield func(record.RRset) bool) {

@@ -103,15 +103,15 @@ func printLagging(ctx context.Context, c *cli.Context, node *client.Client) erro
 		if first && len(page.Behind) > 0 && !c.Bool("json") {
 			fmt.Fprintln(out, "ZONE\tSECONDARY\tSERIAL\tSINCE\tREASON")
 		}
-		for _, r := range page.Behind {
+		for _, s := range page.Behind {
 			if c.Bool("json") {
-				if err := output.JSON(c, laggingZone{r.Zone, r.Secondary, r.Serial, r.Since, r.Cause, r.Why}); err != nil {
+				if err := output.JSON(c, laggingZone{s.Zone, s.Secondary, s.Serial, s.Since, s.Cause, s.Why}); err != nil {
 					return err
 				}
 				continue
 			}
 			fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n",
-				r.Zone, r.Secondary, serialOrDash(r.Serial), timeOrDash(r.Since), cmp.Or(r.Why, r.Cause))
+				s.Zone, s.Secondary, serialOrDash(s.Serial), timeOrDash(s.Since), cmp.Or(s.Why, s.Cause))
 		}
 		if first && len(page.Behind) == 0 && !c.Bool("json") {
 			output.Line(c, "no secondary is known to be behind")

@@ -30,12 +30,12 @@ type File struct {
 }
 
 // Read parses a text, and reports its warnings. For acceptsWrongDigest, see zoneload.Reader.
-func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
-	src := zoneload.TextSource(z.Path, z.Apex, bytes.NewReader(z.Data))
+func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error) {
+	src := zoneload.TextSource(text.Path, text.Apex, bytes.NewReader(text.Data))
 	src.Form = zonefile.Auto
 	src.IncludeAny = true
 
-	file := &File{Content: draft.New(z.Apex, draft.Bounds{})}
+	file := &File{Content: draft.New(text.Apex, draft.Bounds{})}
 	reader := zoneload.Reader{
 		Lenient:            r.Lenient,
 		NeedsSOA:           true,
@@ -49,12 +49,12 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 	}
 
 	err := reader.Read(src, func(rr zonefile.RR) error {
-		if rr.File == z.Path {
+		if rr.File == text.Path {
 			file.lastRecord = max(file.lastRecord, rr.Line)
 		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
-		if rr.Mark != nil && !rr.IsAutomatic() && record.Claimable(rr.Type, rr.Owner.Equal(z.Apex)) {
+		if rr.Mark != nil && !rr.IsAutomatic() && record.Claimable(rr.Type, rr.Owner.Equal(text.Apex)) {
 			rr.Data = bytes.Clone(rr.Data)
 			file.marked = append(file.marked, rr)
 		}
@@ -71,11 +71,11 @@ func (r *Replacer) Read(z Text, acceptsWrongDigest func() bool) (*File, error) {
 	}
 
 	if r.FromTransfer {
-		switch isCertain, err := checkTransferEnd(z.Data, file.lastRecord); {
+		switch isCertain, err := checkTransferEnd(text.Data, file.lastRecord); {
 		case err != nil:
-			return nil, fmt.Errorf("%s: %w", z.Path, err)
+			return nil, fmt.Errorf("%s: %w", text.Path, err)
 		case !isCertain:
-			r.Warnf("%s has no final SOA record; if its transfer was incomplete, the missing records are removed", z.Path)
+			r.Warnf("%s has no final SOA record; if its transfer was incomplete, the missing records are removed", text.Path)
 		}
 	}
 

@@ -77,7 +77,7 @@ func (r *Replacer) inheritOwnership(ctx context.Context, node *client.Client, d 
 				ownership.RData = data
 				ops = append(ops, record.SetClaim(d.Apex, replaced.set.Owner, replaced.set.Type, ownership))
 			}
-		} else if slices.ContainsFunc(replaced.ownerships, func(o record.Claim) bool { return !o.SameTerms(ownership) }) {
+		} else if slices.ContainsFunc(replaced.ownerships, func(c record.Claim) bool { return !c.SameTerms(ownership) }) {
 			ambiguous = append(ambiguous, replaced.set.Owner.String()+" "+zonefile.TypeString(replaced.set.Type))
 		}
 	}

@@ -42,7 +42,7 @@ func missingLocalRRsets(current, next *draft.Content) localRRsets {
 		if set.Type.IsAddressSource() {
 			missing.removeSource(set.Owner)
 		} else if set.Type == record.TypeView {
-			missing.remove(set.Owner, func(s record.RRset) bool { return s.Type == record.TypeView })
+			missing.remove(set.Owner, func(r record.RRset) bool { return r.Type == record.TypeView })
 		}
 	}
 	return missing

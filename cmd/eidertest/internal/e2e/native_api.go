@@ -22,10 +22,10 @@ type NativeAPI struct {
 }
 
 // Request sends a request to the next node, checks the status and decodes the response.
-func (o *NativeAPI) Request(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
+func (a *NativeAPI) Request(t *testing.T, status int, method, path, body string, into any, headers ...string) http.Header {
 	t.Helper()
-	o.requests++
-	client := APIClient{T: t, Node: o.Cluster.Nodes[o.requests%3], Token: o.Token}
+	a.requests++
+	client := APIClient{T: t, Node: a.Cluster.Nodes[a.requests%3], Token: a.Token}
 	got, text, header := client.Do(method, "/eider/v1/"+path, body, headers...)
 	require.Equal(t, status, got, "%s %s %s: %d %s", method, path, body, got, text)
 	if into != nil {
@@ -40,12 +40,12 @@ type ServerSentEvent struct {
 }
 
 // Watch streams a node's events after lastID until stop is called or the test ends.
-func (o *NativeAPI) Watch(t *testing.T, node *eidertest.Node, lastID string) (events chan ServerSentEvent, stop func()) {
+func (a *NativeAPI) Watch(t *testing.T, node *eidertest.Node, lastID string) (events chan ServerSentEvent, stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	req, err := http.NewRequestWithContext(ctx, "GET", "http://"+node.HTTP+"/eider/v1/watch", nil)
 	require.NoError(t, err)
-	req.Header.Set("X-API-Key", o.Token)
+	req.Header.Set("X-API-Key", a.Token)
 	if lastID != "" {
 		req.Header.Set("Last-Event-ID", lastID)
 	}

@@ -82,12 +82,12 @@ func StartPrimaryWith(
 		s.Zones = append(s.Zones, others.Zone{Apex: z, File: z + ".zone", More: zoneOptions + zoneConfig[z]})
 	}
 	server := m.StartForTest(t, s)
-	o := &externalPrimary{Server: server, Addr: server.Addr, Dir: s.Dir}
+	p := &externalPrimary{Server: server, Addr: server.Addr, Dir: s.Dir}
 	testenv.Until(t, m.Name+" has its zone", func() bool {
-		r, err := dns.Exchange(new(dns.Msg).SetQuestion(zones[0]+".", dns.TypeSOA), o.Addr)
+		r, err := dns.Exchange(new(dns.Msg).SetQuestion(zones[0]+".", dns.TypeSOA), p.Addr)
 		return err == nil && len(r.Answer) == 1
 	})
-	return o
+	return p
 }
 
 // knotPrimaryConfig configures Knot to notify the nodes, and to allow updates and transfers with
@@ -117,14 +117,14 @@ func bindPrimaryOptions(c *eidertest.Cluster) string {
 }
 
 // Update sends one signed UPDATE.
-func (o *externalPrimary) Update(t *testing.T, zone string, fill func(m *dns.Msg)) {
+func (p *externalPrimary) Update(t *testing.T, zone string, fill func(m *dns.Msg)) {
 	t.Helper()
 	m := new(dns.Msg)
 	m.SetUpdate(zone + ".")
 	fill(m)
 	m.SetTsig("out.", dns.HmacSHA256, 300, time.Now().Unix())
 	client := dns.Client{Net: "tcp", TsigSecret: map[string]string{"out.": UpdateSecret}, Timeout: eidertest.Patience}
-	r, _, err := client.Exchange(m, o.Addr)
+	r, _, err := client.Exchange(m, p.Addr)
 	require.NoError(t, err, "update")
 	require.Equal(t, dns.RcodeSuccess, r.Rcode, "update")
 }
@@ -162,8 +162,8 @@ func TransferOf(addr, zone, key string) (lines []string, serial uint32) {
 	return slices.Compact(lines), serial
 }
 
-func (o *externalPrimary) Transfer(zone string) ([]string, uint32) {
-	return TransferOf(o.Addr, zone, "out.")
+func (p *externalPrimary) Transfer(zone string) ([]string, uint32) {
+	return TransferOf(p.Addr, zone, "out.")
 }
 
 // StartSecondaryCluster starts three nodes that allow transfers of zones with the key "out".
@@ -194,7 +194,7 @@ func ZoneDetails(t *testing.T, c *eidertest.Cluster, n *eidertest.Node, zone str
 }
 
 // WaitInSync waits until every running node has the primary's serial, and compares the content.
-func (o *externalPrimary) WaitInSync(t *testing.T, c *eidertest.Cluster, zone string) {
+func (p *externalPrimary) WaitInSync(t *testing.T, c *eidertest.Cluster, zone string) {
 	t.Helper()
 	for _, n := range c.Nodes {
 		if !n.Running() {
@@ -203,7 +203,7 @@ func (o *externalPrimary) WaitInSync(t *testing.T, c *eidertest.Cluster, zone st
 		var got, want []string
 		var a, b uint32
 		if err := eidertest.Until("node "+n.ID+" is at the primary's serial", func() bool {
-			want, b = o.Transfer(zone)
+			want, b = p.Transfer(zone)
 			got, a = TransferOf(n.Query, zone, "out.")
 			return a == b && b != 0
 		}); err != nil {
@@ -216,9 +216,9 @@ func (o *externalPrimary) WaitInSync(t *testing.T, c *eidertest.Cluster, zone st
 }
 
 // ChangeCatalog adds records to the catalog cat.test, or removes those prefixed with "-".
-func (o *externalPrimary) ChangeCatalog(t *testing.T, lines ...string) {
+func (p *externalPrimary) ChangeCatalog(t *testing.T, lines ...string) {
 	t.Helper()
-	o.Update(t, "cat.test", func(m *dns.Msg) {
+	p.Update(t, "cat.test", func(m *dns.Msg) {
 		for _, line := range lines {
 			text, remove := strings.CutPrefix(line, "-")
 			owner, rest, _ := strings.Cut(text, " ")
@@ -234,7 +234,7 @@ func (o *externalPrimary) ChangeCatalog(t *testing.T, lines ...string) {
 }
 
 // Signs reports whether the server has signed the NS records of a zone.
-func (o *externalPrimary) Signs(zone string) bool {
-	lines, _ := o.Transfer(zone)
+func (p *externalPrimary) Signs(zone string) bool {
+	lines, _ := p.Transfer(zone)
 	return strings.Contains(strings.Join(lines, "\n"), "\trrsig\tns ")
 }

@@ -31,14 +31,14 @@ type Typist struct {
 func NewTypist(t *testing.T, term, program string, args ...string) *Typist {
 	t.Helper()
 	ptmx, terminal := OpenTerminal(t)
-	u := &Typist{t: t, Cmd: exec.CommandContext(t.Context(), program, args...), keyboard: ptmx}
-	u.Initial = u.Mode()
+	typist := &Typist{t: t, Cmd: exec.CommandContext(t.Context(), program, args...), keyboard: ptmx}
+	typist.Initial = typist.Mode()
 
-	u.Cmd.Env = append(os.Environ(), "TERM="+term)
-	u.Cmd.Stdin = terminal
-	u.Cmd.Stdout = terminal
-	u.Cmd.Stderr = terminal
-	u.Cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	typist.Cmd.Env = append(os.Environ(), "TERM="+term)
+	typist.Cmd.Stdin = terminal
+	typist.Cmd.Stdout = terminal
+	typist.Cmd.Stderr = terminal
+	typist.Cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 
 	go func() {
 		buffer := make([]byte, 4096)
@@ -48,55 +48,55 @@ func NewTypist(t *testing.T, term, program string, args ...string) *Typist {
 				return
 			}
 
-			u.mu.Lock()
-			u.shown += string(buffer[:n])
-			u.unread += string(buffer[:n])
-			u.mu.Unlock()
+			typist.mu.Lock()
+			typist.shown += string(buffer[:n])
+			typist.unread += string(buffer[:n])
+			typist.mu.Unlock()
 		}
 	}()
-	return u
+	return typist
 }
 
-func (u *Typist) Screen() string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.shown
+func (t *Typist) Screen() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.shown
 }
 
-func (u *Typist) Mode() unix.Termios {
-	mode, err := unix.IoctlGetTermios(int(u.keyboard.Fd()), unix.TCGETS)
-	require.NoError(u.t, err)
+func (t *Typist) Mode() unix.Termios {
+	mode, err := unix.IoctlGetTermios(int(t.keyboard.Fd()), unix.TCGETS)
+	require.NoError(t.t, err)
 	return *mode
 }
 
 // Press sends keys, and waits until the screen has shown the texts in this order.
-func (u *Typist) Press(keys string, texts ...string) {
-	u.t.Helper()
-	_, err := u.keyboard.WriteString(keys)
-	require.NoError(u.t, err)
+func (t *Typist) Press(keys string, texts ...string) {
+	t.t.Helper()
+	_, err := t.keyboard.WriteString(keys)
+	require.NoError(t.t, err)
 
 	for _, text := range texts {
 		var screen string
 		err := eidertest.Until(text, func() bool {
-			u.mu.Lock()
-			defer u.mu.Unlock()
-			screen = u.unread
+			t.mu.Lock()
+			defer t.mu.Unlock()
+			screen = t.unread
 
 			_, rest, found := strings.Cut(screen, text)
 			if found {
-				u.unread = rest
+				t.unread = rest
 			}
 			return found
 		})
-		require.NoError(u.t, err, "after %.80q: %v; the screen shows %q", keys, err, screen)
+		require.NoError(t.t, err, "after %.80q: %v; the screen shows %q", keys, err, screen)
 	}
 }
 
-func (u *Typist) WantExit(status int) {
-	u.t.Helper()
-	_ = u.Cmd.Wait() // the status is checked
-	assert.Equal(u.t, status, u.Cmd.ProcessState.ExitCode())
-	if u.Mode() != u.Initial {
-		u.t.Errorf("the terminal has the mode %+v, want %+v", u.Mode(), u.Initial)
+func (t *Typist) WantExit(status int) {
+	t.t.Helper()
+	_ = t.Cmd.Wait() // the status is checked
+	assert.Equal(t.t, status, t.Cmd.ProcessState.ExitCode())
+	if t.Mode() != t.Initial {
+		t.t.Errorf("the terminal has the mode %+v, want %+v", t.Mode(), t.Initial)
 	}
 }

@@ -45,27 +45,27 @@ type nodeWorkload struct {
 type WorkloadRates struct{ Queries, Changes int }
 
 func StartWorkloadAt(t *testing.T, rates WorkloadRates, nodes ...*eidertest.Node) *Workload {
-	l := &Workload{t: t, rates: rates, active: map[*eidertest.Node]*nodeWorkload{}}
+	w := &Workload{t: t, rates: rates, active: map[*eidertest.Node]*nodeWorkload{}}
 	for _, n := range nodes {
-		l.Add(n)
+		w.Add(n)
 	}
-	return l
+	return w
 }
 
 // Add starts sending changes and queries to a running node.
-func (l *Workload) Add(n *eidertest.Node) {
-	l.t.Helper()
+func (w *Workload) Add(n *eidertest.Node) {
+	w.t.Helper()
 	d := &nodeWorkload{stop: make(chan struct{})}
-	if l.rates.Queries > 0 {
-		probe, err := n.Probe(l.rates.Queries, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
+	if w.rates.Queries > 0 {
+		probe, err := n.Probe(w.rates.Queries, "www.zone.test.", dns.TypeA, func(m *dns.Msg) bool {
 			return m.Rcode == dns.RcodeSuccess && m.Authoritative && len(m.Answer) == 1
 		})
-		require.NoError(l.t, err)
+		require.NoError(w.t, err)
 		d.probe = probe
 	}
-	l.active[n] = d
-	l.wg.Go(func() {
-		ticker := time.NewTicker(time.Second / time.Duration(l.rates.Changes))
+	w.active[n] = d
+	w.wg.Go(func() {
+		ticker := time.NewTicker(time.Second / time.Duration(w.rates.Changes))
 		defer ticker.Stop()
 		for {
 			select {
@@ -73,53 +73,53 @@ func (l *Workload) Add(n *eidertest.Node) {
 				return
 			case <-ticker.C:
 			}
-			i := l.next.Add(1)
+			i := w.next.Add(1)
 			if got, err := n.Line(fmt.Sprintf("ADD: load%d.zone.test A 192.0.2.7", i)); err == nil && strings.HasPrefix(got, "OK") {
-				l.mu.Lock()
-				l.acked = append(l.acked, ackedChange{i, n})
-				l.mu.Unlock()
+				w.mu.Lock()
+				w.acked = append(w.acked, ackedChange{i, n})
+				w.mu.Unlock()
 			}
 		}
 	})
 }
 
 // Remove stops the workload on nodes. Call it before stopping them.
-func (l *Workload) Remove(nodes ...*eidertest.Node) {
-	l.t.Helper()
+func (w *Workload) Remove(nodes ...*eidertest.Node) {
+	w.t.Helper()
 	for _, n := range nodes {
-		if d := l.active[n]; d != nil {
-			delete(l.active, n)
+		if d := w.active[n]; d != nil {
+			delete(w.active, n)
 			close(d.stop)
 			if d.probe == nil {
 				continue
 			}
 			if err := d.probe.Stop(); err != nil {
-				l.t.Errorf("node %s: %v", n.ID, err)
+				w.t.Errorf("node %s: %v", n.ID, err)
 			}
-			l.queries += d.probe.Sent
+			w.queries += d.probe.Sent
 		}
 	}
 }
 
 // count returns the number of acknowledged changes.
-func (l *Workload) count() int { l.mu.Lock(); defer l.mu.Unlock(); return len(l.acked) }
+func (w *Workload) count() int { w.mu.Lock(); defer w.mu.Unlock(); return len(w.acked) }
 
 // WaitProgress waits until more changes are acknowledged.
-func (l *Workload) WaitProgress() {
-	l.t.Helper()
-	n := l.count()
-	testenv.Until(l.t, "20 more changes", func() bool { return l.count() >= n+20 })
+func (w *Workload) WaitProgress() {
+	w.t.Helper()
+	n := w.count()
+	testenv.Until(w.t, "20 more changes", func() bool { return w.count() >= n+20 })
 }
 
 // WaitAckedBy waits until each node acknowledges changes, which implies that it knows the leader.
-func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
-	l.t.Helper()
-	from := l.count()
-	testenv.Until(l.t, "each node acknowledges 5 changes", func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
+func (w *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
+	w.t.Helper()
+	from := w.count()
+	testenv.Until(w.t, "each node acknowledges 5 changes", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		by := map[*eidertest.Node]int{}
-		for _, a := range l.acked[from:] {
+		for _, a := range w.acked[from:] {
 			by[a.node]++
 		}
 		return !slices.ContainsFunc(nodes, func(n *eidertest.Node) bool { return by[n] < 5 })
@@ -128,22 +128,22 @@ func (l *Workload) WaitAckedBy(nodes ...*eidertest.Node) {
 
 // DiscardAcksOf forgets the changes acknowledged by nodes whose disks are lost. If those nodes were
 // a majority, no other node may have the changes.
-func (l *Workload) DiscardAcksOf(lost ...*eidertest.Node) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.acked = slices.DeleteFunc(l.acked, func(a ackedChange) bool { return slices.Contains(lost, a.node) })
+func (w *Workload) DiscardAcksOf(lost ...*eidertest.Node) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.acked = slices.DeleteFunc(w.acked, func(a ackedChange) bool { return slices.Contains(lost, a.node) })
 }
 
 // StopAndVerify stops the workload and checks that each node has every acknowledged change.
-func (l *Workload) StopAndVerify(nodes ...*eidertest.Node) {
-	l.t.Helper()
-	for n := range l.active {
-		l.Remove(n)
+func (w *Workload) StopAndVerify(nodes ...*eidertest.Node) {
+	w.t.Helper()
+	for n := range w.active {
+		w.Remove(n)
 	}
-	l.wg.Wait()
+	w.wg.Wait()
 	for _, n := range nodes {
 		lost := 0
-		for _, a := range l.acked {
+		for _, a := range w.acked {
 			name := fmt.Sprintf("load%d.zone.test.", a.change)
 			if len(n.Data(name, dns.TypeA)) == 1 {
 				continue
@@ -153,10 +153,10 @@ func (l *Workload) StopAndVerify(nodes ...*eidertest.Node) {
 			}
 		}
 		if lost > 0 {
-			l.t.Errorf("node %s lacks %d of %d acknowledged changes", n.ID, lost, len(l.acked))
+			w.t.Errorf("node %s lacks %d of %d acknowledged changes", n.ID, lost, len(w.acked))
 		}
 	}
-	l.t.Logf("%d changes acknowledged, %d queries sent", len(l.acked), l.queries)
+	w.t.Logf("%d changes acknowledged, %d queries sent", len(w.acked), w.queries)
 }
 
 // Pause waits for d, and reports whether ctx is still active.

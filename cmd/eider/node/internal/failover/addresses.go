@@ -91,12 +91,12 @@ func maxTTLOf(v view.Reader, owner record.OwnerID) uint32 {
 }
 
 // HasOthers reports whether the name has addresses besides Owned.
-func (at *Addresses) HasOthers() bool { return len(at.others) > 0 }
+func (a *Addresses) HasOthers() bool { return len(a.others) > 0 }
 
 // adopt counts addresses of members that others have written as owned. A zone file or a program brings
 // back the address of a failed node, and it would then never leave. Another owner loses an address
 // only if all members that have it are among the failed ones. Leases end without help.
-func (at *Addresses) adopt(public map[string][]netip.AddrPort, failed []string) {
+func (a *Addresses) adopt(public map[string][]netip.AddrPort, failed []string) {
 	var all, inUse []netip.Addr
 	for id, listeners := range public {
 		all = append(all, AddressesOf(listeners)...)
@@ -105,15 +105,15 @@ func (at *Addresses) adopt(public map[string][]netip.AddrPort, failed []string) 
 		}
 	}
 
-	adoptable := slices.Concat(at.unowned, without(at.foreign, inUse))
-	at.adopted = slices.DeleteFunc(adoptable, func(addr netip.Addr) bool { return !slices.Contains(all, addr) })
-	at.Owned = append(at.Owned, at.adopted...)
-	at.others = without(at.others, at.adopted)
+	adoptable := slices.Concat(a.unowned, without(a.foreign, inUse))
+	a.adopted = slices.DeleteFunc(adoptable, func(addr netip.Addr) bool { return !slices.Contains(all, addr) })
+	a.Owned = append(a.Owned, a.adopted...)
+	a.others = without(a.others, a.adopted)
 }
 
 // withoutOthers returns the addresses that the owner can add. Adding one of the others would take it over.
-func (at *Addresses) withoutOthers(addrs []netip.Addr) []netip.Addr {
-	return without(addrs, at.others)
+func (a *Addresses) withoutOthers(addrs []netip.Addr) []netip.Addr {
+	return without(addrs, a.others)
 }
 
 func without(addrs, omitted []netip.Addr) []netip.Addr {
@@ -122,17 +122,17 @@ func without(addrs, omitted []netip.Addr) []netip.Addr {
 
 // ChangeTo returns the change that replaces the owned addresses, and lowers their TTL to
 // that of maxTTLOf. It has no ops if it would have no effect.
-func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
-	wanted = at.withoutOthers(wanted)
-	for _, set := range at.rrsets {
-		add := record.AddOp("", at.Name, set.t, at.maxTTL)
-		if set.ttl > at.maxTTL && !set.isTTLFixed {
+func (a *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
+	wanted = a.withoutOthers(wanted)
+	for _, set := range a.rrsets {
+		add := record.AddOp("", a.Name, set.t, a.maxTTL)
+		if set.ttl > a.maxTTL && !set.isTTLFixed {
 			add.Data = rdataOf(set.t, wanted, nil)
 		} else {
 			add.Flags = record.OpKeepTTL
-			add.Data = rdataOf(set.t, wanted, without(at.Owned, at.adopted))
+			add.Data = rdataOf(set.t, wanted, without(a.Owned, a.adopted))
 		}
-		remove := record.RemoveOp("", at.Name, set.t, rdataOf(set.t, at.Owned, wanted)...)
+		remove := record.RemoveOp("", a.Name, set.t, rdataOf(set.t, a.Owned, wanted)...)
 
 		for _, op := range [...]record.Op{add, remove} {
 			if len(op.Data) > 0 {
@@ -145,11 +145,11 @@ func (at *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 		return c
 	}
 
-	adoptsForeign := slices.ContainsFunc(at.adopted, func(addr netip.Addr) bool { return slices.Contains(at.foreign, addr) })
+	adoptsForeign := slices.ContainsFunc(a.adopted, func(addr netip.Addr) bool { return slices.Contains(a.foreign, addr) })
 	if adoptsForeign {
 		c.Ops = append(c.Ops, record.OverrideOwners.Op())
 	}
-	c.SetWriter(record.Writer{ID: at.owner, Reassign: adoptsForeign})
+	c.SetWriter(record.Writer{ID: a.owner, Reassign: adoptsForeign})
 	return c
 }
 
@@ -165,9 +165,9 @@ func rdataOf(t record.Type, addrs, omitted []netip.Addr) (data [][]byte) {
 }
 
 // unchanged returns the preconditions that the name still has the records that were read.
-func (at *Addresses) unchanged() (all []record.Precondition) {
-	for _, set := range at.rrsets {
-		pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: at.Name, Type: set.t, Data: set.data}
+func (a *Addresses) unchanged() (all []record.Precondition) {
+	for _, set := range a.rrsets {
+		pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: a.Name, Type: set.t, Data: set.data}
 		if len(set.data) == 0 {
 			pre.Kind = record.PreRRsetAbsent
 		}

@@ -72,21 +72,21 @@ func (m *Moves) CountSecondaries(ctx context.Context, apex record.Name, serial u
 	statuses = m.withSharedTargets(ctx, view, apex, statuses)
 
 	var lacking []string
-	for _, p := range statuses {
-		if slices.ContainsFunc(leaving, func(target notify.Target) bool { return target.String() == p.Secondary }) {
+	for _, s := range statuses {
+		if slices.ContainsFunc(leaving, func(target notify.Target) bool { return target.String() == s.Secondary }) {
 			continue
 		}
 
 		switch {
-		case err == nil && p.Serial != nil && !record.SerialLess(*p.Serial, serial):
+		case err == nil && s.Serial != nil && !record.SerialLess(*s.Serial, serial):
 			current++
 			continue
-		case err == nil && p.Cause == notify.CauseRefused.String():
+		case err == nil && s.Cause == notify.CauseRefused.String():
 			refused++
 		default:
 			outdated++
 		}
-		lacking = append(lacking, p.Secondary)
+		lacking = append(lacking, s.Secondary)
 	}
 
 	if err == nil && isProducer(view, apex) {

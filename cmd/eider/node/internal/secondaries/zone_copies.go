@@ -212,20 +212,20 @@ func (c ZoneComparer) compareCopies(ctx context.Context, view *store.View, a *at
 }
 
 // settingOps returns the ops that store the result.
-func (found comparison) settingOps(view *store.View, a *attempt) (ops []record.Op) {
+func (c comparison) settingOps(view *store.View, a *attempt) (ops []record.Op) {
 	apex := a.zone.Apex
 	used := view.ZoneSetting(apex, record.ZoneUsedSerial)
-	_, isRecorded := record.UsedSerial(used, found.highest)
+	_, isRecorded := record.UsedSerial(used, c.highest)
 	areAllEqual := len(a.targets) > 0 && len(notify.TargetsNotIn(a.targets, a.equal)) == 0
 
 	switch {
-	case found.mayDiffer && !isRecorded:
-		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneUsedSerial, record.EncodeUsedSerial(found.highest)))
+	case c.mayDiffer && !isRecorded:
+		ops = append(ops, record.SetZoneSettingOp(apex, record.ZoneUsedSerial, record.EncodeUsedSerial(c.highest)))
 	case used != nil && areAllEqual:
 		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUsedSerial))
 	}
 
-	isComplete := !found.isAwaited && !found.isMissing && time.Since(a.firstSeen) >= connectionWait
+	isComplete := !c.isAwaited && !c.isMissing && time.Since(a.firstSeen) >= connectionWait
 	if isComplete && view.ZoneSetting(apex, record.ZoneUncompared) != nil {
 		ops = append(ops, record.DeleteZoneSettingOp(apex, record.ZoneUncompared))
 	}
