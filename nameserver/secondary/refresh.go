@@ -450,8 +450,10 @@ func (rf *Refresher) recordCheck(ctx context.Context, zs *zoneState, now Refresh
 	if gained := now.Expires - zs.refreshed.Expires; gained < step && gained > -step {
 		return nil
 	}
-	return rf.proposeOne(ctx, record.Change{ID: newID(), Pre: zs.preconditions(zs.primarySerial),
-		Ops: zs.refreshOps(now, zs.primarySerial)})
+	return rf.proposeOne(ctx, record.Change{
+		ID: newID(), Pre: zs.preconditions(zs.primarySerial),
+		Ops: zs.refreshOps(now, zs.primarySerial),
+	})
 }
 
 // Replan refreshes all zones soon, like a new leader. Call it after a step of the agreed time, by

@@ -211,8 +211,10 @@ func (lw *limitedWriter) newConflict(kind record.ConflictKind, o *limitedOp, oth
 
 // inspectName returns the state of the name of ref.
 func (lw *limitedWriter) inspectName(ref rrsetRef) *limitedName {
-	n := &limitedName{zonedName: zonedName{ref.z.id, ref.ownerName()}, apex: ref.z.apex,
-		foreign: slices.Collect(lw.foreignSets(ref, false))}
+	n := &limitedName{
+		zonedName: zonedName{ref.z.id, ref.ownerName()}, apex: ref.z.apex,
+		foreign: slices.Collect(lw.foreignSets(ref, false)),
+	}
 
 	for _, set := range lw.attributes.ownedSetsAt(ref) {
 		n.hasOwn = n.hasOwn || len(lw.ownRecords(set)) > 0

@@ -36,8 +36,10 @@ func (s sink) slowQueries(stats *nameserver.Stats) {
 
 func (s sink) notifies(stats notify.Stats) {
 	s.counter(notifiesDesc, float64(stats.Sent))
-	for outcome, n := range map[string]uint64{"answered": stats.Answered, "refused": stats.Refused, "failed": stats.Failed,
-		"dropped": stats.Dropped} {
+	for outcome, n := range map[string]uint64{
+		"answered": stats.Answered, "refused": stats.Refused, "failed": stats.Failed,
+		"dropped": stats.Dropped,
+	} {
 		s.counter(notifyAnswersDesc, float64(n), outcome)
 	}
 	s.gauge(notifyWaitingDesc, float64(stats.Waiting))

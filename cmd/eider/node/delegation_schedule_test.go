@@ -182,7 +182,7 @@ func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
 
 		const released = `{"checked":"2000-01-01T00:00:00Z","delegation":"ok","servers":"","ds":"missing"}`
 		got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation))
-		assert.Equal(t, released, got, "stored %s, want the released format %s", got, released)
+		assert.Equal(t, released, got, "the released format") //nolint:testifylint // the bytes matter
 
 		z.store.RaiseLevel(record.Level11)
 		z.expect("the earlier result counts", dailyInterval, 1, 0, false)

@@ -192,7 +192,7 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 		require.NoError(t, err)
 		api := APIClient{T: t, Node: c.Nodes[0], Token: secret.Text()}
 		status, text, _ := api.Do("PATCH", "/eider/v1/config", `{"set": {"check_allow": ":1"}}`)
-		assert.GreaterOrEqual(t, status, 400, "token %q", name)
+		assert.GreaterOrEqual(t, status, 400, "token %q: %s", name, text)
 		assert.Equal(t, isValid, status == 403, "token %q", name)
 		signIn := fmt.Sprintf(`{"invite": %q, "password": "long enough for a test"}`, secret.Text())
 		status, text, _ = api.Do("POST", "/eider/v1/session", signIn)

@@ -149,7 +149,8 @@ func TestDHCPD(t *testing.T) {
 
 	agent := listenUDPInNamespace(t, client, "192.0.2.2:67")
 	WithAndWithoutFailover(t, c, func(t *testing.T, round int, node *eidertest.Node) {
-		go relayDNS(listenUDPInNamespace(t, server, "127.0.0.1:53"), node)
+		conn := listenUDPInNamespace(t, server, "127.0.0.1:53")
+		go relayDNS(conn, node)
 		dir := t.TempDir()
 		conf := filepath.Join(dir, "conf")
 		leases := filepath.Join(dir, "leases")

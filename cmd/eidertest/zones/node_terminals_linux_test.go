@@ -113,7 +113,7 @@ func TestSocketRecipesGetEveryResponse(t *testing.T) {
 			require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "changes.txt"), lines, 0o600))
 
 			recipe := strings.Replace(ManualBlock(t, "lines with "+program+":"), "eider-data/0/admin.sock", c.Nodes[0].Socket, 1)
-			assert.Equal(t, count, len(ResponseLine.FindAllString(RunShell(t, c, recipe), -1)))
+			assert.Len(t, ResponseLine.FindAllString(RunShell(t, c, recipe), -1), count)
 		})
 	}
 }
