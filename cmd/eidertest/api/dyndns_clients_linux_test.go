@@ -139,9 +139,20 @@ func TestDynDNSClients(t *testing.T) {
 		}
 	}
 
-	// The configuration from `eider connect` works, and takes the address from a server with HTTPS.
-	serveOwnAddress(t, "203.0.113.77")
+	// With the configuration from `eider connect`, inadyn does not fall back to plain HTTP.
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "inadyn.conf"), []byte(Connect(t, c, "router", "cabin.dyn.example.com")), 0o600))
+	WriteFile(t, "/etc/hosts", addresses[2]+" ns.example.com\n192.0.2.250 ifconfig.me api.ipify.org\n")
+	plain, err := net.Listen("tcp", "192.0.2.250:80")
+	require.NoError(t, err)
+	defer plain.Close()
+	forge := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "203.0.113.66") }
+	go func() { _ = http.Serve(plain, http.HandlerFunc(forge)) }() // until Close
+
+	failure, _ := shell(clients["inadyn"]) // the exit status differs between versions
+	require.Contains(t, failure, "Failed to get IP address")
+
+	// It takes the address from a server with HTTPS.
+	serveOwnAddress(t, "203.0.113.77")
 	update(clients["inadyn"], "203.0.113.9")
 	WaitData(t, c.Nodes[0], "cabin.dyn.example.com.", dns.TypeA, "203.0.113.77")
 

@@ -48,8 +48,7 @@ var Clients = []Client{
 	},
 	{
 		"router", "Router or inadyn (DynDNS2)", forAddress,
-		"enter the first lines in the router, or save the text as /etc/inadyn.conf with mode 600 and install curl; " +
-			"the password is not shown again",
+		"enter the first lines in the router, or save the text as /etc/inadyn.conf with mode 600; the password is not shown again",
 	},
 	{"bind", "BIND", forSecondary, "add the text to named.conf, replacing any statement for the zone, and run `rndc reconfig`"},
 	{"knot", "Knot DNS", forSecondary, "add the text to knot.conf, in place of any earlier version, and run `knotc reload`"},
