@@ -94,8 +94,14 @@ func TestManualFirstDay(t *testing.T) {
 	h.destroy("ns1")
 	const hook = "CERTBOT_DOMAIN=www.example.com CERTBOT_VALIDATION=x ./eider-hook.sh delete"
 	h.waitOutput(hook+" && echo accepted by a node", "accepted by a node")
-	h.run("rm eider-*.backup", "touch -d '40 days ago' eider-old.backup", "touch -d '20 days ago' eider-recent.backup")
-	h.wantOutput("sh -e fetch-backup.sh", "OK cluster=eider")
-	h.run("test ! -e eider-old.backup", "test -e eider-recent.backup")
+
+	const old, recent, manual = "eider-2020-01-01.backup", "eider-2020-01-21.backup", "eider-before-upgrade.backup"
+	h.run("rm eider-*.backup", "touch -d '40 days ago' "+old+" "+manual, "touch -d '20 days ago' "+recent)
+
+	// After an error, the script deletes nothing, and calls no heartbeat.
+	h.run("mv secret.key moved.key", "if sh fetch-backup.sh; then exit 1; fi", "test -e "+old, "mv moved.key secret.key")
+
+	h.wantOutput("sh fetch-backup.sh", "OK cluster=eider")
+	h.run("test ! -e "+old, "test -e "+recent, "test -e "+manual)
 	assert.EqualValues(t, 2, backupHeartbeats.Load())
 }
