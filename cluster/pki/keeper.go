@@ -400,33 +400,49 @@ const maxOperators = 256
 // only when it is used, since the CA is not on a node.
 type seenOperators struct {
 	mu     sync.Mutex
-	byName map[string]*x509.Certificate // the one that expires last
+	byName map[string]seenCertificate // the one that expires last
 }
 
-func (s *seenOperators) add(name string, cert *x509.Certificate, now time.Time) {
+type seenCertificate struct {
+	*x509.Certificate
+	presented time.Time // most recently
+}
+
+// add remembers a certificate that a trusted CA has issued to an operator.
+func (s *seenOperators) add(cert *x509.Certificate, now time.Time) {
+	name, _ := NameOf(cert) // verified
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	previous, isKnown := s.byName[name]
-	if isKnown && !cert.NotAfter.After(previous.NotAfter) {
+	previous, isKnown := s.byName[name.ID]
+	if isKnown && cert.NotAfter.Before(previous.NotAfter) {
 		return
 	}
 	if s.byName == nil {
-		s.byName = map[string]*x509.Certificate{}
+		s.byName = map[string]seenCertificate{}
 	}
 
 	// Health reports expired certificates, so they stay as long as there is room.
-	if len(s.byName) >= maxOperators {
-		maps.DeleteFunc(s.byName, func(_ string, c *x509.Certificate) bool { return c.NotAfter.Before(now) })
+	if !isKnown && len(s.byName) >= maxOperators {
+		maps.DeleteFunc(s.byName, func(_ string, c seenCertificate) bool { return c.NotAfter.Before(now) })
 	}
 	if isKnown || len(s.byName) < maxOperators {
-		s.byName[name] = cert
+		s.byName[name.ID] = seenCertificate{cert, now}
 	}
 }
 
 // Operators returns the operators who have connected since the start, each with the certificate that
-// expires last.
+// expires last. An expired one counts only if a client has presented it since then. Otherwise, the
+// operator may use a new one at other nodes.
 func (k *Keeper) Operators() map[string]*x509.Certificate {
 	k.operators.mu.Lock()
 	defer k.operators.mu.Unlock()
-	return maps.Clone(k.operators.byName)
+
+	inUse := map[string]*x509.Certificate{}
+	for name, c := range k.operators.byName {
+		if !k.o.Now().After(c.NotAfter) || c.presented.After(c.NotAfter) {
+			inUse[name] = c.Certificate
+		}
+	}
+	return inUse
 }

@@ -368,6 +368,41 @@ func TestExpiryIsLogged(t *testing.T) {
 	}
 }
 
+func TestExpiredOperatorCountsOnlyAfterAnAttempt(t *testing.T) {
+	f := newTestFiles(t)
+	ca := f.ca()
+	f.issue(ca, self, 60*24*time.Hour)
+	now := time.Now()
+	k, err := Open(Options{Self: self, Files: f.files, Look: -1, Log: slog.New(slog.DiscardHandler), Now: func() time.Time { return now }})
+	require.NoError(t, err)
+	defer k.Close()
+
+	connect := func(issuer *CA, name string, issued time.Time) error {
+		cert, _, err := issuer.Issue(Name{"eider", RoleOperator, name}, nil, issued, time.Hour)
+		require.NoError(t, err)
+		_, err = k.Peer(tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}, RoleOperator, x509.ExtKeyUsageClientAuth)
+		return err
+	}
+
+	issued := now
+	require.NoError(t, connect(ca, "alice", issued))
+	assert.Contains(t, k.Operators(), "alice")
+
+	now = now.Add(2 * time.Hour)
+	assert.Empty(t, k.Operators(), "alice may use a new certificate at another node")
+
+	foreign, err := NewCA("eider", issued, 24*time.Hour)
+	require.NoError(t, err)
+	require.Error(t, connect(foreign, "alice", issued))
+	assert.Empty(t, k.Operators(), "the certificate is from another CA")
+
+	require.Error(t, connect(ca, "alice", issued))
+	assert.Contains(t, k.Operators(), "alice")
+
+	require.Error(t, connect(ca, "job", issued))
+	assert.Contains(t, k.Operators(), "job", "the node has never seen the certificate while it was valid")
+}
+
 func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
 	f := newTestFiles(t)
 	ca := f.ca()

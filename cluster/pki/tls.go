@@ -80,8 +80,10 @@ func (k *Keeper) AdminServer() *tls.Config {
 func (k *Keeper) Peer(cs tls.ConnectionState, role Role, usage x509.ExtKeyUsage) (Name, error) {
 	name, err := k.trusted().verify(cs.PeerCertificates, usage, k.o.Now())
 	name, err = k.checkPeer(cs, name, role, err)
-	if err == nil && role == RoleOperator {
-		k.operators.add(name.ID, cs.PeerCertificates[0], k.o.Now())
+
+	// Health also reports the operators who are refused because their certificates have expired.
+	if role == RoleOperator && (err == nil || k.Trusts(cs, role)) {
+		k.operators.add(cs.PeerCertificates[0], k.o.Now())
 	}
 	return name, err
 }
