@@ -402,6 +402,11 @@ var wildcardCases = []findingCase{
 	{"wildcard_hidden", lostWildcard, "change", belowWildcard("CNAME cdn.example.net.", "blog.z.test. 60 MX 10 mail.z.test.")},
 	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "_acme-challenge.blog.z.test. 60 TXT x")},
 	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "*.blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "www.blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "www.blog.z.test. 60 CNAME cdn.example.net.")},
+	{"wildcard_hidden", lostWildcard, "change", belowWildcard(wildcardA, "k1.dkim.blog.z.test. 60 TXT x")},
+	{"wildcard_hidden", "the IPv4 addresses", "change", belowWildcard(wildcardA, "blog.z.test. 60 AAAA 2001:db8::51")},
+	{"wildcard_hidden", "the IPv6 addresses", "change", belowWildcard("AAAA 2001:db8::50", "blog.z.test. 60 A 192.0.2.51")},
 	{"wildcard_hidden", lostWildcard, "change", func(s site) []record.Op {
 		s.Must(s.add("*.z.test. 60 " + wildcardA)...)
 		return s.upload("z.test. 60 SOA ns. h. 9 60 60 600 60", "z.test. 60 NS ns.example.net.", "*.z.test. 60 "+wildcardA,
@@ -410,6 +415,8 @@ var wildcardCases = []findingCase{
 
 	// The name has addresses of its own, had none before, or is no host name.
 	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "blog.z.test. 60 TXT x", "blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "www.blog.z.test. 60 A 192.0.2.51", "blog.z.test. 60 A 192.0.2.51")},
+	{"wildcard_hidden", "", "", belowWildcard("CNAME cdn.example.net.", "blog.z.test. 60 A 192.0.2.51")},
 	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "mail.z.test. 60 TXT x")},
 	{"wildcard_hidden", "", "", belowWildcard(wildcardA, "eu.z.test. 60 TXT x", "new.eu.z.test. 60 TXT x")},
 	{"wildcard_hidden", "", "", belowWildcard("TXT x", "blog.z.test. 60 TXT x")},

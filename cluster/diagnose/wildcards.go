@@ -51,17 +51,13 @@ func hostOf(name, apex record.Name) record.Name {
 	return host
 }
 
-// addsBelowWildcard selects the host name of an op that gives it no address, if an ancestor has a wildcard.
+// addsBelowWildcard selects the host name of an op, if an ancestor has a wildcard.
 func addsBelowWildcard(e *examination, op *record.Op) (record.Name, bool) {
 	if !op.WritesRecords() || op.Type.IsSignerOutput() || !e.start(e.opZone, "") {
 		return "", false
 	}
 
 	host := hostOf(op.Owner, e.zone.Apex)
-	if host == op.Owner && slices.Contains(typesWithAddresses, op.Type) {
-		return "", false
-	}
-
 	for at := host; len(at) > len(e.zone.Apex); at = at.Parent() {
 		e.buf = record.AppendWireKey(at.Parent().AppendKey(e.buf[:0]), []byte(wildcardLabel))
 		var exists bool
@@ -73,7 +69,8 @@ func addsBelowWildcard(e *examination, op *record.Op) (record.Name, bool) {
 	return "", false
 }
 
-// findHiddenWildcard reports a name that had the addresses of a wildcard before the change, and has none now.
+// findHiddenWildcard reports a name that had addresses of a wildcard before the change, and lacks them now.
+// The change has also created the names between the focus and the wildcard; the shortest one is reported.
 func findHiddenWildcard(e *examination) {
 	current := MatchingWildcard(e.view, e.zone, e.focus)
 	previous := earlier(e, current)
@@ -81,10 +78,14 @@ func findHiddenWildcard(e *examination) {
 		return
 	}
 
-	isHost := func(name record.Name) bool {
-		return slices.ContainsFunc(typesWithAddresses, func(t record.Type) bool { return e.get(name, t) != nil })
+	var name record.Name
+	var lost string
+	for at := e.focus; len(at) > len(previous.Parent()); at = at.Parent() {
+		if addresses := e.lostAddresses(at, previous); addresses != "" {
+			name, lost = at, addresses
+		}
 	}
-	if !isHost(previous) || isHost(e.focus) {
+	if lost == "" {
 		return
 	}
 
@@ -92,6 +93,23 @@ func findHiddenWildcard(e *examination) {
 	if e.isRestricted {
 		wildcard = "a wildcard"
 	}
-	e.report(e.focus, fmt.Sprintf("%s no longer gets the addresses of %s, since the name now exists", e.focus, wildcard),
-		"if it needs them, give it address records of its own")
+	e.report(name, fmt.Sprintf("%s no longer gets the %s of %s, since the name now exists", name, lost, wildcard),
+		"if it or other new names need them, add address records")
+}
+
+// lostAddresses describes the addresses that a wildcard has and a name lacks, or returns "".
+func (e *examination) lostAddresses(name, wildcard record.Name) string {
+	has := func(owner record.Name, types ...record.Type) bool {
+		return slices.ContainsFunc(types, func(t record.Type) bool { return e.get(owner, t) != nil })
+	}
+
+	switch {
+	case has(wildcard, typesWithAddresses...) && !has(name, typesWithAddresses...):
+		return "addresses"
+	case has(wildcard, record.TypeAAAA) && has(name, record.TypeA) && !has(name, record.TypeAAAA):
+		return "IPv6 addresses"
+	case has(wildcard, record.TypeA) && has(name, record.TypeAAAA) && !has(name, record.TypeA):
+		return "IPv4 addresses"
+	}
+	return ""
 }
