@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -249,7 +250,7 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 	probes := w.probes
 	isShared := true
 	for i := range results {
-		var notes map[int]*itemList // by op, for a change with Each; wholeChange otherwise
+		var notes map[int]*noteList // by op, for a change with Each; wholeChange otherwise
 		add := func(op int, f *Finding) {
 			if isFromLines && (f.check.places&byParser != 0 || lineNotes[f.String()]) {
 				return
@@ -262,14 +263,12 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 			}
 
 			if notes == nil {
-				notes = map[int]*itemList{}
+				notes = map[int]*noteList{}
 			}
 			if notes[op] == nil {
-				notes[op] = &itemList{}
+				notes[op] = &noteList{}
 			}
-			if !slices.Contains(notes[op].first, f.String()) {
-				notes[op].add(f.String())
-			}
+			notes[op].add(f)
 		}
 
 		e.change = &w.changes[i]
@@ -336,9 +335,32 @@ func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int
 	}
 }
 
-func addNotes(res *record.Result, c *record.Change, notes map[int]*itemList) {
+// noteList has the findings for the note of one result.
+type noteList struct {
+	items itemList
+	last  string // of a check asLast
+}
+
+func (l *noteList) add(f *Finding) {
+	switch {
+	case f.check.places&asLast != 0:
+		l.last = cmp.Or(l.last, f.String())
+	case !slices.Contains(l.items.first, f.String()):
+		l.items.add(f.String())
+	}
+}
+
+func (l *noteList) text() string {
+	all := l.items
+	if l.last != "" {
+		all.add(l.last)
+	}
+	return all.join("; ")
+}
+
+func addNotes(res *record.Result, c *record.Change, notes map[int]*noteList) {
 	if list := notes[wholeChange]; list != nil {
-		AddNote(res, list.join("; "))
+		AddNote(res, list.text())
 		delete(notes, wholeChange)
 	}
 	if len(notes) == 0 {
@@ -348,7 +370,7 @@ func addNotes(res *record.Result, c *record.Change, notes map[int]*itemList) {
 	for i := range c.Ops {
 		one := res.ForOp(i, &c.Ops[i])
 		if list := notes[i]; list != nil {
-			AddNote(&one, list.join("; "))
+			AddNote(&one, list.text())
 		}
 		outcomes.AddOutcome(i, record.OpOutcome{Status: one.Status, Cause: one.Cause, Reason: one.Reason, Coded: one.Coded})
 	}

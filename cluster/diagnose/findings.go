@@ -54,6 +54,7 @@ const (
 	inEachResult placeSet = inFile << (iota + 1) // the result of every change of the zone, while it holds
 
 	asNote    // never among the warnings of a response, but in the note of its result
+	asLast    // with asNote: a note has only the first such finding, after all others
 	asWarning // only for callers that collect warnings, and only caused by ops on whole zones
 	inLoads   // a load of an existing zone triggers it for each RRset, like the checks ofRecords
 	inParent  // a change of a zone causes it in the parent zone; the focus is the changed zone
@@ -138,7 +139,7 @@ var checks = []check{
 	{"pool_ttl", "", asNote, findSlowPools, ofKind(record.OpLoadCommit)},
 	{"pool_ttl", "", asNote, findSlowPoolsInViews, writesViews},
 	{"view_hides_cname", "", asNote, findCNAMEsHiddenInViews, changesCNAMEOrViews},
-	{"wildcard_hidden", "", asNote | inLoads, findHiddenWildcard, addsBelowWildcard},
+	{"wildcard_hidden", "", asNote | asLast | inLoads, findHiddenWildcard, addsBelowWildcard},
 }
 
 // examination is the input and the output of checks, for one zone.
