@@ -234,10 +234,12 @@ func TestLongOverviewIsBrief(t *testing.T) {
 		pointers += fmt.Sprintf("%d.2.0.192.in-addr.arpa. 60 PTR host.zone.test.\n", host)
 	}
 	runEider(t, c, "record", "add", "-f", writeFile(t, c, "pointers", pointers))
+	runEider(t, c, "record", "add", "7.2.0.192.in-addr.arpa.", "PTR", "single.zone.test.")
 	p := openSignedIn(t, b, c.Nodes[0], token)
 
 	p.step("the overview", "#/", func() {
 		p.waitForText("192.0.2.1 PTR, 192.0.2.10 PTR")
+		p.waitForText("added 192.0.2.7 PTR single.zone.test.")
 		p.waitForText("1 more zone")
 		p.inspect("everyday-brief")
 		p.wait(`document.querySelectorAll('.problems li[title=zone_incomplete]').length === 3`)

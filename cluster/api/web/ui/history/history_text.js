@@ -1,13 +1,11 @@
 // Groups the entries of the history into rows, and describes them in sentences.
 import { Failure, get } from '../shared/api.js';
-import { NO_ADDRESS, briefChange, shorten } from '../shared/change_lines.js';
+import { NO_ADDRESS, briefChange, shortOwner, shorten } from '../shared/change_lines.js';
 import { badge } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
-import { toUnicode, unescapeBytes } from '../shared/idna.js';
 import { ownerName } from '../shared/owners.js';
 import { t, userName } from '../shared/text.js';
-import { relativeOwner } from '../shared/view_records.js';
 
 /**
  * @typedef {API['ChangeEntry'] & {read_only?: boolean}} Entry
@@ -82,12 +80,6 @@ export function foldAutomatic(commits) {
     else rows.push([commit]);
   }
   return rows;
-}
-
-/** The name of an RRset in a sentence. That of an IPv4 address would be a bare number. @param {string} owner @param {string} zone */
-function shortOwner(owner, zone) {
-  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/i.exec(owner)?.slice(1);
-  return octets?.reverse().join('.') ?? unescapeBytes(toUnicode(relativeOwner(owner, zone)));
 }
 
 /** What happened to the records of a zone; empty if only its serial or signatures changed. @param {Entry} e */

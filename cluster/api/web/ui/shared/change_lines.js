@@ -83,17 +83,23 @@ const maxBrief = 80; // characters of a value
 /** Omits the middle of a long value. @param {string} text */
 export const shorten = (text, max = maxBrief) => (text.length > max ? `${text.slice(0, max / 2)}\u2026${text.slice(-max / 2)}` : text);
 
+/** The name of an RRset in a sentence. That of an IPv4 address would be a bare number. @param {string} owner @param {string} zone */
+export function shortOwner(owner, zone) {
+  const octets = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/i.exec(owner)?.slice(1);
+  return octets?.reverse().join('.') ?? unescapeBytes(toUnicode(relativeOwner(owner, zone)));
+}
+
 /**
  * The served records of a small change in one line, such as "changed www A 192.0.2.1 → 192.0.2.2"; empty if
  * its lines are unknown.
  * @param {ZoneDiff} d
  */
 export function briefChange(d) {
-  const sets = Map.groupBy(zoneLines({ ...d, attributes: [] }), ({ name, line }) => `${name} ${line.type}`);
+  const sets = Map.groupBy(zoneLines({ ...d, attributes: [] }), ({ line }) => `${shortOwner(line.owner, d.zone)} ${line.type}`);
   return [...sets]
     .map(([set, rows]) =>
       briefRRset(
-        unescapeBytes(set),
+        set,
         rows.map((row) => row.line),
         d.attributes ?? [],
       ),
