@@ -112,7 +112,8 @@ func TestSettingsAreCompletelyDeclared(t *testing.T) {
 	}
 	for _, s := range zoneSettings {
 		c := record.Change{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: record.Root, Type: s.number, Data: [][]byte{{1}}}}}
-		if _, required := c.AtLevel(1); s.level < record.FirstStatedLevel {
+		_, required := c.AtLevel(1)
+		if s.level < record.FirstStatedLevel {
 			assert.Equal(t, required, s.level, "%s declares feature level %d, but needs %d", s.key, s.level, required)
 		}
 	}

@@ -304,7 +304,8 @@ func (z *administeredZone) requireServed(after string, records []listedRecord) {
 	z.t.Helper()
 	for _, node := range z.cluster.Nodes {
 		for _, r := range records {
-			if data := node.Data(r.Name, dns.StringToType[r.Type]); r.Type != "DHCID" {
+			data := node.Data(r.Name, dns.StringToType[r.Type])
+			if r.Type != "DHCID" {
 				assert.Contains(z.t, data, r.RData, "%s: node %s answers %q instead of %+v", after, node.ID, data, r)
 			}
 		}
