@@ -54,6 +54,13 @@ func localDelegation(view *store.View, apex record.Name) (d delegation, ok bool)
 	return d, ok && d.hasNS
 }
 
+// lacksLocalDelegation reports whether an enclosing zone would be the parent of a zone if it had NS records for it.
+// Releases up to 1.5.0 have stored the absence of a DS there, which looks like the confirmation of a user.
+func lacksLocalDelegation(view *store.View, apex record.Name) bool {
+	d, ok := enclosingDelegation(view, apex)
+	return ok && !d.hasNS
+}
+
 // enclosingDelegation returns the records for a zone in the enclosing zone, if the cluster is the primary
 // of that. ok is false if it is not, if the user manages the DS, or if another server signs the enclosing
 // zone: any change would invalidate its signatures.

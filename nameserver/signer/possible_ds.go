@@ -309,10 +309,10 @@ func (s *State) isConfirmationRevoked() bool {
 
 // disableSigning makes the zone become unsigned as soon as no resolver can have a DS. The parent zone has
 // to be checked again, unless a user does that, and has recently found no DS. now is in Unix seconds.
-func (cfg *signingConfig) disableSigning(now int64) {
+func (cfg *signingConfig) disableSigning(view *store.View, now int64) {
 	state := cfg.state.withObservedDS()
 	setting := cfg.setting(record.ZoneParent)
-	isManual := setting == nil || string(setting) == parentOff
+	isManual := (setting == nil || string(setting) == parentOff) && !lacksLocalDelegation(view, cfg.zone.Apex)
 
 	if isManual && state.isSeenWithoutDS() && now-state.Parent.At < maxNoDSAge {
 		seen := *state.Parent
@@ -392,6 +392,10 @@ func (cfg *signingConfig) judgeDS(view *store.View, f rollover.Facts) dsOutlook 
 		if !state.isSeenWithoutDS() || (state.Roll.Ask != 0 && f.Now >= f.Gaps.After(state.Parent.At, maxNoDSAge)) {
 			return dsOutlook{isUnchecked: true}
 		}
+		if !state.Parent.Queried && state.Roll.Want != 0 && lacksLocalDelegation(view, cfg.zone.Apex) {
+			return dsOutlook{isUnchecked: true}
+		}
+
 		unseen := rollover.Version{Keys: state.Roll.Published(), Ended: state.absentSince(), TTL: state.removedDSTTL()}
 		versions = append(slices.Clone(versions), unseen)
 	}

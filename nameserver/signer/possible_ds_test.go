@@ -282,3 +282,20 @@ func TestStatedTTLReplacesOnlyTheAssumedDay(t *testing.T) {
 		})
 	}
 }
+
+func TestAbsenceBelowAZoneWithoutDelegationCountsOnlyAfterOff(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.addParentZone(1)
+		n.do(record.RemoveRRsetOp(parentApex, apex, record.TypeNS))
+		n.setPolicyAndSettle("on")
+		n.reportDS() // the state that 1.5.0 stores on its own
+		n.restartAfter(time.Hour)
+		require.Equal(t, record.Refused, n.tryChange(record.DeleteZoneOp(apex)).Status)
+
+		n.setPolicyAndSettle("off")
+		require.Equal(t, 1, n.keysAfter(48*time.Hour))
+
+		n.reportDS()
+		assert.Equal(t, 0, n.keysAfter(time.Hour))
+	})
+}

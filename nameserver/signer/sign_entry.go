@@ -320,7 +320,7 @@ func (s *entrySigner) switchSigning(z *store.PreviewedZone, policy Policy, state
 
 	cfg := pendingConfig(view, z.Apex, policy, state, z.ZoneSetting)
 	if policy.Off {
-		cfg.disableSigning(now / 1e9)
+		cfg.disableSigning(view, now/1e9)
 	} else {
 		cfg.state.resumeSigning()
 	}
