@@ -48,7 +48,7 @@ type KeyRoll struct {
 // DSSeen is the request that reports the DS records of a zone's parent.
 type DSSeen struct {
 	Tags []uint16 `json:"tags"` // key tags; empty: no DS records
-	TTL  uint32   `json:"ttl"`  // TTL of the current or removed DS RRset in seconds; 0: the known one, or else a day
+	TTL  uint32   `json:"ttl"`  // TTL of the current or removed DS RRset in seconds; 0: a day, or a longer known one
 }
 
 // ZoneKey is a signing key with its private key.

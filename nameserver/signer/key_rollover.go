@@ -457,7 +457,7 @@ func (e *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 }
 
 // SawDS records the DS RRset that a user found in the parent zone: its key tags, or none if there
-// is no DS. ttl is its TTL; 0 means the known one, or else a day. Tags that match no key are refused.
+// is no DS. ttl is its TTL; 0 means a day, or a longer known one. Tags that match no key are refused.
 func (e *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
 	view := e.options.View()
 	canEndWithoutDS := view.Level() >= record.ParentVerdictLevel

@@ -17,7 +17,8 @@ import (
 //  1. Each published KSK may have a DS, even if none was requested: a user may have entered it early.
 //  2. That ends when a poll or a user finds the DS RRset that the zone finally requests. Only a user
 //     can end a rollover without any DS.
-//  3. A DS that is gone stays cached for its known TTL or the one that the user states, otherwise for a day.
+//  3. A DS that is gone stays cached for its known TTL, and for the one that the user states. If a user
+//     states none, or a poll knows none, a day takes its place.
 //  4. A verification of the delegation can show that a DS exists, but never that it is gone.
 //
 // The answer takes the form that package rollover understands, also in earlier releases: a DS RRset that
@@ -125,6 +126,11 @@ func (s *State) removedDSTTL() uint32 {
 	if !s.Parent.Queried && s.Parent.TTL != 0 {
 		return max(s.History.TTL, s.Parent.TTL)
 	}
+
+	// After a confirmation, the known TTL may be that of another parent zone, or of an absence.
+	if !s.Parent.Queried && !s.Parent.Revokes {
+		return max(s.knownDSTTL(), defaultDSTTL)
+	}
 	return cmp.Or(s.knownDSTTL(), defaultDSTTL)
 }
 
@@ -149,6 +155,11 @@ func (s *State) replaceAssumedTTL(seen ObservedDS) {
 
 	s.History.TTL = max(s.History.TTL, seen.TTL)
 	s.History.IsTTLAssumed = false
+	if s.Parent != nil && s.Parent.TTL == 0 { // it would bring the day back
+		s.Parent = new(*s.Parent)
+		s.Parent.TTL = seen.TTL
+	}
+
 	s.Roll.DS = slices.Clone(s.Roll.DS)
 	for i := range s.Roll.DS {
 		if v := &s.Roll.DS[i]; !v.Strange { // History lacks the TTL of records that match no key
@@ -204,7 +215,8 @@ func (s *State) historyAfter(seen ObservedDS) DSHistory {
 
 	isConfirmedWithoutTTL := !seen.Queried && seen.TTL == 0
 	pollEndsSigning := seen.Queried && seen.isEmpty() && s.Roll.Want == 0
-	if (isConfirmedWithoutTTL || pollEndsSigning) && s.knownDSTTL() == 0 {
+	if !history.IsTTLAssumed && (isConfirmedWithoutTTL || (pollEndsSigning && s.knownDSTTL() == 0)) {
+		history.TTL = s.knownDSTTL()
 		history.IsTTLAssumed = true
 	}
 	if seen.Queried && seen.Keys != 0 {

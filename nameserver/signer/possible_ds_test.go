@@ -299,3 +299,32 @@ func TestAbsenceBelowAZoneWithoutDelegationCountsOnlyAfterOff(t *testing.T) {
 		assert.Equal(t, 0, n.keysAfter(time.Hour))
 	})
 }
+
+func TestConfirmationWithoutTTLAssumesAtLeastADay(t *testing.T) {
+	for _, tt := range []struct {
+		name    string
+		earlier time.Duration   // with the confirmation of the DS
+		removal []time.Duration // with each confirmation of its removal
+		want    time.Duration
+	}{
+		{name: "shorter earlier TTL", earlier: time.Second, removal: []time.Duration{0}, want: 24 * time.Hour},
+		{name: "longer earlier TTL", earlier: 48 * time.Hour, removal: []time.Duration{0}, want: 48 * time.Hour},
+		{name: "stated afterwards", earlier: time.Second, removal: []time.Duration{0, time.Hour}, want: time.Hour},
+		{name: "stated before and afterwards", earlier: 2 * time.Hour, removal: []time.Duration{0, time.Hour}, want: 2 * time.Hour},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, n *node) {
+				n.setPolicyAndSettle("on")
+				n.sawDS(tt.earlier, n.status().Keys[0].Tag)
+				n.setPolicyAndSettle("off")
+
+				for _, ttl := range tt.removal {
+					n.sawDS(ttl)
+				}
+
+				assert.Equal(t, 1, n.keysAfter(tt.want-time.Minute))
+				assert.Equal(t, 0, n.keysAfter(time.Minute))
+			})
+		})
+	}
+}

@@ -64,9 +64,9 @@ type DSHistory struct {
 	// IsBlank reports that the zone has never requested a DS, and that none was ever seen or confirmed.
 	IsBlank bool `json:"blank,omitempty"`
 	// TTL is in seconds, from the last poll or verification that has found a DS, or else from the
-	// confirmation that has taken the place of DSTTL; 0 if it is unknown.
+	// confirmations before and after DSTTL was assumed; 0 if it is unknown.
 	TTL uint32 `json:"ttl,omitempty"`
-	// IsTTLAssumed reports that Roll.DS has DSTTL, because no TTL was known at the time.
+	// IsTTLAssumed reports that Roll.DS has DSTTL, because a user has stated no TTL, or a poll knew none.
 	IsTTLAssumed bool `json:"ttl_assumed,omitempty"`
 	// AbsentSince is the time of the first of the latest polls that have all found no DS, in Unix seconds.
 	AbsentSince int64 `json:"absent_since,omitempty"`

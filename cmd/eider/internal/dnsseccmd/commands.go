@@ -49,7 +49,7 @@ func DNSSEC() *cli.Command {
 				"eider dnssec ds-seen example.com none"),
 			option.ConnectionFlags(&cli.DurationFlag{
 				Name:        "ttl",
-				DefaultText: "the known one, or else 24h",
+				DefaultText: "24h, or a longer known one",
 				Usage:       "TTL of the DS records, or of the removed ones: `DURATION`",
 			},
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag()),
