@@ -309,7 +309,7 @@ func (k *delegationKeeper) storeState(ctx context.Context, cfg *signingConfig) e
 // removeDSOps returns the op that removes the DS RRset from the parent zone after signing was
 // disabled by force: resolvers would reject the unsigned zone.
 func (cfg *signingConfig) removeDSOps(view *store.View) []record.Op {
-	d, isLocal := localDelegation(view, cfg.zone.Apex)
+	d, isLocal := enclosingDelegation(view, cfg.zone.Apex)
 	if !isLocal || len(d.ds) == 0 || !cfg.policy.Force {
 		return nil
 	}

@@ -328,3 +328,16 @@ func TestConfirmationWithoutTTLAssumesAtLeastADay(t *testing.T) {
 		})
 	}
 }
+
+func TestForcedEndRemovesTheDSThatLacksNSRecords(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, n *node) {
+		n.addParentZone(1)
+		n.setPolicyAndSettle("on")
+		n.do(record.RemoveRRsetOp(parentApex, apex, record.TypeNS))
+		require.Len(t, n.records(parentApex, record.TypeDS), 1)
+
+		n.setPolicyAndSettle("off,force")
+
+		assert.Empty(t, n.records(parentApex, record.TypeDS))
+	})
+}
