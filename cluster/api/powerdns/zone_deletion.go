@@ -31,7 +31,7 @@ func deleteZone(c *endpoint.Call) error {
 
 	_, hasSerial, invalid := endpoint.ParseIfMatch(c.R.Header.Get("If-Match")) // SubmitForZone returns the error
 	err = c.Retry(hasSerial || invalid != nil, func() error {
-		return submitDeletion(c, apex, options.Overrides() == record.OverrideAll)
+		return submitDeletion(c, apex, options)
 	})
 	if err != nil {
 		return err
@@ -41,15 +41,19 @@ func deleteZone(c *endpoint.Call) error {
 
 // submitDeletion deletes a zone with its metadata. It submits a change even if the zone does not exist,
 // since a repeated request with an Idempotency-Key must get the first result.
-func submitDeletion(c *endpoint.Call, apex record.Name, isForced bool) error {
+func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeOptions) error {
 	state, err := c.OpenView()
 	if err != nil {
 		return err
 	}
 
-	change, err := removeTransferRules(state, apex)
+	var change record.Change
+	if options.Confirm == 0 { // an undo would not bring the rules back
+		change, err = removeTransferRules(state, apex)
+	}
 	removesRules := len(change.Ops) > 0
 	wasSigned := isSigned(state, apex)
+	isForced := options.Overrides() == record.OverrideAll
 	if !isForced && endsSigningWithoutDS(c, state, apex) {
 		isForced = true
 		change.Pre = append(change.Pre, settingUnchanged(state, apex, record.ZoneDNSSEC))
@@ -87,14 +91,15 @@ func endsSigningWithoutDS(c *endpoint.Call, state operator.Reader, apex record.N
 }
 
 // removeTransferRules returns the change that removes an existing zone from the rules behind its metadata,
-// unless they allow more than transfers. The next zone of that name must not inherit them.
+// unless they allow more than transfers. The next zone of that name must not inherit them. A rule with
+// a view stays, since it may restrict a client that another rule admits.
 func removeTransferRules(state operator.Reader, apex record.Name) (record.Change, error) {
 	if _, exists := record.ZoneAt(state, apex); !exists {
 		return record.Change{}, nil
 	}
 
 	change, err := access.Replace(state, func(r *access.Rule) bool {
-		return r.Allow == access.Transfer && (isTransferRule(r, apex, true) || isTransferRule(r, apex, false))
+		return r.Allow == access.Transfer && r.View == "" && (isTransferRule(r, apex, true) || isTransferRule(r, apex, false))
 	}, nil)
 	if len(change.Ops) == 0 { // no precondition is needed
 		return record.Change{}, err

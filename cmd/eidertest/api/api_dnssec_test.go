@@ -160,3 +160,22 @@ func TestPowerDNSDeletionRemovesOnlyRulesForTransfers(t *testing.T) {
 	assert.Contains(t, rules, "192.0.2.2")
 	assert.Equal(t, 1, strings.Count(rules, "a.test"), rules)
 }
+
+func TestPowerDNSDeletionKeepsRulesThatAnUndoNeeds(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	token := APIToken(t, c, "robot", "admin")
+	RunLines(t, c, "zone create a.test --ns ns.example.net.", "zone create b.test --ns ns.example.net.", "view set public 192.0.2.0/24",
+		"acl add --zone a.test --prefix 192.0.2.1 --allow transfer",
+		"acl add --zone b.test --prefix 192.0.2.2 --allow transfer --view public")
+
+	const zones = "/api/v1/servers/localhost/zones/"
+	RunAPISteps(t, c, token, []APIStep{
+		{Rule: "the deletion awaits a confirmation", Method: "DELETE", Path: zones + "a.test.?confirm=10m", Status: 204},
+		{Rule: "the rule has a view", Method: "DELETE", Path: zones + "b.test.", Status: 204},
+	})
+
+	rules := Run(t, c, "acl", "list")
+	assert.Contains(t, rules, "a.test")
+	assert.Contains(t, rules, "b.test")
+}
