@@ -28,10 +28,12 @@ func (insp *inspection) inspectDeletedZones(current *store.View) {
 			continue
 		}
 
-		deletions := slices.DeleteFunc(current.KeptOf(zone.Apex), isEarlier)
-		if len(deletions) > 0 {
-			isSameZone := insp.isSameCluster && zone.deletedVersion == nil && len(deletions) == 1
-			insp.inspectDeletedKeys(current, zone, &deletions[len(deletions)-1], isSameZone)
+		for i, deleted := range slices.Backward(slices.DeleteFunc(current.KeptOf(zone.Apex), isEarlier)) {
+			if len(draft.RRsetIn(current, deleted.ID, zone.Apex, record.TypeDNSKEY).Data) > 0 {
+				isSameZone := insp.isSameCluster && zone.deletedVersion == nil && i == 0
+				insp.inspectDeletedKeys(current, zone, &deleted, isSameZone)
+				break
+			}
 		}
 	}
 }
@@ -40,7 +42,7 @@ func (insp *inspection) inspectDeletedZones(current *store.View) {
 func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone, deleted *store.ZoneVersion, isSameZone bool) {
 	saved := draft.RRsetIn(insp.view, zone.ID, zone.Apex, record.TypeDNSKEY).Data
 	last := draft.RRsetIn(current, deleted.ID, zone.Apex, record.TypeDNSKEY).Data
-	if len(last) == 0 || slices.EqualFunc(saved, last, slices.Equal) {
+	if slices.EqualFunc(saved, last, slices.Equal) {
 		return
 	}
 
