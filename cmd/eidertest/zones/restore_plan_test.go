@@ -122,6 +122,21 @@ func TestParentOfASkippedZoneGetsTheDSOfItsNewerKey(t *testing.T) {
 	assert.Contains(t, Run(t, l.lost, "dnssec", "ds", "sub.b.test"), ds[0])
 }
 
+func TestParentOfASkippedZoneThatHasEndedSigningGetsNoDS(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zone")
+	t.Parallel()
+	l := startTotalLoss(t, "record add sub.b.test NS ns.example.net.", "record add sub.b.test DS 1 13 2 "+strings.Repeat("ab", 32),
+		"zone create sub.b.test --ns ns.example.net. parent=off dnssec=on")
+	RunLines(t, l.lost, "acl remove 1", "zone set sub.b.test dnssec=off,force")
+	testenv.Until(t, "the key is removed", func() bool { return len(l.lost.Nodes[0].Data("sub.b.test.", dns.TypeDNSKEY)) == 0 })
+
+	out, err := l.next.Run("restore", "-c", l.next.Config, "--yes", l.backup)
+
+	require.Error(t, err, out)
+	assert.NotContains(t, out, "keep its DS record")
+	assert.NotRegexp(t, `\sDS\s+1 13 2`, Run(t, l.next, "zone", "dump", "b.test"))
+}
+
 func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
 	SkipIfSigned(t, "it signs its own zones")
 	t.Parallel()

@@ -130,11 +130,11 @@ func (cr *copyReader) transfer(ctx context.Context, c *zoneCopy) (*draft.Content
 	return content, err
 }
 
-// queryKeys returns the DNSKEY records of a copy, or none if they are unknown.
-func (cr *copyReader) queryKeys(ctx context.Context, c *zoneCopy) [][]byte {
+// queryKeys returns the DNSKEY records of a copy, and whether it could read them.
+func (cr *copyReader) queryKeys(ctx context.Context, c *zoneCopy) (keys [][]byte, ok bool) {
 	if cr.timedOut[c.at.Addr] != nil {
-		return nil
+		return nil, false
 	}
-	keys, _, _ := parent.Keys(ctx, c.zone.Apex, []netip.AddrPort{c.at.Addr})
-	return keys
+	keys, _, err := parent.Keys(ctx, c.zone.Apex, []netip.AddrPort{c.at.Addr})
+	return keys, err == nil
 }

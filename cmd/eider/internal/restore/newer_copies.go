@@ -252,7 +252,9 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 
 	// A secondary that refuses the transfer still shows its keys.
 	if firstErr != nil {
-		r.skipIfKeysAreLost(current, copies[0], reader.queryKeys(ctx, copies[0]))
+		if keys, ok := reader.queryKeys(ctx, copies[0]); ok {
+			r.skipIfKeysAreLost(current, copies[0], keys)
+		}
 	}
 	return firstErr
 }
@@ -260,6 +262,8 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 // skipIfKeysAreLost reports whether it has skipped a zone because of the DNSKEY records of its newer copy.
 func (r *rescueSteps) skipIfKeysAreLost(current *store.View, c *zoneCopy, dnskeys [][]byte) bool {
 	c.keys = dnskeys
+	c.zone.hasEndedSigning = len(dnskeys) == 0 && r.wasSigned(c.zone)
+
 	lost := r.lostKSKs(current, c.zone, dnskeys)
 	if len(lost) == 0 {
 		return false
@@ -317,7 +321,7 @@ func (r *rescueSteps) handleUnsaved(c *zoneCopy, cause error) {
 	case r.hasCurrentSerial(c):
 		r.out.Noticef("restore: warning: %s; the cluster has the same serial, and keeps its version in the history", problem)
 	default:
-		if c.zone.plan.signing == getsSavedKeys { // the load of its parent zone finds no key for the DS record
+		if c.zone.plan.signing == getsSavedKeys && !c.zone.hasEndedSigning { // the load of its parent zone finds no key for the DS record
 			problem += "; keep its DS record, since the secondary still serves the signed zone"
 		}
 		r.skip(c, problem)

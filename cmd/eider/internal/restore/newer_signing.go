@@ -117,7 +117,7 @@ func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.R
 			if set.Type == record.TypeDS {
 				set = insp.withNewerDS(set)
 			}
-			if !yield(set) {
+			if len(set.Data) > 0 && !yield(set) {
 				return
 			}
 		}
@@ -125,8 +125,13 @@ func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.R
 }
 
 // withNewerDS returns a DS RRset that matches the keys with which its child zone is served after the restore.
+// It is empty if secondaries continue to serve that zone unsigned.
 func (insp *inspection) withNewerDS(set record.RRset) record.RRset {
 	child := cmp.Or(insp.savedZones[set.Owner.Lower()], &savedZone{})
+	if child.hasEndedSigning && (insp.isSkipped(child) || child.plan.signing == keepsSignatures) {
+		return record.RRset{}
+	}
+
 	matches := func(ds []byte) bool { return record.IsDSOf(set.Owner, ds, child.newerKeys...) }
 	if ds := dsRecords(set.Owner, child.newerKeys); len(ds) > 0 && !slices.ContainsFunc(set.Data, matches) {
 		set.Data = ds

@@ -26,6 +26,8 @@ type savedZone struct {
 
 	newerSigning map[record.ZoneSetting][]byte // settings of a deleted zone that take the place of the saved ones
 	newerKeys    [][]byte                      // DNSKEY rdata of that zone, or of the copy that a secondary continues to serve
+
+	hasEndedSigning bool // it is signed in the backup, but its newer copy has no keys
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
