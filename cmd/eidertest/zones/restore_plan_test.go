@@ -137,6 +137,24 @@ func TestParentOfASkippedZoneThatHasEndedSigningGetsNoDS(t *testing.T) {
 	assert.NotRegexp(t, `\sDS\s+1 13 2`, Run(t, l.next, "zone", "dump", "b.test"))
 }
 
+func TestParentThatIsRestoredLaterKeepsTheNewerDSOfASkippedZone(t *testing.T) {
+	SkipIfSigned(t, "it signs its own zone")
+	t.Parallel()
+	l := startTotalLoss(t, "record add sub.b.test NS ns.example.net.", "record add sub.b.test DS 1 13 2 "+strings.Repeat("ab", 32),
+		"zone create sub.b.test --ns ns.example.net.", "acl add --zone b.test --zone sub.b.test --prefix 127.0.0.1 --allow transfer")
+	RunLines(t, l.lost, "zone set sub.b.test parent=off dnssec=on", "record set sub.b.test DS 2 13 2 "+strings.Repeat("cd", 32))
+	RunLines(t, l.next, "zone create all-zones.invalid --ns invalid catalog=producer")
+	MustFail(t, l.next, "key-signing keys that the backup lacks", "restore", "-c", l.next.Config, "--zone", "sub.b.test", l.backup)
+	want := l.lost.Nodes[0].Data("sub.b.test.", dns.TypeDS)
+
+	Run(t, l.next, "restore", "--yes", "--zone", "b.test", l.backup)
+	assert.Equal(t, want, l.next.Nodes[0].Data("sub.b.test.", dns.TypeDS), "from the secondary")
+
+	RunLines(t, l.lost, "zone delete b.test")
+	Run(t, l.next, "restore", "--yes", "--zone", "b.test", l.backup)
+	assert.Equal(t, want, l.next.Nodes[0].Data("sub.b.test.", dns.TypeDS), "from the cluster")
+}
+
 func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
 	SkipIfSigned(t, "it signs its own zones")
 	t.Parallel()

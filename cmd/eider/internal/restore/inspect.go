@@ -71,6 +71,7 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	hasSameFounding := cluster.MembersIn(r.currentView.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
 	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID && hasSameFounding
 	r.inspectDeletedZones(r.currentView)
+	r.inspectPlaceholders(r.currentView)
 
 	if err := r.readClocks(ctx); err != nil {
 		return err

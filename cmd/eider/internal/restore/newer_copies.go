@@ -247,6 +247,7 @@ func (r *rescueSteps) saveOneOf(ctx context.Context, current *store.View, reader
 		if r.skipIfKeysAreLost(current, c, content.AtApex(record.TypeDNSKEY).Data) {
 			return nil
 		}
+		r.keepDSOfPlaceholders(c.zone, content.RRsets())
 		return r.saveCopy(c, content)
 	}
 

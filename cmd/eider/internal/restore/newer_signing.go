@@ -74,6 +74,41 @@ func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone,
 		zone.Apex, formatKeyTags(last))
 }
 
+// inspectPlaceholders finds the zones that stay skipped, and their DS records in the cluster.
+func (insp *inspection) inspectPlaceholders(current *store.View) {
+	insp.placeholders = map[record.Name]bool{}
+	for zone := range current.Zones() {
+		if insp.savedZones[zone.Apex.Lower()] == nil && draft.IsSkipped(current, zone) {
+			insp.placeholders[zone.Apex.Lower()] = true
+		}
+	}
+
+	for _, zone := range insp.zones {
+		if existing, ok := current.FindZone(zone.Apex); ok && len(insp.placeholders) > 0 {
+			insp.keepDSOfPlaceholders(zone, current.RRsets(existing.ID, ""))
+		}
+	}
+}
+
+// keepDSOfPlaceholders notes the DS rdata, or its absence, for each placeholder that a newer version of a
+// zone delegates. Secondaries still serve such a child, with keys that the backup may lack.
+func (insp *inspection) keepDSOfPlaceholders(zone *savedZone, newer iter.Seq[record.RRset]) {
+	zone.newerDS = map[record.Name][][]byte{}
+	for set := range newer {
+		if (set.Type != record.TypeNS && set.Type != record.TypeDS) || !insp.placeholders[set.Owner.Lower()] {
+			continue
+		}
+
+		ds := zone.newerDS[set.Owner.Lower()]
+		if set.Type == record.TypeDS {
+			for _, data := range set.Data {
+				ds = append(ds, slices.Clone(data))
+			}
+		}
+		zone.newerDS[set.Owner.Lower()] = ds
+	}
+}
+
 // mergePolicies returns the value of record.ZoneDNSSEC for a zone that keeps keys with the policy newer:
 // the saved options, with the signers that it has now. Signing never ends because of the backup.
 func mergePolicies(saved, newer []byte) []byte {
@@ -115,9 +150,12 @@ func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.R
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
 			if set.Type == record.TypeDS {
-				set = insp.withNewerDS(set)
+				set = insp.withNewerDS(zone, set)
+				if len(set.Data) == 0 {
+					continue
+				}
 			}
-			if len(set.Data) > 0 && !yield(set) {
+			if !yield(set) {
 				return
 			}
 		}
@@ -126,7 +164,11 @@ func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.R
 
 // withNewerDS returns a DS RRset that matches the keys with which its child zone is served after the restore.
 // It is empty if secondaries continue to serve that zone unsigned.
-func (insp *inspection) withNewerDS(set record.RRset) record.RRset {
+func (insp *inspection) withNewerDS(zone *savedZone, set record.RRset) record.RRset {
+	if ds, ok := zone.newerDS[set.Owner.Lower()]; ok {
+		return record.RRset{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: ds}
+	}
+
 	child := cmp.Or(insp.savedZones[set.Owner.Lower()], &savedZone{})
 	if child.hasEndedSigning && (insp.isSkipped(child) || child.plan.signing == keepsSignatures) {
 		return record.RRset{}

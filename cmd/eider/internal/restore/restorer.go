@@ -91,6 +91,7 @@ type inspection struct {
 	isSameCluster  bool                         // the backup is from this cluster, which has all later versions
 	currentZones   map[record.Name]*currentZone // selected zones that exist in the cluster
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
+	placeholders   map[record.Name]bool         // zones outside the selection that an earlier restore has skipped
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
 	workingKeys    []record.Name                // see access.RestoreOptions
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none

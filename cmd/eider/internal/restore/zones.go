@@ -26,6 +26,7 @@ type savedZone struct {
 
 	newerSigning map[record.ZoneSetting][]byte // settings of a deleted zone that take the place of the saved ones
 	newerKeys    [][]byte                      // DNSKEY rdata of that zone, or of the copy that a secondary continues to serve
+	newerDS      map[record.Name][][]byte      // see keepDSOfPlaceholders
 
 	hasEndedSigning bool // it is signed in the backup, but its newer copy has no keys
 }
