@@ -161,7 +161,9 @@ func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
 	other := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, other, "key init-secret", "zone create c.test --ns ns.example.net. parent=off dnssec=on")
 	file := WriteFile(t, filepath.Join(t.TempDir(), "zone"), Run(t, other, "zone", "dump", "c.test"))
-	l := startTotalLoss(t, "zone load c.test="+file, "acl add --zone c.test --prefix 127.0.0.1 --allow transfer")
+	savedDS := "1 13 2 " + strings.Repeat("AB", 32)
+	l := startTotalLoss(t, "zone load c.test="+file, "acl add --zone c.test --prefix 127.0.0.1 --allow transfer",
+		"zone create test --ns ns.example.net.", "record add c.test NS ns.example.net. --zone test", "record add c.test DS "+savedDS)
 
 	Run(t, other, "dnssec", "roll", "c.test")
 	testenv.Until(t, "the new key is published", func() bool { return len(other.Nodes[0].Data("c.test.", dns.TypeDNSKEY)) == 2 })
@@ -169,6 +171,10 @@ func TestNewerKeyOfAnotherSignerSkipsNothing(t *testing.T) {
 	Run(t, l.lost, "zone", "replace", "c.test", file)
 
 	assert.Contains(t, Run(t, l.next, "restore", "--yes", l.backup), "key-signing keys that the backup lacks")
+	ds := l.next.Nodes[0].Data("c.test.", dns.TypeDS)
+	assert.Len(t, ds, 3, "the saved record, and those of the two keys at the secondary")
+	assert.Contains(t, ds, savedDS)
+
 	l.runScript(t)
 	assert.Len(t, l.next.Nodes[0].Data("c.test.", dns.TypeDNSKEY), 2)
 }

@@ -176,6 +176,9 @@ func (insp *inspection) withNewerDS(zone *savedZone, set record.RRset) record.RR
 
 	matches := func(ds []byte) bool { return record.IsDSOf(set.Owner, ds, child.newerKeys...) }
 	if ds := dsRecords(set.Owner, child.newerKeys); len(ds) > 0 && !slices.ContainsFunc(set.Data, matches) {
+		if child.plan.signing == keepsSignatures { // the cluster serves it with the saved keys
+			ds = record.SortRData(record.TypeDS, append(ds, set.Data...))
+		}
 		set.Data = ds
 		set.Sigs = nil
 	}
