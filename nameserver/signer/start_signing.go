@@ -50,6 +50,9 @@ func (s *entrySigner) startSigning(
 	state.GeneratedDS = imported.GeneratedDS
 
 	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))
+	if err != nil && imported.Imported && view.ZoneSetting(z.Apex, record.ZoneKey) == nil { // the keys are part of this change
+		return nil, unusableKeysError{err}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -211,6 +211,27 @@ func TestGuardDoesNotHideAWrongSecret(t *testing.T) {
 	MustFail(t, next, "nothing was changed", "restore", "-c", next.Config, "--yes", backup)
 }
 
+func TestImportedKeysThatDoNotOpenAreNotRestored(t *testing.T) {
+	SkipIfSigned(t, "the zone must be unsigned")
+	t.Parallel()
+	config := map[string]any{"secret_file": "secret.key"}
+	keyDir := filepath.Join(t.TempDir(), "keys")
+	backup := filepath.Join(t.TempDir(), "backup")
+	next := StartCluster(t, 1, config)
+	RunLines(t, next, "key init-secret", "zone create a.test --ns ns.example.net. parent=off dnssec=on", "dnssec export a.test "+keyDir,
+		"zone delete --force a.test")
+	keys, err := filepath.Glob(filepath.Join(keyDir, "*.private"))
+	require.NoError(t, err)
+	require.Len(t, keys, 1)
+	lost := StartCluster(t, 1, config)
+	RunLines(t, lost, "key init-secret", "zone create a.test --ns ns.example.net.", "dnssec import a.test "+keys[0], "backup "+backup)
+
+	out := Run(t, next, "restore", "--yes", backup)
+
+	assert.Contains(t, out, "the keys need the secret_file of the backup")
+	Run(t, next, "zone", "set", "a.test", "parent=off", "dnssec=on")
+}
+
 func TestDryRunNamesAZoneThatBecomesUnsigned(t *testing.T) {
 	t.Parallel()
 	next, backup := startWithOtherSecret(t, "record add www.a.test 60 POOL 192.0.2.1")

@@ -79,6 +79,9 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err := r.checkKeys(ctx); err != nil {
 		return err
 	}
+	if err := r.findUnreadableImports(ctx); err != nil {
+		return err
+	}
 	if err := r.checkLimits(ctx); err != nil {
 		return err
 	}

@@ -54,6 +54,23 @@ func (c *keyChecks) checkKeys(ctx context.Context) error {
 	return c.checkSameSecret(ctx)
 }
 
+// findUnreadableImports marks the zones whose imported keys cannot be decrypted. These sign nothing yet, so
+// the restore continues without them.
+func (c *keyChecks) findUnreadableImports(ctx context.Context) error {
+	for _, zone := range c.zones {
+		if !c.hasImportedKeys(zone) || c.isAlreadySigned(zone) {
+			continue
+		}
+
+		why, err := c.testKeys(ctx, zone)
+		if err != nil {
+			return err
+		}
+		zone.hasUnreadableImport = why != ""
+	}
+	return nil
+}
+
 // findUnreadableKeys records the zones whose keys cannot be decrypted, and returns the reason for
 // the first one. It previews many zones at once.
 func (c *keyChecks) findUnreadableKeys(ctx context.Context, zones []*savedZone) (why string, err error) {

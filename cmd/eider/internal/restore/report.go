@@ -217,7 +217,7 @@ func (insp *inspection) reasonInZone(d statediff.Difference) string {
 	}
 
 	switch {
-	case isSigning && insp.keysUnreadable[apex.Lower()]:
+	case isSigning && (insp.keysUnreadable[apex.Lower()] || zone.hasUnreadableImport):
 		return "the keys need the secret_file of the backup"
 	case d.Kind == statediff.SigningKeys && here != nil && here.isSigned:
 		return "the zone was already signed, and keeps its keys"

@@ -26,7 +26,11 @@ func (insp *inspection) signingOps(zone *savedZone) []record.Op {
 
 // savedKeyOps returns the operations that give a zone the keys, the signing state and the policy of the backup.
 func (insp *inspection) savedKeyOps(zone *savedZone) []record.Op {
-	return append(insp.keyOps(zone), record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, insp.setting(zone, record.ZoneDNSSEC)))
+	policy := insp.setting(zone, record.ZoneDNSSEC)
+	if policy == nil { // for the test of imported keys
+		policy, _ = signer.Policy{}.Encode() // it has no values that could fail
+	}
+	return append(insp.keyOps(zone), record.SetZoneSettingOp(zone.Apex, record.ZoneDNSSEC, policy))
 }
 
 // keyOps is savedKeyOps without the policy.
@@ -53,7 +57,7 @@ func (s *zoneSteps) restoreImportedKeys(ctx context.Context) error {
 	queue := s.newQueue()
 	for _, zone := range s.zones {
 		here := cmp.Or(s.currentZones[zone.Apex.Lower()], &currentZone{})
-		if !s.hasImportedKeys(zone) || here.isSigned || here.hasKeys {
+		if !s.hasImportedKeys(zone) || zone.hasUnreadableImport || here.isSigned || here.hasKeys {
 			continue
 		}
 		if err := queue.add(ctx, "imported keys of zone "+zone.Apex.String(), record.Change{Ops: s.keyOps(zone)}); err != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
-	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -55,20 +54,18 @@ func (r *Restorer) Verify(ctx context.Context, node *client.Client, secretFile s
 
 	r.verifySealed(secretFile, tokens.EachSealed, "the second factor of a user")
 	r.verifySealed(secretFile, alerts.EachSealed, "the URL of an alert target")
-	r.verifySealed(secretFile, r.eachImportedKey, "an imported DNSSEC key")
+	for _, zone := range r.zones {
+		if zone.hasUnreadableImport && !r.opts.WithoutKeys {
+			r.failures++
+			r.out.Noticef("backup verify: %s does not decrypt the imported DNSSEC keys of %s", secretFile, zone.Apex)
+		}
+	}
 
 	after, err := r.finalState(ctx)
 	if err != nil {
 		return report, err
 	}
 	return r.report(after), nil
-}
-
-// eachImportedKey is signer.EachSealed for the keys that checkKeys does not test, since they sign nothing yet.
-func (r *Restorer) eachImportedKey(_ slots.Reader, yield func(slots.Sealed) bool) bool {
-	return !slices.ContainsFunc(r.zones, func(zone *savedZone) bool {
-		return r.hasImportedKeys(zone) && !signer.EachSealedOfZone(r.view, zone.Apex, yield)
-	})
 }
 
 // verifySealed counts a failure if a secret file is given that does not decrypt all values of a kind.

@@ -28,7 +28,8 @@ type savedZone struct {
 	newerKeys    [][]byte                      // DNSKEY rdata of that zone, or of the copy that a secondary continues to serve
 	newerDS      map[record.Name][][]byte      // see keepDSOfPlaceholders
 
-	hasEndedSigning bool // it is signed in the backup, but its newer copy has no keys
+	hasUnreadableImport bool // the cluster cannot decrypt its imported keys
+	hasEndedSigning     bool // it is signed in the backup, but its newer copy has no keys
 }
 
 // setting returns a setting of a zone in the backup. A renamed zone is independent: it is neither
