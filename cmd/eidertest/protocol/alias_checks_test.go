@@ -47,7 +47,7 @@ func TestFailedFamilyOfAnAliasIsAWarningOnlyIfItsNameHadIt(t *testing.T) {
 	for i := range 6 {
 		WantLine(t, c.Nodes[0], fmt.Sprintf("ADD: new%d.zone.test ALIAS lb%[1]d.provider.test.", i), "OK")
 	}
-	WaitOutput(t, "more ALIAS targets", health)
+	WaitOutput(t, "1 more ALIAS target ", health)
 	assert.NotContains(t, health(), `"warning"`)
 
 	// The addresses of this target are known, and replace the A record at once.
