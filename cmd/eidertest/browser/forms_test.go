@@ -57,6 +57,8 @@ func TestLongForms(t *testing.T) {
 		p.inspect("settings-edited")
 
 		p.click("Save settings")
+		p.waitForText("may drop changes earlier") // the default size also applies
+		p.click("Save settings")
 		p.waitForText("Saved.")
 		wantSettings("zone.test", "* guard www A|AAAA, removals<30%", "* serial unixtime", "* journal age:1h30m0s",
 			"* notify only:127.0.0.1@1")
