@@ -46,7 +46,7 @@ func TestPortsAreUniqueAcrossProcesses(t *testing.T) {
 	cmd := exec.Command(os.Args[0], "-test.run", "^TestPortsAreUniqueAcrossProcesses$")
 	cmd.Env = append(os.Environ(), otherEnv+"=1")
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "other process")
+	require.NoError(t, err, string(out))
 	require.Equal(t, 2*blockSize, bytes.Count(out, []byte("port ")), "other process")
 	for _, port := range list {
 		assert.False(t, bytes.Contains(out, []byte("port "+strconv.Itoa(port)+"\n")), "two processes received port %d", port)

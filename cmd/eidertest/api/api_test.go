@@ -359,7 +359,7 @@ func TestLegoForPowerDNS(t *testing.T) {
 		out, err := RunProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "pdns", "--dns.resolvers", node.Query,
 			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
-		require.NoError(t, err, "lego")
+		require.NoError(t, err, out)
 		assert.Contains(t, out, "Server responded with a certificate", "lego")
 		WaitNoChallenge(t, node)
 	})

@@ -63,7 +63,7 @@ func TestPutKeepsCommentsAndGeneratedRecords(t *testing.T) {
 		status, out, _ := a.Do("PUT", powerDNSZones+AutoZone, `{"rrsets": [`+body+`]}`)
 		require.Equal(t, http.StatusNoContent, status, "PUT returned %d %s, want 204", status, out)
 		_, out, _ = a.Do("GET", powerDNSZones+AutoZone, "")
-		assert.Len(t, commented, strings.Count(out, `"stays"`), "a comment was lost")
+		assert.Len(t, strings.Split(out, `"stays"`)[1:], len(commented), "a comment was lost:\n%s", out)
 	}
 }
 

@@ -101,8 +101,9 @@ func (h *installedHosts) startTraffic() (stop func() []string) {
 	repeat(10*time.Millisecond, func(server string) {
 		queries++
 		r, _, err := client.Exchange(new(dns.Msg).SetQuestion("www.example.org.", dns.TypeA).SetEdns0(1232, true), server)
-		require.NoError(h.t, err, server)
-		assert.GreaterOrEqual(h.t, len(r.Answer), 2, "no signed answer from %s:\n%v", server, r)
+		if assert.NoError(h.t, err, server) {
+			assert.GreaterOrEqual(h.t, len(r.Answer), 2, "no signed answer from %s:\n%v", server, r)
+		}
 	})
 
 	repeat(200*time.Millisecond, func(server string) {

@@ -25,7 +25,7 @@ func validateWithDelv(t *testing.T, node *eidertest.Node, anchor, stage string) 
 	for _, q := range validationQueries {
 		out, err := RunProgram(t, nil, "", RequireProgram(t, "delv", "Debian: bind9-dnsutils"), "@"+addr,
 			"-p", port, "-a", anchor, "+root=example.org", q.name, q.qtype)
-		require.NoError(t, err, stage)
+		require.NoError(t, err, "%s: %s", stage, out)
 		assert.Contains(t, out, "fully validated", stage)
 	}
 }

@@ -26,8 +26,9 @@ func addAtOldServer(t *testing.T, addr, zone string) {
 	update := new(dns.Msg).SetUpdate(zone + ".")
 	update.Insert([]dns.RR{rr})
 	r, _, err := (&dns.Client{Net: "tcp", Timeout: eidertest.Patience}).Exchange(update, addr)
-	require.NoError(t, err, "update of %s", zone)
-	assert.Zero(t, r.Rcode, "update of %s", zone)
+	if assert.NoError(t, err, "update of %s", zone) { // the caller may be an HTTP handler
+		assert.Zero(t, r.Rcode, "update of %s", zone)
+	}
 }
 
 // wantStatuses checks the output of `zone promote --json`. A wanted value is a status and a part of the reason.

@@ -114,7 +114,7 @@ func TestLego(t *testing.T) {
 		out, err := RunProgram(t, env, "", lego, "--server", directory, "--accept-tos",
 			"--email", "hostmaster@zone.test", "--dns", "rfc2136", "--dns.resolvers", node.Query,
 			"--dns.disable-cp", "--domains", "www.zone.test", "--path", t.TempDir(), "run")
-		require.NoError(t, err, "lego")
+		require.NoError(t, err, out)
 		assert.Contains(t, out, "Server responded with a certificate", "lego")
 		WaitNoChallenge(t, node)
 	})
@@ -244,7 +244,7 @@ func TestExternalDNSWithPrintedText(t *testing.T) {
 		list.Store(&[]*ExternalDNSEndpoint{{DNSName: name, Targets: []string{"192.0.2.1"}, RecordType: "A"}})
 		out, err := RunProgram(t, environmentOf(text), "", externalDNS,
 			"--source=connector", "--connector-source-server="+source, "--once", "--metrics-address=127.0.0.1:0")
-		require.NoError(t, err, "external-dns")
+		require.NoError(t, err, out)
 		require.NotContains(t, out, "level=error", "external-dns")
 		WaitData(t, node, name+".", dns.TypeA, "192.0.2.1")
 	}

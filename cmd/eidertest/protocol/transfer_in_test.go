@@ -134,6 +134,6 @@ func TestLoadFromPrimaryOverChanges(t *testing.T) {
 	assert.Contains(t, out, "it was changed in the meantime; nothing was done: load it again, or use --force")
 	WaitData(t, c.Nodes[0], "edit1.moved.test.", dns.TypeA, "192.0.2.9")
 	out, err = c.Run(append(load, "--force")...)
-	require.NoError(t, err, "with --force")
+	require.NoError(t, err, out)
 	assert.Contains(t, out, "serial=100", "with --force")
 }
