@@ -21,8 +21,9 @@ import (
 // same change that restores the records, so that it happens only once.
 //
 // A *planner* computes the *plan* of an undo from the current state: the change to propose, and the
-// *omissions*, which are the records that it cannot restore, for example because others have changed them
-// since. An undo with omissions leaves the change listed as *partly undone*, until a user confirms that.
+// *omissions*: records, settings and zones that it does not restore, for example because others have changed
+// them since. Unless only leases have ended, the change then stays listed as *partly undone*, until a user
+// confirms that.
 //
 // For example, a change with --confirm 5m edits the zones A and B, and is not confirmed:
 //  1. After five minutes, the leader plans the undo of both zones as one change (UndoOverdueChanges).

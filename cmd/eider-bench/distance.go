@@ -35,7 +35,7 @@ func (c *wanCluster) stop() {
 	c.mesh.Close()
 }
 
-// startWAN starts three nodes whose links all have the properties conditions.
+// startWAN starts three nodes whose links all have these conditions.
 func (s *session) startWAN(name string, conditions mesh.Conditions, extra map[string]any) (*wanCluster, error) {
 	c, err := s.newCluster(3, name, extra)
 	if err != nil {

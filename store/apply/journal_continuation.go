@@ -25,8 +25,9 @@ import (
 // With 50,000 names, the comparison gives up. The journal gets a start, secondaries transfer the whole
 // zone, and content 9 is *retained*: it stays in the store, not served, so that an undo can return to it.
 //
-// The journal always belongs to the current content, and ends at its serial. The previous content is
-// dropped only if the diff or a primary can restore it, or if it exceeds the limit of retained versions.
+// From continuedJournalLevel on, the journal belongs to the current content, and ends at its serial. The
+// content that was served is dropped only if the diff or a primary can restore it, or if it exceeds the
+// limit of retained versions.
 
 // maxCompared is the maximum number of RRsets that a load compares to generate a diff. Each takes
 // about 0.2 microseconds, during which other changes wait. If there are more, the previous content
