@@ -83,7 +83,7 @@ func (k fieldKind) partKind() string {
 var (
 	fieldsA     = []field{{kindIPv4, "IPv4 address", "an IPv4 address"}}
 	fieldsAAAA  = []field{{kindIPv6, "IPv6 address", "an IPv6 address"}}
-	fieldsNS    = []field{{kindName, "Nameserver", "the name of a nameserver"}}
+	fieldsNS    = []field{{kindName, "Name server", "the name of a name server"}}
 	fieldsName  = []field{{kindName, "Name", "a name"}}
 	fieldsMX    = []field{{kindU16, "Preference", "a preference from 0 to 65535"}, {kindName, "Mail server", "the name of a mail server"}}
 	fieldsTexts = []field{{kindStrings, "Text", "a text"}}
@@ -94,7 +94,7 @@ var (
 		{kindName, "Server", "the name of a server"},
 	}
 	fieldsSOA = []field{
-		{kindName, "Primary nameserver", "the name of the primary nameserver"},
+		{kindName, "Primary name server", "the name of the primary name server"},
 		{kindName, "Mailbox", "the mailbox as a name"},
 		{kindU32, "Serial", "a serial from 0 to 4294967295"},
 		{kindTime, "Refresh time", "the refresh time in seconds or as 2h"},

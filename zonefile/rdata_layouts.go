@@ -51,6 +51,10 @@ func textPart(label, what string, read partReader) part {
 	return part{label: label, kind: textKind, what: what, read: read}
 }
 
+func hexPart(label string) part { return wordPart(label, "hexadecimal digits", readHex) }
+
+func base64Part(label string) part { return wordPart(label, "base64", readBase64) }
+
 func optional(p part) part {
 	p.optional = true
 	return p
@@ -58,45 +62,43 @@ func optional(p part) part {
 
 // Parts shared by several types.
 var (
-	preference     = numberPart("Preference", "a preference from 0 to 65535", readU16)
-	algorithm      = wordPart("Algorithm", "the number or name of an algorithm", readAlgorithm)
-	keyTag         = numberPart("Key tag", "a key tag from 0 to 65535", readU16)
-	host           = wordPart("Host", "the name of a host", readName)
-	hexDigits      = wordPart("Hexadecimal digits", "hexadecimal digits", readHex)
-	base64Text     = wordPart("Base64", "base64", readBase64)
-	optionalBase64 = optional(wordPart("Base64", "base64", readBase64))
-	typeList       = optional(wordPart("Type", "a type such as A or MX", readTypes))
-	texts          = []part{wordPart("Text", "a text", readStrings)}
-	oneName        = []part{wordPart("Name", "a name", readName)}
-	number32       = []part{numberPart("Number", "a number from 0 to 4294967295", readU32)}
+	preference = numberPart("Preference", "a preference from 0 to 65535", readU16)
+	algorithm  = wordPart("Algorithm", "the number or name of an algorithm", readAlgorithm)
+	keyTag     = numberPart("Key tag", "a key tag from 0 to 65535", readU16)
+	host       = wordPart("Host", "the name of a host", readName)
+	typeList   = optional(wordPart("Types", "a type such as A or MX", readTypes))
+	texts      = []part{wordPart("Text", "a text", readStrings)}
+	oneName    = []part{wordPart("Name", "a name", readName)}
+	number32   = []part{numberPart("Number", "a number from 0 to 4294967295", readU32)}
 
 	keyParts = []part{
 		numberPart("Flags", "flags from 0 to 65535", readKeyFlags),
 		numberPart("Protocol", "a protocol from 0 to 255, here 3", readKeyProtocol),
-		algorithm, base64Text,
+		algorithm,
+		base64Part("Public key"),
 	}
 	digestParts = []part{
 		keyTag,
 		algorithm,
 		wordPart("Digest type", "the number or name of a digest type", readDigestType),
-		hexDigits,
+		hexPart("Digest"),
 	}
 	tlsaParts = []part{
 		numberPart("Usage", "a usage from 0 to 255", readU8),
 		numberPart("Selector", "a selector from 0 to 255", readU8),
 		numberPart("Matching type", "a matching type from 0 to 255", readU8),
-		hexDigits,
+		hexPart("Certificate data"),
 	}
 	signatureParts = []part{
 		wordPart("Type covered", "the type covered", readType),
 		algorithm,
 		numberPart("Number of labels", "a number of labels from 0 to 255", readU8),
-		wordPart("Original TTL", "the original TTL", readTTL),
+		numberPart("Original TTL", "the original TTL", readTTL),
 		wordPart("Expiration", "the expiration as YYYYMMDDHHmmSS", readTime),
 		wordPart("Inception", "the inception as YYYYMMDDHHmmSS", readTime),
 		keyTag,
 		wordPart("Signer", "the name of the signer", readName),
-		base64Text,
+		base64Part("Signature"),
 	}
 	saltParts = []part{
 		numberPart("Hash algorithm", "a hash algorithm from 0 to 255", readHash),
@@ -107,7 +109,7 @@ var (
 	serviceParts = []part{
 		numberPart("Priority", "a priority from 0 to 65535", readU16),
 		wordPart("Target", "the name of a target, or a dot", readName),
-		optional(wordPart("Parameter", "a parameter such as alpn=h2", readParams)),
+		optional(wordPart("Parameters", "a parameter such as alpn=h2", readParams)),
 	}
 )
 
@@ -139,7 +141,7 @@ var partsByType = map[uint16][]part{
 	dns.TypeRT:  {preference, host},
 	typeNSAP:    {wordPart("Address", "0x and hexadecimal digits", readNSAP)},
 	dns.TypeSIG: signatureParts, dns.TypeRRSIG: signatureParts,
-	dns.TypeKEY: {keyParts[0], keyParts[1], algorithm, optionalBase64},
+	dns.TypeKEY: {keyParts[0], keyParts[1], algorithm, optional(keyParts[3])},
 	dns.TypePX: {
 		preference,
 		wordPart("RFC 822 name", "an RFC 822 name", readName),
@@ -150,12 +152,12 @@ var partsByType = map[uint16][]part{
 		textPart("Latitude", "a latitude", readString),
 		textPart("Altitude", "an altitude", readString),
 	},
-	dns.TypeLOC: {wordPart("Latitude", "a latitude such as 52 22 23.000 N", readLOC)},
+	dns.TypeLOC: {wordPart("Location", "a latitude such as 52 22 23.000 N", readLOC)},
 	dns.TypeNXT: {
 		wordPart("Next name", "the next name", readName),
-		optional(wordPart("Type", "a type such as A or MX", readNXTTypes)),
+		optional(wordPart("Types", "a type such as A or MX", readNXTTypes)),
 	},
-	dns.TypeEID: {hexDigits}, dns.TypeNIMLOC: {hexDigits},
+	dns.TypeEID: {hexPart("Identifier")}, dns.TypeNIMLOC: {hexPart("Locator")},
 	dns.TypeATMA: {wordPart("Address", "+ and digits, or hexadecimal digits", readATMA)},
 	dns.TypeNAPTR: {
 		numberPart("Order", "an order from 0 to 65535", readU16),
@@ -166,29 +168,29 @@ var partsByType = map[uint16][]part{
 		wordPart("Replacement", "a replacement, or a dot", readName),
 	},
 	dns.TypeKX:     {preference, host},
-	dns.TypeCERT:   {wordPart("Type", "a type such as PKIX or PGP", readCertType), keyTag, algorithm, base64Text},
-	uint16(typeA6): {numberPart("Prefix length", "a prefix length from 0 to 128", readA6)},
+	dns.TypeCERT:   {wordPart("Type", "a type such as PKIX or PGP", readCertType), keyTag, algorithm, base64Part("Certificate")},
+	uint16(typeA6): {wordPart("Prefix length, suffix and name", "a prefix length from 0 to 128", readA6)},
 	typeSINK: {
 		numberPart("Meaning", "a meaning from 0 to 255", readU8),
 		numberPart("Coding", "a coding from 0 to 255", readU8),
 		numberPart("Subcoding", "a subcoding from 0 to 255", readU8),
-		optionalBase64,
+		optional(base64Part("Data")),
 	},
-	dns.TypeAPL: {optional(wordPart("Prefix", "a prefix such as 1:192.0.2.0/24", readPrefixes))},
+	dns.TypeAPL: {optional(wordPart("Prefixes", "a prefix such as 1:192.0.2.0/24", readPrefixes))},
 	dns.TypeDS:  digestParts, dns.TypeCDS: digestParts, dns.TypeTA: digestParts, dns.TypeDLV: digestParts,
 	dns.TypeSSHFP: {
 		numberPart("Algorithm", "an algorithm from 0 to 255", readU8),
 		numberPart("Fingerprint type", "a fingerprint type from 0 to 255", readU8),
-		hexDigits,
+		hexPart("Fingerprint"),
 	},
 	dns.TypeIPSECKEY: {
 		numberPart("Precedence", "a precedence from 0 to 255", readU8),
 		numberPart("Gateway type", "a gateway type from 0 to 3", readGateway),
-		optionalBase64,
+		optional(base64Part("Algorithm, gateway and public key")),
 	},
 	dns.TypeNSEC:   {wordPart("Next name", "the next name", readName), typeList},
 	dns.TypeDNSKEY: keyParts, dns.TypeCDNSKEY: keyParts, dns.TypeRKEY: keyParts,
-	dns.TypeDHCID: {base64Text},
+	dns.TypeDHCID: {base64Part("Identifier")},
 	dns.TypeNSEC3: {
 		saltParts[0],
 		saltParts[1],
@@ -201,14 +203,14 @@ var partsByType = map[uint16][]part{
 	dns.TypeTLSA:       tlsaParts, dns.TypeSMIMEA: tlsaParts,
 	dns.TypeHIP: {
 		numberPart("Algorithm", "an algorithm from 0 to 255", readHIP),
-		optional(wordPart("Rendezvous server", "the name of a rendezvous server", readNames)),
+		optional(wordPart("HIT, public key and rendezvous servers", "the name of a rendezvous server", readNames)),
 	},
 	dns.TypeNINFO: texts, dns.TypeAVC: texts, dns.TypeRESINFO: texts, typeWALLET: texts,
 	dns.TypeTALINK: {
 		wordPart("Previous name", "the previous name", readName),
 		wordPart("Next name", "the next name", readName),
 	},
-	dns.TypeOPENPGPKEY: {base64Text}, typeHHIT: {base64Text}, typeBRID: {base64Text},
+	dns.TypeOPENPGPKEY: {base64Part("Public key")}, typeHHIT: {base64Part("Data")}, typeBRID: {base64Part("Data")},
 	dns.TypeCSYNC: {
 		numberPart("Serial", "a serial from 0 to 4294967295", readU32),
 		numberPart("Flags", "flags from 0 to 65535", readU16),
@@ -218,7 +220,7 @@ var partsByType = map[uint16][]part{
 		numberPart("Serial", "a serial from 0 to 4294967295", readU32),
 		numberPart("Scheme", "a scheme from 0 to 255", readU8),
 		numberPart("Hash algorithm", "a hash algorithm from 0 to 255", readU8),
-		hexDigits,
+		hexPart("Digest"),
 	},
 	dns.TypeSVCB: serviceParts, dns.TypeHTTPS: serviceParts,
 	typeDSYNC: {
@@ -249,7 +251,7 @@ var partsByType = map[uint16][]part{
 		numberPart("Type", "a type from 0 to 4294967295", readU32),
 		numberPart("Location", "a location from 0 to 255", readU8),
 		textPart("Media type", "a media type", readString),
-		wordPart("Base64", "base64, or -", readBase64OrNone),
+		wordPart("Data", "base64, or -", readBase64OrNone),
 	},
 	dns.TypeAMTRELAY: {
 		numberPart("Precedence", "a precedence from 0 to 255", readU8),

@@ -33,6 +33,7 @@ func TestPartsHaveALabelAndAKind(t *testing.T) {
 	tests := map[uint16][]string{
 		dns.TypeMX:  {"Preference: number", "Mail server: word"},
 		dns.TypeCAA: {"Flags: number", "Tag: word", "Value: text"},
+		dns.TypeDS:  {"Key tag: number", "Algorithm: word", "Digest type: word", "Digest: word"},
 	}
 	for kind, want := range tests {
 		var got []string
