@@ -9,7 +9,7 @@ priority: optional
 maintainer: Eider <packages@eider.invalid>
 description: |-
   authoritative DNS server, replicated with Raft
-  A nameserver that runs as a small cluster. Every node accepts changes, and
+  A name server that runs as a small cluster. Every node accepts changes, and
   Raft applies them in the same order everywhere. Each node answers queries
   from its own store, with or without a quorum.
 license: Apache-2.0

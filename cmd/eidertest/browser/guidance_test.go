@@ -94,7 +94,7 @@ func TestLongGuidance(t *testing.T) {
 		p.confirmWarning("is not ready yet")
 
 		p.click("Set up the delegation")
-		p.waitForText("ns1.new.test has no A or AAAA record. Most registries require at least two nameservers.")
+		p.waitForText("ns1.new.test has no A or AAAA record. Most registries require at least two name servers.")
 		p.waitForText("the registrar must have no DS record")
 
 		runEider(p.T, c, "record", "add", "ns1.new.test", "A", "192.0.2.53")

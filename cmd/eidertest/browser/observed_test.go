@@ -145,7 +145,7 @@ func TestLongImportAndHistory(t *testing.T) {
 	})
 
 	p.then("an import from that form can take these name servers", func() {
-		p.click("Edit nameservers")
+		p.click("Edit name servers")
 		p.clickSelector("dialog [value=import]")
 		p.click("Next")
 		p.typeInto("dialog .grow textarea", file)
@@ -166,7 +166,7 @@ func TestLongImportAndHistory(t *testing.T) {
 		p.waitForText("All name servers of zone.test.")
 		p.inspect("import-warning")
 
-		p.click("Keep my nameservers")
+		p.click("Keep my name servers")
 		p.click("Commit")
 		p.wait(noDialog)
 		p.wantOutput(c, "zone dump zone.test", "provider", false)
@@ -186,7 +186,7 @@ func TestLongImportAndHistory(t *testing.T) {
 		p.inspect("import-apex-cname")
 
 		p.click("Convert the export")
-		p.click("Keep my nameservers")
+		p.click("Keep my name servers")
 		p.click("Commit")
 		p.wait(noDialog)
 		p.wantOutput(c, "zone dump new.test", "ALIAS", true)

@@ -314,7 +314,7 @@ func TestLongTour(t *testing.T) {
 		{name: "zone-queries", hash: home + "/queries", want: "No queries yet"},
 		{name: "zone-unsigned", hash: home + "/dnssec", want: "This zone is not signed"},
 		{name: "zone-signed", hash: "#/zones/signed.test./dnssec", want: "DS record for the parent zone"},
-		{name: "zone-delegation", hash: home + "/delegation", want: "at least two nameservers"},
+		{name: "zone-delegation", hash: home + "/delegation", want: "at least two name servers"},
 		{name: "zone-secondaries", hash: home + "/secondaries", want: "No secondaries yet"},
 		{name: "zone-settings", hash: home + "/settings", want: "zonemd"},
 		{name: "zone-secondary", hash: "#/zones/secondary.test.", want: "This is a secondary zone"},
@@ -494,7 +494,7 @@ func TestLongTour(t *testing.T) {
 	})
 
 	p.tour("zones", []stop{
-		{name: "new", hash: "#/zones", action: click("Clear selection", "New zone"), want: "Nameservers"},
+		{name: "new", hash: "#/zones", action: click("Clear selection", "New zone"), want: "Name servers"},
 		{name: "new-refused", action: fill("dialog input", "zone.test\n"), want: "Not committed."},
 		{name: "template", action: func() { p.selectOption("dialog select", "web"); p.click("Edit") }, want: "Save template"},
 		{

@@ -64,15 +64,14 @@ export const problemsOf = (apex) => problems().filter((p) => p.zone?.toLowerCase
 /** The cause of a problem and the next step. That is a command only if the web interface cannot do it. @param {Problem} p */
 export const problemText = (p) => withCode(sentence(withLocalTimes(p.code in t.remedies ? `${p.cause}. ${t.remedies[p.code]}` : p.text)));
 
-/** The cause in a few words: those for its code, or else the first clause of its text. @param {Problem} p */
-function shortCause({ code, cause, subject = '' }) {
-  if (subject && code in t.shortCauses) return ` ${t.shortCauses[code]}`;
-  const [clause] = withLocalTimes(cause.replace(`${subject}: `, '')).split(/[:;] |, (?:so|because|and|or) /);
-  return !subject ? sentence(clause) : clause.startsWith(`${subject} `) ? clause.slice(subject.length) : `: ${clause}`;
-}
+/** Reports whether a few words after the subject can stand for the cause. @param {Problem} p */
+const hasShortCause = ({ code, subject }) => Boolean(subject) && code in t.shortCauses;
 
-/** Groups the problems that have one cause, or whose rows would look alike. @param {Problem[]} list */
-const byCause = (list) => [...Map.groupBy(list, (p) => p.group ?? `${p.code} ${p.subject} ${p.change} ${shortCause(p)}`).values()];
+/** Equal for problems that have one cause, or whose rows would look alike. @param {Problem} p */
+const rowKey = (p) => p.group ?? `${p.code} ${p.subject} ${p.change} ${hasShortCause(p) ? '' : p.cause}`;
+
+/** @param {Problem[]} list */
+const byCause = (list) => [...Map.groupBy(list, rowKey).values()];
 
 /** The problems by cause, the most severe first. */
 const causes = () => byCause(problems());
@@ -81,10 +80,11 @@ const causes = () => byCause(problems());
 const severityBadge = ({ severity }) => badge(severity, { critical: 'stop', warning: 'warm' }[severity] ?? 'off');
 
 /** @param {Problem} p */
-const headline = (p) => [
-  p.subject && h('b', null, p.subject.includes(' ') ? sentence(p.subject) : wrapName(displayName(p.subject))),
-  ...withCode(shortCause(p)),
-];
+function headline(p) {
+  const { code, cause, subject = '' } = p;
+  if (!hasShortCause(p)) return withCode(sentence(withLocalTimes(cause)));
+  return [h('b', null, subject.includes(' ') ? sentence(subject) : wrapName(displayName(subject))), ` ${t.shortCauses[code]}`];
+}
 
 /** One row, which opens to the complete texts. @param {Problem[]} group */
 function problemRow(group) {
