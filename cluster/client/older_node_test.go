@@ -137,3 +137,12 @@ func TestOlderNodeDoesNotPreviewAnExpectedRule(t *testing.T) {
 	_, refusal := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}")
 	assert.ErrorContains(t, refusal, "older release", "got %v, want an error about the release", refusal)
 }
+
+// Clients of later releases recognize this release as too old only by the wording of its error.
+func TestChangeOfALaterLevelIsRecognizedAsUnsupported(t *testing.T) {
+	const laterLevel = 255
+	_, err := record.DecodeChange([]byte{laterLevel})
+	require.Error(t, err)
+
+	assert.True(t, IsUnsupportedChange(&RequestError{Text: err.Error()}), err)
+}

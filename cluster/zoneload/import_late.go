@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/zoneconfig"
@@ -65,7 +64,7 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 		return Loaded{}, errKeptChanging
 	}
 	if result.Status == record.Refused {
-		finding, _, _ := strings.Cut(result.Reason, "; ") // its advice assumes that the zone has the records of the file
+		finding := record.ParseMessage(result.Reason).Detail // its advice assumes that the zone has the records of the file
 		return Loaded{}, fmt.Errorf("together with the typed records, it is refused: %s", finding)
 	}
 

@@ -101,3 +101,10 @@ func checkArguments(t *testing.T, name string, number record.ReasonNumber, count
 		}
 	}
 }
+
+// Clients hide this note, and recognize it only by its text.
+func TestReleasedNoteAboutTheSerialIsRecognized(t *testing.T) {
+	result := record.Result{Reason: apply.ReleasedTexts[record.ReasonNoteSerial]}
+
+	assert.True(t, result.HasSerialNote())
+}

@@ -6,6 +6,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/client"
 )
 
 func TestOnlyTheEiderAPIRejectsUnknownMembers(t *testing.T) {
@@ -26,9 +31,20 @@ func TestOnlyTheEiderAPIRejectsUnknownMembers(t *testing.T) {
 			request := httptest.NewRequest(http.MethodPost, path, strings.NewReader(tt.body))
 			c := Call{W: httptest.NewRecorder(), R: request, bodyLimit: limit, bodyHash: sha256.New()}
 			var body struct{ List BoundedList[int] }
-			if err := c.ReadJSON(&body); responseStatus(t, err) != want {
-				t.Errorf("%s at %s: %v, want status %d", tt.rule, path, err, want)
-			}
+			err := c.ReadJSON(&body)
+			assert.Equal(t, want, responseStatus(t, err), "%s at %s: %v", tt.rule, path, err)
 		}
 	}
+}
+
+// Clients of later releases recognize this release as too old only by the wording of its error,
+// which in turn depends on that of encoding/json.
+func TestClientsRecognizeAnUnknownMember(t *testing.T) {
+	request := httptest.NewRequest(http.MethodPost, EiderPath+"/connect", strings.NewReader(`{"later":1}`))
+	c := Call{W: httptest.NewRecorder(), R: request, bodyLimit: 64, bodyHash: sha256.New()}
+
+	var refusal *Error
+	require.ErrorAs(t, c.ReadJSON(new(struct{})), &refusal)
+
+	assert.True(t, client.IsUnknownMember(&client.RequestError{Text: refusal.Text}), refusal.Text)
 }
