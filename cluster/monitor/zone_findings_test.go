@@ -311,9 +311,8 @@ func TestCutListsSayHowManyMoreThereAre(t *testing.T) {
 	texts := Warnings(ClusterStatus{Nodes: []NodeStatus{Shorten(n)}}, time.Now())
 	for code, more := range map[string]int{"former_name_server": 4, "zone_incomplete": 3} {
 		want := fmt.Sprintf("%d more zones or names have the same problem", more)
-		if !slices.ContainsFunc(texts, func(text string) bool { return strings.HasPrefix(text, want) && strings.Contains(text, code) }) {
-			t.Errorf("want %q in %q", want, texts)
-		}
+		isCount := func(text string) bool { return strings.HasPrefix(text, want) && strings.Contains(text, code) }
+		assert.True(t, slices.ContainsFunc(texts, isCount), "want %q in %q", want, texts)
 	}
 }
 

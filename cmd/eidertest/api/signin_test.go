@@ -32,9 +32,8 @@ func (b *browser) do(node *eidertest.Node, method, path, body string, headers ..
 	status, text, header := APIClient{T: b.T, Node: node}.Do(method, path, body, headers...)
 	for _, c := range (&http.Response{Header: header}).Cookies() {
 		b.cookies[c.Name] = c.Value
-		if !c.HttpOnly || c.SameSite != http.SameSiteStrictMode {
-			b.Errorf("cookie is not HttpOnly and SameSite=Strict: %v", c)
-		}
+		assert.True(b, c.HttpOnly, c.Name)
+		assert.Equal(b, http.SameSiteStrictMode, c.SameSite, c.Name)
 		if c.MaxAge < 0 {
 			delete(b.cookies, c.Name)
 		}

@@ -77,9 +77,7 @@ func (p *pods) path(parts ...string) string {
 func (p *pods) run(name string, args ...string) string {
 	p.t.Helper()
 	out, err := exec.Command(name, args...).CombinedOutput()
-	if err != nil {
-		p.t.Fatalf("%s %s failed: %v\n%s", name, strings.Join(args, " "), err, out)
-	}
+	require.NoError(p.t, err, "%s %s\n%s", name, strings.Join(args, " "), out)
 	return string(out)
 }
 
@@ -180,9 +178,8 @@ func (p *pods) start(n *eidertest.Node) {
 	cmd := exec.Command("runc", "--root", "/run/runc", "run", "--detach", "--bundle", p.path(n.ID), n.ID)
 	cmd.Stdout = log
 	cmd.Stderr = log
-	if err := cmd.Run(); err != nil {
-		p.t.Fatalf("runc run %s: %v\n%s", n.ID, err, p.log(n))
-	}
+	err = cmd.Run()
+	require.NoError(p.t, err, "runc run %s\n%s", n.ID, p.log(n))
 }
 
 func (p *pods) log(n *eidertest.Node) string {
@@ -200,22 +197,20 @@ func (p *pods) stop(n *eidertest.Node, signal string) {
 
 func (p *pods) waitExited(n *eidertest.Node) {
 	p.t.Helper()
-	if err := eidertest.Until(n.ID+" has exited", func() bool {
+	err := eidertest.Until(n.ID+" has exited", func() bool {
 		out, err := exec.Command("runc", "--root", "/run/runc", "state", n.ID).Output()
 		return err == nil && strings.Contains(string(out), `"status": "stopped"`)
-	}); err != nil {
-		p.t.Fatalf("the pod did not stop: %v\n%s", err, p.log(n))
-	}
+	})
+	require.NoError(p.t, err, p.log(n))
 	p.run("runc", "--root", "/run/runc", "delete", n.ID)
 }
 
 // waitReady waits until the readiness probe succeeds.
 func (p *pods) waitReady(n *eidertest.Node) {
 	p.t.Helper()
-	if err := eidertest.Until(n.ID+" is ready", func() bool {
+	err := eidertest.Until(n.ID+" is ready", func() bool {
 		code, _ := Readiness(n)
 		return code == http.StatusOK
-	}); err != nil {
-		p.t.Fatalf("the pod did not become ready: %v\n%s", err, p.log(n))
-	}
+	})
+	require.NoError(p.t, err, p.log(n))
 }

@@ -207,10 +207,7 @@ func (f *damageFixture) change(node *eidertest.Node, lines string) bool {
 		}
 		return err == nil && (strings.HasPrefix(last, "OK") || strings.HasPrefix(last, "UNCHANGED"))
 	})
-	if err != nil {
-		f.t.Errorf("node %s: %s: %v", node.ID, lines, err)
-	}
-	return err == nil
+	return assert.NoError(f.t, err, "node %s: %s", node.ID, lines)
 }
 
 // deleteWhileRunning deletes one to three files of a running node and describes them. Half of the

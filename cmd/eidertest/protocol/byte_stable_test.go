@@ -213,9 +213,7 @@ func stableResponses(t *testing.T, n *eidertest.Node, packets [][]byte, tcp bool
 	responses, err := (&peer.Server{Name: "node " + n.ID, Addr: n.Query, Log: n.Log}).Ask(packets, tcp)
 	require.NoError(t, err)
 	for i, r := range responses {
-		if len(r) < 12 {
-			t.Fatalf("node %s did not respond to %x", n.ID, packets[i])
-		}
+		require.GreaterOrEqual(t, len(r), 12, "node %s did not respond to %x", n.ID, packets[i])
 		responses[i] = stripNodeSpecific(r)
 	}
 	return responses

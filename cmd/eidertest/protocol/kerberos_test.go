@@ -90,9 +90,8 @@ func updateFromSteps(t *testing.T, zone, steps string) *dns.Msg {
 func wantKerberosUpdate(t *testing.T, client *gsstest.Client, node *eidertest.Node, steps, want string) {
 	t.Helper()
 	got, err := client.Exchange(dns.Client{Net: "tcp"}, updateFromSteps(t, "zone.test.", steps), node.Query)
-	if err != nil || got != want {
-		t.Fatalf("node %s, %s: got %s (%v), want %s\n%s", node.ID, steps, got, err, want, node.Log())
-	}
+	require.NoError(t, err, "node %s, %s\n%s", node.ID, steps, node.Log())
+	require.Equal(t, want, got, "node %s, %s\n%s", node.ID, steps, node.Log())
 }
 
 func TestRacedKerberosContextWorksAtEveryNode(t *testing.T) {

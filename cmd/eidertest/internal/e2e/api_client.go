@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -93,9 +94,9 @@ func RunAPISteps(t *testing.T, c *eidertest.Cluster, token string, list []APISte
 	t.Helper()
 	for i, s := range list {
 		status, body, _ := APIClient{t, c.Nodes[i%len(c.Nodes)], token}.Do(s.Method, s.Path, s.Body)
-		if status != s.Status || !strings.Contains(body, s.Want) {
-			t.Errorf("%s: %s %s %s: %d %s, want %d %s", s.Rule, s.Method, s.Path, s.Body, status, body, s.Status, s.Want)
-		}
+		step := fmt.Sprintf("%s: %s %s %s", s.Rule, s.Method, s.Path, s.Body)
+		assert.Equal(t, s.Status, status, "%s\n%s", step, body)
+		assert.Contains(t, body, s.Want, step)
 	}
 }
 

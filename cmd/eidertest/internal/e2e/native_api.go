@@ -51,9 +51,8 @@ func (a *NativeAPI) Watch(t *testing.T, node *eidertest.Node, lastID string) (ev
 	}
 	res, err := http.DefaultClient.Do(req) //nolint:bodyclose // closed by stop
 	require.NoError(t, err)
-	if got := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || got != "text/event-stream" {
-		t.Fatalf("got the status %d and the type %s, want 200 and text/event-stream", res.StatusCode, got)
-	}
+	require.Equal(t, http.StatusOK, res.StatusCode)
+	require.Equal(t, "text/event-stream", res.Header.Get("Content-Type"))
 	events = make(chan ServerSentEvent, 1000)
 	done := make(chan struct{})
 	go func() {
@@ -99,10 +98,8 @@ func NextEvent(t *testing.T, events chan ServerSentEvent, name string, lastID *s
 			seconds++
 			require.LessOrEqual(t, time.Duration(seconds)*time.Second, eidertest.Patience, "no %s event", name)
 		}
-		if e.Name == "gap" || e.Name == "change" {
-			t.Fatalf("got %+v, want a %s event", e, name)
-		}
+		require.NotContains(t, []string{"gap", "change"}, e.Name, "got %+v, want a %s event", e, name)
 	}
-	t.Fatalf("the stream ended before a %s event", name)
+	require.FailNow(t, "the stream ended before a "+name+" event")
 	return ServerSentEvent{}
 }

@@ -209,9 +209,7 @@ func (p *externalPrimary) WaitInSync(t *testing.T, c *eidertest.Cluster, zone st
 		}); err != nil {
 			t.Fatalf("%v: %d, the primary has %d\n%v", err, a, b, ZoneDetails(t, c, n, zone))
 		}
-		if !slices.Equal(got, want) {
-			t.Fatalf("node %s at serial %d:\n%s\nthe primary:\n%s", n.ID, a, strings.Join(got, "\n"), strings.Join(want, "\n"))
-		}
+		require.Equal(t, want, got, "node %s at serial %d differs from the primary", n.ID, a)
 	}
 }
 

@@ -56,7 +56,7 @@ func RunningFollower(t *testing.T, c *eidertest.Cluster) *eidertest.Node {
 			return node
 		}
 	}
-	t.Fatal("no follower is running")
+	require.FailNow(t, "no follower is running")
 	return nil
 }
 
@@ -123,9 +123,8 @@ func VoterIDs(n *eidertest.Node) string {
 func WaitVoters(t *testing.T, n *eidertest.Node, ids string) {
 	t.Helper()
 	got := ""
-	if err := eidertest.Until("the voters are "+ids, func() bool { got = VoterIDs(n); return got == ids }); err != nil {
-		t.Fatalf("%v: node %s reports %q", err, n.ID, got)
-	}
+	err := eidertest.Until("the voters are "+ids, func() bool { got = VoterIDs(n); return got == ids })
+	require.NoError(t, err, "node %s reports %q", n.ID, got)
 }
 
 // WaitLeader waits until node n is the leader.

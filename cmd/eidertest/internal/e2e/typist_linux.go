@@ -96,7 +96,5 @@ func (t *Typist) WantExit(status int) {
 	t.t.Helper()
 	_ = t.Cmd.Wait() // the status is checked
 	assert.Equal(t.t, status, t.Cmd.ProcessState.ExitCode())
-	if t.Mode() != t.Initial {
-		t.t.Errorf("the terminal has the mode %+v, want %+v", t.Mode(), t.Initial)
-	}
+	assert.Equal(t.t, t.Initial, t.Mode(), "the mode of the terminal")
 }

@@ -23,9 +23,7 @@ func AddLeased(t *testing.T, node *eidertest.Node, lease, record string) {
 		require.NoError(t, err)
 		return !strings.HasPrefix(got[len(got)-1], "UNAVAILABLE")
 	})
-	if last := got[len(got)-1]; !strings.HasPrefix(last, "OK") && !strings.HasPrefix(last, "UNCHANGED") {
-		t.Fatalf("node %s, %s: %q", node.ID, record, got)
-	}
+	require.Regexp(t, "^(OK|UNCHANGED)", got[len(got)-1], "node %s, %s: %q", node.ID, record, got)
 }
 
 // StartOwnKeysCluster starts n nodes. The keys "one" and "two" may update and transfer their own

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -93,9 +94,7 @@ func (w *Workload) Remove(nodes ...*eidertest.Node) {
 			if d.probe == nil {
 				continue
 			}
-			if err := d.probe.Stop(); err != nil {
-				w.t.Errorf("node %s: %v", n.ID, err)
-			}
+			assert.NoError(w.t, d.probe.Stop(), "node %s", n.ID)
 			w.queries += d.probe.Sent
 		}
 	}
@@ -152,9 +151,7 @@ func (w *Workload) StopAndVerify(nodes ...*eidertest.Node) {
 				lost++
 			}
 		}
-		if lost > 0 {
-			w.t.Errorf("node %s lacks %d of %d acknowledged changes", n.ID, lost, len(w.acked))
-		}
+		assert.Zero(w.t, lost, "node %s lacks some of %d acknowledged changes", n.ID, len(w.acked))
 	}
 	w.t.Logf("%d changes acknowledged, %d queries sent", len(w.acked), w.queries)
 }
