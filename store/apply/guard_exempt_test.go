@@ -123,3 +123,17 @@ func TestGuardCountsAgainWhenLeasesBecomeExempt(t *testing.T) {
 		})
 	}
 }
+
+// Release 1.5.0 refuses this change, so nodes would diverge during an upgrade if it were accepted.
+func TestLastSignatureOfARequiredRRsetIsGuardedInAZoneWithOwners(t *testing.T) {
+	const signature = "www.example.org. 60 RRSIG A 13 3 60 20300101000000 20200101000000 1 example.org. AAAA"
+	s := guardedOffice(t, record.Level13, dhcpWriter, "add pc%d 60 A 192.0.2.9")
+	s.Must(storetest.Add(t, "www.example.org. 60 A 192.0.2.2")...)
+	s.Must(guard(ownedApex, 0, "www A"))
+	require.Equal(t, record.OK, applyAs(s, record.Writer{}, ownerOps(t, "clear www A; force")).Status)
+	s.Must(storetest.Add(t, signature)...)
+
+	result := applyAs(s, record.Writer{}, ownerOps(t, "clear www RRSIG"))
+
+	assert.Equal(t, record.CauseGuard, result.Cause)
+}

@@ -92,7 +92,7 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	}
 
 	ownerships := ownershipOf(t)
-	state := rrsetAbsent
+	state := rrsetExempt // signatures without records are not absent either
 	for it := set.Data(); state != rrsetPermanent && it.Next(); {
 		state = max(state, l.permanenceOfRecord(ownerships.Of(t, it.RData())))
 	}
