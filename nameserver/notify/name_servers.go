@@ -3,26 +3,29 @@ package notify
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 )
 
 // The NS records of a zone may name secondaries that targets.go does not find: those with a name in the
-// domain of a provider, and the server in the MNAME of a hidden primary. They may also name servers that
-// never transfer the zone, such as a second provider, or the public servers of an internal copy.
+// domain of a provider, those with an address in a view, and the server in the MNAME of a hidden primary.
+// They may also name servers that never transfer the zone, such as a second provider, or the public
+// servers of an internal copy.
 //
 // So if a zone allows transfers, each of these *further servers* gets NOTIFYs, but is *unproven* at first:
 // it is not queried, no caller waits for it, and it is not reported as behind. It is *proven* once it has
 // transferred the zone (proofs.go). It then counts like any other target.
 //
 // Any writer of a zone chooses the names. An address that is not public is therefore neither used nor
-// shown, unless the prefix of a rule for transfers covers it.
+// shown, unless the access rules suggest a secondary there (mayContact, serversInViews).
 
 const (
 	// unprovenTime is the time after a change for which lookups and messages for unproven servers are repeated.
@@ -103,6 +106,11 @@ func (s *Sender) findRecipients(view View, zone record.Zone, lookUp func(record.
 		r.further = append(r.further, s.judgeAddresses(name, addrs, rules, proven[name.String()])...)
 	}
 
+	for _, server := range s.serversInViews(view, zone, soa, rules) {
+		server.isProven = slices.Contains(proven[server.name.String()], server.addr)
+		r.further = append(r.further, server)
+	}
+
 	r.addFurther(setting.Targets, view.ZoneSetting(zone.Apex, record.ZoneSecondary))
 	return r
 }
@@ -169,7 +177,7 @@ func furtherNames(view View, zone record.Zone, soa []byte) (names []record.Name)
 
 	for it := ns.Data(); it.Next() && len(names) < MaxTargets; {
 		name := record.Name(it.RData()).Lower()
-		isFurther := name != record.Root && len(localAddresses(view, name)) == 0 && len(viewRecords(view, name)) == 0
+		isFurther := name != record.Root && len(localAddresses(view, name)) == 0
 		if name.Equal(mname) && name != record.Root {
 			isFurther = view.ZoneSetting(zone.Apex, record.ZoneSecondary) == nil
 		}
@@ -178,6 +186,63 @@ func furtherNames(view View, zone record.Zone, soa []byte) (names []record.Name)
 		}
 	}
 	return names
+}
+
+// serversInViews returns the addresses that the name servers of a zone have only in views. It omits an
+// address unless a rule transfers its view, or a rule for the zone's transfers or queries covers it.
+func (s *Sender) serversInViews(view View, zone record.Zone, soa []byte, rules []*access.Rule) (out []furtherServer) {
+	primary, _, err := record.NameFromWire(soa)
+	ns := view.Get(zone.ID, zone.Apex.Key(), record.TypeNS)
+	if ns == nil || err != nil {
+		return nil
+	}
+
+	for _, r := range s.options.Access().RulesNaming(zone.Apex, access.Query) {
+		rules = append(slices.Clip(rules), &r)
+	}
+	add := func(name record.Name, inView string, addrs []netip.Addr) {
+		transfersView := slices.ContainsFunc(rules, func(r *access.Rule) bool { return r.View == inView })
+		for _, at := range s.usableAddresses(addrs, s.isExcluded) {
+			if !primary.Equal(name) && (transfersView || hasPrefixFor(rules, at.Addr())) {
+				out = append(out, furtherServer{name: name.Lower(), addr: at.Addr()})
+			}
+		}
+	}
+
+	servers := ns.RRset(zone.Apex, record.TypeNS).Data
+	for _, r := range viewRecords(view, zone.Apex) {
+		if r.Type == record.TypeNS {
+			servers = append(slices.Clip(servers), r.RData)
+			add(record.Name(r.RData), r.View, localAddresses(view, record.Name(r.RData)))
+		}
+	}
+
+	for _, name := range servers {
+		byView := map[string][]netip.Addr{}
+		for _, r := range viewRecords(view, record.Name(name)) {
+			if addr, ok := netip.AddrFromSlice(r.RData); ok && r.Type.Address() {
+				byView[r.View] = append(byView[r.View], addr.Unmap())
+			}
+		}
+		for _, inView := range slices.Sorted(maps.Keys(byView)) {
+			add(record.Name(name), inView, byView[inView])
+		}
+	}
+	return out
+}
+
+// viewRecords returns the records that views have at a name in the zones of this cluster.
+func viewRecords(view View, name record.Name) (out []record.InView) {
+	ref, ok := view.Zone(name.Key())
+	if !ok {
+		return nil
+	}
+
+	for _, data := range draft.RRsetIn(complete(view), ref.ID, name, record.TypeView).Data {
+		r, _ := record.SplitInView(data)
+		out = append(out, r)
+	}
+	return out
 }
 
 // mayContact reports whether an address is public, or a prefix of the rules covers it.

@@ -73,7 +73,7 @@ func resolvedRecipients(t *testing.T, s *Sender) (zone record.Zone, r recipients
 	return zone, r
 }
 
-func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
+func TestNameServersOfAViewAreUnprovenRecipientsIfTheyMayTransferTheZone(t *testing.T) {
 	prefixes := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
 	elsewhere := access.Rule{Allow: access.Transfer, Prefixes: prefixes("100.64.0.0/16")}
 	const outside, inside, onlyInside = "100.64.0.2", "10.1.0.2", "10.1.0.3"
@@ -82,22 +82,22 @@ func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
 		rules []access.Rule
 		want  []string
 	}{
-		{name: "no rule", want: []string{outside}},
-		{name: "a rule for other addresses", rules: []access.Rule{elsewhere}, want: []string{outside}},
+		{name: "no rule"},
+		{name: "a rule for other addresses", rules: []access.Rule{elsewhere}},
 		{
 			name:  "a rule for the view",
 			rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes("10.9.9.9/32"), View: "office"}},
-			want:  []string{outside, inside, onlyInside},
+			want:  []string{inside, onlyInside},
 		},
 		{
 			name:  "a rule for one address",
 			rules: []access.Rule{{Allow: access.Transfer, Prefixes: prefixes(inside + "/32")}},
-			want:  []string{outside, inside},
+			want:  []string{inside},
 		},
 		{
 			name:  "a zone of the office",
 			rules: []access.Rule{elsewhere, {Allow: access.Query, Prefixes: prefixes("10.1.0.0/16")}},
-			want:  []string{outside, inside, onlyInside},
+			want:  []string{inside, onlyInside},
 		},
 	}
 
@@ -115,16 +115,39 @@ func TestNameServersOfAViewAreTargetsIfTheyMayTransferTheZone(t *testing.T) {
 				require.NoError(t, err)
 				z.Apply(change)
 			}
-			zone, _ := z.current(t).FindZone(hostedApex)
 
-			var got []string
-			for _, target := range z.newSender(t).Targets(z.current(t), zone) {
-				got = append(got, target.String())
+			_, r := resolvedRecipients(t, z.newSender(t))
+
+			var unproven []string
+			for _, target := range r.unproven {
+				unproven = append(unproven, target.String())
 			}
-
-			assert.Equal(t, tt.want, got)
+			assert.Equal(t, tt.want, unproven)
+			assert.Equal(t, outside, Setting{Targets: r.counted}.String())
 		})
 	}
+}
+
+func TestNameServerOfAViewCountsOnceItIsProven(t *testing.T) {
+	z := newHostedZone(t, "10.1.0.0/16")
+	z.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
+	z.Must(storetest.Add(t, "hosted.test.@office 60 NS ns3.hosted.test.", "ns3.hosted.test.@office 60 A 10.1.0.3")...)
+	z.Must(record.SetZoneSettingOp(hostedApex, record.ZoneProvenServers, []byte(`{"ns3.hosted.test.":["10.1.0.3"]}`)))
+
+	_, r := resolvedRecipients(t, z.newSender(t))
+
+	assert.Equal(t, "10.1.0.3", Setting{Targets: r.counted}.String())
+}
+
+func TestNameServerWithAnAddressInAViewIsStillLookedUp(t *testing.T) {
+	z := newHostedZone(t, "10.0.0.0/24")
+	z.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))
+	z.LoadText("$ORIGIN private.\n$TTL 60\n@ SOA ns.test. h 10 2 3 4 5\n@ NS ns.test.\n")
+	z.Must(storetest.Add(t, "private.@office 60 A 10.1.0.7")...)
+
+	_, r := resolvedRecipients(t, z.newSender(t))
+
+	assert.Contains(t, r.unproven, furtherServer{addr: privateServer}.target())
 }
 
 func TestFurtherServersAreUnprovenRecipients(t *testing.T) {

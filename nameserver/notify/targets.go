@@ -3,7 +3,6 @@ package notify
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
@@ -270,76 +268,17 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) 
 		return out
 	}
 
-	servers := ns.RRset(zone.Apex, record.TypeNS).Data
-	var addrs [][]netip.Addr // by name server
-	for _, name := range servers {
-		if !primary.Equal(record.Name(name)) {
-			addrs = append(addrs, localAddresses(view, record.Name(name)))
+	for it := ns.Data(); it.Next(); {
+		name := record.Name(it.RData())
+		if primary.Equal(name) {
+			continue
 		}
-	}
 
-	for _, list := range append(addrs, s.addressesInViews(view, zone, servers, primary)...) {
-		for _, to := range s.usableAddresses(list, s.isExcluded) {
+		for _, to := range s.usableAddresses(localAddresses(view, name), s.isExcluded) {
 			if len(out) < limit && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
 				out = append(out, Target{Addr: to})
 			}
 		}
-	}
-	return out
-}
-
-// addressesInViews returns, by name server, the addresses that a zone's name servers have only in views.
-// servers is the rdata of its default NS records.
-func (s *Sender) addressesInViews(view View, zone record.Zone, servers [][]byte, primary record.Name) (out [][]netip.Addr) {
-	if s.options.Access == nil {
-		return nil
-	}
-	rules := s.options.Access().TransferRules(view, zone.Apex)
-	if len(rules) == 0 {
-		return nil
-	}
-
-	// The address must belong to a secondary: a rule transfers its view, or the rules of the zone cover it.
-	// Otherwise it may be only another address of a server that is notified already.
-	for _, r := range s.options.Access().RulesNaming(zone.Apex, access.Query) {
-		rules = append(rules, &r)
-	}
-	add := func(inView string, addrs []netip.Addr) {
-		transfersView := slices.ContainsFunc(rules, func(r *access.Rule) bool { return r.View == inView })
-		out = append(out, slices.DeleteFunc(addrs, func(addr netip.Addr) bool { return !transfersView && !hasPrefixFor(rules, addr) }))
-	}
-
-	for _, r := range viewRecords(view, zone.Apex) {
-		if r.Type == record.TypeNS && !primary.Equal(record.Name(r.RData)) {
-			servers = append(slices.Clip(servers), r.RData)
-			add(r.View, localAddresses(view, record.Name(r.RData)))
-		}
-	}
-
-	for _, name := range servers {
-		byView := map[string][]netip.Addr{}
-		for _, r := range viewRecords(view, record.Name(name)) {
-			if addr, ok := netip.AddrFromSlice(r.RData); ok && r.Type.Address() && !primary.Equal(record.Name(name)) {
-				byView[r.View] = append(byView[r.View], addr.Unmap())
-			}
-		}
-		for _, inView := range slices.Sorted(maps.Keys(byView)) {
-			add(inView, byView[inView])
-		}
-	}
-	return out
-}
-
-// viewRecords returns the records that views have at a name in the zones of this cluster.
-func viewRecords(view View, name record.Name) (out []record.InView) {
-	ref, ok := view.Zone(name.Key())
-	if !ok {
-		return nil
-	}
-
-	for _, data := range draft.RRsetIn(complete(view), ref.ID, name, record.TypeView).Data {
-		r, _ := record.SplitInView(data)
-		out = append(out, r)
 	}
 	return out
 }
