@@ -69,7 +69,8 @@ func Restore() *cli.Command {
 				"continue without the secret_file of the backup: signed zones keep their old signatures, which are not renewed; "+
 					"those with a POOL, an ALIAS or a view become unsigned"),
 			option.BoolFlag(flagOverwriteNewer,
-				"restore zones even if secondaries have newer copies that cannot be saved, or with other keys"),
+				"restore zones even if secondaries have newer copies that cannot be saved, or with other keys; "+
+					"give deleted zones the keys of the backup"),
 			option.RetryFlag(restorePatience)),
 		restoreBackup)
 }

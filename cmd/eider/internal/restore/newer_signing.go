@@ -46,7 +46,7 @@ func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone,
 		return
 	}
 
-	if !signer.SupersedesBackup(deleted.Setting, saved, isSameZone) {
+	if insp.opts.OverwriteNewer || !signer.SupersedesBackup(deleted.Setting, saved, isSameZone) {
 		insp.out.Noticef("restore: warning: zone %s was deleted with other keys (key tags: %s), and does not get them back. "+
 			"If the parent zone has DS records only for these, resolvers reject the zone: replace the DS records, "+
 			"or run `%s` and `%s`",
@@ -70,7 +70,8 @@ func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone,
 	for _, key := range last {
 		zone.newerKeys = append(zone.newerKeys, slices.Clone(key)) // current is closed before the load
 	}
-	insp.out.Noticef("restore: zone %s gets the keys that it had when it was deleted (key tags: %s), since the backup is older",
+	insp.out.Noticef("restore: zone %s gets the keys that it had when it was deleted (key tags: %s), since the backup is older; "+
+		"with --overwrite-newer, a deleted zone gets those of the backup",
 		zone.Apex, formatKeyTags(last))
 }
 

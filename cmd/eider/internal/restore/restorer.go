@@ -23,7 +23,7 @@ type Options struct {
 	WithSettings    bool          // set the settings of the cluster; requires SelectAll
 	WithCredentials bool          // add the users and tokens that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
-	OverwriteNewer  bool          // restore a zone even if a secondary has a newer copy that cannot be saved, or has other keys
+	OverwriteNewer  bool          // restore a zone although a newer copy cannot be saved, and with the keys of the backup
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
 

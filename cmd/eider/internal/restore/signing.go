@@ -94,7 +94,7 @@ func (s *zoneSteps) warnOtherZoneKeys(ctx context.Context) error {
 		if len(missing) > 0 {
 			s.out.Noticef("restore: warning: zone %s is already signed and keeps its keys (key tags: %s), so those of the backup "+
 				"(key tags: %s) are not restored. If the parent zone has DS records only for those of the backup, "+
-				"resolvers reject the zone: replace the DS records, or run `%s` and repeat the restore",
+				"resolvers reject the zone: replace the DS records, or run `%s` and repeat the restore with --overwrite-newer",
 				zone.Apex, formatKeyTags(kept), formatKeyTags(missing), suggest.Command("eider zone delete --force %v", zone.Apex))
 		}
 	}
