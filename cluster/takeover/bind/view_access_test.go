@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
+	"github.com/eider-dns/eider/store/record"
 )
 
 func TestRecursionDoesNotOpenARestrictedZone(t *testing.T) {
@@ -319,6 +320,44 @@ func TestOtherViewsInheritOnlyUpdatesOfTXTRecords(t *testing.T) {
 
 			assert.Equal(t, tt.isKept, regexp.MustCompile(`(?m)^  --key a\. .*--allow update`).MatchString(text), text)
 			assert.Equal(t, !tt.isKept, strings.Contains(text, "since other views would see them"), text)
+		})
+	}
+}
+
+func TestKeysOfOneViewLeaveTheRulesOfOthersIntact(t *testing.T) {
+	var definitions, selectors string
+	for i := range 20 {
+		definitions += fmt.Sprintf(`key k%d { algorithm hmac-sha256; secret "c2VjcmV0"; };`, i)
+		selectors += fmt.Sprintf("key k%d; ", i)
+	}
+
+	text := planText(t, `view office { match-clients { `+selectors+` 10/8; }; `+definitions+` };
+		view public { zone "z.test" { type master; file "z"; allow-transfer { 192.0.2.7; }; }; };`, plan.Options{})
+
+	assert.Regexp(t, `--prefix 192\.0\.2\.7/32 (--except-key \S+ ){20}--allow transfer`, text)
+	assert.NotContains(t, text, "255.255.255.255/32 --allow query")
+}
+
+func TestLastOfTheMostViewsKeepsItsClients(t *testing.T) {
+	var conf string
+	for i := 1; i <= record.MaxViews; i++ {
+		conf += fmt.Sprintf("view v%d { match-clients { 10.%[1]d/16; }; };", i)
+	}
+
+	text := planText(t, conf+"view public { };", plan.Options{})
+
+	assert.Contains(t, text, "view v32 [10.32.0.0/16]\n")
+}
+
+func TestNestedListIsEvaluatedOrReported(t *testing.T) {
+	for depth, want := range map[int]string{maxLists: "--prefix 10.0.0.7/32 --allow transfer", maxLists + 1: "allows no client"} {
+		t.Run(fmt.Sprint(depth), func(t *testing.T) {
+			list := strings.Repeat("{ ", depth) + "10/8; " + strings.Repeat("}; ", depth)
+
+			text := planText(t, `view office { match-clients { `+list+` };
+				zone "z.test" { type master; file "z"; allow-transfer { 10.0.0.7; }; }; }; view public { };`, plan.Options{})
+
+			assert.Contains(t, text, want)
 		})
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // Match is an element of an access list. As in BIND's address match lists, the first element that
-// matches a client decides.
+// matches a client decides. A reader limits the nesting of its lists, and reports an excess.
 type Match struct {
 	Not  bool          // matching clients are denied
 	Set  *netipx.IPSet // client addresses; nil matches any
@@ -86,20 +86,17 @@ func (p *Plan) ReportRange(at Location, span netipx.IPRange) bool {
 	return true
 }
 
-// maxDepth is the maximum nesting depth of lists.
-const maxDepth = 32
-
 // addrBounds is the lower and upper bound of an address set that depends on unknown elements.
 type addrBounds struct{ certain, possible *netipx.IPSet }
 
 // matching returns the addresses from which m matches requests signed with key, or unsigned
 // requests if key is empty.
-func (m *Match) matching(key record.Name, depth int) addrBounds {
+func (m *Match) matching(key record.Name) addrBounds {
 	switch {
-	case m.Unknown, m.Odd, m.List != nil && depth >= maxDepth:
+	case m.Unknown, m.Odd:
 		return addrBounds{&netipx.IPSet{}, AllAddresses}
 	case m.List != nil:
-		return allowedFrom(m.List, key, depth+1)
+		return allowedFrom(m.List, key)
 	case m.Key != "" && m.Key != key:
 		return addrBounds{&netipx.IPSet{}, &netipx.IPSet{}}
 	case m.Set != nil:
@@ -110,14 +107,14 @@ func (m *Match) matching(key record.Name, depth int) addrBounds {
 
 // allowedFrom returns the addresses from which list allows requests signed with key, or unsigned
 // requests if key is empty.
-func allowedFrom(list []Match, key record.Name, depth int) addrBounds {
+func allowedFrom(list []Match, key record.Name) addrBounds {
 	allowed := addrBounds{&netipx.IPSet{}, &netipx.IPSet{}}
 	unmatched := addrBounds{AllAddresses, AllAddresses} // not matched by any element yet
 	for len(list) > 0 {
 		var certain, possible netipx.IPSetBuilder
 		n := 0
 		for ; n < len(list) && list[n].Not == list[0].Not; n++ { // consecutive elements with the same effect
-			matched := list[n].matching(key, depth)
+			matched := list[n].matching(key)
 			certain.AddSet(matched.certain)
 			possible.AddSet(matched.possible)
 		}
@@ -162,14 +159,12 @@ func buildSet(b *netipx.IPSetBuilder) *netipx.IPSet {
 	return set
 }
 
-func collectKeys(list []Match, keys []record.Name, depth int) []record.Name {
+func collectKeys(list []Match, keys []record.Name) []record.Name {
 	for _, m := range list {
 		if m.Key != "" && !slices.Contains(keys, m.Key) {
 			keys = append(keys, m.Key)
 		}
-		if depth < maxDepth {
-			keys = collectKeys(m.List, keys, depth+1)
-		}
+		keys = collectKeys(m.List, keys)
 	}
 	return keys
 }
@@ -182,11 +177,11 @@ var ErrKeyDenied = errors.New("the list denies a key but allows unsigned request
 // list allows all clients, signed or not. Queries are allowed by default, so for them the result is
 // empty if the list allows all clients, and DenyQueries if it allows none.
 func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone bool, err error) {
-	unsigned := allowedFrom(list, "", 0).certain
-	keys := collectKeys(list, nil, 0)
+	unsigned := allowedFrom(list, "").certain
+	keys := collectKeys(list, nil)
 	signed := make([]*netipx.IPSet, len(keys))
 	for i, key := range keys {
-		signed[i] = allowedFrom(list, key, 0).certain
+		signed[i] = allowedFrom(list, key).certain
 		if !contains(signed[i], unsigned) {
 			err = ErrKeyDenied
 		}
@@ -226,8 +221,8 @@ func RulesExceptKeys(list []Match, op access.Operation) []access.Rule {
 	}
 
 	rules := withPrefixes(rule, unsigned)
-	for _, key := range collectKeys(list, nil, 0) {
-		signed := allowedFrom(list, key, 0).certain
+	for _, key := range collectKeys(list, nil) {
+		signed := allowedFrom(list, key).certain
 		if slices.Contains(rule.ExceptKeys, key) || !contains(unsigned, signed) {
 			rules = append(rules, rulesForSet(signed, key, op)...)
 		}
@@ -238,8 +233,8 @@ func RulesExceptKeys(list []Match, op access.Operation) []access.Rule {
 // DeniedKeys returns the keys that list denies from addresses where it allows unsigned requests.
 func DeniedKeys(list []Match) []record.Name {
 	unsigned := UnsignedClients(list)
-	isAllowed := func(key record.Name) bool { return contains(allowedFrom(list, key, 0).certain, unsigned) }
-	return slices.DeleteFunc(collectKeys(list, nil, 0), isAllowed)
+	isAllowed := func(key record.Name) bool { return contains(allowedFrom(list, key).certain, unsigned) }
+	return slices.DeleteFunc(collectKeys(list, nil), isAllowed)
 }
 
 // OpenToLoopback removes the rules for queries of each zone if they exclude only loopback addresses, as
@@ -276,13 +271,13 @@ func (p *Plan) hasVersionFor(z *Zone, addresses *netipx.IPSet) bool {
 
 // MayAllowKey reports whether list may allow any request signed with key.
 func MayAllowKey(list []Match, key record.Name) bool {
-	return len(allowedFrom(list, key, 0).possible.Ranges()) > 0
+	return len(allowedFrom(list, key).possible.Ranges()) > 0
 }
 
 // RestrictRule limits rule to the addresses from which list allows its key. The result is empty if
 // there are none.
 func RestrictRule(rule access.Rule, list []Match) []access.Rule {
-	set := allowedFrom(list, rule.Key, 0).certain
+	set := allowedFrom(list, rule.Key).certain
 	if set.Equal(AllAddresses) {
 		return []access.Rule{rule}
 	}
@@ -322,8 +317,8 @@ func rulesForSet(set *netipx.IPSet, key record.Name, op access.Operation) (rules
 // KeysThatExtendAccess returns the keys that list allows from addresses where it denies unsigned
 // requests.
 func KeysThatExtendAccess(list []Match) (keys []record.Name) {
-	for _, key := range collectKeys(list, nil, 0) {
-		if !contains(UnsignedClients(list), allowedFrom(list, key, 0).certain) {
+	for _, key := range collectKeys(list, nil) {
+		if !contains(UnsignedClients(list), allowedFrom(list, key).certain) {
 			keys = append(keys, key)
 		}
 	}
@@ -331,7 +326,7 @@ func KeysThatExtendAccess(list []Match) (keys []record.Name) {
 }
 
 // UnsignedClients returns the addresses from which list allows unsigned requests.
-func UnsignedClients(list []Match) *netipx.IPSet { return allowedFrom(list, "", 0).certain }
+func UnsignedClients(list []Match) *netipx.IPSet { return allowedFrom(list, "").certain }
 
 // shortList is the number of prefixes that can be read at a glance.
 const shortList = 4
