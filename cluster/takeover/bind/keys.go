@@ -18,6 +18,10 @@ type keyUsage struct {
 	outgoing map[record.Name]bool // signs requests to other servers
 }
 
+func (r *reader) newKeyUsage() keyUsage {
+	return keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
+}
+
 // refuseUselessKeys removes the keys that grant no access: those that are only denied, and those
 // that do not match the view. Requests with an unknown key are refused, as they were before. enter
 // computes r.viewClients; it runs again after the removal.
@@ -27,7 +31,7 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 		return
 	}
 
-	u := keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
+	u := r.newKeyUsage()
 	for i := range all {
 		switch s := &all[i]; s.name() {
 		case "controls", "key", "acl":

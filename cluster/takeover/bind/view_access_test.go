@@ -361,3 +361,21 @@ func TestNestedListIsEvaluatedOrReported(t *testing.T) {
 		})
 	}
 }
+
+func TestKeyInsideAViewIsExceptedOnlyIfItSelectsAView(t *testing.T) {
+	const conf = `acl signers { key A; };
+		view office { match-clients { %s 10/8; }; ` + keys + ` };
+		view public { zone "z.test" { type master; file "z"; allow-transfer { 192.0.2.7; }; }; };`
+	tests := []struct{ name, clients, want string }{
+		{name: "no key selects"},
+		{name: "a key", clients: "key a;", want: "--except-key a. "},
+		{name: "a key in a named list", clients: "signers;", want: "--except-key a. "},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			text := planText(t, fmt.Sprintf(conf, tt.clients), plan.Options{})
+
+			assert.Contains(t, text, "  --prefix 192.0.2.7/32 "+tt.want+"--allow transfer\n")
+		})
+	}
+}

@@ -149,16 +149,28 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 	}
 }
 
-// denyKeysOf removes the keys that only other views define from r.viewClients. The cluster knows them in all views.
+// denyKeysOf removes the keys that only other views define from r.viewClients, if they may select a view.
+// The cluster knows them in all views. Any other key leaves a client in the view of its address, and
+// gets what that address gets unsigned.
 func (r *reader) denyKeysOf(views []*statement) {
+	u := r.newKeyUsage()
+	for _, v := range views {
+		if clients := newScope(v.block(), nil).find("match-clients"); clients != nil {
+			u.scan(clients.block(), false)
+		}
+	}
+
+	var denied []plan.Match
 	for _, v := range views {
 		for _, s := range v.block() {
 			key, err := record.ParseName(s.text(1))
-			if s.name() == "key" && err == nil && !r.plan.HasKey(key) {
-				r.viewClients = r.viewClients.and("not key "+key.String(), []plan.Match{{Not: true, Key: key.Lower()}, {}})
+			selectsView := err == nil && (u.allowed[key.Lower()] || u.denied[key.Lower()])
+			if s.name() == "key" && selectsView && !r.plan.HasKey(key) {
+				denied = append(denied, plan.Match{Not: true, Key: key.Lower()})
 			}
 		}
 	}
+	r.viewClients = r.viewClients.and("not the keys of other views", append(denied, plan.Match{}))
 }
 
 // ignored reports whether one of the statements is present and listed in --ignore.
