@@ -379,3 +379,24 @@ func TestKeyInsideAViewIsExceptedOnlyIfItSelectsAView(t *testing.T) {
 		})
 	}
 }
+
+func TestLargestViewNeedsPrefixesOnlyIfAZoneDiffers(t *testing.T) {
+	var networks string
+	for i := range record.MaxViewPrefixes + 1 {
+		networks += fmt.Sprintf("10.%d/16; ", 3*i)
+	}
+	conf := `view corp { match-clients { ` + networks + ` }; zone "z.test" { type master; file "z"; }; };
+		view guest { match-clients { 192.0.2.0/24; }; recursion yes; zone "%s" { type master; file "guest"; }; };`
+
+	t.Run("separate zones", func(t *testing.T) {
+		text := planText(t, fmt.Sprintf(conf, "guest.test"), plan.Options{})
+
+		assert.Contains(t, text, "z.test. z\n  --prefix 10.0.0.0/16 ")
+		assert.Contains(t, text, "view guest [192.0.2.0/24]\n")
+		assert.Equal(t, 1, strings.Count(text, "--prefix 192.0.2.0/24"), "guests may query only their own zone")
+	})
+
+	t.Run("two versions of a zone", func(t *testing.T) {
+		assert.Contains(t, planText(t, fmt.Sprintf(conf, "z.test"), plan.Options{}), `view "corp" needs 65 prefixes`)
+	})
+}

@@ -168,10 +168,17 @@ type merger struct {
 
 // assignClients sets Plan.Views.
 func (m *merger) assignClients() error {
+	// If no view has records of its own, access rules separate the clients. The largest view then needs
+	// no prefixes, and may have more than the limit.
+	largest := m.defaultView
+	if m.defaultView == m.configured && !hasDifferingZone(m.views) {
+		largest = m.viewsBySize()[1]
+	}
+
 	var sets []*netipx.IPSet
-	viewOf := []int{m.defaultView}
+	viewOf := []int{largest}
 	for i := range m.views {
-		if i != m.defaultView {
+		if i != m.defaultView && i != largest {
 			sets = append(sets, m.views[i].Clients)
 			viewOf = append(viewOf, i)
 		}
@@ -216,6 +223,24 @@ func (m *merger) assignClients() error {
 		m.names[viewOf[k]] = name
 	}
 	return nil
+}
+
+// hasDifferingZone reports whether a primary zone has other records in one view than in another.
+func hasDifferingZone(views []View) bool {
+	primaries := map[record.Name]*Zone{}
+	for _, v := range views {
+		for i := range v.Zones {
+			z := &v.Zones[i]
+			if z.Secondary() {
+				continue
+			}
+			if other := primaries[z.Apex.Lower()]; other != nil && !sameContent(other, z) {
+				return true
+			}
+			primaries[z.Apex.Lower()] = z
+		}
+	}
+	return false
 }
 
 // viewName converts text to a valid view name that is not in taken.
@@ -273,8 +298,8 @@ type viewZone struct {
 	*Zone
 }
 
-// mergeZones merges zones of the same name, ordered by the size of their views.
-func (m *merger) mergeZones() error {
+// viewsBySize returns the index of the default view, followed by those of the others, the largest first.
+func (m *merger) viewsBySize() []int {
 	order := []int{m.defaultView}
 	for i := range m.views {
 		if i != m.defaultView {
@@ -282,10 +307,14 @@ func (m *merger) mergeZones() error {
 		}
 	}
 	slices.SortStableFunc(order[1:], func(a, b int) int { return compareSize(m.views[b].Clients, m.views[a].Clients) })
+	return order
+}
 
+// mergeZones merges zones of the same name, ordered by the size of their views.
+func (m *merger) mergeZones() error {
 	all := make(map[record.Name][]viewZone)
 	var names []record.Name
-	for _, i := range order {
+	for _, i := range m.viewsBySize() {
 		for k := range m.views[i].Zones {
 			z := &m.views[i].Zones[k]
 			apex := z.Apex.Lower()
