@@ -130,3 +130,22 @@ func TestChangedViewBlocksOnlyZonesWithRecordsForIt(t *testing.T) {
 
 	assert.ErrorContains(t, importer.checkSameClients(planned, widened), "different clients")
 }
+
+func TestRuleThatExceptsTooManyKeysIsSkippedAndReported(t *testing.T) {
+	long := access.Rule{Prefixes: prefixList("192.0.2.7/32"), View: "office", Allow: access.Transfer}
+	for i := range 400 {
+		long.ExceptKeys = append(long.ExceptKeys, record.MustName(fmt.Sprintf("host%d.lan.test.", i)))
+	}
+	short := access.Rule{Prefixes: prefixList("192.0.2.8/32"), ExceptKeys: long.ExceptKeys[:100], Allow: access.Transfer}
+	importer := importerOf([]access.Rule{long, short})
+
+	require.NoError(t, importer.planRules(nil))
+
+	require.Len(t, importer.rules, 1)
+	assert.Equal(t, short.Prefixes, importer.rules[0].Prefixes)
+	require.Len(t, importer.Plan.Remarks, 1)
+	remark := importer.Plan.Remarks[0]
+	assert.True(t, remark.Lost)
+	assert.Equal(t, "z0.test.", remark.Concerns)
+	assert.Contains(t, remark.Instead, "eider acl add --zone z0.test. --prefix 192.0.2.7/32 --view office --allow transfer")
+}

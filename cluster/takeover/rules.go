@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -27,6 +28,7 @@ const maxZonesPerRule = record.MaxSetting / len(`"a.",`)
 // apply to skipped zones if they are loaded later, so a remark is added. Other rules list the zones
 // that share them. Existing zones get no rules, since an operator may have removed them.
 func (im *Importer) planRules(existing []access.Rule) error {
+	im.dropLongRules()
 	im.checkExposure(existing)
 	im.reportMissingRules(existing)
 
@@ -70,6 +72,32 @@ func (im *Importer) planRules(existing []access.Rule) error {
 		im.keys[i].skippedRules = p.skipped[im.keys[i].key.Name]
 	}
 	return err
+}
+
+// dropLongRules removes the rules that except more keys than the cluster can store. With fewer
+// exceptions, a key would get the zone of another view than its own.
+func (im *Importer) dropLongRules() {
+	for _, task := range im.tasks {
+		z := task.zone
+		isTooLong := func(r access.Rule) bool {
+			if len(r.ExceptKeys) == 0 {
+				return false
+			}
+			text, _ := json.Marshal(r.WithZones(z.Apex)) // buildRules reports an invalid rule
+			return len(text) > record.MaxSetting
+		}
+
+		for at := slices.IndexFunc(z.Rules, isTooLong); at >= 0; at = slices.IndexFunc(z.Rules, isTooLong) {
+			r := z.Rules[at].WithZones(z.Apex)
+			z.Rules = slices.Concat(z.Rules[:at], z.Rules[at+1:])
+
+			why := fmt.Sprintf("an access rule for addresses is skipped, since it cannot except %d keys", len(r.ExceptKeys))
+			r.ExceptKeys = nil
+			instead := "`" + suggest.Command("eider acl add %v", audit.RuleOptions(&r)) +
+				"`, if these addresses sign with no key of another view; otherwise add --key KEY"
+			im.Plan.ZoneRemark(z, r.Allow, plan.Remark{Code: "zones_closed", What: why, Instead: instead, Lost: true})
+		}
+	}
 }
 
 // reportMissingRules names the rules of the old server that existing zones lack. They may be new, an earlier
