@@ -3,6 +3,7 @@ package takeover
 import (
 	"fmt"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -148,4 +149,33 @@ func TestRuleThatExceptsTooManyKeysIsSkippedAndReported(t *testing.T) {
 	assert.True(t, remark.Lost)
 	assert.Equal(t, "z0.test.", remark.Concerns)
 	assert.Contains(t, remark.Instead, "eider acl add --zone z0.test. --prefix 192.0.2.7/32 --view office --allow transfer")
+}
+
+func TestRepeatedImportAdvisesNoRuleThatBlocksUpdates(t *testing.T) {
+	const addRule, inherited = "not_imported", "updates_inherited"
+	tests := []struct {
+		name, zone, prefix string
+		op                 access.Operation
+		code               string
+	}{
+		{name: "updates of the same clients", zone: "z0.test.", prefix: "10.0.0.0/8", op: access.Update, code: inherited},
+		{name: "updates from another network", zone: "z0.test.", prefix: "192.0.2.0/24", op: access.Update, code: addRule},
+		{name: "updates of another zone", zone: "other.test.", prefix: "10.0.0.0/8", op: access.Update, code: addRule},
+		{name: "transfers without the view", zone: "z0.test.", prefix: "10.0.0.0/8", op: access.Transfer, code: addRule},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			importer := importerOf([]access.Rule{{Key: clientKey, Prefixes: prefixList("10.0.0.0/8"), View: "corp", Allow: tt.op}})
+			importer.tasks[0].exists = true
+			existing := access.Rule{Zone: record.MustName(tt.zone), Key: clientKey, Prefixes: prefixList(tt.prefix), Allow: tt.op}
+
+			require.NoError(t, importer.planRules([]access.Rule{existing}))
+
+			require.Len(t, importer.Plan.Remarks, 1)
+			remark := importer.Plan.Remarks[0]
+			assert.True(t, remark.Lost)
+			assert.Equal(t, tt.code, remark.Code)
+			assert.Equal(t, tt.code == addRule, strings.Contains(remark.Instead, "eider acl add"), remark.Instead)
+		})
+	}
 }

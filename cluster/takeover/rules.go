@@ -120,11 +120,35 @@ func (im *Importer) reportMissingRules(existing []access.Rule) {
 			}
 
 			r = r.WithZones(task.zone.Apex)
+			if r.UpdatesView() && slices.ContainsFunc(existing, func(other access.Rule) bool { return updatesDefaultsFor(&other, &r) }) {
+				im.Plan.ZoneRemark(task.zone, access.Update, plan.Remark{
+					Code: "updates_inherited", Lost: true,
+					What: fmt.Sprintf("an existing access rule sends the updates of view %s to the default records, "+
+						"which the other views inherit", r.View),
+					Instead: "a separate zone for these hosts; with a second rule that has --view, their updates are refused",
+				})
+				continue
+			}
+
 			im.Plan.NotImported(task.zone.At,
 				"`"+suggest.Command("eider acl add %v", audit.RuleOptions(&r))+"`, unless you have removed it",
 				"the existing zone %s lacks an access rule of the old server", task.zone.Apex)
 		}
 	}
+}
+
+// updatesDefaultsFor reports whether rule a lets clients of rule b update the default records of its zone.
+func updatesDefaultsFor(a, b *access.Rule) bool {
+	if a.Allow&access.Update == 0 || a.View != "" {
+		return false
+	}
+
+	hasZone := a.Zone == access.EveryZone || slices.ContainsFunc(a.Apexes(), b.Zone.Equal)
+	hasSameKey := a.Key == b.Key && !a.OverHTTP() && !a.UsesKerberos()
+	overlaps := len(a.Prefixes) == 0 || len(b.Prefixes) == 0 || slices.ContainsFunc(a.Prefixes, func(p netip.Prefix) bool {
+		return slices.ContainsFunc(b.Prefixes, p.Overlaps)
+	})
+	return hasZone && hasSameKey && overlaps
 }
 
 func (im *Importer) mergeAdvice() string {
