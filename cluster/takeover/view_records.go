@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
@@ -18,11 +19,12 @@ type viewDiff struct {
 	view            string
 	records         int  // number of view records, including NOTHING
 	soaDiffers      bool // the SOA differs in more than the serial
-	unsupported     int  // number of records whose type cannot differ by view
 	typesDiffer     int  // number of names in a signed zone that are skipped because their types differ
 	losesSignatures bool // only the version of the view is presigned
 	presigned       bool // the zone is presigned, so all view records are skipped
 	acceptsUpdates  bool // a rule allows updates into the view
+
+	unsupported []string // name and type of each RRset whose type cannot differ by view
 }
 
 // mergedZone is a zone that consists of the default records and the records of its views.
@@ -248,7 +250,7 @@ func (zd *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out 
 			own, lost = record.ViewOverridesKeeping(d.view, existing, want, []record.Type{record.Nothing})
 		}
 		for _, set := range lost {
-			d.unsupported += len(set.Data)
+			d.unsupported = append(d.unsupported, owner.String()+" "+zonefile.TypeString(set.Type))
 		}
 		for _, data := range own {
 			out = append(out, zonefile.RR{Owner: owner, Type: record.TypeView, Data: data})
@@ -280,8 +282,10 @@ func (im *Importer) reportViews(task *task) {
 				"or remove the DS record from the parent zone and use --unsigned",
 				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
 				d.view, operator.Count(d.typesDiffer, "name"))
-		case d.unsupported > 0:
-			im.Plan.NotImported(at, "", "the records in view %s of types that cannot differ by view, such as DS", d.view)
+		case len(d.unsupported) > 0:
+			im.Plan.NotImported(at, "`eider record add` without a view, if all views may see the records and their delegation",
+				"%s of zone %s in view %s, whose type cannot differ by view: %s", operator.Count(len(d.unsupported), "RRset"),
+				task.zone.Apex, d.view, strings.Join(d.unsupported[:min(len(d.unsupported), maxShown)], ", "))
 		}
 		if d.losesSignatures {
 			im.Plan.NotImported(at, "`--view NAME` into a separate cluster", "the signatures of zone %s in view %s", task.zone.Apex, d.view)

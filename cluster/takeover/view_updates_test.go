@@ -95,6 +95,23 @@ func TestDefaultRecordsOfMergedZones(t *testing.T) {
 		assert.NotContains(t, text, "lab.z.test.\t")
 	})
 
+	t.Run("the report names the DS records that only one view has", func(t *testing.T) {
+		delegation := "lab NS ns1\nlab DS 1 13 2 " + strings.Repeat("00", 32) + "\n"
+		z := version(delegation)
+		z.Private = true
+		z.InViews = []plan.InView{{View: "office", Zone: version(delegation)}, {View: "guest", Zone: version("")}}
+		zone := mergeViews(z, false)
+		_, err := zone.Text(t.Context())
+		require.NoError(t, err)
+		importer := importerOf()
+
+		importer.reportViews(&task{zone: &zone.Zone, merged: zone})
+
+		require.Len(t, importer.Plan.Remarks, 1)
+		assert.Contains(t, importer.Plan.Remarks[0].What, "zone z.test. in view office")
+		assert.Contains(t, importer.Plan.Remarks[0].What, "lab.z.test. DS")
+	})
+
 	t.Run("an update cannot uncover them", func(t *testing.T) {
 		z := version("www A 192.0.2.80\n")
 		z.InViews = []plan.InView{{View: "office", Zone: version("www A 10.1.0.80\n")}}
