@@ -45,7 +45,7 @@ func TestManualInstall(t *testing.T) {
 	}
 	install := blocks[0]
 	remove := blocks[1]
-	upgrade := strings.ReplaceAll(blocks[2], "1.6.0", "1.5.0") // the test installs its only package again
+	upgrade := blocks[2] // installs the same package again
 	files := blocks[3]
 	change := blocks[4]
 
