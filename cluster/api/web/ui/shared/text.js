@@ -995,6 +995,8 @@ export const t = {
     addresses_outdated: 'keeps outdated addresses',
     alias_unresolved: 'cannot be resolved for an ALIAS record',
     alert_failed: 'does not receive alerts',
+    token_expiring: 'expires soon',
+    token_expired: 'has expired',
     secondary_behind: 'is out of date',
     secondary_unaudited: 'does not show its serials',
     transfer_failed: 'cannot be transferred from its primaries',
