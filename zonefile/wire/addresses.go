@@ -146,5 +146,10 @@ func a6Address(b []byte) ([]byte, *Error) {
 	if f != nil || b[0] == 0 {
 		return rest, f
 	}
+
+	// The first byte of the suffix is padded with leading zeros.
+	if padding := b[0] % 8; padding > 0 && b[1]>>(8-padding) != 0 {
+		return nil, expected("an address suffix without bits of the prefix")
+	}
 	return name("the name of the prefix")(rest)
 }

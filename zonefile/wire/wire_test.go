@@ -89,6 +89,8 @@ func TestCheck(t *testing.T) {
 		},
 		{rule: "RFC 5155 10.3: at most 2500 iterations", typ: 51, data: "\x01\x00\x09\xc5\x00", want: "2500, got 2501"},
 		{rule: "RFC 2874 3.1: truncated address", typ: 38, data: "\x40\x01\x02\x03\x04\x05\x06\x07", want: "8 bytes, got 7"},
+		{rule: "RFC 2874 3.1.1: padding that is not zero", typ: 38, data: "\x7f\x02\x00", want: "without bits of the prefix"},
+		{rule: "RFC 2874 3.1.1: padding of zeros", typ: 38, data: "\x7f\x01\x00", want: ""},
 		{rule: "RFC 5155 3.2: wrong SHA-1 length", typ: 50, data: "\x01\x00\x00\x00\x00\x01h", want: "20 bytes"},
 		{rule: "RFC 1035 3.4.1: trailing bytes", typ: 1, data: "\xc0\x00\x02\x01\x00", want: "1 extra bytes"},
 		{rule: "RFC 3597: unknown type", typ: 65300, want: ""},
