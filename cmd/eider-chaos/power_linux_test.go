@@ -65,7 +65,7 @@ func TestPowerCutKeepsTheCheckpoint(t *testing.T) {
 	n.cutPower()
 	meta, err := store.Verify(filepath.Join(n.DataDir, datadir.StoreFile))
 	n.must(err)
-	assert.GreaterOrEqual(t, meta.Index, before.Applied, "the index of the checkpoint")
+	assert.GreaterOrEqual(t, meta.Index, before.Applied, "the checkpoint has the index %d", meta.Index)
 }
 
 // requireMounts skips a test if it cannot mount disk images.
