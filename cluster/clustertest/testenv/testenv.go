@@ -41,14 +41,19 @@ func init() {
 	// Tests confirm DS records of zones such as example.org, whose real parent zones have other ones.
 	_ = os.Setenv("EIDER_DS_SEEN_NO_SYSTEM_RESOLVERS", "1")
 	_ = os.Setenv("EIDER_IGNORE_LOW_DISK", "1") // the health of a cluster must not depend on the free space of the host
-	// Commands must never reach the clusters of the user. With a relative path, each test has its own
-	// contexts. A test binary that runs as the program keeps the environment that its test has set.
-	if filepath.Base(os.Args[0]) != "eider" {
-		_ = os.Setenv("EIDER_CONTEXTS_FILE", "contexts.json")
-		for _, variable := range userVariables {
-			_ = os.Unsetenv(variable)
-		}
+
+	// A test binary that runs as the program keeps the environment that its test has set.
+	if filepath.Base(os.Args[0]) == "eider" {
+		return
 	}
+
+	// Commands must never reach the clusters of the user. With a relative path, each test has its own
+	// contexts.
+	_ = os.Setenv("EIDER_CONTEXTS_FILE", "contexts.json")
+	for _, variable := range userVariables {
+		_ = os.Unsetenv(variable)
+	}
+
 	for _, variable := range []string{"GOTMPDIR", "TMPDIR"} { // t.TempDir prefers the former
 		if dir := os.Getenv(variable); len(dir)+socketRoom > maxSocketPath {
 			_ = os.Setenv(variable, "/tmp")
