@@ -46,7 +46,7 @@ vuln: $(BIN)/govulncheck ## fail if the binary calls code with a known vulnerabi
 clients: $(BIN)/pebble $(BIN)/external-dns ## build an ACME server and external-dns for their tests (some minutes, 1 GB of modules)
 
 $(BIN)/pebble:
-	$(call install,github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.1)
+	$(call install,github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3)
 
 $(BIN)/external-dns:
 	$(call install,sigs.k8s.io/external-dns@$(EXTERNAL_DNS))
