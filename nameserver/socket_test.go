@@ -367,15 +367,20 @@ func (l *connLimiter) busyClients() (n int) {
 	return n
 }
 
+// makeIdleInOrder queries over each connection, so that the first one has been idle the longest.
+func makeIdleInOrder(t *testing.T, s *Server, conns ...net.Conn) {
+	t.Helper()
+	for _, c := range conns {
+		requireAnswer(t, c) // the reply may arrive before the connection counts as idle
+		testenv.Until(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
+	}
+}
+
 func TestTCPLimitEvictsLongestIdleConnection(t *testing.T) {
 	s, addrs := serve(t, Options{Addrs: []string{"127.0.0.1:0"}, MaxTCP: 3, MaxTCPPerPrefix: 2})
 	first := dial(t, addrs[0])
 	second := dial(t, addrs[0])
-	for _, c := range []net.Conn{first, second} {
-		requireAnswer(t, c)
-		// Wait until it is idle, so that the first connection is certainly idle the longest.
-		testenv.Until(t, "no client is busy", func() bool { return s.tcp.limiter.busyClients() == 0 })
-	}
+	makeIdleInOrder(t, s, first, second)
 
 	requireAnswer(t, dial(t, addrs[0]))
 

@@ -164,9 +164,7 @@ func TestPartialTCPQueryDoesNotResetIdleTime(t *testing.T) {
 	question := frame(t, addressQuery("www.example.org."))
 	first := dial(t, addrs[0])
 	second := dial(t, addrs[0])
-	requireAnswer(t, first)
-	requireAnswer(t, second)
-	requireAnswer(t, second) // now it has been idle for less time than the first
+	makeIdleInOrder(t, s, first, second)
 
 	mustWrite(t, first, question[:1])
 	testenv.Until(t, "a goroutine waits for the rest of the query", func() bool { return s.tcp.limiter.detached() == 1 })
