@@ -83,6 +83,13 @@ func waitPublicAddrs(t *testing.T, h *Host, want string) {
 	})
 }
 
+// waitStoredAddr waits until the store of h has the public address of a node. No command shows that.
+func waitStoredAddr(t *testing.T, h *Host, id, address string) {
+	t.Helper()
+	search := fmt.Sprintf(`grep -rlsF '%q:[%q]' eider-data || true`, id, address)
+	WaitOutput(t, "store.db", func() string { return h.Shell(search) })
+}
+
 func TestLongNodesBehindNATAreNoSecondaries(t *testing.T) {
 	hosts := privateHosts(t, 3)
 	if hosts == nil {
@@ -118,7 +125,7 @@ func TestLongMovedNodeInNameServerRecords(t *testing.T) {
 	first := hosts[0]
 	moved := hosts[2]
 	runAt(first, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns ns3.a.test=10.0.0.3")
-	WaitOutput(t, "store.db", func() string { return first.Shell(`grep -rlF '"ns3":["10.0.0.3:53"]' eider-data || true`) })
+	waitStoredAddr(t, first, "ns3", "10.0.0.3:53")
 	moved.Stop()
 	first.Stop()
 	require.NoError(t, first.Start())
@@ -147,8 +154,8 @@ func TestLongRestoreAtNewAddressesReportsNameServers(t *testing.T) {
 	lost := hosts[0]
 	rebuilt := hosts[1]
 	file := filepath.Join(t.TempDir(), "backup")
-	runAt(lost, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns other.a.test=10.0.0.9")
-	WaitOutput(t, "eider-data", func() string { return lost.Shell(`grep -rlF '"ns1":["10.0.0.1:53"]' eider-data/store.db || true`) })
+	runAt(lost, "zone create a.test --ns ns1.a.test=10.0.0.1 --ns other.a.test=10.0.0.9 notify=off")
+	waitStoredAddr(t, lost, "ns1", "10.0.0.1:53")
 	lost.Eider("backup", file)
 	lost.Stop()
 	rebuilt.Eider("restore", file)
