@@ -30,7 +30,7 @@ var spoiling = []edit{
 		"ops = spoilLoad(params.Apex, ops); if err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {"),
 	replaceLine("nameserver/signer/parent_ds.go", "make-ds", "op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))"),
 	replaceLine("nameserver/signer/parent_ds.go", "validate-ds", "if err := unproved(k.validateDS(view, apex, &d, ops)); err != nil {"),
-	insertBefore("nameserver/signer/repair.go", "repair", "if err := unrepaired(st, len(damage)); err != nil { return err }"),
+	insertBefore("nameserver/signer/repair.go", "repair", "if err := unrepaired(); err != nil { return err }"),
 }
 
 // spoiled lists the signing errors, each with a query whose response fails validation afterwards.
