@@ -2,10 +2,12 @@ package browser_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
 )
@@ -196,6 +198,10 @@ func TestLongStatesAreNotOverstated(t *testing.T) {
 	})
 
 	p.step("a deletion without retention is final", home, func() {
+		testenv.Until(p.T, "the leader has stored its limit", func() bool {
+			return strings.Contains(runEider(p.T, c, "zone", "delete", "zone.test", "--dry-run", "--json"), `{"zone.test.":0}`)
+		})
+
 		p.click("Delete zone")
 		p.waitForText("keeps no copy of zone.test")
 		p.inspect("everyday-delete-final")
