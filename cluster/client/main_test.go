@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	must(cluster.Run("certificate", "init"))
 	check(node.Start())
 	defer cluster.StopAll()
-	must(cluster.Run("cluster", "wait", "--leader", "--timeout", eidertest.Patience.String()))
+	must(cluster.Run("cluster", "wait", "-c", cluster.Config, "--leader", "--timeout", eidertest.Patience.String()))
 
 	ctx := context.Background()
 	admin := must(client.Connect(ctx, client.Options{Addresses: []string{node.Socket}}))
