@@ -16,8 +16,8 @@ import (
 
 const (
 	// firstPort and lastPort are below the range that systems use for outgoing connections, and
-	// above the ports of `make run`.
-	firstPort, lastPort = 10_100, 32_000
+	// above the ports of `make run` and those from which PowerDNS picks its source ports at random.
+	firstPort, lastPort = 20_000, 32_000
 	// blockSize is the number of ports that a process reserves at once. It listens on the first one
 	// for its whole lifetime, which reserves the others.
 	blockSize = 50
