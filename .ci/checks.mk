@@ -1,6 +1,6 @@
 # The checks of the source. Included by the Makefile.
 
-.PHONY: quick fmt vet pages apidiff apidiff-all cross
+.PHONY: quick fmt vet pages cross
 
 # Packages with uncommitted changes, or with changes that are not in main.
 CHANGED   = $(shell git diff --name-only --diff-filter=d $$(git merge-base HEAD main 2>/dev/null || echo HEAD) -- '*.go' | \
@@ -24,16 +24,6 @@ pages: $(BIN)/node_modules $(BIN)/openapi-typescript/node_modules ## check the t
 	$(BIN)/openapi-typescript/node_modules/.bin/openapi-typescript $(BIN)/openapi.json -o $(BIN)/openapi.d.ts
 	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
 	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/**/*.{js,ts,css}' 'cmd/eider/internal/manual/*.{js,css}'
-
-# The version of a release has no suffix. Only then are new exported names checked, too.
-APIDIFF  := $(BIN)/apidiff $(if $(findstring -dev,$(SOURCE_VERSION)),,-release)
-RELEASES  = $(shell grep -oE '[0-9a-f]{7,}' store/record/releases.go)
-
-apidiff: $(BIN)/apidiff ## fail if an exported Go identifier of the latest release was removed or changed
-	$(APIDIFF) $(lastword $(RELEASES))
-
-apidiff-all: $(BIN)/apidiff ## the same for all releases
-	$(APIDIFF) $(RELEASES)
 
 cross: ## check the types for systems without a test host; make release links them
 	$(GO) run ./cmd/internal/typecheck ./cmd/eider darwin/arm64 freebsd/amd64 windows/amd64

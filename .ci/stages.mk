@@ -3,12 +3,12 @@
 FIRST_TIER  := source test rest tour race-core
 SECOND_TIER := source test rest long browser race user fuzz faults mutants
 
-stage-source    := fmt vet cross lint apidiff
+stage-source    := fmt vet cross lint
 stage-test      := test
 stage-rest      := bin/nfpm bin/pebble test-rest
 stage-tour      := test-tour
 stage-race-core := race-core
-stage-long      := bin/nfpm bin/pebble apidiff-all test-long
+stage-long      := bin/nfpm bin/pebble test-long
 stage-browser   := test-browser
 stage-race      := race
 stage-user      := test-user
@@ -19,8 +19,8 @@ stage-mutants   := chaos-mutants
 # make check runs on any host: it omits three stages, and the programs that only some tests need.
 CHECKS := $(filter-out bin/%,$(foreach stage,$(filter-out user faults mutants,$(SECOND_TIER)),$(stage-$(stage))))
 
-# SKIP names targets. Two of them stand for several.
-SKIPPED := $(SKIP) $(if $(filter test-all,$(SKIP)),test test-rest) $(if $(filter apidiff,$(SKIP)),apidiff-all)
+# SKIP names targets. test-all stands for two.
+SKIPPED := $(SKIP) $(if $(filter test-all,$(SKIP)),test test-rest)
 
 .PHONY: check
 

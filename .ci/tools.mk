@@ -16,9 +16,6 @@ mkdir -p "$$dir" 2>/dev/null && [ -w "$$dir" ] || dir='$(abspath $(BIN))/tools';
 cp "$$dir/$(@F)" $@.new; mv $@.new $@
 endef
 
-$(BIN)/apidiff: $(wildcard .ci/apidiff/*)
-	$(GO) build -C .ci/apidiff -o '$(abspath $@)' .
-
 # Type checker, formatter and accessibility checker for the web interface.
 $(BIN)/node_modules:
 	@mkdir -p $(BIN)

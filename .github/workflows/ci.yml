@@ -43,7 +43,7 @@ jobs:
       - uses: actions/cache@v5
         with:
           path: ~/.cache/eider # earlier releases and tools
-          key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk', '.ci/apidiff/*') }}
+          key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk') }}
       # With cgroup v2, podman can create groups only below one without processes.
       - name: Leave the root cgroup
         run: |

@@ -160,7 +160,7 @@ func TestFirstTierRunsAllItsStagesAndRecordsNone(t *testing.T) {
 	r := c.run("", "SEED=7", "on_test=false")
 
 	assert.False(t, r.hasPassed)
-	assert.Subset(t, r.targets, []string{"lint", "apidiff", "test", "test-rest", "test-tour", "race-core", "skips"})
+	assert.Subset(t, r.targets, []string{"lint", "test", "test-rest", "test-tour", "race-core", "skips"})
 	assert.NoFileExists(t, "bin/stages/rest.passed")
 }
 
