@@ -7,7 +7,7 @@ type PastRelease struct {
 	Level   uint16 // the highest feature level that it supports
 }
 
-// PastReleases returns all releases, the oldest first. `make apidiff` reads the commits from this file.
+// PastReleases returns all releases, the oldest first.
 func PastReleases() []PastRelease {
 	return []PastRelease{
 		{"0.1.0", "28f9352", Level3},
@@ -21,6 +21,7 @@ func PastReleases() []PastRelease {
 		{"1.3.0", "e0107c95", Level11},
 		{"1.4.0", "c734f52f", Level12},
 		{"1.5.0", "c794ade0", Level13},
+		{"1.6.0", "dc8b454c", Level14},
 	}
 }
 
