@@ -67,6 +67,8 @@ var features = []struct {
 	{Level14, "DNS updates into a view (acl add --allow update --view)"},
 	{Level14, "a longer history in busy zones, and changes by people that stay listed beyond it"},
 	{Level14, "failed queries to a parent zone in dnssec status"},
+	{Level15, "access rules that end with their zone"},
+	{Level15, "views that a TSIG key selects"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

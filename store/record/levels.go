@@ -49,8 +49,10 @@ const (
 	// exceed their defaults while there is room, and changes by people are archived when they are dropped.
 	// The signing state says whether queries to the parent zone fail.
 	Level14 = 14
+	// Level15 (1.7.0) makes the grants of a deleted zone dormant.
+	Level15 = 15
 
-	latestLevel = Level14
+	latestLevel = Level15
 )
 
 // Features of level 4.
@@ -229,4 +231,13 @@ const (
 	JournalArchiveLevel = Level14
 	// FailedPollLevel is the feature level from which ZoneSigning says that the parent zone cannot be queried.
 	FailedPollLevel = Level14
+)
+
+// Features of level 15.
+const (
+	// DormantGrantsLevel is the feature level from which the access rules of a deleted zone grant
+	// nothing until that zone returns.
+	DormantGrantsLevel = Level15
+	// ViewKeysLevel is the feature level of views that TSIG keys select.
+	ViewKeysLevel = Level15
 )
