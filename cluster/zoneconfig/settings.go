@@ -139,6 +139,7 @@ var internalSettings = []zoneSetting{
 	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},
 	{key: "old server of the migration", number: record.ZoneMigrated, level: record.MigratedLevel, restore: restored},
 	{key: "name servers that are secondaries", number: record.ZoneProvenServers, level: record.Level13, restore: restored},
+	{key: "generation", number: record.ZoneGeneration, restore: notRestored, level: record.DormantGrantsLevel},
 	{key: "recent removals", number: record.ZoneRemovals, restore: notRestored},
 	{key: "verification of the delegation", number: record.ZoneDelegation, restore: notRestored},
 	{key: "validation results", number: record.ZoneValidated, restore: notRestored},

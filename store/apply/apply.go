@@ -116,6 +116,7 @@ func (b *batchState) applyEncoded(encoded []byte, earlierPanic error) record.Res
 
 		res = b.applyChange(&c)
 
+		watched = withOtherSettings(watched, b.ch.droppedRules)
 		if len(watched) > 0 && res.Status == record.OK {
 			b.events.record(&c, watched)
 		}
@@ -185,6 +186,9 @@ func (b *batchState) applyAndCheck(c *record.Change) error {
 		return err
 	}
 
+	if err := b.grants.adaptRules(); err != nil {
+		return err
+	}
 	if err := b.catalogs.addNewZones(); err != nil {
 		return err
 	}

@@ -60,6 +60,9 @@ type changeProgress struct {
 
 	contentLost bool // some removed content was not stored and cannot be restored
 
+	nameChanges  []nameChange
+	droppedRules []watchedSetting // the rules that have lost grants without an op of their own
+
 	diffs        uint64 // number of diffs
 	lastDiffZone uint32 // content ID of the last one
 

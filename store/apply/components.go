@@ -27,6 +27,7 @@ type components struct {
 	catalogs    catalogProducer
 	delegations delegationKeeper
 	automatic   automaticRecords
+	grants      grantKeeper
 
 	// Rules that refuse a change.
 	preconditions preconditionRules
@@ -78,6 +79,7 @@ func (b *batchState) connect() {
 	b.catalogs = catalogProducer{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.delegations = delegationKeeper{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.automatic = automaticRecords{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
+	b.grants = grantKeeper{transaction: tx, ch: ch}
 
 	b.preconditions = preconditionRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
 	b.zoneRules = zoneRules{transaction: tx, ch: ch, serials: &b.serials, signed: &b.signed}
@@ -101,7 +103,7 @@ func (b *batchState) connect() {
 	b.zones = zoneOps{
 		transaction: tx, ch: ch, serials: &b.serials, journals: &b.journals, retained: &b.retained, rrsets: &b.rrsets,
 		signed: &b.signed, signatures: &b.signatures, generator: &b.generator, catalogs: &b.catalogs,
-		delegations: &b.delegations, guards: &b.guards,
+		delegations: &b.delegations, guards: &b.guards, grants: &b.grants,
 	}
 	b.loads = loadOps{
 		transaction: tx, ch: ch, serials: &b.serials, retained: &b.retained, rrsets: &b.rrsets,

@@ -85,6 +85,23 @@ func (el *eventLog) watchSettings(c *record.Change) (watched []watchedSetting) {
 	return watched
 }
 
+// watchRule makes the history record a rule that the state machine is about to write.
+func (ch *changeState) watchRule(setting record.Setting) {
+	op := record.DeleteSettingOp(setting)
+	before, _ := ch.tree.Get(watchedKey(&op))
+	ch.droppedRules = append(ch.droppedRules, watchedSetting{&op, eventFormOf(&op, ""), bytes.Clone(before)})
+}
+
+// withOtherSettings appends those of further settings of the cluster that are not watched yet.
+func withOtherSettings(watched, further []watchedSetting) []watchedSetting {
+	for _, w := range further {
+		if !slices.ContainsFunc(watched, func(other watchedSetting) bool { return other.op.IsSetting(w.op.Type) }) {
+			watched = append(watched, w)
+		}
+	}
+	return watched
+}
+
 func watchedKey(op *record.Op) []byte {
 	if op.Kind == record.OpZoneSetting {
 		return codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)

@@ -319,6 +319,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	}
 
 	lo.closeLoad(op.Load, 0) // the content stays
+	lo.zones.grants.noteNewZone(next.apex, next.apexKey)
 	lo.ch.setZone(next)
 	return nil
 }

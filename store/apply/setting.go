@@ -40,7 +40,11 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 		return refuse(record.ReasonSetCluster)
 	}
 
-	value, err := settingValue(op.Data, record.MaxSetting)
+	limit := record.MaxSetting
+	if so.level >= record.DormantGrantsLevel {
+		limit = record.MaxSettingSize(op.Type)
+	}
+	value, err := settingValue(op.Data, limit)
 	if err != nil {
 		return err
 	}

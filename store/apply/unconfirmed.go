@@ -32,7 +32,8 @@ type confirmationStore struct {
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared:
+	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared,
+		record.ZoneGeneration:
 		return true
 	}
 	return isSignerSetting(n)

@@ -124,6 +124,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 		z.restoredSerial = version.Serial
 		z.previous = previousContent{id: newest.ID, serial: newest.Serial}
 	}
+	zo.grants.noteArrival(z.apex, apexKey)
 	zo.ch.setZone(z)
 
 	// By put, so that finish sees a modified SOA and adds a diff for the new serial.

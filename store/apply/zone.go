@@ -21,6 +21,7 @@ type zoneOps struct {
 	catalogs    *catalogProducer
 	delegations *delegationKeeper
 	guards      *guardRules
+	grants      *grantKeeper
 }
 
 // create applies OpZoneCreate.
@@ -94,6 +95,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	if op.Kind == record.OpZoneEnsure && !tombstone {
 		next.origin = contentInvented
 	}
+	zo.grants.noteNewZone(apex, apexKey)
 	zo.ch.setZone(next)
 	return nil
 }
@@ -129,6 +131,9 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.signed.scope.delete(z.apex, zo.zoneSettingValue(apexKey, record.ZoneDNSSEC), zo.zoneSettingValue(apexKey, record.ZoneSigning))
 	}
 
+	generation := zo.generationOf(apexKey)
+	zo.grants.noteDeletion(apex)
+
 	zo.savepoint()
 	if zo.level >= record.UndeleteLevel {
 		zo.retainDeleted(z, last)
@@ -138,7 +143,7 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	}
 
 	zo.tree.Delete(append(append(zo.key[:0], layout.Zone), z.apexKey...))
-	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex))
+	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex, generation))
 
 	z.fate = zoneRemoved
 	z.effect.newVersion = true

@@ -139,9 +139,23 @@ func DecodeCounters(v []byte) (c Counters, ok bool) {
 // firstZoneID is the first id. 0 means no zone.
 const firstZoneID = 1
 
-// AppendTombstone appends the value of a key in layout.Tombstone.
-func AppendTombstone(dst []byte, serial uint32, apex record.Name) []byte {
-	return append(binary.BigEndian.AppendUint32(dst, serial), apex...)
+// AppendTombstone appends the value of a key in layout.Tombstone. It omits the generation
+// (record.ZoneGeneration) if that is 0.
+func AppendTombstone(dst []byte, serial uint32, apex record.Name, generation uint64) []byte {
+	dst = append(binary.BigEndian.AppendUint32(dst, serial), apex...)
+	if generation == 0 {
+		return dst
+	}
+	return binary.BigEndian.AppendUint64(dst, generation)
+}
+
+// TombstoneGeneration returns the generation of a deleted zone. v may be nil.
+func TombstoneGeneration(v []byte) uint64 {
+	apex, _, err := record.NameFromWire(v[min(4, len(v)):])
+	if err != nil || len(v) != 4+len(apex)+8 {
+		return 0
+	}
+	return binary.BigEndian.Uint64(v[4+len(apex):])
 }
 
 // DecodeTombstone returns the last serial of a deleted zone.

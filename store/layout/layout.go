@@ -17,7 +17,7 @@ import (
 const (
 	Observation = 'a' // record.Subject -> record.Observation (observe.go)
 	Setting     = 'c' // number -> value (setting.go)
-	Tombstone   = 'd' // apex -> serial and original spelling of a deleted zone
+	Tombstone   = 'd' // apex -> serial, original spelling and generation of a deleted zone
 	ZoneSetting = 'e' // apex, 0x00, number -> value (zone_setting.go)
 	Conflict    = 'f' // hash of the writer, name, 0x00, type -> record.Conflict (conflicts.go)
 	Context     = 'g' // security contexts of GSS-TSIG, and their indexes

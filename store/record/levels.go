@@ -49,7 +49,7 @@ const (
 	// exceed their defaults while there is room, and changes by people are archived when they are dropped.
 	// The signing state says whether queries to the parent zone fail.
 	Level14 = 14
-	// Level15 (1.7.0) makes the grants of a deleted zone dormant.
+	// Level15 (1.7.0) makes the grants of a deleted zone dormant, and tells the zones of one name apart.
 	Level15 = 15
 
 	latestLevel = Level15

@@ -324,4 +324,6 @@ const (
 	ReasonViewUpdateDefaults
 	ReasonViewUpdateTypes
 	ReasonViewUpdateCut
+	ReasonLimitDropped
+	ReasonRulesFull
 )

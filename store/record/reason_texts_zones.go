@@ -36,6 +36,16 @@ var zoneTexts = map[ReasonNumber]reasonText{
 	ReasonNoVersion:   {CauseSerial, nil, "cannot roll back %v: its version with serial %v is no longer stored"},
 	ReasonZoneExists:  {CauseExists, nil, "cannot create zone %v: it already exists"},
 	ReasonZoneApex:    {CauseRule, nil, "cannot create zone %v: it needs an SOA and at least one NS record"},
+	ReasonLimitDropped: {
+		CauseRule, nil,
+		"cannot create zone %[1]v: it would not get the limit of access rule %[2]v, which is for the deleted zone of that name, " +
+			"so rule %[3]v would grant more; add the limiting rule again, or remove it: eider acl remove --force --zone=%[1]v %[2]v",
+	},
+	ReasonRulesFull: {
+		CauseRule, nil,
+		"cannot change zone %[1]v: the queries that access rule %[2]v allows need a rule of their own, " +
+			"but the limit of %[3]v rules is reached; remove some first",
+	},
 }
 
 // loadTexts has the reasons about loads and imports.

@@ -179,6 +179,18 @@ const MaxTokens = 256
 // of every snapshot, so they are meant for keys and options, not bulk data.
 const MaxSetting = 4096
 
+// MaxSettingSize returns the maximum length of a stored setting in bytes, from DormantGrantsLevel on. An
+// access rule has room to list all its zones once more, as dormant.
+func MaxSettingSize(id Setting) int {
+	if IsRuleSetting(id) {
+		return 2 * MaxSetting
+	}
+	return MaxSetting
+}
+
+// IsRuleSetting reports whether a setting holds an access rule.
+func IsRuleSetting(id Setting) bool { return id >= SettingRules && id < SettingRules+MaxCredentials }
+
 // SettingIs returns the precondition that a setting has a value, or is not set if value is empty.
 func SettingIs(setting Setting, value []byte) Precondition {
 	return Precondition{Kind: PreSettingIs, Type: setting, Data: expectedValue(value)}

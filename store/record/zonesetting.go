@@ -93,6 +93,10 @@ const (
 	// ZoneProvenServers lists the name servers that have proved to be secondaries of the zone
 	// (nameserver/notify), from Level13 on. The state machine does not interpret it.
 	ZoneProvenServers ZoneSetting = 38
+	// ZoneGeneration tells a zone from the other zones that have had its name, in eight bytes. From
+	// DormantGrantsLevel on, the state machine sets it when a new zone follows a deleted one. The first
+	// zone of a name has none. A restore sets it to that of the backup.
+	ZoneGeneration ZoneSetting = 39
 	// ZoneKey is the first of MaxZoneKeys settings with one signing key each. The signer writes
 	// them with OpSigner.
 	ZoneKey ZoneSetting = 0x100
