@@ -92,7 +92,7 @@ func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
 func WithRuleOptions(ctx context.Context, q url.Values) (context.Context, error) {
 	options, err := operator.ParseChangeOptions(q)
 	if options.Force {
-		ctx = access.WithOverride(ctx)
+		ctx = access.AllowWidening(access.WithOverride(ctx))
 	}
 	return ctx, err
 }
@@ -102,13 +102,7 @@ func (o *accessOps) RemoveRule(ctx context.Context, id int) (record.Result, erro
 	return o.RemoveRuleWith(ctx, id, nil)
 }
 
-// RemoveRuleZone removes a zone, in text form, from the access rule with an ID, and the rule with its
-// last zone.
-func (o *accessOps) RemoveRuleZone(ctx context.Context, id int, zone string) (record.Result, error) {
-	return o.RemoveRuleWith(ctx, id, url.Values{"zone": {zone}})
-}
-
-// RemoveRuleWith is RemoveRule with the optional parameters zone and expect of a request.
+// RemoveRuleWith is RemoveRule with the optional parameters zone, expect and force of a request.
 func (o *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (res record.Result, err error) {
 	if o.access == nil {
 		return res, errNoKeys
@@ -126,6 +120,15 @@ func (o *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 	isExpected, err := expectedRule(q)
 	if err != nil {
 		return res, err
+	}
+	options, err := operator.ParseChangeOptions(q)
+	if err != nil {
+		return res, err
+	}
+
+	// Unlike an override, this is open to every administrator, who could also grant the access.
+	if options.Force {
+		ctx = access.AllowWidening(ctx)
 	}
 	return o.access.RemoveRuleIf(ctx, id, apex, isExpected)
 }
@@ -168,8 +171,14 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 		expected = audit.RuleText(&rule)
 	}
 
+	// A script may delete a zone between listing its rules and removing them.
 	return func(r *access.Rule) bool {
-		return audit.RuleText(r) == expected || audit.RuleText(new(level9Rule(*r))) == expected
+		isExpected := func(r access.Rule) bool {
+			r.Dormant = nil
+			text := audit.RuleText(&r)
+			return expected == text || strings.HasPrefix(expected, text+audit.DormantMark)
+		}
+		return isExpected(*r) || isExpected(level9Rule(*r))
 	}, nil
 }
 
@@ -303,6 +312,15 @@ func (o *accessOps) RemoveKey(ctx context.Context, caller operator.Caller, name 
 		return errNoKeys
 	}
 	_, err := o.access.RemoveKey(operator.WithCaller(ctx, caller), name)
+	return err
+}
+
+// RemoveKeyWithRules removes the access rules of a TSIG key, and the key if it exists.
+func (o *accessOps) RemoveKeyWithRules(ctx context.Context, name record.Name) error {
+	if o.access == nil {
+		return errNoKeys
+	}
+	_, err := o.access.RemoveKeyWithRules(ctx, name)
 	return err
 }
 

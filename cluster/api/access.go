@@ -161,7 +161,7 @@ func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 
 func removeRuleRoute(path, summary string) *endpoint.Route {
 	r := previewedRoute(http.MethodDelete, endpoint.EiderPath+path, summary, http.StatusNoContent, removeRule)
-	r.Query = append(r.Query, parameters.ExpectedRule)
+	r.Query = append(r.Query, parameters.ExpectedRule, parameters.ForceRemoval)
 	return r
 }
 
@@ -189,7 +189,7 @@ func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 	}
 
 	switch {
-	case !q.Has("zone") && !q.Has("expect"):
+	case !q.Has("zone") && !q.Has("expect") && !q.Has("force"):
 		_, err = c.Backend.RemoveRule(ctx, id)
 	case c.Admin == nil:
 		err = endpoint.InvalidField("expect", "the backend of this node does not support it")

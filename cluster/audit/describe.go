@@ -136,10 +136,17 @@ var settingNames = map[record.Setting]string{
 	record.SettingClockGaps: "steps of the agreed time",
 }
 
+// DormantMark precedes the dormant zones in RuleText. For a shell, it starts a comment.
+const DormantMark = " # dormant in "
+
 // RuleText formats an access rule as the flags that create it, for lists and logs. Names of the DNS
 // appear as in zone files; RuleOptions quotes them for a shell.
 func RuleText(r *access.Rule) string {
-	return ruleFlags(r, func(flag, name string) string { return flag + " " + name })
+	text := ruleFlags(r, func(flag, name string) string { return flag + " " + name })
+	if len(r.Dormant) > 0 {
+		text += DormantMark + zoneList(r.Dormant)
+	}
+	return text
 }
 
 // RuleOptions returns the options of `eider acl add` that create an access rule.
@@ -149,11 +156,7 @@ func quotedFlag(flag, value string) string { return suggest.Command(flag+"=%v", 
 
 // ruleFlags formats an access rule. nameFlag formats the flags whose values are names of the DNS.
 func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
-	var zones []string
-	for _, zone := range r.Apexes() {
-		zones = append(zones, strings.ReplaceAll(zone.String(), ",", `\044`))
-	}
-	flags := []string{nameFlag("--zone", strings.Join(zones, ","))}
+	flags := []string{nameFlag("--zone", zoneList(r.Apexes()))}
 	if r.Zone == access.EveryZone {
 		flags[0] = quotedFlag("--zone", "*")
 	}
@@ -161,6 +164,15 @@ func ruleFlags(r *access.Rule, nameFlag func(flag, name string) string) string {
 	flags = append(flags, clientFlags(r, nameFlag)...)
 	flags = append(flags, permissionFlags(r, nameFlag)...)
 	return strings.Join(flags, " ")
+}
+
+// zoneList returns the value of --zone for a list of zones.
+func zoneList(apexes []record.Name) string {
+	var zones []string
+	for _, zone := range apexes {
+		zones = append(zones, strings.ReplaceAll(zone.String(), ",", `\044`))
+	}
+	return strings.Join(zones, ",")
 }
 
 // clientFlags formats the parts of an access rule that select its clients.

@@ -61,18 +61,24 @@ func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
 	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}}, NoBody{})
 }
 
-// RemoveRuleZone removes a zone from an access rule, and the rule with its last zone. A node of an
-// earlier release ignores the zone.
-func (c *Client) RemoveRuleZone(ctx context.Context, id int, apex record.Name) (Changed, error) {
-	return v1RemoveRule.call(ctx, c, url.Values{"id": {strconv.Itoa(id)}, "zone": {nameText(apex)}}, NoBody{})
+// RuleRemoval has the options of RemoveRuleWith.
+type RuleRemoval struct {
+	Zone     record.Name // remove only this zone, and the rule with its last zone
+	Expected string      // fail unless the rule has this JSON, or this text in `eider acl list`
+	Force    bool        // remove it even if that widens access
 }
 
-// RemoveExpectedRule is RemoveRuleZone, or RemoveRule if apex is empty. It fails unless the rule is the
-// expected one, which is its JSON or its text in `eider acl list`.
-func (c *Client) RemoveExpectedRule(ctx context.Context, id int, apex record.Name, expected string) (Changed, error) {
-	q := url.Values{"id": {strconv.Itoa(id)}, "expect": {expected}}
-	if apex != "" {
-		q.Set("zone", nameText(apex))
+// RemoveRuleWith is RemoveRule with options.
+func (c *Client) RemoveRuleWith(ctx context.Context, id int, o RuleRemoval) (Changed, error) {
+	q := url.Values{"id": {strconv.Itoa(id)}}
+	if o.Zone != "" {
+		q.Set("zone", nameText(o.Zone))
+	}
+	if o.Expected != "" {
+		q.Set("expect", o.Expected)
+	}
+	if o.Force {
+		q.Set("force", "1")
 	}
 	return v1RemoveRule.call(ctx, c, q, NoBody{})
 }

@@ -35,8 +35,8 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 		"waiting":           func() { c.Wait(ctx, WaitFor{Zone: name}) },
 		"later zones":       func() { c.ZonesAfter(ctx, name, nil) },
 		"queries":           func() { c.Tail(ctx, tail.Filter{Zone: name}, nil) },
-		"an expected rule":  func() { c.RemoveExpectedRule(ctx, 1, name, "{}") },
-		"zone of a rule":    func() { c.RemoveRuleZone(ctx, 1, name) },
+		"an expected rule":  func() { c.RemoveRuleWith(ctx, 1, RuleRemoval{Zone: name, Expected: "{}"}) },
+		"zone of a rule":    func() { c.RemoveRuleWith(ctx, 1, RuleRemoval{Zone: name}) },
 	} {
 		query.Store("")
 		call()

@@ -134,7 +134,7 @@ func TestOlderNodeDoesNotPreviewAnExpectedRule(t *testing.T) {
 	sandbox, err := New(server.Listener.Addr().String()).OpenSandbox(t.Context())
 	require.NoError(t, err)
 	defer sandbox.Close()
-	_, refusal := sandbox.Client.RemoveExpectedRule(t.Context(), 1, "", "{}")
+	_, refusal := sandbox.Client.RemoveRuleWith(t.Context(), 1, RuleRemoval{Expected: "{}"})
 	assert.ErrorContains(t, refusal, "older release", "got %v, want an error about the release", refusal)
 }
 

@@ -126,7 +126,11 @@ var (
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
 		query{parameters.ForceRule, timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
 	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
-		query{{"id", "ID of the rule"}, {"zone", "remove only this zone from the rule"}, parameters.ExpectedRule, timeoutParam},
+		query{
+			{"id", "ID of the rule"},
+			{"zone", "remove only this zone from the rule"},
+			parameters.ExpectedRule, parameters.ForceRemoval, timeoutParam,
+		},
 	).oneChange("")
 
 	v1Tokens   = getJSON[[]tokens.Token]("/v1/tokens", adminRole, "API tokens without their secrets", nil)

@@ -75,7 +75,7 @@ func NewWarning(code string, s Subject, text string) Warning {
 
 // Override is an owner or a guard that refuses a change unless it is overridden.
 type Override struct {
-	Kind string `json:"kind"` // owner or guard, as in the parameter force
+	Kind string `json:"kind"` // owner or guard, as in the parameter force; or access, which needs force=1
 	Subject
 	Owner record.OwnerID `json:"owner,omitempty"`
 	Guard string         `json:"guard,omitempty"`

@@ -10,6 +10,7 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -22,6 +23,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -280,11 +282,18 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 	return secret, res, err
 }
 
-// Remove removes a token. Nodes reject it as soon as they have applied the change.
+// Remove removes a token with its access rules. Nodes reject it as soon as they have applied the change.
 func (s *Store) Remove(ctx context.Context, name string) (record.Result, error) {
 	return tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
-		return tokenList.RemoveIndexed(&s.index, e, name, &NotFoundError{name})
+		return cmp.Or(tokenList.RemoveIndexed(&s.index, e, name, &NotFoundError{name}), removeRules(e, access.Client{Token: name}))
 	})
+}
+
+// removeRules adds the removal of a client's access rules to an edit, so that no later holder of its name gets them.
+func removeRules(e *slots.Edit, client access.Client) error {
+	change, err := access.RemoveRulesOf(e, client)
+	e.Include(change)
+	return err
 }
 
 func checkName(name string) error {

@@ -2,11 +2,13 @@ package tokens
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -224,10 +226,10 @@ func (s *UserStore) update(ctx context.Context, missing error, matches userFilte
 	})
 }
 
-// Remove removes a user and ends their sessions.
+// Remove removes a user with their access rules, and ends their sessions.
 func (s *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
 	return userList.Update(ctx, s.store.cluster(), func(e *slots.Edit) error {
-		return userList.RemoveIndexed(&s.index, e, name, &NoUserError{name})
+		return cmp.Or(userList.RemoveIndexed(&s.index, e, name, &NoUserError{name}), removeRules(e, access.Client{Person: name}))
 	})
 }
 

@@ -70,7 +70,8 @@ func checkedInputs() []checkedInput {
 		{"key remove schlüssel", "DELETE keys/schlüssel", false, "", ""},
 
 		rule("bücher.example", "query", "--prefix 10.1.2.3/8,::1", `"prefixes":["10.1.2.3/8","::1"]`, "no longer query xn--", "10.0.0.0/8"),
-		{"acl remove 3", "DELETE rules/3", false, "all clients can query xn--", ""},
+		{"acl remove 3", "DELETE rules/3", true, "no rule for queries of xn--", ""},
+		{"acl remove 3 --force", "DELETE rules/3?force=1", false, "", ""},
 		rule("bücher.example", "update", "--key k --name subtree:büro.bücher.example --type EUI48",
 			key+`,"owner":"subtree:büro.bücher.example","types":["EUI48"]`, "", "subtree:xn--bro-hoa.xn--"),
 		rule("bücher.example", "transfer", "--key k --own", key+`,"own":true`, "also limits rule 3", ""),
@@ -79,8 +80,8 @@ func checkedInputs() []checkedInput {
 		rule("later.example", "transfer", "--key k", key, "zone later.example. does not exist", ""),
 		{"key remove k", "DELETE keys/k", true, "remove that rule first", ""},
 		create("later.example", false, "already existed", ""),
-		{"zone delete later.example", step("delete-zone", "later.example.", ""), false, "will remain", ""},
-		{"zone undelete later.example", "POST zones/later.example/undelete", false, "will apply to it again", ""},
+		{"zone delete later.example", step("delete-zone", "later.example.", ""), false, "", ""},
+		{"zone undelete later.example", "POST zones/later.example/undelete", false, "", ""},
 
 		set("bücher.example", "notify", "only:PEER%k", "gets no NOTIFY"),
 		set("bücher.example", "notify", "only:PEER%typo", "key typo. does not exist"),

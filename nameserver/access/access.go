@@ -298,6 +298,10 @@ type Rule struct {
 
 	// ExceptKeys are keys, in lower case, to whose messages a rule with only Prefixes does not apply.
 	ExceptKeys []record.Name
+
+	// Dormant are the deleted zones of the rule, for which it allows nothing but queries. Only the state
+	// machine adds one. The rules of a Snapshot have none.
+	Dormant []record.Name
 }
 
 // MaxRuleList is the maximum number of prefixes of a rule, and also of types.

@@ -116,17 +116,23 @@ func newSnapshot(rules []*Rule) *Snapshot {
 		if r == nil {
 			continue
 		}
-		s.all.add(r)
-		s.hasOwnRules = s.hasOwnRules || r.Own
-		s.hasMemberRules = s.hasMemberRules || r.Members
-		for _, zone := range r.Apexes() {
-			addToZone(s.rules, zone.Lower(), zone, r)
-			if r.Allow&Query != 0 {
-				addToZone(s.queryRules, string(zone.Key()), zone, r)
-			}
+		for _, part := range r.effectiveParts() {
+			s.addRule(part)
 		}
 	}
 	return s
+}
+
+func (s *Snapshot) addRule(r *Rule) {
+	s.all.add(r)
+	s.hasOwnRules = s.hasOwnRules || r.Own
+	s.hasMemberRules = s.hasMemberRules || r.Members
+	for _, zone := range r.Apexes() {
+		addToZone(s.rules, zone.Lower(), zone, r)
+		if r.Allow&Query != 0 {
+			addToZone(s.queryRules, string(zone.Key()), zone, r)
+		}
+	}
 }
 
 func addToZone[K comparable](sets map[K]*ruleSet, key K, apex record.Name, r *Rule) {

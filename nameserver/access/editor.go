@@ -18,9 +18,9 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// View is a Reader that must be closed after use.
+// View is a state that must be closed after use.
 type View interface {
-	Reader
+	ZoneState
 	Close()
 }
 
@@ -47,10 +47,15 @@ type NotFoundError struct{ What string }
 
 func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
-// edit proposes the writes of build to keys and rules.
+// edit proposes the writes of build to keys and rules. Without AllowWidening, they must pass CheckWidening.
 func (e *Editor) edit(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
 	cluster := slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.propose, CatchUp: e.CatchUp, Queue: &e.queue}
-	return keyList.Update(ctx, cluster, build)
+	return keyList.Update(ctx, cluster, func(edit *slots.Edit) error {
+		if err := build(edit); err != nil || ctx.Value(wideningKey{}) != nil {
+			return err
+		}
+		return CheckWidening(edit.Before().(View), edit)
+	})
 }
 
 // KeyInfo is a key without its secret.
@@ -143,7 +148,7 @@ func (e *Editor) checkUnused(name record.Name) error {
 		name, text, suggest.Command("eider zone show %v", zone), suggest.Command("eider zone set %v %v=VALUE", zone, setting))
 }
 
-// RemoveKey removes a key. It fails if a rule or a zone setting contains the key.
+// RemoveKey removes a key with its dormant grants. It fails if another rule or a zone setting contains the key.
 func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result, error) {
 	name = name.Lower()
 	if e.CatchUp != nil { // another node may just have added the key to a zone setting
@@ -151,15 +156,33 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 	}
 	return e.edit(ctx, func(edit *slots.Edit) error {
 		for _, r := range RulesIn(edit) {
-			if r.Key == name {
+			switch {
+			case r.Key != name:
+			case r.hasNoEffect():
+				edit.Write(ruleList.Setting(r.ID-1), nil)
+			default:
 				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: %s",
-					r.ID, r.Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
+					r.ID, r.effectiveParts()[0].Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
 		if err := e.checkUnused(name); err != nil {
 			return err
 		}
 		return keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
+	})
+}
+
+// RemoveKeyWithRules removes all rules of a key in one step, and the key if it exists. It fails if a zone
+// setting contains the key.
+func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (record.Result, error) {
+	name = name.Lower()
+	return e.edit(ctx, func(edit *slots.Edit) error {
+		for _, r := range RulesIn(edit) {
+			if r.Key == name {
+				edit.Write(ruleList.Setting(r.ID-1), nil)
+			}
+		}
+		return cmp.Or(e.checkUnused(name), keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil))
 	})
 }
 
@@ -190,11 +213,15 @@ const mappedBits = 96
 
 // AddRule adds a rule and returns its ID.
 func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result, err error) {
+	if len(r.Dormant) > 0 {
+		return 0, res, errDormantInput
+	}
+
 	res, err = e.storeRule(ctx, r, func(edit *slots.Edit, r Rule) error {
 		if err := checkOwnKey(edit, &r, 0); err != nil {
 			return err
 		}
-		id = ruleList.Add(edit, r) + 1
+		id = addRule(edit, r) + 1
 		return nil
 	})
 	return id, res, err
@@ -214,7 +241,7 @@ func (e *Editor) ReplaceRuleIf(ctx context.Context, id int, r Rule, isExpected f
 		if err := checkOwnKey(edit, &r, id); err != nil {
 			return err
 		}
-		ruleList.Set(edit, id-1, r)
+		ruleList.Set(edit, id-1, r.replacementOf(&previous))
 		return nil
 	})
 	return err
@@ -320,7 +347,14 @@ var keyList = slots.Declare(slots.List[sealedKey]{
 var ruleList = slots.Declare(slots.List[Rule]{Kind: slots.Kind{
 	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
 	Counter: counter, Position: 1, Level: record.Level1, ValueLevel: ruleLevel, Restore: slots.WithZones,
-}})
+}, Size: ruleSize})
+
+// ruleSize returns the size of a rule without its dormant zones, for which there is further room.
+func ruleSize(r Rule) int {
+	r.Dormant = nil
+	value, _ := json.Marshal(r) // the caller encodes it, too
+	return len(value)
+}
 
 // ruleLevel returns the feature level of a rule that the releases cannot parse. They ignore such a
 // rule, and thus also its limit to own records and its restriction of queries.
@@ -329,6 +363,8 @@ func ruleLevel(value []byte) uint16 {
 	switch err := json.Unmarshal(value, &r); {
 	case err != nil:
 		return 0
+	case len(r.Dormant) > 0:
+		return record.DormantGrantsLevel
 	case r.UpdatesView():
 		return record.ViewUpdateLevel
 	case len(r.ExceptKeys) > 0:
@@ -402,10 +438,26 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 		if slot >= 0 && slot < ruleList.Limit && edit.Setting(ruleList.Setting(slot)) == nil {
 			ruleList.Set(edit, slot, r)
 		} else {
-			ruleList.Add(edit, r)
+			addRule(edit, r)
 		}
 	}
+	if err := checkLimitsStay(view, edit); err != nil {
+		return record.Change{}, err
+	}
+
 	edit.SkipUnchanged()
+	return edit.Change()
+}
+
+// RemoveRulesOf returns the change that removes the rules that name a token or a user. It belongs to the
+// change that removes the credential, and has a precondition even if there are no rules.
+func RemoveRulesOf(view Reader, client Client) (record.Change, error) {
+	edit := ruleList.Edit(view)
+	for slot, r := range ruleList.All(view) {
+		if (r.Token != "" && r.Token == client.Token) || (r.Person != "" && r.Person == client.Person) {
+			edit.Write(ruleList.Setting(slot), nil)
+		}
+	}
 	return edit.Change()
 }
 

@@ -41,6 +41,8 @@ type ruleJSON struct {
 	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
 
 	ExceptKeys []string `json:"except_keys,omitempty"` // needs record.ExceptKeysLevel
+
+	Dormant []string `json:"dormant,omitempty"` // needs record.DormantGrantsLevel; the state machine writes it last
 }
 
 // JSONType returns the type that MarshalJSON encodes, for the OpenAPI document.
@@ -75,6 +77,9 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 	j.ReplacePTR = r.ReplacePTR
 	for _, zone := range r.Zones {
 		j.Zones = append(j.Zones, zone.String())
+	}
+	for _, zone := range r.Dormant {
+		j.Dormant = append(j.Dormant, zone.String())
 	}
 	if len(r.Zones) == 0 {
 		j.Zone = r.Zone.String()
@@ -126,6 +131,11 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	zones, err := parseZones(j.Zone, j.Zones)
 	if err != nil {
 		return inMember("zone", fmt.Errorf("zone: %w", err))
+	}
+	if len(j.Dormant) > 0 {
+		if r.Dormant, err = parseZones("", j.Dormant); err != nil {
+			return inMember("dormant", fmt.Errorf("dormant: %w", err))
+		}
 	}
 	*r = r.WithZones(zones...)
 

@@ -30,6 +30,15 @@ func (r Rule) WithZones(zones ...record.Name) Rule {
 			r.Zones = append(r.Zones, zone)
 		}
 	}
+
+	wasDormant := r.Dormant
+	r.Dormant = nil
+	for _, zone := range r.Zones {
+		if slices.ContainsFunc(wasDormant, zone.Equal) {
+			r.Dormant = append(r.Dormant, zone)
+		}
+	}
+
 	if len(r.Zones) == 1 {
 		r.Zone = r.Zones[0]
 		r.Zones = nil

@@ -11,7 +11,7 @@ import (
 
 // SecretCluster is the cluster with which a Secret compares its file.
 type SecretCluster struct {
-	View func() View
+	View func() slots.View
 	// Sealed iterates over the stored values that Seal has returned.
 	Sealed iter.Seq[slots.Sealed]
 	// Majority returns the Fingerprint that most members report, or "". It is called only while
@@ -34,7 +34,7 @@ func (s *Secret) SkipSettled(list func(basis string, isSettled func(slots.Sealed
 	s.listUnsettled = list
 }
 
-func (s *Secret) view() View {
+func (s *Secret) view() slots.View {
 	if s.cluster == nil {
 		empty, _ := slots.OrEmpty(nil)
 		return empty

@@ -73,7 +73,10 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 
 			write(tt.files[:1])
 			s := NewClusterSecret(path,
-				SecretCluster{View: f.View, Sealed: slices.Values(values), Majority: func() string { return majority }})
+				SecretCluster{
+					View:   func() slots.View { return f.View() },
+					Sealed: slices.Values(values), Majority: func() string { return majority },
+				})
 			for _, digit := range tt.files[1:] {
 				write(string(digit))
 				s.Check()

@@ -37,7 +37,10 @@ func startReplacement(t *testing.T) replacement {
 
 func (r replacement) restart() {
 	r.Secret = NewClusterSecret(r.Secret.path,
-		SecretCluster{View: r.View, Sealed: slices.Values([]slots.Sealed{}), Majority: func() string { return "" }})
+		SecretCluster{
+			View:   func() slots.View { return r.View() },
+			Sealed: slices.Values([]slots.Sealed{}), Majority: func() string { return "" },
+		})
 }
 
 // want requires an error with this text, or no error if it is empty.

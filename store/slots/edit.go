@@ -52,7 +52,8 @@ type Edit struct {
 	next     []byte // value of the counter after the writes, but with the previous version
 	written  map[record.Setting][]byte
 	ops      []record.Op // of the next change
-	err      error       // of the first write that failed
+	included record.Change
+	err      error // of the first write that failed
 }
 
 // Edit starts an edit of the list, and of others with its counter. The edit reads view.
@@ -70,6 +71,9 @@ func (e *Edit) Setting(id record.Setting) []byte {
 	}
 	return e.view.Setting(id)
 }
+
+// Before returns the view that the edit reads, without its writes.
+func (e *Edit) Before() Reader { return e.view }
 
 // Extra returns the further data of the counter. The caller may modify it.
 func (e *Edit) Extra() []byte { return e.next[len(e.next)-e.counter.Extra:] }
@@ -95,6 +99,9 @@ func (e *Edit) Write(id record.Setting, value []byte) {
 	e.ops = append(e.ops, op)
 }
 
+// Include makes a change of lists with another counter a part of the next change, if that has writes.
+func (e *Edit) Include(c record.Change) { e.included = c }
+
 // SkipUnchanged drops the writes of values that the view already has.
 func (e *Edit) SkipUnchanged() {
 	e.ops = slices.DeleteFunc(e.ops, func(op record.Op) bool { return bytes.Equal(e.written[op.Type], e.view.Setting(op.Type)) })
@@ -103,19 +110,35 @@ func (e *Edit) SkipUnchanged() {
 // Set writes an entry to a slot. Like Add and Put, it leaves errors to Edit.Change.
 func (l *List[T]) Set(e *Edit, slot int, entry T) {
 	value, err := json.Marshal(entry)
-	if len(value) > record.MaxSetting {
-		err = fmt.Errorf("the %s is too long: %d bytes, at most %d are possible; split it", l.Name, len(value), record.MaxSetting)
+	size := len(value)
+	if l.Size != nil {
+		size = l.Size(entry)
+	}
+	if size > record.MaxSetting {
+		err = fmt.Errorf("the %s is too long: %d bytes, at most %d are possible; split it", l.Name, size, record.MaxSetting)
 	}
 	e.err = cmp.Or(e.err, err)
 	e.Write(l.Setting(slot), value)
 }
 
+// firstFree returns the first slot without a value, which may be beyond the capacity.
+func (k *Kind) firstFree(view Reader) (slot int) {
+	used := k.Used(view)
+	for slot < used && view.Setting(k.Setting(slot)) != nil {
+		slot++
+	}
+	return slot
+}
+
+// IsFull reports whether Add would fail.
+func (k *Kind) IsFull(view Reader) bool {
+	return k.Used(view) >= k.Capacity(view) && k.firstFree(view) >= k.Capacity(view)
+}
+
 // Add writes an entry to the first free slot.
 func (l *List[T]) Add(e *Edit, entry T) (slot int) {
 	used := l.Used(e)
-	for slot < used && e.Setting(l.Setting(slot)) != nil {
-		slot++
-	}
+	slot = l.firstFree(e)
 	if capacity := l.Capacity(e); slot >= capacity {
 		advice := "remove some first"
 		if capacity < l.Limit {
@@ -175,6 +198,11 @@ func (e *Edit) Change() (record.Change, error) {
 	binary.BigEndian.PutUint64(e.next, version)
 	e.required = bytes.Clone(e.next)
 	c.Ops = slices.Insert(c.Ops, at, record.SetSettingOp(e.counter.Setting, e.required))
+
+	c.Pre = append(c.Pre, e.included.Pre...)
+	c.Ops = append(c.Ops, e.included.Ops...)
+	c.Level = max(c.Level, e.included.Level)
+	e.included = record.Change{}
 	return c, nil
 }
 

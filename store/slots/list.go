@@ -50,6 +50,8 @@ type List[T any] struct {
 	Terms func(T) []string
 	// Decode reports false for an invalid entry, which keeps its slot. The default is json.Unmarshal.
 	Decode func(value []byte) (T, bool)
+	// Size returns the bytes of an entry that count toward record.MaxSetting. The default is all of them.
+	Size func(T) int
 	// Describe returns the audit text, without secrets. label has the name, number and key.
 	Describe func(label string, entry T) string
 	// Merge returns the entries that a restore writes, if entries depend on each other.

@@ -249,6 +249,10 @@ func AccessError(err error) error {
 	if errors.Is(err, access.ErrOtherRule) {
 		return Errorf(http.StatusPreconditionFailed, "%v", err)
 	}
+	if widening, ok := errors.AsType[*access.WideningError](err); ok {
+		override := effects.Override{Kind: "access", Subject: effects.Subject{Zone: widening.Zone.String()}, Text: widening.Effect}
+		return &Error{Status: http.StatusConflict, Text: err.Error(), code: codeOverrideRequired, overrides: []effects.Override{override}}
+	}
 	return KeyError(err)
 }
 

@@ -19,7 +19,7 @@ import (
 // networks.
 func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
 	allowsPlainTransfer := r.Allow&access.Transfer != 0 && !r.TLS && !r.Own
-	if !allowsPlainTransfer || !r.NamesZone(apex) {
+	if !allowsPlainTransfer || !r.NamesZone(apex) || r.IsDormantIn(apex) {
 		return false
 	}
 	if byKey {

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 )
 
 func deleteZone(c *endpoint.Call) error {
@@ -48,7 +49,7 @@ func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeO
 	}
 
 	var change record.Change
-	if options.Confirm == 0 { // an undo would not bring the rules back
+	if options.Confirm == 0 && slots.IsBelowLevel(state, record.DormantGrantsLevel) { // an undo would not bring the rules back
 		change, err = removeTransferRules(state, apex)
 	}
 	removesRules := len(change.Ops) > 0
@@ -92,7 +93,8 @@ func endsSigningWithoutDS(c *endpoint.Call, state operator.Reader, apex record.N
 
 // removeTransferRules returns the change that removes an existing zone from the rules behind its metadata,
 // unless they allow more than transfers. The next zone of that name must not inherit them. A rule with
-// a view stays, since it may restrict a client that another rule admits.
+// a view stays, since it may restrict a client that another rule admits. It is needed only until the
+// upgrade is finished: then the state machine ends the grants of every deleted zone.
 func removeTransferRules(state operator.Reader, apex record.Name) (record.Change, error) {
 	if _, exists := record.ZoneAt(state, apex); !exists {
 		return record.Change{}, nil

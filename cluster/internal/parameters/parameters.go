@@ -57,5 +57,11 @@ var RRsets = slices.Concat([]route.Parameter{
 // ExpectedRule is the precondition for the removal or replacement of an access rule.
 var ExpectedRule = route.Parameter{"expect", "the rule as it was listed, in JSON or as in `eider acl list`; 412 if it differs"}
 
-// ForceRule lets a rule restrict the queries of a zone that the secondaries of a catalog serve.
-var ForceRule = route.Parameter{"force", "1: restrict queries although the secondaries of a catalog serve the zone"}
+// ForceRule lets a rule restrict the queries of a zone that the secondaries of a catalog serve, and
+// lets it replace one whose removal widens access.
+var ForceRule = route.Parameter{
+	"force", "1: restrict queries although the secondaries of a catalog serve the zone, or replace a rule although that widens access",
+}
+
+// ForceRemoval lets the removal of a rule widen access.
+var ForceRemoval = route.Parameter{"force", "1: remove the rule although that opens a private zone, or lifts a limit of another rule"}

@@ -42,7 +42,7 @@ func newSecretSetup(s *Settings, log *slog.Logger, raft *deferredRaft, view func
 	ss := &secretSetup{settings: s, log: log, raft: raft, view: view}
 	majority := secretMajority(ss.reportedSecrets, func() string { return ss.secret.Fingerprint() })
 	ss.secret = access.NewClusterSecret(ss.settings.Config.SecretFile, access.SecretCluster{
-		View: func() access.View { return ss.view() }, Sealed: ss.sealedValues, Majority: majority,
+		View: func() slots.View { return ss.view() }, Sealed: ss.sealedValues, Majority: majority,
 	})
 	ss.secret.SkipSettled(ss.unsettledValues)
 	return ss

@@ -141,24 +141,26 @@ func TestPowerDNSClientEndsARolloverAndDeletesItsZone(t *testing.T) {
 	RunAPISteps(t, c, token, []APIStep{{Rule: "no DS record is known", Method: "DELETE", Path: zone, Status: 204}})
 }
 
-func TestPowerDNSDeletionRemovesOnlyRulesForTransfers(t *testing.T) {
+func TestPowerDNSZoneGetsNoRuleOfItsPredecessor(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, 1, nil)
-	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
-	RunLines(t, c, "zone create a.test --ns ns.example.net.",
-		"acl add --zone a.test --prefix 192.0.2.1 --allow transfer",
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	token := APIToken(t, c, "robot", "admin")
+	RunLines(t, c, "key init-secret", "key add k", "zone create a.test --ns ns.example.net.",
+		"acl add --zone a.test --key k --allow transfer",
 		"acl add --zone a.test --zone zone.test --prefix 192.0.2.2 --allow transfer",
 		"acl add --zone a.test --prefix 192.0.2.3 --allow transfer,update")
 
-	status, body, header := api.Do("DELETE", "/api/v1/servers/localhost/zones/a.test.", "")
+	const zones = "/api/v1/servers/localhost/zones"
+	RunAPISteps(t, c, token, []APIStep{
+		{Rule: "the grants become dormant", Method: "DELETE", Path: zones + "/a.test.", Status: 204},
+		{
+			Rule: "the next zone names one of the keys again", Method: "POST", Path: zones, Status: 201,
+			Body: `{"name":"a.test.","kind":"Native","nameservers":["ns.example.net."],"master_tsig_key_ids":["k"]}`,
+		},
+	})
 
-	require.Equal(t, 204, status, body)
-	assert.Contains(t, header.Get("Eider-Warning"), "does not bring them back")
-	assert.Contains(t, header.Get("Eider-Warning"), "1 access rule for a.test. will remain")
-	rules := Run(t, c, "acl", "list")
-	assert.NotContains(t, rules, "192.0.2.1")
-	assert.Contains(t, rules, "192.0.2.2")
-	assert.Equal(t, 1, strings.Count(rules, "a.test"), rules)
+	assert.Equal(t, "2\t--zone zone.test. --prefix 192.0.2.2/32 --allow transfer\n4\t--zone a.test. --key k. --allow transfer\n",
+		Run(t, c, "acl", "list"))
 }
 
 func TestPowerDNSDeletionKeepsRulesThatAnUndoNeeds(t *testing.T) {

@@ -649,7 +649,8 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 				"`eider acl list` shows them, `eider acl remove NUMBER` removes an unwanted one: 3\n",
 		},
 		{"record explain old.test --from 192.0.2.1", true, "NS"},
-		{"zone delete old.test", true, "warning: 1 access rule for old.test. will remain and would apply to a new zone of that name; "},
+		{"zone delete old.test", true, "OK"},
+		{"acl list", true, "3\t--zone old.test. --key k1. --allow update,transfer # dormant in old.test.\n"},
 		{"acl remove 3", true, "OK"},
 		{
 			"acl list", true,
@@ -673,11 +674,8 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{"key list", true, "k2."},
 		{"token add robot --role rules", true, "eider_"},
 		{"acl add --zone zone.test --token robot --allow update", true, "rule=1"},
-		{
-			"token remove robot", true,
-			"warning: 1 access rule for robot will remain and would apply to a new one of that name; keep them if you are replacing it",
-		},
-		{"token add robot --role rules", true, "for robot already existed and will apply to it; `eider acl list` shows them: 1\n"},
+		{"token remove robot", true, "OK index="},
+		{"acl remove 1", false, "not found: rule 1"},
 	} {
 		out, err := c.Run(append(strings.Fields(tt.args), "-c", c.Config)...)
 		assert.Equal(t, tt.ok, err == nil, "eider %s", tt.args)

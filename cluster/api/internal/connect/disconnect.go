@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -64,17 +65,9 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	}
 
 	for _, r := range access.RulesIn(view) {
-		if !map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] { // of another client
-			continue
+		if map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
+			out.Rules = append(out.Rules, r.ID)
 		}
-		if r.Allow&access.Query != 0 {
-			return out, invalid("credential", "rule %d lets the key query a closed zone, which its removal may open to all clients; "+
-				"remove it yourself first: `%s`", r.ID, suggest.Command("eider acl remove %v", r.ID))
-		}
-		if _, err := s.RemoveRule(ctx, r.ID); err != nil {
-			return out, err
-		}
-		out.Rules = append(out.Rules, r.ID)
 	}
 
 	switch out.Kind {
@@ -83,9 +76,14 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	case kindUser:
 		_, err = s.RemovePerson(ctx, name)
 	default:
-		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil && hasKey {
-			err = s.RemoveKey(ctx, operator.CallerOf(ctx), key)
+		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil && (hasKey || len(out.Rules) > 0) {
+			err = s.RemoveKeyWithRules(ctx, key)
 		}
+	}
+
+	if widening, ok := errors.AsType[*access.WideningError](err); ok {
+		return out, invalid("credential", "without rule %d, %s; add another rule for queries first, or open the zone: `%s`",
+			widening.Rule, widening.Effect, suggest.Command("eider acl remove --force %v", widening.Rule))
 	}
 	return out, err
 }

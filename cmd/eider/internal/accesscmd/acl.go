@@ -89,16 +89,8 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 }
 
 // sendRuleRemoval makes one change and prints its result. apex and expected may be empty.
-func sendRuleRemoval(ctx context.Context, c *cli.Context, node *client.Client, id int, apex record.Name, expected string) (err error) {
-	var done client.Changed
-	switch {
-	case expected != "":
-		done, err = node.RemoveExpectedRule(ctx, id, apex, expected)
-	case apex != "":
-		done, err = node.RemoveRuleZone(ctx, id, apex)
-	default:
-		done, err = node.RemoveRule(ctx, id)
-	}
+func sendRuleRemoval(ctx context.Context, c *cli.Context, node *client.Client, id int, apex record.Name, expected string) error {
+	done, err := node.RemoveRuleWith(ctx, id, client.RuleRemoval{Zone: apex, Expected: expected, Force: c.Bool("force")})
 	return output.Changed(c, done, err)
 }
 

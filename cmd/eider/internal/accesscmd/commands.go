@@ -50,7 +50,7 @@ func Key() *cli.Command {
 
 		command.Client(command.ChangesAccess, "remove", "remove a TSIG key from the cluster", "NAME",
 			command.Help("First remove the access rules that name the key (`eider acl list`), "+
-				"and the zone settings that do (primaries, notify, template).",
+				"and the zone settings that do (primaries, notify, template).\nDormant rules, whose zones were deleted, go with the key.",
 				"eider key remove ddns-key"),
 			option.RequestFlags(), keyNameArg, removeKey),
 
@@ -172,14 +172,19 @@ func ACL() *cli.Command {
 			ruleFromFlags, addRule),
 
 		command.Client(command.Reads, "list", "list the access rules and their numbers", "",
-			command.Help("Everything that no rule allows is denied.", "eider acl list", "eider acl list --json"),
+			command.Help("Everything that no rule allows is denied.\n"+
+				"For a deleted zone, a rule is dormant: it only restricts queries, until that zone is restored.",
+				"eider acl list", "eider acl list --json"),
 			option.ConnectionFlags(option.JSONFlag()), cmdline.NoArgs, command.PrintList((*client.Client).Rules, "", formatRule)),
 
 		command.Client(command.ChangesAccess, "remove", "remove an access rule", "NUMBER",
-			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.",
+			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.\n"+
+				"A removal that gives clients more access is refused: that of the last rule for the queries of a zone,\n"+
+				"or of a rule with --own or --view whose clients also have a wider rule.",
 				"eider acl remove 3", "eider acl remove 3 --zone example.net", `eider acl remove 3 --expect="$rule"`),
 			option.RequestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"},
-				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"}),
+				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"},
+				option.BoolFlag("force", "remove the rule even if that gives clients more access")),
 			ruleNumberArg, removeRule))
 }
 
@@ -209,7 +214,7 @@ func Token() *cli.Command {
 		rotateTokenCommand(),
 		command.Client(command.ChangesAccess, "remove", "remove a token", "NAME",
 			command.Help("Nodes reject the token as soon as they have applied the change. "+
-				"Access rules that name it remain and would apply to a new token of that name:\nsee `eider acl list`.",
+				"The access rules that name it are removed, too.\nTo replace its secret and keep them, use `eider token rotate`.",
 				"eider token remove external-dns"),
 			option.RequestFlags(), cmdline.OneArg("the NAME of a token"), removeToken))
 }
@@ -255,7 +260,7 @@ func User() *cli.Command {
 
 		command.Client(command.ChangesAccess, "remove", "remove a user of the web interface", "NAME",
 			command.Help("Nodes end the user's sessions as soon as they have applied the change. "+
-				"Access rules that name the user remain and would apply to a new user of that name:\nsee `eider acl list`.",
+				"The access rules that name the user are removed, too.",
 				"eider user remove alice"),
 			option.RequestFlags(), cmdline.OneArg("the NAME of a user"), removeUser))
 }

@@ -18,7 +18,7 @@ import (
 func Concerns(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		switch op.Kind {
-		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete, record.OpZoneSetting:
+		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneSetting:
 			return true
 		default:
 			changesAccess := isRuleOp(&op) || isIdentityOp(&op)
@@ -27,9 +27,7 @@ func Concerns(c *record.Change) bool {
 	})
 }
 
-func isRuleOp(op *record.Op) bool {
-	return op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials
-}
+func isRuleOp(op *record.Op) bool { return op.Kind == record.OpSetting && record.IsRuleSetting(op.Type) }
 
 // Change is a change, with what its warnings need of the preceding state.
 type Change struct {
@@ -114,15 +112,12 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 func (r ruleChange) warn(ctx context.Context, s Stored) {
 	var closedBefore []string
 	if r.was != nil {
-		if zones := zonesWithQueryRules(s, r.was, 0); len(zones) > 0 {
-			code("queries_opened").warnf(ctx, "no rule for queries remains, so all clients can query %s", listSome(zones))
-		}
-		closedBefore = zonesWithQueryRules(s, r.was, 1)
+		closedBefore = zonesWithOneQueryRule(s, r.was)
 	}
 	if r.is == nil || r.onlyLosesZones() {
 		return
 	}
-	zones := slices.DeleteFunc(zonesWithQueryRules(s, r.is, 1), func(zone string) bool { return slices.Contains(closedBefore, zone) })
+	zones := slices.DeleteFunc(zonesWithOneQueryRule(s, r.is), func(zone string) bool { return slices.Contains(closedBefore, zone) })
 	if len(zones) > 0 {
 		code("queries_closed").warnf(ctx,
 			"rule %d is the first one for queries, so other clients can no longer query %s", r.is.ID, listSome(zones))
@@ -226,15 +221,15 @@ func (r ruleChange) onlyLosesZones() bool {
 	return r.was != nil && !slices.ContainsFunc(r.is.Apexes(), isNew) && reflect.DeepEqual(r.was.WithZones(r.is.Apexes()...), *r.is)
 }
 
-// zonesWithQueryRules returns the existing zones of a rule for queries that have n such rules. It
+// zonesWithOneQueryRule returns the existing zones of a rule for queries that have one such rule. It
 // omits catalogs, which are closed without a rule, too.
-func zonesWithQueryRules(s Stored, r *access.Rule, n int) (zones []string) {
+func zonesWithOneQueryRule(s Stored, r *access.Rule) (zones []string) {
 	if r.Allow&access.Query == 0 {
 		return nil
 	}
 	rules := s.Access.At(s.View)
 	for _, apex := range r.Apexes() {
-		if len(rules.RulesNaming(apex, access.Query)) == n && s.HasZone(apex) && s.View.ZoneSetting(apex, record.ZoneCatalog) == nil {
+		if len(rules.RulesNaming(apex, access.Query)) == 1 && s.HasZone(apex) && s.View.ZoneSetting(apex, record.ZoneCatalog) == nil {
 			zones = append(zones, apex.String())
 		}
 	}

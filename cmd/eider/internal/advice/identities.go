@@ -16,8 +16,8 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// AddedIdentity warns of access rules that named a token or user before it was created. It does not
-// suggest removing them, since a replaced token needs them.
+// AddedIdentity warns of access rules that named a token or user before it was created. A restore
+// can leave such rules, and so could the removal of a credential by an earlier release.
 func AddedIdentity(ctx context.Context, s State, who access.Client, role tokens.Role) {
 	effect := "will apply to it"
 	if role != tokens.Rules {
@@ -26,13 +26,9 @@ func AddedIdentity(ctx context.Context, s State, who access.Client, role tokens.
 	warnRulesOf(ctx, s, who, "already existed and "+effect+"; `eider acl list` shows them")
 }
 
-// RemovedIdentity warns of the access rules and records that a removed key, token or user leaves to a
+// RemovedIdentity warns of the records that a removed key, token or user leaves to a
 // later one of that name.
 func RemovedIdentity(ctx context.Context, s State, who access.Client) {
-	if who.Key == "" { // a key with rules cannot be removed
-		warnRulesOf(ctx, s, who, "will remain and would apply to a new one of that name; "+
-			"keep them if you are replacing it, otherwise remove them with `eider acl remove NUMBER`")
-	}
 	id := who.OwnerID()
 	kind, _, _ := strings.Cut(string(id), ":")
 	if records := s.OwnedRecords(id); records > 0 {

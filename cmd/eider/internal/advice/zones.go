@@ -27,7 +27,7 @@ func rulesWrittenBy(ops []record.Op) (written []ruleChange) {
 	return written
 }
 
-// ChangedZones warns about ops that create, delete or restore zones, or change their settings.
+// ChangedZones warns about ops that create or delete zones, or change their settings.
 func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
 	if status == record.Refused || status == record.NotFound {
 		return
@@ -53,10 +53,10 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
-			warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
+			if s.Level() < record.DormantGrantsLevel {
+				warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
+			}
 			warnNotRestorable(ctx, s, op.Owner)
-		case op.Kind == record.OpZoneUndelete:
-			warnZoneRules(ctx, s.Rules(), op.Owner, "will apply to it again")
 		case op.IsZoneSetting(record.ZoneNotify):
 			warnLimitedTargets(ctx, s, op.Owner)
 		}
@@ -84,7 +84,7 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 	}
 }
 
-// warnZoneRules warns of the access rules for a zone, which are not created or deleted with it.
+// warnZoneRules warns of the access rules that name a zone.
 func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, outcome string) {
 	var ids []string
 	remove := "eider acl remove NUMBER"

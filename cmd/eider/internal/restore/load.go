@@ -111,7 +111,8 @@ func (s *zoneSteps) printOnlyLoad() {
 
 // createSecondary restores a secondary zone that was never transferred, and reports it like a load.
 func (s *zoneSteps) createSecondary(ctx context.Context, zone *savedZone) error {
-	ops := slices.Concat(secondary.Create(zone.Apex, s.setting(zone, record.ZoneSecondary)), s.comparisonOps(zone), s.stayOutOps(zone))
+	ops := slices.Concat(secondary.Create(zone.Apex, s.setting(zone, record.ZoneSecondary)), s.comparisonOps(zone),
+		s.stayOutOps(zone), s.generationOps(zone))
 	res, err := s.proposeChange(ctx, record.Change{Ops: ops})
 	if err != nil {
 		return fmt.Errorf("zone %s: %w", zone.Apex, err)

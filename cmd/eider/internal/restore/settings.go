@@ -151,5 +151,5 @@ func (s *zoneSteps) settingsForContent(apex record.Name) []record.Op {
 		}
 	}
 	return slices.Concat(ops, s.holdDuringRestore(zone), s.usedSerialOps(zone), s.comparisonOps(zone),
-		s.stayOutOps(zone), s.signingOps(zone))
+		s.stayOutOps(zone), s.generationOps(zone), s.signingOps(zone))
 }

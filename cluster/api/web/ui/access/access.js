@@ -149,7 +149,8 @@ const dependsOnRules = (x) => !x.role || x.role === 'rules';
 /** A rule in the row of its client, with the number by which the menu names it. @param {Rule} r @param {Kid[]} conditions */
 function ruleLine(r, conditions) {
   const exceptions = r.except_keys && t.exceptKeys(r.except_keys.map(withoutDot).join(', '));
-  const details = [...conditions, exceptions, r.view && t.inView(r.view), r.hidden && t.hidesZone].filter(Boolean).join(', ');
+  const dormancy = r.dormant && t.dormantIn(r.dormant.map((zone) => displayName(zone)).join(', '));
+  const details = [...conditions, exceptions, r.view && t.inView(r.view), r.hidden && t.hidesZone, dormancy].filter(Boolean).join(', ');
   return h(
     'div.rule',
     { key: r.id },

@@ -116,7 +116,11 @@ function showPreview(mine, got) {
   const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note && !isAboutSerial(w)) : all;
   const outcome = got.remark === all.find(isAboutSerial)?.text ? { ...got, remark: '' } : got;
 
-  Object.assign(mine, { outcome, diff: (!mine.act.brief && got.diff) || [], warnings, overrides: got.overrides ?? [] });
+  // Only the refusal says what access a removal gives.
+  const widening = mine.overrides.filter((rule) => rule.kind === 'access' && mine.forced.includes(rule.kind));
+  const overrides = [...(got.overrides ?? []), ...widening];
+
+  Object.assign(mine, { outcome, diff: (!mine.act.brief && got.diff) || [], warnings, overrides });
 }
 
 /** @param {Confirmation} mine @param {unknown} e */

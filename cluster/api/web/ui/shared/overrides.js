@@ -23,7 +23,7 @@ export const mayOverride = () => isAdmin() && isUser();
  */
 export async function sendForced(kinds, send) {
   try {
-    return await send(kinds.length ? { force: kinds.join(',') } : {});
+    return await send(kinds.length ? { force: kinds.includes('access') ? '1' : kinds.join(',') } : {});
   } catch (e) {
     if (kinds.length !== 1 || /** @type {import('./api.js').Failure} */ (e).body?.error_code !== 'feature_level') throw e;
     return send({ force: '1' });
@@ -46,9 +46,8 @@ export function overridesNotice(rules, forced, override) {
 
   const section = (/** @type {string} */ kind) => {
     const isMissing = missing.includes(kind);
-    const texts = [
-      ...new Set(rules.filter((rule) => rule.kind === kind).map((rule) => (isMissing ? sentence(rule.text) : describe(rule)))),
-    ];
+    const textOf = (/** @type {Override} */ rule) => (isMissing || kind === 'access' ? sentence(rule.text) : describe(rule));
+    const texts = [...new Set(rules.filter((rule) => rule.kind === kind).map(textOf))];
 
     return h(
       'div.rules',
@@ -57,7 +56,7 @@ export function overridesNotice(rules, forced, override) {
       texts.slice(0, maxListed).map((text) => h('p', null, text)),
       texts.length > maxListed && h('p', null, t.andMore(texts.length - maxListed)),
       isMissing &&
-        mayOverride() &&
+        (kind === 'access' || mayOverride()) &&
         h('button.danger', { type: 'button', onclick: () => override([...forced, kind], missing.length === 1) }, t.override[kind]),
     );
   };

@@ -377,9 +377,13 @@ export const t = {
   retrying: 'Not confirmed yet. Retrying; the change is only applied once.',
   refused: 'Not committed.',
   /** @type {Record<string, string>} */
-  override: { guard: 'Override the guard', owner: 'Override the owner' },
+  override: { guard: 'Override the guard', owner: 'Override the owner', access: 'Widen access anyway' },
   /** @type {Record<string, string>} */
-  overridden: { guard: 'This overrides the guards of the zone.', owner: 'This overrides the owners of records.' },
+  overridden: {
+    guard: 'This overrides the guards of the zone.',
+    owner: 'This overrides the owners of records.',
+    access: 'This widens access.',
+  },
   overriddenRule: (/** @type {string} */ where, /** @type {string} */ rule) => `${where}: "${rule}"`,
   colOwner: 'Owner',
   automaticPTR: 'automatic',
@@ -756,9 +760,10 @@ export const t = {
   reset: (/** @type {string} */ name) => `Reset password of ${name}`,
   showSecret: (/** @type {string} */ name) => `Show the secret of ${name}`,
   removeOne: (/** @type {string} */ name) => `Remove ${name}`,
+  dormantIn: (/** @type {string} */ zones) => `dormant since the deletion of ${zones}`,
   removeText: {
-    tokens: 'All nodes refuse this token from now on.',
-    people: 'The user is signed out on all nodes.',
+    tokens: 'All nodes refuse this token from now on. Its access rules are removed, too.',
+    people: 'The user is signed out on all nodes. Their access rules are removed, too.',
     keys: 'Messages signed with this key are refused. A key that a rule or a zone uses cannot be removed.',
     rules: 'The rule no longer applies.',
   },

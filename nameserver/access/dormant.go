@@ -1,0 +1,68 @@
+package access
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
+)
+
+// The state machine lists a deleted zone in Rule.Dormant (store/apply/grants.go). Until that zone
+// returns, the rule only restricts the queries of its name.
+
+// IsDormantIn reports whether the grants of the rule for a zone are dormant.
+func (r *Rule) IsDormantIn(apex record.Name) bool { return slices.ContainsFunc(r.Dormant, apex.Equal) }
+
+// hasNoEffect reports whether the rule consists only of dormant grants.
+func (r *Rule) hasNoEffect() bool { return len(r.effectiveParts()) == 0 }
+
+// effectiveParts returns the rules without dormant grants that have the effect of r.
+func (r *Rule) effectiveParts() (parts []*Rule) {
+	if len(r.Dormant) == 0 {
+		return []*Rule{r}
+	}
+
+	if awake := slices.DeleteFunc(slices.Clone(r.Apexes()), r.IsDormantIn); len(awake) > 0 {
+		parts = append(parts, new(r.WithZones(awake...)))
+	}
+	if r.Allow&Query != 0 {
+		queries := r.WithZones(r.Dormant...)
+		queries.Dormant = nil
+		queries.Allow = Query
+		queries.Match = MatchAny
+		queries.Owner = ""
+		queries.Types = nil
+		parts = append(parts, &queries)
+	}
+	return parts
+}
+
+// errDormantInput is returned for a new rule with dormant zones, which would wake with a zone that they were not given for.
+var errDormantInput = inMember("dormant", errors.New("only the deletion of a zone makes a rule dormant; omit the member dormant"))
+
+// replacementOf returns r as the replacement of another rule. The zones that stay keep their dormancy.
+func (r Rule) replacementOf(previous *Rule) Rule {
+	r.Dormant = nil
+	if r.Allow != Query {
+		r.Dormant = previous.Dormant
+	}
+	return r.WithZones(r.Apexes()...)
+}
+
+// addRule writes a rule to a free slot. If there is none, it replaces a rule without effect, since
+// clients that create and delete zones never see those. A rule with a limit stays: the zone could
+// return without it.
+func addRule(edit *slots.Edit, r Rule) (slot int) {
+	if !ruleList.IsFull(edit) {
+		return ruleList.Add(edit, r)
+	}
+
+	for slot, old := range ruleList.All(edit) {
+		if old.hasNoEffect() && !old.Own && old.View == "" {
+			ruleList.Set(edit, slot, r)
+			return slot
+		}
+	}
+	return ruleList.Add(edit, r) // for its error
+}
