@@ -12,35 +12,38 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// RestoreOptions selects the keys and rules that remain in addition to those of a backup.
+// RestoreOptions selects what a restore does to keys and rules. By default, it adds the missing ones,
+// and removes none.
 type RestoreOptions struct {
-	// Exact removes all keys and rules that are not in the backup. Otherwise all keys remain, since
-	// their secrets could not be recovered, and so do the rules of zones that are not in the
-	// backup.
+	// OnlyRestrictions adds no key, and no rule except the query restrictions of the zones in NewZones.
+	OnlyRestrictions bool
+	// NewZones are the zones that the restore creates, in lower case.
+	NewZones []record.Name
+	// KeptKeys are the keys, in lower case, that saved keys of the same name do not replace.
+	KeptKeys []record.Name
+	// KeepsIDs prefers the current rule if a saved one had the same ID.
+	KeepsIDs bool
+
+	// Exact removes all keys and rules that are not in the backup. The next two fields need it.
 	Exact bool
-	// InBackup reports whether the backup has a zone.
-	InBackup func(apex record.Name) bool
 	// IsPending reports whether a zone may still have content that the restore will replace or
 	// delete. The query restrictions of such a zone are not lifted.
 	IsPending func(apex record.Name) bool
 	// KeysInUse defers the removal of keys, which the settings of pending zones may contain.
 	KeysInUse bool
-	// WorkingKeys are the keys, in lower case, that the cluster can decrypt although it cannot
-	// decrypt those of the backup. Saved keys do not replace them.
-	WorkingKeys []record.Name
 }
 
-func (o RestoreOptions) isWorkingKey(e *slotEntry) bool {
-	return slices.Contains(o.WorkingKeys, e.name)
+func (o RestoreOptions) isKeptKey(e *slotEntry) bool {
+	return slices.Contains(o.KeptKeys, e.name)
 }
 
-// RestorePlan turns the keys and rules of a cluster into those of a backup.
+// RestorePlan gives a cluster keys and rules of a backup.
 type RestorePlan struct {
 	// Changes must be proposed in this order. Each requires the state before it
 	// (record.CauseSetting). There is at most one, unless the differences exceed its size.
 	Changes []record.Change
-	// Removed lists the rules that are lost, including those that still restrict pending zones.
-	Removed []Rule
+	// Opened lists the zones that the backup restricts, but that all clients may query after Changes.
+	Opened []record.Name
 	// Deferred reports whether another plan is needed once no zone is pending.
 	Deferred bool
 }
@@ -51,11 +54,25 @@ type RestorePlan struct {
 func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err error) {
 	keys := readKeyEntries(current)
 	rules := readRuleEntries(current)
-	wantedKeys := plan.selectKeys(keys, readKeyEntries(saved), keyList.Capacity(current), o)
-	wantedRules, err := plan.selectRules(rules, readRuleEntries(saved), o)
-	if err != nil {
-		return plan, err
+	savedRules := readRuleEntries(saved)
+
+	wantedKeys := keys
+	if !o.OnlyRestrictions {
+		wantedKeys = plan.selectKeys(keys, readKeyEntries(saved), keyList.Capacity(current), o)
 	}
+
+	var wantedRules []*slotEntry
+	switch {
+	case o.OnlyRestrictions:
+		wantedRules = slices.Concat(rules, missingRestrictions(rules, savedRules, keys, o.NewZones))
+	case o.Exact:
+		wantedRules = plan.selectExactRules(rules, savedRules, o.IsPending)
+	case o.KeepsIDs:
+		wantedRules = slices.Concat(rules, missingRules(rules, savedRules))
+	default:
+		wantedRules = slices.Concat(missingRules(rules, savedRules), rules)
+	}
+	plan.Opened = openedZones(savedRules, wantedRules)
 
 	if limit := ruleList.Capacity(current); len(wantedKeys) > limit || len(wantedRules) > limit {
 		advice := "remove some from the cluster"
@@ -67,9 +84,9 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 	}
 
 	w := newSlotWriter(current, slices.Concat(keys, rules))
-	// New keys are accepted only if the secret has this fingerprint, so working keys determine it.
-	keepsWorkingKey := slices.ContainsFunc(wantedKeys, o.isWorkingKey)
-	if hasKeys(saved) && !keepsWorkingKey {
+	// New keys are accepted only if the secret has this fingerprint, so kept keys determine it.
+	keepsOwnKeys := o.OnlyRestrictions || slices.ContainsFunc(wantedKeys, o.isKeptKey)
+	if hasKeys(saved) && !keepsOwnKeys {
 		w.fingerprint = [8]byte(keysFingerprint(saved))
 	}
 
@@ -94,7 +111,6 @@ type slotEntry struct {
 	name             record.Name   // of a key; empty if the value is invalid
 	zones            []record.Name // of a rule, in lower case; one empty name if they are unknown
 	restrictsQueries bool
-	isDivided        bool  // the rule remains for some of its zones, as another entry
 	rule             *Rule // nil for keys, and for rules that cannot be parsed
 }
 
@@ -129,6 +145,15 @@ func newRuleEntry(slot record.Setting, value []byte) *slotEntry {
 	return e
 }
 
+// entriesFor returns the entries of a rule for some zones. They prefer the given slot.
+func entriesFor(r Rule, zones []record.Name, slot record.Setting) (entries []*slotEntry) {
+	for _, part := range r.SplitOver(zones) {
+		value, _ := json.Marshal(part) // a rule can always be encoded
+		entries = append(entries, newRuleEntry(slot, value))
+	}
+	return entries
+}
+
 // restrictedZones returns the zones whose queries the entries restrict.
 func restrictedZones(entries []*slotEntry) map[record.Name]bool {
 	zones := map[record.Name]bool{}
@@ -143,12 +168,12 @@ func restrictedZones(entries []*slotEntry) map[record.Name]bool {
 // selectKeys returns the saved keys, followed by the current ones that remain.
 func (p *RestorePlan) selectKeys(current, saved []*slotEntry, limit int, o RestoreOptions) []*slotEntry {
 	wanted := slices.DeleteFunc(slices.Clone(saved), func(e *slotEntry) bool {
-		return o.isWorkingKey(e) && slices.ContainsFunc(current, e.isReplacedBy)
+		return o.isKeptKey(e) && slices.ContainsFunc(current, e.isReplacedBy)
 	})
 	for _, e := range current {
 		switch {
 		case slices.ContainsFunc(saved, e.isReplacedBy):
-			if o.isWorkingKey(e) {
+			if o.isKeptKey(e) {
 				wanted = append(wanted, e)
 			}
 		case !o.Exact:
@@ -161,70 +186,36 @@ func (p *RestorePlan) selectKeys(current, saved []*slotEntry, limit int, o Resto
 	return wanted
 }
 
-// selectRules returns the saved rules, followed by the current ones that remain. It decides for each
-// zone of a rule.
-func (p *RestorePlan) selectRules(current, saved []*slotEntry, o RestoreOptions) ([]*slotEntry, error) {
+// selectExactRules returns the saved rules, followed by the restrictions of pending zones that the
+// backup does not restrict.
+func (p *RestorePlan) selectExactRules(current, saved []*slotEntry, isPending func(record.Name) bool) []*slotEntry {
 	wanted := slices.Clone(saved)
 	restricted := restrictedZones(saved)
 
 	for _, e := range current {
-		if slices.ContainsFunc(saved, e.hasValueOf) {
+		if !e.restrictsQueries {
+			continue
+		}
+		pending := slices.DeleteFunc(slices.Clone(e.zones), func(zone record.Name) bool { return restricted[zone] || !isPending(zone) })
+		if len(pending) == 0 {
 			continue
 		}
 
-		zones := o.divideZones(e, restricted)
-		p.Deferred = p.Deferred || len(zones.pending) > 0
-		if len(zones.removed) == 0 || e.rule == nil { // a rule that cannot be parsed cannot be divided
-			if len(zones.kept)+len(zones.pending) > 0 {
-				wanted = append(wanted, e)
-			}
+		p.Deferred = true
+		if e.rule == nil { // a rule that cannot be parsed cannot be divided
+			wanted = append(wanted, e)
 			continue
 		}
-
-		r := e.rule
-		e.isDivided = len(zones.kept) > 0
-		p.Removed = append(p.Removed, r.WithZones(zones.removed...))
 
 		// In pending zones, the rule goes on restricting queries. Its other permissions end now.
-		interim := Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
-		for _, part := range slices.Concat(r.SplitOver(zones.kept), interim.SplitOver(zones.pending)) {
-			value, err := json.Marshal(part)
-			if err != nil {
-				return nil, err
-			}
-
+		for _, part := range entriesFor(restrictionOf(e.rule), pending, e.slot) {
 			// An interrupted restore may have stored the part already.
-			entry := newRuleEntry(e.slot, value)
-			if entry.hasValueOf(e) || !slices.ContainsFunc(current, entry.hasValueOf) {
-				wanted = append(wanted, entry)
+			if part.hasValueOf(e) || !slices.ContainsFunc(current, part.hasValueOf) {
+				wanted = append(wanted, part)
 			}
 		}
 	}
-	return wanted, nil
-}
-
-// dividedZones holds the zones of a rule that is not in the backup, by their outcome in a restore.
-type dividedZones struct {
-	kept    []record.Name // the restore does not affect these zones, so the rule remains
-	removed []record.Name // the rule ends for these zones
-	pending []record.Name // those of removed that are not restored yet, and must stay closed until then
-}
-
-// divideZones divides the zones of a rule that is not in the backup. restricted holds the zones
-// whose queries the saved rules restrict.
-func (o RestoreOptions) divideZones(e *slotEntry, restricted map[record.Name]bool) (zones dividedZones) {
-	for _, zone := range e.zones {
-		if !o.Exact && zone != EveryZone && !o.InBackup(zone) {
-			zones.kept = append(zones.kept, zone)
-			continue
-		}
-
-		zones.removed = append(zones.removed, zone)
-		if e.restrictsQueries && o.IsPending(zone) && !restricted[zone] {
-			zones.pending = append(zones.pending, zone)
-		}
-	}
-	return zones
+	return wanted
 }
 
 func (e *slotEntry) hasValueOf(other *slotEntry) bool { return bytes.Equal(e.value, other.value) }

@@ -116,14 +116,13 @@ func TestPlanRestore(t *testing.T) {
 			if seed%4 >= 2 { // keys stay in their slots
 				old[record.SettingLevel] = []byte{0, record.Level9}
 			}
-			inBackup := func(apex record.Name) bool { return len(apex)%2 == 0 }
 
 			// restore returns the state after each change, and the number of changes before the zones.
 			restore := func(from settingsMap) (states []settingsMap, early int) {
 				states = []settingsMap{from}
 				for _, pending := range []bool{true, false} {
 					early = len(states) - 1
-					o := RestoreOptions{Exact: exact, InBackup: inBackup, KeysInUse: pending}
+					o := RestoreOptions{Exact: exact, KeysInUse: pending}
 					o.IsPending = func(record.Name) bool { return pending && n < record.MaxAccess } // otherwise there is no room
 					plan, err := PlanRestore(states[len(states)-1], saved, o)
 					require.NoError(t, err)
@@ -149,8 +148,8 @@ func TestPlanRestore(t *testing.T) {
 			final := states[len(states)-1]
 			before := old.contents()
 			after := final.contents()
-			requireBackupIn(t, final, saved)
 			if exact {
+				requireBackupIn(t, final, saved)
 				assert.Equal(t, saved.contents(), after, "the result differs from the backup")
 			}
 
@@ -158,8 +157,7 @@ func TestPlanRestore(t *testing.T) {
 				now := state.contents()
 				for item := range before {
 					staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
-					isKeptKey := strings.HasPrefix(item, "key ") && !exact
-					if after[item] || staysRestricted || isKeptKey {
+					if after[item] || staysRestricted || !exact {
 						require.True(t, now[item], "%.60s is missing after change %d", item, i)
 					}
 				}
@@ -179,11 +177,10 @@ func TestPlanRestore(t *testing.T) {
 
 func TestPlanRestoreRefusesToDropKeys(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	never := func(record.Name) bool { return false }
 	current := randomAccess(t, r, 900)
 	current[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
 
-	_, err := PlanRestore(current, randomAccess(t, r, 900), RestoreOptions{InBackup: never, IsPending: never})
+	_, err := PlanRestore(current, randomAccess(t, r, 900), RestoreOptions{})
 
 	assert.ErrorContains(t, err, "the limit is 1000")
 }

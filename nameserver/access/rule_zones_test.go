@@ -149,13 +149,11 @@ func TestRestoreDividesRule(t *testing.T) {
 	value, _ := json.Marshal(Rule{Prefixes: allAddresses[:1], Allow: Query | Transfer}.WithZones(a, b))
 	m := settingsMap{record.SettingAccess: counterValue(1, 0, 1), record.SettingRules: value}
 
-	for _, want := range []string{"b.test. [transfer query] a.test. [query] ", "b.test. [transfer query] "} {
+	for _, want := range []string{"a.test. [query] ", ""} {
 		plan, err := PlanRestore(m, settingsMap{}, RestoreOptions{
-			InBackup: a.Equal, IsPending: func(record.Name) bool { return strings.Contains(want, "a.test.") },
+			Exact: true, IsPending: func(apex record.Name) bool { return strings.Contains(want, apex.String()) },
 		})
 		require.NoError(t, err)
-		require.Len(t, plan.Removed, 1)
-		require.Equal(t, a, plan.Removed[0].Zone)
 
 		m.apply(t, plan.Changes[0])
 		got := ""

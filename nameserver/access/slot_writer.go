@@ -71,7 +71,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 	}
 
 	missing := replace(wanted, (*slotEntry).hasValueOf)
-	missing = replace(missing, func(e, old *slotEntry) bool { return !old.isDivided && e.isReplacedBy(old) })
+	missing = replace(missing, (*slotEntry).isReplacedBy)
 
 	// A rule for several zones may have no single replacement. It remains until all are stored.
 	var deferred []*slotEntry
@@ -79,7 +79,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 	for _, e := range obsolete {
 		switch {
 		case e == nil:
-		case e.isDivided, e.restrictsQueries && slices.ContainsFunc(e.zones, func(zone record.Name) bool { return restricted[zone] }):
+		case e.restrictsQueries && slices.ContainsFunc(e.zones, func(zone record.Name) bool { return restricted[zone] }):
 			deferred = append(deferred, e)
 		default:
 			w.set(e.slot, nil)

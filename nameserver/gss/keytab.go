@@ -53,15 +53,11 @@ var keytabList = slots.Declare(slots.List[storedEntry]{
 // may be encrypted with another secret.
 func missingEntries(current, saved []storedEntry, _ bool) (missing []storedEntry, warnings []string) {
 	for _, e := range saved {
-		if slices.ContainsFunc(current, func(other storedEntry) bool { return other.key() == e.key() }) {
-			continue
-		}
-		missing = append(missing, e)
-		if len(current) > 0 {
-			warnings = append(warnings, "the backup adds the keytab entry "+e.key()+"; remove it if you had retired that key")
+		if !slices.ContainsFunc(current, func(other storedEntry) bool { return other.key() == e.key() }) {
+			missing = append(missing, e)
 		}
 	}
-	return missing, warnings
+	return missing, nil
 }
 
 // generationSize is the size in bytes of the generation of a slot: the number of entries that were

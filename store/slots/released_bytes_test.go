@@ -218,7 +218,7 @@ func (r *recorder) restore(saved *store.View) {
 
 	for _, exact := range []bool{false, true} {
 		never := func(record.Name) bool { return false }
-		plan, err := access.PlanRestore(r.view(), saved, access.RestoreOptions{Exact: exact, InBackup: never, IsPending: never})
+		plan, err := access.PlanRestore(r.view(), saved, access.RestoreOptions{Exact: exact, IsPending: never})
 		r.must(err)
 		r.must(r.propose(r.t.Context(), plan.Changes))
 	}

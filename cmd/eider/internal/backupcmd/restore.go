@@ -41,16 +41,17 @@ func Restore() *cli.Command {
 			"every node needs the secret_file of the original cluster.\n"+
 			"Then it restores each zone on all nodes. "+
 			"The records of a zone change at once, with a new serial that is later than any it may have had since the backup,\n"+
-			"so that secondaries transfer it. Keys, access rules, zone settings, owners, leases and drained addresses are restored. "+
-			"Zones that are not in the backup are kept with their rules, and so are newer keys,\n"+
-			"unless --exact is set. Concurrent changes to a zone are lost. "+
-			"Users and tokens need --with-credentials, so that revoked ones stay revoked. "+
+			"so that secondaries transfer it. Zone settings, owners, leases and drained addresses are restored. "+
+			"Zones that are not in the backup are kept, unless --exact is set.\n"+
+			"Concurrent changes to a zone are lost. "+
+			"The cluster that made the backup keeps its keys, keytabs, access rules and views; any other gets the missing ones.\n"+
+			"Users and tokens always need --with-credentials, so that revoked ones stay revoked. "+
 			"You can repeat the command after an interruption.\n"+
 			"In another cluster, it first saves the zones of which secondaries have newer copies in a new directory, "+
 			"with a script that applies them.\nIf it cannot save such a copy, or if that has a key-signing key that the backup lacks, "+
 			"it skips the zone, and exits with status 1.\n"+
 			"In a terminal it asks before it replaces or deletes zones. At the end it lists what was not restored.\n"+
-			"With --zone it restores only that zone and its settings, without TSIG keys and access rules. "+
+			"With --zone it restores only that zone and its settings, and for a missing zone the restrictions of its queries. "+
 			"The zone may already have been deleted when the backup was made.",
 			"eider restore --dry-run eider.backup",
 			"eider restore eider.backup",
@@ -61,8 +62,11 @@ func Restore() *cli.Command {
 		option.ConnectionFlags(option.JSONFlag(),
 			&cli.StringSliceFlag{Name: "zone", Usage: "restore only the zone `NAME`; repeatable"},
 			option.StringFlag("as", "restore the zone as `NEWNAME`, unsigned; the existing zone is kept"),
-			option.BoolFlag("exact", "remove zones, keys, keytab entries and access rules that are not in the backup"),
-			option.BoolFlag(flagWithCredentials, "also restore the users and tokens that the cluster lacks, even if they were revoked"),
+			option.BoolFlag("exact",
+				"replace keys, access rules and views; remove the zones, keys, keytab entries and rules that the backup lacks"),
+			option.BoolFlag(flagWithCredentials,
+				"also add the users, tokens, keys, keytab entries and access rules that the cluster lacks, even if they were revoked"),
+			option.BoolFlag("force", "restore zones that have become public since the backup"),
 			option.BoolFlag(flagWithSettings, "also restore the settings of the cluster; with --exact, remove all others"),
 			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			option.BoolFlag(withoutKeys,
@@ -87,7 +91,7 @@ func restoreBackup(c *cli.Context) error {
 	opts := restore.Options{
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
 		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
-		OverwriteNewer: c.Bool(flagOverwriteNewer), FetchKey: connect.FetchKey,
+		OverwriteNewer: c.Bool(flagOverwriteNewer), Force: c.Bool("force"), FetchKey: connect.FetchKey,
 	}
 
 	withNode := connect.WithNode

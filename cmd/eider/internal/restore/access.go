@@ -2,34 +2,53 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
+// What a cluster lacks of its own backup, an operator has revoked. So the cluster that made a backup gets
+// no keys, keytabs and access rules from it, unless an option asks for them. Any other cluster gets the
+// missing ones. Only --exact removes a rule, or replaces a working key.
+
+// restoresGrants reports whether the restore adds TSIG keys, keytabs and access rules. Otherwise it only
+// restricts the queries of the zones that it creates.
+func (insp *inspection) restoresGrants() bool {
+	return insp.isWhole && (!insp.isOwnBackup || insp.opts.WithCredentials || insp.opts.Exact)
+}
+
 // accessOptions returns the options for restoring keys and access rules before the zones.
 func (s *accessSteps) accessOptions() access.RestoreOptions {
-	return access.RestoreOptions{
-		Exact: s.opts.Exact, KeysInUse: true, WorkingKeys: s.workingKeys,
-		InBackup:  func(apex record.Name) bool { return s.savedZones[apex.Lower()] != nil },
+	o := access.RestoreOptions{
+		OnlyRestrictions: !s.restoresGrants(), KeptKeys: s.keptKeys, KeepsIDs: s.isOwnBackup,
+		Exact: s.opts.Exact, KeysInUse: true,
 		IsPending: func(apex record.Name) bool { return !s.earlyZones[apex.Lower()] || s.failedZones[apex.Lower()] },
 	}
+	for _, zone := range s.zones {
+		if !s.hasRecordsHere(zone) && !zone.isCopy() {
+			o.NewZones = append(o.NewZones, zone.Apex.Lower())
+		}
+	}
+	return o
 }
 
 // checkAccessLimits returns an error if the keys and access rules exceed their limits.
 //
-// Query rules that the backup does not have must remain until their zones are replaced or deleted.
+// With --exact, query rules that the backup lacks must remain until their zones are replaced or deleted.
 // If they do not fit next to the rules of the backup, these zones become early zones: they are
 // replaced or deleted before the rules are restored, which is safe since the backup does not
 // restrict them.
 func (s *accessSteps) checkAccessLimits(current *store.View) error {
-	if _, err := access.PlanRestore(current, s.view, s.accessOptions()); err == nil {
-		return nil
+	if _, err := access.PlanRestore(current, s.view, s.accessOptions()); err == nil || !s.opts.Exact {
+		return err
 	}
+
 	s.earlyZones = map[record.Name]bool{}
 	saved := access.RulesIn(s.view)
 	for _, rule := range access.RulesIn(current) {
@@ -45,8 +64,40 @@ func (s *accessSteps) checkAccessLimits(current *store.View) error {
 	return err
 }
 
+// checkOpenedZones returns an error if the restore would publish records that were private in the backup.
+func (s *accessSteps) checkOpenedZones(current *store.View) error {
+	if s.opts.Force || s.opts.Exact {
+		return nil
+	}
+	plan, err := access.PlanRestore(current, s.view, s.accessOptions())
+	if err != nil {
+		return err
+	}
+
+	var opened []string
+	for _, apex := range plan.Opened {
+		zone := s.savedZones[apex]
+		if zone == nil || zone.isCopy() {
+			continue
+		}
+		if !s.keepsContent(zone) && !s.isSkipped(zone) {
+			opened = append(opened, apex.String())
+		}
+	}
+	if len(opened) == 0 {
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: all clients may now query %s, which the backup restricts, "+
+		"so the restore would publish private records; add --force to publish them, or first restrict the queries again: %s",
+		phrase.ListFirst(opened, maxNamedZones, " "), suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", opened[0]))
+}
+
 // restoreAccess restores keys and access rules, except for the removals that finishAccess makes.
 func (s *accessSteps) restoreAccess(ctx context.Context) error {
+	if !s.isWhole { // the rules precede their zones, so the node would advise to remove them
+		ctx = operator.WithWarnings(ctx)
+	}
+
 	return s.applyPlan(ctx, "keys and access rules", func(current *store.View) ([]record.Change, error) {
 		plan, err := access.PlanRestore(current, s.view, s.accessOptions())
 		if err != nil {
@@ -57,22 +108,18 @@ func (s *accessSteps) restoreAccess(ctx context.Context) error {
 			s.out.Noticef("restore: warning: TSIG keys get the secrets that they had at the time of the backup; " +
 				"if these have leaked, run `eider key rotate NAME` for each key")
 		}
-		if s.opts.Exact {
-			return plan.Changes, nil
-		}
-		for i := range plan.Removed { // before the change, so that an interruption cannot suppress it
-			s.out.Noticef(
-				"restore: warning: an access rule that is not in the backup will be removed; to add it again: %s",
-				suggest.Command("eider acl add %v", audit.RuleOptions(&plan.Removed[i])))
-		}
 		return plan.Changes, nil
 	})
 }
 
-// bringsOldKeysBack reports whether the backup precedes the rotation of a TSIG key, or the replacement of the secret.
+// bringsOldKeysBack reports whether the restore reverses the rotation of a TSIG key, or adds keys from before
+// the replacement of the secret.
 func (s *accessSteps) bringsOldKeysBack(current *store.View) bool {
+	if !s.restoresGrants() {
+		return false
+	}
 	for name := range access.KeyReplacements(current, s.view) {
-		if !slices.Contains(s.workingKeys, name) {
+		if !slices.Contains(s.keptKeys, name) {
 			return true
 		}
 	}
@@ -93,28 +140,6 @@ func (s *accessSteps) finishAccess(ctx context.Context) error {
 		plan, err := access.PlanRestore(current, s.view, o)
 		return plan.Changes, err
 	})
-}
-
-// inspectRestrictions plans the access rules of a copy. It warns of other zones that only some
-// clients may query in the backup, but all clients in the cluster: --zone does not restore access
-// rules.
-func (s *accessSteps) inspectRestrictions(ctx context.Context) error {
-	rules, err := s.node.Rules(ctx)
-	if err != nil {
-		return err
-	}
-	saved := access.RulesIn(s.view)
-	for _, zone := range s.zones {
-		if zone.isCopy() {
-			s.warnOfLongNames(zone)
-			return s.planCopy(ctx, zone, rules) // it is the only zone
-		}
-		if restrictsQueries(saved, zone.originalName) && !restrictsQueries(rules, zone.Apex) {
-			s.out.Noticef("restore: warning: all clients may query zone %s, although the backup restricts its queries; "+
-				"to restrict them: %s", zone.Apex, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
-		}
-	}
-	return nil
 }
 
 // restrictsQueries reports whether any of the rules restricts the queries of a zone.

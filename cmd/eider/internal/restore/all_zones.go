@@ -35,8 +35,8 @@ func (s *zoneSteps) inspectAllZones(current *store.View) {
 	}
 }
 
-// checkMemberships warns of the zones that the backup would take from the secondaries of a catalog, or
-// publish there although they keep their rules for queries. The latter stay out.
+// checkMemberships warns of the zones that the backup would take from the secondaries of a catalog. A restore
+// without grants gives these secondaries no restricted zone, and none that was taken from them.
 func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 	current, err := s.currentState(ctx)
 	if err != nil {
@@ -44,31 +44,43 @@ func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 	}
 
 	isClosed := map[record.Name]bool{}
-	isFed := map[record.Name]bool{s.allZones: s.allZones != ""}
+	grantsMembers := map[record.Name]bool{}
 	for _, rule := range access.RulesIn(current) {
 		for _, apex := range rule.Apexes() {
 			apex = apex.Lower()
 			isClosed[apex] = isClosed[apex] || rule.Allow&access.Query != 0
-			isFed[apex] = isFed[apex] || rule.Members
+			grantsMembers[apex] = grantsMembers[apex] || rule.Members
 		}
 	}
+	isFed := maps.Clone(grantsMembers)
+	isFed[s.allZones] = s.allZones != ""
 
+	savedRules := access.RulesIn(s.view)
 	for _, zone := range s.zones {
 		apex := zone.Apex.Lower()
 		now, _ := record.DecodeMember(current.ZoneSetting(apex, record.ZoneMember)) // without the setting, Catalog is empty
 		saved, _ := record.DecodeMember(s.setting(zone, record.ZoneMember))
+		if s.keptMembers[apex] || now.Catalog == saved.Catalog {
+			continue
+		}
+
+		// Joining such a catalog lets its secondaries transfer the zone.
+		mayNotJoin := !s.restoresGrants() && isFed[saved.Catalog]
+		endsClosed := isClosed[apex] || (!s.hasRecordsHere(zone) && restrictsQueries(savedRules, apex))
+		wasWithdrawn := s.isOwnBackup && s.hasRecordsHere(zone) && grantsMembers[saved.Catalog]
 		switch {
-		case s.keptMembers[apex] || now.Catalog == saved.Catalog:
-		case !s.isWhole && isClosed[apex] && isFed[saved.Catalog]:
+		case mayNotJoin && endsClosed:
 			s.keptMembers[apex] = true
 			s.out.Noticef("restore: warning: %v",
 				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
+		case mayNotJoin && wasWithdrawn:
+			s.keptMembers[apex] = true
 		case now.Catalog != "":
 			s.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
 		}
 	}
 
-	if s.isWhole && !s.opts.Exact {
+	if s.restoresGrants() && !s.opts.Exact {
 		s.warnClosedMembers(current, isClosed, isFed)
 	}
 	return nil

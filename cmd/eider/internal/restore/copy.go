@@ -22,6 +22,9 @@ import (
 // isCopy reports whether the zone is restored under another name.
 func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
 
+// isCopying reports whether the restore makes a copy, which is then its only zone.
+func (s *source) isCopying() bool { return len(s.zones) == 1 && s.zones[0].isCopy() }
+
 // reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
 func (t *target) reverseSetting(zone *savedZone, saved []byte) []byte {
 	switch {
@@ -59,8 +62,9 @@ func (s *accessSteps) warnOfLongNames(zone *savedZone) {
 }
 
 // planCopy selects the access rules for a copy: the query restrictions that the original has in the
-// cluster, or otherwise in the backup. Rules that already restrict the new name apply instead.
-func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []access.Rule) error {
+// cluster, or those of the backup if it is public now. Rules that already restrict the new name apply instead.
+func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
+	s.warnOfLongNames(zone)
 	if s.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
 		s.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
 			"to prevent this, finish the upgrade and run: %s",
@@ -70,8 +74,10 @@ func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone, rules []acc
 	original := *zone
 	original.Apex = zone.originalName
 	isCatalog := s.setting(&original, record.ZoneCatalog) != nil
+	rules := access.RulesIn(s.currentView)
 	wanted := queryRules(rules, zone.originalName, isCatalog)
-	if len(wanted) == 0 {
+	isOpened := slices.ContainsFunc(access.OpenedZones(s.view, s.currentView), zone.originalName.Equal)
+	if len(wanted) == 0 || isOpened {
 		wanted = queryRules(access.RulesIn(s.view), zone.originalName, isCatalog)
 	}
 	if len(wanted) == 0 && !isCatalog {

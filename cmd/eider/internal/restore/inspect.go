@@ -48,6 +48,8 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 		return err
 	}
 
+	r.inspectOrigin()
+	r.inspectRemovedKeys(r.currentView)
 	r.inspectSecondaries(r.currentView) // first, since it decides which zones of the backup count as secondary
 	for _, apex := range here {
 		zone := r.savedZones[apex.Lower()]
@@ -67,9 +69,6 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	}
 	r.inspectAllZones(r.currentView)
 
-	// A cluster with the configuration of a lost one has its ID, too. A recovery also changes the founding.
-	hasSameFounding := cluster.MembersIn(r.currentView.Setting).Founding == cluster.MembersIn(r.view.Setting).Founding
-	r.isSameCluster = r.currentFile.ClusterID == r.file.ClusterID && hasSameFounding
 	r.inspectDeletedZones(r.currentView)
 	r.inspectPlaceholders(r.currentView)
 
@@ -87,13 +86,28 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	}
 	r.planZones(r.currentView)
 
-	if !r.isWhole {
-		return r.inspectRestrictions(ctx)
+	if err := r.checkOpenedZones(r.currentView); err != nil {
+		return err
 	}
-	if r.isTest { // it has no keys to keep; see Verify
+	if r.isCopying() {
+		return r.planCopy(ctx, r.zones[0])
+	}
+	if !r.restoresGrants() || r.isTest { // the latter has no keys to keep; see Verify
 		return nil
 	}
 	return r.inspectTSIGKeys(ctx)
+}
+
+// inspectOrigin determines whether the cluster has made the backup.
+func (insp *inspection) inspectOrigin() {
+	// A cluster with the configuration of a lost one has its ID, too, but another founding.
+	hasSameID := insp.currentFile.ClusterID == insp.file.ClusterID
+	members := cluster.MembersIn(insp.currentView.Setting)
+	insp.isSameCluster = hasSameID && members.Founding == cluster.MembersIn(insp.view.Setting).Founding
+
+	// A recovery replaces the founding, and does not store the previous one. In doubt the backup counts
+	// as the cluster's own, since that restores no access.
+	insp.isOwnBackup = insp.isSameCluster || (hasSameID && members.IsRecovered)
 }
 
 // checkLimits returns an error if the entries that zones depend on, such as views and access rules,
@@ -104,9 +118,9 @@ func (r *Restorer) checkLimits(ctx context.Context) error {
 		return err
 	}
 	for _, kind := range r.savedLists(slots.BeforeZones) {
-		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.selectedSettings(), !r.isWhole).Errors...))
+		err = cmp.Or(err, cmp.Or(kind.PlanRestore(current, r.selectedSettings(), r.addsOnlyMissing(kind)).Errors...))
 	}
-	if err == nil && r.isWhole {
+	if err == nil {
 		err = r.checkAccessLimits(current)
 	}
 	if err != nil {

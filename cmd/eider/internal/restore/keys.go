@@ -33,7 +33,7 @@ func (c *keyChecks) checkKeys(ctx context.Context) error {
 			signed = append(signed, zone)
 		}
 	}
-	if len(signed) == 0 && !c.isWhole { // no key is restored
+	if len(signed) == 0 && !c.restoresGrants() { // no key is restored
 		return nil
 	}
 	if err := c.checkSecrets(ctx); err != nil || len(signed) == 0 {
@@ -182,10 +182,30 @@ func (c *keyChecks) checkSameSecret(ctx context.Context) error {
 		st.Asked, strings.Join(others, ", node "))
 }
 
-// inspectTSIGKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
-// working keys that they must not replace. The others become usable once the secret file is
-// installed.
+// inspectTSIGKeys records the keys that those of the backup must not replace.
 func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
+	keys, err := c.node.Keys(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.inspectSecretOfKeys(ctx, keys); err != nil || c.opts.Exact {
+		return err
+	}
+
+	for _, key := range keys {
+		// A new cluster may have created a key before it got the secret of the backup.
+		isReplaceable := !key.Usable && !c.isOwnBackup
+		if name, err := record.ParseName(key.Name); err == nil && !isReplaceable {
+			c.keptKeys = append(c.keptKeys, name.Lower())
+		}
+	}
+	return nil
+}
+
+// inspectSecretOfKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
+// working keys that not even --exact replaces. The others become usable once the secret file is
+// installed.
+func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyInfo) error {
 	theirs := access.KeysFingerprint(c.view)
 	if theirs == "" {
 		return nil
@@ -204,11 +224,6 @@ func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 		return c.findForeignKeys(ctx, current)
 	}
 
-	keys, err := c.node.Keys(ctx)
-	if err != nil {
-		return err
-	}
-
 	remedy := "copy the secret_file of the original cluster to every node"
 	isSwitched := access.SecretChoiceOf(current).IsSwitched
 	if isSwitched { // see checkSecrets
@@ -224,7 +239,7 @@ func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 		}
 		c.keepWorkingKey(name)
 	}
-	if len(c.workingKeys) > 0 && !c.opts.Exact && !isSwitched {
+	if len(c.keptKeys) > 0 && !c.opts.Exact && !isSwitched {
 		c.out.Noticef("restore: warning: the TSIG keys of the cluster and of the backup are encrypted with different secret files; " +
 			"before you replace the secret_file, save the keys that you still need with `eider key export`")
 	}
@@ -234,7 +249,7 @@ func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
 func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
-	if c.level < record.PreviewLevel {
+	if c.level < record.PreviewLevel || !c.opts.Exact {
 		return nil
 	}
 	replacements := access.KeyReplacements(current, c.view)
@@ -256,8 +271,8 @@ func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) er
 // keepWorkingKey prevents that the key of the backup with this name, if any, replaces the current
 // one.
 func (c *keyChecks) keepWorkingKey(name record.Name) {
-	c.workingKeys = append(c.workingKeys, name.Lower())
-	if access.HasKey(c.view, name) {
+	c.keptKeys = append(c.keptKeys, name.Lower())
+	if c.opts.Exact && access.HasKey(c.view, name) {
 		c.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
 			"to get the key of the backup, repeat the restore once the nodes have its secret", name)
 	}

@@ -14,14 +14,36 @@ import (
 	"github.com/eider-dns/eider/store/slots"
 )
 
-// savedLists returns the lists of a step that have entries in the backup.
+// savedLists returns the lists of a step from which the restore takes entries.
 func (cs *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind) {
 	for kind := range slots.Kinds() {
+		if isListOfGrants(kind) && !cs.restoresGrants() {
+			continue
+		}
 		if kind.Restore == step && len(maps.Collect(kind.Values(cs.view))) > 0 {
 			lists = append(lists, kind)
 		}
 	}
 	return lists
+}
+
+// isListOfGrants reports whether a list has entries that end when an operator locks a client out.
+func isListOfGrants(kind *slots.Kind) bool {
+	return slices.Contains([]record.Setting{record.SettingKeys, record.SettingRules, record.SettingKeytab, record.SettingConnection}, kind.First)
+}
+
+// replacesViews reports whether the views and the GeoIP database of the backup replace those of the
+// cluster. That can give clients the records of a view from which they were removed.
+func (insp *inspection) replacesViews() bool {
+	return insp.isWhole && (!insp.isOwnBackup || insp.opts.Exact)
+}
+
+// addsOnlyMissing reports whether the restore leaves the existing entries of a list alone.
+func (insp *inspection) addsOnlyMissing(kind *slots.Kind) bool {
+	if kind.First == record.SettingView {
+		return !insp.replacesViews()
+	}
+	return kind.Restore == slots.WithCredentials || (isListOfGrants(kind) && !insp.opts.Exact)
 }
 
 // selectedViews shows the settings of the backup with only some of its views.
@@ -42,13 +64,13 @@ func (s selectedViews) Setting(id record.Setting) []byte {
 	return value
 }
 
-// selectedSettings returns the settings from which lists are restored. Views apply to all zones, so a
-// restore of some zones omits those for which they have no records.
-func (s *source) selectedSettings() slots.Reader {
-	if s.isWhole {
-		return s.view
+// selectedSettings returns the settings from which lists are restored. A restore without grants omits
+// the views for which its zones have no records.
+func (insp *inspection) selectedSettings() slots.Reader {
+	if insp.restoresGrants() {
+		return insp.view
 	}
-	return selectedViews{s.view, s.usedViews()}
+	return selectedViews{insp.view, insp.usedViews()}
 }
 
 // usedViews returns the names of the views for which the selected zones have records.
@@ -73,7 +95,7 @@ func (cs *clusterSteps) restoreLists(ctx context.Context, step slots.RestoreStep
 	for _, kind := range cs.savedLists(step) {
 		var failures []error
 		err := cs.applyPlan(ctx, kind.Plural, func(current *store.View) ([]record.Change, error) {
-			plan := kind.PlanRestore(current, cs.selectedSettings(), !cs.isWhole || step == slots.WithCredentials)
+			plan := kind.PlanRestore(current, cs.selectedSettings(), cs.addsOnlyMissing(kind))
 			if cs.isTest { // they concern a cluster that stays
 				plan.Warnings = nil
 			}
@@ -108,13 +130,13 @@ func (cs *clusterSteps) restoreClusterSettings(ctx context.Context) error {
 	})
 }
 
-// restoreGeoIP restores the GeoIP database. With --zone, it only adds a missing one that the zones need.
+// restoreGeoIP restores the GeoIP database. If views stay, it only adds a missing one that the zones need.
 func (cs *clusterSteps) restoreGeoIP(ctx context.Context) error {
 	packed, err := countries.LoadPacked(cs.view)
 	if err != nil || packed == nil {
 		return err
 	}
-	if !cs.isWhole {
+	if !cs.restoresGrants() {
 		isUsed := cs.usedViews()
 		needsGeoIP := func(v record.ClientView) bool { return isUsed[v.Name] && len(v.Locations()) > 0 }
 		if !slices.ContainsFunc(zoneconfig.ClientViews(cs.view), needsGeoIP) {
@@ -123,7 +145,7 @@ func (cs *clusterSteps) restoreGeoIP(ctx context.Context) error {
 	}
 
 	return cs.retryWithoutLeader(ctx, func() error {
-		if !cs.isWhole {
+		if !cs.replacesViews() {
 			has, err := cs.node.HasGeoIP(ctx)
 			if has || err != nil {
 				return err

@@ -172,11 +172,13 @@ func (insp *inspection) reasonFor(d statediff.Difference) string {
 	if d.Zone != "" {
 		return insp.reasonInZone(d)
 	}
-	isWorkingKey := slices.ContainsFunc(insp.workingKeys, func(key record.Name) bool { return key.String() == d.Name })
+	if reason := insp.reasonOfAccess(d); reason != "" {
+		return reason
+	}
 	for kind := range slots.Kinds() {
 		switch {
 		case kind.Plural != string(d.Kind):
-		case kind.First == record.SettingKeys && isWorkingKey:
+		case kind.First == record.SettingKeys && !insp.restoresKey(d.Name):
 			return "the cluster keeps its working key of the same name"
 		case (kind.First == record.SettingRevocation || kind.First == record.SettingTheft) && d.Change == statediff.Changed:
 			return "the cluster has a later one"
@@ -193,6 +195,35 @@ func (insp *inspection) reasonFor(d statediff.Difference) string {
 		}
 	}
 	return ""
+}
+
+// reasonOfAccess is reasonFor for the items that decide what clients may do. It is empty for all others.
+func (insp *inspection) reasonOfAccess(d statediff.Difference) string {
+	if insp.opts.Exact || insp.isTest {
+		return ""
+	}
+
+	isGrant := d.Kind == statediff.Rules
+	isOfViews := d.Kind == statediff.GeoIP
+	for kind := range slots.Kinds() {
+		if kind.Plural == string(d.Kind) {
+			isGrant = isListOfGrants(kind)
+			isOfViews = kind.First == record.SettingView
+		}
+	}
+
+	isKeytab := string(d.Kind) == slots.KindOf(record.SettingKeytab).Plural
+	isLeftAlone := isGrant || (isOfViews && !insp.replacesViews())
+	isMissing := d.Change == statediff.Removed && d.Kind != statediff.GeoIP
+	switch {
+	case !isLeftAlone, isKeytab && !isMissing: // not even --exact replaces the latter
+		return ""
+	case isMissing && !insp.restoresGrants():
+		return "the cluster has removed or changed them; to add them again, use --with-credentials"
+	case isMissing && d.Kind != statediff.Rules:
+		return ""
+	}
+	return "the cluster keeps its own; to replace them, use --exact"
 }
 
 // followsPrimarySerials reports whether a restored zone gets its serials from a primary.
@@ -232,7 +263,9 @@ func (insp *inspection) reasonInZone(d statediff.Difference) string {
 	case isPrimariesSetting && insp.staysPrimary[apex.Lower()]:
 		return "that server is now a secondary of the zone, which stays primary"
 	case d.Kind == statediff.Settings && key == "member" && insp.keptMembers[apex.Lower()]:
-		return "the zone has rules for queries"
+		return "the secondaries of that catalog could transfer the zone, which has rules for queries or was taken from them"
+	case d.Kind == statediff.Settings && key == "notify" && len(insp.removedKeys) > 0:
+		return "the TSIG key of a target was removed"
 	case d.Kind == statediff.Records && keepsContent && insp.view.ZoneSetting(apex, record.ZoneSecondary) != nil:
 		return secondaryIsKept
 	}

@@ -21,9 +21,10 @@ import (
 type Options struct {
 	Exact           bool          // remove the zones, keys and access rules that the backup lacks; requires SelectAll
 	WithSettings    bool          // set the settings of the cluster; requires SelectAll
-	WithCredentials bool          // add the users and tokens that the cluster lacks; requires SelectAll
+	WithCredentials bool          // add the credentials and access rules that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
 	OverwriteNewer  bool          // restore a zone although a newer copy cannot be saved, and with the keys of the backup
+	Force           bool          // restore zones that have been opened since the backup
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
 
@@ -89,11 +90,13 @@ type inspection struct {
 	clocks         leases.Comparison            // see readClocks
 	startTime      time.Time                    // by the clocks of the nodes
 	isSameCluster  bool                         // the backup is from this cluster, which has all later versions
+	isOwnBackup    bool                         // like isSameCluster, but also after a recovery, which may have lost versions
 	currentZones   map[record.Name]*currentZone // selected zones that exist in the cluster
 	keysUnreadable map[record.Name]bool         // signed zones whose keys cannot be decrypted
 	placeholders   map[record.Name]bool         // zones outside the selection that an earlier restore has skipped
 	earlyZones     map[record.Name]bool         // see checkAccessLimits
-	workingKeys    []record.Name                // see access.RestoreOptions
+	keptKeys       []record.Name                // see access.RestoreOptions
+	removedKeys    map[record.Name]bool         // see inspectRemovedKeys
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none
 	keptMembers    map[record.Name]bool         // see inspectAllZones
 	connections    []notify.Connection          // the connected secondaries before the restore

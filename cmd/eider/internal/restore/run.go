@@ -79,10 +79,10 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{true, with(r.restoreLists, slots.BeforeZones)},
 		{true, r.restoreGeoIP},
 		{whole, r.restoreOverrides}, // before the zones, which would otherwise serve drained addresses for a moment
-		{hasEarlyZones && exact, with(r.removeExtraZones, early)},
+		{hasEarlyZones, with(r.removeExtraZones, early)},
 		{hasEarlyZones && !r.isTest, with(r.saveNewerCopies, early)},
 		{hasEarlyZones, with(r.loadZones, early)},
-		{whole, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
+		{true, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
 
 		// Restore the zones.
 		{!r.isTest, with(r.saveNewerCopies, !early)}, // after the keys, which its transfers need
@@ -101,12 +101,12 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		// Restore the rest, and remove the items that the backup lacks.
 		{whole, with(r.restoreLists, slots.AfterZones)},
 		{exact, r.removeExtraKeytabs},
-		{whole && !r.isTest, r.warnOfUnusableKeytabs},
+		{r.restoresGrants() && !r.isTest, r.warnOfUnusableKeytabs},
 		{whole, r.restoreOverrides}, // again, since the leader removes those that no pool has used for a while
 		{whole, r.restoreCleanup},
 		{whole && !r.isTest, r.restoreFormerAddrs},
 		{exact, with(r.removeExtraZones, !early)},
-		{whole, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
+		{exact, r.finishAccess}, // last, since the replaced and deleted zones would otherwise be public for a moment
 		// After the access rules, of which newer ones may name a token or user of the backup.
 		{r.opts.WithCredentials, with(r.restoreLists, slots.WithCredentials)},
 		{true, r.startGracePeriod}, // again, since clients may only now be able to renew

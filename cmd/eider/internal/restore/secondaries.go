@@ -13,11 +13,12 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 // Secondaries are not restored with the cluster, so they may be ahead of a backup in three ways:
-//   - One was connected later. It loses its access rule and its NOTIFY target, and is reported.
+//   - One was connected later. It loses its NOTIFY target, with --exact also its rule, and is reported.
 //   - One was the primary of a zone. The zone stays primary, since it would follow its own secondary.
 //   - One has zones that were created later. The catalog is held back, since it would delete them.
 
@@ -51,6 +52,40 @@ func (insp *inspection) inspectSecondaries(current *store.View) {
 			return record.FollowsTarget(primaries, current.ZoneSetting(notifier, record.ZoneNotify))
 		})
 	}
+}
+
+// inspectRemovedKeys records the TSIG keys of its own backup that the cluster has removed, and does not get
+// back. Their secondaries were disconnected.
+func (insp *inspection) inspectRemovedKeys(current *store.View) {
+	if !insp.isOwnBackup || insp.restoresGrants() {
+		return
+	}
+	insp.removedKeys = map[record.Name]bool{}
+	for text := range slots.KindOf(record.SettingKeys).Entries(insp.view) {
+		if name, err := record.ParseName(text); err == nil && !access.HasKey(current, name) {
+			insp.removedKeys[name.Lower()] = true
+		}
+	}
+}
+
+// withoutRemovedKeys returns a value of record.ZoneNotify without the targets of removed keys, to which
+// no node could send a message.
+func (insp *inspection) withoutRemovedKeys(value []byte) []byte {
+	hasRemovedKey := func(target notify.Target) bool { return insp.removedKeys[target.Key.Lower()] }
+	setting, err := notify.Decode(value)
+	if err != nil || !slices.ContainsFunc(setting.Targets, hasRemovedKey) {
+		return value
+	}
+
+	setting.Targets = slices.DeleteFunc(setting.Targets, hasRemovedKey)
+	if len(setting.Targets) == 0 {
+		if !setting.Only {
+			return nil
+		}
+		setting = notify.Setting{Off: true}
+	}
+	value, _ = setting.Encode() // it has no values that could fail
+	return value
 }
 
 // isOfSecondaryZone reports whether only a secondary zone can have a setting.

@@ -72,7 +72,12 @@ func (c *keyChecks) warnOfReplacedSecret(ctx context.Context, needed []string) {
 // it with the current secret.
 func (insp *inspection) isOnlyReencrypted(d statediff.Difference, after statediff.State) bool {
 	isChangedKey := d.Change == statediff.Changed && string(d.Kind) == slots.KindOf(record.SettingKeys).Plural
-	return isChangedKey && insp.reasonFor(d) == "" && access.SecretChoiceOf(after).IsSwitched
+	return isChangedKey && insp.restoresKey(d.Name) && access.SecretChoiceOf(after).IsSwitched
+}
+
+// restoresKey reports whether the restore writes the saved TSIG key with a name.
+func (insp *inspection) restoresKey(name string) bool {
+	return insp.restoresGrants() && !slices.ContainsFunc(insp.keptKeys, func(key record.Name) bool { return key.String() == name })
 }
 
 // BackupSecretIDs returns the secrets that a backup needs. header is its backup.Header.SecretIDs, which

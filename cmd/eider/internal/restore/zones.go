@@ -53,6 +53,8 @@ func (insp *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	case zone.isCopy() && n == record.ZoneNotify:
 		off, _ := notify.Setting{Off: true}.Encode() // it has no values that could fail
 		return off
+	case n == record.ZoneNotify:
+		return insp.withoutRemovedKeys(value)
 	case zone.isCopy() && !zoneconfig.IsCopied(n):
 		return nil
 	}
