@@ -573,7 +573,7 @@ func (e *episode) restore() bool {
 	if e.backup == nil || e.pending != nil || e.steps < episodeSteps/2 {
 		return false
 	}
-	args := []string{"restore", filepath.Join(e.Dir, "backup")}
+	args := []string{"restore", "--force", filepath.Join(e.Dir, "backup")}
 	selected := apexes
 	if e.oneIn(2) {
 		selected = []string{pick(e, apexes...)}

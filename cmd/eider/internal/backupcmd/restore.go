@@ -66,7 +66,7 @@ func Restore() *cli.Command {
 				"replace keys, access rules and views; remove the zones, keys, keytab entries and rules that the backup lacks"),
 			option.BoolFlag(flagWithCredentials,
 				"also add the users, tokens, keys, keytab entries and access rules that the cluster lacks, even if they were revoked"),
-			option.BoolFlag("force", "restore zones that have become public since the backup"),
+			option.BoolFlag("force", "remove or change running leases, and restore zones that have become public since the backup"),
 			option.BoolFlag(flagWithSettings, "also restore the settings of the cluster; with --exact, remove all others"),
 			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			option.BoolFlag(withoutKeys,
@@ -225,6 +225,9 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 		r.File().Made.Format("2006-01-02 15:04 MST"), strings.Join(actions, " and "), advice)
 	if output.PromptChoice(ctx, c, "Restore it? [y]es or [n]o?", "yn") != 'y' {
 		return errors.New("nothing was changed, since the restore was not confirmed")
+	}
+	if leased > 0 {
+		r.ConfirmLeases()
 	}
 	return nil
 }

@@ -135,6 +135,7 @@ func (r *Restorer) SideEffects(ctx context.Context, node *client.Client) (withdr
 			r.currentZones[apex] = &currentZone{}
 		}
 	}
+	r.inspectOrigin()
 	r.inspectAllZones(current)
 
 	connections := notify.Connections(current, rulesIn(current))
@@ -145,9 +146,8 @@ func (r *Restorer) SideEffects(ctx context.Context, node *client.Client) (withdr
 		if len(losing) > 0 && !r.keptMembers[zone.Apex.Lower()] {
 			withdrawn = append(withdrawn, fmt.Sprintf("%s from %s", zone.Apex, strings.Join(losing, " ")))
 		}
-		leased += r.countAffectedLeases(current, zone)
 	}
-	return withdrawn, leased, nil
+	return withdrawn, r.countLeasesAtRisk(current), nil
 }
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.

@@ -89,6 +89,9 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	if err := r.checkOpenedZones(r.currentView); err != nil {
 		return err
 	}
+	if err := r.checkLeases(r.currentView); err != nil {
+		return err
+	}
 	if r.isCopying() {
 		return r.planCopy(ctx, r.zones[0])
 	}

@@ -3,6 +3,7 @@ package restore
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -78,12 +79,56 @@ func (s *attributeSteps) countAffectedLeases(current *store.View, zone *savedZon
 	return count
 }
 
-// warnOfAffectedLeases warns if the restore of a zone removes or changes leased records.
-func (s *attributeSteps) warnOfAffectedLeases(zone *savedZone) {
-	if count := s.countAffectedLeases(s.currentView, zone); count > 0 {
-		s.out.Noticef("restore: warning: the restore of %s removes or changes %s, which their clients may still use; %s",
-			zone.Apex, operator.Count(count, "leased record"), LeaseAdvice)
+// countLeasesAtRisk returns the number of leased records that the restore of the cluster's own backup
+// removes or changes. In another cluster it is 0, since a disaster recovery must be repeatable.
+func (s *attributeSteps) countLeasesAtRisk(current *store.View) (count int) {
+	if !s.isOwnBackup {
+		return 0
 	}
+	for _, zone := range s.zones {
+		count += s.countAffectedLeases(current, zone)
+	}
+
+	if s.opts.Exact {
+		for zone := range current.Zones() {
+			if s.savedZones[zone.Apex.Lower()] == nil {
+				count += countLeases(current, zone)
+			}
+		}
+	}
+	return count
+}
+
+// countLeases returns the number of leased records that a zone serves.
+func countLeases(view *store.View, zone record.Zone) (count int) {
+	for set := range view.Claims(zone.Apex, "") {
+		for _, data := range draft.RRsetIn(view, zone.ID, set.Name, set.Type).Data {
+			if set.Claims.Of(set.Type, data).Expires != 0 {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// ConfirmLeases lets Run remove and change leased records.
+func (t *target) ConfirmLeases() { t.mayChangeLeases = true }
+
+// checkLeases returns an error if the restore would remove or change leased records without consent. A dry
+// run continues, since it shows the user what to consent to.
+func (s *attributeSteps) checkLeases(current *store.View) error {
+	count := s.countLeasesAtRisk(current)
+	if count == 0 || s.opts.Force || s.mayChangeLeases {
+		return nil
+	}
+
+	problem := fmt.Sprintf("the restore would remove or change %s, which their clients may still use; add --force to do that. %s",
+		operator.Count(count, "leased record"), LeaseAdvice)
+	if s.opts.DryRun {
+		s.out.Noticef("restore: %s", problem)
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: %s", problem)
 }
 
 // startGracePeriod gives clients time to renew the leases that have ended since the backup.

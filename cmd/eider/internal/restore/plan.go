@@ -41,7 +41,6 @@ func (s *zoneSteps) planZones(current *store.View) {
 		zone.plan.serial = s.decideSerial(zone)
 		if !s.isTest {
 			s.warnOfUnsigning(zone)
-			s.warnOfAffectedLeases(zone)
 		}
 	}
 }

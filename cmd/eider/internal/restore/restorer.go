@@ -24,7 +24,7 @@ type Options struct {
 	WithCredentials bool          // add the credentials and access rules that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
 	OverwriteNewer  bool          // restore a zone although a newer copy cannot be saved, and with the keys of the backup
-	Force           bool          // restore zones that have been opened since the backup
+	Force           bool          // restore zones that have been opened since the backup, and change running leases
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
 
@@ -76,6 +76,8 @@ type target struct {
 	level       uint16 // feature level of the cluster
 	failures    int
 	changedMore bool // a step other than a load has changed something
+
+	mayChangeLeases bool // see ConfirmLeases
 
 	// The cache of currentState. Both are set, or neither.
 	currentFile *backup.File
