@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster"
@@ -86,12 +87,11 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	}
 	r.planZones(r.currentView)
 
-	if err := r.checkOpenedZones(r.currentView); err != nil {
+	// --force overrides all of these, so the user must see them together.
+	if err := errors.Join(r.checkOpenedZones(r.currentView), r.checkSignedViews(), r.checkLeases(r.currentView)); err != nil {
 		return err
 	}
-	if err := r.checkLeases(r.currentView); err != nil {
-		return err
-	}
+
 	if r.isCopying() {
 		return r.planCopy(ctx, r.zones[0])
 	}

@@ -110,6 +110,8 @@ func (r *reporter) report(after statediff.State) Report {
 		report.NotRestored = append(report.NotRestored, Omission{skipped, r.skippedZones[apex]})
 	}
 
+	report.NotRestored = append(report.NotRestored, r.hiddenViewOmissions()...)
+
 	for _, d := range differences {
 		if r.isOnlyReencrypted(d, after) || r.isOfSkippedZone(d) {
 			continue
