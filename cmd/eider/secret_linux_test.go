@@ -90,7 +90,7 @@ func TestKeysWithDifferentSecretsEndWithOne(t *testing.T) {
 	require.NoError(t, os.Rename(path, path+".saved"))
 	n.must("eider key init-secret", "eider zone create a.test dnssec=on")
 	require.NoError(t, os.Rename(path+".saved", path))
-	n.must(`eider restore --yes "$PWD/saved.backup"`)
+	n.must(`eider restore --yes --with-credentials "$PWD/saved.backup"`)
 	testenv.Until(t, "health advises to keep the file", func() bool {
 		out, _ := n.paste("eider cluster health")
 		return strings.Contains(out, "recovery.md#keys-with-different-secrets")
@@ -109,7 +109,7 @@ func TestKeysOfReplacedSecretReturnWithWarning(t *testing.T) {
 	n := startAdviceNode(t)
 	wantWarnings := func(want bool) {
 		t.Helper()
-		for _, line := range []string{"eider zone undelete a.test", `eider restore --dry-run "$PWD/old.backup"`} {
+		for _, line := range []string{"eider zone undelete a.test", `eider restore --exact --dry-run "$PWD/old.backup"`} {
 			out := n.must(line)
 			assert.Equal(t, want, strings.Contains(out, "stolen"), "%s: want a warning", line)
 		}

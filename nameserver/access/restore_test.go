@@ -51,6 +51,17 @@ func (m settingsMap) contents() map[string]bool {
 	return set
 }
 
+// rulesByZone returns what the rules allow in each zone.
+func (m settingsMap) rulesByZone() map[zoneRule]bool {
+	set := map[zoneRule]bool{}
+	for _, e := range readRuleEntries(m) {
+		for _, zone := range e.zones {
+			set[zoneRule{zone, textWithoutZones(*e.rule)}] = true
+		}
+	}
+	return set
+}
+
 // counterValue returns a value of record.SettingAccess.
 func counterValue(version byte, keys, rules int) []byte {
 	return []byte{7: version, byte(keys >> 8), byte(keys), byte(rules >> 8), byte(rules), 19: 0}
@@ -166,7 +177,11 @@ func TestPlanRestore(t *testing.T) {
 					continue
 				}
 				again, _ := restore(state)
-				assert.Equal(t, after, again[len(again)-1].contents(), "another result after an interruption at change %d", i)
+				result := again[len(again)-1]
+				assert.Equal(t, final.rulesByZone(), result.rulesByZone(), "other rules after an interruption at change %d", i)
+				if exact { // otherwise, a zone may be in fewer of several equal rules
+					assert.Equal(t, after, result.contents(), "another result after an interruption at change %d", i)
+				}
 			}
 
 			again, _ := restore(final)

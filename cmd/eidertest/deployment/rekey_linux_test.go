@@ -88,7 +88,7 @@ func TestLongRekeyLocksHostOut(t *testing.T) {
 	for _, host := range threeHosts {
 		h.run("ssh " + host + " eider key new-secret --from /stolen.key")
 	}
-	h.run("ssh ns1 eider restore /before.backup")
+	h.run("ssh ns1 eider restore --exact /before.backup")
 	h.waitOutput("ssh ns2 eider cluster health", "1 key from a stolen host (TSIG key dhcp.)")
 }
 

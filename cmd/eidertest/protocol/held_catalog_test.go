@@ -72,7 +72,8 @@ func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 	Run(t, c, "zone", "create", "later.test")
 	Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 
-	WantTexts(t, Run(t, c, "restore", "--yes", backup), "later.test. gets rules for queries", "eider zone set later.test. member=")
+	WantTexts(t, Run(t, c, "restore", "--with-credentials", "--yes", backup),
+		"later.test. gets rules for queries", "eider zone set later.test. member=")
 
 	isReported := func() bool {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // the secondary is silent, which is a warning

@@ -114,13 +114,13 @@ func TestSecretIsReplacedDuringUpdatesAndFailover(t *testing.T) {
 
 	// Only the keys of the older backup still need it.
 	assert.NotContains(t, Run(t, c, "restore", "--zone", "zone.test", "--as", "copy.test", "older"), oldID, "a copy has no keys")
-	wantRefused("restore --yes older", "need the secret "+oldID)
+	wantRefused("restore --exact --yes older", "need the secret "+oldID)
 	distribute(original, c.Nodes...)
 	RunLines(t, c, "key rotate rolled")
-	out = Run(t, c, "restore", "--dry-run", "older")
+	out = Run(t, c, "restore", "--exact", "--dry-run", "older")
 	assert.NotContains(t, out, "keys: ddns", "only the key rolled differs from the backup")
 	assert.Contains(t, out, "~ keys: rolled")
-	assert.Contains(t, Run(t, c, "restore", "--yes", "older"), "eider key rotate", "no warning about the old keys")
+	assert.Contains(t, Run(t, c, "restore", "--exact", "--yes", "older"), "eider key rotate", "no warning about the old keys")
 
 	WaitOutput(t, oldID+"\tretired\tvalues=0", func() string { return Run(t, c, "key", "list-secrets") })
 	_, restored := TrustAnchor(t, c, "zone.test")
@@ -144,7 +144,7 @@ func TestOldSecretOfKeyNeverRemainsSilently(t *testing.T) {
 		warns bool
 	}{{"key remove other", false}, {"key rotate ddns", true}} {
 		RunLines(t, c, tt.line)
-		out := Run(t, c, "restore", "--yes", "older")
+		out := Run(t, c, "restore", "--exact", "--yes", "older")
 		assert.Equal(t, tt.warns, strings.Contains(out, "eider key rotate"), "the restore after %s", tt.line)
 	}
 }

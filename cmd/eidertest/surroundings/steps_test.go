@@ -410,9 +410,6 @@ func (b *backup) use() string {
 	return b.file
 }
 
-// advisedRule matches the command with which a restore offers to add a removed access rule again.
-var advisedRule = regexp.MustCompile("eider acl add [^`\n]*")
-
 // advisedWithdrawal matches the command with which a restore offers to take a closed zone from secondaries.
 var advisedWithdrawal = regexp.MustCompile(`to take it from them: (eider zone set (\S+)\. member=)`)
 
@@ -420,12 +417,6 @@ func planRestore(w *world) action {
 	b := pick(w, w.backups...)
 	return func() {
 		output, _ := w.restore(b, "")
-		for _, command := range advisedRule.FindAllString(output, -1) {
-			if w.connectedSecondaryIn(command) != nil {
-				w.try("%s", command)
-			}
-		}
-
 		for _, match := range advisedWithdrawal.FindAllStringSubmatch(output, -1) {
 			w.must("%s", match[1])
 			w.release(match[2])

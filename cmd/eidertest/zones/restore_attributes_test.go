@@ -52,7 +52,7 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 
 	restoreAndCheck := func(after string) {
 		t.Helper()
-		RunLines(t, c, "restore saved")
+		RunLines(t, c, "restore --force saved")
 		_, zone, _ := admin.Do("GET", reversePath, "")
 		assert.Equal(t, owners, Run(t, c, "owner", "list"), "after %s", after)
 		assert.Contains(t, zone, `"disabled":true`, "after %s", after)

@@ -137,7 +137,7 @@ func TestRestoreOfMixedKeysKeepsWorkingKey(t *testing.T) {
 	own := Run(t, c, "key", "export", "own")
 	RunLines(t, c, "key remove foreign", "key add foreign", "key remove own", "key add own")
 	working := Run(t, c, "key", "export", "foreign")
-	assert.Contains(t, Run(t, c, "restore", "mixed"), "key foreign. is not restored", "no warning")
+	assert.Contains(t, Run(t, c, "restore", "--exact", "mixed"), "key foreign. is not restored", "no warning")
 	assert.Equal(t, working, Run(t, c, "key", "export", "foreign"))
 	assert.Equal(t, own, Run(t, c, "key", "export", "own"))
 }

@@ -83,10 +83,11 @@ func TestInterruptedRestoreKeepsAccess(t *testing.T) {
 				wantNoAnswer(t, node, "extra.test.", dns.TypeSOA)
 			}, mode, "saved")
 
-			WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
-			got := Run(t, c, "acl", "list") + Run(t, c, "key", "list")
 			if mode == "--exact" {
-				assert.Equal(t, saved, got, "rules and keys")
+				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+				assert.Equal(t, saved, Run(t, c, "acl", "list")+Run(t, c, "key", "list"), "rules and keys")
+			} else {
+				wantNoAnswer(t, node, "www.zone.test.", dns.TypeA)
 			}
 		})
 	}
@@ -133,7 +134,7 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 	RunLines(t, c, "key add newer")
 }
 
-// Views are restored in one change, wherever their clients have moved.
+// With --exact, views are restored in one change, wherever their clients have moved.
 func TestRestoreOfMovedClients(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
@@ -149,7 +150,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 	wantViews("a\t10.2.0.0/16", "b\t10.1.0.0/16", "c\t10.4.0.0/16", "newer\t10.3.0.0/16 10.5.0.0/16 country=DE")
 	restoreInSteps(t, c, func() {
 		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
-	}, "saved")
+	}, "--exact", "saved")
 
 	RunLines(t, c, "record remove www.zone.test@c A", "view remove c", "record add later.zone.test A 192.0.2.9")
 	for i := range record.MaxViews - 3 {
@@ -268,13 +269,11 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 	WantLine(t, c.Nodes[0], "ADD: new.converted.test A 192.0.2.9", "OK")
 }
 
-// A restore succeeds if its result fits the limit of access rules, and opens no zone on the way.
+// An exact restore succeeds if its result fits the limit of access rules, and opens no zone on the way.
 func TestRestoreNearTheLimitOfRules(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct{ mode, restricted string }{
-		{mode: "--exact", restricted: "extra.test"}, {mode: "--exact=false", restricted: "zone.test"},
-	} {
-		t.Run(test.mode, func(t *testing.T) {
+	for _, restricted := range []string{"extra.test", "zone.test"} {
+		t.Run(restricted, func(t *testing.T) {
 			t.Parallel()
 			c := StartCluster(t, 1, nil)
 			node := client.New(c.Nodes[0].Socket)
@@ -309,13 +308,13 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 			restrictOnly("saved.test")
 			saved := Run(t, c, "acl", "list")
 			RunLines(t, c, "backup saved", "zone delete saved.test", "zone create extra.test",
-				"record add private."+test.restricted+" A 192.0.2.9")
-			restrictOnly(test.restricted)
+				"record add private."+restricted+" A 192.0.2.9")
+			restrictOnly(restricted)
 
 			restoreInSteps(t, c, func() {
 				wantNoAnswer(t, c.Nodes[0], "private.saved.test.", dns.TypeA)
-				wantNoAnswer(t, c.Nodes[0], "private."+test.restricted+".", dns.TypeA)
-			}, test.mode, "saved")
+				wantNoAnswer(t, c.Nodes[0], "private."+restricted+".", dns.TypeA)
+			}, "--exact", "saved")
 
 			WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 			assert.Equal(t, saved, Run(t, c, "acl", "list"), "the rules differ from the backup")

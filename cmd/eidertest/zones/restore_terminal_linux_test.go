@@ -79,6 +79,23 @@ func TestRestoreCountsLeasesBeforeItAsks(t *testing.T) {
 	assert.Regexp(t, "remove or change 1 leased record;.*zone rollback.*--as", string(shown))
 }
 
+func TestConfirmedRestoreChangesLeases(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.9")
+	ptmx, terminal := OpenTerminal(t)
+	_, err := ptmx.WriteString("y\n")
+	require.NoError(t, err)
+
+	cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, "saved")
+	cmd.Dir = c.Dir
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+	require.NoError(t, cmd.Run())
+
+	assert.NotContains(t, Run(t, c, "zone", "dump", "zone.test"), "192.0.2.9")
+}
+
 func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)

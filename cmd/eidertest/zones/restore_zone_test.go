@@ -75,20 +75,17 @@ func TestRestoreOneZone(t *testing.T) {
 		assert.Contains(t, RunEider(t, c, "acl", "list", "-c", c.Config), "198.51.100.0/24", "access rules added after the backup")
 	})
 
-	t.Run("a full restore keeps later objects or reports their removal", func(t *testing.T) {
+	t.Run("a full restore keeps later keys and rules", func(t *testing.T) {
 		Run(t, c, "key", "init-secret")
 		RunEider(t, c, "key", "add", "-c", c.Config, "later")
 		secret := RunEider(t, c, "key", "export", "-c", c.Config, "later")
 		RunEider(t, c, "zone", "create", "-c", c.Config, "closed.test")
 		RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", "closed.test", "--key", "later", "--allow", "query")
+		rules := RunEider(t, c, "acl", "list", "-c", c.Config)
 
-		out := RunEider(t, c, "restore", "-c", c.Config, file)
-		assert.Contains(t, out, "eider acl add --zone zone.test. --prefix 198.51.100.0/24 --allow update",
-			"the removal of an access rule was not reported")
+		RunEider(t, c, "restore", "-c", c.Config, file)
 
-		out = RunEider(t, c, "acl", "list", "-c", c.Config)
-		assert.Contains(t, out, "--zone closed.test. --key later. --allow query", "rules after the restore")
-		assert.NotContains(t, out, "zone.test")
+		assert.Equal(t, rules, RunEider(t, c, "acl", "list", "-c", c.Config), "rules after the restore")
 		assert.Equal(t, secret, RunEider(t, c, "key", "export", "-c", c.Config, "later"), "key added after the backup")
 
 		r, err := node.Ask("udp", "closed.test.", dns.TypeSOA)

@@ -188,14 +188,20 @@ func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.inspectSecretOfKeys(ctx, keys); err != nil || c.opts.Exact {
+	st, err := c.node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.inspectSecretOfKeys(ctx, keys, &st); err != nil || c.opts.Exact {
 		return err
 	}
 
+	// A new cluster may have created keys before it got the secret of the backup. Its nodes can decrypt
+	// these only until they restart.
+	hasReplacedSecret := st.SecretID != "" && st.SecretID != access.KeysFingerprint(c.currentView)
 	for _, key := range keys {
-		// A new cluster may have created a key before it got the secret of the backup.
-		isReplaceable := !key.Usable && !c.isOwnBackup
-		if name, err := record.ParseName(key.Name); err == nil && !isReplaceable {
+		isWorking := key.Usable && !hasReplacedSecret
+		if name, err := record.ParseName(key.Name); err == nil && (isWorking || c.isOwnBackup) {
 			c.keptKeys = append(c.keptKeys, name.Lower())
 		}
 	}
@@ -205,16 +211,12 @@ func (c *keyChecks) inspectTSIGKeys(ctx context.Context) error {
 // inspectSecretOfKeys warns if the node cannot decrypt the TSIG keys of the backup, and records the
 // working keys that not even --exact replaces. The others become usable once the secret file is
 // installed.
-func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyInfo) error {
+func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyInfo, st *client.NodeStatus) error {
 	theirs := access.KeysFingerprint(c.view)
 	if theirs == "" {
 		return nil
 	}
 
-	st, err := c.node.Status(ctx)
-	if err != nil {
-		return err
-	}
 	current, err := c.currentState(ctx)
 	if err != nil {
 		return err
@@ -249,7 +251,7 @@ func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyIn
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
 func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
-	if c.level < record.PreviewLevel || !c.opts.Exact {
+	if c.level < record.PreviewLevel {
 		return nil
 	}
 	replacements := access.KeyReplacements(current, c.view)
@@ -272,7 +274,8 @@ func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) er
 // one.
 func (c *keyChecks) keepWorkingKey(name record.Name) {
 	c.keptKeys = append(c.keptKeys, name.Lower())
-	if c.opts.Exact && access.HasKey(c.view, name) {
+	mayReplaceKeys := c.opts.Exact || !c.isOwnBackup
+	if mayReplaceKeys && access.HasKey(c.view, name) {
 		c.out.Noticef("restore: warning: key %s is not restored: the cluster keeps its working key of that name; "+
 			"to get the key of the backup, repeat the restore once the nodes have its secret", name)
 	}
