@@ -15,6 +15,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -362,6 +363,14 @@ func (req *request) checkOps() bool {
 	if req.client.View != "" && slices.ContainsFunc(req.message.ops, hasEmptyRecord) {
 		req.refusal = errors.New("a view cannot have a record without data")
 		return false
+	}
+
+	for _, op := range req.message.ops {
+		if op.Kind == record.OpAdd && req.snapshot.ProtectsName(req.client, req.message.zone, op.Owner, op.Type) {
+			req.refusal = fmt.Errorf("other hosts take their network settings from %v, so adding its %v records needs an access rule "+
+				"whose --name is exactly that name", op.Owner, op.Type)
+			return false
+		}
 	}
 
 	isDenied := func(op record.Op) bool { return !req.allows(&op) }
