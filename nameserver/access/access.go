@@ -163,13 +163,39 @@ func (s *Snapshot) rulesOf(zone record.Name) []*Rule {
 // ViewFor returns the DNS view (split horizon) whose records a client gets by a zone transfer;
 // empty for the default records.
 func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
-	selectsView := func(r *Rule) bool { return r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone) }
+	selectsView := func(r *Rule) bool { return r.selectsView(client, zone) }
 	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
 		if rules := s.rules[apex].matching(&client, selectsView); len(rules) > 0 {
 			return rules[0].View
 		}
 	}
 	return ""
+}
+
+// MissingView returns a view that does not exist, although a rule for the client's transfers of a zone names
+// it; empty if there is none. Such a client gets no transfer, since other records may be those that the view hides.
+func (s *Snapshot) MissingView(client Client, state Reader, zone record.Name) (name string) {
+	s.anyRule(&client, zone, func(r *Rule) bool {
+		if r.selectsView(client, zone) && !hasView(state, r.View) {
+			name = r.View
+		}
+		return name != ""
+	})
+	return name
+}
+
+// selectsView reports whether the rule names a view for a client's transfers of one of its zones.
+func (r *Rule) selectsView(client Client, zone record.Name) bool {
+	return r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone)
+}
+
+func hasView(state Reader, name string) bool {
+	for i := range record.Setting(record.MaxViews) {
+		if view, ok := record.DecodeClientView(state.Setting(record.SettingView + i)); ok && view.Name == name {
+			return true
+		}
+	}
+	return false
 }
 
 // RulesAllowing returns the rules that allow op for the default RRset owner/t in a zone.

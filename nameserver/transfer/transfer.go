@@ -245,6 +245,13 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		return a.sendError(servFail)
 	}
 
+	// The state that provides the records decides. It may be newer than the authorized one.
+	if name := s.options.Access.At(view).MissingView(a.client, view, zone.Apex); name != "" {
+		a.logRefusal(from, a.client.Key, fmt.Sprintf("its access rule names the view %s, which does not exist", name))
+		s.counters.refused.Add(1)
+		return a.sendError(refused)
+	}
+
 	if s.options.Admit != nil && !s.options.Admit(a.client, zone) {
 		a.logRefusal(from, a.client.Key, "the catalog is held back")
 		s.counters.refused.Add(1)

@@ -139,7 +139,7 @@ func withoutView(r *access.Rule) string {
 	if r.Allow&access.Transfer == 0 {
 		return "allows no update"
 	}
-	return "transfers the default records"
+	return "blocks the transfers of its clients"
 }
 
 // warnViewUpdates names the commands that remove the hosts of a view, and warns if a new rule for updates
