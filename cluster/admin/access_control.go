@@ -171,14 +171,15 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 		expected = audit.RuleText(&rule)
 	}
 
-	// A script may delete a zone between listing its rules and removing them.
+	// A script may delete a zone between listing its rules and removing them. Clients of 1.6.0 list no --narrow=false.
+	essence := func(text string) string {
+		text, _, _ = strings.Cut(text, audit.DormantMark)
+		return strings.ReplaceAll(text, " --narrow=false", "")
+	}
+	expected = essence(expected)
+
 	return func(r *access.Rule) bool {
-		isExpected := func(r access.Rule) bool {
-			r.Dormant = nil
-			text := audit.RuleText(&r)
-			return expected == text || strings.HasPrefix(expected, text+audit.DormantMark)
-		}
-		return isExpected(*r) || isExpected(level9Rule(*r))
+		return essence(audit.RuleText(r)) == expected || essence(audit.RuleText(new(level9Rule(*r)))) == expected
 	}, nil
 }
 

@@ -29,6 +29,9 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 	if c.R.ContentLength != 0 {
 		err = c.ReadJSON(&in)
 	}
+	if !in.hasNarrow {
+		in.rule.Narrow = in.rule.CanBeNarrow()
+	}
 	if err == nil {
 		ctx, err = admin.WithRuleOptions(ctx, c.R.URL.Query())
 	}
@@ -63,6 +66,7 @@ type typedRule struct {
 	backend    endpoint.Backend
 	rule       access.Rule
 	hasRawZone bool // see convertZone
+	hasNarrow  bool // the body has a value for access.Rule.Narrow
 }
 
 func (t *typedRule) UnmarshalJSON(body []byte) error {
@@ -70,6 +74,10 @@ func (t *typedRule) UnmarshalJSON(body []byte) error {
 	if err := json.Unmarshal(body, &members); err != nil {
 		return err
 	}
+	for name, value := range members {
+		t.hasNarrow = t.hasNarrow || (strings.EqualFold(name, "narrow") && value != nil)
+	}
+
 	for _, m := range []struct {
 		name    string
 		convert func(string) (string, error)

@@ -228,6 +228,8 @@ func permissionFlags(r *access.Rule, nameFlag func(flag, name string) string) []
 	}
 	if r.Narrow {
 		flags = append(flags, "--narrow")
+	} else if r.CanBeNarrow() {
+		flags = append(flags, "--narrow=false")
 	}
 	if r.ReplacePTR {
 		flags = append(flags, "--replace-ptr")

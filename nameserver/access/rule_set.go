@@ -224,9 +224,14 @@ func (s *Snapshot) hasUpdateRule(zone record.Name, counts func(*Rule) bool) bool
 	return slices.ContainsFunc(s.rules[zone.Lower()].list(), allows) || slices.ContainsFunc(s.rules[EveryZone].list(), allows)
 }
 
+// CanBeNarrow reports whether the rule is for a token and a single name. It is the default of Narrow where
+// a user enters a new rule. Decoders must not apply it: a stored rule has to keep its meaning.
+func (r *Rule) CanBeNarrow() bool {
+	return r.Token != "" && (r.Match == MatchExact || r.Match == MatchSelf)
+}
+
 func (r *Rule) checkNarrow() error {
-	isForSingleName := r.Match == MatchExact || r.Match == MatchSelf
-	if r.Narrow && (r.Token == "" || !isForSingleName) {
+	if r.Narrow && !r.CanBeNarrow() {
 		return errors.New("--narrow needs a rule for a token and a single name; for example --token home --name home.example.com")
 	}
 	return nil

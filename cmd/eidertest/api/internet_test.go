@@ -72,7 +72,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		"record add "+secretWord+".zone.test MX 1 home.zone.test.", "record add sub."+secretWord+".zone.test NS home.zone.test.",
 		"record add alias."+secretWord+".zone.test ALIAS home.zone.test.", "zone set zone.test dnssec=on",
 		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query",
-		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA",
+		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA --narrow=false",
 		"token remove old", "key add "+secretWord, "acl add --zone zone.test --key "+secretWord+" --allow transfer",
 		"zone set zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
 
@@ -163,7 +163,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 	WaitData(t, n, "home.zone.test.", dns.TypeA, "192.0.2.9")
 
 	// A rule without --narrow reveals the zone.
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "old", "--allow", "update", "--name", "other.zone.test")
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "old", "--allow", "update", "--name", "other.zone.test", "--narrow=false")
 	_, text, _ := router.Do("GET", zone, "")
 	WantTexts(t, text, secretWord)
 

@@ -154,7 +154,6 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 	r.View = c.String("view")
 	r.Own = c.Bool("own")
 	r.Shared = c.Bool("shared")
-	r.Narrow = c.Bool("narrow")
 	r.Members = c.Bool("members")
 	if c.IsSet("expires") {
 		if r.Expires, err = operator.ParseExpires(c.String("expires")); err != nil {
@@ -173,6 +172,12 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 	if r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
 		return r, fmt.Errorf("--name: %w", err)
 	}
+
+	r.Narrow = r.CanBeNarrow()
+	if c.IsSet("narrow") {
+		r.Narrow = c.Bool("narrow")
+	}
+
 	for _, text := range cmdline.SplitLists(c.StringSlice("type")) {
 		t, ok := zonefile.ParseType(text)
 		if !ok {

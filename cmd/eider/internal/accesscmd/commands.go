@@ -159,7 +159,7 @@ func ACL() *cli.Command {
 				option.BoolFlag("force", "restrict the queries of a zone although secondaries get it by a rule with --members"),
 				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
 				option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
-				option.BoolFlag("narrow", "with --token and a single --name: let the token read only that name"),
+				option.BoolFlag("narrow", "default with --token and a single --name: read only that name; --narrow=false: the zone"),
 				option.BoolFlag("replace-ptr",
 					"with --own and self: let a machine replace the PTR records of the address that it connects from"),
 				option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),

@@ -27,7 +27,7 @@ const defaults = {
   reset: { name: '' },
   rotate: { name: '', keep: '24h' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
-  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '' },
+  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '', narrow: 'on' },
 };
 
 /** @param {Kind} kind @param {string} [name] */
@@ -54,6 +54,7 @@ export function openEditRule(rule) {
     types: rule.types?.join(', ') ?? '',
     own: rule.own ? 'on' : '',
     shared: rule.shared ? 'on' : '',
+    narrow: rule.narrow ? 'on' : '',
     expires: rule.expires ? formatAmount(parseDuration(`${rule.expires}s`, 's')) : '',
   };
   openForm('rules', known, rule);
@@ -69,6 +70,9 @@ const mayBeOwner = () => ![anyClient, ''].includes(form.fields.who) && (allowsUp
 
 /** Whether the rule lets a writer add its own records, so that they can be shared or leased. */
 const addsOwnRecords = () => mayBeOwner() && Boolean(form.fields.own) && allowsUpdates();
+
+/** Whether the rule is for a token and a single name, so that it can limit reading to that name. */
+const canBeNarrow = () => form.fields.who.startsWith('token ') && allowsUpdates() && ['exact', 'self'].includes(form.fields.scope);
 
 /** The names of the rule in the syntax of the API. */
 function ruleNames() {
@@ -110,15 +114,16 @@ async function buildRequest() {
   if (form.kind === 'people') return userRequest();
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, error: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
-  const { tls, hidden, view, replace_ptr, narrow, members, except_keys } = form.edited ?? {}; // the form has no fields for these
+  const { tls, hidden, view, replace_ptr, members, except_keys } = form.edited ?? {}; // the form has no fields for these
   return [
     form.edited ? rulePath(form.edited) : '/eider/v1/rules',
     {
-      ...{ tls, hidden, view, replace_ptr, narrow, members, except_keys },
+      ...{ tls, hidden, view, replace_ptr, members, except_keys },
       ...(zones.length > 1 ? { zones } : { zone: zones[0] }),
       ...subjectField(f.who),
       allow: f.allow.split(','),
       owner: ruleNames(),
+      ...(canBeNarrow() && { narrow: Boolean(f.narrow) }),
       ...(mayBeOwner() && f.own && { own: true }),
       ...(addsOwnRecords() && f.shared && { shared: true }),
       ...(addsOwnRecords() && f.expires && { expires: await parseSeconds(f.expires) }),
@@ -265,6 +270,7 @@ function ruleFields() {
     allowsUpdates() && selectField('scope', t.names, Object.entries(t.nameScopes)),
     needsName() && formField(form.fields, 'owner', t.colName, '', { required: true, placeholder: 'www.example.org' }),
     allowsUpdates() && formField(form.fields, 'types', t.ruleTypes, t.ruleTypesHow, { placeholder: 'TXT' }),
+    canBeNarrow() && h('div', { key: 'narrow' }, switchControl(form.fields, 'narrow', t.readOnlyName), h('small', null, t.readOnlyNameHow)),
     mayBeOwner() && h('div', { key: 'own' }, switchControl(form.fields, 'own', t.onlyOwnRecords), h('small', null, t.onlyOwnRecordsHow)),
     addsOwnRecords() && h('div', { key: 'shared' }, switchControl(form.fields, 'shared', t.shareNames), h('small', null, t.shareNamesHow)),
     addsOwnRecords() &&

@@ -393,6 +393,8 @@ export const t = {
   belongsTo: (/** @type {string} */ owner) => `This record belongs to ${owner}, which may write it again.`,
   isAutomaticPTR: 'This record follows an A or AAAA record. If you change it, your record takes precedence.',
   hasLease: 'This record expires. If you change its data, the new record is permanent.',
+  readOnlyName: 'Read only this name',
+  readOnlyNameHow: 'Otherwise the token can read the whole zone and its history.',
   onlyOwnRecords: 'Only its own records',
   onlyOwnRecordsHow: 'It owns the records that it adds. It cannot see or change others. By default, it cannot use their names.',
   shareNames: 'Also next to records of others',
@@ -662,7 +664,8 @@ export const t = {
   cloneTitle: (/** @type {string} */ zone) => `Clone ${zone}`,
   cloneName: 'Name of the new zone',
   cloneHow:
-    'It gets a copy of the records. Settings, owners, comments, disabled records and DNSSEC records are not copied. ' +
+    'It gets a copy of the records and of the access rules for queries. ' +
+    'Settings, owners, comments, disabled records and DNSSEC records are not copied. ' +
     'Leased and automatic records become permanent',
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its name servers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
