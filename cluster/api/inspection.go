@@ -132,7 +132,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 			return err
 		}
 		q.IsDataVisible = func(owner record.Name, t record.Type, data []byte) bool {
-			return !endpoint.IsAnswerOfOthers(view, owner, t, data)
+			return !endpoint.IsAnswerOfOthers(view, owner, t, data) && !endpoint.IsClosedAnswer(view, owner, t, data)
 		}
 	}
 	q.IsVisible = func(owner record.Name, t record.Type) bool {

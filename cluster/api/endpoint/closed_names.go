@@ -16,7 +16,7 @@ import (
 // such a name is in a closed zone that a caller of role rules may not read, the record is hidden
 // from that caller. It is still served to DNS clients.
 
-// closedNameText replaces such a name in the history.
+// closedNameText replaces such a name, or a closed address, in the history.
 const closedNameText = "(hidden)"
 
 // isClosedName reports whether a name is in a closed zone that the caller may not read.
@@ -38,8 +38,8 @@ func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type)
 		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedOwnership(t, c) })
 }
 
-// WithoutClosedNames returns the RRsets of a zone without the automatic PTR records that the view
-// hides.
+// WithoutClosedNames returns the RRsets of a zone without the automatic PTR records and the addresses of
+// ALIAS records that the view hides.
 func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
@@ -52,32 +52,36 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 				return
 			}
 
+			hasRecords := len(set.Data) > 0
 			if HasClosedNames(v, apex, set.Owner, set.Type) {
 				ownerships := v.all.ClaimsOf(apex, set.Owner, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedOwnership(set.Type, ownerships.Of(set.Type, d)) }
 				set.Data = slices.DeleteFunc(slices.Clone(set.Data), isClosed)
 				set.Sigs = nil
-				if len(set.Data) == 0 {
-					continue
-				}
 			}
+			set = v.withoutClosedAddresses(apex, set)
 
-			if !yield(set) {
+			isHidden := hasRecords && len(set.Data) == 0
+			if !isHidden && !yield(set) {
 				return
 			}
 		}
 	}
 }
 
-// HideClosedNames replaces the closed names of PTR records in a change, except in records that are
+// HideClosedNames replaces the data from closed zones in a change from the history, or in the difference
+// between two serials (isSummary).
+func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary bool) {
+	if v, restricted := view.(*restrictedView); restricted {
+		v.hideClosedPTRs(e, isSummary)
+		v.hideClosedAddresses(e, false)
+	}
+}
+
+// hideClosedPTRs replaces the closed names of PTR records in a change, except in records that are
 // known to be manual. Earlier changes do not record the owners of removed records, and the
 // difference between two serials (isSummary) has no owners at all.
-func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary bool) {
-	v, restricted := view.(*restrictedView)
-	if !restricted {
-		return
-	}
-
+func (v *restrictedView) hideClosedPTRs(e *history.ChangeEntry, isSummary bool) {
 	hide := func(t string, owner record.OwnerID, mayBeAutomatic bool, rdata *string) {
 		isAutomatic := owner == record.OwnerReverse || (owner == "" && mayBeAutomatic)
 		if t != "PTR" || !isAutomatic {

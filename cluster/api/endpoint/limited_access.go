@@ -26,8 +26,8 @@ import (
 //
 // The methods here also apply two other filters of a restrictedView:
 //   - Narrow rules hide all names except those of the rules (narrow_access.go).
-//   - Automatic PTR records are hidden if they point into a zone that is closed to the caller
-//     (closed_names.go).
+//   - Automatic PTR records and the addresses of ALIAS records are hidden if they come from a zone that
+//     is closed to the caller (closed_names.go, closed_addresses.go).
 //
 // In the types of package record, a Claim or ownership is the owner and lease of one record, and a
 // Note holds the comments and disabled records of an RRset. The field Owner is the domain name in
@@ -113,9 +113,9 @@ func (v *restrictedView) apexOf(zone uint32) record.Name {
 // A limited caller gets no signatures.
 func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.RRset] {
 	apex := v.apexOf(zone)
-	sets := v.readableRRsets(zone, apex, from)
+	sets := WithoutClosedNames(v, apex, v.readableRRsets(zone, apex, from))
 	if apex == "" || !v.writerIn(apex).Limited {
-		return WithoutClosedNames(v, apex, sets)
+		return sets
 	}
 
 	return func(yield func(record.RRset) bool) {

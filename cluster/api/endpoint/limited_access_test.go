@@ -42,7 +42,7 @@ func TestLimitedLookupReadsOnlyItsName(t *testing.T) {
 	defer all.Close()
 
 	view := &restrictedView{
-		all: all, isVisible: func(record.Name) bool { return true },
+		all: all, isVisible: func(record.Name) bool { return true }, hasClosedZones: func() bool { return false },
 		writerIn: func(record.Name) record.Writer { return record.Writer{ID: "token:a", Limited: true} },
 	}
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
@@ -16,11 +17,12 @@ import (
 )
 
 // A caller of the role tokens.Rules is restricted: access rules determine what it may do. It reads
-// through a restrictedView, and checkPermission checks each of its changes. The view has four filters:
+// through a restrictedView, and checkPermission checks each of its changes. The view has five filters:
 //   - It contains only the visible zones: those for which the caller has an access rule (this file).
 //   - Where the caller is limited, it contains only the caller's own records (limited_access.go).
 //   - Where the caller has only narrow rules, it contains only their names (narrow_access.go).
 //   - It omits automatic PTR records that point into closed zones (closed_names.go).
+//   - It omits the addresses that ALIAS records copy from closed zones (closed_addresses.go).
 
 // IsRestricted reports whether access rules determine what the caller may see and change.
 func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
@@ -46,6 +48,9 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 		all: operator.Complete(view), rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
+
+		hasClosedZones: sync.OnceValue(func() bool { return rules.HasZonesClosedTo(identity) }),
+		formerTargets:  map[record.Name]aliasTargets{},
 	}
 }
 
@@ -61,6 +66,9 @@ type restrictedView struct {
 	hasWriters bool                                 // see WithWriters
 
 	formerZones map[record.Name]formerZone // see formerZoneOf
+
+	hasClosedZones func() bool                  // whether any zone is closed to the caller
+	formerTargets  map[record.Name]aliasTargets // see formerTargetsOf
 }
 
 // ZoneOf returns the closest visible zone that contains a name.
@@ -148,7 +156,8 @@ func IsZoneVisible(view operator.Reader, apex record.Name) bool {
 // visibleEntries returns the entries of the caller's change that the view may reveal. It modifies
 // entries in place.
 func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
-	if _, restricted := view.(*restrictedView); !restricted {
+	v, restricted := view.(*restrictedView)
+	if !restricted {
 		return entries
 	}
 
@@ -162,7 +171,8 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 		hideOtherNames(view, &entries[i])
 		HideOthersAttributes(view, &entries[i])
 		VisibilityOf(view).Entry(&entries[i])
-		HideClosedNames(view, &entries[i], false)
+		v.hideClosedPTRs(&entries[i], false)
+		v.hideClosedAddresses(&entries[i], !entries[i].Partial)
 	}
 	return entries
 }
