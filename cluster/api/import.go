@@ -34,6 +34,7 @@ var importParameters = append([]endpoint.Parameter{
 		"replace (default): replace all records of the zone; merge: add the records of the file to the zone; " +
 			"create: fail if the zone exists",
 	},
+	{"clone_of", "with mode=create: the zone that the records come from; if it is private, the new zone gets its rules for queries"},
 	{"lenient", "1: accept invalid record data, and texts that a semicolon cuts off, with a warning"},
 	{"cloudflare", "1: convert an export of Cloudflare: the automatic TTL 1 becomes 300, and a CNAME at the apex an ALIAS record"},
 	{"auto_ptr", "1: also set reverse=auto, so that the cluster maintains the PTR records of this reverse zone"},
@@ -115,6 +116,9 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	file := importFile{apex: apex, merge: mode == "merge", create: mode == "create", lenient: parameters.IsTrue(q.Get("lenient"))}
 	file.cloudflare = endpoint.IsSet(c.R, "cloudflare")
 	defer file.close()
+	if file.original, err = parseOriginal(q); err != nil {
+		return err
+	}
 	if file.own, err = readOwnServers(c, apex); err != nil {
 		return err
 	}
@@ -177,6 +181,15 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 			return endpoint.InvalidInput(err)
 		}
 		change.More = append(change.More, ops...)
+	}
+
+	if file.original != "" {
+		restriction, err := restrictClone(c, view, file.original, file.apex)
+		if err != nil {
+			return err
+		}
+		change.Pre = append(change.Pre, restriction.Pre...)
+		change.More = append(change.More, restriction.Ops...)
 	}
 
 	if hasSerial {

@@ -25,6 +25,8 @@ type importFile struct {
 	create  bool // fail if the zone exists
 	lenient bool // accept invalid record data with a warning
 
+	original record.Name // the zone that the new one is a clone of; empty: none
+
 	cloudflare   bool // convert an export of Cloudflare
 	hasApexCNAME bool
 

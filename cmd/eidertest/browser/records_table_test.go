@@ -146,6 +146,7 @@ func TestLongRecordsTable(t *testing.T) {
 
 	p.then("a clone has the records with its own name, but no keys", func() {
 		runEider(p.T, c, "zone", "delete", "copy.test")
+		runEider(p.T, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/8", "--allow", "query")
 		p.click("Back")
 		p.typeInto("dialog [name=name]", "copy.test\n")
 		p.waitForText("records added")
@@ -157,6 +158,7 @@ func TestLongRecordsTable(t *testing.T) {
 			assert.Contains(p, dump, want)
 		}
 		assert.NotContains(p, dump, "DNSKEY")
+		assert.Contains(p, runEider(p.T, c, "acl", "list"), "--zone copy.test. --prefix 127.0.0.0/8 --allow query")
 	})
 
 	p.wantNoErrors("404", "409", "412")

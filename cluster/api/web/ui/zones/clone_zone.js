@@ -47,7 +47,7 @@ async function previewClone(event) {
     text: t.cloneRecords,
     button: t.createZone,
     method: 'POST',
-    path: `${zonePath(apex)}/import?mode=create`,
+    path: `${zonePath(apex)}/import?mode=create&clone_of=${encodeURIComponent(zone.apex)}`,
     body: zoneFile(apex),
     preview: true,
     back: () => showDialog(cloneDialog),

@@ -1,0 +1,44 @@
+package access
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// RestrictClone returns the change that restricts the queries of a new zone like those of its original.
+// It belongs into the change that creates the zone. It has no ops if the original is public, or if the
+// name of the clone is already restricted. s must be the Snapshot of view.
+func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCatalog bool) (record.Change, error) {
+	unchanged := record.Change{Pre: []record.Precondition{s.Precondition()}}
+	var catalogs []record.Name
+	if isCatalog {
+		catalogs = append(catalogs, original)
+	}
+
+	guards := s.Guards(catalogs)
+	if guards.OpenTo(nil, original.Key()) || s.IsClosed(clone) {
+		return unchanged, nil
+	}
+
+	if open := s.RulesNaming(clone, Query); len(open) > 0 {
+		return record.Change{}, fmt.Errorf("the zone %v is private, but access rules let all clients query %v; "+
+			"choose another name, or first remove them, for example with `%s`",
+			original, clone, suggest.Command("eider acl remove %v --zone=%v", open[0].ID, clone))
+	}
+
+	var rules []Rule
+	for _, r := range guards.zones[string(original.Key())].list() {
+		query := Rule{Zone: clone, Key: r.Key, Prefixes: r.Prefixes, ExceptKeys: r.ExceptKeys, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
+		if query.Check() == nil { // it fails for a rule of a newer release, and for exceptions of keys
+			rules = append(rules, query)
+		}
+	}
+
+	if len(rules) == 0 {
+		return record.Change{}, fmt.Errorf("the zone %v is private, but has no access rule that its clone can use; add one first: %s",
+			original, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", clone))
+	}
+	return Replace(view, func(*Rule) bool { return false }, rules)
+}
