@@ -344,12 +344,14 @@ func TestAPIConditionalWrites(t *testing.T) {
 	assert.NotEmpty(t, header.Get("Eider-Stale"))
 }
 
-// lego obtains a certificate with its PowerDNS provider through a follower.
+// lego obtains a certificate with its PowerDNS provider through a follower, with a token that reads only its challenge.
 func TestLegoForPowerDNS(t *testing.T) {
 	t.Parallel()
 	lego := RequireProgram(t, "lego", "Debian: lego")
 	RequireProgram(t, "pebble", "make clients")
-	c, token := APICluster(t)
+	c, _ := APICluster(t)
+	token := APIToken(t, c, "acme", "rules")
+	RunLines(t, c, "acl add --zone zone.test --token acme --allow update --name _acme-challenge.www.zone.test --type TXT")
 	WithAndWithoutFailover(t, c, func(t *testing.T, _ int, node *eidertest.Node) {
 		directory, ca := StartPebble(t, node)
 		env := []string{

@@ -63,7 +63,7 @@ func TestRoutePermissions(t *testing.T) {
 	out := Run(t, c, "token", "add", "robot", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update",
-		"--owner", "www.zone.test", "--type", "A", "-n", "0")
+		"--owner", "www.zone.test", "--type", "A", "--narrow=false", "-n", "0")
 
 	// The role read sees settings, but nothing about access.
 	for _, path := range []string{"/eider/v1/changes?all=1", "/eider/v1/zones/zone.test/history?all=1"} {
