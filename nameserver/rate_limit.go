@@ -21,7 +21,8 @@ type RateLimit struct {
 	Rate int // similar responses per second; 0: no limit
 	// Slip sends every Slip-th response over the limit on average as an empty one with TC set, so
 	// that legitimate clients in the victim's prefix can switch to TCP. A client that sent a client
-	// cookie gets BADCOOKIE instead (RFC 7873 section 5.2.3). 0: none, 1: all.
+	// cookie gets BADCOOKIE instead (RFC 7873 section 5.2.3). 0: none, 1: all. Errors cannot be
+	// truncated, and slip through unchanged, so at least half of them are dropped.
 	Slip   int
 	Exempt []netip.Prefix // prefixes without a limit
 }
@@ -67,27 +68,41 @@ func (r *responder) limitAnswer(s *scratch, t Transport) limitAction {
 	}
 
 	a := &s.answer
+	slip := s.policy.limit.Slip
 	key := s.rateKey[:rateKeyHead]
 	switch a.Outcome {
 	case lookup.NXDomain, lookup.NoData:
 		key = binary.BigEndian.AppendUint32(key, a.Zone())
-		return r.limit(s, kindNegative, key)
+		return r.limit(s, kindNegative, key, slip)
 	case lookup.Referral:
-		return r.limit(s, kindReferral, appendFolded(key, a.Authority[0].Owner))
+		return r.limit(s, kindReferral, appendFolded(key, a.Authority[0].Owner), slip)
 	}
 
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query
-		return r.limit(s, kindPositive, appendFolded(append(key, '*'), s.query.Question.Name[at:]))
+		return r.limit(s, kindPositive, appendFolded(append(key, '*'), s.query.Question.Name[at:]), slip)
 	}
-	return r.limit(s, kindPositive, appendFolded(key, s.query.Question.Name))
+	return r.limit(s, kindPositive, appendFolded(key, s.query.Question.Name), slip)
 }
 
-// limitError applies the rate limit to a response that depends on no name.
+// limitError applies the rate limit to a response that depends on no name, and that can be truncated.
 func (r *responder) limitError(s *scratch, t Transport) limitAction {
 	if s.policy.rate == nil || t != UDP {
 		return actionSend
 	}
-	return r.limit(s, kindError, s.rateKey[:rateKeyHead])
+	return r.limit(s, kindError, s.rateKey[:rateKeyHead], s.policy.limit.Slip)
+}
+
+// dropsError is limitError for a response that is either sent unchanged or dropped.
+func (r *responder) dropsError(s *scratch, t Transport) bool {
+	if s.policy.rate == nil || t != UDP {
+		return false
+	}
+
+	slip := s.policy.limit.Slip
+	if slip == 1 { // errors would have no limit
+		slip = 2
+	}
+	return r.limit(s, kindError, s.rateKey[:rateKeyHead], slip) == actionDrop
 }
 
 // The key under which a response is counted consists of the client prefix, the answerKind, and the zone
@@ -99,7 +114,7 @@ const (
 )
 
 // limit counts a response. The caller has filled in key except for its first rateKeyHead bytes.
-func (r *responder) limit(s *scratch, kind answerKind, key []byte) limitAction {
+func (r *responder) limit(s *scratch, kind answerKind, key []byte, slip int) limitAction {
 	if s.cookieState == cookieValid || s.signature.key != "" || !s.from.IsValid() {
 		return actionSend
 	}
@@ -111,15 +126,16 @@ func (r *responder) limit(s *scratch, kind answerKind, key []byte) limitAction {
 		return actionSend
 	}
 
+	r.countFloodPacket(s)
+
 	// Random, since counting could give one of two clients with alternating queries all replies and
 	// the other none.
-	if slip := uint32(p.limit.Slip); slip > 0 && s.random()%slip == 0 {
+	if slip > 0 && s.random()%uint32(slip) == 0 {
 		s.counts.slipped.Add(1)
 		return actionSlip
 	}
 
 	s.counts.countDrop(dropRate)
-	r.countFloodPacket(s)
 	return actionDrop
 }
 

@@ -2,7 +2,9 @@ package nameserver
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -154,10 +156,22 @@ func TestSlippedReplyToClientCookieIsBadCookie(t *testing.T) {
 	assert.False(t, replies[0].Truncated)
 }
 
-func TestSlippedErrorIsUnchanged(t *testing.T) {
+func TestFloodFilterCountsSlippedReplies(t *testing.T) {
+	s := rateServer(t, RateLimit{Rate: 1, Slip: 1})
+	for range 1 + limitedQueries {
+		askFrom(t, s, addressQuery("www.example.org."), "192.0.2.1", UDP)
+	}
+
+	counted := slices.Collect(maps.Values(s.responder.stats.takeFloodSources()))
+
+	require.Len(t, counted, 1)
+	assert.EqualValues(t, limitedQueries, counted[0])
+}
+
+func TestHalfOfTheErrorsSlipUnchanged(t *testing.T) {
 	replies, _ := exceedLimit(t, 1, addressQuery("example.net."))
 
-	require.Len(t, replies, limitedQueries)
+	require.InDelta(t, limitedQueries/2, len(replies), limitedQueries/10)
 	assert.Equal(t, dns.RcodeRefused, replies[0].Rcode)
 	assert.False(t, replies[0].Truncated)
 }

@@ -8,7 +8,7 @@ import (
 // emptyReply returns a reply without records. Over the rate limit it is either dropped or sent
 // unchanged, since TC would not make it shorter.
 func (r *responder) emptyReply(s *scratch, packet []byte, t Transport, code message.Rcode, ede uint16) []byte {
-	if r.limitError(s, t) == actionDrop {
+	if r.dropsError(s, t) {
 		return nil
 	}
 	return r.buildEmptyReply(s, packet, t, 0, code, ede)

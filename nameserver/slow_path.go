@@ -145,7 +145,7 @@ func (s *slowPath) answerNotify(w *scratch, packet []byte, from netip.AddrPort, 
 
 	reply := s.options.Notify(packet, from, t)
 	isError := len(reply) >= message.HeaderSize && reply[rcodeAt]&rcodeMask != 0
-	if isError && !s.hasValidTSIG(w, packet) && s.responder.limitError(w, t) == actionDrop {
+	if isError && !s.hasValidTSIG(w, packet) && s.responder.dropsError(w, t) {
 		return nil
 	}
 	return reply

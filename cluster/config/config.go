@@ -269,7 +269,7 @@ func defaultLimits() Limits {
 		UpdateLeaseMax:    defaultLeaseMax,
 		UpdateKeyLeaseMax: defaultKeyLeaseMax,
 		RRL:               200,
-		RRLSlip:           2,
+		RRLSlip:           1,
 		RRLExempt:         []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
 	}
 }

@@ -152,7 +152,7 @@ func TestResponseRateLimit(t *testing.T) {
 	assert.GreaterOrEqual(t, got.full, 5, "%+v", got)
 	assert.LessOrEqual(t, got.full, limit, "%+v", got)
 	assert.NotZero(t, got.truncated, "%+v", got)
-	assert.NotZero(t, got.dropped, "%+v", got)
+	assert.Zero(t, got.dropped, "%+v", got)
 
 	// Other prefixes, TCP and queries with a valid cookie are not limited.
 	got = sendQueryBurst(t, node, DialFrom(t, node, "127.0.10.1"), NewQuery("www.zone.test.", ""), 5)
