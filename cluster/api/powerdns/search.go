@@ -80,6 +80,11 @@ func (s *server) getSearch(c *endpoint.Call) error {
 			break
 		}
 	}
+
+	if f.isIncomplete {
+		return endpoint.Errorf(http.StatusUnprocessableEntity, "the search was not complete after %v; "+
+			"limit it with object_type or max, or search one zone with GET /eider/v1/zones/ZONE/rrsets?q=TEXT", searchTimeout)
+	}
 	return c.WriteJSON(http.StatusOK, f.results)
 }
 
@@ -93,8 +98,9 @@ type search struct {
 
 	zones, records, comments bool // object types to include
 
-	scanned int
-	results []searchResult
+	scanned      int
+	results      []searchResult
+	isIncomplete bool // the time has run out before the end of the data, with fewer than limit results
 }
 
 // hasBudget reports whether the search may continue: neither the time limit nor the maximum number
@@ -109,7 +115,8 @@ func (s *search) hasBudget() bool {
 	if s.scanned%clockInterval != 0 {
 		return true
 	}
-	return time.Now().Before(s.deadline) && s.c.R.Context().Err() == nil
+	s.isIncomplete = time.Now().After(s.deadline) || s.c.R.Context().Err() != nil
+	return !s.isIncomplete
 }
 
 func (s *search) add(r searchResult) {
