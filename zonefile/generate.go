@@ -54,6 +54,11 @@ func (r *masterReader) generate(src *source, at token, args []token) error {
 			expanded[i] = t
 		}
 
+		r.expanded += len(text) + len(pattern) // with a separator after each word
+		if r.opts.ForChange && r.expanded > MaxGeneratedForChange {
+			return at.errorf("$GENERATE produces more records than fit into a change; load them from a zone file with `eider zone load`")
+		}
+
 		tokens := expanded
 		if isQuoted {
 			last := expanded[len(expanded)-1]

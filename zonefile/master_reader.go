@@ -55,6 +55,7 @@ type masterReader struct {
 	ttls     rrsetTTLs
 	roots    map[string]*os.Root // directories for $INCLUDE, opened on demand
 	includes int                 // number of $INCLUDE directives so far
+	expanded int                 // size of the text that $GENERATE has produced so far, in bytes
 	name     []byte              // scratch space for an owner in wire form
 	arena    []byte              // backing array for emitted rdata
 }

@@ -42,6 +42,9 @@ const (
 	MaxIncludes = 4096
 	// MaxGenerate is the maximum number of records of one $GENERATE.
 	MaxGenerate = 65536
+	// MaxGeneratedForChange is the size in bytes to which all $GENERATE directives may expand with
+	// Options.ForChange. That is more text than any change can hold.
+	MaxGeneratedForChange = 4 * record.MaxChange
 	// MaxOwners is the maximum number of owners in a legacy file. Each takes about 150 bytes of
 	// memory.
 	MaxOwners = 2 << 20
@@ -110,6 +113,8 @@ type Options struct {
 
 	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
 	Cloudflare bool // the file is an export of Cloudflare: the TTL 1 becomes 300, and a CNAME at the apex an ALIAS
+
+	ForChange bool // the records become a single change, so reading fails after MaxGeneratedForChange
 
 	WarnLostAddresses bool // an address next to a POOL or an ALIAS is a warning instead of an error, as it is with Part
 

@@ -153,7 +153,9 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 // readRecords parses the records of a template for a zone.
 func (t *Template) readRecords(apex record.Name, warn func(zonefile.Warning), emit func(zonefile.RR) error) (zonefile.Summary, error) {
 	text := strings.ReplaceAll(t.Records, "{zone}", strings.TrimSuffix(apex.String(), "."))
-	o := zonefile.Options{Name: "template " + t.Name, Form: zonefile.RFC1035, Part: true, Origin: apex, DefaultTTL: DefaultTTL, Warn: warn}
+	o := zonefile.Options{
+		Name: "template " + t.Name, Form: zonefile.RFC1035, Part: true, ForChange: true, Origin: apex, DefaultTTL: DefaultTTL, Warn: warn,
+	}
 	return zonefile.Read(strings.NewReader(text), o, emit)
 }
 

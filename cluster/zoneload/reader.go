@@ -20,6 +20,7 @@ type Reader struct {
 	WholeTexts        bool // as zonefile.Options
 	Cloudflare        bool // as zonefile.Options
 	WarnLostAddresses bool // as zonefile.Options
+	ForChange         bool // as zonefile.Options
 	NeedsSOA          bool // refuse a file in the legacy format whose SOA record would be generated
 
 	// AcceptsWrongDigest is called if a zone does not match its ZONEMD record. If it returns true,
@@ -95,6 +96,7 @@ func (r *Reader) options(src Source) zonefile.Options {
 		WholeTexts:        r.WholeTexts,
 		Cloudflare:        r.Cloudflare,
 		WarnLostAddresses: r.WarnLostAddresses,
+		ForChange:         r.ForChange,
 	}
 }
 

@@ -382,7 +382,7 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, er
 	indexOf := map[key]int{}
 
 	var warnings []zonefile.Warning
-	reader := zoneload.Reader{Check: true}
+	reader := zoneload.Reader{Check: true, ForChange: true}
 	reader.Warn = func(w zonefile.Warning) { warnings = append(warnings, w) }
 	err := reader.Read(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
 		func(rr zonefile.RR) error {
