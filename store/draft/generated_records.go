@@ -103,26 +103,38 @@ func (c *Classes) GeneratedOf(set *record.RRset) (generated [][]byte) {
 }
 
 // RecordSet is a set of records. The zero value is empty.
-type RecordSet struct{ data map[rrsetID][][]byte }
+type RecordSet struct{ records map[recordID]struct{} }
 
 type rrsetID struct {
 	name record.Name // in lower case
 	t    record.Type
 }
 
-// Add adds a record and retains data.
+// recordID is the canonical form of a record.
+type recordID struct {
+	set  rrsetID
+	data string
+}
+
+func idOf(name record.Name, t record.Type, data []byte) recordID {
+	return recordID{rrsetID{name.Lower(), t}, string(record.Canonical(t, data))}
+}
+
+// Add adds a record.
 func (s *RecordSet) Add(name record.Name, t record.Type, data []byte) {
-	if s.data == nil {
-		s.data = map[rrsetID][][]byte{}
+	if s.records == nil {
+		s.records = map[recordID]struct{}{}
 	}
-	id := rrsetID{name.Lower(), t}
-	s.data[id] = append(s.data[id], data)
+	s.records[idOf(name, t, data)] = struct{}{}
 }
 
 // Has reports whether the set contains a record.
 func (s *RecordSet) Has(name record.Name, t record.Type, data []byte) bool {
-	isEqual := func(d []byte) bool { return record.EqualRData(t, d, data) }
-	return len(s.data) > 0 && slices.ContainsFunc(s.data[rrsetID{name.Lower(), t}], isEqual)
+	if len(s.records) == 0 {
+		return false
+	}
+	_, ok := s.records[idOf(name, t, data)]
+	return ok
 }
 
 // GeneratedOf implements GeneratedRecords for a set of generated records.
