@@ -265,7 +265,7 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 		}
 
 		retry := changes[i]
-		retry.ID = NewRequestID() // the result of the original ID is final
+		retry.ID = NextRequestID(retry.ID) // a repetition of the whole call must find this result, too
 		ChangeOptions{Force: true, ForceOnly: p.options.ForceOnly}.AddTo(&retry)
 		retried, err := p.Proposer.Propose(ctx, []record.Change{retry})
 		if err != nil {
