@@ -14,5 +14,7 @@ func DiskSpace(dir string) (free, total uint64, ok bool) {
 	if err := syscall.Statfs(dir, &s); err != nil {
 		return 0, 0, false
 	}
-	return s.Bavail * uint64(s.Bsize), s.Blocks * uint64(s.Bsize), true
+
+	// Blocks are counted in Frsize. Bsize is the preferred size of a transfer, 1 MiB on virtiofs.
+	return s.Bavail * uint64(s.Frsize), s.Blocks * uint64(s.Frsize), true
 }
