@@ -31,6 +31,9 @@ func (w *writePath) findRefusals(to destination, changes []record.Change) refusa
 		if err := checkViewUpdates(to.view, rules, c); err != nil {
 			return err
 		}
+		if err := checkNewCatalogs(to.view, c); err != nil {
+			return err
+		}
 		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c), checkSkippedZones(to.view, c))
 	}
 

@@ -64,6 +64,7 @@ func TestPromotionLosesNoChange(t *testing.T) {
 			access = "allow-transfer { none; }; "
 		case "foreign":
 			text += "@ DNSKEY 257 3 15 l02Woi0iS8Aa25FQkUd9RMzZHJpBoRQwAQEX1SxZJA4=\n"
+			text += "version TXT 2\n" // so that it can become a catalog
 		}
 
 		setup.Zones = append(setup.Zones, others.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
