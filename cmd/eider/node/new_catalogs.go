@@ -24,7 +24,8 @@ func checkNewCatalogs(open func() *store.View, c *record.Change) error {
 
 		if example != "" {
 			return fmt.Errorf("cannot make %v a catalog: it has ordinary records, such as %s, and a catalog answers no queries for them; "+
-				"create a separate zone, as in `eider zone create catalog.invalid --ns invalid catalog=producer`, and list this one in it: %s",
+				"create a separate zone, as in `eider zone create catalog.invalid --ns invalid catalog=producer`, "+
+				"and list this one in it: %s",
 				op.Owner, example, suggest.Command("eider zone set %v member=catalog.invalid", op.Owner))
 		}
 	}

@@ -72,7 +72,8 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		"record add "+secretWord+".zone.test MX 1 home.zone.test.", "record add sub."+secretWord+".zone.test NS home.zone.test.",
 		"record add alias."+secretWord+".zone.test ALIAS home.zone.test.", "zone set zone.test dnssec=on",
 		"acl add --zone zone.test --prefix 127.0.0.0/8 --allow query",
-		"token add old --role rules", "acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA --narrow=false",
+		"token add old --role rules",
+		"acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA --narrow=false",
 		"token remove old", "key add "+secretWord, "acl add --zone zone.test --key "+secretWord+" --allow transfer",
 		"zone set zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
 
