@@ -77,6 +77,7 @@ func TestLimitedKeyTransfersOnlyItsOwnRecords(t *testing.T) {
 	all := KeyClient{T: t, Node: node, Key: "all"}
 	Run(t, c, "zone", "set", "zone.test", "dnssec=on")
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
+	Run(t, c, "view", "set", "office", "10.0.0.0/8")
 	out := Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "one", "--allow", "transfer", "--view", "office")
 	assert.Contains(t, out, "also limits rule", "no warning for a rule of a limited key")
 
