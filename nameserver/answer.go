@@ -219,7 +219,7 @@ func (r *responder) answerQuery(s *scratch, packet []byte, t Transport) []byte {
 
 	// isStale overwrites s.answer, so it must come before resolve.
 	stale := r.isStale(s, view)
-	if stale && s.policy.stale.Refuse {
+	if s.policy.outdated || (stale && s.policy.stale.Refuse) {
 		return r.emptyReply(s, packet, t, message.ServFail, edeInvalidData)
 	}
 	if !r.resolve(s, view, t) {

@@ -25,6 +25,7 @@ type policy struct {
 	limit     RateLimit             // the source of rate and exempt
 	stale     Stale                 // how to answer while this node is isolated
 	expired   zoneset.Set           // IDs of expired secondary zones (SetExpiredZones)
+	outdated  bool                  // see SetOutdated
 }
 
 // Reconfigure applies RateLimit, Allow, Deny, ProxyFrom, Stale, MaxTCP and MaxTCPPerPrefix of o,
@@ -103,6 +104,12 @@ func (s *Server) SetExpiredSet(zones zoneset.Set) {
 // IsZoneExpired reports whether a secondary zone has expired.
 func (s *Server) IsZoneExpired(zone uint32) bool {
 	return s.responder.policy.Load().expired.Has(zone)
+}
+
+// SetOutdated makes all queries get SERVFAIL with EDE 24, or ends that. It is for a node that knows that
+// others have newer data. It is safe for concurrent use.
+func (s *Server) SetOutdated(outdated bool) {
+	s.responder.updatePolicy(func(p *policy) { p.outdated = outdated })
 }
 
 // Stale configures answers from a node that has lost contact with the cluster. The zero value

@@ -17,6 +17,24 @@ const expiring = `$ORIGIN long.test.
 www 60 A 192.0.2.1
 `
 
+func TestOutdatedNodeAnswersNoQuery(t *testing.T) {
+	zones := lookuptest.New()
+	require.NoError(t, zones.Add("long.test", expiring))
+	s, err := New(Options{View: fixed(zones)})
+	require.NoError(t, err)
+	query := ednsQuery("www.long.test.", dns.TypeA)
+
+	s.SetOutdated(true)
+	require.NoError(t, s.Reconfigure(Options{}))
+	outdated := handle(t, s, query)
+	s.SetOutdated(false)
+	current := handle(t, s, query)
+
+	assert.Equal(t, dns.RcodeServerFailure, outdated.Rcode)
+	assert.Equal(t, dns.ExtendedErrorCodeInvalidData, extendedError(outdated))
+	assert.Equal(t, dns.RcodeSuccess, current.Rcode)
+}
+
 // Stale answers are marked or refused as configured, only for existing zones.
 func TestStale(t *testing.T) {
 	zones := lookuptest.New()

@@ -159,14 +159,14 @@ func (d *decoder) node(path, id string, o *object) Node {
 	if n.Witness {
 		d.checkWitness(path, &n)
 	}
-	if len(n.QueryXDP) > 0 && n.servesNoDNS() {
+	if len(n.QueryXDP) > 0 && n.ServesNoDNS() {
 		d.problem("%s.query_xdp: %q has no effect, since %s", path, n.QueryXDP, n.whyNoDNS())
 	}
-	if len(n.PublicAddrs) > 0 && n.servesNoDNS() {
+	if len(n.PublicAddrs) > 0 && n.ServesNoDNS() {
 		d.problem("%s.public_addrs: %q has no effect, since %s", path, n.PublicAddrs, n.whyNoDNS())
 	}
 	if n.Stale.Limit > 0 || n.Stale.Expire {
-		n.Stale.Answer = cmp.Or(n.Stale.Answer, StaleEDE)
+		n.Stale.Answer = cmp.Or(n.Stale.Answer, StaleServfail)
 	} else if n.Stale.Answer != "" && n.Stale.Answer != StaleAnswer {
 		d.problem("%s.stale_answer: %q requires stale_limit; for example \"1h\"", path, n.Stale.Answer)
 	}
@@ -174,8 +174,8 @@ func (d *decoder) node(path, id string, o *object) Node {
 	return n
 }
 
-// servesNoDNS reports whether query_loc is an empty list, as opposed to missing or invalid.
-func (n Node) servesNoDNS() bool { return n.QueryLoc != nil && len(n.QueryLoc) == 0 }
+// ServesNoDNS reports whether query_loc is an empty list, as opposed to missing or invalid.
+func (n Node) ServesNoDNS() bool { return n.QueryLoc != nil && len(n.QueryLoc) == 0 }
 
 // whyNoDNS completes the error about a key that needs query_loc.
 func (n Node) whyNoDNS() string {

@@ -92,7 +92,7 @@ var changedValues = map[string]string{
 	"nodes.ID.witness":         `true`,
 	"nodes.ID.labels":          `{"site": "b"}`,
 	"nodes.ID.stale_limit":     `"2h"`,
-	"nodes.ID.stale_answer":    `"servfail"`,
+	"nodes.ID.stale_answer":    `"ede"`,
 	"nodes.ID.dnstap.to":       `"/b"`,
 	"nodes.ID.dnstap.sample":   `2`,
 

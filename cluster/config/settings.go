@@ -56,7 +56,7 @@ var settings = []setting{
 	{"resolvers", isList | mayDiffer, ""},
 	{"second_factor", 0, factorOptional},
 	{"stale_limit", isDuration | inNode | mayDiffer, ""},
-	{"stale_answer", inNode | mayDiffer, StaleEDE},
+	{"stale_answer", inNode | mayDiffer, StaleServfail},
 	{"top_queries.keep", isDuration | mayDiffer, ""},
 	{"top_queries.sample", mayDiffer, fmt.Sprint(defaultTopSample)},
 }

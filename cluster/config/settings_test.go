@@ -28,7 +28,7 @@ func TestEverySettingTakesEffect(t *testing.T) {
 		limits.notify_rate=9 http_proxy_from=127.0.0.1/32
 		limits.tcp_connections=9 limits.tcp_per_client=8 limits.transfer_rate=7 limits.transfers=6 limits.update_key_lease_max=5s
 		limits.update_lease_max=4s limits.update_lease_min=3s proxy_from=192.0.2.1/32 query_acl.allow=10.0.0.0/8 query_acl.deny=::/0
-		resolvers=192.0.2.2:53 second_factor=admins stale_limit=expire stale_answer=servfail top_queries.keep=1h30m top_queries.sample=1`) {
+		resolvers=192.0.2.2:53 second_factor=admins stale_limit=expire stale_answer=ede top_queries.keep=1h30m top_queries.sample=1`) {
 		key, value, _ := strings.Cut(word, "=")
 		stored[key] = value
 	}

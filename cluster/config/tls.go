@@ -128,7 +128,7 @@ func (d *decoder) checkEncrypted(path string, n Node) {
 				path, f.key, f.value)
 		}
 	}
-	if enabled.key != "" && n.servesNoDNS() {
+	if enabled.key != "" && n.ServesNoDNS() {
 		d.problem("%s.%s: %q has no effect, since %s", path, enabled.key, enabled.locs, n.whyNoDNS())
 	}
 }

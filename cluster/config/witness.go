@@ -37,7 +37,7 @@ func (c *Config) lacksNameServer() bool {
 	if len(c.Nodes) == 1 && c.Nodes[0].Witness {
 		return false
 	}
-	return len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.servesNoDNS() })
+	return len(c.Nodes) > 0 && len(c.Join) == 0 && !slices.ContainsFunc(c.Nodes, func(n Node) bool { return !n.ServesNoDNS() })
 }
 
 // checkWitness reports keys that conflict with "witness", and sets the empty QueryLoc of a witness.

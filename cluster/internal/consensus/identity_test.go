@@ -464,6 +464,8 @@ func TestReplacedHostDoesNotEvictItsSuccessor(t *testing.T) {
 			c.Restart(2)
 			waitNode(c, 2, "is refused", func(s cluster.Status) bool { return s.IsReplaced })
 			waitNode(c, 0, "reports it", func(s cluster.Status) bool { return len(s.RefusedHosts) == 1 })
+			assert.True(t, c.Node(2).WasReplaced())
+			assert.False(t, c.Node(1).WasReplaced())
 
 			swapDisk(t, c, 2, old)
 			*node = newFiles

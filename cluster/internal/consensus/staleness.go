@@ -22,6 +22,7 @@ type progressTracker struct {
 
 	mu           sync.Mutex
 	staleness    progress.Staleness
+	gap          progress.LogGap
 	leader       progress.Leader
 	calledLeader string // the leader that forwarding refers to
 	forwarding   progress.Forwarding
@@ -107,6 +108,39 @@ func (t *progressTracker) expect(target leaderTarget) {
 	if !target.IsSeparate {
 		t.olderLeaderTerm = target.Term
 	}
+}
+
+// announce records the target of a leader that answers queries, for a voter.
+func (t *progressTracker) announce(index uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	t.observeGap(now)
+	t.gap.Announce(now, index)
+}
+
+// observeGap works while Raft is stopped, as on a full disk. The caller holds t.mu.
+func (t *progressTracker) observeGap(now time.Time) {
+	position := progress.Position{Applied: t.node.applied()}
+	if r := t.node.state.running.Load(); r != nil {
+		position = r.position()
+	}
+	t.gap.Observe(now, position)
+}
+
+// LacksCommits reports whether this node is a voter that does not get the changes from which other nodes
+// answer (progress.LogGap).
+func (n *Node) LacksCommits() bool {
+	n.progress.mu.Lock()
+	defer n.progress.mu.Unlock()
+	n.progress.observeGap(time.Now())
+	return n.progress.gap.IsOutdated()
+}
+
+// WasReplaced reports whether the cluster has told this node that it counts another host in its place.
+func (n *Node) WasReplaced() bool {
+	leader, _ := n.state.knownLeader()
+	return n.state.replaced.Load() != nil && leader.id == ""
 }
 
 // withForwarding passes the state of the path to a leader to use. Another leader starts with a new state.

@@ -28,6 +28,9 @@ type leaderTarget struct {
 	IsWithheld bool   `json:"no_quorum,omitempty"`
 	// IsSeparate is false for releases up to 1.0, which do not use callTarget.
 	IsSeparate bool `json:"separate,omitempty"`
+	// MaySilence means that the follower is a voter and the leader answers queries, so that a follower
+	// which does not get the target may stop answering. Only callTarget has it.
+	MaySilence bool `json:"may_silence,omitempty"`
 }
 
 // targetAnswer is the response of callTarget. It must fit into a small packet.
@@ -73,6 +76,7 @@ func (r *raftInstance) sendTargets() {
 func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer targetAnswer) {
 	target := r.target()
 	target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(s.ID)) // only a poll informs the node
+	target.MaySilence = !target.IsWithheld && s.Suffrage == raft.Voter && !r.self.ServesNoDNS() && r.catchUp.isDone()
 
 	ctx, cancel := context.WithTimeout(r.ctx, targetTimeout)
 	defer cancel()
@@ -95,6 +99,12 @@ func (n *Node) onTarget(from port.Hello, payload []byte) ([]byte, error) {
 	if err := json.Unmarshal(payload, &target); err != nil {
 		return nil, fmt.Errorf("%w: %w", errInvalidCall, err)
 	}
+
+	// This needs no running Raft: a leader with a quorum is right about its commits, whatever its term.
+	if target.MaySilence {
+		n.progress.announce(target.Target)
+	}
+
 	r := n.state.running.Load()
 	if r == nil {
 		return nil, n.state.notRunningError()

@@ -267,6 +267,7 @@ func (n *Node) constructDNS() (err error) {
 		store:        n.store,
 		dns:          n.dns,
 		activeConfig: n.activeConfig,
+		log:          n.log,
 		startTime:    time.Now(),
 	}
 	n.taps = &dnstapOutput{settings: n.settings, log: n.log, dns: n.dns}

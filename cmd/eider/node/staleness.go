@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -26,9 +27,11 @@ type stalenessMonitor struct {
 	store        *store.Store
 	dns          *nameserver.Server
 	activeConfig func() *activeConfig
+	log          *slog.Logger
 
 	startTime time.Time
 	exceeded  atomic.Bool // the age of the data exceeds stale_limit, or the EXPIRE field of a zone if that applies
+	outdated  atomic.Bool // the node answers no queries, since it knows that others have newer data
 	mu        sync.Mutex  // held during update, which changes of the configuration also call
 	minExpire minExpireCache
 }
@@ -59,10 +62,24 @@ func (m *stalenessMonitor) update() {
 	s := m.activeConfig().node.Stale
 	if c := m.raft.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
+		m.setOutdated(c.WasReplaced() || (c.LacksCommits() && s.Answer != config.StaleAnswer))
 	}
 
 	exceedsLimit := s.Limit > 0 && age >= s.Limit
 	m.exceeded.Store(exceedsLimit || (s.Expire && m.hasExpiredZone(age)))
+}
+
+func (m *stalenessMonitor) setOutdated(outdated bool) {
+	if m.outdated.Swap(outdated) == outdated {
+		return
+	}
+
+	m.dns.SetOutdated(outdated)
+	if outdated {
+		m.log.Warn("stopped answering from outdated data")
+	} else {
+		m.log.Info("answering queries again")
+	}
 }
 
 // age returns the time since this node was last up to date, or 0 if it has no data.

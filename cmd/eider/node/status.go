@@ -287,6 +287,8 @@ func (sr *statusReporter) readiness() (warnings []string, err error) {
 	switch {
 	case st.LeftBehind > 0, st.IsReplaced:
 		return nil, errors.New(st.Error)
+	case sr.stale.outdated.Load():
+		return nil, errors.New("outdated: this node does not get the changes that other nodes serve; queries return SERVFAIL")
 	case st.Stale && refuses:
 		return nil, fmt.Errorf("stale: not known to be up to date for %v, which exceeds stale_limit; queries return SERVFAIL", since)
 	case st.Stale:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -86,6 +87,7 @@ func TestFullDisks(t *testing.T) {
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 
 	for i, node := range c.Nodes {
+		require.NoError(t, node.Own(map[string]any{"stale_answer": "answer"})) // on a busy host, a node may lag for long
 		args := []string{}
 		if i == 0 {
 			args = []string{"-z", ZoneFile(c)}
@@ -177,6 +179,44 @@ func TestFullDisks(t *testing.T) {
 	})
 
 	RequireSameStores(t, c)
+}
+
+// A voter whose disk stays full stops answering, and does not flap while Raft restarts. It answers
+// again as the last survivor.
+func TestLongFullDiskSilencesOnlyAMinority(t *testing.T) {
+	eidertest.Long(t)
+	t.Parallel()
+	c, err := eidertest.New(Binary, t.TempDir(), 3, nil)
+	require.NoError(t, err)
+	mountSmallDisks(t, c)
+	t.Cleanup(c.StopAll) // runs before the file systems are unmounted
+	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
+	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
+	Run(t, c, "cluster", "wait", "--all", "--zone", "zone.test")
+	full := FollowerOf(t, c)
+	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == full })
+	responds := func(n *eidertest.Node, rcode int) bool {
+		r, err := n.Ask("udp", "www.zone.test.", dns.TypeA)
+		return err == nil && r.Rcode == rcode
+	}
+
+	fillDisk(t, full)
+	testenv.Until(t, "the log of the full disk stops growing", func() bool {
+		_, _, _ = growRaftLog(others[0])
+		var status struct{ Error string }
+		return full.Get("/v1/status", &status) == nil && status.Error != ""
+	})
+	_, _, _ = growRaftLog(others[0])
+	testenv.Until(t, "the node answers SERVFAIL", func() bool { return responds(full, dns.RcodeServerFailure) })
+
+	code, _ := Readiness(full)
+	assert.Equal(t, 503, code)
+	for _, node := range others {
+		assert.True(t, responds(node, dns.RcodeSuccess), "node %s", node.ID)
+		node.Kill()
+	}
+	assert.NotContains(t, full.Log(), "answering queries again")
+	testenv.Until(t, "the last survivor answers", func() bool { return responds(full, dns.RcodeSuccess) })
 }
 
 // Only the disk of raft_dir is full, with either log store. The leader steps down, keeps answering

@@ -26,8 +26,9 @@ func TestStaleLimit(t *testing.T) {
 
 	nodes := config["nodes"].(map[string]any)
 	nodes["1"].(map[string]any)["stale_limit"] = "2s"
+	nodes["1"].(map[string]any)["stale_answer"] = "ede"
 	nodes["1"].(map[string]any)["labels"] = map[string]string{"site": "north", "rack": "3"}
-	nodes["2"].(map[string]any)["stale_limit"], nodes["2"].(map[string]any)["stale_answer"] = "2s", "servfail"
+	nodes["2"].(map[string]any)["stale_limit"] = "2s"
 	b, err = json.Marshal(config)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(c.Config, b, 0o644))
@@ -62,7 +63,7 @@ func TestStaleLimit(t *testing.T) {
 		return err == nil
 	})
 
-	t.Run("an isolated node follows stale_answer, also after a restart", func(t *testing.T) {
+	t.Run("by default, an isolated node answers SERVFAIL, also after a restart", func(t *testing.T) {
 		c.Nodes[0].Kill()
 		c.Nodes[1].Kill()
 		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
@@ -71,7 +72,7 @@ func TestStaleLimit(t *testing.T) {
 		waitState(t, c.Nodes[2], dns.RcodeServerFailure, dns.ExtendedErrorCodeInvalidData, true)
 	})
 
-	t.Run("by default, it marks its answers as stale", func(t *testing.T) {
+	t.Run("with stale_answer=ede, it marks its answers as stale", func(t *testing.T) {
 		c.Nodes[2].Kill()
 		require.NoError(t, c.Nodes[1].Start())
 		waitState(t, c.Nodes[1], dns.RcodeSuccess, dns.ExtendedErrorCodeStaleAnswer, true)

@@ -27,7 +27,9 @@ func Concerns(c *record.Change) bool {
 	})
 }
 
-func isRuleOp(op *record.Op) bool { return op.Kind == record.OpSetting && record.IsRuleSetting(op.Type) }
+func isRuleOp(op *record.Op) bool {
+	return op.Kind == record.OpSetting && record.IsRuleSetting(op.Type)
+}
 
 // Change is a change, with what its warnings need of the preceding state.
 type Change struct {

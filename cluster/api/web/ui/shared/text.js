@@ -467,7 +467,7 @@ export const t = {
       auto_zone: 'Enter true or false. If it is not set, it is on only at a node that was started with a legacy zone file.',
       external_url: 'Enter a URL, such as https://dns.example.org.',
       stale_limit: 'Enter a duration, such as 1h, or the word expire.',
-      stale_answer: 'Enter ede, servfail or answer. Set stale_limit first.',
+      stale_answer: 'Enter servfail, ede or answer. The first two need stale_limit.',
       'top_queries.keep': 'Enter a duration from 1h to 168h.',
       'top_queries.sample': '10 counts one query in ten, and 1 counts all. Set top_queries.keep first.',
     },
