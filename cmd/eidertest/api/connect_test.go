@@ -325,7 +325,7 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 
 	// A restore warns of the zones that it takes from the secondaries.
 	RunLines(t, c, "zone set moved.test member=", "zone set moved.test member="+catalog)
-	WantTexts(t, Run(t, c, "restore", "--yes", before),
+	WantTexts(t, Run(t, c, "restore", "--force", "--yes", before),
 		"closed.test. leaves the catalog "+catalog, "moved.test. leaves the catalog")
 
 	// Two hints.

@@ -18,7 +18,7 @@ func startAfterLockout(t *testing.T) *eidertest.Cluster {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "key add leaked", "key add former",
 		"acl add --zone zone.test --key leaked --allow update", "acl add --zone zone.test --key former --allow transfer",
-		"zone set zone.test notify=127.0.0.1@9/former",
+		"zone set zone.test notify=127.0.0.1@9%former",
 		"view set office 10.1.0.0/16 10.2.0.0/16", "record add www.zone.test@office A 10.0.0.1", "backup saved",
 		"key rotate leaked", "zone set zone.test notify=", "disconnect former", "view set office 10.1.0.0/16",
 		"acl add --zone zone.test --prefix 10.0.0.0/8 --allow query")
@@ -54,6 +54,7 @@ func TestRestoreAfterRecoveryLeavesAccessAlone(t *testing.T) {
 	node.Kill()
 	RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
 	require.NoError(t, node.Start())
+	WaitLeader(t, node)
 	WaitOutput(t, "recovered", func() string { return Run(t, c, "changes", "--all") })
 
 	Run(t, c, "restore", "saved")
@@ -82,6 +83,12 @@ func TestRestoreKeepsZoneOutOfCatalogOfSecondaries(t *testing.T) {
 
 	assert.Contains(t, Run(t, c, "restore", "saved"), "was taken from them")
 	assert.NotContains(t, Run(t, c, "zone", "dump", "catalog.test"), "zone.test")
+
+	RunLines(t, c, "zone delete zone.test", "restore saved")
+	assert.NotContains(t, Run(t, c, "zone", "dump", "catalog.test"), "zone.test", "deleted outside of the catalog")
+
+	RunLines(t, c, "zone set zone.test member=catalog.test", "zone delete zone.test", "restore saved")
+	assert.Contains(t, Run(t, c, "zone", "dump", "catalog.test"), "zone.test", "deleted as a member")
 }
 
 func TestRestorePublishesNoPrivateZone(t *testing.T) {

@@ -93,7 +93,7 @@ func TestConfirmedRestoreChangesLeases(t *testing.T) {
 	cmd.Stdout = terminal
 	require.NoError(t, cmd.Run())
 
-	assert.NotContains(t, Run(t, c, "zone", "dump", "zone.test"), "192.0.2.9")
+	assert.NotContains(t, Run(t, c, "zone", "dump", "zone.test"), "pc.zone.test")
 }
 
 func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {

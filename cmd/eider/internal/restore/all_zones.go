@@ -67,7 +67,7 @@ func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 		// Joining such a catalog lets its secondaries transfer the zone.
 		mayNotJoin := !s.restoresGrants() && isFed[saved.Catalog]
 		endsClosed := isClosed[apex] || (!s.hasRecordsHere(zone) && restrictsQueries(savedRules, apex))
-		wasWithdrawn := s.isOwnBackup && s.hasRecordsHere(zone) && grantsMembers[saved.Catalog]
+		wasWithdrawn := s.isOwnBackup && grantsMembers[saved.Catalog] && isKnownOutside(current, apex, saved.Catalog)
 		switch {
 		case mayNotJoin && endsClosed:
 			s.keptMembers[apex] = true
@@ -75,6 +75,7 @@ func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
 		case mayNotJoin && wasWithdrawn:
 			s.keptMembers[apex] = true
+			zone.staysOutOfCatalogs = true
 		case now.Catalog != "":
 			s.warnWithdrawal(current, apex, now.Catalog, saved.Catalog, isFed[now.Catalog])
 		}
@@ -84,6 +85,17 @@ func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 		s.warnClosedMembers(current, isClosed, isFed)
 	}
 	return nil
+}
+
+// isKnownOutside reports whether a zone is not a member of a catalog, or was none at its deletion.
+func isKnownOutside(current *store.View, apex, catalog record.Name) bool {
+	zone, isKnown := findSavedZone(current, apex)
+	value := current.ZoneSetting(apex, record.ZoneMember)
+	if zone.deletedVersion != nil {
+		value = zone.deletedVersion.Setting(record.ZoneMember)
+	}
+	member, _ := record.DecodeMember(value) // without the setting, Catalog is empty
+	return isKnown && member.Catalog != catalog
 }
 
 // warnClosedMembers warns of the zones that the backup lacks, but closes with its rules for queries. They
@@ -152,7 +164,9 @@ func (r *Restorer) SideEffects(ctx context.Context, node *client.Client) (withdr
 
 // stayOutOps returns the op that keeps a new zone out of the catalog of all zones, if it needs one.
 func (insp *inspection) stayOutOps(zone *savedZone) []record.Op {
-	if apex := zone.Apex.Lower(); insp.allZones == "" || insp.currentZones[apex] != nil || insp.keptMembers[apex] {
+	apex := zone.Apex.Lower()
+	mayJoin := insp.keptMembers[apex] && !zone.staysOutOfCatalogs
+	if insp.allZones == "" || insp.currentZones[apex] != nil || mayJoin {
 		return nil
 	}
 	return []record.Op{record.DeleteZoneSettingOp(zone.Apex, record.ZoneMember)}

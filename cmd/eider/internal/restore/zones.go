@@ -28,6 +28,7 @@ type savedZone struct {
 	newerKeys    [][]byte                      // DNSKEY rdata of that zone, or of the copy that a secondary continues to serve
 	newerDS      map[record.Name][][]byte      // see keepDSOfPlaceholders
 
+	staysOutOfCatalogs  bool // it was taken from its catalog after the backup
 	hasUnreadableImport bool // the cluster cannot decrypt its imported keys
 	hasEndedSigning     bool // it is signed in the backup, but its newer copy has no keys
 }
