@@ -268,7 +268,7 @@ func planClose(w *world) action {
 func planOpen(w *world) action {
 	return w.withZone(func(z zone) bool { return z.isClosed }, func(apex string) {
 		if rule := w.queryRules()[apex]; rule != "" {
-			w.must("eider acl remove %s", rule)
+			w.must("eider acl remove --force %s", rule)
 		}
 	})
 }

@@ -29,7 +29,8 @@ func (cs *clusterSteps) savedLists(step slots.RestoreStep) (lists []*slots.Kind)
 
 // isListOfGrants reports whether a list has entries that end when an operator locks a client out.
 func isListOfGrants(kind *slots.Kind) bool {
-	return slices.Contains([]record.Setting{record.SettingKeys, record.SettingRules, record.SettingKeytab, record.SettingConnection}, kind.First)
+	lists := []record.Setting{record.SettingKeys, record.SettingRules, record.SettingKeytab, record.SettingConnection}
+	return slices.Contains(lists, kind.First)
 }
 
 // replacesViews reports whether the views and the GeoIP database of the backup replace those of the
