@@ -124,6 +124,12 @@ func (r *responder) clientViewName(s *scratch, v View) (name string, alternative
 		return "", nil, true
 	}
 
+	if s.signature.key != "" {
+		if name, ok := table.OfKey(s.signature.key, s.from); ok {
+			return name, nil, true
+		}
+	}
+
 	if option == nil || len(table.GeoViews()) == 0 {
 		return table.Of(s.from), nil, true
 	}

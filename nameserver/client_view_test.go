@@ -34,6 +34,7 @@ func clientViewServer(tb testing.TB, withViews bool) *Server {
 			v := record.ClientView{
 				Name:     fmt.Sprintf("v%d", i),
 				Prefixes: cidrs(fmt.Sprintf("10.%d.0.0/16", i), fmt.Sprintf("2001:db8:%d::/48", i)),
+				Keys:     []string{fmt.Sprintf("key%d.", i)},
 			}
 
 			list = append(list, v)

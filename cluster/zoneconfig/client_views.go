@@ -19,7 +19,7 @@ import (
 var viewList = slots.Declare(slots.List[record.ClientView]{
 	Kind: slots.Kind{
 		Name: "view", Plural: "views", First: record.SettingView, Limit: record.MaxViews,
-		Counter: slots.Counter{Setting: record.SettingViews}, Level: record.Level5, Restore: slots.BeforeZones,
+		Counter: slots.Counter{Setting: record.SettingViews}, Level: record.Level5, ValueLevel: viewLevel, Restore: slots.BeforeZones,
 	},
 	Key: func(v record.ClientView) string { return v.Name }, Decode: record.DecodeClientView, Merge: mergeClientViews,
 })
@@ -33,7 +33,15 @@ func SetClientView(view operator.Reader, v record.ClientView) (record.Change, er
 	if err := normalizeLocations(view, &v); err != nil {
 		return record.Change{}, err
 	}
-	return setClientViews(view, v)
+	if err := normalizeKeys(view, &v); err != nil {
+		return record.Change{}, operator.InField("keys", err)
+	}
+
+	change, err := setClientViews(view, v)
+	if len(v.Keys) > 0 { // they must still exist
+		change.Pre = append(change.Pre, record.SettingIs(record.SettingAccess, bytes.Clone(view.Setting(record.SettingAccess))))
+	}
+	return change, err
 }
 
 // setClientViews is like SetClientView, for several client views.
@@ -42,6 +50,10 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (record.Cha
 	for i := range list {
 		if err := normalizePrefixes(&list[i]); err != nil {
 			return record.Change{}, err
+		}
+		if len(list[i].Keys) > 0 && !list[i].FitsInSetting() {
+			err := fmt.Errorf("view %s has too many keys: its clients may take up to %d bytes", list[i].Name, record.MaxSetting)
+			return record.Change{}, operator.InField("keys", err)
 		}
 		viewList.Put(edit, list[i])
 	}
@@ -59,7 +71,7 @@ func setClientViews(view operator.Reader, list ...record.ClientView) (record.Cha
 	return edit.Change()
 }
 
-// checkNoCommonClients returns an error if v lists a prefix or location that other lists, too.
+// checkNoCommonClients returns an error if v lists a prefix, location or key that other lists, too.
 func checkNoCommonClients(v, other *record.ClientView) error {
 	for _, p := range v.Prefixes {
 		if slices.Contains(other.Prefixes, p) {
@@ -72,6 +84,13 @@ func checkNoCommonClients(v, other *record.ClientView) error {
 		if slices.Contains(other.Locations(), location) {
 			err := fmt.Errorf("%s is already in view %s; a client can be in one view only", location, other.Name)
 			return operator.InField(locationField(v, location), err)
+		}
+	}
+
+	for _, key := range v.Keys {
+		if slices.Contains(other.Keys, key) {
+			err := fmt.Errorf("key %s is already in view %s; a client can be in one view only", key, other.Name)
+			return operator.InField("keys", err)
 		}
 	}
 	return nil
@@ -100,16 +119,17 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 			continue
 		}
 
-		before := clientCount(&v)
+		before := len(v.Clients())
 		for _, other := range preferred {
 			v.Prefixes = without(v.Prefixes, other.Prefixes)
 			v.Countries = without(v.Countries, other.Countries)
 			v.Continents = without(v.Continents, other.Continents)
+			v.Keys = without(v.Keys, other.Keys)
 			if onlyMissing {
 				leaveClientsTo(&other, &v)
 			}
 		}
-		if clientCount(&v) < before {
+		if len(v.Clients()) < before {
 			warnings = append(warnings, fmt.Sprintf("view %s loses the clients that are in another view; its remaining clients: %s",
 				v.Name, cmp.Or(FormatViewClients(&v), "none")))
 		}
@@ -118,7 +138,7 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 
 	isUnchanged := func(v record.ClientView) bool {
 		return slices.ContainsFunc(current, func(other record.ClientView) bool {
-			return other.Name == v.Name && slices.Equal(other.Prefixes, v.Prefixes) && slices.Equal(other.Locations(), v.Locations())
+			return other.Name == v.Name && slices.Equal(other.Clients(), v.Clients())
 		})
 	}
 	return slices.DeleteFunc(wanted, isUnchanged), warnings
@@ -135,21 +155,14 @@ func leaveClientsTo(existing, restored *record.ClientView) {
 	if len(existing.Continents) > 0 {
 		restored.Countries = nil
 	}
+	restored.Keys = slices.DeleteFunc(slices.Clone(restored.Keys), func(text string) bool {
+		key, _ := record.ParseViewKey(text)
+		return existing.NamesKey(key.Name)
+	})
 }
 
-// FormatViewClients lists the prefixes, countries and continents of a view as in `eider view set`.
-func FormatViewClients(v *record.ClientView) string {
-	var words []string
-	for _, p := range v.Prefixes {
-		words = append(words, p.String())
-	}
-	return strings.Join(append(words, v.Locations()...), " ")
-}
-
-// clientCount returns the number of prefixes, countries and continents of a view.
-func clientCount(v *record.ClientView) int {
-	return len(v.Prefixes) + len(v.Countries) + len(v.Continents)
-}
+// FormatViewClients lists the clients of a view as in `eider view set`.
+func FormatViewClients(v *record.ClientView) string { return strings.Join(v.Clients(), " ") }
 
 // without returns a copy of list without the elements of others.
 func without[T comparable](list, others []T) []T {

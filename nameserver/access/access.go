@@ -370,8 +370,8 @@ func (r *Rule) Check() error {
 	case r.Allow&Update == 0 && (r.Match != MatchAny || len(r.Types) > 0):
 		return fmt.Errorf("owners and types are only possible for updates; %s always applies to whole zones",
 			strings.Join(r.Allow.Names(), ","))
-	case len(r.ExceptKeys) > 0 && (r.principalCount() > 0 || r.Allow&Query != 0):
-		return fmt.Errorf("--except-key needs a rule that has only prefixes, and does not allow queries; " +
+	case len(r.ExceptKeys) > 0 && r.principalCount() > 0:
+		return fmt.Errorf("--except-key needs a rule that has only prefixes; " +
 			"for example --prefix 10.0.0.2 --except-key outside --allow transfer")
 	case r.Hidden && r.Allow != Query:
 		return fmt.Errorf("a rule with --hidden can only allow queries; for example --allow query --hidden")

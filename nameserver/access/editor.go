@@ -148,7 +148,7 @@ func (e *Editor) checkUnused(name record.Name) error {
 		name, text, suggest.Command("eider zone show %v", zone), suggest.Command("eider zone set %v %v=VALUE", zone, setting))
 }
 
-// RemoveKey removes a key with its dormant grants. It fails if another rule or a zone setting contains the key.
+// RemoveKey removes a key with its dormant grants. It fails if another rule, a view or a zone setting contains the key.
 func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result, error) {
 	name = name.Lower()
 	if e.CatchUp != nil { // another node may just have added the key to a zone setting
@@ -165,7 +165,7 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 					r.ID, r.effectiveParts()[0].Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
-		if err := e.checkUnused(name); err != nil {
+		if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name)); err != nil {
 			return err
 		}
 		return keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
@@ -182,7 +182,7 @@ func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (reco
 				edit.Write(ruleList.Setting(r.ID-1), nil)
 			}
 		}
-		return cmp.Or(e.checkUnused(name), keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil))
+		return cmp.Or(e.checkUnused(name), checkNotInViews(edit, name), keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil))
 	})
 }
 
@@ -365,6 +365,8 @@ func ruleLevel(value []byte) uint16 {
 		return 0
 	case len(r.Dormant) > 0:
 		return record.DormantGrantsLevel
+	case len(r.ExceptKeys) > 0 && r.Allow&Query != 0:
+		return record.ViewKeysLevel
 	case r.UpdatesView():
 		return record.ViewUpdateLevel
 	case len(r.ExceptKeys) > 0:

@@ -1,7 +1,7 @@
 // Package views gives different clients different answers.
 //
-// It determines the view of a client from its address, and combines the records of that view with
-// those of the zone. Functions in the query path neither lock nor allocate.
+// It determines the view of a client from its key or address, and combines the records of that view
+// with those of the zone. Functions in the query path neither lock nor allocate.
 //
 // For views by prefix, the client subnet option must be ignored: anyone could claim to be in
 // 10.0.0.0/8. It is only used to determine the client's country.
@@ -22,25 +22,40 @@ type Table struct {
 	byPrefix   *prefixes.Table[uint8]
 	byLocation *prefixes.Table[uint8] // by country; nil: no view depends on it
 	geoViews   []string               // the views in byLocation
+
+	byKey map[record.Name][]keyEntry // longest prefix first
+}
+
+// keyEntry is the view that a key selects from some addresses.
+type keyEntry struct {
+	from netip.Prefix // zero: all addresses
+	view string
 }
 
 // New returns the table for a list of views, or nil if no client can be in one. Without a GeoIP
 // database, views by country or continent have no clients.
 func New(list []record.ClientView, geoIP *countries.Map) *Table {
-	t := &Table{names: []string{""}}
+	t := &Table{names: []string{""}, byKey: map[record.Name][]keyEntry{}}
 	var entries []prefixes.Entry[uint8]
 	for _, v := range list[:min(len(list), record.MaxViews)] {
 		t.names = append(t.names, v.Name)
 		for _, p := range v.Prefixes {
 			entries = append(entries, prefixes.Entry[uint8]{Prefix: p, Value: uint8(len(t.names) - 1)})
 		}
+		for _, k := range v.ViewKeys() {
+			t.byKey[k.Name] = append(t.byKey[k.Name], keyEntry{from: k.From, view: v.Name})
+		}
 		if v.HasLocations() && geoIP != nil {
 			t.geoViews = append(t.geoViews, v.Name)
 		}
 	}
 
-	if len(entries)+len(t.geoViews) == 0 {
+	if len(entries)+len(t.geoViews)+len(t.byKey) == 0 {
 		return nil
+	}
+
+	for _, ofKey := range t.byKey {
+		slices.SortStableFunc(ofKey, func(a, b keyEntry) int { return b.from.Bits() - a.from.Bits() })
 	}
 
 	t.byPrefix = prefixes.New(entries, 0)
@@ -83,6 +98,18 @@ func (t *Table) Of(from netip.Addr) string {
 		i = t.byLocation.Of(from)
 	}
 	return t.names[i]
+}
+
+// OfKey returns the view that a TSIG key selects for a query from an address. If ok is false, the
+// view is that of an unsigned query. key is in lower case.
+func (t *Table) OfKey(key record.Name, from netip.Addr) (name string, ok bool) {
+	from = from.Unmap().WithZone("")
+	for _, entry := range t.byKey[key] {
+		if !entry.from.IsValid() || entry.from.Contains(from) {
+			return entry.view, true
+		}
+	}
+	return "", false
 }
 
 // GeoViews returns the names of the views that select clients by country or continent.

@@ -33,6 +33,10 @@ type ClientView struct {
 	// over its continent.
 	Countries  []string `json:"countries,omitempty"`  // two capital letters each (ISO 3166-1)
 	Continents []string `json:"continents,omitempty"` // AF, AN, AS, EU, NA, OC, SA
+
+	// Keys are ViewKey values as text. For a signed query, they take precedence over its address.
+	// They need ViewKeysLevel.
+	Keys []string `json:"keys,omitempty"`
 }
 
 // Continents lists all continent codes.
@@ -57,6 +61,39 @@ func (v *ClientView) Locations() (words []string) {
 
 // HasLocations reports whether the view selects clients by country or continent.
 func (v *ClientView) HasLocations() bool { return len(v.Countries)+len(v.Continents) > 0 }
+
+// ViewKeys returns the valid entries of Keys.
+func (v *ClientView) ViewKeys() (keys []ViewKey) {
+	for _, text := range v.Keys {
+		if k, err := ParseViewKey(text); err == nil {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+// NamesKey reports whether a TSIG key selects the view from any address. name is in lower case.
+func (v *ClientView) NamesKey(name Name) bool {
+	return slices.ContainsFunc(v.ViewKeys(), func(k ViewKey) bool { return k.Name == name })
+}
+
+// Clients returns the prefixes, locations and keys of the view, as `eider view set` takes them.
+func (v *ClientView) Clients() (words []string) {
+	for _, p := range v.Prefixes {
+		words = append(words, p.String())
+	}
+	words = append(words, v.Locations()...)
+	for _, key := range v.Keys {
+		words = append(words, KeyWord+key)
+	}
+	return words
+}
+
+// FitsInSetting reports whether the view can be stored.
+func (v *ClientView) FitsInSetting() bool {
+	value, err := json.Marshal(v)
+	return err == nil && len(value) <= MaxSetting
+}
 
 // DecodeClientView decodes the value of a setting, ignoring unknown fields of newer releases. ok is
 // false if the value is invalid.

@@ -279,7 +279,7 @@ func removeUnusedView(c *endpoint.Call, viewName string) {
 	defer cancel()
 	_ = c.EditVersioned(ctx, "views", func(state operator.Reader) (unchanged record.Change, err error) {
 		for _, v := range zoneconfig.ClientViews(state) {
-			if v.Name == viewName && (len(v.Prefixes) > 0 || v.HasLocations()) {
+			if v.Name == viewName && len(v.Clients()) > 0 {
 				return unchanged, nil
 			}
 		}

@@ -181,7 +181,7 @@ func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
 
 	var prefixes []netip.Prefix
 	for _, view := range v.ClientViews() {
-		if view.Name == a.View && !view.HasLocations() {
+		if view.Name == a.View && !view.HasLocations() && len(view.Keys) == 0 {
 			prefixes = view.Prefixes
 		}
 	}

@@ -87,6 +87,18 @@ func TestLongViews(t *testing.T) {
 		p.wantNoErrors("422", noGeoIP)
 	})
 
+	p.then("a view names only existing keys", func() {
+		p.click("Edit view home")
+		p.typeInto("dialog [name=keys]", "absent")
+		p.click("Save view")
+		p.wait(`document.activeElement.matches('[name=keys][aria-invalid]') && ` +
+			`document.querySelector('dialog .bad').innerText.includes('absent. does not exist')`)
+
+		p.click("Cancel")
+		p.wait(`!document.querySelector('dialog')`)
+		p.wantNoErrors("422", noGeoIP)
+	})
+
 	p.then("unknown fields of a view are preserved", func() {
 		eval[any](p, `{
 			const realFetch = window.fetch;

@@ -21,12 +21,14 @@ import (
 
 func View() *cli.Command {
 	return command.Group("view", "manage views, which vary answers by client",
-		command.Client(command.ChangesZones, "set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU...",
+		command.Client(command.ChangesZones, "set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU|key=KEY...",
 			command.Help("Clients of a view receive its specific records where a name has some. "+
 				"To add such records, append the view to the owner: www@office.\n"+
 				"A client belongs to the view with the longest matching prefix, or else to the view of its country or continent.\n"+
+				"A query that is signed with a TSIG key of a view gets that view instead; with key=KEY@PREFIX, only from these addresses.\n"+
 				"The command replaces the previous definition.",
 				"eider view set office 10.0.0.0/8 2001:db8:5::/48",
+				"eider view set partner key=partner",
 				"eider view set dach country=DE,AT,CH",
 				"eider record set www.example.org@office A 10.0.0.10"),
 			option.RequestFlags(),
@@ -51,8 +53,12 @@ func View() *cli.Command {
 			cmdline.OneArg("NAME"), command.DeleteFrom(client.RouteRemoveView)))
 }
 
-// addClients adds clients to a view: a prefix, an address, countries or continents.
+// addClients adds clients to a view: a prefix, an address, countries, continents or a key.
 func addClients(v *record.ClientView, word string) error {
+	if key, ok := strings.CutPrefix(word, record.KeyWord); ok {
+		v.Keys = append(v.Keys, key)
+		return nil
+	}
 	if list, ok := strings.CutPrefix(word, record.CountryWord); ok {
 		v.Countries = append(v.Countries, strings.Split(list, ",")...)
 		return nil
@@ -66,7 +72,7 @@ func addClients(v *record.ClientView, word string) error {
 		p, err = a.Prefix(a.BitLen())
 	}
 	if err != nil {
-		return fmt.Errorf("invalid clients %q; for example 10.0.0.0/8, 2001:db8::/32, country=DE or continent=EU", word)
+		return fmt.Errorf("invalid clients %q; for example 10.0.0.0/8, 2001:db8::/32, country=DE, continent=EU or key=KEY", word)
 	}
 	v.Prefixes = append(v.Prefixes, p)
 	return nil

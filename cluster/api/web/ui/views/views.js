@@ -35,6 +35,7 @@ const form = {
   was: /** @type {View | null} */ (null),
   name: '',
   prefixes: '',
+  keys: '',
   countries: '',
   continents: /** @type {string[]} */ ([]),
   at: '',
@@ -50,6 +51,7 @@ async function openForm(name) {
     was,
     name: name ?? '',
     prefixes: (was?.prefixes ?? []).join('\n'),
+    keys: (was?.keys ?? []).join('\n'),
     countries: places.formatCountries(was?.countries ?? []),
     continents: was?.continents ?? [],
     at: '',
@@ -87,6 +89,7 @@ async function save(event) {
       ...form.was,
       name,
       prefixes: parsePrefixes(form.prefixes),
+      keys: form.keys.split(/[\s,]+/).filter(Boolean),
       countries: countries.codes,
       continents: form.continents,
     });
@@ -154,6 +157,7 @@ const viewDialog = () =>
       !form.was && formField(form, 'name', t.colName, t.viewName, { required: true, placeholder: 'office' }),
       formField(form, 'prefixes', t.prefixes, t.prefixesHow, { rows: 4, placeholder: '10.0.0.0/8\n2001:db8:5::/48' }),
       placeFields(),
+      formField(form, 'keys', t.viewKeys, t.viewKeysHow, { rows: 2, placeholder: 'partner' }),
       formFooter(form, form.was ? t.saveView : t.addView),
     ),
   );
@@ -179,6 +183,9 @@ const viewPlaces = (v) => [
   ...(v.continents ?? []).map(places.continentName),
 ];
 
+/** The clients of a view, except for its prefixes. @param {View} v */
+const namedClients = (v) => [...viewPlaces(v), ...(v.keys ?? []).map((key) => t.viewKey(key))];
+
 /** @param {View} v */
 const viewRow = (v) =>
   row(
@@ -186,8 +193,8 @@ const viewRow = (v) =>
     v.name,
     [
       v.prefixes?.length && h('span.mono', null, v.prefixes.join(' ')),
-      v.prefixes?.length && viewPlaces(v).length > 0 && ', ',
-      viewPlaces(v).join(', '),
+      v.prefixes?.length && namedClients(v).length > 0 && ', ',
+      namedClients(v).join(', '),
     ],
     [
       h('span.unit', null, `${t.ownRecords} `),

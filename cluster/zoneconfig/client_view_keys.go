@@ -1,0 +1,39 @@
+package zoneconfig
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/suggest"
+)
+
+// viewLevel returns the feature level of a stored view. Nodes below it would ignore its keys, and
+// answer signed queries from another view.
+func viewLevel(value []byte) uint16 {
+	if v, _ := record.DecodeClientView(value); len(v.Keys) > 0 {
+		return record.ViewKeysLevel
+	}
+	return 0
+}
+
+// normalizeKeys validates the keys of a view, and normalizes and sorts them. They must exist, since
+// a later key of that name might be meant for another client.
+func normalizeKeys(view operator.Reader, v *record.ClientView) error {
+	for i, text := range v.Keys {
+		key, err := record.ParseViewKey(text)
+		if err != nil {
+			return err
+		}
+		if !access.HasKey(view, key.Name) {
+			return fmt.Errorf("the key %v does not exist; add it first: %s", key.Name, suggest.Command("eider key add %v", key.Name))
+		}
+		v.Keys[i] = key.String()
+	}
+
+	slices.Sort(v.Keys)
+	v.Keys = slices.Compact(v.Keys)
+	return nil
+}
