@@ -111,6 +111,13 @@ func (s *Sender) findRecipients(view View, zone record.Zone, lookUp func(record.
 		r.further = append(r.further, server)
 	}
 
+	mayKnow := s.mayKnowZone(view, zone.Apex)
+	for i, server := range r.further {
+		if server.addr.IsValid() && !mayKnow(server.addr) {
+			r.further[i] = furtherServer{name: server.name, why: "the zone is hidden, and no prefix of its access rules covers the address"}
+		}
+	}
+
 	r.addFurther(setting.Targets, view.ZoneSetting(zone.Apex, record.ZoneSecondary))
 	return r
 }
@@ -253,6 +260,26 @@ func (s *Sender) mayContact(addr netip.Addr, rules []*access.Rule) bool {
 
 	isPublic := s.options.IsPublic != nil && s.options.IsPublic(addr)
 	return isPublic || hasPrefixFor(rules, addr)
+}
+
+// mayKnowZone returns a function that reports whether an address from the NS records of a zone may get its
+// NOTIFYs, which reveal its name. For a hidden zone, a prefix of one of its rules must cover the address.
+func (s *Sender) mayKnowZone(view View, apex record.Name) func(netip.Addr) bool {
+	if s.options.Access == nil {
+		return func(netip.Addr) bool { return true }
+	}
+
+	snapshot := s.options.Access()
+	own := snapshot.RulesNaming(apex, access.Query|access.Transfer|access.Update|access.Notify)
+	if !slices.ContainsFunc(own, func(r access.Rule) bool { return r.Hidden }) {
+		return func(netip.Addr) bool { return true }
+	}
+
+	rules := snapshot.TransferRules(view, apex)
+	for i := range own {
+		rules = append(rules, &own[i])
+	}
+	return func(addr netip.Addr) bool { return hasPrefixFor(rules, addr) }
 }
 
 func hasPrefixFor(rules []*access.Rule, addr netip.Addr) bool {

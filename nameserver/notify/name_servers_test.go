@@ -128,6 +128,46 @@ func TestNameServersOfAViewAreUnprovenRecipientsIfTheyMayTransferTheZone(t *test
 	}
 }
 
+func TestHiddenZoneNotifiesOnlyNameServersThatItsPrefixesCover(t *testing.T) {
+	prefixes := func(text string) []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix(text)} }
+	const local = "100.64.0.2"
+	hidden := access.Rule{Allow: access.Query, Prefixes: prefixes("10.1.0.0/16"), Hidden: true}
+	transfersTo := func(prefix string) access.Rule {
+		return access.Rule{Allow: access.Transfer, Prefixes: prefixes(prefix)}
+	}
+	tests := []struct {
+		name, setting, want string
+		rules               []access.Rule
+	}{
+		{name: "a public zone", rules: []access.Rule{transfersTo("10.1.0.2/32")}, want: local + ",192.0.2.7"},
+		{name: "no rule for transfers", rules: []access.Rule{hidden}},
+		{name: "a rule for other addresses", rules: []access.Rule{hidden, transfersTo("10.1.0.2/32")}},
+		{name: "an address in a zone", rules: []access.Rule{hidden, transfersTo(local + "/32")}, want: local},
+		{name: "an address that is looked up", rules: []access.Rule{hidden, transfersTo("192.0.2.0/24")}, want: "192.0.2.7"},
+		{name: "a listed address", rules: []access.Rule{hidden}, setting: `{"targets":[{"addr":"100.64.0.2:53"}]}`, want: local},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			z := hostedZone{storetest.New(t)}
+			z.LoadText("$ORIGIN hosted.test.\n$TTL 60\n@ SOA ns1 h 10 2 3 4 5\n@ NS ns2\n@ NS public.\nns2 A " + local + "\n")
+			if tt.setting != "" {
+				z.Must(record.SetZoneSettingOp(hostedApex, record.ZoneNotify, []byte(tt.setting)))
+			}
+			for _, rule := range tt.rules {
+				added := []access.Rule{rule.WithZones(hostedApex)}
+				change, err := access.Replace(z.current(t), func(*access.Rule) bool { return false }, added)
+				require.NoError(t, err)
+				z.Apply(change)
+			}
+
+			_, r := resolvedRecipients(t, z.newSender(t))
+
+			assert.Equal(t, tt.want, Setting{Targets: r.all()}.String())
+		})
+	}
+}
+
 func TestNameServerOfAViewCountsOnceItIsProven(t *testing.T) {
 	z := newHostedZone(t, "10.1.0.0/16")
 	z.Must(record.SetSettingOp(record.SettingView, []byte(`{"name":"office"}`)))

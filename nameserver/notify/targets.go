@@ -268,6 +268,7 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) 
 		return out
 	}
 
+	mayKnow := s.mayKnowZone(view, zone.Apex)
 	for it := ns.Data(); it.Next(); {
 		name := record.Name(it.RData())
 		if primary.Equal(name) {
@@ -275,7 +276,8 @@ func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) 
 		}
 
 		for _, to := range s.usableAddresses(localAddresses(view, name), s.isExcluded) {
-			if len(out) < limit && !slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to }) {
+			isListed := slices.ContainsFunc(out, func(t Target) bool { return t.Addr == to })
+			if len(out) < limit && !isListed && mayKnow(to.Addr()) {
 				out = append(out, Target{Addr: to})
 			}
 		}
