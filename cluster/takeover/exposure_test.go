@@ -84,6 +84,64 @@ func TestExceptedKeysNeedTheirFeatureLevel(t *testing.T) {
 	assert.ErrorContains(t, importer.CheckPrerequisites(), "upgrade finish")
 }
 
+func TestKeysOfQueriesNeedTheirFeatureLevel(t *testing.T) {
+	t.Run("in a view", func(t *testing.T) {
+		importer := importerOf(nil)
+		importer.Plan.Views = []record.ClientView{{Name: "world", Keys: []string{"client."}}}
+		importer.level = record.ViewKeysLevel - 1
+
+		require.NoError(t, importer.compareViews(t.Context()))
+
+		assert.ErrorContains(t, importer.CheckPrerequisites(), "views that a key selects need feature level 15")
+	})
+
+	t.Run("in a rule", func(t *testing.T) {
+		rule := access.Rule{Prefixes: prefixList("10.0.0.0/8"), ExceptKeys: []record.Name{clientKey}, Allow: access.Query}
+		importer := importerOf([]access.Rule{rule})
+		importer.level = record.ViewKeysLevel - 1
+
+		require.NoError(t, importer.planRules(nil))
+
+		assert.ErrorContains(t, importer.CheckPrerequisites(), "except a key need feature level 15")
+	})
+}
+
+func TestConflictingKeySelectsNoView(t *testing.T) {
+	importer := importerOf(nil)
+	importer.Plan.Views = []record.ClientView{{Name: "office", Keys: []string{"client.", "other."}}}
+	importer.keys = []keyTask{{key: &plan.Key{Name: clientKey}, conflicts: true}}
+
+	require.NoError(t, importer.compareViews(t.Context()))
+
+	assert.Equal(t, []string{"other."}, importer.views[0].Keys)
+}
+
+func TestExistingViewWithoutItsKeysBlocksZonesThatDifferByView(t *testing.T) {
+	planned := record.ClientView{Name: "world", Keys: []string{"client."}}
+	existing := record.ClientView{Name: "world", Prefixes: prefixList("10.9.0.0/16")}
+	importer := importerOf(nil)
+	importer.Plan.Views = []record.ClientView{planned, {Name: "office"}}
+	require.NoError(t, importer.checkSameKeys(planned, existing))
+	require.Len(t, importer.Plan.Remarks, 1)
+	assert.Contains(t, importer.Plan.Remarks[0].Instead, "eider view set world 10.9.0.0/16 key=client.")
+
+	importer.tasks[0].zone.InViews = []plan.InView{{View: "office"}}
+
+	assert.ErrorContains(t, importer.checkSameKeys(planned, existing), "without the keys that select it")
+}
+
+func TestZoneStaysClosedIfItsRuleForQueriesExceptsTooManyKeys(t *testing.T) {
+	long := access.Rule{Prefixes: prefixList("10.0.0.0/8"), Allow: access.Query}
+	for i := range 400 {
+		long.ExceptKeys = append(long.ExceptKeys, record.MustName(fmt.Sprintf("host%d.lan.test.", i)))
+	}
+	importer := importerOf([]access.Rule{long})
+
+	require.NoError(t, importer.planRules(nil))
+
+	assert.Equal(t, []access.Rule{plan.DenyQueries().WithZones(record.MustName("z0.test."))}, importer.rules)
+}
+
 func TestRuleThatAnExistingZoneLacksIsReported(t *testing.T) {
 	update := access.Rule{Key: clientKey, Allow: access.Update}
 	importer := importerOf([]access.Rule{update, {Key: clientKey, Allow: access.Transfer}})

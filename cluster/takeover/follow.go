@@ -99,7 +99,7 @@ func (t *task) mayGetLostVersion(nodes []cluster.Member, old secondary.Primary) 
 // isHiddenFrom reports whether a zone exists only in some views, and none of its rules admits a node. key
 // is that of the nodes, and may be empty.
 func isHiddenFrom(nodes []cluster.Member, key record.Name, zone *plan.Zone) bool {
-	if len(nodes) == 0 || !slices.ContainsFunc(zone.Rules, func(r access.Rule) bool { return r.Hidden }) {
+	if len(nodes) == 0 || !isHidden(zone) {
 		return false
 	}
 
@@ -107,7 +107,7 @@ func isHiddenFrom(nodes []cluster.Member, key record.Name, zone *plan.Zone) bool
 		address, err := netip.ParseAddrPort(node.Address)
 		admits := func(r access.Rule) bool {
 			hasAddress := len(r.Prefixes) == 0 || plan.Addresses(r.Prefixes...).Contains(address.Addr())
-			return hasAddress && (r.Key == "" || r.Key.Equal(key))
+			return hasAddress && (r.Key == "" || r.Key.Equal(key)) && !slices.Contains(r.ExceptKeys, key.Lower())
 		}
 		if err != nil || slices.ContainsFunc(zone.Rules, admits) { // a host name may have any address
 			return false

@@ -65,6 +65,10 @@ func (im *Importer) planRules(existing []access.Rule) error {
 	if im.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
 		im.blocker = cmp.Or(im.blocker, levelError("access rules that except a key", record.ExceptKeysLevel, im.level))
 	}
+	exceptsKeysFromQueries := func(r access.Rule) bool { return exceptsKeys(r) && r.Allow&access.Query != 0 }
+	if im.level < record.ViewKeysLevel && slices.ContainsFunc(p.rules, exceptsKeysFromQueries) {
+		im.blocker = cmp.Or(im.blocker, levelError("access rules for queries that except a key", record.ViewKeysLevel, im.level))
+	}
 
 	im.rules = p.rules
 	im.existingRules = p.existing
@@ -90,6 +94,9 @@ func (im *Importer) dropLongRules() {
 		for at := slices.IndexFunc(z.Rules, isTooLong); at >= 0; at = slices.IndexFunc(z.Rules, isTooLong) {
 			r := z.Rules[at].WithZones(z.Apex)
 			z.Rules = slices.Concat(z.Rules[:at], z.Rules[at+1:])
+			if r.Allow&access.Query != 0 { // without any rule for queries, the zone would be public
+				z.Rules = append(z.Rules, plan.DenyQueries())
+			}
 
 			why := fmt.Sprintf("an access rule for addresses is skipped, since it cannot except %d keys", len(r.ExceptKeys))
 			r.ExceptKeys = nil
@@ -415,21 +422,6 @@ func covers(a, b *access.Rule) bool {
 		return !slices.ContainsFunc(a.Prefixes, func(q netip.Prefix) bool { return q.Bits() <= p.Bits() && q.Contains(p.Addr()) })
 	}
 	return len(b.Prefixes) > 0 && !slices.ContainsFunc(b.Prefixes, isOutside)
-}
-
-// reportTransferQueries adds a remark if a rule for transfers opens a restricted zone to further queries.
-func (im *Importer) reportTransferQueries(z *plan.Zone) {
-	queries := slices.DeleteFunc(slices.Clone(z.Rules), func(r access.Rule) bool { return r.Allow != access.Query })
-	opensQueries := func(transfer access.Rule) bool {
-		query := access.Rule{Allow: access.Query, Key: transfer.Key, Prefixes: transfer.Prefixes}
-		return transfer.Allow == access.Transfer && !slices.ContainsFunc(queries, func(r access.Rule) bool { return covers(&r, &query) })
-	}
-
-	if len(queries) > 0 && slices.ContainsFunc(z.Rules, opensQueries) {
-		im.Plan.ZoneRemark(z, access.Query, plan.Remark{
-			Code: "transfer_queries", What: "clients that may transfer a zone may also query it",
-		})
-	}
 }
 
 // everyZoneText formats r as a rule for every zone.

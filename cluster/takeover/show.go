@@ -417,7 +417,12 @@ func (im *Importer) WriteJSON(w io.Writer) error {
 	}
 
 	for i := range im.views {
-		err := enc.Encode(map[string]any{"view": im.views[i].Name, "prefixes": im.views[i].Prefixes, "here": im.views[i].exists})
+		v := &im.views[i]
+		entry := map[string]any{"view": v.Name, "prefixes": v.Prefixes, "here": v.exists}
+		if len(v.Keys) > 0 {
+			entry["keys"] = v.Keys
+		}
+		err := enc.Encode(entry)
 		if err != nil {
 			return err
 		}

@@ -103,6 +103,7 @@ func (im *Importer) Prepare(ctx context.Context) error {
 		return err
 	}
 	im.createTasks(existing)
+	im.listNameServers(ctx)
 
 	unsigned, err := im.findUnsigned(ctx)
 	if err != nil {
@@ -206,12 +207,11 @@ func (im *Importer) reportDifferences(task *task) {
 		return
 	}
 
-	im.reportTransferQueries(task.zone)
 	if len(im.Plan.Views) > 0 && !slices.Contains(task.zone.Settings, "notify=off") {
 		im.Plan.ZoneRemark(task.zone, access.Notify, plan.Remark{
 			Code: "notify_shared", Instead: "`eider zone set ZONE notify=only:ADDR,ADDR`, to choose the servers",
 			What: "NOTIFY goes to the secondaries of all views, also of one with `notify no`; " +
-				"an address that a name server has only in a view gets it once an access rule lets it transfer its version",
+				"an address that a name server has only in a view gets it if it may transfer its version",
 		})
 	}
 	if task.zone.Secondary() && !task.exists {

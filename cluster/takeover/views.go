@@ -27,11 +27,7 @@ func sortedPrefixes(list []netip.Prefix) []netip.Prefix {
 }
 
 func (v *viewTask) String() string {
-	words := []string{v.Name}
-	for _, p := range v.Prefixes {
-		words = append(words, p.String())
-	}
-	return strings.Join(words, " ")
+	return strings.Join(append([]string{v.Name}, v.Clients()...), " ")
 }
 
 // compareViews compares the views of the plan with those of the cluster, and blocks the import if clients
@@ -51,13 +47,17 @@ func (im *Importer) compareViews(ctx context.Context) error {
 	}
 
 	for _, v := range im.Plan.Views {
+		v.Keys = slices.DeleteFunc(slices.Clone(v.Keys), im.isConflictingViewKey)
 		at := slices.IndexFunc(existing, func(other zoneconfig.CountedView) bool { return other.Name == v.Name })
 		im.views = append(im.views, viewTask{ClientView: v, exists: at >= 0})
 		if at >= 0 {
-			im.blocker = cmp.Or(im.blocker, im.checkSameClients(v, existing[at].ClientView))
+			im.blocker = cmp.Or(im.blocker, im.checkSameClients(v, existing[at].ClientView), im.checkSameKeys(v, existing[at].ClientView))
 			continue
 		}
 
+		if len(v.Keys) > 0 && im.level < record.ViewKeysLevel {
+			im.blocker = cmp.Or(im.blocker, levelError("views that a key selects", record.ViewKeysLevel, im.level))
+		}
 		for _, other := range existing {
 			im.blocker = cmp.Or(im.blocker, im.checkSeparate(v, other))
 		}
@@ -77,6 +77,33 @@ func (im *Importer) checkSameClients(v, existing record.ClientView) error {
 		"give it the same clients with `eider view set` or in the configuration, or rename it there", v.Name)
 }
 
+// isConflictingViewKey reports whether an element of record.ClientView.Keys names a key that has another
+// secret in the cluster. It would give the view to the wrong clients.
+func (im *Importer) isConflictingViewKey(text string) bool {
+	key, _ := record.ParseViewKey(text)
+	return im.conflictingKey(key.Name) != nil
+}
+
+// checkSameKeys returns an error if an existing view lacks keys, so that their queries would get another
+// version of a new zone. Without such a zone, it adds a remark.
+func (im *Importer) checkSameKeys(v, existing record.ClientView) error {
+	missing := slices.DeleteFunc(slices.Clone(v.Keys), func(key string) bool { return slices.Contains(existing.Keys, key) })
+	if len(missing) == 0 {
+		return nil
+	}
+
+	existing.Keys = slices.Concat(existing.Keys, missing)
+	command := suggest.Command("eider view set %v %v", v.Name, existing.Clients())
+	if slices.ContainsFunc(im.Plan.Views, func(other record.ClientView) bool { return im.addsRecordsTo(other.Name) }) {
+		return fmt.Errorf("view %s exists in the cluster without the keys that select it, and new zones differ by view; "+
+			"add missing keys with `eider key add`, and run `%s`", v.Name, command)
+	}
+
+	im.Plan.NotImported(plan.Location{File: "the cluster"}, "`"+command+"`, unless you have removed them",
+		"the existing view %s lacks keys that select it on the old server", v.Name)
+	return nil
+}
+
 // addsRecordsTo reports whether a new zone has a version of its own in a view.
 func (im *Importer) addsRecordsTo(view string) bool {
 	return slices.ContainsFunc(im.tasks, func(task task) bool {
@@ -91,6 +118,12 @@ func (im *Importer) checkSeparate(v record.ClientView, existing zoneconfig.Count
 	for _, location := range v.Locations() {
 		if slices.Contains(existing.Locations(), location) {
 			return viewConflict(location, existing.Name, v.Name)
+		}
+	}
+
+	for _, key := range v.ViewKeys() {
+		if existing.NamesKey(key.Name) && (!im.importsView(existing.Name) || slices.Contains(existing.Keys, key.String())) {
+			return viewConflict(record.KeyWord+key.String(), existing.Name, v.Name)
 		}
 	}
 

@@ -381,17 +381,14 @@ view inner []
 				"!2 view \"inner\" is selected by the RD flag, so its clients get the zones and records of later views\n",
 		},
 		{
-			"keys do not select views",
+			"a key selects a view",
 			keys + options + view("office", "match-clients { key a; 10/8; };", "a") +
 				view("world", "match-clients { !key a; any; };", "a allow-transfer { key b; };"),
 			`a. a.world
   @office a.office
   --key b. --prefix 0.0.0.0/5 --prefix 8.0.0.0/7 --prefix 11.0.0.0/8 --prefix 12.0.0.0/6 --prefix 16.0.0.0/4` +
 				` --prefix 32.0.0.0/3 --prefix 64.0.0.0/2 --prefix 128.0.0.0/1 --prefix ::/0 --allow transfer
-view office [10.0.0.0/8]
-~5 the address of a query selects its view, and no key takes access away
-!5 key a. selects view "office" from any address; for queries, Eider selects views by address only
-~6 the address of a query selects its view, and no key takes access away
+view office [10.0.0.0/8] key=a.
 `,
 		},
 		{

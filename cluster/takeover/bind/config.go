@@ -154,6 +154,7 @@ func (r *reader) read(all []statement) error {
 	if len(views) > 1 && r.View == "" {
 		return r.readAllViews(all, views, global)
 	}
+	r.findHostAddresses(all)
 	view, err := r.selectView(views)
 	if err != nil {
 		return err

@@ -92,18 +92,18 @@ type ruleKey struct {
 
 func (r *reader) buildRules(s *statement, list []plan.Match, op access.Operation) []access.Rule {
 	rules, _, err := plan.Rules(list, op)
-	keySelectsView := r.merged && len(plan.KeysThatExtendAccess(r.viewClients.list)) > 0
-	if op == access.Query && (err != nil || keySelectsView) {
-		r.plan.Remarks = append(r.plan.Remarks, plan.Remark{
-			At: s.at, Code: "view_by_key", Instead: "`eider view set NAME PREFIX`, with the addresses of the clients that sign queries",
-			What: "the address of a query selects its view, and no key takes access away",
-		})
+	if err == nil {
+		return rules
 	}
 
-	if err != nil {
-		return plan.RulesExceptKeys(list, op)
+	// Without views, a key reveals nothing in a zone that all clients may query.
+	if op == access.Query && !r.merged && plan.UnsignedClients(list).Equal(plan.AllAddresses) {
+		remark := plan.KeyIgnoredRemark()
+		remark.At = s.at
+		r.plan.Remarks = append(r.plan.Remarks, remark)
+		return nil
 	}
-	return rules
+	return plan.RulesExceptKeys(list, op)
 }
 
 // elements converts the address match list in s. It returns nil if the list is too long.
@@ -238,8 +238,7 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 	case "none":
 		return plan.Match{Not: true}
 	case "localhost":
-		r.plan.Difference(at, plan.HintPrefix+" for other addresses", "\"localhost\" is imported as 127.0.0.1 and ::1")
-		return plan.Match{Set: localhost}
+		return r.matchLocalhost(at)
 	case "localnets":
 		if r.Files.Root != "" {
 			return unknown // the networks of another host are unknown
@@ -251,9 +250,6 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 	prefix, ok := plan.ParsePrefix(text)
 	return plan.Match{Set: plan.Addresses(prefix), Unknown: !ok}
 }
-
-// localhost contains the addresses that every host has.
-var localhost = plan.Addresses(netip.MustParsePrefix("127.0.0.1/32"), netip.MustParsePrefix("::1/128"))
 
 // nestedList converts a nested or named list.
 func (r *reader) nestedList(block []statement, depth int) plan.Match {
@@ -380,6 +376,14 @@ func (r *reader) peerKey(addr netip.Addr) (key string) {
 		}
 	}
 	return key
+}
+
+// keyOfServer is peerKey for a key of the plan, which it returns in lower case.
+func (r *reader) keyOfServer(addr netip.Addr) record.Name {
+	if key, ok := r.plan.UseKey(r.peerKey(addr)); ok {
+		return key
+	}
+	return ""
 }
 
 // argumentOf returns the word after a keyword, or "".

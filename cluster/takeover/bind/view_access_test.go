@@ -163,22 +163,11 @@ func TestNameServersGetNotifyIfAnyViewNotifiesThem(t *testing.T) {
 }
 
 func TestPrivateDefaultRecordsStayHiddenFromOtherViews(t *testing.T) {
-	const office = `view office { match-clients { 10/8; }; zone "z.test" { type master; file "z"; }; };`
-	tests := []struct{ name, view string }{
-		{
-			name: "a secondary copy",
-			view: `view dmz { match-clients { 192.0.2/24; }; zone "z.test" { type slave; masters { 192.0.2.1; }; }; };`,
-		},
-		{name: "a view by key", view: `view partner { match-clients { key a; }; zone "z.test" { type master; file "other"; }; };`},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			text := planText(t, keys+office+tt.view, plan.Options{})
+	text := planText(t, `view office { match-clients { 10/8; }; zone "z.test" { type master; file "z"; }; };
+		view dmz { match-clients { 192.0.2/24; }; zone "z.test" { type slave; masters { 192.0.2.1; }; }; };`, plan.Options{})
 
-			assert.Contains(t, text, "  --prefix 10.0.0.0/8 --allow query\n")
-			assert.Equal(t, 1, strings.Count(text, "--allow query"), text)
-		})
-	}
+	assert.Contains(t, text, "  --prefix 10.0.0.0/8 --allow query\n")
+	assert.Equal(t, 1, strings.Count(text, "--allow query"), text)
 }
 
 func TestViewsThatShareAFileKeepTheirNotifyTargets(t *testing.T) {

@@ -61,6 +61,8 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 			Name:     o.View,
 			Clients:  plan.UnsignedClients(sub.viewClients.list),
 			Resolves: allowsRecursion(newScope(v.block(), global)) && sub.earlierViewsResolve(),
+
+			KeyOfServer: sub.keyOfServer,
 		}
 		switch {
 		case r.dependsOn(v, "match-destinations"):
@@ -73,10 +75,7 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 				"view %q is selected by the RD flag, so its clients get the zones and records of later views", o.View)
 		default:
 			_, parts[i].Places = r.splitRegions(newScope(v.block(), nil).find("match-clients"))
-		}
-		for _, key := range plan.KeysThatExtendAccess(sub.viewClients.list) {
-			sub.plan.NotImported(v.at, "`eider view set NAME PREFIX`, with the addresses of these clients",
-				"key %s selects view %q from any address; for queries, Eider selects views by address only", key, o.View)
+			parts[i].ClientsByKey = plan.SignedClients(sub.viewClients.list)
 		}
 	}
 	return r.plan.Merge(parts)

@@ -304,7 +304,7 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 	}
 
 	c, ok := r.catalogZones[z.Apex.Lower()]
-	if ok && (len(r.queryRules(in.parent, r.zoneClients(z.Apex, in, queryOptions))) > 0 || r.closed&access.Query != 0) {
+	if ok && r.restrictsMembers(z.Apex, in) {
 		r.plan.RestrictedMembers(z.At, z.Apex)
 		ok = false
 	}
@@ -321,6 +321,12 @@ func (r *reader) setPrimaries(z *plan.Zone, in *scope) bool {
 		}
 	}
 	return true
+}
+
+// restrictsMembers reports whether some addresses may not query the members of a catalog.
+func (r *reader) restrictsMembers(catalog record.Name, in *scope) bool {
+	_, clients := r.queryClients(in.parent, r.zoneClients(catalog, in, queryOptions))
+	return r.closed&access.Query != 0 || !plan.UnsignedClients(clients.list).Equal(plan.AllAddresses)
 }
 
 // transferSources returns the source addresses of transfers in a scope, each followed by a space.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/views"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -22,6 +23,9 @@ type Match struct {
 	Set  *netipx.IPSet // client addresses; nil matches any
 	Key  record.Name   // TSIG key, in lower case; empty matches signed and unsigned requests
 	List []Match       // replaces Set and Key: matches the clients that this list allows
+	// Possibly has further addresses that the old server matches. The element allows them nothing, but
+	// denies them if it is negated. It may be nil.
+	Possibly *netipx.IPSet
 	// Unknown marks an element that cannot be converted. It allows no client; if it is negated,
 	// neither do the elements after it.
 	Unknown bool
@@ -50,6 +54,15 @@ func Addresses(prefixes ...netip.Prefix) *netipx.IPSet {
 	var b netipx.IPSetBuilder
 	for _, p := range prefixes {
 		b.AddPrefix(p)
+	}
+	return buildSet(&b)
+}
+
+// SetOf returns the set of some addresses.
+func SetOf(addresses []netip.Addr) *netipx.IPSet {
+	var b netipx.IPSetBuilder
+	for _, addr := range addresses {
+		b.Add(addr)
 	}
 	return buildSet(&b)
 }
@@ -99,6 +112,8 @@ func (m *Match) matching(key record.Name) addrBounds {
 		return allowedFrom(m.List, key)
 	case m.Key != "" && m.Key != key:
 		return addrBounds{&netipx.IPSet{}, &netipx.IPSet{}}
+	case m.Possibly != nil:
+		return addrBounds{m.Set, union(m.Set, m.Possibly)}
 	case m.Set != nil:
 		return addrBounds{m.Set, m.Set}
 	}
@@ -208,17 +223,10 @@ func Rules(list []Match, op access.Operation) (rules []access.Rule, everyone boo
 }
 
 // RulesExceptKeys is like Rules for a list for which that returns ErrKeyDenied. The rules for unsigned
-// requests except the denied keys, unless op is access.Query.
+// requests except the denied keys.
 func RulesExceptKeys(list []Match, op access.Operation) []access.Rule {
 	unsigned := UnsignedClients(list)
-	if op == access.Query && unsigned.Equal(AllAddresses) {
-		return nil
-	}
-
-	rule := access.Rule{Allow: op}
-	if op != access.Query {
-		rule.ExceptKeys = DeniedKeys(list)
-	}
+	rule := access.Rule{Allow: op, ExceptKeys: DeniedKeys(list)}
 
 	rules := withPrefixes(rule, unsigned)
 	for _, key := range collectKeys(list, nil) {
@@ -237,10 +245,11 @@ func DeniedKeys(list []Match) []record.Name {
 	return slices.DeleteFunc(collectKeys(list, nil), isAllowed)
 }
 
-// OpenToLoopback removes the rules for queries of each zone if they exclude only loopback addresses, as
-// after a view for the resolver of the old host. With such rules, a public zone would count as private.
+// OpenToLoopback removes the rules for queries of each zone if they exclude only loopback addresses and
+// those of the old host, as after a view for its resolver. With such rules, a public zone would count as private.
 func (p *Plan) OpenToLoopback() {
-	isQueryRule := func(r access.Rule) bool { return r.Allow == access.Query }
+	local := union(Loopback, SetOf(p.Host))
+	exceptsKeys := func(r access.Rule) bool { return isQueryRule(r) && len(r.ExceptKeys) > 0 }
 
 	for i := range p.Zones {
 		z := &p.Zones[i]
@@ -250,22 +259,40 @@ func (p *Plan) OpenToLoopback() {
 				excluded = subtract(excluded, sourcesOf(r))
 			}
 		}
-		if !contains(Loopback, excluded) || p.hasVersionFor(z, excluded) {
+		if !contains(local, excluded) || p.hasVersionFor(z, excluded) {
 			continue
 		}
 
+		// The keys would get the records of their views.
+		if len(z.InViews) > 0 && slices.ContainsFunc(z.Rules, exceptsKeys) {
+			continue
+		}
+
+		if slices.ContainsFunc(z.Rules, exceptsKeys) {
+			p.ZoneRemark(z, access.Query, KeyIgnoredRemark())
+		}
 		z.Rules = slices.DeleteFunc(slices.Clone(z.Rules), isQueryRule)
 		p.ZoneRemark(z, access.Query, Remark{
-			Code: "open_to_loopback", What: "zones that all other clients may query are also open to loopback addresses",
+			Code: "open_to_loopback", What: "zones that all other clients may query are also open to loopback addresses and the old host",
 		})
 	}
 }
 
-// hasVersionFor reports whether some of the addresses select a view with its own records of a zone.
+// hasVersionFor reports whether some of the addresses, which are loopback addresses or in Host, select a
+// view with its own records of a zone.
 func (p *Plan) hasVersionFor(z *Zone, addresses *netipx.IPSet) bool {
+	hasVersion := func(view string) bool {
+		return slices.ContainsFunc(z.InViews, func(in InView) bool { return in.View == view })
+	}
+	for _, addr := range p.Host {
+		if view, _ := views.Explain(p.Views, nil, addr); addresses.Contains(addr) && hasVersion(view) {
+			return true
+		}
+	}
+
+	loopback := Intersect(addresses, Loopback)
 	return slices.ContainsFunc(p.Views, func(view record.ClientView) bool {
-		hasVersion := slices.ContainsFunc(z.InViews, func(in InView) bool { return in.View == view.Name })
-		return hasVersion && slices.ContainsFunc(view.Prefixes, addresses.OverlapsPrefix)
+		return hasVersion(view.Name) && slices.ContainsFunc(view.Prefixes, loopback.OverlapsPrefix)
 	})
 }
 
@@ -327,6 +354,15 @@ func KeysThatExtendAccess(list []Match) (keys []record.Name) {
 
 // UnsignedClients returns the addresses from which list allows unsigned requests.
 func UnsignedClients(list []Match) *netipx.IPSet { return allowedFrom(list, "").certain }
+
+// SignedClients returns the addresses from which list allows requests with a key, for each key in it.
+func SignedClients(list []Match) map[record.Name]*netipx.IPSet {
+	clients := map[record.Name]*netipx.IPSet{}
+	for _, key := range collectKeys(list, nil) {
+		clients[key] = allowedFrom(list, key).certain
+	}
+	return clients
+}
 
 // shortList is the number of prefixes that can be read at a glance.
 const shortList = 4

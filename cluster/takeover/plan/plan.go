@@ -75,6 +75,10 @@ type Plan struct {
 	Listens []netip.AddrPort // listen addresses of the old server
 	// Views defines the clients of the views in Zone.InViews.
 	Views []record.ClientView
+	// Merged are the views of the old server, if the plan is merged from several.
+	Merged []*View
+	// Host has the known addresses of the old host, except for 127.0.0.1 and ::1. Only some readers set it.
+	Host []netip.Addr
 
 	// AcceptsKerberos reports whether the old server accepts GSS-TSIG. Keytab is nil if it does not,
 	// or if its keytab cannot be imported.
@@ -127,6 +131,8 @@ type Zone struct {
 	Closed access.Operation
 	// InViews are the versions of the zone in other views.
 	InViews []InView
+	// Versions are all versions from which the zone is merged, whether or not they differ.
+	Versions []ViewVersion
 	// Private means that no view of the zone serves the Internet. InViews then has all versions, and
 	// an unsigned zone has only the default records that it needs to exist.
 	Private bool
@@ -325,6 +331,7 @@ type Options struct {
 	// ZonesOnly ignores access control in named.conf, as the BIND backend of PowerDNS does.
 	ZonesOnly bool
 	Networks  []netip.Prefix // networks of this host, for "localnets"
+	Addresses []netip.Addr   // addresses that the old host has or may have, for "localhost"
 }
 
 // Source returns the origin of the zone's content, for messages.

@@ -25,6 +25,28 @@ type View struct {
 	Places  // for clients whose address selects no view
 	// Resolves means that the old server resolves other names for these clients.
 	Resolves bool
+	// ClientsByKey replaces Clients for requests that are signed with one of its keys.
+	ClientsByKey map[record.Name]*netipx.IPSet
+	// KeyOfServer returns the key that signs messages to a server, which may be empty. It may be nil.
+	KeyOfServer func(netip.Addr) record.Name
+}
+
+// ZoneOf returns the zone of the view that contains a name, or nil.
+func (v *View) ZoneOf(name record.Name) *Zone {
+	for name = name.Lower(); ; name = name.Parent() {
+		if at, ok := v.zoneIndex[name]; ok {
+			return &v.Zones[at]
+		}
+		if name == record.Root {
+			return nil
+		}
+	}
+}
+
+// ViewVersion is a zone as a view of the old server has it.
+type ViewVersion struct {
+	View *View
+	Zone *Zone
 }
 
 // Places lists countries and continents, as in record.ClientView.
@@ -68,19 +90,29 @@ func (z *Zone) UpdatesView(view string) bool {
 // Merge adds the plans of all views to p. The view that serves the Internet becomes the default; the
 // versions of zones in other views go to Zone.InViews.
 func (p *Plan) Merge(views []View) error {
-	m := merger{p: p, views: views, configured: len(views), queryRuleCache: map[string][]access.Rule{}, reported: map[int]bool{}}
-	m.defaultView = slices.IndexFunc(views, View.servesInternet)
+	m := merger{
+		p: p, views: views, configured: len(views), reported: map[int]bool{},
+		queryClientCache: map[string]queryClients{},
+		queryRuleCache:   map[string][]access.Rule{},
+		unionCache:       map[[2]*netipx.IPSet]*netipx.IPSet{},
+	}
+	m.defaultView = slices.IndexFunc(views, View.ServesInternet)
 	if m.defaultView < 0 {
 		m.defaultView = len(views)
 		m.views = append(slices.Clip(views), viewOfOthers(views))
 	}
 	m.names = make([]string, len(m.views))
 
+	for i := range m.configured {
+		p.Merged = append(p.Merged, &m.views[i])
+	}
+
+	m.mergeKeys()
 	if err := m.assignClients(); err != nil {
 		return err
 	}
-	m.mergeKeys()
 
+	p.Host = views[0].Host
 	p.Listens = views[0].Listens
 	p.AcceptsKerberos = views[0].AcceptsKerberos // global, so equal in all views
 	p.Keytab = views[0].Keytab
@@ -95,8 +127,8 @@ func (p *Plan) Merge(views []View) error {
 	return nil
 }
 
-// servesInternet reports whether a view has most of all addresses. At most one view does.
-func (v View) servesInternet() bool {
+// ServesInternet reports whether a view has most of all addresses. At most one view does.
+func (v View) ServesInternet() bool {
 	return compareSize(v.Clients, Addresses(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("::/0"))) > 0
 }
 
@@ -159,11 +191,15 @@ func RefusedKeyRemark(key record.Name) Remark {
 type merger struct {
 	p              *Plan
 	views          []View
-	configured     int      // number of views without viewOfOthers
-	names          []string // view names in the cluster; empty for the default view, unless it needs one
-	defaultView    int      // index of the view that serves the Internet
-	queryRuleCache map[string][]access.Rule
-	reported       map[int]bool // views for which reportMissing has added a remark
+	configured     int           // number of views without viewOfOthers
+	names          []string      // view names in the cluster; empty for the default view, unless it needs one
+	defaultView    int           // index of the view that serves the Internet
+	reported       map[int]bool  // views for which reportMissing has added a remark
+	unassignedKeys []record.Name // keys that select a view, but do not fit in its definition
+
+	queryClientCache map[string]queryClients
+	queryRuleCache   map[string][]access.Rule
+	unionCache       map[[2]*netipx.IPSet]*netipx.IPSet
 }
 
 // assignClients sets Plan.Views.
@@ -193,36 +229,60 @@ func (m *merger) assignClients() error {
 			return tooMany(&m.views[viewOf[k+1]], n)
 		}
 	}
+
+	views := make([]record.ClientView, len(viewOf))
 	for k, prefixes := range minimalPrefixes(sets) {
 		v := &m.views[viewOf[k]]
-		switch n := len(prefixes); {
-		case n > record.MaxViewPrefixes:
-			return tooMany(v, n)
-		case k == 0 && n == 0:
-			continue
+		if len(prefixes) > record.MaxViewPrefixes {
+			return tooMany(v, len(prefixes))
 		}
-		name := viewName(v.Name, m.names)
-		if name != v.Name {
-			m.p.Difference(v.At, "", "view %q is renamed to %s", v.Name, name)
+
+		// addView chooses the name. Until then, the longest one reserves its room in the setting.
+		views[k] = record.ClientView{
+			Name: strings.Repeat("x", record.MaxViewName), Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents,
 		}
-		view := record.ClientView{Name: name, Prefixes: prefixes, Countries: v.Countries, Continents: v.Continents}
-		m.p.Views = append(m.p.Views, view)
-		if view.HasLocations() {
-			m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`",
-				"view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
+	}
+	if err := m.assignKeys(views, viewOf); err != nil {
+		return err
+	}
+
+	for k, view := range views {
+		if k > 0 || len(view.Prefixes)+len(view.Keys) > 0 {
+			m.addView(viewOf[k], view, k == 0)
 		}
-		switch {
-		case k == 0:
-			m.p.Difference(v.At, "",
-				"clients of view %q inside networks of other views are assigned to the empty view %s and get the default records",
-				v.Name, name)
-		case len(prefixes) == 0 && !view.HasLocations():
-			m.p.NotImported(v.At, "`"+suggest.Command("eider view set %v PREFIX", name)+"`, to add clients",
-				"no address selects view %q; its records are imported, but no client sees them", v.Name)
-		}
-		m.names[viewOf[k]] = name
+	}
+	if len(m.unassignedKeys) > 0 {
+		m.p.NotImported(m.views[0].At, "`eider view set NAME PREFIX`, with the addresses of these clients",
+			"too many keys select a view: for queries, the address selects it instead of %s and %d other keys",
+			m.unassignedKeys[0], len(m.unassignedKeys)-1)
 	}
 	return nil
+}
+
+// addView names the view with an index, and adds it to the plan. isEmpty means that its clients get the default records.
+func (m *merger) addView(index int, view record.ClientView, isEmpty bool) {
+	v := &m.views[index]
+	view.Name = viewName(v.Name, m.names)
+	m.names[index] = view.Name
+	m.p.Views = append(m.p.Views, view)
+
+	if view.Name != v.Name {
+		m.p.Difference(v.At, "", "view %q is renamed to %s", v.Name, view.Name)
+	}
+	if view.HasLocations() {
+		m.p.Difference(v.At, "`eider view geoip FILE.mmdb`, with the file from `geoip-directory`",
+			"view %q matches clients by country, so the cluster needs a GeoIP database", v.Name)
+	}
+
+	switch {
+	case isEmpty && len(view.Prefixes) > 0:
+		m.p.Difference(v.At, "",
+			"clients of view %q inside networks of other views are assigned to the empty view %s and get the default records",
+			v.Name, view.Name)
+	case len(view.Clients()) == 0:
+		m.p.NotImported(v.At, "`"+suggest.Command("eider view set %v PREFIX", view.Name)+"`, to add clients",
+			"no address selects view %q; its records are imported, but no client sees them", v.Name)
+	}
 }
 
 // hasDifferingZone reports whether a primary zone has other records in one view than in another.
@@ -276,8 +336,12 @@ func (m *merger) mergeKeys() {
 }
 
 // dropRulesOf removes the rules of a key whose name another view has taken for a different secret. They
-// would grant access to the clients of that view.
+// would grant access to the clients of that view. For the same reason, the key adds no clients to the view.
 func (v *View) dropRulesOf(key record.Name) {
+	if _, ok := v.ClientsByKey[key]; ok {
+		v.ClientsByKey[key] = Intersect(v.ClientsByKey[key], v.Clients)
+	}
+
 	for i := range v.Zones {
 		var kept []access.Rule
 		for _, r := range v.Zones[i].Rules {
@@ -380,6 +444,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 
 	for _, version := range list {
 		z.Closed &= version.Closed // the rules of each version already exclude its closed operations
+		z.Versions = append(z.Versions, ViewVersion{View: &m.views[version.view], Zone: version.Zone})
 
 		view := ""
 		switch isSame := sameContent(first.Zone, version.Zone); {
@@ -394,7 +459,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 			continue
 		}
 
-		z.Rules = append(z.Rules, m.rulesOfVersion(list, version, view)...)
+		z.Rules = append(z.Rules, rulesOfVersion(version, view)...)
 		if version != first {
 			z.Settings = m.p.mergeNotify(version.At, z.Settings, version.Settings)
 			m.reportLostKeys(first, version)
@@ -405,7 +470,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 	if len(list) > 1 {
 		z.Rules = mergePrefixes(z.Rules)
 	}
-	z.Rules = append(z.Rules, m.queryRules(list, z.Private)...)
+	z.Rules = append(z.Rules, m.queryRules(&z, list)...)
 
 	m.checkUpdates(&z, first)
 	return z
@@ -418,42 +483,14 @@ func canDiffer(a, b viewZone) bool {
 
 // rulesOfVersion returns the rules of a version, except those for queries. view is empty if the version
 // is the default one.
-func (m *merger) rulesOfVersion(list []viewZone, version viewZone, view string) (rules []access.Rule) {
+func rulesOfVersion(version viewZone, view string) (rules []access.Rule) {
 	for _, r := range version.Rules {
 		r.View = view
-		switch r.Allow {
-		case access.Query:
-		case access.Transfer:
-			rules = append(rules, m.withoutOtherVersions(r, list, version)...)
-		default:
+		if !isQueryRule(r) {
 			rules = append(rules, r)
 		}
 	}
 	return rules
-}
-
-// withoutOtherVersions removes those addresses from a rule with a key that may not query the version of
-// their own view. A key does not select the view of a query, and a rule for transfers also allows queries.
-func (m *merger) withoutOtherVersions(r access.Rule, list []viewZone, version viewZone) []access.Rule {
-	if r.Key == "" {
-		return []access.Rule{r}
-	}
-
-	from := sourcesOf(r)
-	for _, other := range list {
-		if !sameContent(version.Zone, other.Zone) {
-			from = subtract(from, m.deniedClients(other))
-		}
-	}
-	if from.Equal(sourcesOf(r)) {
-		return []access.Rule{r}
-	}
-
-	m.p.ZoneRemark(version.Zone, r.Allow, Remark{
-		Code: "view_by_key", Lost: true,
-		What: fmt.Sprintf("key %s is refused from the addresses that may not query the zone in their own view", r.Key),
-	})
-	return withPrefixes(r, from)
 }
 
 // checkUpdates removes the rules for updates that a merged zone cannot have, and reports which clients
@@ -565,46 +602,6 @@ func (v *View) isRegional() bool {
 	return len(v.Countries)+len(v.Continents) > 0 && len(v.Clients.Prefixes()) == 0
 }
 
-// mergeNotify returns settings with the NOTIFY targets of other added. If either notifies the name
-// servers, so does the result.
-func (p *Plan) mergeNotify(at Location, settings, other []string) []string {
-	targets, isOnly := parseNotify(settings)
-	otherTargets, isOtherOnly := parseNotify(other)
-	for _, target := range otherTargets {
-		if !slices.Contains(targets, target) {
-			targets = append(targets, target)
-		}
-	}
-
-	settings = withoutNotify(settings)
-	switch text := p.JoinTargets(at, targets); {
-	case isOnly && isOtherOnly && text == "":
-		return append(settings, "notify=off")
-	case isOnly && isOtherOnly:
-		return append(settings, "notify=only:"+text)
-	case text != "":
-		return append(settings, "notify="+text)
-	}
-	return settings
-}
-
-// parseNotify returns the targets in the setting notify, and whether the name servers get no NOTIFY.
-func parseNotify(settings []string) (targets []string, isOnly bool) {
-	at := slices.IndexFunc(settings, isNotify)
-	if at < 0 || settings[at] == "notify=off" {
-		return nil, at >= 0
-	}
-
-	list, isOnly := strings.CutPrefix(strings.TrimPrefix(settings[at], "notify="), "only:")
-	return strings.Split(list, ","), isOnly
-}
-
-func isNotify(setting string) bool { return strings.HasPrefix(setting, "notify=") }
-
-func withoutNotify(settings []string) []string {
-	return slices.DeleteFunc(slices.Clone(settings), isNotify)
-}
-
 // sameContent reports whether two zones have the same file or the same primaries.
 func sameContent(a, b *Zone) bool {
 	if a.Secondary() && b.Secondary() {
@@ -636,129 +633,4 @@ func mergePrefixes(rules []access.Rule) (out []access.Rule) {
 		out = append(out, withPrefixes(r, set)...)
 	}
 	return out
-}
-
-// isPublic reports whether a zone is in the default view, and all clients of that view may query it. Its
-// records are then no secret to the clients of other views.
-func (m *merger) isPublic(z viewZone) bool {
-	return z.view == m.defaultView && len(m.deniedClients(z).Ranges()) == 0
-}
-
-// deniedClients returns the clients of a view that may not send unsigned queries for its version of a zone.
-func (m *merger) deniedClients(z viewZone) *netipx.IPSet {
-	if !slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return r.Allow == access.Query }) {
-		return &netipx.IPSet{}
-	}
-
-	var denied netipx.IPSetBuilder
-	denied.AddSet(m.views[z.view].Clients)
-	for _, r := range z.Rules {
-		if r.Allow == access.Query && r.Key == "" {
-			denied.RemoveSet(sourcesOf(r))
-		}
-	}
-	return buildSet(&denied)
-}
-
-// withoutExposure limits a query rule of a version, so that its clients get no private records of another one.
-func (m *merger) withoutExposure(r access.Rule, list []viewZone, z viewZone, isPrivate bool) []access.Rule {
-	first := list[0]
-	isDefault := sameContent(first.Zone, z.Zone) && !isPrivate
-
-	switch {
-	case deniesQueries(r):
-		return []access.Rule{r}
-	case isDefault, m.isPublic(first):
-		return m.withoutOtherVersions(r, list, z)
-	case first.Secondary() || z.Secondary():
-		return nil
-	}
-
-	// A key does not select the view of a query.
-	return withPrefixes(r, Intersect(sourcesOf(r), m.views[z.view].Clients))
-}
-
-// queryRules returns rules that allow the clients of any version of a zone to query it, or nil if
-// all clients may.
-func (m *merger) queryRules(list []viewZone, isPrivate bool) []access.Rule {
-	var all []access.Rule
-	has := make([]bool, len(m.views))
-	for _, z := range list {
-		has[z.view] = true
-		isRestricted := false
-		for _, r := range z.Rules {
-			if r.Allow == access.Query {
-				isRestricted = true
-				all = append(all, m.withoutExposure(r, list, z, isPrivate)...)
-			}
-		}
-		if !isRestricted {
-			return nil
-		}
-	}
-
-	for i, v := range m.views {
-		if !has[i] && v.Resolves && m.isPublic(list[0]) {
-			all = append(all, rulesForSet(v.Clients, "", access.Query)...)
-			m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
-				Code: "open_to_resolvers",
-				What: fmt.Sprintf("clients of view %q may query the public zones that they had to resolve", v.Name),
-			})
-		}
-	}
-
-	// Clients of other views are answered from the parent zone.
-	isHidden := slices.Contains(has[:m.configured], false)
-	if isHidden && slices.ContainsFunc(list, func(z viewZone) bool { return len(m.deniedClients(z).Ranges()) > 0 }) {
-		m.p.ZoneRemark(list[0].Zone, access.Query, Remark{
-			Code: "zone_hidden",
-			What: "clients that may not query a zone get the response of a parent zone, if there is one, instead of REFUSED",
-		})
-	}
-
-	id := fmt.Sprint(all, isHidden)
-	if rules, ok := m.queryRuleCache[id]; ok {
-		return rules
-	}
-
-	var b netipx.IPSetBuilder
-	var keys []record.Name
-	signed := make(map[record.Name]*netipx.IPSet)
-	for _, r := range all {
-		switch {
-		case deniesQueries(r):
-		case r.Key != "":
-			if signed[r.Key] == nil {
-				keys = append(keys, r.Key)
-				signed[r.Key] = &netipx.IPSet{}
-			}
-			signed[r.Key] = union(signed[r.Key], sourcesOf(r))
-		default:
-			for _, p := range r.Prefixes {
-				b.AddPrefix(p)
-			}
-		}
-	}
-
-	unsigned := buildSet(&b)
-	if unsigned.Equal(AllAddresses) {
-		m.queryRuleCache[id] = nil
-		return nil
-	}
-
-	rules := rulesForSet(unsigned, "", access.Query)
-	for _, key := range keys {
-		if set := union(unsigned, signed[key]); !contains(unsigned, set) {
-			rules = append(rules, rulesForSet(set, key, access.Query)...)
-		}
-	}
-	if len(rules) == 0 {
-		rules = []access.Rule{DenyQueries()}
-	}
-
-	for i := range rules {
-		rules[i].Hidden = isHidden
-	}
-	m.queryRuleCache[id] = rules
-	return rules
 }

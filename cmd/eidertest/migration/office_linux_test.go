@@ -90,17 +90,21 @@ type difference struct {
 
 func (d difference) isStricter() bool { return d.after.status == denied }
 
+// isUnanswered reports whether BIND has refused the request, or answered it from a parent zone.
+func (d difference) isUnanswered() bool {
+	return d.before.status == denied || d.before.status == "NXDOMAIN"
+}
+
 // explanations says, by the code of a remark, which differences in its zone and operations it explains.
 var explanations = map[string]func(difference) bool{
 	"zone_local":        difference.isStricter,
 	"transfers_closed":  difference.isStricter,
 	"updates_closed":    difference.isStricter,
 	"version_lost":      func(difference) bool { return true },
-	"view_by_key":       func(d difference) bool { return d.client.key != "" },
+	"view_by_key":       func(d difference) bool { return d.client.key != "" && d.isUnanswered() },
 	"open_to_loopback":  func(d difference) bool { return d.client.from == "127.0.0.1" },
-	"open_to_resolvers": func(d difference) bool { return d.before.status == denied || d.before.status == "NXDOMAIN" },
+	"open_to_resolvers": difference.isUnanswered,
 	"zone_hidden":       func(d difference) bool { return d.before.status == denied },
-	"transfer_queries":  func(d difference) bool { return d.before.status == denied },
 	"updates_inherited": func(d difference) bool { return d.follows != nil },
 	"updates_unshared":  func(d difference) bool { return d.follows != nil },
 	"updates_limited":   func(d difference) bool { return d.isOfFile },
@@ -256,15 +260,12 @@ func (m *migratedOffice) isExplained(d difference) bool {
 	})
 }
 
-// checkSecrets fails if the node has revealed a record. Any client can omit its key for a query, and
-// records that the Internet can query are no secret.
+// checkSecrets fails if the node has revealed a record. Records that the Internet can query are no secret.
+// Those that a client gets without its key are one, since it may sign the queries that it forwards.
 func (m *migratedOffice) checkSecrets(reads []difference) {
 	for _, d := range reads {
 		for _, record := range d.after.records {
 			isKnown := m.seen[d.client][record] || m.seen[officeClient{from: m.host("world")}][record]
-			if d.operation != "transfer" {
-				isKnown = isKnown || m.seen[officeClient{from: d.client.from}][record]
-			}
 			isOpened := d.client.from == "127.0.0.1" && slices.ContainsFunc(m.remarks, func(r importRemark) bool {
 				return r.Code == "open_to_loopback" && r.Concerns == d.zone+"."
 			})

@@ -109,18 +109,13 @@ func (l *notifyLog) listen(t *testing.T, address string) {
 	})
 }
 
-// unmatched returns the messages that only one of the two servers has sent. If BIND has notified one
-// address both with and without a key, the signed message suffices.
+// unmatched returns the messages that only one of the two servers has sent.
 func (l *notifyLog) unmatched() []sentNotify {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	sentByBoth := func(sent sentNotify, key string) bool {
-		to := officeClient{sent.secondary.from, key}
-		return l.received[sentNotify{sent.zone, to, true}] && l.received[sentNotify{sent.zone, to, false}]
-	}
 	return slices.DeleteFunc(slices.Collect(maps.Keys(l.received)), func(sent sentNotify) bool {
-		return sentByBoth(sent, sent.secondary.key) || (sent.isByBIND && sentByBoth(sent, "xfr"))
+		return l.received[sentNotify{sent.zone, sent.secondary, !sent.isByBIND}]
 	})
 }
 

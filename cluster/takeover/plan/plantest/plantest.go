@@ -71,7 +71,7 @@ func Text(p *plan.Plan, err error, dir string) string {
 	}
 
 	for _, v := range p.Views {
-		fmt.Fprintln(&b, strings.Join(append([]string{"view", v.Name, fmt.Sprint(v.Prefixes)}, v.Locations()...), " "))
+		fmt.Fprintln(&b, strings.Join(append([]string{"view", v.Name, fmt.Sprint(v.Prefixes)}, v.Clients()[len(v.Prefixes):]...), " "))
 	}
 	for _, r := range p.Remarks {
 		mark := "~"

@@ -143,8 +143,8 @@ func readOldConfig(c *cli.Context, config, server string) (*plan.Plan, error) {
 		View:     c.String("view"),
 		Unsigned: c.Bool("unsigned"),
 		Ignore:   cmdline.SplitLists(c.StringSlice("ignore")),
-		Networks: localNetworks(),
 	}
+	addHost(c, &o)
 
 	if path := c.String("api-key-file"); path != "" {
 		const maxFile = 64 << 10
@@ -344,17 +344,21 @@ func printText(c *cli.Context, text string) {
 	}
 }
 
-// localNetworks returns the networks of this host, for configurations that refer to them
-// implicitly.
-func localNetworks() (out []netip.Prefix) {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil
-	}
+// addHost adds the networks and addresses of the old host, for configurations that refer to them
+// implicitly. This host may be the old one even with --root, which may name a chroot directory.
+func addHost(c *cli.Context, o *plan.Options) {
+	addrs, _ := net.InterfaceAddrs() // without them, these lists match fewer clients
 	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			out = append(out, p.Masked())
+		p, err := netip.ParsePrefix(a.String())
+		if err != nil {
+			continue
 		}
+
+		o.Networks = append(o.Networks, p.Masked())
+		o.Addresses = append(o.Addresses, p.Addr())
 	}
-	return out
+
+	if old, err := primaryFlag(c, "follow"); err == nil && old.Addr.IsValid() {
+		o.Addresses = append(o.Addresses, old.Addr.Addr())
+	}
 }
