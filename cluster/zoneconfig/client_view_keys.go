@@ -19,6 +19,14 @@ func viewLevel(value []byte) uint16 {
 	return 0
 }
 
+// describeView returns the text for the audit log, which names the keys of a view like those of access rules.
+func describeView(label string, v record.ClientView) string {
+	for _, key := range v.Keys {
+		label += " " + record.KeyWord + key
+	}
+	return label
+}
+
 // normalizeKeys validates the keys of a view, and normalizes and sorts them. They must exist, since
 // a later key of that name might be meant for another client.
 func normalizeKeys(view operator.Reader, v *record.ClientView) error {

@@ -22,6 +22,7 @@ var viewList = slots.Declare(slots.List[record.ClientView]{
 		Counter: slots.Counter{Setting: record.SettingViews}, Level: record.Level5, ValueLevel: viewLevel, Restore: slots.BeforeZones,
 	},
 	Key: func(v record.ClientView) string { return v.Name }, Decode: record.DecodeClientView, Merge: mergeClientViews,
+	Describe: describeView,
 })
 
 // ClientViews returns all client views, sorted by name.

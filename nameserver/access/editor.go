@@ -112,6 +112,9 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 		case replace:
 			return &NotFoundError{fmt.Sprintf("key %v", k.Name)}
 		default:
+			if err := checkNotInViews(edit, k.Name.Lower()); err != nil {
+				return err
+			}
 			keyList.Add(edit, sealed)
 		}
 		copy(edit.Extra(), ownFingerprint[:])

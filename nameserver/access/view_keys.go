@@ -7,14 +7,14 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// checkNotInViews returns an error if a key selects a view. After its removal, the next key of that
-// name would get the view.
+// checkNotInViews returns an error if a view names a key. Such a key must not be removed, since the next
+// key of that name would get the view. Nor must it be added, after a restore has brought back only the view.
 func checkNotInViews(state Reader, key record.Name) error {
 	for i := range record.Setting(record.MaxViews) {
 		view, ok := record.DecodeClientView(state.Setting(record.SettingView + i))
 		if ok && view.NamesKey(key) {
-			return fmt.Errorf("the key %v selects the view %s; `%s` shows its clients; set them without the key first, or remove the view",
-				key, view.Name, suggest.Command("eider view list %v", view.Name))
+			return fmt.Errorf("the view %s names the key %v; `%s` shows its clients; set them without the key first, or remove the view",
+				view.Name, key, suggest.Command("eider view list %v", view.Name))
 		}
 	}
 	return nil

@@ -30,7 +30,7 @@ func TestFormsAndLevelsOfRulesForViews(t *testing.T) {
 		{members: `"zone":"a.test.","person":"p",` + intoView, problem: "a key or prefixes"},
 		{members: `"zone":"a.test.","realm":"A.TEST",` + intoView, problem: "a key or prefixes"},
 		{members: `"zone":"a.test.","key":"k.","own":true,` + intoView, problem: "--own"},
-		{members: network + `"allow":["query"],"except_keys":["k."]`, problem: "--except-key"},
+		{members: network + `"allow":["query"],"except_keys":["k."]`, level: record.ViewKeysLevel},
 	}
 
 	for _, tt := range tests {

@@ -170,6 +170,8 @@ func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
 // formatAt is formatOf for a feature level.
 func formatAt(level uint16) byte {
 	switch {
+	case level >= record.ViewKeysLevel:
+		return file.FormatViewKeys
 	case level >= record.JournalArchiveLevel:
 		return file.FormatArchive
 	case level >= record.EventLevel:

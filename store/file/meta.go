@@ -32,6 +32,7 @@ const (
 	FormatAttributed = 6 // adds attributions in fields to journals and retained versions
 	FormatEvents     = 7 // adds the history of settings
 	FormatArchive    = 8 // adds the archive of changes by people
+	FormatViewKeys   = 9 // adds the keys of views, which an earlier release would drop from a backup
 )
 
 var errNoMeta = fmt.Errorf("%w: it is not a store file, or its creation was interrupted", ErrDamaged)
@@ -81,8 +82,8 @@ func (m *fileMeta) append(dst []byte) []byte {
 }
 
 func decodeFileMeta(v []byte) (m fileMeta, err error) {
-	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatArchive) {
-		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatArchive)
+	if len(v) > 0 && (v[0] < FormatFirst || v[0] > FormatViewKeys) {
+		return m, fmt.Errorf("%w: version %d, this release supports %d to %d", ErrFormat, v[0], FormatFirst, FormatViewKeys)
 	}
 	if len(v) < fileMetaHeader {
 		return m, fmt.Errorf("%w: its meta value is %d bytes long", ErrDamaged, len(v))

@@ -434,7 +434,7 @@ func (m *migratedOffice) compareOutgoingNotify() {
 	var silent []difference
 	err := eidertest.Until("both servers have sent the same NOTIFY messages", func() bool {
 		silent = nil
-		for _, sent := range m.notifies.unmatched() {
+		for _, sent := range m.notifies.unmatched(len(m.views) > 1) {
 			if d := m.notifyDifference(sent); !m.isExplained(d) {
 				silent = append(silent, d)
 			}

@@ -109,13 +109,18 @@ func (l *notifyLog) listen(t *testing.T, address string) {
 	})
 }
 
-// unmatched returns the messages that only one of the two servers has sent.
-func (l *notifyLog) unmatched() []sentNotify {
+// unmatched returns the messages that only one of the two servers has sent. Without views, a secondary has
+// one copy of a zone. If BIND has notified it both with and without a key, the signed message then suffices.
+func (l *notifyLog) unmatched(hasViews bool) []sentNotify {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
+	sentByBoth := func(sent sentNotify, key string) bool {
+		to := officeClient{sent.secondary.from, key}
+		return l.received[sentNotify{sent.zone, to, true}] && l.received[sentNotify{sent.zone, to, false}]
+	}
 	return slices.DeleteFunc(slices.Collect(maps.Keys(l.received)), func(sent sentNotify) bool {
-		return l.received[sentNotify{sent.zone, sent.secondary, !sent.isByBIND}]
+		return sentByBoth(sent, sent.secondary.key) || (!hasViews && sent.isByBIND && sentByBoth(sent, "xfr"))
 	})
 }
 
