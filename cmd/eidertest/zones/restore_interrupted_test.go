@@ -146,7 +146,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 		t.Helper()
 		assert.Equal(t, strings.Join(want, "\n")+"\n", Run(t, c, "view", "list"), "views")
 	}
-	assert.Contains(t, Run(t, c, "restore", "--zone", "zone.test", "saved"), "view c loses", "no warning")
+	assert.Contains(t, Run(t, c, "restore", "--force", "--zone", "zone.test", "saved"), "view c loses", "no warning")
 	wantViews("a\t10.2.0.0/16", "b\t10.1.0.0/16", "c\t10.4.0.0/16", "newer\t10.3.0.0/16 10.5.0.0/16 country=DE")
 	restoreInSteps(t, c, func() {
 		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
@@ -156,7 +156,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 	for i := range record.MaxViews - 3 {
 		Run(t, c, "view", "set", fmt.Sprint("v", i), fmt.Sprintf("172.16.%d.0/24", i))
 	}
-	out, err := c.Run("restore", "-c", c.Config, "saved")
+	out, err := c.Run("restore", "--force", "-c", c.Config, "saved")
 	require.Error(t, err, "a restore that exceeds the number of views")
 	assert.Contains(t, out, "nothing was changed", "a restore that exceeds the number of views")
 }

@@ -88,8 +88,10 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 	r.planZones(r.currentView)
 
 	// --force overrides all of these, so the user must see them together.
-	if err := errors.Join(r.checkOpenedZones(r.currentView), r.checkSignedViews(), r.checkLeases(r.currentView)); err != nil {
-		return err
+	needsForce := errors.Join(
+		r.checkOpenedZones(r.currentView), r.checkRemovedViews(r.currentView), r.checkSignedViews(), r.checkLeases(r.currentView))
+	if needsForce != nil {
+		return needsForce
 	}
 
 	if r.isCopying() {

@@ -2,8 +2,10 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clusterconfig"
@@ -12,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/suggest"
 )
 
 // savedLists returns the lists of a step from which the restore takes entries.
@@ -72,6 +75,27 @@ func (insp *inspection) selectedSettings() slots.Reader {
 		return insp.view
 	}
 	return selectedViews{insp.view, insp.usedViews()}
+}
+
+// checkRemovedViews returns an error if the zones need views that the cluster has removed since its backup.
+// With its clients, such a view lets them back in. Without them, they would see the names that it hides.
+func (insp *inspection) checkRemovedViews(current *store.View) error {
+	if !insp.isOwnBackup || insp.restoresGrants() || insp.opts.Force {
+		return nil
+	}
+
+	missing := insp.usedViews()
+	for _, v := range zoneconfig.ClientViews(current) {
+		delete(missing, v.Name)
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+
+	names := slices.Sorted(maps.Keys(missing))
+	return fmt.Errorf("nothing was changed: the zones have records for views that were removed since the backup: %s; "+
+		"add --force to bring them back with their former clients, or first define their clients: %s",
+		strings.Join(names, " "), suggest.Command("eider view set %v PREFIX", names[0]))
 }
 
 // usedViews returns the names of the views for which the selected zones have records.
