@@ -30,7 +30,7 @@ func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCat
 
 	var rules []Rule
 	for _, r := range guards.zones[string(original.Key())].list() {
-		query := Rule{Zone: clone, Key: r.Key, Prefixes: r.Prefixes, ExceptKeys: r.ExceptKeys, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
+		query := r.QueryPart().WithZones(clone)
 		if query.Check() == nil { // it fails for a rule of a newer release
 			rules = append(rules, query)
 		}

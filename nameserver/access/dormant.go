@@ -27,12 +27,8 @@ func (r *Rule) effectiveParts() (parts []*Rule) {
 		parts = append(parts, new(r.WithZones(awake...)))
 	}
 	if r.Allow&Query != 0 {
-		queries := r.WithZones(r.Dormant...)
-		queries.Dormant = nil
-		queries.Allow = Query
-		queries.Match = MatchAny
-		queries.Owner = ""
-		queries.Types = nil
+		queries := r.QueryPart().WithZones(r.Dormant...)
+		queries.ID = r.ID
 		parts = append(parts, &queries)
 	}
 	return parts

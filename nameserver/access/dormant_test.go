@@ -3,6 +3,7 @@ package access
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"slices"
 	"testing"
 
@@ -112,6 +113,17 @@ func TestGrantsEndWithTheirZone(t *testing.T) {
 			assert.Equal(t, wasPrivate, !f.current().MayQuery(Client{}, shop.Key()), "the next zone is private")
 		})
 	}
+}
+
+func TestExceptedKeyStaysOutOfADeletedZone(t *testing.T) {
+	f := shopFixture(t, `{"zone":"shop.test.","prefixes":["10.0.0.0/8"],"except_keys":["k."],"allow":["transfer","query"]}`)
+	inside := Client{From: netip.MustParseAddr("10.0.0.1")}
+	excepted := Client{From: inside.From, Key: record.MustName("k.")}
+
+	f.store.Must(record.DeleteZoneOp(shop))
+
+	assert.True(t, f.current().MayQuery(inside, shop.Key()))
+	assert.False(t, f.current().MayQuery(excepted, shop.Key()))
 }
 
 func TestRulesThatADeletionLeavesAlone(t *testing.T) {

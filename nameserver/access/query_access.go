@@ -7,6 +7,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// QueryPart returns a rule without zones that lets the clients of r only query.
+func (r *Rule) QueryPart() Rule {
+	return Rule{Key: r.Key, Prefixes: r.Prefixes, ExceptKeys: r.ExceptKeys, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
+}
+
 // Guards decide which clients may query which zones. They are immutable.
 type Guards struct {
 	zones map[string]*ruleSet // rules that allow queries, by apex key

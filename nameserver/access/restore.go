@@ -208,7 +208,7 @@ func (p *RestorePlan) selectExactRules(current, saved []*slotEntry, isPending fu
 		}
 
 		// In pending zones, the rule goes on restricting queries. Its other permissions end now.
-		for _, part := range entriesFor(restrictionOf(e.rule), pending, e.slot) {
+		for _, part := range entriesFor(e.rule.QueryPart(), pending, e.slot) {
 			// An interrupted restore may have stored the part already.
 			if part.hasValueOf(e) || !slices.ContainsFunc(current, part.hasValueOf) {
 				wanted = append(wanted, part)

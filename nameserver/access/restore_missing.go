@@ -18,11 +18,6 @@ import (
 // noClients is the restriction for a zone that must stay closed, although no saved restriction is usable.
 var noClients = Rule{Prefixes: []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 32)}, Allow: Query}
 
-// restrictionOf returns the restriction of a rule for queries, without zones.
-func restrictionOf(r *Rule) Rule {
-	return Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: Query}
-}
-
 // zoneRule identifies what a rule allows in one of its zones.
 type zoneRule struct {
 	zone record.Name
@@ -57,7 +52,7 @@ func missingRestrictions(current, saved, keys []*slotEntry, zones []record.Name)
 		}
 
 		selected := slices.DeleteFunc(slices.Clone(e.zones), func(zone record.Name) bool { return !needsRestriction[zone] })
-		missing = append(missing, entriesFor(restrictionOf(e.rule), selected, e.slot)...)
+		missing = append(missing, entriesFor(e.rule.QueryPart(), selected, e.slot)...)
 	}
 
 	isRestricted = restrictedZones(missing)
@@ -141,7 +136,7 @@ func restrictionsIn(entries []*slotEntry) map[zoneRule]bool {
 		if !e.restrictsQueries || e.rule == nil {
 			continue
 		}
-		text := textWithoutZones(restrictionOf(e.rule))
+		text := textWithoutZones(e.rule.QueryPart())
 		for _, zone := range e.zones {
 			restrictions[zoneRule{zone, text}] = true
 		}

@@ -207,9 +207,8 @@ func (r *reader) readQueryRules(ctx context.Context, a *apiClient) {
 			continue
 		}
 
-		forQueries := access.Rule{Key: rule.Key, Prefixes: rule.Prefixes, TLS: rule.TLS, Hidden: rule.Hidden, Allow: access.Query}
 		for _, apex := range rule.Apexes() {
-			r.queryRules[apex.Lower()] = append(r.queryRules[apex.Lower()], forQueries)
+			r.queryRules[apex.Lower()] = append(r.queryRules[apex.Lower()], rule.QueryPart())
 		}
 	}
 }

@@ -115,7 +115,7 @@ func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []ac
 		coversZone := r.NamesZone(apex) || (r.Zone == access.EveryZone && r.Owner == "")
 		transfersCatalog := isCatalog && r.Allow&access.Transfer != 0 && !r.Own
 		if coversZone && (r.Allow&access.Query != 0 || transfersCatalog) {
-			out = append(out, access.Rule{Key: r.Key, Prefixes: r.Prefixes, TLS: r.TLS, Hidden: r.Hidden, Allow: access.Query})
+			out = append(out, r.QueryPart())
 		}
 	}
 	return out
