@@ -264,7 +264,8 @@ func (gk *grantKeeper) writeRule(setting record.Setting, value []byte) {
 	binary.BigEndian.PutUint16(counter[usedRulesOffset:], uint16(used))
 	gk.put(codec.AppendSettingKey(nil, record.SettingAccess), counter)
 
-	if key := codec.AppendSettingKey(nil, setting); value == nil {
+	key := codec.AppendSettingKey(nil, setting)
+	if value == nil {
 		gk.delete(key)
 	} else {
 		gk.put(key, value)
