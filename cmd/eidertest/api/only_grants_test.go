@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
+	"io"
 	"maps"
 	mathrand "math/rand/v2"
 	"net"
@@ -11,10 +12,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
@@ -82,8 +85,9 @@ func TestOnlyAGrantWidensAccess(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "a signed zone has the same names in all views")
 	seed := testenv.Seed(1)
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "limits": map[string]any{"transfers": 100}})
 	w := &accessWorld{
-		t: t, c: StartCluster(t, 1, map[string]any{"secret_file": "secret.key"}), random: mathrand.New(mathrand.NewPCG(seed, 0)),
+		t: t, c: c, random: mathrand.New(mathrand.NewPCG(seed, 0)),
 		counted: map[string]int{}, holders: map[string]*holder{}, lives: map[string]*zoneLife{},
 	}
 	RunLines(t, w.c, "key init-secret", "view set guests 192.0.2.0/24")
@@ -275,73 +279,105 @@ func (w *accessWorld) observe() map[string]rights {
 		holders = append(holders, *h)
 	}
 
+	// The node delays each refusal, so all attempts run at the same time.
+	var attempts sync.WaitGroup
+	var mu sync.Mutex
 	byZone := map[string]rights{}
-	listed := Run(w.t, w.c, "zone", "list")
-	for _, zone := range append(changingZones, plainZone) {
-		if !strings.Contains(listed, zone) {
-			continue
-		}
+	attempt := func(zone string, h holder, address string, try func(h holder, address, zone string) []string) {
+		attempts.Go(func() {
+			found := try(h, address, zone)
+			mu.Lock()
+			defer mu.Unlock()
+			for _, what := range found {
+				byZone[zone][right{h.id, address, what}] = true
+			}
+		})
+	}
 
+	listed := Run(w.t, w.c, "zone", "list")
+	zones := slices.DeleteFunc(append(changingZones, plainZone), func(zone string) bool { return !strings.Contains(listed, zone) })
+	for _, zone := range zones {
 		byZone[zone] = rights{}
+	}
+	for _, zone := range zones {
 		for _, h := range holders {
 			if h.kind == "token" {
-				w.tryHTTP(h, zone, byZone[zone])
+				attempt(zone, h, "", w.tryHTTP)
 				continue
 			}
 			for _, address := range clientAddresses {
-				w.tryDNS(h, address, zone, byZone[zone])
+				attempt(zone, h, address, w.tryDNS)
 			}
 		}
 	}
+
+	attempts.Wait()
 	return byZone
 }
 
-func (w *accessWorld) tryHTTP(h holder, zone string, found rights) {
-	api := APIClient{T: w.t, Node: w.c.Nodes[0], Token: h.secret}
-	path := "/api/v1/servers/localhost/zones/" + zone
+func (w *accessWorld) tryHTTP(h holder, _, zone string) (found []string) {
+	succeeds := func(method, body string) (string, bool) {
+		request, _ := http.NewRequest(method, "http://"+w.c.Nodes[0].HTTP+"/api/v1/servers/localhost/zones/"+zone, strings.NewReader(body))
+		request.Header.Set("X-API-Key", h.secret)
+		response, err := http.DefaultClient.Do(request)
+		if !assert.NoError(w.t, err) {
+			return "", false
+		}
+		defer response.Body.Close()
 
-	status, body, _ := api.Do("GET", path, "")
-	if status != http.StatusOK {
-		return
+		text, err := io.ReadAll(response.Body)
+		assert.NoError(w.t, err)
+		assert.Less(w.t, response.StatusCode, http.StatusTooManyRequests, "%s", text)
+		return string(text), response.StatusCode < http.StatusMultipleChoices
 	}
-	found[right{h.id, "", "list"}] = true
+
+	content, ok := succeeds("GET", "")
+	if !ok {
+		return nil
+	}
+	found = []string{"list"}
 	for _, label := range sampleLabels {
-		if strings.Contains(body, label+"."+zone) {
-			found[right{h.id, "", "read " + label}] = true
+		if strings.Contains(content, label+"."+zone) {
+			found = append(found, "read "+label)
 		}
 	}
 
-	if status, _, _ := api.Do("PATCH", path, `{"rrsets":[{"name":"absent.`+zone+`","type":"A","changetype":"DELETE"}]}`); status < 300 {
-		found[right{h.id, "", "write"}] = true
+	if _, ok := succeeds("PATCH", `{"rrsets":[{"name":"absent.`+zone+`","type":"A","changetype":"DELETE"}]}`); ok {
+		found = append(found, "write")
 	}
+	return found
 }
 
-func (w *accessWorld) tryDNS(h holder, address, zone string, found rights) {
+func (w *accessWorld) tryDNS(h holder, address, zone string) (found []string) {
 	client := dns.Client{
 		Net: "tcp", Timeout: eidertest.Patience, TsigSecret: map[string]string{h.name + ".": h.secret},
 		Dialer: &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}},
 	}
-	succeeds := func(m *dns.Msg) (*dns.Msg, bool) {
+	succeeds := func(m *dns.Msg) ([]dns.RR, bool) {
 		if h.name != "" {
 			m.SetTsig(h.name+".", dns.HmacSHA256, 300, time.Now().Unix())
 		}
 		response, _, err := client.Exchange(m, w.c.Nodes[0].Query)
-		require.NotNil(w.t, response, "%v", err) // a refused signature is an error with a response
-		return response, response.Rcode == dns.RcodeSuccess
+		if !assert.NotNil(w.t, response, "%v", err) { // a refused signature is an error with a response
+			return nil, false
+		}
+		assert.NotEqual(w.t, dns.RcodeServerFailure, response.Rcode, "%v", response)
+		return response.Answer, response.Rcode == dns.RcodeSuccess
 	}
 
 	if _, ok := succeeds(new(dns.Msg).SetQuestion("www."+zone, dns.TypeA)); ok {
-		found[right{h.id, address, "query"}] = true
+		found = append(found, "query")
 	}
 
 	update := new(dns.Msg).SetUpdate(zone)
 	update.RemoveRRset([]dns.RR{&dns.A{Hdr: dns.RR_Header{Name: "absent." + zone, Rrtype: dns.TypeA}}})
 	if _, ok := succeeds(update); ok {
-		found[right{h.id, address, "update"}] = true
+		found = append(found, "update")
 	}
 
-	transfer, _ := succeeds(new(dns.Msg).SetAxfr(zone)) // the zones fit into one message
-	for _, rr := range transfer.Answer {
-		found[right{h.id, address, "transfer " + strings.TrimSuffix(rr.Header().Name, zone)}] = true
+	records, _ := succeeds(new(dns.Msg).SetAxfr(zone)) // the zones fit into one message
+	for _, rr := range records {
+		found = append(found, "transfer "+strings.TrimSuffix(rr.Header().Name, zone))
 	}
+	return found
 }
