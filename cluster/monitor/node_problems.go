@@ -155,7 +155,7 @@ func (l *problemList) addReplication(n *NodeStatus) {
 	case n.LeftBehind > 0:
 		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
 	case n.IsReplaced:
-		l.addAtNode(codeReplicationStopped, n, n.Error, "it serves outdated data, so run `sudo systemctl disable --now eider` on its host")
+		l.addAtNode(codeReplicationStopped, n, n.Error, "its data is outdated, so run `sudo systemctl disable --now eider` on its host")
 	case n.Role == "joining":
 		l.addAtNode(codeNodeJoining, n, n.Error,
 			"on the host of a member, `sudo eider cluster members` shows whether the node is expected")

@@ -29,6 +29,9 @@ func (s *nodeState) setLeader(l leader) {
 		return
 	}
 
+	// The node has a leader, or has had one until now. If an earlier refusal still holds, it is repeated.
+	s.replaced.Store(nil)
+
 	s.currentLeader = l
 	close(s.leaderChanged)
 	s.leaderChanged = make(chan struct{})

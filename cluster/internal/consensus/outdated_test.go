@@ -87,3 +87,28 @@ func TestWitnessSilencesNoNode(t *testing.T) {
 		assert.False(t, c.Node(2).LacksCommits())
 	})
 }
+
+func TestRecoveredNodeNoLongerCountsAsReplaced(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startSettled(t, clustertest.Options{TLS: true})
+		c.Lead(0)
+		c.Stop(2)
+		oldHost := c.Config.Nodes[2]
+		c.Move(2, hostAddress(10))
+		old := replaceDisk(t, c, 2)
+		swapDisk(t, c, 2, old)
+		c.Config.Nodes[2] = oldHost
+		c.Restart(2)
+		waitStatus(c, 2, "the old host is refused", func(cluster.Status) bool { return c.Node(2).WasReplaced() })
+		c.Kill(0)
+		c.Kill(1)
+
+		_, err := c.Node(2).Recover(t.Context(), true)
+		require.NoError(t, err)
+		c.WaitLeader()
+		node := c.Node(2)
+		c.Stop(2)
+
+		assert.False(t, node.WasReplaced(), "without a leader")
+	})
+}

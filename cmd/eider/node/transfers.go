@@ -161,10 +161,10 @@ func (n *Node) newNotifies() *notify.Sender {
 }
 
 // withholdsZone reports whether a zone must not be transferred. A secondary would keep wrong data
-// after the repair of this node, since the serial stays the same.
+// after the repair of this node, since the serial stays the same. A new one would serve outdated data.
 func (n *Node) withholdsZone(zone uint32) bool {
 	c := n.raft.get()
-	return n.dns.IsZoneExpired(zone) || (c != nil && c.DiffersFromMajority())
+	return n.dns.IsZoneExpired(zone) || n.stale.outdated.Load() || (c != nil && c.DiffersFromMajority())
 }
 
 // catalogsIn returns all catalogs. It reads the settings of all zones.

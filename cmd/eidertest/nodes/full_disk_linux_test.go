@@ -193,6 +193,7 @@ func TestLongFullDiskSilencesOnlyAMinority(t *testing.T) {
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	require.NoError(t, c.StartAll("-z", ZoneFile(c)))
 	Run(t, c, "cluster", "wait", "--all", "--zone", "zone.test")
+	RunLines(t, c, "acl add --zone zone.test --prefix 127.0.0.1 --allow transfer", "cluster wait --all")
 	full := FollowerOf(t, c)
 	others := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *eidertest.Node) bool { return n == full })
 	responds := func(n *eidertest.Node, rcode int) bool {
@@ -209,6 +210,9 @@ func TestLongFullDiskSilencesOnlyAMinority(t *testing.T) {
 	_, _, _ = growRaftLog(others[0])
 	testenv.Until(t, "the node answers SERVFAIL", func() bool { return responds(full, dns.RcodeServerFailure) })
 
+	transfer, err := full.Ask("tcp", "zone.test.", dns.TypeAXFR)
+	require.NoError(t, err)
+	assert.Equal(t, dns.RcodeServerFailure, transfer.Rcode)
 	code, _ := Readiness(full)
 	assert.Equal(t, 503, code)
 	for _, node := range others {
