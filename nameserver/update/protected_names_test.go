@@ -37,7 +37,9 @@ func TestProtectedNamesNeedARuleOfTheirOwn(t *testing.T) {
 		{name: "a rule for the subtree", updates: wpad, rules: []access.Rule{forName(all, access.MatchSubtree)}},
 		{name: "a rule for another type", updates: wpad, rules: []access.Rule{all, forName(all, access.MatchExact, record.TypeTXT)}},
 		{name: "a rule for another key", updates: wpad, rules: []access.Rule{all, forName(keyRule("other."), access.MatchExact)}},
+		{name: "a DHCP client named *", updates: "*.~ 60 IN A 10.0.0.30|*.~ 60 IN DHCID AAABAvgO", rules: []access.Rule{all}},
 
+		{name: "another wildcard", updates: "*.lab.~ 60 IN TXT x", rules: []access.Rule{all}, changes: `+*.lab 60 TXT "x"`},
 		{name: "a rule for the name", updates: wpad, rules: []access.Rule{all, exact}, changes: added},
 		{name: "one for a view", updates: wpad, rules: []access.Rule{inView(exact, "office")}, changes: "+wpad@office 60 A 10.0.0.30"},
 		{name: "a longer label", updates: "wpad2.~ 60 IN TXT x", rules: []access.Rule{all}, changes: `+wpad2 60 TXT "x"`},
