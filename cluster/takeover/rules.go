@@ -191,7 +191,9 @@ func (im *Importer) indexRules(rules []access.Rule) map[zoneRule]int {
 	for i := range rules {
 		id := im.ruleID(&rules[i])
 		for _, zone := range rules[i].Apexes() {
-			positions[zoneRule{zone.Lower(), id}] = i
+			if !rules[i].IsDormantIn(zone) { // the new zone does not get it
+				positions[zoneRule{zone.Lower(), id}] = i
+			}
 		}
 	}
 	return positions
