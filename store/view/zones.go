@@ -1,6 +1,7 @@
 package view
 
 import (
+	"encoding/binary"
 	"iter"
 
 	"github.com/eider-dns/eider/store/codec"
@@ -58,6 +59,15 @@ func (v *View) Tombstone(apex record.Name) (serial uint32, ok bool) {
 		return 0, false
 	}
 	return codec.DecodeTombstone(val)
+}
+
+// DeletedGeneration returns the record.ZoneGeneration that a zone with a Tombstone had, or nil.
+func (v *View) DeletedGeneration(apex record.Name) []byte {
+	val, _ := v.data.Get(apex.AppendKey([]byte{layout.Tombstone}))
+	if generation := codec.TombstoneGeneration(val); generation != 0 {
+		return binary.BigEndian.AppendUint64(nil, generation)
+	}
+	return nil
 }
 
 // ZonesAfter iterates over the zones after an apex in canonical order, even if there is no such

@@ -23,8 +23,9 @@ func TestRestoreAndLoadGiveNoRightToSharedName(t *testing.T) {
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+www TXT own", "+free TXT own")
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(Run(t, c, "zone", "dump", "zone.test")), 0o600))
 	RunLines(t, c, "backup saved")
-	for _, command := range []string{"restore saved", "zone load --with-owners zone.test=dump"} {
-		RunLines(t, c, "zone delete zone.test", command)
+	for _, commands := range [][]string{{"restore saved"}, {"zone load --with-owners zone.test=dump", rule, rule + " --shared --type TXT"}} {
+		RunLines(t, c, "zone delete zone.test")
+		RunLines(t, c, commands...)
 		dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www AAAA 2001:db8::1")
 		RunLines(t, c, "record add free.zone.test A 192.0.2.1")
 		dhcp.Update(nil, dns.RcodeSuccess, "", "+free AAAA 2001:db8::1", "+www TXT own")

@@ -22,7 +22,7 @@ func TestRestoredCopyStaysRestricted(t *testing.T) {
 			}
 		}
 	}
-	RunLines(t, c, "acl add --zone zone.test --prefix 127.0.0.2 --allow query,update", "backup saved", "acl remove 1")
+	RunLines(t, c, "acl add --zone zone.test --prefix 127.0.0.2 --allow query,update", "backup saved", "acl remove 1 --force")
 	restoreFor("first.test", "127.0.0.2")
 	if rules := Run(t, c, "acl", "list"); strings.Contains(rules, "update") {
 		t.Errorf("the copy accepts updates:\n%s", rules)

@@ -82,7 +82,8 @@ func (r *Restorer) runSteps(ctx context.Context) error {
 		{hasEarlyZones, with(r.removeExtraZones, early)},
 		{hasEarlyZones && !r.isTest, with(r.saveNewerCopies, early)},
 		{hasEarlyZones, with(r.loadZones, early)},
-		{true, r.restoreAccess}, // before the zones, which would otherwise be public for a moment
+		{r.restoresGrants(), r.restoreTombstones}, // before the rules, whose dormant grants a deletion would drop
+		{true, r.restoreAccess},                   // before the zones, which would otherwise be public for a moment
 
 		// Restore the zones.
 		{!r.isTest, with(r.saveNewerCopies, !early)}, // after the keys, which its transfers need
