@@ -76,7 +76,9 @@ func newLaggingNode(t *testing.T) *laggingNode {
 			View: func() tokens.Reader { return n.view() }, Propose: proposer,
 			Confirm: func(ctx context.Context) bool { _, err := n.readIndex(ctx); return err == nil },
 		},
-		Access:    &access.Editor{Secret: access.NewSecret(""), View: func() access.View { return n.view() }, Propose: proposer},
+		Access: &access.Editor{
+			Secret: access.NewSecret(""), View: func() access.View { return n.view().(access.View) }, Propose: proposer,
+		},
 		Sessions:  tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
 		Elsewhere: func([]string) (tokens.Role, []string, time.Duration) { return tokens.Admin, nil, time.Hour },
 		Backup:    func(io.Writer) error { return nil },

@@ -157,6 +157,31 @@ func TestGrantsStayBelowLevel15(t *testing.T) {
 	assert.Nil(t, view.ZoneSetting(shop, record.ZoneGeneration))
 }
 
+func TestUpgradeEndsTheGrantsOfZonesThatWereDeletedBefore(t *testing.T) {
+	f := newFixture(t)
+	f.store = storetest.NewAt(t, record.Level14)
+	f.store.Must(createZoneOp(shop))
+	f.addKeys(t, "k.")
+	forFutureZone := `{"zone":"future.test.","key":"k.","allow":["update"],"owner":"any"}`
+	f.addRules(t, parseRules(t, updateRule, forFutureZone)...)
+	f.store.Must(record.DeleteZoneOp(shop))
+
+	f.store.RaiseLevel(record.DormantGrantsLevel)
+	f.store.Must(createZoneOp(shop))
+
+	assert.Equal(t, []string{forFutureZone}, f.storedRules())
+}
+
+func TestRuleForAddressesDoesNotBlockANewZone(t *testing.T) {
+	forAddresses := `{"zone":"*.","prefixes":["10.0.0.5/32"],"allow":["update"],"owner":"any"}`
+	f := shopFixture(t, `{"zone":"shop.test.","key":"k.","own":true,"allow":["update"],"owner":"any"}`, forAddresses)
+	f.store.Must(record.DeleteZoneOp(shop))
+
+	f.store.Must(createZoneOp(shop))
+
+	assert.Equal(t, []string{forAddresses}, f.storedRules())
+}
+
 func TestCatalogKeepsTheGrantsOfItsMembers(t *testing.T) {
 	f := shopFixture(t, updateRule)
 	origin := record.Origin{Catalog: record.MustName("catalog.invalid."), ID: "id"}.Encode()

@@ -105,23 +105,30 @@ func checkLimitsStay(before, after Reader) error {
 		for _, other := range remaining {
 			zone := removed.LiftedLimit(&other, remaining)
 			if zone != "" && !isWritten(before, after, other.ID) {
-				return liftedLimitError(&removed, other.ID, zone)
+				return liftedLimitError(&removed, &other, zone)
 			}
 		}
 	}
 	return nil
 }
 
-func liftedLimitError(removed *record.StoredRule, wider int, zone record.Name) error {
+func liftedLimitError(removed, wider *record.StoredRule, zone record.Name) error {
 	limit := "their own records"
 	if !removed.Own {
 		limit = "the view " + removed.View
 	}
-	return &WideningError{
+	e := &WideningError{
 		Rule: removed.ID, Zone: zone,
-		Effect: fmt.Sprintf("its clients would no longer be limited to %s, since rule %d admits them to %v, too", limit, wider, zone),
-		remedy: fmt.Sprintf("first run `%s`", suggest.Command("eider acl remove %v", wider)),
+		Effect: fmt.Sprintf("its clients would no longer be limited to %s, since rule %d admits them to %v, too", limit, wider.ID, zone),
+		remedy: fmt.Sprintf("first remove or narrow rule %d", wider.ID),
 	}
+
+	// The other rule is usually that of another client, and must stay.
+	if wider.IsForAnyKey() && removed.Key != "" {
+		e.Effect = fmt.Sprintf("from the addresses of rule %d, its key would no longer be limited to %s in %v", wider.ID, limit, zone)
+		e.remedy = fmt.Sprintf("remove the key with all its rules: `%s`", suggest.Command("eider disconnect %v", removed.Key))
+	}
+	return e
 }
 
 // hasLostKey reports whether a stored rule has a key that a view lacks.

@@ -98,7 +98,7 @@ func (b *batchState) connect() {
 		transaction: tx, ch: ch, serials: &b.serials, journals: &b.journals, retained: &b.retained,
 		attributes: &b.attributes, signed: &b.signed, signatures: &b.signatures, digests: &b.digests,
 	}
-	b.settings = settingOps{transaction: tx, ch: ch, serials: &b.serials, catalogs: &b.catalogs, guards: &b.guards}
+	b.settings = settingOps{transaction: tx, ch: ch, serials: &b.serials, catalogs: &b.catalogs, guards: &b.guards, grants: &b.grants}
 	b.ciphertexts = ciphertextOps{transaction: tx, ch: ch, retained: &b.retained}
 	b.zones = zoneOps{
 		transaction: tx, ch: ch, serials: &b.serials, journals: &b.journals, retained: &b.retained, rrsets: &b.rrsets,

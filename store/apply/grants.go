@@ -89,6 +89,28 @@ func (gk *grantKeeper) noteNewZone(apex record.Name, apexKey []byte) {
 	}
 }
 
+// noteUpgrade is called for an op that sets the feature level. If that reaches DormantGrantsLevel, the
+// grants of the zones that were deleted before become dormant, too.
+func (gk *grantKeeper) noteUpgrade(value []byte) {
+	previous, _ := gk.tree.Get(codec.AppendSettingKey(nil, record.SettingLevel))
+	reaches := record.DecodeLevel(previous) < record.DormantGrantsLevel && record.DecodeLevel(value) >= record.DormantGrantsLevel
+	if gk.level < record.DormantGrantsLevel || !reaches {
+		return
+	}
+
+	isNoted := map[record.Name]bool{}
+	for _, r := range gk.rulesWith(anyValue) {
+		for _, apex := range r.Zones {
+			if _, isDeleted := gk.tombstoneGeneration(apex.Key()); isDeleted && !isNoted[apex] {
+				isNoted[apex] = true
+				gk.ch.nameChanges = append(gk.ch.nameChanges, nameChange{apex: apex, isDeletion: true})
+			}
+		}
+	}
+}
+
+func anyValue([]byte) bool { return true }
+
 // adaptRules runs after all ops, since these may write rules that were prepared from the earlier state.
 func (gk *grantKeeper) adaptRules() error {
 	for _, c := range gk.ch.nameChanges {
@@ -152,7 +174,7 @@ func (gk *grantKeeper) checkLimitStays(dropped record.StoredRule, apex record.Na
 	}
 
 	var remaining []record.StoredRule
-	for _, r := range gk.rulesWith(func([]byte) bool { return true }) {
+	for _, r := range gk.rulesWith(anyValue) {
 		if !slices.Contains(r.Dormant, apex) {
 			remaining = append(remaining, r.StoredRule)
 		}
@@ -160,7 +182,8 @@ func (gk *grantKeeper) checkLimitStays(dropped record.StoredRule, apex record.Na
 
 	dropped.Zones = []record.Name{apex}
 	for _, other := range remaining {
-		if dropped.LiftedLimit(&other, remaining) != "" {
+		needsNoIdentity := other.IsForAnyKey() && !dropped.IsForAnyKey() // so its clients gain nothing by the drop
+		if !needsNoIdentity && dropped.LiftedLimit(&other, remaining) != "" {
 			return refuse(record.ReasonLimitDropped, apex, dropped.ID, other.ID)
 		}
 	}

@@ -16,6 +16,7 @@ type settingOps struct {
 	serials  *serialAssigner
 	catalogs *catalogProducer
 	guards   *guardRules
+	grants   *grantKeeper
 }
 
 // bindCluster stores the cluster id of the first entry.
@@ -50,6 +51,10 @@ func (so *settingOps) setForCluster(op *record.Op) error {
 	}
 	if value != nil && so.level >= record.ConfirmLevel && record.IsUnconfirmedSetting(op.Type) {
 		return refuse(record.ReasonSetUnconfirmed)
+	}
+
+	if op.Type == record.SettingLevel {
+		so.grants.noteUpgrade(value)
 	}
 
 	so.key = codec.AppendSettingKey(so.key[:0], op.Type)

@@ -111,11 +111,11 @@ func (r *StoredRule) limits(other *StoredRule) bool {
 	switch {
 	case !r.HasLimit() || !r.mayShareIdentity(other):
 		return false
-	case r.Own && other.isForAnyKey():
+	case r.Own && other.IsForAnyKey():
 		return bothAllow("update")
 	case r.Own:
 		return !other.Own && (other.Allows("update") || other.Allows("transfer"))
-	case r.isForAnyKey() && len(other.Prefixes) == 0: // its key has the other rule from any further address
+	case r.IsForAnyKey() && len(other.Prefixes) == 0: // its key has the other rule from any further address
 		return false
 	}
 
@@ -123,7 +123,8 @@ func (r *StoredRule) limits(other *StoredRule) bool {
 	return hasOtherRecords && (bothAllow("update") || bothAllow("transfer")) && r.mayShareAddress(other)
 }
 
-func (r *StoredRule) isForAnyKey() bool { return r.ruleIdentity == ruleIdentity{} }
+// IsForAnyKey reports whether the rule has only prefixes.
+func (r *StoredRule) IsForAnyKey() bool { return r.ruleIdentity == ruleIdentity{} }
 
 func (r *StoredRule) isForKerberos() bool { return r.Principal != "" || r.Realm != "" }
 
@@ -135,7 +136,7 @@ func (r *StoredRule) mayShareIdentity(other *StoredRule) bool {
 // mayInclude reports whether r is for many identities, of which the other rule may name one.
 func (r *StoredRule) mayInclude(other *StoredRule) bool {
 	switch {
-	case r.isForAnyKey():
+	case r.IsForAnyKey():
 		return other.isForKerberos() || (other.Key != "" && !slices.Contains(r.ExceptKeys, other.Key))
 	case r.Token == "*":
 		return other.Token != ""

@@ -192,7 +192,7 @@ func warnClosedTransfers(ctx context.Context, s Stored, added *access.Rule) {
 	}
 
 	if len(closed) > 0 {
-		code("closed_zone_transferred").warnf(ctx, "rule %d has no --view, and lets its clients transfer and query zones that restrict "+
+		code("closed_zone_transferred").warnf(ctx, "rule %d has no --view, and lets its clients transfer zones that restrict "+
 			"queries: %s; if they should not, name other zones, and the view of the secondary",
 			added.ID, listSome(slices.Sorted(maps.Keys(closed))))
 	}
