@@ -97,7 +97,9 @@ func (p *Preview) Do(ctx context.Context, c record.Change) (record.Result, error
 
 // write passes changes through the write path, and keeps the notes of their results.
 func (p *Preview) write(ctx context.Context, changes []record.Change, apply previewApplier) (results []record.Result, err error) {
-	ctx = operator.WithCaller(ctx, p.caller)
+	caller := p.caller
+	caller.EditsRecords = caller.EditsRecords || operator.CallerOf(ctx).EditsRecords // the console of a sandbox sets it
+	ctx = operator.WithCaller(ctx, caller)
 	if p.previewer.dryRun != nil {
 		results, err = p.previewer.dryRun(ctx, p.View, apply, changes)
 	} else if changes, err = operator.Authorize(ctx, changes); err == nil {

@@ -127,6 +127,10 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 		return nil, nil
 	}
 
+	caller := operator.CallerOf(ctx)
+	caller.EditsRecords = true
+	ctx = operator.WithCaller(ctx, caller)
+
 	// In a node, the Proposer is the deferredProposer of package cmd/eider/node.
 	results, err := c.Proposer.Propose(diagnose.WithLineNotes(ctx, notesOf(proposed)), changes)
 

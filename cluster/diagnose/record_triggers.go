@@ -150,11 +150,16 @@ func addsAddressSource(_ *examination, op *record.Op) (record.Name, bool) {
 	return op.Owner, op.WritesRecords() && op.Type.IsAddressSource()
 }
 
-// addsBesideDHCID reports whether an op adds records other than addresses at the name of a DHCP client. That
-// includes all records of views, since they are not removed with the client's.
+// MayOutlastDHCPClient reports whether an op writes records other than addresses. That includes all records
+// of views, since they are not removed with those of a DHCP client.
+func MayOutlastDHCPClient(op *record.Op) bool {
+	return op.WritesRecords() && !op.Type.Address() && !op.Type.IsSignerOutput()
+}
+
+// addsBesideDHCID reports whether an op adds such records at the name of a DHCP client.
 func addsBesideDHCID(e *examination, op *record.Op) (record.Name, bool) {
-	if !op.WritesRecords() || op.Type.Address() || op.Type.IsSignerOutput() {
+	if !MayOutlastDHCPClient(op) {
 		return "", false
 	}
-	return op.Owner, e.storedAtOwner(op, typeDHCID) != nil
+	return op.Owner, e.storedAtOwner(op, TypeDHCID) != nil
 }

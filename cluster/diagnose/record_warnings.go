@@ -199,8 +199,8 @@ func (e *examination) unqualifiedWarning(target record.Name) string {
 	return text
 }
 
-// typeDHCID is the type of the record that identifies a DHCP client (RFC 4701).
-const typeDHCID record.Type = 49
+// TypeDHCID is the type of the record that identifies a DHCP client (RFC 4701).
+const TypeDHCID record.Type = 49
 
 // findRecordAtDHCPName warns of a record that outlasts those of a DHCP client. For a renewal, Kea removes
 // its own records, and adds them again only if the name has no others (RFC 4703 section 5.3).
@@ -213,7 +213,7 @@ func findRecordAtDHCPName(e *examination) {
 
 	view := operator.Complete(e.view)
 	ownerships := view.ClaimsOf(e.zone.Apex, name, e.added.t)
-	for _, dhcid := range view.ClaimsOf(e.zone.Apex, name, typeDHCID) {
+	for _, dhcid := range view.ClaimsOf(e.zone.Apex, name, TypeDHCID) {
 		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
 		if slices.ContainsFunc(e.added.records, isForeign) {
 			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+

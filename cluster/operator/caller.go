@@ -24,6 +24,10 @@ type Caller struct {
 	Groups  []string // groups of the user that access rules may name
 	WaitAll bool     // wait for all nodes before responding to a change
 
+	// EditsRecords means that the request names single records, like an input line or the record editor,
+	// instead of applying a file or an earlier version.
+	EditsRecords bool `json:"-"`
+
 	TokenMark   tokens.Mark         `json:"-"` // identifies the secret of the token that it used
 	Certificate *tokens.Certificate `json:"-"` // its operator certificate, if it used one
 

@@ -100,3 +100,6 @@ func (pv *Preview) applyAndList(c record.Change, encoded []byte) record.Result {
 	}
 	return res
 }
+
+// AddViolation lists a violation that a check outside of the state machine has found.
+func (pv *Preview) AddViolation(v Violation) { pv.violations.add(v) }
