@@ -36,7 +36,7 @@ func (opBody) RejectUnknownMembers() {}
 // opMembers lists the members that each operation has besides do and name.
 var opMembers = map[string][]string{
 	"replace":         {"zone", "type", "ttl", "records", "expires"},
-	"add":             {"zone", "type", "ttl", "records", "expires"},
+	"add":             {"zone", "type", "ttl", "records", "expires", "succeeds"},
 	"remove":          {"zone", "type", "ttl", "records"},
 	"delete":          {"zone", "type", "ttl"},
 	"comment":         {"zone", "type", "comments"},
@@ -64,6 +64,7 @@ func (b *opBody) checkMembers() error {
 		{"type", "use separate steps for records", b.Type != ""},
 		{"zone", "its name is that of the zone", b.Zone != ""},
 		{"expires", "only add and replace set a lease", b.Expires != ""},
+		{"succeeds", "only add passes on an owner and a lease", b.hasPredecessor()},
 		{"records", "use remove for single records, or add or replace", len(b.Records) > 0},
 		{"ttl", "only add and replace set a TTL", b.hasTTL()},
 		{"force", "to override a guard, use the parameter force=1", b.Force},
@@ -118,6 +119,7 @@ func postChanges(c *endpoint.Call) error {
 			`"type": "A", "ttl": 300, "records": ["192.0.2.1"]}`)
 	}
 
+	c.Caller.EditsRecords = true
 	isConditional := len(body.Expect) > 0 || c.R.Header.Get("If-Match") != ""
 	// Some steps require that their RRset does not change until they are applied.
 	return c.Retry(isConditional, func() error { return submitTransaction(c, &body) })
@@ -182,7 +184,7 @@ func (b *changesBody) readsState() bool {
 
 // readsState reports whether the ops of a step depend on the current state.
 func (b *opBody) readsState() bool {
-	setsAttributes := b.Do == "comment" || b.isDisabling() || b.Expires != ""
+	setsAttributes := b.Do == "comment" || b.isDisabling() || b.Expires != "" || b.hasPredecessor()
 	return setsAttributes || b.Template != "" || b.removesWithTTL()
 }
 
@@ -210,11 +212,11 @@ func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBo
 		err = step.checkRemovedTTL(view, &ops[0])
 	}
 
-	if err != nil || step.Expires == "" {
+	if err != nil || (step.Expires == "" && !step.hasPredecessor()) {
 		return ops, err
 	}
-	leases, err := step.leaseOps(c, view, &ops[0])
-	return append(ops, leases...), err
+	ownerships, err := step.ownershipOps(c, view, &ops[0])
+	return append(ops, ownerships...), err
 }
 
 // submitAndRespond submits a change of one zone and responds with the result.

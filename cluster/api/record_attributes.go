@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -133,9 +134,72 @@ func (b *opBody) expectUnchanged(c *endpoint.Call, view operator.Reader) []recor
 // permanent is the value of expires that ends the lease of a record without removing it.
 const permanent = "never"
 
+// hasPredecessor reports whether a step names a record that its records succeed. Generated clients send
+// an empty one for none.
+func (b *opBody) hasPredecessor() bool {
+	return b.Succeeds != nil && *b.Succeeds != client.Predecessor{}
+}
+
+// inheritedOwnership returns the owner and the lease that the records of a step get from their predecessor.
+// An automatic PTR record passes nothing on, since its successor is a manual record.
+func (b *opBody) inheritedOwnership(view operator.Reader, op *record.Op) (record.Claim, error) {
+	if !b.hasPredecessor() {
+		return record.Claim{}, nil
+	}
+
+	name, t, err := parseOwnerAndType(b.Succeeds.Name, b.Succeeds.Type)
+	if err != nil {
+		return record.Claim{}, err
+	}
+	data, err := parseRecords(name, t, []string{b.Succeeds.Record}, false)
+	if err != nil {
+		return record.Claim{}, err
+	}
+
+	zone := operator.ZoneOfRRset(view, op.Zone, name, t)
+	ownership := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, name, t).Of(t, data[0])
+	if ownership.Owner == record.OwnerReverse {
+		return record.Claim{}, nil
+	}
+	return ownership, nil
+}
+
+// ownershipOps returns the ops that give the records of an op the lease of their step, or else the lease
+// of their predecessor. New records get the owner of the predecessor, and the others keep theirs.
+func (b *opBody) ownershipOps(c *endpoint.Call, view operator.Reader, op *record.Op) ([]record.Op, error) {
+	inherited, err := b.inheritedOwnership(view, op)
+	if err != nil {
+		return nil, err
+	}
+
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+	isClaimable := record.Claimable(op.Type, op.Owner.Equal(zone.Apex))
+	switch {
+	case b.Expires != "":
+		return b.leaseOps(c, view, op, inherited)
+	case !isClaimable && inherited.Expires != 0:
+		return nil, endpoint.Invalidf("%s %s has a lease, which records of views and the name servers of a zone cannot have; "+
+			"make it permanent first", b.Succeeds.Name, b.Succeeds.Type)
+	case !isClaimable, inherited.Owner == "" && inherited.Expires == 0:
+		return nil, nil
+	case endpoint.IsLimited(view, zone.Apex): // its access rule determines the owner and the lease
+		return nil, nil
+	}
+
+	var ops []record.Op
+	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
+	for _, data := range op.Data {
+		if !record.HasRData(op.Type, stored.Data, data) {
+			inherited.RData = data
+			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, inherited))
+		}
+	}
+	return ops, nil
+}
+
 // leaseOps returns the ops that give the records of an op the lease of their step. The records keep
-// their owners.
-func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op) (ops []record.Op, err error) {
+// their owners; without one, they get the inherited owner.
+func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op, inherited record.Claim) (ops []record.Op, err error) {
 	var end int64 // of the lease, in Unix seconds; 0: permanent
 	if b.Expires != permanent {
 		lease, err := operator.ParseExpires(b.Expires)
@@ -165,6 +229,10 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op)
 	ownerships := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, op.Owner, op.Type)
 	for _, data := range op.Data {
 		ownership := ownerships.Of(op.Type, data)
+		if ownership.Owner == "" {
+			ownership.Owner = inherited.Owner
+			ownership.Shared = inherited.Shared
+		}
 		if !ownership.Excludes(writer) {
 			ownership.Owner = writer
 		}

@@ -188,10 +188,19 @@ type Step struct {
 	Records []string `json:"records,omitzero"`
 	Force   bool     `json:"force,omitzero"` // delete-zone: even if the parent zone may have a DS record for it
 
+	Succeeds *Predecessor `json:"succeeds,omitzero"` // add: the new records get the owner and the lease of this record
+
 	Servers  []string          `json:"servers,omitzero"`  // create-zone: name servers; empty: from the template, or ns1 below the apex
 	Template string            `json:"template,omitzero"` // create-zone: name of the template
 	Comments []string          `json:"comments,omitzero"` // comment: all comments of the RRset; empty: removes them
 	Settings map[string]string `json:"settings,omitzero"` // set-zone, create-zone: as in `eider zone set`; an empty value removes a setting
+}
+
+// Predecessor is a record that a Transaction replaces by one with other data, another name or another type.
+type Predecessor struct {
+	Name   string `json:"name"`
+	Type   string `json:"type"`
+	Record string `json:"record"`
 }
 
 // ChangeReport is the result of a change in the Eider API, or with dry_run the expected result.

@@ -71,7 +71,43 @@ func TestLongOwners(t *testing.T) {
 		p.click("Override the owner")
 		p.commit()
 		p.waitServed(c.Nodes, "app.zone.test.", "192.0.2.21")
-		p.waitForOwner("app", "")
+		p.waitForOwner("app", "git")
+	})
+
+	p.then("an edit keeps the lease", func() {
+		runEider(p.T, c, "record", "add", "--expires", "150m", "preview.zone.test", "A", "192.0.2.50")
+		p.click("Edit preview A")
+		p.typeInto("[name=name]", "renamed")
+		p.typeInto("[name=data]", "192.0.2.51")
+		p.click("Save")
+		p.waitForOwner("renamed", "expires in 2 hr.")
+	})
+
+	p.then("so does an edit as text", func() {
+		p.click("Edit as text")
+		p.waitForText("One record per line")
+		text := eval[string](p, `document.querySelector('dialog textarea').value`)
+		p.typeInto("dialog textarea", strings.Replace(text, "renamed", "typed", 1))
+		p.click("Stage changes")
+		p.click("Review")
+		p.waitForText("(expires")
+		p.inspect("owners-successor")
+		p.commit()
+		p.waitForOwner("typed", "expires in 2 hr.")
+	})
+
+	p.then("a record at the name of a DHCP client needs an override", func() {
+		const dhcid = "AAIBY2/AuCccgoJbsaxcQc9TUapptP69lOjxfNuVAA2kjEA="
+		runEider(p.T, c, "record", "add", "--owner", "dhcp", "laptop.zone.test", "DHCID", dhcid)
+		p.click("Add record")
+		p.typeInto("[name=name]", "laptop")
+		p.selectOption("[name=type]", "TXT")
+		p.typeInto("[name=data]", "desk")
+		p.click("Save")
+		p.waitForText("belongs to a DHCP client")
+		p.inspect("owners-dhcp")
+		p.click("Override the owner")
+		p.commit()
 	})
 
 	link := invite(t, c, "carol", "rules")

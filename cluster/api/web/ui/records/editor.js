@@ -295,8 +295,9 @@ async function stageInput(mine) {
   const ttl = one.ttl ?? (replaces || siblingRecords(one).length ? undefined : row?.ttl);
   const comments = row && !inSameRRset ? shownComments(mine) : mine.comments;
 
+  const predecessor = row ? staged.predecessorOf(zone.apex, row.set, row.key) : undefined;
   if (row && !replaces) stageRemoval(row);
-  const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, mine.expires.trim());
+  const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, { expires: mine.expires.trim(), predecessor });
   if (comments !== null) staged.stageComments(zone.apex, set, had, splitComments(comments));
 
   finishEdit(rowID(set, replaces && row.was !== null ? row.key : key));

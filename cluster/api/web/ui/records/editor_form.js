@@ -204,6 +204,7 @@ function attributeFields(one, fixed) {
 
 /** @param {Editing} one */
 function leaseField(one) {
+  const isLeased = one.row && staged.predecessorOf(zone.apex, one.row.set, one.row.key)?.ownership.expires;
   return h(
     'label.lease',
     { key: 'lease' },
@@ -212,7 +213,7 @@ function leaseField(one) {
       ...fieldProps('expires'),
       value: one.expires,
       title: t.expiresAfterHow,
-      placeholder: one.row?.ownership?.expires ? t.leaseStays : 'never',
+      placeholder: isLeased ? t.leaseStays : 'never',
     }),
   );
 }

@@ -10,6 +10,7 @@ import { t } from '../shared/text.js';
 import { editableData, editableName, parseText } from '../shared/typed.js';
 import { formatRecord, haveSameTTL, joinOwner, recordKey, rrsetOf } from '../shared/view_records.js';
 import { zone } from '../shared/zone.js';
+import { pairLines } from './edited_lines.js';
 
 /**
  * @typedef {import('../shared/state.js').RRset} RRset
@@ -51,8 +52,9 @@ export function openTextEditor(shown, part) {
  * @param {{name: string, type: string}} set
  * @param {Row[]} rows its records when the editor was opened
  * @param {Parsed[]} lines its records now
+ * @param {Map<Parsed, staged.Note>} notes of all lines
  */
-function stageRRset(set, rows, lines) {
+function stageRRset(set, rows, lines, notes) {
   const { apex } = zone;
   const had = currentRRset(set, editor.seen);
   const entry = staged.entryOf(apex, set);
@@ -66,8 +68,22 @@ function stageRRset(set, rows, lines) {
   const ttl = typed[0]?.ttl ?? oldTTL;
   if (ttl === oldTTL && records.length === now.length && records.every((record) => now.includes(record))) return;
   staged.stageSet(apex, { name: set.name, type: set.type, ttl, records }, had);
-  typed.forEach(
-    ({ record }, i) => now.includes(record) || staged.annotate(apex, set, had, record, { expires: '', warnings: lines[i].warnings }),
+  typed.forEach(({ record }, i) => {
+    const note = notes.get(lines[i]);
+    if (note && !now.includes(record)) staged.annotate(apex, set, had, record, note);
+  });
+}
+
+/** The note of each line. An edited line keeps the owner and the lease of its record. @param {Parsed[]} lines */
+function notesOf(lines) {
+  const rowOf = pairLines(editor.rows, lines);
+  return new Map(
+    lines.map((line) => {
+      const row = rowOf.get(line);
+      const predecessor = row && staged.predecessorOf(zone.apex, row.set, row.key);
+      const expires = row ? staged.leaseOf(zone.apex, row.set, row.key) : '';
+      return [line, { expires, warnings: line.warnings, predecessor }];
+    }),
   );
 }
 
@@ -91,12 +107,13 @@ async function stageText() {
     const warnings = unstagedWarnings(records).slice(0, 3);
     const error = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
     if (error && error !== editor.error) return void (editor.error = error);
+    const notes = notesOf(records);
     const setOf = (/** @type {Parsed} */ one) => rrsetOf(one.name, one.type, one.view);
     const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
     const after = Map.groupBy(records, (one) => staged.keyOf('', setOf(one)));
     for (const key of new Set([...before.keys(), ...after.keys()])) {
       const [rows, lines] = [before.get(key) ?? [], after.get(key) ?? []];
-      stageRRset(rows[0]?.set ?? setOf(lines[0]), rows, lines);
+      stageRRset(rows[0]?.set ?? setOf(lines[0]), rows, lines, notes);
     }
     showDialog(null);
   } catch (e) {

@@ -36,7 +36,8 @@ function recordLines(e, after) {
   let unchanged = 0;
   const resulting = after.records.map((record) => {
     const key = recordKey(e, record);
-    const [was, one, ownership] = [old.get(key), parseRecord(after, record), ownershipOf(after, record)];
+    const [was, one] = [old.get(key), parseRecord(after, record)];
+    const ownership = ownershipOf(after, record) ?? (was || one.view ? undefined : e.notes?.[key]?.predecessor?.ownership);
     old.delete(key);
 
     const lease = e.notes?.[key]?.expires;

@@ -97,3 +97,6 @@ export function compareNames(a, b) {
 
 /** The data of an SOA record without its serial. @param {string} data canonical */
 export const withoutSerial = (data) => data.replace(/ \d+(?=( \d+){4}$)/, '');
+
+/** The owner of the PTR records that the cluster maintains. */
+export const reverseOwner = 'auto:reverse';

@@ -1,13 +1,11 @@
 // The owners and leases of records.
+import { reverseOwner } from './dns.js';
 import { h } from './dom.js';
 import { state } from './state.js';
 import { formatTime, relativeTime, t } from './text.js';
 import { reloadRRsets, zone } from './zone.js';
 
 /** The owner and the lease of a record. @typedef {API['Claim']} Ownership */
-
-/** The owner of the PTR records that the cluster maintains. */
-const reverseOwner = 'auto:reverse';
 
 /** The owners and leases of each RRset by record. @type {WeakMap<Ownership[], Map<string | null, Ownership>>} */
 const indexes = new WeakMap();
@@ -41,7 +39,7 @@ export const ownershipCell = (ownership) => [
 export function ownershipHint(ownership) {
   if (ownership?.owned_by === reverseOwner) return t.isAutomaticPTR;
   const isOwn = ownership?.owned_by === state.session?.who.replace(/^person /, 'user ').replace(' ', ':');
-  return [ownership?.owned_by && !isOwn && t.belongsTo(ownerName(ownership)), ownership?.expires && t.hasLease].filter(Boolean).join(' ');
+  return ownership?.owned_by && !isOwn ? t.belongsTo(ownerName(ownership)) : '';
 }
 
 const reloadInterval = 10_000; // ms

@@ -3,13 +3,17 @@
 //
 // Each entry covers one RRset, because this is the unit of conflicts. It holds the version and the
 // records that the user saw, and their new values.
+import { reverseOwner } from './dns.js';
 import { redraw, announce } from './state.js';
 import { t } from './text.js';
 import { VIEW, haveSameTTL, parseRecord, formatRecord, recordKey } from './view_records.js';
 
 /**
  * @typedef {import('./state.js').RRset} RRset
- * @typedef {{expires: string, warnings: string[]}} Note the lease that a record gets, and the warnings of its parser
+ * @typedef {{name: string, type: string, record: string, ownership: API['Claim']}} Predecessor a stored record that an
+ *   edit replaces, with its owner and lease
+ * @typedef {{expires: string, warnings: string[], predecessor?: Predecessor}} Note the lease that a record gets, the
+ *   warnings of its parser, and the record whose owner and lease it keeps
  * @typedef {{zone: string, name: string, type: string, version: string, had: {ttl: number, records: string[]} | null,
  *   ttl: number, now: (string | null)[], oldComments?: string[], comments?: string[], notes?: Record<string, Note>}} Entry
  * now[i] is the new value of had.records[i], or null if it is removed. Further elements are new
@@ -225,7 +229,7 @@ function unifyTTL(e, record) {
 export function annotate(zone, set, had, record, note) {
   const e = openEntry(zone, set, had, 0);
   const key = recordKey(set, record);
-  if (note.expires || note.warnings.length) (e.notes ??= {})[key] = note;
+  if (note.expires || note.warnings.length || note.predecessor) (e.notes ??= {})[key] = note;
   else delete e.notes?.[key];
   saveEntry(e);
 }
@@ -239,15 +243,33 @@ export function leaseOf(zone, set, key) {
   return e?.notes?.[recordKey(e, e.now[positionOf(e, key)] ?? '')]?.expires ?? '';
 }
 
+/**
+ * The record whose owner and lease the next value of a record keeps: the stored record, or its own predecessor.
+ * @param {string} zone @param {RRset} set as the user saw it @param {string} key
+ * @returns {Predecessor | undefined}
+ */
+export function predecessorOf(zone, set, key) {
+  const e = entryOf(zone, set);
+  const now = e && e.now[positionOf(e, key)];
+  const inherited = now && e?.notes?.[recordKey(set, now)]?.predecessor;
+  if (inherited) return inherited;
+
+  const ownership = set.claims?.find((claim) => claim.record === key);
+  const isAutomatic = ownership?.owned_by === reverseOwner; // an edit makes it a manual record
+  return ownership && !isAutomatic ? { name: set.name, type: set.type, record: key, ownership } : undefined;
+}
+
 /** The warnings about what the user typed for the new records of an entry. @param {Entry} e */
 export const typedWarnings = (e) =>
   e.notes ? remainingRecords(e).flatMap((r) => (!e.had?.records.includes(r) && e.notes?.[recordKey(e, r)]?.warnings) || []) : [];
 
-/** The ops that set the leases of an entry. @param {Entry} e */
+/** The ops that set the owners and leases of an entry. @param {Entry} e */
 const leaseOps = (e) =>
   (e.notes ? remainingRecords(e) : []).flatMap((record) => {
-    const expires = e.notes?.[recordKey(e, record)]?.expires;
-    return expires ? [{ do: 'add', records: [record], expires }] : [];
+    const { expires, predecessor } = e.notes?.[recordKey(e, record)] ?? {};
+    const isNew = !e.had?.records.includes(record);
+    const succeeds = predecessor && isNew ? { name: predecessor.name, type: predecessor.type, record: predecessor.record } : undefined;
+    return expires || succeeds ? [{ do: 'add', records: [record], expires: expires || undefined, succeeds }] : [];
   });
 
 /** The comments of an RRset as text. @param {RRset | null} set */
@@ -367,10 +389,17 @@ export const serialize = () => JSON.stringify({ id, entries: [...entries.values(
 /** @param {any} list */
 const areStrings = (list) => Array.isArray(list) && list.every((text) => typeof text === 'string');
 
+/** @param {any} p */
+const isValidPredecessor = (p) => Boolean(p?.ownership) && areStrings([p.name, p.type, p.record, p.ownership.owned_by ?? '']);
+
+/** @param {any} note */
+const isValidNote = (note) =>
+  typeof note?.expires === 'string' && areStrings(note.warnings) && (!note.predecessor || isValidPredecessor(note.predecessor));
+
 /** Validates an entry from a link, which anyone can create. @param {any} e @returns {e is Entry} */
 const isValidEntry = (e) =>
   areStrings([e?.zone, e?.name, e?.type, e?.version]) &&
-  Object.values(e.notes ?? {}).every((note) => typeof note?.expires === 'string' && areStrings(note.warnings)) &&
+  Object.values(e.notes ?? {}).every(isValidNote) &&
   Number.isInteger(e.ttl) &&
   Array.isArray(e.now) &&
   areStrings(e.now.filter((/** @type {any} */ r) => r !== null)) &&

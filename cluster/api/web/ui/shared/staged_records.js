@@ -36,13 +36,14 @@ export const usualTTL = (...of) => siblingRecords(...of)[0]?.ttl ?? defaultTTL(o
  * @param {import('./typed.js').Parsed} one
  * @param {RRset | null} had its RRset as the user saw it
  * @param {string | null} [replaced] the key of the record that it replaces
- * @param {string} [expires] its lease; by default a staged lease stays
+ * @param {{expires?: string, predecessor?: staged.Predecessor}} [note] by default, that of the replaced record stays
  */
-export function stageParsed(one, had, replaced = null, expires = undefined) {
+export function stageParsed(one, had, replaced = null, note = {}) {
   const set = rrsetOf(one.name, one.type, one.view);
   const { record, ttl } = formatRecord({ ...one, ttl: one.ttl ?? usualTTL(one, one.zone, had) });
-  const lease = expires ?? (replaced === null ? '' : staged.leaseOf(one.zone, set, replaced));
+  const expires = note.expires ?? (replaced === null ? '' : staged.leaseOf(one.zone, set, replaced));
+  const predecessor = note.predecessor ?? (had && replaced !== null ? staged.predecessorOf(one.zone, had, replaced) : undefined);
   staged.stage(one.zone, set, had, replaced, record, ttl);
-  staged.annotate(one.zone, set, had, record, { expires: lease, warnings: one.warnings });
+  staged.annotate(one.zone, set, had, record, { expires, warnings: one.warnings, predecessor });
   return recordKey(set, record);
 }

@@ -2,9 +2,10 @@
 import { zonePath } from '../shared/api.js';
 import { dialog, formField, formFooter } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
-import { displayName, relativeName, withoutDot } from '../shared/dns.js';
+import { displayName, relativeName, reverseOwner, withoutDot } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { zoneLink } from '../shared/links.js';
+import { ownershipOf } from '../shared/owners.js';
 import { redraw, showDialog, state } from '../shared/state.js';
 import { t } from '../shared/text.js';
 import { parseZoneName } from '../shared/typed.js';
@@ -21,13 +22,20 @@ export function openClone() {
   showDialog(cloneDialog);
 }
 
+/** The records of an RRset that are neither leased nor automatic: copies would stay for good. @param {typeof zone.sets[0]} set */
+const permanentRecords = (set) =>
+  set.records.filter((record) => {
+    const ownership = ownershipOf(set, record);
+    return !ownership?.expires && ownership?.owned_by !== reverseOwner;
+  });
+
 /** The records of the open zone as a zone file. @param {string} apex of the new zone */
 function zoneFile(apex) {
   const oldName = new RegExp(`(?<=^|[\\s.=])${withoutDot(zone.apex).replace(/\W/g, '\\$&')}(?=\\.?(\\s|$))`, 'gi');
   return zone.sets
     .filter((set) => !boundToZone.includes(set.type))
     .flatMap((set) =>
-      set.records.map((record) => {
+      permanentRecords(set).map((record) => {
         const { view, ttl, type, data } = parseRecord(set, record);
         const owner = relativeName(set.name, zone.apex);
         const keep = !form.rename || type === 'SOA' || type === 'TXT' || (type === 'NS' && owner === '@');

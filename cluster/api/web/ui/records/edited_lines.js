@@ -1,0 +1,43 @@
+// Finds out which row of the table an edited line of the text editor stands for.
+
+/** @typedef {import('./record_rows.js').Row} Row @typedef {import('../shared/typed.js').Parsed} Parsed */
+/** @typedef {{name: string, view: string, type: string, data: string}} Fields */
+
+/**
+ * The fields that a line must share with its row, from the most to the least certain. A line that has
+ * neither the name nor the data of a row is a new record.
+ * @type {(keyof Fields)[][]}
+ */
+const resemblances = [
+  ['name', 'view', 'type', 'data'],
+  ['name', 'type', 'data'],
+  ['name', 'view', 'type'],
+  ['name', 'data'],
+  ['type', 'data'],
+  ['name'],
+  ['data'],
+];
+
+/**
+ * Pairs each line with the row that it resembles most. No row is used twice.
+ * @param {Row[]} rows the records when the editor was opened
+ * @param {Parsed[]} lines
+ */
+export function pairLines(rows, lines) {
+  /** @type {Map<Parsed, Row>} */
+  const rowOf = new Map();
+  const unpaired = new Set(rows);
+
+  for (const shared of resemblances) {
+    const keyOf = (/** @type {Fields} */ fields) => JSON.stringify(shared.map((field) => fields[field]));
+    const candidates = Map.groupBy(unpaired, (row) => keyOf({ ...row, name: row.set.name.toLowerCase(), data: row.now ?? '' }));
+
+    for (const line of lines.filter((one) => !rowOf.has(one))) {
+      const row = candidates.get(keyOf({ ...line, name: line.name.toLowerCase() }))?.shift();
+      if (!row) continue;
+      rowOf.set(line, row);
+      unpaired.delete(row);
+    }
+  }
+  return rowOf;
+}
