@@ -295,6 +295,7 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 		r.warn(src, at, "%s; it is skipped", err.What)
 		return nil
 	}
+	r.sum.EndsWithSOA = isRepeatedSOA
 	if isRepeatedSOA {
 		src.scanner.transfer.addRecord(record.TypeSOA)
 		return nil

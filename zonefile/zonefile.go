@@ -138,6 +138,7 @@ type Summary struct {
 	Synthesized []RR          // SOA and NS records that a legacy file lacks; emitted last
 	Warnings    int
 	TTL         uint32 // the value of the last $TTL, in seconds; 0 if there is none
+	EndsWithSOA bool   // the last record repeats the SOA record, as in a zone transfer
 
 	sources addressSources
 }

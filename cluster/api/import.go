@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -174,6 +175,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	if err != nil {
 		return err
 	}
+	file.marks.AddTo(change)
 
 	if endpoint.IsSet(c.R, "auto_ptr") {
 		ops, err := zoneconfig.SettingOps(file.apex, map[string]string{"reverse": record.ReverseAuto})
@@ -199,18 +201,22 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		change.ID = c.RequestID(key)
 	}
-	return commitImport(c, view, change, append(file.serverWarnings(c, view), file.warnings...))
+	return commitImport(c, view, change, file.marks, append(file.serverWarnings(c, view), file.warnings...))
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, warnings []importWarning) error {
+func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, marks *zoneload.MarkPlan, warnings []importWarning) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: slices.Clip(warnings)}
 
 	// attempt commits the import to a preview: for a dry run, and to find the overrides of a refused one.
 	attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
-		if res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p)); err != nil {
+		res, response.Whole, err = change.Commit(ctx, o.WrapProposer(p))
+		if err == nil && res.Status != record.Refused {
+			err = marks.Finish(ctx, p)
+		}
+		if err != nil {
 			err = endpoint.ChangeError(err)
 		}
 		return res, err
@@ -233,6 +239,9 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, w
 	if err := c.CheckResult(change.Pre, res, err); err != nil {
 		c.ListOverrides(err, attempt, options)
 		return err
+	}
+	if err := marks.Finish(ctx, c.Backend.As(c.Caller)); err != nil {
+		return endpoint.ChangeError(err)
 	}
 
 	response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))

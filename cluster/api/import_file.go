@@ -39,6 +39,8 @@ type importFile struct {
 	count    int // number of records
 	size     int // of their names and data, in bytes
 	hasSOA   bool
+	traits   zoneload.Traits
+	marks    *zoneload.MarkPlan // of the current attempt
 	warnings []importWarning
 
 	// A dump marks the PTR records that the cluster has generated as "automatic".
@@ -168,8 +170,17 @@ func (f *importFile) change(view operator.Reader, options operator.ChangeOptions
 		f.warnings = append(f.warnings, fileWarning(f.firstAutomatic, 1, zonefile.AutomaticSkipped))
 	}
 
+	f.marks = f.traits.PlanMarks(zoneload.TargetIn(view, f.apex), zoneload.MarkOptions{Change: options})
+	for _, text := range f.marks.Warnings {
+		f.addWarning(zonefile.Warning{What: text})
+	}
+
 	if !f.merge {
-		return draftOnSource(view, f.apex, f.source, flags)
+		source, err := f.sourceFor(view)
+		if err != nil {
+			return nil, err
+		}
+		return draftOnSource(view, f.apex, source, flags)
 	}
 
 	z, ok := record.ZoneAt(view, f.apex)
@@ -180,16 +191,52 @@ func (f *importFile) change(view operator.Reader, options operator.ChangeOptions
 	return merge.change(flags, options)
 }
 
+// sourceFor returns the records that replace those of the zone in a view. A transfer keeps the POOL, ALIAS
+// and view records.
+func (f *importFile) sourceFor(view operator.Reader) (draft.Source, error) {
+	zone, exists := record.ZoneAt(view, f.apex)
+	if !exists || !f.traits.IsTransfer || !hasLocalRecords(view, zone) {
+		return f.source, nil
+	}
+
+	current := draft.New(f.apex, draft.Bounds{})
+	transfer := draft.New(f.apex, draft.Bounds{})
+	addTo := func(c *draft.Content) func(draft.Record) error {
+		return func(r draft.Record) error { return c.Add(r.Owner, r.Type, r.TTL, r.Data) }
+	}
+	if err := cmp.Or(draft.EachRecord(view.RRsets(zone.ID, zone.Apex), addTo(current)), f.source(addTo(transfer))); err != nil {
+		return nil, err
+	}
+
+	completed, err := zoneload.CompleteTransfer(current, transfer, draft.GeneratedIn(view, f.apex), func(format string, a ...any) {
+		f.addWarning(zonefile.Warning{What: fmt.Sprintf(format, a...)})
+	})
+	if err != nil {
+		return nil, endpoint.Invalidf("%v", err)
+	}
+	return func(fn func(draft.Record) error) error { return draft.EachRecord(completed.RRsets(), fn) }, nil
+}
+
+func hasLocalRecords(view operator.Reader, zone record.Zone) bool {
+	for set := range view.RRsets(zone.ID, zone.Apex) {
+		if zoneload.IsLocalType(set.Type) {
+			return true
+		}
+	}
+	return false
+}
+
 // source calls fn with each record of the file, in canonical order.
 func (f *importFile) source(fn func(draft.Record) error) error {
 	return f.eachRecord(func(rr zonefile.RR) error { return fn(draftRecord(&rr)) })
 }
 
-// eachRecord calls fn with the sorted records. With skipsAutomatic, it omits the automatic PTR records of
-// a dump, which would become manual records.
+// eachRecord calls fn with the sorted records. It omits those of a dump whose leases have ended and, with
+// skipsAutomatic, its automatic PTR records, which would become manual records.
 func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
 	return f.records.Each(func(rr zonefile.RR) error {
-		if f.skipsAutomatic && f.automatic.Has(rr.Owner, rr.Type, rr.Data) {
+		isAutomatic := f.skipsAutomatic && f.automatic.Has(rr.Owner, rr.Type, rr.Data)
+		if isAutomatic || f.marks.Ended.Has(rr.Owner, rr.Type, rr.Data) {
 			return nil
 		}
 		return fn(rr)

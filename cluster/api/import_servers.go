@@ -124,7 +124,7 @@ func (f *importFile) readRecords(reader *zoneload.Reader, src zoneload.Source, a
 		return add(rr)
 	}
 
-	err := reader.Read(src, func(rr zonefile.RR) error {
+	traits, err := reader.ReadZone(src, func(rr zonefile.RR) error {
 		switch {
 		case f.own == nil: // the record stays as it is
 		case f.own.replaces(&rr):
@@ -139,6 +139,7 @@ func (f *importFile) readRecords(reader *zoneload.Reader, src zoneload.Source, a
 		}
 		return accept(rr)
 	})
+	f.traits = traits
 	if err != nil || f.own == nil {
 		return err
 	}

@@ -114,7 +114,7 @@ func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, e
 		}
 		resolved[i].SetWriter(w)
 	}
-	return resolved, CheckGuardPermission(ctx, resolved)
+	return authorizeClaims(ctx, resolved), CheckGuardPermission(ctx, resolved)
 }
 
 // isOtherIdentity reports whether an owner is the identity of someone other than the caller. Any

@@ -38,10 +38,15 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 	if f.err != nil {
 		return Loaded{}, f.err
 	}
-	if f.isSigned || len(f.digests) > 0 {
+	if f.hasSignatures || len(f.digests) > 0 {
 		return Loaded{}, errors.New("the signatures or the ZONEMD record of the file do not cover the typed records")
 	}
 	run.lenient = run.Lenient || f.summary.Form == zonefile.Legacy
+
+	marks, err := run.adaptToZone(ctx, f)
+	if err != nil {
+		return Loaded{}, err
+	}
 
 	start := time.Now()
 	var zone *draft.Zone
@@ -51,7 +56,8 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 			return record.Result{}, err
 		}
 
-		zone = &draft.Zone{Apex: apex, Flags: run.flags(), By: sourceAuthor(src), Pre: version.Still(apex), More: typed}
+		zone = &draft.Zone{Apex: apex, Flags: run.flags(), By: sourceAuthor(src), Pre: version.Still(apex)}
+		zone.More = slices.Concat(marks.Ops, typed)
 		if err := run.sendZones(ctx, src, f.summary, f.records, zone); err != nil {
 			return record.Result{}, err
 		}
@@ -71,8 +77,10 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 	run.reader.reportFindings(f.parsedFile)
 	loaded := LoadedZone(src, zone)
 	loaded.Took = f.duration + time.Since(start)
+	run.reportMarks(src, marks)
+	loaded.Err = marks.Finish(ctx, run.Proposer)
 
-	err = f.records.each(src.Path, run.reader.options(src), im.collectMixed(&loaded, zone.More))
+	err = f.records.each(src.Path, run.reader.options(src), im.collectMixed(&loaded, zone.More[len(marks.Ops):]))
 	if err != nil && run.Warn != nil {
 		run.Warn(zonefile.Warning{File: src.Path, What: "cannot compare the imported file with the typed records: " + err.Error()})
 	}

@@ -24,8 +24,13 @@ func (l *Loader) Import(ctx context.Context, s *store.Store, sources []Source, e
 	once := importer{loader: *l, store: s}
 	once.loader.IfAbsent = true
 	once.loader.Known = once.hasZone
+	once.loader.PlanMarks = once.planMarks
 
 	return once.loader.Load(ctx, sources, func(outcome Loaded) {
+		if outcome.Marks != nil {
+			outcome.Err = outcome.Marks.Finish(ctx, l.Proposer)
+		}
+
 		// This includes a zone that was created while its file was being sent.
 		if outcome.Unchanged {
 			outcome = once.reconsider(ctx, outcome)
@@ -63,6 +68,12 @@ func (im *importer) hasZone(apex record.Name) bool {
 	defer view.Close()
 	_, exists := view.FindZone(apex)
 	return exists
+}
+
+func (im *importer) planMarks(_ context.Context, apex record.Name, file *Traits) (*MarkPlan, error) {
+	view := im.store.View()
+	defer view.Close()
+	return file.PlanMarks(TargetIn(view, apex), MarkOptions{}), nil
 }
 
 // warnAboutHiddenRecords warns if a new zone hides records of its parent. auto_zone cannot know the

@@ -20,7 +20,7 @@ type FileZone struct {
 	marked *[]zonefile.RR // a pointer keeps the type comparable
 }
 
-// Marked returns the records for Loader.Marks. Files with marks have one zone.
+// Marked returns the records that a dump marks with an owner or a lease. Files with marks have one zone.
 func (z *FileZone) Marked() []zonefile.RR {
 	if z.marked == nil {
 		return nil

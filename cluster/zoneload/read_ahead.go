@@ -30,9 +30,7 @@ type readFile struct {
 	err      error // reason why it cannot be loaded
 	exists   bool  // its zone exists, so the file was not read
 	records  *recordBuffer
-	marked   []zonefile.RR          // with Loader.Marks
 	soa      map[record.Name][]byte // rdata, by apex in lower case
-	isSigned bool                   // it has an RRSIG record
 	duration time.Duration
 }
 
@@ -71,26 +69,19 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
 	// read may call collect twice for one file, so the records of the first pass are discarded.
 	f.records = new(recordBuffer)
-	f.marked = nil
 	f.soa = map[record.Name][]byte{}
 	var apex record.Name
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	return r.recordVersions(ctx, func(rr zonefile.RR) error {
-		switch rr.Type {
-		case record.TypeSOA:
+		if rr.Type == record.TypeSOA {
 			apex = rr.Owner
 			f.soa[apex.Lower()] = rr.Data
-		case record.TypeRRSIG:
-			f.isSigned = true
 		}
 		if rr.IsAutomatic() && r.KeepsAutomatic != nil && apex != "" {
 			var err error
 			if f.records.omitsAutomatic, err = keepsAutomatic(); err != nil {
 				return err
 			}
-		}
-		if r.Marks && rr.Mark != nil && !f.records.omits(&rr) {
-			f.marked = append(f.marked, rr)
 		}
 		if err := f.records.add(rr); err != nil || !ahead || f.records.fits() {
 			return err

@@ -43,22 +43,55 @@ type parsedFile struct {
 	warnings []zonefile.Warning // of the parser, at most zonefile.MaxFindings
 	omitted  int                // number of further warnings of the parser
 	report   *zonefile.Report   // result of the full check; nil: not checked
+
+	marked          []zonefile.RR
+	hasLocalRecords bool // see IsLocalType
+	hasSignatures   bool
+}
+
+// Traits are the properties of a file that decide how it replaces a zone.
+type Traits struct {
+	// IsTransfer means that the file ends with its SOA record again, and has no POOL, ALIAS or view
+	// record. It then says nothing about these (CompleteTransfer).
+	IsTransfer bool
+
+	marked        []zonefile.RR // the records that a dump marks with an owner or a lease
+	hasSignatures bool
+	hasDigest     bool
+}
+
+// HasMarks reports whether the file marks records with an owner or a lease.
+func (t *Traits) HasMarks() bool { return len(t.marked) > 0 }
+
+func (f *parsedFile) traits() Traits {
+	return Traits{
+		IsTransfer:    f.summary.EndsWithSOA && !f.hasLocalRecords,
+		marked:        f.marked,
+		hasSignatures: f.hasSignatures,
+		hasDigest:     len(f.digests) > 0,
+	}
 }
 
 // Read passes the records of a file to emit, which may be nil, and then reports the warnings. After
 // an error, the caller must discard the records.
 func (r *Reader) Read(src Source, emit func(zonefile.RR) error) error {
+	_, err := r.ReadZone(src, emit)
+	return err
+}
+
+// ReadZone is Read for a file that is to replace a zone. It also returns what that needs to know about the file.
+func (r *Reader) ReadZone(src Source, emit func(zonefile.RR) error) (Traits, error) {
 	f, err := r.parseForFindings(src, emit)
 	if err != nil {
 		r.reportParserWarnings(f) // they may explain the error
-		return err
+		return Traits{}, err
 	}
 
 	if err := r.checkDigests(f); err != nil {
-		return err
+		return Traits{}, err
 	}
 	r.reportFindings(f)
-	return nil
+	return f.traits(), nil
 }
 
 // Errors returns all errors of a file, whereas Read stops at the first. It returns none for a file
@@ -169,6 +202,11 @@ func (f *parsedFile) observe(emit func(zonefile.RR) error) func(zonefile.RR) err
 		if rr.Type == record.TypeZONEMD {
 			f.digests = append(f.digests, rr)
 		}
+		if rr.Mark != nil {
+			f.marked = append(f.marked, rr)
+		}
+		f.hasLocalRecords = f.hasLocalRecords || IsLocalType(rr.Type)
+		f.hasSignatures = f.hasSignatures || rr.Type == record.TypeRRSIG
 
 		if emit == nil {
 			return nil

@@ -15,13 +15,20 @@ type recordBuffer struct {
 	discarded bool            // there was not enough space
 
 	omitsAutomatic bool // see Loader.KeepsAutomatic
+
+	// These are set by adaptToZone, and may be nil.
+	completed *draft.Content   // replaces the records of the file
+	skipped   *draft.RecordSet // records of the file that are not loaded
 }
 
 // omits reports whether a record of the file is not loaded.
 func (b *recordBuffer) omits(rr *zonefile.RR) bool { return b.omitsAutomatic && rr.IsAutomatic() }
 
-// fits reports whether all records fit into one change.
-func (b *recordBuffer) fits() bool { return b.sorted == nil && !b.discarded }
+// fits reports whether packed has exactly the records to load, which then fit into one change.
+func (b *recordBuffer) fits() bool {
+	isAdapted := b.completed != nil || b.skipped != nil
+	return b.sorted == nil && !b.discarded && !isAdapted
+}
 
 func (b *recordBuffer) add(rr zonefile.RR) error {
 	switch {
@@ -56,6 +63,22 @@ func (b *recordBuffer) discardOnError(err error) {
 // each passes all records to fn, in canonical order if they are sorted. If they were discarded, it
 // reads the file again.
 func (b *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Record) error) error {
+	if b.skipped == nil {
+		return b.eachStored(path, o, fn)
+	}
+	return b.eachStored(path, o, func(r draft.Record) error {
+		if b.skipped.Has(r.Owner, r.Type, r.Data) {
+			return nil
+		}
+		return fn(r)
+	})
+}
+
+// eachStored is each, including the skipped records.
+func (b *recordBuffer) eachStored(path string, o zonefile.Options, fn func(draft.Record) error) error {
+	if b.completed != nil {
+		return draft.EachRecord(b.completed.RRsets(), fn)
+	}
 	if b.sorted != nil {
 		b.discardOnError(b.sorted.Sort())
 	}

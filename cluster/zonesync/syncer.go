@@ -42,7 +42,7 @@ func (s *Syncer) Plan(ctx context.Context, sources []zoneload.Source) (*Plan, er
 	paths := map[record.Name]string{}
 	records := 0
 
-	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true, Marks: true}
+	loader := zoneload.Loader{Lenient: s.Lenient, Warn: s.Warn, Check: true}
 	err := loader.Read(ctx, sources, func(z zoneload.FileZone, err error) error {
 		if err != nil {
 			invalid = append(invalid, err)

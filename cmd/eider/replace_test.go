@@ -72,7 +72,7 @@ func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
 	}{
 		{"restore --yes --zone b.test " + backup, true},
 		{"restore --yes --zone a.test " + backup, false},
-		{"zone load --with-owners b.test=" + n.file(zoneStart+"; owner=git\nnew A 192.0.2.4\n"), false},
+		{"zone load --with-owners b.test=" + n.file(zoneStart+"; owner=git\nnew A 192.0.2.4\n"), true},
 		{"zone set b.test zonemd=sha384 --confirm 1h", true},
 		{"zone set b.test zonemd=sha384", false},
 		{"zone set a.test parent=off dnssec=on", false},
@@ -82,7 +82,7 @@ func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
 		number := printedChange(out)
 		require.Equal(t, tt.hasNumber, number != "", "whether %s prints a change number: %s", tt.command, out)
 		if tt.hasNumber {
-			n.must("eider undo " + number)
+			n.must("eider undo --force=owner " + number)
 			left := difference(before, n.records())
 			assert.Empty(t, left, "the undo of %s leaves %s", tt.command, left)
 		}

@@ -326,8 +326,13 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 
 // ownAdded makes the writer the owner of served records of an RRset, as an OpReplaceRRset would.
 func (ar *attributeRules) ownAdded(ref rrsetRef, data [][]byte) error {
+	current := ar.attributes.readOwnership(ref)
+	if ar.level >= record.NewClaimLevel { // an owner that the load itself has set needs no warning
+		data = slices.DeleteFunc(slices.Clone(data), func(d []byte) bool { return current.Of(ref.t, d).Excludes(ar.ch.writer.ID) })
+	}
+
 	op := record.Op{Kind: record.OpReplaceRRset, Owner: ref.ownerName(), Data: data}
-	return ar.assignOwnership(ref, &op, ar.attributes.readOwnership(ref), servedOnly)
+	return ar.assignOwnership(ref, &op, current, servedOnly)
 }
 
 // ownFormerlyGenerated is ownLoaded for the addresses that replace a POOL or an ALIAS. They count as

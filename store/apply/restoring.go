@@ -21,11 +21,15 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 	hasOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0
 	isAllowed := ar.ch.restoring || (hasOnlyOwnership && !ar.ch.writer.Limited)
 	hasValidType := op.Type == 0 || !op.Type.Meta() || op.Type.Local() // 0 selects a retained version
-	if !isAllowed || op.Flags != 0 || !hasValidType {
+	isForNewRecords := op.Flags == record.OpIfAbsent && !ar.ch.restoring && ar.level >= record.NewClaimLevel
+	if !isAllowed || (op.Flags != 0 && !isForNewRecords) || !hasValidType {
 		return refuse(record.ReasonBadNote, op.Kind)
 	}
 
 	ref, err := ar.ch.resolveSet(op)
+	if err != nil && isForNewRecords { // the load was skipped, since its zone was deleted
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -49,6 +53,9 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 		}
 	}
 
+	if isForNewRecords {
+		return ar.claimNewRecords(ref, a.Claims)
+	}
 	if !ar.ch.restoring {
 		return ar.setOwnership(ref, a.Claims)
 	}

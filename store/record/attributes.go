@@ -88,6 +88,21 @@ func SetClaim(zone, name Name, t Type, c Claim) Op {
 	return Op{Kind: OpAttributes, Zone: zone, Owner: name, Type: t, Data: [][]byte{{}, Claims{c}.Append(nil)}}
 }
 
+// ClaimIfNew is SetClaim for a record that the same change adds, and has no effect on any other. Such a
+// record takes nothing from anybody, so it can get any owner without an override. The node that
+// accepts the change checks whether its caller may act as that owner.
+func ClaimIfNew(zone, name Name, t Type, c Claim) Op {
+	return SetClaim(zone, name, t, c).WithFlags(OpIfAbsent)
+}
+
+// IsClaimIfNew reports whether o is a result of ClaimIfNew.
+func (o *Op) IsClaimIfNew() bool { return o.Kind == OpAttributes && o.HasFlag(OpIfAbsent) }
+
+// HasClaimsIfNew reports whether c has a result of ClaimIfNew.
+func (c *Change) HasClaimsIfNew() bool {
+	return slices.ContainsFunc(c.Ops, func(op Op) bool { return op.IsClaimIfNew() })
+}
+
 // Attributes is the inverse of SetAttributes.
 func (o *Op) Attributes() (Attributes, error) {
 	if len(o.Data) == 0 {

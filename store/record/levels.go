@@ -238,6 +238,8 @@ const (
 	// DormantGrantsLevel is the feature level from which the access rules of a deleted zone grant
 	// nothing until that zone returns.
 	DormantGrantsLevel = Level15
+	// NewClaimLevel is the feature level that ClaimIfNew requires.
+	NewClaimLevel = Level15
 	// ViewKeysLevel is the feature level of views that TSIG keys select.
 	ViewKeysLevel = Level15
 )

@@ -72,6 +72,11 @@ func (c *Change) maxSize() int {
 	if c.requiresValidationPolicy() || c.Marked(OpRestoring) {
 		return MaxValidatedChange
 	}
+
+	// The owners of a dump must arrive with its records, or one undo would not reverse the load.
+	if c.HasClaimsIfNew() {
+		return MaxValidatedChange
+	}
 	return MaxChange
 }
 

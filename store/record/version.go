@@ -56,6 +56,9 @@ func (c *Change) version() uint16 {
 		if op.Kind == OpReencrypt {
 			required = max(required, ReencryptLevel)
 		}
+		if op.IsClaimIfNew() {
+			required = max(required, NewClaimLevel)
+		}
 		if op.isPartialOverride() {
 			required = max(required, Level7)
 		}

@@ -4,18 +4,23 @@ import "slices"
 
 // File returns the content of a dump. The owners and leases of its records are their marks.
 func (z Zone) File() Zone {
-	file := Zone{z.Clone().Records, map[Set]string{}}
+	file := Zone{z.Frozen().Records, map[Set]string{}}
 	file.remove(func(_ Record, v Value) bool { return v.Disabled })
 	return file
 }
 
-// Load replaces the served records by those of a file. Only new records go to w.
+// Load replaces the served records by those of a file. New records get the owners and leases
+// of their marks, and otherwise go to w.
 func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
 	next := z.Clone()
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 
 	for r, line := range file.Records {
 		v := z.Records[r]
+		if v.TTL == 0 {
+			v.Owner = line.Owner
+			v.Lease = line.Lease.clone()
+		}
 		isServed := v.TTL != 0 && !v.Disabled
 		if !isServed && v.Owner == "" && r.View == "" {
 			v.Owner = w.Owner
@@ -121,10 +126,15 @@ func (z Zone) Restore(backup Zone) Zone {
 func (z Zone) Frozen() Zone {
 	z = z.Clone()
 	for r, v := range z.Records {
-		if v.Lease != nil {
-			v.Lease = &Lease{v.Lease.End}
-			z.Records[r] = v
-		}
+		v.Lease = v.Lease.clone()
+		z.Records[r] = v
 	}
 	return z
+}
+
+func (l *Lease) clone() *Lease {
+	if l == nil {
+		return nil
+	}
+	return &Lease{l.End}
 }

@@ -3,7 +3,6 @@ package zonecmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"runtime/debug"
 	"strings"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -23,10 +21,9 @@ import (
 )
 
 func loadZones(c *cli.Context) error {
-	excludesOwners := c.IsSet("from-primary") || c.IsSet("owner") || c.IsSet("confirm")
 	switch {
-	case c.Bool("with-owners") && excludesOwners:
-		return cmdline.Errorf(c, "--with-owners cannot be combined with --from-primary, --owner or --confirm")
+	case c.IsSet(flagWithOwners) && c.IsSet("from-primary"):
+		return cmdline.Errorf(c, "--with-owners cannot be combined with --from-primary")
 	case c.IsSet("from-primary"):
 		return loadFromPrimary(c)
 	case c.IsSet("key"), c.IsSet("ca-file"):
@@ -38,10 +35,6 @@ func loadZones(c *cli.Context) error {
 		return err
 	}
 
-	if c.Bool("with-owners") && !c.Bool("quiet") {
-		output.Notice(c, "zone load: note: comments and disabled records are not loaded; "+
-			"to restore them, use a backup: eider restore --zone ZONE FILE")
-	}
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 		return loadFiles(ctx, c, node, sources)
 	})
@@ -64,7 +57,10 @@ func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources
 			if loaded.Change == 0 && output.DryRunOf(c) == nil {
 				loaded.Change = numbers.of(ctx, &loaded)
 			}
-			loaded.Err = restoreOrIgnoreMarks(ctx, c, node, &loaded)
+		}
+		if loaded.Marks != nil && loaded.Marks.NeedsFurtherChanges() {
+			loaded.Change = 0 // no single undo reverses all changes
+			loaded.Err = loaded.Marks.Finish(ctx, node)
 		}
 		if loaded.Err != nil {
 			lastPrinted = loaded.Err
@@ -108,30 +104,13 @@ func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zo
 		Progress:       printProgress,
 		Signing:        output.SigningProgress(c),
 		KeepsAutomatic: automaticPTRKeeper(ctx, node),
-		Marks:          true,
+		PlanMarks:      markPlanner(c, node),
+		Current:        localRecordsReader(node),
 	}
 	if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 		loader.Held = (&zoneload.VersionReader{Node: node}).Held
 	}
 	return loader
-}
-
-// restoreOrIgnoreMarks gives the records of a loaded zone the owners and leases with which its file
-// marks them. Without --with-owners, it only warns.
-func restoreOrIgnoreMarks(ctx context.Context, c *cli.Context, node *client.Client, loaded *zoneload.Loaded) error {
-	if len(loaded.Marked) == 0 {
-		return nil
-	}
-	if !c.Bool("with-owners") {
-		output.Warning(c, "%s: ignored the owners and leases with which the file marks %s; to restore them, use --with-owners",
-			loaded.Source.Path, operator.Count(len(loaded.Marked), "record"))
-		return nil
-	}
-
-	if err := restoreMarks(ctx, c, node, loaded); err != nil {
-		return fmt.Errorf("zone %s was loaded, but some records lack their owners and leases: %w", loaded.Zone, err)
-	}
-	return nil
 }
 
 // loadGCPercent reduces garbage collection (GOGC) while loading up to maxFilesForGCPercent files:

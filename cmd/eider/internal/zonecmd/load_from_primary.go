@@ -89,10 +89,10 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 		return exit.QuietError{}
 	}
 
-	if zonereplace.IsSigned(content) && !loaded.Unchanged {
+	if zoneload.IsSigned(content) && !loaded.Unchanged {
 		// A zone that the cluster signs has a status, and ignores the signatures of a load.
 		if _, err := node.DNSSEC(ctx, apex); err != nil {
-			zonereplace.WarnForeignSignatures(output.Warner(c), content)
+			zoneload.WarnForeignSignatures(output.Warner(c), content)
 		}
 	}
 	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})

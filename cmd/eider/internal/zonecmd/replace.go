@@ -28,7 +28,12 @@ const flagFromTransfer = "from-transfer"
 // newReplacer returns a replacer with the options of the command line.
 func newReplacer(c *cli.Context) *zonereplace.Replacer {
 	return &zonereplace.Replacer{
-		Options: zonereplace.Options{FromTransfer: c.Bool(flagFromTransfer), Lenient: c.Bool(option.Lenient), Change: option.OfChange(c)},
+		Options: zonereplace.Options{
+			FromTransfer: c.Bool(flagFromTransfer),
+			Lenient:      c.Bool(option.Lenient),
+			Change:       option.OfChange(c),
+			Marks:        markOptions(c),
+		},
 		Warnf:   output.Warner(c),
 		Signing: output.SigningProgress(c),
 	}
@@ -105,7 +110,7 @@ func (r *replacement) replace(ctx context.Context, file *zonereplace.File) (out 
 	c := r.c
 	next := file.Content
 	replacer := newReplacer(c)
-	plan, err := replacer.Plan(ctx, r.node, r.current, next, r.generated)
+	plan, err := replacer.Plan(ctx, r.node, r.current, file, r.generated)
 	if err != nil {
 		return out, err
 	}

@@ -2,13 +2,13 @@ package zonereplace
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
-	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -23,10 +23,10 @@ type Text struct {
 // File is a parsed Text.
 type File struct {
 	Content     *draft.Content
-	Warnings    []string      // those that were reported, without their positions
-	lastRecord  int           // line of the last record outside of included files
-	marked      []zonefile.RR // those that a dump marks with an owner or a lease
-	InheritsTTL bool          // a record states no TTL
+	Warnings    []string // those that were reported, without their positions
+	lastRecord  int      // line of the last record outside of included files
+	traits      zoneload.Traits
+	InheritsTTL bool // a record states no TTL
 }
 
 // Read parses a text, and reports its warnings. For acceptsWrongDigest, see zoneload.Reader.
@@ -48,16 +48,12 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 		},
 	}
 
-	err := reader.Read(src, func(rr zonefile.RR) error {
+	traits, err := reader.ReadZone(src, func(rr zonefile.RR) error {
 		if rr.File == text.Path {
 			file.lastRecord = max(file.lastRecord, rr.Line)
 		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
-		if rr.Mark != nil && !rr.IsAutomatic() && record.Claimable(rr.Type, rr.Owner.Equal(text.Apex)) {
-			rr.Data = bytes.Clone(rr.Data)
-			file.marked = append(file.marked, rr)
-		}
 		if rr.IsAutomatic() {
 			file.Content.MarkAutomatic(rr.Owner, rr.Data)
 		}
@@ -70,6 +66,8 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 		return nil, err
 	}
 
+	file.traits = traits
+	file.traits.IsTransfer = traits.IsTransfer || r.FromTransfer
 	if r.FromTransfer {
 		switch isCertain, err := checkTransferEnd(text.Data, file.lastRecord); {
 		case err != nil:
@@ -83,53 +81,44 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 	return file, file.Content.Check()
 }
 
-// skipEndedLeases removes the records from a file that it marks with an expired lease, and that the zone
-// lacks. They would return as permanent records. It only warns of those that the user may have edited, and
-// of the other marked records that are new.
-func (r *Replacer) skipEndedLeases(file *File, current *draft.Content, generated draft.Generated) {
-	if len(file.marked) == 0 {
-		return
+// planMarks decides what the marks of a file do to its zone, and removes the records whose leases have ended.
+func (r *Replacer) planMarks(ctx context.Context, node *client.Client, current *draft.Content, file *File) (*zoneload.MarkPlan, error) {
+	if !file.traits.HasMarks() {
+		return &zoneload.MarkPlan{}, nil
+	}
+	target, err := zoneload.FetchTarget(ctx, node, file.Content.Apex(), &file.traits)
+	if err != nil {
+		return nil, err
 	}
 
-	existing := map[rrsetKey][][]byte{}
+	// A lease may have ended since current was read, for example in an editor. Its line is no new record.
+	var known draft.RecordSet
+	hasSource := map[record.Name]bool{}
 	for set := range current.RRsets() {
-		existing[rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)}] = set.Data
-	}
-
-	isSealed := file.Content.IsSealed(generated)
-	now := time.Now().Unix()
-	var ended draft.RecordSet
-	var skipped, unmarked []string
-	for _, rr := range file.marked {
-		key := rrsetKey{rr.Owner.Lower(), zonefile.TypeString(rr.Type)}
-		text := fmt.Sprintf("%s %s in line %d", rr.Owner, key.rrtype, rr.Line)
-		mayBeEdited := rr.Mark.WholeRRset && len(existing[key]) > 0
-		hasExpired := rr.Mark.Expires != 0 && rr.Mark.Expires <= now
-		switch {
-		case record.HasRData(rr.Type, existing[key], rr.Data):
-		case !hasExpired || isSealed || mayBeEdited:
-			unmarked = append(unmarked, text)
-		default:
-			ended.Add(rr.Owner, rr.Type, rr.Data)
-			skipped = append(skipped, text)
+		if set.Type.IsAddressSource() {
+			hasSource[set.Owner.Lower()] = true
+		}
+		for _, data := range set.Data {
+			known.Add(set.Owner, set.Type, data)
 		}
 	}
-	file.Content.Remove(&ended)
+	lookup := target.Lookup
+	target.Lookup = func(rr *zonefile.RR) (record.Claim, bool) {
+		ownership, exists := lookup(rr)
+		isGenerated := rr.Type.Address() && hasSource[rr.Owner.Lower()]
+		return ownership, exists || (known.Has(rr.Owner, rr.Type, rr.Data) && !isGenerated)
+	}
 
-	const maxListed = 5
-	if len(skipped) > 0 {
-		r.Warnf("skipped records whose lease in the file has expired, and that the zone lacks: %s; to add one permanently, remove its mark",
-			phrase.ListFirst(skipped, maxListed, ", "))
+	plan := file.traits.PlanMarks(target, r.Marks)
+	file.Content.Remove(&plan.Ended)
+	for _, text := range plan.Warnings {
+		r.Warnf("%s", text)
 	}
-	if len(unmarked) > 0 {
-		r.Warnf("these new records do not get the lease or owner with which the file marks them: %s; "+
-			"they are permanent, and a DHCP server cannot update them until you remove them",
-			phrase.ListFirst(unmarked, maxListed, ", "))
-	}
+	return plan, nil
 }
 
 // WarnTooMany warns of RRsets with more records than BIND accepts, unless the warning is in printed.
-func WarnTooMany(warnf Warnf, content *draft.Content, printed []string) {
+func WarnTooMany(warnf zoneload.Warnf, content *draft.Content, printed []string) {
 	for set := range content.RRsets() {
 		if len(set.Data) <= zonefile.MaxRecordsPerType {
 			continue

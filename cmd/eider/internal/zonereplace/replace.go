@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/dryrun"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -22,16 +23,14 @@ type Options struct {
 	FromTransfer bool // keep what a transfer cannot have: pools, ALIAS records, views, owners and leases
 	Lenient      bool // accept records that violate DNS rules
 	Change       operator.ChangeOptions
+	Marks        zoneload.MarkOptions
 }
-
-// Warnf reports a warning.
-type Warnf func(format string, a ...any)
 
 // Replacer has the steps of a replacement: Read, CatchUp, Complete, Plan, and then Preview or Apply.
 type Replacer struct {
 	Options
 
-	Warnf   Warnf
+	Warnf   zoneload.Warnf
 	Signing func(progress string) // see draft.Sender
 }
 
@@ -58,6 +57,8 @@ type Result struct {
 type Plan struct {
 	Draft   *draft.Draft
 	Summary Result // with the serial before the change
+
+	marks *zoneload.MarkPlan
 }
 
 // dryRunPatience is the time for which a dry run waits for a quorum.
@@ -82,37 +83,41 @@ func (r *Replacer) CatchUp(ctx context.Context, node *client.Client, apex record
 	return err
 }
 
-// Complete returns the content that a file gives the zone, and warns if that lacks pools, ALIAS records
-// or views. An edited dump does not need it, since the user has seen these records.
-func (r *Replacer) Complete(current *draft.Content, file *File, generated draft.Generated) (next *draft.Content, err error) {
-	r.skipEndedLeases(file, current, generated)
-
-	next = file.Content
-	if r.FromTransfer {
-		if next, err = r.completeTransfer(current, next, generated); err != nil {
-			return nil, err
-		}
+// Complete returns the content that a file gives the zone. It completes a transfer, and warns if another
+// file lacks pools, ALIAS records or views. An edited dump does not need it, since the user has seen these.
+func (r *Replacer) Complete(current *draft.Content, file *File, generated draft.Generated) (*draft.Content, error) {
+	if file.traits.IsTransfer {
+		return zoneload.CompleteTransfer(current, file.Content, generated, r.Warnf)
 	}
-	r.warnRemovedLocalRRsets(current, next)
-	return next, nil
+	zoneload.WarnRemovedLocalRRsets(current, file.Content, r.Warnf)
+	return file.Content, nil
 }
 
-// Plan computes the difference between two versions of a zone.
-func (r *Replacer) Plan(ctx context.Context, node *client.Client, current, next *draft.Content, generated draft.Generated) (Plan, error) {
+// Plan computes the difference between a zone and a file.
+func (r *Replacer) Plan(ctx context.Context, node *client.Client, current *draft.Content, file *File, generated draft.Generated,
+) (Plan, error) {
+	marks, err := r.planMarks(ctx, node, current, file)
+	if err != nil {
+		return Plan{}, err
+	}
+
+	next := file.Content
 	d := r.draftReplacement(current, next, generated)
-	if r.FromTransfer {
-		var err error
+	r.FromTransfer = file.traits.IsTransfer
+	if r.FromTransfer && !file.traits.HasMarks() {
 		if d.More, err = r.inheritOwnership(ctx, node, d.Diff); err != nil {
 			return Plan{}, err
 		}
 	}
+	marks.AddTo(d)
+
 	if d.Diff.Empty() && !generated.Signatures {
 		r.warnInvalidSOASignature(current)
 	}
 
 	summary := Result{Zone: next.Apex().String(), Status: "OK", Serial: current.Serial()}
 	summary.Removed, summary.Added = d.Diff.Count()
-	return Plan{Draft: d, Summary: summary}, nil
+	return Plan{Draft: d, Summary: summary, marks: marks}, nil
 }
 
 // Preview applies a plan to a sandbox. Its result is also valid with the error of a refusal.
@@ -124,11 +129,13 @@ func (r *Replacer) Preview(ctx context.Context, node *client.Client, plan Plan) 
 
 	out.Preview, err = dryrun.InSandbox(ctx, node, func(sandbox *client.Client) error {
 		res, whole, err := r.commitReplacement(ctx, sandbox, plan.Draft)
-		if err == nil {
-			out.Whole = whole
-			out.Note = res.Reason
+		if err != nil {
+			return err
 		}
-		return err
+
+		out.Whole = whole
+		out.Note = res.Reason
+		return plan.marks.Finish(ctx, sandbox)
 	})
 	return out, err
 }
@@ -168,7 +175,11 @@ func (r *Replacer) Apply(ctx context.Context, node *client.Client, plan Plan) (R
 	for _, z := range res.Zones {
 		out.Serial = z.Serial
 	}
-	return out, nil
+
+	if plan.marks.NeedsFurtherChanges() {
+		out.Change = 0 // no single undo reverses all changes
+	}
+	return out, plan.marks.Finish(ctx, node)
 }
 
 // draftReplacement returns the difference between two versions of a zone. It warns if it omits

@@ -1,12 +1,9 @@
-package zonereplace
+package zoneload
 
 import (
-	"bytes"
 	"cmp"
-	"fmt"
 	"math"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,11 +18,38 @@ import (
 )
 
 // A zone transfer has the records that a secondary serves: addresses instead of a POOL or an ALIAS,
-// and no views or attributes. `zone replace --from-transfer` completes it from the zone before it
-// computes the difference, so that nodes receive only ordinary operations.
+// and no views or attributes. CompleteTransfer completes it from the zone before it replaces that zone,
+// so that nodes receive only ordinary operations.
 
 // maxListedNames is the number of names that a warning about a replacement lists.
 const maxListedNames = 5
+
+// Warnf reports a warning.
+type Warnf func(format string, a ...any)
+
+// IsLocalType reports whether a transfer cannot have records of a type: POOL, ALIAS and those of views.
+func IsLocalType(t record.Type) bool { return t.IsAddressSource() || t == record.TypeView }
+
+// CompleteTransfer returns the content of a transfer with the POOL, ALIAS and view records of the current
+// zone, and without the records that the cluster generates from them.
+func CompleteTransfer(current, transfer *draft.Content, generated draft.Generated, warnf Warnf) (*draft.Content, error) {
+	next, err := (&transferCompleter{warnf}).complete(current, transfer, generated)
+	if err != nil {
+		return nil, err
+	}
+
+	names := removedLocalNames(current, next)
+	for _, t := range [...]record.Type{record.TypePool, record.TypeAlias} { // removeDisplaced has warned of views
+		if len(names[t]) > 0 {
+			warnf("the file removes the %s records at %s, since the transfer has a CNAME record there or a DNAME record above",
+				zonefile.TypeString(t), joinNames(names[t]))
+		}
+	}
+	return next, nil
+}
+
+// transferCompleter has the steps of CompleteTransfer.
+type transferCompleter struct{ warnf Warnf }
 
 // localRRsets are the POOL, ALIAS and VIEW RRsets of a zone, by their lower-case names.
 type localRRsets map[record.Name][]record.RRset
@@ -34,7 +58,7 @@ type localRRsets map[record.Name][]record.RRset
 func missingLocalRRsets(current, next *draft.Content) localRRsets {
 	missing := localRRsets{}
 	for set := range current.RRsets() {
-		if set.Type.IsAddressSource() || set.Type == record.TypeView {
+		if IsLocalType(set.Type) {
 			missing[set.Owner.Lower()] = append(missing[set.Owner.Lower()], set)
 		}
 	}
@@ -67,32 +91,33 @@ func (l localRRsets) source(name record.Name) (record.RRset, bool) {
 	return record.RRset{}, false
 }
 
-// warnRemovedLocalRRsets warns for each kind of local RRset that a replacement removes.
-func (r *Replacer) warnRemovedLocalRRsets(current, next *draft.Content) {
+// removedLocalNames returns the names of the local RRsets that a replacement removes, by their type.
+func removedLocalNames(current, next *draft.Content) map[record.Type][]string {
 	names := map[record.Type][]string{}
 	for _, sets := range missingLocalRRsets(current, next) {
 		for _, set := range sets {
 			names[set.Type] = append(names[set.Type], set.Owner.String())
 		}
 	}
-	advice := "; if the file is a zone transfer, which cannot have them, --from-transfer keeps them"
-	if r.FromTransfer {
-		advice = ", since the transfer has a CNAME record there or a DNAME record above"
-		delete(names, record.TypeView) // removeDisplaced has warned
-	}
+	return names
+}
+
+// WarnRemovedLocalRRsets warns for each kind of local RRset that a file removes which is no transfer.
+func WarnRemovedLocalRRsets(current, next *draft.Content, warnf Warnf) {
+	names := removedLocalNames(current, next)
 	for _, kind := range []struct {
 		t    record.Type
 		what string
 	}{{record.TypePool, "POOL records"}, {record.TypeAlias, "ALIAS records"}, {record.TypeView, "records of views"}} {
 		if list := names[kind.t]; len(list) > 0 {
-			r.Warnf("the file removes the %s at %s%s", kind.what, r.joinNames(list), advice)
+			slices.Sort(list)
+			warnf("the file removes the %s at %s; if the file is a zone transfer, which cannot have them, --from-transfer keeps them",
+				kind.what, phrase.ListFirst(list, maxListedNames, " "))
 		}
 	}
 }
 
-// completeTransfer returns the content of a transfer with the local RRsets of the zone, and without
-// the records that the cluster generates from them.
-func (r *Replacer) completeTransfer(current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (r *transferCompleter) complete(current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	kept := missingLocalRRsets(current, transfer)
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
@@ -131,7 +156,7 @@ func (r *Replacer) completeTransfer(current, transfer *draft.Content, generated 
 
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
 // below a new DNAME and, in a signed zone, those of views whose default records are gone.
-func (r *Replacer) removeDisplaced(l localRRsets, current, transfer *draft.Content, signed bool) {
+func (r *transferCompleter) removeDisplaced(l localRRsets, current, transfer *draft.Content, signed bool) {
 	newDNAMEs := map[record.Name]bool{}
 	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
@@ -170,9 +195,9 @@ func (r *Replacer) removeDisplaced(l localRRsets, current, transfer *draft.Conte
 	}
 
 	if len(changed) > 0 {
-		r.Warnf("the file removes records of views at %s, "+
+		r.warnf("the file removes records of views at %s, "+
 			"since the transfer lacks their default records or has a DNAME record above",
-			r.joinNames(changed))
+			joinNames(changed))
 	}
 }
 
@@ -189,14 +214,10 @@ func hasDefaultFor(t record.Type, types []record.Type, hasSource bool) bool {
 	return slices.Contains(types, t) || (t.Address() && hasSource)
 }
 
-// joinNames sorts names, and returns the first ones for a warning. For a transfer it returns all, since
-// the user cannot find them in the file.
-func (r *Replacer) joinNames(names []string) string {
+// joinNames sorts names, and returns all of them for a warning, since the user cannot find them in a transfer.
+func joinNames(names []string) string {
 	slices.Sort(names)
-	if r.FromTransfer {
-		return strings.Join(names, " ")
-	}
-	return phrase.ListFirst(names, maxListedNames, " ")
+	return strings.Join(names, " ")
 }
 
 func addRRset(to *draft.Content, set record.RRset) (err error) {
@@ -211,7 +232,7 @@ func addRRset(to *draft.Content, set record.RRset) (err error) {
 
 // warnOtherAddresses warns if a transfer has addresses that the POOL of their name does
 // not list, or that its ALIAS does not serve, since that record may have been changed.
-func (r *Replacer) warnOtherAddresses(source, addresses record.RRset, served *draft.RecordSet) {
+func (r *transferCompleter) warnOtherAddresses(source, addresses record.RRset, served *draft.RecordSet) {
 	var listed []netip.Addr
 	if source.Type == record.TypePool {
 		pool, _ := record.ParsePool(string(source.Data[0])) // the node has accepted it
@@ -224,39 +245,10 @@ func (r *Replacer) warnOtherAddresses(source, addresses record.RRset, served *dr
 		}
 	}
 	if len(others) > 0 {
-		r.Warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
+		r.warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
 			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "),
 			suggest.Command("eider record show %v", source.Owner))
 	}
-}
-
-// A complete transfer ends with a second SOA record (RFC 5936, section 2.2). Zone files and the output
-// of `dig +onesoa` lack it, so only the comments of dig and kdig tell them from one that broke off.
-var (
-	transferHeader  = regexp.MustCompile(`(?mi)^(; <<>> DiG .*|;; AXFR for .*)`)
-	transferSummary = regexp.MustCompile(`(?m)^;; XFR size: `)
-	soaLine         = regexp.MustCompile(`(?mi)^[^;\n]*\s(SOA|TYPE6)\s`)
-	directiveLine   = regexp.MustCompile(`(?m)^[$@]`)
-)
-
-// checkTransferEnd returns an error if a file shows that its transfer broke off. lastRecord is the line
-// of its last record, apart from a repeated SOA record. isCertain is false if the file may be incomplete
-// anyway. The parser has already refused a file whose error messages show this.
-func checkTransferEnd(text []byte, lastRecord int) (isCertain bool, err error) {
-	end := text
-	for range lastRecord {
-		_, end, _ = bytes.Cut(end, []byte("\n"))
-	}
-	if soaLine.Match(end) || transferSummary.Match(end) {
-		return true, nil
-	}
-	header := string(transferHeader.Find(text))
-	omitsSummary := strings.Contains(header, "+nostat") || strings.Contains(header, "+noall")
-	if header == "" || (strings.Contains(header, "+one") && omitsSummary) {
-		return directiveLine.Match(text), nil
-	}
-	return false, fmt.Errorf("the transfer is incomplete: no final SOA record follows line %d; "+
-		"transfer the zone again or, if you have shortened the file yourself, repeat the SOA record at its end", lastRecord)
 }
 
 // IsSigned reports whether the SOA record of a zone has signatures.
@@ -264,7 +256,7 @@ func IsSigned(zone *draft.Content) bool { return len(zone.AtApex(record.TypeSOA)
 
 // adaptSignatures returns a completed transfer without its DNSSEC records if they would be invalid in a
 // zone that is unsigned so far. It warns whenever the zone and the transfer are signed differently.
-func (r *Replacer) adaptSignatures(current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (r *transferCompleter) adaptSignatures(current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	apex := current.Apex()
 	advice := "remove its DS record from the parent zone, or sign it with `" +
 		suggest.Command("eider zone set %v dnssec=on", apex) + "` and replace the DS record"
@@ -275,15 +267,15 @@ func (r *Replacer) adaptSignatures(current, next *draft.Content, generated draft
 	case IsSigned(current) == IsSigned(next):
 		return next, nil
 	case IsSigned(current):
-		r.Warnf("%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
+		r.warnf("%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
 		return next, nil
 	}
 	obstacle := signatureObstacle(current, next, generated)
 	if obstacle == "" {
-		WarnForeignSignatures(r.Warnf, next)
+		WarnForeignSignatures(r.warnf, next)
 		return next, nil
 	}
-	r.Warnf("%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
+	r.warnf("%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
 		apex, obstacle, advice)
 	unsigned := draft.New(apex, draft.Bounds{})
 	for set := range (draft.Generated{Signatures: true, Digest: true}).Without(apex, next.RRsets()) {
@@ -292,7 +284,7 @@ func (r *Replacer) adaptSignatures(current, next *draft.Content, generated draft
 		}
 	}
 	if !generated.Digest && len(next.AtApex(record.TypeZONEMD).Data) > 0 {
-		r.Warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
+		r.warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
 	}
 	return unsigned, nil
 }
@@ -328,7 +320,7 @@ func firstExpiration(zone *draft.Content, now time.Time) time.Time {
 // signatureObstacle returns the reason why the signatures of next would be invalid, or "".
 func signatureObstacle(current, next *draft.Content, generated draft.Generated) string {
 	for set := range next.RRsets() {
-		if set.Type.IsAddressSource() || set.Type == record.TypeView {
+		if IsLocalType(set.Type) {
 			return "they do not cover the POOL, ALIAS or view records at " + set.Owner.String()
 		}
 	}
@@ -342,15 +334,15 @@ func signatureObstacle(current, next *draft.Content, generated draft.Generated) 
 }
 
 // warnDroppedKeys names the keys of a transfer that a zone which the cluster signs does not have.
-func (r *Replacer) warnDroppedKeys(current, transfer *draft.Content) {
+func (r *transferCompleter) warnDroppedKeys(current, transfer *draft.Content) {
 	const t = record.TypeDNSKEY
 	var tags []string
 	for _, key := range record.WithoutRData(t, transfer.AtApex(t).Data, current.AtApex(t).Data) {
 		tags = append(tags, strconv.Itoa(int(dnssec.KeyTag(key))))
 	}
 	if len(tags) > 0 {
-		r.Warnf("the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
+		r.warnf("the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
 			"compare the DS record in the parent zone with `%s`",
-			current.Apex(), r.joinNames(tags), suggest.Command("eider dnssec ds %v", current.Apex()))
+			current.Apex(), joinNames(tags), suggest.Command("eider dnssec ds %v", current.Apex()))
 	}
 }
