@@ -377,4 +377,5 @@ type WireRRset struct {
 	Claims []byte   `json:"claims,omitempty"` // record.Claims
 
 	Generated [][]byte `json:"generated,omitempty"` // the part of Data that has record.ClassGenerated
+	Static    [][]byte `json:"static,omitempty"`    // the VIEW records that cannot be hosts, since no rule for updates covers them
 }

@@ -13,6 +13,7 @@ import (
 type Omissions struct {
 	NotUndone   []string `json:"not_undone,omitempty"`   // RRsets and settings that stay as they are because of later changes
 	OtherOwners int      `json:"other_owners,omitempty"` // number of records that a rollback leaves alone because of their owners
+	Hosts       int      `json:"hosts,omitempty"`        // number of records of hosts in views that a rollback keeps
 	EndedLeases int      `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
 	Incomplete  bool     `json:"incomplete,omitempty"`   // the history lacks changes of attributes that a rollback should revert
 
@@ -132,6 +133,9 @@ func (om *Omissions) note() string {
 	if om.OtherOwners > 0 {
 		notes = append(notes, fmt.Sprintf("records of other owners that were not rolled back: %d; "+
 			"to include them, use --owner NAME or --force", om.OtherOwners))
+	}
+	if om.Hosts > 0 {
+		notes = append(notes, fmt.Sprintf("records of hosts in views that were kept: %d", om.Hosts))
 	}
 	if om.EndedLeases > 0 {
 		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", om.EndedLeases))

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Rollback returns the plan that restores the records of a zone as they last were at a serial, with
 // their attributes. Unless force is set, records that have or had another owner than the given one
-// stay as they are. The caller adds the owner and the override to the change.
+// stay as they are. Hosts of views always stay. The caller adds the owner and the override to the change.
 func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
 	vs := versionsWith(r.View, zone, serial)
 	plan, err := r.planRollback(vs, serial, owner, force)
@@ -58,7 +59,7 @@ func (r *Restorer) planRollback(vs *versions, serial uint32, owner record.OwnerI
 // rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
 // first returns to the base of that state.
 func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force}
+	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force, access.HostRulesIn(complete(r.View)).Of(vs.zone.Apex)}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
@@ -66,6 +67,7 @@ func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner recor
 		rb.returnTo(names)
 		names.addByOwnership(past, rb.isForeign)
 		names.addByOwnership(rb.current, rb.isForeign)
+		rb.addHostNames(names)
 	case past.base.ID != vs.zone.ID:
 		if err := names.addDifference(past, rb.current); err != nil {
 			return plan, err
@@ -90,6 +92,8 @@ type rollback struct {
 	*zoneRestore
 	owner record.OwnerID
 	force bool
+
+	hostRules access.HostRules
 }
 
 func (rb *rollback) isForeign(c record.Claim) bool { return !rb.force && c.Excludes(rb.owner) }
@@ -103,6 +107,7 @@ func (rb *rollback) restoreName(name record.Name) error {
 		is := current[id]
 		wanted[id] = rb.restoreRRset(id.t, &was, &is)
 	}
+	rb.keepHosts(name, wanted, past, current)
 	for _, id := range rb.keepRefused(name, wanted, current) {
 		rb.plan.add(omission{Zone: rb.current.zone.Apex.String(), Subject: id.describe(name), refusal: rb.refused[rrsetRef{name, id}]})
 	}

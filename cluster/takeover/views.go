@@ -184,7 +184,7 @@ func (im *Importer) checkViewUpdates(task *task, existing []access.Rule) {
 		im.Plan.ZoneRemark(z, access.Update, plan.Remark{
 			Code: "updates_limited", Instead: "a separate zone for the hosts of a view",
 			What: "updates into a view cannot change the records that it shares with the default ones, or delete a name that has " +
-				"default records; `zone replace`, and `zone sync` without --owner, remove the hosts that they have added",
+				"default records",
 		})
 	}
 }

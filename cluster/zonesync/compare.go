@@ -82,11 +82,12 @@ func (c *comparison) compareFile(file *draft.Content) {
 		if set.Type == record.TypeView { // as the state machine stores them
 			set.TTL = 0
 			set.Data = record.MergeInViews(nil, set.Data, false, false)
-			set.Data = c.withOtherViewRecords(&set)
+			set.Data = record.SortRData(set.Type, set.Data)
 		}
 		wanted.add(ownedSet{RRset: c.withoutRetiredDS(c.withoutMarked(set))})
 	}
 	c.noteSkippedKeys(file)
+	c.keepHosts(wanted)
 
 	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
 	// additions and removals.
@@ -98,8 +99,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 
 	for name, sets := range wanted {
 		for _, set := range c.zone.names[name] {
-			// VIEW records have no owners. An owner only manages those of names where the file has some.
-			if !sets.has(set.Type) && (set.Type != record.TypeView || c.owner == "") {
+			if !sets.has(set.Type) {
 				sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
 			}
 		}
@@ -128,25 +128,6 @@ func (c *comparison) compareFile(file *draft.Content) {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s",
 			operator.Count(c.heldByOthers[holder], "record"), holder))
 	}
-}
-
-// withOtherViewRecords returns the wanted VIEW records of a name, and the existing ones that stay. An
-// owner only replaces those of the same view and type, and those that cannot exist next to its own,
-// since the others may be the hosts of a DHCP server.
-func (c *comparison) withOtherViewRecords(want *record.RRset) [][]byte {
-	all := slices.Clone(want.Data)
-	for _, data := range c.zone.names[want.Owner.Lower()].find(record.TypeView).Data {
-		existing, _ := record.SplitInView(data)
-		isReplaced := slices.ContainsFunc(want.Data, func(d []byte) bool {
-			v, _ := record.SplitInView(d)
-			return v.View == existing.View && (v.Type == existing.Type || excludeEachOther(v.Type, existing.Type))
-		})
-		if c.owner != "" && !isReplaced {
-			c.notef("%s is not in the file, and stays", describeRecord(want.Owner, record.TypeView, data))
-			all = append(all, data)
-		}
-	}
-	return record.SortRData(record.TypeView, all)
 }
 
 // describeOthers adds notes about the records that stay in an RRset of the file, and counts those
@@ -379,7 +360,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 }
 
 // Managed returns the records of a zone that a sync as Options.Owner manages. A file with these
-// records does not differ from the zone. It omits the records of views, which have no owner.
+// records does not differ from the zone. It omits hosts of views.
 func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content, error) {
 	zones, caller, err := s.readZones(ctx, []record.Name{apex})
 	if err != nil {
@@ -396,10 +377,13 @@ func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content,
 
 	c := newComparison(zones[0], &ZonePlan{Apex: apex}, owner)
 	content := draft.New(apex, draft.Bounds{})
-	for _, sets := range zones[0].names {
+	for name, sets := range zones[0].names {
+		if !c.managesMoreThanHosts(name) {
+			continue
+		}
 		for _, set := range sets {
 			for _, data := range set.Data {
-				if set.Type == record.TypeView || !c.manages(&set, data) {
+				if !c.manages(&set, data) {
 					continue
 				}
 				if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {

@@ -23,6 +23,7 @@ type ownedSet struct {
 	record.RRset
 	ownerships record.Claims
 	generated  [][]byte // the records with record.ClassGenerated
+	static     [][]byte // see WireRRset.Static
 }
 
 func (s *ownedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -34,6 +35,7 @@ type WireRRset = client.WireRRset
 func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexes []record.Name) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
+	hostRules := access.HostRulesIn(view)
 	for _, apex := range apexes {
 		z, exists := record.ZoneAt(view, apex)
 		generated := draft.GeneratedIn(view, apex)
@@ -52,11 +54,15 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 			continue
 		}
 
+		zoneRules := hostRules.Of(apex)
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
 			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
 			wire.Claims = operator.ClaimsOf(view, apex, set.Owner, set.Type).Append(nil)
 			if !set.Type.IsGenerated() { // generated addresses were omitted
 				wire.Generated = generated.Records.GeneratedOf(&set)
+			}
+			if set.Type == record.TypeView {
+				wire.Static = staticRecords(zoneRules, &set)
 			}
 			if err := enc.Encode(StateLine{RRset: &wire}); err != nil {
 				return err
@@ -159,7 +165,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 				index = zones[len(zones)-1].ignored
 			}
 			rrset := record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
-			index.add(ownedSet{rrset, ownerships, set.Generated})
+			index.add(ownedSet{rrset, ownerships, set.Generated, set.Static})
 		}
 	}
 }

@@ -166,16 +166,14 @@ func TestSyncAsLoadAcceptsLenientlyStoredRecordsOfOthers(t *testing.T) {
 	assert.Equal(t, "OK", result.Status, "result %+v", result)
 }
 
-func TestOwnerChangesOnlyTheViewsAndTypesOfItsFile(t *testing.T) {
+func TestRecordsOfViewsFollowTheFileWithoutARuleForUpdates(t *testing.T) {
 	const host = "a.z.test.@office 60 A 10.0.0.1"
-	tests := []struct {
-		rule, file string
-		stays      bool
-	}{
-		{rule: "another view", file: "a@guest 60 A 10.0.0.2", stays: true},
-		{rule: "a CNAME in another view", file: "a@guest 60 CNAME b.test.", stays: true},
-		{rule: "another type", file: "a@office 60 TXT t", stays: true},
-		{rule: "NOTHING", file: "a@office 0 NOTHING", stays: true},
+	tests := []struct{ rule, file string }{
+		{rule: "no record at the name", file: "b 60 A 192.0.2.1"},
+		{rule: "a default record", file: "a 60 A 192.0.2.1"},
+		{rule: "another view", file: "a@guest 60 A 10.0.0.2"},
+		{rule: "another type", file: "a@office 60 TXT t"},
+		{rule: "NOTHING", file: "a@office 0 NOTHING"},
 		{rule: "the same type", file: "a@office 60 A 10.0.0.2"},
 		{rule: "a CNAME", file: "a@office 60 CNAME b.test."},
 		{rule: "a POOL", file: "a@office 60 POOL 192.0.2.1"},
@@ -197,8 +195,7 @@ func TestOwnerChangesOnlyTheViewsAndTypesOfItsFile(t *testing.T) {
 				propose(t.Context(), draft.Sender{Proposer: st}, updates)
 
 				require.Equal(t, "OK", updates[0].outcome().Status)
-				assert.Equal(t, tt.stays, strings.Contains(zonetest.Records(st.State()), "10.0.0.1"))
-				assert.Equal(t, tt.stays, strings.Contains(strings.Join(plan.Zones[0].Notes, "\n"), "is not in the file, and stays"))
+				assert.NotContains(t, zonetest.Records(st.State()), "10.0.0.1")
 				_, next := planFor(t, st, tt.file)
 				pending, err := s.Verify(t.Context(), next)
 				require.NoError(t, err)

@@ -39,12 +39,14 @@ func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
 	run("backup " + backup)
 
 	run("zone delete zone.test --yes --force")
-	WantTexts(t, run(addViewRule), "`zone replace`, and `zone sync` without --owner")
+	run(addViewRule)
 	run("zone undelete zone.test")
 	dhcp.Update(nil, dns.RcodeRefused, "the zone is signed", "+pc A 10.0.0.9")
 
 	run("zone delete zone.test --yes --force")
 	run("zone load " + ZoneFile(c))
+	run("acl remove 1") // it is dormant
+	run(addViewRule)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+pc A 10.0.0.9")
 	refuses("zone set zone.test dnssec=on", "access rule 1 allows updates into view office")
 

@@ -200,7 +200,7 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 	stays := func(r Record) bool { return !w.Force && (w.isForeign(z.Records[r]) || w.isForeign(earlier.Records[r])) }
 
 	for _, r := range allRecords(z, earlier) {
-		if !stays(r) {
+		if !stays(r) && !earlier.isHost(r) {
 			next.restore(earlier, r, now)
 		}
 	}

@@ -79,3 +79,9 @@ func (z Zone) checkPrerequisite(apex string, p Prerequisite) string {
 	}
 	return "NX" + subject
 }
+
+// isHost reports whether a record is a host for a file or an earlier version. All views have a rule
+// for updates of all names.
+func (z Zone) isHost(r Record) bool {
+	return r.View != "" && r.Type != "POOL" && !z.Has(func(other Record, _ Value) bool { return other.Name == r.Name })
+}

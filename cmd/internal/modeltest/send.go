@@ -85,6 +85,7 @@ type result struct {
 	Conflict    bool
 	NotUndone   []string `json:"not_undone"`
 	OtherOwners int      `json:"other_owners"`
+	Hosts       int      `json:"hosts"`
 	EndedLeases int      `json:"ended_leases"`
 	Diff        []struct{ Changes, Attributes []diffLine }
 }

@@ -144,14 +144,8 @@ func withoutView(r *access.Rule) string {
 	return "blocks the transfers of its clients"
 }
 
-// warnViewUpdates names the commands that remove the hosts of a view, and warns if a new rule for updates
-// disagrees with another one of its client.
+// warnViewUpdates warns if a new rule for updates disagrees with another one of its client.
 func warnViewUpdates(ctx context.Context, s Stored, added *access.Rule) {
-	if added.UpdatesView() {
-		code("view_updates").warnf(ctx, "records of a view have no owner, so `zone replace`, and `zone sync` without --owner, "+
-			"remove the hosts that rule %d lets clients register", added.ID)
-	}
-
 	for _, other := range s.Rules() {
 		hasOtherView := added.Allow&other.Allow&access.Update != 0 && other.View != added.View
 		if hasOtherView && other.Key == added.Key && sharesZone(added, other) && sharesAddress(added, other) {

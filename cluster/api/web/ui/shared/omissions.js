@@ -13,7 +13,7 @@ import { sentence, t } from './text.js';
 const maxNamed = 20; // RRsets
 
 /** @param {Outcome} got */
-const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.ended_leases || got.incomplete);
+const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.hosts || got.ended_leases || got.incomplete);
 
 /** @param {string[]} items */
 const itemList = (items) => [
@@ -41,6 +41,7 @@ function omissionLines(got) {
     kept.length > 0 && h('p', { key: 'kept' }, t.changedAgain, ' ', itemList(kept)),
     ...refusalLines(refused),
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
+    got.hosts ? h('p', { key: 'hosts' }, t.keptHosts(got.hosts)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),
     got.remark && h('p', { key: 'remark' }, sentence(got.remark)),
