@@ -101,6 +101,9 @@ func (s *socketServer) admitRequest(next http.Handler) http.Handler {
 		ctx, cancel := context.WithCancel(withReason(r.Context(), r.Header.Get(client.ReasonHeader)))
 		defer cancel()
 		defer context.AfterFunc(s.ctx, cancel)()
+		if r.Header.Get(operator.ZoneFileHeader) != "" {
+			ctx = operator.WithZoneFile(ctx)
+		}
 
 		setDeadline(http.NewResponseController(w).SetWriteDeadline, writeTimeout)
 		next.ServeHTTP(w, r.WithContext(ctx))

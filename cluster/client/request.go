@@ -82,6 +82,9 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if a.request != "" {
 		req.Header.Set(RequestHeader, a.request)
 	}
+	if operator.IsZoneFile(ctx) {
+		req.Header.Set(operator.ZoneFileHeader, "1")
+	}
 	warnings := operator.WarningsOf(ctx)
 	if warnings != nil && !isRead(method) {
 		req.Header.Set(operator.WarningsHeader, "1")
