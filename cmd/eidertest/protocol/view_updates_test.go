@@ -45,7 +45,6 @@ func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
 
 	run("zone delete zone.test --yes --force")
 	run("zone load " + ZoneFile(c))
-	run("acl remove 1") // it is dormant
 	run(addViewRule)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+pc A 10.0.0.9")
 	refuses("zone set zone.test dnssec=on", "access rule 1 allows updates into view office")
