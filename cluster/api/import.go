@@ -206,7 +206,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 
 // commitImport commits an import or, for a dry run, responds with its differences.
 func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, marks *zoneload.MarkPlan, warnings []importWarning) error {
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WholeZoneTimeout)
+	ctx, cancel := context.WithTimeout(operator.WithZoneFile(c.R.Context()), endpoint.WholeZoneTimeout)
 	defer cancel()
 	response := importResult{Warnings: slices.Clip(warnings)}
 

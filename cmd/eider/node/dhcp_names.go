@@ -15,9 +15,6 @@ import (
 // others (RFC 4703 section 5.3). Another record at that name therefore takes the address of the client
 // out of DNS for good, just like a removal by force.
 
-// violationLister is the proposer of a dry run, which lists what a change must override.
-type violationLister interface{ AddViolation(store.Violation) }
-
 // refuseAtDHCPNames adds the changes to refused that put a record at the name of a DHCP client without
 // overriding its owner. It only concerns callers who edit single records.
 func refuseAtDHCPNames(ctx context.Context, to destination, changes []record.Change, refused refusals) {
@@ -32,15 +29,7 @@ func refuseAtDHCPNames(ctx context.Context, to destination, changes []record.Cha
 			continue
 		}
 
-		violations := findDHCPNames(view, &changes[i])
-		if lister, ok := to.proposer.(violationLister); ok {
-			for _, v := range violations {
-				lister.AddViolation(v)
-			}
-		}
-		if len(violations) > 0 && changes[i].Overrides()&record.OverrideOwners == 0 {
-			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseGuard, Reason: violations[0].Reason}
-		}
+		refused.addViolations(to, i, &changes[i], findDHCPNames(view, &changes[i]))
 	}
 }
 

@@ -89,6 +89,7 @@ func (w *writePath) completeAndApply(
 	// 3. The checks that the state machine cannot make.
 	refused := w.findRefusals(to, completed)
 	refuseAtDHCPNames(ctx, to, completed, refused)
+	w.refuseRemovedHosts(ctx, to, completed, refused)
 
 	// 4. and 5. DNSSEC validation, and the commit.
 	results, err = to.applyUnlessRefused(ctx, completed, refused)

@@ -30,7 +30,8 @@ func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
 		next.setPartTTL(r.Set, line.TTL, false)
 	}
 
-	if w.Violates(z, next) {
+	removesHosts := z.Has(func(r Record, _ Value) bool { return file.isHost(r) })
+	if w.Violates(z, next) || (removesHosts && !w.Force) {
 		return z, refused
 	}
 	return next.commit(z), Outcome{}
@@ -64,7 +65,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			return false
 		}
 		if r.View != "" {
-			return owner == "" || file.Has(func(line Record, _ Value) bool { return line.Set == r.Set })
+			return !file.isHost(r)
 		}
 		return isManaged(v)
 	})

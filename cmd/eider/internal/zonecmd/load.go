@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
@@ -36,7 +37,7 @@ func loadZones(c *cli.Context) error {
 	}
 
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
-		return loadFiles(ctx, c, node, sources)
+		return loadFiles(operator.WithZoneFile(ctx), c, node, sources)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -40,7 +41,7 @@ func loadFromPrimary(c *cli.Context) error {
 	}
 
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
-		return transferAndLoad(ctx, c, node, apex, primary)
+		return transferAndLoad(operator.WithZoneFile(ctx), c, node, apex, primary)
 	})
 }
 

@@ -45,7 +45,7 @@ const maxReplaceAttempts = 5
 // replaceZone gives a zone the content of a file, by committing the difference.
 func replaceZone(ctx context.Context, c *cli.Context, node *client.Client, text zonereplace.Text) error {
 	for attempt := 1; ; attempt++ {
-		err := replaceOnce(ctx, c, node, text)
+		err := replaceOnce(operator.WithZoneFile(ctx), c, node, text)
 		if !hasOutdatedSerial(err) || attempt == maxReplaceAttempts {
 			return err
 		}
