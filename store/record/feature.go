@@ -68,6 +68,7 @@ var features = []struct {
 	{Level14, "a longer history in busy zones, and changes by people that stay listed beyond it"},
 	{Level14, "failed queries to a parent zone in dnssec status"},
 	{Level15, "access rules that end with their zone"},
+	{Level15, "loads that bring the owners of a dump in one change"},
 	{Level15, "views that a TSIG key selects"},
 }
 

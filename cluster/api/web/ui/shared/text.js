@@ -395,7 +395,6 @@ export const t = {
   leaseEndsSoon: 'expires within a minute',
   belongsTo: (/** @type {string} */ owner) => `This record belongs to ${owner}, which may write it again.`,
   isAutomaticPTR: 'This record follows an A or AAAA record. If you change it, your record takes precedence.',
-  hasLease: 'This record expires. If you change its data, the new record is permanent.',
   readOnlyName: 'Read only this name',
   readOnlyNameHow: 'Otherwise the token can read the whole zone and its history.',
   onlyOwnRecords: 'Only its own records',
@@ -669,8 +668,7 @@ export const t = {
   cloneName: 'Name of the new zone',
   cloneHow:
     'It gets a copy of the records and of the access rules for queries. ' +
-    'Settings, owners, comments, disabled records and DNSSEC records are not copied. ' +
-    'Leased and automatic records become permanent',
+    'Settings, owners, comments, disabled records and DNSSEC records are not copied, nor are leased and automatic records',
   cloneRename: (/** @type {string} */ zone) => `Point host names in ${zone} to the new zone, except its name servers`,
   cloneAs: (/** @type {string} */ zone) => `Create ${zone}`,
   cloneRecords: 'The new zone gets these records:',
