@@ -146,6 +146,16 @@ func decodeState(b []byte) (s State, err error) {
 	return s, nil
 }
 
+// RolloverState returns the state of the keys in a value of record.ZoneSigning. It has no keys if the value
+// is missing or cannot be read.
+func RolloverState(value []byte) rollover.State {
+	s, err := decodeState(value)
+	if err != nil {
+		return rollover.New(0)
+	}
+	return s.Roll
+}
+
 // publishesKeys reports whether the zone has a DNSKEY RRset of the signer. Until then it is served
 // unsigned.
 func (s *State) publishesKeys() bool { return s.Roll.Published() != 0 }

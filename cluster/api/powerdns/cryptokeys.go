@@ -1,6 +1,7 @@
 package powerdns
 
 import (
+	"math/bits"
 	"net/http"
 	"slices"
 	"strconv"
@@ -10,14 +11,16 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/dnssec"
+	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // Clients of PowerDNS create, activate and delete DNSSEC keys one by one. In Eider, the cluster manages
 // the keys, according to the zone setting dnssec. The requests for keys are mapped to that setting:
-// POST turns it on, DELETE of an active key turns it off, and PUT succeeds only if it asks for no change.
+// POST turns it on, DELETE of the sole KSK or CSK turns it off, and PUT succeeds only if it asks for no change.
 // The members dnssec and nsec3param of a zone change the same setting (signingSettings).
 
 // cryptoKey is a DNSSEC key of a zone without its private part.
@@ -32,6 +35,8 @@ type cryptoKey struct {
 	Algorithm string   `json:"algorithm"`
 	Flags     uint16   `json:"flags"`
 	Bits      int      `json:"bits"`
+
+	isSoleKSK bool // see soleKSK
 }
 
 // cryptoKeyBody is the request to create or change a key.
@@ -100,6 +105,10 @@ func cryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) []crypto
 
 	keys, _, _ := operator.LookupRRset(state, z.Apex, record.TypeDNSKEY)
 	publishedKeys := keys.Data
+	roll := signer.RolloverState(state.ZoneSetting(z.Apex, record.ZoneSigning))
+	active := activeKeys(&roll)
+	sole := soleKSK(&roll)
+
 	hasZSK := false // with separate KSK and ZSK
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		dnskey, _, ok := record.SplitZoneKey(state.ZoneSetting(z.Apex, n))
@@ -108,10 +117,11 @@ func cryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) []crypto
 		}
 
 		published := slices.ContainsFunc(publishedKeys, func(data []byte) bool { return string(data) == string(dnskey) })
+		bit := rollover.Set(1) << (n - record.ZoneKey)
 		k := cryptoKey{
-			Type: "Cryptokey", ID: int(dnssec.KeyTag(dnskey)), KeyType: "zsk", Active: published, Published: published,
+			Type: "Cryptokey", ID: int(dnssec.KeyTag(dnskey)), KeyType: "zsk", Active: active&bit != 0, Published: published,
 			DNSKEY: zonefile.FormatRData(record.TypeDNSKEY, dnskey), Algorithm: dnssec.AlgorithmName(dnssec.KeyAlgorithm(dnskey)),
-			Flags: dnssec.KeyFlags(dnskey), Bits: dnssec.KeyBits(dnskey),
+			Flags: dnssec.KeyFlags(dnskey), Bits: dnssec.KeyBits(dnskey), isSoleKSK: sole == bit,
 		}
 		if dnssec.KeyFlags(dnskey)&dnssec.FlagSEP != 0 {
 			k.KeyType = "csk"
@@ -134,6 +144,23 @@ func cryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) []crypto
 		}
 	}
 	return list
+}
+
+// soleKSK returns the only KSK or CSK of the cluster that a zone has or is about to get. It returns no key
+// while a rollover involves several.
+func soleKSK(roll *rollover.State) rollover.Set {
+	keys := roll.KSKs(roll.Published()|roll.Want) &^ roll.ExternalKeys()
+	if bits.OnesCount16(uint16(keys)) != 1 {
+		return 0
+	}
+	return keys
+}
+
+// activeKeys returns the keys with which the cluster signs. Each published KSK signs the DNSKEY RRset. The
+// sole KSK is active even before it signs, since clients take it as the sign that DNSSEC is enabled.
+func activeKeys(roll *rollover.State) rollover.Set {
+	signing := roll.Signers() | roll.KSKs(roll.Published())
+	return (signing &^ roll.ExternalKeys()) | soleKSK(roll)
 }
 
 // stolenKeyIDs returns the IDs of the keys of a zone that a thief has.
@@ -229,13 +256,13 @@ func putCryptoKey(c *endpoint.Call) error {
 		return err
 	case body.Active != nil && *body.Active != k.Active, body.Published != nil && *body.Published != k.Published:
 		return endpoint.Invalidf("keys cannot be activated or published by this API, since the cluster controls key rollovers; " +
-			"DELETE disables DNSSEC for the zone")
+			`to disable DNSSEC, DELETE the only KSK or CSK, or send "dnssec": false for the zone`)
 	}
 	return c.NoContent()
 }
 
-// deleteCryptoKey disables DNSSEC for a zone if the key in the path is active. The signatures stay
-// until no resolver expects them. The cluster removes inactive keys itself.
+// deleteCryptoKey disables DNSSEC for a zone if the key in the path is its sole KSK or CSK. The signatures
+// stay until no resolver expects them. The cluster removes inactive keys itself.
 func deleteCryptoKey(c *endpoint.Call) error {
 	err := editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
 		if !isSigned(state, z.Apex) && mayBeDroppedKey(state, z.Apex, c.R.PathValue("id")) {
@@ -246,7 +273,15 @@ func deleteCryptoKey(c *endpoint.Call) error {
 		if err != nil || !key.Active {
 			return change, err
 		}
-		return setDNSSEC(state, z, "off")
+		if !key.isSoleKSK {
+			return change, endpoint.Invalidf("key %d still signs %s, and the cluster removes it after a rollover (`eider dnssec status`); "+
+				`to disable DNSSEC, send "dnssec": false for the zone`, key.ID, z.Apex)
+		}
+
+		// A rollover that starts in the meantime adds another key.
+		change, err = setDNSSEC(state, z, "off")
+		change.Pre = append(change.Pre, settingUnchanged(state, z.Apex, record.ZoneSigning))
+		return change, err
 	})
 	if err != nil {
 		return err

@@ -124,7 +124,7 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(put, zonePath+"/cryptokeys/{id}", admin,
 			"accept unchanged data; the cluster controls key rollovers", nil, cryptoKeyBody{}, nil, 204, putCryptoKey),
 		endpoint.NewRoute(del, zonePath+"/cryptokeys/{id}", admin,
-			"disable DNSSEC for a zone if the key is active; signatures stay until no resolver expects them",
+			"disable DNSSEC for a zone if the key is its only KSK or CSK; signatures stay until no resolver expects them",
 			endpoint.ChangeParameters, nil, nil, 204, deleteCryptoKey),
 	}
 }

@@ -126,11 +126,16 @@ func TestPowerDNSClientEndsARolloverAndDeletesItsZone(t *testing.T) {
 	old := awaitRequest("")
 	Run(t, c, "dnssec", "roll", "a.test")
 	awaitRequest(old)
+
+	const zone = "/api/v1/servers/localhost/zones/a.test."
+	RunAPISteps(t, c, token, []APIStep{
+		{Rule: "a key that still signs stays", Method: "DELETE", Path: zone + "/cryptokeys/" + old, Status: 422, Want: "still signs"},
+	})
+
 	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1s")
 	testenv.Until(t, "the old key is removed", func() bool { return len(c.Nodes[0].Data("a.test.", dns.TypeDNSKEY)) == 1 })
 	Run(t, c, "dnssec", "ds-seen", "a.test", "none", "--ttl", "1h")
 
-	const zone = "/api/v1/servers/localhost/zones/a.test."
 	RunAPISteps(t, c, token, []APIStep{
 		{Rule: "an inactive key can be deleted", Method: "DELETE", Path: zone + "/cryptokeys/" + old, Status: 204},
 		{Rule: "the zone stays signed", Method: "GET", Path: zone, Status: 200, Want: `"dnssec":true`},
