@@ -34,11 +34,6 @@ func (c CatalogCopy) Advice(limit int) string {
 		return suggest.Command("eider zone load %v --from-primary=%v", zone, address)
 	}
 
-	// The cluster has no keys for the signatures of such a zone, so any change would make it bogus.
-	protect := func(zone string) string {
-		return "if it is signed, protect it with `" + suggest.Command("eider zone set %v dnssec-validation=enforce", zone) + "`"
-	}
-
 	switch {
 	case c.Error != "":
 		version := "its catalog"
@@ -46,7 +41,7 @@ func (c CatalogCopy) Advice(limit int) string {
 			version = fmt.Sprintf("serial %d of its catalog", *c.Serial)
 		}
 		return fmt.Sprintf("secondary %s does not show %s (%s); compare its zone files with `eider zone list`, "+
-			"and load each missing zone from its file, or with `%s`; %s", c.Secondary, version, c.Error, fetch("ZONE"), protect("ZONE"))
+			"and load each missing zone from its file, or with `%s`", c.Secondary, version, c.Error, fetch("ZONE"))
 	case len(c.Extra) == 0:
 		return fmt.Sprintf("secondary %s has no zone that the catalog lacks", c.Secondary)
 	}
@@ -55,6 +50,6 @@ func (c CatalogCopy) Advice(limit int) string {
 	if len(c.Extra) > limit {
 		names += " and others"
 	}
-	return fmt.Sprintf("secondary %s has %s that the catalog lacks: %s; save each that the cluster lacks, as with `%s`; %s",
-		c.Secondary, operator.Count(len(c.Extra), "zone"), names, fetch(c.Extra[0]), protect(c.Extra[0]))
+	return fmt.Sprintf("secondary %s has %s that the catalog lacks: %s; save each that the cluster lacks, as with `%s`",
+		c.Secondary, operator.Count(len(c.Extra), "zone"), names, fetch(c.Extra[0]))
 }

@@ -17,6 +17,9 @@ type probe struct {
 
 func (r *Restorer) newProbe() probe {
 	state, _ := complete(r.View).Preview(r.Now.UnixNano())
+	if state != nil {
+		state.AcceptParts()
+	}
 	return probe{r, state}
 }
 

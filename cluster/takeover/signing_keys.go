@@ -240,8 +240,8 @@ func (t *task) useUpdateKeys() {
 	}
 
 	if keys, err := t.zone.UpdateKeys(t.keyUse.published); err != nil || t.checkKeys(keys, &t.keyUse) != nil {
-		t.addDifference("it is signed and accepts updates, but its keys cannot be taken over, so the first update invalidates it; " +
-			"use `eider dnssec import`, or refuse updates with dnssec-validation=enforce")
+		t.addDifference("it is signed and accepts updates, but its keys cannot be taken over, so the cluster refuses updates; " +
+			"use `eider dnssec import`")
 		return
 	}
 	t.zone.Keys = t.zone.UpdateKeys

@@ -106,6 +106,7 @@ func TestUnsignedZoneWithDNSKEYRecordsWaitsForCaches(t *testing.T) {
 func TestCheckIgnoresAStrayNSEC3PARAMOfAnotherSigner(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, n *node) {
 		n.signElsewhere(apex, 1, generateKeys(t))
+		n.do(record.SetZoneSettingOp(apex, record.ZoneValidation, []byte(record.ValidationLog)))
 		n.do(record.ReplaceOp(apex, apex, record.TypeNSEC3PARAM, 0, []byte{1, 0, 0, 0, 0}))
 
 		report, err := n.signer.Check(apex)

@@ -17,13 +17,27 @@ type externalVersion struct {
 	reverseSet     bool // it sets record.ZoneReverse
 }
 
-// checkExternalSigner refuses changes after which the cluster itself would invalidate the
-// signatures of another server: by replacing the serial that they cover, or by maintaining PTR
-// records. Restores and rollbacks are lenient, so they remain possible.
+// checkExternalSigner refuses changes that would invalidate the signatures of another server.
 func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 	if zr.level < externalSignerLevel || !z.isLive() {
 		return nil
 	}
+	if err := zr.checkArrivingSignatures(z); err != nil {
+		return err
+	}
+
+	if !zr.needsSignedSerial(z) || zr.hasSignedSerial(z) {
+		return nil
+	}
+	if z.isNew() || len(zr.ch.touchedIn(z.id)) > 0 || z.pending.has(raiseSerial|updateDigest) {
+		return refuse(record.ReasonSignedElsewhere, z.apex)
+	}
+	return nil
+}
+
+// checkArrivingSignatures refuses changes after which the cluster itself would invalidate the signatures
+// that they bring or keep: by replacing the serial that they cover, or by maintaining PTR records.
+func (zr *zoneRules) checkArrivingSignatures(z *zoneState) error {
 	version := z.external
 	if !version.arrived && !version.reverseSet {
 		return nil
@@ -46,6 +60,91 @@ func (zr *zoneRules) checkExternalSigner(z *zoneState) error {
 		return refuse(record.ReasonSignedSerial, z.apex, z.serial)
 	}
 	return nil
+}
+
+// needsSignedSerial reports whether a new serial of z needs a signature from another server. That is so
+// if the server had signed the SOA record of this primary zone, and the zone keeps DNSKEY records.
+// Removing these is the way out if the keys are lost.
+func (zr *zoneRules) needsSignedSerial(z *zoneState) bool {
+	if zr.level < signedSerialLevel || z.appeared {
+		return false
+	}
+
+	soa := zr.apexSetBefore(z, record.TypeSOA)
+	if soa == nil || !zr.externallySigned(z.apexKey, soa) {
+		return false
+	}
+
+	// The cluster's own signatures remain until the end of the entry that ends signing.
+	if z.signing.ended || zr.signed.find(z.apexKey) != nil {
+		return false
+	}
+
+	hadKeys := zr.apexSetBefore(z, record.TypeDNSKEY) != nil
+	hasKeys := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil
+	return hadKeys && hasKeys && !zr.isSecondary(z.apexKey) && !zr.mayBreakSignatures(z)
+}
+
+// mayBreakSignatures reports whether the change is exempt from needsSignedSerial.
+func (zr *zoneRules) mayBreakSignatures(z *zoneState) bool {
+	// A restore, which is a lenient load, must accept whatever was stored.
+	if z.lenient || zr.signed.isProbe || zr.undoesUnconfirmed() {
+		return true
+	}
+
+	// No resolver validates a catalog, and a refusal would prevent changes to its members.
+	if zr.zoneSettingValue(z.apexKey, record.ZoneCatalog) != nil {
+		return true
+	}
+
+	// The validation either accepts invalid versions on purpose, or refuses them and raises an alert.
+	return zr.zoneSettingValue(z.apexKey, record.ZoneValidation) != nil
+}
+
+// undoesUnconfirmed reports whether the change undoes one that was not confirmed. Each step of such an
+// undo requires that the change is still pending.
+func (zr *zoneRules) undoesUnconfirmed() bool {
+	isStillPending := func(p record.Precondition) bool {
+		return p.Kind == record.PreSettingIs && record.IsUnconfirmedSetting(p.Type)
+	}
+	return zr.ch.restoring && slices.ContainsFunc(zr.ch.preconditions, isStillPending)
+}
+
+// hasSignedSerial reports whether the change states a later serial for z, and brings a new signature of
+// the SOA record. The state machine does not verify that signature.
+func (zr *zoneRules) hasSignedSerial(z *zoneState) bool {
+	if z.origin == contentRestored || z.external.serialReplaced {
+		return false
+	}
+
+	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	numbers, _ := record.ParseSOA(soa.First())
+	if !z.isNew() && !record.SerialLess(z.serial, numbers.Serial) {
+		return false
+	}
+
+	previous := zr.apexSetBefore(z, record.TypeSOA).RRset(z.apex, record.TypeSOA).Sigs
+	for it := soa.Sigs(); it.Next(); {
+		if !record.HasRData(record.TypeRRSIG, previous, it.RData()) {
+			return true
+		}
+	}
+	return false
+}
+
+// apexSetBefore returns an RRset that was served at the apex of z before the change, or before the
+// current independent op. It returns nil if there was none.
+func (zr *zoneRules) apexSetBefore(z *zoneState, t record.Type) record.Set {
+	id := z.id
+	if z.isNew() {
+		if !z.previous.wasCurrent {
+			return nil
+		}
+		id = z.previous.id
+	}
+
+	zr.key = layout.AppendSet(zr.key[:0], layout.RRset, id, z.apexKey, t)
+	return zr.valueBefore(zr.key)
 }
 
 // enforcesValidation reports whether the setting record.ZoneValidation refuses invalid versions of a zone.

@@ -143,6 +143,11 @@ func (b *batchState) checkZoneAfterOp(z *zoneState) error {
 	if !z.writes.has(clientRecords) {
 		return nil // the op has not written to this zone
 	}
+
+	// An independent op cannot replace the SOA record, so it never brings a signed serial.
+	if b.zoneRules.needsSignedSerial(z) && b.changesRRsets(writesOf(z, b.undo.current())) {
+		return refuse(record.ReasonSignedElsewhere, z.apex)
+	}
 	if err := b.owners.checkOwners(z, b.undo.current()); err != nil {
 		return err
 	}

@@ -58,4 +58,6 @@ const (
 
 	exemptLeasesLevel  = record.Level14 // the guard on removals ignores RRsets whose records all have an owner and a lease
 	sharedRecordsLevel = record.Level14 // a sharing writer may repeat records of others, and its conflicts have their own details
+
+	signedSerialLevel = record.Level15 // a new serial of a zone that another server has signed needs a signature
 )

@@ -46,6 +46,10 @@ func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now in
 	return pv
 }
 
+// AcceptParts prepares the preview for testing the parts of a change one by one. They need no signature of
+// another signer for their serial, since only the whole change shows whether the zone stays signed.
+func (pv *Preview) AcceptParts() { pv.m.scratch.signed.isProbe = true }
+
 // PreviewChange applies one change to a new preview. For a known request id, it returns the stored
 // result.
 func PreviewChange(pv *Preview, c record.Change) (Previewed, error) {

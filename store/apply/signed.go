@@ -21,6 +21,7 @@ type signedZones struct {
 	changed    []signedZoneChange
 	unsignable unsignableZones // the entry must not change them
 	isPreview  bool            // no signing changes follow, so none are required
+	isProbe    bool            // see Preview.AcceptParts
 	scope      *signingScope   // collects the work of the signer; nil except in PreviewEntry
 }
 

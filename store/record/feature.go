@@ -70,6 +70,7 @@ var features = []struct {
 	{Level15, "access rules that end with their zone"},
 	{Level15, "loads that bring the owners of a dump in one change"},
 	{Level15, "views that a TSIG key selects"},
+	{Level15, "the refusal of changes that break the signatures of another server"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -326,4 +326,5 @@ const (
 	ReasonViewUpdateCut
 	ReasonLimitDropped
 	ReasonRulesFull
+	ReasonSignedElsewhere
 )

@@ -39,6 +39,11 @@ var dnssecTexts = map[ReasonNumber]reasonText{
 		"cannot apply the signatures of zone %v: their serial is not later than %v, " +
 			"and a new one would invalidate the signature of the SOA record; sign the zone again with a later serial",
 	},
+	ReasonSignedElsewhere: {
+		CauseRule, nil,
+		"cannot change zone %v: another server has signed it, and validating resolvers would reject it without new signatures; " +
+			"change it at that signer and load the new version, or follow \"Lost keys\" in dnssec.md#lost-keys",
+	},
 	ReasonSignedReverse: {
 		CauseRule, nil,
 		"zone %v cannot have reverse=auto while another server signs it: the PTR records would have no signatures; " +

@@ -2,42 +2,89 @@ package dnssec_test
 
 import (
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// Each command that takes signatures from a zone of another signer says so, and so does its dry run.
-func TestLossOfForeignSignaturesWarns(t *testing.T) {
+const unsignedZoneText = "$TTL 1\n@ SOA ns host 1 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n"
+
+// loadSignedVersion loads a version of the zone of an external signer, and returns the output.
+func loadSignedVersion(t *testing.T, c *eidertest.Cluster, signer *externalSigner, serial uint32, args ...string) string {
+	t.Helper()
+	file := WriteFile(t, filepath.Join(t.TempDir(), "signed"), signer.sign(serial).text())
+	return Run(t, c, append([]string{"zone", "replace", signer.apex, file}, args...)...)
+}
+
+// No command makes a zone of another signer bogus, and each dry run knows that.
+func TestChangeToPresignedZoneIsRefused(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "another server signs its zone")
 	c := StartCluster(t, 1, nil)
-	const zone, badSOA, noKeys = "signed.test", "has no valid signature, so validating resolvers", "has no DNSKEY records now"
+	const zone = "signed.test"
 	signer := newExternalSigner(zone + ".")
-	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), "$TTL 1\n@ SOA ns host 1 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n")
-	for i, tt := range []struct {
-		want string
-		args []string
-	}{
-		{badSOA, []string{"zone", "mname", zone, "update.signed.test=192.0.2.53"}},
-		{badSOA, []string{"record", "set", zone, "SOA", "ns.signed.test. other.signed.test. 1 1 1 86400 1"}},
-		{badSOA, []string{"record", "ttl", zone, "SOA", "100"}},
-		{badSOA, []string{"record", "remove", zone, "RRSIG"}},
-		{noKeys, []string{"record", "remove", zone, "DNSKEY"}},
-		{noKeys, []string{"zone", "load", zone + "=" + unsigned}},
-		{noKeys, []string{"zone", "replace", zone, unsigned}},
+	Run(t, c, "zone", "load", zone+"="+WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), unsignedZoneText))
+	loadSignedVersion(t, c, signer, 10)
+	change := regexp.MustCompile(`change=(\d+)`).FindStringSubmatch(loadSignedVersion(t, c, signer, 11))
+	require.NotNil(t, change)
+
+	for _, args := range [][]string{
+		{"record", "add", "new.signed.test", "A", "192.0.2.1"},
+		{"zone", "mname", zone, "update.signed.test=192.0.2.53"},
+		{"record", "set", zone, "SOA", "ns.signed.test. other.signed.test. 1 1 1 86400 1"},
+		{"record", "ttl", zone, "SOA", "100"},
+		{"record", "remove", zone, "RRSIG"},
+		{"zone", "rollback", zone, "10"},
+		{"undo", change[1]},
 	} {
-		signed := WriteFile(t, filepath.Join(t.TempDir(), "signed"), signer.sign(uint32(100*(i+1))).text())
-		if out := Run(t, c, "zone", "load", zone+"="+signed); strings.Contains(out, "resolvers") {
-			t.Errorf("the load of a valid version warns: %s", out)
-		}
-		for _, args := range [][]string{append(tt.args, "--dry-run"), tt.args} {
-			if out := Run(t, c, args...); !strings.Contains(out, tt.want) {
-				t.Errorf("%q prints no warning: %s", args, out)
-			}
-		}
+		MustFail(t, c, "Lost keys", slices.Concat(args, []string{"--dry-run", "-c", c.Config})...)
+		MustFail(t, c, "Lost keys", slices.Concat(args, []string{"-c", c.Config})...)
 	}
+
+	Run(t, c, "dnssec", "check", zone)
+}
+
+// Each command that takes the keys from a zone of another signer says so, and so does its dry run.
+func TestLossOfForeignKeysWarns(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "another server signs its zone")
+	c := StartCluster(t, 1, nil)
+	const zone, noKeys = "signed.test", "has no DNSKEY records now"
+	signer := newExternalSigner(zone + ".")
+	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), unsignedZoneText)
+	Run(t, c, "zone", "load", zone+"="+unsigned)
+
+	for i, args := range [][]string{
+		{"zone", "rollback", zone, "1"},
+		{"record", "remove", zone, "DNSKEY"},
+		{"zone", "load", zone + "=" + unsigned},
+		{"zone", "replace", zone, unsigned},
+	} {
+		assert.NotContains(t, loadSignedVersion(t, c, signer, uint32(100*(i+1))), "resolvers")
+
+		assert.Contains(t, Run(t, c, append(args, "--dry-run")...), noKeys, args)
+		assert.Contains(t, Run(t, c, args...), noKeys, args)
+	}
+}
+
+func TestUnconfirmedSignedVersionIsUndone(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "another server signs its zone")
+	c := StartCluster(t, 1, nil)
+	signer := newExternalSigner("signed.test.")
+	Run(t, c, "zone", "load", signer.apex+"="+WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), unsignedZoneText))
+	loadSignedVersion(t, c, signer, 10)
+
+	loadSignedVersion(t, c, signer, 11, "--confirm", "1s")
+
+	waitServedSerial(t, c.Nodes[0], signer.apex, 12)
 }
 
 func TestUnchangedReplacementWarnsOfInvalidSOASignature(t *testing.T) {
@@ -50,7 +97,11 @@ func TestUnchangedReplacementWarnsOfInvalidSOASignature(t *testing.T) {
 	if out := Run(t, c, "zone", "replace", zone, signed); strings.Contains(out, badSOA) {
 		t.Errorf("a valid signature causes a warning: %s", out)
 	}
-	RunLines(t, c, "record add added.signed.test A 127.0.0.1", "zone rollback signed.test 10")
+	RunLines(t, c,
+		"zone set signed.test dnssec-validation=log",
+		"record add added.signed.test A 127.0.0.1",
+		"zone rollback signed.test 10",
+		"zone set signed.test dnssec-validation=off")
 	WantTexts(t, Run(t, c, "zone", "replace", zone, signed, "--dry-run"), badSOA)
 	WantTexts(t, Run(t, c, "zone", "replace", zone, signed), "UNCHANGED", badSOA)
 }

@@ -42,8 +42,8 @@ func presignedZoneText(t *testing.T, serial uint32) string {
 		"signed.test. 60 IN NS ns.signed.test.\nns.signed.test. 60 IN A 192.0.2.1\n"
 }
 
-// A change to the serial of a presigned zone warns that the SOA signature is no longer valid.
-func TestChangeToPresignedZoneWarns(t *testing.T) {
+// With dnssec-validation=log, a change to the serial of a presigned zone warns that the SOA signature is no longer valid.
+func TestLoggedChangeToPresignedZoneWarns(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	path := filepath.Join(c.Dir, "signed.zone")
@@ -54,6 +54,7 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 		wantNote bool
 	}{
 		{"load the signed zone", 7, []string{"zone", "load", path}, false},
+		{"allow invalid versions", 0, []string{"zone", "set", "signed.test", "dnssec-validation=log"}, false},
 		{"add a record", 0, []string{"record", "add", "www.signed.test", "A", "192.0.2.2"}, true},
 		{"lenient reload with an old serial", 0, []string{"zone", "load", "--lenient", path}, true},
 		{"re-signed with a higher serial", 20, []string{"zone", "replace", "signed.test", path}, false},
@@ -65,6 +66,6 @@ func TestChangeToPresignedZoneWarns(t *testing.T) {
 		}
 		out := Run(t, c, step.args...)
 		assert.Regexp(t, "^OK", out, step.name)
-		assert.Equal(t, step.wantNote, strings.Contains(out, `note="the SOA record of signed.test. with serial `), step.name)
+		assert.Equal(t, step.wantNote, strings.Contains(out, "the SOA record of signed.test. with serial "), step.name)
 	}
 }

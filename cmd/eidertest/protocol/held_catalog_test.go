@@ -137,16 +137,14 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	assert.NoError(t, err, "%v\n%s%s", err, behind, health)
 
 	loaded := Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone load .*?)`").FindStringSubmatch(report)[1])...)
-	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys", "dnssec-validation=enforce")
-	Run(t, c, strings.Fields(regexp.MustCompile("`eider (zone set .*?)`").FindStringSubmatch(report)[1])...)
-	MustFail(t, c, "failed DNSSEC validation", "record", "add", "-c", c.Config, "_acme-challenge.late.test", "TXT", "x")
+	WantTexts(t, loaded, "has no keys for them; the first expires 20", "dnssec.md#lost-keys")
+	MustFail(t, c, "Lost keys", "record", "add", "-c", c.Config, "_acme-challenge.late.test", "TXT", "x")
 	WantTexts(t, Run(t, c, "zone", "refresh", catalog, "--confirm-removals"), "removals=0")
 	testenv.Until(t, "the secondary serves all zones", func() bool { return serves(knot, "a.test.") && serves(knot, "late.test.") })
 	remaining, _ := c.Run("cluster", "health", "-c", c.Config)
 	assert.NotContains(t, remaining, "--confirm-removals")
 
 	if isRestored {
-		Run(t, c, "zone", "set", "late.test", "dnssec-validation=off")
 		testLostKeys(t, c, "late.test")
 	} else {
 		signWithNewKeys(t, c, "late.test")
@@ -175,7 +173,9 @@ func testLostKeys(t *testing.T, c *eidertest.Cluster, zone string) {
 		WantTexts(t, out, "eider record remove "+zone+". DNSKEY", "dnssec.md#lost-keys")
 	}
 
+	Run(t, c, "zone", "set", zone, "dnssec-validation=log")
 	Run(t, c, "record", "add", "t."+zone, "A", "192.0.2.9")
+	Run(t, c, "zone", "set", zone, "dnssec-validation=off")
 	testenv.Until(t, "health reports the changed zone", isReported)
 
 	signWithNewKeys(t, c, zone)

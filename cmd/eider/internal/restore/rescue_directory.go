@@ -106,11 +106,8 @@ func (r *rescueSteps) commandsFor(c *zoneCopy, content *draft.Content, file stri
 		return replace
 	case !r.wasSigned(zone):
 		r.out.Noticef("restore: warning: %s was first signed after the backup, and becomes unsigned; %s", zone.Apex, removeDSAdvice)
-		return replace
 	}
-
-	// The cluster has no keys for the signatures, so any change would make the zone bogus.
-	return replace + suggest.Command("eider zone set %v %v dnssec-validation=enforce", options, zone.Apex) + "\n"
+	return replace
 }
 
 // finishRescue writes the script and names the directory, before an interruption of the restore can prevent it.

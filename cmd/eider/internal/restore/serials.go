@@ -225,8 +225,7 @@ func (s *zoneSteps) remainingSteps(zone *savedZone) string {
 		return ""
 	case s.keysUnreadable[zone.Apex.Lower()]:
 		return "it has the signatures of the backup, which are not renewed. " +
-			"Prevent changes that would break them with `" + suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex) +
-			"`. Before they expire, remove the DS record from the parent zone; see dnssec.md#lost-keys"
+			"Before they expire, remove the DS record from the parent zone; see dnssec.md#lost-keys"
 	case s.neverTransferred(zone):
 		return "it was never transferred, and returns SERVFAIL until a primary responds"
 	case s.isSameCluster || s.setting(zone, record.ZoneSecondary) != nil || s.hasOwnSerials(zone):
