@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -58,10 +60,11 @@ func (s *testServer) randomChange(rnd *rand.Rand) {
 		made.Data = [][]byte{soa.Data[0], ns.Data[0]}
 		if rnd.IntN(2) == 0 {
 			s.store.Must(record.DeleteZoneOp(apex), made)
-			return
+		} else {
+			s.store.Must(record.DeleteZoneOp(apex))
+			s.store.Must(made)
 		}
-		s.store.Must(record.DeleteZoneOp(apex))
-		s.store.Must(made)
+		s.allowTransfersAgain()
 
 	case 2, 3:
 		s.store.Must(storetest.Add(s.tb, fmt.Sprintf("example.org. %d SOA ns%d admin 1 2 3 86400 5", 300+rnd.IntN(2), rnd.IntN(3)))...)
@@ -150,6 +153,7 @@ func TestIXFRRevealsNoRecordsOfAFormerZone(t *testing.T) {
 
 	s.store.Must(record.DeleteZoneOp(record.MustName("example.org.")))
 	s.store.LoadText(text)
+	s.allowTransfersAgain()
 	firstSerial := s.axfr()[0].(*dns.SOA).Serial
 	s.store.Must(storetest.Add(t, "later.example.org. 60 A 192.0.2.6")...)
 
@@ -184,4 +188,17 @@ func applyStrict(t *testing.T, have []string, rrs []dns.RR) []string {
 	}
 
 	return slices.Sorted(maps.Keys(zone))
+}
+
+// allowTransfersAgain gives a new zone example.org the rule for loopback that its predecessor had.
+func (s *testServer) allowTransfersAgain() {
+	view := s.store.View()
+	defer view.Close()
+	rule := access.Rule{
+		Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, Allow: access.Transfer,
+	}
+
+	change, err := access.Replace(view, func(*access.Rule) bool { return false }, []access.Rule{rule})
+	require.NoError(s.tb, err)
+	require.Equal(s.tb, record.OK, s.store.Apply(change)[0].Status)
 }
