@@ -292,11 +292,9 @@ func (r *transferCompleter) adaptSignatures(current, next *draft.Content, genera
 // WarnForeignSignatures warns that a zone is stored with the signatures of a transfer.
 func WarnForeignSignatures(warnf Warnf, zone *draft.Content) {
 	warnf("%s gets the signatures of the transfer, which the cluster does not renew, since it has no keys for them; "+
-		"the first expires %s. Validating resolvers reject the zone then, or as soon as you change it here; "+
-		"`%s` refuses such changes. "+
+		"the first expires %s. Validating resolvers reject the zone then, and the cluster refuses changes to it. "+
 		"Import its keys (`eider dnssec import`), or load each new version from its signer; if the keys are lost, see dnssec.md#lost-keys",
-		zone.Apex(), firstExpiration(zone, time.Now()).UTC().Format(time.RFC3339),
-		suggest.Command("eider zone set %v dnssec-validation=enforce", zone.Apex()))
+		zone.Apex(), firstExpiration(zone, time.Now()).UTC().Format(time.RFC3339))
 }
 
 // firstExpiration returns the time at which the first RRset of a signed zone loses its last signature.
