@@ -419,11 +419,6 @@ func Readable(t record.Type, data []byte) bool {
 	return err == nil && end == len(data)
 }
 
-// WellFormed reports whether secondaries accept a zone with this rdata.
-//
-// Deprecated: Use wire.Check, which returns the reason and also checks the owner.
-func WellFormed(t record.Type, data []byte) bool { return wire.CheckRData(t, data) == nil }
-
 // checkInterop returns an error if secondaries would reject the record that was parsed last. It is
 // not used for removals, so that such records can still be removed.
 func (r *rdataParser) checkInterop(owner record.Name, t record.Type, head token) *Error {

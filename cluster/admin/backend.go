@@ -153,7 +153,7 @@ type (
 		Overrule(ctx context.Context, apex record.Name) error // transfers a zone, ignoring its guard
 	}
 	signingActionLister interface {
-		Waiting(limit int) (zones []record.Name, more bool) // zones that need an action by an operator
+		ZonesNeedingOperator(limit int) (zones []record.Name, more bool) // zones that need an action by an operator
 	}
 )
 

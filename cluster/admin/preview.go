@@ -40,8 +40,6 @@ type DryRun func(ctx context.Context, state func() *store.View, apply operator.P
 // Preview is a Proposer that evaluates changes on a view without applying them.
 type Preview struct {
 	*store.Preview
-	// Deprecated: Use the field Preview.
-	Rehearsal *store.Preview
 
 	previewer *previewer
 	view      operator.Reader
@@ -67,7 +65,7 @@ func (pv *previewer) Preview(view operator.Reader, caller operator.Caller) (*Pre
 	if err != nil {
 		return nil, err
 	}
-	return &Preview{Preview: preview, Rehearsal: preview, previewer: pv, view: view, previewProgress: &previewProgress{caller: caller}}, nil
+	return &Preview{Preview: preview, previewer: pv, view: view, previewProgress: &previewProgress{caller: caller}}, nil
 }
 
 // Propose evaluates changes in order, as the Proposer of Server.As would apply them.
@@ -230,7 +228,7 @@ func (pv *previewer) previewSigning(preview *store.Preview, c record.Change) (re
 	if err != nil {
 		return res, false, err
 	}
-	refusal := pv.signer.Foresee(entry)
+	refusal := pv.signer.Preview(entry)
 	if refusal == nil {
 		return res, false, nil
 	}

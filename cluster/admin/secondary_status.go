@@ -162,7 +162,7 @@ func nodeZoneStatus(n *monitor.NodeStatus, serial uint32, changes []zoneChange) 
 }
 
 func secondaryZoneStatus(status notify.SecondaryStatus, changes []zoneChange) SecondaryZoneStatus {
-	out := SecondaryZoneStatus{Place: status}
+	out := SecondaryZoneStatus{SecondaryStatus: status}
 	if status.Has || status.Serial == nil || status.Cause == notify.CauseNewerSerial.String() {
 		return out
 	}

@@ -25,7 +25,7 @@ type Signer interface {
 	SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error
 	Import(ctx context.Context, apex record.Name, keys []dnssec.Key) error
 	Export(apex record.Name) ([]dnssec.Key, error)
-	Foresee(entry *store.PreviewedEntry) *record.Refusal // previews a change; nil: it can be signed
+	Preview(entry *store.PreviewedEntry) *record.Refusal // previews a change; nil: it can be signed
 }
 
 var errNoSigner = errors.New("this node does not sign zones")
@@ -118,7 +118,7 @@ func (s *signingOps) SigningActions() SigningActions {
 	if !ok {
 		return out
 	}
-	zones, incomplete := lister.Waiting(maxActionZones)
+	zones, incomplete := lister.ZonesNeedingOperator(maxActionZones)
 	out.More = incomplete
 	for _, apex := range zones {
 		list, err := s.signer.Status(apex)

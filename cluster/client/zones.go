@@ -321,7 +321,7 @@ type NodeZoneStatus struct {
 
 // SecondaryZoneStatus is the state of a zone on a secondary.
 type SecondaryZoneStatus struct {
-	notify.Place
+	notify.SecondaryStatus
 	Changes int `json:"changes,omitempty"` // number of missing changes; 0 if none, or if the journal does not contain its serial
 }
 

@@ -2,6 +2,7 @@ package history_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -55,11 +56,11 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	s.Must(record.Op{Kind: record.OpAdd, Owner: apex.Below("new"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 2}}})
 	v = s.View()
 	after, _ := v.FindZone(apex)
-	rollback, err := history.Rollback(v, after, before.Serial)
+	rollback, err := (&history.Restorer{View: v, Now: time.Now()}).Rollback(after, before.Serial, "", true)
 	v.Close()
 	require.NoError(t, err)
-	require.Len(t, rollback.Ops, 3)
-	s.Must(rollback.Ops...)
+	require.Len(t, rollback.Change.Ops, 3)
+	s.Must(rollback.Change.Ops...)
 	v = s.View()
 	defer v.Close()
 	for set := range v.RRsets(after.ID, mixed) {

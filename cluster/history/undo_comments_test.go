@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -52,12 +51,12 @@ func TestUndoRestoresComments(t *testing.T) {
 		require.NotEqual(t, was, state())
 
 		v := s.View()
-		c, stays, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
+		plan, err := undoFirstUnconfirmed(v)
 		v.Close()
 
 		require.NoError(t, err)
-		require.Empty(t, stays)
-		assert.Equal(t, record.OK, s.Apply(c)[0].Status)
+		require.Empty(t, plan.NotUndone)
+		assert.Equal(t, record.OK, s.Apply(plan.Change)[0].Status)
 		assert.Equal(t, was, state())
 	}
 }

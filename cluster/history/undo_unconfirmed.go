@@ -20,9 +20,9 @@ import (
 // UnconfirmedChange is an unconfirmed change, which is undone unless it is confirmed in time, and the
 // setting in which it is stored.
 type UnconfirmedChange struct {
-	record.Trial //nolint:staticcheck // the former name of the type is that of the field
-	setting      record.Setting
-	value        []byte
+	record.Unconfirmed
+	setting record.Setting
+	value   []byte
 
 	contentDone bool // see WithoutContent
 }
@@ -42,7 +42,7 @@ func unconfirmedIn(view View, first, count record.Setting) (list []UnconfirmedCh
 	for n := first; n < first+count; n++ {
 		if value := complete(view).Setting(n); value != nil {
 			if u, err := record.DecodeUnconfirmed(value); err == nil {
-				list = append(list, UnconfirmedChange{Trial: u, setting: n, value: slices.Clone(value)})
+				list = append(list, UnconfirmedChange{Unconfirmed: u, setting: n, value: slices.Clone(value)})
 			}
 		}
 	}

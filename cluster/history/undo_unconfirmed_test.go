@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -55,9 +56,8 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 			s.Apply(second)
 			v := s.View()
 			defer v.Close()
-			open := history.UnconfirmedChanges(v)
 
-			_, _, err := history.Undo(v, &open[0], func(record.ZoneSetting) string { return "serial" })
+			_, err := undoFirstUnconfirmed(v)
 
 			if tt.waits == "" {
 				assert.NoError(t, err)
@@ -66,9 +66,15 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 				assert.ErrorContains(t, err, tt.waits+" was changed again by change 02000000")
 			}
 
-			due := time.Unix(0, open[0].Until)
+			due := time.Unix(0, history.UnconfirmedChanges(v)[0].Until)
 			assert.Empty(t, history.OverdueChanges(v, due.Add(time.Second)))
 			assert.NotEmpty(t, history.OverdueChanges(v, due.Add(2*time.Hour)))
 		})
 	}
+}
+
+// undoFirstUnconfirmed plans the undo of the oldest unconfirmed change. It calls every setting "serial".
+func undoFirstUnconfirmed(v *store.View) (history.Plan, error) {
+	restorer := history.Restorer{View: v, Now: time.Now(), SettingName: func(record.ZoneSetting) string { return "serial" }}
+	return restorer.UndoUnconfirmed(&history.UnconfirmedChanges(v)[0])
 }

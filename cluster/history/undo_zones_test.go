@@ -87,7 +87,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			}
 
 			v := s.View()
-			c, _, err := history.Undo(v, &history.UnconfirmedChanges(v)[0], func(record.ZoneSetting) string { return "" })
+			plan, err := undoFirstUnconfirmed(v)
 			v.Close()
 
 			if tt.waits {
@@ -95,13 +95,13 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			} else {
 				assert.NoError(t, err)
 			}
-			assert.Contains(t, c.Reason, tt.contains)
+			assert.Contains(t, plan.Change.Reason, tt.contains)
 			if tt.op != 0 {
-				assert.True(t, slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == tt.op }))
+				assert.True(t, slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return op.Kind == tt.op }))
 			}
 
-			if len(c.Ops) > 0 {
-				assert.Equal(t, record.OK, s.Apply(c)[0].Status, "undoing it")
+			if len(plan.Change.Ops) > 0 {
+				assert.Equal(t, record.OK, s.Apply(plan.Change)[0].Status, "undoing it")
 			}
 		})
 	}

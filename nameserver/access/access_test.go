@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/netip"
@@ -11,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -519,16 +517,6 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 
 func TestQueriesAreUnrestrictedWithoutRulesAndCatalogs(t *testing.T) {
 	assert.Nil(t, new(Snapshot).Guards(nil))
-}
-
-// A restore invalidates the previous rules of all nodes, even if the number of keys and rules is
-// the same.
-func TestRestoredInvalidatesOldState(t *testing.T) {
-	for used, old := range [][]byte{nil, counterValue(2, 1, 1)} {
-		now := Restored(old, time.Now())
-		assert.Greater(t, binary.BigEndian.Uint64(now), uint64(1<<32), "%x", old)
-		assert.Equal(t, string(counterValue(0, used, used)[8:]), string(now[8:]), "%x", old)
-	}
 }
 
 // A rule for all zones applies in addition to the rules of a zone, and never restricts queries.

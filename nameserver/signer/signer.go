@@ -54,10 +54,6 @@ type Options struct {
 	// Ahead returns how far the clocks of the majority are ahead of the local one; false if no node
 	// responded. It is nil if there is no other node.
 	Ahead func(ctx context.Context) (time.Duration, bool)
-	// Alone is ignored.
-	//
-	// Deprecated: all nodes revalidate their zones, including the leader.
-	Alone func() bool
 	// QueryLoad returns the load of the node, to which signing yields; nil means NoQueries.
 	QueryLoad func() QueryLoad
 	// Resolvers returns the resolvers that find the name servers of parent zones; nil means
@@ -79,11 +75,6 @@ type Options struct {
 
 	// VerifyDelegation, if set, requests a verification of the delegation of a zone. It must not block.
 	VerifyDelegation func(apex record.Name)
-
-	// Plan is the former name of Preview.
-	//
-	// Deprecated: use Preview.
-	Plan func(changes [][]byte, now int64) (*store.PreviewedEntry, error)
 
 	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
@@ -114,9 +105,6 @@ type Signer struct {
 // New returns a Signer that does no background work until Start.
 func New(o Options) *Signer {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if o.Preview == nil {
-		o.Preview = o.Plan
-	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	s := connect(ctx, o)

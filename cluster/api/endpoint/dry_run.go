@@ -44,7 +44,7 @@ func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt A
 
 // attemptOn runs an attempt on a new preview, and describes its outcome.
 func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, attempt Attempt) (record.Result, ChangeResult, error) {
-	p, err := c.Backend.Rehearse(Unrestricted(view), c.Caller)
+	p, err := c.Backend.Preview(Unrestricted(view), c.Caller)
 	if err != nil {
 		return record.Result{}, ChangeResult{}, ChangeError(err)
 	}

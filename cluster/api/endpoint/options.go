@@ -39,12 +39,12 @@ type Backend interface {
 	Do(ctx context.Context, who operator.Caller, c record.Change) (record.Result, error)
 	// DoWhole applies a change that needs too many signatures by loading the resulting zone.
 	DoWhole(ctx context.Context, who operator.Caller, c record.Change, res record.Result) (record.Result, error)
-	// Try previews a change without applying it.
-	Try(view operator.Reader, who operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error)
+	// PreviewChange previews a change without applying it.
+	PreviewChange(view operator.Reader, who operator.Caller, c record.Change) (record.Result, []history.ChangeEntry, error)
 	// Different returns the differences that an applied change caused.
 	Different(res record.Result) []history.ChangeEntry
-	// Rehearse starts a preview of several changes.
-	Rehearse(view operator.Reader, who operator.Caller) (*admin.Preview, error)
+	// Preview starts a preview of several changes.
+	Preview(view operator.Reader, who operator.Caller) (*admin.Preview, error)
 	// As returns a Proposer that proposes changes as a caller.
 	As(who operator.Caller) operator.Proposer
 	// ZoneLine returns the entry of a zone in the zone list.

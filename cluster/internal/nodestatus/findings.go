@@ -42,9 +42,6 @@ type AffectedZones struct {
 type AffectedList struct {
 	First []Affected `json:"first"`
 	Total int        `json:"total"`
-
-	// Deprecated: It is empty. In a complete status, First has all.
-	Omitted []Affected `json:"-"`
 }
 
 // Affected is a zone, or a pool in it.
@@ -119,9 +116,6 @@ type SecondaryFinding struct {
 	Cause   string `json:"cause"`
 	Next    string `json:"next"`
 	More    int    `json:"more,omitempty"` // number of further findings with this code that are omitted
-
-	// Deprecated: It is empty. A complete status has a finding for each zone.
-	OmittedZones []record.Name `json:"-"`
 }
 
 // AlertStatus contains the numbers of the targets of alerts, and the deliveries that fail at one node.

@@ -29,10 +29,6 @@ type Match struct {
 	// Unknown marks an element that cannot be converted. It allows no client; if it is negated,
 	// neither do the elements after it.
 	Unknown bool
-	// Odd is the former name of Unknown.
-	//
-	// Deprecated: Use Unknown.
-	Odd bool
 }
 
 // MatchBoth returns a list that allows the clients that both a and b allow.
@@ -106,7 +102,7 @@ type addrBounds struct{ certain, possible *netipx.IPSet }
 // requests if key is empty.
 func (m *Match) matching(key record.Name) addrBounds {
 	switch {
-	case m.Unknown, m.Odd:
+	case m.Unknown:
 		return addrBounds{&netipx.IPSet{}, AllAddresses}
 	case m.List != nil:
 		return allowedFrom(m.List, key)

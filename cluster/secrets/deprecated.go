@@ -1,4 +1,0 @@
-package secrets
-
-// Deprecated: Use Refresh.
-func (k *Keeper) Look() { k.Refresh() }

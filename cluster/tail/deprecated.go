@@ -1,4 +1,0 @@
-package tail
-
-// Deprecated: Use TopEntry.
-type TopOne = TopEntry

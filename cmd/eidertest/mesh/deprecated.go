@@ -1,4 +1,0 @@
-package mesh
-
-// Deprecated: Use Conditions.
-type Way = Conditions

@@ -1,6 +1,0 @@
-package alias
-
-// Missing is the former name of UnresolvedTarget.
-//
-// Deprecated: Use UnresolvedTarget.
-type Missing = UnresolvedTarget

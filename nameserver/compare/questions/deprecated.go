@@ -1,6 +1,0 @@
-package questions
-
-// Left is the former name of Skipped.
-//
-// Deprecated: use Skipped.
-type Left = Skipped

@@ -1,6 +1,0 @@
-package layout
-
-// Maker is the former name of Source.
-//
-// Deprecated: Use Source.
-const Maker = Source
