@@ -144,7 +144,10 @@ func (zr *zoneRules) apexSetBefore(z *zoneState, t record.Type) record.Set {
 	}
 
 	zr.key = layout.AppendSet(zr.key[:0], layout.RRset, id, z.apexKey, t)
-	return zr.valueBefore(zr.key)
+	if set := zr.valueBefore(zr.key); len(set) > 0 { // it is empty if this change has created the RRset
+		return set
+	}
+	return nil
 }
 
 // enforcesValidation reports whether the setting record.ZoneValidation refuses invalid versions of a zone.

@@ -69,6 +69,7 @@ func TestNewSerialOfPresignedZoneNeedsSignature(t *testing.T) {
 		{rule: "a setting", ops: []record.Op{zoneSet(presignedApex, record.ZoneNotify, "off")}},
 		{rule: "the removal of the keys", ops: storetest.Remove(t, presignedKey)},
 		{rule: "an edit after the removal of the keys", before: storetest.Remove(t, presignedKey), ops: addHost},
+		{rule: "the return of the keys", before: storetest.Remove(t, presignedKey), ops: storetest.Add(t, presignedKey)},
 		{rule: "an edit that is only logged", before: []record.Op{zoneSet(presignedApex, record.ZoneValidation, "log")}, ops: addHost},
 		{rule: "the deletion of the zone", ops: []record.Op{record.DeleteZoneOp(name(presignedApex))}},
 	}
