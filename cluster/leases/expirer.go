@@ -4,6 +4,7 @@ package leases
 
 import (
 	"context"
+	"iter"
 	"log/slog"
 	"maps"
 	"math"
@@ -206,12 +207,41 @@ func (e *Expirer) hasLeases() bool {
 	return false
 }
 
+// removableLeases iterates over the RRsets with a lease that ends by a time. It omits the zones that another
+// server has signed, since the state machine would refuse their removal at each attempt.
+func removableLeases(v *store.View, until int64) iter.Seq[view.LeasedSet] {
+	return func(yield func(view.LeasedSet) bool) {
+		var apex record.Name
+		var isFrozen bool
+		for set := range v.Leases(until) {
+			if set.Zone != apex {
+				apex = set.Zone
+				isFrozen = hasForeignSignature(v, apex)
+			}
+			if !isFrozen && !yield(set) {
+				return
+			}
+		}
+	}
+}
+
+// hasForeignSignature reports whether a new serial of a zone needs the signature of another server.
+func hasForeignSignature(v *store.View, apex record.Name) bool {
+	zone, exists := v.FindZone(apex)
+	if !exists || record.ClusterLevel(v) < record.Level15 {
+		return false
+	}
+
+	isSigned := v.Get(zone.ID, apex.Key(), record.TypeSOA).SigCount() > 0 && v.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil
+	return isSigned && v.ZoneSetting(apex, record.ZoneDNSSEC) == nil && v.ZoneSetting(apex, record.ZoneValidation) == nil
+}
+
 // longestOverdue returns the time since the end of the oldest lease.
 func (e *Expirer) longestOverdue(now time.Time) time.Duration {
 	v := e.options.View()
 	defer v.Close()
 	oldest := now.Unix()
-	for set := range v.Leases(oldest) {
+	for set := range removableLeases(v, oldest) {
 		oldest = min(oldest, set.Expires)
 	}
 	return now.Sub(time.Unix(oldest, 0))
@@ -273,7 +303,7 @@ func (e *Expirer) dueGroups(now time.Time) (groups [][]view.LeasedSet, more bool
 	local := time.Now()
 	count := 0
 	open := -1 // index of the group that takes further RRsets
-	for set := range v.Leases(now.Unix()) {
+	for set := range removableLeases(v, now.Unix()) {
 		retry, wasRefused := e.refused[set]
 		switch {
 		case wasRefused && local.Before(retry):

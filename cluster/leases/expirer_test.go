@@ -105,6 +105,18 @@ func TestRefusedRemovalBlocksNoOtherAndIsRetriedLater(t *testing.T) {
 	assert.Empty(t, f.refused, "after the delay")
 }
 
+func TestLeasesInAZoneOfAnotherSignerAreLeftAlone(t *testing.T) {
+	f := newFixture(t)
+	f.lease("old", 3, -time.Hour)
+	f.store.Must(storetest.Add(t, "zone.test. 60 DNSKEY 257 3 15 AAAA", "zone.test. 60 SOA ns.zone.test. h.zone.test. 100 60 60 60 60",
+		"zone.test. 60 RRSIG SOA 15 2 60 20370101000000 20260101000000 1 zone.test. AAAA")...)
+
+	f.drain()
+
+	assert.Zero(t, f.proposals)
+	assert.Less(t, f.longestOverdue(time.Now()), time.Minute, "they would count as an outage")
+}
+
 func TestGracePeriodSurvivesElections(t *testing.T) {
 	tests := map[string]struct {
 		overdue time.Duration
