@@ -62,3 +62,23 @@ func addRule(edit *slots.Edit, r Rule) (slot int) {
 	}
 	return ruleList.Add(edit, r) // for its error
 }
+
+// WithDormantGrants returns the settings of a state below record.DormantGrantsLevel as its upgrade would leave
+// them: with dormant grants for its deleted zones. It returns a later state as it is.
+func WithDormantGrants(state ZoneState) Reader {
+	if record.ClusterLevel(state) >= record.DormantGrantsLevel {
+		return state
+	}
+
+	edit := ruleList.Edit(state)
+	for slot, r := range ruleList.All(state) {
+		r.Dormant = slices.DeleteFunc(slices.Clone(r.Apexes()), func(apex record.Name) bool {
+			_, isDeleted := state.Tombstone(apex)
+			return !isDeleted
+		})
+		if len(r.Dormant) > 0 && r.Allow != Query {
+			ruleList.Set(edit, slot, r)
+		}
+	}
+	return edit
+}

@@ -78,7 +78,8 @@ func TestGrantsEndWithTheirZone(t *testing.T) {
 			rule:  "the part for queries stays",
 			value: `{"zone":"shop.test.","key":"k.","tls":true,"allow":["update","query"],"owner":"self","types":["A"]}`,
 			dormant: []string{
-				`{"zone":"shop.test.","key":"k.","tls":true,"allow":["update","query"],"owner":"self","types":["A"],"dormant":["shop.test."]}`,
+				`{"zone":"shop.test.","key":"k.","tls":true,"allow":["update","query"],"owner":"self","types":["A"],` +
+					`"dormant":["shop.test."]}`,
 			},
 			inNext: []string{`{"zone":"shop.test.","key":"k.","tls":true,"allow":["query"],"owner":"any"}`},
 		},
@@ -170,6 +171,24 @@ func TestUpgradeEndsTheGrantsOfZonesThatWereDeletedBefore(t *testing.T) {
 	f.store.Must(createZoneOp(shop))
 
 	assert.Equal(t, []string{forFutureZone}, f.storedRules())
+}
+
+func TestOldBackupGetsTheDormancyOfAnUpgrade(t *testing.T) {
+	f := newFixture(t)
+	f.store = storetest.NewAt(t, record.Level14)
+	f.store.Must(createZoneOp(shop))
+	f.addKeys(t, "k.")
+	f.addRules(t, parseRules(t, updateRule, ruleFor("shop.test", "query", `"key":"k"`), ruleFor("a.test", "update", `"key":"k"`))...)
+	f.store.Must(record.DeleteZoneOp(shop))
+	backup := f.store.View()
+	defer backup.Close()
+	f.store.RaiseLevel(record.DormantGrantsLevel)
+	upgraded, _ := f.Rules()
+
+	restored := RulesIn(WithDormantGrants(backup))
+
+	assert.Equal(t, upgraded, restored)
+	assert.True(t, restored[0].IsDormantIn(shop))
 }
 
 func TestRuleForAddressesDoesNotBlockANewZone(t *testing.T) {

@@ -45,7 +45,7 @@ func (s *accessSteps) accessOptions() access.RestoreOptions {
 // replaced or deleted before the rules are restored, which is safe since the backup does not
 // restrict them.
 func (s *accessSteps) checkAccessLimits(current *store.View) error {
-	if _, err := access.PlanRestore(current, s.view, s.accessOptions()); err == nil || !s.opts.Exact {
+	if _, err := access.PlanRestore(current, s.savedAccess(), s.accessOptions()); err == nil || !s.opts.Exact {
 		return err
 	}
 
@@ -60,7 +60,7 @@ func (s *accessSteps) checkAccessLimits(current *store.View) error {
 			}
 		}
 	}
-	_, err := access.PlanRestore(current, s.view, s.accessOptions())
+	_, err := access.PlanRestore(current, s.savedAccess(), s.accessOptions())
 	return err
 }
 
@@ -69,7 +69,7 @@ func (s *accessSteps) checkOpenedZones(current *store.View) error {
 	if s.opts.Force || s.opts.Exact {
 		return nil
 	}
-	plan, err := access.PlanRestore(current, s.view, s.accessOptions())
+	plan, err := access.PlanRestore(current, s.savedAccess(), s.accessOptions())
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (s *accessSteps) restoreAccess(ctx context.Context) error {
 	}
 
 	return s.applyPlan(ctx, "keys and access rules", func(current *store.View) ([]record.Change, error) {
-		plan, err := access.PlanRestore(current, s.view, s.accessOptions())
+		plan, err := access.PlanRestore(current, s.savedAccess(), s.accessOptions())
 		if err != nil {
 			return nil, err
 		}
@@ -137,7 +137,7 @@ func (s *accessSteps) finishAccess(ctx context.Context) error {
 	o.KeysInUse = len(s.failedZones) > 0
 	o.IsPending = func(apex record.Name) bool { return s.failedZones[apex.Lower()] }
 	return s.applyPlan(ctx, "keys and access rules", func(current *store.View) ([]record.Change, error) {
-		plan, err := access.PlanRestore(current, s.view, o)
+		plan, err := access.PlanRestore(current, s.savedAccess(), o)
 		return plan.Changes, err
 	})
 }

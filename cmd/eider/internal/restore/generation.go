@@ -36,6 +36,14 @@ func (insp *inspection) generationOp(apex record.Name, saved []byte) record.Op {
 	return record.SetZoneSettingOp(apex, record.ZoneGeneration, binary.BigEndian.AppendUint64(nil, generation))
 }
 
+// savedAccess returns the keys and rules of the backup as the cluster stores them.
+func (insp *inspection) savedAccess() access.Reader {
+	if insp.level < record.DormantGrantsLevel {
+		return insp.view
+	}
+	return access.WithDormantGrants(insp.view)
+}
+
 // restoreTombstones creates and deletes the zones for which the backup has dormant grants, if the cluster has
 // never had their names. Otherwise the next zone of such a name would neither wake nor drop these grants.
 func (s *accessSteps) restoreTombstones(ctx context.Context) error {
@@ -47,7 +55,7 @@ func (s *accessSteps) restoreTombstones(ctx context.Context) error {
 	ctx = operator.WithWarnings(ctx) // those about new zones do not apply
 	queue := s.newQueue()
 	isDone := map[record.Name]bool{}
-	for _, rule := range access.RulesIn(s.view) {
+	for _, rule := range access.RulesIn(s.savedAccess()) {
 		for _, apex := range rule.Dormant {
 			serial, isDeleted := s.view.Tombstone(apex)
 			_, exists := current.FindZone(apex)
