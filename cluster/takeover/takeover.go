@@ -227,7 +227,7 @@ func (im *Importer) reportDifferences(task *task) {
 	if task.Signed && task.keys == nil && !task.zone.Unsigned {
 		im.Plan.Difference(task.zone.At,
 			"re-sign the file before they expire and run `eider zone replace ZONE FILE`; or make the zone a secondary of its signer",
-			"signatures in zone files are served unchanged and become invalid when the zone is modified")
+			"signatures in zone files are served unchanged, so the cluster refuses changes to the zone")
 	}
 }
 
