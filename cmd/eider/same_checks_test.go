@@ -231,7 +231,8 @@ func (p *previewTest) checkCommand(line string, isDryRun bool) (out checked) {
 // checkRequest sends "METHOD PATH BODY".
 func (p *previewTest) checkRequest(line string, isDryRun bool) (out checked) {
 	words := strings.SplitN(line+" ", " ", 3)
-	url := fmt.Sprintf("http://%s/eider/v1/%s?dry_run=%v", p.httpAddr, words[1], isDryRun)
+	path, query, _ := strings.Cut(words[1], "?")
+	url := fmt.Sprintf("http://%s/eider/v1/%s?dry_run=%v&%s", p.httpAddr, path, isDryRun, query)
 	req, err := http.NewRequestWithContext(p.t.Context(), words[0], url, strings.NewReader(words[2]))
 	p.must(err)
 	req.Header.Set("X-Api-Key", p.tokens["admin"])

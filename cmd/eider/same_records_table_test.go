@@ -160,13 +160,8 @@ var intendedDifferences = []struct {
 		expectation{refusal: "without parentheses"},
 	},
 	{
-		"leased record again", func(w way, _ form) bool { return w.has(wholeZone) && w.name != "sync" },
-		"A load leaves existing owners and leases alone",
-		expectation{state: []string{"again.ZONE 60 A 192.0.2.52 leased"}},
-	},
-	{
-		"leased record again", func(w way, _ form) bool { return w.name == "merge" },
-		"An import with `mode=merge` also leaves them alone",
+		"leased record again", func(w way, _ form) bool { return w.name == "merge" || (w.has(wholeZone) && w.name != "sync") },
+		"Existing records keep their owners and leases",
 		expectation{state: []string{"again.ZONE 60 A 192.0.2.52 leased"}},
 	},
 	{

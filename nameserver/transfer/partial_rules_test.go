@@ -13,12 +13,12 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// setViewRules replaces the rules that have a view.
-func (s *testServer) setViewRules(rules ...access.Rule) {
+// setRules replaces all rules.
+func (s *testServer) setRules(rules ...access.Rule) {
 	view := s.store.View()
 	defer view.Close()
 
-	change, err := access.Replace(view, (*access.Rule).AltersTransfers, rules)
+	change, err := access.Replace(view, func(*access.Rule) bool { return true }, rules)
 	require.NoError(s.tb, err)
 	s.store.Must(change.Ops...)
 }
@@ -26,12 +26,15 @@ func (s *testServer) setViewRules(rules ...access.Rule) {
 func TestCopyOfAViewIsReplacedAsAWhole(t *testing.T) {
 	const unchangedRecord = "www.example.org. 300 IN A 192.0.2.10"
 	s := newTestServer(t, Options{}, zoneText)
-	s.setViewRules(access.Rule{
-		Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")},
-		Allow: access.Transfer, View: "office",
-	})
+	plain := access.Rule{
+		Zone: record.MustName("example.org."), Prefixes: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, Allow: access.Transfer,
+	}
+	withView := plain
+	withView.View = "office"
+	s.setRules(withView)
 
-	s.setViewRules()
+	s.setRules()
+	s.setRules(plain)
 	s.store.Must(storetest.Add(t, "first.example.org. 60 A 192.0.2.7")...)
 	s.store.Must(storetest.Add(t, "second.example.org. 60 A 192.0.2.8")...)
 

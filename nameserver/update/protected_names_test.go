@@ -44,7 +44,7 @@ func TestProtectedNamesNeedARuleOfTheirOwn(t *testing.T) {
 		{name: "one for a view", updates: wpad, rules: []access.Rule{inView(exact, "office")}, changes: "+wpad@office 60 A 10.0.0.30"},
 		{name: "a longer label", updates: "wpad2.~ 60 IN TXT x", rules: []access.Rule{all}, changes: `+wpad2 60 TXT "x"`},
 		{name: "a later label", updates: "a.wpad.~ 60 IN TXT x", rules: []access.Rule{all}, changes: `+a.wpad 60 TXT "x"`},
-		{name: "the deletion of a name", updates: "isatap.old.~ 0 ANY ANY", rules: []access.Rule{all}, changes: "-isatap.old 60 A 10.0.0.9"},
+		{name: "deletion of a name", updates: "isatap.old.~ 0 ANY ANY", rules: []access.Rule{all}, changes: "-isatap.old 60 A 10.0.0.9"},
 		{name: "of a record", updates: "isatap.old.~ 0 NONE A 10.0.0.9", rules: []access.Rule{all}, changes: "-isatap.old 60 A 10.0.0.9"},
 	}
 

@@ -26,7 +26,7 @@ func TestKeysAreActiveWhileTheySign(t *testing.T) {
 	}{
 		{rule: "the first key is active before it signs", wanted: oldCSK, wantActive: oldCSK, wantSole: oldCSK},
 		{rule: "no key is the sole one once a rollover starts", wanted: newCSK, published: oldCSK, signing: oldCSK, wantActive: oldCSK},
-		{rule: "each published CSK signs the keys", wanted: newCSK, published: oldCSK | newCSK, signing: newCSK, wantActive: oldCSK | newCSK},
+		{rule: "each published CSK signs", wanted: newCSK, published: oldCSK | newCSK, signing: newCSK, wantActive: oldCSK | newCSK},
 		{rule: "a removed CSK does not count", wanted: newCSK, published: newCSK, signing: newCSK, wantActive: newCSK, wantSole: newCSK},
 		{
 			rule:   "a retired ZSK is inactive while it is published",

@@ -23,7 +23,8 @@ func TestRestoreAndLoadGiveNoRightToSharedName(t *testing.T) {
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+www TXT own", "+free TXT own")
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "dump"), []byte(Run(t, c, "zone", "dump", "zone.test")), 0o600))
 	RunLines(t, c, "backup saved")
-	for _, commands := range [][]string{{"restore saved"}, {"zone load --with-owners zone.test=dump", rule, rule + " --shared --type TXT"}} {
+	load := []string{"zone load --with-owners zone.test=dump", rule, rule + " --shared --type TXT"}
+	for _, commands := range [][]string{{"restore saved"}, load} {
 		RunLines(t, c, "zone delete zone.test")
 		RunLines(t, c, commands...)
 		dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www AAAA 2001:db8::1")

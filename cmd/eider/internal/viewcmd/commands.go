@@ -25,7 +25,8 @@ func View() *cli.Command {
 			command.Help("Clients of a view receive its specific records where a name has some. "+
 				"To add such records, append the view to the owner: www@office.\n"+
 				"A client belongs to the view with the longest matching prefix, or else to the view of its country or continent.\n"+
-				"A query that is signed with a TSIG key of a view gets that view instead; with key=KEY@PREFIX, only from these addresses.\n"+
+				"A query that is signed with a TSIG key of a view gets that view instead; "+
+				"with key=KEY@PREFIX, only from these addresses.\n"+
 				"The command replaces the previous definition.",
 				"eider view set office 10.0.0.0/8 2001:db8:5::/48",
 				"eider view set partner key=partner",
