@@ -36,7 +36,7 @@ var faults = []fault{
 // transferLeadership repeats the transfer, which Raft abandons after an election timeout.
 func transferLeadership(c *eidertest.Cluster, from *eidertest.Node) (err error) {
 	timeout := eidertest.Until("another node takes over", func() bool {
-		err = runEider(c, "cluster", "transfer", "-n", from.ID)
+		err = runEider(c, "cluster", "transfer-leader", "-n", from.ID)
 		return err == nil
 	})
 	return errors.Join(timeout, err)

@@ -85,7 +85,7 @@ func addNonVoter(c *eidertest.Cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := runEider(c, "cluster", "join", "--non-voter", "-n", "0", n.ID); err != nil {
+	if err := runEider(c, "cluster", "admit", "--non-voter", "-n", "0", n.ID); err != nil {
 		return err
 	}
 	if err := n.Start("--join", c.Nodes[0].Raft); err != nil {

@@ -159,7 +159,7 @@ func (u *upgrade) checkOldNodeCannotJoin(id, bin string) {
 	u.Helper()
 	n, err := u.c.Add(id, nil)
 	u.must(err)
-	u.run("cluster", "join", id, "--socket", u.c.Nodes[0].Socket)
+	u.run("cluster", "admit", id, "--socket", u.c.Nodes[0].Socket)
 	n.Bin = bin
 	u.must(n.Start("--join", u.c.Nodes[0].Raft))
 	u.must(eidertest.Until("the node logs that its release is too old", func() bool {

@@ -29,16 +29,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/zonecmd"
 )
 
-// formerNames maps commands to the names that earlier releases used for them.
-var formerNames = map[string][]string{
-	"user":                    {"person"},
-	"user remove-2fa":         {"forget-factor"},
-	"view geoip":              {"map"},
-	"zone propagation":        {"where"},
-	"cluster admit":           {"join"},
-	"cluster transfer-leader": {"transfer"},
-}
-
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 	dnssec := dnsseccmd.DNSSEC()
 	dnssec.Subcommands = append(dnssec.Subcommands, zonecmd.EnableDNSSEC())
@@ -74,23 +64,21 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 			category("Tools", apicmd.API(), versionCommand(), completion.Command(), manCommand(), connectionTopic()),
 		),
 	}
-	prepareCommands("", app.Commands)
+	prepareCommands(app.Commands)
 	return app
 }
 
-// prepareCommands adds what all commands have in common. prefix is the start of their full names.
-func prepareCommands(prefix string, commands []*cli.Command) {
+// prepareCommands adds what all commands have in common.
+func prepareCommands(commands []*cli.Command) {
 	for _, cmd := range commands {
-		name := prefix + cmd.Name
 		cmd.OnUsageError = syntax.OnUsageError
-		cmd.Aliases = slices.Concat(cmd.Aliases, formerNames[name])
 		if len(cmd.Subcommands) == 0 { // cli would take the argument "h" for a request for help
 			cmd.HideHelpCommand = true
 			cmd.CustomHelpTemplate = cli.CommandHelpTemplate
 		} else if !cmdline.IsGroup(cmd) {
 			cmd.Action = syntax.SuggestingVerbs(cmd.Action)
 		}
-		prepareCommands(name+" ", cmd.Subcommands)
+		prepareCommands(cmd.Subcommands)
 	}
 	syntax.AddSynonyms(commands)
 }

@@ -44,14 +44,14 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 		what, outcome string
 		args          []string
 	}{
-		{what: "member join 9", outcome: "OK", args: []string{"cluster", "join", "9", "--no-vote"}},
+		{what: "member join 9", outcome: "OK", args: []string{"cluster", "admit", "9", "--no-vote"}},
 		{what: "member remove 9", outcome: "OK", args: []string{"cluster", "remove", "9"}},
 		{what: "member remove 7", outcome: "FAILED", args: []string{"cluster", "remove", "7"}},
 		{what: "member demote " + other.ID, outcome: "OK", args: []string{"cluster", "demote", other.ID}},
 		{what: "member promote " + other.ID, outcome: "OK", args: []string{"cluster", "promote", other.ID}},
 		{what: "member cleanup", outcome: "OK", args: []string{"cluster", "cleanup", "24h"}},
 		{what: "recover anyway=false", outcome: "FAILED", args: []string{"cluster", "recover", "--yes"}},
-		{what: "leadership transfer " + other.ID, outcome: "OK", args: []string{"cluster", "transfer", other.ID}},
+		{what: "leadership transfer " + other.ID, outcome: "OK", args: []string{"cluster", "transfer-leader", other.ID}},
 		{what: "member leave", outcome: "OK", args: []string{"cluster", "leave"}},
 	}
 

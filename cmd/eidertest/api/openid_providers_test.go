@@ -113,7 +113,7 @@ func TestExternalURL(t *testing.T) {
 	Run(t, c, "config", "reload", "-n", "0")
 
 	t.Run("links", func(t *testing.T) {
-		for _, args := range [][]string{{"web"}, {"person", "add", "alice"}} {
+		for _, args := range [][]string{{"web"}, {"user", "add", "alice"}} {
 			out := Run(t, c, append(args, "-n", "0")...)
 			assert.True(t, strings.HasPrefix(out, external+"/ui/#"), "eider %s prints %s", strings.Join(args, " "), out)
 		}
@@ -158,7 +158,7 @@ func TestLinksFromAnotherComputer(t *testing.T) {
 	require.NoError(t, err)
 	_, port, _ := strings.Cut(c.Nodes[0].HTTP, ":")
 	want := "ssh -N -L " + port + ":" + c.Nodes[0].HTTP + " " + host
-	for _, args := range [][]string{{"web"}, {"person", "add", "alice"}, {"person", "reset", "alice"}} {
+	for _, args := range [][]string{{"web"}, {"user", "add", "alice"}, {"user", "reset", "alice"}} {
 		out := Run(t, c, append(args, "-n", "0")...)
 		assert.Contains(t, out, want, "eider %s does not print %q:\n%s", strings.Join(args, " "), want, out)
 	}

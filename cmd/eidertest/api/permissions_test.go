@@ -25,7 +25,7 @@ const goodPassword = "correct horse battery"
 func signInNewUser(t *testing.T, c *eidertest.Cluster, name, role string) *browser {
 	t.Helper()
 	var created struct{ Link string }
-	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "person", "add", name, "--role", role, "-n", "0", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "user", "add", name, "--role", role, "-n", "0", "--json")), &created))
 	_, invite, _ := strings.Cut(created.Link, "/ui/#invite=")
 	b := &browser{t, map[string]string{}}
 	status, text := b.do(c.Nodes[0], "POST", "/eider/v1/session", `{"invite":"`+invite+`","password":"`+goodPassword+`"}`)

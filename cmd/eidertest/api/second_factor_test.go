@@ -97,9 +97,9 @@ func TestSecondFactor(t *testing.T) {
 		signIn("a wrong code", i%3, "12345x", 401)
 	}
 	signIn("a valid code after five wrong ones across the nodes", 1, enrolled.Paper[1], 429)
-	assert.Contains(t, Run(t, c, "person", "list", "-n", "2"), "yes, 9 recovery codes", "the list does not show the second factor")
+	assert.Contains(t, Run(t, c, "user", "list", "-n", "2"), "yes, 9 recovery codes", "the list does not show the second factor")
 
-	Run(t, c, "person", "forget-factor", "alice", "-n", "2")
+	Run(t, c, "user", "remove-2fa", "alice", "-n", "2")
 	signIn("after the second factor is removed", 2, "", 200)
 
 	// Users remove their second factor with a code; an admin needs none. The earlier session has
@@ -124,7 +124,7 @@ func TestSecondFactor(t *testing.T) {
 	enroll()
 	status, text = b.do(c.Nodes[1], "DELETE", "/eider/v1/people/carol/factor", "")
 	assert.Equal(t, http.StatusOK, status, "removal by an admin: %s", text)
-	assert.NotContains(t, Run(t, c, "person", "list", "-n", "1"), "recovery codes", "a user still has a second factor")
+	assert.NotContains(t, Run(t, c, "user", "list", "-n", "1"), "recovery codes", "a user still has a second factor")
 
 	// No file or log contains a secret.
 	c.StopAll()

@@ -144,7 +144,7 @@ func TestSignInByPassword(t *testing.T) {
 	b := &browser{T: t, cookies: map[string]string{}}
 	const session, good = "/eider/v1/session", "correct horse battery"
 	var created struct{ Link string }
-	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "person", "add", "alice", "-n", "0", "--json")), &created))
+	require.NoError(t, json.Unmarshal([]byte(Run(t, c, "user", "add", "alice", "-n", "0", "--json")), &created))
 	_, invite, ok := strings.Cut(created.Link, "/ui/#invite=")
 	require.True(t, ok, created.Link)
 
@@ -206,12 +206,12 @@ func TestSignInByPassword(t *testing.T) {
 
 	WaitData(t, c.Nodes[0], "hers.zone.test.", dns.TypeA, "192.0.2.7")
 	assert.Contains(t, Run(t, c, "zone", "history", "zone.test", "-n", "0"), "person alice", "the history does not name the user")
-	assert.Contains(t, Run(t, c, "person", "list", "-n", "0"), "alice", "the user is not listed")
+	assert.Contains(t, Run(t, c, "user", "list", "-n", "0"), "alice", "the user is not listed")
 
 	// A reset ends the session.
-	Run(t, c, "person", "reset", "alice", "-n", "1")
+	Run(t, c, "user", "reset", "alice", "-n", "1")
 	status, text := b.do(c.Nodes[1], "GET", session, "")
 	assert.Equal(t, http.StatusUnauthorized, status, "after a reset: %s", text)
 
-	Run(t, c, "person", "remove", "alice", "-n", "1")
+	Run(t, c, "user", "remove", "alice", "-n", "1")
 }

@@ -101,7 +101,7 @@ var runbooks = map[string]string{
 	"alerts: `EiderZoneFaulty`":                   "TestManualDNSSECTroubleshooting",
 	"alerts: `EiderKeyRollHeld`":                  "TestStatusOfBogusZone",
 	"alerts: `EiderSecondariesSilent`":            "TestOneShotSecondaryGetsEveryChange",
-	"alerts: `EiderSecondariesBehind`":            "TestZoneWhereReportsLagCauses",
+	"alerts: `EiderSecondariesBehind`":            "TestZonePropagationReportsLagCauses",
 	"alerts: `EiderCertificateEnds`":              "TestManualAlerts",
 	"alerts: `EiderNoBackup`":                     "TestManualAlerts",
 	"alerts: `EiderCriticalProblem`":              "TestManualProblems",

@@ -36,7 +36,7 @@ func TestFormerNodeInNSRecords(t *testing.T) {
 			require.NoError(t, err)
 			host := fmt.Sprintf("127.0.0.%d", 40+i)
 			fourth := AddNode(t, c, "3", map[string]any{"raft_loc": fmt.Sprintf("%s:%d", host, ports[0])}, c.Nodes[0])
-			RunEider(t, c, "cluster", "join", "3", SocketOption(c.Nodes[0]))
+			RunEider(t, c, "cluster", "admit", "3", SocketOption(c.Nodes[0]))
 			WaitVoters(t, c.Nodes[0], "0 1 2 3")
 			RunEider(t, c, "zone", "create", "former.test", "--ns", "ns1.former.test=127.0.0.1",
 				"--ns", "ns3.former.test="+host, SocketOption(c.Nodes[0]))

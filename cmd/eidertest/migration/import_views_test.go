@@ -331,7 +331,7 @@ func TestImportGeoIPViews(t *testing.T) {
 	WaitLeaderKnown(t, c)
 	out := Run(t, c, "import", "--yes", conf)
 	assert.Contains(t, out, "eider view geoip FILE.mmdb", "the plan does not ask for a GeoIP database")
-	Run(t, c, "view", "map", filepath.Join(h.dir, "GeoLite2-Country.mmdb"))
+	Run(t, c, "view", "geoip", filepath.Join(h.dir, "GeoLite2-Country.mmdb"))
 	h.compareResponses(t, c, old, 6000)
 }
 

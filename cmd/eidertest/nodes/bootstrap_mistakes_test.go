@@ -49,7 +49,7 @@ func TestBootstrapWithExpectedCount(t *testing.T) {
 	t.Run("the fourth node has to be admitted", func(t *testing.T) {
 		require.NoError(t, c.Nodes[3].Start())
 		WaitLog(t, c.Nodes[3], "eider cluster admit 3")
-		RunEider(t, c, "cluster", "join", "3", "--wait", SocketOption(c.Nodes[1]))
+		RunEider(t, c, "cluster", "admit", "3", "--wait", SocketOption(c.Nodes[1]))
 		WaitData(t, c.Nodes[3], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	})
 
@@ -77,7 +77,7 @@ func TestTwoClustersAreNotMerged(t *testing.T) {
 		return err == nil && strings.HasPrefix(got, "OK")
 	})
 	other.Stop()
-	RunEider(t, c, "cluster", "join", "7", SocketOption(c.Nodes[0]))
+	RunEider(t, c, "cluster", "admit", "7", SocketOption(c.Nodes[0]))
 	require.NoError(t, other.Start("--join", c.Nodes[0].Raft))
 	WaitLog(t, other, "clusters cannot be merged")
 	WaitData(t, other, "www.own.test.", dns.TypeA, "192.0.2.80")

@@ -126,8 +126,8 @@ func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backu
 		{"key", "add", "ddns"},
 		{"acl", "add", "--zone", "loaded.test", "--key", "ddns", "--allow", "update"},
 		{"token", "add", "robot", "--role", "read"},
-		{"person", "add", "ann"},
-		{"cluster", "transfer"},
+		{"user", "add", "ann"},
+		{"cluster", "transfer-leader"},
 		{"backup", backup},
 	} {
 		RunEider(t, c, append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)

@@ -21,7 +21,7 @@ func TestFirstNodeOfGrownClusterIsRepairedLikeOthers(t *testing.T) {
 	first := c.Nodes[0]
 	for _, id := range []string{"1", "2"} {
 		AddNode(t, c, id, nil, first)
-		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(first))
+		RunEider(t, c, "cluster", "admit", id, "--wait", SocketOption(first))
 	}
 	WantLine(t, first, "ADD: later.zone.test A 192.0.2.7", "OK")
 	out, _ := c.Run("cluster", "health", SocketOption(first))

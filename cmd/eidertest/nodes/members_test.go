@@ -35,7 +35,7 @@ func TestGrowAndShrink(t *testing.T) {
 	for i := 1; i < 5; i++ {
 		id := fmt.Sprint(i)
 		if i%2 == 1 { // approve before the join request; otherwise after it
-			out := RunEider(t, c, "cluster", "join", id, SocketOption(c.Nodes[0]))
+			out := RunEider(t, c, "cluster", "admit", id, SocketOption(c.Nodes[0]))
 			assert.Contains(t, out, "node "+id+" has not requested to join yet; start it with --join "+c.Nodes[0].Raft,
 				"approval before the join request")
 		}
@@ -45,7 +45,7 @@ func TestGrowAndShrink(t *testing.T) {
 				var m MemberList
 				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
 			})
-			RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[i-1]))
+			RunEider(t, c, "cluster", "admit", id, "--wait", SocketOption(c.Nodes[i-1]))
 		}
 
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
@@ -130,7 +130,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	load := startWorkload(t, c.Nodes...)
 
 	nonVoter := AddNode(t, c, "read", nil, c.Nodes[0])
-	RunEider(t, c, "cluster", "join", "read", "--no-vote", "--wait", SocketOption(c.Nodes[1]))
+	RunEider(t, c, "cluster", "admit", "read", "--no-vote", "--wait", SocketOption(c.Nodes[1]))
 	WaitData(t, nonVoter, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	load.Add(nonVoter)
 	WantLine(t, nonVoter, "ADD: at-reader.zone.test A 192.0.2.3", "OK")
@@ -145,7 +145,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 
 	load.WaitProgress()
 	RunEider(t, c, "cluster", "promote", c.Nodes[leader].ID, SocketOption(nonVoter))
-	RunEider(t, c, "cluster", "transfer", c.Nodes[leader].ID, SocketOption(nonVoter))
+	RunEider(t, c, "cluster", "transfer-leader", c.Nodes[leader].ID, SocketOption(nonVoter))
 
 	testenv.Until(t, "the former leader is elected again", func() bool {
 		var s NodeStatus
@@ -155,16 +155,16 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 
 	// Requests that make no sense change nothing.
 	MustFail(t, c, "there is no node", "cluster", "promote", "nobody", SocketOption(nonVoter))
-	MustFail(t, c, "node read is not a voter", "cluster", "transfer", "read", SocketOption(nonVoter))
-	out = RunEider(t, c, "cluster", "join", "1", SocketOption(nonVoter))
+	MustFail(t, c, "node read is not a voter", "cluster", "transfer-leader", "read", SocketOption(nonVoter))
+	out = RunEider(t, c, "cluster", "admit", "1", SocketOption(nonVoter))
 	assert.Regexp(t, "^UNCHANGED: node 1 is already a member", out)
-	MustFail(t, c, "invalid node ID", "cluster", "join", "a/b", SocketOption(nonVoter))
+	MustFail(t, c, "invalid node ID", "cluster", "admit", "a/b", SocketOption(nonVoter))
 	load.StopAndVerify(c.Nodes...)
 
 	// A node that does not respond cannot become the leader.
 	paused := c.Nodes[(leader+1)%3]
 	paused.Signal(syscall.SIGSTOP)
-	MustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer", paused.ID, SocketOption(nonVoter))
+	MustFail(t, c, "node "+paused.ID+" does not respond", "cluster", "transfer-leader", paused.ID, SocketOption(nonVoter))
 	WantLine(t, nonVoter, "ADD: after-transfer.zone.test A 192.0.2.3", "OK")
 	paused.Signal(syscall.SIGCONT)
 
@@ -225,7 +225,7 @@ func TestTieBreaker(t *testing.T) {
 	require.NoError(t, third.Top(map[string]any{"join": []string{c.Nodes[0].Raft}}))
 	require.NoError(t, third.Start())
 	for _, id := range []string{"1", "2"} {
-		RunEider(t, c, "cluster", "join", id, "--wait", SocketOption(c.Nodes[0]))
+		RunEider(t, c, "cluster", "admit", id, "--wait", SocketOption(c.Nodes[0]))
 	}
 	WaitVoters(t, third, "0 1 2")
 	_, err = third.Ask("tcp", "www.zone.test.", dns.TypeA)

@@ -158,7 +158,7 @@ func (m *mixedCluster) run(changes int) {
 func transferLeadership(t *testing.T, c *eidertest.Cluster, to *eidertest.Node) {
 	t.Helper()
 	testenv.Until(t, "node "+to.ID+" takes over", func() bool {
-		out, err := c.Run("cluster", "transfer", "-c", c.Config, to.ID)
+		out, err := c.Run("cluster", "transfer-leader", "-c", c.Config, to.ID)
 		if err != nil {
 			t.Log(out)
 		}

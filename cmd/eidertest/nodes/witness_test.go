@@ -134,7 +134,7 @@ func TestWitnessJoins(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 2, nil)
 	witness := AddNode(t, c, "2", map[string]any{"witness": true, "query_loc": nil}, c.Nodes[0])
-	RunEider(t, c, "cluster", "join", "2", "--wait", SocketOption(c.Nodes[0]))
+	RunEider(t, c, "cluster", "admit", "2", "--wait", SocketOption(c.Nodes[0]))
 	WaitVoters(t, witness, "0 1 2")
 	witness.Kill()
 	testenv.Until(t, "the other nodes remember that it is a witness", func() bool {

@@ -25,8 +25,8 @@ func TestGeoIPViews(t *testing.T) {
 	c, token := APICluster(t)
 
 	// Views can name countries before there is a database.
-	out, err := c.Run("view", "map", "-c", c.Config)
-	require.Error(t, err, "view map without a database")
+	out, err := c.Run("view", "geoip", "-c", c.Config)
+	require.Error(t, err, "view geoip without a database")
 	assert.Contains(t, out, "eider view geoip FILE.mmdb")
 	assert.Contains(t, Run(t, c, "view", "set", "dach", "country=de,AT"), "without a GeoIP database", "a country view without a database")
 
@@ -53,7 +53,7 @@ func TestGeoIPViews(t *testing.T) {
 	waitAnswer("without a database, all clients get the default records", german, "192.0.2.80", "")
 
 	smallDB := [][3]string{{german + "/32", "DE", "EU"}, {french + "/32", "FR", "EU"}, {"198.51.100.0/24", "AT", "EU"}}
-	out = Run(t, c, "view", "map", WriteGeoIPDatabase(t, c.Dir, smallDB))
+	out = Run(t, c, "view", "geoip", WriteGeoIPDatabase(t, c.Dir, smallDB))
 	assert.Contains(t, out, "GeoLite2-Country of 2026-09-")
 	assert.Contains(t, out, "countries: AT DE FR")
 
@@ -76,7 +76,7 @@ func TestGeoIPViews(t *testing.T) {
 	// A backup contains the database and restores it.
 	saved := filepath.Join(c.Dir, "saved")
 	Run(t, c, "backup", saved)
-	Run(t, c, "view", "map", "--remove")
+	Run(t, c, "view", "geoip", "--remove")
 	waitAnswer("the database is removed", german, "192.0.2.80", "")
 	Run(t, c, "restore", saved)
 	waitAnswer("the database is restored", german, "192.0.2.2", "")
@@ -89,7 +89,7 @@ func TestGeoIPViews(t *testing.T) {
 		largeDB = append(largeDB, [3]string{fmt.Sprintf("%d.%d.%d.0/24", 1+i/6000, i/250%24, i%250), code, "AS"})
 	}
 	start := time.Now()
-	Run(t, c, "view", "map", WriteGeoIPDatabase(t, c.Dir, largeDB))
+	Run(t, c, "view", "geoip", WriteGeoIPDatabase(t, c.Dir, largeDB))
 	t.Logf("loaded 20,000 networks in %v", time.Since(start))
 	waitAnswer("the new database is in use", german, "192.0.2.2", "")
 

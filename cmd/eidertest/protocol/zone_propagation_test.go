@@ -74,8 +74,8 @@ func startFakeSecondary(t *testing.T, key string) *fakeSecondary {
 
 func (s *fakeSecondary) target() string { return strings.Replace(s.addr, ":", "@", 1) }
 
-// zoneWhereJSON is the output of `zone where --json`.
-type zoneWhereJSON struct {
+// propagationJSON is the output of `zone propagation --json`.
+type propagationJSON struct {
 	Serial uint32
 	Nodes  []struct {
 		Node   string
@@ -91,9 +91,9 @@ type zoneWhereJSON struct {
 	}
 }
 
-// Every node reports why a secondary is not current: in `zone where`, the list of lagging
+// Every node reports why a secondary is not current: in `zone propagation`, the list of lagging
 // secondaries, the status and the metrics.
-func TestZoneWhereReportsLagCauses(t *testing.T) {
+func TestZonePropagationReportsLagCauses(t *testing.T) {
 	SkipIfSigned(t, "re-signing would change the serial")
 	t.Parallel()
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
@@ -141,8 +141,8 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 
 	for _, node := range c.Nodes {
-		var where zoneWhereJSON
-		require.NoError(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "where", "--json", "zone.test", SocketOption(node))), &where))
+		var where propagationJSON
+		require.NoError(t, json.Unmarshal([]byte(RunEider(t, c, "zone", "propagation", "--json", "zone.test", SocketOption(node))), &where))
 		require.Len(t, where.Secondaries, len(want), "node %s", node.ID)
 		require.Len(t, where.Nodes, 3, "node %s", node.ID)
 		require.Equal(t, now, where.Serial, "node %s", node.ID)
@@ -169,7 +169,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	}
 
 	testenv.Until(t, "exactly the lagging secondaries are listed", func() bool {
-		out, err := c.Run("zone", "where", "--json", SocketOption(FollowerOf(t, c)))
+		out, err := c.Run("zone", "propagation", "--json", SocketOption(FollowerOf(t, c)))
 		got := map[string]string{}
 		for dec := json.NewDecoder(strings.NewReader(out)); err == nil && dec.More(); {
 			var row struct{ Zone, Secondary, Cause string }
@@ -249,7 +249,7 @@ func TestZoneWhereReportsLagCauses(t *testing.T) {
 	assert.JSONEq(t, `{"arrived":true}`, body)
 
 	testenv.Until(t, "no secondary is behind", func() bool {
-		out, err := c.Run("zone", "where", SocketOption(leader))
+		out, err := c.Run("zone", "propagation", SocketOption(leader))
 		return err == nil && strings.Contains(out, "no secondary is known to be behind")
 	})
 }
@@ -270,8 +270,8 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	waitWhere := func(want string) {
 		t.Helper()
 		out := ""
-		err := eidertest.Until("`zone where` prints "+want, func() bool {
-			out, err = c.Run("zone", "where", "zone.test", SocketOption(node))
+		err := eidertest.Until("`zone propagation` prints "+want, func() bool {
+			out, err = c.Run("zone", "propagation", "zone.test", SocketOption(node))
 			return err == nil && strings.Contains(strings.Join(strings.Fields(out), " "), want)
 		})
 		require.NoError(t, err, "the last output was:\n%s", out)

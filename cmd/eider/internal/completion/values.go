@@ -66,7 +66,7 @@ func (comp *completion) argumentValues(placeholder string) valueSource {
 		return settingWords
 	case placeholder == "ZONE", noun == "record" && strings.HasPrefix(placeholder, "NAME"):
 		return zoneNames
-	case verb == "add" || verb == "admit" || verb == "join": // the name is new
+	case verb == "add" || verb == "admit": // the name is new
 		return nil
 	case placeholder == "NAME":
 		return namedThings[noun]
