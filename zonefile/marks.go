@@ -2,6 +2,7 @@ package zonefile
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,15 +13,50 @@ import (
 
 // Mark is the owner and the lease of a record, as a dump states them in a comment before its RRset:
 //
+//	; marks of NAME TYPE
 //	; owner=NAME expires=TIME shared for DATA
 //
 // The owner or the lease may be missing, and "shared" usually is. Without DATA, the mark applies to
-// the whole RRset.
+// the whole RRset. The first line is the heading of all marks of the RRset: if its records are deleted
+// from the file, the marks do not move to the next one. Releases before 1.7.0 write no headings, and
+// read them as comments.
 type Mark struct {
 	Owner      record.OwnerID
 	Expires    int64 // end of the lease in Unix seconds; 0: the record is permanent
 	Shared     bool  // see record.Claim
 	WholeRRset bool
+	HasHeading bool // otherwise the mark may remain from a deleted line
+}
+
+const headingPrefix = "marks of "
+
+// MarksHeading returns the comment that precedes the marks of an RRset.
+func MarksHeading(name record.Name, t record.Type) string {
+	return headingPrefix + string(appendNameText(nil, name)) + " " + TypeString(t)
+}
+
+// HeadingsRequired is the comment after which marks without a heading are ignored. A filter that deletes
+// the lines with a name deletes the heading, too, but not the marks.
+const HeadingsRequired = `owners and leases apply only to the RRset that the line "marks of" above them names`
+
+// markHeading is the RRset that a heading names.
+type markHeading struct {
+	name record.Name
+	t    record.Type
+}
+
+// parseHeading parses the text of a heading after its prefix. It returns the zero value for any other text.
+func parseHeading(text string) markHeading {
+	at := strings.LastIndexByte(text, ' ')
+	if at < 0 {
+		return markHeading{}
+	}
+	name, err := record.ParseName(text[:at])
+	t, isType := ParseType(text[at+1:])
+	if err != nil || !isType {
+		return markHeading{}
+	}
+	return markHeading{name, t}
 }
 
 // SharedMark is the word for Mark.Shared.
@@ -38,8 +74,9 @@ const AutomaticSkipped = "the PTR records marked owner=auto:reverse are skipped,
 // markLine is a comment with a Mark.
 type markLine struct {
 	Mark
-	text string // of DATA
-	data []byte // text as rdata, once the type is known
+	heading markHeading
+	text    string // of DATA
+	data    []byte // text as rdata, once the type is known
 }
 
 // parseMark parses the text of a comment, and reports whether it is a mark.
@@ -75,11 +112,12 @@ func parseMark(text string) (m markLine, ok bool) {
 	return m, hasTerms && (hasData || m.WholeRRset)
 }
 
-// EscapeMarks indents the lines of a comment that would be read as a Mark.
+// EscapeMarks indents the lines of a comment that would be read as a Mark or its heading.
 func EscapeMarks(comment string) string {
 	var out strings.Builder
 	for line := range strings.Lines(comment) {
-		if strings.HasPrefix(line, "owner=") || strings.HasPrefix(line, "expires=") {
+		isHeading := strings.HasPrefix(line, headingPrefix) || strings.HasPrefix(line, HeadingsRequired)
+		if isHeading || strings.HasPrefix(line, "owner=") || strings.HasPrefix(line, "expires=") {
 			out.WriteByte(' ')
 		}
 		out.WriteString(line)
@@ -93,23 +131,44 @@ type rrsetMarks struct {
 	current []markLine  // of the RRset of the previous record
 	name    record.Name // of the RRset that current belongs to
 	t       record.Type // of that RRset
+
+	heading      markHeading // the last one since the previous record
+	needsHeading bool        // see HeadingsRequired
 }
 
 // addComment is called with each line that has only a comment.
 func (m *rrsetMarks) addComment(line []byte) {
-	if !bytes.HasPrefix(line, []byte("; owner=")) && !bytes.HasPrefix(line, []byte("; expires=")) {
+	comment, ok := bytes.CutPrefix(line, []byte("; "))
+	if !ok {
 		return
 	}
-	if mark, ok := parseMark(strings.TrimSpace(string(line[2:]))); ok && len(m.pending) < record.MaxRecords {
+
+	text := strings.TrimRight(string(comment), " \t\r\n")
+	if text == HeadingsRequired {
+		m.needsHeading = true
+	} else if rest, found := strings.CutPrefix(text, headingPrefix); found {
+		m.heading = parseHeading(rest)
+	} else if mark, ok := parseMark(text); ok && len(m.pending) < record.MaxRecords {
+		mark.heading = m.heading
+		mark.HasHeading = m.heading.name != ""
 		m.pending = append(m.pending, mark)
 	}
+}
+
+// appliesTo reports whether a mark that precedes an RRset belongs to it.
+func (m *rrsetMarks) appliesTo(line *markLine, name record.Name, t record.Type) bool {
+	if !line.HasHeading {
+		return !m.needsHeading
+	}
+	return line.heading.t == t && line.heading.name.Equal(name)
 }
 
 // next returns the mark of the next record, or nil.
 func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 	// Marks belong to the RRset of the first record after them, and end with that RRset.
+	m.heading = markHeading{}
 	if len(m.pending) > 0 {
-		m.current = m.pending
+		m.current = slices.DeleteFunc(m.pending, func(line markLine) bool { return !m.appliesTo(&line, name, t) })
 		m.pending = nil
 		m.name = name
 		m.t = t

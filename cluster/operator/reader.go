@@ -76,11 +76,19 @@ func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string 
 		return nil
 	}
 	return func(set *record.RRset) (texts []string) {
+		if set.Type == record.TypeSOA && HasClaims(view, apex) {
+			texts = append(texts, zonefile.HeadingsRequired)
+		}
 		comments := view.NoteOf(apex, set.Owner, set.Type)
 		for _, c := range comments.UserComments() {
 			texts = append(texts, zonefile.EscapeMarks(c.Text))
 		}
-		return append(texts, ownershipComments(set, ClaimsOf(view, apex, set.Owner, set.Type))...)
+
+		marks := ownershipComments(set, ClaimsOf(view, apex, set.Owner, set.Type))
+		if len(marks) > 0 {
+			texts = append(texts, zonefile.MarksHeading(set.Owner, set.Type))
+		}
+		return append(texts, marks...)
 	}
 }
 

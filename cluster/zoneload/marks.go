@@ -17,7 +17,7 @@ import (
 
 // A dump marks records with their owners and leases. Those that it adds to a zone get them, in the same
 // change, so that one undo reverses it all. Records that the zone has keep theirs: these are newer than
-// the dump, and in an edited dump the mark of a deleted line stands before the next RRset.
+// the dump.
 
 // maxClaimBytes is the room for owners and leases in the last change of a load.
 const maxClaimBytes = record.MaxValidatedChange - record.MaxChange
@@ -63,7 +63,7 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	now := time.Now().Unix()
 
 	var added []markedRecord
-	var skipped, permanent []string
+	var skipped, permanent, misplaced []string
 	for i := range t.marked {
 		rr := &t.marked[i]
 
@@ -75,9 +75,10 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 
 		marked := markedRecord{name: rr.Owner, t: rr.Type}
 		marked.Claim = record.Claim{RData: rr.Data, Owner: rr.Mark.Owner, Shared: rr.Mark.Shared}
-		if current, exists := zone.Lookup(rr); exists {
+		current := zone.Records(rr.Owner, rr.Type)
+		if at := slices.IndexFunc(current, func(c record.Claim) bool { return record.EqualRData(rr.Type, c.RData, rr.Data) }); at >= 0 {
 			if options.Adopt {
-				plan.adopt(marked, current)
+				plan.adopt(marked, current[at])
 			}
 			continue
 		}
@@ -85,6 +86,9 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 		text := fmt.Sprintf("%s %s in line %d", rr.Owner, zonefile.TypeString(rr.Type), rr.Line)
 		isLeased := rr.Mark.Expires != 0
 		switch {
+		case seemsMisplaced(rr.Mark, current):
+			misplaced = append(misplaced, text)
+			continue
 		case isLeased && rr.Mark.Expires <= now && !isSealed:
 			plan.Ended.Add(rr.Owner, rr.Type, rr.Data)
 			skipped = append(skipped, text)
@@ -101,8 +105,23 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	plan.warnOf("skipped records whose lease in the file has expired, and that the zone lacks: %s; "+
 		"to add one permanently, remove its mark", skipped)
 	plan.warnOf("these records get no lease, since their removal would invalidate the signatures of the file: %s", permanent)
+	plan.warnOf("ignored marks that may remain from deleted lines, since the RRset has no record with a lease or that owner: %s", misplaced)
 	plan.claim(added, zone.Level)
 	return plan
+}
+
+// seemsMisplaced reports whether a mark that names neither its RRset nor its record, as in the dumps of
+// earlier releases, resembles none of the current records of the RRset that it precedes.
+func seemsMisplaced(mark *zonefile.Mark, current []record.Claim) bool {
+	if mark.HasHeading || !mark.WholeRRset || len(current) == 0 {
+		return false
+	}
+	return !slices.ContainsFunc(current, func(c record.Claim) bool {
+		if mark.Expires != 0 {
+			return c.Expires != 0
+		}
+		return c.Owner == mark.Owner
+	})
 }
 
 func (p *MarkPlan) warnOf(format string, records []string) {

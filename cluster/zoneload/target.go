@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -20,39 +21,39 @@ type Target struct {
 	Level     uint16 // feature level of the cluster
 	Generated draft.Generated
 
-	// Lookup returns the ownership of a record of the file, and whether the zone has that record.
+	// Records returns the records that the zone has in an RRset, each with its owner and lease, if any.
 	// Generated addresses do not count.
-	Lookup func(rr *zonefile.RR) (ownership record.Claim, exists bool)
+	Records func(name record.Name, t record.Type) []record.Claim
 }
 
 // TargetIn returns a zone of a view. It is valid while the view is open.
 func TargetIn(view operator.Reader, apex record.Name) *Target {
 	zone, _ := record.ZoneAt(view, apex)
-	lookup := func(rr *zonefile.RR) (record.Claim, bool) {
-		stored := operator.ReadRRset(view, zone, rr.Owner, rr.Type)
-		exists := record.HasRData(rr.Type, stored.Data, rr.Data) || record.HasRData(rr.Type, stored.Note.Disabled, rr.Data)
-		return stored.Claims.Of(rr.Type, rr.Data), exists
+	records := func(name record.Name, t record.Type) (list []record.Claim) {
+		stored := operator.ReadRRset(view, zone, name, t)
+		for _, data := range slices.Concat(stored.Data, stored.Note.Disabled) {
+			ownership := stored.Claims.Of(t, data)
+			ownership.RData = data
+			list = append(list, ownership)
+		}
+		return list
 	}
-	return &Target{Apex: apex, Level: operator.FeatureLevel(view), Generated: draft.GeneratedIn(view, apex), Lookup: lookup}
+	return &Target{Apex: apex, Level: operator.FeatureLevel(view), Generated: draft.GeneratedIn(view, apex), Records: records}
 }
 
-// FetchTarget reads a zone from a node. Its Lookup knows only the marked records of file.
+// FetchTarget reads a zone from a node. Its Records knows only the marked RRsets of file.
 func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, file *Traits) (*Target, error) {
-	type recordKey struct{ name, t, data string }
-	keyOf := func(rr *zonefile.RR) recordKey {
-		return recordKey{rr.Owner.Lower().String(), zonefile.TypeString(rr.Type), string(record.Canonical(rr.Type, rr.Data))}
+	type rrsetKey struct{ name, t string }
+	keyOf := func(name record.Name, t record.Type) rrsetKey {
+		return rrsetKey{name.Lower().String(), zonefile.TypeString(t)}
 	}
-	isMarked := map[recordKey]bool{} // by name and type
+	isMarked := map[rrsetKey]bool{}
 	for i := range file.marked {
-		key := keyOf(&file.marked[i])
-		isMarked[recordKey{name: key.name, t: key.t}] = true
+		isMarked[keyOf(file.marked[i].Owner, file.marked[i].Type)] = true
 	}
 
-	existing := map[recordKey]record.Claim{}
-	target := &Target{Apex: apex, Lookup: func(rr *zonefile.RR) (record.Claim, bool) {
-		ownership, exists := existing[keyOf(rr)]
-		return ownership, exists
-	}}
+	existing := map[rrsetKey][]record.Claim{}
+	target := &Target{Apex: apex, Records: func(name record.Name, t record.Type) []record.Claim { return existing[keyOf(name, t)] }}
 
 	var err error
 	if target.Level, err = node.FeatureLevel(ctx); err != nil {
@@ -63,7 +64,7 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 	}
 
 	_, err = node.Records(ctx, client.Filter{Zone: apex}, func(rec history.Record) error {
-		key := recordKey{name: strings.ToLower(rec.Owner), t: rec.Type}
+		key := rrsetKey{name: strings.ToLower(rec.Owner), t: rec.Type}
 		if !isMarked[key] || rec.Generated {
 			return nil
 		}
@@ -74,8 +75,7 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 		if !rec.Expires.IsZero() {
 			ownership.Expires = rec.Expires.Unix()
 		}
-		key.data = string(record.Canonical(t, data))
-		existing[key] = ownership
+		existing[key] = append(existing[key], ownership)
 		return err
 	})
 	return target, unlessNotFound(err)

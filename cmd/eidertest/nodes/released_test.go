@@ -329,6 +329,11 @@ func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 	return c
 }
 
+var markHeadings = regexp.MustCompile(`(?m)^; .*marks of.*\n`)
+
+// withoutHeadings returns a dump without the comments that name the RRsets of marks, which releases before 1.7.0 lack.
+func withoutHeadings(output string) string { return markHeadings.ReplaceAllString(output, "") }
+
 // checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
 // days after the archive was written.
 func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
@@ -345,7 +350,7 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 		}
 		require.NoError(t, err)
 		got := RunEider(t, c, append(q, "-c", c.Config)...)
-		isCompatible := isCompatibleOutput(stripTimeDependent(string(want)), stripTimeDependent(got))
+		isCompatible := isCompatibleOutput(stripTimeDependent(withoutHeadings(string(want))), stripTimeDependent(withoutHeadings(got)))
 		assert.True(t, isCompatible, "%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 	}
 

@@ -92,21 +92,21 @@ func (r *Replacer) planMarks(ctx context.Context, node *client.Client, current *
 	}
 
 	// A lease may have ended since current was read, for example in an editor. Its line is no new record.
-	var known draft.RecordSet
-	hasSource := map[record.Name]bool{}
-	for set := range current.RRsets() {
-		if set.Type.IsAddressSource() {
-			hasSource[set.Owner.Lower()] = true
-		}
-		for _, data := range set.Data {
-			known.Add(set.Owner, set.Type, data)
-		}
+	type rrsetKey struct {
+		name record.Name
+		t    record.Type
 	}
-	lookup := target.Lookup
-	target.Lookup = func(rr *zonefile.RR) (record.Claim, bool) {
-		ownership, exists := lookup(rr)
-		isGenerated := rr.Type.Address() && hasSource[rr.Owner.Lower()]
-		return ownership, exists || (known.Has(rr.Owner, rr.Type, rr.Data) && !isGenerated)
+	known := map[rrsetKey][][]byte{}
+	for set := range draft.Written(current.RRsets()) {
+		known[rrsetKey{set.Owner.Lower(), set.Type}] = slices.Clone(set.Data)
+	}
+	stored := target.Records
+	target.Records = func(name record.Name, t record.Type) []record.Claim {
+		records := slices.Clone(stored(name, t))
+		for _, data := range known[rrsetKey{name.Lower(), t}] {
+			records = append(records, record.Claim{RData: data}) // the stored record comes first, if there is one
+		}
+		return records
 	}
 
 	plan := file.traits.PlanMarks(target, r.Marks)
