@@ -3,6 +3,7 @@ package browser_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,6 +95,23 @@ func TestLongOwners(t *testing.T) {
 		p.inspect("owners-successor")
 		p.commit()
 		p.waitForOwner("typed", "expires in 2 hr.")
+	})
+
+	p.then("a renamed line does not get the lease of a deleted one", func() {
+		runEider(p.T, c, "record", "add", "--expires", "150m", "demo.zone.test", "A", "192.0.2.60")
+		runEider(p.T, c, "record", "add", "shop.zone.test", "A", "192.0.2.60")
+		p.waitForOwner("demo", "expires in 2 hr.")
+		p.waitForText("shop")
+		p.click("Edit as text")
+		p.waitForText("One record per line")
+		lines := strings.Split(eval[string](p, `document.querySelector('dialog textarea').value`), "\n")
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "demo ") })
+		p.typeInto("dialog textarea", strings.Replace(strings.Join(lines, "\n"), "shop ", "store ", 1))
+		p.click("Stage changes")
+		p.click("Review")
+		p.commit()
+		p.waitServed(c.Nodes, "store.zone.test.", "192.0.2.60")
+		p.waitForOwner("store", "")
 	})
 
 	p.then("a record at the name of a DHCP client needs an override", func() {

@@ -74,9 +74,15 @@ function stageRRset(set, rows, lines, notes) {
   });
 }
 
+/** The owner and the lease that a row passes on, stored or staged, as a text to compare. @param {Row} row */
+function termsOf(row) {
+  const ownership = staged.predecessorOf(zone.apex, row.set, row.key)?.ownership;
+  return JSON.stringify([ownership?.owned_by, ownership?.expires, staged.leaseOf(zone.apex, row.set, row.key)]);
+}
+
 /** The note of each line. An edited line keeps the owner and the lease of its record. @param {Parsed[]} lines */
 function notesOf(lines) {
-  const rowOf = pairLines(editor.rows, lines);
+  const rowOf = pairLines(editor.rows, lines, termsOf);
   return new Map(
     lines.map((line) => {
       const row = rowOf.get(line);
