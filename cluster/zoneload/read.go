@@ -17,6 +17,8 @@ type FileZone struct {
 	Content *draft.Content
 	Lenient bool // due to Loader.Lenient or the format of the file
 
+	IsTransfer bool // see Traits
+
 	marked *[]zonefile.RR // a pointer keeps the type comparable
 }
 
@@ -65,7 +67,7 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	zones := make([]FileZone, len(sum.Apexes))
 	contents := map[record.Name]*draft.Content{}
 	for i, apex := range sum.Apexes {
-		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, &f.marked}
+		zones[i] = FileZone{src.Path, apex, draft.New(apex, draft.Bounds{}), lenient, f.traits().IsTransfer, &f.marked}
 		contents[apex.Lower()] = zones[i].Content
 	}
 

@@ -96,6 +96,11 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 	for i, f := range files {
 		z := &ZonePlan{Apex: f.Apex, File: f.Path, Lenient: f.Lenient, Serial: f.Content.Serial()}
 		c := newComparison(zones[i], z, plan.Owner)
+		if f.IsTransfer {
+			if f.Content, err = c.completeTransfer(f.Content); err != nil {
+				return fmt.Errorf("%s: %w", f.Path, err)
+			}
+		}
 		c.skipMarked(f.Content, f.Marked())
 		c.compareFile(f.Content)
 

@@ -46,6 +46,11 @@ func TestPowerDNSComputedRecords(t *testing.T) {
 	assert.Contains(t, out, "lua.pdns.test. has no A from its LUA record")
 	assert.NotContains(t, out, "ALIAS")
 	WaitData(t, c.Nodes[0], "pdns.test.", dns.TypeA, "192.0.2.80")
+
+	// Another load keeps the records that a transfer cannot have.
+	RunLines(t, c, "view set lab 10.0.0.0/8", "record add app.pdns.test POOL 192.0.2.20", "record add in.pdns.test@lab A 10.0.0.1")
+	Run(t, c, "zone", "load", "pdns.test", "--from-primary", at)
+	assert.Regexp(t, `(?s)ALIAS.*POOL.*10\.0\.0\.1`, Run(t, c, "zone", "dump", "pdns.test"))
 	Run(t, c, "zone", "delete", "pdns.test")
 
 	Run(t, c, "zone", "create", "pdns.test", "primaries="+at)

@@ -71,12 +71,21 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 	}
 	zonereplace.WarnTooMany(output.Warner(c), content, nil)
 
+	sets := convertAliases(content, func(why string) { output.Warning(c, "%s", why) })
+	completed, err := completeTransfer(ctx, c, node, apex, sets)
+	if err != nil {
+		return err
+	}
+	if completed != nil {
+		sets = completed.RRsets()
+	}
+
 	loader := draft.Loader{Sender: draft.Sender{
 		Proposer: option.OfChange(c).WrapProposer(node),
 		Patience: c.Duration(option.RetryFor),
 		Signing:  output.SigningProgress(c),
 	}}
-	if err := loader.Load(ctx, zone, convertAliases(content, func(why string) { output.Warning(c, "%s", why) })); err != nil {
+	if err := loader.Load(ctx, zone, sets); err != nil {
 		return err
 	}
 	if err := loader.Flush(ctx); err != nil {
@@ -90,13 +99,33 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 		return exit.QuietError{}
 	}
 
-	if zoneload.IsSigned(content) && !loaded.Unchanged {
+	if completed == nil && zoneload.IsSigned(content) && !loaded.Unchanged { // otherwise CompleteTransfer has warned
 		// A zone that the cluster signs has a status, and ignores the signatures of a load.
 		if _, err := node.DNSSEC(ctx, apex); err != nil {
 			zoneload.WarnForeignSignatures(output.Warner(c), content)
 		}
 	}
 	return command.WaitForSecondaries(c, node, output.ZoneSerial{Zone: loaded.Zone.String(), Serial: loaded.Serial})
+}
+
+// completeTransfer returns the RRsets of a transfer with the POOL, ALIAS and view records of the zone that
+// it replaces, or nil if there are none.
+func completeTransfer(
+	ctx context.Context, c *cli.Context, node *client.Client, apex record.Name, sets iter.Seq[record.RRset],
+) (*draft.Content, error) {
+	if c.Bool("if-absent") {
+		return nil, nil
+	}
+	current, generated, err := localRecordsReader(node)(ctx, apex)
+	if err != nil || current == nil {
+		return nil, err
+	}
+
+	transfer := draft.New(apex, draft.Bounds{})
+	if err := draft.EachRecord(sets, func(r draft.Record) error { return transfer.Add(r.Owner, r.Type, r.TTL, r.Data) }); err != nil {
+		return nil, err
+	}
+	return zoneload.CompleteTransfer(current, transfer, generated, output.Warner(c))
 }
 
 // loadFlags returns the flags of a load for --if-absent and --lenient.
