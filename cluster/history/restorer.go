@@ -40,6 +40,8 @@ type Restorer struct {
 type Plan struct {
 	Change record.Change
 	Omissions
+
+	addedFor map[record.OwnerID]bool // see record.RestoringFor
 }
 
 // HasEffect reports whether the change has other operations than markers.
@@ -75,8 +77,19 @@ func hasAttributeLevel(view View) bool { return featureLevel(view) >= record.Att
 
 // finish appends the marker record.OpRestoring to a plan that has operations, if the cluster accepts it.
 func (r *Restorer) finish(p *Plan) {
-	if len(p.Change.Ops) > 0 && hasAttributeLevel(r.View) {
-		p.Change.Ops = append(p.Change.Ops, record.Restoring())
+	if len(p.Change.Ops) == 0 || !hasAttributeLevel(r.View) {
+		return
+	}
+
+	p.Change.Ops = append(p.Change.Ops, record.Restoring())
+	if len(p.addedFor) == 0 || featureLevel(r.View) < record.NewClaimLevel {
+		return
+	}
+
+	marker := &p.Change.Ops[len(p.Change.Ops)-1]
+	*marker = record.RestoringFor(slices.Sorted(maps.Keys(p.addedFor)))
+	if len(marker.Data) > record.MaxRecords || p.Change.Fits() != nil { // the undo remains possible with an override
+		*marker = record.Restoring()
 	}
 }
 

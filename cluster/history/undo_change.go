@@ -145,6 +145,9 @@ func (r *Restorer) UndoChange(c *Change) (Plan, error) {
 		}}
 	}
 
+	for _, member := range c.members {
+		delete(plan.addedFor, member.Attribution.Owner)
+	}
 	r.attribute(&plan, record.ChangeRef(c.Number), c.Attribution.String(), numbers...)
 	plan.Change.Partly = plan.Change.Partly || c.isPartial
 	r.finish(&plan)

@@ -210,7 +210,7 @@ func (u *zoneUndo) versionsAround(vs *versions) (before, after int, err error) {
 func (u *zoneUndo) undoContent(zone record.Zone) error {
 	// The plan may already cover other zones. Its slices are clipped, so that a second way of planning
 	// this zone does not overwrite what the first one has appended.
-	empty := Plan{u.plan.Change, u.plan.clipped()}
+	empty := Plan{u.plan.Change, u.plan.clipped(), maps.Clone(u.plan.addedFor)}
 	empty.Change.Pre = slices.Clip(empty.Change.Pre)
 	empty.Change.Ops = slices.Clip(empty.Change.Ops)
 
@@ -291,6 +291,7 @@ func (u *zoneUndo) planContent(vs *versions) error {
 			break
 		}
 		c.restore.returnTo(names)
+		c.addLoadedOwners()
 		names.addChanged(c.before)
 		names.addChanged(c.after)
 	default:
@@ -379,6 +380,7 @@ func (c *contentUndo) undoName(name record.Name) error {
 	before := c.before.at(name)
 	after := c.after.at(name)
 	current := c.restore.current.at(name)
+	c.addOwners(before, after)
 
 	// Each RRset is first undone separately. The rules that relate RRsets then put some of them back to
 	// their current state. Comments and generated records come last, since they depend on which records

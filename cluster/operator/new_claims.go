@@ -38,11 +38,9 @@ func authorizeClaim(ctx context.Context, op *record.Op, writer record.OwnerID) {
 		return
 	}
 
-	caller := CallerOf(ctx)
-	isRestricted := caller.Token != "" || caller.Role == tokens.Rules
 	op.Data = [][]byte{op.Data[0]}
 	for _, c := range attributes.Claims {
-		if isRestricted && caller.isOtherIdentity(c.Owner) {
+		if !CallerOf(ctx).mayActAs(c.Owner) {
 			Warn(ctx, fmt.Sprintf("new records get their leases, but not the owner %q: that needs a user with the role admin", c.Owner))
 			c.Owner = ""
 			c.Shared = false
@@ -50,4 +48,30 @@ func authorizeClaim(ctx context.Context, op *record.Op, writer record.OwnerID) {
 		c.Owner = cmp.Or(c.Owner, writer)
 		op.Data = append(op.Data, record.Claims{c}.Append(nil))
 	}
+}
+
+// authorizeUndos returns the changes with only such owners in record.RestoringFor as the caller may act as.
+func authorizeUndos(caller Caller, changes []record.Change) []record.Change {
+	if !slices.ContainsFunc(changes, func(c record.Change) bool { return len(c.RestoringOwners()) > 0 }) {
+		return changes
+	}
+
+	changes = slices.Clone(changes)
+	for i := range changes {
+		c := &changes[i]
+		owners := slices.DeleteFunc(c.RestoringOwners(), func(id record.OwnerID) bool { return !caller.mayActAs(id) })
+		c.Ops = slices.Clone(c.Ops)
+		for j := range c.Ops {
+			if c.Ops[j].Kind == record.OpRestoring {
+				c.Ops[j] = record.RestoringFor(owners)
+			}
+		}
+	}
+	return changes
+}
+
+// mayActAs reports whether the caller may make a change as an owner.
+func (c Caller) mayActAs(id record.OwnerID) bool {
+	isRestricted := c.Token != "" || c.Role == tokens.Rules
+	return !isRestricted || !c.isOtherIdentity(id)
 }

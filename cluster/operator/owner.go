@@ -114,6 +114,7 @@ func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, e
 		}
 		resolved[i].SetWriter(w)
 	}
+	resolved = authorizeUndos(CallerOf(ctx), resolved)
 	return authorizeClaims(ctx, resolved), CheckGuardPermission(ctx, resolved)
 }
 

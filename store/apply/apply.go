@@ -359,7 +359,8 @@ func (b *batchState) checkMarker(op *record.Op) error {
 	// OpConfirm has its deadline in the TTL field, and OpOverride may have a set of protections there.
 	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverride && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
-	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter)
+	mayNameOwners := op.Kind == record.OpRestoring && b.level >= record.NewClaimLevel
+	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter) || mayNameOwners
 	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0
 
 	isValid := hasValidTTL && hasValidData && op.Flags == 0

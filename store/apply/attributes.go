@@ -191,6 +191,9 @@ func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []r
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue
 		}
+		if _, isRemovable := slices.BinarySearch(ar.ch.removableOwners, c.Owner); isRemovable && !is.has(c.RData) {
+			continue
+		}
 
 		now := is.Claims.Of(is.t, c.RData)
 		changesOwnership := !c.SameTerms(now) || c.Expires != now.Expires

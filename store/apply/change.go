@@ -47,6 +47,8 @@ type changeOptions struct {
 	maintenance bool // it only updates generated records or ends leases, and overrides all protections
 	unconfirmed bool // it will be undone unless a user confirms it (record.OpConfirm)
 	restoring   bool // it is an undo or a rollback (record.OpRestoring)
+
+	removableOwners []record.OwnerID // sorted; see record.RestoringFor
 }
 
 // changeProgress is the effect of the change so far.
@@ -114,6 +116,10 @@ func (ch *changeState) readOptions(c *record.Change) error {
 	ch.preconditions = c.Pre
 	ch.ops = c.Ops
 	ch.restoring = c.Marked(record.OpRestoring)
+	if !ch.writer.Limited {
+		ch.removableOwners = c.RestoringOwners()
+		slices.Sort(ch.removableOwners)
+	}
 	ch.maintenance = ch.isMaintenance(c)
 
 	ch.overridden = c.Overrides()

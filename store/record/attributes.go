@@ -120,6 +120,27 @@ func ReturnAttributes(apex Name, serial uint32) Op {
 // Restoring returns the marker of an undo or a rollback.
 func Restoring() Op { return Op{Kind: OpRestoring, Owner: Root} }
 
+// RestoringFor is Restoring for the undo of a change that has added records for other owners than its own, as the
+// load of a dump does. The undo may remove records of these owners without an override. The node that
+// accepts it keeps only the owners that its caller may act as. Any owner needs NewClaimLevel.
+func RestoringFor(owners []OwnerID) Op {
+	op := Restoring()
+	for _, owner := range owners {
+		op.Data = append(op.Data, []byte(owner))
+	}
+	return op
+}
+
+// RestoringOwners returns the owners of the marker RestoringFor, if c has it.
+func (c *Change) RestoringOwners() (owners []OwnerID) {
+	if op := c.marker(OpRestoring); op != nil {
+		for _, data := range op.Data {
+			owners = append(owners, OwnerID(data))
+		}
+	}
+	return owners
+}
+
 // NamesUnchanged returns the precondition that the names which a change affects in a zone have not
 // changed after the log entry index, when the zone had its given serial.
 func NamesUnchanged(zone Zone, index uint64) Precondition {

@@ -239,7 +239,7 @@ const (
 	// DormantGrantsLevel is the feature level from which the access rules of a deleted zone grant
 	// nothing until that zone returns.
 	DormantGrantsLevel = Level15
-	// NewClaimLevel is the feature level that ClaimIfNew requires.
+	// NewClaimLevel is the feature level that ClaimIfNew and RestoringFor require.
 	NewClaimLevel = Level15
 	// ViewKeysLevel is the feature level of views that TSIG keys select.
 	ViewKeysLevel = Level15

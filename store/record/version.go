@@ -56,7 +56,7 @@ func (c *Change) version() uint16 {
 		if op.Kind == OpReencrypt {
 			required = max(required, ReencryptLevel)
 		}
-		if op.IsClaimIfNew() {
+		if op.IsClaimIfNew() || (op.Kind == OpRestoring && len(op.Data) > 0) {
 			required = max(required, NewClaimLevel)
 		}
 		if op.isPartialOverride() {

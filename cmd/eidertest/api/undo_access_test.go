@@ -77,3 +77,37 @@ func TestUndoKeepsZoneThatWasSignedAndDelegated(t *testing.T) {
 	assert.Contains(t, out, "DS")
 	assert.Contains(t, Run(t, c, "changes"), "(partly undone)", "the history does not say partly undone")
 }
+
+func TestTokenUndoesOnlyTheOwnersThatItCouldSet(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	token := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "ops", "admin")}
+	post := func(path, body string, want int) {
+		t.Helper()
+		status, response, _ := token.DoWithRetry("POST", "/eider/v1"+path, body)
+		assert.Equal(t, want, status, "%s: %s", path, response)
+	}
+
+	const head = "@ 60 SOA ns.example.net. admin 1 2h 15m 2w 5m\n@ 60 NS ns.example.net.\n"
+	const dump = head + "; owner=git\nshop 60 A 192.0.2.1\n; owner=k8s\napp 60 A 192.0.2.2\n"
+	post("/zones/d.test/import", head, http.StatusOK)
+	post("/zones/d.test/import", dump, http.StatusOK)
+	post("/changes/"+LastChange(t, c)+"/undo", "", http.StatusOK)
+	assert.NotContains(t, Run(t, c, "zone", "dump", "d.test"), "192.0.2.")
+
+	post("/zones/d.test/import?confirm=1h", dump, http.StatusOK)
+	_, pending, _ := token.DoWithRetry("GET", "/eider/v1/trials", "")
+	id := regexp.MustCompile(`"([0-9a-f]{8})"`).FindStringSubmatch(pending)[1]
+	post("/trials/"+id+"/undo", "", http.StatusOK)
+	assert.NotContains(t, Run(t, c, "zone", "dump", "d.test"), "192.0.2.")
+
+	// The records of an identity stay protected, also if a dump has added them.
+	Run(t, c, "api", "POST", "/eider/v1/zones/d.test/import", head+"; owner=key:dhcp\npc 60 A 192.0.2.3\n")
+	post("/changes/"+LastChange(t, c)+"/undo", "", http.StatusConflict)
+
+	// So do the records that a writer has added for itself.
+	for _, owner := range []string{"key:dhcp", "dhcp"} {
+		Run(t, c, "record", "add", "--owner", owner, "laptop.d.test", "TXT", owner)
+		post("/changes/"+LastChange(t, c)+"/undo", "", http.StatusConflict)
+	}
+}

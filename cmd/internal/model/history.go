@@ -3,11 +3,13 @@ package model
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Change is an entry of the history.
 type Change struct {
 	Before, After Zone
+	Owner         string          // as which it was made
 	Expired       map[Record]bool // whether the first later change of a leased record was the end of its lease
 	Uncommented   map[Set]bool    // whether the first later change of a comment was the end of a lease
 	Undone        []Change        // the earlier changes that were completely undone since, newest first
@@ -107,13 +109,25 @@ func (z Zone) Undo(w Writer, c Change, now int) (Zone, Outcome) {
 		isNew := !z.terms(r).exists && w.Limited && z.conflicts(w, Op{Kind: Add, Set: r.Set, Data: []string{r.Data}})
 		return isNew || (w.isForeign(v) && differs(z, next, r))
 	})
-	if w.Violates(z, next) || (needsForce && !w.Force) {
+	if w.Violates(c.Protected(w, z, next), next) || (needsForce && !w.Force) {
 		return z, refused
 	}
 	if out.Partial && next.tidy().Equal(z) {
 		return z, refused
 	}
 	return next.commitRestored(z), out
+}
+
+// Protected returns z without the records that the undo of c, which leads to next, removes without an
+// override: those that c has added for another owner than its own.
+func (c Change) Protected(w Writer, z, next Zone) Zone {
+	z = z.Clone()
+	z.remove(func(r Record, v Value) bool {
+		isAddedForOther := !c.Before.terms(r).exists && v.Owner != c.Owner
+		mayActAsOwner := !w.Limited && (!w.IsToken || !strings.Contains(v.Owner, ":"))
+		return isAddedForOther && mayActAsOwner && !next.terms(r).exists
+	})
+	return z
 }
 
 // confine takes back the parts of a limited writer's undo that concern others: the TTL and comments

@@ -15,6 +15,7 @@ type Writer struct {
 	Shared  bool // and --shared
 	Imposed bool // and --expires, from which LeaseEnd follows
 
+	IsToken  bool // it cannot act as another identity
 	IsUpdate bool // RFC 2136 ignores additions next to a CNAME
 }
 

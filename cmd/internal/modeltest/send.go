@@ -34,6 +34,7 @@ type writer struct {
 	via              string
 	credential       string // name of a token or key; empty for the admin socket
 	expires, confirm time.Duration
+	undoes           *model.Change // nil unless the request is an undo
 }
 
 func (w writer) String() string {

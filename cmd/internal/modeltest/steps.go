@@ -103,7 +103,11 @@ func (e *episode) commit(apex string, w writer, after model.Zone, want model.Out
 		failf("the response is %v, want %v: %s%s", got.Outcome, want, strings.TrimSpace(got.text), e.difference(apexes))
 	}
 	e.compareAfterChange(apex)
-	if w.Violates(before, after) {
+	protected := before
+	if w.undoes != nil {
+		protected = w.undoes.Protected(w.Writer, before, after)
+	}
+	if w.Violates(protected, after) {
 		failf("the change altered a record of another owner")
 	}
 	switch {
@@ -123,7 +127,7 @@ func (e *episode) commit(apex string, w writer, after model.Zone, want model.Out
 		failf("the change is not in the history")
 	}
 	e.noteLaterChange(before, after, false)
-	c := model.Change{Before: before, After: after, Expired: map[model.Record]bool{}, Uncommented: map[model.Set]bool{}}
+	c := model.Change{Before: before, After: after, Owner: w.Owner, Expired: map[model.Record]bool{}, Uncommented: map[model.Set]bool{}}
 	e.changes = append(e.changes, change{c, number, apex, w})
 	e.log[len(e.log)-1] = fmt.Sprintf("change %d, serial %d, step %s", number, e.serials[apex], e.log[len(e.log)-1])
 }
@@ -280,6 +284,8 @@ func (e *episode) undo() bool {
 
 func (e *episode) undoAs(w writer, c change) {
 	e.logf("%v: undo change %d", w, c.number)
+	w.IsToken = w.credential != ""
+	w.undoes = &c.Change
 	after, want := e.zones[c.apex].Undo(w.Writer, e.withUndone(c), e.now)
 	count := len(e.changes)
 	e.commit(c.apex, w, after, want, func() response {
