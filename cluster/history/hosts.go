@@ -1,37 +1,45 @@
 package history
 
 import (
+	"slices"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
-// addHostNames adds the names at which the zone may have hosts in a view. A return to a retained
-// version would remove them.
+// addHostNames adds the names at which the zone or its retained version may have hosts in a view. A return
+// to that version would change them.
 func (rb *rollback) addHostNames(names nameSet) {
 	if len(rb.hostRules) == 0 {
 		return
 	}
-	for name, data := range complete(rb.View).InViewsOf(rb.current.zone) {
-		if v, _ := record.SplitInView(data); rb.hostRules.Covers(name, v.View, v.Type) {
-			names[name.Lower()] = true
+	for _, zone := range [...]record.Zone{rb.current.zone, rb.past.base} {
+		for name, data := range complete(rb.View).InViewsOf(zone) {
+			if v, _ := record.SplitInView(data); rb.hostRules.Covers(name, v.View, v.Type) {
+				names[name.Lower()] = true
+			}
 		}
 	}
 }
 
-// keepHosts leaves the hosts of views at a name as they are, and counts them.
+// keepHosts leaves the hosts of views at a name as they are, and counts those that differ from the earlier
+// version. Earlier hosts do not return, since others may have their addresses now.
 func (rb *rollback) keepHosts(name record.Name, wanted, past, current nameState) {
-	for _, set := range past {
-		if set.hasWritten() {
+	isCovered := func(id rrsetID) bool { return rb.hostRules.Covers(name, id.view, id.t) }
+	for id, set := range past {
+		if set.hasWritten() && !isCovered(id) {
 			return
 		}
 	}
 
 	comments := rrsetID{t: record.TypeView}
-	for id, set := range current {
-		if !rb.hostRules.Covers(name, id.view, id.t) {
+	for _, id := range rrsetsOf(past, current) {
+		if !isCovered(id) {
 			continue
 		}
-		wanted[id] = set
+		wanted[id] = current[id]
 		wanted[comments] = current[comments]
-		rb.plan.Hosts += len(set.records)
+		if !slices.EqualFunc(past[id].records, current[id].records, recordState.same) {
+			rb.plan.Hosts += len(current[id].records)
+		}
 	}
 }
