@@ -51,6 +51,9 @@ type zoneBody struct {
 
 	PrimaryKeys   *[]string `json:"master_tsig_key_ids"` // keys that allow clients to transfer the zone
 	SecondaryKeys *[]string `json:"slave_tsig_key_ids"`  // keys for transfers from the primaries
+
+	traits zoneload.Traits    // of Zone, set by initialContent
+	marks  *zoneload.MarkPlan // of Zone, set by createChange
 }
 
 // settingsChange returns the change for the properties in the request, without its records. The ops
@@ -290,6 +293,11 @@ func postZone(c *endpoint.Call) error {
 	if _, err := c.Submit(change); err != nil {
 		return err
 	}
+	if body.marks.NeedsFurtherChanges() {
+		if err := body.marks.Finish(c.R.Context(), c.Backend.As(c.Caller)); err != nil {
+			return endpoint.ChangeError(err)
+		}
+	}
 
 	if state, err = c.OpenView(); err != nil {
 		return err
@@ -321,6 +329,9 @@ func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex re
 	if err != nil {
 		return change, err
 	}
+	if ops, err = b.applyMarks(c, state, apex, ops); err != nil {
+		return change, err
+	}
 
 	data, err := zoneconfig.ZoneData(apex, "", "", servers)
 	if err != nil {
@@ -341,6 +352,30 @@ func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex re
 	commentOp, err := markPlaceholder(apex)
 	change.Ops = append(change.Ops, commentOp)
 	return change, err
+}
+
+// applyMarks returns the ops for the records of a new zone with the owners and leases of a dump, and without
+// the records whose leases have ended. A lease of the request applies to all records instead.
+func (b *zoneBody) applyMarks(c *endpoint.Call, state operator.Reader, apex record.Name, ops []record.Op) ([]record.Op, error) {
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return nil, err
+	}
+	ignores := !b.traits.HasMarks() || options.Expires != 0
+	b.marks = b.traits.PlanMarks(zoneload.TargetIn(state, apex), zoneload.MarkOptions{Ignore: ignores, Change: options})
+	for _, text := range b.marks.Warnings {
+		c.SetWarning(text)
+	}
+
+	var kept []record.Op
+	for _, op := range ops {
+		wroteRecords := op.WritesRecords()
+		op.Data = slices.DeleteFunc(op.Data, func(data []byte) bool { return wroteRecords && b.marks.Ended.Has(op.Owner, op.Type, data) })
+		if op.WritesRecords() == wroteRecords {
+			kept = append(kept, op)
+		}
+	}
+	return append(kept, b.marks.Ops...), nil
 }
 
 // initialContent returns the RRsets and name servers of a new zone.
@@ -367,13 +402,13 @@ func (b *zoneBody) initialContent(c *endpoint.Call, apex record.Name) (sets []rr
 		if len(sets) > 0 {
 			return nil, nil, endpoint.Invalidf("zone and rrsets both contain the records; send one of them")
 		}
-		sets, err = parseZoneText(c, apex, b.Zone)
+		sets, b.traits, err = parseZoneText(c, apex, b.Zone)
 	}
 	return sets, servers, err
 }
 
 // parseZoneText parses a zone file into RRsets, and adds its warnings to the response.
-func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, error) {
+func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, zoneload.Traits, error) {
 	type key struct {
 		owner string
 		t     record.Type
@@ -384,7 +419,7 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, er
 	var warnings []zonefile.Warning
 	reader := zoneload.Reader{Check: true, ForChange: true}
 	reader.Warn = func(w zonefile.Warning) { warnings = append(warnings, w) }
-	err := reader.Read(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
+	traits, err := reader.ReadZone(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
 		func(rr zonefile.RR) error {
 			k := key{rr.Owner.Lower().String(), rr.Type}
 			i, ok := indexOf[k]
@@ -402,11 +437,11 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, er
 			return nil
 		})
 	if err != nil {
-		return nil, endpoint.Invalidf("%v", err)
+		return nil, traits, endpoint.Invalidf("%v", err)
 	}
 
 	setFileWarnings(c, warnings)
-	return addressesFirst(out), nil
+	return addressesFirst(out), traits, nil
 }
 
 // addressesFirst moves the A and AAAA RRsets to the front. A POOL or an ALIAS replaces the addresses
