@@ -117,7 +117,7 @@ func TestQueryRuleTakesEffectAtOnce(t *testing.T) {
 
 		// The record exists only while the rule applies, and each query sees one consistent state.
 		WantLines(t, n, "ADD: www.hidden.test. 60 TXT secret", "REMOVE: www.hidden.test. TXT")
-		Run(t, c, "acl", "remove", id[1], "-n", n.ID)
+		Run(t, c, "acl", "remove", id[1], "--force", "-n", n.ID)
 		close(stop)
 		require.Empty(t, <-leaks, "round %d: a denied client got the record", i)
 

@@ -77,7 +77,7 @@ func TestAliasRespectsViewsAndAccessRules(t *testing.T) {
 	RunEider(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/8", "--allow", "query")
 	WantLine(t, c.Nodes[0], "SET: target.zone.test. 60 A 192.0.2.5", "OK")
 	WaitData(t, c.Nodes[0], "both.zone.test.", dns.TypeA, "192.0.2.5")
-	RunEider(t, c, "acl", "remove", "4")
+	RunEider(t, c, "acl", "remove", "4", "--force")
 	WantLine(t, c.Nodes[0], "SET: target.zone.test. 60 A 192.0.2.6", "OK")
 	WaitData(t, c.Nodes[0], "both.zone.test.", dns.TypeA, "192.0.2.6")
 }

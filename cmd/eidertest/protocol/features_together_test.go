@@ -263,7 +263,7 @@ func (f *featureFixture) change() {
 		f.run("zone", "set", "zone.test", "guard="+f.pick("removals<50%", "@ NS", ""))
 	case n < 94:
 		if f.restricted {
-			f.run("acl", "remove", "2") // the first rule is that of the secondary
+			f.run("acl", "remove", "2", "--force") // the first rule is that of the secondary
 		} else {
 			f.run("acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.0/29", "--allow", "query")
 		}

@@ -22,7 +22,7 @@ import (
 
 // NSD and Knot follow a zone that is set up as in docs/secondaries.md. A rollback of 1,000 random
 // changes reaches them as one IXFR with a higher serial. They also follow when the zone is deleted
-// and re-created, because its serial continues.
+// and set up again, because its serial continues.
 func TestSecondariesFollowRollback(t *testing.T) {
 	t.Parallel()
 	names := []string{"nsd", "knot"}
@@ -46,7 +46,7 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	require.NoError(t, err)
 	Run(t, c, "key", "init-secret")
 	secret := ""
-	var notifyCommand []string // the last command, which sets the NOTIFY targets
+	var zoneCommands [][]string // their rules and settings end with the zone
 	replacer := strings.NewReplacer("example.com", "zone.test", "198.51.100.7%",
 		fmt.Sprintf("127.0.0.1@%d%%", ports[0]), "198.51.100.8%", fmt.Sprintf("127.0.0.1@%d%%", ports[1]))
 
@@ -59,9 +59,12 @@ func TestSecondariesFollowRollback(t *testing.T) {
 			require.NotNil(t, found, out)
 			secret = found[1]
 		}
-		notifyCommand = args
+		if args[0] != "key" {
+			zoneCommands = append(zoneCommands, args)
+		}
 	}
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer") // for ListZone
+	allowListZone := []string{"acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.1", "--allow", "transfer"}
+	Run(t, c, allowListZone...)
 
 	var primaries []string
 	for _, node := range c.Nodes {
@@ -163,9 +166,9 @@ func TestSecondariesFollowRollback(t *testing.T) {
 	// They follow a zone that is deleted and created again.
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "zone", "create", "zone.test")
-	require.Len(t, notifyCommand, 4, "the block of docs/secondaries.md must end with eider zone set ZONE notify=...")
-	require.Equal(t, []string{"zone", "set"}, notifyCommand[:2])
-	Run(t, c, notifyCommand...) // the setting was deleted with the zone
+	for _, args := range append(zoneCommands, allowListZone) {
+		Run(t, c, args...)
+	}
 	Run(t, c, "record", "add", "new.zone.test", "60", "A", "192.0.2.99")
 	waitSerial(max(serialOf(c.Nodes[0].Query), serialOf(c.Nodes[1].Query), serialOf(c.Nodes[2].Query)))
 	recreated, content := waitInSync("after re-creation")
