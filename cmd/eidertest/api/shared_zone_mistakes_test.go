@@ -83,6 +83,7 @@ var zoneMistakes = []struct {
 		serial := z.lastChange().To
 		z.run("zone", "delete", "zone.test")
 		z.run("zone", "create", "zone.test", "--ns", "ns.elsewhere.test")
+		z.grantAgain()
 		return z.rollback(history.ChangeEntry{From: serial}, "--force")
 	}},
 	{"forced rollback, undo", func(z *administeredZone) func() {
@@ -99,6 +100,8 @@ var zoneMistakes = []struct {
 }
 
 const administeredZoneFile = ZoneText + "@ MX 10 www\n@ TXT \"v=spf1 mx -all\"\n@ A 192.0.2.9\n"
+
+const observerGrant = "acl add --zone zone.test --key observer --allow transfer"
 
 // administeredZone is the state of TestProgramsSurviveMistakes.
 type administeredZone struct {
@@ -118,7 +121,7 @@ func startAdministeredZone(t *testing.T) *administeredZone {
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(administeredZoneFile), 0o644))
 	z.run("zone", "replace", "zone.test", ZoneFile(c))
 	z.run("key", "add", "observer", "--secret", UpdateSecret)
-	z.run("acl", "add", "--zone", "zone.test", "--key", "observer", "--allow", "transfer")
+	RunLines(t, c, observerGrant)
 	z.unowned = z.list()
 	z.programs = startZonePrograms(t, c)
 	return z
@@ -127,6 +130,14 @@ func startAdministeredZone(t *testing.T) *administeredZone {
 func (z *administeredZone) run(args ...string) string {
 	z.t.Helper()
 	return Run(z.t, z.cluster, append(args, "-n", "0")...)
+}
+
+// grantAgain adds the access rules to a new zone, which does not inherit those of the deleted one.
+func (z *administeredZone) grantAgain() {
+	RunLines(z.t, z.cluster, observerGrant)
+	for _, p := range z.programs {
+		RunLines(z.t, z.cluster, p.grants...)
+	}
 }
 
 // tryUndo runs an undo, which fails if it leaves alone what the programs have changed since.

@@ -26,6 +26,8 @@ type zoneProgram struct {
 	isDHCP      bool   // it has only addresses, with leases
 	hasMarkers  bool   // it adds a DHCID or TXT record for each of its records
 	apply       programRun
+
+	grants []string // the commands that add its access rules
 }
 
 // programRun runs a program once against a node.
@@ -81,8 +83,9 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 			Run(t, c, "key", "add", name, "--secret", UpdateSecret)
 		}
 		for _, rule := range rules {
-			Run(t, c, append([]string{"acl", "add", "--zone", "zone.test", "--" + kind, name}, strings.Fields(rule)...)...)
+			p.grants = append(p.grants, fmt.Sprintf("acl add --zone zone.test --%s %s %s", kind, name, rule))
 		}
+		RunLines(t, c, p.grants...)
 		p.name = name
 		p.network = len(programs) + 1
 		programs = append(programs, &p)

@@ -20,7 +20,7 @@ var fencedBlock = regexp.MustCompile("(?ms)^```.*?^```$")
 // problem. choiceHeaders are those of tables that describe optional actions.
 var (
 	symptomHeaders = []string{"alert", "correct data", "event", "loss", "message", "symptom"}
-	choiceHeaders  = []string{"`DIR` is", "case", "if", "response", "situation"}
+	choiceHeaders  = []string{"`DIR` is", "case", "goal", "if", "response", "situation"}
 )
 
 // runbooks maps the prefix of each runbook row or symptom heading to a test that causes the

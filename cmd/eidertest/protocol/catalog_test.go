@@ -144,7 +144,8 @@ func TestCatalogProducer(t *testing.T) {
 			Run(t, c, "zone", "set", "m2.test", "member=")
 			waitConsumerRcode("m2.test", dns.RcodeRefused)
 
-			// The deleted member returns.
+			// A new zone takes the name of the deleted member.
+			Run(t, c, "acl", "add", "--zone", "m1.test", "--key", "out", "--allow", "transfer")
 			Run(t, c, "zone", "create", "m1.test", "member=cat.test,red", notify)
 			waitConsumerRcode("m1.test", dns.RcodeSuccess)
 
