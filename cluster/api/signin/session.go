@@ -264,6 +264,10 @@ func getSessions(c *endpoint.Call) error {
 
 // endSession ends the session whose ID is in the path.
 func endSession(c *endpoint.Call) error {
+	if err := c.CatchUp(); err != nil { // another node may have listed the session
+		return err
+	}
+
 	ctx, cancel := c.WriteContext()
 	defer cancel()
 	err := c.Admin.EndSession(ctx, c.Caller, c.R.PathValue("id"))
