@@ -79,7 +79,8 @@ func Check(key, val []byte) error {
 			ok = len(key) == layout.IDLen+8 && len(val) >= journal.HeaderSize
 		}
 	case space == layout.Setting:
-		ok = len(key) == SettingKeyLen && len(val) > 0 && len(val) <= record.MaxSettingSize(record.Setting(binary.BigEndian.Uint16(key[1:])))
+		ok = len(key) == SettingKeyLen && len(val) > 0 &&
+			len(val) <= record.MaxSettingSize(record.Setting(binary.BigEndian.Uint16(key[1:])))
 	case space == layout.ZoneSetting:
 		ok = isValidZoneSetting(key, val)
 	case space == layout.Order:

@@ -279,7 +279,7 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	RunLines(t, c, "key init-secret", "zone create cat.test --ns invalid catalog=producer", "zone create moved.test member=cat.test",
 		"zone create closed.test", "acl add --zone closed.test --prefix 10.0.0.0/8 --allow query", "zone create private.test")
 	Run(t, c, "backup", before)
-	RunLines(t, c, "acl remove 1")
+	RunLines(t, c, "acl remove 1 --force")
 	connected := run("connect knot --all-zones --credential edge --address " + strings.Replace(silent.LocalAddr().String(), ":", "@", 1))
 	WantTexts(t, connected, "added 3 zones")
 	Run(t, c, "backup", after)

@@ -14,15 +14,15 @@ func TestRulesRevealNoHistoryOfAFormerZone(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, 1, nil)
 	token := APIToken(t, c, "holder", "rules")
-	RunLines(t, c, "zone create a.test notify=off", "acl add --zone a.test --token holder --allow update",
-		"record add former.a.test A 192.0.2.1")
+	const grant = "acl add --zone a.test --token holder --allow update"
+	RunLines(t, c, "zone create a.test notify=off", grant, "record add former.a.test A 192.0.2.1")
 	added := LastChange(t, c)
 	const zone = "/eider/v1/zones/a.test."
 
 	RunLines(t, c, "zone delete a.test", "zone undelete a.test")
 	RunAPISteps(t, c, token, []APIStep{{"an undeleted zone keeps its history", "GET", zone + "/history?diff=1", "", 200, "former.a.test"}})
 
-	RunLines(t, c, "zone delete a.test", "zone create a.test notify=off", "record add later.a.test A 192.0.2.2")
+	RunLines(t, c, "zone delete a.test", "zone create a.test notify=off", grant, "record add later.a.test A 192.0.2.2")
 	RunAPISteps(t, c, token, []APIStep{
 		{"the changes of the new zone", "GET", zone + "/history?diff=1", "", 200, "later.a.test"},
 		{"no earlier ones", "GET", zone + "/history?before=1000&name=former.a.test", "", 200, `"changes":[]`},

@@ -98,7 +98,7 @@ func TestRestoreScriptProtectsAZoneWithoutKeys(t *testing.T) {
 	l.runScript(t, "--dry-run")
 	l.runScript(t)
 	WaitData(t, l.next.Nodes[0], "later.a.test.", dns.TypeA, "192.0.2.9")
-	MustFail(t, l.next, "failed DNSSEC validation", "record", "add", "-c", l.next.Config, "_acme-challenge.a.test", "TXT", "x")
+	MustFail(t, l.next, "another server has signed it", "record", "add", "-c", l.next.Config, "_acme-challenge.a.test", "TXT", "x")
 	Run(t, l.next, "dnssec", "check", "a.test")
 }
 
