@@ -78,16 +78,18 @@ func TestLongKeaUpdatesAnImportedView(t *testing.T) {
 	o.waitForName("the release", "NXDOMAIN")
 	o.waitForHost("the release", false)
 
+	// A rollback leaves the hosts as they are.
 	Run(t, o.cluster, "zone", "rollback", "corp.test", withHost)
-	o.waitForHost("a rollback", true)
-	Run(t, o.cluster, "undo", LastChange(t, o.cluster))
-	o.waitForHost("its undo", false)
+	o.waitForHost("a rollback", false)
 	Run(t, o.cluster, "restore", backup)
 	o.waitForHost("a restore", true)
 	Run(t, o.cluster, "zone", "rollback", "corp.test", withoutHost)
-	o.waitForName("a rollback to the import", "NXDOMAIN")
+	o.waitForHost("a rollback to the import", true)
 
 	// The rules have survived the restore.
+	dhclient("")
+	dhclient("-r")
+	o.waitForName("the second release", "NXDOMAIN")
 	dhclient("")
 	o.waitForHost("the second registration", true)
 	Run(t, o.cluster, "undo", LastChange(t, o.cluster))
