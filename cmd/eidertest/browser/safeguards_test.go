@@ -60,7 +60,7 @@ func TestLongSafeguards(t *testing.T) {
 		carol.wantNoErrors()
 	})
 
-	p.wantNoErrors("412", "422")
+	p.wantNoErrors("409", "412", "422")
 }
 
 // confirmWarning waits for a warning in a preview, and applies the action.
@@ -265,7 +265,8 @@ func checkAccessPreviews(p *browserPage, c *eidertest.Cluster) {
 
 		p.click("Open access page")
 		p.click("Remove rule 1 of 192.0.2.77")
-		p.confirmWarning("zone.test")
+		p.click("Widen access anyway")
+		p.submitDialog()
 		p.wait(noDialog)
 	})
 

@@ -29,9 +29,8 @@ func TestLongWideningNeedsADecision(t *testing.T) {
 
 		p.click("Widen access anyway")
 		p.waitForText("This widens access")
-		p.wait(`document.querySelector('#commit button:last-child:enabled')`)
-		eval[any](p, `void document.querySelector('dialog #commit').requestSubmit()`)
-		p.wait(`!document.querySelector('dialog')`)
+		p.submitDialog()
+		p.wait(noDialog)
 		assert.NotContains(p.T, run("acl", "list"), "10.1.0.0/16")
 	})
 
