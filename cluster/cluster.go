@@ -148,9 +148,6 @@ func DescribeInvitation(before, after []byte) (id string, state invitation.State
 	return consensus.DescribeInvitation(before, after)
 }
 
-// UpgradeOf returns the unfinished upgrade in the settings, or nil.
-func UpgradeOf(setting func(record.Setting) []byte) *Upgrade { return consensus.UpgradeOf(setting) }
-
 // ReleaseName returns the version to show for a node that reports a version and its highest feature level.
 func ReleaseName(reported string, level uint16) string { return consensus.ReleaseName(reported, level) }
 

@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
@@ -45,17 +44,6 @@ func missingDelegationCause(parent record.Name) string {
 
 func editFix(what string, apex record.Name) string {
 	return what + " with " + suggest.Command("eider zone edit %v", apex.WithoutDot())
-}
-
-// HiddenRecords describes the records that a zone hides in its parent zone, or returns "".
-func HiddenRecords(view operator.Reader, apex record.Name) string {
-	return strings.Join(Texts(findAs(view, apex, reportHiddenInParent)), "")
-}
-
-// EmptyZoneProblem describes a zone that became a primary zone before its first transfer, until it has
-// its own SOA record. It returns "" for other zones.
-func EmptyZoneProblem(view operator.Reader, zone record.Zone) string {
-	return strings.Join(Texts(findAs(view, zone.Apex, findEmptyZone)), "")
 }
 
 func (e *examination) hasPlaceholderSOA() bool {

@@ -259,15 +259,6 @@ func (f Finding) StillHolds(view operator.Reader, now time.Time) bool {
 	return slices.ContainsFunc(e.found, func(again Finding) bool { return again.name.Equal(f.name) })
 }
 
-// findAs runs a single check, for the functions that return its text.
-func findAs(view operator.Reader, apex record.Name, find func(*examination)) []Finding {
-	e := examination{view: view}
-	if e.start(apex, "") {
-		e.run(&check{find: find})
-	}
-	return e.found
-}
-
 // Texts returns the text of each finding.
 func Texts(findings []Finding) (texts []string) {
 	for _, f := range findings {

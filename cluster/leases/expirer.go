@@ -70,13 +70,6 @@ type Expirer struct {
 	refused map[view.LeasedSet]time.Time
 }
 
-// Open starts an Expirer, which runs until Close.
-func Open(o Options) *Expirer {
-	e := NewExpirer(o)
-	e.Start()
-	return e
-}
-
 // NewExpirer returns an Expirer that does no background work until Start.
 func NewExpirer(o Options) *Expirer {
 	if o.LastContact.IsZero() {

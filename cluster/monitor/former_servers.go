@@ -25,14 +25,8 @@ const formerCostFactor = 300
 // Resolvers still query it.
 type FormerServer = nodestatus.FormerServer
 
-// FormerServers returns the first ones of a view. formerHosts maps the hosts of former
-// nodes, each an address or a name, to node IDs.
-func FormerServers(view operator.Reader, formerHosts map[string]string) []FormerServer {
-	first, _ := CountFormerServers(view, formerHosts)
-	return first
-}
-
-// CountFormerServers is like FormerServers, and also returns the number of further ones.
+// CountFormerServers returns the first ones of a view, and the number of further ones. formerHosts maps the
+// hosts of former nodes, each an address or a name, to node IDs.
 func CountFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
 	return firstOf(findFormerServers(view, formerHosts), maxListed)
 }

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 const (
@@ -112,9 +111,6 @@ func Plural[N integer](n N, noun string) string {
 	}
 	return noun + "s"
 }
-
-// QuoteShellWord quotes a text as one word for a shell, if necessary.
-func QuoteShellWord(text string) string { return suggest.Word(text) }
 
 // EditDistance returns the number of insertions, deletions, substitutions and transpositions of
 // adjacent letters between two short words (optimal string alignment).

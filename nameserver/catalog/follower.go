@@ -112,13 +112,6 @@ func (f *Follower) Start() {
 	f.running.Go(func() { scheduling.Lead(ctx, f.options.Leading, f.runMoves) })
 }
 
-// Open starts a Follower. It runs until Close.
-func Open(o Options) *Follower {
-	f := New(o)
-	f.Start()
-	return f
-}
-
 // Close stops the Follower. Changes that were already proposed may still be applied.
 func (f *Follower) Close() {
 	f.cancel()

@@ -16,10 +16,6 @@ type result struct {
 	detail string // distinguishes groups with the same cause: "NXDOMAIN, NOERROR"
 }
 
-// Judge returns the cause of the difference between the replies of the old and the new server, or
-// an empty string if they are equivalent.
-func Judge(q Question, old, new *reply.Reply) Cause { return judge(&q, old, new, time.Now()).cause }
-
 // judge compares the replies of the old and the new server. It returns the first cause that counts,
 // or else the first one that does not.
 func judge(q *Question, a, b *reply.Reply, now time.Time) result {

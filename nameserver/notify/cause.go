@@ -31,9 +31,6 @@ var causeTexts = [...]string{
 	CauseNoKey:       "no-key",
 }
 
-// Causes returns the names of all causes that are errors.
-func Causes() []string { return causeTexts[CauseNoResponse:] }
-
 // String returns the name of the cause, as in JSON and metrics.
 func (c Cause) String() string { return causeTexts[c] }
 

@@ -100,21 +100,6 @@ type ErrorList []string
 // maxErrors is the maximum length of an ErrorList.
 const maxErrors = 100
 
-// Add appends an error, unless it is nil, with its position in the request.
-func (l *ErrorList) Add(position string, err error) {
-	if err != nil && len(*l) < maxErrors {
-		*l = append(*l, position+": "+err.Error())
-	}
-}
-
-// Err returns nil if the list is empty.
-func (l ErrorList) Err() error {
-	if len(l) == 0 {
-		return nil
-	}
-	return l.toError()
-}
-
 func (l ErrorList) toError() *Error {
 	text := l[0] + phrase.AndMore("; ", len(l)-1)
 	return &Error{Status: http.StatusUnprocessableEntity, Text: text, details: l}

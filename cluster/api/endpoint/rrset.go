@@ -19,11 +19,6 @@ type (
 	Claim   = operator.Claim
 )
 
-// NewClaims formats the owners and leases of an RRset.
-func NewClaims(set *record.RRset, ownerships record.Claims) (out []Claim) {
-	return (&operator.StoredRRset{RRset: *set, Attributes: record.Attributes{Claims: ownerships}}).Format().Claims
-}
-
 // NewRRset formats an RRset without its comments.
 func NewRRset(set record.RRset) RRset { return (&operator.StoredRRset{RRset: set}).Format() }
 

@@ -6,9 +6,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
-// RcodeName is reply.RcodeName.
-func RcodeName(rcode int) string { return reply.RcodeName(rcode) }
-
 // HostileRule explains why Eider treats a hostile packet differently from most peers.
 type HostileRule struct {
 	Name  string

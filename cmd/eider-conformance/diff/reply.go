@@ -56,6 +56,3 @@ func Parts(a, b *Reply) []Part { return reply.DifferingParts(a, b) }
 
 // Under is reply.Under.
 func Under(name, ancestor string) bool { return reply.IsSubdomain(name, ancestor) }
-
-// Sound is reply.Sound.
-func Sound(qname string, qtype uint16, r *Reply) string { return reply.Validate(qname, qtype, r) }

@@ -7,7 +7,6 @@ package gen
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -31,15 +30,6 @@ type Zone struct {
 	// First is the content of the zone at signing time, if that differs from Plain. Changes turns
 	// it into Plain.
 	First []dns.RR
-}
-
-// Owners returns the sorted, distinct owner names.
-func (z *Zone) Owners() (names []string) {
-	for _, rr := range z.Plain {
-		names = append(names, rr.Header().Name)
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }
 
 // Text returns the zone file. It is signed unless the server is to sign it.

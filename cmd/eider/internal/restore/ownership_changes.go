@@ -77,9 +77,6 @@ func (c *OwnershipChanges) addAgain(rec *OwnedRecord, wanted record.Claim) {
 	}
 }
 
-// Fail sets the error that Apply returns after it has proposed the changes.
-func (c *OwnershipChanges) Fail(err error) { c.err = err }
-
 // list returns the changes in the order in which they must be applied.
 func (c *OwnershipChanges) list() []record.Change {
 	return append(c.permanent.changes(), c.assigned.changes()...)
