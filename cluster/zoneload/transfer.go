@@ -117,14 +117,14 @@ func WarnRemovedLocalRRsets(current, next *draft.Content, warnf Warnf) {
 	}
 }
 
-func (r *transferCompleter) complete(current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (c *transferCompleter) complete(current, transfer *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	kept := missingLocalRRsets(current, transfer)
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
 			kept.removeSource(set.Owner)
 		}
 	}
-	r.removeDisplaced(kept, current, transfer, generated.Signatures)
+	c.removeDisplaced(kept, current, transfer, generated.Signatures)
 
 	var served draft.RecordSet
 	for set := range current.RRsets() {
@@ -138,7 +138,7 @@ func (r *transferCompleter) complete(current, transfer *draft.Content, generated
 	next := draft.New(transfer.Apex(), draft.Bounds{})
 	for set := range generated.WithoutAutomaticPTRs(transfer.RRsets()) {
 		if source, ok := kept.source(set.Owner); ok && set.Type.Address() {
-			r.warnOtherAddresses(source, set, &served)
+			c.warnOtherAddresses(source, set, &served)
 		} else if err := addRRset(next, set); err != nil {
 			return nil, err
 		}
@@ -151,12 +151,12 @@ func (r *transferCompleter) complete(current, transfer *draft.Content, generated
 			}
 		}
 	}
-	return r.adaptSignatures(current, next, generated)
+	return c.adaptSignatures(current, next, generated)
 }
 
 // removeDisplaced removes the local records that the lost version of the zone cannot have had: those
 // below a new DNAME and, in a signed zone, those of views whose default records are gone.
-func (r *transferCompleter) removeDisplaced(l localRRsets, current, transfer *draft.Content, signed bool) {
+func (c *transferCompleter) removeDisplaced(l localRRsets, current, transfer *draft.Content, signed bool) {
 	newDNAMEs := map[record.Name]bool{}
 	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
@@ -195,7 +195,7 @@ func (r *transferCompleter) removeDisplaced(l localRRsets, current, transfer *dr
 	}
 
 	if len(changed) > 0 {
-		r.warnf("the file removes records of views at %s, "+
+		c.warnf("the file removes records of views at %s, "+
 			"since the transfer lacks their default records or has a DNAME record above",
 			joinNames(changed))
 	}
@@ -232,7 +232,7 @@ func addRRset(to *draft.Content, set record.RRset) (err error) {
 
 // warnOtherAddresses warns if a transfer has addresses that the POOL of their name does
 // not list, or that its ALIAS does not serve, since that record may have been changed.
-func (r *transferCompleter) warnOtherAddresses(source, addresses record.RRset, served *draft.RecordSet) {
+func (c *transferCompleter) warnOtherAddresses(source, addresses record.RRset, served *draft.RecordSet) {
 	var listed []netip.Addr
 	if source.Type == record.TypePool {
 		pool, _ := record.ParsePool(string(source.Data[0])) // the node has accepted it
@@ -245,7 +245,7 @@ func (r *transferCompleter) warnOtherAddresses(source, addresses record.RRset, s
 		}
 	}
 	if len(others) > 0 {
-		r.warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
+		c.warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
 			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "),
 			suggest.Command("eider record show %v", source.Owner))
 	}
@@ -256,26 +256,26 @@ func IsSigned(zone *draft.Content) bool { return len(zone.AtApex(record.TypeSOA)
 
 // adaptSignatures returns a completed transfer without its DNSSEC records if they would be invalid in a
 // zone that is unsigned so far. It warns whenever the zone and the transfer are signed differently.
-func (r *transferCompleter) adaptSignatures(current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
+func (c *transferCompleter) adaptSignatures(current, next *draft.Content, generated draft.Generated) (*draft.Content, error) {
 	apex := current.Apex()
 	advice := "remove its DS record from the parent zone, or sign it with `" +
 		suggest.Command("eider zone set %v dnssec=on", apex) + "` and replace the DS record"
 	switch {
 	case generated.Signatures:
-		r.warnDroppedKeys(current, next)
+		c.warnDroppedKeys(current, next)
 		return next, nil
 	case IsSigned(current) == IsSigned(next):
 		return next, nil
 	case IsSigned(current):
-		r.warnf("%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
+		c.warnf("%s becomes unsigned, since the transfer has no signatures; %s", apex, advice)
 		return next, nil
 	}
 	obstacle := signatureObstacle(current, next, generated)
 	if obstacle == "" {
-		WarnForeignSignatures(r.warnf, next)
+		WarnForeignSignatures(c.warnf, next)
 		return next, nil
 	}
-	r.warnf("%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
+	c.warnf("%s stays unsigned: the keys, signatures and NSEC or NSEC3 records of the transfer are dropped, since %s; %s",
 		apex, obstacle, advice)
 	unsigned := draft.New(apex, draft.Bounds{})
 	for set := range (draft.Generated{Signatures: true, Digest: true}).Without(apex, next.RRsets()) {
@@ -284,7 +284,7 @@ func (r *transferCompleter) adaptSignatures(current, next *draft.Content, genera
 		}
 	}
 	if !generated.Digest && len(next.AtApex(record.TypeZONEMD).Data) > 0 {
-		r.warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
+		c.warnf("the ZONEMD record of the transfer is dropped, since it covers the signatures")
 	}
 	return unsigned, nil
 }
@@ -332,14 +332,14 @@ func signatureObstacle(current, next *draft.Content, generated draft.Generated) 
 }
 
 // warnDroppedKeys names the keys of a transfer that a zone which the cluster signs does not have.
-func (r *transferCompleter) warnDroppedKeys(current, transfer *draft.Content) {
+func (c *transferCompleter) warnDroppedKeys(current, transfer *draft.Content) {
 	const t = record.TypeDNSKEY
 	var tags []string
 	for _, key := range record.WithoutRData(t, transfer.AtApex(t).Data, current.AtApex(t).Data) {
 		tags = append(tags, strconv.Itoa(int(dnssec.KeyTag(key))))
 	}
 	if len(tags) > 0 {
-		r.warnf("the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
+		c.warnf("the cluster signs %s with its own keys, and drops these DNSKEY records of the transfer: %s; "+
 			"compare the DS record in the parent zone with `%s`",
 			current.Apex(), joinNames(tags), suggest.Command("eider dnssec ds %v", current.Apex()))
 	}
