@@ -133,9 +133,9 @@ func (m *mixedCluster) run(changes int) {
 		node := m.c.Nodes[m.IntN(len(m.c.Nodes))]
 		switch n := m.IntN(100); {
 		case n < 30:
-			m.propose(node)
+			m.propose(node, 50+m.IntN(250))
 		case n < 50:
-			m.sendLines(node)
+			m.sendLines(node, 50+m.IntN(250))
 		case n < 75:
 			m.sendUpdates(node)
 		default:
@@ -172,9 +172,9 @@ func (m *mixedCluster) count(source, outcome string) {
 }
 
 // propose sends encoded changes, including ones that every other interface would reject.
-func (m *mixedCluster) propose(node *eidertest.Node) {
+func (m *mixedCluster) propose(node *eidertest.Node, count int) {
 	changes := m.repairChanges()
-	for range 50 + m.IntN(250) {
+	for range count {
 		changes = append(changes, m.change())
 	}
 	conn := client.New(node.Socket)
@@ -194,8 +194,8 @@ func (m *mixedCluster) propose(node *eidertest.Node) {
 }
 
 // sendLines sends random lines to the admin socket.
-func (m *mixedCluster) sendLines(node *eidertest.Node) {
-	lines := make([]string, 50+m.IntN(250))
+func (m *mixedCluster) sendLines(node *eidertest.Node, count int) {
+	lines := make([]string, count)
 	for i := range lines {
 		lines[i] = m.line()
 	}

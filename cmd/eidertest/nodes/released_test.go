@@ -318,14 +318,20 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	}
 }
 
-// newReleasedCluster returns a stopped node with the data directory of a release. Its resolver is an
-// unused port, so that its ALIAS records cause no traffic outside the host.
+// newReleasedCluster returns a stopped node with the data directory of a release.
 func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
+	t.Helper()
+	return newUnpackedCluster(t, 1, releasedArchive(commit))
+}
+
+// newUnpackedCluster returns stopped nodes with the files of an archive. Their resolver is an unused
+// port, so that ALIAS records cause no traffic outside the host.
+func newUnpackedCluster(t *testing.T, nodes int, archive string) *eidertest.Cluster {
 	t.Helper()
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
-	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key", "resolvers": []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}})
-	unpackTarGz(t, releasedArchive(commit), c.Dir)
+	c := NewCluster(t, nodes, map[string]any{"secret_file": "secret.key", "resolvers": []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}})
+	unpackTarGz(t, archive, c.Dir)
 	return c
 }
 
