@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/miekg/dns"
@@ -20,6 +22,9 @@ const (
 	// exitDelay is the time that the harness may need to notice an exit after a query failed.
 	// Sockets close before the process is reaped.
 	exitDelay = time.Second
+	// outdatedAfter is the time without a new serial after which a voter may stop answering. Its log must have
+	// made no progress for 30 s, but it may have applied earlier entries for a part of that time.
+	outdatedAfter = 25 * time.Second
 )
 
 // query sends one query over UDP.
@@ -42,6 +47,9 @@ type probe struct {
 	slowest                time.Duration
 	serial                 uint32
 	dataLosses             int
+
+	published    atomic.Uint32 // serial, for the other probes
+	serialRaised time.Time
 }
 
 // run sends queries until ctx is done.
@@ -107,6 +115,10 @@ func (p *probe) queryOnce(i int, before nodeSnapshot) {
 		p.empty++
 		return
 	}
+	if r.Rcode == dns.RcodeServerFailure && p.isOutdated() {
+		p.s.count("withheld responses")
+		return
+	}
 	if problem := p.checkResponse(r, name, qtype, after, catchingUp); problem != "" {
 		p.s.fail("node %s answered %s %s incorrectly at %.3f s: %s\n%v",
 			p.n.ID, name, dns.TypeToString[qtype], p.s.now().Seconds(), problem, r)
@@ -148,6 +160,15 @@ func (p *probe) checkResponse(r *dns.Msg, name string, qtype uint16, at nodeSnap
 			return fmt.Sprintf("the serial decreased from %d to %d", p.serial, soa.Serial)
 		}
 		p.serial = soa.Serial
+		if p.published.Swap(p.serial) != p.serial {
+			p.serialRaised = time.Now()
+		}
 	}
 	return ""
+}
+
+// isOutdated reports whether the serial of the node has stood still for long, while another node has a later one.
+func (p *probe) isOutdated() bool {
+	isAhead := func(other *probe) bool { return record.SerialLess(p.serial, other.published.Load()) }
+	return !p.serialRaised.IsZero() && time.Since(p.serialRaised) >= outdatedAfter && slices.ContainsFunc(p.s.probes, isAhead)
 }

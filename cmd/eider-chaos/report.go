@@ -69,6 +69,9 @@ func (s *session) report(healed time.Duration) (ok bool) {
 	if n := counts["stale responses"]; n > 0 {
 		p("  stale    %d responses from the checkpoint while a killed node was replaying its log", n)
 	}
+	if n := counts["withheld responses"]; n > 0 {
+		p("  withheld %d responses by nodes that had long lacked changes", n)
+	}
 	if took := slices.Sorted(slices.Values(s.failovers)); len(took) > 0 {
 		p("  failover new leader %v (median), %v (worst of %d) after the leader's disk stalled",
 			took[len(took)/2].Round(10*time.Millisecond), took[len(took)-1].Round(10*time.Millisecond), len(took))

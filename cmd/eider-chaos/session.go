@@ -420,11 +420,12 @@ func (s *session) run(interrupt context.Context) (ok bool) {
 	probing, stopProbes := context.WithCancel(context.Background())
 	var clients, probes sync.WaitGroup
 	for _, n := range s.nodes {
-		p := &probe{s: s, n: n}
-		s.probes = append(s.probes, p)
+		s.probes = append(s.probes, &probe{s: s, n: n})
+	}
+	for _, p := range s.probes {
 		probes.Go(func() { p.run(probing) })
 		for range clientsPerNode {
-			c := newClient(s, len(s.clients), n)
+			c := newClient(s, len(s.clients), p.n)
 			s.clients = append(s.clients, c)
 			clients.Go(func() { c.run(ctx) })
 		}
