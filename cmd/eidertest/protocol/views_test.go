@@ -94,6 +94,7 @@ func TestViews(t *testing.T) {
 	// A secondary for the office receives the office's view of the zone.
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.3", "--allow", "transfer", "--view", "office")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
+	RequireSameStores(t, c) // a node catches up only for signed requests
 	for from, want := range map[string]string{
 		"127.0.0.3": "*.wild CNAME www.zone.test., ns1 A 192.0.2.1, secret TXT \"hello\", www A 10.0.0.10, www A 10.0.0.11",
 		"127.0.0.4": "*.wild TXT \"any\", gone A 192.0.2.99, ns1 A 192.0.2.1, www A 192.0.2.80",

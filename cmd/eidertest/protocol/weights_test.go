@@ -103,6 +103,7 @@ func TestWeights(t *testing.T) {
 
 	// Zone transfers contain only the address with the highest weight.
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--prefix", "127.0.0.4", "--allow", "transfer")
+	RequireSameStores(t, c) // a node catches up only for signed requests
 	got := transferFrom(t, c.Nodes[2], "127.0.0.4")
 	assert.Contains(t, got, "app A "+heavy)
 	assert.NotContains(t, got, middle)
