@@ -55,7 +55,7 @@ func Example_wholeZone() {
 	// c.shop.example. 192.0.2.3
 }
 
-// outcome says what has become of a change.
+// outcome describes the result of a change.
 func outcome(err error) string {
 	var response *client.RequestError
 	switch {

@@ -11,7 +11,7 @@ import (
 )
 
 // authorizeClaims returns the changes with only such owners in record.ClaimIfNew as the caller of ctx
-// may act as. A record keeps its lease if it cannot get its owner, so that it does not stay for good.
+// may act as. A record keeps its lease if it cannot get its owner, so that it still expires.
 // A record without another owner belongs to the writer of the change.
 func authorizeClaims(ctx context.Context, changes []record.Change) []record.Change {
 	if !slices.ContainsFunc(changes, func(c record.Change) bool { return c.HasClaimsIfNew() }) {

@@ -102,7 +102,7 @@ func removedLocalNames(current, next *draft.Content) map[record.Type][]string {
 	return names
 }
 
-// WarnRemovedLocalRRsets warns for each kind of local RRset that a file removes which is no transfer.
+// WarnRemovedLocalRRsets warns for each kind of local RRset that a file removes. It is not meant for transfers.
 func WarnRemovedLocalRRsets(current, next *draft.Content, warnf Warnf) {
 	names := removedLocalNames(current, next)
 	for _, kind := range []struct {

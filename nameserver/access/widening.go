@@ -40,8 +40,8 @@ func AllowWidening(ctx context.Context) context.Context {
 	return context.WithValue(ctx, wideningKey{}, true)
 }
 
-// CheckWidening returns a WideningError if the rules of after lack a restriction that those of before
-// have. Dormant grants count, since their zones can return.
+// CheckWidening returns a WideningError if a restriction of the earlier rules is missing in the later
+// ones. Dormant grants count, since their zones can return.
 func CheckWidening(before ZoneState, after Reader) error {
 	if err := checkZonesStayPrivate(before, after); err != nil {
 		return err
@@ -90,7 +90,7 @@ func checkZonesStayPrivate(before ZoneState, after Reader) error {
 }
 
 // checkLimitsStay refuses the removal of a rule with --own or --view beside a rule that grants more. A
-// replacement that grants more by itself is a grant, and the client of a removed key has no access left.
+// replacement that itself grants more is an explicit grant, and the client of a removed key has no access left.
 func checkLimitsStay(before, after Reader) error {
 	var remaining []record.StoredRule
 	for slot, value := range changedRules(before, after) {

@@ -13,7 +13,7 @@ import (
 
 // For a renewal, Kea removes the records of its client, and adds them again only if the name has no
 // others (RFC 4703 section 5.3). Another record at that name therefore takes the address of the client
-// out of DNS for good, just like a removal by force.
+// out of DNS permanently, like a forced removal.
 
 // refuseAtDHCPNames adds the changes to refused that put a record at the name of a DHCP client without
 // overriding its owner. It only concerns callers who edit single records.

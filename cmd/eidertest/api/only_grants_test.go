@@ -25,7 +25,7 @@ import (
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 )
 
-// This test mixes grants with commands that are no grants. After each, it finds out by DNS and HTTP
+// This test mixes grants with other commands. After each, it finds out by DNS and HTTP
 // what each client can do. It knows nothing of rules.
 
 const (
@@ -42,7 +42,7 @@ var (
 	sampleLabels = []string{"www", "payroll"}
 )
 
-// holder is somebody who knows the secret of a key or token. A rotation gives the holder the new secret.
+// holder is a client that knows the secret of a key or token. A rotation gives the holder the new secret.
 type holder struct {
 	id                 int // 0: anybody, without a credential
 	kind, name, secret string
@@ -237,7 +237,7 @@ func (w *accessWorld) backUpOrRestore() {
 	}
 }
 
-// checkRights compares the rights after a command that is no grant with the earlier ones.
+// checkRights compares the rights before and after a command that must not grant any.
 func (w *accessWorld) checkRights(livesBefore map[string]*zoneLife) {
 	before := w.rights
 	w.rights = w.observe()

@@ -260,8 +260,8 @@ func (m *migratedOffice) isExplained(d difference) bool {
 	})
 }
 
-// checkSecrets fails if the node has revealed a record. Records that the Internet can query are no secret.
-// Those that a client gets without its key are one, since it may sign the queries that it forwards.
+// checkSecrets fails if the node has revealed a record. Records that the Internet can query are not secret.
+// Those that a client gets without its key are secret, since it may sign the queries that it forwards.
 func (m *migratedOffice) checkSecrets(reads []difference) {
 	for _, d := range reads {
 		for _, record := range d.after.records {

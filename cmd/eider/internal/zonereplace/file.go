@@ -91,7 +91,7 @@ func (r *Replacer) planMarks(ctx context.Context, node *client.Client, current *
 		return nil, err
 	}
 
-	// A lease may have ended since current was read, for example in an editor. Its line is no new record.
+	// A lease may have ended since current was read, for example in an editor. Its line must not add the record again.
 	type rrsetKey struct {
 		name record.Name
 		t    record.Type

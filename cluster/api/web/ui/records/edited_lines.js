@@ -1,4 +1,4 @@
-// Finds out which row of the table an edited line of the text editor stands for.
+// Matches each edited line of the text editor with its row in the table.
 
 /** @typedef {import('./record_rows.js').Row} Row @typedef {import('../shared/typed.js').Parsed} Parsed */
 /** @typedef {{name: string, view: string, type: string, data: string}} Fields */
