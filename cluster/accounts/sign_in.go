@@ -80,9 +80,7 @@ func (m *Manager) startSession(session tokens.Session, from string) (SignedIn, e
 	_, _ = rand.Read(session.Nonce) // never fails
 
 	if m.sessionList != nil {
-		if err := m.sessionList.Start(&session); err != nil {
-			return SignedIn{}, err
-		}
+		m.sessionList.Start(&session)
 	}
 
 	text, err := m.opts.Sessions.Sign(tokens.ForSession, session)

@@ -29,30 +29,6 @@ func (o *accessOps) Rules() ([]access.Rule, error) {
 	return o.access.Rules()
 }
 
-// narrowMark stands for Rule.Narrow in the types of a rule, for clients that do not know that field.
-// The type number is reserved (RFC 6895, section 3.1), so no record has it.
-const narrowMark record.Type = 65279
-
-// level9Rule returns a rule in a form that clients of 1.1.0 can decode; they refuse unknown members.
-// If such a client writes the rule back, it grants no more than before (withNarrowRestored).
-func level9Rule(r access.Rule) access.Rule {
-	if r.Narrow {
-		r.Types = append(slices.Clone(r.Types[:min(len(r.Types), access.MaxRuleList-1)]), narrowMark)
-	}
-	r.Narrow = false
-	r.Members = false
-	return r
-}
-
-// withNarrowRestored returns a rule with Narrow in place of narrowMark.
-func withNarrowRestored(r access.Rule) access.Rule {
-	if r.OverHTTP() && slices.Contains(r.Types, narrowMark) {
-		r.Narrow = true
-		r.Types = slices.DeleteFunc(slices.Clone(r.Types), func(t record.Type) bool { return t == narrowMark })
-	}
-	return r
-}
-
 // AddRule adds an access rule that passes checkRule.
 func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
 	if o.access == nil {
@@ -61,7 +37,7 @@ func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res 
 	if err := o.checkRule(ctx, rule); err != nil {
 		return 0, res, err
 	}
-	return o.access.AddRule(ctx, withNarrowRestored(rule))
+	return o.access.AddRule(ctx, rule)
 }
 
 // checkRule refuses a rule that fails CheckRuleSubject, or allows updates into a view of a signed zone.
@@ -150,7 +126,7 @@ func (o *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 		return err
 	}
 
-	return o.access.ReplaceRuleIf(ctx, id, withNarrowRestored(rule), isExpected)
+	return o.access.ReplaceRuleIf(ctx, id, rule, isExpected)
 }
 
 // expectedRule returns the condition of the parameter expect: that a rule is still the one that the
@@ -179,7 +155,7 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 	expected = essence(expected)
 
 	return func(r *access.Rule) bool {
-		return essence(audit.RuleText(r)) == expected || essence(audit.RuleText(new(level9Rule(*r)))) == expected
+		return essence(audit.RuleText(r)) == expected
 	}, nil
 }
 

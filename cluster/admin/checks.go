@@ -73,14 +73,6 @@ func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 // drainedAddressNote returns a note that lists the names whose responses still contain a drained
 // address or become empty, or "" if there are none.
 func (o *poolOps) drainedAddressNote(address netip.Addr) string {
-	view := o.reader()
-	if view == nil {
-		return ""
-	}
-	defer view.Close()
-	if operator.FeatureLevel(view) < record.CorrectedLevel {
-		return "" // responses contain unhealthy addresses instead
-	}
 	details, ok := o.checks.(poolDetails)
 	if !ok {
 		return ""

@@ -101,14 +101,8 @@ func (o *accessOps) getKey(r *request) (any, error) {
 	return o.Key(r.Context(), r.caller(), name)
 }
 
-func (o *accessOps) getRules(r *request) (any, error) {
-	rules, err := o.Rules()
-	if level, _ := strconv.Atoi(r.query.Get("level")); level < record.Level10 {
-		for i := range rules {
-			rules[i] = level9Rule(rules[i])
-		}
-	}
-	return rules, err
+func (o *accessOps) getRules(*request) (any, error) {
+	return o.Rules()
 }
 
 func (o *accessOps) postRule(r *request) (any, error) {

@@ -91,11 +91,7 @@ func (o *accessOps) listSecrets(r *request) (any, error) {
 	found := o.access.Secret.Inventory()
 
 	for i := range nodes {
-		n := &nodes[i]
-		found.AddNode(n.ID, n.SecretFiles)
-		if n.Level < record.ReencryptLevel && n.SecretID != "" && n.SecretID != access.NoSecret { // such a node reports only one secret
-			found.AddNode(n.ID, []string{n.SecretID})
-		}
+		found.AddNode(nodes[i].ID, nodes[i].SecretFiles)
 	}
 
 	for i := range found.Secrets {

@@ -24,12 +24,7 @@ import (
 // newStoreClient returns a client of a server on a real store with the zone z.test.
 func newStoreClient(t *testing.T) (*zonetest.Proposer, *client.Client) {
 	t.Helper()
-	return newStoreClientAt(t, record.LatestLevel())
-}
-
-func newStoreClientAt(t *testing.T, level uint16) (*zonetest.Proposer, *client.Client) {
-	t.Helper()
-	d := zonetest.NewProposerAt(t, level)
+	d := zonetest.NewProposer(t)
 	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -288,49 +283,31 @@ func (r *racingProposer) Propose(ctx context.Context, changes []record.Change) (
 }
 
 // A rollback never reverts a change that it has not seen.
-func TestRollbackDetectsConcurrentChanges(t *testing.T) {
-	tests := []struct {
-		rule      string
-		level     uint16
-		isRefused bool
-	}{
-		{rule: "a change of another name is no conflict", level: record.LatestLevel(), isRefused: false},
-		{rule: "at earlier levels, every new serial is a conflict", level: record.AttributesLevel - 1, isRefused: true},
-	}
+func TestRollbackKeepsAConcurrentChangeOfAnotherName(t *testing.T) {
+	d, c := newStoreClient(t)
+	first, _ := zoneText(t, d)
+	applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
+	between := parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")
 
-	for _, tt := range tests {
-		t.Run(tt.rule, func(t *testing.T) {
-			d, c := newStoreClientAt(t, tt.level)
-			first, _ := zoneText(t, d)
-			applyOps(t, c, parseOp(t, record.OpAdd, 0, "a.z.test. 60 A 192.0.2.1"))
-			between := parseOp(t, record.OpAdd, 0, "between.z.test. 60 A 192.0.2.1")
+	s, err := New(Options{
+		Proposer: &racingProposer{Proposer: d, competing: record.Change{Ops: []record.Op{between}}},
+		Reader:   func() operator.Reader { return d.View() },
+	})
+	require.NoError(t, err)
+	defer s.Close()
 
-			s, err := New(Options{
-				Proposer: &racingProposer{Proposer: d, competing: record.Change{Ops: []record.Op{between}}},
-				Reader:   func() operator.Reader { return d.View() },
-			})
-			require.NoError(t, err)
-			defer s.Close()
+	path := socketPath(t)
+	_, err = s.Listen(path)
+	require.NoError(t, err)
+	racing := client.New(path)
+	defer racing.Close()
 
-			path := socketPath(t)
-			_, err = s.Listen(path)
-			require.NoError(t, err)
-			racing := client.New(path)
-			defer racing.Close()
+	_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
 
-			_, err = racing.Rollback(t.Context(), record.MustName("z.test"), first)
-
-			if tt.isRefused {
-				assert.ErrorContains(t, err, "has serial")
-			} else {
-				assert.NoError(t, err)
-			}
-
-			_, text := zoneText(t, d)
-			assert.Contains(t, text, "between.z.test.", "the zone now")
-			assert.Equal(t, tt.isRefused, strings.Contains(text, "a.z.test."))
-		})
-	}
+	require.NoError(t, err)
+	_, text := zoneText(t, d)
+	assert.Contains(t, text, "between.z.test.")
+	assert.NotContains(t, text, "a.z.test.")
 }
 
 // Older releases return only the records of a change. The other fields of a ChangeEntry are derived

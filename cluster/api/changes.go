@@ -137,17 +137,15 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 		view = c.Backend.Here()
 	}
 
-	var level uint16
 	if view != nil {
 		defer view.Close()
-		level = operator.FeatureLevel(view)
 	}
 
 	// The errors of all conditions and steps are reported together.
 	change := record.Change{Reason: body.Reason}
 	var errs endpoint.Problems
 	for i := range body.Expect {
-		pre, err := body.Expect[i].preconditions(c, view, level)
+		pre, err := body.Expect[i].preconditions(c, view)
 		errs.Add(endpoint.Problem{Expect: &i}, err)
 		change.Pre = append(change.Pre, pre...)
 	}
@@ -456,8 +454,7 @@ type preconditionBody struct {
 func (preconditionBody) RejectUnknownMembers() {}
 
 // preconditions returns the preconditions for a condition on settings, on a serial, or on an RRset.
-// level is the feature level of the cluster, or 0 if it is unknown.
-func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader, level uint16) ([]record.Precondition, error) {
+func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader) ([]record.Precondition, error) {
 	hasRecords := b.Records != nil && len(*b.Records) > 0
 	namesRRset := b.Name != "" || b.Type != ""
 	hasRRset := namesRRset || b.Version != "" || hasRecords
@@ -494,7 +491,7 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader,
 	p.Kind = record.PreRRsetEquals
 	p.Data, err = parseRecords(owner, t, *b.Records, false)
 	hasTTL := b.TTL != nil && *b.TTL != 0 // generated clients send 0
-	if hasTTL && t != record.TypeView && level >= record.CorrectedLevel {
+	if hasTTL && t != record.TypeView {
 		p.Kind = record.PreRRsetAndTTL
 		p.Serial = *b.TTL // with this kind, the field holds the TTL
 	}

@@ -61,27 +61,10 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 				s.Ignored[id] = reason
 			}
 		}
-		addOlderNodes(&s, st.Nodes)
 		out.Settings = append(out.Settings, s)
 	}
 
 	return out
-}
-
-// addOlderNodes adds the nodes whose release does not know a stored setting to s.Ignored. They cannot
-// report that themselves.
-func addOlderNodes(s *client.ConfigSetting, nodes []monitor.NodeStatus) {
-	if s.Key != "http_proxy_from" || s.Origin != client.OriginCluster {
-		return
-	}
-
-	for i := range nodes {
-		n := &nodes[i]
-		if n.Role != monitor.RoleUnreachable && n.Level < record.Level11 {
-			s.Ignored[n.ID] = "it runs an older release, so its access rules still see the proxy; " +
-				"upgrade it before you remove the proxy from proxy_from"
-		}
-	}
 }
 
 func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange) (done client.Changed, err error) {
@@ -95,7 +78,6 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		before = clusterconfig.Read(view)
 		change, err := clusterconfig.Change(view, in.Set, in.Unset)
 		if err == nil && len(change.Ops) == 0 { // the view may be outdated, so the leader has to confirm its version
-			change.Level = record.ConfigLevel
 			change.Ops = []record.Op{{Kind: record.OpSetting, Type: record.SettingConfigs, Data: change.Pre[0].Data}}
 		}
 		return change, err

@@ -14,14 +14,9 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 )
 
 func getNodeCertificates(c *endpoint.Call, view operator.Reader) error {
-	if slots.IsBelowLevel(view, record.Level9) {
-		return endpoint.Errorf(http.StatusConflict,
-			"the cluster records node certificates only once the upgrade is finished; see `eider cluster upgrade`")
-	}
 	return c.WriteJSON(http.StatusOK, nodecerts.All(view))
 }
 
@@ -70,8 +65,6 @@ func selectNodeCertificates(view operator.Reader, in client.NodeCertificateSelec
 	switch hasCertificate := len(in.Certificate) > 0; {
 	case hasCertificate == (in.Node != ""), hasCertificate && in.Serial != "":
 		return nil, endpoint.Errorf(http.StatusBadRequest, `specify either "node" with an optional "serial", or "certificate"`)
-	case slots.IsBelowLevel(view, record.Level9):
-		return nil, cluster.FeatureLevelError(record.Level9, view.Setting, func() string { return "" })
 	case !hasCertificate:
 		selected, err := nodecerts.Select(view, in.Node, in.Serial)
 		if err != nil {

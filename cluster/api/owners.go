@@ -187,9 +187,8 @@ func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[rec
 // disabledOps iterates over the ops that give the selected disabled records of a zone the new owner.
 func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq[record.Op] {
 	return func(yield func(record.Op) bool) {
-		// A request that continues in this zone follows one that has handled the disabled records. Below
-		// record.GrantLevel, they have no owners.
-		if z.Apex.Equal(r.startZone) || operator.FeatureLevel(view) < record.GrantLevel {
+		// A request that continues in this zone follows one that has handled the disabled records.
+		if z.Apex.Equal(r.startZone) {
 			return
 		}
 

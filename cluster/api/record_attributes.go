@@ -33,7 +33,7 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
 	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
 	useStoredForms(&op, &stored)
-	if err := b.checkDisabling(view, &op, &stored, options); err != nil {
+	if err := b.checkDisabling(&op, &stored, options); err != nil {
 		return nil, err
 	}
 
@@ -63,7 +63,7 @@ func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.
 		ops = append(ops, op, commentOp)
 	}
 
-	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex) && operator.FeatureLevel(view) >= record.AttributesLevel
+	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex)
 	if !adopts || !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)) {
 		return ops, nil
 	}
@@ -91,9 +91,8 @@ func useStoredForms(op *record.Op, stored *operator.StoredRRset) {
 	}
 }
 
-// checkDisabling returns an error unless the records of op are in the state that the step requires,
-// and would keep their owners and leases.
-func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *operator.StoredRRset, options operator.ChangeOptions) error {
+// checkDisabling returns an error unless the records of op are in the state that the step requires.
+func (b *opBody) checkDisabling(op *record.Op, stored *operator.StoredRRset, options operator.ChangeOptions) error {
 	switch {
 	case len(op.Data) == 0:
 		return endpoint.Invalidf("%s %s: %s requires records", b.Name, b.Type, b.Do)
@@ -107,8 +106,6 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 	for _, data := range op.Data {
 		isServed := record.HasRData(op.Type, stored.Data, data)
 		isDisabled := record.HasRData(op.Type, stored.Note.Disabled, data)
-		ownership := stored.Claims.Of(op.Type, data)
-		losesOwnership := (ownership.Owner != "" || ownership.Expires != 0) && operator.FeatureLevel(view) < record.AttributesLevel
 		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
 
 		switch {
@@ -116,8 +113,6 @@ func (b *opBody) checkDisabling(view operator.Reader, op *record.Op, stored *ope
 			return endpoint.Invalidf("%s: the record is not disabled; use remove", text)
 		case b.Do != "remove-disabled" && !isServed && !isDisabled:
 			return endpoint.Invalidf("%s: cannot %s a record that does not exist", text, b.Do)
-		case b.Do == "disable" && losesOwnership && ownership.Owner != record.OwnerReverse:
-			return endpoint.Invalidf("%s: the record would lose its owner and lease; first run `eider cluster upgrade finish`", text)
 		}
 	}
 	return nil

@@ -49,8 +49,6 @@ type laggingNode struct {
 	competing []record.Op // if set, the leader applies them before each proposal
 }
 
-func (*laggingNode) ClusterLevel() uint16 { return record.ConditionalEachLevel }
-
 // sharedView is a view that the test closes.
 type sharedView struct{ *store.View }
 

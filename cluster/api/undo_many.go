@@ -182,7 +182,7 @@ func postUndoChanges(c *endpoint.Call) error {
 		u.report.ShortHistory = zonesWithVisibleHistory(view, selected.ZonesWithDroppedParts(all))
 	}
 
-	for _, batch := range selected.Batches(all) {
+	for _, batch := range selected.Batches() {
 		err := u.undo(batch)
 		if statusOf(err) == http.StatusServiceUnavailable && len(u.zones) > 0 { // that status promises that nothing was changed
 			return endpoint.Errorf(http.StatusGatewayTimeout, "stopped after some undos: %v", err)

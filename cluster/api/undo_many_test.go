@@ -68,36 +68,32 @@ func TestUndoOfManyChangesRestoresTheRecords(t *testing.T) {
 		{"a new zone", []string{`{"do":"create-zone","name":"new.a.test."}`, add("x.new", 1), add("y.new", 1)}},
 		{"a deleted zone", []string{add("x.sub", 1), add("y.sub", 1), `{"do":"delete-zone","name":"sub.a.test."}`}},
 	} {
-		for _, level := range []uint16{record.Level10, record.BatchUndoLevel} {
-			t.Run(fmt.Sprint(tt.rule, " at level ", level), func(t *testing.T) {
-				a := newTestAPIInTheTimeOfItsStore(t, level)
-				before := a.recordsWithoutSOA()
-				for _, steps := range tt.changes {
-					a.change("", steps)
-				}
+		t.Run(tt.rule, func(t *testing.T) {
+			a := newTestAPIInTheTimeOfItsStore(t, record.LatestLevel())
+			before := a.recordsWithoutSOA()
+			for _, steps := range tt.changes {
+				a.change("", steps)
+			}
 
-				a.expect(a.undoAll(""), fmt.Sprintf(`"undone":%d,"unchanged":0`, len(tt.changes)), "!remaining")
-				a.expect(a.recordsWithoutSOA(), before)
-				a.expect(a.send("GET", wholeHistory, ""), `"changes":[]`, fmt.Sprintf(`"undone":%d`, len(tt.changes)), "!short_history")
-			})
-		}
+			a.expect(a.undoAll(""), fmt.Sprintf(`"undone":%d,"unchanged":0`, len(tt.changes)), "!remaining")
+			a.expect(a.recordsWithoutSOA(), before)
+			a.expect(a.send("GET", wholeHistory, ""), `"changes":[]`, fmt.Sprintf(`"undone":%d`, len(tt.changes)), "!short_history")
+		})
 	}
 }
 
 func TestUndoOfManyChangesOutlastsTheJournal(t *testing.T) {
-	for _, level := range []uint16{record.Level10, record.BatchUndoLevel} {
-		a := newTestAPI(t, level)
-		a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:6"}`), "200 {")
-		a.change("", addressStep("add", "dropped", 1))
-		before := a.recordsWithoutSOA()
-		for i := range 6 { // alternating owners that share a name form no batches
-			a.change(fmt.Sprintf("owner=o%d", i%2), addressStep("add", "x", i))
-		}
-
-		a.expect(a.send("GET", wholeHistory, ""), `"short_history":["a.test."]`)
-		a.expect(a.undoAll("force=owner"), `"undone":6`, "!remaining")
-		a.expect(a.recordsWithoutSOA(), before)
+	a := newTestAPI(t, record.LatestLevel())
+	a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:6"}`), "200 {")
+	a.change("", addressStep("add", "dropped", 1))
+	before := a.recordsWithoutSOA()
+	for i := range 6 { // alternating owners that share a name form no batches
+		a.change(fmt.Sprintf("owner=o%d", i%2), addressStep("add", "x", i))
 	}
+
+	a.expect(a.send("GET", wholeHistory, ""), `"short_history":["a.test."]`)
+	a.expect(a.undoAll("force=owner"), `"undone":6`, "!remaining")
+	a.expect(a.recordsWithoutSOA(), before)
 }
 
 func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
@@ -149,7 +145,7 @@ func TestUndoOfManyChangesReportsDroppedParts(t *testing.T) {
 
 func TestUndoOfManyChangesRestoresASecondaryZoneOnce(t *testing.T) {
 	const deletion = `{"do":"delete-zone","name":"sub.a.test."}`
-	a := newTestAPIInTheTimeOfItsStore(t, record.BatchUndoLevel)
+	a := newTestAPIInTheTimeOfItsStore(t, record.LatestLevel())
 	a.expect(a.send("PATCH", "/zones/sub.a.test/settings", `{"primaries":"192.0.2.53"}`), "200 {")
 	a.change("", deletion)
 

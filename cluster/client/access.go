@@ -85,7 +85,7 @@ func (c *Client) RemoveRuleWith(ctx context.Context, id int, o RuleRemoval) (Cha
 
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
-	return v1Rules.call(ctx, c, url.Values{"level": {strconv.Itoa(record.Level10)}}, NoBody{})
+	return v1Rules.call(ctx, c, url.Values{"level": {"10"}}, NoBody{}) // otherwise release 1.6.0 omits members of a rule
 }
 
 // AddToken creates a token. If lifetime is 0, it does not expire.

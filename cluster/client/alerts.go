@@ -1,19 +1,17 @@
 package client
 
-import "github.com/eider-dns/eider/store/record"
-
 // Routes for the targets of alerts. A URL is a secret, so it is only ever part of the body of a request.
 var (
 	RouteAlertTargets = read[[]AlertTarget]("/alerts", "list the targets of alerts, without their URLs").
-				withRole(adminRole).since(record.AlertsLevel, "alerts")
+				withRole(adminRole)
 	RouteAddAlertTarget = action[NewAlertTarget, Changed](post, "/alerts",
-		"add a target of alerts; one with the same URL is updated and resumed").oneChange("").since(record.AlertsLevel, "alerts")
+		"add a target of alerts; one with the same URL is updated and resumed").oneChange("")
 	RouteRemoveAlertTarget = action[AlertSelection, Changed](post, "/alerts/remove",
-		"remove a target of alerts").oneChange("").since(record.AlertsLevel, "alerts")
+		"remove a target of alerts").oneChange("")
 	RouteResumeAlertTargets = action[AlertSelection, Changed](post, "/alerts/resume",
-		"resume the targets that a restore has paused").oneChange("").since(record.AlertsLevel, "alerts")
+		"resume the targets that a restore has paused").oneChange("")
 	RouteTestAlertTargets = action[AlertSelection, []AlertTestResult](post, "/alerts/test",
-		"send a test message from this node, or call a heartbeat").repeated(fixedRule(harmless)).since(record.AlertsLevel, "alerts")
+		"send a test message from this node, or call a heartbeat").repeated(fixedRule(harmless))
 )
 
 // The formats of a target of alerts.

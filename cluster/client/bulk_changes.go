@@ -15,13 +15,13 @@ var (
 	RouteUndoable = read[UndoableChanges]("/undo", "list the changes of a period that can be undone together, newest first",
 		parameter{"since", "start of the period, for example 2026-12-20T03:00:00Z"}, parameter{"until", "end of the period"},
 		parameter{"zone", "only changes of this zone"}, parameter{"by", "only changes of exactly this author, for example token ci"},
-	).since(record.BatchUndoLevel, "undoing the changes of a period")
+	)
 
 	RouteUndoChanges = action[UndoRequest, UndoReport](post, "/undo",
 		"reverse many changes, newest first; a repetition skips those that are undone",
 		parameter{"force", "owner or guard: override the owners of records, or the guards of zones (users only, not tokens); 1: both"},
 		parameter{"owner", "owner whose records the undos may change: a name, or self for the token or user"},
-	).repeated(fixedRule(harmless)).since(record.BatchUndoLevel, "undoing the changes of a period")
+	).repeated(fixedRule(harmless))
 )
 
 // UndoableChanges lists the changes of a period that users have made, and that are still in effect.
@@ -79,7 +79,7 @@ var RouteReplacements = read[ReplacementPage]("/replacements",
 		{"keep_owners", "1: include the records of all owners, with an entry for each owner of an RRset"},
 		{"force", "1 or owner: include the records of all owners, which lose them"},
 	}, parameters.Page...)...,
-).since(record.Level11, "record replace")
+)
 
 // ReplacementPage is a page of replacements, zone by zone in canonical order.
 type ReplacementPage struct {

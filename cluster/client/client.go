@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -271,8 +272,7 @@ type RequestError struct {
 	Text   string
 	Detail string // Text without the position in the request, if only one part of that is wrong
 
-	code    string // error_code of the Eider API
-	noRoute bool   // unknown path
+	code string // error_code of the Eider API
 }
 
 func (e *RequestError) Error() string { return e.Text }
@@ -288,7 +288,7 @@ func readError(resp *http.Response) error {
 	noRoute := false
 	if err != nil || json.Unmarshal(body, &e) != nil || e.Error == "" {
 		e.Error = fmt.Sprintf("unexpected response from the node: %s: %.200q", resp.Status, body)
-		noRoute = resp.StatusCode == http.StatusNotFound && isMuxNotFound(body)
+		noRoute = resp.StatusCode == http.StatusNotFound && bytes.Contains(body, []byte("page not found")) // from http.ServeMux
 	}
 
 	if noRoute {
@@ -296,11 +296,11 @@ func readError(resp *http.Response) error {
 			resp.Request.URL.Path)
 	}
 
-	detail := withoutFirstStep(e.Error)
+	detail := e.Error
 	if len(e.Problems) == 1 {
 		detail = e.Problems[0].Text
 	}
-	return &RequestError{Status: resp.StatusCode, Text: e.Error, Detail: detail, code: e.ErrorCode, noRoute: noRoute}
+	return &RequestError{Status: resp.StatusCode, Text: e.Error, Detail: detail, code: e.ErrorCode}
 }
 
 // headerIndex returns the index in IndexHeader, or 0 if there is no valid one.

@@ -2,17 +2,15 @@ package client
 
 import (
 	"net/http"
-
-	"github.com/eider-dns/eider/store/record"
 )
 
 // Routes for the settings of the cluster.
 var (
 	RouteConfig = read[ClusterConfig]("/config",
-		"list the settings of the cluster with their origin").since(record.ConfigLevel, "settings of the cluster")
+		"list the settings of the cluster with their origin")
 	RouteChangeConfig = action[ConfigChange, Changed](http.MethodPatch, "/config",
 		"store or remove settings for all nodes; only at the admin socket or with an operator certificate",
-	).oneChange("").since(record.ConfigLevel, "settings of the cluster")
+	).oneChange("")
 )
 
 // ConfigChange is the request to change settings of the cluster, in one step.
@@ -47,10 +45,10 @@ type ConfigSetting struct {
 var (
 	RouteEnableHTTPS = action[HTTPSRequest, HTTPSResult](put, "/https",
 		"enable HTTPS or change its options (only at the admin socket, or with an operator certificate)",
-	).oneChange("").since(record.ConfigLevel, "automatic HTTPS")
+	).oneChange("")
 	RouteDisableHTTPS = action[NoBody, HTTPSResult](del, "/https",
 		"disable HTTPS (only at the admin socket, or with an operator certificate)",
-	).oneChange("").since(record.ConfigLevel, "automatic HTTPS")
+	).oneChange("")
 )
 
 // HTTPSRequest has the options of `eider https enable`. Those with a zero value stay as they are.

@@ -1,7 +1,5 @@
 package client
 
-import "github.com/eider-dns/eider/store/record"
-
 // ConnectRequest is the request to give a program or a colleague access to names.
 type ConnectRequest struct {
 	Client     string   `json:"client"`               // such as certbot
@@ -59,7 +57,7 @@ type Disconnection struct {
 // RouteDisconnect disconnects a client.
 var RouteDisconnect = action[DisconnectRequest, Disconnection](post, "/disconnect",
 	"remove the credential, the access rules and the NOTIFY targets of a client",
-).oneChange("").since(record.CatalogFeedLevel, "disconnecting clients")
+).oneChange("")
 
 // RouteConnect connects a client.
 var RouteConnect = action[ConnectRequest, Connection](post, "/connect",

@@ -96,7 +96,7 @@ var (
 var (
 	RouteRotateToken = action[accounts.TokenRotation, accounts.NewToken](post, "/tokens/{name}/rotate",
 		"give a token a new secret; the old one stays valid for the duration keep, by default a day",
-	).oneChange("the new secret is lost; rotate the token again").since(record.TokenRotationLevel, "the rotation of tokens")
+	).oneChange("the new secret is lost; rotate the token again")
 
 	RouteSetRole = action[RoleChange, Changed](post, "/people/{name}/role",
 		"change a user's role, also for their current sessions").oneChange("")
@@ -118,9 +118,9 @@ var (
 		"remove the keys of a Kerberos service, or one key version").oneChange("")
 
 	RouteStolenKeys = read[StolenKeys]("/stolen-keys", "list the keys of a stolen host that are neither replaced nor accepted").
-			withRole(adminRole).since(record.StolenKeysLevel, "the list of stolen keys")
+			withRole(adminRole)
 	RouteAcceptStolenKeys = action[StolenKeySelection, Changed](post, "/stolen-keys/accept",
-		"keep stolen keys, and end the warning about them").since(record.StolenKeysLevel, "the list of stolen keys")
+		"keep stolen keys, and end the warning about them")
 )
 
 // SearchPage is a page of matches in all zones, zone by zone in canonical order.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 )
 
@@ -42,9 +41,8 @@ var errNodeHangs = errors.New("the node has stopped responding")
 
 // failover contains the nodes of a cluster among which a Client switches.
 type failover struct {
-	nodes         []*Client
-	current       atomic.Pointer[Client]
-	hasRequestIDs bool // all nodes support operator.Request
+	nodes   []*Client
+	current atomic.Pointer[Client]
 }
 
 // WithFailover returns a client that uses the selected node, and continues on another of nodes if
@@ -60,7 +58,7 @@ func (s Selection) WithFailover(ctx context.Context, nodes []*Client) *Client {
 		nodes = append(slices.Clip(nodes), s.Node)
 	}
 
-	f := &failover{nodes: nodes, hasRequestIDs: s.Status.ClusterLevel >= record.FirstStatedLevel}
+	f := &failover{nodes: nodes}
 	f.current.Store(s.Node)
 	if s.Node != nodes[0] { // the previous command may have used the first one
 		s.catchUp(ctx)
@@ -119,7 +117,7 @@ func (c *Client) run(ctx context.Context, how repetition, why purpose, send func
 
 	f := c.failover
 	start := time.Now()
-	if how == byRequest && (f == nil || !f.hasRequestIDs) {
+	if how == byRequest && f == nil {
 		how = ifNotSent
 	}
 

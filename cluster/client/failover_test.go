@@ -19,14 +19,14 @@ import (
 
 // fakeNode serves the reads that failover needs, and passes other requests to serve. It responds to
 // nothing once hangs is set.
-func fakeNode(t *testing.T, level int, hangs *atomic.Bool, serve http.HandlerFunc) *Client {
+func fakeNode(t *testing.T, hangs *atomic.Bool, serve http.HandlerFunc) *Client {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		switch {
 		case hangs.Load():
 			<-r.Context().Done()
 		case r.URL.Path == "/v1/status":
-			fmt.Fprintf(w, `{"leader":"0","cluster_level":%d}`, level)
+			fmt.Fprint(w, `{"leader":"0"}`)
 		case r.URL.Path == "/v1/trials":
 			fmt.Fprint(w, "[]")
 		default:
@@ -45,19 +45,16 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 
 	tests := []struct {
 		rule           string
-		level          int
 		send           func(*Client) error
 		hangs, refuses bool // the first node hangs instead of closing the connection; the second one responds with 401
 		moves, unknown bool
 	}{
-		{rule: "a read", level: 7, send: call("GET", "/v1/keys"), moves: true},
-		{rule: "a change", level: 7, send: call("POST", "/v1/keys"), moves: true},
-		{rule: "a change at a node that hangs", level: 7, send: call("POST", "/v1/keys"), hangs: true, moves: true},
-		{rule: "a change during an upgrade", level: 6, send: call("POST", "/v1/keys"), unknown: true},
-		{rule: "changes with IDs during an upgrade", level: 6, send: propose, moves: true},
-		{rule: "a refusal says nothing about the first attempt", level: 7, send: propose, refuses: true, moves: true, unknown: true},
-		{rule: "an unlisted route", level: 7, send: call("POST", "/eider/v1/other"), unknown: true},
-		{rule: "a request about the node", level: 7, send: call("POST", "/v1/members/leave"), unknown: true},
+		{rule: "a read", send: call("GET", "/v1/keys"), moves: true},
+		{rule: "a change", send: call("POST", "/v1/keys"), moves: true},
+		{rule: "a change at a node that hangs", send: call("POST", "/v1/keys"), hangs: true, moves: true},
+		{rule: "a refusal says nothing about the first attempt", send: propose, refuses: true, moves: true, unknown: true},
+		{rule: "an unlisted route", send: call("POST", "/eider/v1/other"), unknown: true},
+		{rule: "a request about the node", send: call("POST", "/v1/members/leave"), unknown: true},
 	}
 
 	for _, tt := range tests {
@@ -65,7 +62,7 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 			var hangs, moved atomic.Bool
 			var firstID atomic.Value
 			nodes := []*Client{
-				fakeNode(t, tt.level, &hangs, func(_ http.ResponseWriter, r *http.Request) {
+				fakeNode(t, &hangs, func(_ http.ResponseWriter, r *http.Request) {
 					firstID.Store(r.Header.Get(RequestHeader))
 					hangs.Store(tt.hangs)
 					if tt.hangs {
@@ -73,7 +70,7 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 					}
 					panic(http.ErrAbortHandler)
 				}),
-				fakeNode(t, tt.level, new(atomic.Bool), func(w http.ResponseWriter, r *http.Request) {
+				fakeNode(t, new(atomic.Bool), func(w http.ResponseWriter, r *http.Request) {
 					moved.Store(true)
 					assert.Equal(t, strings.Replace(firstID.Load().(string), "/0", "/1", 1), r.Header.Get(RequestHeader))
 
@@ -106,7 +103,7 @@ func TestOnlySafeRequestsMoveToAnotherNode(t *testing.T) {
 func TestWorkOnOneNodeStartsAgainOnAnother(t *testing.T) {
 	var hangs atomic.Bool
 	serve := func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }
-	nodes := []*Client{fakeNode(t, 7, &hangs, serve), fakeNode(t, 7, new(atomic.Bool), serve)}
+	nodes := []*Client{fakeNode(t, &hangs, serve), fakeNode(t, new(atomic.Bool), serve)}
 	c := Select(t.Context(), nodes[:1], KnowsLeader).WithFailover(t.Context(), nodes)
 	defer c.Close()
 
@@ -131,7 +128,7 @@ func TestChangeIsNotRepeatedWithoutALeader(t *testing.T) {
 			changes.Add(1)
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-		fmt.Fprint(w, `{"cluster_level":7}`)
+		fmt.Fprint(w, `{}`)
 	}))
 	defer server.Close()
 

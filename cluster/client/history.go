@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"strconv"
@@ -98,15 +97,12 @@ func (c *Client) Changes(ctx context.Context, f history.Filter, each func(histor
 }
 
 // ChangesWithStarts is like Changes, and also returns the zones whose history does not cover the period
-// of the list. Nodes of releases before 1.6.0 name none.
+// of the list.
 func (c *Client) ChangesWithStarts(
 	ctx context.Context, f history.Filter, each func(history.ChangeEntry) error,
 ) (index uint64, short history.ShortHistory, err error) {
 	var end HistoryEnd
 	index, err = v1Changes.callWithEnd(ctx, c, filterQuery(f), each, &end)
-	if isUnknownRoute(err) {
-		err = errors.New("this node runs an older release without a list of changes; use an upgraded node or `eider zone history ZONE`")
-	}
 	return index, end.ShortHistory, err
 }
 
@@ -137,13 +133,7 @@ func (c *Client) HistoryWithStart(
 	}
 
 	var end HistoryEnd
-	index, err = v1History.callWithEnd(ctx, c, q, func(e history.ChangeEntry) error {
-		if e.Zone == "" { // older releases return only the records
-			e.Zone = nameText(apex)
-			e.Summarize()
-		}
-		return each(e)
-	}, &end)
+	index, err = v1History.callWithEnd(ctx, c, q, each, &end)
 	return index, end.ShortHistory, err
 }
 
@@ -176,11 +166,7 @@ type ChangeResult struct {
 func (c *Client) Undo(ctx context.Context, number uint64, options operator.ChangeOptions) (ChangeResult, error) {
 	q := url.Values{"change": {strconv.FormatUint(number, 10)}}
 	options.SetParams(q)
-	done, err := v1Undo.call(ctx, c, q, NoBody{})
-	if isUnknownRoute(err) {
-		err = errors.New("this node runs an older release without undo; use an upgraded node or `eider zone rollback`")
-	}
-	return done, err
+	return v1Undo.call(ctx, c, q, NoBody{})
 }
 
 // Rollback restores the content that a zone had at a serial, with a new serial.

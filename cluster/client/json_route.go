@@ -84,12 +84,6 @@ func (r JSONRoute[In, Out]) repeated(rule func(*url.URL) repeatRule) JSONRoute[I
 	return r
 }
 
-// since keeps requests from nodes below a feature level, whose status 404 would suggest a wrong name.
-func (r JSONRoute[In, Out]) since(level uint16, feature string) JSONRoute[In, Out] {
-	routeRequirements.add(r.Route, requirement{feature, level})
-	return r
-}
-
 // Call sends a request to the route. params contains the parameters of the path and of the query.
 func (r JSONRoute[In, Out]) Call(ctx context.Context, c *Client, params url.Values, in In) (Out, error) {
 	switch in := any(in).(type) {

@@ -33,18 +33,6 @@ func TestDeclarationsDecideWhatIsRepeated(t *testing.T) {
 	}
 }
 
-func TestDeclarationsDecideWhichNodesAreTooOld(t *testing.T) {
-	for path, want := range map[string]uint16{
-		"/eider/v1/tokens/ci/rotate":           8,
-		"/eider/v1/tokens/ci/rotate?dry_run=1": 8,
-		"/eider/v1/tokens":                     0,
-	} {
-		if got := requestRequirement(http.MethodPost, path).level; got != want {
-			t.Errorf("%s: level %d, want %d", path, got, want)
-		}
-	}
-}
-
 // requestOf returns the request that a node receives for a call.
 func requestOf[In, Out any](t *testing.T, r JSONRoute[In, Out], params url.Values, in In) string {
 	t.Helper()

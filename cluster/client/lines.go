@@ -46,10 +46,6 @@ func (c *Client) SubmitLines(ctx context.Context, lines []string) (replies []str
 
 // exchangeLines sends lines to the node of the attempt, and returns a reply for each.
 func (a *attempt) exchangeLines(ctx context.Context, lines []string) ([]string, error) {
-	if err := a.checkRelease(ctx, linesRequirement(lines)); err != nil {
-		return nil, err
-	}
-
 	conn, err := a.node.DialLines(ctx)
 	if err != nil {
 		return nil, err

@@ -2,14 +2,12 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
 	"github.com/eider-dns/eider/cluster/invitation"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // MemberResult is the result of a membership operation. Index is 0 if no log entry was needed.
@@ -74,17 +72,17 @@ func (c *Client) changeMembers(ctx context.Context, operation string, q url.Valu
 
 // Invite opens an invitation at the node.
 func (c *Client) Invite(ctx context.Context, o invitation.Offer) (invitation.Receipt, error) {
-	return explainOldInviter(v1Invite.call(ctx, c, nil, o))
+	return v1Invite.call(ctx, c, nil, o)
 }
 
 // Invitations returns the invitations of all nodes that can still be used.
 func (c *Client) Invitations(ctx context.Context) (invitation.List, error) {
-	return explainOldInviter(v1Invitations.call(ctx, c, nil, NoBody{}))
+	return v1Invitations.call(ctx, c, nil, NoBody{})
 }
 
 // CancelInvitation cancels the invitations for a node, and returns them.
 func (c *Client) CancelInvitation(ctx context.Context, id string) (invitation.List, error) {
-	return explainOldInviter(v1CancelInvitation.call(ctx, c, url.Values{"id": {id}}, NoBody{}))
+	return v1CancelInvitation.call(ctx, c, url.Values{"id": {id}}, NoBody{})
 }
 
 // Rekey is the state of `eider cluster rekey`.
@@ -94,13 +92,6 @@ type Rekey = clusterinfo.Rekey
 func (c *Client) SetRekey(ctx context.Context, r Rekey) error {
 	_, err := v1SetRekey.call(ctx, c, nil, r)
 	return err
-}
-
-func explainOldInviter[T any](result T, err error) (T, error) {
-	if isUnknownRoute(err) {
-		err = errors.New("this node runs an older release that has no invitations; upgrade it, or select an upgraded node")
-	}
-	return result, err
 }
 
 // NodeCertificate describes a certificate that a node has used, or that was revoked.
@@ -122,8 +113,8 @@ type RevokedNodeCertificates struct {
 // The routes for the certificates of nodes.
 var (
 	RouteNodeCertificates = read[[]NodeCertificate]("/node-certificates",
-		"list the certificates that nodes have used, and their revocations").since(record.Level9, "the list of node certificates")
+		"list the certificates that nodes have used, and their revocations")
 	RouteRevokeNodeCertificates = action[NodeCertificateSelection, RevokedNodeCertificates](post, "/node-certificates/revoke",
 		"revoke the recorded certificates of a node, or one certificate",
-	).oneChange("").since(record.Level9, "the revocation of node certificates")
+	).oneChange("")
 )

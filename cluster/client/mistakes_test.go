@@ -22,7 +22,7 @@ import (
 
 func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 	var query atomic.Value
-	c := fakeNode(t, record.Level8, new(atomic.Bool), func(_ http.ResponseWriter, r *http.Request) { query.Store(r.URL.RawQuery) })
+	c := fakeNode(t, new(atomic.Bool), func(_ http.ResponseWriter, r *http.Request) { query.Store(r.URL.RawQuery) })
 	const name = "www.a.test."
 	ctx := t.Context()
 	for rule, call := range map[string]func(){
@@ -56,7 +56,7 @@ func TestTokenWithoutTLSStaysOnLoopback(t *testing.T) {
 		err := NewRemote(address, nil, "token").dialer().Control("tcp", address, nil)
 		assert.Equal(t, isRefused, errors.Is(err, errTokenNeedsTLS), "%s: %v", address, err)
 	}
-	node := fakeNode(t, record.Level8, new(atomic.Bool), nil)
+	node := fakeNode(t, new(atomic.Bool), nil)
 	_, err := NewRemote(node.Addr(), nil, "token").Status(t.Context())
 	assert.NoError(t, err)
 }
@@ -109,7 +109,7 @@ func TestNoCallPanicsIfNodesAreDown(t *testing.T) {
 
 func TestProposalToAnUnavailableNodeMayBeRepeated(t *testing.T) {
 	for status, want := range map[int]operator.Outcome{503: operator.NotDone, 401: operator.Failed} {
-		c := fakeNode(t, record.Level9, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		c := fakeNode(t, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		_, err := c.Propose(t.Context(), []record.Change{{}})
 		assert.Equal(t, want, operator.OutcomeOf(err), "status %d", status)
 		assert.ErrorAs(t, err, new(*RequestError), "status %d", status)

@@ -92,14 +92,14 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 }
 
 // UnconfirmedBackup is like Backup. The node reports it as its last backup only after a call of
-// RouteBackupSaved, unless it runs an older release.
+// RouteBackupSaved.
 func (c *Client) UnconfirmedBackup(ctx context.Context, w io.Writer) error {
 	_, err := c.copyBody(ctx, v1Backup, url.Values{"unconfirmed": {"1"}}, "the backup", w)
 	return err
 }
 
 // TemporaryBackup is like Backup, for a caller that only inspects the data. The node does not report
-// it as its last backup, unless it runs an older release.
+// it as its last backup.
 func (c *Client) TemporaryBackup(ctx context.Context, w io.Writer) error {
 	_, err := c.copyBody(ctx, v1Backup, url.Values{"temporary": {"1"}}, "the backup", w)
 	return err
@@ -113,9 +113,6 @@ func (c *Client) Tail(ctx context.Context, filter tail.Filter, each func(tail.Qu
 		q.Set("zone", nameText(filter.Zone))
 	}
 	resp, err := c.openStream(ctx, v1Tail.Route, q)
-	if isUnknownRoute(err) {
-		return summary, errors.New("this node runs an older release that cannot show queries; use an upgraded node")
-	}
 	if err != nil {
 		return summary, err
 	}

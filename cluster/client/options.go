@@ -10,7 +10,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // Options describes how to reach a cluster. An operator_loc needs CA, and either Token or Cert and
@@ -91,8 +90,7 @@ const ReasonHeader, ReasonLine = "Eider-Reason", "REASON: "
 
 type reasonKey struct{}
 
-// WithReason returns a context whose changes get a reason in the history. Nodes of releases before
-// record.EventLevel may ignore it.
+// WithReason returns a context whose changes get a reason in the history.
 func WithReason(ctx context.Context, reason string) context.Context {
 	return context.WithValue(ctx, reasonKey{}, operator.UserReason(reason))
 }
@@ -105,16 +103,12 @@ func (c *Client) reasonFor(ctx context.Context) string {
 	return ""
 }
 
-// sendReason sends a ReasonLine, unless the node would take it for an invalid change.
+// sendReason sends a ReasonLine, if there is a reason.
 func (c *Client) sendReason(ctx context.Context, conn net.Conn) error {
 	reason := c.reasonFor(ctx)
 	if reason == "" {
 		return nil
 	}
 
-	status, err := c.Status(ctx)
-	if err != nil || status.Level < record.EventLevel {
-		return err
-	}
 	return sendSetupLine(conn, ReasonLine+reason)
 }

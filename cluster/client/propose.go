@@ -77,10 +77,6 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 	var last *attempt
 	err := c.run(ctx, byOwnIDs, purposeOfWrite(path), func(ctx context.Context, a *attempt) error {
 		last = a
-		if err := a.checkRelease(ctx, changesRequirement(changes)); err != nil {
-			return err
-		}
-
 		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
 		if refused := new(RequestError); errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable {
 			return fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
@@ -117,9 +113,6 @@ func (c *Client) Preview(ctx context.Context, change record.Change) (record.Resu
 	}
 
 	results, err := c.proposeBody(ctx, v1Preview, body, changes)
-	if isUnknownRoute(err) {
-		return record.Result{}, errors.New("this node runs an older release that cannot preview changes; nothing was done")
-	}
 	if err != nil {
 		return record.Result{}, err
 	}
@@ -139,10 +132,10 @@ func (s *BatchSize) Add(changes []record.Change) bool {
 }
 
 // CannotPreview reports whether an error of OpenSandbox or PreviewChanges means that the client has no
-// permission for the preview, or that the node does not support it.
+// permission for the preview.
 func CannotPreview(err error) bool {
 	var reqErr *RequestError
-	return errors.As(err, &reqErr) && (reqErr.noRoute || reqErr.Status == http.StatusForbidden)
+	return errors.As(err, &reqErr) && reqErr.Status == http.StatusForbidden
 }
 
 // PreviewChanges returns the results of changes without applying them. Each change sees the effects

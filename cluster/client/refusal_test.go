@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/record"
 )
 
 func TestFailuresOfTheClusterAreNotRefusals(t *testing.T) {
@@ -18,7 +17,7 @@ func TestFailuresOfTheClusterAreNotRefusals(t *testing.T) {
 		http.StatusGatewayTimeout:      operator.ErrUnknown,
 		http.StatusInternalServerError: operator.ErrUnknown,
 	} {
-		c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		c := fakeNode(t, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		_, err := c.AddRecord(t.Context(), "a.test A 192.0.2.1")
 		assert.ErrorIs(t, err, want, "status %d", status)
 		assert.NotErrorAs(t, err, new(*RefusedError), "status %d", status)
@@ -32,7 +31,7 @@ func TestEveryRefusalIsARefusedError(t *testing.T) {
 		http.StatusServiceUnavailable: nil,
 	} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
-			c := fakeNode(t, record.Level8, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) {
+			c := fakeNode(t, new(atomic.Bool), func(w http.ResponseWriter, _ *http.Request) {
 				http.Error(w, `{"error": "no", "error_code": "conflict"}`, status)
 			})
 

@@ -65,10 +65,6 @@ func (c *Client) request(ctx context.Context, rule repeatRule, method, path stri
 // do sends an HTTP request, and returns the response if its status is 2xx. It records in a how far the
 // request got.
 func (a *attempt) do(ctx context.Context, method, path, contentType string, body []byte) (*http.Response, error) {
-	if err := a.checkRelease(ctx, requestRequirement(method, path)); err != nil {
-		return nil, err
-	}
-
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { a.sent.Store(true) }})
 	req, err := http.NewRequestWithContext(ctx, method, a.node.base+path, bytes.NewReader(body))
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
-	"github.com/eider-dns/eider/store/record"
 )
 
 type (
@@ -107,7 +106,7 @@ var (
 	v1RemoveKey = postJSON[NoBody, Changed]("/v1/keys/remove", "remove a TSIG key that is not in use",
 		query{{"name", "name of the key"}, timeoutParam}).oneChange("")
 	v1RotateKey = postJSON[Key, Changed]("/v1/keys/rotate", "replace the secret of a TSIG key",
-		query{timeoutParam}).oneChange("").since(record.Level9, "the rotation of TSIG keys")
+		query{timeoutParam}).oneChange("")
 	v1Key = getJSON[Key]("/v1/keys/export", adminRole, "a TSIG key with its secret", query{{"name", "name of the key"}})
 
 	v1ExportSecret = getJSON[SecretFile]("/v1/secret/export", adminRole,
@@ -115,14 +114,14 @@ var (
 	v1AdoptSecret = postJSON[NoBody, Changed]("/v1/secret/adopt", "use the secret_file of the nodes in place of a lost one",
 		query{timeoutParam}).oneChange("")
 	v1Secrets = getJSON[access.SecretInventory]("/v1/secret/list", readRole,
-		"the IDs of the secrets, and the values that none of them decrypts", nil).since(record.Level9, "the replacement of the secret")
+		"the IDs of the secrets, and the values that none of them decrypts", nil)
 	v1SwitchSecret = postJSON[NoBody, Changed]("/v1/secret/switch", "encrypt all keys with another secret, which all members must have",
-		query{{"id", "ID of the secret"}, timeoutParam}).oneChange("").since(record.Level9, "the replacement of the secret")
+		query{{"id", "ID of the secret"}, timeoutParam}).oneChange("")
 	v1RetireSecrets = postJSON[NoBody, Changed]("/v1/secret/retire", "retire the previous secrets, which no key may need",
-		query{timeoutParam}).oneChange("").since(record.Level9, "the replacement of the secret")
+		query{timeoutParam}).oneChange("")
 
 	v1Rules = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules",
-		query{{"level", "highest feature level whose rules the client can decode; default: 9"}})
+		query{{"level", "ignored; commands of release 1.6.0 send it"}})
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
 		query{parameters.ForceRule, timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
 	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
@@ -162,7 +161,7 @@ var (
 	v1CancelInvitation = postJSON[NoBody, invitation.List]("/v1/invitations/end", "cancel the invitations for a node",
 		query{{"id", "ID of the invited node"}, timeoutParam})
 	v1SetRekey = postJSON[Rekey, struct{}]("/v1/rekey", "record a step of `eider cluster rekey`; only on the admin socket",
-		query{timeoutParam}).since(record.RekeyLevel, "cluster rekey")
+		query{timeoutParam})
 
 	v1DNSSEC      = getJSON[[]signer.Status]("/v1/dnssec", readRole, "signing status of signed zones", query{zoneParam})
 	v1CheckDNSSEC = getJSON[signer.Report]("/v1/dnssec/check", readRole, "verify a signed zone as it is served", query{zoneParam})

@@ -107,12 +107,8 @@ func purposeOfWrite(path string) purpose {
 // sandboxError explains why a sandbox was not opened, and marks the errors that are temporary.
 func sandboxError(err error) error {
 	refused, isResponse := err.(*RequestError) //nolint:errorlint // Request does not wrap it
-	switch {
-	case !isResponse || refused.Status == http.StatusServiceUnavailable:
+	if !isResponse || refused.Status == http.StatusServiceUnavailable {
 		return &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
-	case refused.noRoute:
-		refused.Text = "this node runs an older release that cannot preview the command; use an upgraded node"
-		refused.Detail = refused.Text
 	}
 	return refused
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -163,12 +162,6 @@ func (c *Client) copyBody(ctx context.Context, r *route.Route, q url.Values, nam
 		return 0, fmt.Errorf("%s was interrupted: %w", name, err)
 	}
 	return headerIndex(resp), nil
-}
-
-// isUnknownRoute reports whether the node does not know the route, since it runs an older release.
-func isUnknownRoute(err error) bool {
-	var reqErr *RequestError
-	return errors.As(err, &reqErr) && reqErr.noRoute
 }
 
 // Routes returns all routes below /v1.

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -45,13 +44,7 @@ func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(Zo
 		}
 	}
 
-	from := after.Key()
-	return v1Zones.call(ctx, c, url.Values{"after": {nameText(after)}}, func(z ZoneInfo) error {
-		if apex, err := record.ParseName(z.Zone); err == nil && bytes.Compare(apex.Key(), from) <= 0 {
-			return nil // older releases return all zones
-		}
-		return each(z)
-	})
+	return v1Zones.call(ctx, c, url.Values{"after": {nameText(after)}}, each)
 }
 
 // ZoneFilter selects the zones that meet all of its conditions. An empty field is no condition.
@@ -80,8 +73,7 @@ const (
 	ExternallySignedZones ZoneSigning = "external" // only by another server
 )
 
-// FilterZones is like ZonesAfter, for the zones that pass a filter. after may be empty. Nodes of
-// releases before 1.3.0 accept only the zero filter.
+// FilterZones is like ZonesAfter, for the zones that pass a filter. after may be empty.
 func (c *Client) FilterZones(ctx context.Context, f ZoneFilter, after record.Name, each func(ZoneInfo) error) (index uint64, err error) {
 	switch {
 	case f == ZoneFilter{} && after == "":
@@ -178,7 +170,7 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 	generated.Records = records
 	for t := range types {
 		_, err := c.Records(ctx, Filter{Zone: current.Apex(), Type: t}, func(rec history.Record) error {
-			if !rec.Generated && rec.OwnerID != record.OwnerReverse { // earlier releases send only the owner
+			if !rec.Generated {
 				return nil
 			}
 
@@ -364,7 +356,7 @@ type ZoneHeader struct {
 	Signed    bool   `json:"signed,omitempty"` // the cluster generates its DNSSEC records
 	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
 
-	KeepsGenerated bool `json:"keeps_generated,omitempty"` // the cluster has record.KeepGeneratedLevel
+	KeepsGenerated bool `json:"keeps_generated,omitempty"` // always true; commands of release 1.6.0 read it
 }
 
 // WireRRset is an RRset with its name and data in wire format.

@@ -49,13 +49,13 @@ func (e entry) label() string {
 var list = slots.Declare(slots.List[entry]{
 	Kind: slots.Kind{
 		Name: "cluster setting", Plural: Plural, First: record.SettingConfig, Limit: record.MaxConfigEntries,
-		Counter: slots.Counter{Setting: record.SettingConfigs, Lists: 1}, Level: record.ConfigLevel, Restore: slots.WithSettings,
+		Counter: slots.Counter{Setting: record.SettingConfigs, Lists: 1}, Restore: slots.WithSettings,
 	},
 	Key: entry.label,
 })
 
-// Read returns the stored values by key, in the format of the command line. There are none during an
-// upgrade, since nodes of earlier releases let tokens write to the slots.
+// Read returns the stored values by key, in the format of the command line. There are none below
+// record.ConfigLevel, since the releases of that time let tokens write to the slots.
 func Read(view slots.Reader) map[string]string {
 	values := map[string]string{}
 	if slots.IsBelowLevel(view, record.ConfigLevel) {

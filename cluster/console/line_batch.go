@@ -38,9 +38,9 @@ type lineBatcher struct {
 	lastKind zoneKind            // kind of lastZone
 }
 
-// newLineBatcher returns nil if the feature level does not support batches.
+// newLineBatcher returns nil without a view.
 func newLineBatcher(view operator.Reader) *lineBatcher {
-	if view == nil || operator.FeatureLevel(view) < record.EachLevel {
+	if view == nil {
 		return nil
 	}
 	return &lineBatcher{view: view, kinds: make(map[uint32]zoneKind)}

@@ -34,10 +34,10 @@ func (c *countingProposer) Propose(ctx context.Context, changes []record.Change)
 	return c.recordingProposer.Propose(ctx, changes)
 }
 
-// newBatchConsole returns a Console with several zones and the given feature level.
-func newBatchConsole(t *testing.T, level uint16) (*Console, *countingProposer) {
+// newBatchConsole returns a Console with several zones.
+func newBatchConsole(t *testing.T) (*Console, *countingProposer) {
 	t.Helper()
-	p := &countingProposer{recordingProposer: &recordingProposer{Proposer: zonetest.NewProposerAt(t, level)}}
+	p := &countingProposer{recordingProposer: &recordingProposer{Proposer: zonetest.NewProposer(t)}}
 	var ops []record.Op
 	for _, apex := range []string{"a.example.", "sub.a.example.", "b.example.", "secondary.example."} {
 		data, err := zoneconfig.DefaultZoneData(record.MustName(apex))
@@ -85,7 +85,7 @@ func randomLine(r *rand.Rand, i int) string {
 
 // Batched lines have the same responses and results as separate changes.
 func TestBatchedLinesEqualSeparateLines(t *testing.T) {
-	serials := regexp.MustCompile(` (index|serial|change)=\d+`)
+	serials := regexp.MustCompile(` (index|serial|change)=\d+|line \d+`)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -95,14 +95,14 @@ func TestBatchedLinesEqualSeparateLines(t *testing.T) {
 				lines[i] = randomLine(r, i)
 			}
 			input := strings.Join(lines, "\n") + "\n"
-			batchConsole, batched := newBatchConsole(t, record.LatestLevel())
-			separateConsole, separate := newBatchConsole(t, record.LatestLevel())
-
-			// The state machine keeps its rules, but the console sees a level without batches.
-			separate.Must(record.SetSettingOp(record.SettingLevel, []byte{0, record.EachLevel - 1}))
+			batchConsole, batched := newBatchConsole(t)
+			separateConsole, separate := newBatchConsole(t)
 
 			got := sendLines(t, batchConsole, input)
-			want := sendLines(t, separateConsole, input)
+			var want []string
+			for few := range slices.Chunk(lines, minBatchedLines/2) {
+				want = append(want, sendLines(t, separateConsole, strings.Join(few, "\n")+"\n")...)
+			}
 
 			require.Len(t, got, len(want))
 			for i := range got {
@@ -131,20 +131,18 @@ func zoneData(c *countingProposer) string {
 	return b.String()
 }
 
-// If there are few lines, or the cluster has a lower feature level, each line is a change.
+// If there are few lines, each line is a change.
 func TestFewLinesAreNotBatched(t *testing.T) {
 	for _, tt := range []struct {
 		rule    string
-		level   uint16
 		lines   int
 		changes int
 	}{
-		{"a few", record.EachLevel, minBatchedLines - 1, minBatchedLines - 1},
-		{"enough", record.EachLevel, minBatchedLines, 1},
-		{"an older level", record.EachLevel - 1, minBatchedLines, minBatchedLines},
+		{"a few", minBatchedLines - 1, minBatchedLines - 1},
+		{"enough", minBatchedLines, 1},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			s, p := newBatchConsole(t, tt.level)
+			s, p := newBatchConsole(t)
 			var in strings.Builder
 			for i := range tt.lines {
 				fmt.Fprintf(&in, "ADD: n%d.a.example A 192.0.2.1\n", i)
@@ -198,7 +196,7 @@ func (r signedReader) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 
 func newSelectiveConsole(t *testing.T, proposer *selectiveProposer) *Console {
 	t.Helper()
-	_, p := newBatchConsole(t, record.LatestLevel())
+	_, p := newBatchConsole(t)
 	proposer.recordingProposer = p.recordingProposer
 	return newConsole(proposer, func() operator.Reader { return signedReader{p.view()} })
 }

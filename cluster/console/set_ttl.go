@@ -86,7 +86,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 // keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
 func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex record.Name) {
 	isAutomatic := len(operator.ClaimsOf(view, apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
-	if isAutomatic || operator.FeatureLevel(view) < record.AttributesLevel {
+	if isAutomatic {
 		op.Kind = record.OpReplaceRRset // it keeps leases, and makes an automatic record manual
 		op.Data = data
 		return

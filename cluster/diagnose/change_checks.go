@@ -366,29 +366,6 @@ func findRemovedView(e *examination) {
 	}
 }
 
-// findLostHistory reports a diff that was too large for the journal. Below record.RetainReplacedLevel, the
-// state machine must not warn: its results equal those of older releases.
-func findLostHistory(e *examination) {
-	view := e.stored
-	res := e.result
-	creates := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && op.Owner.Equal(e.zone.Apex) }
-	if view.Level() >= record.RetainReplacedLevel || res.Status != record.OK || slices.ContainsFunc(e.change.Ops, creates) {
-		return
-	}
-
-	_, _, hasDiff := view.LastChange(e.zone)
-	// Later changes may have displaced a diff that did fit. Only the change number tells these cases apart.
-	lacksChangeNumber := res.Change == 0 && !e.change.Each
-	if hasDiff && lacksChangeNumber && view.Level() >= record.ChangeNumberLevel {
-		_, hasDiff = view.DiffAt(e.zone.Apex, res.Index, e.serial)
-	}
-
-	if !hasDiff { // the text names no zone, since it may be hidden from the caller
-		e.report(e.zone.Apex, "the change cannot be undone, and erases the history of the zone",
-			"it is too large for the journal; such changes are reversible only if they are made after `eider cluster upgrade finish`")
-	}
-}
-
 // findCatalogEdit reports edits of a catalog that the cluster produces. They are not refused, since custom
 // properties are valid (RFC 9432 section 4.4).
 func findCatalogEdit(e *examination) {

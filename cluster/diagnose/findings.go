@@ -85,7 +85,6 @@ var checks = []check{
 	{CodeUnsignedSOA, "", inZone | inEachResult | asNote, findUnsignedSOA, nil},
 	{"dnssec_invalid", critical, inHealth, findBrokenPrimary, nil},
 	{"keys_lost", "", asNote, findLostKeys, changesKeys},
-	{"history_lost", "", inEachResult | asNote, findLostHistory, nil},
 	{"zone_incomplete", "", inZone | inSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
 	{"catalog_edited", "", inEachResult | asNote, findCatalogEdit, nil},
 	{"not_transferred", "", inZone | asNote, findUntransferred, addsLocalRecords},

@@ -42,10 +42,8 @@ type site struct {
 	t *testing.T
 }
 
-func newSite(t *testing.T) site { return newSiteAt(t, record.LatestLevel()) }
-
-func newSiteAt(t *testing.T, level uint16) site {
-	s := site{storetest.NewAt(t, level), t}
+func newSite(t *testing.T) site {
+	s := site{storetest.New(t), t}
 	s.LoadText(soundZone)
 	return s
 }
@@ -325,10 +323,6 @@ var wholeZoneCases = []findingCase{
 	}},
 	{"becomes_secondary", "becomes a secondary zone", "change", func(site) []record.Op {
 		return zoneSetting("z.test.", record.ZoneSecondary, "192.0.2.1")
-	}},
-	{"history_lost", "erases the history", "change", func(s site) []record.Op {
-		s.Must(zoneSetting("z.test.", record.ZoneJournal, string(record.JournalBounds{Bytes: 8 << 10}.Append(nil)))...)
-		return s.add("large.z.test. 60 TXT" + strings.Repeat(" "+strings.Repeat("x", 250), 40))
 	}},
 	{"catalog_edited", "cat.test. is a catalog", "change", func(s site) []record.Op {
 		s.addCatalog()
@@ -630,11 +624,7 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 	} {
 		for _, tt := range cases {
 			t.Run(tt.code+" "+tt.text, func(t *testing.T) {
-				level := record.LatestLevel()
-				if tt.code == "history_lost" { // later levels keep the history
-					level = record.RetainReplacedLevel - 1
-				}
-				s := newSiteAt(t, level)
+				s := newSite(t)
 				caused := s.change(operator.WithWarnings(t.Context()), tt.cause(s))
 
 				byPlace := map[string][]Finding{"change": caused, "show": s.shown(InZone)}

@@ -96,24 +96,6 @@ func (c *comparison) findSideEffects() {
 	}
 }
 
-// describeUnlistedAttributes describes the attributes that the differences lack below
-// record.AttributesLevel.
-func (c *comparison) describeUnlistedAttributes() {
-	for _, data := range c.is.Data {
-		was := c.was.Claims.Of(c.is.Type, data)
-		is := c.is.Claims.Of(c.is.Type, data)
-		if was.Expires == 0 && is.Expires != 0 {
-			c.addEffect("attributes", data, "expires at %s", time.Unix(is.Expires, 0).UTC().Format(time.RFC3339))
-		}
-		if was.Owner != is.Owner && (is.Owner != "" || c.request&setsOwnership != 0) {
-			c.addEffect("attributes", data, "gets the owner %q", is.Owner)
-		}
-	}
-	if c.request&setsComments != 0 && !slices.Equal(c.was.Note.UserComments(), c.is.Note.UserComments()) {
-		c.addEffect("attributes", nil, "changes its comments, and has %d afterwards", len(c.is.Note.UserComments()))
-	}
-}
-
 // compareOwnership describes what a record, or the one in its place, loses.
 func (c *comparison) compareOwnership(was, is record.Claim) {
 	switch {

@@ -105,7 +105,7 @@ func (d *DryRun) Report() Report {
 	for i := range d.Diffs {
 		r.describeDiff(&d.Diffs[i])
 	}
-	for _, id := range d.Request.named { // below record.AttributesLevel, differences lack attributes
+	for _, id := range d.Request.named { // the differences omit the renewal of a lease
 		if zone := operator.ZoneOfRRset(d.After, id.zone, id.name, id.t); zone.Apex != "" {
 			r.describeRRset(zone, id.name, id.t)
 		}
@@ -216,9 +216,6 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	}
 	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails(), c.was.Version()})
 	c.findSideEffects()
-	if operator.FeatureLevel(r.After) < record.AttributesLevel {
-		c.describeUnlistedAttributes()
-	}
 	c.findWarnings()
 }
 

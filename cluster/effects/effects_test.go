@@ -20,15 +20,15 @@ const (
 )
 
 // reportOf previews changes of a zone with some records.
-func reportOf(t *testing.T, level uint16, records string, changes ...record.Change) Report {
+func reportOf(t *testing.T, records string, changes ...record.Change) Report {
 	t.Helper()
-	before := zonetest.NewAt(t, level, records).State()
+	before := zonetest.New(t, records).State()
 	preview, err := before.Preview(int64(time.Minute))
 	require.NoError(t, err)
 	d := DryRun{Before: before}
 
 	for _, change := range changes {
-		change, _ = change.AtLevel(level)
+		change, _ = change.AtLevel(record.LatestLevel())
 		results, err := preview.Propose(t.Context(), []record.Change{change})
 		require.NoError(t, err)
 		if results[0].Status == record.Refused {
@@ -71,7 +71,7 @@ func TestSideEffectsAreDifferencesThatNoOpStates(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			change := zonetest.Change(t, tt.kind, tt.change)
 			change.Ops = append(change.Ops, operator.ChangeOptions{Force: true}.Ops()...)
-			checkEffects(t, reportOf(t, record.LatestLevel(), tt.records, change), tt.want)
+			checkEffects(t, reportOf(t, tt.records, change), tt.want)
 		})
 	}
 }
@@ -90,17 +90,7 @@ func TestMovedCommentIsNotLost(t *testing.T) {
 	for comment, want := range map[string]string{"x": "", "y": "comments_lost"} {
 		removal := zonetest.Change(t, record.OpRemove, one)
 		addition := zonetest.Change(t, record.OpAdd, "b 60 TXT t +comment="+comment)
-		checkEffects(t, reportOf(t, record.LatestLevel(), one+" +comment=x", removal, addition), want)
-	}
-}
-
-func TestAttributesAreEffectsIfDifferencesLackThem(t *testing.T) {
-	for attribute, want := range map[string]string{
-		" +owner=git": "attributes 192.0.2.1", " +lease": "attributes 192.0.2.1", " +comment=x": "attributes",
-	} {
-		change := zonetest.Change(t, record.OpAdd, one+attribute)
-		checkEffects(t, reportOf(t, record.AttributesLevel-1, "", change), want)
-		checkEffects(t, reportOf(t, record.AttributesLevel, "", change), "")
+		checkEffects(t, reportOf(t, one+" +comment=x", removal, addition), want)
 	}
 }
 
@@ -116,13 +106,13 @@ func TestWarningsConcernOnlyNewRecords(t *testing.T) {
 		{"an unqualified target", "", unqualified, 1},
 		{"an old mistake of another record", unqualified, "a 60 MX 2 mail.example.org.", 0},
 	} {
-		got := reportOf(t, record.LatestLevel(), tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings
+		got := reportOf(t, tt.records, zonetest.Change(t, record.OpAdd, tt.added)).Warnings
 		assert.Len(t, got, tt.want, "%s: warnings %v, want %d", tt.rule, got, tt.want)
 	}
 }
 
 func TestRefusedChangeListsOnlyItsOverrides(t *testing.T) {
-	got := reportOf(t, record.LatestLevel(), one+" +owner=git", zonetest.Change(t, record.OpRemove, one))
+	got := reportOf(t, one+" +owner=git", zonetest.Change(t, record.OpRemove, one))
 
 	require.Len(t, got.Overrides, 1)
 	require.Empty(t, got.RRsets)

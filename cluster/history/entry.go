@@ -152,6 +152,15 @@ type Record struct {
 	Generated bool `json:"generated,omitempty"` // the cluster maintains it (record.ClassGenerated); only in lists of records
 }
 
+// Ownership returns the owner and the lease of a listed record, whose rdata in wire format is given.
+func (r *Record) Ownership(rdata []byte) record.Claim {
+	ownership := record.Claim{RData: rdata, Owner: r.OwnerID, Shared: r.Shared}
+	if !r.Expires.IsZero() {
+		ownership.Expires = r.Expires.Unix()
+	}
+	return ownership
+}
+
 // RecordsOf returns the records of an RRset and its RRSIG records, limited to the types that wants
 // accepts.
 func RecordsOf(set record.RRset, wants func(record.Type) bool) iter.Seq[Record] {

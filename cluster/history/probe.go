@@ -25,10 +25,7 @@ func (r *Restorer) newProbe() probe {
 
 // probeChange returns the change with which a probe applies ops.
 func (r *Restorer) probeChange(ops []record.Op) record.Change {
-	c := record.Change{Ops: append(slices.Clip(ops), record.OverrideAllOp())}
-	if hasAttributeLevel(r.View) {
-		c.Ops = append(c.Ops, record.Restoring())
-	}
+	c := record.Change{Ops: append(slices.Clip(ops), record.OverrideAllOp(), record.Restoring())}
 	c, _ = c.AtLevel(featureLevel(r.View))
 	return c
 }

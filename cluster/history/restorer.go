@@ -72,12 +72,9 @@ func featureLevel(view View) uint16 {
 	return record.ClusterLevel(complete(view))
 }
 
-// hasAttributeLevel reports whether the cluster accepts changes with record.OpRestoring.
-func hasAttributeLevel(view View) bool { return featureLevel(view) >= record.AttributesLevel }
-
-// finish appends the marker record.OpRestoring to a plan that has operations, if the cluster accepts it.
+// finish appends the marker record.OpRestoring to a plan that has operations.
 func (r *Restorer) finish(p *Plan) {
-	if len(p.Change.Ops) == 0 || !hasAttributeLevel(r.View) {
+	if len(p.Change.Ops) == 0 {
 		return
 	}
 
@@ -114,8 +111,7 @@ type zoneRestore struct {
 
 	since uint64 // the log index after that of the restored version; 0 if it is unknown
 
-	attributeLevel bool                // see hasAttributeLevel
-	refused        map[rrsetRef]string // the reasons for which RRsets cannot return
+	refused map[rrsetRef]string // the reasons for which RRsets cannot return
 
 	names   []restoredName
 	written restoreOps  // of these names
@@ -131,10 +127,7 @@ func (o *restoreOps) list() []record.Op { return slices.Concat(o.removals, o.oth
 // newZoneRestore returns the restore of the version past, which has the index at.
 func (r *Restorer) newZoneRestore(plan *Plan, vs *versions, at int, past *zoneState) *zoneRestore {
 	current := vs.storedState(len(vs.list) - 1)
-	z := &zoneRestore{
-		Restorer: r, plan: plan, past: past, current: current, start: current,
-		attributeLevel: hasAttributeLevel(r.View), refused: map[rrsetRef]string{},
-	}
+	z := &zoneRestore{Restorer: r, plan: plan, past: past, current: current, start: current, refused: map[rrsetRef]string{}}
 	if entry := vs.list[at].entry; entry != nil {
 		z.since = entry.Index + 1
 	}
@@ -180,7 +173,7 @@ func (z *zoneRestore) restoreAliasAddresses(name record.Name, wanted, past, curr
 	wantedAlias := wanted[rrsetID{t: record.TypeAlias}]
 	currentAlias := current[rrsetID{t: record.TypeAlias}]
 	returns := wantedAlias.servesOtherThan(record.TypeAlias, &currentAlias)
-	if !returns || z.returnsToVersion() || !z.attributeLevel {
+	if !returns || z.returnsToVersion() {
 		return
 	}
 
@@ -261,8 +254,7 @@ func withoutAdoptedPTR(from, wanted nameState) nameState {
 }
 
 // writeAttributes adds the operations that give an RRset the wanted attributes, unless the state
-// machine does so by dropping those of removed records. always writes them even if they do not differ,
-// from record.AttributesLevel on.
+// machine does so by dropping those of removed records. always writes them even if they do not differ.
 func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
 	want := wanted.attributes()
 	left := from.attributes() // what would remain without an operation
@@ -275,40 +267,13 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 	extendsLease := slices.ContainsFunc(want.Claims, func(c record.Claim) bool { return c.Expires > left.Claims.Of(t, c.RData).Expires })
 	isDifferent := !sameOwnership || extendsLease || !want.Note.Equal(&left.Note)
 
-	apex := z.current.zone.Apex
-	if z.attributeLevel && (always || isDifferent) {
-		op, err := record.SetAttributes(apex, name, t, &want)
-		out.attributes = append(out.attributes, op)
-		return err
-	}
-	if want.Note.Equal(&left.Note) {
+	if !always && !isDifferent {
 		return nil
 	}
 
-	// Below record.AttributesLevel, only comments and disabled records can be restored.
-	enabled := record.WithoutRData(t, left.Note.Disabled, want.Note.Disabled)
-	if len(enabled) > 0 { // before they are added again
-		out.removals = append(out.removals, record.RemoveOp(apex, name, t, enabled...).WithFlags(record.OpNoted))
-	}
-	op, err := record.NoteOp(apex, name, t, want.Note.TTL, append([]record.Comment{}, want.Note.Comments...), want.Note.Disabled)
+	op, err := record.SetAttributes(z.current.zone.Apex, name, t, &want)
 	out.attributes = append(out.attributes, op)
 	return err
-}
-
-// rrsetPreconditions returns the preconditions that the written RRsets have their current records.
-func (z *zoneRestore) rrsetPreconditions() (list []record.Precondition) {
-	for _, op := range slices.Concat(z.written.removals, z.written.others) {
-		if op.Type == record.TypeRRSIG || op.HasFlag(record.OpNoted) {
-			continue
-		}
-		pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: op.Owner, Type: op.Type}
-		pre.Data = draft.RRsetIn(z.View, z.current.zone.ID, op.Owner, op.Type).Data
-		if len(pre.Data) == 0 {
-			pre.Kind = record.PreRRsetAbsent
-		}
-		list = append(list, pre)
-	}
-	return list
 }
 
 // returnOps returns the operations that return to the retained version, if there is one.
@@ -324,26 +289,13 @@ func (z *zoneRestore) returnOps() (ops []record.Op) {
 	return append(ops, record.ReturnZoneOp(apex, serial))
 }
 
-// addToPlan adds the operations and their preconditions to the plan. Below record.AttributesLevel,
-// these cover the RRsets if perRRset is set and they fit, and otherwise the whole zone.
-func (z *zoneRestore) addToPlan(perRRset bool) {
-	zone := z.current.zone
-	ops := z.ops
-	var pre []record.Precondition
-	if !z.attributeLevel {
-		pre = z.rrsetPreconditions()
-	}
-
-	switch {
-	case len(ops) == 0:
+// addToPlan adds the operations and their precondition to the plan.
+func (z *zoneRestore) addToPlan() {
+	if len(z.ops) == 0 {
 		return
-	case z.attributeLevel:
-		pre = []record.Precondition{record.NamesUnchanged(zone, z.View.Index())}
-	case !perRRset || z.returnsToVersion() || (&record.Change{Pre: pre, Ops: ops}).Size() > record.MaxChange/2:
-		pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}}
 	}
 
 	c := &z.plan.Change
-	c.Pre = append(c.Pre, pre...)
-	c.Ops = append(c.Ops, ops...)
+	c.Pre = append(c.Pre, record.NamesUnchanged(z.current.zone, z.View.Index()))
+	c.Ops = append(c.Ops, z.ops...)
 }

@@ -76,7 +76,7 @@ func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner recor
 	if err := rb.restoreNames(names, rb.restoreName); err != nil {
 		return plan, err
 	}
-	rb.addToPlan(false)
+	rb.addToPlan()
 	r.finish(&plan)
 	return plan, plan.checkSize()
 }

@@ -37,11 +37,7 @@ type openBatch struct {
 
 // Batches returns the selected changes in the order in which they are undone, as far as possible
 // combined into batches.
-func (sel *Selected) Batches(view View) (batches []*Change) {
-	if featureLevel(view) < record.BatchUndoLevel {
-		return sel.Changes
-	}
-
+func (sel *Selected) Batches() (batches []*Change) {
 	open := map[record.Name][]*openBatch{}
 	var previous *Change
 	for i := range sel.journal {

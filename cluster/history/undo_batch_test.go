@@ -34,7 +34,7 @@ func TestBatchKeepsTheOrderAroundZoneCuts(t *testing.T) {
 			MayUndo:     func(*store.JournalEntry) bool { return true },
 			IsAutomatic: func(string) bool { return false },
 		})
-		if got := len(selected.Batches(view)); len(selected.Changes) != 2 || got != tt.batches {
+		if got := len(selected.Batches()); len(selected.Changes) != 2 || got != tt.batches {
 			t.Errorf("%q: %d changes in %d batches, want 2 in %d", tt.changes, len(selected.Changes), got, tt.batches)
 		}
 		view.Close()

@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// Undoing an unconfirmed change also restores the previous comments and disabled records.
+// Undoing an unconfirmed change of release 0.4.0 also restores the previous comments and disabled records.
 func TestUndoRestoresComments(t *testing.T) {
 	apex := record.MustName("trial.test")
 	www := apex.Below("www")
@@ -50,6 +50,7 @@ func TestUndoRestoresComments(t *testing.T) {
 		require.Equal(t, record.OK, res.Status)
 		require.NotEqual(t, was, state())
 
+		s.RaiseLevel(record.LatestLevel())
 		v := s.View()
 		plan, err := undoFirstUnconfirmed(v)
 		v.Close()

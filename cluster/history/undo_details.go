@@ -31,7 +31,7 @@ func undoneRefs(a *record.Attribution) []string {
 
 	refs := []string{a.Undoes}
 	number, err := strconv.ParseUint(strings.TrimPrefix(a.Undoes, "#"), 10, 64)
-	if err != nil || a.Details == "" { // the ID of an unconfirmed change, or an undo below record.UndoLevel
+	if err != nil || a.Details == "" { // the ID of an unconfirmed change, or an undo by a release before 1.0.0
 		return refs
 	}
 
@@ -87,20 +87,12 @@ func (r *Restorer) attribute(p *Plan, id, by string, numbers ...uint64) {
 	c := &p.Change
 	for i := 1; i < len(numbers); i++ {
 		details.Steps = append(details.Steps, numbers[i-1]-numbers[i])
-		c.Level = record.BatchUndoLevel
 	}
 
 	c.Undoes = id
 	c.Partly = len(p.items) > 0
-	if featureLevel(r.View) >= record.UndoLevel {
-		c.Reason = "undo " + undoneName(id)
-		c.Details = details.encode()
-		return
-	}
-	if details.Of == "" { // releases recognize an undo by these words
-		details.Of = "an unknown author"
-	}
-	c.Reason = record.UndoReason(undoneName(id), details.String())
+	c.Reason = "undo " + undoneName(id)
+	c.Details = details.encode()
 }
 
 // undoneName returns record.Attribution.Undoes as users know it.

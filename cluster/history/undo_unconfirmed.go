@@ -89,7 +89,7 @@ func (r *Restorer) UndoUnconfirmed(c *UnconfirmedChange) (Plan, error) {
 
 	_, end := c.EndOp()
 	plan.Change.Ops = append(plan.Change.Ops, end)
-	if len(plan.NotUndone) > 0 && hasAttributeLevel(r.View) {
+	if len(plan.NotUndone) > 0 {
 		r.reportPartlyUndone(&plan, c)
 	}
 	r.finish(&plan)

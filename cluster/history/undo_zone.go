@@ -121,11 +121,7 @@ func (u *zoneUndo) undoCreation(zone record.Zone) error {
 		return u.skip("the zone %s", zone.Apex)
 	}
 
-	pre := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
-	if hasAttributeLevel(u.View) {
-		pre = record.NamesUnchanged(zone, u.View.Index())
-	}
-	return u.addZoneOp(pre, record.DeleteZoneOp(zone.Apex))
+	return u.addZoneOp(record.NamesUnchanged(zone, u.View.Index()), record.DeleteZoneOp(zone.Apex))
 }
 
 // isCurrentContent reports whether a version differs from the current one only in generated records.
@@ -303,7 +299,7 @@ func (u *zoneUndo) planContent(vs *versions) error {
 	if err := c.restore.restoreNames(names, c.undoName); err != nil {
 		return err
 	}
-	c.restore.addToPlan(true)
+	c.restore.addToPlan()
 	return nil
 }
 
@@ -352,8 +348,8 @@ type contentUndo struct {
 	undone        *undoneChanges
 }
 
-// addReleasedComments adds comments to c.before and c.after, and returns their names. Below
-// record.AttributesLevel, an unconfirmed change stores them itself, since the history lacks them.
+// addReleasedComments adds comments to c.before and c.after, and returns their names. An unconfirmed
+// change of a release before 0.5.0 stores them itself, since the history lacks them.
 func (c *contentUndo) addReleasedComments() nameSet {
 	names := nameSet{}
 	for _, n := range c.effects.Notes {

@@ -75,7 +75,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.NewAt(t, record.Level6)
+			s := storetest.New(t)
 			if tt.exists {
 				s.LoadText("$ORIGIN trial.test.\n@" + apexData + "www 60 A 192.0.2.1\n")
 			}

@@ -90,8 +90,7 @@ func (vs *versions) storedState(i int) *zoneState {
 	}
 	v := complete(vs.view)
 	state.baseAttributes, state.ownAttributes = v.AttributesOf(vs.zone.Apex, state.base.ID)
-	if !state.ownAttributes || !hasAttributeLevel(v) {
-		state.ownAttributes = false
+	if !state.ownAttributes {
 		state.baseAttributes, _ = v.AttributesOf(vs.zone.Apex, vs.zone.ID)
 	}
 	return state

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -51,10 +50,6 @@ func clusterExpiration(n *NodeStatus) expiration {
 	ca := expiration{
 		"its CA", n.CADue, n.CAExpires, nodeCertificateEffect,
 		"where the CA key is, replace the CA, starting with `eider certificate rotate-ca`",
-	}
-	if own.due.IsZero() { // an older release
-		own.due = own.expires.Add(-pki.WarnBefore)
-		ca.due = ca.expires.Add(-pki.WarnBefore)
 	}
 
 	if !ca.expires.After(own.expires) || !own.isDue(n.Clock) {

@@ -90,9 +90,6 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 			for _, at := range addressbook.ParseListeners(n.QueryAddrs) { // clients may be behind the same NAT
 				addrs = append(addrs, at.Addr())
 			}
-			if n.Level < record.Level9 { // it does not announce whether it is behind NAT
-				addrs = append(addrs, host)
-			}
 			out = append(out, updateTarget{id: n.ID, addrs: addrs, isAssumed: n.Role == RoleUnreachable})
 		} else if n.Role == RoleUnreachable && !n.Witness && host.IsGlobalUnicast() {
 			out = append(out, updateTarget{id: n.ID, addrs: []netip.Addr{host}, isAssumed: true})

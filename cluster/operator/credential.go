@@ -48,8 +48,7 @@ func NextRequestID(id record.RequestID) record.RequestID {
 // AppliedProposer is a Proposer on a node, as *cluster.Node is.
 type AppliedProposer interface {
 	Proposer
-	Applied() uint64      // index of the last entry that the node has applied
-	ClusterLevel() uint16 // feature level of the cluster
+	Applied() uint64 // index of the last entry that the node has applied
 }
 
 // ProposeAsCaller proposes changes on the condition that the Credential of the caller of ctx is
@@ -61,21 +60,11 @@ func ProposeAsCaller(ctx context.Context, p AppliedProposer, changes []record.Ch
 		return p.Propose(ctx, changes)
 	}
 
-	if p.ClusterLevel() >= record.ConditionalEachLevel {
-		return proposeIfValid(ctx, p, credential, changes)
-	}
-
-	separate, err := separateOps(changes)
-	if err != nil {
-		return nil, err
-	}
-	results, err := proposeIfValid(ctx, p, credential, separate)
-	return joinResults(changes, results, err)
+	return proposeIfValid(ctx, p, credential, changes)
 }
 
 // maxCredentialAttempts is the number of attempts while the settings behind a valid credential keep
-// changing. It must stay: if an HTTP request is repeated on a node of release 0.5.0, that node would
-// not find the result of a later attempt, and report that the change was not applied.
+// changing. All nodes must agree on it, since a repeated request looks for the result of each attempt.
 const maxCredentialAttempts = 16
 
 // proposeIfValid adds the preconditions of a credential to changes and proposes them. If these

@@ -31,7 +31,6 @@ type Warnings struct {
 	warnings, hints []string
 	size            int
 	topics          map[string]Topic // by text
-	fromNode        bool
 }
 
 type warningsKey struct{}
@@ -120,12 +119,6 @@ func (w *Warnings) Texts() (warnings, hints []string) {
 	return warnings, hints
 }
 
-// FromNode reports whether a node has checked a request. Nodes of older releases leave that to the client.
-func (w *Warnings) FromNode() (ok bool) {
-	w.locked(func(w *Warnings) { ok = w.fromNode })
-	return ok
-}
-
 // WriteHeader adds the warnings and hints to the header of a response.
 func (w *Warnings) WriteHeader(h http.Header) {
 	w.locked(func(w *Warnings) {
@@ -143,7 +136,6 @@ func (w *Warnings) ReadHeader(h http.Header) {
 			var texts []string
 			if json.Unmarshal([]byte(h.Get(name)), &texts) == nil {
 				*list = append(*list, texts...)
-				w.fromNode = true
 			}
 		}
 	})

@@ -28,10 +28,6 @@ type dryRun struct{ empty *store.View }
 
 // newDryRun returns a state with the feature level of the cluster and the views of the plan.
 func (im *Importer) newDryRun(ctx context.Context) (r *dryRun, err error) {
-	if im.level < im.Plan.Level {
-		im.blocker = levelError(im.Plan.LevelFor, im.Plan.Level, im.level)
-	}
-
 	state := apply.NewEmptyPreviewAt(im.level)
 	if err := defineViews(ctx, state, im.Plan.Views); err != nil { // records of a view require the view
 		return nil, err

@@ -74,10 +74,10 @@ func TestExistingRuleThatAdmitsAnExceptedKeyClosesTheImport(t *testing.T) {
 	assert.ErrorContains(t, importer.tasks[0].err, "allows clients that the old server denies")
 }
 
-func TestExceptedKeysNeedTheirFeatureLevel(t *testing.T) {
+func TestKeysExceptedFromQueriesNeedTheirFeatureLevel(t *testing.T) {
 	office := prefixList("10.0.0.0/8")
-	importer := importerOf([]access.Rule{{Prefixes: office, ExceptKeys: []record.Name{clientKey}, Allow: access.Transfer}})
-	importer.level = record.ExceptKeysLevel - 1
+	importer := importerOf([]access.Rule{{Prefixes: office, ExceptKeys: []record.Name{clientKey}, Allow: access.Query}})
+	importer.level = record.ViewKeysLevel - 1
 
 	require.NoError(t, importer.planRules(nil))
 

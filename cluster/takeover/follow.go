@@ -218,10 +218,8 @@ func (im *Importer) follow(ctx context.Context) error {
 		if task.keys != nil && (task.isLoaded || task.completesSigning) { // the old server may have newer records under a lower serial
 			change.Ops = append(change.Ops, secondary.OwnSerials(task.zone.Apex))
 		}
-		if im.level >= record.MigratedLevel {
-			change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))
-			change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, im.Follow))
-		}
+		change.Pre = append(change.Pre, neverFollowed(task.zone.Apex))
+		change.Ops = append(change.Ops, MarkMigrated(task.zone.Apex, im.Follow))
 		changes = append(changes, change)
 	}
 

@@ -11,7 +11,6 @@ import (
 	"github.com/jcmturner/gokrb5/v8/keytab"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // keytabTask is the import state of one keytab entry.
@@ -41,10 +40,6 @@ func (im *Importer) compareKeytab(ctx context.Context) error {
 func (im *Importer) existingKeytabEntries(ctx context.Context) ([]client.KeytabEntry, error) {
 	if im.Node == nil {
 		return nil, nil
-	}
-	level, err := im.Node.FeatureLevel(ctx)
-	if err != nil || level < record.KerberosLevel { // an older node lacks the route
-		return nil, err
 	}
 	return im.Node.Keytabs(ctx)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A repeated import must not make a promoted zone secondary again. From record.MigratedLevel on, such
-// a zone has a mark. For earlier promotions, the only evidence is the history of settings.
+// A repeated import must not make a promoted zone secondary again. Such a zone has a mark. For
+// promotions by releases before 1.3.0, the only evidence is the history of settings.
 
 // neverFollowed returns the precondition that a zone has not followed an old server before. A primary
 // zone that has was promoted since, by whichever command.
@@ -19,8 +19,7 @@ func neverFollowed(apex record.Name) record.Precondition {
 	return record.ZoneSettingIs(apex, record.ZoneMigrated, nil)
 }
 
-// MarkMigrated returns the op which records that a zone follows an old server, or has done so. It needs
-// record.MigratedLevel.
+// MarkMigrated returns the op which records that a zone follows an old server, or has done so.
 func MarkMigrated(apex record.Name, old secondary.Primary) record.Op {
 	return record.SetZoneSettingOp(apex, record.ZoneMigrated, []byte(old.Addr.String()))
 }
@@ -40,7 +39,7 @@ func (im *Importer) findPromoted(ctx context.Context) map[*task]bool {
 	wasSecondary, err := im.formerSecondaries(ctx)
 	if err != nil {
 		im.Plan.Difference(plan.Location{File: "the cluster"}, "check the list of zones that will follow",
-			"cannot read the history, so zones that were promoted before feature level %d may follow again: %v", record.MigratedLevel, err)
+			"cannot read the history, so zones that were promoted before release 1.3.0 may follow again: %v", err)
 	}
 
 	promoted := im.findMarked(ctx, primaries)
@@ -54,10 +53,6 @@ func (im *Importer) findPromoted(ctx context.Context) map[*task]bool {
 // in follow protects them.
 func (im *Importer) findMarked(ctx context.Context, primaries []*task) map[*task]bool {
 	marked := make(map[*task]bool)
-	if im.level < record.MigratedLevel {
-		return marked
-	}
-
 	for tasks := range slices.Chunk(primaries, batchChanges) {
 		changes := make([]record.Change, len(tasks))
 		for i, task := range tasks {

@@ -35,15 +35,11 @@ func (im *Importer) planRules(existing []access.Rule) error {
 	consumer := slices.ContainsFunc(im.tasks, func(task task) bool {
 		return slices.Contains(task.zone.Settings, "catalog="+record.CatalogConsumer)
 	})
-	limit := record.MaxCredentials
-	if im.level < record.CredentialsLevel {
-		limit = record.MaxAccess
-	}
+	const limit = record.MaxCredentials
 
 	p, err := im.buildRules(existing, ruleOptions{room: min(manyRules, limit-len(existing))})
 	if errors.Is(err, errTooManyRules) {
-		lists := im.level >= record.CredentialsLevel
-		p, err = im.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: lists})
+		p, err = im.buildRules(existing, ruleOptions{room: limit - len(existing), everyZone: !consumer, lists: true})
 		skipped := slices.IndexFunc(im.Plan.Remarks, func(r plan.Remark) bool { return r.Zone != "" })
 		if err == nil && skipped >= 0 && slices.ContainsFunc(p.rules, func(r access.Rule) bool { return r.Zone == access.EveryZone }) {
 			im.Plan.NotImported(im.Plan.Remarks[skipped].At, "check `eider acl list` before loading a skipped zone",
@@ -52,20 +48,17 @@ func (im *Importer) planRules(existing []access.Rule) error {
 	}
 
 	if errors.Is(err, errTooManyRules) {
-		err = fmt.Errorf("%w: the import exceeds the limit of %d access rules; %s; "+
+		err = fmt.Errorf("%w: the import exceeds the limit of %d access rules; "+
+			"zones with the same permissions share a rule, so use the same TSIG keys for all; "+
 			"to restrict queries to all zones, run `eider config set query_acl.allow=PREFIXES` and add --without query; "+
-			"--without transfer,update skips the other rules, which you can add with `eider acl add`", err, limit, im.mergeAdvice())
+			"--without transfer,update skips the other rules, which you can add with `eider acl add`", err, limit)
 	}
 	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > limit*3/4 {
 		im.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
 			"after the import, %d of at most %d access rules are in use", n, limit)
 	}
 
-	exceptsKeys := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 }
-	if im.level < record.ExceptKeysLevel && slices.ContainsFunc(p.rules, exceptsKeys) {
-		im.blocker = cmp.Or(im.blocker, levelError("access rules that except a key", record.ExceptKeysLevel, im.level))
-	}
-	exceptsKeysFromQueries := func(r access.Rule) bool { return exceptsKeys(r) && r.Allow&access.Query != 0 }
+	exceptsKeysFromQueries := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 && r.Allow&access.Query != 0 }
 	if im.level < record.ViewKeysLevel && slices.ContainsFunc(p.rules, exceptsKeysFromQueries) {
 		im.blocker = cmp.Or(im.blocker, levelError("access rules for queries that except a key", record.ViewKeysLevel, im.level))
 	}
@@ -156,13 +149,6 @@ func updatesDefaultsFor(a, b *access.Rule) bool {
 		return slices.ContainsFunc(b.Prefixes, p.Overlaps)
 	})
 	return hasZone && hasSameKey && overlaps
-}
-
-func (im *Importer) mergeAdvice() string {
-	if im.level < record.CredentialsLevel {
-		return "after `eider cluster upgrade finish`, the limit is higher and a rule can list many zones"
-	}
-	return "zones with the same permissions share a rule, so use the same TSIG keys for all"
 }
 
 // ruleOptions controls buildRules.

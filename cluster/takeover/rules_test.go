@@ -16,7 +16,7 @@ import (
 )
 
 // An access list that all zones share becomes one rule if its meaning stays the same, otherwise rules
-// that list the zones, or below their feature level one rule per zone.
+// that list the zones.
 func TestSharedRules(t *testing.T) {
 	const zones = 1000
 	shared := access.Rule{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}, Allow: access.Transfer}
@@ -28,20 +28,18 @@ func TestSharedRules(t *testing.T) {
 
 	updates := access.Rule{Zone: access.EveryZone, Prefixes: shared.Prefixes, Allow: access.Update}
 	tests := []struct {
-		name         string
-		skipped      bool   // a zone of the plan is skipped
-		other        string // a zone of the cluster
-		existing     []access.Rule
-		rules        int
-		lost         int
-		settings     []string
-		zones        int // that the rules name
-		isBelowLevel bool
+		name     string
+		skipped  bool   // a zone of the plan is skipped
+		other    string // a zone of the cluster
+		existing []access.Rule
+		rules    int
+		lost     int
+		settings []string
+		zones    int // that the rules name
 	}{
 		{name: "all zones share it", rules: 1},
 		{name: "a zone is skipped", skipped: true, rules: 1, lost: 1},
 		{name: "the cluster has a zone without it", other: "other.", rules: 4, zones: zones},
-		{name: "during an upgrade", other: "other.", isBelowLevel: true, rules: zones, zones: zones},
 		{
 			name: "an interrupted import continues", other: "other.",
 			existing: []access.Rule{shared.WithZones(sharedIn("z1.test.").Zone, sharedIn("z2.test.").Zone)}, rules: 4, zones: zones - 2,
@@ -70,9 +68,6 @@ func TestSharedRules(t *testing.T) {
 			}
 
 			importer := Importer{Plan: p, otherZones: map[record.Name]bool{}, Open: true, level: record.LatestLevel()}
-			if tt.isBelowLevel {
-				importer.level = record.CredentialsLevel - 1
-			}
 			for i := range p.Zones {
 				importer.tasks = append(importer.tasks, task{zone: &p.Zones[i], exists: p.Zones[i].Apex.String() == tt.other})
 			}

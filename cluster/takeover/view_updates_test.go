@@ -18,21 +18,18 @@ func TestUpdatesIntoAViewAreKeptOrReported(t *testing.T) {
 	own := []access.Rule{{Key: clientKey, Own: true}}
 	tests := []struct {
 		name     string
-		level    uint16
 		isSigned bool
 		existing []access.Rule
 		code     string
 	}{
-		{name: "kept", level: record.ViewUpdateLevel, code: "updates_limited"},
-		{name: "older nodes", level: record.ViewUpdateLevel - 1, code: "updates_closed"},
-		{name: "a signed zone", level: record.ViewUpdateLevel, isSigned: true, code: "updates_closed"},
-		{name: "a limited key", level: record.ViewUpdateLevel, existing: own, code: "updates_closed"},
+		{name: "kept", code: "updates_limited"},
+		{name: "a signed zone", isSigned: true, code: "updates_closed"},
+		{name: "a limited key", existing: own, code: "updates_closed"},
 	}
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			importer := importerOf([]access.Rule{intoView})
-			importer.level = tt.level
 			task := &importer.tasks[0]
 			task.Signed = tt.isSigned
 

@@ -37,9 +37,7 @@ func (im *Importer) compareViews(ctx context.Context) error {
 		return nil
 	}
 	var existing []zoneconfig.CountedView
-	if im.level < record.ViewsLevel {
-		im.blocker = levelError("views", record.ViewsLevel, im.level)
-	} else if im.Node != nil {
+	if im.Node != nil {
 		var err error
 		if existing, err = client.RouteViews.Call(ctx, im.Node, nil, client.NoBody{}); err != nil {
 			return err
@@ -171,10 +169,6 @@ func (im *Importer) checkViewUpdates(task *task, existing []access.Rule) {
 		return r.UpdatesView() && r.Key != "" && slices.ContainsFunc(existing, limitsKey)
 	}
 
-	if im.level < record.ViewUpdateLevel {
-		im.Plan.CloseUpdates(z, updatesView, "`eider cluster upgrade finish` before the import",
-			"updates into a view are refused until all nodes are upgraded")
-	}
 	if task.keys != nil || (task.Signed && !z.Unsigned) {
 		im.Plan.CloseUpdates(z, updatesView, "a separate zone for these names", "updates into a view are refused, since the zone is signed")
 	}

@@ -63,7 +63,7 @@ func (r Revocation) covers(c Certificate) bool {
 var revocationList = slots.Declare(slots.List[Revocation]{
 	Kind: slots.Kind{
 		Name: "revocation", Plural: "revocations", First: record.SettingRevocation, Limit: record.MaxRevocations,
-		Counter: slots.Counter{Setting: record.SettingRevocations, Lists: 1}, Level: record.RevocationLevel, Restore: slots.AtEnd,
+		Counter: slots.Counter{Setting: record.SettingRevocations, Lists: 1}, Restore: slots.AtEnd,
 	},
 	Key:   Revocation.key,
 	Merge: laterRevocations,

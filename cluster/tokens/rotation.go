@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
 
@@ -19,21 +16,10 @@ const (
 	maxOldSecrets = 4
 )
 
-var errRotationLevel = errors.New("tokens cannot be rotated during this upgrade; upgrade all nodes, and run " +
-	"`eider cluster upgrade finish`; or remove the token and add it again, which interrupts its program")
-
 // oldSecret is a secret that a rotation has replaced.
 type oldSecret struct {
 	Hash    []byte    `json:"hash"`
 	Expires time.Time `json:"expires"`
-}
-
-func tokenLevel(value []byte) uint16 {
-	var t Token
-	if json.Unmarshal(value, &t) == nil && !t.Rotated.IsZero() {
-		return record.TokenRotationLevel
-	}
-	return 0
 }
 
 // hashes returns the hashes of all secrets, including expired ones.
@@ -90,12 +76,10 @@ func (s *Store) Rotate(ctx context.Context, name string, keep time.Duration, lif
 	hash := out.Secret.hash()
 	res, err := tokenList.Update(ctx, s.cluster(), func(e *slots.Edit) error {
 		t, slot, ok := tokenList.Lookup(&s.index, e, name)
-		switch {
-		case !ok:
+		if !ok {
 			return &NotFoundError{name}
-		case slots.IsBelowLevel(e, record.TokenRotationLevel):
-			return errRotationLevel
 		}
+
 		life := t.Lifetime()
 		if lifetime != nil {
 			life = *lifetime

@@ -12,17 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// beforeRotationLevel is a view of a cluster that is being upgraded.
-type beforeRotationLevel struct{ Reader }
-
-func (l beforeRotationLevel) Setting(id record.Setting) []byte {
-	if id == record.SettingLevel {
-		return []byte{0, record.TokenRotationLevel - 1}
-	}
-	return l.Reader.Setting(id)
-}
-
-func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
+func TestRotatedTokensAreRestored(t *testing.T) {
 	open := func() *Store {
 		s := storetest.New(t)
 		return &Store{
@@ -36,10 +26,6 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 	old, _, err := source.Add(t.Context(), "ci", Admin, 0)
 	require.NoError(t, err)
 
-	upgrading := &Store{View: func() Reader { return beforeRotationLevel{source.View()} }, Propose: source.Propose}
-	_, err = upgrading.Rotate(t.Context(), "ci", time.Hour, nil)
-	assert.ErrorIs(t, err, errRotationLevel, "during an upgrade")
-
 	done, err := source.Rotate(t.Context(), "ci", time.Hour, nil)
 	require.NoError(t, err)
 	current := target.View()
@@ -50,7 +36,6 @@ func TestRotatedTokensNeedTheirLevelAndAreRestored(t *testing.T) {
 	changes := tokenList.PlanRestore(current, saved, true).Changes
 	_, err = target.Propose(t.Context(), changes)
 	require.NoError(t, err)
-	assert.EqualValues(t, record.TokenRotationLevel, changes[0].Level)
 
 	for secret, expires := range map[Secret]time.Time{old: done.Token.PreviousExpires, done.Secret: {}} {
 		found, ok := target.Find(secret)

@@ -306,7 +306,7 @@ func (s *UserStore) changeFactor(ctx context.Context, user User, f *secondFactor
 		case f == nil && u.Factor == nil:
 			return errNoFactor
 		}
-		s.replaceFactor(u, f)
+		u.replaceFactor(f)
 		user = u.user()
 		return nil
 	})
@@ -318,7 +318,7 @@ func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.R
 	missing := false
 	res, err := s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
 		missing = u.Factor == nil
-		s.replaceFactor(u, nil)
+		u.replaceFactor(nil)
 		return nil
 	})
 	if err == nil && missing {
@@ -329,12 +329,8 @@ func (s *UserStore) RemoveLostFactor(ctx context.Context, name string) (record.R
 
 // replaceFactor sets or removes the second factor. A removal is counted: otherwise the user would
 // have the same Mark as before the factor, and the sessions of that time would be valid again.
-func (s *UserStore) replaceFactor(u *storedUser, f *secondFactor) {
-	view, _ := slots.OrEmpty(s.store.View())
-	defer view.Close()
-
-	// Nodes of earlier releases ignore the count, and would reject the new sessions.
-	if u.Factor != nil && f == nil && record.ClusterLevel(view) >= record.Level13 {
+func (u *storedUser) replaceFactor(f *secondFactor) {
+	if u.Factor != nil && f == nil {
 		u.FactorRemovals++
 	}
 	u.Factor = f

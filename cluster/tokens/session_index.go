@@ -2,21 +2,15 @@ package tokens
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
 
 // MaxIdentitySessions is the maximum number of entries of one token, user or operator in the list of
 // sessions, including ended sessions and the entry that replaces them.
 const MaxIdentitySessions = 32
-
-// ErrTooManySessions is returned below record.SessionLimitLevel, where no entry can be replaced.
-var ErrTooManySessions = fmt.Errorf("the limit of %d sessions for each user or token is reached; "+
-	"wait until one expires, or finish the upgrade of the cluster", MaxIdentitySessions)
 
 // sessionIndex is the decoded list of sessions. It is immutable.
 type sessionIndex struct {
@@ -74,39 +68,30 @@ func (idx *sessionIndex) largestIdentity() (largest identity) {
 	return largest
 }
 
-// mayMergeSessions reports whether all nodes observe ListedSession.NotBefore.
-func mayMergeSessions(view slots.Reader) bool {
-	return record.ClusterLevel(view) >= record.SessionLimitLevel
-}
-
 // insert stores an entry which is not listed. It reuses the slots of expired
 // entries. If the identity has reached its limit, or the list is full, it merges two other entries.
-func (idx *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.Time) error {
+func (idx *sessionIndex) insert(edit *slots.Edit, entry *ListedSession, now time.Time) {
 	var own []int
 	if entry.Session != nil {
 		own = idx.slotsOf(entry.Session.identity(), now)
 	}
 	free := slices.IndexFunc(idx.entries, func(s ListedSession) bool { return !now.Before(s.Until) })
-	switch isAtLimit := len(own) >= MaxIdentitySessions; {
-	case !mayMergeSessions(edit):
-		if isAtLimit && !entry.Ended {
-			return ErrTooManySessions
-		}
-	case isAtLimit:
+	switch {
+	case len(own) >= MaxIdentitySessions:
 		idx.mergeAndInsert(edit, own, entry)
-		return nil
+		return
 	case free < 0 && len(idx.entries) == sessionList.Limit:
 		if most := idx.slotsOf(idx.largestIdentity(), now); len(most) > 1 {
 			idx.mergeAndInsert(edit, most, entry)
-			return nil
+			return
 		}
 	}
+
 	if free >= 0 {
 		sessionList.Set(edit, free, *entry)
 	} else {
 		sessionList.Add(edit, *entry)
 	}
-	return nil
 }
 
 // mergeAndInsert replaces two of the slots of an identity with a "not before" time and the new

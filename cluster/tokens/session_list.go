@@ -33,7 +33,7 @@ type ListedSession struct {
 var sessionList = slots.Declare(slots.List[ListedSession]{
 	Kind: slots.Kind{
 		Name: "session", Plural: "sessions", First: record.SettingSession, Limit: record.MaxSessions,
-		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Level: record.Level1, Restore: slots.WithCredentials,
+		Counter: slots.Counter{Setting: record.SettingSessions, Lists: 1}, Restore: slots.WithCredentials,
 	},
 	Key: sessionKey, Describe: describeSession, Merge: mergeSessions,
 })
@@ -80,7 +80,8 @@ func (l *SessionList) update(ctx context.Context, entry *ListedSession) error {
 		slot, isListed := index.slots[entry.ID]
 		switch {
 		case !isListed:
-			return index.insert(e, entry, l.store.now())
+			index.insert(e, entry, l.store.now())
+			return nil
 		case !entry.Ended:
 			return errUpToDate
 		}
@@ -124,18 +125,11 @@ func (l *SessionList) EndSession(ctx context.Context, id string, s *Session, unt
 }
 
 // Start sets the start of a new session, which is never before the "not before" time of its
-// identity. It returns ErrTooManySessions if the session could not be listed.
-func (l *SessionList) Start(s *Session) error {
-	now := l.store.now()
-	s.Started = now.UnixNano()
+// identity.
+func (l *SessionList) Start(s *Session) {
 	view, _ := slots.OrEmpty(l.store.View())
 	defer view.Close()
-	index := l.indexOf(view)
-	s.Started = max(s.Started, index.notBefore[s.identity()])
-	if !mayMergeSessions(view) && len(index.slotsOf(s.identity(), now)) >= MaxIdentitySessions {
-		return ErrTooManySessions
-	}
-	return nil
+	s.Started = max(l.store.now().UnixNano(), l.indexOf(view).notBefore[s.identity()])
 }
 
 // EndLocally ends a session on this node only. It is used while no quorum is available.

@@ -1,12 +1,9 @@
 package tokens
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/eider-dns/eider/store/record"
 )
 
 func TestSessionList(t *testing.T) {
@@ -63,7 +60,7 @@ func TestSessionList(t *testing.T) {
 	open("expired sessions are not open", 3)
 }
 
-// sessionTester starts sessions in a cluster at a feature level.
+// sessionTester starts sessions.
 type sessionTester struct {
 	*testing.T
 	list     *SessionList
@@ -72,17 +69,14 @@ type sessionTester struct {
 	sessions map[string]*Session // by ID
 }
 
-func newSessionTester(t *testing.T, level byte) *sessionTester {
+func newSessionTester(t *testing.T) *sessionTester {
 	store, settings, now := newTestStore()
-	settings.values[record.SettingLevel] = string([]byte{0, level})
 	return &sessionTester{t, NewSessionList(store), settings, now, map[string]*Session{}}
 }
 
 func (s *sessionTester) signIn(name, id string) error {
 	session := &Session{Kind: ByToken, Name: name, Until: s.now.Add(time.Hour)}
-	if err := s.list.Start(session); err != nil {
-		return err
-	}
+	s.list.Start(session)
 	s.sessions[id] = session
 	if s.list.IsEnded(id, session) {
 		s.Errorf("the new session %s is ended", id)
@@ -123,7 +117,7 @@ func TestSessionsAreLimitedPerIdentity(t *testing.T) {
 		"the clock goes backwards": {-time.Second, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSessionTester(t, record.SessionLimitLevel)
+			s := newSessionTester(t)
 			s.must(s.signIn("other", "other"))
 			s.must(s.signIn("viewer", "first"))
 			for i := range n {
@@ -150,7 +144,7 @@ func TestSessionsAreLimitedPerIdentity(t *testing.T) {
 func TestFullSessionListAcceptsOtherIdentities(t *testing.T) {
 	defer func(limit int) { sessionList.Limit = limit }(sessionList.Limit)
 	sessionList.Limit = 4
-	s := newSessionTester(t, record.SessionLimitLevel)
+	s := newSessionTester(t)
 	for _, id := range []string{"a1", "b1", "b2", "b3", "c1"} {
 		*s.now = s.now.Add(time.Second)
 		s.must(s.signIn(id[:1], id))
@@ -158,17 +152,4 @@ func TestFullSessionListAcceptsOtherIdentities(t *testing.T) {
 	for id, ended := range map[string]bool{"a1": false, "b1": true, "b2": true, "b3": false, "c1": false} {
 		s.expect(id, ended)
 	}
-}
-
-// Nodes of earlier releases would accept a session that has lost its slot.
-func TestSessionsKeepTheirSlotsDuringUpgrade(t *testing.T) {
-	s := newSessionTester(t, record.SessionLimitLevel-1)
-	for i := range MaxIdentitySessions {
-		s.must(s.signIn("viewer", fmt.Sprint(i)))
-		s.must(s.list.End(t.Context(), fmt.Sprint(i), s.now.Add(time.Hour)))
-	}
-	if err := s.signIn("viewer", "more"); !errors.Is(err, ErrTooManySessions) || !s.list.HasEnded("0") {
-		t.Errorf("a session beyond the limit: %v", err)
-	}
-	s.must(s.signIn("other", "other"))
 }

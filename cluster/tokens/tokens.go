@@ -131,9 +131,8 @@ type storedToken struct {
 
 var tokenList = slots.Declare(slots.List[storedToken]{
 	Kind: slots.Kind{
-		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials, ReleasedLimit: record.MaxTokens,
-		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Level: record.Level1, ValueLevel: tokenLevel,
-		Restore: slots.WithCredentials,
+		Name: "token", Plural: "tokens", First: record.SettingToken, Limit: record.MaxCredentials,
+		Counter: slots.Counter{Setting: record.SettingTokens, Lists: 1}, Restore: slots.WithCredentials,
 	},
 	Key:   func(t storedToken) string { return t.Name },
 	Terms: storedToken.hashes,

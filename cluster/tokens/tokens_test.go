@@ -144,43 +144,21 @@ func TestConcurrentChanges(t *testing.T) {
 	assert.Len(t, list, 2, "List = %+v, want 2 tokens", list)
 }
 
-// The limits depend on the feature level, and every entry can be found.
-func TestLimits(t *testing.T) {
-	k, s, _ := newTestStore()
+func TestEveryTokenAndUserIsFound(t *testing.T) {
+	k, _, _ := newTestStore()
 	users := NewUserStore(k)
-	n := 0
-	tests := []struct {
-		level  byte
-		limit  int
-		advice string
-	}{
-		{level: record.CredentialsLevel - 1, limit: record.MaxTokens, advice: "upgrade finish"},
-		{level: record.CredentialsLevel, limit: record.MaxTokens + 10, advice: ""},
-	}
 
-	for _, tt := range tests {
-		s.values[record.SettingLevel] = string([]byte{0, tt.level})
-		for ; n < tt.limit; n++ {
-			name := fmt.Sprint(n)
-			secret, _, errToken := k.Add(t.Context(), name, Read, 0)
-			_, _, _, errUser := users.Add(t.Context(), name, Read)
-			require.NoError(t, errToken)
-			require.NoError(t, errUser)
+	for n := range 300 {
+		name := fmt.Sprint(n)
+		secret, _, errToken := k.Add(t.Context(), name, Read, 0)
+		_, _, _, errUser := users.Add(t.Context(), name, Read)
+		require.NoError(t, errToken)
+		require.NoError(t, errUser)
 
-			token, _ := k.Find(secret)
-			user, _ := users.Named(name)
-			require.Equal(t, name, token.Name)
-			require.Equal(t, name, user.Name)
-		}
-
-		if tt.advice == "" {
-			continue
-		}
-		_, _, errToken := k.Add(t.Context(), "more", Read, 0)
-		_, _, _, errUser := users.Add(t.Context(), "more", Read)
-		for _, err := range []error{errToken, errUser} {
-			assert.ErrorContains(t, err, tt.advice, "level %d, above the limit", tt.level)
-		}
+		token, _ := k.Find(secret)
+		user, _ := users.Named(name)
+		require.Equal(t, name, token.Name)
+		require.Equal(t, name, user.Name)
 	}
 }
 

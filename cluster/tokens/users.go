@@ -65,16 +65,16 @@ type storedUser struct {
 	InviteExpires time.Time     `json:"until,omitzero"` // expiration of the invitation
 	Invite        []byte        `json:"invite,omitempty"`
 	PasswordHash  *passwordHash `json:"secret,omitempty"`
-	Factor        *secondFactor `json:"factor,omitempty"` // requires its own feature level
+	Factor        *secondFactor `json:"factor,omitempty"`
 
-	// FactorRemovals is the number of second factors that were removed, from record.Level13 on.
+	// FactorRemovals is the number of second factors that were removed.
 	FactorRemovals uint32 `json:"factor_removals,omitempty"`
 }
 
 var userList = slots.Declare(slots.List[storedUser]{
 	Kind: slots.Kind{
-		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxCredentials, ReleasedLimit: record.MaxUsers,
-		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Level: record.Level4, Restore: slots.WithCredentials,
+		Name: "person", Plural: "users", First: record.SettingUser, Limit: record.MaxCredentials,
+		Counter: slots.Counter{Setting: record.SettingUsers, Lists: 1}, Restore: slots.WithCredentials,
 	},
 	Key:      func(u storedUser) string { return u.Name },
 	Terms:    userTerms,

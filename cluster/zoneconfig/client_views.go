@@ -19,7 +19,7 @@ import (
 var viewList = slots.Declare(slots.List[record.ClientView]{
 	Kind: slots.Kind{
 		Name: "view", Plural: "views", First: record.SettingView, Limit: record.MaxViews,
-		Counter: slots.Counter{Setting: record.SettingViews}, Level: record.Level5, ValueLevel: viewLevel, Restore: slots.BeforeZones,
+		Counter: slots.Counter{Setting: record.SettingViews}, ValueLevel: viewLevel, Restore: slots.BeforeZones,
 	},
 	Key: func(v record.ClientView) string { return v.Name }, Decode: record.DecodeClientView, Merge: mergeClientViews,
 	Describe: describeView,

@@ -13,7 +13,7 @@ import (
 
 // guardSetting contains the conditions that changes of a zone must preserve.
 var guardSetting = zoneSetting{
-	key: "guard", number: record.ZoneGuard, level: record.Level5, restore: restored, defaultText: "none",
+	key: "guard", number: record.ZoneGuard, restore: restored, defaultText: "none",
 	help: `conditions that changes must preserve: "@ MX, www A|AAAA, removals<30%": names that must have one of the types; ` +
 		`the maximum share of RRsets removed within an hour. Administrators can override them with --force, tokens cannot`,
 	parse: func(text string) ([]byte, error) {

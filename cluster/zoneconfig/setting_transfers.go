@@ -19,7 +19,6 @@ import (
 var primariesSetting = zoneSetting{
 	key:         "primaries",
 	number:      record.ZoneSecondary,
-	level:       record.Level2,
 	restore:     restored,
 	defaultText: "none",
 	help: "makes the zone secondary: ADDR[@PORT][%KEY],... are its primaries in order of preference, " +
@@ -32,7 +31,7 @@ var primariesSetting = zoneSetting{
 // Zone settings for catalog zones (RFC 9432).
 var (
 	catalogSetting = zoneSetting{
-		key: "catalog", number: record.ZoneCatalog, level: record.Level2, restore: restored, defaultText: "none",
+		key: "catalog", number: record.ZoneCatalog, restore: restored, defaultText: "none",
 		help: "producer: the zone is a catalog that lists member zones for secondaries (RFC 9432); " +
 			"consumer: create and delete the zones listed in a catalog transferred from a primary",
 		parse: func(text string) ([]byte, error) {
@@ -45,7 +44,7 @@ var (
 		format: formatText,
 	}
 	memberSetting = zoneSetting{
-		key: "member", number: record.ZoneMember, level: record.Level2, restore: restored, defaultText: "none",
+		key: "member", number: record.ZoneMember, restore: restored, defaultText: "none",
 		help: "CATALOG[,GROUP]: list the zone in this catalog of the cluster, in this group",
 		parse: func(text string) ([]byte, error) {
 			apex, group, _ := strings.Cut(text, ",")
@@ -65,18 +64,18 @@ var (
 		}),
 	}
 	feedSetting = zoneSetting{
-		key: "feed", number: record.ZoneFeed, level: record.CatalogFeedLevel, restore: restored, defaultText: "none",
+		key: "feed", number: record.ZoneFeed, restore: restored, defaultText: "none",
 		help: "notify: the members of this catalog also use its notify; all-zones: the same, and new zones join this catalog; " +
 			"off: this zone stays out of the catalog of all zones",
 		parse: parseWith(record.ParseFeed, func(f record.Feed) ([]byte, error) { return []byte(f), nil }), format: formatText,
 	}
 	templateSetting = zoneSetting{
-		key: "template", number: record.ZoneTemplate, level: record.Level2, restore: restored, defaultText: "the catalog's own primaries",
+		key: "template", number: record.ZoneTemplate, restore: restored, defaultText: "the catalog's own primaries",
 		help:  "primaries of the member zones of a consumed catalog; same format as primaries",
 		parse: primariesSetting.parse, format: primariesSetting.format,
 	}
 	originSetting = zoneSetting{
-		key: "from", number: record.ZoneOrigin, level: record.Level2, restore: restored, defaultText: "not created by a catalog",
+		key: "from", number: record.ZoneOrigin, restore: restored, defaultText: "not created by a catalog",
 		help: "read-only: the catalog that created the zone, its label and its group; from= detaches the zone from the catalog",
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by catalogs; only from= is allowed, which detaches the zone")
@@ -86,7 +85,7 @@ var (
 		}),
 	}
 	usedSerialSetting = zoneSetting{
-		key: "used-serial", number: record.ZoneUsedSerial, level: record.UsedSerialLevel, restore: notRestored, defaultText: "none",
+		key: "used-serial", number: record.ZoneUsedSerial, restore: notRestored, defaultText: "none",
 		help: "read-only: the serial of a replaced version that secondaries may keep; used-serial= states that none has it",
 		parse: func(string) ([]byte, error) {
 			return nil, errors.New("this setting is managed by the cluster; only used-serial= is allowed, which removes it")

@@ -24,11 +24,10 @@ import (
 
 // zoneSetting defines a setting of a zone.
 type zoneSetting struct {
-	key         string // of `eider zone set`; for an internal setting, its name in the audit log
-	number      record.ZoneSetting
-	restore     restoreMode
-	level       uint16            // feature level that a value requires; an internal setting states it only from level 7 on
-	valueLevels map[string]uint16 // for values that require a higher one
+	key     string // of `eider zone set`; for an internal setting, its name in the audit log
+	number  record.ZoneSetting
+	restore restoreMode
+	level   uint16 // feature level that a value requires, if release 1.6.0 lacks it
 
 	help        string                                      // description and format of the value
 	defaultText string                                      // effective value without the setting
@@ -75,7 +74,7 @@ func formatText(value []byte) string { return string(value) }
 // zoneSettings contains the settings of `eider zone set` in display order.
 var zoneSettings = []zoneSetting{
 	{
-		key: "serial", number: record.ZoneSerialPolicy, level: record.Level2, restore: copied, defaultText: string(record.SerialIncrement),
+		key: "serial", number: record.ZoneSerialPolicy, restore: copied, defaultText: string(record.SerialIncrement),
 		help: "how serials are incremented: increment, unixtime or dateserial (YYYYMMDDnn); they never decrease",
 		parse: func(text string) ([]byte, error) {
 			p, err := record.ParseSerialPolicy(text)
@@ -84,17 +83,17 @@ var zoneSettings = []zoneSetting{
 		format: formatText,
 	},
 	{
-		key: "journal", number: record.ZoneJournal, level: record.Level2, restore: copied, help: journalHelp,
+		key: "journal", number: record.ZoneJournal, restore: copied, help: journalHelp,
 		parse: parseJournal, format: formatJournal,
 	},
 	{
-		key: "notify", number: record.ZoneNotify, level: record.Level2, restore: restored, defaultText: "the zone's name servers",
+		key: "notify", number: record.ZoneNotify, restore: restored, defaultText: "the zone's name servers",
 		help: "secondaries to notify in addition to the zone's name servers: ADDR[@PORT][%KEY],...; " +
 			"only:ADDR,... to notify only these; off to notify none",
 		parse: parseWith(notify.Parse, notify.Setting.Encode), format: formatWith(notify.Decode, notify.Setting.String),
 	},
 	{
-		key: "zonemd", number: record.ZoneZONEMD, level: record.Level2, restore: copied, defaultText: "off",
+		key: "zonemd", number: record.ZoneZONEMD, restore: copied, defaultText: "off",
 		help: fmt.Sprintf("digest of the zone (RFC 8976), updated with each change: sha384, sha512 or off; "+
 			"for zones with up to %d records, including signatures",
 			store.MaxZONEMDRecords),
@@ -109,10 +108,10 @@ var zoneSettings = []zoneSetting{
 	},
 	guardSetting,
 	{
-		key: "reverse", number: record.ZoneReverse, level: record.Level6, restore: restored, defaultText: "off",
+		key: "reverse", number: record.ZoneReverse, restore: restored, defaultText: "off",
 		help: "auto: the PTR records of this reverse zone follow the A and AAAA records of the cluster; off: they remain as they are; " +
 			"exclude: the addresses of this forward zone get no PTR records",
-		parse: reverse.ParseSetting, format: formatText, valueLevels: map[string]uint16{reverse.Exclude: reverse.ExcludeLevel},
+		parse: reverse.ParseSetting, format: formatText,
 	},
 	dnssecSetting,
 	validationSetting,
@@ -130,15 +129,15 @@ var zoneSettings = []zoneSetting{
 var internalSettings = []zoneSetting{
 	{key: "transfer state", number: record.ZoneRefresh, restore: restored},
 	{key: "confirmed removal of members", number: record.ZoneConfirmed, restore: notRestored},
-	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored, level: record.ConnectionLevel},
-	{key: "pending comparison with secondaries", number: record.ZoneUncompared, restore: notRestored, level: record.UsedSerialLevel},
+	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored},
+	{key: "pending comparison with secondaries", number: record.ZoneUncompared, restore: notRestored},
 	{key: "serial jump", number: record.ZoneSerialJump, restore: notRestored},
 	{key: "comments", number: record.ZoneNotes, restore: notRestored},
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},
 	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},
 	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},
-	{key: "old server of the migration", number: record.ZoneMigrated, level: record.MigratedLevel, restore: restored},
-	{key: "name servers that are secondaries", number: record.ZoneProvenServers, level: record.Level13, restore: restored},
+	{key: "old server of the migration", number: record.ZoneMigrated, restore: restored},
+	{key: "name servers that are secondaries", number: record.ZoneProvenServers, restore: restored},
 	{key: "generation", number: record.ZoneGeneration, restore: notRestored, level: record.DormantGrantsLevel},
 	{key: "recent removals", number: record.ZoneRemovals, restore: notRestored},
 	{key: "verification of the delegation", number: record.ZoneDelegation, restore: notRestored},
@@ -350,37 +349,28 @@ func RestoredSettings() (numbers []record.ZoneSetting) {
 // IsCopied reports whether a zone that is restored under another name gets a setting.
 func IsCopied(n record.ZoneSetting) bool { return settingOf(n).restore == copied }
 
-// CheckLevel returns an error if a change sets a value that the feature level of the cluster does
-// not support. It leaves levels up to 6 to record.Change.AtLevel, which derives them from the ops.
+// CheckLevel returns an error if a change stores a zone setting that the feature level of the cluster
+// does not support.
 func CheckLevel(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
-		key, required := RequiredLevel(&c.Ops[i])
-		if required == 0 {
+		op := &c.Ops[i]
+		if op.Kind != record.OpZoneSetting || len(op.Data) == 0 {
 			continue
 		}
+		s := settingOf(op.Type)
+		if s.level == 0 {
+			continue
+		}
+
 		v := view()
 		level := v.Level()
 		v.Close()
-		if level < required {
+		if level < s.level {
 			return fmt.Errorf("cannot set %s: this value needs feature level %d; upgrade all nodes, and run `eider cluster upgrade finish`",
-				key, required)
+				s.key, s.level)
 		}
 	}
 	return nil
-}
-
-// RequiredLevel returns the key of the setting that op sets, and the feature level that its value
-// requires. The level is 0 for other ops, and if the encoding of the op implies it.
-func RequiredLevel(op *record.Op) (key string, level uint16) {
-	if op.Kind != record.OpZoneSetting || len(op.Data) == 0 {
-		return "", 0
-	}
-	s := settingOf(op.Type)
-	level = max(s.level, s.valueLevels[string(op.Data[0])])
-	if level < record.FirstStatedLevel {
-		return s.key, 0
-	}
-	return s.key, level
 }
 
 // FormatSetting returns a stored value of a setting as `eider zone show` prints it.
@@ -393,14 +383,14 @@ func FormatSetting(n record.ZoneSetting, value []byte) string {
 
 // dnssecSetting is the signing policy of a zone.
 var dnssecSetting = zoneSetting{
-	key: "dnssec", number: record.ZoneDNSSEC, level: record.Level4, restore: withSigning, defaultText: "off", emptyValue: "off",
+	key: "dnssec", number: record.ZoneDNSSEC, restore: withSigning, defaultText: "off", emptyValue: "off",
 	help:  signer.PolicyHelp,
 	parse: parseWith(signer.ParsePolicy, signer.Policy.Encode), format: formatWith(signer.DecodePolicy, signer.Policy.String),
 }
 
 // validationSetting is the policy for new versions of a zone that another server signs.
 var validationSetting = zoneSetting{
-	key: "dnssec-validation", number: record.ZoneValidation, level: record.Level6,
+	key: "dnssec-validation", number: record.ZoneValidation,
 	restore: restored, defaultText: "off", help: validation.PolicyHelp,
 	parse: func(text string) ([]byte, error) {
 		p, err := validation.ParsePolicy(text)
@@ -414,7 +404,7 @@ var validationSetting = zoneSetting{
 
 // parentSetting configures where the DS records of a signed zone are queried.
 var parentSetting = zoneSetting{
-	key: "parent", number: record.ZoneParent, level: record.Level2, restore: restored,
+	key: "parent", number: record.ZoneParent, restore: restored,
 	defaultText: "the parent zone, if it is on this cluster", help: signer.ParentHelp,
 	parse:  parseParent,
 	format: formatText,

@@ -110,45 +110,15 @@ func TestSettingsAreCompletelyDeclared(t *testing.T) {
 		assert.NotZero(t, s.restore, s.key)
 		assert.Equal(t, s.number == record.ZoneDNSSEC || s.number == record.ZoneSigning, s.restore == withSigning, s.key)
 	}
-	for _, s := range zoneSettings {
-		c := record.Change{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: record.Root, Type: s.number, Data: [][]byte{{1}}}}}
-		_, required := c.AtLevel(1)
-		if s.level < record.FirstStatedLevel {
-			assert.Equal(t, required, s.level, "%s declares feature level %d, but needs %d", s.key, s.level, required)
-		}
-	}
 }
 
-func TestCheckLevel(t *testing.T) {
-	tests := []struct {
-		rule, setting string
-		level         uint16
-		want          string // part of the error
-	}{
-		{
-			rule:    "a value above the level",
-			setting: "reverse=exclude",
-			level:   6,
-			want:    "cannot set reverse: this value needs feature level 7",
-		},
-		{rule: "a value at the level", setting: "reverse=exclude", level: 7, want: ""},
-		{rule: "another value", setting: "reverse=auto", level: 6, want: ""},
-		{rule: "a removal", setting: "reverse=", level: 6, want: ""},
-	}
+func TestNewSettingNeedsItsLevel(t *testing.T) {
+	apex := record.MustName("z.test")
+	set := &record.Change{Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneGeneration, []byte{1})}}
+	remove := &record.Change{Ops: []record.Op{record.DeleteZoneSettingOp(apex, record.ZoneGeneration)}}
+	upgrading := storetest.NewAt(t, record.Level14)
 
-	for _, tt := range tests {
-		t.Run(tt.rule, func(t *testing.T) {
-			s := storetest.NewAt(t, tt.level)
-			ops, err := ParseSettings(record.MustName("z.test"), []string{tt.setting})
-			require.NoError(t, err)
-
-			err = CheckLevel(s.View, &record.Change{Ops: ops})
-
-			if tt.want == "" {
-				assert.NoError(t, err)
-			} else {
-				assert.ErrorContains(t, err, tt.want)
-			}
-		})
-	}
+	assert.ErrorContains(t, CheckLevel(upgrading.View, set), "needs feature level 15")
+	assert.NoError(t, CheckLevel(upgrading.View, remove))
+	assert.NoError(t, CheckLevel(storetest.New(t).View, set))
 }

@@ -26,7 +26,7 @@ type Template struct {
 var templateList = slots.Declare(slots.List[Template]{
 	Kind: slots.Kind{
 		Name: "template", Plural: "templates", First: record.SettingTemplate, Limit: record.MaxTemplates,
-		Counter: slots.Counter{Setting: record.SettingTemplates}, Level: record.Level1, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingTemplates}, Restore: slots.AfterZones,
 	},
 	Key: func(t Template) string { return t.Name },
 })

@@ -71,11 +71,7 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 
 		t, _ := zonefile.ParseType(rec.Type) // was formatted from a type
 		data, err := zonefile.ParseRData(t, rec.RData)
-		ownership := record.Claim{RData: data, Owner: rec.OwnerID, Shared: rec.Shared}
-		if !rec.Expires.IsZero() {
-			ownership.Expires = rec.Expires.Unix()
-		}
-		existing[key] = append(existing[key], ownership)
+		existing[key] = append(existing[key], rec.Ownership(data))
 		return err
 	})
 	return target, unlessNotFound(err)

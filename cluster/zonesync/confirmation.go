@@ -18,12 +18,8 @@ func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
 	if s.Options.Confirm == 0 {
 		return nil
 	}
-	var level uint16
 	var waiting int
-	err := s.retry(ctx, func() (err error) {
-		if level, err = s.Node.FeatureLevel(ctx); err != nil {
-			return err
-		}
+	err := s.retry(ctx, func() error {
 		unconfirmed, err := s.Node.UnconfirmedChanges(ctx)
 		waiting = len(unconfirmed)
 		return err
@@ -31,17 +27,13 @@ func (s *Syncer) checkUndoable(ctx context.Context, updates []*update) error {
 	if err != nil {
 		return fmt.Errorf("reading the unconfirmed changes: %w", err)
 	}
-	return undoable(updates, level, waiting)
+	return undoable(updates, waiting)
 }
 
-// undoable is checkUndoable for a cluster with this feature level and number of unconfirmed changes.
-func undoable(updates []*update, level uint16, waiting int) error {
+// undoable is checkUndoable for a cluster with this number of unconfirmed changes.
+func undoable(updates []*update, waiting int) error {
 	needed := 0
 	for _, u := range updates {
-		if level < record.AttributesLevel && slices.ContainsFunc(u.changes, func(c RRsetChange) bool { return len(c.Adopt) > 0 }) {
-			return fmt.Errorf("the plan adopts records of %s, which can only be undone at feature level %d, and the cluster is at %d; "+
-				"finish the upgrade, or omit --confirm", u.plan.Apex, record.AttributesLevel, level)
-		}
 		if u.changesContent() {
 			needed++
 		}

@@ -13,16 +13,13 @@ func TestPlanThatCannotBeUndoneIsRefused(t *testing.T) {
 	for _, tt := range []struct {
 		name           string
 		added, adopted int
-		level          uint16
 		waiting        int
 		want           string
 	}{
-		{"no adoptions at level 6", 1, 0, 6, 0, ""},
-		{"an adoption at level 6", 1, 1, 6, 0, "feature level 7"},
-		{"the last slot for a change", 1, 1, 7, 63, ""},
-		{"the last slot for a load", 9000, 1, 7, 63, ""},
-		{"no slot for an adoption", 0, 1, 7, 64, "needs 1 unconfirmed change"},
-		{"no slots for following adoptions", 1, 9000, 7, 60, "room for 4 "},
+		{"the last slot for a change", 1, 1, 63, ""},
+		{"the last slot for a load", 9000, 1, 63, ""},
+		{"no slot for an adoption", 0, 1, 64, "needs 1 unconfirmed change"},
+		{"no slots for following adoptions", 1, 9000, 60, "room for 4 "},
 	} {
 		u := &update{plan: &ZonePlan{Apex: record.MustName("example.org.")}, zone: &zoneState{names: nameIndex{}}}
 		for i := range tt.added + tt.adopted {
@@ -33,7 +30,7 @@ func TestPlanThatCannotBeUndoneIsRefused(t *testing.T) {
 			}
 			u.changes = append(u.changes, c)
 		}
-		err := undoable([]*update{u}, tt.level, tt.waiting)
+		err := undoable([]*update{u}, tt.waiting)
 		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
 		}

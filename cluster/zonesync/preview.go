@@ -66,7 +66,7 @@ func (s *Syncer) previewInSandbox(ctx context.Context, updates []*update, ignore
 		return err
 	})
 	if client.CannotPreview(err) {
-		return s.previewOnOlderNode(ctx, updates, ignoreGuards)
+		return s.previewWithoutSandbox(ctx, updates, ignoreGuards)
 	}
 	if err != nil {
 		return err
@@ -121,9 +121,9 @@ func (r *recorder) Propose(_ context.Context, changes []record.Change) ([]record
 	return slices.Repeat([]record.Result{{Status: record.OK}}, len(changes)), nil
 }
 
-// previewOnOlderNode is preview for a node without sandboxes. The changes of a zone must be in one
-// request, so a zone that exceeds its size is not previewed.
-func (s *Syncer) previewOnOlderNode(ctx context.Context, updates []*update, ignoreGuards bool) error {
+// previewWithoutSandbox is preview for a caller who may not open a sandbox. The changes of a zone must be
+// in one request, so a zone that exceeds its size is not previewed.
+func (s *Syncer) previewWithoutSandbox(ctx context.Context, updates []*update, ignoreGuards bool) error {
 	var batch []record.Change
 	var origins []*update
 	var refusals []string

@@ -51,7 +51,7 @@ func (c *comparison) withoutRetiredDS(set record.RRset) record.RRset {
 // noteSkippedKeys adds notes for the DNSKEY, CDS and CDNSKEY records of a file that a signed zone lacks.
 func (c *comparison) noteSkippedKeys(file *draft.Content) {
 	published := c.zone.ignored[c.plan.Apex.Lower()]
-	if len(published) == 0 { // the zone is unsigned, or the node runs an earlier release
+	if len(published) == 0 { // the zone is unsigned
 		return
 	}
 

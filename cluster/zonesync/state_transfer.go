@@ -46,7 +46,7 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 			Signed:         generated.Signatures,
 			Digest:         generated.Digest,
 			Secondary:      view.ZoneSetting(apex, record.ZoneSecondary) != nil,
-			KeepsGenerated: operator.FeatureLevel(view) >= record.KeepGeneratedLevel,
+			KeepsGenerated: true,
 		}}); err != nil {
 			return err
 		}
@@ -133,10 +133,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 	resp, err := s.Node.Request(ctx, client.RouteSyncState.Method, client.RouteSyncState.Path+"?"+query, nil)
 	var refused *client.RequestError
 	switch {
-	case errors.As(err, &refused) && refused.Status == http.StatusNotFound:
-		return nil, "",
-			errors.New("the node runs an older release that does not support this command; upgrade it, or use `eider zone replace`")
-	case refused != nil && refused.Status != http.StatusServiceUnavailable:
+	case errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable:
 		return nil, "", err
 	case err != nil:
 		return nil, "", &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}

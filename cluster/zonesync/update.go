@@ -253,7 +253,7 @@ func (u *update) contentAfter() (*draft.Content, error) {
 	for _, sets := range names {
 		for _, set := range sets {
 			for _, data := range set.Data {
-				if u.zone.KeepsGenerated && set.Type == record.TypePTR && set.isGenerated(data) {
+				if set.Type == record.TypePTR && set.isGenerated(data) {
 					continue // the load would make it a manual record
 				}
 				if set.Type == record.TypeSOA {

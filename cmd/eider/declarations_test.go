@@ -118,10 +118,6 @@ func TestListsAreCompletelyDeclared(t *testing.T) {
 			assert.NotEmpty(t, kind.Name)
 			assert.NotEmpty(t, kind.Plural)
 			assert.NotZero(t, kind.Restore)
-
-			change := addSampleEntry(t, kind, noSettings{})
-			_, required := change.AtLevel(1)
-			assert.Equal(t, kind.Level, required, kind.Plural)
 		})
 	}
 }

@@ -55,12 +55,3 @@ func TestUpgradePageListsEveryRelease(t *testing.T) {
 		}
 	}
 }
-
-func TestUpgradeNamesTheCommandsThatWaitForIt(t *testing.T) {
-	waiting := strings.Join(record.FeaturesUpTo(record.Level8, record.Level9), "; ")
-	for _, name := range []string{"config set", "https enable", "certificate list", "key switch-secret", "key adopt-secret"} {
-		if !strings.Contains(waiting, name) {
-			t.Errorf("%q is missing from %q", name, waiting)
-		}
-	}
-}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
@@ -193,11 +192,12 @@ func checkRawNames(p *previewTest) {
 		got := p.checkRequest(tt[0], false)
 		assert.Contains(p.t, strings.Join(got.warnings, "\n"), tt[1])
 	}
-	state := advice.OlderNode(p.t.Context(), p.node)
-	for _, r := range state.Rules() {
-		cause := advice.Unmatchable(state, r)
-		assert.Equal(p.t, r.ID == 6, cause != "", "rule %d: %q", r.ID, cause)
-	}
+
+	status, err := p.node.Cluster(p.t.Context())
+	require.NoError(p.t, err)
+	unmatchable := status.Nodes[0].Conditions.UnmatchableRules
+	require.Len(p.t, unmatchable, 1)
+	assert.Equal(p.t, 6, unmatchable[0].ID)
 }
 
 // checked is the response to a checkedInput.

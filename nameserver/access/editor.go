@@ -340,16 +340,16 @@ var counter = slots.Counter{Setting: record.SettingAccess, Lists: 2, Extra: 8}
 
 var keyList = slots.Declare(slots.List[sealedKey]{
 	Kind: slots.Kind{
-		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
-		Counter: counter, Level: record.Level1, Restore: slots.WithZones,
+		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxCredentials,
+		Counter: counter, Restore: slots.WithZones,
 	},
 	Key:    func(k sealedKey) string { return k.Name },
 	Decode: decodeKey,
 })
 
 var ruleList = slots.Declare(slots.List[Rule]{Kind: slots.Kind{
-	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials, ReleasedLimit: record.MaxAccess,
-	Counter: counter, Position: 1, Level: record.Level1, ValueLevel: ruleLevel, Restore: slots.WithZones,
+	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials,
+	Counter: counter, Position: 1, ValueLevel: ruleLevel, Restore: slots.WithZones,
 }, Size: ruleSize})
 
 // ruleSize returns the size of a rule without its dormant zones, for which there is further room.
@@ -359,7 +359,7 @@ func ruleSize(r Rule) int {
 	return len(value)
 }
 
-// ruleLevel returns the feature level of a rule that the releases cannot parse. They ignore such a
+// ruleLevel returns the feature level of a rule that release 1.6.0 cannot parse. It ignores such a
 // rule, and thus also its limit to own records and its restriction of queries.
 func ruleLevel(value []byte) uint16 {
 	var r Rule
@@ -370,20 +370,6 @@ func ruleLevel(value []byte) uint16 {
 		return record.DormantGrantsLevel
 	case len(r.ExceptKeys) > 0 && r.Allow&Query != 0:
 		return record.ViewKeysLevel
-	case r.UpdatesView():
-		return record.ViewUpdateLevel
-	case len(r.ExceptKeys) > 0:
-		return record.ExceptKeysLevel
-	case r.Narrow:
-		return record.NarrowReadLevel
-	case r.Members:
-		return record.CatalogFeedLevel
-	case r.UsesKerberos():
-		return record.KerberosLevel
-	case len(r.Zones) > 0, r.isTokenSelf():
-		return record.CredentialsLevel
-	case r.Shared, r.Expires != 0:
-		return record.GrantLevel
 	}
 	return 0
 }

@@ -56,7 +56,6 @@ func TestKerberosRulesMatchOnlyTheirPrincipals(t *testing.T) {
 			value := []byte(`{"zone":"a.test","allow":["update"],` + text + "}")
 			rules := []*Rule{decodeEffectiveRule(0, value)}
 			require.NotNil(t, rules[0])
-			assert.EqualValues(t, record.KerberosLevel, ruleLevel(value))
 
 			for i := range maxUnindexedRules + 1 { // without and with an index
 				var allowed []string

@@ -58,7 +58,7 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 
 	wantedKeys := keys
 	if !o.OnlyRestrictions {
-		wantedKeys = plan.selectKeys(keys, readKeyEntries(saved), keyList.Capacity(current), o)
+		wantedKeys = plan.selectKeys(keys, readKeyEntries(saved), keyList.Limit, o)
 	}
 
 	var wantedRules []*slotEntry
@@ -74,13 +74,9 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 	}
 	plan.Opened = openedZones(savedRules, wantedRules)
 
-	if limit := ruleList.Capacity(current); len(wantedKeys) > limit || len(wantedRules) > limit {
-		advice := "remove some from the cluster"
-		if limit < ruleList.Limit {
-			advice += ", or raise the limit: upgrade all nodes, and run `eider cluster upgrade finish`"
-		}
-		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; %s",
-			len(wantedKeys), len(wantedRules), limit, advice)
+	if limit := ruleList.Limit; len(wantedKeys) > limit || len(wantedRules) > limit {
+		return plan, fmt.Errorf("the backup and the cluster together have %d keys and %d access rules, but the limit is %d each; "+
+			"remove some from the cluster", len(wantedKeys), len(wantedRules), limit)
 	}
 
 	w := newSlotWriter(current, slices.Concat(keys, rules))

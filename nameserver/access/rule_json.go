@@ -17,30 +17,30 @@ import (
 type ruleJSON struct {
 	ID       int            `json:"id,omitempty"`
 	Zone     string         `json:"zone,omitempty"`
-	Zones    []string       `json:"zones,omitempty"` // instead of Zone; needs record.CredentialsLevel
+	Zones    []string       `json:"zones,omitempty"` // instead of Zone
 	Key      string         `json:"key,omitempty"`
 	Token    string         `json:"token,omitempty"`
-	Person   string         `json:"person,omitempty"` // older releases ignore the whole rule
-	Group    string         `json:"group,omitempty"`  // older releases ignore the whole rule
+	Person   string         `json:"person,omitempty"`
+	Group    string         `json:"group,omitempty"`
 	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
-	TLS      bool           `json:"tls,omitempty"`     // older releases ignore the whole rule
-	Hidden   bool           `json:"hidden,omitempty"`  // like TLS
-	View     string         `json:"view,omitempty"`    // like TLS; for updates, it needs record.ViewUpdateLevel
-	Own      bool           `json:"own,omitempty"`     // needs record.OwnerLevel
-	Shared   bool           `json:"shared,omitempty"`  // needs record.GrantLevel
-	Expires  uint32         `json:"expires,omitempty"` // seconds; like Shared
+	TLS      bool           `json:"tls,omitempty"`
+	Hidden   bool           `json:"hidden,omitempty"`
+	View     string         `json:"view,omitempty"`
+	Own      bool           `json:"own,omitempty"`
+	Shared   bool           `json:"shared,omitempty"`
+	Expires  uint32         `json:"expires,omitempty"` // seconds
 	Allow    []string       `json:"allow"`
 	Owner    string         `json:"owner"`
 	Types    []string       `json:"types,omitempty"`
 
-	Principal  string `json:"principal,omitempty"` // these need record.KerberosLevel
+	Principal  string `json:"principal,omitempty"`
 	Realm      string `json:"realm,omitempty"`
 	ReplacePTR bool   `json:"replace_ptr,omitempty"`
 
-	Narrow  bool `json:"narrow,omitempty"`  // needs record.NarrowReadLevel
-	Members bool `json:"members,omitempty"` // needs record.CatalogFeedLevel
+	Narrow  bool `json:"narrow,omitempty"`
+	Members bool `json:"members,omitempty"`
 
-	ExceptKeys []string `json:"except_keys,omitempty"` // needs record.ExceptKeysLevel
+	ExceptKeys []string `json:"except_keys,omitempty"`
 
 	Dormant []string `json:"dormant,omitempty"` // needs record.DormantGrantsLevel; the state machine writes it last
 }

@@ -13,26 +13,24 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func TestFormsAndLevelsOfRules(t *testing.T) {
-	const level = record.CredentialsLevel
+func TestFormsOfRules(t *testing.T) {
 	tests := []struct {
 		members, problem string
-		level            uint16
 	}{
-		{members: `"zones":["a.test.","b.test."],"token":"x"`, problem: "", level: level},
-		{members: `"zones":["a.test.","A.test."],"token":"x"`, problem: "", level: 0},
-		{members: `"zone":"a.test.","token":"x.a.test","owner":"self"`, problem: "", level: level},
-		{members: `"zone":"*","token":"*","owner":"self"`, problem: "", level: level},
-		{members: `"zone":"a.test.","key":"x.","owner":"self"`, problem: "", level: 0},
-		{members: `"zones":[],"token":"x"`, problem: "zone: ", level: 0},
-		{members: `"zones":["a.test.",""],"token":"x"`, problem: "zone: ", level: 0},
-		{members: `"zone":"a.test.","zones":["b.test."],"token":"x"`, problem: "either zone or zones", level: 0},
-		{members: `"zones":["a.test.","*"],"token":"x"`, problem: "part of a list", level: 0},
-		{members: `"zones":["a.test.","b.test."],"token":"x","owner":"x.a.test."`, problem: "not in the zone b.test.", level: 0},
-		{members: `"zone":"a.test.","token":"*"`, problem: "add --name self", level: 0},
-		{members: `"zone":"a.test.","token":"x","owner":"self"`, problem: "not a full host name", level: 0},
-		{members: `"zone":"a.test.","token":"x.b.test","owner":"self"`, problem: "not in the zone", level: 0},
-		{members: `"zone":"a.test.","person":"x.a.test","owner":"self"`, problem: "add --key, --token or --realm", level: 0},
+		{members: `"zones":["a.test.","b.test."],"token":"x"`, problem: ""},
+		{members: `"zones":["a.test.","A.test."],"token":"x"`, problem: ""},
+		{members: `"zone":"a.test.","token":"x.a.test","owner":"self"`, problem: ""},
+		{members: `"zone":"*","token":"*","owner":"self"`, problem: ""},
+		{members: `"zone":"a.test.","key":"x.","owner":"self"`, problem: ""},
+		{members: `"zones":[],"token":"x"`, problem: "zone: "},
+		{members: `"zones":["a.test.",""],"token":"x"`, problem: "zone: "},
+		{members: `"zone":"a.test.","zones":["b.test."],"token":"x"`, problem: "either zone or zones"},
+		{members: `"zones":["a.test.","*"],"token":"x"`, problem: "part of a list"},
+		{members: `"zones":["a.test.","b.test."],"token":"x","owner":"x.a.test."`, problem: "not in the zone b.test."},
+		{members: `"zone":"a.test.","token":"*"`, problem: "add --name self"},
+		{members: `"zone":"a.test.","token":"x","owner":"self"`, problem: "not a full host name"},
+		{members: `"zone":"a.test.","token":"x.b.test","owner":"self"`, problem: "not in the zone"},
+		{members: `"zone":"a.test.","person":"x.a.test","owner":"self"`, problem: "add --key, --token or --realm"},
 	}
 
 	for _, tt := range tests {
@@ -45,10 +43,9 @@ func TestFormsAndLevelsOfRules(t *testing.T) {
 			}
 			require.NoError(t, err)
 
-			c, err := Replace(settingsMap{}, nil, []Rule{r})
+			_, err = Replace(settingsMap{}, nil, []Rule{r})
 			if r.Key == "" {
 				require.NoError(t, err)
-				assert.Equal(t, tt.level, c.Level)
 			}
 		})
 	}

@@ -9,9 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
-	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestSecretIsComparedWithStoredValues(t *testing.T) {
@@ -102,13 +100,4 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 			assert.NoError(t, err, "encrypted with another secret")
 		})
 	}
-}
-
-func TestAdoptionNeedsItsFeatureLevel(t *testing.T) {
-	f := newFixture(t)
-	f.store = storetest.NewAt(t, record.AdoptSecretLevel-1)
-
-	_, err := f.AdoptSecret(t.Context())
-
-	assert.ErrorContains(t, err, "upgrade finish")
 }

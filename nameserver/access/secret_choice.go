@@ -55,16 +55,13 @@ func (e *Editor) editChoice(ctx context.Context, edit func(Reader, *SecretChoice
 		if err != nil {
 			return c, err
 		}
-		if slots.IsBelowLevel(view, record.AdoptSecretLevel) {
-			return c, errors.New("a new secret needs a higher feature level; upgrade all nodes, and run `eider cluster upgrade finish`")
-		}
 		choice := SecretChoiceOf(view)
 		if err := edit(view, &choice); err != nil {
 			return c, err
 		}
 		value, err := json.Marshal(choice)
 		op := record.SetSettingOp(record.SettingSecret, value)
-		return record.Change{Level: record.AdoptSecretLevel, Pre: choiceUnchanged(view), Ops: []record.Op{op}}, err
+		return record.Change{Pre: choiceUnchanged(view), Ops: []record.Op{op}}, err
 	})
 }
 

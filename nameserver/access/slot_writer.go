@@ -87,7 +87,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		}
 	}
 
-	if excess := len(wanted) + len(deferred) - list.Capacity(w.edit); excess > 0 {
+	if excess := len(wanted) + len(deferred) - list.Limit; excess > 0 {
 		return fmt.Errorf("the %s of the backup cannot replace those of the cluster without a gap; "+
 			"remove %d from the cluster", list.Plural, excess)
 	}
@@ -101,7 +101,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 		w.endStep()
 	}
 
-	if !w.keepsSlots(list) {
+	if !keepsSlots(list) {
 		w.returnToOwnSlots(list, wanted)
 	}
 	return nil
@@ -122,21 +122,21 @@ func (w *slotWriter) returnToOwnSlots(list *slots.Kind, entries []*slotEntry) {
 }
 
 // keepsSlots reports whether the entries of a list stay in their slots. The history would show a key
-// that moves as changed. During an upgrade, the changes equal those of earlier releases.
-func (w *slotWriter) keepsSlots(list *slots.Kind) bool {
-	return list == &keyList.Kind && w.edit.Setting(record.SettingLevel) != nil && !slots.IsBelowLevel(w.edit, record.Level9)
+// that moves as changed.
+func keepsSlots(list *slots.Kind) bool {
+	return list == &keyList.Kind
 }
 
 // freeSlot returns a free slot, if possible the preferred one. A key avoids the slots that the same
 // change frees, so that the history shows a removal and an addition.
 func (w *slotWriter) freeSlot(list *slots.Kind, preferred record.Setting) record.Setting {
 	isFree := func(slot record.Setting) bool {
-		return w.slots[slot] == nil && (!w.keepsSlots(list) || w.edit.Setting(slot) == nil)
+		return w.slots[slot] == nil && (!keepsSlots(list) || w.edit.Setting(slot) == nil)
 	}
 	if isFree(preferred) {
 		return preferred
 	}
-	for i := range list.Capacity(w.edit) {
+	for i := range list.Limit {
 		if isFree(list.Setting(i)) {
 			return list.Setting(i)
 		}

@@ -55,7 +55,7 @@ type theftPart struct {
 var theftList = slots.Declare(slots.List[theftPart]{
 	Kind: slots.Kind{
 		Name: "list of stolen keys", Plural: "lists of stolen keys", First: record.SettingTheft, Limit: record.MaxTheftParts,
-		Counter: slots.Counter{Setting: record.SettingThefts, Lists: 1}, Level: record.StolenKeysLevel, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingThefts, Lists: 1}, Restore: slots.AfterZones,
 	},
 	Key:   func(p theftPart) string { return p.ID },
 	Merge: longerParts,
@@ -195,14 +195,14 @@ func (e *Editor) editThefts(ctx context.Context, build func(*slots.Edit) error) 
 }
 
 // RecordStolenSecrets records that a thief has all secrets that the cluster has used, and the unused
-// ones in more. next is the secret that replaces them. Below record.StolenKeysLevel, it does nothing.
+// ones in more. next is the secret that replaces them.
 func (e *Editor) RecordStolenSecrets(ctx context.Context, next string, more []string) error {
 	if !slices.Contains(e.Secret.FileIDs(), next) { // SwitchSecret refuses it
 		return nil
 	}
 
 	view := e.Secret.view()
-	canRecord := !slots.IsBelowLevel(view, record.StolenKeysLevel) && theftList.Used(view) < theftList.Limit
+	canRecord := theftList.Used(view) < theftList.Limit
 	view.Close()
 	if !canRecord { // that must not keep the stolen secret in use
 		return nil

@@ -18,10 +18,10 @@ func TestFormsAndLevelsOfRulesForViews(t *testing.T) {
 		members, problem string
 		level            uint16
 	}{
-		{members: network + intoView, level: record.ViewUpdateLevel},
-		{members: network + `"allow":["update","transfer"],"view":"office"`, level: record.ViewUpdateLevel},
-		{members: `"zones":["a.test.","b.test."],"key":"k.",` + intoView, level: record.ViewUpdateLevel},
-		{members: network + `"allow":["transfer"],"except_keys":["k."]`, level: record.ExceptKeysLevel},
+		{members: network + intoView},
+		{members: network + `"allow":["update","transfer"],"view":"office"`},
+		{members: `"zones":["a.test.","b.test."],"key":"k.",` + intoView},
+		{members: network + `"allow":["transfer"],"except_keys":["k."]`},
 		{members: network + `"allow":["transfer"],"view":"office"`},
 
 		{members: network + `"allow":["update","query"],"view":"office"`, problem: "not a rule for transfers or updates"},

@@ -404,10 +404,6 @@ func deleteUnused(view View, used map[record.Subject]bool, now time.Time) (chang
 
 // roomForFormer returns the number of further targets whose addresses may be kept for an undo.
 func roomForFormer(view View) int {
-	if v, ok := view.(interface{ Level() uint16 }); !ok || v.Level() < record.Level13 {
-		return 0
-	}
-
 	room := maxFormer
 	for subject := range view.Observations() {
 		if strings.HasSuffix(string(subject), record.FormerSuffix) {

@@ -165,18 +165,10 @@ func (p *plan) holdRemovals(v View) {
 	}
 
 	p.needsConfirmation = true
-	if canStoreHold(v) {
-		p.nextConfirmed = []byte(confirmationPending)
-	}
+	p.nextConfirmed = []byte(confirmationPending)
 
 	// Without the stored hold, as after a restore, many new zones would make the confirmation unnecessary.
 	p.limitAdditions(limit - p.zones)
-}
-
-// canStoreHold reports whether all nodes know confirmationPending.
-func canStoreHold(v View) bool {
-	settings, ok := v.(interface{ Setting(record.Setting) []byte })
-	return ok && record.ClusterLevel(settings) >= record.Level13
 }
 
 // limitAdditions drops changes until the catalog gains at most room zones. Zones that it takes

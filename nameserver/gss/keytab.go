@@ -43,7 +43,7 @@ var keytabList = slots.Declare(slots.List[storedEntry]{
 	Kind: slots.Kind{
 		Name: "keytab entry", Plural: "keytab entries", First: record.SettingKeytab, Limit: record.MaxKeytabEntries,
 		Counter: slots.Counter{Setting: record.SettingKeytabs, Lists: 1, Extra: generationSize * record.MaxKeytabEntries},
-		Level:   record.KerberosLevel, Restore: slots.AfterZones,
+		Restore: slots.AfterZones,
 	},
 	Key:   storedEntry.key,
 	Merge: missingEntries,

@@ -25,7 +25,7 @@ import (
 // No NOTIFY is sent any more. Connections reports the missing target, so that --wait fails, health
 // warns, and both name the command that repairs it.
 //
-// Below record.ConnectionLevel there is no list. Such secondaries are recognized by their parts.
+// Secondaries that were connected before release 1.3.0 are not listed, and are recognized by their parts.
 
 // Connection is a secondary that `eider connect` has set up.
 type Connection struct {
@@ -61,7 +61,7 @@ type storedConnection struct {
 var connectionList = slots.Declare(slots.List[storedConnection]{
 	Kind: slots.Kind{
 		Name: "connected secondary", Plural: "connected secondaries", First: record.SettingConnection, Limit: record.MaxConnections,
-		Counter: slots.Counter{Setting: record.SettingConnections, Lists: 1}, Level: record.ConnectionLevel, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingConnections, Lists: 1}, Restore: slots.AfterZones,
 	},
 	Key: func(c storedConnection) string { return c.Name },
 })
@@ -338,13 +338,13 @@ func (c *Connection) Remedy() string {
 }
 
 // Store returns the change that adds the secondary to the stored list. It has no ops if the list is
-// up to date or full, or if the cluster has none yet: the parts work without it.
+// up to date or full: the parts work without it.
 func (c *Connection) Store(state slots.Reader) (record.Change, error) {
 	stored := storedConnection{
 		Name: c.Key.String(), Zone: c.Zone.String(), Client: c.Client, Addrs: c.Addrs, Members: c.Members, AllZones: c.AllZones,
 	}
 	isFull := len(connectionList.Sorted(state)) == connectionList.Limit && !connectionList.Has(state, stored.Name)
-	if isFull || state.Setting(record.SettingLevel) == nil || slots.IsBelowLevel(state, record.ConnectionLevel) {
+	if isFull {
 		return record.Change{}, nil
 	}
 

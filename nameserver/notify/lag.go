@@ -27,7 +27,7 @@ type lag struct {
 	Unsent      uint64                    `json:"told"`            // changes from this index on may not have been notified
 	Speculative bool                      `json:"doubt,omitempty"` // All is unknown: most changes have arrived
 
-	Audit *audit `json:"audit,omitempty"` // nil from an earlier release
+	Audit *audit `json:"audit,omitempty"`
 }
 
 // indexFor returns the index for an address.
@@ -103,7 +103,7 @@ func (st *senderState) fetchLag(ctx context.Context, now time.Time) {
 		defer cancel()
 		l, err := queryLeader[*lag](ctx, st.sender, leaderQuery{Lag: true, Requesters: requesters})
 		if err != nil {
-			l = nil // during an election, or from an older release: keep the previous lag
+			l = nil // during an election: keep the previous lag
 		}
 		st.lagReplies <- l // buffered: only one request runs at a time
 	})

@@ -365,9 +365,6 @@ func (s *Sender) Unproven(ctx context.Context, apex record.Name) []UnprovenServe
 
 		out[i].Address = server.addr.String()
 		out[i].Why = "it gets NOTIFY, but counts only once this address has transferred the zone and answered an SOA query"
-		if !s.canStoreProofs() {
-			out[i].Why = "it gets NOTIFY, but cannot count before `eider cluster upgrade finish`"
-		}
 		running.Go(func() { out[i].Serial = s.Query(ctx, zone, server.target()).Serial })
 	}
 	running.Wait()

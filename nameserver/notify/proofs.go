@@ -69,12 +69,6 @@ func (s *Sender) takeProofs() map[proof]time.Time {
 	return taken
 }
 
-func (s *Sender) canStoreProofs() bool {
-	view := complete(s.options.View())
-	defer view.Close()
-	return s.options.Propose != nil && record.ClusterLevel(view) >= record.Level13
-}
-
 // storeProofs stores the reported proofs in the background, one batch at a time.
 func (st *senderState) storeProofs(ctx context.Context) {
 	s := st.sender
@@ -82,7 +76,7 @@ func (st *senderState) storeProofs(ctx context.Context) {
 		return
 	}
 	proofs := s.takeProofs()
-	if len(proofs) == 0 || !s.canStoreProofs() {
+	if len(proofs) == 0 || s.options.Propose == nil {
 		return
 	}
 
@@ -143,9 +137,8 @@ func (s *Sender) newProofs(proofs map[proof]time.Time) (out []newProof) {
 		hasChange[p.apex] = true
 		previous := bytes.Clone(view.ZoneSetting(p.apex, record.ZoneProvenServers))
 		out = append(out, newProof{proof: p, seenAt: seenAt, zone: zone, to: to, change: record.Change{
-			Pre:   []record.Precondition{record.ZoneSettingIs(p.apex, record.ZoneProvenServers, previous)},
-			Ops:   []record.Op{record.SetZoneSettingOp(p.apex, record.ZoneProvenServers, value)},
-			Level: record.Level13,
+			Pre: []record.Precondition{record.ZoneSettingIs(p.apex, record.ZoneProvenServers, previous)},
+			Ops: []record.Op{record.SetZoneSettingOp(p.apex, record.ZoneProvenServers, value)},
 		}})
 	}
 	return out

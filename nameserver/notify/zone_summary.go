@@ -18,7 +18,7 @@ type ZoneSummary struct {
 	Checked time.Time `json:"checked,omitzero"` // time of that observation
 }
 
-// zoneSummaries is the response of the leader. That of release 1.0.0 has no such member.
+// zoneSummaries is the response of the leader.
 type zoneSummaries struct {
 	Zones map[string]ZoneSummary `json:"zones"`
 }

@@ -204,22 +204,16 @@ type Observation struct {
 	DS         string    `json:"ds"`
 	KeyTag     uint16    `json:"key_tag,omitempty"` // with DSMatches
 
-	// These fields are stored from record.DelegationWatchLevel on.
-
 	// IsWrong reports that the parent zone sends resolvers to a name server or an address that the
 	// zone does not list, or to none.
 	IsWrong bool `json:"is_wrong,omitempty"`
 	// WasRight reports that this verification or an earlier one has found the delegation not to be wrong.
 	WasRight bool `json:"was_right,omitempty"`
 
-	// These fields are stored from record.ParentVerdictLevel on.
-
 	// Leads is one of the Leads constants. It is empty if the delegation leads to this cluster, or does not exist.
 	Leads string `json:"leads,omitempty"`
 	// Keys is one of the Keys constants. It is empty if there was no reason to compare the keys.
 	Keys string `json:"keys,omitempty"`
-
-	// These fields are stored from record.DSHistoryLevel on.
 
 	// KeyTags is the encoded result of MatchingTags. As a string, it keeps the type comparable.
 	KeyTags string `json:"key_tags,omitempty"`
@@ -271,7 +265,7 @@ func DecodeObservation(value []byte) Observation {
 		return Observation{}
 	}
 
-	// Below record.DelegationWatchLevel, only the latest result is stored.
+	// Releases before 1.3.0 have stored only the latest result.
 	o.WasRight = o.WasRight || o.Delegation == "ok"
 	return o
 }

@@ -12,11 +12,7 @@ import (
 const Auto = record.ReverseAuto
 
 // Exclude is the value of record.ZoneReverse for a forward zone whose addresses get no PTR records.
-// It needs the feature level ExcludeLevel.
-const (
-	Exclude      = "exclude"
-	ExcludeLevel = record.ReverseExcludeLevel
-)
+const Exclude = "exclude"
 
 // ParseSetting returns the value of record.ZoneReverse for its text. It is nil for "off".
 func ParseSetting(text string) ([]byte, error) {

@@ -200,11 +200,10 @@ func (rf *Refresher) EmptyPrimaries() (count int) {
 
 // setFormerExpiry sets the expiration time of a former primary zone if none of its primaries
 // responds: the EXPIRE interval of its SOA after the first attempt (RFC 1035 section 3.3.13).
-// Releases with feature level 5 or lower would treat such a zone as never transferred.
 func (rf *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
 	zs, ok := rf.readZone(z)
 	lacksExpiry := ok && zs.wasPrimary && !zs.refreshed.Former
-	if !lacksExpiry || ctx.Err() != nil || !rf.hasLevel(record.CorrectedLevel) {
+	if !lacksExpiry || ctx.Err() != nil {
 		return nil
 	}
 
@@ -215,13 +214,6 @@ func (rf *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
 
 	r := Refreshed{Expires: rf.options.AgreedTime().Unix() + int64(soa.Expire), Former: true}
 	return rf.proposeOne(ctx, record.Change{ID: newID(), Pre: zs.preconditions(zs.primarySerial), Ops: zs.refreshOps(r, zs.primarySerial)})
-}
-
-// hasLevel reports whether the cluster has a feature level, so that all nodes support its features.
-func (rf *Refresher) hasLevel(wanted uint16) bool {
-	view := rf.options.View()
-	defer view.Close()
-	return record.ClusterLevel(view) >= wanted
 }
 
 // Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a

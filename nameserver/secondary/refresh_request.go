@@ -57,9 +57,6 @@ func (rf *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode
 	apex = apex.Lower()
 	view := rf.options.View()
 	secondary := view.ZoneSetting(apex, record.ZoneSecondary) != nil
-	if mode == refreshOverride && view.ZoneSetting(apex, record.ZoneGuard) == nil {
-		mode = refreshForced // also supported by leaders with older releases
-	}
 	view.Close()
 	switch {
 	case !secondary:
@@ -183,7 +180,7 @@ func (rf *Refresher) passToLeader(n notification) error {
 	case rf.options.Leading():
 		rf.scheduleNow(n.apex, refreshNormal, n.from)
 		return nil
-	case rf.options.Tell == nil || !rf.hasLevel(record.CatalogFeedLevel):
+	case rf.options.Tell == nil:
 		return rf.Refresh(rf.ctx, n.apex, false)
 	}
 	ctx, cancel := context.WithTimeout(rf.ctx, leaderRequestTimeout)

@@ -130,7 +130,7 @@ func (cc *clusterClock) gapsChange() (c record.Change, isDue bool) {
 	defer view.Close()
 	now := cc.now().Unix()
 	all := pastGaps(append(storedGaps(view), r.gaps...), now).List()
-	if view.Level() < record.ClockGapsLevel || slices.Equal(all, pastGaps(storedGaps(view), now).List()) {
+	if slices.Equal(all, pastGaps(storedGaps(view), now).List()) {
 		return c, false
 	}
 

@@ -459,10 +459,6 @@ func (e *keyEditor) Roll(ctx context.Context, apex record.Name, which RolloverRe
 // SawDS records the DS RRset that a user found in the parent zone: its key tags, or none if there
 // is no DS. ttl is its TTL; 0 means a day, or a longer known one. Tags that match no key are refused.
 func (e *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, ttl time.Duration) error {
-	view := e.options.View()
-	canEndWithoutDS := view.Level() >= record.ParentVerdictLevel
-	view.Close()
-
 	return e.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		roll := &cfg.state.Roll
 		seen := ObservedDS{TTL: uint32(ttl / time.Second), At: e.clock.now().Unix()}
@@ -479,8 +475,8 @@ func (e *keyEditor) SawDS(ctx context.Context, apex record.Name, tags []uint16, 
 			seen.Keys |= keys
 		}
 
-		seen.EndsRollover = seen.isEmpty() && canEndWithoutDS && cfg.state.requestsNextDS()
-		if seen.TTL != 0 && cfg.storesHistory {
+		seen.EndsRollover = seen.isEmpty() && cfg.state.requestsNextDS()
+		if seen.TTL != 0 {
 			cfg.state.replaceAssumedTTL(seen)
 		}
 		e.clock.recordParentDS(cfg, seen)

@@ -196,7 +196,7 @@ func (s *loadSigner) signLoadFirst(change []byte, entry *store.PreviewedEntry) e
 		var restored *signingConfig
 		if !open.Signed {
 			restored = restoredConfig(entry, open.ID)
-			if restored == nil || view.Level() < record.SignedRestoreLevel {
+			if restored == nil {
 				continue
 			}
 		}

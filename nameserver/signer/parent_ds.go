@@ -117,10 +117,6 @@ const maxGeneratedDS = 2 * rollover.MaxKeys
 // generatedDS returns State.GeneratedDS with the records for the current keys, and whether any is new.
 func (cfg *signingConfig) generatedDS() (list [][]byte, hasNew bool) {
 	list = slices.Clone(cfg.state.GeneratedDS)
-	if !cfg.storesHistory {
-		return list, false
-	}
-
 	public := publicKeys(&cfg.state, cfg.setting)
 	for _, k := range cfg.state.Roll.Keys {
 		isListed := func(ds []byte) bool { return record.IsDSOf(cfg.zone.Apex, ds, public[k.ID]) }

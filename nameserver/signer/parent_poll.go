@@ -336,7 +336,7 @@ func (k *delegationKeeper) storeFailedPoll(ctx context.Context, apex record.Name
 	defer view.Close()
 
 	cfg, err := readSigningConfig(view, apex)
-	if err != nil || view.Level() < record.FailedPollLevel {
+	if err != nil {
 		return err
 	}
 	if !cfg.awaitsParent() || cfg.state.FailedPoll.Servers == failure.Servers {

@@ -25,7 +25,7 @@ type ParentRequest struct {
 
 // AwaitsParent reports whether the parent zone has to change its DS records now.
 func (s *Status) AwaitsParent() bool {
-	return s.Request.IsOpen || s.Waits == "parent" // nodes of earlier releases send no Request
+	return s.Request.IsOpen
 }
 
 // HasLocalParent reports whether the cluster updates the DS records itself.

@@ -201,9 +201,7 @@ func (cc *clusterClock) recordParentDS(cfg *signingConfig, seen ObservedDS) {
 	history := state.historyAfter(seen)
 	state.Parent = &seen
 	cfg.state = state.withObservedDS()
-	if cfg.storesHistory {
-		cfg.state.History = history
-	}
+	cfg.state.History = history
 }
 
 // historyAfter returns History with an observation that is about to replace Parent.
@@ -307,7 +305,7 @@ func (cfg *signingConfig) applyFoundDS(found ObservedDS) {
 	switch previous := state.Parent; {
 	case previous == nil:
 	case areLeaving && found.Keys&^previous.Keys != 0 && !previous.Revokes:
-		found.Revokes = cfg.storesHistory && !previous.Queried
+		found.Revokes = !previous.Queried
 		state.Parent = &found
 	case previous.isEmpty():
 		state.Parent = nil
@@ -338,9 +336,7 @@ func (cfg *signingConfig) disableSigning(view *store.View, now int64) {
 	if state.Roll.Ask == 0 { // no move follows: this change requests the removal
 		state.Roll.AskedAt = 0
 	}
-	if cfg.storesHistory {
-		state.Interrupted = state.Roll.Want
-	}
+	state.Interrupted = state.Roll.Want
 	state.Roll.Want = 0
 	cfg.state = state
 }
@@ -397,10 +393,8 @@ func (cfg *signingConfig) judgeDS(view *store.View, f rollover.Facts) dsOutlook 
 		return dsOutlook{}
 	}
 
-	// Without a history, the state shows a first request until the parent zone has fulfilled it.
-	mayHaveRequested := cfg.storesHistory || state.Roll.Ask != 0 || slices.Contains(state.Roll.Asked, 0)
 	versions := state.Roll.DS
-	if mayHaveRequested && !isManaged {
+	if !isManaged {
 		if !state.isSeenWithoutDS() || (state.Roll.Ask != 0 && f.Now >= f.Gaps.After(state.Parent.At, maxNoDSAge)) {
 			return dsOutlook{isUnchecked: true}
 		}

@@ -175,21 +175,6 @@ func TestDeletionNeedsForceWhileADSIsPossible(t *testing.T) {
 	}
 }
 
-func TestHistoryIsNotStoredBelowItsLevel(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		n := openAt(t, record.DSHistoryLevel-1, true, 1, func(*signer.Options) {})
-		n.addParentZone(3600)
-
-		n.do(n.policyOp("on"))
-		assert.NotContains(t, string(n.setting(record.ZoneSigning)), "history")
-
-		n.setPolicyAndSettle("on")
-		n.setPolicyAndSettle("off")
-		assert.NotRegexp(t, "history|interrupted|generated_ds", string(n.setting(record.ZoneSigning)))
-	})
-}
-
 func TestDSInLocalParentRevokesAConfirmation(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, n *node) {
 		n.addParentZone(1)

@@ -318,7 +318,7 @@ func (s *entrySigner) switchSigning(z *store.PreviewedZone, policy Policy, state
 	view := s.options.View()
 	defer view.Close()
 
-	cfg := pendingConfig(view, z.Apex, policy, state, z.ZoneSetting)
+	cfg := pendingConfig(z.Apex, policy, state, z.ZoneSetting)
 	if policy.Off {
 		cfg.disableSigning(view, now/1e9)
 	} else {

@@ -179,7 +179,6 @@ type signingConfig struct {
 	state   State
 	setting settingReader // reads from the view, so it must not be called after that is closed
 
-	storesHistory bool // the cluster has record.DSHistoryLevel
 	hasVerifiedDS bool // a DS was found after the last poll or confirmation, so state may differ from the stored one
 }
 
@@ -187,7 +186,6 @@ type signingConfig struct {
 // policy. After an error, cfg has the fields that were read until then, and always setting.
 func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, err error) {
 	cfg.setting = func(n record.ZoneSetting) []byte { return view.ZoneSetting(apex, n) }
-	cfg.storesHistory = view.Level() >= record.DSHistoryLevel
 	zone, ok := view.FindZone(apex)
 	value := cfg.setting(record.ZoneDNSSEC)
 	cfg.zone = zone
@@ -207,9 +205,8 @@ func readSigningConfig(view *store.View, apex record.Name) (cfg signingConfig, e
 }
 
 // pendingConfig is readSigningConfig for a policy and a state that an entry has yet to store.
-func pendingConfig(view *store.View, apex record.Name, policy Policy, state State, setting settingReader) signingConfig {
+func pendingConfig(apex record.Name, policy Policy, state State, setting settingReader) signingConfig {
 	cfg := signingConfig{zone: record.Zone{Apex: apex}, policy: policy, state: state, setting: setting}
-	cfg.storesHistory = view.Level() >= record.DSHistoryLevel
 	cfg.applyVerification()
 	return cfg
 }

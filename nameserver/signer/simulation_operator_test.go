@@ -185,10 +185,8 @@ func (s *simulation) verifyDelegation() {
 	if tags := tagsOf(matching); len(tags) > 0 {
 		result["ds"] = "matches"
 		result["key_tag"] = tags[0]
-		if s.level >= record.Level13 {
-			result["key_tags"] = string(s.encodeJSON([][]uint16{tags}))
-			result["ds_ttl"] = s.dsTTL
-		}
+		result["key_tags"] = string(s.encodeJSON([][]uint16{tags}))
+		result["ds_ttl"] = s.dsTTL
 	}
 
 	areLeaving := !slices.ContainsFunc(s.finalDS(), func(rdata []byte) bool { return contains(ds, rdata) })

@@ -104,7 +104,7 @@ func newSimulation(t *testing.T, seed uint64, registry *registry) *simulation {
 		signer.Thresholds{WalkedNames: 5, ValidatedNames: 5, Signatures: 32}.Apply(t)
 	}
 
-	s.node = openAt(t, pick(s, record.Level12, record.LatestLevel(), record.LatestLevel()), true, 1, func(*signer.Options) {})
+	s.node = openAt(t, pick(s, record.Level14, record.LatestLevel(), record.LatestLevel()), true, 1, func(*signer.Options) {})
 	s.logf("level %d, %d further hosts, parent %s, TTL of the DS %d", s.level, extraHosts, s.parent, s.dsTTL)
 	t.Cleanup(func() {
 		s.signer.Close()
@@ -147,10 +147,6 @@ func (s *simulation) run() {
 	for range carelessActions {
 		s.wait(pick[time.Duration](s, 0, 1, 1, 3, 8, 20) * time.Second)
 		s.actAtRandom()
-	}
-
-	if s.level < record.FailedPollLevel { // the status cannot show that polls fail
-		s.registry.isDown.Store(false)
 	}
 
 	// The first poll of a leader corrects a false confirmation, and with it the advice.

@@ -46,7 +46,7 @@ func (s *entrySigner) startSigning(
 		return nil, err
 	}
 
-	state.History.IsBlank = view.Level() >= record.DSHistoryLevel && state.Roll.Ask == 0
+	state.History.IsBlank = state.Roll.Ask == 0
 	state.GeneratedDS = imported.GeneratedDS
 
 	keys, err := s.keyring.decryptAll(z.Apex, &state, settingsAfter(z.ZoneSetting, ops))

@@ -18,10 +18,9 @@ type State struct {
 	Chain dnssec.Chains  `json:"chain,omitzero"`
 	// Parent is the DS RRset of the parent zone when it was last checked.
 	Parent *ObservedDS `json:"parent,omitempty"`
-	// FailedPoll is stored from record.FailedPollLevel on, so that all nodes can report it.
+	// FailedPoll is stored, so that all nodes can report it.
 	FailedPoll FailedPoll `json:"failed_poll,omitzero"`
-	// History is only stored from record.DSHistoryLevel on, like the next two fields.
-	History DSHistory `json:"history,omitzero"`
+	History    DSHistory  `json:"history,omitzero"`
 	// Interrupted is Roll.Want before signing was disabled, for the case that it is enabled again in time.
 	Interrupted rollover.Set `json:"interrupted,omitempty"`
 	// GeneratedDS is the rdata of the latest DS records for a parent zone on this cluster, oldest first.
@@ -54,8 +53,7 @@ type ObservedDS struct {
 	// EndsRollover reports that a user has confirmed the absence of any DS while a rollover requested
 	// that of the new key. The leader never concludes this: a private zone may have trust anchors.
 	EndsRollover bool `json:"ends_rollover,omitempty"`
-	// Revokes reports that a verification has found it, contrary to the confirmation of a user. It is
-	// stored from record.DSHistoryLevel on.
+	// Revokes reports that a verification has found it, contrary to the confirmation of a user.
 	Revokes bool `json:"revokes,omitempty"`
 }
 

@@ -37,7 +37,7 @@ func (s *entrySigner) reasonToKeep(z *store.DeletedZone, now int64) string {
 
 	view := s.options.View()
 	defer view.Close()
-	cfg := pendingConfig(view, z.Apex, policy, state, func(n record.ZoneSetting) []byte { return view.ZoneSetting(z.Apex, n) })
+	cfg := pendingConfig(z.Apex, policy, state, func(n record.ZoneSetting) []byte { return view.ZoneSetting(z.Apex, n) })
 
 	advice := fmt.Sprintf("follow `%s`", suggest.Command("eider dnssec status %v", z.Apex))
 	if !policy.Off {

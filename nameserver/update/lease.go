@@ -33,13 +33,6 @@ type lease struct {
 	keys    uint32 // 0 if the client sent the short option
 }
 
-// supportsLeases reports whether the Update Lease option is processed. Otherwise it is ignored like
-// an unknown option, and the client sees from the response that its records are permanent.
-func (s *Server) supportsLeases(view View) bool {
-	level := record.ClusterLevel(view) // unlike View.Level, it is known while the store is being loaded
-	return level >= record.OwnerLevel && s.options.LeaseLimits != nil
-}
-
 // grant returns the lease for the data of an Update Lease option. ok is false if it is malformed.
 func (l LeaseLimits) grant(option []byte) (granted lease, ok bool) {
 	clamp := func(requested []byte, maximum time.Duration) uint32 {

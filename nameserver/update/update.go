@@ -323,7 +323,7 @@ func (req *request) check(view View) (code rcode, decided bool) {
 	if code := req.message.decode(c, signed); code != noError {
 		return code, true
 	}
-	mayLease := req.client.View == "" && req.server.supportsLeases(view) // records of views have no lease
+	mayLease := req.client.View == "" && req.server.options.LeaseLimits != nil // records of views have no lease
 	if option, ok := message.FindOption(options, message.OptionLease); ok && mayLease {
 		if req.message.lease, ok = req.server.options.LeaseLimits().grant(option); !ok {
 			return formErr, true

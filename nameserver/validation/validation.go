@@ -70,7 +70,7 @@ func (v *Validator) Close() {
 // after the store is loaded or restored, and returns false for good after it has found a policy.
 func (v *Validator) isUnused(view *store.View) bool {
 	switch number := view.Validations(); {
-	case view.Level() < record.ValidationLevel || (number != 0 && number == v.unusedAt.Load()):
+	case number != 0 && number == v.unusedAt.Load():
 		return true
 	case number == 0 || v.noSearch.Swap(true):
 		return false

@@ -11,9 +11,7 @@ import (
 func (v *Validator) firstValidated(changes []record.Change) int {
 	view := v.options.View()
 	defer view.Close()
-	if view.Level() < record.ValidationLevel {
-		return -1
-	}
+
 	finder := zoneFinder{view: view, noPolicies: v.isUnused(view)}
 	for i := range changes {
 		finder.addChange(&changes[i])

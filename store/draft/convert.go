@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,9 +26,6 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 	z.Done = func(z *Zone) error {
 		if d.mayBeDueToStored(z.Result) {
 			z.Result, z.Err = d.loadStoredFirst(ctx, loader.Sender)
-		}
-		if z.Result.Status == record.OK && d.warning != "" {
-			z.Result.Reason = strings.TrimSuffix(d.warning+"; "+z.Result.Reason, "; ")
 		}
 		done(z.Result, z.Err)
 		return nil
@@ -91,35 +87,29 @@ type attributeView interface {
 }
 
 // OfChange returns a draft whose load has the effect of a change. before and after are the states
-// around a preview that has accepted it, in a cluster at that feature level. The change must alter
-// the served records of no other zone than apex, and its writer may have only an ID.
-func OfChange(c *record.Change, apex record.Name, before, after attributeView, level uint16) (*Draft, error) {
+// around a preview that has accepted it. The change must alter the served records of no other zone
+// than apex, and its writer may have only an ID.
+func OfChange(c *record.Change, apex record.Name, before, after attributeView) (*Draft, error) {
 	v := conversion{change: c, apex: apex, before: before, after: after}
 	v.previous, _ = record.ZoneAt(before, apex)
 	v.next, _ = record.ZoneAt(after, apex)
 
 	content := New(apex, Bounds{})
-	err := EachRecord(v.rrsets(level), func(r Record) error { return content.Add(r.Owner, r.Type, r.TTL, r.Data) })
+	err := EachRecord(v.rrsets(), func(r Record) error { return content.Add(r.Owner, r.Type, r.TTL, r.Data) })
 	if err != nil {
 		return nil, fmt.Errorf("content after the change: %w", err)
 	}
 
-	removals := v.generatedRemovals()
-	d := &Draft{
+	return &Draft{
 		Whole:    content,
 		Flags:    record.OpLenient, // the preview has checked the ops, and other records must stay as they are
 		Pre:      append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: v.previous.Serial}),
-		More:     slices.Concat(removals, v.remainingOps()),
+		More:     slices.Concat(v.generatedRemovals(), v.remainingOps()),
 		By:       c.By,
 		ID:       c.ID,
 		Steps:    true,
 		original: c,
-	}
-	if len(removals) > 0 && level >= record.KeepGeneratedLevel && level < record.Level12 {
-		d.warning = fmt.Sprintf("generated records such as %v %v were kept: until the upgrade is finished, remove them in a smaller change",
-			removals[0].Owner, removals[0].Type)
-	}
-	return d, nil
+	}, nil
 }
 
 // conversion is the state of OfChange.
@@ -131,13 +121,9 @@ type conversion struct {
 }
 
 // rrsets returns the content to load.
-func (c *conversion) rrsets(level uint16) iter.Seq[record.RRset] {
+func (c *conversion) rrsets() iter.Seq[record.RRset] {
 	generated := GeneratedIn(c.after, c.apex)
 	sets := generated.Without(c.apex, c.after.RRsets(c.next.ID, ""))
-	if level < record.KeepGeneratedLevel {
-		return sets
-	}
-
 	generated.Records = stillGenerated{before: ClassesIn(c.before, c.apex), after: generated.Records}
 	return generated.WithoutAutomaticPTRs(sets)
 }

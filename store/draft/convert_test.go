@@ -114,7 +114,7 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 			before := loaded.View()
 			defer before.Close()
 
-			d, err := draft.OfChange(&change, tt.zone, before, after, record.LatestLevel())
+			d, err := draft.OfChange(&change, tt.zone, before, after)
 			require.NoError(t, err)
 			res, whole, err := d.Commit(t.Context(), proposer{loaded})
 			require.NoError(t, err)
@@ -228,23 +228,4 @@ func TestOnlyLoadsAcceptPoolsAtDelegationsInAnyOrder(t *testing.T) {
 			assert.Equal(t, record.OK, loaded)
 		})
 	}
-}
-
-func TestLoadWarnsIfItsLevelKeepsRemovedRecords(t *testing.T) {
-	change := record.Change{Ops: storetest.Remove(t, automaticPTR)}
-	direct := storeWithAttributes(t)
-	direct.Must(change.Ops...)
-	after := direct.View()
-	defer after.Close()
-
-	loaded := storeWithAttributes(t)
-	before := loaded.View()
-	defer before.Close()
-
-	d, err := draft.OfChange(&change, reverseApex, before, after, record.Level11)
-	require.NoError(t, err)
-	res, _, err := d.Commit(t.Context(), proposer{loaded})
-
-	require.NoError(t, err)
-	assert.Contains(t, res.Reason, "PTR were kept")
 }

@@ -49,7 +49,6 @@ type Draft struct {
 
 	apex     record.Name    // apex of Source
 	original *record.Change // the argument of OfChange; may be nil
-	warning  string         // about a part of original that the load cannot carry; may be empty
 
 	// Spelling is the apex in the case that a load of Whole gives it; empty: lower case.
 	Spelling record.Name

@@ -132,19 +132,15 @@ func (k *Kind) firstFree(view Reader) (slot int) {
 
 // IsFull reports whether Add would fail.
 func (k *Kind) IsFull(view Reader) bool {
-	return k.Used(view) >= k.Capacity(view) && k.firstFree(view) >= k.Capacity(view)
+	return k.Used(view) >= k.Limit && k.firstFree(view) >= k.Limit
 }
 
 // Add writes an entry to the first free slot.
 func (l *List[T]) Add(e *Edit, entry T) (slot int) {
 	used := l.Used(e)
 	slot = l.firstFree(e)
-	if capacity := l.Capacity(e); slot >= capacity {
-		advice := "remove some first"
-		if capacity < l.Limit {
-			advice += fmt.Sprintf(", or raise it to %d: upgrade all nodes, and run `eider cluster upgrade finish`", l.Limit)
-		}
-		e.err = cmp.Or(e.err, fmt.Errorf("the limit of %d %s is reached; %s", capacity, l.Plural, advice))
+	if slot >= l.Limit {
+		e.err = cmp.Or(e.err, fmt.Errorf("the limit of %d %s is reached; remove some first", l.Limit, l.Plural))
 		return slot
 	}
 	if slot == used {
@@ -207,20 +203,11 @@ func (e *Edit) Change() (record.Change, error) {
 }
 
 // statedLevel returns the record.Change.Level that a write requires.
-func statedLevel(op *record.Op) (level uint16) {
-	if k := KindOf(op.Type); k != nil {
-		level = k.Level
-		if k.ValueLevel != nil && !op.DeletesSetting() {
-			level = max(level, k.ValueLevel(op.SettingValue()))
-		}
-		if k.ReleasedLimit > 0 && int(op.Type-k.First) >= k.ReleasedLimit {
-			level = max(level, record.CredentialsLevel)
-		}
+func statedLevel(op *record.Op) uint16 {
+	if k := KindOf(op.Type); k != nil && k.ValueLevel != nil && !op.DeletesSetting() {
+		return k.ValueLevel(op.SettingValue())
 	}
-	if level < record.FirstStatedLevel {
-		return 0
-	}
-	return level
+	return 0
 }
 
 // Cluster gives access to the replicated state, on any node. See record.Edit for Propose and CatchUp.

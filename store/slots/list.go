@@ -17,17 +17,14 @@ import (
 
 // Kind is the part of a list that does not depend on the type of its entries.
 type Kind struct {
-	Name   string         // of an entry, in the audit log
-	Plural string         // of the entries, in messages
-	First  record.Setting // holds slot 0
-	Limit  int            // number of slots
-	// ReleasedLimit is the number of slots below record.CredentialsLevel; 0: Limit.
-	ReleasedLimit int
-	Counter       Counter
-	Position      int                       // among the Counter.Lists
-	Level         uint16                    // feature level that changes require
-	ValueLevel    func(value []byte) uint16 // returns the level of a value that needs a higher one; may be nil
-	Restore       RestoreStep
+	Name       string         // of an entry, in the audit log
+	Plural     string         // of the entries, in messages
+	First      record.Setting // holds slot 0
+	Limit      int            // number of slots
+	Counter    Counter
+	Position   int                       // among the Counter.Lists
+	ValueLevel func(value []byte) uint16 // returns the feature level of a value that needs a new one; may be nil
+	Restore    RestoreStep
 
 	Content // set by Declare
 }
@@ -111,15 +108,6 @@ func OrEmpty(view View) (View, error) {
 
 // Setting returns the setting that holds a slot.
 func (k *Kind) Setting(slot int) record.Setting { return k.First + record.Setting(slot) }
-
-// Capacity returns the number of slots at the feature level of a view. If the cluster has no level
-// yet, the level that the change states decides.
-func (k *Kind) Capacity(view Reader) int {
-	if k.ReleasedLimit > 0 && IsBelowLevel(view, record.CredentialsLevel) {
-		return k.ReleasedLimit
-	}
-	return k.Limit
-}
 
 // IsBelowLevel reports whether a view has a feature level, which is lower than level.
 func IsBelowLevel(view Reader, level uint16) bool {

@@ -8,9 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
-
-	"github.com/eider-dns/eider/cluster/client"
 )
 
 func TestOnlyTheEiderAPIRejectsUnknownMembers(t *testing.T) {
@@ -35,16 +32,4 @@ func TestOnlyTheEiderAPIRejectsUnknownMembers(t *testing.T) {
 			assert.Equal(t, want, responseStatus(t, err), "%s at %s: %v", tt.rule, path, err)
 		}
 	}
-}
-
-// Clients of later releases recognize this release as too old only by the wording of its error,
-// which in turn depends on that of encoding/json.
-func TestClientsRecognizeAnUnknownMember(t *testing.T) {
-	request := httptest.NewRequest(http.MethodPost, EiderPath+"/connect", strings.NewReader(`{"later":1}`))
-	c := Call{W: httptest.NewRecorder(), R: request, bodyLimit: 64, bodyHash: sha256.New()}
-
-	var refusal *Error
-	require.ErrorAs(t, c.ReadJSON(new(struct{})), &refusal)
-
-	assert.True(t, client.IsUnknownMember(&client.RequestError{Text: refusal.Text}), refusal.Text)
 }

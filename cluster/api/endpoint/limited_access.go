@@ -177,9 +177,6 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	if len(ownerships.OwnedBy(w.ID)) == 0 {
 		return record.Note{}
 	}
-	if operator.FeatureLevel(v) < record.GrantLevel { // disabled records have no owner yet
-		return comments
-	}
 
 	zone, _ := record.ZoneAt(v, apex)
 	all := slices.Concat(draft.RRsetIn(v.all, zone.ID, name, t).Data, comments.Disabled)
@@ -261,7 +258,7 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 
 	w := v.writerIn(apex)
 
-	// Below record.AttributionLevel, the owner is stored inside the author text, which may shorten
+	// Releases before 0.5.0 have stored the owner inside the author text, which may shorten
 	// it. Encoding and decoding the caller's ID yields that form.
 	_, truncated := record.CutOwner(record.OwnerBy("", w.ID))
 	isOwn := owner == w.ID || owner == truncated
@@ -350,8 +347,7 @@ func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 		return false
 	}
 
-	hasGrants := view.writerIn(op.Zone).Limited && operator.FeatureLevel(view) >= record.GrantLevel
-	return hasGrants && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
+	return view.writerIn(op.Zone).Limited && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
 }
 
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one

@@ -19,8 +19,8 @@ import (
 // required by the client, which gets 404 or 409.
 const handlerBasis = record.BasisRecords | record.BasisSettings
 
-// maxHandlerAttempts is the number of times that a handler builds its change. It must stay: a node
-// of release 0.5.0 would not find the result of a later attempt, and respond with 412.
+// maxHandlerAttempts is the number of times that a handler builds its change. All nodes must agree
+// on it, since a repeated request looks for the result of each attempt.
 const maxHandlerAttempts = 17
 
 // Retry is record.Retry for a handler: submit builds a change from the current state and submits it.

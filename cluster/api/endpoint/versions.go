@@ -1,7 +1,6 @@
 package endpoint
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/history"
@@ -24,34 +23,18 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 	seen := operator.ReadRRset(view, zone, owner, t)
 
 	pre := record.Precondition{Zone: apex, Owner: owner, Type: t}
-	level := operator.FeatureLevel(view)
-	switch {
-	case seen.Version() != version:
+	if seen.Version() != version {
 		// These contradict each other. The change is still proposed: it may be a repeated request,
 		// which has changed the version itself and gets its earlier result.
 		absent := pre
 		pre.Kind = record.PreNameExists
 		absent.Kind = record.PreNameAbsent
 		return []record.Precondition{pre, absent}
-	case level >= record.RRsetDigestLevel:
-		stored := operator.ReadRRset(Unrestricted(view), zone, owner, t)
-		pre.Kind = record.PreRRsetDigest
-		pre.Data = [][]byte{stored.Digest()}
-		return []record.Precondition{pre}
-	case len(seen.Data) == 0 && t.Address() && operator.HasAddressSource(view, zone, owner):
-		return nil
-	case len(seen.Data) == 0:
-		pre.Kind = record.PreRRsetAbsent
-	case level >= record.CorrectedLevel && t != record.TypeView:
-		pre.Kind = record.PreRRsetAndTTL
-		pre.Serial = seen.TTL
-	default:
-		pre.Kind = record.PreRRsetEquals
 	}
 
-	for _, data := range seen.Data {
-		pre.Data = append(pre.Data, bytes.Clone(data)) // the change outlives the view
-	}
+	stored := operator.ReadRRset(Unrestricted(view), zone, owner, t)
+	pre.Kind = record.PreRRsetDigest
+	pre.Data = [][]byte{stored.Digest()}
 	return []record.Precondition{pre}
 }
 

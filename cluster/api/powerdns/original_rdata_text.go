@@ -136,11 +136,7 @@ type plannedComments struct {
 	op   *record.Op // sets them, and points into the ops passed to track; nil after a deletion
 }
 
-// newAnnotationReader returns nil if not all nodes support annotations.
 func newAnnotationReader(state operator.Reader, apex record.Name) *annotationReader {
-	if !supportsAnnotations(state) {
-		return nil
-	}
 	return &annotationReader{state: endpoint.WithWriters(state), apex: apex, planned: map[rrsetKey]plannedComments{}}
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -96,12 +95,6 @@ func patchOps(c *endpoint.Call, body *patchBody) (z record.Zone, ops []record.Op
 }
 
 var errNoRRsets = endpoint.Invalidf(`No rrsets given in update request: expected {"rrsets": [...]}`)
-
-// supportsAnnotations reports whether all nodes support comments and disabled records. Before,
-// there are none, and changes only mention them if the client does.
-func supportsAnnotations(state operator.Reader) bool {
-	return record.ClusterLevel(state) >= record.CommentsLevel
-}
 
 // rrsetOps returns the ops for the RRsets of a request in their order, except that deletions come
 // first: a CNAME can then replace other records of its name.

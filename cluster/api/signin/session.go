@@ -157,7 +157,7 @@ func getSession(c *endpoint.Call) error {
 	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
 		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
-		registerSession(c, session) // the session may have started without a quorum, or on a node of an earlier release
+		registerSession(c, session) // the session may have started without a quorum
 		if c.Admin != nil && c.Admin.KnownBrowser(browserCookie(c).Value, session.Person) == "" {
 			rememberBrowser(c, session)
 		}
@@ -208,8 +208,6 @@ func signInError(err error) error {
 		return e
 	case errors.Is(err, tokens.ErrTooManyAttempts), errors.Is(err, tokens.ErrTooManyCodes):
 		return &endpoint.Error{Status: http.StatusTooManyRequests, Text: err.Error(), RetryAfter: lockoutSeconds}
-	case errors.Is(err, tokens.ErrTooManySessions):
-		return endpoint.Errorf(http.StatusTooManyRequests, "%v", err)
 	case errors.Is(err, tokens.ErrInvalidPassword):
 		return endpoint.Invalidf("%v", err)
 	case retryable || !outcomeKnown: // setting a password is a change

@@ -54,7 +54,7 @@ type entry struct {
 var list = slots.Declare(slots.List[entry]{
 	Kind: slots.Kind{
 		Name: "node certificate", Plural: "node certificates", First: record.SettingNodeCertificate, Limit: record.MaxNodeCertificates,
-		Counter: slots.Counter{Setting: record.SettingNodeCertificates, Lists: 1}, Level: record.Level9, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingNodeCertificates, Lists: 1}, Restore: slots.AfterZones,
 	},
 	Key: func(e entry) string { return e.ID },
 	Describe: func(label string, e entry) string {
@@ -189,10 +189,9 @@ func init() { list.Content = restorer{list.Content} }
 // again, and never revokes one that a member uses.
 func (restorer) PlanRestore(current, saved slots.Reader, _ bool) (plan slots.RestorePlan) {
 	e := newEditor(current, time.Now())
-	canRecord := current.Setting(record.SettingLevel) != nil && !slots.IsBelowLevel(current, list.Level)
 	for _, c := range All(saved) {
 		switch stored, exists := e.find(c.ID); {
-		case stored.IsRevoked(), !c.IsRevoked() && (exists || !canRecord):
+		case stored.IsRevoked(), !c.IsRevoked() && exists:
 		case stored.InUse:
 			plan.Warnings = append(plan.Warnings, fmt.Sprintf("node %s uses a certificate that the backup has revoked (serial %s), "+
 				"so it stays valid; give the node a new one, then revoke this one", c.Node, c.Serial))

@@ -14,7 +14,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/plan/plantest"
-	"github.com/eider-dns/eider/store/record"
 )
 
 const keytabOption = `tkey-gssapi-keytab "dns.keytab";`
@@ -131,18 +130,17 @@ func TestKeytab(t *testing.T) {
 	tests := []struct {
 		name, options, rest, want string
 		zonesOnly, hasKeytab      bool
-		level                     uint16
 	}{
-		{name: "relative path", options: keytabOption, hasKeytab: true, level: record.KerberosLevel},
-		{name: "views", options: keytabOption, rest: views, want: rule, hasKeytab: true, level: record.KerberosLevel},
+		{name: "relative path", options: keytabOption, hasKeytab: true},
+		{name: "views", options: keytabOption, rest: views, want: rule, hasKeytab: true},
 		{name: "zones only", options: keytabOption, rest: policyZone, zonesOnly: true},
 		{name: "missing", options: `tkey-gssapi-keytab "none";`, want: `!1 keytab "DIR/var/none" is skipped: open`},
-		{name: "invalid", options: `tkey-gssapi-keytab "z";`, rest: policyZone, want: rule + "!1 keytab", level: record.KerberosLevel},
+		{name: "invalid", options: `tkey-gssapi-keytab "z";`, rest: policyZone, want: rule + "!1 keytab"},
 		{name: "credential", options: `tkey-gssapi-credential "DNS/ns1";`, want: "!1 the keys of `tkey-gssapi-credential`"},
 		{name: "no option", rest: policyZone, want: "z.test. z\n!1 \"grant R ms-self . A\": named accepts no Kerberos clients"},
 		{
 			name: "principal in an address match list", options: keytabOption + ` allow-query { !key "pc$@R"; any; };`, rest: policyZone,
-			want: "z.test. z\n  --prefix 255.255.255.255/32 --allow query\n", hasKeytab: true, level: record.KerberosLevel,
+			want: "z.test. z\n  --prefix 255.255.255.255/32 --allow query\n", hasKeytab: true,
 		},
 	}
 
@@ -152,7 +150,6 @@ func TestKeytab(t *testing.T) {
 
 			assert.Contains(t, got, tt.want)
 			assert.Equal(t, tt.hasKeytab, p.Keytab != nil)
-			assert.Equal(t, tt.level, p.Level)
 		})
 	}
 }

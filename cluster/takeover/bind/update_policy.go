@@ -56,9 +56,6 @@ func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 					"%q is skipped: it overlaps an earlier `deny`, and access rules can only allow", statementText(s))
 				continue
 			}
-			if rule.UsesKerberos() {
-				r.plan.RequireLevel(record.KerberosLevel, "access rules for Kerberos principals")
-			}
 			rules = append(rules, plan.RestrictRule(rule, clients.list)...)
 		}
 	}

@@ -85,25 +85,12 @@ type Plan struct {
 	AcceptsKerberos bool
 	Keytab          *Keytab
 
-	// Level is the feature level that the zones require, or 0. LevelFor is the feature that
-	// requires it.
-	Level    uint16
-	LevelFor string
-
 	ignore    []string            // see Options.Ignore
 	zoneIndex map[record.Name]int // index in Zones, by apex in lower case
 }
 
 // New returns an empty plan for the named server.
 func New(server string, o Options) *Plan { return &Plan{Server: server, ignore: o.Ignore} }
-
-// RequireLevel raises Level if a feature requires a higher one.
-func (p *Plan) RequireLevel(level uint16, feature string) {
-	if level > p.Level {
-		p.Level = level
-		p.LevelFor = feature
-	}
-}
 
 // Zone is a zone to create. Zones may share Settings and Rules, so these must not be modified.
 type Zone struct {

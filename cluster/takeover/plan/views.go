@@ -141,11 +141,10 @@ func viewOfOthers(views []View) View {
 	return others
 }
 
-// mergeRemarks adds the remarks of all views, and their feature levels. Call it after mergeZones.
+// mergeRemarks adds the remarks of all views. Call it after mergeZones.
 func (m *merger) mergeRemarks() {
 	isAdded := map[Remark]bool{}
 	for i, v := range m.views {
-		m.p.RequireLevel(v.Level, v.LevelFor)
 		for _, r := range v.Remarks {
 			if r.Code == "transfers_closed" {
 				r.Instead = m.adviceInView(r, i)

@@ -76,7 +76,6 @@ func (p *Plan) ReadKeytab(at Location, files *Files, path string) {
 		return
 	}
 	p.Keytab = &Keytab{At: at, Entries: entries, File: file}
-	p.RequireLevel(record.KerberosLevel, "keytabs")
 }
 
 // SpellRealm returns a realm in the case that the keytab uses, otherwise in upper case.

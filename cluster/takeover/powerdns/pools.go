@@ -116,9 +116,6 @@ func (r *reader) writePool(d *domain, name string, c luaRecord, others []written
 		r.plan.NotImported(d.at, "`eider record set` with a POOL", "LUA record of %s in zone %s: %v", name, d.name, err)
 		return
 	}
-	if c.check.Redirects > 0 {
-		r.plan.RequireLevel(record.RedirectsLevel, "health checks that follow redirects")
-	}
 
 	for _, other := range others {
 		r.spool.commentOut(other.at)

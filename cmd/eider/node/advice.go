@@ -30,8 +30,8 @@ func (a *adviser) rulesOf(to destination) *access.Cache {
 	return a.access
 }
 
-func (a *adviser) adviceState(view *store.View) advice.Stored {
-	return advice.Stored{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view)}
+func (a *adviser) adviceState(view *store.View) advice.State {
+	return advice.State{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view)}
 }
 
 // proxiesIn returns the proxies of this node under the settings in a view, which may not be active yet.

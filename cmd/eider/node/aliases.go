@@ -68,10 +68,7 @@ func (v aliasView) refreshTargets() *targets {
 	slices.Sort(v.known.names)
 	v.known.names = slices.Compact(v.known.names)
 
-	v.known.aliases = nil
-	if v.Level() >= record.AliasAudiencesLevel {
-		v.known.aliases = slices.AppendSeq([]alias.Alias{}, maps.Values(byUse))
-	}
+	v.known.aliases = slices.AppendSeq([]alias.Alias{}, maps.Values(byUse))
 	return v.known
 }
 
@@ -80,7 +77,7 @@ func (v aliasView) hasSameAliases(before *store.View) bool {
 	if before == v.View {
 		return true
 	}
-	return before != nil && before.Level() == v.Level() && v.SameAddressSources(before)
+	return before != nil && v.SameAddressSources(before)
 }
 
 // aliasUse is a target of ALIAS records in one client view.

@@ -39,8 +39,7 @@ func (sr *statusReporter) completeStatus(code string) (monitor.NodeStatus, error
 	return st, nil
 }
 
-// requestCompleteStatus returns the status of a member with all problems of some codes. It fails for
-// nodes up to release 1.3.0.
+// requestCompleteStatus returns the status of a member with all problems of some codes.
 func (sr *statusReporter) requestCompleteStatus(ctx context.Context, id string, codes []string) (st monitor.NodeStatus, _ error) {
 	c := sr.raft.get()
 	if c == nil {

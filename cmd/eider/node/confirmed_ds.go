@@ -56,11 +56,6 @@ func mayVerify(state *store.Store, resolvers resolver.Servers, apex record.Name)
 	view := state.View()
 	defer view.Close()
 
-	// A leader of an earlier release would not understand the message.
-	if view.Level() < record.DelegationWatchLevel {
-		return false
-	}
-
 	servers, _ := signer.ParseParent(string(view.ZoneSetting(apex, record.ZoneParent))) // none without addresses
 	usesSystemResolvers := len(servers) == 0 && len(resolvers) == 0
 	return !usesSystemResolvers || os.Getenv(noSystemResolversEnv) == ""

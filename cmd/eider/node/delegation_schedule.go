@@ -58,7 +58,7 @@ func cadenceOf(view *store.View, apex record.Name, verdict signer.ParentVerdict)
 	switch {
 	case verdict.DS == parent.DSWrong:
 		return wrongDSCadence
-	case verdict.IsOff, view.Level() < record.DelegationWatchLevel:
+	case verdict.IsOff:
 		return cadence{}
 	case verdict.HasBecomeWrong, verdict.LacksKeys, hasUncomparedKeys:
 		return wrongCadence

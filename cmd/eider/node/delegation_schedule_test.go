@@ -35,8 +35,8 @@ type watchedZone struct {
 	checks, writes int
 }
 
-func newWatchedZone(t *testing.T, level uint16) *watchedZone {
-	z := &watchedZone{t: t, store: storetest.NewAt(t, level), apex: record.MustName("a.test."), parent: rightDelegation}
+func newWatchedZone(t *testing.T) *watchedZone {
+	z := &watchedZone{t: t, store: storetest.New(t), apex: record.MustName("a.test."), parent: rightDelegation}
 	z.addZone("a.test.")
 
 	z.delegationWatch = delegationWatch{
@@ -101,7 +101,7 @@ func (z *watchedZone) expect(rule string, d time.Duration, checks, writes int, i
 func TestRightDelegationIsVerifiedDaily(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const day = dailyInterval
-		z := newWatchedZone(t, record.LatestLevel())
+		z := newWatchedZone(t)
 		go z.lead(t.Context())
 		z.expect("a zone that was never verified", 2*day+time.Hour*2, 0, 0, false)
 
@@ -136,7 +136,7 @@ func TestRightDelegationIsVerifiedDaily(t *testing.T) {
 
 func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		z := newWatchedZone(t, record.LatestLevel())
+		z := newWatchedZone(t)
 		for i := range 10 {
 			apex := fmt.Sprintf("z%d.test.", i)
 			z.addZone(apex)
@@ -158,7 +158,7 @@ func TestNewLeaderVerifiesOverdueZonesOneByOne(t *testing.T) {
 
 func TestConfirmedDSIsVerifiedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		z := newWatchedZone(t, record.LatestLevel())
+		z := newWatchedZone(t)
 		go z.lead(t.Context())
 
 		for range 2 {
@@ -170,22 +170,6 @@ func TestConfirmedDSIsVerifiedOnce(t *testing.T) {
 		z.verifyConfirmed(z.apex)
 		z.verifyConfirmed(record.MustName("deleted.test."))
 		z.expect("parent=off, and a deleted zone", time.Hour, 0, 0, false)
-	})
-}
-
-func TestDelegationsAreWatchedOnlyAfterTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		z := newWatchedZone(t, record.Level10)
-		go z.lead(t.Context())
-		z.save(t.Context(), z.apex, rightDelegation)
-		z.expect("during the upgrade", 2*dailyInterval+time.Hour, 0, 1, false)
-
-		const released = `{"checked":"2000-01-01T00:00:00Z","delegation":"ok","servers":"","ds":"missing"}`
-		got := string(z.view().ZoneSetting(z.apex, record.ZoneDelegation))
-		assert.Equal(t, released, got, "the released format") //nolint:testifylint // the bytes matter
-
-		z.store.RaiseLevel(record.Level11)
-		z.expect("the earlier result counts", dailyInterval, 1, 0, false)
 	})
 }
 
@@ -202,7 +186,7 @@ func TestWrongDSEndsWithParentOffOnlyIfTheDomainHasMoved(t *testing.T) {
 		{parent.LeadsElsewhere, parent.KeysUnknown, true},
 		{parent.LeadsElsewhere, parent.KeysServed, false},
 	} {
-		z := newWatchedZone(t, record.LatestLevel())
+		z := newWatchedZone(t)
 		z.save(t.Context(), z.apex, parent.Observation{DS: parent.DSWrong, Leads: tt.leads, Keys: tt.keys})
 		assert.Len(t, z.findWrong(z.view()).ds, 1, "%+v: no problem without parent=off", tt)
 
@@ -217,7 +201,7 @@ func TestUnconfirmedDelegationIsWatchedAndEndsNoProblem(t *testing.T) {
 		withoutAddresses := wrongDelegation
 		withoutAddresses.Leads = parent.LeadsNowhere
 
-		z := newWatchedZone(t, record.LatestLevel())
+		z := newWatchedZone(t)
 		z.save(t.Context(), z.apex, unconfirmed)
 		z.setParent(withoutAddresses)
 		go z.lead(t.Context())

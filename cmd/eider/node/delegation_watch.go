@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -106,31 +105,14 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storeMode) error {
 	view := w.view()
 	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
-	level := view.Level()
 	if signer.JudgeParent(view, apex).IsUnverified { // an equal result may contradict the confirmation
 		mode = storeAlways
 	}
 	view.Close()
-	if level < record.Level9 {
-		return nil
-	}
 
 	stored := parent.DecodeObservation(previous)
 	seen = keepUnrefuted(seen, stored)
 	seen.WasRight = stored.WasRight || !seen.IsWrong
-	if level < record.DSHistoryLevel {
-		seen.KeyTags = ""
-		seen.DSTTL = 0
-	}
-	if level < record.ParentVerdictLevel {
-		seen.Leads = ""
-		seen.Keys = ""
-	}
-	if level < record.DelegationWatchLevel { // lower levels do not store these fields
-		seen.WasRight = false
-		seen.IsWrong = false
-		stored.WasRight = false
-	}
 
 	now := w.now().UTC().Truncate(time.Second)
 	seen.Checked = stored.Checked // so that the comparison ignores the time
@@ -203,17 +185,7 @@ func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, p
 
 	unchanged := record.ZoneSettingIs(apex, record.ZoneDelegation, previous)
 	op := record.SetZoneSettingOp(apex, record.ZoneDelegation, value)
-	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}, Level: record.Level9}
-	if seen.WasRight || seen.IsWrong {
-		change.Level = record.DelegationWatchLevel
-	}
-	if seen.Leads != "" || seen.Keys != "" {
-		change.Level = record.ParentVerdictLevel
-	}
-	if seen.KeyTags != "" {
-		change.Level = record.DSHistoryLevel
-	}
-
+	change := record.Change{Pre: []record.Precondition{unchanged}, Ops: []record.Op{op}}
 	results, err := w.propose(ctx, []record.Change{change})
 	if err != nil {
 		return err
@@ -271,5 +243,5 @@ func (w *delegationWatch) findUrgent(view *store.View) []judgedZone {
 		verdict := signer.JudgeParent(view, zone.Apex)
 		return judgedZone{zone, verdict}, cadenceOf(view, zone.Apex, verdict).isUrgent()
 	}
-	return w.wrong.Search(view, zoneindex.Query[judgedZone]{AllZones: true, Examine: examine, Basis: fmt.Sprint(view.Level())})
+	return w.wrong.Search(view, zoneindex.Query[judgedZone]{AllZones: true, Examine: examine})
 }

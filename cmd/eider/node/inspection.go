@@ -59,19 +59,10 @@ func (n *Node) requestInspection(ctx context.Context, id string, request []byte)
 	}
 
 	response, err := c.Ask(ctx, id, append([]byte{inspectionRequest}, request...))
-	switch {
-	case errors.Is(err, port.ErrNotSent):
+	if errors.Is(err, port.ErrNotSent) {
 		return nil, errors.New("the node is unreachable")
-	case isUnknownRequest(err):
-		return nil, errors.New("the node runs a release without this feature")
 	}
 	return response, err
-}
-
-// isUnknownRequest reports whether err is the response of an earlier release to an inspectionRequest.
-// Release 0.3.0 passes it to the health checks.
-func isUnknownRequest(err error) bool {
-	return port.IsRemote(err, port.ErrUnknownCall) || port.IsRemote(err, errors.New("a question about checks"))
 }
 
 // start starts recording queries, if the node answers any.

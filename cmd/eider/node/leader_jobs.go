@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/leases"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -58,9 +57,6 @@ func (k *deletedZoneKeeper) lead(term context.Context) {
 func (k *deletedZoneKeeper) deletedZonesOp(now time.Time) (op record.Op, due bool) {
 	view := k.store.View()
 	defer view.Close()
-	if operator.FeatureLevel(view) < record.UndeleteLevel {
-		return op, false
-	}
 
 	limits := k.settings.Config.Limits
 	configured := record.KeptBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}

@@ -27,7 +27,7 @@ import (
 //	          problemZonesRequest, addressesRequest; others go to the health checks, and start like JSON
 //	messages: notifyMessage, confirmedDSMessage, wrongDSMessage; others go to the incoming transfers
 //
-// Most are declared next to their senders. A node of an earlier release may not know one.
+// Most are declared next to their senders.
 
 // notifyMessage starts a message that makes the leader notify the secondaries of a zone; the apex
 // follows.

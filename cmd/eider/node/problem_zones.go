@@ -54,9 +54,6 @@ func (sr *statusReporter) collectProblemZones(ctx context.Context, n *cluster.No
 	}
 
 	zones, err := requestProblemZones(ctx, n, leader, code, leaderZonesTimeout)
-	if isUnknownRequest(err) {
-		return nil, fmt.Errorf("the leader %s runs a release without this feature; upgrade it first", leader)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("node %s: %w", leader, err)
 	}

@@ -6,21 +6,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/oidc"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/store/record"
 )
 
-// requiresFactor reports whether users with a role need a second factor. During an upgrade this is
-// not enforced, since users cannot set one up yet.
+// requiresFactor reports whether users with a role need a second factor.
 func (n *Node) requiresFactor(role tokens.Role) bool {
-	view := n.store.View()
-	defer view.Close()
-
-	if operator.FeatureLevel(view) < record.FactorLevel {
-		return false
-	}
-
 	switch n.activeConfig().config.SecondFactor {
 	case config.FactorAdmins:
 		return role == tokens.Admin

@@ -2,11 +2,9 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/reverse"
@@ -23,9 +21,6 @@ func (w *writePath) findRefusals(to destination, changes []record.Change) refusa
 	rules := w.adviser.rulesOf(to)
 	check := func(c *record.Change) error {
 		if err := checkChangedPools(checkPool, c); err != nil {
-			return err
-		}
-		if err := w.checkUndoLevel(to.view, c); err != nil {
 			return err
 		}
 		if err := checkViewUpdates(to.view, rules, c); err != nil {
@@ -82,39 +77,6 @@ func (r refusals) merge(results []record.Result, total int) []record.Result {
 		results = results[1:]
 	}
 	return merged
-}
-
-var errUndoNeedsLevel = errors.New("the cluster could not undo this change, " +
-	"since the records that it removes need a higher feature level; " +
-	"finish the upgrade with `eider cluster upgrade finish`, or omit --confirm")
-
-// checkUndoLevel returns an error if a change needs confirmation, and removes records that an older
-// release has stored but this one may not propose yet (record.IsDisputed).
-func (w *writePath) checkUndoLevel(state func() *store.View, c *record.Change) error {
-	if c.ConfirmWithin() == 0 {
-		return nil
-	}
-
-	view := state()
-	defer view.Close()
-	level := operator.FeatureLevel(view)
-	adapted, required := c.AtLevel(level)
-	if level >= record.CorrectedLevel || required > level {
-		return nil
-	}
-
-	previewed, _ := view.PreviewChange(adapted, w.clock.Time().UnixNano()) // without a preview, there is nothing to check
-	var undo record.Change
-	for _, zone := range previewed.Zones {
-		for _, set := range zone.Diff.Removed {
-			undo.Ops = append(undo.Ops, record.AddOp("", "", set.Type, 0, set.Data...))
-		}
-	}
-
-	if _, required := undo.AtLevel(level); required > level {
-		return errUndoNeedsLevel
-	}
-	return nil
 }
 
 // checkViewUpdates refuses to start signing a zone that has a rule for updates into a view, since these

@@ -73,11 +73,6 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 	}
 	defer view.Close()
 
-	if operator.FeatureLevel(view) < record.CatalogFeedLevel {
-		return fmt.Errorf("a secondary for all zones or a catalog needs feature level %d; "+
-			"upgrade all nodes, and run `eider cluster upgrade finish`", record.CatalogFeedLevel)
-	}
-
 	if a.allZones {
 		catalog := allZonesCatalog(view)
 		if catalog == "" && a.hasFormerCatalog(view) {

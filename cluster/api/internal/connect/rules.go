@@ -18,7 +18,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 	switch r.kind {
 	case kindToken:
 		rule.Token = r.credential
-		rule.Narrow = operator.FeatureLevel(view) >= record.NarrowReadLevel
+		rule.Narrow = true
 	case kindUser:
 		rule.Person = r.credential
 	}

@@ -12,9 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -38,12 +36,7 @@ func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule acce
 		add = node.ForceRule
 	}
 	done, err := add(ctx, rule)
-	if err := output.Changed(c, done, err); err != nil {
-		return err
-	}
-	rule.ID = done.Rule
-	command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedRule(ctx, s, &rule) })
-	return nil
+	return output.Changed(c, done, err)
 }
 
 // removeRule removes an access rule, or only the zones of --zone from it.
@@ -53,7 +46,7 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 		return sendRuleRemoval(ctx, c, node, id, "", expected)
 	}
 
-	rules, err := node.Rules(ctx) // a node of an earlier release would remove the rule of another zone
+	rules, err := node.Rules(ctx)
 	if err != nil {
 		return err
 	}

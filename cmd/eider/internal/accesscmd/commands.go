@@ -52,7 +52,7 @@ func Key() *cli.Command {
 			command.Help("First remove the access rules that name the key (`eider acl list`), "+
 				"and the zone settings that do (primaries, notify, template).\nDormant rules, whose zones were deleted, go with the key.",
 				"eider key remove ddns-key"),
-			option.RequestFlags(), keyNameArg, removeKey),
+			option.RequestFlags(), keyNameArg, command.RunChange((*client.Client).RemoveKey)),
 
 		command.Client(command.Reads, "export", "print a TSIG key with its secret", "NAME",
 			command.Help("nsupdate is the format of `nsupdate -k FILE` and BIND, knot that of Knot's configuration, "+
@@ -216,7 +216,7 @@ func Token() *cli.Command {
 			command.Help("Nodes reject the token as soon as they have applied the change. "+
 				"The access rules that name it are removed, too.\nTo replace its secret and keep them, use `eider token rotate`.",
 				"eider token remove external-dns"),
-			option.RequestFlags(), cmdline.OneArg("the NAME of a token"), removeToken))
+			option.RequestFlags(), cmdline.OneArg("the NAME of a token"), command.RunChange((*client.Client).RemoveToken)))
 }
 
 func User() *cli.Command {
@@ -262,7 +262,7 @@ func User() *cli.Command {
 			command.Help("Nodes end the user's sessions as soon as they have applied the change. "+
 				"The access rules that name the user are removed, too.",
 				"eider user remove alice"),
-			option.RequestFlags(), cmdline.OneArg("the NAME of a user"), removeUser))
+			option.RequestFlags(), cmdline.OneArg("the NAME of a user"), command.RunChange((*client.Client).RemoveUser)))
 }
 
 func Session() *cli.Command {

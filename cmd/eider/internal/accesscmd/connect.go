@@ -2,10 +2,8 @@ package accesscmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -90,10 +88,7 @@ func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in 
 	if err == nil && in.AllZones && !c.Bool("json") {
 		defer printMembers(c, &out)
 	}
-	var refused *client.RequestError
 	switch {
-	case errors.As(err, &refused) && (refused.Status == http.StatusNotFound || client.IsUnknownMember(err)):
-		return errors.New(output.OldNodeMessage)
 	case err != nil:
 		return err
 	case output.DryRunOf(c) != nil: // its secret is useless

@@ -11,12 +11,10 @@ import (
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/nameserver/access"
 )
 
 // defaultTokenLifetime is long enough for automation, and limits the risk of forgotten tokens.
@@ -53,8 +51,6 @@ func createToken(ctx context.Context, c *cli.Context, node *client.Client, t tok
 	if err != nil {
 		return err
 	}
-	defer command.WarnForOlderNode(ctx, c, node,
-		func(s advice.State) { advice.AddedIdentity(ctx, s, access.Client{Token: made.Name}, made.Role) })
 	return printToken(c, "created", made)
 }
 

@@ -12,12 +12,10 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/nameserver/access"
 )
 
 // invitation describes a user who will receive a link to set a password.
@@ -46,10 +44,6 @@ func inviteUser(
 		made, err := do(node, ctx, i.name, i.role)
 		if err != nil {
 			return err
-		}
-		if i.role != "" { // not a reset
-			who := access.Client{Person: made.Name}
-			defer command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.AddedIdentity(ctx, s, who, made.Role) })
 		}
 		made.Link = withBaseURL(made.Link, i.baseURL)
 		warnBlockedPort(c, made.Link)
@@ -105,14 +99,6 @@ func parseUserRole(c *cli.Context) (tokens.User, error) {
 }
 
 func setUserRole(ctx context.Context, c *cli.Context, node *client.Client, user tokens.User) error {
-	err := command.RunChange(func(
-		node *client.Client, ctx context.Context, name string,
-	) (client.Changed, error) { //nolint:revive // as a method of Client
-		return client.RouteSetRole.Call(ctx, node, url.Values{"name": {name}}, client.RoleChange{Role: string(user.Role)})
-	})(ctx, c, node, user.Name)
-	if err != nil {
-		return err
-	}
-	command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.ChangedRole(ctx, s, user.Name, user.Role) })
-	return nil
+	done, err := client.RouteSetRole.Call(ctx, node, url.Values{"name": {user.Name}}, client.RoleChange{Role: string(user.Role)})
+	return output.Changed(c, done, err)
 }

@@ -1,8 +1,7 @@
 // Package advice finds the warnings about changes of zones, their settings, access rules, keys, tokens
 // and users, and reports them with operator.Warn. It refuses nothing.
 //
-// A node calls it in its write path, for all interfaces and for dry runs. The CLI calls it only in
-// place of a node of an older release.
+// A node calls it in its write path, for all interfaces and for dry runs.
 package advice
 
 import (
@@ -10,28 +9,9 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
-
-// State is the state of a cluster after a change. A method that cannot read it returns the result
-// that causes no warning.
-type State interface {
-	Rules() []*access.Rule
-	Tokens() []tokens.Token
-	OwnedRecords(id record.OwnerID) int
-	HasKey(name record.Name) bool
-	HasRealm(realm string) bool // of a keytab
-	Level() uint16              // feature level; 0 if it is unknown
-
-	HasZone(apex record.Name) bool
-	HasRecords(name record.Name) bool // at or below the name
-	NotifyTargets(apex record.Name) []notify.Target
-	DelegationProblems(apex record.Name) []problem
-}
 
 type problem struct {
 	topic

@@ -18,7 +18,7 @@ func isMember(view *store.View, apex record.Name) bool {
 }
 
 // warnCatalogMembers warns about closed zones that join a catalog, and members that get their first rule for queries.
-func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
+func (c *Change) warnCatalogMembers(ctx context.Context, s State) {
 	queryRules := func(apex record.Name) int { return len(s.Access.At(s.View).RulesNaming(apex, access.Query)) }
 	var closed []record.Name
 	for i := range c.ops {
@@ -43,7 +43,7 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s Stored) {
 }
 
 // warnRefusedRefresh warns about the secondaries whose key may transfer a closed zone, but not query it.
-func warnRefusedRefresh(ctx context.Context, s Stored, apex record.Name) {
+func warnRefusedRefresh(ctx context.Context, s State, apex record.Name) {
 	rules := s.Access.At(s.View)
 	targets := notify.Configured(s.View, apex).Targets
 	for _, r := range rules.TransferRules(s.View, apex) {

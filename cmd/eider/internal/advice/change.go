@@ -62,7 +62,7 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 				out.removedViews = append(out.removedViews, removed.Name)
 			}
 		case op.IsZoneSetting(record.ZoneNotify):
-			out.notified = append(out.notified, notifyList{op.Owner, Stored{View: view}.NotifyTargets(op.Owner)})
+			out.notified = append(out.notified, notifyList{op.Owner, State{View: view}.notifyTargets(op.Owner)})
 		case op.Kind == record.OpZoneDelete, op.IsZoneSetting(record.ZoneMember):
 			if member, err := record.DecodeMember(view.ZoneSetting(op.Owner, record.ZoneMember)); err == nil {
 				out.members = append(out.members, membership{op.Owner, member.Catalog})
@@ -87,8 +87,8 @@ func ruleIn(setting record.Setting, value []byte) *access.Rule {
 }
 
 // Warn reports the warnings of the change, whose result has this status.
-func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
-	defer ChangedZones(ctx, s, c.ops, status) // last, since warnings beyond a limit are omitted
+func (c *Change) Warn(ctx context.Context, s State, status record.Status) {
+	defer warnChangedZones(ctx, s, c.ops, status) // last, since warnings beyond a limit are omitted
 	if status != record.OK {
 		return
 	}
@@ -111,7 +111,7 @@ func (c *Change) Warn(ctx context.Context, s Stored, status record.Status) {
 	c.warnProxyRules(ctx, s)
 }
 
-func (r ruleChange) warn(ctx context.Context, s Stored) {
+func (r ruleChange) warn(ctx context.Context, s State) {
 	var closedBefore []string
 	if r.was != nil {
 		closedBefore = zonesWithOneQueryRule(s, r.was)
@@ -133,7 +133,7 @@ func (r ruleChange) warn(ctx context.Context, s Stored) {
 	}
 	warnClosedTransfers(ctx, s, r.is)
 	warnViewUpdates(ctx, s, r.is)
-	AddedRule(ctx, s, r.is)
+	warnAddedRule(ctx, s, r.is)
 }
 
 // withoutView returns the effect of a rule whose view does not exist.
@@ -145,7 +145,7 @@ func withoutView(r *access.Rule) string {
 }
 
 // warnViewUpdates warns if a new rule for updates disagrees with another one of its client.
-func warnViewUpdates(ctx context.Context, s Stored, added *access.Rule) {
+func warnViewUpdates(ctx context.Context, s State, added *access.Rule) {
 	for _, other := range s.Rules() {
 		hasOtherView := added.Allow&other.Allow&access.Update != 0 && other.View != added.View
 		if hasOtherView && other.Key == added.Key && sharesZone(added, other) && sharesAddress(added, other) {
@@ -170,7 +170,7 @@ func sharesAddress(a, b *access.Rule) bool {
 }
 
 // warnClosedTransfers warns if a new rule without a view lets secondaries copy zones that restrict queries.
-func warnClosedTransfers(ctx context.Context, s Stored, added *access.Rule) {
+func warnClosedTransfers(ctx context.Context, s State, added *access.Rule) {
 	if added.Allow&(access.Transfer|access.Query) != access.Transfer || added.AltersTransfers() {
 		return
 	}
@@ -179,7 +179,7 @@ func warnClosedTransfers(ctx context.Context, s Stored, added *access.Rule) {
 	for _, r := range s.Rules() {
 		for _, zone := range r.Apexes() {
 			isCovered := r.Allow&access.Query != 0 && (added.Zone == access.EveryZone || added.NamesZone(zone))
-			if isCovered && s.HasZone(zone) {
+			if isCovered && s.hasZone(zone) {
 				closed[zone.Lower().String()] = true
 			}
 		}
@@ -193,7 +193,7 @@ func warnClosedTransfers(ctx context.Context, s Stored, added *access.Rule) {
 }
 
 // warnAliasesInto names the ALIAS records of other zones whose targets are in newly restricted zones.
-func warnAliasesInto(ctx context.Context, s Stored, closed []string) {
+func warnAliasesInto(ctx context.Context, s State, closed []string) {
 	isClosed := func(zone record.Zone) bool { return slices.Contains(closed, zone.Apex.Lower().String()) }
 
 	var names []string
@@ -219,13 +219,13 @@ func (r ruleChange) onlyLosesZones() bool {
 
 // zonesWithOneQueryRule returns the existing zones of a rule for queries that have one such rule. It
 // omits catalogs, which are closed without a rule, too.
-func zonesWithOneQueryRule(s Stored, r *access.Rule) (zones []string) {
+func zonesWithOneQueryRule(s State, r *access.Rule) (zones []string) {
 	if r.Allow&access.Query == 0 {
 		return nil
 	}
 	rules := s.Access.At(s.View)
 	for _, apex := range r.Apexes() {
-		if len(rules.RulesNaming(apex, access.Query)) == 1 && s.HasZone(apex) && s.View.ZoneSetting(apex, record.ZoneCatalog) == nil {
+		if len(rules.RulesNaming(apex, access.Query)) == 1 && s.hasZone(apex) && s.View.ZoneSetting(apex, record.ZoneCatalog) == nil {
 			zones = append(zones, apex.String())
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// AddedIdentity warns of access rules that named a token or user before it was created. A restore
+// warnAddedIdentity warns of access rules that named a token or user before it was created. A restore
 // can leave such rules, and so could the removal of a credential by an earlier release.
-func AddedIdentity(ctx context.Context, s State, who access.Client, role tokens.Role) {
+func warnAddedIdentity(ctx context.Context, s State, who access.Client, role tokens.Role) {
 	effect := "will apply to it"
 	if role != tokens.Rules {
 		effect = "will not limit the role " + string(role)
@@ -26,12 +26,12 @@ func AddedIdentity(ctx context.Context, s State, who access.Client, role tokens.
 	warnRulesOf(ctx, s, who, "already existed and "+effect+"; `eider acl list` shows them")
 }
 
-// RemovedIdentity warns of the records that a removed key, token or user leaves to a
+// warnRemovedIdentity warns of the records that a removed key, token or user leaves to a
 // later one of that name.
-func RemovedIdentity(ctx context.Context, s State, who access.Client) {
+func warnRemovedIdentity(ctx context.Context, s State, who access.Client) {
 	id := who.OwnerID()
 	kind, _, _ := strings.Cut(string(id), ":")
-	if records := s.OwnedRecords(id); records > 0 {
+	if records := s.ownedRecords(id); records > 0 {
 		code("owned_records").warnf(ctx, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
 			"unless you are replacing the %s, release them with `%s`",
 			id, operator.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
@@ -39,8 +39,8 @@ func RemovedIdentity(ctx context.Context, s State, who access.Client) {
 	}
 }
 
-// ChangedRole warns if the new role of a user ignores the user's access rules, or lacks them.
-func ChangedRole(ctx context.Context, s State, user string, role tokens.Role) {
+// warnChangedRole warns if the new role of a user ignores the user's access rules, or lacks them.
+func warnChangedRole(ctx context.Context, s State, user string, role tokens.Role) {
 	who := access.Client{Person: user}
 	if role != tokens.Rules {
 		warnRulesOf(ctx, s, who,
@@ -92,28 +92,16 @@ func newIdentityChange(before slots.Reader, op *record.Op) identityChange {
 	return c
 }
 
-// earlierRules is a State without the rules that a change has written.
-type earlierRules struct {
-	State
-	written []ruleChange
-}
-
-func (er earlierRules) Rules() []*access.Rule {
-	return slices.DeleteFunc(slices.Clone(er.State.Rules()), func(r *access.Rule) bool {
-		return slices.ContainsFunc(er.written, func(c ruleChange) bool { return c.is != nil && c.is.ID == r.ID })
-	})
-}
-
 func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange) {
 	switch {
 	case c.was == c.is:
 	case c.is.Name == "":
-		RemovedIdentity(ctx, s, c.client(c.was.Name))
+		warnRemovedIdentity(ctx, s, c.client(c.was.Name))
 	case c.list == record.SettingKeys:
 	case c.was.Name != c.is.Name:
-		AddedIdentity(ctx, earlierRules{s, rules}, c.client(c.is.Name), c.is.Role)
+		warnAddedIdentity(ctx, s.without(rules), c.client(c.is.Name), c.is.Role)
 	case c.list == record.SettingUser:
-		ChangedRole(ctx, s, c.is.Name, c.is.Role)
+		warnChangedRole(ctx, s, c.is.Name, c.is.Role)
 	}
 }
 
@@ -131,7 +119,7 @@ func (c identityChange) client(name string) access.Client {
 
 // warnLastAdministrator warns if no administrator can sign in after a change of a user. A token counts
 // only if the caller may depend on one, which that of the admin socket does not.
-func warnLastAdministrator(ctx context.Context, s Stored, changes []identityChange) {
+func warnLastAdministrator(ctx context.Context, s State, changes []identityChange) {
 	i := slices.IndexFunc(changes, func(c identityChange) bool { return c.was.Role == tokens.Admin && c.is.Role != tokens.Admin })
 	if i < 0 {
 		return

@@ -35,7 +35,7 @@ func isConfigOp(op *record.Op) bool {
 
 // warnProxyRules warns of the rules that match a proxy because of the change: new ones, and those that
 // did not match the previous proxies.
-func (c *Change) warnProxyRules(ctx context.Context, s Stored) {
+func (c *Change) warnProxyRules(ctx context.Context, s State) {
 	if len(s.Proxies.DNS) == 0 {
 		return
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/eider-dns/eider/store/suggest"
 )
 
-// AddedRule warns about a new access rule, which has its ID.
-func AddedRule(ctx context.Context, s State, added *access.Rule) {
+// warnAddedRule warns about a new access rule, which has its ID.
+func warnAddedRule(ctx context.Context, s State, added *access.Rule) {
 	warnOpenRule(ctx, added)
 	warnLimitedRules(ctx, s, added)
 	warnMatchingTokens(ctx, s, added)
-	if added.UsesKerberos() && !s.HasRealm(added.KerberosRealm()) {
+	if added.UsesKerberos() && !s.hasRealm(added.KerberosRealm()) {
 		code("keytab_missing").warnf(ctx, "no keytab has the realm %s, so rule %d allows nothing until you run `eider keytab import`; "+
 			"realms are case-sensitive, and usually in upper case", added.KerberosRealm(), added.ID)
 	}
@@ -27,7 +27,7 @@ func AddedRule(ctx context.Context, s State, added *access.Rule) {
 		code("rule_unmatchable").warnf(ctx, "%s", cause)
 	}
 	for _, key := range added.ExceptKeys {
-		if !s.HasKey(key) {
+		if !s.hasKey(key) {
 			code("key_missing").warnf(ctx, "rule %d excepts the key %s, which does not exist; check its spelling", added.ID, key)
 		}
 	}
@@ -37,7 +37,7 @@ func AddedRule(ctx context.Context, s State, added *access.Rule) {
 	}
 	var missing []string
 	for _, zone := range added.Apexes() {
-		if !s.HasZone(zone) {
+		if !s.hasZone(zone) {
 			missing = append(missing, zone.String())
 		} else if added.Own {
 			warnLimitedTargets(ctx, s, zone)
@@ -74,7 +74,7 @@ func warnMatchingTokens(ctx context.Context, s State, added *access.Rule) {
 		return
 	}
 	var names []string
-	for _, t := range s.Tokens() {
+	for _, t := range s.tokens() {
 		if t.Role == tokens.Rules && added.NamesToken(t.Name) {
 			names = append(names, t.Name)
 		}
@@ -111,7 +111,7 @@ func warnLimitedRules(ctx context.Context, s State, added *access.Rule) {
 
 // warnLimitedTargets warns of NOTIFY targets of a zone whose key is limited to its own records.
 func warnLimitedTargets(ctx context.Context, s State, apex record.Name) {
-	for _, target := range s.NotifyTargets(apex) {
+	for _, target := range s.notifyTargets(apex) {
 		rules := s.Rules()
 		if i := slices.IndexFunc(rules, func(r *access.Rule) bool { return r.Limits(access.Client{Key: target.Key}, apex) }); i >= 0 {
 			code("secondary_limited").in(apex).warnf(ctx, "%s gets no NOTIFY and cannot transfer the whole zone, "+
@@ -124,11 +124,11 @@ func warnLimitedTargets(ctx context.Context, s State, apex record.Name) {
 // returns "" if the rule has none.
 func Unmatchable(s State, r *access.Rule) string {
 	for _, zone := range r.Apexes() {
-		if mistake := zoneMistake(zone); mistake != "" && !s.HasZone(zone) {
+		if mistake := zoneMistake(zone); mistake != "" && !s.hasZone(zone) {
 			return fmt.Sprintf("rule %d (%s) names a zone that it cannot match: %s", r.ID, strings.Join(r.Allow.Names(), ","), mistake)
 		}
 	}
-	if mistake := unconverted(r.Owner); mistake != "" && !s.HasRecords(r.Owner) {
+	if mistake := unconverted(r.Owner); mistake != "" && !s.hasRecords(r.Owner) {
 		return fmt.Sprintf("rule %d is limited to a name that it cannot match: %s", r.ID, mistake)
 	}
 	return ""

@@ -30,7 +30,7 @@ func (c *Change) mayRemoveParts(before *store.View) bool {
 }
 
 // warnLostParts warns of the connected secondaries that the change leaves incomplete.
-func (c *Change) warnLostParts(ctx context.Context, s Stored) {
+func (c *Change) warnLostParts(ctx context.Context, s State) {
 	if len(c.connected) == 0 {
 		return
 	}
@@ -47,7 +47,7 @@ func (c *Change) warnLostParts(ctx context.Context, s Stored) {
 }
 
 // warnWithdrawals names the secondaries that delete a zone, since it has left their catalog.
-func (c *Change) warnWithdrawals(ctx context.Context, s Stored) {
+func (c *Change) warnWithdrawals(ctx context.Context, s State) {
 	if len(c.members) == 0 {
 		return
 	}
@@ -73,14 +73,14 @@ func (c *Change) noteOrigin(before *store.View, op *record.Op) {
 }
 
 // warnDetachedZones warns about the zones that no longer belong to the catalog of another server.
-func (c *Change) warnDetachedZones(ctx context.Context, s Stored) {
+func (c *Change) warnDetachedZones(ctx context.Context, s State) {
 	for _, was := range slices.Compact(c.followed) {
 		isFollowed := string(s.View.ZoneSetting(was.catalog, record.ZoneCatalog)) == record.CatalogConsumer
 		if !isFollowed || s.View.ZoneSetting(was.apex, record.ZoneOrigin) != nil {
 			continue
 		}
 
-		if !s.HasZone(was.apex) {
+		if !s.hasZone(was.apex) {
 			code("zone_returns").in(was.apex).warnf(ctx,
 				"%s returns within seconds if the catalog %s still lists it; remove it at the primary", was.apex, was.catalog)
 			continue
@@ -90,7 +90,7 @@ func (c *Change) warnDetachedZones(ctx context.Context, s Stored) {
 		if len(s.Access.At(s.View).TransferRules(s.View, was.apex)) > 0 {
 			supplied = notify.Configured(s.View, was.apex).Targets
 		}
-		if cutOff := targetsNotIn(s.NotifyTargets(was.catalog), supplied); len(cutOff) > 0 {
+		if cutOff := targetsNotIn(s.notifyTargets(was.catalog), supplied); len(cutOff) > 0 {
 			code("leaves_secondaries").in(was.apex).warnf(ctx,
 				"%s loses the NOTIFY targets and the access rules of the catalog %s, so these secondaries may keep old records: %s; "+
 					"give the zone its own notify= and rule for transfers", was.apex, was.catalog, listSome(cutOff))
@@ -104,7 +104,7 @@ func removesView(op *record.Op) bool {
 }
 
 // warnLostViews warns about the secondaries that no longer get the view that they have transferred.
-func (c *Change) warnLostViews(ctx context.Context, s Stored) {
+func (c *Change) warnLostViews(ctx context.Context, s State) {
 	for _, name := range c.removedViews {
 		for _, r := range s.Rules() {
 			if r.View == name {

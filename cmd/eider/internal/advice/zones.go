@@ -27,14 +27,14 @@ func rulesWrittenBy(ops []record.Op) (written []ruleChange) {
 	return written
 }
 
-// ChangedZones warns about ops that create or delete zones, or change their settings.
-func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
+// warnChangedZones warns about ops that create or delete zones, or change their settings.
+func warnChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
 	if status == record.Refused || status == record.NotFound {
 		return
 	}
 	for _, key := range zoneconfig.ReferencedKeys(ops) {
 		switch err := tsig.CheckName(key); {
-		case s.HasKey(key):
+		case s.hasKey(key):
 		case err != nil:
 			code("key_missing").warnf(ctx, "transfers and notifications will fail: %v", err)
 		case strings.Contains(key.String(), "#"):
@@ -44,7 +44,7 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 				key, suggest.Command("eider key add %v", key))
 		}
 	}
-	earlier := sync.OnceValue(func() []*access.Rule { return earlierRules{s, rulesWrittenBy(ops)}.Rules() })
+	earlier := sync.OnceValue(func() []*access.Rule { return s.without(rulesWrittenBy(ops)).Rules() })
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
@@ -53,10 +53,9 @@ func ChangedZones(ctx context.Context, s State, ops []record.Op, status record.S
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
-			if s.Level() < record.DormantGrantsLevel {
+			if s.level() < record.DormantGrantsLevel {
 				warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
 			}
-			warnNotRestorable(ctx, s, op.Owner)
 		case op.IsZoneSetting(record.ZoneNotify):
 			warnLimitedTargets(ctx, s, op.Owner)
 		}
@@ -79,7 +78,7 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 			"zone %s is classless (RFC 2317): resolvers find its records only through CNAME records in %s; "+
 				"in a private network, create the zone of %s instead", apex, apex.Parent(), network)
 	}
-	for _, problem := range s.DelegationProblems(apex) {
+	for _, problem := range s.delegationProblems(apex) {
 		problem.hintf(ctx, "zone %s is not ready yet: %s", apex, problem.text)
 	}
 }
@@ -103,19 +102,8 @@ func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, 
 	}
 }
 
-// warnNotRestorable warns if the cluster is being upgraded from a release that does not retain
-// deleted zones.
-func warnNotRestorable(ctx context.Context, s State, apex record.Name) {
-	undelete := record.Change{Ops: []record.Op{record.UndeleteZoneOp(apex, 0)}}
-	encoded, err := undelete.AppendBinary(nil)
-	if level := s.Level(); err == nil && level > 0 && level < record.Level(encoded) {
-		code("not_restorable").in(apex).hintf(ctx, "%s cannot be restored, because deleted zones are not kept during an upgrade; "+
-			"to save a zone before you delete it: eider zone dump ZONE", apex.WithoutDot())
-	}
-}
-
 // hintJournalLimits names the limits of a journal if one that the change has not set may drop changes first.
-func (c *Change) hintJournalLimits(ctx context.Context, s Stored) {
+func (c *Change) hintJournalLimits(ctx context.Context, s State) {
 	for i := range c.ops {
 		if !c.ops[i].IsZoneSetting(record.ZoneJournal) {
 			continue
@@ -136,10 +124,10 @@ type notifyList struct {
 
 // warnReplaced warns if a change adds targets and removes others: its author may have meant to extend
 // the list. It also warns if all members of a catalog lose theirs.
-func (l notifyList) warnReplaced(ctx context.Context, s Stored) {
-	current := s.NotifyTargets(l.apex)
+func (l notifyList) warnReplaced(ctx context.Context, s State) {
+	current := s.notifyTargets(l.apex)
 	isEmptiedCatalog := len(current) == 0 && record.Feed(s.View.ZoneSetting(l.apex, record.ZoneFeed)).Notifies()
-	isDisconnected := func(to notify.Target) bool { return to.Key != "" && !s.HasKey(to.Key) }
+	isDisconnected := func(to notify.Target) bool { return to.Key != "" && !s.hasKey(to.Key) }
 	before := slices.DeleteFunc(slices.Clone(l.targets), isDisconnected)
 	if removed := targetsNotIn(before, current); len(removed) > 0 && (isEmptiedCatalog || len(targetsNotIn(current, l.targets)) > 0) {
 		code("notify_replaced").in(l.apex).warnf(ctx,

@@ -58,7 +58,7 @@ func declareTargets() *slots.List[target] {
 	list := slots.Declare(slots.List[target]{
 		Kind: slots.Kind{
 			Name: "alert target", Plural: "alert targets", First: record.SettingAlert, Limit: record.MaxAlertTargets,
-			Counter: slots.Counter{Setting: record.SettingAlerts, Lists: 1}, Level: record.AlertsLevel, Restore: slots.AfterZones,
+			Counter: slots.Counter{Setting: record.SettingAlerts, Lists: 1}, Restore: slots.AfterZones,
 		},
 		Key: func(t target) string { return t.ID },
 		Describe: func(label string, t target) string {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"text/tabwriter"
 	"time"
@@ -201,8 +200,7 @@ func removeNode(ctx context.Context, c *cli.Context, node *client.Client, id str
 	return err
 }
 
-// previewRemoval prints what removeNode would do. It is an operation of its own, since an older node
-// would ignore a parameter, and remove the member.
+// previewRemoval prints what removeNode would do.
 func previewRemoval(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
 	members, err := node.Members(ctx)
 	if err != nil {
@@ -212,10 +210,6 @@ func previewRemoval(ctx context.Context, c *cli.Context, node *client.Client, id
 	advice := revocationAdvice(ctx, node, id)
 
 	preview, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: "check-remove", ID: id})
-	var refusal *client.RequestError
-	if errors.As(err, &refusal) && refusal.Status == http.StatusNotFound {
-		return errors.New("--dry-run: " + output.OldNodeMessage)
-	}
 	if err != nil {
 		return err
 	}
@@ -241,7 +235,7 @@ func previewRemoval(ctx context.Context, c *cli.Context, node *client.Client, id
 func revocationAdvice(ctx context.Context, node *client.Client, id string) string {
 	ctx, cancel := context.WithTimeout(ctx, connect.ProbeTimeout)
 	defer cancel()
-	recorded, _ := client.RouteNodeCertificates.Call(ctx, node, nil, client.NoBody{}) // older releases lack the route
+	recorded, _ := client.RouteNodeCertificates.Call(ctx, node, nil, client.NoBody{}) // the advice is optional
 	if !slices.ContainsFunc(recorded, func(c client.NodeCertificate) bool { return c.Node == id && !c.IsRevoked() }) {
 		return ""
 	}

@@ -3,9 +3,7 @@ package clustercmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -38,10 +36,7 @@ func upgradeCluster(ctx context.Context, c *cli.Context, node *client.Client, fi
 	}
 
 	done, err := node.ChangeMembers(ctx, cluster.MemberOp{Kind: cluster.MemberUpgrade})
-	var answer *client.RequestError
 	switch {
-	case errors.As(err, &answer) && answer.Status == http.StatusNotFound:
-		return errors.New("the connected node runs an older release; finish the upgrade once every node runs the new one")
 	case err != nil:
 		return err
 	case done.Index != 0:

@@ -20,7 +20,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // Local returns a command that runs without a node or connects to one itself. Its errors
@@ -129,16 +128,16 @@ func Help(text string, lines ...string) string {
 	return text + "\n\nExamples:\n   " + strings.Join(lines, "\n   ")
 }
 
-// addDryRun adds --dry-run to a command, for nodes with at least that feature level. The command
+// addDryRun adds --dry-run to a command. The command
 // needs no code for it: it connects to a sandbox, and the effect is printed after the usual output.
-func addDryRun(cmd *cli.Command, level uint16) {
+func addDryRun(cmd *cli.Command) {
 	cmd.Flags = slices.Insert(cmd.Flags, 0, option.BoolFlag(option.DryRun, "show the result and the differences without changing anything"))
 	action := cmd.Action
 	cmd.Action = func(c *cli.Context) error {
 		if !c.Bool(option.DryRun) {
 			return action(c)
 		}
-		request := &connect.SandboxRequest{MinLevel: level}
+		request := &connect.SandboxRequest{}
 		c.Context = connect.WithSandbox(output.WithDryRun(c.Context), request)
 		err := action(c)
 		if request.Opened == nil {
@@ -200,10 +199,10 @@ func (k Kind) applyTo(cmd *cli.Command) {
 	case ChangesZones:
 		addYes(cmd)
 		addReason(cmd)
-		addDryRun(cmd, 0)
+		addDryRun(cmd)
 	case ChangesAccess:
 		addYes(cmd)
 		addReason(cmd)
-		addDryRun(cmd, record.AccessSandboxLevel)
+		addDryRun(cmd)
 	}
 }

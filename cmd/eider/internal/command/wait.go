@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -36,15 +35,10 @@ func WaitForSecondaries(c *cli.Context, node *client.Client, zones ...output.Zon
 	var lacking []string
 	unawaited := map[string]bool{}
 	hadNobody := len(zones) > 0
-	maxZones := len(zones)
 	for len(zones) > 0 {
-		count := countForOneRequest(zones[:min(len(zones), maxZones)])
+		count := countForOneRequest(zones)
 		done, err := awaitZones(ctx, node, zones[:count], max(time.Until(end), 0))
-		refusal, isRefused := errors.AsType[*client.RequestError](err)
 		switch {
-		case count > 1 && isRefused && refusal.Status == http.StatusNotFound: // the node may run an older release
-			maxZones = 1
-			continue
 		case err != nil:
 			return fmt.Errorf("the change succeeded, but the state of the secondaries is unknown: %w", err)
 		case done.Error != "":

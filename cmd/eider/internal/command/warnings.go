@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
@@ -33,14 +32,5 @@ func printCollected(ctx context.Context, c *cli.Context) {
 	}
 	for _, text := range hints {
 		output.Notice(c, "%s", text)
-	}
-}
-
-// WarnForOlderNode calls warn after a change, unless the node has sent the warnings itself.
-func WarnForOlderNode(ctx context.Context, c *cli.Context, node *client.Client, warn func(advice.State)) {
-	if !operator.WarningsOf(ctx).FromNode() {
-		reading, cancel := connect.HintContext(c)
-		defer cancel()
-		warn(advice.OlderNode(reading, node))
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/store/record"
 )
 
 type noContextNoticeKey struct{}
@@ -23,7 +22,6 @@ func WithoutContextNotice(ctx context.Context) context.Context {
 // printTargetNotices prints what the command line does not show about a connection. node is nil if
 // the connection has failed.
 func printTargetNotices(c *cli.Context, t *Target, node *client.Client) {
-	warnIgnoredReason(c, node)
 	warnExpiringCertificate(c, node)
 
 	usesImplicitContext := t.context != nil && t.context.isImplicit
@@ -45,18 +43,6 @@ func printTargetNotices(c *cli.Context, t *Target, node *client.Client) {
 			"to use the token, select an operator_loc with a context or --ca")
 	case os.Getenv(option.CertVariable) != "":
 		output.NoticeOnce(c, "warning: $"+option.TokenVariable+" is ignored, because $"+option.CertVariable+" is set")
-	}
-}
-
-// warnIgnoredReason warns if a node is too old for --reason.
-func warnIgnoredReason(c *cli.Context, node *client.Client) {
-	if node == nil || c.String(option.Reason) == "" {
-		return
-	}
-	ctx, cancel := HintContext(c)
-	defer cancel()
-	if status, err := node.Status(ctx); err == nil && status.Level < record.EventLevel {
-		output.NoticeOnce(c, "node "+status.ID+" runs an older release, which may ignore --reason")
 	}
 }
 

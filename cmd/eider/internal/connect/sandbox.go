@@ -2,19 +2,16 @@ package connect
 
 import (
 	"context"
-	"errors"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
 )
 
 // SandboxRequest makes a command connect to a sandbox of the node instead of the node itself.
 type SandboxRequest struct {
-	MinLevel uint16          // the feature level that the node must support; 0: any
-	Opened   *client.Sandbox // nil until the command connects; the requester closes it
+	Opened *client.Sandbox // nil until the command connects; the requester closes it
 }
 
 type sandboxKey struct{}
@@ -29,13 +26,6 @@ func WithSandbox(ctx context.Context, r *SandboxRequest) context.Context {
 func (r *SandboxRequest) enter(c *cli.Context, node *client.Client) (_ *client.Client, err error) {
 	ctx, cancel := context.WithTimeout(c.Context, max(c.Duration("timeout"), option.DefaultTimeout))
 	defer cancel()
-
-	if r.MinLevel > 0 {
-		if status, err := node.Status(ctx); err == nil && status.Level < r.MinLevel {
-			node.Close()
-			return nil, errors.New("--dry-run: " + output.OldNodeMessage)
-		}
-	}
 
 	if r.Opened, err = node.OpenSandbox(ctx); err != nil {
 		node.Close()

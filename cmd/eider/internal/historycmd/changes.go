@@ -70,7 +70,6 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 	switch {
 	case err != nil:
 	case f.All:
-		warnNoEvents(ctx, c, node)
 		if listed == f.Limit && listed > 0 && !c.IsSet("limit") {
 			output.Notice(c, "these are only the newest entries; add --since 7d or --limit 0 for earlier ones")
 		}
@@ -150,11 +149,4 @@ func hasEvents(ctx context.Context, node *client.Client, f history.Filter) bool 
 		return nil
 	})
 	return errors.Is(err, errEventFound)
-}
-
-// warnNoEvents explains why --all adds nothing below record.EventLevel.
-func warnNoEvents(ctx context.Context, c *cli.Context, node *client.Client) {
-	if status, err := node.Status(ctx); err == nil && status.ClusterLevel < record.EventLevel {
-		output.Notice(c, "--all: the cluster records only changes of records until its upgrade to this release is finished")
-	}
 }

@@ -126,10 +126,6 @@ func Changed(c *cli.Context, done client.Changed, err error) error {
 	return nil
 }
 
-// OldNodeMessage is the reason of a refusal if the node lacks a feature.
-const OldNodeMessage = "the connected node runs an older release that does not support this; " +
-	"connect to an upgraded node. Nothing was changed"
-
 // Result prints the result of a change, without --json as text. It returns an error if the
 // change failed.
 func Result(c *cli.Context, a Answer, text string) error {

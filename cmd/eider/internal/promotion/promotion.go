@@ -77,8 +77,7 @@ type promotion struct {
 	promoted Zones    // by this run
 	unserved []string // see Result
 
-	silence    error // of the first query that the old server has not answered
-	marksZones bool  // the cluster has reached record.MigratedLevel
+	silence error // of the first query that the old server has not answered
 
 	warnedKeys map[record.Name]bool // TSIG keys that could not be read, and have caused a warning
 }
@@ -167,12 +166,6 @@ func (p *promotion) prepare(ctx context.Context) error {
 		return err
 	}
 	p.addMissingZones()
-
-	level, err := p.node.FeatureLevel(ctx)
-	if err != nil {
-		return err
-	}
-	p.marksZones = level >= record.MigratedLevel
 
 	if len(p.zones.With(Ready)) == 0 || p.opts.DryRun {
 		return nil
@@ -587,9 +580,7 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 	if z.settings["catalog"] != "" { // only a secondary zone can be a consumer; its members stay
 		ops = append(ops, record.DeleteZoneSettingOp(z.apex, record.ZoneCatalog))
 	}
-	if p.marksZones {
-		ops = append(ops, takeover.MarkMigrated(z.apex, p.from))
-	}
+	ops = append(ops, takeover.MarkMigrated(z.apex, p.from))
 
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{

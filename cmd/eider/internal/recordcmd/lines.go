@@ -24,11 +24,8 @@ func inTransaction(marks operator.ChangeOptions, lines []string) []string {
 // printAnswer prints the answer to a line, and returns an error if the change failed.
 func printAnswer(c *cli.Context, reply string) error {
 	a := output.ParseAnswer(reply)
-	switch {
-	case a.Status == "NOT-FOUND" && a.Reason == "":
+	if a.Status == "NOT-FOUND" && a.Reason == "" {
 		a.Reason = "no such record; `eider record list NAME` lists the existing ones"
-	case client.IsUnsupportedLine(a.Reason):
-		a.Reason = output.OldNodeMessage
 	}
 	return output.Result(c, a, reply)
 }

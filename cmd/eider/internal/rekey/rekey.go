@@ -26,7 +26,6 @@ import (
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cmd/eider/internal/nodefiles"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -134,9 +133,6 @@ func (r *rekey) checkHost(nodeErr error, isFinish bool) error {
 	}
 	if !isFinish && !r.canInvite() {
 		return r.singleSteps("invitations need relative paths in secret_file and tls.ca_file; change them on all hosts")
-	}
-	if r.self.ClusterLevel < record.RekeyLevel {
-		return r.singleSteps("a rekey needs a finished upgrade; see `eider cluster upgrade`")
 	}
 	return nil
 }

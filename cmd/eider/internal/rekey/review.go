@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -58,10 +57,6 @@ func (r *rekey) review(ctx context.Context, replacedSince time.Time) (*Review, e
 
 // keyReplacements returns the commands that replace the encrypted values which the thief has.
 func (r *rekey) keyReplacements(ctx context.Context) (lines []string, _ error) {
-	if r.self.ClusterLevel < record.StolenKeysLevel {
-		return r.allKeyReplacements(ctx)
-	}
-
 	stolen, err := client.RouteStolenKeys.Call(ctx, r.node, nil, client.NoBody{})
 	if err != nil {
 		return nil, err
@@ -126,11 +121,7 @@ func (r *rekey) allKeyReplacements(ctx context.Context) (lines []string, _ error
 		}
 	}
 
-	var targets []client.AlertTarget
-	var targetsErr error
-	if r.self.ClusterLevel >= record.AlertsLevel {
-		targets, targetsErr = client.RouteAlertTargets.Call(ctx, r.node, nil, client.NoBody{})
-	}
+	targets, targetsErr := client.RouteAlertTargets.Call(ctx, r.node, nil, client.NoBody{})
 	for _, t := range targets {
 		lines = append(lines, alerts.Replacement(t.ID, t.Host))
 	}

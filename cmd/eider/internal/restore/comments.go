@@ -17,7 +17,7 @@ func (s *attributeSteps) restoreComments(ctx context.Context) error {
 	queue := s.newQueue()
 	for _, zone := range s.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		ops, err := s.commentOps(ctx, zone, s.currentZones[zone.Apex.Lower()] != nil && s.level >= record.CommentsLevel)
+		ops, err := s.commentOps(ctx, zone, s.currentZones[zone.Apex.Lower()] != nil)
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
@@ -75,7 +75,7 @@ func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
 func (s *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
 	isReversePTR := set.Type == record.TypePTR && zonefile.IsReverse(zone.Apex)
-	if s.level < record.AttributesLevel || !isReversePTR || !s.restoresOwnership(zone) {
+	if !isReversePTR || !s.restoresOwnership(zone) {
 		return nil
 	}
 

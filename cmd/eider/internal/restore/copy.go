@@ -26,11 +26,11 @@ func (z *savedZone) isCopy() bool { return !z.Apex.Equal(z.originalName) }
 func (s *source) isCopying() bool { return len(s.zones) == 1 && s.zones[0].isCopy() }
 
 // reverseSetting returns the value of record.ZoneReverse for a zone whose original has saved.
-func (t *target) reverseSetting(zone *savedZone, saved []byte) []byte {
+func reverseSetting(zone *savedZone, saved []byte) []byte {
 	switch {
 	case !zone.isCopy() && string(saved) != reverse.Exclude:
 		return saved
-	case t.level < reverse.ExcludeLevel || zonefile.IsReverse(zone.Apex):
+	case zonefile.IsReverse(zone.Apex):
 		return nil
 	}
 	return []byte(reverse.Exclude)
@@ -65,11 +65,6 @@ func (s *accessSteps) warnOfLongNames(zone *savedZone) {
 // cluster, or those of the backup if it is public now. Rules that already restrict the new name apply instead.
 func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
 	s.warnOfLongNames(zone)
-	if s.level == record.OwnerLevel && !zonefile.IsReverse(zone.Apex) {
-		s.out.Noticef("restore: warning: zones with reverse=auto will use the addresses of %s; "+
-			"to prevent this, finish the upgrade and run: %s",
-			zone.Apex, suggest.Command("eider zone set %v reverse=%v", zone.Apex, reverse.Exclude))
-	}
 
 	original := *zone
 	original.Apex = zone.originalName

@@ -251,9 +251,6 @@ func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyIn
 // findForeignKeys keeps the working keys that the node refuses to replace: a backup can also
 // contain keys from an earlier restore of another cluster, which had a different secret.
 func (c *keyChecks) findForeignKeys(ctx context.Context, current *store.View) error {
-	if c.level < record.PreviewLevel {
-		return nil
-	}
 	replacements := access.KeyReplacements(current, c.view)
 	for _, name := range slices.Sorted(maps.Keys(replacements)) {
 		err := c.retryWithoutLeader(ctx, func() error {

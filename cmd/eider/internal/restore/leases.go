@@ -148,7 +148,7 @@ type recordID struct {
 
 // recordIDOf returns the ID of a record with the data of its saved ownership, whose case a load
 // restores.
-func recordIDOf(rec *OwnedRecord, saved record.Claim) recordID {
+func recordIDOf(rec *ownedRecord, saved record.Claim) recordID {
 	return recordID{rec.Zone.Lower(), rrsetID{rec.Name.Lower(), rec.Type}, string(saved.RData)}
 }
 
@@ -167,7 +167,7 @@ func (s *attributeSteps) findLeaseEnds(ctx context.Context) error {
 			return err
 		}
 		permanent := 0
-		err = s.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
+		err = s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Claim) {
 			switch {
 			case saved.Expires == 0:
 			case rec.Expires == 0 && saved.Owner == rec.Owner && !isUnfinished:
@@ -221,7 +221,7 @@ func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
 // the same change. Otherwise, a repeated restore could not tell them from records that a user has
 // made permanent. If the ops do not fit, it leaves the further records to addDeferredLeases.
 func (s *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
-	if s.level < record.AttributesLevel || !s.hasLeases(zone) {
+	if !s.hasLeases(zone) {
 		return nil
 	}
 	if s.currentGuard(zone) != "" && !s.maySetGuards() {

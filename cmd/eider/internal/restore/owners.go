@@ -6,11 +6,9 @@ import (
 	"iter"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // restoresOwnership reports whether a zone gets owners and leases. A copy gets none, since the
@@ -20,17 +18,15 @@ func (s *attributeSteps) restoresOwnership(zone *savedZone) bool {
 }
 
 // restoreOwners gives the restored records the owners and leases that they have in the backup.
-func (s *attributeSteps) restoreOwners(ctx context.Context) (err error) {
+func (s *attributeSteps) restoreOwners(ctx context.Context) error {
 	s.discardCurrent() // the zones have changed, and the node must have applied that
 	if _, err := s.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
 		return err
 	}
 
-	var counts []client.OwnerCount
-	if s.level >= record.OwnerLevel {
-		if counts, err = s.node.Owners(ctx, ""); err != nil {
-			return err
-		}
+	counts, err := s.node.Owners(ctx, "")
+	if err != nil {
+		return err
 	}
 	hasOwnerships := map[record.Name]bool{}
 	for _, count := range counts {
@@ -104,11 +100,7 @@ func (s *attributeSteps) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 
 // eachSavedRecord calls fn for each current record of a zone that the backup has, with its
 // ownership in the backup. Others were added since, for example by reverse=auto or a DHCP server.
-func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *OwnedRecord, saved record.Claim)) error {
-	if s.level < record.AttributesLevel {
-		return s.eachSavedServedRecord(ctx, zone, fn)
-	}
-
+func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *ownedRecord, saved record.Claim)) error {
 	current, err := s.currentState(ctx)
 	if err != nil {
 		return err
@@ -128,39 +120,23 @@ func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
-				fn(&OwnedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
+				fn(&ownedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
 			}
 		}
 	}
 	return nil
 }
 
-// eachSavedServedRecord is eachSavedRecord for clusters in which disabled records have no owners.
-func (s *attributeSteps) eachSavedServedRecord(ctx context.Context, zone *savedZone, fn func(*OwnedRecord, record.Claim)) error {
-	_, err := s.node.Records(ctx, client.Filter{Zone: zone.Apex}, func(rec history.Record) error {
-		name := zonefile.QuoteArgs([]string{rec.Owner})[0] // a # at its start would be a comment
-		rr, err := zonefile.ParseRR(name+" "+rec.Type+" "+rec.RData, zonefile.LineOptions{})
-		if err != nil {
-			return nil //nolint:nilerr // a record that was loaded leniently cannot be added again
-		}
-		if saved, ok := s.savedOwnership(zone, rr.Owner, rr.Type, rr.Data); ok {
-			fn(&OwnedRecord{zone.Apex, rr.Owner, rr.Type, rec.TTL, ListedOwnership(&rec, rr.Data)}, saved)
-		}
-		return nil
-	})
-	return err
-}
-
 // restoreZoneOwners changes the owners and leases of a zone that differ from the backup. It
 // shortens no lease. A lease that has ended since the backup ends again after the grace period.
 func (s *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone, queue *changeQueue) error {
 	what := "owners and leases of zone " + zone.Apex.String()
-	changes := NewOwnershipChanges(s.level, s.clocks.Now().Earliest)
-	err := s.eachSavedRecord(ctx, zone, func(rec *OwnedRecord, saved record.Claim) {
+	changes := ownershipChanges{}
+	err := s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Claim) {
 		if end, ok := s.leaseEnds[recordIDOf(rec, saved)]; ok {
 			saved.Expires = max(end, rec.Expires)
 		}
-		changes.Add(rec, saved)
+		changes.add(rec, saved)
 	})
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -171,9 +147,6 @@ func (s *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone,
 		if err := queue.add(ctx, what, change); err != nil {
 			return err
 		}
-	}
-	if changes.err != nil {
-		return fmt.Errorf("%s: %w", what, changes.err)
 	}
 	return nil
 }

@@ -1,9 +1,7 @@
 package restore
 
 import (
-	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -32,43 +30,41 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 	}
 
 	for _, tt := range tests {
-		for _, level := range []uint16{record.OwnerLevel, record.LatestLevel()} {
-			t.Run(fmt.Sprintf("%s at level %d", tt.rule, level), func(t *testing.T) {
-				st := storetest.NewAt(t, level)
-				st.LoadText(zoneText)
-				propose := func(changes []record.Change) ([]record.Result, error) {
-					for i, c := range changes {
-						c.Ops = append(c.Ops, operator.ChangeOptions{Force: true}.Ops()...)
-						changes[i], _ = c.AtLevel(level)
-					}
-					return st.Apply(changes...), nil
+		t.Run(tt.rule, func(t *testing.T) {
+			st := storetest.New(t)
+			st.LoadText(zoneText)
+			propose := func(changes []record.Change) []record.Result {
+				for i, c := range changes {
+					c.Ops = append(c.Ops, operator.ChangeOptions{Force: true}.Ops()...)
+					changes[i], _ = c.AtLevel(record.LatestLevel())
 				}
+				return st.Apply(changes...)
+			}
 
-				op := storetest.Op(t, record.OpAdd, "a.example.org. 60 A 192.0.2.1")
-				add := record.Change{Ops: []record.Op{op}}
-				writer := record.Writer{ID: tt.current.Owner}
-				if tt.current.Expires != 0 {
-					writer.Start = now
-					writer.Lease = uint32(tt.current.Expires - now)
-				}
+			op := storetest.Op(t, record.OpAdd, "a.example.org. 60 A 192.0.2.1")
+			add := record.Change{Ops: []record.Op{op}}
+			writer := record.Writer{ID: tt.current.Owner}
+			if tt.current.Expires != 0 {
+				writer.Start = now
+				writer.Lease = uint32(tt.current.Expires - now)
+			}
 
-				add.SetWriter(writer)
-				results, _ := propose([]record.Change{add})
-				require.Equal(t, record.OK, results[0].Status)
+			add.SetWriter(writer)
+			results := propose([]record.Change{add})
+			require.Equal(t, record.OK, results[0].Status)
 
-				tt.current.RData = op.Data[0]
-				tt.saved.RData = op.Data[0]
-				changes := NewOwnershipChanges(level, time.Unix(now, 0))
-				changes.Add(&OwnedRecord{Zone: apex, Name: op.Owner, Type: op.Type, TTL: op.TTL, Claim: tt.current}, tt.saved)
+			tt.current.RData = op.Data[0]
+			tt.saved.RData = op.Data[0]
+			changes := ownershipChanges{}
+			changes.add(&ownedRecord{Zone: apex, Name: op.Owner, Type: op.Type, Claim: tt.current}, tt.saved)
 
-				require.NoError(t, changes.Apply(propose))
+			propose(changes.list())
 
-				view := st.View()
-				defer view.Close()
-				got := view.ClaimsOf(apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
-				assert.Equal(t, tt.want.Owner, got.Owner)
-				assert.Equal(t, tt.want.Expires, got.Expires)
-			})
-		}
+			view := st.View()
+			defer view.Close()
+			got := view.ClaimsOf(apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
+			assert.Equal(t, tt.want.Owner, got.Owner)
+			assert.Equal(t, tt.want.Expires, got.Expires)
+		})
 	}
 }

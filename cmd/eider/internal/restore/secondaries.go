@@ -118,7 +118,7 @@ func (s *zoneSteps) warnEarlierSerials(ctx context.Context) error {
 // For an existing one, the cluster knows better what the secondaries have.
 func (s *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
 	value := s.setting(zone, record.ZoneUsedSerial)
-	if value == nil || s.level < record.UsedSerialLevel || s.hasRecordsHere(zone) {
+	if value == nil || s.hasRecordsHere(zone) {
 		return nil
 	}
 	return []record.Op{record.SetZoneSettingOp(zone.Apex, record.ZoneUsedSerial, value)}
@@ -130,7 +130,7 @@ func (s *zoneSteps) usedSerialOps(zone *savedZone) []record.Op {
 func (s *zoneSteps) comparisonOps(zone *savedZone) []record.Op {
 	here := s.currentZones[zone.Apex.Lower()]
 	wasServed := s.isSameCluster && here != nil && !here.awaitsTransfer
-	if wasServed || s.isTest || s.level < record.UsedSerialLevel {
+	if wasServed || s.isTest {
 		return nil
 	}
 	if s.setting(zone, record.ZoneSecondary) == nil || s.hasOwnSerials(zone) {
@@ -196,10 +196,7 @@ func (s *zoneSteps) mayHaveUnknownCopies(zone *savedZone) bool {
 // Its staleSerial alone does not suffice: after the backup, a serial policy or a release may have raised the
 // serial of the copies so far that they take it for a later one.
 func (s *zoneSteps) holdDuringRestore(zone *savedZone) []record.Op {
-	if s.level < record.ConnectionLevel || s.opts.DryRun {
-		return nil
-	}
-	if !s.isCatalogProducer(zone) || !s.mayHaveUnknownCopies(zone) {
+	if s.opts.DryRun || !s.isCatalogProducer(zone) || !s.mayHaveUnknownCopies(zone) {
 		return nil
 	}
 	return zoneconfig.HoldCatalog(zone.Apex)

@@ -25,7 +25,7 @@ func (c *keyChecks) checkSecrets(ctx context.Context) error {
 
 	st, err := c.node.Cluster(ctx)
 	at := slices.IndexFunc(st.Nodes, func(n monitor.NodeStatus) bool { return n.ID == st.Asked })
-	if err != nil || at < 0 || st.Nodes[at].Level < record.ReencryptLevel {
+	if err != nil || at < 0 {
 		return err
 	}
 

@@ -148,11 +148,6 @@ func (s *zoneSteps) publishCatalogs(ctx context.Context) error {
 			s.warnHeld(zone.Apex, check)
 		}
 
-		if len(check.obstacles) > 0 && s.level < record.ConnectionLevel { // only its staleSerial can hold it back
-			s.printCatalog(ctx, zone)
-			continue
-		}
-
 		now, err := s.node.Zone(ctx, zone.Apex)
 		if err != nil {
 			return err

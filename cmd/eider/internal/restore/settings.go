@@ -71,8 +71,8 @@ func (s *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 		value = secondary.Restored(value)
 		return value, value != nil && !s.keepsContent(zone) && !zone.isFollowing
 	case record.ZoneProvenServers: // of an existing zone, the cluster knows the secondaries better
-		return value, value != nil && s.level >= record.Level13 && !s.hasRecordsHere(zone)
-	case record.ZoneGuard: // older clusters do not support guards; for tokens, see reportGuards
+		return value, value != nil && !s.hasRecordsHere(zone)
+	case record.ZoneGuard: // for tokens, see reportGuards
 		hasGuard := value != nil || s.currentGuard(zone) != ""
 		return value, hasGuard && s.maySetGuards()
 	}

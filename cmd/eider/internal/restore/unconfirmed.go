@@ -2,13 +2,10 @@ package restore
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -17,10 +14,6 @@ import (
 // warnPendingChanges warns of unconfirmed changes of the zones to restore.
 func (cs *clusterSteps) warnPendingChanges(ctx context.Context) error {
 	pending, err := cs.node.UnconfirmedChanges(ctx)
-	var refused *client.RequestError
-	if errors.As(err, &refused) && refused.Status == http.StatusNotFound { // older nodes have no unconfirmed changes
-		return nil
-	}
 	for _, change := range pending {
 		zones := slices.DeleteFunc(change.Zones, func(zone string) bool {
 			apex, _ := record.ParseName(zone) // was formatted from a name

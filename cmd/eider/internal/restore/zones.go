@@ -46,10 +46,10 @@ func (insp *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 
 	switch {
 	case n == record.ZoneReverse:
-		return insp.reverseSetting(zone, value)
+		return reverseSetting(zone, value)
 	case insp.staysPrimary[zone.Apex.Lower()] && isOfSecondaryZone(n):
 		return nil
-	case zone.isCopy() && n == record.ZoneFeed && insp.level >= record.CatalogFeedLevel:
+	case zone.isCopy() && n == record.ZoneFeed:
 		return []byte(record.FeedOff)
 	case zone.isCopy() && n == record.ZoneNotify:
 		off, _ := notify.Setting{Off: true}.Encode() // it has no values that could fail

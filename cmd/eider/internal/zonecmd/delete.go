@@ -55,9 +55,5 @@ func parseUndelete(c *cli.Context) (op record.Op, err error) {
 }
 
 func undeleteZone(ctx context.Context, c *cli.Context, node *client.Client, op record.Op) error {
-	err := proposeZoneChange(ctx, c, node, []record.Op{op})
-	if client.IsUnsupportedChange(err) {
-		return fmt.Errorf("%w: the connected node runs an older release that cannot restore zones; upgrade it first", err)
-	}
-	return err
+	return proposeZoneChange(ctx, c, node, []record.Op{op})
 }

@@ -2,7 +2,6 @@ package zonecmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -52,7 +51,7 @@ func releaseCatalog(ctx context.Context, c *cli.Context, node *client.Client, ap
 	case err != nil:
 		return err
 	case found.Catalog == nil:
-		return errors.New(output.OldNodeMessage)
+		return fmt.Errorf("zone %s is not a catalog", apex)
 	case !isHeldBack(found.Catalog):
 		return output.Outcome(c, refreshOutcome{Status: "UNCHANGED", Zone: apex.String()}, "UNCHANGED zone=%s not held back", apex)
 	}

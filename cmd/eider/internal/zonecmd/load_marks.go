@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -18,12 +17,7 @@ import (
 
 // automaticPTRKeeper returns the function for zoneload.Loader.KeepsAutomatic.
 func automaticPTRKeeper(ctx context.Context, node *client.Client) func(record.Name) (bool, error) {
-	featureLevel := sync.OnceValues(func() (uint16, error) { return node.FeatureLevel(ctx) })
 	return func(apex record.Name) (bool, error) {
-		level, err := featureLevel()
-		if err != nil || level < record.KeepGeneratedLevel {
-			return false, err
-		}
 		generated, err := node.GeneratedRecords(ctx, apex)
 		if refused := (*client.RequestError)(nil); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
 			return false, nil

@@ -108,18 +108,8 @@ func (p soaPrimary) startFollowing(ctx context.Context, c *cli.Context, node *cl
 	return err
 }
 
-// listenersToFollow returns the public addresses of all nodes, unless the cluster can still get a
-// leader that would not maintain them.
+// listenersToFollow returns the public addresses of all nodes.
 func listenersToFollow(ctx context.Context, node *client.Client) ([]netip.AddrPort, error) {
-	level, err := node.FeatureLevel(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if level < record.Level11 {
-		return nil, fmt.Errorf("--follow-nodes needs feature level %d, and the cluster is at %d; "+
-			"upgrade all nodes, and run `eider cluster upgrade finish`, or omit the option", record.Level11, level)
-	}
-
 	return queryAddresses(ctx, node, (*monitor.NodeStatus).ClientAddrs, "a public address; set public_addrs in its configuration")
 }
 

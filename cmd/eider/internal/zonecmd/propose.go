@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cmd/eider/internal/advice"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/output"
@@ -58,12 +57,9 @@ func withMemberships(c *cli.Context, node *client.Client, ops []record.Op, zones
 	return zones
 }
 
-// proposeZoneChange is proposeChange for ops that create, delete or configure zones.
+// proposeZoneChange is proposeChange for callers that do not need the status.
 func proposeZoneChange(ctx context.Context, c *cli.Context, node *client.Client, ops []record.Op) error {
-	status, err := proposeChange(ctx, c, node, ops)
-	if err == nil {
-		command.WarnForOlderNode(ctx, c, node, func(s advice.State) { advice.ChangedZones(ctx, s, ops, status) })
-	}
+	_, err := proposeChange(ctx, c, node, ops)
 	return err
 }
 

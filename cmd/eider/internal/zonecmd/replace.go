@@ -137,9 +137,7 @@ func (r *replacement) replace(ctx context.Context, file *zonereplace.File) (out 
 		out.Status = "UNCHANGED"
 		return out, r.finish(c, out) // an earlier run may have ended before the secondaries had the zone
 	case isEdit:
-		if err := plan.AllowOtherChanges(ctx, r.node, r.current); err != nil {
-			return out, err
-		}
+		plan.AllowOtherChanges(r.current)
 		if err := r.confirm(ctx); err != nil {
 			return out, err
 		}

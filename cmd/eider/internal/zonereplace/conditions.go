@@ -1,9 +1,6 @@
 package zonereplace
 
 import (
-	"context"
-
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -11,12 +8,8 @@ import (
 // AllowOtherChanges makes a plan depend only on the RRsets that it writes, so that others may change the rest
 // of the zone. current is the version from which it was computed. Where that is not safe, the plan still
 // depends on the serial.
-func (p Plan) AllowOtherChanges(ctx context.Context, node *client.Client, current *draft.Content) error {
-	level, err := node.FeatureLevel(ctx)
-	if err == nil && level >= record.Level6 { // earlier levels have no precondition on a TTL
-		p.Draft.DiffPre = rrsetConditions(p.Draft.Diff, current)
-	}
-	return err
+func (p Plan) AllowOtherChanges(current *draft.Content) {
+	p.Draft.DiffPre = rrsetConditions(p.Draft.Diff, current)
 }
 
 // rrsetConditions returns one precondition for each RRset that a difference writes: that it is still as in

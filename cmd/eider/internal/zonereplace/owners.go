@@ -9,7 +9,6 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cmd/eider/internal/restore"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -86,17 +85,7 @@ func (r *Replacer) inheritOwnership(ctx context.Context, node *client.Client, d 
 		r.Warnf("the new records of %s inherit no owner or lease, since the replaced ones differ in these; see `eider owner set`",
 			strings.Join(ambiguous, ", "))
 	}
-	if len(ops) == 0 {
-		return nil, nil
-	}
-
-	level, err := node.FeatureLevel(ctx)
-	if err == nil && level < record.AttributesLevel {
-		err = fmt.Errorf("cannot keep the owner or the lease of the changed record %s %s below feature level %d; "+
-			"finish the upgrade first: eider cluster upgrade finish",
-			ops[0].Owner, zonefile.TypeString(ops[0].Type), record.AttributesLevel)
-	}
-	return ops, err
+	return ops, nil
 }
 
 // replacementsWithOwners returns the RRsets of replacementsIn in the order of the zone, with the owners
@@ -118,7 +107,7 @@ func replacementsWithOwners(ctx context.Context, node *client.Client, d *draft.D
 		if len(r.ownerships) == 0 {
 			listed = append(listed, r)
 		}
-		r.ownerships = append(r.ownerships, restore.ListedOwnership(&rec, nil))
+		r.ownerships = append(r.ownerships, rec.Ownership(nil))
 		return nil
 	})
 	return listed, err

@@ -12,7 +12,6 @@ import (
 
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -23,7 +22,6 @@ type Addresses struct {
 	Owned []netip.Addr // served records of the owner
 
 	owner   record.OwnerID
-	maxTTL  uint32
 	others  []netip.Addr // records that the owner leaves alone: those of others, and disabled ones
 	unowned []netip.Addr // those of others that are served, and have neither an owner nor a lease
 	foreign []netip.Addr // those of others that are served, and have another owner, but no lease
@@ -47,7 +45,7 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 		return Addresses{}, err
 	}
 
-	at := Addresses{Name: name, Zone: zone, owner: owner, maxTTL: maxTTLOf(v, owner)}
+	at := Addresses{Name: name, Zone: zone, owner: owner}
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		stored := draft.RRsetIn(v, zone.ID, name, t)
 		ownerships := v.ClaimsOf(zone.Apex, name, t)
@@ -78,16 +76,6 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 		}
 	}
 	return at, nil
-}
-
-// maxTTLOf returns the TTL that the addresses of an owner get.
-func maxTTLOf(v view.Reader, owner record.OwnerID) uint32 {
-	// Below that level, the cluster would refuse the writers that repeat the TTL of release 1.2.0.
-	const releasedHTTPSTTL = 300
-	if owner == record.OwnerHTTPS && slots.IsBelowLevel(v, record.NodesTTLLevel) {
-		return releasedHTTPSTTL
-	}
-	return record.NodesTTL
 }
 
 // HasOthers reports whether the name has addresses besides Owned.
@@ -121,12 +109,12 @@ func without(addrs, omitted []netip.Addr) []netip.Addr {
 }
 
 // ChangeTo returns the change that replaces the owned addresses, and lowers their TTL to
-// that of maxTTLOf. It has no ops if it would have no effect.
+// record.NodesTTL. It has no ops if it would have no effect.
 func (a *Addresses) ChangeTo(wanted []netip.Addr) (c record.Change) {
 	wanted = a.withoutOthers(wanted)
 	for _, set := range a.rrsets {
-		add := record.AddOp("", a.Name, set.t, a.maxTTL)
-		if set.ttl > a.maxTTL && !set.isTTLFixed {
+		add := record.AddOp("", a.Name, set.t, record.NodesTTL)
+		if set.ttl > record.NodesTTL && !set.isTTLFixed {
 			add.Data = rdataOf(set.t, wanted, nil)
 		} else {
 			add.Flags = record.OpKeepTTL

@@ -36,10 +36,8 @@ type nameRig struct {
 
 const allNodes = "1 2 3"
 
-func newNameRig(t *testing.T) *nameRig { return newNameRigAt(t, record.LatestLevel()) }
-
-func newNameRigAt(t *testing.T, level uint16) *nameRig {
-	r := &nameRig{t: t, store: storetest.NewAt(t, level), now: time.Unix(1e9, 0), public: map[string][]netip.AddrPort{}}
+func newNameRig(t *testing.T) *nameRig {
+	r := &nameRig{t: t, store: storetest.New(t), now: time.Unix(1e9, 0), public: map[string][]netip.AddrPort{}}
 	r.store.LoadText("$ORIGIN z.test.\n$TTL 60\n@ SOA ns h 1 1 1 1 1\n@ NS ns\n")
 	for id := range strings.FieldsSeq(allNodes) {
 		r.setAddress(id, "192.0.2."+id)
@@ -232,27 +230,6 @@ func TestAnotherOwnerCannotKeepAFailedNode(t *testing.T) {
 	r.run(30, "")
 	r.want("both have returned", "1 2 3 4 99")
 	assert.NoError(t, r.refusal)
-}
-
-func TestHTTPSNameKeepsItsTTLUntilTheUpgradeIsFinished(t *testing.T) {
-	r := newNameRigAt(t, record.NodesTTLLevel-1)
-	settings, err := clusterconfig.Change(r.store.View(), map[string]string{"https.name": "dns.z.test"}, nil)
-	require.NoError(t, err)
-	r.store.Must(settings.Ops...)
-	r.add(record.OwnerHTTPS, "dns.z.test. 300 A 192.0.2.2")
-
-	steps := []struct {
-		level uint16
-		ttl   uint32
-	}{{level: record.NodesTTLLevel - 1, ttl: 300}, {level: record.NodesTTLLevel, ttl: record.NodesTTL}}
-
-	for _, step := range steps {
-		r.store.RaiseLevel(step.level)
-		r.run(30, "2")
-
-		assert.Equal(t, step.ttl, r.rrset("dns", record.TypeA).TTL, "level %d", step.level)
-		assert.Equal(t, "1 3", r.addresses("dns"), "level %d", step.level)
-	}
 }
 
 func TestNodeThatKeepsCrashingLeaves(t *testing.T) {

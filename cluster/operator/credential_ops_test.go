@@ -14,12 +14,7 @@ import (
 )
 
 // storeNode applies changes directly to a store.
-type storeNode struct {
-	*storetest.Store
-	level uint16
-}
-
-func (n storeNode) ClusterLevel() uint16 { return n.level }
+type storeNode struct{ *storetest.Store }
 
 func (n storeNode) Applied() uint64 { return n.Current().Index }
 
@@ -71,16 +66,11 @@ func independentChanges(t *testing.T) []record.Change {
 
 // Changes with Each have the same outcomes for a caller with a credential, also when repeated.
 func TestIndependentOpsWithCredential(t *testing.T) {
-	t.Run("split", func(t *testing.T) { testIndependentOpsWithCredential(t, record.ConditionalEachLevel-1) })
-	t.Run("whole", func(t *testing.T) { testIndependentOpsWithCredential(t, record.LatestLevel()) })
-}
-
-func testIndependentOpsWithCredential(t *testing.T, level uint16) {
-	plain := storetest.NewAt(t, level)
-	node := storeNode{Store: storetest.NewAt(t, level), level: level}
+	plain := storetest.New(t)
+	node := storeNode{Store: storetest.New(t)}
 	changes := independentChanges(t)
 	for i := range changes {
-		changes[i], _ = changes[i].AtLevel(level)
+		changes[i], _ = changes[i].AtLevel(record.LatestLevel())
 	}
 	want := plain.Apply(changes...)
 
@@ -102,24 +92,22 @@ func testIndependentOpsWithCredential(t *testing.T, level uint16) {
 }
 
 func TestIndependentOpsWithRevokedCredential(t *testing.T) {
-	for _, level := range []uint16{record.ConditionalEachLevel - 1, record.LatestLevel()} {
-		node := storeNode{Store: storetest.NewAt(t, level), level: level}
-		node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
+	node := storeNode{Store: storetest.New(t)}
+	node.Must(record.Op{Kind: record.OpSetting, Type: record.SettingToken, Data: [][]byte{{1}}})
 
-		results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
+	results, err := ProposeAsCaller(node.withToken(t.Context()), node, independentChanges(t))
 
-		assert.ErrorIs(t, err, ErrRevoked, "level %d", level)
-		assert.Equal(t, Failed, OutcomeOf(err), "level %d", level)
-		assert.Empty(t, results, "level %d", level)
-		view := node.View()
-		defer view.Close()
-		assert.Empty(t, slices.Collect(view.Zones()), "level %d", level)
-	}
+	assert.ErrorIs(t, err, ErrRevoked)
+	assert.Equal(t, Failed, OutcomeOf(err))
+	assert.Empty(t, results)
+	view := node.View()
+	defer view.Close()
+	assert.Empty(t, slices.Collect(view.Zones()))
 }
 
 // Lines that arrive together share a serial, also for a caller with a credential.
 func TestIndependentOpsWithCredentialShareASerial(t *testing.T) {
-	node := storeNode{Store: storetest.New(t), level: record.LatestLevel()}
+	node := storeNode{Store: storetest.New(t)}
 	changes := independentChanges(t)
 	second := changes[1].Ops[0]
 	second.Data = [][]byte{{192, 0, 2, 9}}

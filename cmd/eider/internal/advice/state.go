@@ -14,49 +14,59 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Stored is the State in a view of a node.
-type Stored struct {
+// State is the state of a cluster after a change. A method that cannot read it returns the result
+// that causes no warning.
+type State struct {
 	View   *store.View
 	Access *access.Cache // must not be shared between the cluster and a dry run
 	Secret *access.Secret
 	// ListTokens returns the tokens of the cluster.
 	ListTokens func() ([]tokens.Token, error)
 	Proxies    Proxies
+
+	ignoredRules []ruleChange // see without
 }
 
-// Rules implements State.
-func (s Stored) Rules() []*access.Rule { return s.Access.At(s.View).Rules() }
+// without returns the state without the access rules that a change has written.
+func (s State) without(written []ruleChange) State {
+	s.ignoredRules = written
+	return s
+}
 
-// Tokens implements State.
-func (s Stored) Tokens() []tokens.Token {
+// Rules returns the access rules.
+func (s State) Rules() []*access.Rule {
+	rules := s.Access.At(s.View).Rules()
+	if len(s.ignoredRules) == 0 {
+		return rules
+	}
+	return slices.DeleteFunc(slices.Clone(rules), func(r *access.Rule) bool {
+		return slices.ContainsFunc(s.ignoredRules, func(c ruleChange) bool { return c.is != nil && c.is.ID == r.ID })
+	})
+}
+
+func (s State) tokens() []tokens.Token {
 	list, _ := s.ListTokens() // see State
 	return list
 }
 
-// OwnedRecords implements State.
-func (s Stored) OwnedRecords(id record.OwnerID) int { return operator.CountOwned(s.View, id) }
+func (s State) ownedRecords(id record.OwnerID) int { return operator.CountOwned(s.View, id) }
 
-// HasKey implements State.
-func (s Stored) HasKey(name record.Name) bool { return access.HasKey(s.View, name) }
+func (s State) hasKey(name record.Name) bool { return access.HasKey(s.View, name) }
 
-// HasRealm implements State.
-func (s Stored) HasRealm(realm string) bool { return hasRealm(gss.Keytabs(s.View, s.Secret), realm) }
+func (s State) hasRealm(realm string) bool { return hasRealm(gss.Keytabs(s.View, s.Secret), realm) }
 
 func hasRealm(entries []gss.KeytabEntry, realm string) bool {
 	return slices.ContainsFunc(entries, func(e gss.KeytabEntry) bool { return access.Principal(e.Principal).Realm() == realm })
 }
 
-// Level implements State.
-func (s Stored) Level() uint16 { return operator.FeatureLevel(s.View) }
+func (s State) level() uint16 { return operator.FeatureLevel(s.View) }
 
-// HasZone implements State.
-func (s Stored) HasZone(apex record.Name) bool {
+func (s State) hasZone(apex record.Name) bool {
 	_, ok := s.View.FindZone(apex)
 	return ok
 }
 
-// HasRecords implements State.
-func (s Stored) HasRecords(name record.Name) bool {
+func (s State) hasRecords(name record.Name) bool {
 	if zone, ok := s.View.ZoneOf(name); ok {
 		for set := range s.View.RRsets(zone.ID, name) {
 			return set.Owner.In(name)
@@ -65,14 +75,12 @@ func (s Stored) HasRecords(name record.Name) bool {
 	return false
 }
 
-// NotifyTargets implements State.
-func (s Stored) NotifyTargets(apex record.Name) []notify.Target {
+func (s State) notifyTargets(apex record.Name) []notify.Target {
 	setting, _ := notify.Decode(s.View.ZoneSetting(apex, record.ZoneNotify)) // see State
 	return setting.Targets
 }
 
-// DelegationProblems implements State.
-func (s Stored) DelegationProblems(apex record.Name) (list []problem) {
+func (s State) delegationProblems(apex record.Name) (list []problem) {
 	found, _ := diagnose.Examine(s.View, apex, diagnose.InSetup, time.Time{})
 	for _, f := range found {
 		if f.Code != "records_hidden" { // Change.Warn reports it as a warning
