@@ -5,7 +5,6 @@ import (
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -42,7 +41,6 @@ const (
 type (
 	View          = view.View
 	Reader        = view.Reader
-	Fallback      = view.Fallback
 	AddressSource = view.AddressSource
 	CachedTTLs    = view.CachedTTLs
 	ClaimedSet    = view.ClaimedSet
@@ -57,9 +55,6 @@ type (
 
 	VersionAttributes = view.VersionAttributes
 )
-
-// NewFallback returns a Fallback. See package view.
-func NewFallback(zones iter.Seq[record.Zone]) Fallback { return view.NewFallback(zones) }
 
 // Diff is the effect of one change on a zone.
 type Diff = journal.Diff

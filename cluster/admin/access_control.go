@@ -54,7 +54,7 @@ func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
 	defer view.Close()
 
 	for _, apex := range rule.Apexes() {
-		zone, exists := operator.Complete(view).FindZone(apex)
+		zone, exists := view.FindZone(apex)
 		hasSignatures := exists && view.Get(zone.ID, apex.Key(), record.TypeSOA).SigCount() > 0
 		if hasSignatures || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {
 			return fmt.Errorf("cannot allow updates into a view of %v: the zone is signed, so a name has the same types in all views; "+

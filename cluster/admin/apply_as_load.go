@@ -107,7 +107,7 @@ func (o *changeOps) applyAsLoad(ctx context.Context, caller operator.Caller, c r
 		return res, nil
 	}
 
-	d, err := draft.OfChange(&c, previewed[0].Zones[0].Zone, operator.Complete(view), preview.View())
+	d, err := draft.OfChange(&c, previewed[0].Zones[0].Zone, view, preview.View())
 	if err != nil {
 		return res, err
 	}

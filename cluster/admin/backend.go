@@ -3,13 +3,10 @@ package admin
 import (
 	"context"
 	"errors"
-	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -139,28 +136,3 @@ func (b *backend) waitForConsistency(ctx context.Context, l client.Level) error 
 	}
 	return errors.New("this node supports only level local")
 }
-
-// Methods that a Checks, Refresher or Signer may lack, since they are not part of the released
-// interfaces. Without them, the functions that use them return less.
-type (
-	poolDetails interface {
-		EmptiedByDrain(a netip.Addr) []string
-		ServedDespiteDrain(address netip.Addr) map[netip.Addr][]string
-		Outdated(most int) (first []checks.Outdated, all int)
-		UnhealthyPools(most int) (first []checks.UnhealthyPool, all int)
-	}
-	guardOverrider interface {
-		Overrule(ctx context.Context, apex record.Name) error // transfers a zone, ignoring its guard
-	}
-	signingActionLister interface {
-		ZonesNeedingOperator(limit int) (zones []record.Name, more bool) // zones that need an action by an operator
-	}
-)
-
-// The implementations have these methods. Otherwise, renaming one of them would disable a function
-// without an error.
-var (
-	_ poolDetails         = (*checks.Checker)(nil)
-	_ guardOverrider      = (*secondary.Refresher)(nil)
-	_ signingActionLister = (*signer.Signer)(nil)
-)

@@ -22,6 +22,10 @@ type Checks interface {
 	// Changes returns the changes that apply an override.
 	Changes(w checks.Override, by string) ([]record.Change, error)
 	Paused() (since time.Time, paused bool)
+	EmptiedByDrain(address netip.Addr) []string
+	ServedDespiteDrain(address netip.Addr) map[netip.Addr][]string
+	Outdated(most int) (first []checks.Outdated, all int)
+	UnhealthyPools(most int) (first []checks.UnhealthyPool, all int)
 }
 
 var errNoChecks = errors.New("this node runs no health checks")
@@ -73,14 +77,9 @@ func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, o
 // drainedAddressNote returns a note that lists the names whose responses still contain a drained
 // address or become empty, or "" if there are none.
 func (o *poolOps) drainedAddressNote(address netip.Addr) string {
-	details, ok := o.checks.(poolDetails)
-	if !ok {
-		return ""
-	}
-
 	const maxNames = 3
 	var notes []string
-	served := details.ServedDespiteDrain(address)
+	served := o.checks.ServedDespiteDrain(address)
 	for _, drained := range slices.SortedFunc(maps.Keys(served), netip.Addr.Compare) {
 		format := "%v remains in the responses for %s until another address is healthy"
 		if drained != address {
@@ -88,7 +87,7 @@ func (o *poolOps) drainedAddressNote(address netip.Addr) string {
 		}
 		notes = append(notes, fmt.Sprintf(format, drained, phrase.ListFirst(served[drained], maxNames, ", ")))
 	}
-	if emptied := details.EmptiedByDrain(address); len(emptied) > 0 {
+	if emptied := o.checks.EmptiedByDrain(address); len(emptied) > 0 {
 		notes = append(notes, fmt.Sprintf("no %s record is left for %s",
 			addresses.TypeOf(address), phrase.ListFirst(emptied, maxNames, ", ")))
 	}
@@ -106,13 +105,12 @@ type Pool struct {
 
 // Pools returns the pools of a zone in canonical order.
 func Pools(view operator.Reader, z record.Zone) (out []Pool) {
-	reader := operator.Complete(view)
-	for source := range reader.AddressSourcesOf(z) {
+	for source := range view.AddressSourcesOf(z) {
 		if source.Type != record.TypePool {
 			continue
 		}
 		if p, err := record.ParsePool(string(source.RData)); err == nil { // records of a later release are skipped
-			out = append(out, Pool{source.Owner, source.TTL, p, reader.ServedAddresses(&p), source.View})
+			out = append(out, Pool{source.Owner, source.TTL, p, view.ServedAddresses(&p), source.View})
 		}
 	}
 	return out

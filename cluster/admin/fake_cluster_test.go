@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -199,6 +199,8 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 
 // fakeView is a copy of the zones.
 type fakeView struct {
+	store.Reader // an empty store, for the other methods
+
 	index uint64
 	zones []fakeZone
 }
@@ -206,7 +208,7 @@ type fakeView struct {
 func (f *fakeCluster) view() operator.Reader {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v := &fakeView{index: f.index}
+	v := &fakeView{Reader: store.ViewOfPreview(apply.NewEmptyPreviewAt(record.LatestLevel())), index: f.index}
 	for _, z := range f.zones {
 		one := fakeZone{Zone: z.Zone, sets: map[string]*record.RRset{}, settings: maps.Clone(z.settings)}
 		for k, s := range z.sets {
@@ -221,6 +223,11 @@ func (f *fakeCluster) view() operator.Reader {
 
 func (v *fakeView) Index() uint64 { return v.index }
 func (v *fakeView) Close()        {}
+
+func (v *fakeView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
+	isEarlier := func(z record.Zone) bool { return apex != "" && string(z.Apex.Key()) <= string(apex.Key()) }
+	return slices.Values(slices.DeleteFunc(slices.Collect(v.Zones()), isEarlier))
+}
 
 func (v *fakeView) ZoneOf(name record.Name) (best record.Zone, ok bool) {
 	for _, z := range v.zones {
@@ -245,19 +252,6 @@ func (v *fakeView) Get(zone uint32, key []byte, t record.Type) record.Set {
 		}
 	}
 	return nil
-}
-
-func (v *fakeView) History(record.Name) iter.Seq[store.Diff] {
-	return func(func(store.Diff) bool) {}
-}
-
-func (v *fakeView) Journal(record.Name, uint32) (iter.Seq[store.Diff], bool) { return nil, false }
-
-func (v *fakeView) Kept() iter.Seq[store.ZoneVersion]          { return func(func(store.ZoneVersion) bool) {} }
-func (v *fakeView) KeptOf(record.Name) []store.ZoneVersion     { return nil }
-func (v *fakeView) KeptUntil(*store.ZoneVersion) (t time.Time) { return t }
-func (v *fakeView) Difference(record.Name, uint32, uint32) (d store.Diff, ok bool) {
-	return d, false
 }
 
 func (v *fakeView) Setting(record.Setting) []byte { return nil }

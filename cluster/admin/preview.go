@@ -58,7 +58,7 @@ type previewProgress struct {
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
 // open.
 func (pv *previewer) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
-	preview, err := operator.Complete(view).Preview(pv.clock().UnixNano())
+	preview, err := view.Preview(pv.clock().UnixNano())
 	if errors.Is(err, store.ErrNotLoaded) {
 		return nil, fmt.Errorf("%w: this node is still starting", operator.ErrNoLeader)
 	}
@@ -248,7 +248,7 @@ func (p *Preview) Differences() []history.ChangeEntry {
 // adaptToLevel adapts a change to the feature level of the cluster, as proposing it does. It returns
 // an error if the change requires a higher one.
 func adaptToLevel(v operator.Reader, c *record.Change) error {
-	level := operator.FeatureLevel(v)
+	level := record.ClusterLevel(v)
 	adapted, required := c.AtLevel(level)
 	if required <= max(level, 1) {
 		*c = adapted

@@ -94,7 +94,7 @@ type zoneChange struct {
 
 // recentChanges returns the changes in the journal of a zone, newest first.
 func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
-	for entry := range operator.Complete(view).Recent(apex) {
+	for entry := range view.Recent(apex) {
 		if !entry.AttributesOnly() {
 			out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
 		}

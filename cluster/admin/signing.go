@@ -18,6 +18,7 @@ import (
 // Signer signs zones, as *signer.Signer does.
 type Signer interface {
 	Status(apex record.Name) ([]signer.Status, error)
+	ZonesNeedingOperator(limit int) (zones []record.Name, more bool)
 	Check(apex record.Name) (signer.Report, error)
 	// Roll starts a key rollover.
 	Roll(ctx context.Context, apex record.Name, which signer.RolloverRequest) error
@@ -114,11 +115,10 @@ const maxActionZones = 20
 // SigningActions returns the signed zones that need an action by an operator.
 func (s *signingOps) SigningActions() SigningActions {
 	out := SigningActions{Zones: []ZoneActions{}}
-	lister, ok := s.signer.(signingActionLister)
-	if !ok {
+	if s.signer == nil {
 		return out
 	}
-	zones, incomplete := lister.ZonesNeedingOperator(maxActionZones)
+	zones, incomplete := s.signer.ZonesNeedingOperator(maxActionZones)
 	out.More = incomplete
 	for _, apex := range zones {
 		list, err := s.signer.Status(apex)

@@ -45,10 +45,8 @@ func (s *statusReporter) collect() monitor.NodeStatus {
 		if since, paused := s.checks.Paused(); paused {
 			st.ChecksPaused = since.UTC()
 		}
-		if details, ok := s.checks.(poolDetails); ok {
-			st.Outdated, st.OutdatedNames = details.Outdated(math.MaxInt)
-			st.UnhealthyPools, st.UnhealthyPoolCount = details.UnhealthyPools(math.MaxInt)
-		}
+		st.Outdated, st.OutdatedNames = s.checks.Outdated(math.MaxInt)
+		st.UnhealthyPools, st.UnhealthyPoolCount = s.checks.UnhealthyPools(math.MaxInt)
 	}
 
 	if s.aliases != nil {

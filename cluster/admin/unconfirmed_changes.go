@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -60,7 +61,7 @@ var ErrNotUnconfirmed = errors.New(
 	"this change is not waiting for confirmation; `eider changes` shows whether it was confirmed or reverted")
 
 // findUnconfirmed returns the change with this ID in one of the lists.
-func (b *backend) findUnconfirmed(id string, lists ...func(history.View) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
+func (b *backend) findUnconfirmed(id string, lists ...func(store.Reader) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
 	view, err := b.Now()
 	if err != nil {
 		return history.UnconfirmedChange{}, err

@@ -201,8 +201,8 @@ func (o *zoneOps) postRefresh(r *request) (any, error) {
 	}
 
 	force := parameters.IsTrue(r.query.Get("force"))
-	if overrider, ok := o.transfers.(guardOverrider); ok && force && r.caller().Token == "" {
-		err = overrider.Overrule(r.Context(), apex)
+	if force && r.caller().Token == "" {
+		err = o.transfers.Overrule(r.Context(), apex)
 	} else {
 		err = o.transfers.Refresh(r.Context(), apex, force)
 	}

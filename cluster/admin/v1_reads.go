@@ -47,7 +47,7 @@ func (o *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 	}
 
 	return writeItems(r, view, func(yield func(client.ZoneInfo) bool) {
-		for z := range operator.ZonesAfter(view, after) {
+		for z := range view.ZonesAfter(after) {
 			if matches(z) && !yield(o.zoneInfo(z)) {
 				return
 			}
@@ -191,7 +191,7 @@ func (o *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
 			for set := range sets {
 				var ownerships record.Claims
 				if hasOwnership && matchesType(set.Type) {
-					ownerships = operator.ClaimsOf(view, apex, set.Owner, set.Type)
+					ownerships = view.ClaimsOf(apex, set.Owner, set.Type)
 				}
 
 				i := 0 // signatures follow the records

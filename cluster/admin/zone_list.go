@@ -21,6 +21,8 @@ type keyComparer interface {
 // Refresher transfers secondary zones, as *secondary.Refresher does.
 type Refresher interface {
 	Refresh(ctx context.Context, apex record.Name, force bool) error
+	// Overrule transfers a zone, ignoring its guard.
+	Overrule(ctx context.Context, apex record.Name) error
 	Status(apex record.Name) (secondary.Status, bool)
 	// Failing returns some of the zones that cannot be refreshed, and their total number.
 	Failing(few int) (first []secondary.Failure, all int)
@@ -67,9 +69,8 @@ func (o *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	line.Signed = signed && !policy.Off
 	line.Catalog = view.ZoneSetting(z.Apex, record.ZoneCatalog) != nil
 
-	v := operator.Complete(view)
-	line.RRsets, _ = v.CountRRsets(z.ID)
-	if entry, ok := v.LastDiff(z); ok {
+	line.RRsets, _ = view.CountRRsets(z.ID)
+	if entry, ok := view.LastDiff(z); ok {
 		line.Changed = time.Unix(0, entry.Time).UTC()
 		line.By = entry.Attribution.String()
 	}

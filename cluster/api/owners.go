@@ -44,7 +44,7 @@ func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Z
 	out := endpoint.JSONArray{Call: c}
 	for z := range zones {
 		counts := map[record.OwnerID]client.OwnerCount{}
-		for set := range operator.Claims(view, z.Apex, "") {
+		for set := range view.Claims(z.Apex, "") {
 			for _, ownership := range set.Claims {
 				count := counts[ownership.Owner]
 				count.Records++
@@ -220,7 +220,7 @@ func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *r
 		return nil
 	}
 
-	ownerships := operator.ClaimsOf(view, z.Apex, set.Owner, set.Type)
+	ownerships := view.ClaimsOf(z.Apex, set.Owner, set.Type)
 	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
 		owner := ownerships.Of(set.Type, d).Owner
 		isUnselected := r.from != "" && owner != r.from

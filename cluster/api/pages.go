@@ -74,7 +74,7 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 	out := zonesPage{}
 	scanned := 0
 	var zones []record.Zone
-	for z := range operator.ZonesAfter(view, after) {
+	for z := range view.ZonesAfter(after) {
 		scanned++
 		if len(zones) == limit || scanned > maxPageScan {
 			out.Next = after.String()

@@ -152,7 +152,7 @@ func (b *opBody) inheritedOwnership(view operator.Reader, op *record.Op) (record
 	}
 
 	zone := operator.ZoneOfRRset(view, op.Zone, name, t)
-	ownership := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, name, t).Of(t, data[0])
+	ownership := endpoint.WithWriters(view).ClaimsOf(zone.Apex, name, t).Of(t, data[0])
 	if ownership.Owner == record.OwnerReverse {
 		return record.Claim{}, nil
 	}
@@ -221,7 +221,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op,
 		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
 	}
 
-	ownerships := operator.ClaimsOf(endpoint.WithWriters(view), zone.Apex, op.Owner, op.Type)
+	ownerships := endpoint.WithWriters(view).ClaimsOf(zone.Apex, op.Owner, op.Type)
 	for _, data := range op.Data {
 		ownership := ownerships.Of(op.Type, data)
 		if ownership.Owner == "" {

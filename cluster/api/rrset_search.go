@@ -280,7 +280,7 @@ func (search *rrsetSearch) searchZones(
 	}
 
 	cursor = rrsetCursor{} // the zone of the cursor may have been deleted
-	for z := range operator.ZonesAfter(view, from) {
+	for z := range view.ZonesAfter(from) {
 		if !searchZone(z) {
 			break
 		}

@@ -60,7 +60,7 @@ func openCurrentView(c *endpoint.Call) (operator.Reader, error) {
 		if view, err = c.OpenView(); err != nil {
 			return err
 		}
-		if c.W.Header().Get("Eider-Stale") != "" || !operator.Complete(view).Resident() {
+		if c.W.Header().Get("Eider-Stale") != "" || !view.Resident() {
 			view.Close()
 			return errStale
 		}
@@ -302,7 +302,7 @@ func (u *bulkUndo) attempt(change *history.Change, submitted *history.Omissions)
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
 	defer all.Close()
-	if !operator.Complete(all).Resident() {
+	if !all.Resident() {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "this node is loading its data")
 	}
 
@@ -373,7 +373,7 @@ func (u *bulkUndo) respond(selected *history.Selected, selection *history.Select
 	}
 
 	if selection.FromChange != 0 {
-		if !operator.Complete(view).Resident() {
+		if !view.Resident() {
 			return endpoint.Errorf(http.StatusGatewayTimeout, "the result cannot be compared, since this node is loading its data")
 		}
 		out.Differences = selected.Differences(u.secured.With(view), selection, seesAllRecords(u.call.Restrict(view)))

@@ -76,7 +76,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 	if !record.Claimable(op.Type, atApex) {
 		return true
 	}
-	involvesOwners := c.Marked(record.OpWriter) || len(operator.ClaimsOf(view, zone.Apex, name, op.Type)) > 0
+	involvesOwners := c.Marked(record.OpWriter) || len(view.ClaimsOf(zone.Apex, name, op.Type)) > 0
 	if involvesOwners {
 		keepAttributes(op, data, view, zone.Apex)
 	}
@@ -85,7 +85,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 
 // keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
 func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex record.Name) {
-	isAutomatic := len(operator.ClaimsOf(view, apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
+	isAutomatic := len(view.ClaimsOf(apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
 	if isAutomatic {
 		op.Kind = record.OpReplaceRRset // it keeps leases, and makes an automatic record manual
 		op.Data = data

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -36,13 +35,12 @@ func findIgnoredWeights(e *examination) {
 		return
 	}
 
-	view := operator.Complete(e.view)
 	count := 0
 	for source := range e.addressSources() {
 		if source.Type != record.TypeAlias {
 			continue
 		}
-		if pool := weightedPoolBehind(view, record.Name(source.RData), source.View); pool != "" && count < maxRecordFindings {
+		if pool := weightedPoolBehind(e.view, record.Name(source.RData), source.View); pool != "" && count < maxRecordFindings {
 			count++
 			cause := fmt.Sprintf("the ALIAS of %s ignores the weights of the POOL of %s, so all clients get the same address",
 				source.Owner, pool)

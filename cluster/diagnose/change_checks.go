@@ -392,12 +392,11 @@ func findUntransferred(e *examination) {
 		cause := fmt.Sprintf("%s is a member of a catalog, but its %s do not reach the secondaries", e.zone.Apex, what)
 		e.report(e.zone.Apex, cause, consequence)
 	}
-	view := operator.Complete(e.view)
-	for range view.InViewsOf(e.zone) {
+	for range e.view.InViewsOf(e.zone) {
 		report("views", "each gives all clients the same records")
 		break
 	}
-	for source := range view.AddressSourcesOf(e.zone) {
+	for source := range e.view.AddressSourcesOf(e.zone) {
 		if source.Type != record.TypePool {
 			continue
 		}

@@ -211,9 +211,8 @@ func findRecordAtDHCPName(e *examination) {
 		return
 	}
 
-	view := operator.Complete(e.view)
-	ownerships := view.ClaimsOf(e.zone.Apex, name, e.added.t)
-	for _, dhcid := range view.ClaimsOf(e.zone.Apex, name, TypeDHCID) {
+	ownerships := e.view.ClaimsOf(e.zone.Apex, name, e.added.t)
+	for _, dhcid := range e.view.ClaimsOf(e.zone.Apex, name, TypeDHCID) {
 		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
 		if slices.ContainsFunc(e.added.records, isForeign) {
 			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+
@@ -332,7 +331,7 @@ func hasAddressSource(view operator.Reader, owner record.Name) bool {
 	if !inZone {
 		return false
 	}
-	for source := range operator.Complete(view).AddressSourcesAt(zone, owner) {
+	for source := range view.AddressSourcesAt(zone, owner) {
 		if source.View == "" {
 			return true
 		}

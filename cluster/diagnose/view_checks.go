@@ -29,9 +29,9 @@ func (e *examination) sourcesInViews() iter.Seq[store.AddressSource] {
 // addressSources iterates over the POOL and ALIAS records at the focus, or in the zone.
 func (e *examination) addressSources() iter.Seq[store.AddressSource] {
 	if e.focus != "" {
-		return operator.Complete(e.view).AddressSourcesAt(e.zone, e.focus)
+		return e.view.AddressSourcesAt(e.zone, e.focus)
 	}
-	return operator.Complete(e.view).AddressSourcesOf(e.zone)
+	return e.view.AddressSourcesOf(e.zone)
 }
 
 func writesViews(_ *examination, op *record.Op) (record.Name, bool) {

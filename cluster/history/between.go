@@ -12,7 +12,7 @@ import (
 var ErrSerialUnavailable = errors.New("not among the available serials")
 
 // Between returns the difference between two serials of a zone, with all records.
-func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) {
+func Between(view store.Reader, zone record.Zone, from, to uint32) (ChangeEntry, error) {
 	d, err := between(versionsWith(view, zone, from, to), from, to)
 	if err != nil {
 		return ChangeEntry{}, err
@@ -21,7 +21,7 @@ func Between(view View, zone record.Zone, from, to uint32) (ChangeEntry, error) 
 }
 
 // DiffLines returns the difference between two serials as records, including generated ones.
-func DiffLines(view View, zone record.Zone, from, to uint32) ([]DiffLine, error) {
+func DiffLines(view store.Reader, zone record.Zone, from, to uint32) ([]DiffLine, error) {
 	vs := versionsWith(view, zone, from, to)
 	d, err := between(vs, from, to)
 	if err != nil {

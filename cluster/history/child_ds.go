@@ -34,7 +34,7 @@ func (z *zoneRestore) mayHaveLostKey(child record.Name, ds []byte) bool {
 		}
 	}
 	for _, serial := range starts {
-		if diffs, ok := complete(z.View).Journal(child, serial); ok { // unlike the history, it has the keys
+		if diffs, ok := z.View.Journal(child, serial); ok { // unlike the history, it has the keys
 			return slices.ContainsFunc(slices.Collect(diffs), func(d store.Diff) bool { return slices.ContainsFunc(d.Removed, removesKey) })
 		}
 	}

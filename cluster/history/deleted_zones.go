@@ -24,7 +24,7 @@ type DeletedZone struct {
 }
 
 // DeletedZones returns the deleted zones that can be restored.
-func DeletedZones(view View) iter.Seq[DeletedZone] {
+func DeletedZones(view store.Reader) iter.Seq[DeletedZone] {
 	return func(yield func(DeletedZone) bool) {
 		for version := range view.Kept() {
 			if version.Deleted && !yield(DeletedZone{
@@ -38,7 +38,7 @@ func DeletedZones(view View) iter.Seq[DeletedZone] {
 }
 
 // LastDeleted returns the version of a deleted zone that an undelete restores first.
-func LastDeleted(view View, apex record.Name) (store.ZoneVersion, bool) {
+func LastDeleted(view store.Reader, apex record.Name) (store.ZoneVersion, bool) {
 	for _, version := range slices.Backward(view.KeptOf(apex)) {
 		if version.Deleted {
 			return version, true
@@ -48,7 +48,7 @@ func LastDeleted(view View, apex record.Name) (store.ZoneVersion, bool) {
 }
 
 // DeletedAncestor returns the closest deleted zone that contained a name without a current zone.
-func DeletedAncestor(view View, owner record.Name) (store.ZoneVersion, bool) {
+func DeletedAncestor(view store.Reader, owner record.Name) (store.ZoneVersion, bool) {
 	for {
 		if version, ok := LastDeleted(view, owner); ok || owner == record.Root {
 			return version, ok
@@ -64,7 +64,7 @@ func ZoneDeletedError(version *store.ZoneVersion) error {
 }
 
 // ZoneNotFoundError returns the error for an unknown zone.
-func ZoneNotFoundError(view View, apex record.Name) error {
+func ZoneNotFoundError(view store.Reader, apex record.Name) error {
 	if version, ok := LastDeleted(view, apex); ok {
 		return ZoneDeletedError(&version)
 	}

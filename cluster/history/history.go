@@ -12,42 +12,14 @@ package history
 import (
 	"iter"
 	"slices"
-	"time"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// View is an immutable view of the store. *store.View implements it; other implementations may have
-// less history.
-type View interface {
-	draft.View
-	Index() uint64 // last applied index
-	History(apex record.Name) iter.Seq[store.Diff]
-	// Kept returns the retained versions of deleted and replaced zones.
-	Kept() iter.Seq[store.ZoneVersion]
-	// KeptOf returns the retained versions of one zone.
-	KeptOf(apex record.Name) []store.ZoneVersion
-	// KeptUntil returns the time at which a retained version expires.
-	KeptUntil(entry *store.ZoneVersion) time.Time
-	// Difference compares two versions of a zone, given by their zone IDs.
-	Difference(apex record.Name, from, to uint32) (store.Diff, bool)
-}
-
-// complete converts the released interface, which cannot gain methods, to the complete one.
-func complete(v View) store.Reader {
-	if r, ok := v.(store.Reader); ok {
-		return r
-	}
-	return struct {
-		View
-		store.Fallback
-	}{v, store.NewFallback(nil)}
-}
-
 // historySince is View.History from the last version before a log index on. It may start earlier.
-func historySince(view View, apex record.Name, index uint64) iter.Seq[store.Diff] {
+func historySince(view store.Reader, apex record.Name, index uint64) iter.Seq[store.Diff] {
 	switch v := view.(type) {
 	case *store.View:
 		return v.HistorySince(apex, index, false)
@@ -59,7 +31,7 @@ func historySince(view View, apex record.Name, index uint64) iter.Seq[store.Diff
 
 // visibleChange returns a difference as it is shown to users, without signatures and other records
 // generated for them.
-func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
+func visibleChange(view store.Reader, apex record.Name, d *store.Diff, withRecords bool) ChangeEntry {
 	if generated := draft.GeneratedIn(view, apex); generated.Signatures {
 		out := *d
 		out.Removed = slices.Collect(generated.Without(apex, slices.Values(d.Removed)))
@@ -71,7 +43,7 @@ func visibleChange(view View, apex record.Name, d *store.Diff, withRecords bool)
 
 // setAgain marks a change that follows the deletion of its zone. The journal has the same diff for an
 // undelete and for a new zone with the same records, but only an undelete removes the retained version.
-func (e *ChangeEntry) setAgain(view View, apex record.Name, again bool) {
+func (e *ChangeEntry) setAgain(view store.Reader, apex record.Name, again bool) {
 	isDeleted := func(zv store.ZoneVersion) bool { return zv.Deleted && zv.Serial == e.From }
 	e.Again = again
 	e.Recreated = again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
@@ -79,7 +51,7 @@ func (e *ChangeEntry) setAgain(view View, apex record.Name, again bool) {
 
 // PreviewEntries describes the differences of a preview in the same form as AppliedEntries, without
 // generated records, which a preview does not contain.
-func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
+func PreviewEntries(view store.Reader, zones []store.ZoneDiff) []ChangeEntry {
 	entries := make([]ChangeEntry, 0, len(zones))
 	for i := range zones {
 		e := visibleChange(view, zones[i].Zone, &zones[i].Diff, true)
@@ -94,9 +66,9 @@ func PreviewEntries(view View, zones []store.ZoneDiff) []ChangeEntry {
 }
 
 // AppliedEntries returns the effect of a change on each zone, as far as the journals contain it.
-func AppliedEntries(view View, res record.Result) (out []ChangeEntry) {
+func AppliedEntries(view store.Reader, res record.Result) (out []ChangeEntry) {
 	for _, z := range res.Zones {
-		if d, ok := complete(view).DiffAt(z.Zone, res.Index, z.Serial); ok {
+		if d, ok := view.DiffAt(z.Zone, res.Index, z.Serial); ok {
 			out = append(out, visibleChange(view, z.Zone, &d, true))
 		}
 	}
@@ -106,8 +78,8 @@ func AppliedEntries(view View, res record.Result) (out []ChangeEntry) {
 // AppliedAttributeEntries is AppliedEntries for a change that altered only attributes. Its result
 // names no zone, so it is identified by its log index and its author. If the log entry has several
 // such changes of that author, it returns nothing.
-func AppliedAttributeEntries(view View, index uint64, author string) (out []ChangeEntry) {
-	for entry := range complete(view).Recent("") {
+func AppliedAttributeEntries(view store.Reader, index uint64, author string) (out []ChangeEntry) {
+	for entry := range view.Recent("") {
 		if entry.Index < index {
 			break
 		}

@@ -13,7 +13,7 @@ func (rb *rollback) addHostNames(names nameSet) {
 		return
 	}
 	for _, zone := range [...]record.Zone{rb.current.zone, rb.past.base} {
-		for name, data := range complete(rb.View).InViewsOf(zone) {
+		for name, data := range rb.View.InViewsOf(zone) {
 			if v, _ := record.SplitInView(data); rb.hostRules.Covers(name, v.View, v.Type) {
 				names[name.Lower()] = true
 			}

@@ -106,7 +106,7 @@ const maxClockSkew = time.Hour
 
 // List returns the latest changes of zones, newest first, including the archived ones. It returns an
 // error if the zone is unknown.
-func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
+func List(view store.Reader, f Filter) (iter.Seq[ChangeEntry], error) {
 	journalZone := f.Zone
 	if f.Zone != "" {
 		if _, ok := record.ZoneAt(view, f.Zone); !ok {
@@ -119,7 +119,7 @@ func List(view View, f Filter) (iter.Seq[ChangeEntry], error) {
 
 	// Views that access rules restrict get no archived changes: they need the journal to hide those of a
 	// former zone of the same name.
-	entries := complete(view).Recent(journalZone)
+	entries := view.Recent(journalZone)
 	if stored, ok := view.(*store.View); ok {
 		entries = stored.RecentAndArchived(journalZone)
 	}
@@ -171,7 +171,7 @@ const maxSearchedChanges = 200
 
 // LastChange returns the author and time of the last change of an RRset. They are zero if the
 // latest changes of the zone did not affect it.
-func LastChange(view View, owner record.Name, t record.Type) (by string, at time.Time) {
+func LastChange(view store.Reader, owner record.Name, t record.Type) (by string, at time.Time) {
 	z, ok := record.ZoneFor(view, owner, t)
 	if !ok {
 		return "", at
@@ -180,12 +180,12 @@ func LastChange(view View, owner record.Name, t record.Type) (by string, at time
 }
 
 // LastChangeIn is LastChange for an RRset of the given zone.
-func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string, at time.Time) {
+func LastChangeIn(view store.Reader, apex, owner record.Name, t record.Type) (by string, at time.Time) {
 	if apex == "" {
 		return "", at
 	}
 	n := 0
-	for entry := range complete(view).Recent(apex) {
+	for entry := range view.Recent(apex) {
 		d, _ := entry.Diff()
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
@@ -209,11 +209,11 @@ func LastChangeIn(view View, apex, owner record.Name, t record.Type) (by string,
 
 // After returns the changes after a log index, oldest first, without their records. isComplete
 // is false if the journals do not reach back far enough.
-func After(view View, index uint64) (list []ChangeEntry, isComplete bool) {
+func After(view store.Reader, index uint64) (list []ChangeEntry, isComplete bool) {
 	if index > view.Index() {
 		return nil, false
 	}
-	entries, ok := complete(view).Since(index)
+	entries, ok := view.Since(index)
 	if !ok {
 		return nil, false
 	}
@@ -222,8 +222,8 @@ func After(view View, index uint64) (list []ChangeEntry, isComplete bool) {
 
 // Since returns the changes since an earlier view, like After. Below feature level 4, some changes
 // are not in the journals; they are found by comparing the views.
-func Since(view, before View) (list []ChangeEntry, isComplete bool) {
-	entries, ok := complete(view).Since(before.Index())
+func Since(view, before store.Reader) (list []ChangeEntry, isComplete bool) {
+	entries, ok := view.Since(before.Index())
 	if !ok {
 		return nil, false
 	}
@@ -244,11 +244,11 @@ func Since(view, before View) (list []ChangeEntry, isComplete bool) {
 
 // serialOnlyEntry describes a change that was too large for the journal, so that only the new
 // serial is known.
-func serialOnlyEntry(view View, z record.Zone) ChangeEntry {
+func serialOnlyEntry(view store.Reader, z record.Zone) ChangeEntry {
 	return ChangeEntry{Zone: z.Apex.String(), Index: view.Index(), Time: time.Now().UTC(), To: z.Serial, Partial: true}
 }
 
-func entriesOf(view View, entries []store.JournalEntry) []ChangeEntry {
+func entriesOf(view store.Reader, entries []store.JournalEntry) []ChangeEntry {
 	list := make([]ChangeEntry, 0, len(entries))
 	for _, entry := range entries {
 		if d, ok := entry.Diff(); ok {
@@ -262,12 +262,12 @@ func entriesOf(view View, entries []store.JournalEntry) []ChangeEntry {
 
 // OfZone returns the latest changes of a zone with all records, newest first. limit 0 returns all
 // changes in the journal. signed includes the changes of the cluster's signer.
-func OfZone(view View, apex record.Name, limit int, signed bool) iter.Seq[ChangeEntry] {
+func OfZone(view store.Reader, apex record.Name, limit int, signed bool) iter.Seq[ChangeEntry] {
 	diffs := view.History(apex)
 	if stored, ok := view.(*store.View); ok {
 		diffs = stored.HistorySince(apex, indexOfLatest(stored, apex, limit), signed)
 	} else if signed {
-		diffs = complete(view).SignedHistory(apex)
+		diffs = view.SignedHistory(apex)
 	}
 
 	// The journal comes oldest first. Keep its last limit diffs, and trim only at twice that number, so

@@ -17,7 +17,7 @@ const maxCheckedRRsets = 10_000
 
 // newWarnings returns the warnings of `eider zone check` that a difference would add, and those
 // of them whose cause is also a finding of the change. It skips larger zones.
-func newWarnings(view View, apex record.Name, d *store.Diff) (warnings, repeated []string) {
+func newWarnings(view store.Reader, apex record.Name, d *store.Diff) (warnings, repeated []string) {
 	if d.Start || d.Deleted {
 		return nil, nil
 	}

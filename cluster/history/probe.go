@@ -16,7 +16,7 @@ type probe struct {
 }
 
 func (r *Restorer) newProbe() probe {
-	state, _ := complete(r.View).Preview(r.Now.UnixNano())
+	state, _ := r.View.Preview(r.Now.UnixNano())
 	if state != nil {
 		state.AcceptParts()
 	}

@@ -26,7 +26,7 @@ import (
 // Restorer builds the changes that restore earlier states: undos and rollbacks. Both determine the
 // wanted state of each name from its past and current states, and write the difference.
 type Restorer struct {
-	View View
+	View store.Reader
 	Now  time.Time // the agreed time; leases that have ended by then are not restored
 
 	SettingName func(record.ZoneSetting) string // names the settings of a zone that an undo leaves alone
@@ -68,8 +68,8 @@ func (p *Plan) checkSize() error {
 }
 
 // featureLevel returns the feature level of the cluster, or 0 if it is unknown.
-func featureLevel(view View) uint16 {
-	return record.ClusterLevel(complete(view))
+func featureLevel(view store.Reader) uint16 {
+	return record.ClusterLevel(view)
 }
 
 // finish appends the marker record.OpRestoring to a plan that has operations.
@@ -141,7 +141,7 @@ func (z *zoneRestore) returnTo(names nameSet) {
 	z.start = past.atBase()
 	names.addByOwnership(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
 	names.addByOwnership(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
-	for child := range complete(z.View).ZonesAfter(past.zone.Apex) { // for their DS records
+	for child := range z.View.ZonesAfter(past.zone.Apex) { // for their DS records
 		if !child.Apex.In(past.zone.Apex) {
 			return
 		}

@@ -59,7 +59,7 @@ func (r *Restorer) planRollback(vs *versions, serial uint32, owner record.OwnerI
 // rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
 // first returns to the base of that state.
 func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force, access.HostRulesIn(complete(r.View)).Of(vs.zone.Apex)}
+	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force, access.HostRulesIn(r.View).Of(vs.zone.Apex)}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
@@ -84,7 +84,7 @@ func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner recor
 // lacksAttributesAfter reports whether changes of attributes after a version may have been dropped
 // from the history.
 func (vs *versions) lacksAttributesAfter(i int) bool {
-	return i+1 < len(vs.list) && vs.list[i+1].entry != nil && vs.list[i+1].entry.Change < complete(vs.view).AttributesCompleteFrom(vs.zone)
+	return i+1 < len(vs.list) && vs.list[i+1].entry != nil && vs.list[i+1].entry.Change < vs.view.AttributesCompleteFrom(vs.zone)
 }
 
 // rollback is the restore of a zone for Restorer.Rollback.

@@ -21,19 +21,19 @@ type SecuredHistory struct {
 
 // Secure returns the history of a view, which must stay open while the result is used. That view and
 // those for With must be resident.
-func Secure(view View) *SecuredHistory {
+func Secure(view store.Reader) *SecuredHistory {
 	return &SecuredHistory{
-		start: complete(view), later: map[record.Name][]store.Diff{},
+		start: view, later: map[record.Name][]store.Diff{},
 		undone: map[string]bool{}, readUntil: view.Index(),
 	}
 }
 
 // With returns a later view whose method History also has the secured diffs.
-func (s *SecuredHistory) With(current View) store.Reader { return securedView{complete(current), s} }
+func (s *SecuredHistory) With(current store.Reader) store.Reader { return securedView{current, s} }
 
 // HasUndo reports whether a change was undone between the secured view and a later one.
-func (s *SecuredHistory) HasUndo(current View, c *Change) bool {
-	for entry := range complete(current).Recent("") {
+func (s *SecuredHistory) HasUndo(current store.Reader, c *Change) bool {
+	for entry := range current.Recent("") {
 		if entry.Index <= s.readUntil {
 			break
 		}
@@ -114,7 +114,7 @@ func (v securedView) historySince(apex record.Name, index uint64) iter.Seq[store
 }
 
 // withoutSecuredHistory returns the view behind a securedView, which may have more methods than a store.Reader.
-func withoutSecuredHistory(view View) View {
+func withoutSecuredHistory(view store.Reader) store.Reader {
 	if v, ok := view.(securedView); ok {
 		return v.Reader
 	}

@@ -23,7 +23,7 @@ type Start struct {
 }
 
 // StartOf returns the start of the journal of a zone, or false if the zone has dropped nothing.
-func StartOf(view View, zone record.Zone) (start Start, hasDropped bool) {
+func StartOf(view store.Reader, zone record.Zone) (start Start, hasDropped bool) {
 	start = Start{Zone: zone.Apex.String(), Since: nextSecond(time.Now()), Index: view.Index(), apex: zone.Apex}
 	stored, ok := view.(*store.View)
 	if !ok {
@@ -56,7 +56,7 @@ type ShortHistory struct {
 
 // ShortHistory returns the zones of the filter whose journals do not cover its period. If a list has
 // ended at its limit, f.Since must be the time of its last entry. isVisible may be nil.
-func (f *Filter) ShortHistory(view View, isVisible func(zone record.Name, index uint64) bool) ShortHistory {
+func (f *Filter) ShortHistory(view store.Reader, isVisible func(zone record.Name, index uint64) bool) ShortHistory {
 	period := Selection{Since: f.Since, Until: f.Until, Zone: f.Zone}
 	starts := period.shortJournals(view, f.inZone)
 	if isVisible != nil {
@@ -83,7 +83,7 @@ func (h ShortHistory) Notices() (texts []string) {
 
 // ZonesWithShortHistory returns the zones whose journals may have dropped changes of the period. It
 // omits deleted zones, and secondary zones and catalogs, whose changes are automatic.
-func (s *Selection) ZonesWithShortHistory(view View) (zones []record.Name) {
+func (s *Selection) ZonesWithShortHistory(view store.Reader) (zones []record.Name) {
 	hasChangesOfUsers := func(apex record.Name) bool {
 		_, exists := record.ZoneAt(view, apex)
 		return exists && view.ZoneSetting(apex, record.ZoneSecondary) == nil && view.ZoneSetting(apex, record.ZoneCatalog) == nil
@@ -96,7 +96,7 @@ func (s *Selection) ZonesWithShortHistory(view View) (zones []record.Name) {
 
 // shortJournals returns the starts of the journals that may have dropped changes of the period, among the
 // zones that isWanted accepts.
-func (s *Selection) shortJournals(view View, isWanted func(record.Name) bool) (starts []Start) {
+func (s *Selection) shortJournals(view store.Reader, isWanted func(record.Name) bool) (starts []Start) {
 	if s.Zone != "" {
 		starts = s.lateStarts(view, []record.Zone{zoneWithJournal(view, s.Zone)}, isWanted)
 		if len(starts) == 0 { // this saves the search for a gap, which reads the period in all zones
@@ -104,7 +104,7 @@ func (s *Selection) shortJournals(view View, isWanted func(record.Name) bool) (s
 		}
 	}
 
-	gap, hasGap := s.oldestGap(complete(view))
+	gap, hasGap := s.oldestGap(view)
 	if !hasGap {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (s *Selection) shortJournals(view View, isWanted func(record.Name) bool) (s
 }
 
 // lateStarts returns the starts of the journals that have dropped changes, and start within the period or after it.
-func (s *Selection) lateStarts(view View, zones []record.Zone, isWanted func(record.Name) bool) (starts []Start) {
+func (s *Selection) lateStarts(view store.Reader, zones []record.Zone, isWanted func(record.Name) bool) (starts []Start) {
 	for _, zone := range zones {
 		if zone.ID == 0 || !isWanted(zone.Apex) {
 			continue
@@ -129,7 +129,7 @@ func (s *Selection) lateStarts(view View, zones []record.Zone, isWanted func(rec
 }
 
 // zoneWithJournal returns the zone at an apex, or else the deleted one that has its journal. It may be zero.
-func zoneWithJournal(view View, apex record.Name) record.Zone {
+func zoneWithJournal(view store.Reader, apex record.Name) record.Zone {
 	if zone, exists := record.ZoneAt(view, apex); exists {
 		return zone
 	}
@@ -138,8 +138,8 @@ func zoneWithJournal(view View, apex record.Name) record.Zone {
 }
 
 // zonesWithJournal returns the result of zoneWithJournal for all names.
-func zonesWithJournal(view View) []record.Zone {
-	zones := slices.Collect(complete(view).Zones())
+func zonesWithJournal(view store.Reader) []record.Zone {
+	zones := slices.Collect(view.Zones())
 	for version := range view.Kept() {
 		if zoneWithJournal(view, version.Apex).ID == version.ID {
 			zones = append(zones, version.Zone)

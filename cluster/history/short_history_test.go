@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -124,7 +125,7 @@ func TestListHasArchivedChanges(t *testing.T) {
 		large := record.Op{Kind: record.OpReplaceRRset, Owner: z.apex.Below("large"), Type: 65280, TTL: 60, Data: [][]byte{data}}
 		z.apply(record.Change{By: "key dhcp.", Ops: []record.Op{large}})
 	}
-	list := func(view history.View, f history.Filter) []history.ChangeEntry {
+	list := func(view store.Reader, f history.Filter) []history.ChangeEntry {
 		f.Name = z.apex.Below("nas")
 		entries, err := history.List(view, f)
 		require.NoError(t, err)

@@ -14,7 +14,7 @@ type eventView interface {
 
 // Timeline is like List, but with f.All it includes the events for which describe does not return nil.
 // describe also applies f.Zone and f.Name.
-func Timeline(view View, f Filter, describe func(*store.Event) *Event) (iter.Seq[ChangeEntry], error) {
+func Timeline(view store.Reader, f Filter, describe func(*store.Event) *Event) (iter.Seq[ChangeEntry], error) {
 	changes, err := List(view, f)
 	source, hasEvents := view.(eventView)
 	wantsEvents := f.All && f.Type == 0

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -27,7 +28,7 @@ type undoStatus struct {
 	partly      map[string]map[record.Name]bool // by Attribution.Undoes and zone: whether the last undo left effects
 }
 
-func newUndoStatus(view View) undoStatus {
+func newUndoStatus(view store.Reader) undoStatus {
 	s := undoStatus{map[string]string{}, map[string]map[record.Name]bool{}}
 	for _, c := range UnconfirmedChanges(view) {
 		s.unconfirmed[c.ID] = statusPending
@@ -95,8 +96,8 @@ func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 // undoSince returns the attribution of the UndoUnconfirmedContent that has restored a zone after the
 // unconfirmed change with this ID and log index. If the attribution is a text, in which any reason
 // may look like an undo, it relies only on the cluster's own changes.
-func undoSince(view View, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
-	for entry := range complete(view).Recent(apex) {
+func undoSince(view store.Reader, apex record.Name, id string, index uint64) (undo record.Attribution, ok bool) {
+	for entry := range view.Recent(apex) {
 		if entry.Index <= index {
 			break
 		}
@@ -120,7 +121,7 @@ func EndsUnconfirmed(op *record.Op) bool {
 
 // OverdueChanges returns the IDs of unconfirmed changes that should have been undone some time ago.
 // It omits those that wait for a later one (ErrLaterUnconfirmed).
-func OverdueChanges(view View, now time.Time) (ids []string) {
+func OverdueChanges(view store.Reader, now time.Time) (ids []string) {
 	list := UnconfirmedChanges(view)
 	r := Restorer{View: view, Now: now, SettingName: func(record.ZoneSetting) string { return "" }}
 	for i := range list {

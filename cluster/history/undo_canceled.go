@@ -21,7 +21,7 @@ import (
 // removes the record for 1. A repetition must not add it again for 2.
 
 // markCanceled sets the flags of the entries of the journal, which must be linked.
-func (sel *Selected) markCanceled(view View, s *Selection) {
+func (sel *Selected) markCanceled(view store.Reader, s *Selection) {
 	created := map[record.Name][]*scannedEntry{} // by zone: its entries since a requested creation
 	canceledBy := map[string]*scannedEntry{}     // deletions, by the record.ChangeRef of the return
 
@@ -65,7 +65,7 @@ func (sel *Selected) markCanceled(view View, s *Selection) {
 
 // omitRestored leaves out the selected changes whose names undos have already returned to their state
 // at the start of the period.
-func (sel *Selected) omitRestored(view View, s *Selection) {
+func (sel *Selected) omitRestored(view store.Reader, s *Selection) {
 	byZone := map[record.Name][]*scannedEntry{}
 	for i := range slices.Backward(sel.journal) {
 		if entry := &sel.journal[i]; s.covers(&entry.JournalEntry) {
@@ -88,7 +88,7 @@ func (sel *Selected) omitRestored(view View, s *Selection) {
 
 // restoredEntries takes the entries of one zone in the period, oldest first. It returns the selected ones
 // that need no undo, with their names.
-func restoredEntries(view View, entries []*scannedEntry) map[*scannedEntry]nameSet {
+func restoredEntries(view store.Reader, entries []*scannedEntry) map[*scannedEntry]nameSet {
 	zone, exists := record.ZoneAt(view, entries[0].Zone)
 	hasUndo := slices.ContainsFunc(entries, func(e *scannedEntry) bool { return e.Attribution.Undoes != "" })
 	if !exists || !hasUndo {
@@ -136,14 +136,14 @@ func restoredEntries(view View, entries []*scannedEntry) map[*scannedEntry]nameS
 
 // isRetained reports whether the cluster still has the version of a zone that an entry has deleted. A
 // zone that follows a lost version counts as undeleted, since no undo could replace it.
-func isRetained(view View, deletion *scannedEntry) bool {
+func isRetained(view store.Reader, deletion *scannedEntry) bool {
 	return slices.ContainsFunc(view.KeptOf(deletion.Zone), func(version store.ZoneVersion) bool {
 		return version.Deleted && version.Index == deletion.Index
 	})
 }
 
 // startsZone reports whether a zone did not exist before an entry.
-func startsZone(view View, entry *store.JournalEntry, d *store.Diff) bool {
+func startsZone(view store.Reader, entry *store.JournalEntry, d *store.Diff) bool {
 	isReplaced := func(zv store.ZoneVersion) bool { return !zv.Deleted && zv.Serial == 0 && zv.Index == entry.Index }
 	isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(entry.Zone), isReplaced) // 0 is also a serial
 	return entry.Again || isFirst

@@ -39,8 +39,8 @@ type Change struct {
 }
 
 // FindChange returns the change with this number.
-func FindChange(view View, number uint64) (Change, error) {
-	parts, isComplete := complete(view).ChangeParts(number)
+func FindChange(view store.Reader, number uint64) (Change, error) {
+	parts, isComplete := view.ChangeParts(number)
 	switch {
 	case len(parts) == 0:
 		return Change{}, UnknownChangeError(number)
@@ -57,7 +57,7 @@ func UnknownChangeError(number uint64) error {
 }
 
 // Unconfirmed returns the change as an unconfirmed change, if it is waiting for confirmation.
-func (c *Change) Unconfirmed(view View) (UnconfirmedChange, bool) {
+func (c *Change) Unconfirmed(view store.Reader) (UnconfirmedChange, bool) {
 	for _, change := range UnconfirmedChanges(view) {
 		if change.ID == c.Attribution.Trial && change.Index == c.Parts[0].Index {
 			return change, true
@@ -67,7 +67,7 @@ func (c *Change) Unconfirmed(view View) (UnconfirmedChange, bool) {
 }
 
 // Entries describes what the change did in each zone, without its records and its status.
-func (c *Change) Entries(view View) (entries []ChangeEntry) {
+func (c *Change) Entries(view store.Reader) (entries []ChangeEntry) {
 	for _, part := range c.Parts {
 		if d, ok := part.Diff(); ok {
 			e := visibleChange(view, part.Zone, &d, false)
@@ -88,7 +88,7 @@ func (c *Change) oldestIndex() uint64 {
 }
 
 // effects returns the effects of the change on each zone. The history has no settings.
-func (c *Change) effects(view View) (zones []record.UnconfirmedZone) {
+func (c *Change) effects(view store.Reader) (zones []record.UnconfirmedZone) {
 	positions := map[record.Name]int{}
 	for _, part := range c.Parts {
 		if i := slices.IndexFunc(c.repetitions, func(e store.JournalEntry) bool { return e.Zone.Equal(part.Zone) }); i >= 0 {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -13,7 +14,7 @@ import (
 // Differences names the zones and RRsets that are not as they were before the first change of the
 // period. view must have the history of the selection, and may be a later one. Only zones for which
 // isOpen is true are compared.
-func (sel *Selected) Differences(view View, s *Selection, isOpen func(record.Name) bool) (subjects []string) {
+func (sel *Selected) Differences(view store.Reader, s *Selection, isOpen func(record.Name) bool) (subjects []string) {
 	first := map[record.Name]*scannedEntry{}
 	hasUserChange := map[record.Name]bool{}
 	for i := range sel.journal {
@@ -38,7 +39,7 @@ func (sel *Selected) Differences(view View, s *Selection, isOpen func(record.Nam
 }
 
 // differencesBefore compares a zone with its state before an entry.
-func differencesBefore(view View, entry *scannedEntry) []string {
+func differencesBefore(view store.Reader, entry *scannedEntry) []string {
 	zone, exists := record.ZoneAt(view, entry.Zone)
 	switch {
 	case exists && entry.startsZone:
@@ -74,7 +75,7 @@ type zoneComparison struct {
 }
 
 // compareWithStateBefore returns false if the state before an entry is no longer available.
-func compareWithStateBefore(view View, zone record.Zone, entry *scannedEntry) (c zoneComparison, ok bool) {
+func compareWithStateBefore(view store.Reader, zone record.Zone, entry *scannedEntry) (c zoneComparison, ok bool) {
 	vs := versionsSince(view, zone, entry.Index)
 	after := slices.IndexFunc(vs.list, func(v version) bool { return v.entry != nil && v.entry.Change >= entry.Change() })
 	if after <= 0 {

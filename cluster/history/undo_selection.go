@@ -78,7 +78,7 @@ type scannedEntry struct {
 
 // Select returns the changes of users that match a selection and are still in effect. It omits undos,
 // so that a repetition does not reverse the first run.
-func Select(view View, s *Selection) *Selected {
+func Select(view store.Reader, s *Selection) *Selected {
 	out := &Selected{status: newUndoStatus(view), omissions: map[string][]string{}}
 	numbers := map[uint64]bool{}
 	oldest := uint64(0)
@@ -90,7 +90,7 @@ func Select(view View, s *Selection) *Selected {
 	}
 
 	// Collect the entries that may matter. Those after s.Until are included, since they may be undos.
-	for entry := range complete(view).Recent("") {
+	for entry := range view.Recent("") {
 		if entry.Change() < oldest || time.Unix(0, entry.Time).Add(maxClockSkew).Before(s.Since) {
 			break
 		}
@@ -174,7 +174,7 @@ func (sel *Selected) hasOmissionsIn(part *store.JournalEntry) bool {
 
 // consider selects the change with these parts, or counts why it is left out. It adds the author to
 // others if only that does not match.
-func (sel *Selected) consider(view View, s *Selection, parts []scannedEntry, others map[string]bool) {
+func (sel *Selected) consider(view store.Reader, s *Selection, parts []scannedEntry, others map[string]bool) {
 	number := parts[0].Change()
 	a := &parts[0].Attribution
 	isMatch := func(part scannedEntry) bool { return s.covers(&part.JournalEntry) }
@@ -197,7 +197,7 @@ func (sel *Selected) consider(view View, s *Selection, parts []scannedEntry, oth
 		return
 	}
 
-	_, isComplete := complete(view).ChangeParts(number)
+	_, isComplete := view.ChangeParts(number)
 	change := &Change{Number: number, Attribution: *a, isPartial: !isComplete, hasDroppedParts: !isComplete}
 	wasUndone := false
 	hasOmissions := false
@@ -264,7 +264,7 @@ func (s *Selection) covers(part *store.JournalEntry) bool {
 // isRestoredWithoutEntry reports whether a part of a change deleted a zone that has returned without an
 // entry in the journal. A secondary zone does so, since it keeps its serial. Its undo is then not in the
 // history.
-func (s *Selection) isRestoredWithoutEntry(view View, part *scannedEntry) bool {
+func (s *Selection) isRestoredWithoutEntry(view store.Reader, part *scannedEntry) bool {
 	if d, ok := part.Diff(); !ok || !d.Deleted {
 		return false
 	}
@@ -286,7 +286,7 @@ func (s *Selection) isRestoredWithoutEntry(view View, part *scannedEntry) bool {
 
 // isOnlyGenerated reports whether a part of a change altered nothing but the serial and generated
 // records, such as the entry of a new zone in a catalog.
-func isOnlyGenerated(view View, part *store.JournalEntry) bool {
+func isOnlyGenerated(view store.Reader, part *store.JournalEntry) bool {
 	d, ok := part.Diff()
 	if !ok || isAboutWholeZone(part, &d) {
 		return false
@@ -316,7 +316,7 @@ func (sel *Selected) EarlierUndo(number uint64) (exists, hasOmissions bool) {
 
 // ZonesWithDroppedParts returns the zones whose journals may have dropped a part of a selected change
 // that affected several zones. The undo of such a change only covers its other parts.
-func (sel *Selected) ZonesWithDroppedParts(view View) []record.Name {
+func (sel *Selected) ZonesWithDroppedParts(view store.Reader) []record.Name {
 	incomplete := slices.DeleteFunc(slices.Clone(sel.Changes), func(c *Change) bool { return !c.hasDroppedParts })
 	if len(incomplete) == 0 {
 		return nil

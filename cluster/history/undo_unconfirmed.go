@@ -28,19 +28,19 @@ type UnconfirmedChange struct {
 }
 
 // UnconfirmedChanges returns all unconfirmed changes, sorted by the time when they are undone.
-func UnconfirmedChanges(view View) []UnconfirmedChange {
+func UnconfirmedChanges(view store.Reader) []UnconfirmedChange {
 	return unconfirmedIn(view, record.SettingUnconfirmed, record.MaxUnconfirmed)
 }
 
 // PartlyUndoneChanges returns the changes that were not confirmed, and of which some effects remain.
 // They are listed until a user confirms these (EndOp).
-func PartlyUndoneChanges(view View) []UnconfirmedChange {
+func PartlyUndoneChanges(view store.Reader) []UnconfirmedChange {
 	return unconfirmedIn(view, record.SettingPartlyUndone, record.MaxPartlyUndone)
 }
 
-func unconfirmedIn(view View, first, count record.Setting) (list []UnconfirmedChange) {
+func unconfirmedIn(view store.Reader, first, count record.Setting) (list []UnconfirmedChange) {
 	for n := first; n < first+count; n++ {
-		if value := complete(view).Setting(n); value != nil {
+		if value := view.Setting(n); value != nil {
 			if u, err := record.DecodeUnconfirmed(value); err == nil {
 				list = append(list, UnconfirmedChange{Unconfirmed: u, setting: n, value: slices.Clone(value)})
 			}
@@ -209,7 +209,7 @@ const maxRemains = 300
 // the list is full, it replaces the oldest entry.
 func (r *Restorer) reportPartlyUndone(plan *Plan, c *UnconfirmedChange) {
 	slot := record.SettingPartlyUndone
-	for record.IsPartlyUndoneSetting(slot) && complete(r.View).Setting(slot) != nil {
+	for record.IsPartlyUndoneSetting(slot) && r.View.Setting(slot) != nil {
 		slot++
 	}
 	unchanged := record.SettingIs(slot, nil)

@@ -14,7 +14,7 @@ import (
 // two retained versions can be compared. A retained version is one whose whole content the store
 // still has; the content of the others is derived from diffs.
 type versions struct {
-	view View
+	view store.Reader
 	zone record.Zone
 	list []version // oldest first; the last one is the current version
 }
@@ -38,7 +38,7 @@ type diffPath []store.Diff
 
 // versionsSince returns the versions of a zone from the last one before a log index on. If the chain
 // of their diffs is broken, it returns all versions.
-func versionsSince(view View, zone record.Zone, index uint64) *versions {
+func versionsSince(view store.Reader, zone record.Zone, index uint64) *versions {
 	vs := readVersions(view, zone, index)
 	first := slices.IndexFunc(vs.list, func(v version) bool { return v.entry != nil && v.entry.Index >= index })
 	isChain := first > 0 && !slices.ContainsFunc(vs.list[first:], func(v version) bool { return v.diff == nil })
@@ -49,7 +49,7 @@ func versionsSince(view View, zone record.Zone, index uint64) *versions {
 }
 
 // versionsWith returns versions of a zone that include all those with these serials.
-func versionsWith(view View, zone record.Zone, serials ...uint32) *versions {
+func versionsWith(view store.Reader, zone record.Zone, serials ...uint32) *versions {
 	stored, ok := view.(*store.View)
 	if !ok {
 		return versionsSince(view, zone, 0)
@@ -72,9 +72,9 @@ func versionsWith(view View, zone record.Zone, serials ...uint32) *versions {
 
 // versionsForUndo returns the versions that the undo of a change at a log index needs. These include
 // earlier changes that were undone after it (undoneChanges).
-func versionsForUndo(view View, zone record.Zone, index uint64) *versions {
+func versionsForUndo(view store.Reader, zone record.Zone, index uint64) *versions {
 	missing := map[string]bool{} // by Attribution.Undoes
-	for entry := range complete(view).Recent(zone.Apex) {
+	for entry := range view.Recent(zone.Apex) {
 		if entry.Index < index && len(missing) == 0 {
 			return versionsSince(view, zone, index)
 		}
@@ -90,7 +90,7 @@ func versionsForUndo(view View, zone record.Zone, index uint64) *versions {
 }
 
 // readVersions returns the versions of a zone that are in historySince, retained or current.
-func readVersions(view View, zone record.Zone, index uint64) *versions {
+func readVersions(view store.Reader, zone record.Zone, index uint64) *versions {
 	vs := &versions{view: view, zone: zone}
 	vs.addJournal(index)
 

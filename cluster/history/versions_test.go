@@ -20,7 +20,7 @@ import (
 type wholeJournal struct{ *store.View }
 
 // answers returns the results of all questions about the last changes of the zone.
-func (z *sharedZone) answers(view history.View, changes int) map[string]any {
+func (z *sharedZone) answers(view store.Reader, changes int) map[string]any {
 	stored := z.View()
 	zone, _ := stored.FindZone(z.apex)
 	r := history.Restorer{View: view, Now: z.now()}

@@ -13,7 +13,7 @@ import (
 // zoneState reads one version of a zone. It starts with a version whose content is stored, the
 // base, and reverts the diffs that lead there.
 type zoneState struct {
-	view    View
+	view    store.Reader
 	zone    record.Zone // the current version
 	classes record.Classifier
 
@@ -88,10 +88,9 @@ func (vs *versions) storedState(i int) *zoneState {
 		view: vs.view, zone: vs.zone, classes: record.NewClassifier(vs.view, vs.zone.Apex), changed: map[record.Name]*nameDiff{},
 		base: record.Zone{Apex: vs.zone.Apex, ID: vs.list[i].id, Serial: vs.list[i].serial},
 	}
-	v := complete(vs.view)
-	state.baseAttributes, state.ownAttributes = v.AttributesOf(vs.zone.Apex, state.base.ID)
+	state.baseAttributes, state.ownAttributes = vs.view.AttributesOf(vs.zone.Apex, state.base.ID)
 	if !state.ownAttributes {
-		state.baseAttributes, _ = v.AttributesOf(vs.zone.Apex, vs.zone.ID)
+		state.baseAttributes, _ = vs.view.AttributesOf(vs.zone.Apex, vs.zone.ID)
 	}
 	return state
 }

@@ -196,7 +196,7 @@ type zoneCounter struct {
 }
 
 func (z *zoneCounter) count(view operator.Reader) store.Totals {
-	if t, known := operator.Complete(view).Totals(); known {
+	if t, known := view.Totals(); known {
 		return t
 	}
 	z.mu.Lock()

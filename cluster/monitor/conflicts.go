@@ -19,7 +19,7 @@ type Conflict = nodestatus.Conflict
 // fillConflicts adds the unresolved conflicts to a status.
 func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
 	st.ConflictCounts = map[record.OwnerID]int{}
-	for c := range operator.Complete(view).Conflicts(now) {
+	for c := range view.Conflicts(now) {
 		st.ConflictCounts[c.Writer]++
 		st.Conflicts = append(st.Conflicts, describeConflict(&c))
 	}

@@ -1,30 +1,17 @@
 package operator
 
 import (
-	"iter"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// ClaimsOf returns the owners and leases of the records of an RRset.
-func ClaimsOf(view Reader, apex, name record.Name, t record.Type) record.Claims {
-	return Complete(view).ClaimsOf(apex, name, t)
-}
-
-// Claims iterates over the RRsets of a zone that have owners or leases, in canonical order,
-// starting at the name from, which may be empty.
-func Claims(view Reader, apex, from record.Name) iter.Seq[store.ClaimedSet] {
-	return Complete(view).Claims(apex, from)
-}
-
 // HasClaims reports whether any record of a zone has an owner or a lease.
 func HasClaims(view Reader, apex record.Name) bool {
-	for range Claims(view, apex, "") {
+	for range view.Claims(apex, "") {
 		return true
 	}
 	return false
@@ -69,7 +56,7 @@ func ownershipComments(set *record.RRset, ownerships record.Claims) (texts []str
 // CountOwned returns the number of records of an owner in all zones.
 func CountOwned(view Reader, id record.OwnerID) (records int) {
 	for z := range view.Zones() {
-		for set := range Claims(view, z.Apex, "") {
+		for set := range view.Claims(z.Apex, "") {
 			records += len(set.Claims.OwnedBy(id))
 		}
 	}

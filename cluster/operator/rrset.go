@@ -92,7 +92,7 @@ func HasAddressSource(view Reader, zone record.Zone, owner record.Name) bool {
 
 // WithAttributes returns an RRset of a zone with its attributes.
 func WithAttributes(view Reader, apex record.Name, set record.RRset) StoredRRset {
-	ownerships := ClaimsOf(view, apex, set.Owner, set.Type)
+	ownerships := view.ClaimsOf(apex, set.Owner, set.Type)
 	comments := view.NoteOf(apex, set.Owner, set.Type)
 	return StoredRRset{set, record.Attributes{Claims: ownerships, Note: comments}}
 }

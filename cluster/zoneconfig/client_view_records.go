@@ -35,7 +35,7 @@ func ListViewRecords(view operator.Reader, name string, limit int) []string {
 // viewRecords iterates over the view-specific records of all zones.
 func viewRecords(view operator.Reader) iter.Seq2[record.Name, record.InView] {
 	return func(yield func(record.Name, record.InView) bool) {
-		for owner, data := range operator.Complete(view).InViews() {
+		for owner, data := range view.InViews() {
 			if v, ok := record.SplitInView(data); ok && !yield(owner, v) {
 				return
 			}
@@ -78,7 +78,7 @@ func HasViewRecords(view operator.Reader, z record.Zone, name string) bool {
 func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[record.Name] {
 	return func(yield func(record.Name) bool) {
 		var lastOwner record.Name
-		for owner, data := range operator.Complete(view).InViewsOf(z) {
+		for owner, data := range view.InViewsOf(z) {
 			if v, ok := record.SplitInView(data); ok && v.View == name && owner != lastOwner {
 				lastOwner = owner
 				if !yield(owner) {

@@ -38,7 +38,7 @@ func TargetIn(view operator.Reader, apex record.Name) *Target {
 		}
 		return list
 	}
-	return &Target{Apex: apex, Level: operator.FeatureLevel(view), Generated: draft.GeneratedIn(view, apex), Records: records}
+	return &Target{Apex: apex, Level: record.ClusterLevel(view), Generated: draft.GeneratedIn(view, apex), Records: records}
 }
 
 // FetchTarget reads a zone from a node. Its Records knows only the marked RRsets of file.

@@ -20,7 +20,7 @@ func ignoredSets(view operator.Reader, zone record.Zone) (sets []record.RRset) {
 		}
 	}
 
-	for child := range operator.Complete(view).ZonesAfter(zone.Apex) {
+	for child := range view.ZonesAfter(zone.Apex) {
 		if !child.Apex.In(zone.Apex) {
 			break
 		}

@@ -57,7 +57,7 @@ func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexe
 		zoneRules := hostRules.Of(apex)
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
 			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
-			wire.Claims = operator.ClaimsOf(view, apex, set.Owner, set.Type).Append(nil)
+			wire.Claims = view.ClaimsOf(apex, set.Owner, set.Type).Append(nil)
 			if !set.Type.IsGenerated() { // generated addresses were omitted
 				wire.Generated = generated.Records.GeneratedOf(&set)
 			}

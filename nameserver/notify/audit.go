@@ -27,7 +27,7 @@ const (
 
 // auditor runs the audit. It adds jobs to the queue, and sends nothing itself.
 type auditor struct {
-	view       func() View
+	view       func() store.Reader
 	queue      *jobQueue
 	confirmed  *confirmations // read-only
 	configured func(record.ZoneSettingReader, record.Name) Setting
@@ -100,14 +100,14 @@ func (a *audit) markAnswering(addr netip.AddrPort) {
 // nothing else would show that these secondaries lack them.
 type targetWatcher struct {
 	zones    store.ZoneWatcher
-	previous View // closed, and only read if zones confirms that it is in memory
+	previous store.Reader // closed, and only read if zones confirms that it is in memory
 
 	abandoned []jobKey // since previous
 }
 
 // auditReturnedTargets lets the audit continue with the zones of abandoned jobs whose target is back.
 // Two views do not show a target that was removed and added again between them.
-func (au *auditor) auditReturnedTargets(view View) {
+func (au *auditor) auditReturnedTargets(view store.Reader) {
 	for _, k := range au.watcher.abandoned {
 		_, exists := view.FindZone(k.apex)
 		if exists && slices.Contains(au.configured(view, k.apex).Targets, k.to) {
@@ -127,7 +127,7 @@ func (au *auditor) auditNewTargets() {
 	au.auditReturnedTargets(view)
 
 	au.watcher.zones.Changed(view, func(apex record.Name) {
-		feeds := func(v View) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }
+		feeds := func(v store.Reader) bool { return record.Feed(v.ZoneSetting(apex, record.ZoneFeed)).Notifies() }
 		previous, existed := before.FindZone(apex)
 		if zone, ok := view.FindZone(apex); ok && zone.ID != previous.ID {
 			au.auditUnnotified(view, zone)
@@ -154,7 +154,7 @@ func (au *auditor) auditNewTargets() {
 
 // auditUnnotified lets the audit continue with new content that a target has not heard of. A restore
 // loads a zone before it adds it to its catalog, and two views may not show the state in between.
-func (au *auditor) auditUnnotified(view View, zone record.Zone) {
+func (au *auditor) auditUnnotified(view store.Reader, zone record.Zone) {
 	if view.ZoneSetting(zone.Apex, record.ZoneMember) == nil || len(au.progress.joined) >= maxRecent {
 		return
 	}
@@ -181,7 +181,7 @@ func (b *auditBudget) isSpent() bool {
 }
 
 // auditZone creates the jobs for the targets of a zone.
-func (au *auditor) auditZone(view View, zone record.Zone, budget *auditBudget, now time.Time) {
+func (au *auditor) auditZone(view store.Reader, zone record.Zone, budget *auditBudget, now time.Time) {
 	budget.zones++
 	for _, to := range au.configured(view, zone.Apex).Targets {
 		if au.auditSecondary(view, zone, to, now) {
@@ -209,7 +209,7 @@ func (au *auditor) auditStep(now time.Time) {
 		return
 	}
 
-	view := complete(au.view())
+	view := au.view()
 	defer view.Close()
 	budget := auditBudget{byAddress: map[netip.AddrPort]int{}}
 	for ; len(a.joined) > 0 && !budget.isSpent(); a.joined = a.joined[1:] {
@@ -235,7 +235,7 @@ func (au *auditor) auditStep(now time.Time) {
 
 // auditSecondary schedules a query for a zone, and reports whether one is needed. The jobs of a
 // secondary that is silent or has too many of them already report it.
-func (au *auditor) auditSecondary(view View, zone record.Zone, to Target, now time.Time) bool {
+func (au *auditor) auditSecondary(view store.Reader, zone record.Zone, to Target, now time.Time) bool {
 	au.progress.set(to.Addr, au.progress.Secondaries[to.Addr])
 
 	k := jobKey{zone.Apex.Lower(), to}

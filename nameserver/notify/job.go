@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/internal/due"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -93,7 +94,7 @@ func (st *senderState) isSilent(addr netip.AddrPort) bool {
 }
 
 // scheduleZone schedules NOTIFYs to all targets of a zone. isBulk is only called if it has any.
-func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, isBulk func() bool) {
+func (st *senderState) scheduleZone(view store.Reader, zone record.Zone, now time.Time, isBulk func() bool) {
 	apex := zone.Apex.Lower()
 	r := st.sender.recipients(view, zone)
 	targets := r.all()
@@ -104,7 +105,7 @@ func (st *senderState) scheduleZone(view View, zone record.Zone, now time.Time, 
 }
 
 // scheduleTargets is scheduleZone for some targets, which may be among the unproven ones.
-func (st *senderState) scheduleTargets(view View, zone record.Zone, targets, unproven []Target, now time.Time, isBulk func() bool) {
+func (st *senderState) scheduleTargets(view store.Reader, zone record.Zone, targets, unproven []Target, now time.Time, isBulk func() bool) {
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
 	if !ok || len(targets) == 0 {
@@ -115,7 +116,7 @@ func (st *senderState) scheduleTargets(view View, zone record.Zone, targets, unp
 	bulk := isBulk()
 	isMember := len(record.CatalogsOf(view, apex)) > 0
 	// Changes that are reported together keep the order of the log.
-	changedAt := now.Add(time.Duration(lastChange(view, zone)) - time.Duration(viewIndex(view)))
+	changedAt := now.Add(time.Duration(lastChange(view, zone)) - time.Duration(view.Index()))
 
 	for _, to := range targets {
 		k := jobKey{apex, to}
@@ -142,9 +143,9 @@ func (st *senderState) scheduleTargets(view View, zone record.Zone, targets, unp
 		j.isMember = isMember
 		j.changedAt = changedAt
 		if j.pendingFrom == 0 {
-			j.pendingFrom = viewIndex(view)
+			j.pendingFrom = view.Index()
 		}
-		j.pendingTo = viewIndex(view)
+		j.pendingTo = view.Index()
 
 		j.failedRounds = 0
 		j.inconclusiveRounds = 0
@@ -169,7 +170,7 @@ func latest(a, b time.Time) time.Time {
 	return a
 }
 
-func soaOf(view View, zone record.Zone) (ttl uint32, soa []byte) {
+func soaOf(view store.Reader, zone record.Zone) (ttl uint32, soa []byte) {
 	set := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
 	if set == nil {
 		return 0, nil

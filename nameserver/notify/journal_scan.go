@@ -73,7 +73,7 @@ func (st *senderState) scanStep(now time.Time) {
 	}
 	scan.next = now.Add(scanInterval)
 
-	view := complete(st.sender.options.View())
+	view := st.sender.options.View()
 	defer view.Close()
 	if scan.lastJob.Before(now) {
 		clear(scan.nextJob)
@@ -152,7 +152,7 @@ func (st *senderState) scanPreviousChange(view store.Reader, now time.Time) bool
 
 // checkSecondaries creates jobs for secondaries that may lack a zone. The zone was last changed by
 // the log entry with this index, at the time when, which is zero if unknown.
-func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint64, when, now time.Time) {
+func (st *senderState) checkSecondaries(view store.Reader, zone record.Zone, index uint64, when, now time.Time) {
 	scan := st.scan
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
@@ -194,8 +194,8 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 		j.notifyUntil = now.Add(notifyDuration(numbers.Refresh))
 
 		if isUnsent {
-			j.pendingFrom = viewIndex(view)
-			j.pendingTo = viewIndex(view)
+			j.pendingFrom = view.Index()
+			j.pendingTo = view.Index()
 		} else {
 			st.queue.schedule(j, actionQuery, j.due)
 		}
@@ -206,7 +206,7 @@ func (st *senderState) checkSecondaries(view View, zone record.Zone, index uint6
 }
 
 // lastChange returns the index of the log entry that last changed a zone; 0 if unknown.
-func lastChange(view View, zone record.Zone) uint64 {
-	index, _, _ := complete(view).LastChange(zone)
+func lastChange(view store.Reader, zone record.Zone) uint64 {
+	index, _, _ := view.LastChange(zone)
 	return index
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -57,11 +58,11 @@ type recipients struct {
 func (r *recipients) all() []Target { return slices.Concat(r.counted, r.unproven) }
 
 // recipients returns the servers to notify, and starts the lookups that are due.
-func (s *Sender) recipients(view View, zone record.Zone) recipients {
+func (s *Sender) recipients(view store.Reader, zone record.Zone) recipients {
 	return s.findRecipients(view, zone, s.addresses.get)
 }
 
-func (s *Sender) findRecipients(view View, zone record.Zone, lookUp func(record.Name) lookupResult) recipients {
+func (s *Sender) findRecipients(view store.Reader, zone record.Zone, lookUp func(record.Name) lookupResult) recipients {
 	_, soa := soaOf(view, zone)
 	r := recipients{counted: s.listedTargets(view, zone, soa)}
 	if s.options.Access == nil {
@@ -174,7 +175,7 @@ func isPrimary(primaries []byte, to Target) bool {
 }
 
 // furtherNames returns the names of the further servers of a zone, in lower case.
-func furtherNames(view View, zone record.Zone, soa []byte) (names []record.Name) {
+func furtherNames(view store.Reader, zone record.Zone, soa []byte) (names []record.Name) {
 	mname, _, err := record.NameFromWire(soa)
 	ns := view.Get(zone.ID, zone.Apex.Key(), record.TypeNS)
 	isCatalog := view.ZoneSetting(zone.Apex, record.ZoneCatalog) != nil // its NS record is a formality
@@ -197,7 +198,7 @@ func furtherNames(view View, zone record.Zone, soa []byte) (names []record.Name)
 
 // serversInViews returns the addresses that the name servers of a zone have only in views. It omits an
 // address unless a rule transfers its view, or a rule for the zone's transfers or queries covers it.
-func (s *Sender) serversInViews(view View, zone record.Zone, soa []byte, rules []*access.Rule) (out []furtherServer) {
+func (s *Sender) serversInViews(view store.Reader, zone record.Zone, soa []byte, rules []*access.Rule) (out []furtherServer) {
 	primary, _, err := record.NameFromWire(soa)
 	ns := view.Get(zone.ID, zone.Apex.Key(), record.TypeNS)
 	if ns == nil || err != nil {
@@ -239,13 +240,13 @@ func (s *Sender) serversInViews(view View, zone record.Zone, soa []byte, rules [
 }
 
 // viewRecords returns the records that views have at a name in the zones of this cluster.
-func viewRecords(view View, name record.Name) (out []record.InView) {
+func viewRecords(view store.Reader, name record.Name) (out []record.InView) {
 	ref, ok := view.Zone(name.Key())
 	if !ok {
 		return nil
 	}
 
-	for _, data := range draft.RRsetIn(complete(view), ref.ID, name, record.TypeView).Data {
+	for _, data := range draft.RRsetIn(view, ref.ID, name, record.TypeView).Data {
 		r, _ := record.SplitInView(data)
 		out = append(out, r)
 	}
@@ -264,7 +265,7 @@ func (s *Sender) mayContact(addr netip.Addr, rules []*access.Rule) bool {
 
 // mayKnowZone returns a function that reports whether an address from the NS records of a zone may get its
 // NOTIFYs, which reveal its name. For a hidden zone, a prefix of one of its rules must cover the address.
-func (s *Sender) mayKnowZone(view View, apex record.Name) func(netip.Addr) bool {
+func (s *Sender) mayKnowZone(view store.Reader, apex record.Name) func(netip.Addr) bool {
 	if s.options.Access == nil {
 		return func(netip.Addr) bool { return true }
 	}

@@ -56,7 +56,7 @@ func (z hostedZone) newSender(t *testing.T) *Sender {
 	addrs := map[string][]netip.Addr{"public.": {publicServer}, "private.": {privateServer}, "node.": {node.Addr()}}
 	rules := access.NewCache(access.NewSecret("")).At(z.current(t))
 	return NewSender(Options{
-		View:     func() View { return z.View() },
+		View:     func() store.Reader { return z.View() },
 		Access:   func() *access.Snapshot { return rules },
 		Own:      []netip.AddrPort{node},
 		IsPublic: func(addr netip.Addr) bool { return !addr.IsPrivate() },

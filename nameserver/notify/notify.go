@@ -10,7 +10,6 @@ package notify
 
 import (
 	"context"
-	"iter"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -96,34 +95,9 @@ const (
 // a change of 10,000 zones must not cause a flood.
 const DefaultRate = 200
 
-// View is a consistent version of the store.
-type View interface {
-	FindZone(apex record.Name) (record.Zone, bool)
-	Zones() iter.Seq[record.Zone]
-	Zone(key []byte) (record.ZoneRef, bool)
-	Get(zone uint32, key []byte, t record.Type) record.Set
-	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
-	Close()
-}
-
-// complete converts the released interface, which cannot gain methods, to the complete one.
-func complete(v View) store.Reader {
-	if r, ok := v.(store.Reader); ok {
-		return r
-	}
-	return struct {
-		View
-		store.Fallback
-	}{v, store.NewFallback(v.Zones())}
-}
-
-// viewIndex returns the log index of a view. It is 1 for views without one, whose changes count as
-// served by all nodes.
-func viewIndex(view View) uint64 { return max(complete(view).Index(), 1) }
-
 // Options are the dependencies of a Sender. Served, Own, IsOwn, Leader and Log are optional.
 type Options struct {
-	View    func() View
+	View    func() store.Reader
 	Access  func() *access.Snapshot
 	Leading func() bool
 	// Served returns when all reachable nodes have applied the entry with this index, or ctx is

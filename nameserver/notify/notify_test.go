@@ -21,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -70,7 +71,7 @@ func newTestSender(t *testing.T) *testSender {
 	cache := access.NewCache(sealed)
 	ts.Sender = New(Options{
 		Log:     slog.New(slog.NewTextHandler(&ts.log, nil)),
-		View:    func() View { return ts.store.View() },
+		View:    func() store.Reader { return ts.store.View() },
 		Leading: ts.leading.Load,
 		Own:     []netip.AddrPort{netip.MustParseAddrPort("127.0.0.3:53")},
 		Access: func() *access.Snapshot {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -133,7 +134,7 @@ type heldCatalogs map[record.Name][]netip.AddrPort
 
 // explainsLag reports whether a secondary is behind because it does not get a catalog. It then keeps
 // its own version of the catalog, and refuses queries for the new members. Other faults still count.
-func (held heldCatalogs) explainsLag(view View, j *job) bool {
+func (held heldCatalogs) explainsLag(view store.Reader, j *job) bool {
 	if len(held) == 0 {
 		return false
 	}
@@ -153,9 +154,9 @@ func (held heldCatalogs) explainsLag(view View, j *job) bool {
 
 // followsOldPrimary reports whether a secondary still belongs to the server that its zone follows in a
 // migration. It need not know the nodes, and a signed zone has other serials there.
-func followsOldPrimary(view View, j *job) bool {
+func followsOldPrimary(view store.Reader, j *job) bool {
 	isMigrating := view.ZoneSetting(j.apex, record.ZoneMigrated) != nil && view.ZoneSetting(j.apex, record.ZoneSecondary) != nil
-	return isMigrating && (j.to.Key == "" || !connectionList.Has(complete(view), j.to.Key.String()))
+	return isMigrating && (j.to.Key == "" || !connectionList.Has(view, j.to.Key.String()))
 }
 
 // summarizeLag returns the secondaries that lack zones, and counts the causes. Only the

@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/internal/outgoing"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 )
@@ -280,7 +281,7 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 		return lacking, err
 	}
 
-	view := complete(s.options.View())
+	view := s.options.View()
 	defer view.Close()
 	connections := Connections(view, s.options.Access().Rules())
 	for _, z := range zones {
@@ -304,7 +305,7 @@ func (s *Sender) HasSecondaries(zones []record.ZoneSerial) bool {
 }
 
 // appendReusedSerials appends the secondaries of a zone with a reused serial, unless lacking has them.
-func (s *Sender) appendReusedSerials(lacking []SecondaryStatus, view View, apex record.Name) []SecondaryStatus {
+func (s *Sender) appendReusedSerials(lacking []SecondaryStatus, view store.Reader, apex record.Name) []SecondaryStatus {
 	zone, ok := view.FindZone(apex)
 	if !ok || !hasReusedSerial(view, zone) {
 		return lacking

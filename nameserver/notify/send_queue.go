@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/internal/due"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -339,18 +340,17 @@ type bulkDetector struct {
 
 // classifier returns a function that reports whether the last change of one of the zones, which have
 // changed together, is part of a bulk change. Without a call, it reads nothing.
-func (d *bulkDetector) classifier(view View, zones []record.Name, now time.Time) func(record.Name) bool {
+func (d *bulkDetector) classifier(view store.Reader, zones []record.Name, now time.Time) func(record.Name) bool {
 	classify := sync.OnceValue(func() map[record.Name]bool {
 		if now.Sub(d.since) >= bulkWindow {
 			d.since = now
 			d.counts = map[string]int{}
 		}
 
-		state := complete(view)
 		byAuthor := map[string][]record.Name{}
 		for _, apex := range zones {
 			zone, _ := view.FindZone(apex)
-			last, _ := state.LastDiff(zone) // without a journal, the author is empty
+			last, _ := view.LastDiff(zone) // without a journal, the author is empty
 			byAuthor[last.Attribution.Author] = append(byAuthor[last.Attribution.Author], apex)
 		}
 

@@ -221,7 +221,7 @@ func (st *senderState) poll(now time.Time) {
 	defer view.Close()
 
 	// Changes are reported slightly later than a view shows them.
-	index := viewIndex(view)
+	index := view.Index()
 	st.recordedIndex = min(st.lastIndex, index)
 	st.lastIndex = index
 	st.polledAt = now
@@ -282,7 +282,7 @@ func (st *senderState) stepDown(now time.Time) {
 func (st *senderState) hasApplied(index uint64) bool {
 	view := st.sender.options.View()
 	defer view.Close()
-	return viewIndex(view)+1 >= index
+	return view.Index()+1 >= index
 }
 
 // takeOver continues the work of the previous leader, which may have failed before it sent NOTIFYs
@@ -364,7 +364,7 @@ func (st *senderState) checkServed(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, maxServedWait)
 		defer cancel()
 		view := st.sender.options.View()
-		index := viewIndex(view)
+		index := view.Index()
 		view.Close()
 		st.sender.options.Served(ctx, index)
 		st.servedResults <- index // buffered: only one check runs at a time

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
@@ -155,7 +156,7 @@ func Decode(value []byte) (s Setting, err error) {
 }
 
 // targets returns the secondaries that count for a zone. It starts no lookups.
-func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
+func (s *Sender) targets(view store.Reader, zone record.Zone, soa []byte) []Target {
 	if view.ZoneSetting(zone.Apex, record.ZoneProvenServers) == nil {
 		return s.listedTargets(view, zone, soa)
 	}
@@ -164,20 +165,20 @@ func (s *Sender) targets(view View, zone record.Zone, soa []byte) []Target {
 
 // listedTargets returns the targets that need no proof. Those with a key that is limited to
 // its own records get none, because a serial does not identify the content of their transfers.
-func (s *Sender) listedTargets(view View, zone record.Zone, soa []byte) []Target {
+func (s *Sender) listedTargets(view store.Reader, zone record.Zone, soa []byte) []Target {
 	return slices.DeleteFunc(s.candidates(view, zone, soa, MaxTargets), func(t Target) bool {
 		return t.Key != "" && s.options.Access != nil && s.options.Access().Writer(access.Client{Key: t.Key}, zone.Apex).Limited
 	})
 }
 
 // Targets returns the secondaries that get the NOTIFY messages of a zone, without the unproven ones.
-func (s *Sender) Targets(view View, zone record.Zone) []Target {
+func (s *Sender) Targets(view store.Reader, zone record.Zone) []Target {
 	_, soa := soaOf(view, zone)
 	return s.targets(view, zone, soa)
 }
 
 // TargetFinder returns Sender.Targets for programs other than nodes. own are the addresses of the nodes.
-func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(View, record.Zone) []Target {
+func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(store.Reader, record.Zone) []Target {
 	s := &Sender{options: Options{Own: own, Access: func() *access.Snapshot { return rules }}}
 	s.options.IsPublic = func(netip.Addr) bool { return true } // it only finds proven servers, whose addresses a node has checked
 	return s.Targets
@@ -233,7 +234,7 @@ func (s *Sender) configured(state record.ZoneSettingReader, apex record.Name) Se
 }
 
 // checkAllNotified returns an error if a zone has more secondaries than get its NOTIFY messages.
-func (s *Sender) checkAllNotified(view View, zone record.Zone) error {
+func (s *Sender) checkAllNotified(view store.Reader, zone record.Zone) error {
 	_, soa := soaOf(view, zone)
 	if len(s.candidates(view, zone, soa, MaxTargets+1)) <= MaxTargets {
 		return nil
@@ -255,7 +256,7 @@ func TargetsNotIn(targets, others []Target) (missing []Target) {
 // candidates returns the configured targets of a zone and, unless Only is set, those of its name
 // servers whose addresses are in zones of this cluster. The primary in the SOA and the cluster's
 // own nodes are excluded (RFC 1996 sections 2.3 and 3.3).
-func (s *Sender) candidates(view View, zone record.Zone, soa []byte, limit int) []Target {
+func (s *Sender) candidates(view store.Reader, zone record.Zone, soa []byte, limit int) []Target {
 	setting := s.configured(view, zone.Apex)
 	out := setting.Targets
 	if setting.Off || setting.Only {
@@ -312,7 +313,7 @@ func (s *Sender) usableAddresses(addrs []netip.Addr, isExcluded func(netip.AddrP
 }
 
 // localAddresses returns the addresses of a name in the zones of this cluster.
-func localAddresses(view View, name record.Name) (out []netip.Addr) {
+func localAddresses(view store.Reader, name record.Name) (out []netip.Addr) {
 	key := name.Key()
 	ref, ok := view.Zone(key)
 	if !ok {

@@ -69,7 +69,7 @@ const nsec3ChangeFactor = 4
 // zone is sent if it is not longer (RFC 1995 section 5), or if the kind of NSEC or NSEC3 chain
 // changes: Knot DNS 3.2 crashes on such an IXFR, and again at each start. It reads only as much of
 // the zone as the IXFR is long.
-func (b *ixfrBody) isBetterThanAXFR(view View, zone uint32) bool {
+func (b *ixfrBody) isBetterThanAXFR(view store.Reader, zone uint32) bool {
 	if b.changesNSEC3 || b.changesNSEC {
 		return false
 	}

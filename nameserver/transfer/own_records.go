@@ -33,7 +33,7 @@ func (s *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 }
 
 // sendSelected sends the selected records of an RRset, which need not exist.
-func (s *session) sendSelected(view View, name record.Name, t record.Type, selected func(rdata []byte) bool) error {
+func (s *session) sendSelected(view store.Reader, name record.Name, t record.Type, selected func(rdata []byte) bool) error {
 	set := view.Get(s.zone, name.Key(), t)
 	if set == nil {
 		return nil

@@ -48,31 +48,9 @@ const (
 	defaultUDP = 1232
 )
 
-// View is a snapshot of the store.
-type View interface {
-	access.Reader
-	FindZone(apex record.Name) (record.Zone, bool)
-	Get(zone uint32, key []byte, t record.Type) record.Set
-	EachSet(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool)
-	Journal(apex record.Name, from uint32) (diffs iter.Seq[store.Diff], ok bool)
-	Resident() bool
-	Close()
-}
-
-// complete converts the released interface, which cannot gain methods, to the complete one.
-func complete(v View) store.Reader {
-	if r, ok := v.(store.Reader); ok {
-		return r
-	}
-	return struct {
-		View
-		store.Fallback
-	}{v, store.NewFallback(nil)}
-}
-
 // Options are the options of a Server. View and Access are required.
 type Options struct {
-	View   func() View // nil if the node has no data yet
+	View   func() store.Reader // nil if the node has no data yet
 	Access *access.Cache
 	// CatchUp returns when this node has all changes that were committed at the time of the call,
 	// or after a timeout. It is called before a signed transfer, because the owner of the key may
@@ -258,7 +236,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 		return a.sendError(servFail)
 	}
 
-	err = a.respond(complete(view), zone)
+	err = a.respond(view, zone)
 	if err == nil && s.options.OnTransfer != nil && a.ownerID == "" {
 		s.options.OnTransfer(zone, from.Addr())
 	}
@@ -267,7 +245,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 
 // authorize checks whether the client may transfer the zone, and logs refusals by signature or rule.
 // It sets s.sig and s.client, and on success s.ownerID. ok is false for a query without a response.
-func (s *session) authorize(view View, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
+func (s *session) authorize(view store.Reader, from netip.AddrPort, wellFormed bool) (code rcode, ok bool) {
 	rules := s.server.options.Access.At(view)
 	requester, sig, err := rules.VerifyQuery(s.req.msg, from.Addr(), s.server.options.FindContext, s.server.options.Now())
 	requester.TLS = s.transport.Encrypted()
@@ -297,7 +275,7 @@ func (s *session) authorize(view View, from netip.AddrPort, wellFormed bool) (co
 		return refused, true
 	case !zoneExists && sig != nil: // only clients with a key can find out which zones exist
 		return notAuth, true
-	case !rules.AllowsTransfer(requester, complete(view), s.req.apex):
+	case !rules.AllowsTransfer(requester, view, s.req.apex):
 		s.logRefusal(from, requester.Key, "no access rule allows it")
 		return refused, true
 	case !zoneExists:

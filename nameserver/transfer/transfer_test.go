@@ -23,6 +23,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -88,7 +89,7 @@ func newTestServer(tb testing.TB, o Options, text string) *testServer {
 		require.NoError(tb, err)
 	}
 
-	o.View = func() View { return s.store.View() }
+	o.View = func() store.Reader { return s.store.View() }
 	o.Access = access.NewCache(sealed)
 	s.Server = New(o)
 	tb.Cleanup(s.Close)

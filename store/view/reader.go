@@ -11,8 +11,7 @@ import (
 )
 
 // Reader is the interface of a View outside of the query path, for code that may also get a filtered
-// view. View documents the methods. Later releases add methods: other programs must embed a Reader
-// to implement it.
+// view. View documents the methods.
 type Reader interface {
 	Index() uint64
 	Resident() bool

@@ -90,7 +90,7 @@ func restrictLike(view, other operator.Reader) operator.Reader {
 		return other
 	}
 	out := *v
-	out.all = operator.Complete(other)
+	out.all = other
 	return &out
 }
 

@@ -118,7 +118,7 @@ func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Resu
 	for ; ; id = operator.NextRequestID(id) {
 		// The preview of an empty change yields the stored result of its ID, if there is one. Only a
 		// stored result has the log index of an entry that the view contains.
-		empty, err := operator.Complete(view).PreviewChange(record.Change{ID: id}, 0)
+		empty, err := view.PreviewChange(record.Change{ID: id}, 0)
 		switch res := empty.Result; {
 		case err != nil || res.Index == 0 || res.Index > view.Index():
 			return id, nil

@@ -280,7 +280,7 @@ func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
 	} else if IsLimited(view, z.Apex) {
 		line.By = ""
 		line.RRsets = 2 // SOA and NS
-		for range operator.Claims(view, z.Apex, "") {
+		for range view.Claims(z.Apex, "") {
 			line.RRsets++
 		}
 	}

@@ -45,7 +45,7 @@ func (c *Call) Restrict(view operator.Reader) operator.Reader {
 	rules := c.Rules(view)
 	identity := c.AccessIdentity()
 	return &restrictedView{
-		all: operator.Complete(view), rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
+		all: view, rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
 

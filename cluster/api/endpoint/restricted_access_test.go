@@ -84,7 +84,7 @@ func TestRestrictedViewHidesOtherRecords(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			st := zonetest.New(t, tt.records)
 			c := restrictedCall(t, st, tt.access)
-			if got := zonetest.Records(operator.Complete(c.Restrict(st.State()))); got != tt.want {
+			if got := zonetest.Records(c.Restrict(st.State())); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
@@ -99,7 +99,7 @@ func TestRestrictedViewHidesOtherHistory(t *testing.T) {
 		want   int
 	}{{access.Rule{}, all}, {access.Rule{Own: true}, 1}, {access.Rule{Token: "u"}, 0}} {
 		c := restrictedCall(t, st, tt.access)
-		if got := slices.Collect(operator.Complete(c.Restrict(st.State())).Recent("")); len(got) != tt.want {
+		if got := slices.Collect(c.Restrict(st.State()).Recent("")); len(got) != tt.want {
 			t.Errorf("%+v: %d of %d changes, want %d", tt.access, len(got), all, tt.want)
 		}
 	}

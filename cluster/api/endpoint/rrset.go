@@ -89,7 +89,7 @@ func GeneratedAddresses(view operator.Reader, set *record.RRset, records []recor
 	if set.Type == record.TypePool && len(set.Data) == 1 {
 		p, err := record.ParsePool(string(set.Data[0]))
 		if _, restricted := view.(*restrictedView); !restricted && err == nil && p.Weights != nil {
-			for _, a := range operator.Complete(view).ServedAddresses(&p) {
+			for _, a := range view.ServedAddresses(&p) {
 				out = append(out, a.String())
 			}
 			return out

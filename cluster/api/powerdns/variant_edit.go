@@ -138,7 +138,7 @@ func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []re
 			continue
 		}
 
-		if len(operator.ClaimsOf(e.state, e.zone.Apex, n.owner, t)) > 0 {
+		if len(e.state.ClaimsOf(e.zone.Apex, n.owner, t)) > 0 {
 			return endpoint.Invalidf("%s: the view would need a permanent copy of the %s records, which have an owner or a lease; "+
 				"replace or delete these in the same request", n.owner, t)
 		}

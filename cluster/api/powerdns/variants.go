@@ -193,7 +193,7 @@ func servedRRsets(state operator.Reader, z record.Zone, viewName string) iter.Se
 		if soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {
 			return
 		}
-		operator.Complete(state).EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
+		state.EachInView(z.ID, viewName, func(name []byte, t record.Type, set record.Set) bool {
 			owner, err := record.NameFromKey(name)
 			return err == nil && (t == record.TypeSOA || yield(set.RRset(owner, t)))
 		})

@@ -412,7 +412,7 @@ func (b *zoneBody) contentOps(state operator.Reader, z record.Zone, unchanged ma
 			op.Flags = record.OpNoted
 		}
 
-		ownerships := operator.ClaimsOf(state, z.Apex, set.Owner, set.Type)
+		ownerships := state.ClaimsOf(z.Apex, set.Owner, set.Type)
 		written := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
 			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
 		})

@@ -50,7 +50,7 @@ var kinds = map[record.Setting]kind{
 }
 
 // List returns the changes that match a filter, with the events that a role may see.
-func List(view history.View, f history.Filter, role tokens.Role) (iter.Seq[history.ChangeEntry], error) {
+func List(view store.Reader, f history.Filter, role tokens.Role) (iter.Seq[history.ChangeEntry], error) {
 	return history.Timeline(view, f, func(e *store.Event) *history.Event {
 		k, known := kindOf(e)
 		matches := concerns(e, f.Zone) && concerns(e, f.Name)
@@ -130,7 +130,7 @@ func (k kind) event(e *store.Event) *history.Event {
 
 // eventsAfter returns the events with an index above the given one, oldest first. Views that access
 // rules restrict have none.
-func eventsAfter(view history.View, index uint64) (list []store.Event) {
+func eventsAfter(view store.Reader, index uint64) (list []store.Event) {
 	source, ok := view.(interface{ Events() iter.Seq[store.Event] })
 	if !ok {
 		return nil
@@ -147,7 +147,7 @@ func eventsAfter(view history.View, index uint64) (list []store.Event) {
 
 // Previewed describes the changes outside of zones that a preview has made after an index, as far as a
 // role may see them.
-func Previewed(view history.View, index uint64, role tokens.Role) (list []history.Event) {
+func Previewed(view store.Reader, index uint64, role tokens.Role) (list []history.Event) {
 	for _, e := range eventsAfter(view, index) {
 		if k, known := kindOf(&e); known && e.Zone == "" && k.isVisibleTo(role) {
 			list = append(list, *k.event(&e))
@@ -157,7 +157,7 @@ func Previewed(view history.View, index uint64, role tokens.Role) (list []histor
 }
 
 // AddedRule returns the access rule that was added at an index, if the history contains it.
-func AddedRule(view history.View, index uint64) (rule access.Rule, ok bool) {
+func AddedRule(view store.Reader, index uint64) (rule access.Rule, ok bool) {
 	for _, e := range eventsAfter(view, index-1) {
 		isRule := e.Zone == "" && firstSetting(&e) == record.SettingRules
 		if e.Index == index && isRule && rule.UnmarshalJSON([]byte(e.After)) == nil {

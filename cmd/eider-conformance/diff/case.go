@@ -1,5 +1,7 @@
 package diff
 
+import "github.com/eider-dns/eider/nameserver/compare/reply"
+
 // Case is one query with Eider's response and that of one peer.
 type Case struct {
 	Name   string // QNAME in lower-case wire format
@@ -28,18 +30,18 @@ type Rule struct {
 func (c *Case) Compare() (rule string, parts []Part) {
 	ours := c.Ours
 	theirs := c.Theirs
-	parts = Parts(ours, theirs)
+	parts = reply.DifferingParts(ours, theirs)
 
 	if c.isMetaQuery() && len(ours.Sections[Answer]) > 0 { // the choice of RRsets depends on the transport
 		if c.OursWhole != nil && ours.Flags&TC != 0 {
 			ours = c.OursWhole
 			theirs = c.TheirsWhole
-			parts = Parts(ours, theirs)
+			parts = reply.DifferingParts(ours, theirs)
 		}
 	} else if c.OursWhole != nil && c.TheirsWhole != nil {
 		// If Eider set TC correctly, compare only the responses over TCP.
 		if c.isTruncationCorrect() {
-			parts = Parts(c.OursWhole, c.TheirsWhole)
+			parts = reply.DifferingParts(c.OursWhole, c.TheirsWhole)
 		}
 		ours = c.OursWhole
 		theirs = c.TheirsWhole
@@ -71,7 +73,7 @@ type Zone struct {
 // isTruncationCorrect reports whether Eider set TC exactly if the full response did not fit.
 func (c *Case) isTruncationCorrect() bool {
 	if c.Ours.Flags&TC == 0 {
-		return len(Parts(c.Ours, c.OursWhole)) == 0 && c.Ours.Size <= c.Size
+		return len(reply.DifferingParts(c.Ours, c.OursWhole)) == 0 && c.Ours.Size <= c.Size
 	}
 	return c.OursWhole.Size > c.Size
 }

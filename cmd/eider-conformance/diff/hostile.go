@@ -75,7 +75,7 @@ var HostileRules = []HostileRule{
 // Question returns the QNAME in lower-case wire format, the QTYPE and the DO bit of a packet. The
 // name is "" if the packet cannot be parsed.
 func Question(p []byte) (qname string, qtype uint16, do bool) {
-	r, err := Parse(p)
+	r, err := reply.Parse(p)
 	if err != nil || len(r.Question) == 0 {
 		return "", 0, false
 	}

@@ -30,7 +30,7 @@ func (c *Case) names() []string {
 // zone returns the apex of the deepest zone that contains name, or "".
 func (c *Case) zone(name string) (apex string) {
 	for _, z := range c.Zones {
-		if Under(name, z.Apex) && len(z.Apex) > len(apex) {
+		if reply.IsSubdomain(name, z.Apex) && len(z.Apex) > len(apex) {
 			apex = z.Apex
 		}
 	}
@@ -59,7 +59,7 @@ func (c *Case) isAuthoritative(z *Zone) bool {
 // mayMatch reports whether owner is a wildcard whose parent is an ancestor of one of c.names.
 func (c *Case) mayMatch(owner string) bool {
 	parent, ok := strings.CutPrefix(owner, star)
-	return ok && slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) && name != parent })
+	return ok && slices.ContainsFunc(c.names(), func(name string) bool { return reply.IsSubdomain(name, parent) && name != parent })
 }
 
 // hasWildcardOfType reports whether a wildcard that owns type t may match one of c.names.
@@ -69,7 +69,7 @@ func (c *Case) hasWildcardOfType(t uint16) bool {
 		if !ok || owner == z.Apex || !slices.Contains(z.Types[owner], t) {
 			return false
 		}
-		return slices.ContainsFunc(c.names(), func(name string) bool { return Under(name, parent) })
+		return slices.ContainsFunc(c.names(), func(name string) bool { return reply.IsSubdomain(name, parent) })
 	})
 }
 
@@ -197,7 +197,7 @@ func (c *Case) hasOptOutAncestor() bool {
 			continue
 		}
 		for _, name := range c.names() {
-			if !Under(name, z.Apex) {
+			if !reply.IsSubdomain(name, z.Apex) {
 				continue
 			}
 			for ; len(name) > len(z.Apex); name = name[1+int(name[0]):] {
@@ -218,7 +218,7 @@ func (z *Zone) isInsecureENT(name string) bool {
 	}
 	found := false
 	for owner := range z.Types {
-		if !Under(owner, name) {
+		if !reply.IsSubdomain(owner, name) {
 			continue
 		}
 		found = true
@@ -249,7 +249,9 @@ func (c *Case) overlapsOtherZone() bool {
 		if next == apex {
 			continue
 		}
-		if c.anyOwner(func(z *Zone, owner string) bool { return z.Apex != apex && owner != apex && Under(owner, next) }) {
+		if c.anyOwner(func(z *Zone, owner string) bool {
+			return z.Apex != apex && owner != apex && reply.IsSubdomain(owner, next)
+		}) {
 			return true
 		}
 	}

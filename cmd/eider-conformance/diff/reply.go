@@ -47,12 +47,3 @@ const (
 	Authority  = reply.Authority
 	Additional = reply.Additional
 )
-
-// Parse is reply.Parse.
-func Parse(p []byte) (*Reply, error) { return reply.Parse(p) }
-
-// Parts is reply.Parts.
-func Parts(a, b *Reply) []Part { return reply.DifferingParts(a, b) }
-
-// Under is reply.Under.
-func Under(name, ancestor string) bool { return reply.IsSubdomain(name, ancestor) }

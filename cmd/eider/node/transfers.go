@@ -28,7 +28,7 @@ const catchUpTimeout = time.Second
 // newTransfers returns the server for AXFR and IXFR.
 func (n *Node) newTransfers() *transfer.Server {
 	return transfer.New(transfer.Options{
-		View:         func() transfer.View { return n.store.View() },
+		View:         func() store.Reader { return n.store.View() },
 		Access:       n.access,
 		CatchUp:      n.barrier.catchUpForQuery,
 		FindContext:  n.kerberos.QueryContext,
@@ -143,7 +143,7 @@ func (n *Node) applied(zones []record.ZoneSerial, mayBeIncomplete bool) {
 // newNotifies returns the component that notifies secondaries while this node is the leader.
 func (n *Node) newNotifies() *notify.Sender {
 	sender := notify.NewSender(notify.Options{
-		View: func() notify.View { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
+		View: func() store.Reader { return n.store.View() }, Access: n.currentAccess, Leading: n.leadsOnline, Offline: n.settings.offline,
 		Served: func(ctx context.Context, index uint64) { n.admin.Served(ctx, index) },
 		IsOwn:  n.directory.IsMemberAddress, Sources: n.settings.Node.SourceAddrs, Leader: n.raft.requestFromLeader, Log: n.log,
 		Jobs: n.settings.Jobs,

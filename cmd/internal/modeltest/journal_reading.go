@@ -55,7 +55,7 @@ func (e *episode) compareJournalReadings() {
 }
 
 // readJournal returns the results and errors of the questions about one of the last count changes of a zone.
-func readJournal(view history.View, zone record.Zone, entry *store.JournalEntry, count int, now time.Time) []any {
+func readJournal(view store.Reader, zone record.Zone, entry *store.JournalEntry, count int, now time.Time) []any {
 	r := history.Restorer{View: view, Now: now, SettingName: zoneconfig.SettingKey}
 	rollback, rollbackErr := r.Rollback(zone, entry.To, "", false)
 	diff, diffErr := history.DiffLines(view, zone, entry.To, zone.Serial)

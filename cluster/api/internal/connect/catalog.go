@@ -121,7 +121,7 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 	catalog := record.MustName("all-zones.invalid.")
 	rules := feedRules(view)
 	for n := 2; ; n++ {
-		if _, exists := operator.Complete(view).FindZone(catalog); !exists && !rules.Closed[catalog] && !rules.Fed[catalog] {
+		if _, exists := view.FindZone(catalog); !exists && !rules.Closed[catalog] && !rules.Fed[catalog] {
 			break
 		}
 		catalog = record.MustName(fmt.Sprintf("all-zones-%d.invalid.", n))
@@ -266,7 +266,7 @@ func (r *request) isPrimaryOf(view operator.Reader, apex record.Name) bool {
 }
 
 func hasViews(view operator.Reader, zone record.Zone) bool {
-	for range operator.Complete(view).InViewsOf(zone) {
+	for range view.InViewsOf(zone) {
 		return true
 	}
 	return false
@@ -339,7 +339,7 @@ func planBatch(view operator.Reader, after record.Name, out *client.Connection) 
 
 	scanned := 0
 	member := record.Member{Catalog: catalog}.Encode()
-	for zone := range operator.Complete(view).ZonesAfter(after) {
+	for zone := range view.ZonesAfter(after) {
 		if out.Added == batchZones || scanned == scannedZones {
 			out.Next = after.String()
 			break

@@ -282,7 +282,7 @@ func (a *attempt) warnUsedName(view operator.Reader, name record.Name) {
 			return
 		}
 
-		ownerships := operator.ClaimsOf(view, zone.Apex, name, set.Type)
+		ownerships := view.ClaimsOf(zone.Apex, name, set.Type)
 		owner := access.Client{Key: a.key}.OwnerID()
 		isForeign := func(data []byte) bool { return ownerships.Of(set.Type, data).Owner != owner }
 		isApex := name.Equal(zone.Apex)

@@ -63,7 +63,7 @@ func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) e
 	}
 
 	for _, t := range rule.Types {
-		for _, ownership := range operator.ClaimsOf(view, zone.Apex, rule.Owner, t) {
+		for _, ownership := range view.ClaimsOf(zone.Apex, rule.Owner, t) {
 			if ownership.Excludes(record.OwnerID(record.OwnerToken + rule.Token)) {
 				return invalid("names", "%v %v belongs to %q, so a router cannot change it; release it first: `%s`",
 					rule.Owner, t, ownership.Owner, suggest.Command("eider owner release --force %v %v", rule.Owner, t))

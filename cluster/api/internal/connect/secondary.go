@@ -20,7 +20,7 @@ func connectionOf(view operator.Reader, key record.Name) *notify.Connection {
 		rules = append(rules, &rule)
 	}
 
-	for _, c := range notify.Connections(operator.Complete(view), rules) {
+	for _, c := range notify.Connections(view, rules) {
 		if c.Key == key {
 			return &c
 		}

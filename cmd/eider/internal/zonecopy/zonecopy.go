@@ -10,7 +10,7 @@ import (
 )
 
 // TargetFinder returns the NOTIFY targets of a zone.
-type TargetFinder func(notify.View, record.Zone) []notify.Target
+type TargetFinder func(store.Reader, record.Zone) []notify.Target
 
 // Holders returns the targets of a zone and of its catalog. The latter have the zone even if it
 // does not notify them.

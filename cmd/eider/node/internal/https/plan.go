@@ -27,7 +27,6 @@ const issuersTimeout = time.Second
 
 // Plan implements endpoint.Options.PlanHTTPS.
 func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HTTPSRequest) (plan endpoint.HTTPSPlan, err error) {
-	v := operator.Complete(state)
 	stored := clusterconfig.Read(state)
 	old := settingsOf(stored)
 	next := settings{allow: old.allow} // the next enable must not open the port to all clients
@@ -35,7 +34,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		if next, err = old.with(in); err != nil {
 			return plan, err
 		}
-		next.revision = strconv.FormatUint(max(v.Index(), old.revisionNumber()+1), 10)
+		next.revision = strconv.FormatUint(max(state.Index(), old.revisionNumber()+1), 10)
 	}
 
 	set := map[string]string{}
@@ -60,14 +59,14 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	if len(previous) > 0 && old.directory != "" && next.directory != "" {
 		set[previousKey] = strings.Join(previous, ",")
 	} else {
-		plan.Cleanup = removeAddresses(v, previous)
+		plan.Cleanup = removeAddresses(state, previous)
 		if stored[previousKey] != "" {
 			unset = append(unset, previousKey)
 		}
 	}
 
 	slices.Sort(unset)
-	if plan.Change, err = clusterconfig.Change(v, set, unset); err != nil {
+	if plan.Change, err = clusterconfig.Change(state, set, unset); err != nil {
 		return plan, err
 	}
 	if in == nil {
@@ -77,7 +76,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	plan.Result.Revision = next.revisionNumber()
 	plan.Result.Name = next.name
 	hasSameBinding := next.eabID == old.eabID && next.directory == old.directory
-	if hasSameBinding && in.EABKey != "" && !s.isStoredKey(v, in.EABKey) {
+	if hasSameBinding && in.EABKey != "" && !s.isStoredKey(state, in.EABKey) {
 		// A CA checks the key only when it creates an account, which may use up the binding.
 		defer func() { plan.Result.Warning = strings.TrimSuffix(untestedKey+"; "+plan.Result.Warning, "; ") }()
 	}
@@ -93,7 +92,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 	unchanged.serve = next.serve
 	servesLess := in.Serve == serveNone || (in.Serve == serveDynDNS && old.serve != serveNone)
 	onlyReduces := next == unchanged && servesLess
-	if err := s.checkCertificates(ctx, v, &next); err != nil {
+	if err := s.checkCertificates(ctx, state, &next); err != nil {
 		if onlyReduces || (onlyAllow && next.allow != old.allow) {
 			plan.Result.Warning = err.Error()
 			err = nil
@@ -101,7 +100,7 @@ func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HT
 		return plan, err
 	}
 
-	s.planAddresses(v, &plan)
+	s.planAddresses(state, &plan)
 	if next.directory != "" {
 		plan.Result.Warning = withACLWarning(plan.Result.Warning, s.QueryACL())
 	}

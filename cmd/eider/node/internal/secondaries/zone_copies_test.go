@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -118,7 +119,7 @@ func TestComparisonOfRecordsDecidesOnAUsedSerial(t *testing.T) {
 
 			queries := 0
 			c := ZoneComparer{
-				Targets: func(notify.View, record.Zone) []notify.Target { return nil }, // that of the catalog remains
+				Targets: func(store.Reader, record.Zone) []notify.Target { return nil }, // that of the catalog remains
 				Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 					return s.Apply(changes...), nil
 				},
@@ -165,7 +166,7 @@ func TestRestoredZoneIsComparedOnceWithEachSecondaryThatIsConnectedAgain(t *test
 
 	var connected, transferred []notify.Target
 	c := ZoneComparer{
-		Targets: func(notify.View, record.Zone) []notify.Target { return connected },
+		Targets: func(store.Reader, record.Zone) []notify.Target { return connected },
 		Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 			assert.Fail(t, "equal copies cause changes", changes)
 			return nil, nil
