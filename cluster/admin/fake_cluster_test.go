@@ -224,6 +224,8 @@ func (f *fakeCluster) view() operator.Reader {
 func (v *fakeView) Index() uint64 { return v.index }
 func (v *fakeView) Close()        {}
 
+func (*fakeView) Totals() (store.Totals, bool) { return store.Totals{}, false }
+
 func (v *fakeView) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
 	isEarlier := func(z record.Zone) bool { return apex != "" && string(z.Apex.Key()) <= string(apex.Key()) }
 	return slices.Values(slices.DeleteFunc(slices.Collect(v.Zones()), isEarlier))

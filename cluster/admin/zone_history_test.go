@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -308,29 +307,4 @@ func TestRollbackKeepsAConcurrentChangeOfAnotherName(t *testing.T) {
 	_, text := zoneText(t, d)
 	assert.Contains(t, text, "between.z.test.")
 	assert.NotContains(t, text, "a.z.test.")
-}
-
-// Older releases return only the records of a change. The other fields of a ChangeEntry are derived
-// from them.
-func TestHistoryFromOlderRelease(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, `{"index":7,"time":"2026-12-20T03:00:00Z","from":1,"to":2,"changes":[{"sign":"-","owner":"z.test.","ttl":60,`+
-			`"type":"SOA","rdata":"x"},{"sign":"+","owner":"a.z.test.","ttl":60,"type":"A","rdata":"192.0.2.1"}]}`)
-		fmt.Fprintln(w, `{"end":true}`)
-	}))
-	defer node.Close()
-
-	var got []history.ChangeEntry
-	_, err := client.New(node.Listener.Addr().String()).History(t.Context(), record.MustName("z.test"), 0,
-		func(e history.ChangeEntry) error {
-			got = append(got, e)
-			return nil
-		})
-
-	require.NoError(t, err)
-	require.Len(t, got, 1)
-	assert.Equal(t, "z.test.", got[0].Zone)
-	assert.Zero(t, got[0].Removed)
-	assert.Equal(t, 1, got[0].Added)
-	assert.Equal(t, []string{"a.z.test. A"}, got[0].RRsets)
 }

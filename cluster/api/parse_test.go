@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -140,7 +139,7 @@ func TestTypedRecords(t *testing.T) {
 }
 
 func TestOnlyLikelyMistakesInNamesAreReported(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	tests := []struct{ zone, name, want string }{
 		{zone: "other.example", name: "www.example.com", want: "is not in this zone"},
 		{zone: "other.example", name: "www.Shop.Example", want: "is not in this zone"},
@@ -158,7 +157,7 @@ func TestOnlyLikelyMistakesInNamesAreReported(t *testing.T) {
 
 func TestZoneOfFile(t *testing.T) {
 	const soa = " 60 SOA ns. h. 1 2 3 4 5\n"
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	tests := []struct{ name, text, want string }{
 		{name: "", text: "$ORIGIN b.test.\n@" + soa, want: `"zones":[{"name":"b.test."`},
 		{name: "c.test.zone", text: "; $ORIGIN d.test.\nb.test." + soa + "www A cut", want: `"zones":[{"name":"b.test."`},
@@ -172,7 +171,7 @@ func TestZoneOfFile(t *testing.T) {
 }
 
 func TestErrorsNameTheirField(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.expect(a.send("GET", "/explain?name=a.test&from=x", ""), `"error":"from: invalid`, `"message":"invalid address`, `"field":"from"`)
 	a.send("POST", "/views", `{"name":"one","prefixes":["10.0.0.0/8"],"countries":["AS"],"continents":["EU"]}`)
 	for field, value := range map[string]string{"prefixes": "10.0.0.0/8", "countries": "AS", "continents": "EU"} {

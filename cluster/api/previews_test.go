@@ -3,8 +3,6 @@ package api
 import (
 	"strings"
 	"testing"
-
-	"github.com/eider-dns/eider/store/record"
 )
 
 func (a testAPI) preview(query, steps string) string {
@@ -52,7 +50,7 @@ func TestPreviewReportsConsequences(t *testing.T) {
 		{"an @ is no view", "", "", "", `{"do":"add","name":"intra@office.a.test.","type":"A",` + firstAddress + `}`, []string{"422 {"}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, record.LatestLevel())
+			a := newTestAPI(t)
 			if tt.setup != "" {
 				a.change(tt.setupQuery, tt.setup)
 			}
@@ -61,31 +59,21 @@ func TestPreviewReportsConsequences(t *testing.T) {
 	}
 }
 
-func TestPreviewsShowAttributesDuringAnUpgrade(t *testing.T) {
-	a := newTestAPI(t, 6)
-	a.expect(a.preview("owner=ci&expires=1h", www("add", firstAddress)), "192.0.2.1 expires at", "192.0.2.1 gets the owner")
-	a.expect(a.preview("", www("comment", `"comments":["x"]`)), "changes its comments")
-}
-
 func TestOverridesAreListedAndSeparate(t *testing.T) {
 	every := []string{`"owner":"git"`, `"owner":"dhcp"`, `"guard":"www A"`, `"guard":"removals`}
 	for _, tt := range []struct {
 		query string
-		level uint16
 		want  string
 	}{
-		{"", 7, `"override_required"`},
-		{"force=owner", 7, `"error":"cannot remove the last`},
-		{"force=guard", 7, `"error":"cannot change pc`},
-		{"force=owner,guard", 7, "200 {"},
-		{"force=1", 7, "200 {"},
-		{"force=owners", 7, "422 {"},
-		{"", 6, `"override_required"`},
-		{"force=owner", 6, `"feature_level"`},
-		{"force=1", 6, "200 {"},
+		{"", `"override_required"`},
+		{"force=owner", `"error":"cannot remove the last`},
+		{"force=guard", `"error":"cannot change pc`},
+		{"force=owner,guard", "200 {"},
+		{"force=1", "200 {"},
+		{"force=owners", "422 {"},
 	} {
 		t.Run(tt.query, func(t *testing.T) {
-			a := newTestAPI(t, tt.level)
+			a := newTestAPI(t)
 			a.change("owner=git", www("add", firstAddress))
 			a.change("owner=dhcp", `{"do":"add","name":"pc.a.test.","type":"A",`+firstAddress+`}`)
 			a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A, removals<10%"}}`)
@@ -105,7 +93,7 @@ func TestOverridesAreListedAndSeparate(t *testing.T) {
 }
 
 func TestGuardsAllowNewLeasedRecords(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A"}}`)
 	a.change("", www("add", `"expires":"1h","records":["192.0.2.3"]`))
 	a.expect(a.preview("", www("add", `"expires":"1h",`+firstAddress)), "409 {", `"kind":"guard"`)
@@ -121,14 +109,14 @@ func TestImportOfTypedText(t *testing.T) {
 		{"a preview has all warnings", "a.test/import?mode=merge&dry_run=1", "@ TXT \"v=spf1 +all\"\n", "lets anyone send"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, record.LatestLevel())
+			a := newTestAPI(t)
 			a.expect(a.send("POST", "/zones/"+tt.path, tt.file), tt.want)
 		})
 	}
 }
 
 func TestImportListsOverrides(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("owner=git", www("add", firstAddress))
 	a.change("", `{"do":"set-zone","name":"a.test.","settings":{"guard":"www A"}}`)
 	const file = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
@@ -138,7 +126,7 @@ func TestImportListsOverrides(t *testing.T) {
 }
 
 func TestCommentsOnGeneratedAddressesAreListed(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("", `{"do":"add","name":"www.a.test.","type":"POOL","records":["192.0.2.9"]}`)
 	a.change("", www("comment", `"comments":["rack 8"]`))
 	for _, query := range []string{"", "&name=www.a.test.&type=A", "&q=rack"} {
@@ -147,7 +135,7 @@ func TestCommentsOnGeneratedAddressesAreListed(t *testing.T) {
 }
 
 func TestRemarkOmitsWhatOtherMembersDescribe(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("", www("remove", firstAddress))
 	a.change("owner=git", `{"do":"add","name":"app.a.test.","type":"A",`+firstAddress+`}`)
 	a.expect(a.send("POST", "/zones/a.test/rollback?serial=1&dry_run=1", ""), `"other_owners":1`, "--force", `!"remark":"records of`)

@@ -2,8 +2,6 @@ package api
 
 import (
 	"testing"
-
-	"github.com/eider-dns/eider/store/record"
 )
 
 func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
@@ -47,7 +45,7 @@ func TestReplacementMatchesWholeAddressesAndWords(t *testing.T) {
 }
 
 func TestParseReplacesInTypedRecords(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	body := func(data, replace string) string {
 		return `{"records":[{"zone":"a.test.","name":"www","type":"A","data":"` + data + `"}],"replace":` + replace + `}`
 	}

@@ -36,8 +36,8 @@ func (a testAPI) undoAll(query string) string {
 func (a testAPI) recordsWithoutSOA() string { return a.send("GET", "/rrsets?type=A,TXT,NS", "") }
 
 // newTestAPIInTheTimeOfItsStore is newTestAPI with a clock at which deleted zones have not expired.
-func newTestAPIInTheTimeOfItsStore(t *testing.T, level uint16) testAPI {
-	s := loadTestZones(t, level)
+func newTestAPIInTheTimeOfItsStore(t *testing.T) testAPI {
+	s := loadTestZones(t)
 	server, err := admin.New(admin.Options{
 		Proposer: s, Reader: func() operator.Reader { return s.View() },
 		Clock: func() time.Time { return time.Unix(100, 0) },
@@ -69,7 +69,7 @@ func TestUndoOfManyChangesRestoresTheRecords(t *testing.T) {
 		{"a deleted zone", []string{add("x.sub", 1), add("y.sub", 1), `{"do":"delete-zone","name":"sub.a.test."}`}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPIInTheTimeOfItsStore(t, record.LatestLevel())
+			a := newTestAPIInTheTimeOfItsStore(t)
 			before := a.recordsWithoutSOA()
 			for _, steps := range tt.changes {
 				a.change("", steps)
@@ -83,7 +83,7 @@ func TestUndoOfManyChangesRestoresTheRecords(t *testing.T) {
 }
 
 func TestUndoOfManyChangesOutlastsTheJournal(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:6"}`), "200 {")
 	a.change("", addressStep("add", "dropped", 1))
 	before := a.recordsWithoutSOA()
@@ -97,7 +97,7 @@ func TestUndoOfManyChangesOutlastsTheJournal(t *testing.T) {
 }
 
 func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
-	s := loadTestZones(t, record.LatestLevel())
+	s := loadTestZones(t)
 	a := newTestAPIOf(t, s, s)
 	changeAs := func(author string, kind record.OpKind, label string) {
 		name, _ := record.ParseName(label + ".a.test.")
@@ -122,7 +122,7 @@ func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
 }
 
 func TestListOfManyChangesCountsPartlyUndoneOnes(t *testing.T) {
-	s := loadTestZones(t, record.LatestLevel())
+	s := loadTestZones(t)
 	a := newTestAPIOf(t, s, s)
 	a.change("", addressStep("add", "x", 1)+","+addressStep("replace", "www", 9)+","+addressStep("add", "x.sub", 1))
 	name, _ := record.ParseName("www.a.test.")
@@ -134,7 +134,7 @@ func TestListOfManyChangesCountsPartlyUndoneOnes(t *testing.T) {
 }
 
 func TestUndoOfManyChangesReportsDroppedParts(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.expect(a.send("PATCH", "/zones/a.test/settings", `{"journal":"count:1"}`), "200 {")
 	a.change("", addressStep("add", "x", 1)+","+addressStep("add", "x.sub", 1))
 	a.change("", addressStep("add", "y", 1))
@@ -145,7 +145,7 @@ func TestUndoOfManyChangesReportsDroppedParts(t *testing.T) {
 
 func TestUndoOfManyChangesRestoresASecondaryZoneOnce(t *testing.T) {
 	const deletion = `{"do":"delete-zone","name":"sub.a.test."}`
-	a := newTestAPIInTheTimeOfItsStore(t, record.LatestLevel())
+	a := newTestAPIInTheTimeOfItsStore(t)
 	a.expect(a.send("PATCH", "/zones/sub.a.test/settings", `{"primaries":"192.0.2.53"}`), "200 {")
 	a.change("", deletion)
 
@@ -159,7 +159,7 @@ func TestUndoOfManyChangesRestoresASecondaryZoneOnce(t *testing.T) {
 
 func TestUndoOfManyChangesInOneZoneNeedsFewUndos(t *testing.T) {
 	const count = 300
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	for i := range count {
 		a.change("", addressStep("add", fmt.Sprint("h", i), 1))
 	}
@@ -194,7 +194,7 @@ func (p electingProposer) Propose(ctx context.Context, changes []record.Change) 
 }
 
 func TestUndoOfManyChangesContinuesAfterAnElection(t *testing.T) {
-	s := loadTestZones(t, record.LatestLevel())
+	s := loadTestZones(t)
 	undos := 0
 	a := newTestAPIOf(t, s, electingProposer{s, &undos})
 	before := a.recordsWithoutSOA()

@@ -22,16 +22,16 @@ type testAPI struct {
 	server *Server
 }
 
-func loadTestZones(t *testing.T, level uint16) *zonetest.Proposer {
-	s := zonetest.NewProposerAt(t, level)
+func loadTestZones(t *testing.T) *zonetest.Proposer {
+	s := zonetest.NewProposer(t)
 	const head = "@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n"
 	s.LoadText("$ORIGIN a.test.\n" + head + "www 60 A 192.0.2.1\nwww 60 A 192.0.2.2\nsub 60 NS ns.sub\nns.sub 60 A 192.0.2.53\n")
 	s.LoadText("$ORIGIN sub.a.test.\n" + head + "ns 60 A 192.0.2.53\n")
 	return s
 }
 
-func newTestAPI(t *testing.T, level uint16) testAPI {
-	s := loadTestZones(t, level)
+func newTestAPI(t *testing.T) testAPI {
+	s := loadTestZones(t)
 	return newTestAPIOf(t, s, s)
 }
 
@@ -97,20 +97,18 @@ const firstAddress = `"records":["192.0.2.1"]`
 func TestVersionCoversAllThatWasSeen(t *testing.T) {
 	for _, tt := range []struct {
 		rule, query, other string
-		level              uint16
 		status             string
 	}{
-		{"other RRsets", "", `{"do":"add","name":"www.a.test.","type":"TXT","records":["\"x\""]}`, 7, "200"},
-		{"data", "", www("remove", firstAddress), 7, "412"},
-		{"TTL", "", www("add", `"ttl":5,`+firstAddress), 7, "412"},
-		{"comments", "", www("comment", `"comments":["x"]`), 7, "412"},
-		{"owner", "owner=git", www("add", firstAddress), 7, "412"},
-		{"lease", "", www("add", `"expires":"1h",`+firstAddress), 7, "412"},
-		{"disabled records", "", www("disable", firstAddress), 7, "412"},
-		{"comments during an upgrade", "", www("comment", `"comments":["x"]`), 6, "412"},
+		{"other RRsets", "", `{"do":"add","name":"www.a.test.","type":"TXT","records":["\"x\""]}`, "200"},
+		{"data", "", www("remove", firstAddress), "412"},
+		{"TTL", "", www("add", `"ttl":5,`+firstAddress), "412"},
+		{"comments", "", www("comment", `"comments":["x"]`), "412"},
+		{"owner", "owner=git", www("add", firstAddress), "412"},
+		{"lease", "", www("add", `"expires":"1h",`+firstAddress), "412"},
+		{"disabled records", "", www("disable", firstAddress), "412"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, tt.level)
+			a := newTestAPI(t)
 			edit := func(key, version string) string {
 				return a.send("POST", "/changes", `{"ops":[`+www("add", `"records":["192.0.2.3"]`)+`],"expect":[`+
 					`{"zone":"a.test.","name":"www.a.test.","type":"A","version":"`+version+`"}]}`, "Idempotency-Key", key)
@@ -130,7 +128,7 @@ func TestVersionCoversAllThatWasSeen(t *testing.T) {
 }
 
 func TestConditionsCoverSettings(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	set := func(key, seen, value string) string {
 		return a.send("POST", "/changes", `{"ops":[{"do":"set-zone","name":"a.test.","settings":{"serial":"`+value+`"}}],`+
 			`"expect":[{"zone":"a.test.","settings":{"serial":"`+seen+`"}}]}`, "Idempotency-Key", key)
@@ -143,7 +141,7 @@ func TestConditionsCoverSettings(t *testing.T) {
 }
 
 func TestStepsNameTheirZone(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	const glue = `"zone":"a.test.","name":"ns.sub.a.test.","type":"A"`
 	request := `{"ops":[{"do":"delete",` + glue + `}],"expect":[{` + glue + `,"records":["192.0.2.53"]}]}`
 	a.expect(a.send("POST", "/changes", request), "200 {")
@@ -170,7 +168,7 @@ func TestStepsChangeAttributes(t *testing.T) {
 		{"a lease is removed", []string{lease("1h"), lease("never")}, []string{"!expires"}},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, record.LatestLevel())
+			a := newTestAPI(t)
 			for _, step := range tt.steps {
 				a.change("", step)
 			}
@@ -181,7 +179,7 @@ func TestStepsChangeAttributes(t *testing.T) {
 
 // A pool is stored with the server name of its HTTPS check.
 func TestStepsFindAPoolByTheTextThatAddedIt(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	step := func(do string) string {
 		return `{"do":"` + do + `","name":"p.a.test.","type":"POOL","records":["192.0.2.9 check=https:/up"]}`
 	}
@@ -202,27 +200,25 @@ func TestStepsChangeOnlyWhatTheyName(t *testing.T) {
 	add := www("add", firstAddress)
 	for _, tt := range []struct {
 		rule     string
-		level    uint16
 		requests []request
 		status   string // of the last request
 		want     string // in the RRset afterwards
 	}{
-		{"disabling gives no lease", 7, []request{{"expires=1h", disable}}, "422", "!expires"},
-		{"enabling gives no lease", 7, []request{{"", disable}, {"expires=1h", enable}}, "422", "!expires"},
-		{"disabling gives no owner", 7, []request{{"owner=ci", disable}}, "200", "!owned_by"},
-		{"enabling gives no owner", 7, []request{{"", disable}, {"owner=ci", enable}}, "200", "!owned_by"},
-		{"enabling a served record does nothing", 7, []request{{"expires=1h", add}, {"", enable}}, "200", "expires"},
-		{"enabling keeps a lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", enable}}, "200", "expires"},
-		{"adding it twice ends the lease", 7, []request{{"expires=1h", add}, {"", disable}, {"", add}, {"", add}}, "200", "!expires"},
+		{"disabling gives no lease", []request{{"expires=1h", disable}}, "422", "!expires"},
+		{"enabling gives no lease", []request{{"", disable}, {"expires=1h", enable}}, "422", "!expires"},
+		{"disabling gives no owner", []request{{"owner=ci", disable}}, "200", "!owned_by"},
+		{"enabling gives no owner", []request{{"", disable}, {"owner=ci", enable}}, "200", "!owned_by"},
+		{"enabling a served record does nothing", []request{{"expires=1h", add}, {"", enable}}, "200", "expires"},
+		{"enabling keeps a lease", []request{{"expires=1h", add}, {"", disable}, {"", enable}}, "200", "expires"},
+		{"adding it twice ends the lease", []request{{"expires=1h", add}, {"", disable}, {"", add}, {"", add}}, "200", "!expires"},
 		{
-			"records of views cannot be disabled", 7,
+			"records of views cannot be disabled",
 			[]request{{"", `{"do":"disable","name":"www.a.test","type":"VIEW","records":["office 60 A 10.0.0.1"]}`}},
 			"422", "!disabled",
 		},
-		{"an unfinished upgrade loses no owner", 6, []request{{"owner=ci", add}, {"owner=ci", disable}}, "422", "owned_by"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, tt.level)
+			a := newTestAPI(t)
 			var response string
 			for _, r := range tt.requests {
 				response = a.send("POST", "/changes?"+r.query, `{"ops":[`+r.step+`]}`)
@@ -247,7 +243,7 @@ func TestDisabledRecordsShareTheTTLOfTheirRRset(t *testing.T) {
 		{"they get a later TTL", []string{disable, www("add", `"ttl":5,`+second), www("remove", second), enable}, `"ttl":5,`},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, record.LatestLevel())
+			a := newTestAPI(t)
 			for _, step := range tt.steps {
 				a.change("", step)
 			}
@@ -276,7 +272,7 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 		{"a later TTL stays", nil, []string{setTTL, disable}, removeSecond, 999},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			a := newTestAPI(t, record.LatestLevel())
+			a := newTestAPI(t)
 			for _, step := range tt.before {
 				a.change("", step)
 			}
@@ -295,14 +291,14 @@ func TestUndoRestoresTheTTLOfDisabledRecords(t *testing.T) {
 }
 
 func TestMergeKeepsTheTTLOfDisabledRecords(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("", www("disable", `"records":["192.0.2.1","192.0.2.2"]`))
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "www A 192.0.2.3\n"), "200 {")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", ""), `"ttl":60,"records":["192.0.2.3"]`)
 }
 
 func TestMergeGivesItsLeaseToExactlyItsRecords(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	for _, address := range []string{"192.0.2.3", "192.0.2.1"} { // a new record with another TTL, and an existing one
 		a.expect(a.send("POST", "/zones/a.test/import?mode=merge&expires=1h", "www 5 A "+address+"\n"), "200 {")
 		got := a.send("GET", "/zones/a.test/rrsets?name=www.a.test.", "")
@@ -314,14 +310,14 @@ func TestMergeGivesItsLeaseToExactlyItsRecords(t *testing.T) {
 }
 
 func TestMergeReportsAReplacedCNAME(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c 77 CNAME old.test.\n"), "200 {")
 	a.expect(a.send("POST", "/zones/a.test/import?mode=merge", "c CNAME new.test.\n"), "this record replaces c.a.test. CNAME old.test.")
 	a.expect(a.send("GET", "/zones/a.test/rrsets?name=c.a.test.", ""), `"ttl":77,"records":["new.test."]`)
 }
 
 func TestAddingADisabledRecordReportsItsLease(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("expires=1h", www("add", firstAddress))
 	a.change("", www("disable", firstAddress))
 	a.expect(a.send("POST", "/changes", `{"ops":[`+www("add", firstAddress)+`]}`), "keeps its lease")
@@ -342,7 +338,7 @@ func (p racingProposer) Propose(ctx context.Context, changes []record.Change) ([
 }
 
 func TestDisablingRevivesNoRemovedRecord(t *testing.T) {
-	s := loadTestZones(t, record.LatestLevel())
+	s := loadTestZones(t)
 	removal := storetest.Remove(t, "www.a.test. 60 A 192.0.2.1")
 	a := newTestAPIOf(t, s, racingProposer{s, &removal})
 	a.expect(a.send("POST", "/changes", `{"ops":[`+www("disable", firstAddress)+`]}`), "422 {", "does not exist")
@@ -350,7 +346,7 @@ func TestDisablingRevivesNoRemovedRecord(t *testing.T) {
 }
 
 func TestSearchMatchesReadableForms(t *testing.T) {
-	a := newTestAPI(t, record.LatestLevel())
+	a := newTestAPI(t)
 	a.change("", `{"do":"add","name":"café.a.test.","type":"TXT","records":["\"Köln\""]}`)
 	a.expect(a.send("GET", "/rrsets?q=caf%C3%A9", ""), "xn--caf-dma", "!readable")
 	a.expect(a.send("GET", "/rrsets?details=1&q=k%C3%B6ln", ""), `"readable_name":"café.a.test."`, `"readable_records":["\"Köln\""]`)
@@ -358,7 +354,7 @@ func TestSearchMatchesReadableForms(t *testing.T) {
 
 // An edit between the comparison of the version and the commit is a conflict, too.
 func TestStateMachineComparesDigests(t *testing.T) {
-	s := loadTestZones(t, record.LatestLevel())
+	s := loadTestZones(t)
 	name := record.MustName("www.a.test.")
 	view := s.View()
 	defer view.Close()

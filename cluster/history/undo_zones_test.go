@@ -52,7 +52,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			first:    []record.Op{create},
 			then:     [][]record.Op{data("x.trial.test. 60 A 192.0.2.1")},
 			waits:    false,
-			contains: "but for the zone trial.test.",
+			contains: "the zone trial.test.",
 			op:       record.OpTouch,
 		},
 		{
@@ -95,7 +95,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			} else {
 				assert.NoError(t, err)
 			}
-			assert.Contains(t, plan.Change.Reason, tt.contains)
+			assert.Contains(t, plan.Change.Details, tt.contains)
 			if tt.op != 0 {
 				assert.True(t, slices.ContainsFunc(plan.Change.Ops, func(op record.Op) bool { return op.Kind == tt.op }))
 			}

@@ -70,18 +70,15 @@ func counterValue(version byte, keys, rules int) []byte {
 // randomAccess returns n keys and n rules in random slots. Two results have some in common.
 func randomAccess(t *testing.T, r *rand.Rand, n int) settingsMap {
 	t.Helper()
-	used := min(n+3, record.MaxAccess)
+	used := min(n+3, record.MaxCredentials)
 	m := settingsMap{record.SettingAccess: counterValue(1, used, used)}
-	if n == record.MaxAccess { // the lists are full
-		m[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
-	}
 	slots := r.Perm(used)
 
 	for i, id := range r.Perm(n + n/2)[:n] {
 		key, err := json.Marshal(sealedKey{Name: fmt.Sprintf("k%d.", id), Sealed: strings.Repeat("x", 500+r.IntN(2))})
 		require.NoError(t, err)
 		rule := Rule{Zone: record.MustName(fmt.Sprintf("z%d.", id/3)), Allow: []Operation{Query, Transfer, Query | Update}[r.IntN(3)]}
-		if n < record.MaxAccess && r.IntN(3) == 0 {
+		if n < record.MaxCredentials && r.IntN(3) == 0 {
 			rule = rule.WithZones(rule.Zone, record.MustName(fmt.Sprintf("z%d.", r.IntN(n))),
 				record.MustName(fmt.Sprintf("z%d.", r.IntN(n))))
 		}
@@ -118,15 +115,12 @@ func TestPlanRestore(t *testing.T) {
 		t.Skip("takes seconds of CPU time")
 	}
 
-	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxAccess} {
+	for seed, n := range []int{0, 2, 5, 5, 5, 5, 30, 30, 400, record.MaxCredentials} {
 		t.Run(fmt.Sprintf("seed=%d,entries=%d", seed, n), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 0))
 			old := randomAccess(t, r, n)
 			saved := randomAccess(t, r, n)
 			exact := seed%2 == 1
-			if seed%4 >= 2 { // keys stay in their slots
-				old[record.SettingLevel] = []byte{0, record.Level9}
-			}
 
 			// restore returns the state after each change, and the number of changes before the zones.
 			restore := func(from settingsMap) (states []settingsMap, early int) {
@@ -134,7 +128,7 @@ func TestPlanRestore(t *testing.T) {
 				for _, pending := range []bool{true, false} {
 					early = len(states) - 1
 					o := RestoreOptions{Exact: exact, KeysInUse: pending}
-					o.IsPending = func(record.Name) bool { return pending && n < record.MaxAccess } // otherwise there is no room
+					o.IsPending = func(record.Name) bool { return pending && n < record.MaxCredentials } // otherwise there is no room
 					plan, err := PlanRestore(states[len(states)-1], saved, o)
 					require.NoError(t, err)
 
@@ -167,7 +161,7 @@ func TestPlanRestore(t *testing.T) {
 			for i, state := range states {
 				now := state.contents()
 				for item := range before {
-					staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxAccess
+					staysRestricted := strings.HasPrefix(item, "restricted ") && i <= early && n < record.MaxCredentials
 					if after[item] || staysRestricted || !exact {
 						require.True(t, now[item], "%.60s is missing after change %d", item, i)
 					}
@@ -192,10 +186,9 @@ func TestPlanRestore(t *testing.T) {
 
 func TestPlanRestoreRefusesToDropKeys(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	current := randomAccess(t, r, 900)
-	current[record.SettingLevel] = []byte{0, record.CredentialsLevel - 1}
+	current := randomAccess(t, r, 3600)
 
-	_, err := PlanRestore(current, randomAccess(t, r, 900), RestoreOptions{})
+	_, err := PlanRestore(current, randomAccess(t, r, 3600), RestoreOptions{})
 
-	assert.ErrorContains(t, err, "the limit is 1000")
+	assert.ErrorContains(t, err, "the limit is 4096")
 }

@@ -97,46 +97,23 @@ func TestUnreadableRuleClosesAllItsZones(t *testing.T) {
 	assert.True(t, s.IsClosed(record.MustName("b.test.")))
 }
 
-// Slots that the releases do not read need their feature level, also in a restore.
-func TestSlotsAboveReleasedLimit(t *testing.T) {
+func TestListOfRulesHasALimit(t *testing.T) {
 	rule := Rule{Zone: record.Root, Prefixes: allAddresses, Allow: Transfer}
 	value, _ := json.Marshal(rule)
-	tests := []struct {
-		level     byte
-		used      int
-		wantLevel uint16
-		problem   string
-	}{
-		{level: 6, used: record.MaxAccess - 1, wantLevel: 0},
-		{level: 6, used: record.MaxAccess, wantLevel: 0, problem: "limit of 1000 access rules is reached; remove some first, or raise it"},
-		{level: 7, used: record.MaxAccess, wantLevel: 7},
-		{level: 7, used: record.MaxCredentials - 1, wantLevel: 7},
-		{level: 7, used: record.MaxCredentials, wantLevel: 0, problem: "limit of 4096 access rules"},
+	addAfter := func(used int) error {
+		m := settingsMap{record.SettingAccess: counterValue(1, 0, used)}
+		for slot := range used {
+			m[ruleList.Setting(slot)] = value
+		}
+
+		edit := ruleList.Edit(m)
+		ruleList.Add(edit, rule)
+		_, err := edit.Change()
+		return err
 	}
 
-	for _, tt := range tests {
-		t.Run(fmt.Sprintf("level %d with %d rules", tt.level, tt.used), func(t *testing.T) {
-			m := settingsMap{record.SettingAccess: counterValue(1, 0, tt.used), record.SettingLevel: {0, tt.level}}
-			for slot := range tt.used {
-				m[ruleList.Setting(slot)] = value
-			}
-
-			edit := ruleList.Edit(m)
-			ruleList.Add(edit, rule)
-			c, err := edit.Change()
-
-			assert.Equal(t, tt.wantLevel, c.Level)
-			if tt.problem == "" {
-				assert.NoError(t, err)
-			} else {
-				assert.ErrorContains(t, err, tt.problem)
-			}
-		})
-	}
-
-	saved := settingsMap{record.SettingAccess: counterValue(1, 0, record.MaxAccess+1), ruleList.Setting(record.MaxAccess): value}
-	_, err := PlanRestore(settingsMap{record.SettingLevel: {0, 6}}, saved, RestoreOptions{})
-	assert.Error(t, err, "a restore uses a slot that the cluster does not have")
+	assert.NoError(t, addAfter(record.MaxCredentials-1))
+	assert.ErrorContains(t, addAfter(record.MaxCredentials), "limit of 4096 access rules")
 }
 
 // A restore divides a rule between the zones that the backup has and the others.

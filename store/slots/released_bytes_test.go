@@ -45,7 +45,7 @@ func newRecorder(t *testing.T, out *bytes.Buffer) *recorder {
 
 	log, err := audit.Open("0", "", slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{ReplaceAttr: onlyWhat})))
 	require.NoError(t, err)
-	return &recorder{t: t, store: storetest.NewAt(t, record.Level1), audit: log, out: out}
+	return &recorder{t: t, store: storetest.NewAt(t, record.Level14), audit: log, out: out}
 }
 
 func (r *recorder) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
@@ -53,7 +53,7 @@ func (r *recorder) propose(ctx context.Context, changes []record.Change) ([]reco
 	r.audit.LogChanges(ctx, changes, results, nil)
 
 	for i, c := range changes {
-		fmt.Fprintf(r.out, "\tlevel %d: %v\n", c.Level, results[i].Status)
+		fmt.Fprintf(r.out, "\t%v\n", results[i].Status)
 		for _, pre := range c.Pre {
 			fmt.Fprintf(r.out, "\tif  %#04x %x\n", uint16(pre.Type), pre.Data)
 		}
@@ -126,7 +126,6 @@ func (r *recorder) editCredentials() {
 	start("reuses", time.Hour)
 
 	// Of the sessions up to the limit, only the last one is recorded.
-	r.store.RaiseLevel(record.SessionLimitLevel)
 	recorded := r.out.Len()
 	for i := range tokens.MaxIdentitySessions - 2 {
 		start(fmt.Sprint(i), time.Hour)

@@ -8,10 +8,9 @@ import (
 	"testing"
 )
 
-func TestErrorsOfAllReleasesHaveADetail(t *testing.T) {
+func TestDetailOfAnErrorOmitsItsStep(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"error":"no zone"}`:         "no zone",
-		`{"error":"ops[0]: no zone"}`: "no zone",
+		`{"error":"no zone"}`: "no zone",
 		`{"error":"ops[2]: no zone","problems":[{"op":2,"text":"no zone"}]}`: "no zone",
 	} {
 		err := readError(&http.Response{StatusCode: http.StatusUnprocessableEntity, Body: io.NopCloser(strings.NewReader(body))})
