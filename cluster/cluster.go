@@ -41,9 +41,10 @@ type (
 	Upgrade       = consensus.Upgrade
 )
 
-// The feature level of this release, limits, the defaults of Tuning, and the values of MemberKind and Failure.
+// The feature levels of this release, limits, the defaults of Tuning, and the values of MemberKind and Failure.
 const (
 	FeatureLevel           = consensus.FeatureLevel
+	MinLevel               = consensus.MinLevel
 	MaxNote                = consensus.MaxNote
 	MinCleanup             = consensus.MinCleanup
 	MaxCleanup             = consensus.MaxCleanup

@@ -71,7 +71,7 @@ var (
 	codeVotersDisconnected = declare("voters_disconnected", Warning)
 	codeDNSPortUnreachable = declare("dns_port_unreachable", Warning)
 	codeEvenVoters         = declare("even_voters", Notice)
-	codeLevelMissing       = declare("level_missing", Warning)
+	codeLevelMissing       = declare("level_missing", Critical)
 	codeOlderRelease       = declare("older_release", Notice)
 	codeUpgradeUnfinished  = declare("upgrade_unfinished", Notice)
 

@@ -66,34 +66,16 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 		want string
 	}{
 		{
-			"one node is not upgraded yet", 4,
-			"feature level 4: node 1 runs an older release (v0.2.0), which supports up to 4; " +
-				"features of level 5 are unavailable until it is upgraded",
+			"one node is not upgraded yet", 14,
+			"feature level 14: node 1 runs an older release (v1.6.0), which supports up to 14; " +
+				"features of level 15 are unavailable until it is upgraded",
 		},
-		{"one node was downgraded too late", 5, ""},
+		{"one node was downgraded too late", 15, ""},
 	} {
-		st := ClusterStatus{Nodes: []NodeStatus{{ID: "0", Level: 5, ClusterLevel: tt.used}, {ID: "1", Level: 4, ClusterLevel: tt.used}}}
+		st := ClusterStatus{Nodes: []NodeStatus{
+			{ID: "0", Level: 15, ClusterLevel: tt.used}, {ID: "1", Version: "v1.6.0", Level: 14, ClusterLevel: tt.used},
+		}}
 		assert.Equal(t, tt.want, strings.Join(UpgradeWarnings(st), "\n"), tt.rule)
-	}
-}
-
-func TestOlderNodesAreNamedByTheirLevel(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		rule, reported string
-		level          uint16
-		want           string
-	}{
-		{"a commit", "28f9352", 3, "v0.1.0"},
-		{"a build without git", "unknown", 4, "v0.2.0"},
-		{"a pseudo-version", "v0.0.0-20261201100000-f4d0e8bb0123", 5, "v0.3.0"},
-		{"a development version", "v1.0.0-dev", 6, "v0.4.0"},
-		{"a development version with its commit", "v1.0.0-dev+d73e73e", 7, "v0.5.0"},
-		{"a tag is kept", "v0.5.1", 7, "v0.5.1"},
-		{"later builds know their version", "v1.1.0-dev+0123456", 8, "v1.1.0-dev+0123456"},
-		{"an unreachable node has none", "", 0, ""},
-	} {
-		assert.Equal(t, tt.want, cluster.ReleaseName(tt.reported, tt.level), tt.rule)
 	}
 }
 
@@ -102,9 +84,9 @@ func TestOlderNodesAreNamedByTheirLevel(t *testing.T) {
 func TestWarningsAboutUpgrades(t *testing.T) {
 	t.Parallel()
 	u := &cluster.Upgrade{
-		From:   4,
-		To:     5,
-		BackTo: "f154247",
+		From:   14,
+		To:     15,
+		BackTo: "dc8b454c",
 		Ends:   time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC),
 		Waits:  []string{"one thing", "another"},
 	}
@@ -115,7 +97,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 	}{
 		{
 			"the upgrade is unfinished", nil, u,
-			"each node can go back to release 0.2.0 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
+			"each node can go back to release 1.6.0 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
 				"unavailable until then: one thing; another",
 		},
 		{"it is finished, and one node lags behind", u, nil, ""},
@@ -129,7 +111,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 // finished, even before the leader has recorded the upgrade.
 func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 	t.Parallel()
-	upgraded := NodeStatus{ID: "0", Role: "leader", Level: 6, ClusterLevel: 5}
+	upgraded := NodeStatus{ID: "0", Role: "leader", Level: 15, ClusterLevel: 14}
 	for _, tt := range []struct {
 		rule   string
 		second NodeStatus
@@ -137,11 +119,11 @@ func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 	}{
 		{
 			"all nodes run the later release",
-			NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 5},
-			"each node can go back to release 0.3.0 until `eider cluster upgrade finish`",
+			NodeStatus{ID: "1", Role: "follower", Level: 15, ClusterLevel: 14},
+			"each node can go back to release 1.6.0 until `eider cluster upgrade finish`",
 		},
 		{"one node does not answer", NodeStatus{ID: "1", Role: RoleUnreachable}, ""},
-		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 6, ClusterLevel: 6}, ""},
+		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 15, ClusterLevel: 15}, ""},
 	} {
 		got, _, _ := strings.Cut(strings.Join(UpgradeWarnings(ClusterStatus{Nodes: []NodeStatus{upgraded, tt.second}}), "\n"), "\n")
 		assert.Equal(t, tt.want, got, tt.rule)

@@ -23,21 +23,29 @@ func (l *problemList) addUpgrade(st ClusterStatus) {
 	}
 }
 
-// addMissingLevel adds the nodes for which the first feature level waits. That needs every member if
-// an older release has taken part in the bootstrap.
+// addMissingLevel adds the nodes that keep the cluster below the level at which it accepts changes.
 func (l *problemList) addMissingLevel(nodes []NodeStatus) {
-	leadsWithoutLevel := func(n NodeStatus) bool { return n.Role == "leader" && n.Level > 0 && n.ClusterLevel == 0 }
-	if !slices.ContainsFunc(nodes, leadsWithoutLevel) {
+	leadsBelowMinLevel := func(n NodeStatus) bool { return n.Role == "leader" && n.Level > 0 && n.ClusterLevel < cluster.MinLevel }
+	hasMinLevel := func(n NodeStatus) bool { return n.ClusterLevel >= cluster.MinLevel }
+	if !slices.ContainsFunc(nodes, leadsBelowMinLevel) || slices.ContainsFunc(nodes, hasMinLevel) {
 		return
 	}
 
+	release := record.ReleaseAt(cluster.MinLevel).Version
 	for i := range nodes {
-		if n := &nodes[i]; n.Role == RoleUnreachable {
+		n := &nodes[i]
+		switch {
+		case n.Role == RoleUnreachable:
 			l.add(codeLevelMissing, Problem{
-				Node: n.ID,
-				Cause: fmt.Sprintf("the cluster has no feature level until node %s responds; "+
-					"most features are unavailable, and a deleted zone cannot be undeleted", n.ID),
-				Next: fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
+				Node:  n.ID,
+				Cause: fmt.Sprintf("changes are refused until node %s responds: feature level %d needs every member", n.ID, cluster.MinLevel),
+				Next:  fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
+			})
+		case n.Level < cluster.MinLevel:
+			l.add(codeLevelMissing, Problem{
+				Node:  n.ID,
+				Cause: fmt.Sprintf("changes are refused while node %s runs a release before %s", n.ID, release),
+				Next:  fmt.Sprintf("install the new release on the host of node %s, and restart the node", n.ID),
 			})
 		}
 	}
@@ -50,20 +58,20 @@ func (l *problemList) addOlderNodes(nodes []NodeStatus) {
 		newest = max(newest, nodes[i].Level)
 		current = max(current, nodes[i].ClusterLevel)
 	}
-	if current >= newest {
+	if current >= newest || current < cluster.MinLevel { // see addMissingLevel
 		return
 	}
 	for i := range nodes {
 		if n := &nodes[i]; n.Role != RoleUnreachable && n.Level < newest {
 			release := "an older release"
-			if name := cluster.ReleaseName(n.Version, n.Level); name != "" {
-				release += " (" + name + ")"
+			if n.Version != "" {
+				release += " (" + n.Version + ")"
 			}
 			l.add(codeOlderRelease, Problem{
 				Node: n.ID,
 				Cause: fmt.Sprintf("feature level %d: node %s runs %s, which supports up to %d; "+
 					"features of level %d are unavailable until it is upgraded",
-					max(n.ClusterLevel, 1), n.ID, release, max(n.Level, 1), newest),
+					current, n.ID, release, n.Level, newest),
 				Next: "install the new release on its host, then run `eider cluster upgrade`",
 			})
 		}
@@ -83,7 +91,7 @@ func pendingUpgrade(c ClusterStatus) *cluster.Upgrade {
 		current = max(current, n.ClusterLevel)
 		supported = min(supported, n.Level)
 	}
-	if current == 0 || supported <= current || supported == math.MaxUint16 { // a new cluster has no earlier release to return to
+	if current < cluster.MinLevel || supported <= current { // below MinLevel, the level rises without an upgrade
 		return nil
 	}
 	return &cluster.Upgrade{From: current, To: supported, BackTo: record.Release(current), Waits: record.FeaturesUpTo(current, supported)}

@@ -9,21 +9,39 @@ import (
 	"github.com/eider-dns/eider/cluster"
 )
 
-func TestClusterWithoutALevelNamesTheAbsentNode(t *testing.T) {
-	problemsAt := func(role string, level uint16) (l problemList) {
-		l.addMissingLevel([]NodeStatus{
-			{ID: "a", Role: role, Level: cluster.FeatureLevel, ClusterLevel: level},
-			{ID: "b", Role: "follower", Level: cluster.FeatureLevel},
-			{ID: "c", Role: RoleUnreachable},
-		})
-		return l
+func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
+	const oldLevel = cluster.MinLevel - 1
+	leaderAt := func(level uint16) NodeStatus {
+		return NodeStatus{ID: "a", Role: "leader", Level: cluster.FeatureLevel, ClusterLevel: level}
 	}
+	down := NodeStatus{ID: "b", Role: RoleUnreachable}
 
-	l := problemsAt("leader", 0)
-	require.Len(t, l, 1)
-	assert.Equal(t, "c", l[0].Node)
-	assert.Contains(t, l[0].Next, "eider cluster remove c")
+	for _, tt := range []struct {
+		rule        string
+		first, next NodeStatus
+		wantAdvice  string // "": no problem
+	}{
+		{rule: "a member is down", first: leaderAt(oldLevel), next: down, wantAdvice: "eider cluster remove b"},
+		{rule: "the cluster has no level", first: leaderAt(0), next: down, wantAdvice: "eider cluster remove b"},
+		{
+			rule: "a member runs an old release", first: leaderAt(oldLevel),
+			next: NodeStatus{ID: "b", Role: "follower", Level: oldLevel}, wantAdvice: "install the new release",
+		},
+		{rule: "the level has risen", first: leaderAt(cluster.MinLevel), next: down},
+		{rule: "only a leader is sure of the level", first: NodeStatus{ID: "a", Role: "follower", Level: cluster.FeatureLevel}, next: down},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			var l problemList
+			l.addMissingLevel([]NodeStatus{tt.first, tt.next})
 
-	assert.Empty(t, problemsAt("leader", cluster.FeatureLevel))
-	assert.Empty(t, problemsAt("follower", 0))
+			if tt.wantAdvice == "" {
+				assert.Empty(t, l)
+				return
+			}
+			require.Len(t, l, 1)
+			assert.Equal(t, Critical, l[0].Severity)
+			assert.Equal(t, "b", l[0].Node)
+			assert.Contains(t, l[0].Next, tt.wantAdvice)
+		})
+	}
 }

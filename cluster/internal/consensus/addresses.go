@@ -3,7 +3,6 @@ package consensus
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"reflect"
 	"slices"
@@ -197,10 +196,10 @@ func (n *Node) PublicAddrs() addressbook.Stored {
 }
 
 // StorePublicAddrs replaces the public addresses in the table of members by the result of update. It
-// does nothing on a follower, before the table exists, or below feature level 9.
+// does nothing on a follower, before the table exists, or below MinLevel.
 func (n *Node) StorePublicAddrs(ctx context.Context, update func(addressbook.Stored) addressbook.Stored) error {
 	t := n.settings.table()
-	mayStore := t != nil && n.IsLeader() && n.ClusterLevel() >= record.Level9
+	mayStore := t != nil && n.IsLeader() && n.settings.acceptsChanges()
 	if !mayStore || reflect.DeepEqual(update(t.table.Public), t.table.Public) {
 		return nil
 	}
@@ -228,8 +227,8 @@ func storesPublicAddrs(c record.Change) bool {
 
 // addRestoredAddr performs MemberMoved.
 func (m *memberManager) addRestoredAddr(ctx context.Context, r *raftInstance, op MemberOp) (uint64, error) {
-	if m.settings.level() < record.Level9 {
-		return 0, errors.New("the cluster stores no addresses until `eider cluster upgrade finish`")
+	if err := m.settings.checkAcceptsChanges(); err != nil {
+		return 0, err
 	}
 	return m.updateTable(ctx, r, func(t *memberTable) error {
 		t.Public = t.Public.WithRestored(op.ID, op.Addr)

@@ -105,7 +105,7 @@ func TestNodeOfTwinClusterDoesNotCountAtFirstContact(t *testing.T) {
 				c.Restart(a)
 				c.Restart(b)
 				setFirstLevel(t, c, level, a, b)
-				propose(t, c.Node(a), 1)
+				require.NoError(t, c.Node(c.WaitLeader()).ProposeAtAnyLevel(t.Context(), newChange()))
 				time.Sleep(time.Second) // the leader stores the founding
 			}
 

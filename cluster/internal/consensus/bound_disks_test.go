@@ -91,6 +91,15 @@ func finishUpgrade(ctx context.Context, n *cluster.Node) error {
 	return err
 }
 
+// removeAbsentMemberAndPause stops node 0 after the poll that allows it to raise the level.
+func removeAbsentMemberAndPause(t *testing.T, c *clustertest.Cluster) (resume func()) {
+	removeAbsentMember(t, c)
+	resume = pauseMembers(t, c, 0)
+	time.Sleep(2 * time.Second)
+	require.EqualValues(t, record.Level10, c.Node(0).ClusterLevel())
+	return resume
+}
+
 func TestServersStayBoundThroughChanges(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startSettled(t, clustertest.Options{Nodes: 4, Voters: 3})
@@ -233,7 +242,7 @@ func TestLeaderTakesNothingFromAnUnexpectedDisk(t *testing.T) {
 	})
 }
 
-func TestNothingIsBoundUntilTheUpgradeIsFinished(t *testing.T) {
+func TestNothingIsBoundUntilTheLevelRises(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startThreeOf(t, 4, record.Level10)
 		addVoter(t, c, 3)
@@ -242,13 +251,13 @@ func TestNothingIsBoundUntilTheUpgradeIsFinished(t *testing.T) {
 			assert.Zero(t, countBound(servers), "the previous release could not read this configuration")
 		}
 
-		require.NoError(t, finishUpgrade(t.Context(), c.Node(1)))
+		removeAbsentMember(t, c)
 		waitBound(c, 0, 1, 2, 3)
 		wantOrderlyChanges(t, c.Node(0))
 	})
 }
 
-func TestUpgradeWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
+func TestLevelWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
 	tests := map[string]func(*testing.T, *clustertest.Cluster) (release func()){
 		"its list": func(t *testing.T, c *clustertest.Cluster) func() { return fillDisk(t, c, 2) },
 		"its configuration": func(t *testing.T, c *clustertest.Cluster) func() {
@@ -265,11 +274,12 @@ func TestUpgradeWaitsUntilEachMemberHasStoredTheMembers(t *testing.T) {
 			release := holdBack(t, c)
 			replaceDisk(t, c, 1)
 
+			removeAbsentMember(t, c)
 			err := finishUpgrade(t.Context(), c.Node(0))
 			assert.ErrorContains(t, err, "node 2 has not stored")
+			assert.EqualValues(t, record.Level10, c.Node(0).ClusterLevel())
 
 			release()
-			c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
 			waitBound(c, 0, 1, 2, 3)
 		})
 	}
@@ -305,15 +315,13 @@ func TestFaultAtEachWriteOfABinding(t *testing.T) {
 				c := startAtLevel(t, o, 3, record.Level10)
 				leader := c.Node(0)
 
-				finished := make(chan error)
-				go func() { finished <- finishUpgrade(t.Context(), leader) }()
+				removeAbsentMember(t, c)
 				for leader.ClusterLevel() < record.BoundDiskLevel || countBound(leader.Servers()) < bound {
 					time.Sleep(time.Millisecond)
 				}
 				require.Equal(t, bound, countBound(leader.Servers()), "before the fault")
 
 				fault(c)
-				<-finished // it may fail with the leader
 				waitBound(c, 0, 1, 2)
 				c.WaitVoters(3)
 				propose(t, c.Node(2), 1)
@@ -327,9 +335,11 @@ func TestFaultAtEachWriteOfABinding(t *testing.T) {
 func TestMissedBindingAndReadmissionsDoNotPreventAnElection(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startAtLevel(t, clustertest.Options{Nodes: 5}, 5, record.Level10)
+		resume := removeAbsentMemberAndPause(t, c)
 		c.LoseLargeMessages(0, 4, 30_000)
 		proposeLarge(t, c)
-		require.NoError(t, finishUpgrade(t.Context(), c.Node(0)))
+		resume()
+		waitBound(c, 0, 1, 2, 3)
 		require.Zero(t, countBound(c.Node(4).Servers()))
 
 		c.Kill(4)
@@ -391,6 +401,7 @@ func TestMissedGrowthDoesNotPreventAnElection(t *testing.T) {
 func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startAtLevel(t, clustertest.Options{Nodes: 5}, 5, record.Level10)
+		resume := removeAbsentMemberAndPause(t, c)
 		others := []int{1, 2, 3, 4}
 		for _, i := range others {
 			c.LoseLargeMessages(0, i, 30_000)
@@ -402,11 +413,12 @@ func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
 		var requests sync.WaitGroup
 		blocker := newChange() // the level waits behind it
 		blocker.Ops[0].Data = [][]byte{make([]byte, 60_000)}
-		requests.Go(func() { _, _ = c.Node(0).Propose(ctx, []record.Change{blocker}) })
+		requests.Go(func() { _ = c.Node(0).ProposeAtAnyLevel(ctx, blocker) })
 		time.Sleep(10 * time.Millisecond)
-		requests.Go(func() { _ = finishUpgrade(ctx, c.Node(0)) })
-		time.Sleep(3 * time.Second)
+		resume()
+		time.Sleep(time.Second)
 
+		// The next leader lacks node 0, so it cannot raise the level itself.
 		c.Partition([]int{0}, others)
 		waitNode(c, 1, "has another leader", func(s cluster.Status) bool { return s.Leader != "" && s.Leader != "0" })
 		leader := c.Node(1).Status().Leader
@@ -418,6 +430,7 @@ func TestFormerLeaderDoesNotRaiseTheLevel(t *testing.T) {
 
 		c.Heal()
 		requests.Wait()
+		time.Sleep(5 * time.Second)
 		assert.EqualValues(t, record.Level10, c.Node(followers[0]).ClusterLevel(), "the level has risen although the lists differ")
 	})
 }
@@ -432,7 +445,7 @@ func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
 				leader := c.WaitLeader()
 				start := time.Now()
 				c.Kill(leader)
-				propose(t, c.Node((leader+1)%3), 1)
+				require.NoError(t, c.Node(c.WaitLeader()).ProposeAtAnyLevel(t.Context(), newChange()))
 				fastest = min(fastest, time.Since(start))
 				c.Restart(leader)
 			}
@@ -441,7 +454,7 @@ func TestFailoverIsNoSlowerWithBoundServers(t *testing.T) {
 		}
 
 		unbound := fastestFailover()
-		c.Until("the upgrade is finished", func() error { return finishUpgrade(t.Context(), c.Node(0)) })
+		removeAbsentMember(t, c)
 		waitBound(c, 0, 1, 2)
 
 		// The timeout begins with the last heartbeat, and their interval is up to a fifth of it.

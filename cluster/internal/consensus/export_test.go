@@ -140,6 +140,18 @@ func (n *Node) SetLevel(ctx context.Context, level byte) error {
 	return err
 }
 
+// ProposeAtAnyLevel makes a change at this leader even below MinLevel, as an older release would.
+func (n *Node) ProposeAtAnyLevel(ctx context.Context, c record.Change) error {
+	_, err := n.proposeAtCurrentLevel(ctx, []record.Change{c})
+	return err
+}
+
+// RequestMinLevel sends the request of a follower that has not applied MinLevel.
+func (n *Node) RequestMinLevel(ctx context.Context) error {
+	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: MemberUpgrade}, IsForMinLevel: true})
+	return err
+}
+
 // PauseMembers keeps this node from setting a level, binding servers and writing the founding.
 func (n *Node) PauseMembers() (resume func()) {
 	n.members.mu.Lock()

@@ -132,8 +132,8 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 		result.leader, _ = p.state.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
-	if p.settings.isNewCluster() { // older releases do not wait for the level
-		return appendForwardResult(nil, failedOutcome(errNewCluster)), nil
+	if err := p.settings.checkAcceptsChanges(); err != nil { // release 1.6.0 does not wait for MinLevel
+		return appendForwardResult(nil, failedOutcome(err)), nil
 	}
 
 	// Results are matched to changes by position, so nothing after a disputed change is proposed,

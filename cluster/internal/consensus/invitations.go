@@ -21,7 +21,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // An invitation lets a host fetch the files of a node from a member, with a token (package invitation).
@@ -267,10 +266,6 @@ type invitationStep struct {
 // may need their files to regain one.
 func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state invitation.State, from string) error {
 	n := in.node
-	if n.ClusterLevel() < record.Level9 {
-		return nil
-	}
-
 	isOptional := t.Role == invitation.Member || state == invitation.Canceled
 	if isOptional {
 		var cancel context.CancelFunc
@@ -282,7 +277,7 @@ func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state
 	}
 
 	step := invitationStep{Event: invitationEvent{datadir.NewToken(), t.ID, t.RoleText(), state, from}, NoCAKey: t.NoCAKey}
-	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: t.ID}, step})
+	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: memberInvitation, ID: t.ID}, Invitation: step})
 	if err != nil && isOptional {
 		n.log.Warn("failed to add an invitation to the history", slog.String("peer", t.ID), slog.Any("err", err))
 		return nil

@@ -66,7 +66,7 @@ func (ic *invitedCertificates) add(ctx context.Context, c nodecerts.NodeCertific
 // record reports whether the cluster has recorded the certificates.
 func (ic *invitedCertificates) record(ctx context.Context, certs []nodecerts.NodeCertificate) bool {
 	n := ic.node
-	if n.ClusterLevel() < record.Level9 {
+	if !n.settings.acceptsChanges() {
 		return false
 	}
 

@@ -59,9 +59,10 @@ type memberManager struct {
 	certificates  *certificateRegistry // set before the cluster port opens; nil without TLS
 	safe          *atomic.Uint64       // Node.safe
 
-	propose     func(context.Context, []record.Change) ([]record.Result, error)
-	mayLead     func(report []byte) bool // may be nil
-	setDiverged func(index uint64)
+	propose         func(context.Context, []record.Change) ([]record.Result, error)
+	requestMinLevel func(context.Context)
+	mayLead         func(report []byte) bool // may be nil
+	setDiverged     func(index uint64)
 
 	autoJoin atomic.Bool // initially that of the configuration
 
@@ -101,8 +102,8 @@ func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager 
 	return &memberManager{
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
 		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe,
-		propose: n.proposeAtCurrentLevel, mayLead: mayLead, setDiverged: n.setDiverged, mu: make(waitingLock, 1),
-		polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
+		propose: n.proposeAtCurrentLevel, requestMinLevel: n.requestMinLevel, mayLead: mayLead, setDiverged: n.setDiverged,
+		mu: make(waitingLock, 1), polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
 	}
 }
 
@@ -156,6 +157,7 @@ func (m *memberManager) run(r *raftInstance) {
 		default:
 			m.state.absentVoters.Store(nil)
 			m.resetPolls()
+			m.requestMinLevel(r.ctx)
 		}
 	}
 }
@@ -206,7 +208,11 @@ func (m *memberManager) poll(r *raftInstance) {
 		m.log.Debug("failed to set the first feature level", slog.Any("err", err)) // the next poll retries it
 		return
 	}
-	m.advanceUpgrade(r, servers, round.statuses)
+	if m.settings.acceptsChanges() {
+		m.advanceUpgrade(r, servers, round.statuses)
+	} else {
+		m.raiseToMinLevel(r, servers, round.statuses)
+	}
 	m.continueBinding(r)
 	m.certificates.recordPoll(r.ctx, servers, round.statuses)
 

@@ -64,6 +64,9 @@ type Asking = clusterinfo.Asking
 type memberRequest struct {
 	MemberOp
 	Invitation invitationStep `json:"invitation,omitzero"`
+	// IsForMinLevel marks a MemberUpgrade of requestMinLevel. Release 1.6.0 ignores the mark, and finishes its
+	// upgrade. Later releases ignore the request, which must not finish their own upgrade.
+	IsForMinLevel bool `json:"min_level,omitempty"`
 }
 
 // memberResult is the response of callMember.
@@ -181,7 +184,7 @@ func (n *Node) onMember(ctx context.Context, from port.Hello, payload []byte) ([
 		return json.Marshal(memberResult{Retry: true, Error: fmt.Sprintf("node %s is not the leader", n.id)})
 	}
 
-	if op.Kind != memberList {
+	if op.Kind != memberList && !op.IsForMinLevel {
 		n.log.Info("received a membership change",
 			slog.String("by", from.ID), slog.String("kind", string(op.Kind)), slog.String("peer", op.ID))
 	}
@@ -196,6 +199,9 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op memberRe
 	if op.Kind == memberList {
 		list := m.list()
 		return memberResult{Members: &list}
+	}
+	if op.IsForMinLevel {
+		return memberResult{} // see raiseToMinLevel
 	}
 
 	index, err := m.execute(WithMemberAuthor(ctx, op.Author, op.Reason), r, op)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -27,10 +26,6 @@ import (
 // Until step 2 is committed, no member changes and no disk is admitted (checkMayChangeServers).
 // README.md has the argument for the safety.
 
-// olderFounderTimeout is the time for which the first changes wait for the feature level of a
-// cluster that was founded without one. That happens if a node of an older release takes part.
-const olderFounderTimeout = 1500 * time.Millisecond
-
 var errNewCluster = errors.New("the cluster is new, and this node has not applied its feature level yet")
 
 // isNewCluster reports whether the applied state is that of a new cluster. A negative result is
@@ -40,14 +35,14 @@ func (a *appliedSettings) isNewCluster() bool {
 }
 
 // setFirstLevel commits the feature level of a new cluster after a poll. It does nothing if the
-// cluster is not new or an older release has responded; the rules of an upgrade then apply. After
-// an error, the leader must not write the founding, since the cluster would no longer be new.
+// cluster is not new or a node below MinLevel has responded; the level then needs every member.
+// After an error, the leader must not write the founding, since the cluster would no longer be new.
 func (m *memberManager) setFirstLevel(r *raftInstance, servers []raft.Server, answers map[string]Status) error {
 	if !m.settings.isNewCluster() {
 		return nil
 	}
 	common, _ := m.commonLevel(servers, answers)
-	if common < record.VacancyLevel {
+	if common < MinLevel {
 		return nil
 	}
 
@@ -102,32 +97,6 @@ func (j *joiner) learnFounding(answers map[string]peerInfo) {
 		_ = j.identity.Change(func(i *datadir.Identity) { i.Founding = peer.Founding }) // the next contact tries again
 		return
 	}
-}
-
-// WaitFirstLevel waits while the cluster is new, as Propose does. Call it before checks of a change
-// that depend on the feature level. If ctx has no deadline, the timeout is timeouts.propose. The
-// error wraps ErrNoLeader.
-func (n *Node) WaitFirstLevel(ctx context.Context) error {
-	if n.ClusterLevel() > 0 {
-		return nil
-	}
-
-	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
-	defer cancel()
-	if err := n.waitWhileNew(ctx); err != nil {
-		return proposalError(n.state.withMajorityAdvice(err), false)
-	}
-
-	// The level now needs every member. It follows at once if all run, and otherwise perhaps never.
-	if !n.settings.levelTimedOut.Load() {
-		limited, cancel := context.WithTimeout(ctx, olderFounderTimeout)
-		defer cancel()
-		hasLevel := n.waitForState(limited, func() bool { return n.ClusterLevel() > 0 })
-		if !hasLevel && !errors.Is(ctx.Err(), context.Canceled) { // one caller that leaves does not end the wait of others
-			n.settings.levelTimedOut.Store(true)
-		}
-	}
-	return nil
 }
 
 // waitWhileNew returns nil once the cluster is no longer new, or the obstacle if ctx ends first.

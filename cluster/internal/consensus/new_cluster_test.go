@@ -450,12 +450,11 @@ func TestFoundedClusterWithoutALevelWaitsForEveryMember(t *testing.T) {
 			require.NoError(t, c.Node(c.WaitLeader()).WriteFounding(t.Context()))
 			resume()
 
-			propose(t, c.Node(0), 1)
 			time.Sleep(5 * time.Second)
 			require.Zero(t, c.Node(0).ClusterLevel())
 
 			resolve(t, c)
-			waitClusterLevel(c, 0, cluster.FeatureLevel)
+			waitClusterLevel(c, 0, cluster.MinLevel)
 			waitVacant(c, 0)
 		})
 	}

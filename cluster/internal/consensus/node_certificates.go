@@ -170,7 +170,7 @@ func (r *certificateRegistry) recordPoll(ctx context.Context, servers []raft.Ser
 	}
 
 	members, unrecorded, isOutdated := r.compare(servers, answers)
-	if !isOutdated || record.DecodeLevel(r.Setting(record.SettingLevel)) < record.Level9 {
+	if !isOutdated || !r.settings.acceptsChanges() {
 		return
 	}
 

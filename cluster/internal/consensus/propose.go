@@ -41,8 +41,8 @@ const (
 // Propose commits the changes in their order, each independently of the others, and returns their
 // results when this node has applied them. Changes without an ID get a random one. It can be called
 // on any node and is safe for concurrent use; the leader combines the changes of several callers
-// into one log entry. If ctx has no deadline, the timeout is timeouts.propose. In a new cluster,
-// changes wait for the feature level.
+// into one log entry. If ctx has no deadline, the timeout is timeouts.propose. Changes
+// wait until the cluster has reached MinLevel.
 //
 // If it fails, it returns the results of the first changes, possibly none. If the error wraps
 // ErrNoLeader, none of the others were made. If it wraps ErrUnknown, some of them may have been
@@ -60,7 +60,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 	return n.proposeAtCurrentLevel(ctx, changes)
 }
 
-// proposeAtCurrentLevel is Propose without the wait for the first feature level. The leader writes
+// proposeAtCurrentLevel is Propose without the wait for MinLevel. The leader writes
 // the table of members with it, since it then holds the lock that it needs to set the level.
 func (n *Node) proposeAtCurrentLevel(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))

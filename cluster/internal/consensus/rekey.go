@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // Rekey describes the latest replacement of the CA and the secret. It is stored in the table of
@@ -27,14 +26,15 @@ func (a *appliedSettings) rekey() *Rekey {
 // SetRekey starts a rekey or records its progress. If r has NewlyStolen, it only adds those to the
 // latest one. It returns once this node has applied that.
 func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
-	switch {
-	case n.ClusterLevel() < record.RekeyLevel:
-		return FeatureLevelError(record.RekeyLevel, n.settings.value, func() string { return "" })
-	case (r.CA == "" || r.Secret == "") && !r.MustStartOver():
+	if (r.CA == "" || r.Secret == "") && !r.MustStartOver() {
 		return errors.New("the rekey lacks its CA or its secret; start it with `eider cluster rekey`")
 	}
+	if err := n.WaitFirstLevel(ctx); err != nil {
+		return err
+	}
 
-	result, err := n.requestMemberOp(ctx, memberRequest{MemberOp{Kind: memberInvitation, ID: n.id}, invitationStep{Rekey: &r}})
+	request := memberRequest{MemberOp: MemberOp{Kind: memberInvitation, ID: n.id}, Invitation: invitationStep{Rekey: &r}}
+	result, err := n.requestMemberOp(ctx, request)
 	if err != nil {
 		return err
 	}

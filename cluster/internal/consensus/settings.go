@@ -22,8 +22,7 @@ type settingReader interface {
 type appliedSettings struct {
 	*resources
 
-	lastTable     atomic.Pointer[appliedTable] // valid while its first part equals the setting
-	levelTimedOut atomic.Bool                  // olderFounderTimeout has passed, and does not apply again
+	lastTable atomic.Pointer[appliedTable] // valid while its first part equals the setting
 }
 
 // value returns the value of a setting that this node has applied, or nil.

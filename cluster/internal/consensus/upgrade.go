@@ -36,7 +36,7 @@ type Upgrade = clusterinfo.Upgrade
 func UpgradeOf(setting func(record.Setting) []byte) *Upgrade {
 	mark := decodeUpgradeMark(setting(record.SettingUpgrade))
 	from := record.DecodeLevel(setting(record.SettingLevel))
-	if mark == nil || mark.Level <= from {
+	if mark == nil || mark.Level <= from || from < MinLevel {
 		return nil
 	}
 	return &Upgrade{
@@ -113,7 +113,7 @@ func (a *appliedSettings) upgradeMark() *upgradeMark {
 }
 
 // advanceUpgrade starts an upgrade, finishes one that is due, or resets one after a node was
-// downgraded. The leader calls it after each poll.
+// downgraded. From MinLevel on, the leader calls it after each poll.
 func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, answers map[string]Status) {
 	if _, ok := m.fsm.sm.(settingReader); !ok {
 		return
@@ -130,11 +130,9 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 		return
 	}
 
-	// An estimated time must neither start nor end the waiting period. A cluster without a level has
-	// no previous release to return to, so it does not wait.
-	isFirstLevel := level == 0
+	// An estimated time must neither start nor end the waiting period.
 	agreed, isAgreed := r.agreedTime(r.ctx)
-	if !isAgreed && !isFirstLevel && m.config.UpgradeAfter > 0 {
+	if !isAgreed && m.config.UpgradeAfter > 0 {
 		return
 	}
 
@@ -151,7 +149,7 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 
 	var err error
 	switch {
-	case isFirstLevel || next.Since+next.After <= now:
+	case next.Since+next.After <= now:
 		_, err = m.raiseLevel(ctx, r, servers, common)
 	case mark == nil || *mark != next:
 		err = m.storeUpgradeMark(ctx, next)

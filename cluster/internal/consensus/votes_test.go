@@ -2,6 +2,7 @@ package consensus_test
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -19,11 +20,23 @@ func startThreeOf(t *testing.T, hosts int, level uint16) *clustertest.Cluster {
 	return startAtLevel(t, clustertest.Options{Nodes: hosts}, 3, level)
 }
 
+// startAtLevel starts a cluster at a feature level. Below cluster.MinLevel, it gets a further host, and lists that
+// as a non-voter. This member never starts, and keeps the level down until removeAbsentMember.
 func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16) *clustertest.Cluster {
+	if level < cluster.MinLevel {
+		o.Nodes++
+	}
 	o.Late = o.Nodes
 	c := startCluster(t, o)
+
+	listed := slices.Clone(c.Config.Nodes[:voters])
+	if level < cluster.MinLevel {
+		absent := c.Config.Nodes[o.Nodes-1]
+		absent.Voter = false
+		listed = append(listed, absent)
+	}
 	start := func(i int) {
-		require.NoError(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = own.Nodes[:voters] }))
+		require.NoError(t, c.TryRestart(i, func(own *config.Config) { own.Nodes = listed }))
 	}
 	var founders []int
 	for i := range voters - 1 {
@@ -36,10 +49,15 @@ func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16)
 	c.WaitVoters(voters)
 
 	c.Lead(0)
-	propose(t, c.Node(0), 1)
+	require.NoError(t, c.Node(0).ProposeAtAnyLevel(t.Context(), newChange()))
 	time.Sleep(time.Second)
 	require.Equal(t, level, c.Node(0).ClusterLevel())
 	return c
+}
+
+// removeAbsentMember lets the level of a cluster of startAtLevel rise.
+func removeAbsentMember(t *testing.T, c *clustertest.Cluster) {
+	changeMember(t, c.Node(c.WaitLeader()), cluster.MemberRemove, len(c.Config.Nodes)-1)
 }
 
 // addVoter lets a spare host join, and waits until it votes.
@@ -54,8 +72,7 @@ func addVoter(t *testing.T, c *clustertest.Cluster, i int) {
 func proposeLarge(t *testing.T, c *clustertest.Cluster) {
 	change := newChange()
 	change.Ops[0].Data = [][]byte{make([]byte, 60_000)}
-	_, err := c.Node(0).Propose(t.Context(), []record.Change{change})
-	require.NoError(t, err)
+	require.NoError(t, c.Node(0).ProposeAtAnyLevel(t.Context(), change))
 }
 
 // wantNoLeader fails if one of the nodes gets a leader within half a minute.

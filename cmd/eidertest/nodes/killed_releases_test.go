@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/checkpoint"
+	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/raftlog"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -68,7 +69,8 @@ func replayLog(t *testing.T, dir string, lastIndex uint64) *store.Store {
 	return replayed
 }
 
-// checkKilledNodesAgree starts the nodes, whose checkpoints differ, and finishes their upgrade.
+// checkKilledNodesAgree starts the nodes, whose checkpoints differ, and makes a change before and after
+// their upgrade is finished.
 func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster) {
 	require.NoError(t, c.StartAll())
 	defer c.StopAll()
@@ -78,8 +80,14 @@ func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster) {
 	Run(t, c, "cluster", "wait", "--all")
 	RequireSameStores(t, c)
 
-	Run(t, c, "cluster", "upgrade", "finish")
 	Run(t, c, "record", "add", "next.last.test", "A", "192.0.2.100")
+	for _, node := range c.Nodes {
+		waitFeatureLevel(t, node, cluster.MinLevel)
+	}
+
+	Run(t, c, "cluster", "upgrade", "finish")
+	Run(t, c, "record", "add", "later.last.test", "A", "192.0.2.101")
+	waitFeatureLevel(t, c.Nodes[0], cluster.FeatureLevel)
 	RequireSameStores(t, c)
 }
 
