@@ -63,7 +63,7 @@ func formatOps(ops []record.Op) string {
 
 // formatWriter describes the owner and the lease of a change.
 func formatWriter(op record.Op) (text string) {
-	w, _ := (&record.Change{Ops: []record.Op{op}, Level: record.GrantLevel}).Writer()
+	w, _ := (&record.Change{Ops: []record.Op{op}, Level: record.LatestLevel()}).Writer()
 	if w.ID != "" {
 		text += " owner=" + string(w.ID)
 	}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
@@ -150,15 +149,6 @@ func replicatedLists(n *NodeStatus) []countedList {
 		affected(codeDelegationWrong, &c.Affected.WrongDelegation),
 		withRest(codeRuleUnmatchable, &c.UnmatchableRules, &c.MoreUnmatchableRules, maxListedRules),
 	}
-}
-
-// expiringRefusedZones returns the list Refused, also for a node of an earlier release.
-func expiringRefusedZones(c *Conditions, now time.Time) []Affected {
-	isSoon := !c.LastValidExpires.IsZero() && c.LastValidExpires.Sub(now) < LastValidWarnBefore
-	if isSoon && c.Affected.Refused.Total == 0 {
-		return []Affected{{Zone: c.Affected.LastValid, Time: c.LastValidExpires}}
-	}
-	return c.Affected.Refused.First
 }
 
 // withTotal returns a list whose count includes the listed entries.

@@ -189,7 +189,7 @@ func (l *problemList) addFindings(n *NodeStatus) {
 	l.addIncompleteExamination(n)
 
 	isRefused := map[string]bool{}
-	for _, refused := range expiringRefusedZones(&n.Conditions, n.Clock) {
+	for _, refused := range n.Conditions.Affected.Refused.First {
 		isRefused[refused.Zone] = true
 	}
 

@@ -351,12 +351,12 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 	}} {
 		l.addAffected(condition)
 	}
-	for _, refused := range expiringRefusedZones(c, now) {
+	for _, refused := range c.Affected.Refused.First {
 		zone := refused.Zone
 		l.add(codeSignaturesExpiring, Problem{
 			Zone: zone,
 			Cause: fmt.Sprintf("signatures of %s, whose new versions are refused, expire %s",
-				cmp.Or(zone, "a zone"), formatTime(refused.Time)),
+				zone, formatTime(refused.Time)),
 			Next: fmt.Sprintf("correct the zone at its signer, then run `%s` or load it again",
 				suggest.Command("eider zone refresh %v", cmp.Or(zone, "ZONE"))),
 		})

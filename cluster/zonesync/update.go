@@ -98,7 +98,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 	for i := range changes {
 		c := &changes[i]
 		op := record.AddOp(u.plan.Apex, c.Name, c.Type, c.TTL, c.wanted().Data...).WithFlags(u.flags())
-		if len(c.automatic) > 0 { // explicitly, for clusters below record.KeepGeneratedLevel
+		if len(c.automatic) > 0 {
 			change.Ops = append(change.Ops, record.RemoveOp(op.Zone, c.Name, record.TypePTR, c.automatic...))
 		}
 

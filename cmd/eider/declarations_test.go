@@ -108,10 +108,6 @@ func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Ch
 	return change
 }
 
-type noSettings struct{}
-
-func (noSettings) Setting(record.Setting) []byte { return nil }
-
 func TestListsAreCompletelyDeclared(t *testing.T) {
 	for kind := range slots.Kinds() {
 		t.Run(fmt.Sprintf("%#x", uint16(kind.First)), func(t *testing.T) {

@@ -64,14 +64,10 @@ const (
 	CommentsLevel = Level4
 	// UndeleteLevel is the feature level from which deleted zones are retained.
 	UndeleteLevel = Level4
-	// PreviewLevel is the feature level from which all nodes can preview changes.
-	PreviewLevel = Level4
 )
 
 // Features of level 5.
 const (
-	// FactorLevel is the feature level that users with a second factor require.
-	FactorLevel = Level5
 	// ConfirmLevel is the feature level that unconfirmed changes require, like any other option of
 	// BEGIN.
 	ConfirmLevel = Level5
@@ -88,8 +84,6 @@ const (
 	ValidationLevel = Level6
 	// OwnerLevel is the feature level that owners and leases require.
 	OwnerLevel = Level6
-	// RedirectsLevel is the feature level that health checks with redirects require.
-	RedirectsLevel = Level6
 	// AliasAudiencesLevel is the feature level from which the addresses of an ALIAS can differ by
 	// view and by the access rules of a zone.
 	AliasAudiencesLevel = Level6
@@ -109,32 +103,18 @@ const (
 	KeepGeneratedLevel = Level7
 	// GrantLevel is the feature level that Grants require.
 	GrantLevel = Level7
-	// RRsetDigestLevel is the feature level that PreRRsetDigest requires.
-	RRsetDigestLevel = Level7
-	// KerberosLevel is the feature level that keytabs, security contexts and access rules for
-	// principals require.
-	KerberosLevel = Level7
 	// FirstStatedLevel is the lowest value of Change.Level. Lower levels follow from the content.
 	FirstStatedLevel = Level7
-	// SessionLimitLevel is the feature level from which nodes observe the "not before" times in the
-	// list of sessions, which replace the entries of ended sessions.
-	SessionLimitLevel = Level7
 	// CredentialsLevel is the feature level from which nodes read MaxCredentials slots of each
 	// list, and access rules that list several zones or compare the name of a token.
 	CredentialsLevel = Level7
-	// RevocationLevel is the feature level from which all nodes reject revoked operator certificates.
-	RevocationLevel = Level7
 	// PartialOverrideLevel is the feature level from which a change can override only owners or
 	// only guards.
 	PartialOverrideLevel = Level7
-	// ReverseExcludeLevel is the feature level that reverse=exclude requires.
-	ReverseExcludeLevel = Level7
 )
 
 // Features of level 8.
 const (
-	// ClockGapsLevel is the feature level from which the leader stores SettingClockGaps.
-	ClockGapsLevel = Level8
 	// EventLevel is the feature level from which the history records changes of settings, access and
 	// members. Nodes that support it also accept a reason with every request.
 	EventLevel = Level8
@@ -146,11 +126,6 @@ const (
 	// UndoLevel is the feature level from which on the history stores the description of an undo apart
 	// from its reason (Attribution.Details), and a new serial does not fail NamesUnchanged.
 	UndoLevel = Level8
-	// TokenRotationLevel is the feature level of rotated tokens. Earlier releases know only the
-	// newest secret.
-	TokenRotationLevel = Level8
-	// AccessSandboxLevel is the feature level of the first release whose sandbox has tokens and users.
-	AccessSandboxLevel = Level8
 )
 
 // Features of level 9.
@@ -160,8 +135,6 @@ const (
 	// RetainReplacedLevel is the feature level from which a replacement that exceeds the journal
 	// retains the previous version of the zone.
 	RetainReplacedLevel = Level9
-	// AdoptSecretLevel is the feature level from which all nodes follow SettingSecret.
-	AdoptSecretLevel = Level9
 	// ReencryptLevel is the feature level that OpReencrypt requires.
 	ReencryptLevel = Level9
 )
@@ -171,8 +144,6 @@ const (
 	// HiddenGuardLevel is the feature level from which guards refuse a child zone, delegation or DNAME
 	// that hides their record.
 	HiddenGuardLevel = Level10
-	// NarrowReadLevel is the feature level of access rules that let a token read only their names.
-	NarrowReadLevel = Level10
 	// CatalogFeedLevel is the feature level of access rules for the members of a catalog, and of
 	// catalogs that receive new zones or pass on their NOTIFY targets.
 	CatalogFeedLevel = Level10
@@ -189,18 +160,11 @@ const (
 	ConnectionLevel = Level11
 	// MigratedLevel is the feature level of ZoneMigrated.
 	MigratedLevel = Level11
-	// DelegationWatchLevel is the feature level from which ZoneDelegation also says whether a
-	// delegation was right before, and the leader repeats its verification.
-	DelegationWatchLevel = Level11
 	// AlertsLevel is the feature level that targets of alerts require.
 	AlertsLevel = Level11
-	// StolenKeysLevel is the feature level from which a cluster records the keys that a thief has.
-	StolenKeysLevel = Level11
 	// NodesTTLLevel is the feature level from which the addresses of the nodes keep NodesTTL if another
 	// writer states a longer TTL, and from which those of OwnerHTTPS get it.
 	NodesTTLLevel = Level11
-	// BatchUndoLevel is the feature level from which one undo can name several changes.
-	BatchUndoLevel = Level11
 	// UsedSerialLevel is the feature level from which the state machine maintains ZoneUsedSerial.
 	UsedSerialLevel = Level11
 )
@@ -209,29 +173,15 @@ const (
 const (
 	// VacancyLevel is the feature level from which Raft's configuration can bind a member to no disk.
 	VacancyLevel = Level12
-	// ParentVerdictLevel is the feature level from which ZoneDelegation says where a delegation leads,
-	// and a key rollover can end without a DS record.
-	ParentVerdictLevel = Level12
-)
-
-// Features of level 13.
-const (
-	// DSHistoryLevel is the feature level from which ZoneSigning has the history of the DS records in
-	// the parent zone, and ZoneDelegation all their key tags and their TTL.
-	DSHistoryLevel = Level13
 )
 
 // Features of level 14.
 const (
-	// ExceptKeysLevel is the feature level of access rules that do not apply to some keys.
-	ExceptKeysLevel = Level14
 	// ViewUpdateLevel is the feature level of PreInView, and of access rules for updates into a view.
 	ViewUpdateLevel = Level14
 	// JournalArchiveLevel is the feature level from which journals exceed the limits that their zones have
 	// not set while there is room, and these limits archive the changes by people that they drop.
 	JournalArchiveLevel = Level14
-	// FailedPollLevel is the feature level from which ZoneSigning says that the parent zone cannot be queried.
-	FailedPollLevel = Level14
 )
 
 // Features of level 15.

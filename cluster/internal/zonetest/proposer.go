@@ -19,13 +19,7 @@ type Proposer struct {
 // NewProposer returns a Proposer with a store without zones, at the current feature level.
 func NewProposer(tb testing.TB) *Proposer {
 	tb.Helper()
-	return NewProposerAt(tb, record.LatestLevel())
-}
-
-// NewProposerAt is like NewProposer, for a test of an earlier feature level from record.Level3 on.
-func NewProposerAt(tb testing.TB, level uint16) *Proposer {
-	tb.Helper()
-	return &Proposer{Store: storetest.NewAt(tb, level)}
+	return &Proposer{Store: storetest.New(tb)}
 }
 
 // Propose implements operator.Proposer. It applies the changes as one entry.

@@ -26,23 +26,16 @@ const Header = "$ORIGIN z.test.\n@ 60 SOA ns.test. admin.test. 1 3600 600 120960
 // Lease is the duration of +lease in seconds.
 const Lease = 3600
 
-// Store is a store that applies changes like a cluster at one feature level.
+// Store is a store that applies changes like a cluster.
 type Store struct {
 	*Proposer
-	tb    testing.TB
-	level uint16
+	tb testing.TB
 }
 
 // New returns a store whose zone has the records in addition to those of Header.
 func New(tb testing.TB, records string) *Store {
 	tb.Helper()
-	return NewAt(tb, record.LatestLevel(), records)
-}
-
-// NewAt is like New, for a test of an earlier feature level.
-func NewAt(tb testing.TB, level uint16, records string) *Store {
-	tb.Helper()
-	s := &Store{NewProposerAt(tb, level), tb, level}
+	s := &Store{NewProposer(tb), tb}
 	s.LoadText(Header)
 	s.Add(records)
 	return s
@@ -104,7 +97,7 @@ func (s *Store) Add(records string) {
 // Try applies a change, which may be refused.
 func (s *Store) Try(change record.Change) record.Result {
 	s.tb.Helper()
-	change, _ = change.AtLevel(s.level)
+	change, _ = change.AtLevel(record.LatestLevel())
 	return s.Apply(change)[0]
 }
 

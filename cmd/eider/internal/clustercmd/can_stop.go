@@ -117,7 +117,7 @@ func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Du
 func checkConnected(stopping string, voters []monitor.NodeStatus, quorum int, linkAge time.Duration) error {
 	var broken []string
 	reaches := func(from, to *monitor.NodeStatus) bool {
-		link, isReported := from.Links[to.ID] // older releases report none
+		link, isReported := from.Links[to.ID] // a node that has just started has checked none
 		if !isReported || (link.Works && link.AgeMS <= linkAge.Milliseconds()) {
 			return true
 		}

@@ -116,7 +116,7 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 	}
 
 	start := fmt.Sprintf("%s index=%d%s serial=%d->%d", e.Time.Format(time.RFC3339), e.Index, zone, e.From, e.To)
-	if e.Change != 0 { // older releases have no numbers
+	if e.Change != 0 { // only a change that an undo can reverse has a number
 		start += fmt.Sprintf(" change=%d", e.Change)
 	}
 	return fmt.Sprintf("%s by=%q %s", start, OrDash(e.By), what)

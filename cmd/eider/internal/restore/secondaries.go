@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -216,6 +217,9 @@ func (s *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogC
 	}
 
 	found, err := client.RoutePropagation.Call(ctx, s.upToDateNode(), url.Values{"zone": {zone.Apex.String()}}, client.NoBody{})
+	if err == nil && found.Catalog == nil {
+		err = errors.New("the zone is no longer a catalog")
+	}
 	if err != nil {
 		return check, fmt.Errorf("cannot compare the catalog %v with its secondaries: %w", zone.Apex, err)
 	}
@@ -223,7 +227,7 @@ func (s *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogC
 	check.isCompared = true
 	here := s.currentZones[zone.Apex.Lower()]
 	wasPublished := s.wasPublished(zone)
-	for _, copied := range copiesIn(found) {
+	for _, copied := range found.Catalog.Copies {
 		isLater := copied.Serial == nil || record.SerialLess(zone.Serial, *copied.Serial)
 		isOurs := copied.Serial != nil && wasPublished && *copied.Serial == here.serial
 		// The serial of a catalog that was held back when the backup was made is later than unknown copies.
@@ -240,17 +244,6 @@ func (s *zoneSteps) checkCatalog(ctx context.Context, zone *savedZone) (catalogC
 
 // maxNamedZones is the number of zones that a warning names for each secondary.
 const maxNamedZones = 10
-
-// copiesIn returns the copies of a catalog. A node of an earlier release only knows their serials.
-func copiesIn(found client.ZonePropagation) (copies []client.CatalogCopy) {
-	if found.Catalog != nil {
-		return found.Catalog.Copies
-	}
-	for _, s := range found.Secondaries {
-		copies = append(copies, client.CatalogCopy{Secondary: s.Secondary, Serial: s.Serial, Error: "this node runs an older release"})
-	}
-	return copies
-}
 
 // holdOps returns the ops that hold a catalog back, or let it replace the copies that were compared.
 func (s *zoneSteps) holdOps(apex record.Name, check catalogCheck, currentSerial uint32) []record.Op {

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"go/ast"
+	"go/token"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// knowsOldLevels selects the code that may depend on a feature level below that of release 1.6.0. All
+// other code can assume that level, since a cluster accepts no change before.
+var knowsOldLevels = patterns{
+	// Log entries and stored data keep the rules and the format of their level.
+	"store/record", "store/apply", "store/view", "store/addresses", "store/storetest",
+	"cluster/clusterconfig/stored.go",
+	// Members are changed at any level, so that a dead one can be removed.
+	"cluster/batch/pending_entries.go",
+}
+
+// oldLevelNames returns the constants of package record for the feature levels 1 to 13.
+func oldLevelNames(t *testing.T) map[string]bool {
+	source, err := os.ReadFile("../../store/record/levels.go")
+	require.NoError(t, err)
+
+	names := map[string]bool{}
+	declaration := regexp.MustCompile(`(?m)^\t(\w+) = (?:Level)?(?:[1-9]|1[0-3])$`)
+	for _, match := range declaration.FindAllSubmatch(source, -1) {
+		names[string(match[1])] = true
+	}
+	require.True(t, names["Level13"] && names["OwnerLevel"], "the declarations have another form")
+	return names
+}
+
+func TestLintOldLevelsStayInTheStore(t *testing.T) {
+	lintOnly(t)
+	isOld := oldLevelNames(t)
+
+	inspectProduct(t, func(at token.Position, n ast.Node) {
+		selector, ok := n.(*ast.SelectorExpr)
+		if !ok || !isOld[selector.Sel.Name] {
+			return
+		}
+		if !knowsOldLevels.has(strings.TrimPrefix(at.Filename, "../../")) {
+			t.Errorf("%v: every cluster that accepts changes has %s; delete the branch for lower levels", at, selector.Sel.Name)
+		}
+	})
+}
