@@ -149,13 +149,7 @@ func DescribeInvitation(before, after []byte) (id string, state invitation.State
 	return consensus.DescribeInvitation(before, after)
 }
 
-// ReleaseName returns the version to show for a node that reports a version and its highest feature level.
-func ReleaseName(reported string, level uint16) string { return consensus.ReleaseName(reported, level) }
-
 // FeatureLevelError returns the error for a change that needs a higher feature level than the settings contain.
 func FeatureLevelError(required uint16, setting func(record.Setting) []byte, olderNodes func() string) error {
 	return consensus.FeatureLevelError(required, setting, olderNodes)
 }
-
-// UndeleteLevelError returns an error if a change that the feature level does not allow undeletes a zone.
-func UndeleteLevelError(c record.Change) error { return consensus.UndeleteLevelError(c) }

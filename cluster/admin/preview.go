@@ -254,9 +254,6 @@ func adaptToLevel(v operator.Reader, c *record.Change) error {
 		*c = adapted
 		return nil
 	}
-	if err := cluster.UndeleteLevelError(adapted); err != nil {
-		return err
-	}
 	return cluster.FeatureLevelError(required, v.Setting, nil)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/alias"
 )
@@ -81,7 +80,7 @@ func (s *statusReporter) Cluster(ctx context.Context) monitor.ClusterStatus {
 	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]
-		n.Release = cluster.ReleaseName(n.Version, n.Level)
+		n.Release = n.Version
 		n.Lag = newest - min(n.Applied, newest)
 		if n.Role == monitor.RoleUnreachable {
 			n.Lag = 0

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net/netip"
 	"slices"
@@ -11,8 +10,6 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
-	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // DirectoryOptions are the dependencies of a Directory.
@@ -125,7 +122,7 @@ func (d *Directory) Fill(st *NodeStatus) {
 	}
 }
 
-// Complete adds the public addresses of nodes that are unreachable or run an older release.
+// Complete adds the public addresses of nodes that are unreachable.
 func (d *Directory) Complete(nodes []NodeStatus) {
 	for i := range nodes {
 		if st := &nodes[i]; len(st.PublicAddrs) == 0 {
@@ -155,27 +152,5 @@ func (c directoryCluster) Role() (leader string, isVoter bool) {
 func (c directoryCluster) Send(ctx context.Context, id string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Patience(2*time.Second))
 	defer cancel()
-	response, err := c.Ask(ctx, id, append([]byte{c.options.Prefix}, request...))
-	if errors.As(err, new(port.RemoteError)) {
-		return nil, errors.ErrUnsupported
-	}
-	return response, err
-}
-
-func (c directoryCluster) Infer(ctx context.Context) (out []addressbook.Announcement) {
-	for _, st := range NodesOf(c.ClusterStatus(ctx)) {
-		if st.AnsweringSince.IsZero() || st.Level >= record.Level9 {
-			continue
-		}
-		host := addressbook.Host{RaftLoc: st.RaftAddr}
-		if node, err := c.options.Config.Node(st.ID); err == nil && node.RaftLoc == st.RaftAddr {
-			host = configuredHost(node)
-		}
-		host.Listeners = addressbook.ParseListeners(st.QueryAddrs)
-		host.Resolve(c.options.hostLookup(ctx), nil)
-		a := host.Announcement(st.ID)
-		a.Listeners = slices.Concat([]string{st.OperatorAddr}, st.QueryAddrs, st.TLSAddrs, st.QUICAddrs, st.HTTPSAddrs)
-		out = append(out, a)
-	}
-	return out
+	return c.Ask(ctx, id, append([]byte{c.options.Prefix}, request...))
 }

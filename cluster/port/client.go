@@ -44,11 +44,11 @@ type unknownCallError struct{ RemoteError }
 
 func (e unknownCallError) Unwrap() error { return e.RemoteError }
 
-// IsRemote reports whether err is a RemoteError that was target on the other node. If the response has
-// no code, as from releases up to 1.0.0, it compares the text, so that of target must never change.
+// IsRemote reports whether err is a RemoteError that was target on the other node. Only ErrUnknownCall has a
+// code. For any other target, it compares the text, which must therefore never change.
 func IsRemote(err, target error) bool {
-	if errors.Is(target, ErrUnknownCall) && errors.As(err, new(unknownCallError)) {
-		return true
+	if errors.Is(target, ErrUnknownCall) {
+		return errors.As(err, new(unknownCallError))
 	}
 	var remote RemoteError
 	return errors.As(err, &remote) && strings.HasPrefix(string(remote), target.Error())

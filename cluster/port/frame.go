@@ -17,7 +17,7 @@ import (
 const (
 	frameHeaderSize = 8 + 1
 	// maxRequest is the maximum size of a request: a change of record.MaxValidatedChange, or many
-	// small ones. Releases up to 0.4.0 accept 1 MiB.
+	// small ones.
 	maxRequest = 4 << 20
 	// maxResponse is the maximum size of a response: the longest results of all changes in a
 	// request.
@@ -27,7 +27,7 @@ const (
 	writeChunk   = 64 << 10
 )
 
-// Statuses of responses. Releases up to 1.0.0 read all but responseOK as responseError.
+// Statuses of responses.
 const (
 	responseOK          byte = 0
 	responseError       byte = 1

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/internal/raftconfig"
+	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/raftlog"
 )
 
@@ -32,6 +34,14 @@ func newDiskPair(t *testing.T) *diskPair {
 	o := Options{
 		Spawn:      func(f func()) { go f() },
 		CountsDisk: func(_ raft.ServerID, disk string) bool { return disk == p.counted.Load() },
+		CallSnapshot: func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error) {
+			conn, err := p.leader.stream.Dial(to, time.Minute) // the handshake checks the disk, as that of a call does
+			if err != nil {
+				return nil, port.RemoteError(err.Error())
+			}
+			defer conn.Close()
+			return p.follower.ReceiveSnapshot(ctx, payload)
+		},
 	}
 	p.leader = locatingTransport(t, openGate{id: "a"}, o, func(string) string { return string(p.follower.LocalAddr()) })
 

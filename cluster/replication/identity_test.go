@@ -30,7 +30,7 @@ func TestCandidatesAtOneAddressDiffer(t *testing.T) {
 	voter := testTransport(t, "voter")
 	candidates := map[string]bool{}
 	for _, id := range []string{"a", "b", "a"} {
-		name := receivedCandidate(t, voter, func() error { // as an older release sends it
+		name := receivedCandidate(t, voter, func() error { // with the address in place of a name
 			return sender.NetworkTransport.RequestVote("voter", voter.LocalAddr(), voteRequest(id), new(raft.RequestVoteResponse))
 		})
 		candidates[name] = true

@@ -49,7 +49,7 @@ const (
 	opEnd               // nothing; the response, after the snapshot is installed, is that of Raft as JSON
 )
 
-// snapshotOffer describes a snapshot. Older releases neither send nor read Terms.
+// snapshotOffer describes a snapshot.
 type snapshotOffer struct {
 	raft.InstallSnapshotRequest
 	Terms progress.Terms `json:",omitempty"`
@@ -81,29 +81,17 @@ type snapshotSender struct {
 	samples       int           // responses since adjustWindow last evaluated them
 }
 
-// errPiecesUnsupported means that the follower runs an older release.
-var errPiecesUnsupported = errors.New("the node does not accept snapshots in pieces")
-
 // errSnapshotUnreadable means that the local snapshot cannot be read. The transfer cannot resume, since the
 // failed read may have consumed bytes: later pieces would be sent with the wrong offsets. Raft opens the
 // snapshot again for its next attempt.
 var errSnapshotUnreadable = errors.New("read the snapshot")
 
-// InstallSnapshot sends a snapshot in pieces or, if the follower's release does not support this,
-// as a single message. It handles failures like AppendEntries.
+// InstallSnapshot sends a snapshot in pieces. It handles failures like AppendEntries.
 func (t *Transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
 	target = t.withDisk(id, target)
-	err := errPiecesUnsupported
-	if t.CallSnapshot != nil {
-		err = t.sendSnapshot(id, target, args, resp, data)
-	}
-	if errors.Is(err, errPiecesUnsupported) {
-		to, address := recipient(id, target)
-		err = t.NetworkTransport.InstallSnapshot(to, address, args, resp, data)
-	}
-	if err != nil {
+	if err := t.sendSnapshot(id, target, args, resp, data); err != nil {
 		t.waitUntilReachable(id, target, args.Term)
 		return err
 	}
@@ -145,8 +133,6 @@ func (t *Transport) sendSnapshot(
 			return nil
 		case errors.Is(err, errSnapshotUnreadable):
 			return err
-		case port.IsRemote(err, port.ErrUnknownCall):
-			return errPiecesUnsupported
 		case errors.As(err, &remote): // the follower has responded with an error
 			return err
 		case s.acknowledged > before:

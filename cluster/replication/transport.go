@@ -82,8 +82,7 @@ type Options struct {
 	Terms         func(index uint64) progress.Terms
 	CheckSnapshot func(progress.Terms) error
 
-	// CallSnapshot passes a payload to Transport.ReceiveSnapshot of another node. If it is nil, the
-	// library sends each snapshot as a single message.
+	// CallSnapshot passes a payload to Transport.ReceiveSnapshot of another node.
 	CallSnapshot func(ctx context.Context, to raft.ServerAddress, payload []byte) ([]byte, error)
 }
 
@@ -478,8 +477,8 @@ func candidateName(id []byte, disk string) []byte {
 	return []byte(name)
 }
 
-// identifyCandidate returns a received request with a candidateName. Older releases send no disk, and
-// the oldest send their address.
+// identifyCandidate returns a received request with a candidateName. A request that names another
+// node, or an address, counts as one without a disk.
 func identifyCandidate(request raft.RequestVoteRequest) *raft.RequestVoteRequest {
 	withoutDisk := candidateName(request.ID, "")
 	if !strings.HasPrefix(string(request.Addr), string(withoutDisk)+" ") {

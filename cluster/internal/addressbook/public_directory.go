@@ -31,10 +31,8 @@ type Cluster interface {
 	StorePublicAddrs(ctx context.Context, update func(Stored) Stored) error
 	// Role returns the ID of the leader, or "", and whether this node is a voter.
 	Role() (leader string, isVoter bool)
-	// Send passes a request to HandleRequest of a member. It returns errors.ErrUnsupported for an older release.
+	// Send passes a request to HandleRequest of a member.
 	Send(ctx context.Context, id string, request []byte) ([]byte, error)
-	// Infer derives the announcements of members with an older release from their status.
-	Infer(ctx context.Context) []Announcement
 }
 
 // Directory knows the public addresses of the members. Only Run uses the network. It is safe for concurrent use.

@@ -3,13 +3,11 @@ package addressbook
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
 	"reflect"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/store/sleep"
@@ -146,7 +144,6 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 	members := c.Addresses()
 	responses := map[string]Announcement{}
 	var calls sync.WaitGroup
-	var hasOlderRelease atomic.Bool
 
 	d.mu.Lock()
 	for id := range d.announced {
@@ -163,9 +160,7 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 		calls.Go(func() {
 			var a Announcement
 			response, err := c.Send(ctx, id, request)
-			if errors.Is(err, errors.ErrUnsupported) {
-				hasOlderRelease.Store(true)
-			} else if err == nil && json.Unmarshal(response, &a) == nil && a.ID == id {
+			if err == nil && json.Unmarshal(response, &a) == nil && a.ID == id {
 				d.mu.Lock()
 				defer d.mu.Unlock()
 				d.announced[id] = a
@@ -177,11 +172,6 @@ func (d *Directory) exchange(ctx context.Context, c Cluster, isWatched func(id s
 	d.mu.Unlock()
 	calls.Wait()
 
-	if hasOlderRelease.Load() {
-		for _, a := range c.Infer(ctx) {
-			d.accept(a)
-		}
-	}
 	return responses
 }
 

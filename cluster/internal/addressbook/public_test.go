@@ -67,8 +67,7 @@ func (c *publicCluster) change(f func()) {
 	time.Sleep(2 * maxRoundPause)
 }
 
-func (m publicMember) Role() (string, bool)                 { return "0", m.id < "3" }
-func (m publicMember) Infer(context.Context) []Announcement { return nil }
+func (m publicMember) Role() (string, bool) { return "0", m.id < "3" }
 
 func (m publicMember) Addresses() map[string]string {
 	ids := map[string]string{m.id: ""}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
@@ -108,7 +107,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	if level := m.settings.level(); peer.Level < level {
 		return fmt.Errorf("node %s supports feature level %d, and the cluster is at %d; "+
 			"install the release of the other nodes (see `eider cluster status`)",
-			peer.ID, max(peer.Level, 1), level)
+			peer.ID, peer.Level, level)
 	}
 
 	for _, s := range c.Servers {
@@ -175,9 +174,6 @@ func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, loca
 }
 
 var errMembersNotInitialized = errors.New("the cluster membership is not initialized yet")
-
-// successionLevel is the first feature level whose releases refuse a replaced host.
-const successionLevel = record.Level10
 
 // errReplaced starts the refusal of a host whose ID has moved to another one. Nodes recognize its text,
 // which must not change.

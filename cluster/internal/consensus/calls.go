@@ -135,7 +135,7 @@ func callJSON[T any](ctx context.Context, pool *port.ClientPool, id string, m po
 }
 
 // Ask sends a request to a node of the cluster, or to this node, and returns the response of its
-// Options.Asked. Nodes of older releases return an error.
+// Options.Asked.
 func (n *Node) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
 	if id == n.id {
 		return n.onRequest(request)

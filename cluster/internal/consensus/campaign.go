@@ -29,8 +29,7 @@ const (
 // heartbeat timeout expires, so that their responses have arrived by then. Only the node with the
 // longest log starts an election. With distant nodes, the pre-vote of the Raft library takes
 // another round trip, and simultaneous candidates prevent each other from winning. If this method
-// fails, for example because of older releases, runElectionTimer falls back to the library's
-// election.
+// fails, runElectionTimer falls back to the library's election.
 func (r *raftInstance) campaignIfLeaderLost(lastContact time.Time) {
 	timeout := r.heartbeatTimeout()
 	deadline := lastContact.Add(timeout)
@@ -160,7 +159,7 @@ func canWin(
 			votes++
 		case local.isBehind(voter.leaderSilence):
 			yields = true // it would not vote for a shorter log
-		case voter.Priority != 0 && voter.Priority != local.Priority:
+		case voter.Priority != local.Priority:
 			votes++
 			yields = yields || voter.Priority > local.Priority
 		default:

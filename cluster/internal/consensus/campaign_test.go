@@ -44,7 +44,7 @@ func TestCanWin(t *testing.T) {
 }
 
 // Of two voters with the same log, a full node starts the election rather than a witness, whatever
-// their IDs. With an older release, which has no priority, the lower ID still decides.
+// their IDs.
 func TestWitnessYieldsElection(t *testing.T) {
 	now := time.Now()
 	for _, tt := range []struct {
@@ -54,8 +54,6 @@ func TestWitnessYieldsElection(t *testing.T) {
 	}{
 		{"c", priorityWitness, priorityFull, true},
 		{"a", priorityFull, priorityWitness, false},
-		{"c", priorityWitness, 0, false},
-		{"a", priorityFull, 0, true},
 	} {
 		other := silentVoter{leaderSilence{SilentMS: 1000, Priority: tt.otherPriority}, tt.other, now.Add(-time.Second)}
 		wins, yields := canWin("b", leaderSilence{Priority: tt.localPriority}, 3, []silentVoter{other}, now, time.Second, 0)

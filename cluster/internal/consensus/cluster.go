@@ -154,7 +154,7 @@ type Tuning struct {
 // FeatureLevel is the highest level of entries that this release proposes. An entry has the highest
 // level of its changes. A node that does not support the level of an entry stops applying instead
 // of skipping the entry.
-const FeatureLevel = record.Level15 //chaos:level
+const FeatureLevel = record.Level15
 
 // Defaults of Tuning.
 const (

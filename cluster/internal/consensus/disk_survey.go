@@ -45,7 +45,11 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 
 	byID := map[string][]Disk{n.id: {own}} // a replaced host has the ID of its successor
 	for _, peer := range peers {
-		d := diskOfPeer(peer, members)
+		if peer.Disk == nil { // it has removed this node, in an earlier epoch
+			continue
+		}
+
+		d := *peer.Disk
 		if err := checkComparable(&d, &own); err != nil && own.Error == "" {
 			d.Error = cmp.Or(d.Error, err.Error())
 		}
@@ -141,26 +145,6 @@ func (n *Node) addDisk(info *peerInfo) {
 		d.Recovery = point.Recovery.String()
 		d.Founding = ""
 	}
-}
-
-// diskOfPeer returns the disk of a node that has responded to a survey. Releases up to 1.3.0 describe their
-// log only to members, so their applied entries may have to be compared instead.
-func diskOfPeer(peer peerInfo, members []NodeStatus) Disk {
-	if peer.Disk != nil {
-		return *peer.Disk
-	}
-	for _, member := range members {
-		if member.Status.Incarnation == peer.Incarnation.String() {
-			return diskOfStatus(member.Status, peer)
-		}
-	}
-
-	identity := datadir.Identity{Recovery: peer.Recovery}
-	status := Status{
-		ID: peer.ID, Address: peer.Address, Cluster: peer.Name, ClusterID: peer.Cluster.String(), Epoch: peer.Epoch,
-		Recovery: identity.RecoveryText(), Applied: max(peer.Applied, peer.applied()), Voters: peer.Voters, Leader: peer.Leader,
-	}
-	return diskOfStatus(status, peer)
 }
 
 // diskOfStatus describes the disk of a running node. hello is zero if the node has sent none.

@@ -107,7 +107,7 @@ func (f *peerFinder) knownIndex() uint64 {
 // run there, the disk was copied and has moved on, with votes and entries that the peer lacks. This holds
 // even while the later copy is down, so the host that boots first cannot take the ID back.
 func (f *peerFinder) findLaterCopy(peer peerInfo) string {
-	// The address of an unbound server may be that of its previous disk. Older releases send no addresses.
+	// The address of an unbound server may be that of its previous disk.
 	if disk, ok := boundDisk(f.addresses.server(peer.ID)); !ok || disk != peer.Incarnation || len(peer.PastAddresses) == 0 {
 		return ""
 	}
@@ -139,11 +139,6 @@ func (r *raftInstance) confirmOriginal(voter raft.ServerID) error {
 	if !hasResponded {
 		r.search.request(id)
 		return fmt.Errorf("node %s does not respond at %q", id, hint.Address)
-	}
-
-	isOlderRelease := peer.Level < verifyingLevel // it does not look for the original
-	if isOlderRelease && peer.YourAddress != r.self.RaftLoc && r.peers.isRunningAt(peer.YourAddress, r.identity.Get()) {
-		peer.OriginalAt = peer.YourAddress
 	}
 
 	if err := r.validator.checkOriginal(peer); err != nil {

@@ -17,7 +17,7 @@ import (
 //
 //   - A *campaign* (campaign.go) asks the other voters one round trip before the timeout. If a majority has
 //     lost the leader, too, one node starts an election without a pre-vote.
-//   - The *library's election* is the fallback, for example with older releases. checkTimeoutNow makes the
+//   - The *library's election* is the fallback if a campaign fails. checkTimeoutNow makes the
 //     library check its timeout at once. It then decides as usual, and its pre-vote prevents slow nodes from
 //     disturbing a leader.
 //

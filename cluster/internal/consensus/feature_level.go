@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,9 +19,9 @@ import (
 
 // The feature level is a replicated setting: the level that every node supports. The leader raises
 // it when all nodes of the configuration support a higher one and the upgrade is finished
-// (upgrade.go). It is never lowered. Changes that need a higher level are not proposed, so that
-// nodes of older releases need not stop. Only the first level needs no more than a majority
-// (new_cluster.go).
+// (upgrade.go; below MinLevel, min_level.go).
+// It is never lowered. Changes that need a higher level are not proposed, so that nodes of older
+// releases need not stop. Only the first level needs no more than a majority (new_cluster.go).
 const (
 	// firstLevelPoll is the interval at which the leader of a new cluster queries the nodes until
 	// it has set the first level.
@@ -42,9 +41,6 @@ func (n *Node) encodeAtLevel(ctx context.Context, c *record.Change) ([]byte, err
 	adapted, required := c.AtLevel(level)
 	if required <= max(level, 1) {
 		return adapted.AppendProposal(make([]byte, 0, 16+len(c.By)+len(c.Reason)+c.Size()))
-	}
-	if err := UndeleteLevelError(adapted); err != nil {
-		return nil, err
 	}
 	return nil, FeatureLevelError(required, n.settings.value, func() string { return n.nodesBelowLevel(ctx, required) })
 }
@@ -92,7 +88,7 @@ func (m *memberManager) commonLevel(servers []raft.Server, answers map[string]St
 			continue
 		}
 		if st, answered := answers[string(s.ID)]; answered {
-			common = min(common, max(st.Level, 1)) // releases without feature levels omit it
+			common = min(common, st.Level)
 		} else {
 			unreachableID = string(s.ID)
 		}
@@ -134,18 +130,6 @@ func (m *memberManager) commitLevel(ctx context.Context, r *raftInstance, level 
 		m.log.Info("feature level raised", slog.Int("from", int(previous)), slog.Int("to", int(level)), slog.Uint64("index", index))
 	}
 	return index, err
-}
-
-var taggedVersion = regexp.MustCompile(`^v\d+\.\d+\.\d+$`)
-
-// ReleaseName returns the version to show for a node that reports a version and its highest feature
-// level. Without a git tag, the releases up to level 7 report a commit, "unknown" or v1.0.0-dev.
-func ReleaseName(reported string, level uint16) string {
-	implied := record.ReleaseAt(level).Version
-	if implied == "" || level > record.Level7 || taggedVersion.MatchString(reported) {
-		return reported
-	}
-	return "v" + implied
 }
 
 // The effect of a disputed change (record.IsDisputed) depends on the release that applied it. A node

@@ -33,7 +33,7 @@ const (
 	forwardDone    byte = iota // all changes have results
 	forwardNotDone             // changes without a result were not appended
 	forwardUnknown             // changes without a result may have been appended
-	forwardTooLate             // batch.ErrRetryTooLate; from record.Level9, since older nodes reject it
+	forwardTooLate             // batch.ErrRetryTooLate
 	forwardCodes               // number of valid codes
 )
 
@@ -88,25 +88,18 @@ func forwardedPrefix(changes [][]byte) (count, size int) {
 	return count, size
 }
 
-// screenForwarded returns an error if none of the changes may be proposed. Otherwise it returns the number
-// of changes before the first disputed one (record.IsDisputed).
-func (p *proposer) screenForwarded(changes [][]byte, age batch.Age) (undisputed int, err error) {
-	undisputed = len(changes)
+// screenForwarded returns an error if none of the changes may be proposed.
+func (p *proposer) screenForwarded(changes [][]byte) error {
 	for i, encoded := range changes {
 		change, err := record.DecodeChange(encoded)
 		if err != nil {
-			return 0, fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
+			return fmt.Errorf("change %d of %d: %w", i+1, len(changes), err)
 		}
 		if err := p.changes.checkRefusal(); err != nil && isUserChange(change) { // the only voter may have non-voters
-			return 0, err
-		}
-
-		isFirstAttempt := age == 0 // a repeated change may be in the log, so a refusal could be untrue
-		if isFirstAttempt && record.IsDisputed(encoded) {
-			undisputed = min(undisputed, i)
+			return err
 		}
 	}
-	return undisputed, nil
+	return nil
 }
 
 // onPropose answers callPropose. It returns an error only before it has proposed anything; forward relies on that.
@@ -115,8 +108,7 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	undisputed, err := p.screenForwarded(changes, age)
-	if err != nil {
+	if err := p.screenForwarded(changes); err != nil {
 		return nil, err
 	}
 
@@ -136,41 +128,13 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 		return appendForwardResult(nil, failedOutcome(err)), nil
 	}
 
-	// Results are matched to changes by position, so nothing after a disputed change is proposed,
-	// and its refusal is only added once all earlier changes have results.
-	var result proposeResult
-	if undisputed > 0 {
-		result = p.proposeLocal(ctx, r, changes[:undisputed], age.Since(p.fsm.sm))
-	}
-	if undisputed < len(changes) && len(result.Results) == undisputed {
-		result.Results = append(result.Results, disputedResult)
-		if len(result.Results) < len(changes) {
-			result.Err = errSendAgain
-		}
-	}
-
-	response := appendForwardResult(nil, result)
-	if errors.Is(result.Err, batch.ErrRetryTooLate) && p.settings.level() >= record.Level9 {
-		response[0] = forwardTooLate
-	}
-	return response, nil
+	return appendForwardResult(nil, p.proposeLocal(ctx, r, changes, age.Since(p.fsm.sm))), nil
 }
-
-// disputedResult refuses a change from an older node that other releases would not apply
-// (record.IsDisputed).
-var disputedResult = record.Result{
-	Status: record.Refused, Cause: record.CauseRule,
-	Reason: `a POOL, an ALIAS or a record of a view with the text "redirects=" needs feature level 6; ` +
-		"upgrade all nodes, and run `eider cluster upgrade finish`",
-}
-
-var errSendAgain = errors.New("the changes after a refused one were not proposed")
 
 var errInvalidCall = errors.New("invalid call")
 
 // appendForward encodes a request: age[2] timeout[2] (ms), count[4] changes (blobs). Sizes are in bytes, and
-// the age is since in 16 bits. Older releases interpret the age as part of the timeout, and limit it to one
-// minute.
+// the age is since in 16 bits.
 func appendForward(dst []byte, timeout time.Duration, since uint64, changes [][]byte) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(batch.AgeOf(since)))
 	dst = binary.BigEndian.AppendUint16(dst, uint16(max(timeout.Milliseconds(), 1)))
@@ -221,6 +185,9 @@ func appendForwardResult(dst []byte, result proposeResult) []byte {
 		if result.Unsure > len(result.Results) {
 			code = forwardUnknown
 		}
+		if errors.Is(result.Err, batch.ErrRetryTooLate) {
+			code = forwardTooLate
+		}
 	}
 
 	dst = append(dst, code)
@@ -267,7 +234,7 @@ func parseForwardResult(b []byte, sent int) (proposeResult, error) {
 
 	if code != forwardDone {
 		result.Err = port.RemoteError(reason)
-		if code == forwardTooLate || port.IsRemote(result.Err, batch.ErrRetryTooLate) { // ends the retries
+		if code == forwardTooLate { // ends the retries
 			result.Err = batch.ErrRetryTooLate
 		}
 	}

@@ -20,7 +20,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/invitation"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
 	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cluster/port"
 )
 
 // An invitation lets a host fetch the files of a node from a member, with a token (package invitation).
@@ -226,7 +225,7 @@ func (in *invitations) callAll(ctx context.Context, cancelID string) (list invit
 	calls.Wait()
 
 	for i, id := range ids {
-		if errs[i] != nil && !port.IsRemote(errs[i], port.ErrUnknownCall) {
+		if errs[i] != nil {
 			list.Unreachable = append(list.Unreachable, id)
 		}
 		for _, status := range found[i] {

@@ -308,7 +308,7 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 		i.ConfirmedAt = nil
 
 		i.AdmittedAt = leader.applied()
-		i.AdmissionTerm = leader.admissionTerm()
+		i.AdmissionTerm = leader.AdmissionTerm
 		i.SetPeer(leader.ID, leader.Incarnation, i.AdmittedAt)
 		if !j.catchUp.isDone() {
 			i.CatchUpTo = cmp.Or(i.AdmittedAt, unknownIndex)
@@ -357,12 +357,6 @@ func (j *joiner) followLeader(answers map[string]peerInfo) {
 
 // requestReadmission asks a leader that counts another disk as this node, or none, to admit this one.
 func (j *joiner) requestReadmission(local, leader peerInfo) {
-	// A leader of an older release would admit a replaced host, so that refuses itself.
-	if leader.Level < successionLevel && isComparable(local, leader) && j.isAnotherHost(leader.YourAddress) {
-		j.state.replaced.Store(new(replacedError(local, leader.YourAddress).Error()))
-		return
-	}
-
 	err := j.requestAdmissionFrom(leader.Address)
 	if err == nil || errors.Is(err, context.Canceled) {
 		return

@@ -170,7 +170,7 @@ func (g *historyGuard) compare(r *raftInstance) error {
 		return err
 	}
 
-	// A leader of an older release reports no history, and a summary may not reach the conflict.
+	// The summary of the leader's history may not reach the conflict.
 	_, id := r.raft.LeaderWithID()
 	leader := answers[string(id)]
 	isJudged := isComparable(n.peers.localInfo(), leader) && g.history().Conflict(leader.History) != 0

@@ -105,8 +105,7 @@ func addServers(t *memberTable, servers []raft.Server) {
 	}
 }
 
-// unknownMemberError is the ID of a node that is not a member. Releases up to 1.0.0
-// recognize its text, which must not change.
+// unknownMemberError is the ID of a node that is not a member.
 type unknownMemberError string
 
 func (e unknownMemberError) Error() string {

@@ -117,11 +117,11 @@ type leaderUpdate struct {
 	// Voteless contains the non-voters. A node that returns may still have an older configuration
 	// in which it was a voter.
 	Voteless []string `json:"voteless,omitempty"`
-	// Witnesses contains the witnesses. It is nil if the leader runs a release without them.
+	// Witnesses contains the witnesses.
 	Witnesses []string `json:"witnesses"`
 
 	// IsBrief asks for a response without the report and the staleness. Known is the checksum of the previous
-	// response; if the new one is the same, it is sent empty. Releases up to 1.0 ignore both.
+	// response; if the new one is the same, it is sent empty.
 	IsBrief bool   `json:"brief,omitempty"`
 	Known   uint64 `json:"known,omitempty"`
 }

@@ -57,9 +57,9 @@ type memberTable struct {
 	// Left contains the hosts of nodes that left or were removed, by node ID. NS records may still
 	// refer to them.
 	Left map[string]string `json:"left,omitempty"`
-	// Public is written from feature level 9 on. It is only replaced as a whole.
+	// Public is only replaced as a whole.
 	Public addressbook.Stored `json:"public,omitzero"`
-	// Rekey is written from record.RekeyLevel on. It is only replaced as a whole.
+	// Rekey is only replaced as a whole.
 	Rekey *Rekey `json:"rekey,omitempty"`
 }
 

@@ -79,11 +79,6 @@ type memberResult struct {
 	NoMember bool `json:"no_member,omitempty"` // the node of the operation is not a member
 }
 
-// lacksMember reports whether the operation on node id has failed because that is not a member.
-func (r *memberResult) lacksMember(id string) bool {
-	return r.NoMember || port.IsRemote(port.RemoteError(r.Error), unknownMemberError(id)) // an older leader sends only text
-}
-
 // errRetry is wrapped by errors after which the operation may succeed later or with another leader.
 var errRetry = errors.New("not yet")
 
@@ -136,7 +131,7 @@ func (n *Node) requestMemberOp(ctx context.Context, op memberRequest) (memberRes
 		case err == nil && result.Error == "":
 			return result, nil
 		case err == nil && !result.Retry:
-			if mayHaveRun && op.Kind == MemberRemove && result.lacksMember(op.ID) {
+			if mayHaveRun && op.Kind == MemberRemove && result.NoMember {
 				return result, nil // completed by an earlier attempt
 			}
 			return result, errors.New(result.Error)

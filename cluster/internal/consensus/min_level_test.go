@@ -60,6 +60,21 @@ func TestWaitingChangeIsMadeAtExactlyMinLevel(t *testing.T) {
 	})
 }
 
+// Before level 9, tokens could write the slots of the cluster's settings.
+func TestSettingsFromBeforeTheirLevelAreDeleted(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startThreeOf(t, 3, record.Level8)
+		forged := record.Change{Ops: []record.Op{record.SetSettingOp(record.SettingConfigs, []byte{7: 1, 9: 1})}}
+		require.NoError(t, c.Node(0).ProposeAtAnyLevel(t.Context(), forged))
+		require.NotNil(t, c.Ledger(0).Setting(record.SettingConfigs))
+
+		removeAbsentMember(t, c)
+		waitClusterLevel(c, 0, cluster.MinLevel)
+
+		assert.Nil(t, c.Ledger(0).Setting(record.SettingConfigs))
+	})
+}
+
 func TestLateRequestForMinLevelFinishesNoUpgrade(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startThreeOf(t, 3, cluster.MinLevel)

@@ -95,7 +95,6 @@ func (n *Node) connectParts() {
 	n.peers = &peerFinder{
 		resources: res, state: n.state, addresses: n.addresses, settings: n.settings,
 		guard: &n.guard, process: datadir.NewToken(),
-		callers: &unverifiedCallers{resources: res, addresses: n.addresses, callers: map[string]callerView{}},
 	}
 	n.search = &memberSearch{
 		resources: res, addresses: n.addresses, peers: n.peers, wake: make(chan struct{}, 1), wanted: map[string]bool{},

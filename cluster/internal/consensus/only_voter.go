@@ -104,7 +104,7 @@ func (sc *secondClusterResolver) refuseFor(larger *datadir.LargerCluster) string
 
 // newLargerCluster describes the cluster of a leader that counts node id.
 func newLargerCluster(id string, leader peerInfo) *datadir.LargerCluster {
-	voters := map[string]string{leader.ID: leader.Address} // older releases name no others
+	voters := map[string]string{leader.ID: leader.Address}
 	maps.Copy(voters, leader.VotersAt)
 
 	others := leader.Voters

@@ -21,14 +21,9 @@ type peerAdmission struct {
 	countedDisk func(id string) (disk datadir.Token, isKnown bool)
 }
 
-// checkPeer rejects nodes that cannot be members, and those that may take this node for another.
+// checkPeer rejects nodes that cannot be members.
 func (n *Node) checkPeer(h *port.Hello) error {
-	if isIncoming := h.Local != ""; isIncoming && n.ClusterLevel() < verifyingLevel {
-		if err := n.peers.callers.check(h); err != nil {
-			return err
-		}
-	}
-	if err := n.secondCluster.screenHandshake(h.ID, h.Host); err != nil {
+	if err := n.secondCluster.screenHandshake(h.ID); err != nil {
 		return err
 	}
 	if err := n.peers.admitDisk(h); err != nil {

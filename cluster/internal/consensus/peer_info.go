@@ -42,7 +42,7 @@ type peerInfo struct {
 	Epoch     uint64        `json:"epoch"`
 	Recovery  datadir.Token `json:"recovery,omitzero"` // ID of the recovery that started the epoch
 	YieldedTo datadir.Token `json:"gave_way,omitzero"` // ID of the recovery to which this disk yielded
-	// Highest supported feature level; 0: level 1, or a release without levels.
+	// Highest supported feature level.
 	Level         uint16                 `json:"level,omitempty"`
 	Voters        int                    `json:"voters,omitempty"` // number of voters in its cluster, if known
 	Incarnation   datadir.Token          `json:"incarnation"`
@@ -91,23 +91,19 @@ type peerInfo struct {
 
 	AdmissionTerm uint64 `json:"admission_term,omitempty"` // current term of a leader that answers callAdmit
 
-	Disk   *Disk           `json:"disk,omitempty"`   // if the caller wants it; releases up to 1.3.0 omit it
+	Disk   *Disk           `json:"disk,omitempty"`   // if the caller wants it
 	Fenced []datadir.Token `json:"fenced,omitempty"` // the removed disks; only with Disk
 
 	connection port.Hello // of a request
 }
 
-// applied returns the index that a member has applied, or 0 if it runs a release up to 1.0.0.
+// applied returns the index that a member has applied.
 func (p *peerInfo) applied() (index uint64) {
 	for _, span := range p.History.Applied {
 		index = span.Last
 	}
 	return index
 }
-
-// admissionTerm returns the term of a leader that has answered callAdmit. Releases up to 1.3.0 omit
-// it, so the term of their last applied entry takes its place.
-func (p *peerInfo) admissionTerm() uint64 { return max(p.AdmissionTerm, p.appliedTerm()) }
 
 // appliedTerm returns the term of the last entry that a member has applied, or 0 if it is unknown.
 func (p *peerInfo) appliedTerm() (term uint64) {
@@ -141,7 +137,6 @@ type peerFinder struct {
 	addresses *addressBook
 	settings  *appliedSettings
 	guard     *historyGuard
-	callers   *unverifiedCallers
 
 	process     datadir.Token // random ID of this process, to detect copies of a data directory
 	isDuplicate atomic.Bool
@@ -314,7 +309,6 @@ func (f *peerFinder) observe(peer peerInfo) {
 		return
 	}
 
-	f.callers.observe(peer)
 	f.addresses.announce(peer.ID, peer.Address)
 	f.addresses.announce(peer.Leader, peer.LeaderAddress)
 	for id, address := range peer.Addresses {

@@ -112,13 +112,12 @@ func (r *raftInstance) measurePeer(s raft.Server) {
 	}
 }
 
-// callPeer sends a call with a padding that all releases ignore, and records the outcome if s is the leader.
+// callPeer sends a call with a padding that the receiver ignores, and records the outcome if s is the leader.
 func (r *raftInstance) callPeer(s raft.Server, pool *port.ClientPool, padding int, record func(*progress.Forwarding, time.Time, bool)) {
 	ctx, cancel := context.WithTimeout(r.ctx, measureTimeout)
 	defer cancel()
 	_, err := pool.Call(ctx, string(s.ID), callLeaderSilence, make([]byte, padding))
-	responded := err == nil || port.IsRemote(err, port.ErrUnknownCall)
-	r.ifLeader(s, func(f *progress.Forwarding) { record(f, time.Now(), responded) })
+	r.ifLeader(s, func(f *progress.Forwarding) { record(f, time.Now(), err == nil) })
 }
 
 func (r *raftInstance) ifLeader(s raft.Server, use func(*progress.Forwarding)) {
@@ -133,8 +132,7 @@ type leaderSilence struct {
 	SilentMS int64  `json:"for"` // milliseconds since the last contact with a leader; 0: it leads, is writing or may not vote
 	Term     uint64 `json:"term"`
 	Index    uint64 `json:"index"` // index of the last entry; Term is its term
-	// Priority decides between voters with equal logs: the higher one starts the election. It is 0
-	// for releases that decide only by ID.
+	// Priority decides between voters with equal logs: the higher one starts the election.
 	Priority int `json:"priority,omitempty"`
 }
 

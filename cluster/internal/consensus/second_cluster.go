@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -151,10 +150,6 @@ func (sc *secondClusterResolver) observeHello(local, peer peerInfo) {
 func (sc *secondClusterResolver) addSuspect(id, address string) {
 	sc.mu.Lock()
 	defer sc.mu.Unlock()
-	sc.addSuspectLocked(id, address)
-}
-
-func (sc *secondClusterResolver) addSuspectLocked(id, address string) {
 	if address != "" && len(sc.suspects) < config.MaxNodes {
 		sc.suspects[id] = address
 	}
@@ -185,8 +180,8 @@ func (sc *secondClusterResolver) hasAlwaysBeenAlone() bool {
 }
 
 // screenHandshake is called when a node connects as a member. If this cluster never had another member,
-// that node must be in a second one. It is then noted as a suspect, and rejected with an error.
-func (sc *secondClusterResolver) screenHandshake(id, host string) error {
+// that node must be in a second one. It is then rejected with an error.
+func (sc *secondClusterResolver) screenHandshake(id string) error {
 	if !sc.hasAlwaysBeenAlone() {
 		return nil
 	}
@@ -195,15 +190,6 @@ func (sc *secondClusterResolver) screenHandshake(id, host string) error {
 	defer sc.mu.Unlock()
 	sc.rejectedID = id
 	sc.rejectedAt = time.Now()
-
-	// Leaders up to release 1.0.0 do not introduce themselves, so their handshakes are the only sign of them.
-	// These lack the port, but the nodes of most clusters use the same one.
-	ownAddress := sc.node.self.RaftLoc
-	_, ownPort, _ := net.SplitHostPort(ownAddress) // the configuration was validated
-	guess := net.JoinHostPort(host, ownPort)
-	if host != "" && guess != ownAddress && sc.suspects[id] == "" {
-		sc.addSuspectLocked(id, guess)
-	}
 
 	return fmt.Errorf("node %q was started with an empty data directory, and has created a second cluster", sc.node.id)
 }
@@ -323,7 +309,7 @@ func (sc *secondClusterResolver) currentWarning() string {
 	sc.mu.Lock()
 	defer sc.mu.Unlock()
 
-	// If screenHandshake has guessed the wrong port, the rejected handshake remains the only evidence.
+	// Until a node of the other cluster has sent its address, the rejected handshake is the only evidence.
 	if sc.warning == "" && isAlone && time.Since(sc.rejectedAt) < rejectionReportTime {
 		return describeSecondCluster(sc.rejectedID)
 	}

@@ -259,22 +259,6 @@ func TestFirstNodeYieldsOnlyWhileAloneToPeersWithLeader(t *testing.T) {
 			},
 		},
 		{
-			name: "a leader that sends only handshakes",
-			size: 3,
-			run: func(t *testing.T, c grownCluster) {
-				propose(t, c.Node(0), 1)
-				propose(t, c.Node(1), 1)
-
-				c.Heal()
-				c.LoseLargeMessages(1, 0, 150)
-				c.LoseLargeMessages(2, 0, 150)
-				c.waitForReport(true)
-
-				c.Kill(1)
-				c.Kill(2)
-			},
-		},
-		{
 			name: "a new member",
 			size: 3,
 			run: func(t *testing.T, c grownCluster) {

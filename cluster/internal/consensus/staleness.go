@@ -26,8 +26,6 @@ type progressTracker struct {
 	leader       progress.Leader
 	calledLeader string // the leader that forwarding refers to
 	forwarding   progress.Forwarding
-
-	olderLeaderTerm uint64 // term of a leader that sends targets only in polls; 0: none
 }
 
 // Staleness is equivalent to Status().Staleness() but much cheaper.
@@ -89,7 +87,6 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 		term = r.raft.CurrentTerm()
 	}
 
-	t.staleness.TrustsContact = t.olderLeaderTerm == r.raft.CurrentTerm()
 	// A node that has stopped applying entries or has diverged does not become current.
 	t.staleness.Observe(now, contact, position, t.node.state.applyStoppedAt.Load() == 0 && t.node.divergedAt() == 0)
 	t.leader.Observe(now, term, position)
@@ -99,15 +96,11 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 func (t *progressTracker) expect(target leaderTarget) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.olderLeaderTerm = 0
 	if target.IsWithheld {
 		return
 	}
 
 	t.staleness.Expect(time.Now(), target.Target)
-	if !target.IsSeparate {
-		t.olderLeaderTerm = target.Term
-	}
 }
 
 // announce records the target of a leader that answers queries, for a voter.

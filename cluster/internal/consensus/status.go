@@ -125,7 +125,7 @@ type NodeStatus struct {
 	// handshake fails, it is running, and that is the reason.
 	NeedsAdmission bool `json:"needs_admission,omitempty"`
 
-	Links map[string]Link `json:"links,omitempty"` // of a voter to the other voters, by ID; nil with older releases
+	Links map[string]Link `json:"links,omitempty"` // of a voter to the other voters, by ID
 }
 
 // Status returns the status of this node. It queries no other nodes and does not block.
@@ -290,10 +290,8 @@ func (n *Node) applyLeaderUpdate(from port.Hello, update leaderUpdate) {
 		n.fsm.setHasVote(!slices.Contains(update.Voteless, n.id))
 	}
 
-	if update.Witnesses != nil {
-		for _, s := range r.servers() {
-			n.witnesses.set(string(s.ID), slices.Contains(update.Witnesses, string(s.ID)))
-		}
+	for _, s := range r.servers() {
+		n.witnesses.set(string(s.ID), slices.Contains(update.Witnesses, string(s.ID)))
 	}
 	if update.Diverged != nil {
 		n.setDiverged(update.Diverged[n.id])

@@ -22,11 +22,10 @@ const targetTimeout = 10 * time.Second
 // leaderTarget is the request of callTarget, and part of each poll.
 type leaderTarget struct {
 	Term uint64 `json:"term"`
-	// Target is the index that a current node has applied, unless IsWithheld is set. Releases up to
-	// 0.5 send neither.
+	// Target is the index that a current node has applied, unless IsWithheld is set.
 	Target     uint64 `json:"target,omitempty"`
 	IsWithheld bool   `json:"no_quorum,omitempty"`
-	// IsSeparate is false for releases up to 1.0, which do not use callTarget.
+	// IsSeparate is always true. Without it, release 1.6.0 would take any contact for progress.
 	IsSeparate bool `json:"separate,omitempty"`
 	// MaySilence means that the follower is a voter and the leader answers queries, so that a follower
 	// which does not get the target may stop answering. Only callTarget has it.

@@ -5,15 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/port"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // This file has what only feature levels below record.BoundDiskLevel need, which includes the first moments
@@ -167,54 +164,6 @@ func (m *memberManager) compareLists(r *raftInstance) error {
 		isFollower := poll.status.Leader == m.id && poll.status.Term == term
 		if !isFollower || !r.hasConfiguration(s.ID) || poll.listSum != want {
 			return fmt.Errorf("%w: node %s has not stored the current members; see `eider cluster health`", errRetry, s.ID)
-		}
-	}
-	return nil
-}
-
-// verifyingLevel is the first feature level whose releases verify which member answers at an address.
-const verifyingLevel = record.Level9
-
-// unverifiedCallers keeps older releases from counting this node as the member whose address it has
-// taken. It is safe for concurrent use.
-type unverifiedCallers struct {
-	*resources
-	addresses *addressBook
-
-	mu      sync.Mutex
-	callers map[string]callerView // by ID
-}
-
-// callerView is the part of a member's latest peerInfo that shows which node it expects here.
-type callerView struct {
-	level   uint16
-	address string // of this node, in its configuration; "": unknown
-}
-
-func (u *unverifiedCallers) observe(peer peerInfo) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if len(u.callers) > 2*config.MaxNodes {
-		clear(u.callers) // most have left
-	}
-	u.callers[peer.ID] = callerView{peer.Level, peer.YourAddress}
-}
-
-// check returns an error if the dialer of a connection may expect another member.
-func (u *unverifiedCallers) check(h *port.Hello) error {
-	u.mu.Lock()
-	caller := u.callers[h.ID]
-	u.mu.Unlock()
-	if caller.level >= verifyingLevel {
-		return nil
-	}
-
-	for _, s := range u.addresses.servers() {
-		address := addressOf(s)
-		leadsHere := address == u.self.RaftLoc || slices.Contains(u.names.Known(address), h.Local)
-		if leadsHere && string(s.ID) != u.id && address != caller.address {
-			return fmt.Errorf("node %q answers at %s, the address of node %q; upgrade node %q, or choose another address",
-				u.id, address, s.ID, h.ID)
 		}
 	}
 	return nil

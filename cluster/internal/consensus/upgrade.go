@@ -5,15 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
 )
 
 // When all nodes run a new release, the feature level remains unchanged until the upgrade is
@@ -58,7 +55,7 @@ func decodeUpgradeMark(value []byte) *upgradeMark {
 // contain. olderNodes describes the nodes that do not support the level, and returns "" if all do.
 // It is nil if this is unknown.
 func FeatureLevelError(required uint16, setting func(record.Setting) []byte, olderNodes func() string) error {
-	level := max(record.DecodeLevel(setting(record.SettingLevel)), 1)
+	level := record.DecodeLevel(setting(record.SettingLevel))
 	if u := UpgradeOf(setting); u != nil && required <= u.To {
 		return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until the upgrade is finished; "+
 			"to finish it now, run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s; "+
@@ -69,7 +66,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 	nodes := ""
 	if olderNodes != nil {
 		nodes = olderNodes()
-		if nodes == "" && record.DecodeLevel(setting(record.SettingLevel)) > 0 { // the leader has not recorded the upgrade yet
+		if nodes == "" && level >= MinLevel { // the leader has not recorded the upgrade yet
 			u := Upgrade{From: level}
 			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; "+
 				"run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s",
@@ -79,19 +76,6 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 	return fmt.Errorf("%w: the change needs feature level %d, "+
 		"and the cluster is at %d until every node runs a release that supports it%s; see `eider cluster status`",
 		ErrLevel, required, level, nodes)
-}
-
-// UndeleteLevelError returns an error if a change undeletes a zone, and nil for any other change. It is called
-// for changes that the feature level does not allow yet. Finishing the upgrade would not help,
-// since nodes only retain zones that are deleted afterwards.
-func UndeleteLevelError(c record.Change) error {
-	i := slices.IndexFunc(c.Ops, func(o record.Op) bool { return o.Kind == record.OpZoneUndelete })
-	if i < 0 {
-		return nil
-	}
-	apex := strings.TrimSuffix(c.Ops[i].Owner.String(), ".")
-	return fmt.Errorf("%w: zones deleted before the upgrade is finished cannot be undeleted; restore %s from a backup: %s",
-		ErrLevel, apex, suggest.Command("eider restore --zone=%v FILE", apex))
 }
 
 // maxClockError is the number of seconds after which an overdue upgrade indicates a wrong clock.

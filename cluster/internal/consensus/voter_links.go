@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/cluster/port"
 )
 
 const (
@@ -108,5 +107,5 @@ func (r *raftInstance) checkLink(s raft.Server) {
 	defer cancel()
 	start := time.Now()
 	_, err := r.queryLeaderSilence(ctx, string(s.ID))
-	r.links.record(string(s.ID), start, err == nil || port.IsRemote(err, port.ErrUnknownCall))
+	r.links.record(string(s.ID), start, err == nil)
 }

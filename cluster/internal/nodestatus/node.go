@@ -22,7 +22,7 @@ import (
 type NodeStatus struct {
 	ID      string `json:"id"`
 	Version string `json:"version,omitempty"`
-	Release string `json:"release,omitempty"` // like Version, but also correct for older nodes: see cluster.ReleaseName
+	Release string `json:"release,omitempty"` // the same as Version
 
 	Role   string `json:"role"`   // leader, follower, candidate, starting, unreachable
 	Leader string `json:"leader"` // ID of the leader it knows; empty if unknown

@@ -55,9 +55,6 @@ type target struct {
 type Staleness struct {
 	// AsOf is that time, or zero if there is none. It may be set before the first use.
 	AsOf time.Time
-	// TrustsContact lifts targetValidity, for a leader whose targets may be lost while its entries
-	// arrive.
-	TrustsContact bool
 
 	pending  []target  // not applied yet, oldest first
 	reached  time.Time // time of the newest applied target
@@ -65,8 +62,7 @@ type Staleness struct {
 	advanced time.Time // last progress towards the oldest pending target
 }
 
-// Expect records the Target of a leader with a quorum. A leader of an older release has the target
-// 0, so that only contact counts.
+// Expect records the Target of a leader with a quorum.
 func (s *Staleness) Expect(now time.Time, index uint64) {
 	if len(s.pending) == maxTargets { // the node then appears staler while it catches up
 		s.pending[maxTargets-1].index = index
@@ -99,10 +95,7 @@ func (s *Staleness) Observe(now, contact time.Time, p Position, isSound bool) {
 
 	// Contact alone proves no progress, so it counts only for a while after an applied target, and
 	// never beyond a missing one.
-	asOf := contact
-	if !s.TrustsContact {
-		asOf = earlier(asOf, s.reached.Add(targetValidity))
-	}
+	asOf := earlier(contact, s.reached.Add(targetValidity))
 	if len(s.pending) > 0 {
 		next := s.pending[0]
 		asOf = earlier(asOf, next.at)

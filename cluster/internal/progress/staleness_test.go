@@ -120,13 +120,3 @@ func TestIdleNodeSavesAtATenthOfTheLimit(t *testing.T) {
 		assert.Equal(t, minSaveInterval, SaveInterval(limit, false), "a busy node with the limit %v", limit)
 	}
 }
-
-func TestContactWithAnOlderLeaderCountsUpToAMissingTarget(t *testing.T) {
-	for target, want := range map[uint64]time.Time{1: at(60), 2: at(1)} {
-		s := Staleness{TrustsContact: true}
-		s.Observe(at(0), at(0), appliedTo(1), true)
-		s.Expect(at(1), target)
-		s.Observe(at(60), at(60), appliedTo(1), true)
-		assert.True(t, s.AsOf.Equal(want), "target %d: current as of %v, want %v", target, s.AsOf, want)
-	}
-}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -205,7 +204,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 		row := fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s",
 			n.ID, formatRole(n), output.YesNo(n.Voter), n.Term, n.Applied, n.Checkpointed,
 			n.Lag, formatStaleness(n), n.QueriesPerSecond, n.Zones, cmp.Or(strings.Join(n.QueryAddrs, ","), "-"),
-			formatLabels(n), cluster.ReleaseName(n.Version, n.Level)) // an older node does not set n.Release
+			formatLabels(n), n.Version)
 		if n.Role == monitor.RoleUnreachable {
 			if st.AwaitsAdmissionBy(&n) {
 				n.Role = "running"
