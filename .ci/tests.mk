@@ -57,7 +57,7 @@ test-shortened: go-version
 test-processes:
 	@$(TEST) -timeout 45m -p 2 -parallel 4 -run . -skip '^TestLong' $(call except,$(PROCESSES),$(CORE))
 
-test-long: ## fault injection, wrong clocks, older releases, damaged data directories
+test-long: ## fault injection, wrong clocks, rolling upgrades, damaged data directories
 	$(TEST) -timeout 1h -p 2 -parallel 5 $(filter-out $(BROWSER)/,$(call tests,Long))
 
 test-browser: $(BIN)/node_modules ## the web interface in Chromium

@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # tests build earlier releases
+          fetch-depth: 0 # tests build the latest release
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
@@ -42,7 +42,7 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - uses: actions/cache@v5
         with:
-          path: ~/.cache/eider # earlier releases and tools
+          path: ~/.cache/eider # the latest release and tools
           key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk') }}
       # With cgroup v2, podman can create groups only below one without processes.
       - name: Leave the root cgroup

@@ -165,7 +165,7 @@ func TestLongMutantsCompile(t *testing.T) {
 // The marker or the text of each edit occurs exactly once.
 func TestEditsFitTheSource(t *testing.T) {
 	dirs := map[string]string{}
-	builds := map[string][]edit{"the instrumented build": instrumentation(), "the older build": older, "the faulty signer": spoiling}
+	builds := map[string][]edit{"the instrumented build": instrumentation(), "the faulty signer": spoiling}
 	for name, m := range mutants {
 		builds["mutant "+name] = m.edits
 	}

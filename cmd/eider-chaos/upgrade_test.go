@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -19,47 +16,44 @@ import (
 
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/record"
 )
-
-// older builds a binary that supports only feature level 1.
-var older = []edit{
-	replaceLine("cluster/internal/consensus/cluster.go", "level", "const FeatureLevel = record.Level1"),
-	replaceLine("checkpoint/checkpoint.go", "level", "const Level = record.Level1"),
-}
 
 // Nodes are upgraded one by one, and downgraded before the feature level is raised, under a load of
 // changes and queries. Every response is correct and no acknowledged change is lost. New features
-// are refused until the last node is upgraded. A node that is downgraded after that stops applying
-// entries, reports it, and keeps answering queries.
+// are refused until the last node is upgraded. A node that is downgraded after that exits, and
+// leaves its data intact.
 func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	current := buildBinary(t)
-	old, err := buildEdited(t.TempDir(), older)
-	require.NoError(t, err)
-	if other := os.Getenv("EIDER_OLD"); other != "" { // binary of an earlier release
-		old = other
+	old, err := eidertest.Released(record.Release(cluster.FeatureLevel - 1))
+	if err != nil {
+		t.Skipf("release binary unavailable: %v", err)
 	}
 
-	c, err := eidertest.New(old, t.TempDir(), 3, map[string]any{"timeouts": map[string]any{"propose": "10s"}})
+	c, err := eidertest.New(old, t.TempDir(), 3, map[string]any{
+		"secret_file": "secret.key", "timeouts": map[string]any{"propose": "10s"},
+	})
 	require.NoError(t, err)
 	t.Cleanup(c.StopAll)
 	u := &upgrade{T: t, c: c}
+	if out, err := c.Run("key", "init-secret", "-c", c.Config); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
 	for _, n := range c.Nodes {
 		u.must(n.Start())
 	}
 
 	u.run("cluster", "wait", "--all", "-c", c.Config)
 	u.run("zone", "create", "-c", c.Config, "up.test")
-	u.run("zone", "create", "-c", c.Config, "gone.test")
-	u.run("zone", "delete", "-c", c.Config, "gone.test")
+	u.run("key", "add", "-c", c.Config, "partner")
 	u.line(c.Nodes[0], "ADD: fixed.up.test A 192.0.2.1")
 	u.waitFixedRecord()
 	stop := u.load()
 	t.Cleanup(stop)
 
 	c.Bin = current // also used for CLI commands
-	token := ""
 	restarts := []struct {
 		node int
 		bin  string
@@ -78,48 +72,20 @@ func TestLongRollingUpgrade(t *testing.T) {
 			continue
 		}
 
-		out, err := c.Run("zone", "undelete", patiently, "--socket", c.Nodes[step.node].Socket, "gone.test")
-		require.Error(t, err, "undelete while a node runs the older release")
-		assert.Contains(t, out, "cannot be undeleted")
-
-		if token == "" {
-			out, err := c.Run("token", "add", patiently, "robot", "--role", "admin", "--socket", c.Nodes[step.node].Socket)
-			u.must(err)
-			token = strings.TrimSpace(out[strings.Index(out, "eider_"):])
-			token, _, _ = strings.Cut(token, "\n")
-		}
-
-		status, text := u.comment(c.Nodes[step.node], token)
-		assert.Equal(t, http.StatusServiceUnavailable, status, "a comment while a node runs the older release")
-		assert.Contains(t, text, "an older release is running on node ")
+		u.waitNewFeatureRefused(c.Nodes[step.node], "an older release is running on node ")
 	}
 
 	out := ""
 	err = eidertest.Until("status names the node with the older release", func() bool {
-		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2") // an older node may not report this
+		out, err = c.Run("cluster", "status", "-c", c.Config, "-n", "2")
 		return err == nil && strings.Contains(out, "node 0 runs an older release")
 	})
 	assert.NoError(t, err)
 
 	u.restartWith(0, current)
-	u.must(eidertest.Until("a guard is refused until the upgrade is finished", func() bool { // the cluster must first notice the upgrade
-		out, err = c.Run("zone", "set", "-c", c.Config, "up.test", "guard=@ NS")
-		return err == nil || strings.Contains(out, "eider cluster upgrade finish")
-	}))
-	assert.Contains(t, out, "eider cluster upgrade finish")
-
+	u.waitNewFeatureRefused(c.Nodes[0], "eider cluster upgrade finish")
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
-
-	// Zones deleted before the upgrade are not retained.
-	out, err = c.Run("zone", "undelete", patiently, "-c", c.Config, "gone.test")
-	require.Error(t, err)
-	assert.Contains(t, out, "cannot restore zone gone.test.: no deleted version")
-
-	u.run("zone", "create", "-c", c.Config, "gone.test")
-	u.run("zone", "delete", "-c", c.Config, "gone.test")
-	u.run("zone", "undelete", "-c", c.Config, "gone.test")
-	status, _ := u.comment(c.Nodes[0], token)
-	assert.Equal(t, http.StatusNoContent, status, "a comment after the upgrade")
+	u.run(useNewFeature(c.Nodes[0])...)
 
 	stop()
 	u.checkConverged(c.Nodes...)
@@ -131,26 +97,19 @@ func TestLongRollingUpgrade(t *testing.T) {
 	u.checkConverged(c.Nodes[:3]...)
 }
 
-// comment attaches a comment to an RRset, which needs a feature level above 1.
-func (u *upgrade) comment(n *eidertest.Node, token string) (status int, text string) {
+// useNewFeature returns a command that needs the latest feature level.
+func useNewFeature(n *eidertest.Node) []string {
+	return []string{"view", "set", "--socket", n.Socket, "partner", "key=partner"}
+}
+
+// waitNewFeatureRefused repeats that command, since an election fails it for another reason.
+func (u *upgrade) waitNewFeatureRefused(n *eidertest.Node, reason string) {
 	u.Helper()
-	body := `{"rrsets":[{"changetype":"REPLACE","name":"fixed.up.test.","type":"A","comments":[{"content":"x"}]}]}`
-	u.must(eidertest.Until("a response outside an election", func() bool {
-		req, err := http.NewRequest(http.MethodPatch, "http://"+n.HTTP+"/api/v1/servers/localhost/zones/up.test", strings.NewReader(body))
-		u.must(err)
-		req.Header.Set("X-API-Key", token)
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return false
-		}
-		defer res.Body.Close()
-		b, err := io.ReadAll(res.Body)
-		status = res.StatusCode
-		text = string(b)
-		isEarly := status == http.StatusUnauthorized || status == http.StatusGatewayTimeout || strings.Contains(text, "leader")
-		return err == nil && !isEarly
+	u.must(eidertest.Until("a new feature is refused with: "+reason, func() bool {
+		out, err := u.c.Run(useNewFeature(n)...)
+		require.Error(u, err, "a new feature before the upgrade is finished: %s", out)
+		return strings.Contains(out, reason)
 	}))
-	return status, text
 }
 
 // checkOldNodeCannotJoin checks that a new node with an older binary is rejected with a reason, and
@@ -243,37 +202,19 @@ func (u *upgrade) restartWith(i int, bin string) {
 	}
 }
 
-// checkLateDowngrade restarts a node with a binary below the cluster's feature level. The node must
-// apply nothing, report the reason and keep answering. A release that predates the format of the
-// data directory must report that and exit.
+// checkLateDowngrade restarts a node with a binary below the cluster's feature level. That release
+// does not know the format of the store, so it must report that and exit.
 func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 	u.Helper()
-	if _, err := n.Stop(); err != nil {
-		u.Fatal(err)
-	}
+	_, err := n.Stop()
+	u.must(err)
+
 	n.Bin = bin
 	u.must(n.Start())
-	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2") // includes its author, which level 1 does not support
-	exited := false
+	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2")
 
-	u.must(eidertest.Until("the downgraded node reports why it halted", func() bool {
-		var st struct {
-			Error string `json:"error"`
-		}
-		exited = !n.Running() && strings.Contains(tail(n.Log()), "the store's file has a format this")
-		if exited || n.Get("/v1/status", &st) != nil {
-			return exited
-		}
-
-		namesState := os.Getenv("EIDER_OLD") != "" || strings.Contains(st.Error, "the state in the data directory uses")
-		return namesState && strings.Contains(st.Error, fmt.Sprintf("feature level %d", cluster.FeatureLevel))
-	}))
-
-	if exited {
-		assert.NotEmpty(u, os.Getenv("EIDER_OLD"), "a binary with the same data format must start")
-		return
-	}
-	assert.Len(u, n.Data("fixed.up.test.", dns.TypeA), 1, "the downgraded node keeps answering")
+	u.must(eidertest.Until("the downgraded node exits", func() bool { return !n.Running() }))
+	assert.Contains(u, tail(n.Log()), "the store's file has a format this release does not support")
 }
 
 // load runs one writer and one query client per node until stop is called.

@@ -110,14 +110,14 @@ var stages = []stage{
 		inCI: []ciTest{
 			{"rest", "TestReleasedDataDir"},
 			{"rest", "TestDowngrade"},
-			{"long", "TestLongDowngradeToOlderReleases"},
+			{"rest", "TestKilledReleasesOpenWhole"},
 			{"long", "TestLongRollingUpgrade"},
 		},
 		shows: "data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		command: func(request) []string {
 			return []string{
 				"go", "test", "-count", "1", "-v", "-timeout", "0",
-				"-run", "'TestReleasedDataDir|TestDowngrade|TestLongDowngrade|TestLongRollingUpgrade'",
+				"-run", "'TestReleasedDataDir|TestKilledReleasesOpenWhole|TestDowngrade|TestLongRollingUpgrade'",
 				"./cmd/eidertest/nodes", "./cmd/eider-chaos",
 			}
 		},

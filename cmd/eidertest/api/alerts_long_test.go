@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // waitHeartbeats waits for further calls of /ping. One leader needs a minute for each but the first.
@@ -30,7 +29,7 @@ func TestLongHealthyClusterSendsNoAlert(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	receiver := startAlertReceiver(t)
-	c := StartUpgradingCluster(t, record.Release(record.AlertsLevel))
+	c := StartUpgradingCluster(t)
 	RunLines(t, c, "alert add --format text "+receiver.url+"/hook", "alert add --heartbeat "+receiver.url+"/ping")
 	receiver.waitHeartbeats(t, 1)
 

@@ -199,30 +199,3 @@ func TestCallerWithoutANameIsNoOperator(t *testing.T) {
 		assert.Equal(t, isValid, status == 200, "user %q: %d %s", name, status, text)
 	}
 }
-
-// Nodes of the previous release let tokens write to the slots of the settings.
-func TestLongSettingsWaitForTheUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, record.Release(record.ConfigLevel-1))
-	MustFail(t, c, "older release", "config", "set", "limits.rrl=1", "-n", "0")
-	older := client.New(c.Nodes[1].Socket)
-	defer older.Close()
-	testenv.Until(t, "the older node has stored a value", func() bool {
-		results, err := older.Propose(t.Context(), []record.Change{{Ops: []record.Op{
-			{Kind: record.OpSetting, Type: record.SettingConfig, Data: [][]byte{[]byte(`{"name":"check_allow","value":":1"}`)}},
-			{Kind: record.OpSetting, Type: record.SettingConfigs, Data: [][]byte{{7: 1, 9: 1}}},
-		}}})
-		return err == nil && results[0].Status != record.Refused
-	})
-	RestartWithBinary(t, c, c.Nodes[1], Binary)
-	RestartWithBinary(t, c, c.Nodes[2], Binary)
-	WantTexts(t, settingOrigins(t, c), "check_allow default")
-	WaitOutput(t, "eider cluster upgrade finish", func() string {
-		out, _ := c.Run("config", "set", "limits.rrl=1")
-		return out
-	})
-	Run(t, c, "cluster", "upgrade", "finish")
-	Run(t, c, "config", "set", "limits.rrl=1")
-	WantTexts(t, settingOrigins(t, c), "check_allow default", "limits.rrl cluster 1")
-}

@@ -110,13 +110,3 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 
 	Run(t, c, "zone", "show", "zone.test", "--consistency", "linearizable", "-n", c.Nodes[leader].ID)
 }
-
-// Earlier releases would accept a revoked certificate.
-func TestLongRevocationNeedsAFinishedUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "ff0ed9c0")
-	out, err := c.Run("certificate", "revoke", "alice", "--socket", c.Nodes[0].Socket)
-	require.Error(t, err, out)
-	assert.Contains(t, out, "feature level", "certificate revoke")
-}

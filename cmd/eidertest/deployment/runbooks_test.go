@@ -74,7 +74,7 @@ var runbooks = map[string]string{
 	"alerts: `EiderNoLeader`":                     "TestKillTwoOfThree",
 	"alerts: `EiderStale`":                        "TestStaleLimit",
 	"alerts: `EiderBehind`":                       "TestWipedAndLaggingNodes",
-	"alerts: `EiderHalted`":                       "TestLongRollingUpgrade",
+	"alerts: `EiderHalted`":                       "TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded",
 	"alerts: `EiderDiverged`":                     "TestDivergedNodeIsReported",
 	"alerts: `EiderDisk`":                         "TestFullDisks",
 	"alerts: `EiderDiskDamage`":                   "TestStoreCorruptionIsRepaired",

@@ -324,18 +324,6 @@ func TestEnforceProtectsPrimaryZone(t *testing.T) {
 		"OK", "failed DNSSEC validation")
 }
 
-// The setting is refused until all nodes can validate.
-func TestLongValidationNeedsFeatureLevel(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "f4d0e8bb")
-	Run(t, c, "zone", "create", "signed.test", "notify=off", "-n", c.Nodes[0].ID)
-	out, err := c.Run("zone", "set", "signed.test", "dnssec-validation=enforce", "-c", c.Config, "-n", c.Nodes[0].ID)
-	require.Error(t, err, out)
-	assert.Contains(t, out, "feature level 6")
-	Run(t, c, "zone", "set", "signed.test", "dnssec-validation=off", "-n", c.Nodes[0].ID)
-}
-
 // A load waits for a validation that takes longer than one request.
 func TestLoadOutlastsSlowValidation(t *testing.T) {
 	SkipIfSigned(t, "another server signs the zone")

@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/signer"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // The leaders of two releases take turns at the steps of a rollover, and at ending the signing.
@@ -22,7 +21,7 @@ func TestLongRolloverWithLeadersOfTwoReleases(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	SkipIfSigned(t, "it signs its own zones")
-	c := StartUpgradingCluster(t, record.Release(record.Level12))
+	c := StartUpgradingCluster(t)
 	upgraded := c.Nodes[0]
 
 	run := func(args ...string) { Run(t, c, append(args, "-n", upgraded.ID)...) }

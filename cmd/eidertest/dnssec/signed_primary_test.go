@@ -99,58 +99,45 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 }
 
 // During an upgrade, an externally signed secondary zone stays identical on all nodes, whichever
-// release is the leader. 0.3.0 refuses most signatures that cover NS, so the zone catches up
-// only after the upgrade.
+// release is the leader.
 func TestLongSignedZoneDuringUpgrade(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	const zone = "nsec.test"
 
-	tests := []struct {
-		release string
-		follows bool
-	}{{release: "f154247", follows: true}, {release: "f4d0e8bb", follows: false}}
+	old := ReleasedBinary(t)
+	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
+	c.Bin = old
+	RunEider(t, c, "key", "init-secret", "-c", c.Config)
+	require.NoError(t, c.StartAll())
+	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
+	RunEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", UpdateSecret)
+	RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
+	primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
+		map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
+	testenv.Until(t, "the primary has signed the zone", func() bool { return primary.Signs(zone) })
+	RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
 
-	for _, tt := range tests {
-		t.Run(tt.release, func(t *testing.T) {
-			t.Parallel()
-			old := ReleasedBinary(t, tt.release)
-			c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-			c.Bin = old
-			RunEider(t, c, "key", "init-secret", "-c", c.Config)
-			require.NoError(t, c.StartAll())
-			RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
-			RunEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", UpdateSecret)
-			RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
-			primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
-				map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
-			testenv.Until(t, "the primary has signed the zone", func() bool { return primary.Signs(zone) })
-			RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")
-
-			addServer := func(name string) {
-				primary.Update(t, zone, func(m *dns.Msg) {
-					rr, err := dns.NewRR(zone + ". 60 NS " + name)
-					require.NoError(t, err)
-					m.Insert([]dns.RR{rr})
-				})
-			}
-
-			for _, node := range c.Nodes {
-				addServer("ns" + node.ID + ".example.net.")
-				if tt.follows {
-					primary.WaitInSync(t, c, zone)
-				}
-				_, err := node.Stop()
-				require.NoError(t, err)
-				node.Bin = Binary
-				require.NoError(t, node.Start())
-				RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
-			}
-
-			c.Bin = Binary
-			addServer("last.example.net.")
-			primary.WaitInSync(t, c, zone)
-			RequireSameStores(t, c)
+	addServer := func(name string) {
+		primary.Update(t, zone, func(m *dns.Msg) {
+			rr, err := dns.NewRR(zone + ". 60 NS " + name)
+			require.NoError(t, err)
+			m.Insert([]dns.RR{rr})
 		})
 	}
+
+	for _, node := range c.Nodes {
+		addServer("ns" + node.ID + ".example.net.")
+		primary.WaitInSync(t, c, zone)
+		_, err := node.Stop()
+		require.NoError(t, err)
+		node.Bin = Binary
+		require.NoError(t, node.Start())
+		RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config, "-n", node.ID)
+	}
+
+	c.Bin = Binary
+	addServer("last.example.net.")
+	primary.WaitInSync(t, c, zone)
+	RequireSameStores(t, c)
 }

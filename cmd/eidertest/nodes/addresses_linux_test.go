@@ -16,7 +16,6 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/record"
 )
 
 // onOwnHosts runs a test with hosts that have their own namespaces.
@@ -206,11 +205,11 @@ func TestManualNewAddresses(t *testing.T) {
 
 const releasedBinaryEnv = "EIDER_TEST_RELEASE"
 
-// onReleasedHosts is onOwnHosts with a running cluster of release 1.0.0.
+// onReleasedHosts is onOwnHosts with a running cluster of the latest release.
 func onReleasedHosts(t *testing.T, test func([]*Host)) {
 	released := os.Getenv(releasedBinaryEnv)
 	if released == "" {
-		released = ReleasedBinary(t, record.Release(record.Level8))
+		released = ReleasedBinary(t)
 	}
 	onOwnHosts(t, 3, func(hosts []*Host) {
 		for _, h := range hosts {
@@ -244,22 +243,5 @@ func TestMeasureUpgradeHasNoNeedlessElection(t *testing.T) {
 				h.Eider("cluster", "health")
 			}
 		}
-	})
-}
-
-func TestLongOlderReleaseCannotMistakeNodes(t *testing.T) {
-	eidertest.Long(t)
-	onReleasedHosts(t, func(hosts []*Host) {
-		hosts[1].Kill()
-		hosts[2].Kill()
-		hosts[1].SetAddress("198.51.100.2")
-		hosts[2].SetAddress("192.0.2.2")
-		hosts[2].Shell("ip addr add 192.0.2.3/24 dev eth0") // it would count twice
-		hosts[0].Shell("ip neigh flush all")
-		require.NoError(t, hosts[2].Own(map[string]any{"raft_listen": ":4321"}))
-		hosts[2].Install(Binary)
-		require.NoError(t, hosts[2].Start())
-		WaitOutput(t, `the address of node "ns2"`, func() string { return hostHealth(hosts[0]) })
-		hosts[0].Eider("cluster", "wait", "--timeout", eidertest.Patience.String())
 	})
 }

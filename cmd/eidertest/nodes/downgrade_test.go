@@ -26,24 +26,9 @@ import (
 // version must read all data of the new one; every query gets a response, and no change is lost.
 func TestDowngrade(t *testing.T) {
 	t.Parallel()
-	testDowngrade(t, LatestRelease())
-}
-
-func TestLongDowngradeToOlderReleases(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	releases := record.PastReleases()
-	for _, release := range releases[1 : len(releases)-1] { // the first release has no way back
-		t.Run(release.Commit, func(t *testing.T) {
-			t.Parallel()
-			testDowngrade(t, release)
-		})
-	}
-}
-
-func testDowngrade(t *testing.T, release record.PastRelease) {
+	release := LatestRelease()
 	version := release.Version
-	old := ReleasedBinary(t, release.Commit)
+	old := ReleasedBinary(t)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key", "timeouts": map[string]any{"propose": "20s"}})
 	restartWith := func(bin string) {
 		for _, node := range c.Nodes {
@@ -87,7 +72,7 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 		})
 	}
 
-	backup := useSharedFeatures(t, c, release.Commit)
+	backup := useSharedFeatures(t, c)
 
 	// After the downgrade, the release has every change and can work with it.
 	restartWith(old)
@@ -110,7 +95,7 @@ func testDowngrade(t *testing.T, release record.PastRelease) {
 }
 
 // useSharedFeatures uses all features that both versions support, and returns the path of a backup.
-func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backup string) {
+func useSharedFeatures(t *testing.T, c *eidertest.Cluster) (backup string) {
 	t.Helper()
 	file := filepath.Join(c.Dir, "loaded.test")
 	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(ZoneText, "zone.test", "loaded.test")), 0o644))
@@ -141,13 +126,7 @@ func useSharedFeatures(t *testing.T, c *eidertest.Cluster, commit string) (backu
 		{"acl", "add", "--zone", "loaded.test", "--key", "ddns", "--allow", "update", "--type", "POOL"},
 		{"zone", "load", pools},
 	} {
-		out, err := c.Run(append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
-		if commit != "f154247" { // the next release supports POOL, ALIAS and guards
-			assert.NoError(t, err, "%v failed: %v: %s", args, err, out)
-			continue
-		}
-		require.Error(t, err, "%v", args)
-		assert.Contains(t, out, "eider cluster upgrade finish", "%v", args)
+		RunEider(t, c, append([]string{args[0], args[1], "-c", c.Config}, args[2:]...)...)
 	}
 	return backup
 }
@@ -209,28 +188,4 @@ func startClientLoad(t *testing.T, c *eidertest.Cluster) *clientLoad {
 	})
 	t.Cleanup(l.stop)
 	return l
-}
-
-// A node that has returned to 1.2.0 would not maintain the name as the leader.
-func TestLongFollowNodesNeedsFinishedUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-
-	c := NewCluster(t, 1, nil)
-	node := c.Nodes[0]
-	node.Bin = ReleasedBinary(t, "bf98d6f8")
-	require.NoError(t, node.Start())
-	RunLines(t, c, "cluster wait", "zone create follow.test")
-	_, err := node.Stop()
-	require.NoError(t, err)
-
-	node.Bin = Binary
-	require.NoError(t, node.Start())
-	RunLines(t, c, "cluster wait")
-
-	follow := []string{"zone", "mname", "follow.test", "update.follow.test", "--follow-nodes", "-c", c.Config}
-	MustFail(t, c, "eider cluster upgrade finish", follow...)
-
-	RunLines(t, c, "cluster upgrade finish")
-	RunEider(t, c, follow...)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/record"
 )
 
 func waitHealth(t *testing.T, c *eidertest.Cluster, node *eidertest.Node, want string) {
@@ -83,7 +82,7 @@ func TestIncompleteNodeServesNothing(t *testing.T) {
 func TestLongEmptiedAndReplacedNodeUnderOlderLeader(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	c := StartUpgradingCluster(t, record.Release(record.Level9))
+	c := StartUpgradingCluster(t)
 	node := c.Nodes[0]
 	other := c.Nodes[1]
 	oldAddress := raftLocOf(t, node)

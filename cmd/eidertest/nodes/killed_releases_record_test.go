@@ -2,7 +2,6 @@ package nodes_test
 
 import (
 	"encoding/json"
-	"flag"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,11 +15,7 @@ import (
 )
 
 // Each testdata/killed-COMMIT.tar.gz has what three nodes of a release have left after random changes
-// and kill -9, with a backup and the digest of their last state. To add the missing ones:
-//
-//	go test -run TestLongRecordKilledReleases ./cmd/eidertest/nodes -record-killed
-var recordKilled = flag.Bool("record-killed", false, "write testdata/killed-COMMIT.tar.gz for each release that lacks it")
-
+// and kill -9, with a backup and the digest of their last state.
 const (
 	killedDigest = "digest.json"
 
@@ -35,19 +30,14 @@ func killedArchive(commit string) string {
 
 func TestLongRecordKilledReleases(t *testing.T) {
 	for _, release := range record.PastReleases() {
-		if _, err := os.Stat(killedArchive(release.Commit)); err == nil {
-			continue
-		}
-
 		t.Run(release.Commit, func(t *testing.T) {
-			require.True(t, *recordKilled, "%s is missing; add -record-killed", killedArchive(release.Commit))
-			recordKilledCluster(t, release)
+			RecordArchive(t, killedArchive(release.Commit), func() *eidertest.Cluster { return writeKilledCluster(t, release) })
 		})
 	}
 }
 
-func recordKilledCluster(t *testing.T, release record.PastRelease) {
-	old := ReleasedBinary(t, release.Commit)
+func writeKilledCluster(t *testing.T, release record.PastRelease) *eidertest.Cluster {
+	old := BinaryForRecording(t, release.Commit)
 	level := int(release.Level)
 	m := startMixedCluster(t, level, old, func(int) string { return old })
 	m.changeGenerator = newChangeGenerator(uint64(level), level)
@@ -78,9 +68,8 @@ func recordKilledCluster(t *testing.T, release record.PastRelease) {
 	for _, node := range c.Nodes {
 		node.Kill()
 	}
-	require.NoError(t, os.Remove(c.Config))
 	require.NoError(t, os.RemoveAll(filepath.Join(c.Dir, "random.zone")))
-	require.NoError(t, packTarGz(c.Dir, killedArchive(release.Commit)))
+	return c
 }
 
 // writeBackupAndDigest records both for the same state.

@@ -30,7 +30,7 @@ func TestKilledReleasesOpenWhole(t *testing.T) {
 	for _, release := range record.PastReleases() {
 		t.Run(release.Commit, func(t *testing.T) {
 			t.Parallel()
-			c := newUnpackedCluster(t, 3, killedArchive(release.Commit))
+			c := NewUnpackedCluster(t, 3, killedArchive(release.Commit))
 
 			var released Digest
 			encoded, err := os.ReadFile(filepath.Join(c.Dir, killedDigest))

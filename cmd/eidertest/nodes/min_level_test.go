@@ -17,13 +17,13 @@ import (
 func newKilledCluster(t *testing.T, level uint16) *eidertest.Cluster {
 	t.Helper()
 	SkipIfSigned(t, "it uses the zones of a release")
-	return newUnpackedCluster(t, 3, killedArchive(record.Release(level)))
+	return NewUnpackedCluster(t, 3, killedArchive(record.Release(level)))
 }
 
 // Release 1.6.0 runs on the data of earlier releases, and waits for the end of its own upgrade.
 func TestUpgradedFollowerEndsTheUnfinishedUpgradeOfItsLeader(t *testing.T) {
 	t.Parallel()
-	old := ReleasedBinary(t, LatestRelease().Commit)
+	old := ReleasedBinary(t)
 	for _, level := range []uint16{record.Level9, record.Level13} {
 		t.Run(record.Release(level), func(t *testing.T) {
 			c := newKilledCluster(t, level)

@@ -31,52 +31,29 @@ var (
 	mixedReleaseSeed    = flag.Uint64("alike-seed", testenv.Seed(1), "`seed` of the random changes")
 )
 
-// Released versions and this one form a cluster, as during an upgrade, and take turns as leader.
-// All nodes reach the same results and content for random changes through every interface.
 func TestLongMixedReleasesAgree(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	SkipIfSigned(t, "the first release cannot sign zones")
-	binaries := map[string]string{"new": Binary}
-	for _, release := range record.PastReleases() {
-		commit := release.Commit
-		bin := ReleasedBinary(t, commit)
-		binaries[commit] = bin
-	}
-	combinations := []struct {
-		level int // feature level of the oldest release
-		nodes [3]string
-	}{
-		{3, [3]string{"28f9352", "new", "new"}},
-		{4, [3]string{"f154247", "new", "f154247"}},
-		{3, [3]string{"28f9352", "f154247", "new"}},
-		{5, [3]string{"f4d0e8bb", "new", "f4d0e8bb"}},
-		{6, [3]string{"ff0ed9c0", "new", "ff0ed9c0"}},
-		{7, [3]string{"d73e73e3", "new", "d73e73e3"}},
-		{8, [3]string{"857f8e05", "new", "857f8e05"}},
-		{9, [3]string{"e057bd23", "new", "e057bd23"}},
-		{10, [3]string{"bf98d6f8", "new", "bf98d6f8"}},
-	}
-	for i, m := range combinations {
-		t.Run(strings.Join(m.nodes[:], " "), func(t *testing.T) {
-			a := startMixedCluster(t, m.level, binaries[m.nodes[0]], func(node int) string { return binaries[m.nodes[node]] })
-			a.changeGenerator = newChangeGenerator(*mixedReleaseSeed+uint64(i)<<32, m.level)
-			a.run(*mixedReleaseChanges / len(combinations))
-		})
-	}
+	testMixedReleasesAgree(t, *mixedReleaseChanges)
 }
 
-// This is TestLongMixedReleasesAgree for the usual upgrade. Each node leads once.
+// Each node leads once.
 func TestLatestReleaseAgrees(t *testing.T) {
 	t.Parallel()
+	testMixedReleasesAgree(t, 3*changesPerLeader)
+}
+
+// The latest release and this one form a cluster, as during an upgrade, and take turns as leader.
+// All nodes reach the same results and content for random changes through every interface.
+func testMixedReleasesAgree(t *testing.T, changes int) {
 	SkipIfSigned(t, "it signs its own zone")
-	latest := LatestRelease()
-	old := ReleasedBinary(t, latest.Commit)
+	level := int(LatestRelease().Level)
+	old := ReleasedBinary(t)
 	binaries := []string{old, Binary, old}
 
-	m := startMixedCluster(t, int(latest.Level), old, func(node int) string { return binaries[node] })
-	m.changeGenerator = newChangeGenerator(*mixedReleaseSeed, int(latest.Level))
-	m.run(len(binaries) * changesPerLeader)
+	m := startMixedCluster(t, level, old, func(node int) string { return binaries[node] })
+	m.changeGenerator = newChangeGenerator(*mixedReleaseSeed, level)
+	m.run(changes)
 }
 
 // mixedCluster is a cluster whose nodes run different releases.

@@ -13,11 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/record"
 )
-
-// levelBeforeVacancies is that of the last release whose new clusters wait for every listed node.
-const levelBeforeVacancies = record.VacancyLevel - 1
 
 func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
 	t.Helper()
@@ -47,23 +43,15 @@ func TestMajorityOfANewClusterHasAllFeatures(t *testing.T) {
 	RequireSameStores(t, c)
 }
 
-func TestLongOlderFounderMakesTheLevelWaitForEveryNode(t *testing.T) {
-	eidertest.Long(t)
+func TestNewClusterStartsAtTheCommonLevelOfItsFounders(t *testing.T) {
 	t.Parallel()
 	c := NewCluster(t, 3, nil)
-	c.Nodes[1].Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
+	c.Nodes[1].Bin = ReleasedBinary(t)
 	require.NoError(t, c.Nodes[0].Start())
 	require.NoError(t, c.Nodes[1].Start())
 
-	transferLeadership(t, c, c.Nodes[0]) // either founder can win the first election
+	waitFeatureLevel(t, c.Nodes[0], LatestRelease().Level)
 	RunEider(t, c, "zone", "create", SocketOption(c.Nodes[0]), "zone.test")
-	WaitOutput(t, "the cluster has no feature level until node 2", func() string {
-		out, _ := c.Run("cluster", "health", SocketOption(c.Nodes[0])) // it fails because of the problems
-		return out
-	})
-
-	require.NoError(t, c.Nodes[2].Start())
-	waitFeatureLevel(t, c.Nodes[0], levelBeforeVacancies)
 }
 
 func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
@@ -81,7 +69,7 @@ func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
 			t.Parallel()
 			c := NewCluster(t, 3, nil)
 			older := c.Nodes[2]
-			older.Bin = ReleasedBinary(t, record.Release(levelBeforeVacancies))
+			older.Bin = ReleasedBinary(t)
 			if tt.isBound {
 				introduceFounder(t, older, c.Nodes[:2])
 			}

@@ -254,7 +254,7 @@ func TestLongOlderReleaseCausesNoNetworkProblem(t *testing.T) {
 	const releaseEnv = "EIDER_TEST_OLDER_BINARY"
 	old := os.Getenv(releaseEnv)
 	if old == "" {
-		old = ReleasedBinary(t, "857f8e05")
+		old = ReleasedBinary(t)
 	}
 	hosts := privateHosts(t, 3, releaseEnv+"="+old)
 	if hosts == nil {

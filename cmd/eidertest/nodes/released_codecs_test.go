@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -26,72 +27,67 @@ var versionKeywords = []string{
 	" [owner: git]", " [on trial: 0123abcd]", " undo 0123abcd of ann",
 }
 
-// The decoders of the releases are the reference for random changes in every version. Each version
-// decodes as in the release that defines it, and whatever this release proposes at a feature level
-// is decoded by every release that supports the level.
+// The results that testdata/decoder.go.txt prints.
+const (
+	isInvalid  = '0'
+	isDecoded  = '1'
+	isDisputed = '2'
+)
+
+// The decoder of the latest release is the reference for random changes in every released version. That release has
+// passed the same comparison with its predecessors. It also decodes whatever this release proposes at its level.
 func TestLongReleasedCodecs(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	encodings, proposedFrom := randomEncodings(t)
+	release := LatestRelease()
+	encodings, isProposed := randomEncodings(t, release.Level)
 
-	decodes := map[uint16][]byte{} // by feature level
-	for _, release := range record.PastReleases() {
-		decodes[release.Level] = decodeWithRelease(t, release.Commit, encodings)
-	}
+	want := decodeWithRelease(t, release.Commit, encodings)
 
-	disputed := 0
 	for i, encoded := range encodings {
-		version := record.Level(encoded)
-		_, err := record.DecodeChange(encoded)
-		require.Equal(t, decodes[max(version, 5)][i] == '1', err == nil, "%q: this release returns %v", encoded, err)
-		if err == nil && version <= 6 {
-			require.Equal(t, decodes[6][i] == '0', record.IsDisputed(encoded), "IsDisputed(%q)", encoded)
-		}
-		if err == nil && record.IsDisputed(encoded) {
-			disputed++
-		}
-
-		for _, release := range record.PastReleases() {
-			from, ok := proposedFrom[i]
-			if ok && from <= release.Level {
-				isRefused := decodes[release.Level][i] == '0'
-				require.False(t, isRefused, "%q is proposed at level %d, but %s refuses it", encoded, release.Level, release.Commit)
-			}
+		require.Equal(t, string(want[i]), string(decodeResult(encoded)), "%q", encoded)
+		if isProposed[i] {
+			require.NotEqualValues(t, isInvalid, want[i], "%q is proposed, but %s refuses it", encoded, release.Version)
 		}
 	}
-
-	assert.NotZero(t, disputed, "the releases agreed on all changes, so the test misses the interesting ones")
+	assert.Contains(t, want, byte(isDisputed), "the test misses the changes on which releases disagree")
 }
 
-// randomEncodings encodes random changes in every version. proposedFrom has the lowest level at which
-// an encoding is proposed, by index.
-func randomEncodings(t *testing.T) (encodings [][]byte, proposedFrom map[int]uint16) {
+func decodeResult(encoded []byte) byte {
+	if _, err := record.DecodeChange(encoded); err != nil {
+		return isInvalid
+	}
+	if record.IsDisputed(encoded) {
+		return isDisputed
+	}
+	return isDecoded
+}
+
+// randomEncodings encodes random changes in every version up to a level. isProposed has the indexes of those that a
+// node would propose.
+func randomEncodings(t *testing.T, lastLevel uint16) (encodings [][]byte, isProposed map[int]bool) {
 	t.Helper()
 	g := newChangeGenerator(1, 6)
-	proposedFrom = map[int]uint16{}
+	isProposed = map[int]bool{}
 
 	for range 20_000 {
 		c := g.changeOfAnyKind()
-		_, required := c.AtLevel(6)
-		proposed, err := c.AppendBinary(nil)
+		encoded, err := c.AppendBinary(nil)
 		require.NoError(t, err)
-		if required <= 6 {
-			proposedFrom[len(encodings)+int(proposed[0])-1] = required
-		}
 		for version := byte(1); version <= 6; version++ {
-			encodings = append(encodings, withVersion(proposed, version))
+			encodings = append(encodings, withVersion(encoded, version))
 		}
 
-		for level := uint16(record.FirstStatedLevel); record.Release(level) != ""; level++ {
+		for level := uint16(record.FirstStatedLevel); level <= lastLevel; level++ {
 			if stated, required := c.AtLevel(level); required == level {
-				proposed, err = stated.AppendBinary(nil)
+				encoded, err = stated.AppendBinary(nil)
 				require.NoError(t, err)
-				proposedFrom[len(encodings)] = required
-				encodings = append(encodings, proposed)
+				isProposed[len(encodings)] = true
+				encodings = append(encodings, encoded)
 			}
 		}
 	}
-	return encodings, proposedFrom
+	return encodings, isProposed
 }
 
 // withVersion returns an encoded change with another version. Version 1 loses the author.
@@ -109,7 +105,7 @@ func withVersion(encoded []byte, version byte) []byte {
 	return slices.Concat([]byte{version}, encoded[1:header], author, rest)
 }
 
-// decodeWithRelease returns '1' for each change that a release decodes, and '0' for the others.
+// decodeWithRelease returns the decodeResult of a release for each change.
 func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	t.Helper()
 	dir := t.TempDir()
@@ -117,7 +113,7 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	if out, err := exec.Command("git", "-C", "../../..", "archive", "-o", archive, commit, "store").CombinedOutput(); err != nil {
 		t.Skipf("source of the release unavailable: %v: %s", err, out)
 	}
-	unpackTarGz(t, archive, dir)
+	UnpackTarGz(t, archive, dir)
 	program, err := os.ReadFile(filepath.Join("testdata", "decoder.go.txt"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))

@@ -1,14 +1,10 @@
 package nodes_test
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -132,58 +128,7 @@ func writeReleasedDataDir(t *testing.T) {
 	_, err = node.Stop()
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(c.Config))
-	require.NoError(t, packTarGz(c.Dir, releasedArchive(*releasedCommit)))
-}
-
-func packTarGz(dir, to string) error {
-	var packed bytes.Buffer
-	zip, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression)
-	out := tar.NewWriter(zip)
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		name, _ := filepath.Rel(dir, path)
-		if err := out.WriteHeader(&tar.Header{Name: filepath.ToSlash(name), Mode: 0o600, Size: int64(len(b))}); err != nil {
-			return err
-		}
-		_, err = out.Write(b)
-		return err
-	})
-	if err := errors.Join(err, out.Close(), zip.Close(), os.MkdirAll(filepath.Dir(to), 0o755)); err != nil {
-		return err
-	}
-	return os.WriteFile(to, packed.Bytes(), 0o644)
-}
-
-func unpackTarGz(t *testing.T, from, dir string) {
-	t.Helper()
-	f, err := os.Open(from)
-	require.NoError(t, err)
-	defer f.Close()
-	zip, err := gzip.NewReader(f)
-	require.NoError(t, err)
-	in := tar.NewReader(zip)
-	for {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return
-		}
-		require.NoError(t, err)
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
-		require.True(t, filepath.IsLocal(h.Name), "%s contains the non-local path %s", from, h.Name)
-		path := filepath.Join(dir, h.Name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		b, err := io.ReadAll(in)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(path, b, 0o600))
-	}
+	require.NoError(t, PackTarGz(c.Dir, releasedArchive(*releasedCommit)))
 }
 
 // rewordedDefaults maps the released descriptions of unset zone settings to the current ones.
@@ -298,7 +243,7 @@ func TestReleasedDataDir(t *testing.T) {
 // store without a node, which would discard the zone 30 days after the archive was written.
 func checkReleasedDeletedZone(t *testing.T, commit string) {
 	c := NewCluster(t, 1, nil)
-	unpackTarGz(t, releasedArchive(commit), c.Dir)
+	UnpackTarGz(t, releasedArchive(commit), c.Dir)
 	s := storetest.Reopen(t, filepath.Join(c.Nodes[0].DataDir, "store.db"))
 	defer func() { require.NoError(t, s.Close()) }()
 
@@ -321,18 +266,7 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 // newReleasedCluster returns a stopped node with the data directory of a release.
 func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 	t.Helper()
-	return newUnpackedCluster(t, 1, releasedArchive(commit))
-}
-
-// newUnpackedCluster returns stopped nodes with the files of an archive. Their resolver is an unused
-// port, so that ALIAS records cause no traffic outside the host.
-func newUnpackedCluster(t *testing.T, nodes int, archive string) *eidertest.Cluster {
-	t.Helper()
-	ports, err := eidertest.FreePorts(1)
-	require.NoError(t, err)
-	c := NewCluster(t, nodes, map[string]any{"secret_file": "secret.key", "resolvers": []string{fmt.Sprintf("127.0.0.1:%d", ports[0])}})
-	unpackTarGz(t, archive, c.Dir)
-	return c
+	return NewUnpackedCluster(t, 1, releasedArchive(commit))
 }
 
 var markHeadings = regexp.MustCompile(`(?m)^; .*marks of.*\n`)

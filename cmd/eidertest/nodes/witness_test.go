@@ -59,22 +59,9 @@ func TestWitnessClusterSurvivesEachLoss(t *testing.T) {
 // If only the witness has the last changes, it leads until the full node has them.
 func TestWitnessHasOnlyCopyOfLastChange(t *testing.T) {
 	t.Parallel()
-	testWitnessHasOnlyCopy(t, Binary)
-}
-
-// This also works if the full nodes run a release that does not know witnesses.
-func TestLongWitnessHasOnlyCopyForOlderNodes(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	testWitnessHasOnlyCopy(t, ReleasedBinary(t, "f4d0e8bb"))
-}
-
-func testWitnessHasOnlyCopy(t *testing.T, binaryOfFullNodes string) {
-	c := NewCluster(t, 3, nil) // that release rejects the key "witness", so use the flag
+	c := NewCluster(t, 3, nil) // the witness gets the flag in place of the key "witness"
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	witness := c.Nodes[0]
-	c.Nodes[1].Bin = binaryOfFullNodes
-	c.Nodes[2].Bin = binaryOfFullNodes
 
 	StartWitnessCluster(t, c, "--witness")
 	leader, behind := WaitFullLeader(t, c)

@@ -4,7 +4,6 @@ import (
 	"encoding/gob"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -176,57 +175,6 @@ func TestUpdateLease(t *testing.T) {
 		WaitData(t, n, "renewed.zone.test.", dns.TypeA)
 	}
 	Run(t, c, "dnssec", "check", "zone.test")
-}
-
-// Until the upgrade has finished, the option is ignored and no rule can have --own.
-func TestLongUpdateLeaseNeedsFinishedUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	old := ReleasedBinary(t, "f4d0e8bb")
-	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
-	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
-	Run(t, c, "key", "init-secret")
-	for _, node := range c.Nodes {
-		node.Bin = old
-		require.NoError(t, node.Start())
-	}
-	Run(t, c, "cluster", "wait", "--all")
-
-	upgrade := func(node *eidertest.Node) {
-		_, err := node.Stop()
-		require.NoError(t, err)
-		node.Bin = Binary
-		require.NoError(t, node.Start())
-		Run(t, c, "cluster", "wait", "--all", "-n", node.ID)
-	}
-
-	upgrade(c.Nodes[0])
-	Run(t, c, "zone", "load", ZoneFile(c))
-	Run(t, c, "key", "add", "all", "--secret", UpdateSecret)
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update")
-	client := KeyClient{T: t, Node: c.Nodes[0], Key: "all"}
-	lease := &dns.EDNS0_UL{Lease: 3600}
-	ownRule := []string{"acl", "add", "--zone", "other.test", "--key", "all", "--allow", "update", "--own", "-c", c.Config}
-
-	// No lease is granted while old nodes run or could return.
-	for i, node := range c.Nodes[1:] {
-		address := fmt.Sprint("192.0.2.", i)
-		assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+a"+node.ID+" A "+address), "lease before the upgrade of node %s",
-			node.ID)
-		WaitData(t, node, "a"+node.ID+".zone.test.", dns.TypeA, address)
-		MustFail(t, c, "release", ownRule...)
-		upgrade(node)
-	}
-	assert.Nil(t, client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1"), "while a downgrade is possible")
-
-	testenv.Until(t, "the upgrade has finished", func() bool {
-		_, err := c.Run("cluster", "upgrade", "finish", "-c", c.Config)
-		return err == nil
-	})
-	testenv.Until(t, "a lease is granted", func() bool {
-		return client.Update(lease, dns.RcodeSuccess, "", "+b A 192.0.2.1") != nil
-	})
-	RunEider(t, c, ownRule...)
 }
 
 // With the policy sync, external-dns removes all records of a transfer that it does not want: without

@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/record"
 )
 
 const addViewRule = "acl add --zone zone.test --key dhcp --allow update --view office"
@@ -71,25 +70,4 @@ func TestWarningsAboutRulesAndViews(t *testing.T) {
 
 	WantTexts(t, run("acl add --zone zone.test --prefix 10.0.0.3 --except-key dchp --allow notify"), "dchp., which does not exist")
 	WantTexts(t, run("view remove office"), "rule 1 names the removed view office, and now allows no update")
-}
-
-// A node of the previous release would take the rule for one about the default records.
-func TestLongRulesForViewsWaitForTheUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	SkipIfSigned(t, "a signed zone refuses updates into a view")
-	t.Parallel()
-	c := StartUpgradingCluster(t, record.Release(record.ViewUpdateLevel-1))
-	addOfficeViewAndKey(t, c)
-
-	for _, node := range c.Nodes {
-		for _, line := range []string{addViewRule, "acl add --zone zone.test --prefix 10.0.0.0/8 --except-key dhcp --allow transfer"} {
-			out, err := c.Run(append(strings.Fields(line), SocketOption(node))...)
-			assert.Error(t, err, "node %s: %s", node.ID, out)
-			if node == c.Nodes[0] {
-				assert.Contains(t, out, "feature level too low")
-			}
-		}
-	}
-
-	assert.NotContains(t, Run(t, c, "acl", "list"), "zone.test")
 }

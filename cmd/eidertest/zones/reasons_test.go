@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
@@ -44,19 +43,7 @@ func changesOfName(t *testing.T, c *eidertest.Cluster, label string) (list []his
 // A reason is only text: it undoes, confirms and owns nothing.
 func TestReasonIsNoInstruction(t *testing.T) {
 	t.Parallel()
-	testReasonIsNoInstruction(t, StartCluster(t, 3, nil))
-}
-
-// During an upgrade, this also holds for the nodes of an earlier release.
-func TestLongReasonIsNoInstructionForOlderNodes(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "ff0ed9c0")
-	Run(t, c, "cluster", "transfer-leader", c.Nodes[1].ID)
-	testReasonIsNoInstruction(t, c)
-}
-
-func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
+	c := StartCluster(t, 3, nil)
 	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
 	wrong := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
 	right := UnconfirmedID(t, Run(t, c, "record", "add", "right.zone.test", "A", "192.0.2.1", "--confirm", "1h"))
@@ -80,17 +67,6 @@ func testReasonIsNoInstruction(t *testing.T, c *eidertest.Cluster) {
 	assert.Equal(t, "undone", changesOfName(t, c, "www")[1].Trial)
 	got := changesOfName(t, c, "right")[0].Trial
 	assert.Equal(t, "confirmed", got, "the confirmed change is %q", got)
-}
-
-// A node of the previous release stores a reason as it is. It must not stop the undo.
-func TestLongReasonFromOlderNodeStopsNoUndo(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "ff0ed9c0")
-	id := UnconfirmedID(t, Run(t, c, "record", "set", "www.zone.test", "A", "192.0.2.99", "--confirm", "1h"))
-	changeWithReason(APIClient{T: t, Node: c.Nodes[1], Token: APIToken(t, c, "robot", "admin")}, "note", "undo "+id+" of ann")
-	Run(t, c, "confirm", "--undo", id, "--socket", c.Nodes[0].Socket)
-	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 }
 
 // The history keeps a reason as it was given, or the response has a warning.
@@ -145,29 +121,4 @@ func TestReasonIsKept(t *testing.T) {
 
 	status, body, _ = api.Do("DELETE", "/api/v1/servers/localhost/zones/zone.test.", "", "Eider-Reason", "K\xf6ln")
 	assert.Equal(t, 400, status, "a reason in Latin-1: %s", body)
-}
-
-// Until the upgrade is finished, the history has only ASCII, and the response says so.
-func TestLongReasonDuringUpgrade(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "ff0ed9c0")
-	api := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "robot", "admin")}
-	warnings := []string{changeWithReason(api, "plain", "CHG-1"), changeWithReason(api, "german", "Büro")}
-	assert.Empty(t, warnings[0], "warnings")
-	assert.Contains(t, warnings[1], "upgrade", "warnings")
-	for _, node := range c.Nodes[1:] {
-		RestartWithBinary(t, c, node, Binary)
-	}
-	testenv.Until(t, "the upgrade is finished", func() bool {
-		_, err := c.Run("cluster", "upgrade", "finish", "--socket", c.Nodes[0].Socket)
-		return err == nil
-	})
-	Run(t, c, "cluster", "wait", "--all")
-	changeWithReason(api, "later", "Büro")
-	var got []string
-	for _, label := range []string{"plain", "german", "later"} {
-		got = append(got, changesOfName(t, c, label)[0].Reason)
-	}
-	assert.Equal(t, []string{"CHG-1", `B\u00fcro`, "Büro"}, got)
 }

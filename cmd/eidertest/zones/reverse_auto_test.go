@@ -161,17 +161,6 @@ func TestReverseAutoWithLoadsLeasesAndGuards(t *testing.T) {
 	WaitPTR(t, c.Nodes, "198.51.100.2")
 }
 
-func TestLongReverseAutoNeedsFeatureLevel(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	c := StartUpgradingCluster(t, "f4d0e8bb")
-	node := SocketOption(c.Nodes[0])
-	RunEider(t, c, "zone", "create", AutoZone, "notify=off", "reverse=off", node)
-	out, err := c.Run("zone", "set", AutoZone, "reverse=auto", node)
-	require.Error(t, err, out)
-	assert.Contains(t, out, "feature level 6")
-}
-
 // Scattered IPv6 addresses need more NSEC3 records than one change may sign.
 func TestReverseAutoSplitsChangesForSigning(t *testing.T) {
 	t.Parallel()

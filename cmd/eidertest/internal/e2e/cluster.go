@@ -225,33 +225,27 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	return c, addrs
 }
 
-// LatestRelease returns the only release that the first tier of CI builds.
+// LatestRelease returns the only release that CI builds.
 func LatestRelease() record.PastRelease {
 	releases := record.PastReleases()
 	return releases[len(releases)-1]
 }
 
-// ReleasedBinary returns the path of the binary of a release. It skips the test if that cannot be
-// built, as without the Git history. Each build takes a minute, so only tests outside the first tier
-// of CI get a release before the latest.
-func ReleasedBinary(t *testing.T, commit string) string {
+// ReleasedBinary returns the path of the binary of LatestRelease. It skips the test if that cannot be
+// built, as without the Git history. Tests of earlier releases use recorded files (archive.go).
+func ReleasedBinary(t *testing.T) string {
 	t.Helper()
-	isOutsideFirstTier := strings.HasPrefix(t.Name(), "TestLong") || strings.HasPrefix(t.Name(), "TestMeasure")
-	if commit != LatestRelease().Commit && !isOutsideFirstTier {
-		t.Fatalf("%s is not the latest release; name this test TestLong..., and call eidertest.Long", commit)
-	}
-
-	path, err := eidertest.Released(commit)
+	path, err := eidertest.Released(LatestRelease().Commit)
 	if err != nil {
 		t.Skipf("release binary unavailable: %v", err)
 	}
 	return path
 }
 
-// StartUpgradingCluster starts three nodes of a release with zone.test, and upgrades the first one.
-func StartUpgradingCluster(t *testing.T, commit string) *eidertest.Cluster {
+// StartUpgradingCluster starts three nodes of LatestRelease with zone.test, and upgrades the first one.
+func StartUpgradingCluster(t *testing.T) *eidertest.Cluster {
 	t.Helper()
-	old := ReleasedBinary(t, commit)
+	old := ReleasedBinary(t)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
