@@ -19,6 +19,9 @@ var knowsOldLevels = patterns{
 	"cluster/clusterconfig/stored.go",
 	// Members are changed at any level, so that a dead one can be removed.
 	"cluster/batch/pending_entries.go",
+	"cluster/internal/consensus/binding.go", "cluster/internal/consensus/member_table.go",
+	// The leader raises the level from any earlier one, and trims entries of old levels from the log.
+	"cluster/internal/consensus/feature_level.go",
 }
 
 // oldLevelNames returns the constants of package record for the feature levels 1 to 13.
