@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"fmt"
-	"maps"
 )
 
 const (
@@ -13,23 +12,6 @@ const (
 
 	nextCheckPath = "check whether large packets pass between the hosts (MTU, tunnels), then their disks and load"
 )
-
-// addStalledFollowers adds the nodes whose log does not grow by the leader's polls. Only those of older
-// releases need this: they do not measure their own progress.
-func (l *problemList) addStalledFollowers(nodes []NodeStatus) {
-	stalled := map[string]int{}
-	for i := range nodes {
-		maps.Copy(stalled, nodes[i].StalledSeconds)
-	}
-	for i := range nodes {
-		n := &nodes[i]
-		isReported := n.Delays.BehindSeconds > 0 || n.Lag > maxLag || n.Error != ""
-		if seconds := stalled[n.ID]; seconds >= maxBehindSeconds && n.Lag > 0 && !isReported {
-			l.addAtNode(codeNodeBehind, n, fmt.Sprintf("it lacks committed changes, and its log has not grown for %d s", seconds),
-				"unless it is receiving a snapshot, "+nextCheckPath)
-		}
-	}
-}
 
 // addDelays adds the failures of replication that cause no error.
 func (l *problemList) addDelays(n *NodeStatus) {

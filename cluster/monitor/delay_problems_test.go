@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster"
 )
@@ -28,39 +27,5 @@ func TestLastingDelaysNameTheNode(t *testing.T) {
 			got += p.Code + " at " + p.Node
 		}
 		assert.Equal(t, want, got, "%+v", delays)
-	}
-}
-
-func TestLeaderReportsAStalledFollowerThatCannotReportItself(t *testing.T) {
-	t.Parallel()
-	tests := []struct {
-		rule     string
-		seconds  int
-		follower NodeStatus
-		want     int
-	}{
-		{rule: "an older release", seconds: 30, follower: NodeStatus{ID: "b", Lag: 4}, want: 1},
-		{rule: "a short stall", seconds: 29, follower: NodeStatus{ID: "b", Lag: 4}, want: 0},
-		{rule: "the entries are not committed", seconds: 30, follower: NodeStatus{ID: "b"}, want: 0},
-		{
-			rule:     "it measures its own progress",
-			seconds:  30,
-			follower: NodeStatus{ID: "b", Lag: 4, Delays: cluster.Delays{BehindSeconds: 30}},
-			want:     0,
-		},
-	}
-
-	for _, tt := range tests {
-		t.Run(tt.rule, func(t *testing.T) {
-			var l problemList
-			leader := StatusOf(cluster.Status{ID: "a", StalledSeconds: map[string]int{"b": tt.seconds}})
-
-			l.addStalledFollowers([]NodeStatus{leader, tt.follower})
-
-			require.Len(t, l, tt.want)
-			if len(l) > 0 {
-				assert.Equal(t, "b", l[0].Node)
-			}
-		})
 	}
 }

@@ -70,7 +70,6 @@ func listProblems(st ClusterStatus, now time.Time, listsOf func(*NodeStatus) *No
 	l.addQuorum(st)
 	l.addDisconnectedVoters(st.Nodes)
 	l.addSilentPorts(st.Nodes)
-	l.addStalledFollowers(st.Nodes)
 
 	l.addSecretMismatches(st)
 	l.addRekey(st)

@@ -42,8 +42,7 @@ func IsSecretSuperseded(nodes []NodeStatus, id string) bool {
 	return slices.ContainsFunc(nodes, func(n NodeStatus) bool { return n.Rekey != nil && slices.Contains(n.Rekey.Superseded, id) })
 }
 
-// hasUnusableKeys reports whether the file of a node fails to decrypt a key. Releases up to 1.0.0
-// report only zones and keytabs.
+// hasUnusableKeys reports whether the file of a node fails to decrypt a key.
 func hasUnusableKeys(n *NodeStatus) bool {
 	return n.Conditions.Secret.Unusable > 0 || n.KeysClosed > 0 || n.Conditions.UndecryptableKeytabs > 0
 }

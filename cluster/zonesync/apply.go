@@ -46,11 +46,6 @@ func formatList(items []string) string {
 // syncBasis is the state that an update is verified against. The deletion of its zone is final.
 const syncBasis = record.BasisRecords | record.BasisZoneAbsent
 
-// maxSerialAttempts is the number of attempts in which a change of a TTL or the SOA requires the
-// verified serial, which works at every feature level. In a zone that changes constantly, it would
-// never succeed, so later attempts use record.PreRRsetAndTTL.
-const maxSerialAttempts = 4
-
 // Verify returns a StaleError if the plan no longer matches the cluster. pending reports whether
 // any of its changes remain to be made.
 func (s *Syncer) Verify(ctx context.Context, plan *Plan) (pending bool, err error) {
@@ -122,7 +117,7 @@ func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
 	record.RetryEach(slices.Clone(updates), func(earlier int, pending []*update) []*update {
 		if earlier > 0 {
-			pending = s.prepareRetry(ctx, pending, earlier)
+			pending = s.prepareRetry(ctx, pending)
 		}
 		propose(ctx, sender, pending)
 		return slices.DeleteFunc(pending, func(u *update) bool { return !u.canRetry() })
@@ -134,11 +129,10 @@ func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	return results
 }
 
-// prepareRetry verifies refused updates again after a number of attempts, and returns those that
+// prepareRetry verifies refused updates again, and returns those that
 // still match their plan.
-func (s *Syncer) prepareRetry(ctx context.Context, refused []*update, attempts int) []*update {
+func (s *Syncer) prepareRetry(ctx context.Context, refused []*update) []*update {
 	for _, u := range refused {
-		u.ignoreSerial = attempts >= maxSerialAttempts
 		u.tooManySignatures = u.tooManySignatures || u.result.TooLarge()
 	}
 	if s.refresh(ctx, refused) != nil {

@@ -16,7 +16,6 @@ type update struct {
 	changes []RRsetChange // those of the plan that remain to be made
 	options operator.ChangeOptions
 
-	ignoreSerial      bool // the zone changes too often for a precondition on its serial
 	tooManySignatures bool // for one change
 
 	result record.Result // Status is 0 until the change is applied or refused
@@ -94,7 +93,6 @@ func (u *update) adoptionsOfLoad() (ops []record.Op, following []RRsetChange) {
 func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool) {
 	change = record.Change{ID: operator.NewRequestID(), By: u.author()}
 	var additions []record.Op // they follow the removals, so that a CNAME can replace other data
-	needsSerial := false
 	for i := range changes {
 		c := &changes[i]
 		op := record.AddOp(u.plan.Apex, c.Name, c.Type, c.TTL, c.wanted().Data...).WithFlags(u.flags())
@@ -127,16 +125,15 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 			additions = append(additions, op)
 		}
 
-		// Below feature level 6, preconditions on RRsets ignore the TTL, and include the serial of an SOA.
+		// Other preconditions on RRsets ignore the TTL, and include the serial of an SOA.
 		setsTTL := c.OldTTL != c.TTL || c.Type == record.TypeSOA
-		needsSerial = needsSerial || setsTTL
 		current := u.zone.names[c.Name.Lower()]
 		set := current.find(c.Type)
 		pre := u.precondition(c, set.Data)
 		switch {
 		case c.Type.IsGenerated() && (current.has(record.TypePool) || current.has(record.TypeAlias)):
 			// The leader may change generated addresses at any time, so they get no precondition.
-		case setsTTL && u.ignoreSerial && len(set.Data) > 0:
+		case setsTTL && len(set.Data) > 0:
 			pre.Kind = record.PreRRsetAndTTL
 			pre.Serial = set.TTL
 			change.Pre = append(change.Pre, pre)
@@ -145,9 +142,6 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 		}
 	}
 
-	if needsSerial && !u.ignoreSerial {
-		change.Pre = append(change.Pre, u.serialPrecondition())
-	}
 	change.Ops = slices.Concat(change.Ops, additions, u.markers())
 	return change, !change.TooLarge(reservedBytes)
 }

@@ -12,8 +12,6 @@ const (
 	// together.
 	queueZones = 1024
 	queueBytes = 512 << 10
-	// queueZonesLegacy replaces queueZones if each zone needs its own change.
-	queueZonesLegacy = 64
 	// minImportZones is the minimum number of queued zones for using record.OpZoneImport.
 	minImportZones = 16
 	// importSize is the size in bytes up to which a change with many zones is filled: one log
@@ -64,8 +62,6 @@ type Loader struct {
 	Sender
 	Sent func(records int) // called with the number of records sent after each part of large zones; may be nil
 
-	legacy bool // the cluster is below feature level 4 and supports neither OpZoneImport nor OpLoadSets
-
 	queue     []*Zone // not proposed yet
 	queueSize int     // approximate size of queue
 	queued    map[record.Name]bool
@@ -85,11 +81,7 @@ func (l *Loader) Add(ctx context.Context, z *Zone) error {
 	l.queue = append(l.queue, z)
 	l.queueSize += z.size
 
-	limit := queueZones
-	if l.legacy {
-		limit = queueZonesLegacy
-	}
-	if len(l.queue) >= limit || l.queueSize >= queueBytes {
+	if len(l.queue) >= queueZones || l.queueSize >= queueBytes {
 		return l.Flush(ctx)
 	}
 	return nil
@@ -133,7 +125,7 @@ func (l *Loader) Flush(ctx context.Context) error {
 // that were created. The others are proposed separately later, which yields the usual reason for a
 // refusal.
 func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
-	if l.legacy || len(zones) < minImportZones {
+	if len(zones) < minImportZones {
 		return nil
 	}
 
@@ -176,11 +168,8 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		}
 	}
 
-	// A permanent error is taken to mean that the cluster lacks OpZoneImport. loadSeparately then
-	// proposes the remaining zones.
 	if err != nil && !isRetryable(err) {
-		l.legacy = true
-		err = nil
+		return nil // loadSeparately proposes the remaining zones, and reports the error for those that it concerns
 	}
 	return err
 }

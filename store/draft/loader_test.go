@@ -2,7 +2,6 @@ package draft_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,7 +28,6 @@ func hosts(n int) string {
 // faultyCluster is a proposer that simulates failures.
 type faultyCluster struct {
 	proposer
-	legacy   bool // below feature level 4
 	lost     bool // every other response is lost
 	refuses  bool // all records are refused
 	calls    int
@@ -37,12 +35,6 @@ type faultyCluster struct {
 }
 
 func (c *faultyCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	for _, change := range changes {
-		if c.legacy && slices.ContainsFunc(change.Ops, func(op record.Op) bool { return op.Kind == record.OpLoadSets }) {
-			return nil, errors.New("unsupported op")
-		}
-	}
-
 	c.proposed = append(c.proposed, changes...)
 	results, err := c.proposer.Propose(ctx, changes)
 	for i := range results {
@@ -70,13 +62,6 @@ func TestLoadIsAtomicDespiteFailures(t *testing.T) {
 	}{
 		{rule: "a small zone is one change", hosts: 100, cluster: faultyCluster{}, want: record.OK, maxChanges: 1},
 		{rule: "many RRsets share an op", hosts: 20_000, cluster: faultyCluster{}, want: record.OK, maxChanges: 40},
-		{
-			rule:       "a cluster of older nodes gets an op for each",
-			hosts:      20_000,
-			cluster:    faultyCluster{legacy: true},
-			want:       record.OK,
-			maxChanges: 60,
-		},
 		{
 			rule:       "a change whose response is lost is retried with its ID",
 			hosts:      20_000,

@@ -106,23 +106,14 @@ func (l *Loader) loadParts(ctx context.Context, zones []*Zone, records func(add 
 	return err
 }
 
-// begin opens all loads. An empty OpLoadSets detects a cluster that does not support that op.
+// begin opens all loads.
 func (l *multiLoad) begin(ctx context.Context) error {
 	begins := make([]record.Change, len(l.zones))
 	for i, z := range l.zones {
 		begins[i] = record.Change{ID: z.pack.load, Ops: []record.Op{z.beginOp(z.pack.load)}}
-		if !l.l.legacy {
-			begins[i].Ops = append(begins[i].Ops, record.LoadSetsOp(z.pack.load, z.Apex))
-		}
 	}
 
 	results, err := l.l.Propose(ctx, begins)
-	isRejected := len(results) == 0 && err != nil && !isRetryable(err)
-	if isRejected && !l.l.legacy {
-		l.l.legacy = true
-		return l.begin(ctx)
-	}
-
 	for i, res := range results {
 		z := l.zones[i]
 		if res.Status == record.OK {
@@ -164,11 +155,7 @@ func (l *multiLoad) push(ctx context.Context, z *zoneLoad) error {
 		return nil
 	}
 
-	apex := z.Apex
-	if l.l.legacy {
-		apex = ""
-	}
-	l.group = append(l.group, z.pack.flush(apex))
+	l.group = append(l.group, z.pack.flush(z.Apex))
 	l.owners = append(l.owners, z)
 	l.groupRecords += z.pack.records - z.flushed
 	z.flushed = z.pack.records

@@ -72,19 +72,11 @@ func (p *Pack) isFull(next record.Name) bool {
 	return p.size >= loadChunk && (p.size >= 2*loadChunk || p.ops[len(p.ops)-1].Owner != next)
 }
 
-// flush returns a change with the collected ops and empties p. If apex is not empty, it merges them
-// into OpLoadSets, which requires feature level 4.
+// flush returns a change with the collected ops, merged into OpLoadSets, and empties p.
 func (p *Pack) flush(apex record.Name) record.Change {
-	c := record.Change{ID: newID(), Ops: p.ops}
-	if apex != "" {
-		c.Ops = record.LoadSets(apex, p.ops)
-		clear(p.ops)
-		p.ops = p.ops[:0]
-		p.size = 0
-		return c
-	}
-
-	p.ops = make([]record.Op, 0, len(p.ops)+len(p.ops)/8) // the next change will be similar
+	c := record.Change{ID: newID(), Ops: record.LoadSets(apex, p.ops)}
+	clear(p.ops)
+	p.ops = p.ops[:0]
 	p.size = 0
 	return c
 }
