@@ -183,7 +183,7 @@ func (b *changesBody) readsState() bool {
 // readsState reports whether the ops of a step depend on the current state.
 func (b *opBody) readsState() bool {
 	setsAttributes := b.Do == "comment" || b.isDisabling() || b.Expires != "" || b.hasPredecessor()
-	return setsAttributes || b.Template != "" || b.removesWithTTL()
+	return setsAttributes || b.Do == "create-zone" || b.removesWithTTL()
 }
 
 // isDisabling reports whether a step affects disabled records, which are stored but not served.

@@ -20,11 +20,9 @@ func (b *opBody) createZoneOps(view operator.Reader) (ops []record.Op, err error
 	if err != nil {
 		return nil, endpoint.InvalidField("name", "%v", err)
 	}
-	t := zoneconfig.Template{}
-	if b.Template != "" {
-		if t, err = zoneconfig.TemplateNamed(zoneconfig.Templates(view), b.Template); err != nil {
-			return nil, endpoint.Invalidf("%s: %v", b.Name, err)
-		}
+	t, err := zoneconfig.TemplateForNewZone(zoneconfig.Templates(view), b.Template)
+	if err != nil {
+		return nil, endpoint.Invalidf("%s: %v", b.Name, err)
 	}
 	for _, apex := range apexes {
 		more, err := b.newZoneOps(apex, &t)

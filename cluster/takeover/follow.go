@@ -198,7 +198,7 @@ func sumRecords(content *draft.Content, generated draft.GeneratedRecords) (sum u
 	return sum
 }
 
-// follow makes zones secondary. It comes last, since signing can only adopt the keys of a primary zone.
+// follow makes zones secondary. It follows the loads, since signing can only adopt the keys of a primary zone.
 func (im *Importer) follow(ctx context.Context) error {
 	var changes []record.Change
 	for i := range im.tasks {

@@ -61,6 +61,7 @@ func (im *Importer) Run(ctx context.Context) (Result, error) {
 
 	steps := []func(context.Context) error{
 		im.addKeys, im.addKeytab, im.addRules, im.addViews, im.addSecondaries, im.addPrimaries, im.completeSigning, im.follow,
+		im.addDefaults,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {

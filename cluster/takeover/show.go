@@ -39,6 +39,7 @@ func (im *Importer) Show(w io.Writer) {
 	im.showKeytab(w)
 	im.showRules(w)
 	im.showViews(w)
+	im.showDefaults(w)
 	im.showRemarks(w)
 
 	if im.blocker != nil {
@@ -424,6 +425,12 @@ func (im *Importer) WriteJSON(w io.Writer) error {
 		}
 		err := enc.Encode(entry)
 		if err != nil {
+			return err
+		}
+	}
+
+	if im.defaults != nil {
+		if err := enc.Encode(map[string]any{"template": im.defaults}); err != nil {
 			return err
 		}
 	}

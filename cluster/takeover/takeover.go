@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
+	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store/record"
@@ -46,6 +47,7 @@ type Importer struct {
 	keys          []keyTask
 	keytab        []keytabTask
 	views         []viewTask
+	defaults      *zoneconfig.Template // to add; may be nil
 	rules         []access.Rule        // to add
 	existingRules int                  // number of planned rules that exist already
 	otherZones    map[record.Name]bool // zones of the cluster that are not in the plan, in lower case
@@ -134,6 +136,9 @@ func (im *Importer) Prepare(ctx context.Context) error {
 		return err
 	}
 	if err := im.planRules(rules); err != nil {
+		return err
+	}
+	if err := im.planDefaults(ctx); err != nil {
 		return err
 	}
 	return im.checkSecret(ctx)
@@ -325,6 +330,9 @@ func (im *Importer) IsEmpty() bool {
 		if !k.exists {
 			return false
 		}
+	}
+	if im.defaults != nil {
+		return false
 	}
 	return len(im.rules) == 0 && im.countNewKeytabEntries() == 0 && !slices.ContainsFunc(im.views, func(v viewTask) bool {
 		return !v.exists

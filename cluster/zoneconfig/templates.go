@@ -17,8 +17,8 @@ import (
 // Template contains additional records and settings for new zones.
 type Template struct {
 	Name string `json:"name"`
-	// In zone file format without an SOA record; names are relative to the new zone, and {zone}
-	// stands for its name.
+	// In zone file format; names are relative to the new zone, and {zone} is replaced by its name.
+	// Only the DefaultTemplate has an SOA record.
 	Records  string            `json:"records"`
 	Settings map[string]string `json:"settings,omitempty"` // as in `eider zone set`
 }
@@ -26,13 +26,21 @@ type Template struct {
 var templateList = slots.Declare(slots.List[Template]{
 	Kind: slots.Kind{
 		Name: "template", Plural: "templates", First: record.SettingTemplate, Limit: record.MaxTemplates,
-		Counter: slots.Counter{Setting: record.SettingTemplates}, Restore: slots.AfterZones,
+		Counter: slots.Counter{Setting: record.SettingTemplates}, ValueLevel: templateLevel, Restore: slots.AfterZones,
 	},
 	Key: func(t Template) string { return t.Name },
 })
 
 // Templates returns all templates, sorted by name.
 func Templates(view operator.Reader) []Template { return templateList.Sorted(view) }
+
+// TemplateForNewZone is like TemplateNamed. Without a name, it returns the result of DefaultsIn.
+func TemplateForNewZone(list []Template, name string) (Template, error) {
+	if name == "" {
+		return DefaultsIn(list), nil
+	}
+	return TemplateNamed(list, name)
+}
 
 // TemplateNamed returns a template from a list. The error lists the available names.
 func TemplateNamed(list []Template, name string) (Template, error) {
@@ -72,7 +80,7 @@ func isTemplateName(name string) bool {
 // SetTemplate returns the change that creates or replaces a template. The change is refused if any
 // template has changed since the view (record.Edit).
 func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
-	if !isTemplateName(t.Name) {
+	if t.Name != DefaultTemplate && !isTemplateName(t.Name) {
 		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -",
 			operator.Truncate(t.Name))
 	}
@@ -98,6 +106,14 @@ func RemoveTemplate(view operator.Reader, name string) (record.Change, error) {
 // record; the default is hostmaster below the zone. Additional settings override those of the
 // template.
 func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Name, settings ...record.Op) ([]record.Op, error) {
+	if t.Name == DefaultTemplate {
+		ops, err := new(Template).Zone(apex, servers, rname, settings...)
+		if err != nil {
+			return nil, err
+		}
+		return t.AddDefaults(ops, rname)
+	}
+
 	explicitServers := len(servers) > 0
 	hasServers := false
 	serverTTL := uint32(0)
@@ -105,7 +121,7 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 	sum, err := t.readRecords(apex, nil, func(rr zonefile.RR) error {
 		switch {
 		case rr.Type == record.TypeSOA:
-			return fmt.Errorf("line %d: remove the SOA record, which is generated for new zones", rr.Line)
+			return fmt.Errorf("line %d: remove the SOA record, which is generated for new zones; only the template * can have one", rr.Line)
 		case !rr.Owner.In(apex):
 			return fmt.Errorf("line %d: %s is outside the new zone; use {zone} for its name", rr.Line, rr.Owner)
 		case rr.Type == record.TypeNS && rr.Owner.Equal(apex):

@@ -339,6 +339,10 @@ func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex re
 	}
 	data[0] = record.WithSerial(data[0], b.firstSerial()) // data is the SOA, followed by the NS records
 	created := zoneconfig.CreateZone(record.CreateZoneOp(apex, zoneconfig.DefaultTTL, data), change.Ops)
+	defaults := zoneconfig.DefaultsIn(zoneconfig.Templates(state))
+	if created, err = defaults.AddDefaults(created, ""); err != nil {
+		return change, endpoint.Invalidf("%v", err)
+	}
 	change.Ops = append(created, ops...)
 
 	// Without name servers in the request, a primary zone has got the placeholder (see below). Mark it

@@ -80,6 +80,10 @@ type Plan struct {
 	// Host has the known addresses of the old host, except for 127.0.0.1 and ::1. Only some readers set it.
 	Host []netip.Addr
 
+	// DefaultSOA is the SOA record of the zones that the old server would create, as a line of a template.
+	// DefaultNotify is their setting notify. Each is empty if the old server has no such default.
+	DefaultSOA, DefaultNotify string
+
 	// AcceptsKerberos reports whether the old server accepts GSS-TSIG. Keytab is nil if it does not,
 	// or if its keytab cannot be imported.
 	AcceptsKerberos bool

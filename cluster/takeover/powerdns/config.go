@@ -58,6 +58,8 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 	if r.spool, err = newSpool(); err != nil {
 		return nil, err
 	}
+	defer r.addDefaults() // the settings are complete only after a request to the API
+
 	ctx := context.Background()
 	switch {
 	case IsURL(path):

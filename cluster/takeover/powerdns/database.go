@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/takeover/plan"
@@ -268,11 +267,7 @@ func (r *reader) readRecordRows(ctx context.Context, path string, all []domain, 
 		}
 	}
 
-	ttl := "3600"
-	if n, err := strconv.ParseUint(r.settings["default-ttl"].value, 10, 31); err == nil {
-		ttl = fmt.Sprint(n)
-	}
-	err := query(ctx, path, "SELECT domain_id AS domain, name, type, hex(content) AS content, coalesce(ttl, "+ttl+
+	err := query(ctx, path, "SELECT domain_id AS domain, name, type, hex(content) AS content, coalesce(ttl, "+r.defaultTTL()+
 		") AS ttl, coalesce(prio, 0) AS prio, coalesce(disabled, "+
 		"0) AS disabled FROM records WHERE type IS NOT NULL AND type <> '' ORDER BY domain_id, id",
 		func(rr recordRow) error {

@@ -397,14 +397,22 @@ func (r *reader) addNotifySetting(z *plan.Zone, d *domain) {
 		}
 	}
 
-	only := r.listOr("only-notify", "0.0.0.0/0", "::/0")
-	if len(targets) > 0 || len(only) == 0 {
+	if len(targets) > 0 || len(r.onlyNotify()) == 0 {
 		targets = append(targets, takeNotifyTargets(z)...)
-		slices.Sort(targets)
-		targets = slices.Compact(targets)
 	}
+	if setting := r.notifySetting(d.at, targets); setting != "" {
+		z.Settings = append(z.Settings, "notify="+setting)
+	}
+}
 
-	setting := r.plan.JoinTargets(d.at, targets)
+// onlyNotify returns the networks in which PowerDNS notifies the name servers of a zone.
+func (r *reader) onlyNotify() []string { return r.listOr("only-notify", "0.0.0.0/0", "::/0") }
+
+// notifySetting returns the value of the setting notify for additional targets, or "" if none is needed.
+func (r *reader) notifySetting(at plan.Location, targets []string) string {
+	only := r.onlyNotify()
+	slices.Sort(targets)
+	setting := r.plan.JoinTargets(at, slices.Compact(targets))
 	switch {
 	case len(only) == 0 && len(targets) == 0:
 		setting = "off"
@@ -414,9 +422,7 @@ func (r *reader) addNotifySetting(z *plan.Zone, d *domain) {
 		r.plan.Difference(r.settings["only-notify"].at, "`eider zone set ZONE notify=only:ADDR`",
 			"`only-notify` is ignored: all name servers of a zone are notified")
 	}
-	if setting != "" {
-		z.Settings = append(z.Settings, "notify="+setting)
-	}
+	return setting
 }
 
 func addSerialSetting(z *plan.Zone, d *domain) {

@@ -108,23 +108,26 @@ func (z *newZone) ops(ctx context.Context, node *client.Client, t *zoneconfig.Te
 	}
 	for _, network := range z.networks {
 		for _, apex := range reverse.ZonesOf(network) {
-			ops = append(ops, reverseZoneOps(apex, ops[0], z.addresses, z.reverse)...)
+			defaults, err := t.DefaultSettings(apex)
+			if err != nil {
+				return nil, err
+			}
+			ops = slices.Concat(ops, reverseZoneOps(apex, ops[0], z.addresses, z.reverse), defaults)
 		}
 	}
 	return ops, nil
 }
 
 func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones []newZone) error {
-	var t zoneconfig.Template
-	if name := c.String("template"); name != "" {
-		list, err := client.RouteTemplates.Call(ctx, node, nil, client.NoBody{})
-		if err != nil {
-			return err
-		}
-		if t, err = zoneconfig.TemplateNamed(list, name); err != nil {
-			return err
-		}
+	list, err := client.RouteTemplates.Call(ctx, node, nil, client.NoBody{})
+	if err != nil {
+		return err
 	}
+	t, err := zoneconfig.TemplateForNewZone(list, c.String("template"))
+	if err != nil {
+		return err
+	}
+
 	var flags uint8
 	if c.Bool("if-absent") {
 		flags = record.OpIfAbsent

@@ -24,7 +24,8 @@ func Template() *cli.Command {
 		command.Client(command.Changes, "set", "create or replace a template for new zones", "NAME FILE [KEY=VALUE...]",
 			command.Help("The format of FILE is that of a zone file without an SOA record; - is standard input. "+
 				"Names without a trailing dot are relative to the new zone,\n"+
-				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.",
+				"and {zone} is replaced by its name. Settings are those of `eider zone set`. Existing zones do not change.\n"+
+				"The template * applies to primary zones that are created without a template. It has only an SOA record and notify=.",
 				"eider template set web web.records dnssec=on",
 				`printf '@ NS ns1.example.net.\n@ MX 10 mail.example.net.\n' | eider template set mail -`),
 			option.RequestFlags(),

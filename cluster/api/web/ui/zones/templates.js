@@ -17,7 +17,8 @@ export let templates = [];
 
 /** Loads the templates. */
 export async function load() {
-  templates = await get(path).catch(() => []);
+  const all = await get(path).catch(() => []);
+  templates = all.filter((one) => one.name !== '*'); // the server applies it if no template is chosen
   redraw();
 }
 
