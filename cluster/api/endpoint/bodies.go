@@ -63,6 +63,11 @@ func (a *JSONArray) Finish(after string) error {
 	return nil
 }
 
+// UploadAdvice names the way for a zone that is too large for one request.
+const UploadAdvice = "upload its zone file with a POST to " + EiderPath + "/zones/ZONE/import"
+
+const partsOrUpload = "send it in parts; for a whole zone, " + UploadAdvice
+
 // BoundedList is a list in a request body with at most record.MaxOps elements, the limit of a
 // change. Decoding stops there, since short elements need 30 times the memory of their text. Unknown
 // members are an error if T has the method RejectUnknownMembers.
@@ -79,9 +84,8 @@ func (l *BoundedList[T]) UnmarshalJSON(b []byte) error {
 	}
 	for *l = (BoundedList[T]{}); dec.More(); {
 		if len(*l) == record.MaxOps {
-			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; "+
-				"send it in parts, or load a zone by `eider zone load`",
-				record.MaxOps)
+			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; %s",
+				record.MaxOps, partsOrUpload)
 		}
 		var element T
 		if err := dec.Decode(&element); err != nil {

@@ -126,8 +126,7 @@ func (c *Call) ReadJSON(v any) error {
 	case errors.As(err, &httpErr):
 		return err
 	case errors.As(err, &tooLarge):
-		return Errorf(http.StatusRequestEntityTooLarge,
-			"the body is longer than %d bytes; send it in parts, or load a zone by `eider zone load`", c.bodyLimit)
+		return Errorf(http.StatusRequestEntityTooLarge, "the body is longer than %d bytes; %s", c.bodyLimit, partsOrUpload)
 	case errors.As(err, &wrongType):
 		err = fmt.Errorf("%s: unexpected JSON %s", cmp.Or(wrongType.Field, "the body"), wrongType.Value)
 		return InvalidInput(operator.InField(wrongType.Field, err))

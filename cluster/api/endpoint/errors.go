@@ -58,6 +58,11 @@ func Invalidf(format string, args ...any) error {
 	return Errorf(http.StatusUnprocessableEntity, format, args...)
 }
 
+// TooLargef returns the Error for a request that does not fit into one change.
+func TooLargef(format string, args ...any) error {
+	return &Error{Status: http.StatusUnprocessableEntity, Text: fmt.Sprintf(format, args...), code: codeTooLarge}
+}
+
 // FieldErrorf returns an Error about one parameter. Its text starts with the name of the parameter.
 func FieldErrorf(status int, field, format string, args ...any) error {
 	detail := fmt.Sprintf(format, args...)
@@ -162,7 +167,7 @@ func ChangeError(err error) error {
 	case errors.Is(err, operator.ErrLevel):
 		return &Error{Status: http.StatusServiceUnavailable, Text: "not done: " + err.Error(), code: codeFeatureLevel}
 	case errors.Is(err, record.ErrTooLarge):
-		return &Error{Status: http.StatusUnprocessableEntity, Text: err.Error(), code: codeTooLarge}
+		return TooLargef("%v", err)
 	case outcome == operator.NotDone:
 		return Errorf(http.StatusServiceUnavailable, "%s", outcome.Message(outcome.Detail(err)))
 	case outcome == operator.Unknown:

@@ -1,12 +1,8 @@
 package powerdns
 
 import (
-	"errors"
-	"net/http"
-
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -53,25 +49,16 @@ func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeO
 		change, err = removeTransferRules(state, apex)
 	}
 	removesRules := len(change.Ops) > 0
-	wasSigned := isSigned(state, apex)
-	isForced := options.Overrides() == record.OverrideAll
-	if !isForced && endsSigningWithoutDS(c, state, apex) {
-		isForced = true
-		change.Pre = append(change.Pre, settingUnchanged(state, apex, record.ZoneDNSSEC))
-	}
 	state.Close()
 	if err != nil {
 		return err
 	}
 
-	change.Ops = append([]record.Op{endpoint.DeleteZoneOp(apex, isForced)}, change.Ops...)
+	// As in PowerDNS, a DS record does not prevent the deletion. Guards do, and an undelete returns the keys.
+	change.Ops = append([]record.Op{endpoint.DeleteZoneOp(apex, true)}, change.Ops...)
 	res, err := c.SubmitForZone(apex, change)
 
-	refusal, ok := errors.AsType[*endpoint.Error](err)
-	breaksRule := ok && refusal.Status == http.StatusUnprocessableEntity && (res.Status == record.Refused || endpoint.IsPreview(c.R))
 	switch {
-	case breaksRule && wasSigned:
-		refusal.Text += `; in this API, first send "dnssec": false`
 	case err != nil:
 	case res.Status == record.NotFound:
 		return endpoint.ZoneNotFound(apex)
@@ -79,16 +66,6 @@ func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeO
 		c.SetWarning("the zone was removed from its access rules for transfers; `eider zone undelete` does not bring them back")
 	}
 	return err
-}
-
-// endsSigningWithoutDS reports whether signing is disabled, and no DS record is known to exist. Clients of
-// this API can neither confirm that there is none, nor force the deletion.
-func endsSigningWithoutDS(c *endpoint.Call, state operator.Reader, apex record.Name) bool {
-	if policy, ok := zoneconfig.PolicyOf(state, apex); !ok || !policy.Off || c.Admin == nil {
-		return false
-	}
-	status, err := c.Admin.SigningStatus(apex)
-	return err == nil && len(status.Keys) > 0 && !status.HasDS // without keys, the state may be unreadable
 }
 
 // removeTransferRules returns the change that removes an existing zone from the rules behind its metadata,

@@ -2,6 +2,7 @@ package powerdns
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -290,6 +291,9 @@ func postZone(c *endpoint.Call) error {
 		return err
 	}
 
+	if err := checkFitsOneChange(apex, &change); err != nil {
+		return err
+	}
 	if _, err := c.Submit(change); err != nil {
 		return err
 	}
@@ -308,6 +312,16 @@ func postZone(c *endpoint.Call) error {
 		return endpoint.Errorf(http.StatusNotFound, "the zone %s was created, but deleted by another client since", apex)
 	}
 	return writeZone(c, http.StatusCreated, state, z)
+}
+
+// checkFitsOneChange returns an error if a new zone is too large. The usual advice, to split the change,
+// does not help a client that creates zones with one request.
+func checkFitsOneChange(apex record.Name, change *record.Change) error {
+	if len(change.Ops) <= record.MaxOps && !errors.Is(change.Fits(), record.ErrTooLarge) {
+		return nil
+	}
+	return endpoint.TooLargef("the zone %s is too large for one change of %d bytes; create it without records, and %s",
+		apex, record.MaxChange, endpoint.UploadAdvice)
 }
 
 // createChange returns the change that creates the zone. It sets a missing b.SOAEditAPI to the default.

@@ -42,6 +42,7 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 	kind := strings.ToLower(firstArgument(in.statements["type"]))
 	if r.ZonesOnly && (kind == "native" || kind == "") { // PowerDNS treats a zone without a type as native
 		kind = "primary"
+		z.IsNative = true
 	}
 	switch kind {
 	case "primary", "master":

@@ -155,6 +155,8 @@ type Zone struct {
 	Converted string
 	// Unpromotable is the reason why `eider zone promote` will refuse the zone, with the remedy.
 	Unpromotable string
+	// IsNative means that the BIND backend of PowerDNS has the zone with the type native.
+	IsNative bool
 	// ClientData is the value of record.ZoneClient, or nil.
 	ClientData []byte
 }

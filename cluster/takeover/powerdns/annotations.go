@@ -32,12 +32,17 @@ func (d *domain) annotationsFor(name, kind string) *rawAnnotations {
 	return d.annotations[key]
 }
 
-// setClientData keeps the account and the custom metadata of a zone, for clients of the PowerDNS API.
+// setClientData keeps the kind, the account and the custom metadata of a zone, for clients of the PowerDNS API.
 func (r *reader) setClientData(z *plan.Zone, d *domain) {
 	data := struct {
+		Kind     string   `json:"kind,omitempty"`
 		Account  string   `json:"account,omitempty"`
 		Metadata metadata `json:"metadata,omitempty"`
-	}{d.account, metadata{}}
+	}{Account: d.account, Metadata: metadata{}}
+
+	if (d.kind == "MASTER" || d.kind == "PRIMARY") && !z.IsNative {
+		data.Kind = "Master"
+	}
 
 	for kind, values := range d.meta {
 		if strings.HasPrefix(kind, "X-") {
@@ -52,7 +57,7 @@ func (r *reader) setClientData(z *plan.Zone, d *domain) {
 		value, _ = json.Marshal(data)
 	}
 
-	if data.Account != "" || len(data.Metadata) > 0 {
+	if string(value) != "{}" {
 		z.ClientData = value
 	}
 }

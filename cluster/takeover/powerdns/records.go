@@ -32,10 +32,15 @@ type row struct {
 // addRecord converts a record. It skips records that PowerDNS does not serve, so that the rest of
 // the zone is imported.
 func (r *reader) addRecord(d *domain, row row) {
+	row.kind = strings.ToUpper(row.kind)
+	if row.kind == "SOA" {
+		d.hasSOA = d.hasSOA || !row.disabled
+		d.disablesSOA = d.disablesSOA || row.disabled
+	}
 	if d.isSecondary() {
 		return // the zone will be transferred again
 	}
-	row.kind = strings.ToUpper(row.kind)
+
 	switch row.kind {
 	case "LUA":
 		if r.mayServe("enable-lua-records") || d.meta.first("ENABLE-LUA-RECORDS") == "1" {

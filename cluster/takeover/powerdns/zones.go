@@ -38,6 +38,8 @@ type domain struct {
 	converted   string // see plan.Zone
 	meta        metadata
 	keys        []signingKey
+	hasSOA      bool   // that is not disabled
+	disablesSOA bool   // an SOA record is disabled
 	hasNSEC     bool   // the records include NSEC or NSEC3
 	soaEdit     string // SOA-EDIT rule
 	text        func(context.Context) ([]byte, error)
@@ -104,6 +106,10 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 		return nil
 	case d.kind == "PRODUCER":
 		r.plan.SkipProducer(d.at, apex)
+		return nil
+	case d.disablesSOA && !d.hasSOA:
+		r.plan.SkipZone(d.at, apex.String(), "to keep it, enable its records in PowerDNS, and repeat the import",
+			"its SOA record is disabled, so PowerDNS does not serve it")
 		return nil
 	}
 

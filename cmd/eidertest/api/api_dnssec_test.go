@@ -89,7 +89,6 @@ func TestAPIDNSSEC(t *testing.T) {
 		want("GET", zone+"/cryptokeys", "", 200, "[]")
 		want("DELETE", key, "", 204, "")
 		want("DELETE", zone+"/cryptokeys/70000", "", 404, "no such key")
-		want("DELETE", zone, "", 422, "has a DS")
 		assert.Contains(t, Run(t, c, "dnssec", "status", "zone.test"), fmt.Sprint(keys[0].ID),
 			"the key was removed while the parent zone has its DS record")
 
@@ -139,11 +138,9 @@ func TestPowerDNSClientEndsARolloverAndDeletesItsZone(t *testing.T) {
 	RunAPISteps(t, c, token, []APIStep{
 		{Rule: "an inactive key can be deleted", Method: "DELETE", Path: zone + "/cryptokeys/" + old, Status: 204},
 		{Rule: "the zone stays signed", Method: "GET", Path: zone, Status: 200, Want: `"dnssec":true`},
-		{Rule: "a signed zone stays", Method: "DELETE", Path: zone, Status: 422, Want: `send \"dnssec\": false`},
-		{Rule: "signing is disabled", Method: "PUT", Path: zone, Body: `{"dnssec":false}`, Status: 204},
 	})
 	MustFail(t, c, "--force", "zone", "delete", "a.test", "-c", c.Config)
-	RunAPISteps(t, c, token, []APIStep{{Rule: "no DS record is known", Method: "DELETE", Path: zone, Status: 204}})
+	RunAPISteps(t, c, token, []APIStep{{Rule: "one request deletes a signed zone", Method: "DELETE", Path: zone, Status: 204}})
 }
 
 func TestPowerDNSZoneGetsNoRuleOfItsPredecessor(t *testing.T) {

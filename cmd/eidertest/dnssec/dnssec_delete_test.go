@@ -38,24 +38,16 @@ func TestDeleteWithDSInParent(t *testing.T) {
 
 		RunAPISteps(t, c, token, []APIStep{
 			{
-				Rule:   "dry run in the PowerDNS API",
+				Rule:   "the PowerDNS API would delete it",
 				Method: "DELETE",
 				Path:   "/api/v1/servers/localhost/zones/example.org.?dry_run=1",
-				Status: 422,
-				Want:   reason,
+				Status: 200,
 			},
 			{
 				Rule:   "dry run of a transaction",
 				Method: "POST",
 				Path:   "/eider/v1/changes?dry_run=1",
 				Body:   step + `}]}`,
-				Status: 422,
-				Want:   reason,
-			},
-			{
-				Rule:   "PowerDNS API",
-				Method: "DELETE",
-				Path:   "/api/v1/servers/localhost/zones/example.org.",
 				Status: 422,
 				Want:   reason,
 			},
@@ -68,9 +60,9 @@ func TestDeleteWithDSInParent(t *testing.T) {
 	t.Run("force deletes the zone", func(t *testing.T) {
 		RunAPISteps(t, c, token, []APIStep{
 			{
-				Rule:   "forced",
+				Rule:   "the PowerDNS API needs no force",
 				Method: "DELETE",
-				Path:   "/api/v1/servers/localhost/zones/example.org.?force=1",
+				Path:   "/api/v1/servers/localhost/zones/example.org.",
 				Status: 204,
 			},
 			{Rule: "undelete", Method: "POST", Path: "/eider/v1/zones/example.org./undelete", Status: 200},
