@@ -102,6 +102,7 @@ func (o *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 		Zone:     zone.Apex.String(),
 		Serial:   zone.Serial,
 		Index:    view.Index(),
+		Account:  zoneconfig.AccountOf(view, zone.Apex),
 		Settings: zoneconfig.Settings(view, zone),
 		Notes:    zoneconfig.UnnotifiedSecondaries(view, zone.Apex),
 		Lacks:    diagnose.DelegationProblems(view, zone),

@@ -76,7 +76,29 @@ func getReplacements(c *endpoint.Call) error {
 	if err := cmp.Or(err, invalid); err != nil {
 		return err
 	}
-	return c.WriteJSON(http.StatusOK, client.ReplacementPage{RRsets: list.rrsets, Next: next})
+
+	page := client.ReplacementPage{RRsets: list.rrsets, Next: next}
+	if next == "" {
+		page.Disabled = list.countDisabled(search.zone)
+	}
+	return c.WriteJSON(http.StatusOK, page)
+}
+
+// countDisabled returns the number of disabled records that match, in one zone or, for "", in all.
+func (l *replacementList) countDisabled(only record.Name) (count int) {
+	for z := range l.view.Zones() {
+		if only != "" && !z.Apex.Equal(only) {
+			continue
+		}
+		for set := range l.view.Notes(z.Apex, "") {
+			for _, data := range set.Note.Disabled {
+				if _, matches := l.replaceData(set.Type, data); matches {
+					count++
+				}
+			}
+		}
+	}
+	return count
 }
 
 // replacedRecord is the data of a record before and after a replacement.

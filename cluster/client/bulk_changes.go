@@ -85,6 +85,8 @@ var RouteReplacements = read[ReplacementPage]("/replacements",
 type ReplacementPage struct {
 	RRsets []Replacement `json:"rrsets"`
 	Next   string        `json:"next,omitempty"`
+
+	Disabled int `json:"disabled,omitempty"` // in the last page: the number of disabled records that match, and stay as they are
 }
 
 // Replacement is the change of one RRset, or the reason why some of its records stay.

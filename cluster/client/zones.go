@@ -99,6 +99,7 @@ type ZoneDetail struct {
 	Zone     string                       `json:"zone"`
 	Serial   uint32                       `json:"serial"`
 	Index    uint64                       `json:"index"` // applied index of the data
+	Account  string `json:"account,omitempty"`
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
 	Lacks    []string                     `json:"lacks,omitempty"`    // problems of the delegation (diagnose.DelegationProblems)
 	Findings []diagnose.Finding           `json:"findings,omitempty"` // only from ZoneWithFindings; they include Lacks

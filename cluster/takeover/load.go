@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/record"
@@ -16,9 +17,15 @@ func (t *task) settingOps() ([]record.Op, error) {
 	if err != nil || t.zone.ClientData == nil {
 		return ops, err
 	}
+	return append(ops, ClientDataOp(t.zone)), nil
+}
 
-	clientData := record.SetZoneSettingOp(t.zone.Apex, record.ZoneClient, t.zone.ClientData)
-	return append(ops, clientData), nil
+// ClientDataOp returns the op that gives a zone its kind, account and metadata from the old server.
+func ClientDataOp(zone *plan.Zone) record.Op {
+	if zone.ClientData == nil {
+		return record.DeleteZoneSettingOp(zone.Apex, record.ZoneClient)
+	}
+	return record.SetZoneSettingOp(zone.Apex, record.ZoneClient, zone.ClientData)
 }
 
 // load loads zones and their settings into a cluster or a dry run, and calls each with the result
@@ -65,7 +72,7 @@ func (im *Importer) loadWith(
 		}
 
 		taskOf[apex] = task
-		settings[apex] = append(ops, task.zone.Notes[:countFitting(task.zone.Notes)]...)
+		settings[apex] = append(ops, task.zone.Notes[:CountFitting(task.zone.Notes)]...)
 		sources = append(sources, src)
 	}
 

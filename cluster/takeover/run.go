@@ -259,7 +259,7 @@ func (im *Importer) addPrimaries(ctx context.Context) error {
 
 		for _, task := range created {
 			if err == nil {
-				err = im.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[countFitting(task.zone.Notes):])
+				err = im.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[CountFitting(task.zone.Notes):])
 			}
 			if err == nil {
 				err = im.sign(ctx, task)
@@ -300,8 +300,8 @@ func (im *Importer) addPrimaries(ctx context.Context) error {
 // It leaves room for other operations within record.MaxChange.
 const maxAnnotationsSize = record.MaxChange / 2
 
-// countFitting returns the number of leading ops that fit into one change.
-func countFitting(ops []record.Op) int {
+// CountFitting returns the number of leading ops that fit into one change.
+func CountFitting(ops []record.Op) int {
 	size := 0
 	for i := range ops {
 		size += 32 + 2*record.MaxName
@@ -319,7 +319,7 @@ func countFitting(ops []record.Op) int {
 // change.
 func (im *Importer) addAnnotations(ctx context.Context, apex record.Name, ops []record.Op) error {
 	for len(ops) > 0 {
-		n := countFitting(ops)
+		n := CountFitting(ops)
 		refused, err := im.propose(ctx, ops[:n]...)
 		if refused != nil {
 			im.fail("comments and disabled records of zone "+apex.String(), refused)

@@ -125,7 +125,7 @@ func (im *Importer) finishSignedZone(ctx context.Context, task *task) error {
 	}
 
 	for len(deferred) > 0 {
-		n := countFitting(deferred)
+		n := CountFitting(deferred)
 		if err := cmp.Or(im.propose(ctx, deferred[:n]...)); err != nil {
 			return err
 		}

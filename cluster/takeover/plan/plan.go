@@ -159,6 +159,8 @@ type Zone struct {
 	IsNative bool
 	// ClientData is the value of record.ZoneClient, or nil.
 	ClientData []byte
+	// HasDatabase means that the old server can store ClientData and Notes with the zone. No transfer has them.
+	HasDatabase bool
 }
 
 // Version is a source of the content of a zone, like the fields of the same names in Zone.

@@ -141,6 +141,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 
 	r.setSigning(&z, d)
 	r.setClientData(&z, d)
+	z.HasDatabase = file == nil
 	z.Converted = d.converted
 	if !z.Secondary() {
 		z.Unpromotable = d.unpromotable()

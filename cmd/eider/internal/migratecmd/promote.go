@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/takeover/servers"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
@@ -28,7 +29,8 @@ func Promote() *cli.Command {
 			"Only zones without differences become primary. Stop changes at the old server first; this host must be able to query it.\n"+
 			"Unless they are named, it skips catalogs, their members, and signed zones whose keys are not here. "+
 			"It also compares the primary zones that both servers have. You can repeat the command.\n"+
-			"With --old-config, it lists the zones of the old server that the cluster lacks.\n"+
+			"With --old-config, it lists the zones of the old server that the cluster lacks, "+
+			"and copies the accounts and disabled records of PowerDNS.\n"+
 			"To accept a difference, or if the old server is dead, use `eider zone set ZONE primaries=`.\n"+
 			"Status 1: a zone could not be promoted, is missing, or is primary and differs from the old server.",
 			"eider zone promote --from 192.0.2.1 --old-config /etc/bind/named.conf", "eider zone promote example.com example.org"),
@@ -62,10 +64,18 @@ func parsePromotion(c *cli.Context) (opts promotion.Options, err error) {
 	}
 
 	if c.IsSet("old-config") {
-		if opts.OldConfig, err = readOldConfig(c, c.String("old-config"), c.String("old-software")); err != nil {
-			return opts, fmt.Errorf("--old-config: %w", err)
+		read := func() (*plan.Plan, error) {
+			config, err := readOldConfig(c, c.String("old-config"), c.String("old-software"))
+			if err != nil {
+				return nil, fmt.Errorf("--old-config: %w", err)
+			}
+			return config, nil
 		}
-		return opts, nil
+		if !c.Bool("yes") {
+			opts.RereadConfig = read
+		}
+		opts.OldConfig, err = read()
+		return opts, err
 	}
 
 	for _, name := range []string{"old-software", "root", "view", "api-key-file"} {
@@ -105,6 +115,9 @@ func confirmPromotion(c *cli.Context, zones promotion.Zones) error {
 	printZones(c, zones.With(promotion.Ready), "Zones to promote")
 	printText(c, "\nStop changes at the old server first, since later ones will not arrive here\n"+
 		"(BIND: rndc freeze; Knot DNS: knotc zone-freeze).")
+	if !c.IsSet("old-config") {
+		printText(c, "If the old server is PowerDNS, add --old-config, which copies accounts and disabled records.")
+	}
 	return confirm(c, "promotion", "nothing was promoted")
 }
 
@@ -133,7 +146,8 @@ func printPromotion(c *cli.Context, result promotion.Result) {
 
 	if !c.IsSet("old-config") {
 		printText(c, "\nThis command cannot know whether the old server has got new zones since the import.\n"+
-			"To list them, repeat it with --old-config CONFIG.")
+			"It has not compared the accounts and disabled records of PowerDNS either.\n"+
+			"To list the differences, repeat it with --old-config CONFIG.")
 	}
 	if result.Promoted > 0 {
 		printText(c, fmt.Sprintf("\nWhat remains:\n1. Point update clients and secondaries at the nodes.\n"+

@@ -43,6 +43,9 @@ type Options struct {
 	DryRun    bool              // only compare
 	Patience  time.Duration     // maximum wait for the end of the next transfer
 
+	// RereadConfig, if not nil, returns OldConfig again after the confirmation, which may have taken long.
+	RereadConfig func() (*plan.Plan, error)
+
 	// FetchKey returns a TSIG key of the cluster with its secret.
 	FetchKey func(context.Context, *client.Client, record.Name) (*tsig.Key, error)
 }
@@ -91,6 +94,8 @@ type Zone struct {
 	apex        record.Name // lower case
 	old         *plan.Zone  // in the old configuration, or nil
 	follows     bool        // it is still a secondary of the old server
+	isPromoted  bool        // by this run
+	account     string      // in the cluster
 	key         record.Name // for transfers from the old server
 	serial      uint32      // in the cluster
 	transferred uint32      // the serial that this content had at the old server
@@ -140,7 +145,7 @@ func Run(ctx context.Context, node *client.Client, opts Options, out Output) (Re
 		return Result{}, err
 	}
 
-	for _, step := range []func(context.Context) error{p.refresh, p.promote, p.comparePrimaries} {
+	for _, step := range []func(context.Context) error{p.refresh, p.promote, p.comparePrimaries, p.compareAttributes} {
 		err := cmp.Or(step(ctx), ctx.Err())
 		if err != nil && p.silence != nil && ctx.Err() == nil {
 			return Result{}, p.explainSilence()
@@ -170,7 +175,21 @@ func (p *promotion) prepare(ctx context.Context) error {
 	if len(p.zones.With(Ready)) == 0 || p.opts.DryRun {
 		return nil
 	}
-	return p.out.Confirm(p.zones)
+	if err := p.out.Confirm(p.zones); err != nil || p.opts.RereadConfig == nil {
+		return err
+	}
+
+	config, err := p.opts.RereadConfig()
+	if err != nil {
+		return err
+	}
+
+	p.opts.OldConfig = config
+	oldZones := p.oldZones()
+	for _, z := range p.zones {
+		z.old = oldZones[z.apex]
+	}
+	return nil
 }
 
 // primaryOf returns the old server with the TSIG key for transfers of a zone.
@@ -184,6 +203,7 @@ func (p *promotion) primaryOf(z *Zone) secondary.Primary {
 func (p *promotion) read(ctx context.Context, z *Zone) error {
 	detail, err := p.node.Zone(ctx, z.apex)
 	z.serial = detail.Serial
+	z.account = detail.Account
 	z.settings = map[string]string{}
 	z.transfers = *cmp.Or(detail.Secondary, &secondary.Status{})
 	z.transferred = *cmp.Or(z.transfers.Serial, &z.serial)
@@ -571,8 +591,8 @@ func (p *promotion) promote(ctx context.Context) error {
 	return nil
 }
 
-// makePrimary removes the primaries of a zone, unless they or the serial have changed since the last
-// call of read. It sets the status of the zone, unless it returns an error.
+// makePrimary removes the primaries of a zone and copies its attributes, unless the primaries or the serial
+// have changed since the last call of read. It sets the status of the zone, unless it returns an error.
 func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 	primaries, _ := secondary.ParsePrimaries(z.settings["primaries"]) // the node has formatted them
 	value, _ := secondary.EncodePrimaries(primaries)
@@ -582,12 +602,18 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 	}
 	ops = append(ops, takeover.MarkMigrated(z.apex, p.from))
 
+	attributes, err := p.attributeOps(ctx, z)
+	if err != nil {
+		return err
+	}
+	fitting := takeover.CountFitting(attributes)
+
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{
 			{Kind: record.PreSerialIs, Owner: z.apex, Serial: z.serial},
 			record.ZoneSettingIs(z.apex, record.ZoneSecondary, value),
 		},
-		Ops: ops,
+		Ops: append(ops, attributes[:fitting]...),
 	}})
 	if err != nil {
 		return err
@@ -599,8 +625,9 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 
 	z.Status = Promoted
 	z.follows = false
+	z.isPromoted = true
 	p.promoted = append(p.promoted, z)
-	return nil
+	return p.copyRemaining(ctx, z, attributes[fitting:])
 }
 
 // setOneViewCompared marks a zone with views as unverified.

@@ -17,8 +17,12 @@ import (
 //   - A child zone on the same server answers in place of its delegation and glue.
 //   - The import disables a DNAME record that PowerDNS does not apply, but transfers and returns.
 
-// storedRecords are the records of a zone in the cluster that are of these kinds.
-type storedRecords struct{ hidden, disabled draft.RecordSet }
+// storedRecords are the records of a zone in the cluster.
+type storedRecords struct {
+	served         draft.RecordSet // including those that a child zone hides
+	disabledDNAMEs draft.RecordSet
+	allDisabled    []zonefile.RR
+}
 
 // isHidden reports whether an RRset of a zone is a delegation or glue for which a child zone answers.
 func (p *promotion) isHidden(z *Zone, name record.Name, t record.Type) bool {
@@ -50,12 +54,14 @@ func (p *promotion) compareStored(ctx context.Context, z *Zone, old *draft.Conte
 		return err
 	}
 
-	if at := slices.IndexFunc(hidden, func(rr zonefile.RR) bool { return !stored.hidden.Has(rr.Owner, rr.Type, rr.Data) }); at >= 0 {
-		z.lacksHidden = strings.Join(strings.Fields(zonefile.FormatRR(hidden[at])), " ")
+	if at := slices.IndexFunc(hidden, func(rr zonefile.RR) bool { return !stored.served.Has(rr.Owner, rr.Type, rr.Data) }); at >= 0 {
+		z.lacksHidden = formatRecord(hidden[at])
 	}
-	old.Remove(&stored.disabled)
+	old.Remove(&stored.disabledDNAMEs)
 	return nil
 }
+
+func formatRecord(rr zonefile.RR) string { return strings.Join(strings.Fields(zonefile.FormatRR(rr)), " ") }
 
 func (p *promotion) readStored(ctx context.Context, z *Zone) (*storedRecords, error) {
 	response, err := p.node.Request(ctx, client.RouteSyncState.Method, client.RouteSyncState.Path+"?zone="+url.QueryEscape(z.Name), nil)
@@ -71,17 +77,25 @@ func (p *promotion) readStored(ctx context.Context, z *Zone) (*storedRecords, er
 			return stored, err
 		}
 
-		if set := line.RRset; set != nil && p.isHidden(z, record.Name(set.Name), record.Type(set.Type)) {
-			addRecords(&stored.hidden, set)
+		for _, rr := range recordsOf(line.RRset) {
+			stored.served.Add(rr.Owner, rr.Type, rr.Data)
 		}
-		if set := line.Disabled; set != nil && record.Type(set.Type) == record.TypeDNAME {
-			addRecords(&stored.disabled, set)
+		for _, rr := range recordsOf(line.Disabled) {
+			stored.allDisabled = append(stored.allDisabled, rr)
+			if rr.Type == record.TypeDNAME {
+				stored.disabledDNAMEs.Add(rr.Owner, rr.Type, rr.Data)
+			}
 		}
 	}
 }
 
-func addRecords(to *draft.RecordSet, set *client.WireRRset) {
-	for _, data := range set.Data {
-		to.Add(record.Name(set.Name), record.Type(set.Type), data)
+// recordsOf returns the records of an RRset, which may be nil.
+func recordsOf(set *client.WireRRset) (records []zonefile.RR) {
+	if set == nil {
+		return nil
 	}
+	for _, data := range set.Data {
+		records = append(records, zonefile.RR{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: data})
+	}
+	return records
 }

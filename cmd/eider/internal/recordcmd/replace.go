@@ -61,6 +61,8 @@ type replaceResult struct {
 	Changes []client.ChangeResult `json:"changes"`
 	Skipped []client.Replacement  `json:"skipped,omitempty"`
 	Failed  []zoneFailure         `json:"failed,omitempty"`
+
+	Disabled int `json:"disabled,omitempty"` // the number of disabled records that still have OLD
 }
 
 // zoneFailure is the reason why the records of a zone were not replaced.
@@ -125,11 +127,12 @@ func runReplace(c *cli.Context) error {
 	defer node.Close()
 
 	run := replaceRun{c: c, node: node, search: search}
-	planned, skipped, err := run.list(search)
+	found, err := run.list(search)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	run.show(planned, skipped)
+	planned := found.planned
+	run.show(found)
 
 	if len(planned) == 0 {
 		if old := search.Get("old"); addressStart.MatchString(old) {
@@ -160,35 +163,44 @@ func (run *replaceRun) requestContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(run.c.Context, max(run.c.Duration("timeout"), minTimeout))
 }
 
+// replacements is the result of a search.
+type replacements struct {
+	planned, skipped []client.Replacement
+	disabled         int // the number of disabled records that match
+}
+
 // list reads all pages of a search, so that invalid data stops the command before its first change.
-func (run *replaceRun) list(search url.Values) (planned, skipped []client.Replacement, err error) {
+func (run *replaceRun) list(search url.Values) (found replacements, err error) {
 	search = maps.Clone(search)
 	for {
 		ctx, cancel := run.requestContext()
 		page, err := client.RouteReplacements.Call(ctx, run.node, search, client.NoBody{})
 		cancel()
 		if err != nil {
-			return nil, nil, err
+			return found, err
 		}
 
 		for _, r := range page.RRsets {
 			if r.Skipped != "" {
-				skipped = append(skipped, r)
+				found.skipped = append(found.skipped, r)
 			} else {
-				planned = append(planned, r)
+				found.planned = append(found.planned, r)
 			}
 		}
 		if page.Next == "" {
-			return planned, skipped, nil
+			found.disabled = page.Disabled
+			return found, nil
 		}
 		search.Set("after", page.Next)
 	}
 }
 
 // show prints the difference, and names what stays.
-func (run *replaceRun) show(planned, skipped []client.Replacement) {
+func (run *replaceRun) show(found replacements) {
 	c := run.c
-	run.result.Skipped = skipped
+	planned := found.planned
+	run.result.Skipped = found.skipped
+	run.result.Disabled = found.disabled
 	for i := range planned {
 		run.result.Diff = append(run.result.Diff, planned[i].Diff...)
 	}
@@ -203,11 +215,14 @@ func (run *replaceRun) show(planned, skipped []client.Replacement) {
 	}
 
 	byReason := map[string][]string{}
-	for _, r := range skipped {
+	for _, r := range found.skipped {
 		byReason[r.Skipped] = append(byReason[r.Skipped], r.Name+" "+r.Type)
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		output.Notice(c, "skipped (%s): %s", reason, output.ListSome(byReason[reason]))
+	}
+	if found.disabled > 0 {
+		output.Notice(c, "%s stays in %s", run.search.Get("old"), operator.Count(found.disabled, "disabled record"))
 	}
 	warnAboutLostOwners(c, planned)
 	if output.DryRunOf(c) == nil { // the result of a dry run has the same warnings
@@ -390,13 +405,13 @@ func (run *replaceRun) isApplied(list []client.Replacement) (bool, error) {
 	search := maps.Clone(run.search)
 	for _, zone := range splitByZone(list) {
 		search.Set("zone", zone[0].Zone)
-		current, _, err := run.list(search)
+		current, err := run.list(search)
 		if err != nil {
 			return false, err
 		}
 
 		removed := removedRecords(zone)
-		if slices.ContainsFunc(removedRecords(current), func(r string) bool { return slices.Contains(removed, r) }) {
+		if slices.ContainsFunc(removedRecords(current.planned), func(r string) bool { return slices.Contains(removed, r) }) {
 			return false, nil
 		}
 	}

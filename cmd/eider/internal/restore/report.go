@@ -262,8 +262,8 @@ func (insp *inspection) reasonInZone(d statediff.Difference) string {
 		return "the zone keeps the keys that were imported since"
 	case isOmitted(record.ZoneReverse) || isOmitted(record.ZoneZONEMD):
 		return "without the keys, generated records would break the signatures"
-	case isPrimariesSetting && insp.staysPrimary[apex.Lower()]:
-		return "that server is now a secondary of the zone, which stays primary"
+	case isPrimariesSetting && insp.staysPrimary[apex.Lower()] != "":
+		return insp.staysPrimary[apex.Lower()]
 	case d.Kind == statediff.Settings && key == "member" && insp.keptMembers[apex.Lower()]:
 		return "the secondaries of that catalog could transfer the zone, which has rules for queries or was taken from them"
 	case d.Kind == statediff.Settings && key == "notify" && len(insp.removedKeys) > 0:

@@ -102,7 +102,7 @@ type inspection struct {
 	allZones       record.Name                  // the catalog that new zones join; empty if there is none
 	keptMembers    map[record.Name]bool         // see inspectAllZones
 	connections    []notify.Connection          // the connected secondaries before the restore
-	staysPrimary   map[record.Name]bool         // see inspectSecondaries
+	staysPrimary   map[record.Name]string       // the reason; see inspectSecondaries
 	heldCatalogs   map[record.Name]bool         // an earlier restore holds them back
 	copyRules      []access.Rule                // see planCopy
 	failedZones    map[record.Name]bool         // zones that could not be loaded or deleted

@@ -30,10 +30,11 @@ func rulesIn(view *store.View) (rules []*access.Rule) {
 	return rules
 }
 
-// inspectSecondaries records the connected secondaries, and the zones that must not follow one of them.
+// inspectSecondaries records the connected secondaries, and the zones that must not follow one of them
+// or the old server of their migration.
 func (insp *inspection) inspectSecondaries(current *store.View) {
 	insp.connections = notify.Connections(current, rulesIn(current))
-	insp.staysPrimary = map[record.Name]bool{}
+	insp.staysPrimary = map[record.Name]string{}
 	insp.heldCatalogs = map[record.Name]bool{}
 	for apex, zone := range insp.savedZones {
 		if current.ZoneSetting(apex, record.ZoneHeld) != nil {
@@ -49,10 +50,30 @@ func (insp *inspection) inspectSecondaries(current *store.View) {
 		if saved, err := record.DecodeMember(insp.setting(zone, record.ZoneMember)); err == nil {
 			notifiers = append(notifiers, saved.Catalog)
 		}
-		insp.staysPrimary[apex] = slices.ContainsFunc(notifiers, func(notifier record.Name) bool {
+		notifiesPrimary := slices.ContainsFunc(notifiers, func(notifier record.Name) bool {
 			return record.FollowsTarget(primaries, current.ZoneSetting(notifier, record.ZoneNotify))
 		})
+
+		switch {
+		case notifiesPrimary:
+			insp.staysPrimary[apex] = "that server is now a secondary of the zone, which stays primary"
+		case wasPromoted(current, apex):
+			insp.staysPrimary[apex] = "the zone was promoted since, and stays primary"
+		}
 	}
+}
+
+// wasPromoted reports whether a zone is primary at the end of a migration, or was so when it was deleted.
+func wasPromoted(current *store.View, apex record.Name) bool {
+	setting := func(n record.ZoneSetting) []byte { return current.ZoneSetting(apex, n) }
+	if _, exists := current.FindZone(apex); !exists {
+		for _, version := range current.KeptOf(apex) { // the last one is the newest
+			if version.Deleted {
+				setting = version.Setting
+			}
+		}
+	}
+	return setting(record.ZoneMigrated) != nil && setting(record.ZoneSecondary) == nil
 }
 
 // inspectRemovedKeys records the TSIG keys of its own backup that the cluster has removed, and does not get

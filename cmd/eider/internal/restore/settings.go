@@ -70,6 +70,8 @@ func (s *zoneSteps) settingToRestore(zone *savedZone, setting record.ZoneSetting
 	case record.ZoneRefresh:
 		value = secondary.Restored(value)
 		return value, value != nil && !s.keepsContent(zone) && !zone.isFollowing
+	case record.ZoneMigrated: // without it, the next restore would undo the promotion
+		return value, value != nil || s.staysPrimary[zone.Apex.Lower()] == ""
 	case record.ZoneProvenServers: // of an existing zone, the cluster knows the secondaries better
 		return value, value != nil && !s.hasRecordsHere(zone)
 	case record.ZoneGuard: // for tokens, see reportGuards

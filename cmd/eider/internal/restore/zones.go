@@ -47,7 +47,7 @@ func (insp *inspection) setting(zone *savedZone, n record.ZoneSetting) []byte {
 	switch {
 	case n == record.ZoneReverse:
 		return reverseSetting(zone, value)
-	case insp.staysPrimary[zone.Apex.Lower()] && isOfSecondaryZone(n):
+	case insp.staysPrimary[zone.Apex.Lower()] != "" && isOfSecondaryZone(n):
 		return nil
 	case zone.isCopy() && n == record.ZoneFeed:
 		return []byte(record.FeedOff)
