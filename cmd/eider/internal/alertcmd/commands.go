@@ -32,6 +32,7 @@ func Alert() *cli.Command {
 			command.Help("A webhook gets a POST when problems of `eider cluster health` begin and end: "+
 				"critical ones after a minute, warnings after 15.\n"+
 				"The leader calls a heartbeat each minute while nothing is critical, so that your monitor notices a total loss.\n"+
+				"Problems of zones and pools do not stop it while a webhook reports them.\n"+
 				"The URL is encrypted, and never shown again. With -, it is read from standard input, which keeps it out of logs.",
 				"eider alert add https://chat.example.net/hooks/SECRET",
 				"eider alert add --format text https://ntfy.example.net/RANDOM-TOPIC",

@@ -119,7 +119,7 @@ func (s *Service) poll(ctx context.Context, w *watch, now time.Time) {
 		w.tracker.observe(health, now)
 
 		// The lack of a quorum is critical, too.
-		mayCallHeartbeat = s.options.Role() == Leader && !health.isCritical()
+		mayCallHeartbeat = s.options.Role() == Leader && !health.stopsHeartbeat(s.hasWorkingWebhook(targets))
 	} else {
 		w.tracker = tracker{}
 	}
@@ -156,6 +156,13 @@ func (s *Service) storedTargets() []target {
 
 func (s *Service) activeTargets() []target {
 	return slices.DeleteFunc(s.storedTargets(), func(t target) bool { return t.Paused })
+}
+
+// hasWorkingWebhook reports whether one of the targets gets messages, and has not failed to accept the last one.
+func (s *Service) hasWorkingWebhook(targets []target) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(targets, func(t target) bool { return !t.isHeartbeat() && s.deliveryOf(t).failure == nil })
 }
 
 // updateDeliveries keeps one delivery for each target. It reports whether this node has told any of them

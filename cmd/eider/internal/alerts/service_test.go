@@ -401,6 +401,44 @@ func TestOnlyHealthyLeaderCallsHeartbeat(t *testing.T) {
 	}
 }
 
+func TestProblemsOfZonesStopHeartbeatOnlyWithoutWebhook(t *testing.T) {
+	t.Parallel()
+	for _, code := range codesOfZones {
+		assert.Equal(t, monitor.Critical, monitor.Codes()[code], code)
+	}
+
+	expired := []monitor.Problem{{Code: "zone_expired", Severity: monitor.Critical, Zone: "a.test.", Subject: "a.test."}}
+	counted := []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical, Omitted: 3}}
+	for _, tt := range []struct {
+		rule, webhook string
+		problems      []monitor.Problem
+		beats         bool
+	}{
+		{"a webhook reports a zone", "https://chat.test/", expired, true},
+		{"problems that health only counts", "https://chat.test/", counted, true},
+		{"no webhook", "", expired, false},
+		{"the webhook fails", "https://hangs.test/", expired, false},
+		{"a problem of the cluster", "https://chat.test/", slices.Concat(expired, deadNode("ns2")), false},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := newFakeNode(t)
+				n.health.Problems = tt.problems
+				n.add("https://monitor.test/ping", client.AlertHeartbeat)
+				if tt.webhook != "" {
+					n.add(tt.webhook, client.AlertText)
+				}
+				n.start()
+
+				time.Sleep(5 * time.Minute)
+				n.locked(func() { n.received = nil })
+				time.Sleep(5 * time.Minute)
+				n.locked(func() { assert.Equal(t, tt.beats, slices.Contains(n.received, http.MethodGet)) })
+			})
+		})
+	}
+}
+
 func TestNodeWithoutTargetsCollectsNoStatus(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -25,6 +25,9 @@ const (
 	codeZonesNotExamined = "zones_not_examined"
 )
 
+// codesOfZones are the critical problems that concern single zones and pools.
+var codesOfZones = []string{"zone_expired", "pool_down", "addresses_outdated", "dnssec_invalid", "signatures_expiring", "wrong_ds"}
+
 // Health is what one node knows about the cluster at one moment.
 type Health struct {
 	Problems    []monitor.Problem // the most severe first
@@ -53,8 +56,13 @@ func (h Health) has(matches func(monitor.Problem) bool) bool {
 	return slices.ContainsFunc(h.Problems, matches)
 }
 
-func (h Health) isCritical() bool {
-	return h.has(func(p monitor.Problem) bool { return p.Severity == monitor.Critical })
+// stopsHeartbeat reports whether there is a critical problem, apart from those of zones and pools if a
+// webhook reports them. A heartbeat that one zone has stopped could not show the loss of the cluster.
+func (h Health) stopsHeartbeat(hasWebhook bool) bool {
+	return h.has(func(p monitor.Problem) bool {
+		isLeftToWebhook := hasWebhook && slices.Contains(codesOfZones, p.Code)
+		return p.Severity == monitor.Critical && !isLeftToWebhook
+	})
 }
 
 // hiding returns a function that reports whether a problem that h lacks may still exist.
