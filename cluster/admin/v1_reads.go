@@ -48,7 +48,13 @@ func (o *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 
 	return writeItems(r, view, func(yield func(client.ZoneInfo) bool) {
 		for z := range view.ZonesAfter(after) {
-			if matches(z) && !yield(o.zoneInfo(z)) {
+			if !matches(z) {
+				continue
+			}
+
+			info := o.zoneInfo(z)
+			info.Account = zoneconfig.AccountOf(view, z.Apex)
+			if !yield(info) {
 				return
 			}
 		}

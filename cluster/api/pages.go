@@ -99,6 +99,9 @@ func zoneMatcher(c *endpoint.Call, view operator.Reader) (func(record.Zone) bool
 	if filter.Problem != "" && c.IsRestricted() {
 		return nil, endpoint.Errorf(http.StatusForbidden, "problem: the health of the cluster needs the role read or admin")
 	}
+	if filter.Account != "" && c.IsRestricted() { // a narrow rule hides the account
+		return nil, endpoint.Errorf(http.StatusForbidden, "account: this filter needs the role read or admin")
+	}
 
 	// A rule may hide the DNSKEY records, which would make a signed zone appear unsigned.
 	matches, err := zonefilter.Matcher(c.R.Context(), endpoint.Unrestricted(view), filter, c.ZonesWithProblem)

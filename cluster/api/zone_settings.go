@@ -15,6 +15,7 @@ import (
 type zoneSettings struct {
 	Zone     string                       `json:"zone"`
 	Serial   uint32                       `json:"serial"`
+	Account  string                       `json:"account,omitempty"`
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
 
 	CompleteSince time.Time `json:"history_complete_since,omitzero"` // only if the zone has dropped changes
@@ -22,6 +23,7 @@ type zoneSettings struct {
 
 func getSettings(c *endpoint.Call, view operator.Reader, z record.Zone) error {
 	out := zoneSettings{Zone: z.Apex.String(), Serial: z.Serial, Settings: zoneconfig.Settings(view, z)}
+	out.Account = zoneconfig.AccountOf(view, z.Apex)
 	if start, hasDropped := history.StartOf(view, z); hasDropped {
 		out.CompleteSince = start.Since
 	}

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/url"
@@ -28,6 +29,8 @@ type ZoneInfo struct {
 
 	Secondary bool `json:"secondary,omitempty"` // transferred from a primary
 	Expired   bool `json:"expired,omitempty"`   // no primary was reachable for the expiration time, or ever: queries get SERVFAIL
+
+	Account string `json:"account,omitempty"` // only in a list of zones
 }
 
 // Zones passes each zone to each, in canonical order. It returns the index at which they were read.
@@ -51,6 +54,7 @@ func (c *Client) ZonesAfter(ctx context.Context, after record.Name, each func(Zo
 type ZoneFilter struct {
 	Role    ZoneRole
 	Signing ZoneSigning
+	Account string // exactly as it is stored
 	Problem string // a code of `eider cluster health`; needs a leader
 }
 
@@ -83,7 +87,8 @@ func (c *Client) FilterZones(ctx context.Context, f ZoneFilter, after record.Nam
 	}
 
 	q := url.Values{}
-	for name, value := range map[string]string{"role": string(f.Role), "signing": string(f.Signing), "problem": f.Problem} {
+	conditions := map[string]string{"role": string(f.Role), "signing": string(f.Signing), "account": f.Account, "problem": f.Problem}
+	for name, value := range conditions {
 		if value != "" {
 			q.Set(name, value)
 		}
@@ -91,7 +96,13 @@ func (c *Client) FilterZones(ctx context.Context, f ZoneFilter, after record.Nam
 	if after != "" {
 		q.Set("after", nameText(after))
 	}
-	return v1Zones.call(ctx, c, q, each)
+
+	return v1Zones.call(ctx, c, q, func(z ZoneInfo) error {
+		if f.Account != "" && z.Account != f.Account { // a script may delete the zones of this list
+			return errors.New("this node cannot filter zones by account; upgrade it to release 1.7.0 or later")
+		}
+		return each(z)
+	})
 }
 
 // ZoneDetail is the response of `zone show`.
@@ -99,7 +110,7 @@ type ZoneDetail struct {
 	Zone     string                       `json:"zone"`
 	Serial   uint32                       `json:"serial"`
 	Index    uint64                       `json:"index"` // applied index of the data
-	Account  string `json:"account,omitempty"`
+	Account  string                       `json:"account,omitempty"`
 	Settings []zoneconfig.ZoneSettingInfo `json:"settings"`
 	Lacks    []string                     `json:"lacks,omitempty"`    // problems of the delegation (diagnose.DelegationProblems)
 	Findings []diagnose.Finding           `json:"findings,omitempty"` // only from ZoneWithFindings; they include Lacks

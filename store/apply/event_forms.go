@@ -25,6 +25,7 @@ var (
 	zoneForm       = eventForm{class: layout.ZoneEvents}
 	feedForm       = eventForm{class: layout.ZoneEvents, level: record.CatalogFeedLevel}
 	usedSerialForm = eventForm{class: layout.ZoneEvents, level: record.UsedSerialLevel}
+	accountForm    = eventForm{class: layout.ZoneEvents, level: record.Level15, fields: []string{"account"}}
 	membersForm    = eventForm{fields: []string{"nodes", "cleanup", "recovered", "invitation"}} // no table has the last below level 9
 )
 
@@ -73,6 +74,9 @@ func eventFormOf(op *record.Op, author string) *eventForm {
 		}
 		if op.Owner.Valid() && op.Type == record.ZoneUsedSerial {
 			return &usedSerialForm
+		}
+		if op.Owner.Valid() && op.Type == record.ZoneClient {
+			return &accountForm
 		}
 		if op.Owner.Valid() && isRecordedZoneSetting(op.Type, author) {
 			return &zoneForm

@@ -43,6 +43,7 @@ var Search = route.Parameter{
 var ZoneFilter = []route.Parameter{
 	{"role", "only primary zones, without catalogs, or only secondary zones: primary or secondary"},
 	{"signing", "only signed zones, only unsigned ones, or only those that another server signs: signed, unsigned or external"},
+	{"account", "only the zones of this account; needs the role read"},
 	{"problem", "only zones that have the problem with this code, for example zone_expired; needs a leader, and the role read"},
 }
 

@@ -68,6 +68,8 @@ func kindOf(e *store.Event) (k kind, known bool) {
 		return k, known
 	case e.Setting == record.ZoneSigning:
 		return kind{"dnssec", true, func(value []byte) (string, string) { return "keys", signer.DescribeState(value) }}, true
+	case e.Setting == record.ZoneClient:
+		return kind{"setting", true, func(value []byte) (string, string) { return "account", zoneconfig.AccountIn(value) }}, true
 	}
 	return kind{"setting", true, func(value []byte) (string, string) {
 		return zoneconfig.SettingKey(e.Setting), zoneconfig.FormatSetting(e.Setting, value)

@@ -21,7 +21,10 @@ type ProblemSource func(ctx context.Context, code string) ([]record.Name, error)
 
 // Parse returns the filter in the parameters of a request.
 func Parse(q url.Values) (client.ZoneFilter, error) {
-	f := client.ZoneFilter{Role: client.ZoneRole(q.Get("role")), Signing: client.ZoneSigning(q.Get("signing")), Problem: q.Get("problem")}
+	f := client.ZoneFilter{
+		Role: client.ZoneRole(q.Get("role")), Signing: client.ZoneSigning(q.Get("signing")),
+		Account: q.Get("account"), Problem: q.Get("problem"),
+	}
 
 	switch f.Role {
 	case "", client.PrimaryZones, client.SecondaryZones:
@@ -52,6 +55,9 @@ func Matcher(ctx context.Context, view operator.Reader, f client.ZoneFilter, pro
 
 	return func(z record.Zone) bool {
 		if f.Problem != "" && !isAffected[z.Apex.Lower()] {
+			return false
+		}
+		if f.Account != "" && zoneconfig.AccountOf(view, z.Apex) != f.Account {
 			return false
 		}
 		return hasRole(view, z, f.Role) && hasSigning(view, z, f.Signing)

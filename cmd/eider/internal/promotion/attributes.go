@@ -15,7 +15,9 @@ import (
 // and the metadata of a zone, its comments, and its disabled records. Only the old configuration has them.
 
 // hasOldAttributes reports whether the attributes of a zone at the old server are known.
-func (z *Zone) hasOldAttributes() bool { return z.old != nil && z.old.HasDatabase && !z.old.Secondary() }
+func (z *Zone) hasOldAttributes() bool {
+	return z.old != nil && z.old.HasDatabase && !z.old.Secondary()
+}
 
 // attributeOps returns the ops that give a zone the attributes that it has at the old server. RRsets that
 // have no comments there keep theirs.

@@ -61,7 +61,9 @@ func (p *promotion) compareStored(ctx context.Context, z *Zone, old *draft.Conte
 	return nil
 }
 
-func formatRecord(rr zonefile.RR) string { return strings.Join(strings.Fields(zonefile.FormatRR(rr)), " ") }
+func formatRecord(rr zonefile.RR) string {
+	return strings.Join(strings.Fields(zonefile.FormatRR(rr)), " ")
+}
 
 func (p *promotion) readStored(ctx context.Context, z *Zone) (*storedRecords, error) {
 	response, err := p.node.Request(ctx, client.RouteSyncState.Method, client.RouteSyncState.Path+"?zone="+url.QueryEscape(z.Name), nil)

@@ -1,6 +1,7 @@
 package statediff
 
 import (
+	"encoding/json"
 	"fmt"
 	"iter"
 	"slices"
@@ -160,8 +161,15 @@ func settingItems(s State, zone record.Zone) items {
 			list[setting.Key+"="+setting.Value] = ""
 		}
 	}
-	if value := s.ZoneSetting(zone.Apex, record.ZoneClient); value != nil {
-		list[zoneconfig.SettingKey(record.ZoneClient)] = string(value)
+	if account := zoneconfig.AccountOf(s.View, zone.Apex); account != "" {
+		list[fmt.Sprintf("account=%q", account)] = ""
+	}
+
+	var others map[string]any
+	_ = json.Unmarshal(s.ZoneSetting(zone.Apex, record.ZoneClient), &others) // most zones have no value
+	delete(others, "account")
+	if len(others) > 0 {
+		list[zoneconfig.SettingKey(record.ZoneClient)] = fmt.Sprintf("%#v", others)
 	}
 	return list
 }

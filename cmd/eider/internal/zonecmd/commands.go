@@ -109,6 +109,7 @@ func Zone() *cli.Command {
 				option.BoolFlag("secondary", "list only secondary zones"),
 				option.BoolFlag("signed", "list only zones that the cluster or another server signs"),
 				option.BoolFlag("unsigned", "list only unsigned zones"),
+				option.StringFlag("account", "list only the zones of the account `NAME`, which the PowerDNS API sets"),
 				option.StringFlag("problem", "list only zones that have the problem `CODE`, such as zone_expired"),
 				option.CheckedFlag("format",
 					"print the configuration for `RESOLVER`: unbound, dnsmasq, bind, knot-resolver or pdns-recursor",

@@ -106,7 +106,10 @@ func parseZoneSelection(c *cli.Context) (s zoneSelection, err error) {
 }
 
 func parseZoneFilter(c *cli.Context) (client.ZoneFilter, error) {
-	f := client.ZoneFilter{Problem: c.String("problem")}
+	f := client.ZoneFilter{Account: c.String("account"), Problem: c.String("problem")}
+	if c.IsSet("account") && f.Account == "" { // an unset variable of a script must not select all zones
+		return f, cmdline.Errorf(c, "--account is empty; omit it to list the zones of all accounts")
+	}
 
 	switch {
 	case c.Bool("primary") && c.Bool("secondary"):
@@ -127,7 +130,7 @@ func parseZoneFilter(c *cli.Context) (client.ZoneFilter, error) {
 	}
 
 	if c.Bool("deleted") && f != (client.ZoneFilter{}) {
-		return f, cmdline.Errorf(c, "--primary, --secondary, --signed, --unsigned and --problem do not apply to deleted zones")
+		return f, cmdline.Errorf(c, "--primary, --secondary, --signed, --unsigned, --account and --problem do not apply to deleted zones")
 	}
 	return f, nil
 }

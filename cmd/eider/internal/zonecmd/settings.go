@@ -125,6 +125,10 @@ func showZone(ctx context.Context, c *cli.Context, node *client.Client, apex rec
 	}
 
 	output.Line(c, "zone=%s serial=%d index=%d", z.Zone, z.Serial, z.Index)
+	if z.Account != "" {
+		output.Line(c, "account=%q", z.Account)
+	}
+
 	width := 10 // as in earlier releases; a longer key is only listed if it is set
 	for _, s := range z.Settings {
 		if s.Set {

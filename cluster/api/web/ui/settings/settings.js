@@ -25,7 +25,16 @@ import { formOf, isOnlyRemovable, settingForms } from './setting_forms.js';
  * @typedef {Setting & {draft: any, saved: string, isChangedByOther?: boolean}} Field
  */
 
-const view = { zone: '', fields: /** @type {Field[]} */ ([]), completeSince: '', loadError: '', error: '', busy: false, isSaved: false };
+const view = {
+  zone: '',
+  account: '',
+  fields: /** @type {Field[]} */ ([]),
+  completeSince: '',
+  loadError: '',
+  error: '',
+  busy: false,
+  isSaved: false,
+};
 
 /** @param {Setting} s */
 const storedText = (s) => (s.set ? s.value : '');
@@ -57,13 +66,14 @@ export const hasEdits = () => edits().length > 0;
 
 /** @param {string} apex */
 export async function load(apex) {
-  if (view.zone !== apex) Object.assign(view, { zone: apex, fields: [] });
+  if (view.zone !== apex) Object.assign(view, { zone: apex, account: '', fields: [] });
   Object.assign(view, { error: '', loadError: '', isSaved: false });
   loadKeys();
   try {
     const got = await get(`${zonePath(apex)}/settings`);
     if (view.zone !== apex) return;
     const edited = new Map(edits().map(([key]) => [key, view.fields.find((f) => f.key === key)]));
+    view.account = got.account ?? '';
     view.completeSince = got.history_complete_since ?? '';
     const order = Object.keys(settingForms);
     view.fields = got.settings.map((s) => {
@@ -177,6 +187,7 @@ export const settingsPage = () =>
     'form.settings',
     { key: `settings ${view.zone}`, onsubmit: save },
     loadError(view.loadError),
+    view.account && h('p', { key: 'account' }, h('b', null, t.account), ' ', view.account),
     h('div.rows', null, view.fields.filter(isRelevant).map(settingRow)),
     saveBar(),
     isAdmin() &&
