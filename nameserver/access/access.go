@@ -276,13 +276,14 @@ func (s *Snapshot) verifyWithContexts(msg []byte, from netip.Addr, findContext t
 // Match defines how the owner of a rule is compared.
 type Match string
 
-// The kinds of comparison, named as in BIND's update-policy.
+// The kinds of comparison, most of them named as in BIND's update-policy.
 const (
 	MatchAny      Match = ""         // all owners in the zone
 	MatchExact    Match = "exact"    // only this name
 	MatchSubtree  Match = "subtree"  // this name and its subdomains
 	MatchWildcard Match = "wildcard" // all subdomains; the owner is stored without "*."
 	MatchSelf     Match = "self"     // the name of the key, token or machine
+	MatchLabel    Match = "label"    // all names with this first label; the owner is a name of that one label
 )
 
 // EveryZone is the zone of a rule that applies to all zones, including future ones; it is written
@@ -460,7 +461,7 @@ func (r *Rule) allowsClient(client Client, op Operation) bool {
 // appliesToZone reports whether the rule can apply to names in a zone. This matters for EveryZone
 // with an owner.
 func (r *Rule) appliesToZone(zone record.Name) bool {
-	if r.Zone != EveryZone || r.Owner == "" {
+	if r.Zone != EveryZone || r.Owner == "" || r.Match == MatchLabel {
 		return true
 	}
 	return r.Owner.In(zone) || (r.Match != MatchExact && zone.In(r.Owner))
@@ -502,6 +503,8 @@ func (r *Rule) coversName(client Client, owner record.Name) bool {
 		return owner.In(r.Owner)
 	case MatchWildcard:
 		return owner.In(r.Owner) && !owner.Equal(r.Owner)
+	case MatchLabel:
+		return firstLabel(owner).Equal(r.Owner)
 	case MatchSelf:
 		self := client.Key
 		if r.Token != "" {
@@ -514,6 +517,14 @@ func (r *Rule) coversName(client Client, owner record.Name) bool {
 	return false
 }
 
+// firstLabel returns the name that consists of the first label of a name. It is empty for the root.
+func firstLabel(name record.Name) record.Name {
+	if len(name) <= len(record.Root) {
+		return ""
+	}
+	return name[:1+int(name[0])] + record.Root
+}
+
 // OwnerText returns the notation of the rule's owner, the inverse of ParseOwner.
 func (r *Rule) OwnerText() string {
 	switch r.Match {
@@ -523,11 +534,13 @@ func (r *Rule) OwnerText() string {
 		return "self"
 	case MatchWildcard:
 		return "wildcard:*." + strings.TrimPrefix(r.Owner.String(), ".")
+	case MatchLabel:
+		return "label:" + strings.TrimSuffix(r.Owner.String(), ".")
 	}
 	return string(r.Match) + ":" + r.Owner.String()
 }
 
-// ParseOwner parses "NAME", "exact:NAME", "subtree:NAME", "wildcard:*.NAME", "self" or "any".
+// ParseOwner parses "NAME", "exact:NAME", "subtree:NAME", "wildcard:*.NAME", "label:LABEL", "self" or "any".
 func ParseOwner(s string) (Match, record.Name, error) {
 	match, text, ok := strings.Cut(s, ":")
 	switch {
@@ -553,8 +566,13 @@ func ParseOwner(s string) (Match, record.Name, error) {
 			return "", "", fmt.Errorf("owner %q: a wildcard must start with \"*.\", for example \"wildcard:*.dyn.example.com\"", s)
 		}
 		return m, name.Parent(), nil
+	case MatchLabel:
+		if firstLabel(name) != name {
+			return "", "", fmt.Errorf("owner %q: expected a single label, for example \"label:_acme-challenge\"", s)
+		}
+		return m, name, nil
 	}
-	return "", "", fmt.Errorf("invalid owner %q; valid forms: NAME, subtree:NAME, wildcard:*.NAME, self, any", s)
+	return "", "", fmt.Errorf("invalid owner %q; valid forms: NAME, subtree:NAME, wildcard:*.NAME, label:LABEL, self, any", s)
 }
 
 // VerifyQuery is like verifyWithContexts, and also returns the error of find, which may be nil. After

@@ -366,6 +366,8 @@ func ruleLevel(value []byte) uint16 {
 	switch err := json.Unmarshal(value, &r); {
 	case err != nil:
 		return 0
+	case r.Match == MatchLabel:
+		return record.Level15
 	case len(r.Dormant) > 0:
 		return record.DormantGrantsLevel
 	case len(r.ExceptKeys) > 0 && r.Allow&Query != 0:

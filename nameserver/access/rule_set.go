@@ -194,7 +194,7 @@ func (r *Rule) checkName() error {
 			return fmt.Errorf("owner self means the name of the token, but %.80q is not a full host name; "+
 				"use a token such as home.example.com, or give the name instead of self", r.Token)
 		}
-	case r.Match == MatchAny, r.Match == MatchSelf:
+	case r.Match == MatchAny, r.Match == MatchSelf, r.Match == MatchLabel:
 		return nil
 	}
 	for _, zone := range r.Apexes() {

@@ -101,6 +101,8 @@ func ruleRecords(r *access.Rule, zones string) string {
 		names = r.Owner.WithoutDot() + " and the names below it"
 	case access.MatchWildcard:
 		names = "the names below " + r.Owner.WithoutDot()
+	case access.MatchLabel:
+		names = "the names with the first label " + r.Owner.WithoutDot() + " in " + zones
 	case access.MatchSelf:
 		names = "its own name in " + zones
 	}

@@ -108,7 +108,8 @@ func ACL() *cli.Command {
 				"A rule with --tls applies only to encrypted connections (query_tls_loc, query_quic_loc, query_https_loc). "+
 				"The client still needs the key or an address.\n"+
 				"--name and --type restrict updates. "+
-				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), self (the name of the key) or any.\n"+
+				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), label:LABEL (all names with that first label),\n"+
+				"self (the name of the key) or any.\n"+
 				"For Kerberos, self means the name of a machine, and the PTR records that point to it.\n"+
 				"--owner is another spelling of --name, which `eider acl list` prints.\n"+
 				"With --type, a client may delete a whole name only if its rules cover the types of all records at that name.\n"+

@@ -68,6 +68,7 @@ function describeOwner(how, name) {
   if (how === 'any') return t.everyName;
   if (how === 'subtree') return t.andBelow(name);
   if (how === 'wildcard') return t.allBelow(name);
+  if (how === 'label') return `${name}.*`;
   if (how === 'self') return t.ownName;
   return name;
 }
