@@ -1,0 +1,75 @@
+package api_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+)
+
+func TestRequestsOfPanel(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it needs no signatures")
+	c := StartCluster(t, 1, nil)
+	token := APIToken(t, c, "panel", "admin")
+	RunLines(t, c, "zone create guarded.test --ns ns.test", "zone set guarded.test guard=removals<30%")
+
+	const zones = "/api/v1/servers/localhost/zones"
+	const defaults = `{"name":"*","records":"@ SOA primary.test. noc 0 1 2 3 4","settings":{"notify":"off"}}`
+	const ownSOA = `"rrsets":[{"name":"c.test.","type":"SOA","ttl":60,"records":[{"content":"ns.test. me.test. 1 5 6 7 8"}]}]`
+	const upload = "/eider/v1/zones/ZONE/import"
+	large := func(records int) string {
+		var text strings.Builder
+		for i := range records {
+			fmt.Fprintf(&text, `h%d 60 A 192.0.2.1\n`, i)
+		}
+		return `{"name":"large.test.","kind":"Native","zone":"@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n` + text.String() + `"}`
+	}
+
+	RunAPISteps(t, c, token, []APIStep{
+		{"the defaults", "POST", "/eider/v1/templates", defaults, 200, ""},
+		{"apply to a panel", "POST", zones, `{"name":"a.test.","kind":"Master","account":"one"}`, 201, "primary.test. noc.a.test. "},
+		{"including notify", "GET", "/eider/v1/zones/a.test./settings", "", 200, `"key":"notify","value":"off"`},
+		{"and in Eider's API", "POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"b.test."}]}`, 200, ""},
+		{"with serial 1", "GET", zones + "/b.test.", "", 200, "primary.test. noc.b.test. 1 1 2 3 4"},
+		{"the request wins", "POST", zones, `{"name":"c.test.","kind":"Native",` + ownSOA + `}`, 201, "ns.test. me.test. "},
+
+		{"another account", "PUT", zones + "/a.test.", `{"account":"two"}`, 204, ""},
+		{"is in the history", "GET", "/eider/v1/changes?all=1", "", 200, "changed the setting account of a.test to two"},
+		{"and in the settings", "GET", "/eider/v1/zones/a.test./settings", "", 200, `"account":"two"`},
+
+		{"a guard prevents a deletion", "DELETE", zones + "/guarded.test.", "", 409, "guard"},
+
+		{"too many bytes for a change", "POST", zones, large(12_000), 422, upload},
+		{"too many records for a change", "POST", zones, large(70_000), 422, upload},
+		{"too many bytes for a request", "POST", zones, large(200_000), 413, upload},
+	})
+}
+
+// A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.
+func TestFeaturesForHostersNeedTheirLevel(t *testing.T) {
+	t.Parallel()
+	SkipIfSigned(t, "it starts a release")
+	c := StartUpgradingCluster(t)
+	dir := t.TempDir()
+	socket := SocketOption(c.Nodes[0])
+
+	for _, line := range []string{
+		"acl add --zone zone.test --prefix 192.0.2.1 --allow update --name label:_acme-challenge",
+		"template set * " + WriteFile(t, dir+"/soa", "@ SOA ns.test. noc 0 1 2 3 4\n"),
+	} {
+		MustFail(t, c, "feature level 15", append(strings.Fields(line), socket)...)
+	}
+
+	MustFail(t, c, "cannot filter zones by account", "zone", "list", "--account", "one", SocketOption(c.Nodes[1]))
+
+	zone := WriteFile(t, dir+"/a", "@ SOA ns. h. 1 2 3 4 5\n@ NS ns.\n")
+	named := WriteFile(t, dir+"/named.conf", `zone "a.test" { type native; file "`+zone+`"; };`)
+	config := WriteFile(t, dir+"/pdns.conf", "launch=bind\nbind-config="+named+"\nonly-notify=\n")
+	out, err := c.Run("import", config, "--yes", "--no-compare", socket)
+	assert.NoError(t, err, out)
+	WantTexts(t, out, "(notify=off) need feature level 15", "1 zone with 2 records")
+}
