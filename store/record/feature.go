@@ -10,6 +10,7 @@ var features = []struct {
 	{Level15, "loads that bring the owners of a dump in one change"},
 	{Level15, "views that a TSIG key selects"},
 	{Level15, "the refusal of changes that break the signatures of another server"},
+	{Level15, "access rules for a first label (--name label:), the template *, and accounts in the history"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

@@ -51,6 +51,7 @@ const (
 	Level14 = 14
 	// Level15 (1.7.0) makes the grants of a deleted zone dormant, and tells the zones of one name apart.
 	// A primary zone that another server has signed gets a new serial only with a signature for it.
+	// The history records the account of a zone.
 	Level15 = 15
 
 	latestLevel = Level15
