@@ -41,9 +41,9 @@ func (m *Manager) ResetPerson(ctx context.Context, name string) (NewUser, error)
 	return NewUser{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
-// SetUserRole changes the role of a user, also for existing sessions.
-func (m *Manager) SetUserRole(ctx context.Context, name string, role tokens.Role) (record.Result, error) {
-	return m.users.SetRole(ctx, name, role)
+// SetUserRole changes the role of a user, also for existing sessions. Unless expected is empty, the user must have that role.
+func (m *Manager) SetUserRole(ctx context.Context, name string, role, expected tokens.Role) (record.Result, error) {
+	return m.users.SetRoleIf(ctx, name, role, expected)
 }
 
 // People lists the users.

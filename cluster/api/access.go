@@ -2,15 +2,14 @@ package api
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/internal/connect"
-	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/internal/timeline"
@@ -256,64 +255,6 @@ func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) 
 	return noBody{}, c.Backend.RemoveKey(ctx, c.Caller, name)
 }
 
-// rrsetPermissions lists who can change an RRset.
-type rrsetPermissions struct {
-	Zone   string           `json:"zone"`
-	Rules  []permissionRule `json:"rules"`  // access rules that allow it, by DNS UPDATE or with a token of role rules
-	Tokens []tokens.Token   `json:"tokens"` // tokens of role admin, which can change everything
-	Users  []tokens.User    `json:"people"` // users of role admin
-}
-
-// permissionRule is an access rule and the flags of `eider acl add` that create it.
-type permissionRule struct {
-	Rule access.Rule `json:"rule"`
-	Text string      `json:"text"`
-}
-
-func getRRsetPermissions(c *endpoint.Call) error {
-	owner, t, err := parseOwnerAndType(c.R.URL.Query().Get("name"), c.R.URL.Query().Get("type"))
-	if err != nil {
-		return err
-	}
-
-	view, err := c.OpenView()
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	zone, err := endpoint.ZoneContaining(view, owner, t)
-	if err != nil {
-		return err
-	}
-
-	out := rrsetPermissions{Zone: zone.String(), Rules: []permissionRule{}, Tokens: []tokens.Token{}, Users: []tokens.User{}}
-	for _, r := range c.Rules(view).RulesAllowing(access.Update, zone, owner, t) {
-		out.Rules = append(out.Rules, permissionRule{r, audit.RuleText(&r)})
-	}
-
-	list, err := c.Backend.Tokens()
-	if err != nil {
-		return endpoint.AccessError(err)
-	}
-	for _, t := range list {
-		if t.Role == tokens.Admin && !t.Expired(time.Now()) {
-			out.Tokens = append(out.Tokens, t)
-		}
-	}
-
-	users, err := c.Backend.People()
-	if err != nil {
-		return endpoint.AccessError(err)
-	}
-	for _, p := range users {
-		if p.Role == tokens.Admin && p.Password {
-			out.Users = append(out.Users, p)
-		}
-	}
-
-	return c.WriteJSON(http.StatusOK, out)
-}
-
 func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.Changed, error) {
 	res, err := c.Admin.RemoveLostFactor(ctx, c.R.PathValue("name"))
 	return client.Changed{Index: res.Index}, err
@@ -398,7 +339,10 @@ func awaitNewSecret(ctx context.Context, c *endpoint.Call, index uint64) {
 }
 
 func setUserRole(ctx context.Context, c *endpoint.Call, in client.RoleChange) (client.Changed, error) {
-	res, err := c.Admin.SetUserRole(ctx, c.R.PathValue("name"), tokens.Role(in.Role))
+	res, err := c.Admin.SetUserRole(ctx, c.R.PathValue("name"), tokens.Role(in.Role), tokens.Role(in.Expect))
+	if errors.Is(err, tokens.ErrOtherRole) {
+		err = endpoint.Errorf(http.StatusPreconditionFailed, "%v", err)
+	}
 	return client.Changed{Index: res.Index}, err
 }
 

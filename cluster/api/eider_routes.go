@@ -116,7 +116,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		handleAction(*client.RouteSetView.Route, saveView), // it also accepts an item of the list
 		declaredAction(client.RouteRemoveView, removeView),
 		endpoint.Handle(client.RouteGeoIP.Route, endpoint.OnView(getGeoIP)),
-		endpoint.Handle(client.RouteSetGeoIP.Route, s.putGeoIP),
+		s.setGeoIPRoute(),
 		endpoint.Handle(client.RouteRemoveGeoIP.Route, deleteGeoIP),
 		endpoint.Handle(client.RouteTemplates.Route, endpoint.OnView(getTemplates)),
 		declaredAction(client.RouteEnableHTTPS, enableHTTPS).WithAdmin().WithSandbox(),
@@ -156,8 +156,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		}).WithAdmin(),
 
 		endpoint.Handle(client.RouteChecks.Route, getChecks).WithAdmin(),
-		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin().Once(replayResult),
-		endpoint.Handle(client.RouteRemoveOverride.Route, deleteCheck).WithAdmin().Once(replayResult),
+		endpoint.Handle(client.RouteSetOverride.Route, putCheck).WithAdmin().WithSandbox().Once(replayResult),
+		endpoint.Handle(client.RouteRemoveOverride.Route, deleteCheck).WithAdmin().WithSandbox().Once(replayResult),
 		endpoint.NewRoute(get, eiderZonePath+"/pools", readRole,
 			"list names with a pool, their current responses and the state of each address",
 			[]endpoint.Parameter{{"brief", "1: leave the names and weights of members empty; they list all pools with that address"}},

@@ -3,12 +3,14 @@ package api
 import (
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
@@ -20,6 +22,14 @@ const (
 	// geoIPTimeout limits the time for storing a GeoIP database in the cluster.
 	geoIPTimeout = time.Minute
 )
+
+// setGeoIPRoute returns the route that replaces the GeoIP database.
+func (s *Server) setGeoIPRoute() *endpoint.Route {
+	r := endpoint.Handle(client.RouteSetGeoIP.Route, s.putGeoIP)
+	r.Query = append(r.Query,
+		endpoint.Parameter{"expect", "kind and built of the current database in JSON, or {} for none; 412 if it differs"})
+	return r
+}
 
 func getGeoIP(c *endpoint.Call, view operator.Reader) error {
 	database, err := countries.Load(view)
@@ -93,6 +103,23 @@ func deleteGeoIP(c *endpoint.Call) error {
 	return c.NoContent()
 }
 
+// checkExpectedGeoIP checks the condition of the parameter expect, if the request has it.
+func checkExpectedGeoIP(c *endpoint.Call, state operator.Reader) error {
+	query := c.R.URL.Query()
+	if !query.Has("expect") {
+		return nil
+	}
+
+	var expected, current countries.About
+	if err := json.Unmarshal([]byte(query.Get("expect")), &expected); err != nil {
+		return endpoint.InvalidField("expect", "%v; specify kind and built of the database as they are shown, or {}", err)
+	}
+	if database, err := countries.Load(state); err == nil && database != nil { // an unreadable database counts as none
+		current = database.About
+	}
+	return checkExpected("the GeoIP database", &expected, current)
+}
+
 // storeGeoIP replaces the GeoIP database of the cluster; nil removes it.
 func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	ctx, cancel := context.WithTimeout(c.R.Context(), geoIPTimeout)
@@ -103,6 +130,10 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 		return err
 	}
 	defer state.Close()
+
+	if err := checkExpectedGeoIP(c, state); err != nil {
+		return err
+	}
 
 	setCurrent := func(old, next []byte) error {
 		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {

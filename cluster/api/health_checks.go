@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
@@ -63,19 +64,55 @@ func overrideAddress(c *endpoint.Call, override checks.Override) error {
 		return endpoint.Invalidf("invalid address %.80q", c.R.PathValue("address"))
 	}
 	override.Address = override.Address.Unmap()
-	ctx, cancel := c.WriteContext()
-	defer cancel()
-	res, err := c.Admin.OverrideAddress(ctx, c.Caller, override)
-	switch {
-	case errors.Is(err, checks.ErrNoPool):
-		return endpoint.NotFoundf("%v", err)
-	case err != nil:
-		return endpoint.ChangeError(err)
+	if endpoint.IsPreview(c.R) {
+		return previewOverride(c, override)
 	}
-	if err := endpoint.RefusalError(res); err != nil {
+
+	res, err := submitOverride(c, c.Admin, override)
+	if err != nil {
 		return err
 	}
 	return c.WriteJSON(http.StatusOK, c.NewChangeResult(res, nil))
+}
+
+// previewOverride responds with the records that an override changes. Names that keep a drained address, or that
+// have none left, are a warning.
+func previewOverride(c *endpoint.Call, override checks.Override) error {
+	view, err := c.OpenView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	sandbox, err := c.Admin.InSandbox(view, c.Caller)
+	if err != nil {
+		return endpoint.ChangeError(err)
+	}
+	res, err := submitOverride(c, sandbox, override)
+	if err != nil {
+		return err
+	}
+
+	out := c.PreviewResult(view, record.Result{Status: res.Status, Zones: res.Zones}, sandbox.Different(res))
+	if res.Reason != "" {
+		out.Warnings = append(out.Warnings, effects.NewWarning("", effects.Subject{}, res.Reason))
+	}
+	return c.WriteJSON(http.StatusOK, out)
+}
+
+// submitOverride applies an override to the cluster, or to a sandbox.
+func submitOverride(c *endpoint.Call, server *admin.Server, override checks.Override) (record.Result, error) {
+	ctx, cancel := c.WriteContext()
+	defer cancel()
+
+	res, err := server.OverrideAddress(ctx, c.Caller, override)
+	switch {
+	case errors.Is(err, checks.ErrNoPool):
+		return res, endpoint.NotFoundf("%v", err)
+	case err != nil:
+		return res, endpoint.ChangeError(err)
+	}
+	return res, endpoint.RefusalError(res)
 }
 
 // poolInfo describes a name with a POOL record.

@@ -282,7 +282,7 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 			return n.addUser().Text, func() error { _, err := n.admin.ResetPerson(t.Context(), "alice"); return err }
 		}},
 		"demoted user": {want: 403, setUp: func(n *laggingNode) (string, func() error) {
-			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", tokens.Read); return err }
+			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", tokens.Read, ""); return err }
 		}},
 		"ended session": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			session := n.addUser()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/diagnose"
@@ -20,14 +19,22 @@ func getViews(c *endpoint.Call, state operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(state))
 }
 
+func findView(state operator.Reader, name string) (record.ClientView, bool) {
+	for _, v := range zoneconfig.ClientViews(state) {
+		if v.Name == name {
+			return v, true
+		}
+	}
+	return record.ClientView{}, false
+}
+
 func getView(c *endpoint.Call, state operator.Reader) error {
-	list := zoneconfig.ClientViews(state)
 	name := c.R.PathValue("name")
-	i := slices.IndexFunc(list, func(v record.ClientView) bool { return v.Name == name })
-	if i < 0 {
+	view, ok := findView(state, name)
+	if !ok {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
-	out := zoneconfig.ViewRecords{ClientView: list[i], Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
+	out := zoneconfig.ViewRecords{ClientView: view, Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
 	out.More = len(out.Records) > zoneconfig.MaxViewRecords
 	if out.More {
 		out.Records = out.Records[:zoneconfig.MaxViewRecords]
@@ -35,10 +42,25 @@ func getView(c *endpoint.Call, state operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-// saveView accepts the format that getViews returns, so that clients can send back what they read.
-func saveView(ctx context.Context, c *endpoint.Call, v zoneconfig.CountedView) (record.ClientView, error) {
-	return v.ClientView, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
-		return zoneconfig.SetClientView(state, v.ClientView)
+// viewBody is the request to create or replace a view. It accepts the format that getViews returns, so that
+// clients can send back what they read.
+type viewBody struct {
+	zoneconfig.CountedView
+	Expect *zoneconfig.CountedView `json:"expect,omitempty"` // the view as it was listed, or {} for a new one; 412 if it differs
+}
+
+func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.ClientView, error) {
+	var expected *record.ClientView
+	if in.Expect != nil {
+		expected = &in.Expect.ClientView // a change of its records is not a conflict
+	}
+
+	return in.ClientView, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+		current, _ := findView(state, in.Name)
+		if err := checkExpected("view "+operator.Truncate(in.Name), expected, current); err != nil {
+			return record.Change{}, err
+		}
+		return zoneconfig.SetClientView(state, in.ClientView)
 	})
 }
 

@@ -144,7 +144,8 @@ type StateOverride struct {
 
 // RoleChange is the request to change the role of a user.
 type RoleChange struct {
-	Role string `json:"role"` // admin, read or rules
+	Role   string `json:"role"`             // admin, read or rules
+	Expect string `json:"expect,omitempty"` // the role as it was listed; 412 if it differs
 }
 
 // CertificateSelection is the request to revoke operator certificates.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -246,10 +247,21 @@ func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Se
 
 // SetRole changes the role of a user. Sessions stay valid and get the new role.
 func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record.Result, error) {
+	return s.SetRoleIf(ctx, name, role, "")
+}
+
+// ErrOtherRole is returned if a user does not have the role that a change expects.
+var ErrOtherRole = errors.New("the role was changed in the meantime, so nothing was changed")
+
+// SetRoleIf is SetRole on the condition that the user has the expected role, unless that is empty.
+func (s *UserStore) SetRoleIf(ctx context.Context, name string, role, expected Role) (record.Result, error) {
 	if err := checkUserRole(role); err != nil {
 		return record.Result{}, err
 	}
 	return s.update(ctx, &NoUserError{name}, userFilter{name: name}, func(u *storedUser) error {
+		if expected != "" && u.Role != expected {
+			return fmt.Errorf("%w; %s now has the role %s", ErrOtherRole, name, u.Role)
+		}
 		u.Role = role
 		return nil
 	})

@@ -39,6 +39,27 @@ func (s *Snapshot) UpdateView(client Client, zone record.Name) (string, error) {
 	return first.View, nil
 }
 
+// RulesChanging returns the rules that allow a change of the RRset owner/t of a zone, for all clients or in
+// a view, in the order of their IDs. Updates into a view change VIEW records, and these hold the records of all views.
+func (s *Snapshot) RulesChanging(zone, owner record.Name, t record.Type) []Rule {
+	rules := s.RulesAllowing(Update, zone, owner, t)
+	if t != record.TypeView && record.CheckViewType(t) != nil {
+		return rules
+	}
+
+	rules = append(rules, s.RulesAllowing(Update, zone, owner, record.TypeView)...)
+	for _, r := range s.rulesOf(zone) {
+		client := Client{Key: r.Key}
+		covers := r.coversRRset(client, owner, t) || (t == record.TypeView && r.coversName(client, owner))
+		if r.UpdatesView() && covers {
+			rules = append(rules, *r)
+		}
+	}
+
+	slices.SortFunc(rules, func(a, b Rule) int { return a.ID - b.ID })
+	return slices.CompactFunc(rules, func(a, b Rule) bool { return a.ID == b.ID })
+}
+
 // checkOwnKey returns an error if the key of a rule would have both --own and updates into a view.
 // replaced is the ID of the rule that it replaces, or 0.
 func checkOwnKey(view Reader, r *Rule, replaced int) error {

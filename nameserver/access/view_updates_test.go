@@ -83,3 +83,27 @@ func TestRuleForAViewAllowsNoDefaultRecords(t *testing.T) {
 	client.View = "office"
 	assert.True(t, s.Allows(client, Update, zone, name, record.TypeA))
 }
+
+func TestRulesChangingIncludeThoseForViews(t *testing.T) {
+	zone := record.MustName("a.test.")
+	key := record.MustName("dhcp.")
+	f := newFixture(t)
+	f.addKeys(t, "dhcp.")
+	f.addRules(t,
+		Rule{Zone: zone, Key: key, Allow: Update, View: "office", Types: []record.Type{record.TypeA}},
+		Rule{Zone: zone, Key: key, Allow: Update, Types: []record.Type{record.TypeView, record.TypeTXT}},
+		Rule{Zone: zone, Key: key, Allow: Update, Types: []record.Type{record.TypeDS}},
+		Rule{Zone: zone, Key: key, Allow: Transfer, View: "office"},
+		Rule{Zone: zone, Key: key, Allow: Update, View: "office", Match: MatchExact, Owner: record.MustName("other.a.test.")},
+	)
+
+	for recordType, want := range map[record.Type][]int{
+		record.TypeA: {1, 2}, record.TypeTXT: {2}, record.TypeDS: {3}, record.TypeView: {1, 2},
+	} {
+		var ids []int
+		for _, r := range f.current().RulesChanging(zone, record.MustName("www.a.test."), recordType) {
+			ids = append(ids, r.ID)
+		}
+		assert.Equal(t, want, ids, "%v", recordType)
+	}
+}

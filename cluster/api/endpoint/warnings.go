@@ -76,7 +76,7 @@ func (c *Call) WriteWarnings() {
 	}
 }
 
-// WithSandbox adds the parameter dry_run to a route whose handler calls Call.PreviewInSandbox.
+// WithSandbox adds the parameter dry_run to a route whose handler uses a sandbox, as Call.PreviewInSandbox does.
 func (r *Route) WithSandbox() *Route {
 	r.Query = append(r.Query, DryRunParameter)
 	r.Preview = ChangeResult{}
