@@ -38,6 +38,8 @@ type SignedZone struct {
 	Steps []signer.Step `json:"steps,omitempty"`
 	DS    []DSForms     `json:"ds,omitempty"`    // DS records for the parent zone
 	Early bool          `json:"early,omitempty"` // the DS records must not be published yet
+
+	NewAlgorithm string `json:"new_algorithm,omitempty"` // to request for a rollover, in the format of the dnssec setting
 }
 
 // DSForms contains a key in the formats used by registrars.
@@ -82,6 +84,7 @@ func (s *signingOps) SigningStatus(apex record.Name) (z SignedZone, err error) {
 	}
 	z.Status = list[0]
 	z.Steps = z.Status.Steps(time.Now())
+	z.NewAlgorithm = z.AlgorithmForNewKeys()
 	if z.State != signer.StateSigned {
 		return z, nil // with DS records, resolvers would reject the zone now or soon
 	}

@@ -302,6 +302,12 @@ func (s *State) publishesDeleteCDS() bool {
 	return isLeaving && s.Roll.Published()&s.Roll.ExternalKeys() == 0
 }
 
+// signsKeySet reports whether the cluster signs the DNSKEY RRset with a key.
+func signsKeySet(k rollover.Key, dnskey []byte, published rollover.Set) bool {
+	hasRole := k.KSK || isRevoked(dnskey)
+	return hasRole && !k.Other && published&(rollover.Set(1)<<k.ID) != 0
+}
+
 // signingParams returns how a zone is signed in its current state.
 func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *zoneKeys) dnssec.Zone {
 	z := dnssec.Zone{Apex: apex.Lower(), Validity: p.validity(), KeyTTL: dnskeyTTL(c, apex)}
@@ -318,8 +324,7 @@ func signingParams(c dnssec.Content, apex record.Name, p Policy, s *State, all *
 
 		signingKey := *key
 		signingKey.Signs = 0
-		signsKeys := k.KSK || isRevoked(key.DNSKEY)
-		if signsKeys && !k.Other && published&bit != 0 {
+		if signsKeySet(k, key.DNSKEY, published) {
 			signingKey.Signs |= dnssec.SignsKeys
 		}
 		if signers&bit != 0 {

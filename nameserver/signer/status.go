@@ -113,6 +113,8 @@ type Key struct {
 
 	Stolen   bool `json:"stolen,omitempty"`    // a thief has the private key
 	AtParent bool `json:"at_parent,omitempty"` // the last poll or verification has found its DS
+
+	SignsKeys bool `json:"signs_keys,omitempty"` // it signs the DNSKEY RRset; Signs is about the other RRsets
 }
 
 // keyHeaderSize is the number of bytes before the public key of a DNSKEY record, and before the digest
@@ -349,8 +351,11 @@ func keyStatus(cfg *signingConfig, stolen rollover.Set) (list []Key) {
 			Shown: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, Asked: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
 			Stolen: stolen&bit != 0, AtParent: atParent&bit != 0,
 		}
-		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 && roll.Keys[i].Made != 0 {
-			k.Made = time.Unix(roll.Keys[i].Made, 0).UTC()
+		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 {
+			k.SignsKeys = signsKeySet(roll.Keys[i], dnskey, roll.Published())
+			if roll.Keys[i].Made != 0 {
+				k.Made = time.Unix(roll.Keys[i].Made, 0).UTC()
+			}
 		}
 		if k.KSK && !k.Stolen {
 			k.DS = dnssec.DS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256)
