@@ -2,7 +2,6 @@ package zonefile
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eidertest/odd"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
 	"github.com/eider-dns/eider/zonefile/wire"
 )
 
@@ -127,9 +125,7 @@ func FuzzRead(f *testing.F) {
 				var positioned *Error
 				require.ErrorAs(t, err, &positioned)
 				require.NotEmpty(t, positioned.File)
-				if !errors.Is(err, zonetext.ErrInvalidUTF16) { // applies to the whole file, so it has no line
-					require.Positive(t, positioned.Line)
-				}
+				require.Positive(t, positioned.Line)
 				require.NotContains(t, err.Error(), "\n")
 				continue
 			}

@@ -352,10 +352,14 @@ func (p *lineParser) rdataTokens(t record.Type) ([]token, *Error) {
 	}
 
 	if isPlainText(t, rest) {
-		if text := p.restOfLine(rest); len(text) > 0 {
-			return []token{{text: text, raw: true, line: p.line, column: p.pos + 1}}, nil
+		text := token{text: p.restOfLine(rest), raw: true, line: p.line, column: p.pos + 1}
+		switch {
+		case len(text.text) == 0:
+			return nil, nil
+		case bytes.Contains(text.text, replacementChar):
+			return nil, text.errorf("%s", msgDamaged)
 		}
-		return nil, nil
+		return []token{text}, nil
 	}
 
 	var tokens []token

@@ -93,8 +93,15 @@ func TestReadErrors(t *testing.T) {
 		{
 			rule: "padding",
 			text: "$ORIGIN a.\nwww TXT \"a\x00\"\n",
-			want: `z:2:9: expected text, got a NUL byte; if it is intended, escape it as \000`,
+			want: `z:2:9: expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`,
 		},
+		{
+			rule: "UTF-16 without a byte order mark",
+			text: "w\x00w\x00w\x00\n\x00",
+			want: `z:1:1: expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`,
+		},
+		{rule: "damaged text in quotes", text: "$ORIGIN a.\nwww TXT \"a\ufffd\"\n", want: "z:2:9: " + msgDamaged},
+		{rule: "a truncated character of UTF-16", text: "\xff\xfew\x00w", want: "z:1:1: " + msgDamaged},
 		{
 			rule: "BIND's raw format",
 			text: "\x00\x00\x00\x02\x00\x00\x00\x01",

@@ -123,7 +123,12 @@ func equalFold(text []byte, upper string) bool {
 const msgControlChar = `expected a word, got a control character; if it is intended, escape it as \DDD`
 
 // msgNUL is the error for a NUL byte, which indicates a binary file, another encoding or padding.
-const msgNUL = `expected text, got a NUL byte; if it is intended, escape it as \000`
+const msgNUL = `expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`
+
+// msgDamaged is the error for U+FFFD, which replaces damaged characters when text is decoded.
+const msgDamaged = `the text is damaged: it has the replacement character U+FFFD; correct it, or escape it as \239\191\189`
+
+var replacementChar = []byte("\ufffd")
 
 // scanWord returns the length of the word at the start of text, or a problem. A word ends at white
 // space, a parenthesis or a comment, unless these are escaped or within quotes, as in alpn="h2,h3"
@@ -138,7 +143,13 @@ func scanWord(text []byte) (n int, problem string) {
 			if n == len(text) {
 				return n - 1, "expected a character after the backslash, got the end of the line"
 			}
-		case 0, 1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 127:
+		case 0:
+			return n, msgNUL
+		case 0xef:
+			if bytes.HasPrefix(text[n:], replacementChar) {
+				return n, msgDamaged
+			}
+		case 1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 127:
 			return n, msgControlChar
 		case '"':
 			m, problem := scanQuoted(text[n+1:])
@@ -162,6 +173,10 @@ func scanQuoted(text []byte) (n int, problem string) {
 			n++
 		case 0:
 			return n, msgNUL
+		case 0xef:
+			if bytes.HasPrefix(text[n:], replacementChar) {
+				return n, msgDamaged
+			}
 		}
 	}
 	return 0, `expected the closing quote on the same line`

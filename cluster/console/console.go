@@ -73,10 +73,6 @@ func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Wr
 	for {
 		batch, err := readBatch(in)
 		quit := session.serve(ctx, batch, out)
-		if errors.Is(err, text.ErrInvalidUTF16) {
-			fmt.Fprintf(out, "ERROR: %v; nothing from here on was done%s\n", err, lineSuffix(session.line+1)) // Flush returns the error
-		}
-
 		if flushErr := out.Flush(); flushErr != nil {
 			return fmt.Errorf("writing a response: %w", flushErr)
 		}

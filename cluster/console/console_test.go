@@ -37,6 +37,7 @@ func TestServe(t *testing.T) {
 			"one response line per line", "ADD: a.example.com A 192.0.2.1\nADD: b.example.com A 192.0.2.1\n",
 			[]string{"OK index=3 zone=example.com. serial=2", "OK index=3 zone=example.com. serial=3"},
 		},
+		{"damaged text is refused", "ADD: a.example.com TXT Zo\ufffd\n", []string{"ERROR: "}},
 		{"blank lines and comments get no response", "\n# x\n; y\n \t\nADD: a.example.com A 192.0.2.1\n\n", []string{"OK index=3"}},
 		{
 			"an existing record is UNCHANGED", "ADD: a.example.com A 192.0.2.1\nADD: a.example.com A 192.0.2.1\n",
@@ -313,12 +314,8 @@ func FuzzServeLines(f *testing.F) {
 		var out bytes.Buffer
 		err = s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out)
 
-		decoded, damaged := text.Decode([]byte(input))
-		if damaged != nil {
-			require.ErrorIs(t, err, text.ErrInvalidUTF16, "damaged text")
-			require.Contains(t, out.String(), "invalid UTF-16")
-			return
-		}
+		require.NoError(t, err)
+		decoded, err := text.Decode([]byte(input))
 		require.NoError(t, err)
 
 		require.Equal(t, countRequests(string(decoded)), strings.Count(out.String(), "\n"), "%q", decoded)

@@ -1,24 +1,23 @@
 // Package text decodes text files as editors save them: UTF-8 with or without a byte order mark, or
-// UTF-16 (Notepad's "Unicode" and PowerShell redirection), with LF, CR LF or CR line endings. It is
-// used for zone files, input lines, the cluster configuration, tokens and PEM files. It also parses durations.
+// UTF-16 with one (Notepad's "Unicode" and PowerShell redirection), with LF, CR LF or CR line endings. It is
+// used for zone files, input lines, the cluster configuration, tokens and PEM files. It also parses
+// durations with days, and the addresses of servers.
 //
-// UTF-16 is converted to UTF-8. Other encodings are passed through, since comments may use any code
-// page. The package imports no other package of Eider.
+// UTF-16 is converted to UTF-8, and its damaged characters become U+FFFD, which package zonefile refuses in
+// a record. Other encodings are passed through, since comments may use any code page.
 package text
 
 import (
+	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
-
-// ErrInvalidUTF16 is returned for UTF-16 with a truncated character or an unpaired surrogate.
-var ErrInvalidUTF16 = errors.New("the text is invalid UTF-16; save it again, preferably as UTF-8")
 
 // bom is the byte order mark, U+FEFF, in UTF-8.
 var bom = []byte("\xef\xbb\xbf")
@@ -78,7 +77,11 @@ func (r *reader) Read(p []byte) (int, error) {
 		return 0, nil
 	}
 	if !r.started {
-		r.src = newDecoder(r.src)
+		decoder, err := newDecoder(r.src)
+		if err != nil {
+			return 0, err
+		}
+		r.src = decoder
 		r.started = true
 	}
 	for {
@@ -115,62 +118,13 @@ func (r *reader) normalizeLineEnds(p []byte) int {
 	}
 }
 
-// newDecoder detects the encoding of r from its first bytes and returns a reader that decodes it.
-// Text contains no NUL, so one in the first two bytes indicates UTF-16 without a byte order mark.
-func newDecoder(r io.Reader) io.Reader {
-	head := make([]byte, 0, len(bom))
-	var err error
-	for err == nil && needsMore(head) {
-		var n int
-		n, err = r.Read(head[len(head):cap(head)])
-		head = head[:len(head)+n]
+// newDecoder returns a reader that decodes r according to its byte order mark. BOMOverride waits for
+// three bytes, and would hold back a shorter first line. It is not needed if that starts with ASCII.
+func newDecoder(r io.Reader) (io.Reader, error) {
+	in := bufio.NewReaderSize(r, len(bom)) // larger reads bypass this buffer
+	first, err := in.Peek(1)
+	if err != nil || first[0] < utf8.RuneSelf {
+		return in, err
 	}
-	rest := r
-	if err != nil {
-		rest = errorReader{err}
-	}
-	order := unicode.LittleEndian
-	switch {
-	case bytes.HasPrefix(head, bom):
-		return rest
-	case len(head) < 2:
-		return io.MultiReader(bytes.NewReader(head), rest)
-	case head[0] == 0xff && head[1] == 0xfe, head[0] != 0 && head[1] == 0:
-	case head[0] == 0xfe && head[1] == 0xff, head[0] == 0 && head[1] != 0:
-		order = unicode.BigEndian
-	default:
-		return io.MultiReader(bytes.NewReader(head), rest)
-	}
-	return transform.NewReader(io.MultiReader(bytes.NewReader(head), rest),
-		strictTransformer{unicode.UTF16(order, unicode.UseBOM).NewDecoder()})
-}
-
-// needsMore reports whether more bytes are needed to detect the encoding. It is false after an
-// empty line, since further input may take a long time.
-func needsMore(head []byte) bool {
-	switch len(head) {
-	case 0:
-		return true
-	case 1:
-		return head[0] != '\n'
-	case 2:
-		return head[0] == bom[0] && head[1] == bom[1]
-	}
-	return false
-}
-
-// errorReader always returns err.
-type errorReader struct{ err error }
-
-func (r errorReader) Read([]byte) (int, error) { return 0, r.err }
-
-// strictTransformer fails where its Transformer would produce U+FFFD.
-type strictTransformer struct{ transform.Transformer }
-
-func (s strictTransformer) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF)
-	if i := bytes.Index(dst[:nDst], []byte("\ufffd")); i >= 0 {
-		return i, nSrc, ErrInvalidUTF16
-	}
-	return nDst, nSrc, err
+	return transform.NewReader(in, unicode.BOMOverride(transform.Nop)), nil
 }

@@ -32,9 +32,9 @@ func TestReader(t *testing.T) {
 		{"UTF-8 with BOM, from Notepad or Excel", "\ufeff" + plain, plain},
 		{"UTF-16, from Notepad or PowerShell", encode("\ufeff"+plain, true), plain},
 		{"UTF-16, big endian", encode("\ufeff"+plain, false), plain},
-		{"UTF-16 without BOM", encode(plain, true), plain},
-		{"UTF-16, big endian, without BOM", encode(plain, false), plain},
 		{"UTF-16 that starts with an empty line", encode("\ufeff\n"+plain, true), "\n" + plain},
+		{"a truncated character", encode("\ufeffa", true) + "x", "a\ufffd"},
+		{"an unpaired surrogate", "\xff\xfea\x00\x3d\xd8b\x00", "a\ufffdb"},
 		{"other encodings are unchanged", "; Zo\xeb\n", "; Zo\xeb\n"},
 		{"CR LF", "a\r\nb\r\n", "a\nb\n"},
 		{"bare CR", "a\rb\r", "a\nb\n"},
@@ -58,15 +58,7 @@ func TestReader(t *testing.T) {
 	}
 }
 
-func TestInvalidUTF16(t *testing.T) {
-	for name, in := range map[string]string{
-		"truncated character": encode("\ufeffwww A 192.0.2.1\n", true) + "x",
-		"unpaired surrogate":  "\xff\xfea\x00\x3d\xd8b\x00",
-	} {
-		if got, err := Decode([]byte(in)); !errors.Is(err, ErrInvalidUTF16) {
-			t.Errorf("%s: got %q, %v", name, got, err)
-		}
-	}
+func TestErrorOfTheSourceIsReturned(t *testing.T) {
 	broken := errors.New("broken")
 	if _, err := io.ReadAll(NewReader(io.MultiReader(strings.NewReader("a"), iotest.ErrReader(broken)))); !errors.Is(err, broken) {
 		t.Errorf("an error of the source: got %v", err)

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -165,7 +164,7 @@ func listRoutes(c *cli.Context, word string) error {
 		return output.JSON(c, describeRoutes(rows))
 	}
 
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	for _, r := range rows {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", r.Method, r.Path, r.Sum)
 		if word == "" {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
@@ -89,7 +88,7 @@ func printDataDirReport(c *cli.Context, r dataDirReport) error {
 	if c.Bool("json") {
 		return output.JSON(c, r)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	for _, f := range r.Files {
 		what := "OK"
 		if !f.OK {

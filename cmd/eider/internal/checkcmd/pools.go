@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -68,7 +67,7 @@ func printChecks(ctx context.Context, c *cli.Context, node *client.Client, _ str
 	if c.Bool("json") {
 		return output.JSON(c, all)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "ADDRESS\tCHECK\tSTATE\tSINCE\tBY\tNODES\tNAMES\tERROR")
 	for i := range all {
 		a := &all[i]

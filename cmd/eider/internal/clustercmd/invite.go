@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -156,7 +155,7 @@ func listInvitations(ctx context.Context, c *cli.Context, node *client.Client) e
 		return output.JSON(c, append([]invitation.Invitation{}, list.Invitations...))
 	}
 
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "NODE\tADDRESS\tROLE\tSTATE\tEXPIRES\tINVITER")
 	for _, s := range list.Invitations {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%v\t%s\n",

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -35,7 +34,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	}
 
 	output.Line(c, "cluster %s id %s epoch %d configuration %d", m.Cluster, m.ClusterID, m.Epoch, m.Index)
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "NODE\tADDRESS\tJOINED\tVOTE\tINTENDED\tREPLACES")
 	for _, n := range m.Nodes {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n",

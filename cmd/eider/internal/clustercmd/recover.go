@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -232,7 +231,7 @@ func printDisks(c *cli.Context, disks []cluster.Disk) (int, error) {
 		return best, errors.Join(err, output.JSON(c, disks))
 	}
 
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "NODE\tEPOCH\tTERM\tINDEX\tAPPLIED\tCHECKPOINT\tSTATE\tVOTER\tLOCATION\t")
 	for i, d := range disks {
 		note := ""

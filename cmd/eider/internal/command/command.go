@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
@@ -55,7 +54,7 @@ func PrintList[T any](get func(*client.Client, context.Context) ([]T, error), he
 		w := c.App.Writer
 		flush := func() error { return nil }
 		if head != "" {
-			columns := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+			columns := output.Columns(w)
 			w = columns
 			flush = columns.Flush
 			fmt.Fprintln(w, head)

@@ -67,10 +67,9 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 // Notepad and PowerShell write byte order marks and UTF-16.
 func TestTokensAndContextsInOtherEncodings(t *testing.T) {
 	for name, enc := range map[string]encoding.Encoding{
-		"UTF-8 with a BOM":     unicode.UTF8BOM,
-		"UTF-16LE":             unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16BE":             unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 without a BOM": unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
+		"UTF-8 with a BOM": unicode.UTF8BOM,
+		"UTF-16LE":         unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16BE":         unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		write := func(content string) string {
 			path := filepath.Join(t.TempDir(), "file")

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
@@ -216,7 +215,7 @@ func listContexts(c *cli.Context) error {
 	if f.Current != "" {
 		defer noteContextOverride(c, f)
 	}
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "CURRENT\tNAME\tADDRESSES\tCREDENTIAL")
 	for _, x := range all {
 		mark := ""

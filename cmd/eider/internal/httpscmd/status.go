@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -101,7 +100,7 @@ func printStatus(c *cli.Context, nodes []nodeStatus) error {
 	}
 	output.Line(c, "name=%s serve=%s port=%s allow=%s ca=%s",
 		cmp.Or(newest.Name, "-"), newest.Serve, newest.Port, cmp.Or(newest.Allow, "any"), cmp.Or(newest.Directory, "cluster"))
-	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	w := output.Columns(c.App.Writer)
 	fmt.Fprintln(w, "NODE\tURL\tEXPIRES\tNEXT ORDER\tSTATE")
 	for _, n := range nodes {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", n.Node, cmp.Or(n.URL, "-"), formatTime(n.Expires), formatTime(n.NextOrder), n.state())

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/urfave/cli/v2"
 
@@ -86,7 +85,7 @@ func showOrigins(c *cli.Context) error {
 
 // printOrigins prints a row for each setting, and one for each node that departs from it.
 func printOrigins(out io.Writer, settings []client.ConfigSetting) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := output.Columns(out)
 	row := func(key, origin, value string) {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", key, origin, cmp.Or(strings.Join(strings.Fields(value), " "), "-"))
 	}

@@ -2,6 +2,7 @@ package output
 
 import (
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,10 +75,15 @@ func Table(rows [][]string, width int) string {
 	return strings.Join(tables, "\n\n")
 }
 
+// Columns returns a writer that aligns tab-separated fields. It writes nothing to w before Flush.
+func Columns(w io.Writer) *tabwriter.Writer {
+	return tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+}
+
 // alignColumns returns the first column and those from start to before end.
 func alignColumns(rows [][]string, start, end int, splitLists bool) string {
 	var text strings.Builder
-	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	w := Columns(&text)
 	for _, row := range rows {
 		line := row[0] + "\t" + strings.Join(row[start:end], "\t") + "\n"
 		if splitLists {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -153,7 +152,7 @@ func listZones(ctx context.Context, c *cli.Context, node *client.Client, selecti
 		return output.Stream(c, list, printZone)
 	}
 
-	table := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	table := output.Columns(c.App.Writer)
 	fmt.Fprintln(table, "ZONE\tSERIAL\tTYPE")
 	index, err := list(func(z client.ZoneInfo) error { return printZone(table, z) })
 	if err != nil {

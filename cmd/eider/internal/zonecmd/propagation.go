@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -26,7 +25,7 @@ func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Clie
 		return output.JSON(c, w)
 	}
 	output.Line(c, "%s serial %d, changed %s", w.Zone, w.Serial, timeOrDash(w.Changed))
-	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	out := output.Columns(c.App.Writer)
 	fmt.Fprintln(out, "SERVER\tSERIAL\tSTATE\tSINCE\tREASON")
 	for _, n := range w.Nodes {
 		fmt.Fprintf(out, "node %s\t%s\t%s\t%s\t%s\n",
@@ -92,7 +91,7 @@ type laggingZone struct {
 }
 
 func printLagging(ctx context.Context, c *cli.Context, node *client.Client) error {
-	out := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', 0)
+	out := output.Columns(c.App.Writer)
 	after := ""
 	for first := true; first || after != ""; first = false {
 		page, err := client.RouteLagging.Call(ctx, node, url.Values{"limit": {"1000"}, "after": {after}}, client.NoBody{})
