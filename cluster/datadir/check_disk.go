@@ -27,19 +27,6 @@ type Finding struct {
 // they are read.
 var ErrInUse = errors.New("a node is running on it; stop it first, or use: eider cluster status")
 
-// CheckDisk verifies the files of this package in the data directory of a stopped node without
-// changing them. checkpoint is zero if there is no valid one. stateCluster is the cluster that the
-// state belongs to. An error means that nothing could be checked.
-//
-// raftDir is the directory of the log. If it is empty, CheckDisk uses the one in identity.json.
-func CheckDisk(dir, raftDir string, checkpoint Checkpoint, stateCluster [16]byte) ([]Finding, error) {
-	ofStore, findings, err := CheckDiskWith(dir, raftDir, StoreCheck{Checkpoint: checkpoint, Cluster: stateCluster})
-	if err == nil && !ofStore.OK {
-		findings = append(findings, ofStore)
-	}
-	return findings, err
-}
-
 // StoreCheck is the result of verifying the store.
 type StoreCheck struct {
 	Checkpoint     Checkpoint
@@ -48,9 +35,11 @@ type StoreCheck struct {
 	MayLackChanges bool // it is not the last checkpoint of a clean stop
 }
 
-// CheckDiskWith is like CheckDisk, but also returns a finding about the store, which is OK unless the
-// next start refuses to use it.
-func CheckDiskWith(dir, raftDir string, store StoreCheck) (ofStore Finding, findings []Finding, err error) {
+// CheckDisk verifies the files of this package in the data directory of a stopped node without changing
+// them. ofStore is OK unless the next start refuses to use the store. An error means that nothing could be checked.
+//
+// raftDir is the directory of the log. If it is empty, CheckDisk uses the one in identity.json.
+func CheckDisk(dir, raftDir string, store StoreCheck) (ofStore Finding, findings []Finding, err error) {
 	f := &diskFacts{
 		dir: dir, raftDir: cmp.Or(raftDir, LogDir(dir)),
 		storeDamage: store.Damage, storeCluster: store.Cluster, mayLackChanges: store.MayLackChanges,

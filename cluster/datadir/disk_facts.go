@@ -154,7 +154,9 @@ func (f *diskFacts) addMembers(id string, c *config.Config, stored membershipRea
 	}
 
 	var encoded []byte
-	f.storeCluster, encoded = stored()
+	if stored != nil {
+		f.storeCluster, encoded = stored()
+	}
 	members, _ := raftconfig.Decode(encoded) // an invalid one lists no node
 	self, _ := c.Node(id)                    // an unknown node matches no server
 	at := slices.IndexFunc(members.Servers, func(s raft.Server) bool { return string(s.ID) == id })

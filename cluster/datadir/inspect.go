@@ -39,6 +39,12 @@ type Inspection struct {
 	held  atomic.Pointer[heldFiles]
 }
 
+// StoreFacts is what the caller of Inspect knows about the checkpoint. It is zero if there is none.
+type StoreFacts struct {
+	Membership     membershipReader // its members take precedence over the configured ones
+	MayLackChanges bool             // it is not the last one of a clean stop
+}
+
 // Inspect checks the files of this package in a data directory before they are used, and follows
 // planStart. It moves damaged files to quarantine. If the identity or the log is absent, foreign or an
 // older copy, it changes neither: see Held.
@@ -49,18 +55,7 @@ type Inspection struct {
 //
 // clean means that the node was shut down cleanly. In this case, Inspect does not read the whole
 // log.
-func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger) (*Inspection, error) {
-	return InspectWith(dir, id, c, clean, log, StoreFacts{Membership: func() (Token, []byte) { return Token{}, nil }})
-}
-
-// StoreFacts is what the caller of InspectWith knows about the checkpoint.
-type StoreFacts struct {
-	Membership     membershipReader
-	MayLackChanges bool // it is not the last one of a clean stop
-}
-
-// InspectWith is like Inspect, but prefers the members in the checkpoint to the configured ones.
-func InspectWith(dir, id string, c *config.Config, clean bool, log *slog.Logger, store StoreFacts) (*Inspection, error) {
+func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger, store StoreFacts) (*Inspection, error) {
 	f := &diskFacts{dir: dir, raftDir: dir, mayLackChanges: store.MayLackChanges}
 	if self, err := c.Node(id); err == nil {
 		f.raftDir = self.LogDir(dir)

@@ -134,14 +134,14 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			dir := stoppedNode(t, "0", c)
 			tt.damage(t, dir)
 
-			findings, err := CheckDisk(dir, "", Checkpoint{}, [16]byte{})
+			ofStore, findings, err := CheckDisk(dir, "", StoreCheck{})
 			require.NoError(t, err)
-			isReported := slices.ContainsFunc(findings, func(f Finding) bool { return !f.OK })
+			isReported := !ofStore.OK || slices.ContainsFunc(findings, func(f Finding) bool { return !f.OK })
 			if hasOnlyStraySegments := slices.Equal(tt.aside, []string{raftlog.SegmentsDir}); !hasOnlyStraySegments {
 				assert.Equal(t, len(tt.aside) > 0 || tt.lacksEntries, isReported, "whether CheckDisk reports it")
 			}
 
-			found, err := Inspect(dir, "0", c, false, nil)
+			found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
 			var aside []string
 			for _, a := range movedUntilAdmission(t, found) {
@@ -149,7 +149,7 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 			}
 			assert.Equal(t, tt.aside, aside)
 
-			again, err := Inspect(dir, "0", c, false, nil)
+			again, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
 			assert.Empty(t, again.Aside, "second inspection")
 		})
@@ -166,11 +166,11 @@ func TestRaftDir(t *testing.T) {
 	c.Nodes[0].RaftDir = logDir
 
 	t.Run("a log in the previous directory must be moved", func(t *testing.T) {
-		_, err := Inspect(dir, "0", c, false, nil)
+		_, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 		require.ErrorContains(t, err, "move raft.db there")
 
 		require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(logDir, raftlog.File)))
-		found, err := Inspect(dir, "0", c, false, nil)
+		found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 		require.NoError(t, err)
 		require.Empty(t, found.Aside, "after moving it")
 	})
@@ -180,7 +180,7 @@ func TestRaftDir(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, s.Change(func(i *Identity) { i.RaftDir = logDir }))
 
-		findings, err := CheckDisk(dir, "", Checkpoint{}, [16]byte{})
+		_, findings, err := CheckDisk(dir, "", StoreCheck{})
 		require.NoError(t, err)
 		i := slices.IndexFunc(findings, func(f Finding) bool { return f.File == filepath.Join(logDir, raftlog.File) })
 		require.NotEqual(t, -1, i)
@@ -193,7 +193,7 @@ func TestRaftDir(t *testing.T) {
 		other.Nodes[1].RaftDir = logDir
 
 		// Its own log is in the previous directory, and this directory contains that of another node.
-		found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil)
+		found, err := Inspect(stoppedNode(t, "1", other), "1", other, false, nil, StoreFacts{})
 		require.NoError(t, err)
 
 		moved := movedUntilAdmission(t, found)
@@ -211,7 +211,7 @@ func TestDamageAfterCleanShutdown(t *testing.T) {
 	c.Nodes[0].LogStore = config.LogWAL
 	dir := stoppedNode(t, "0", c)
 	require.NoError(t, os.Remove(filepath.Join(dir, raftlog.File)))
-	found, err := Inspect(dir, "0", c, true, nil)
+	found, err := Inspect(dir, "0", c, true, nil, StoreFacts{})
 	require.NoError(t, err)
 	moved := movedUntilAdmission(t, found)
 	require.Len(t, moved, 1, "its segments")
@@ -227,10 +227,10 @@ func TestPartlyMovedLogIsRejected(t *testing.T) {
 	to := t.TempDir()
 	c.Nodes[0].RaftDir = to
 	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(to, raftlog.File)))
-	found, err := Inspect(dir, "0", c, false, nil)
+	found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 	require.Error(t, err, "only raft.db was moved: %+v", found)
 	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(to, raftlog.SegmentsDir)))
-	found, err = Inspect(dir, "0", c, false, nil)
+	found, err = Inspect(dir, "0", c, false, nil, StoreFacts{})
 	require.NoError(t, err, "both were moved")
 	assert.Empty(t, found.Aside, "both were moved")
 }

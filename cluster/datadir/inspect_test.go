@@ -193,7 +193,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			dir := stoppedNode(t, "0", c)
 			tt.damage(t, dir)
 
-			found, err := Inspect(dir, "0", c, false, nil)
+			found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
 
 			var aside []string
@@ -208,7 +208,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 			assert.Equal(t, tt.aside, aside)
 			assert.NotZero(t, found.Cluster, "the cluster of the state")
 
-			again, err := Inspect(dir, "0", c, false, nil)
+			again, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
 			assert.Empty(t, again.Aside, "second inspection")
 		})
@@ -219,16 +219,16 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 // only node of a cluster, no other node could replace the files. In both cases, they remain in
 // place.
 func TestInspectKeepsForeignDirectoriesAndSingleNodes(t *testing.T) {
-	_, err := Inspect(stoppedNode(t, "0", testConfig(3)), "1", testConfig(3), false, nil)
+	_, err := Inspect(stoppedNode(t, "0", testConfig(3)), "1", testConfig(3), false, nil, StoreFacts{})
 	assert.ErrorIs(t, err, ErrForeign, "directory of another node")
 	other := testConfig(3)
 	other.Cluster = "another"
-	_, err = Inspect(stoppedNode(t, "0", testConfig(3)), "0", other, false, nil)
+	_, err = Inspect(stoppedNode(t, "0", testConfig(3)), "0", other, false, nil, StoreFacts{})
 	assert.ErrorIs(t, err, ErrForeign, "directory of another cluster")
 	for _, name := range []string{raftlog.File, IdentityFile} {
 		dir := stoppedNode(t, "0", testConfig(1))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("nonsense"), 0o600))
-		_, err := Inspect(dir, "0", testConfig(1), false, nil)
+		_, err := Inspect(dir, "0", testConfig(1), false, nil, StoreFacts{})
 		assert.ErrorIs(t, err, ErrDamaged, "single node with a damaged %s", name)
 		assert.ErrorContains(t, err, "only node of its cluster", "single node with a damaged %s", name)
 		_, err = os.Stat(filepath.Join(dir, name))

@@ -21,7 +21,7 @@ func TestAnotherDirectoryIsOnlyUsedWithoutFilesOfANode(t *testing.T) {
 				dirs := map[string]string{"data_dir": t.TempDir(), "raft_dir": t.TempDir()}
 				c := testConfig(3)
 				c.Nodes[0].RaftDir = dirs["raft_dir"]
-				found, err := Inspect(dirs["data_dir"], "0", c, false, nil)
+				found, err := Inspect(dirs["data_dir"], "0", c, false, nil, StoreFacts{})
 				require.NoError(t, err)
 				dir := dirs[key]
 				require.NoError(t, os.Rename(dir, dir+"-hidden"))
@@ -79,7 +79,7 @@ func TestInspectLeavesIntactFilesBehind(t *testing.T) {
 		if tt.isForeign {
 			require.NoError(t, os.Rename(filepath.Join(stoppedNode(t, "1", c), tt.file), filepath.Join(dir, tt.file)))
 		}
-		found, err := Inspect(dir, "0", c, false, nil)
+		found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 		require.NoError(t, err)
 		moved := movedUntilAdmission(t, found)
 		assert.NotEmpty(t, moved, "%+v: no file was moved", tt)

@@ -124,7 +124,7 @@ func (n *Node) openDirectories(o *Options) (err error) {
 
 	n.inspection = o.Found
 	if n.inspection == nil {
-		if n.inspection, err = datadir.Inspect(n.dir, n.id, n.config, false, n.log); err != nil {
+		if n.inspection, err = datadir.Inspect(n.dir, n.id, n.config, false, n.log, datadir.StoreFacts{}); err != nil {
 			return err
 		}
 	}

@@ -38,7 +38,7 @@ func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 	}
 
 	stored.MayLackChanges = !isFinalCheckpoint(dir)
-	storeVerdict, otherFindings, err := datadir.CheckDiskWith(dir, raftDir, stored)
+	storeVerdict, otherFindings, err := datadir.CheckDisk(dir, raftDir, stored)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}

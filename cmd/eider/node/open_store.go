@@ -56,7 +56,7 @@ func (d *dataFiles) openFiles() error {
 	// If Start makes a second attempt, the files that the first one quarantined must stay listed.
 	firstAttempt := d.inspection
 	var err error
-	if d.inspection, err = datadir.InspectWith(dir, d.settings.Node.ID, d.settings.Config, isCleanStop, d.log, stored); err != nil {
+	if d.inspection, err = datadir.Inspect(dir, d.settings.Node.ID, d.settings.Config, isCleanStop, d.log, stored); err != nil {
 		return err
 	}
 	if firstAttempt != nil {
