@@ -1,7 +1,7 @@
 # The stages of CI, and their targets. .ci/run reads this file, and the Makefile includes it for make check.
 
 FIRST_TIER  := source test rest tour race-core
-SECOND_TIER := source test rest long browser race user fuzz faults mutants
+SECOND_TIER := source test rest long browser race user fuzz faults mutants arm64
 
 stage-source    := fmt vet cross lint
 stage-test      := test
@@ -15,9 +15,10 @@ stage-user      := test-user
 stage-fuzz      := fuzz-short
 stage-faults    := chaos-kinds
 stage-mutants   := chaos-mutants
+stage-arm64     := test-arm64
 
-# make check runs on any host: it omits three stages, and the programs that only some tests need.
-CHECKS := $(filter-out bin/%,$(foreach stage,$(filter-out user faults mutants,$(SECOND_TIER)),$(stage-$(stage))))
+# make check runs on any host: it omits four stages, and the programs that only some tests need.
+CHECKS := $(filter-out bin/%,$(foreach stage,$(filter-out user faults mutants arm64,$(SECOND_TIER)),$(stage-$(stage))))
 
 # SKIP names targets. test-all stands for two.
 SKIPPED := $(SKIP) $(if $(filter test-all,$(SKIP)),test test-rest)

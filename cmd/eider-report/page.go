@@ -2,135 +2,115 @@ package main
 
 import (
 	"fmt"
-	"regexp"
-	"runtime"
+	"slices"
 	"strings"
-	"time"
 )
 
 // page is the content of a report.
 type page struct {
-	options
-	started time.Time
-	took    time.Duration
-	version string
-	sum     string
-	runs    []run
+	commit  string
+	stages  []string
+	records map[string]ciRecord // of the stages that have passed
 }
 
-// The report shows the error lines and the last lines of a failed run's output.
-const (
-	maxErrorLines = 20
-	tailLines     = 20
-)
+// ciTest is a test in a stage of `.ci/run all`. Without a name, it is the whole stage.
+type ciTest struct{ stage, name string }
 
-var errorLine = regexp.MustCompile(`\b(FAIL|RED|UNEXPLAINED|panic:|DATA RACE)\b|^ +\w+_test\.go:\d+:|^=== seed |^a change is refused: `)
+// guarantees lists what the long and the random tests show.
+var guarantees = []struct {
+	shows string
+	tests []ciTest
+}{
+	{
+		"responses to random queries for random zones match those of NSD, Knot and BIND, or the RFCs where these differ",
+		[]ciTest{{"long", "TestLongConformance"}},
+	},
+	{
+		"under crashes, partitions, disk and clock faults no acknowledged change is lost or duplicated, " +
+			"nodes converge, and running nodes answer",
+		[]ciTest{{"long", "TestLongChaos"}, {stage: "faults"}},
+	},
+	{
+		"a node with damaged files recovers automatically and never answers incorrectly",
+		[]ciTest{{"long", "TestLongDamagedDataDirs"}},
+	},
+	{
+		"during key rollovers and leader crashes, validating resolvers accept every response and other tools verify the zone",
+		[]ciTest{{"long", "TestLongSignedZones"}, {stage: "faults"}},
+	},
+	{
+		"after random steps of an operator, a validating resolver, BIND and Knot DNS have the zones, or health says what to do",
+		[]ciTest{{"long", "TestLongSurroundings"}},
+	},
+	{
+		"data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
+		[]ciTest{
+			{"rest", "TestReleasedDataDir"}, {"rest", "TestDowngrade"}, {"rest", "TestKilledReleasesOpenWhole"},
+			{"long", "TestLongRollingUpgrade"},
+		},
+	},
+	{"under qemu-user, the arm64 binary responds like NSD, Knot and BIND", []ciTest{{stage: "arm64"}}},
+	{"no fuzz target fails on thousands of new inputs", []ciTest{{stage: "fuzz"}}},
+}
 
-func (p *page) count(want outcome) (n int) {
-	for _, r := range p.runs {
-		if r.outcome == want {
-			n++
+func (t ciTest) String() string {
+	if t.name == "" {
+		return "the stage " + t.stage
+	}
+	return t.name
+}
+
+func (p *page) hasPassed(t ciTest) bool {
+	record, ok := p.records[t.stage]
+	return ok && (t.name == "" || record.hasPassed(t.name))
+}
+
+// missing returns the stages that have not passed, and the tests that the other stages have skipped.
+func (p *page) missing() (names []string) {
+	for _, stage := range p.stages {
+		if whole := (ciTest{stage: stage}); !p.hasPassed(whole) {
+			names = append(names, whole.String())
 		}
 	}
-	return n
+
+	for _, g := range guarantees {
+		for _, t := range g.tests {
+			if p.hasPassed(ciTest{stage: t.stage}) && !p.hasPassed(t) {
+				names = append(names, t.String())
+			}
+		}
+	}
+	return names
 }
 
 func (p *page) verdict() string {
-	text := fmt.Sprintf("%d of %d runs failed", p.count(failedRun), len(p.runs))
-	if p.count(failedRun) == 0 {
-		text = "nothing failed"
+	if missing := p.missing(); len(missing) > 0 {
+		return "not passed: " + strings.Join(missing, ", ")
 	}
-	if n := p.count(notRun); n > 0 {
-		text += fmt.Sprintf(", %d could not be run", n)
-	}
-	if n := p.count(reused); n > 0 {
-		text += fmt.Sprintf(", %d taken from CI", n)
-	}
-	return text
+	return "all stages have passed"
 }
 
 func (p *page) String() string {
 	var b strings.Builder
 	w := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 
-	w("# How this build was tested\n")
+	w("# How this release was tested\n")
 	w("**Summary: %s.**\n", p.verdict())
-	w("| | |\n|---|---|")
-	w("| build | %s |", p.version)
-	w("| SHA-256 of the binary | `%s` |", p.sum)
-	w("| host | %s/%s, %d CPUs |", runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
-	w("| started | %s |", p.started.Format(time.RFC3339))
-	w("| duration | %v |", p.took.Round(time.Second))
-	w("| seed | %d |", p.seed)
-	w("| to reproduce | `make report REPORT=%v SEED=%d` |\n", p.time, p.seed)
+	w("`.ci/run all` has tested its own builds of the commit `%s`.\n", p.commit)
 
-	if p.count(reused) > 0 {
-		w("The stages marked *from CI* did not run for this report. `.ci/run all` has passed their tests")
-		w("on its own builds of the same commit, with the fixed sizes of CI. The results below name these tests and their seeds.\n")
-	}
-
-	w("| stage | runs | duration | failed | what a pass shows |\n|---|---|---|---|---|")
-	for _, runs := range p.byStage() {
-		if runs[0].outcome == reused {
-			w("| %s | from CI | | 0 | %s |", runs[0].stage.name, runs[0].stage.shows)
-			continue
-		}
-
-		var took time.Duration
-		failed := 0
-		for _, r := range runs {
-			took += r.took
-			if r.outcome == failedRun {
-				failed++
-			}
-		}
-
-		result := fmt.Sprint(failed)
-		if runs[0].outcome == notRun {
-			result = "not run: " + strings.Join(runs[0].stats, "; ")
-		}
-		w("| %s | %d | %v | %s | %s |", runs[0].stage.name, len(runs), took.Round(time.Second), result, runs[0].stage.shows)
-	}
-
-	for _, r := range p.runs {
-		if r.outcome == failedRun {
-			w("\n## Failed: %s, seed %d\n", r.stage.name, r.seed)
-			w("```sh\n%s\n```\n", r.command)
-			w("The full output is in `%s`. Excerpt:\n", r.log)
-			w("```text\n%s\n```", excerpt(r.output))
+	w("| stage | passed at | duration | Go | passed tests | skipped tests | to repeat it |\n|---|---|---|---|---|---|---|")
+	for _, stage := range p.stages {
+		if r, ok := p.records[stage]; ok {
+			w("| %s | %s | %v | %s | %d | %d | `SEED=%d .ci/run all %[1]s` |",
+				stage, r.passedAt, r.took, r.goVersion, r.count("pass"), r.count("skip"), r.seed)
 		}
 	}
 
-	w("\n## Results")
-	for _, runs := range p.byStage() {
-		w("\n### %s\n\n```sh\n%s\n```\n", runs[0].stage.name, runs[0].command)
-		if len(runs) > 1 {
-			w("Repeated up to seed %d.\n", runs[len(runs)-1].seed)
+	w("\n## What the tests show\n")
+	for _, g := range guarantees {
+		if !slices.ContainsFunc(g.tests, func(t ciTest) bool { return !p.hasPassed(t) }) {
+			w("- %s %v", g.shows, g.tests)
 		}
-		w("```text")
-		for _, r := range runs {
-			w("%s", strings.Join(r.stats, "\n"))
-		}
-		w("```")
 	}
 	return b.String()
-}
-
-// byStage groups the runs by stage, in order.
-func (p *page) byStage() (list [][]run) {
-	for _, r := range p.runs {
-		if n := len(list); n == 0 || list[n-1][0].stage != r.stage {
-			list = append(list, nil)
-		}
-		list[len(list)-1] = append(list[len(list)-1], r)
-	}
-	return list
-}
-
-// excerpt returns the first error lines and the last lines of output.
-func excerpt(output string) string {
-	lines := strings.Split(strings.TrimSpace(output), "\n")
-	tail := lines[max(0, len(lines)-tailLines):]
-	first := matching(errorLine, strings.Join(lines[:len(lines)-len(tail)], "\n"))
-	return strings.Join(append(first[:min(len(first), maxErrorLines)], tail...), "\n")
 }

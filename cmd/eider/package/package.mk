@@ -17,7 +17,7 @@ GO_BUILD := CGO_ENABLED=0 GOFLAGS= GOEXPERIMENT= GOFIPS140=off GOAMD64=v1 GOARM6
 	$(GO) build $(COMPILE) -buildvcs=false -ldflags '$(LDFLAGS)'
 TAR      := tar --sort=name --format=gnu --mtime=@$(EPOCH) --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX
 
-.PHONY: release report ensure-report release-check packages-check release-tools release-prerequisites archives
+.PHONY: release report release-check packages-check release-tools release-prerequisites archives
 .PHONY: packages image sbom sums test-arm64 $(SYSTEMS:%=$(DIST)/%) $(DIST)/share
 
 release-tools: $(BIN)/nfpm $(BIN)/cyclonedx-gomod ## install the tools for make release (the only step that needs a network)
@@ -29,24 +29,17 @@ $(BIN)/cyclonedx-gomod:
 	$(call install,$(SBOM))
 
 release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksums and report into dist/ (SIGNING_KEY_ID=... signs)
-	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 ! -name report.md -exec rm -rf {} +
+	@mkdir -p $(DIST); find $(DIST) -mindepth 1 -maxdepth 1 -exec rm -rf {} +
 	@$(MAKE) --no-print-directory archives packages image chart sbom VERSION=$(VERSION)
 	@$(MAKE) --no-print-directory sums
 	$(if $(SIGNING_KEY_ID),gpg --batch --yes --armor --detach-sign -u $(SIGNING_KEY_ID) $(DIST)/SHA256SUMS)
 	@cat $(DIST)/SHA256SUMS
-	@$(MAKE) --no-print-directory ensure-report VERSION=$(VERSION)
+	$(if $(filter 0,$(REPORT)),,@$(MAKE) --no-print-directory report)
 
-REPORT   ?= 30m
-
-# Tests the same binary that a release of this commit contains. Unless REPORT is set, the stages of .ci/run all replace tests.
-report: $(NATIVE) ## run the long and the random tests for REPORT (30m), and write a report; SEED=n repeats a run
-	$(GO) run ./cmd/eider-report -eider $(NATIVE)/eider -for $(REPORT) -seed $(or $(SEED),0) -page $(DIST)/report.md \
-		$(if $(filter file,$(origin REPORT)),-reuse $(BIN)/stages)
-
-# The report differs between runs, so it has no checksum. An existing report for this build is kept.
-ensure-report:
-	@if [ '$(REPORT)' = 0 ]; then rm -f $(DIST)/report.md; \
-	elif ! grep -qs 'eider $(VERSION), commit $(COMMIT),' $(DIST)/report.md; then $(MAKE) --no-print-directory report VERSION=$(VERSION); fi
+# The report differs between runs, so it has no checksum.
+report: ## write the results of .ci/run all for this commit to dist/report.md; fails if a stage has not passed
+	@mkdir -p $(DIST)
+	$(GO) run ./cmd/eider-report $(BIN)/stages $(SECOND_TIER) > $(DIST)/report.md
 
 # The checksums of the generator would differ between hosts.
 sbom: $(DIST)/linux-amd64 ## list the modules of the binary and Go's standard library in dist/

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -69,11 +68,6 @@ func (c checkout) commit() {
 	c.shell("git add .; git -c user.name=test -c user.email=test@example.org commit -q --allow-empty -m change")
 }
 
-// version returns that of a binary of the current commit.
-func (c checkout) version() string {
-	return "eider v1.2.3, commit " + c.shell("git rev-parse --short=12 HEAD") + ", built today"
-}
-
 // ciRun is the result of .ci/run.
 type ciRun struct {
 	hasPassed bool
@@ -110,7 +104,7 @@ func TestCIContinuesAfterAnInterruption(t *testing.T) {
 
 	assert.True(t, continued.hasPassed)
 	assert.Equal(t, interrupted.seed, continued.seed)
-	assert.Equal(t, "test-browser race test-user fuzz-short chaos-kinds chaos-mutants skips", strings.Join(continued.targets, " "))
+	assert.Equal(t, "test-browser race test-user fuzz-short chaos-kinds chaos-mutants test-arm64 skips", strings.Join(continued.targets, " "))
 	assert.Contains(t, c.shell("cat bin/results.json"), "TestLongDamagedDataDirs", "the check of skips needs all results")
 
 	next := c.run("all")
@@ -143,8 +137,9 @@ func TestStageCountsOnlyForItsCodeAndSeed(t *testing.T) {
 				tt.then(c)
 			}
 
-			_, isInReport := reusableRecords("bin/stages", c.version(), tt.seed)["fuzz"]
-			assert.Equal(t, tt.isReused, isInReport, "by the report")
+			p, err := readPage("bin/stages", []string{"fuzz"})
+			isInReport := err == nil && len(p.missing()) == 0
+			assert.Equal(t, tt.isReused, isInReport && p.records["fuzz"].seed == tt.seed, "by the report")
 
 			again := c.run("all", fmt.Sprint("SEED=", tt.seed))
 			assert.Equal(t, tt.isReused, !slices.Contains(again.targets, "fuzz-short"), "by CI")
@@ -164,32 +159,25 @@ func TestFirstTierRunsAllItsStagesAndRecordsNone(t *testing.T) {
 	assert.NoFileExists(t, "bin/stages/rest.passed")
 }
 
-func TestReportNamesWhatItTakesFromCI(t *testing.T) {
+func TestReportShowsOnlyWhatHasPassed(t *testing.T) {
 	c := enterCheckout(t)
 	c.run("all long", "SEED=7", passDamageTest)
-	require.NoError(t, os.WriteFile("bin/eider", []byte("#!/bin/sh\necho "+c.version()+"\n"), 0o755))
-	o := options{bin: "bin/eider", time: time.Second, page: "bin/report.md", reuse: "bin/stages", only: "damage,fuzz"}
 
-	failed, err := o.report()
+	p, err := readPage("bin/stages", []string{"long", "fuzz"})
 
 	require.NoError(t, err)
-	assert.Zero(t, failed)
-	page := c.shell("cat bin/report.md")
-	assert.Contains(t, page, "**Summary: nothing failed, 1 taken from CI.**")
-	assert.Contains(t, page, "| damage | from CI |")
-	assert.Contains(t, page, "SEED=7 .ci/run all long")
-	assert.Contains(t, page, "TestLongDamagedDataDirs in the stage long passed at ")
-	assert.Contains(t, page, "| fuzz | 1 |")
+	assert.Contains(t, p.String(), "**Summary: not passed: the stage fuzz, TestLongConformance, ")
+	assert.Contains(t, p.String(), "| 1 | 0 | `SEED=7 .ci/run all long` |")
+	assert.Contains(t, p.String(), "a node with damaged files recovers")
+	assert.NotContains(t, p.String(), "no fuzz target fails")
 }
 
-func TestSkippedTestsReplaceNoStage(t *testing.T) {
-	s := stage{inCI: []ciTest{{"long", "TestA"}}}
+func TestSkippedTestHasNotPassed(t *testing.T) {
 	for name, tests := range map[string][]testResult{
 		"missing":           {{"pass", "TestAB"}},
 		"skipped":           {{"skip", "TestA"}},
 		"a skipped subtest": {{"skip", "TestA/knot"}, {"pass", "TestA"}},
 	} {
-		_, ok := s.reuse(map[string]ciRecord{"long": {tests: tests}})
-		assert.False(t, ok, name)
+		assert.False(t, ciRecord{tests: tests}.hasPassed("TestA"), name)
 	}
 }
