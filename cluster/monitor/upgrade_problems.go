@@ -27,7 +27,9 @@ func (l *problemList) addUpgrade(st ClusterStatus) {
 func (l *problemList) addMissingLevel(nodes []NodeStatus) {
 	leadsBelowMinLevel := func(n NodeStatus) bool { return n.Role == "leader" && n.Level > 0 && n.ClusterLevel < cluster.MinLevel }
 	hasMinLevel := func(n NodeStatus) bool { return n.ClusterLevel >= cluster.MinLevel }
-	if !slices.ContainsFunc(nodes, leadsBelowMinLevel) || slices.ContainsFunc(nodes, hasMinLevel) {
+	waitsForMinLevel := func(n NodeStatus) bool { return n.Level > cluster.MinLevel } // releases up to that level accept changes
+	isBelowMinLevel := slices.ContainsFunc(nodes, leadsBelowMinLevel) && !slices.ContainsFunc(nodes, hasMinLevel)
+	if !isBelowMinLevel || !slices.ContainsFunc(nodes, waitsForMinLevel) {
 		return
 	}
 
@@ -120,6 +122,7 @@ func describeUpgrade(st ClusterStatus) []string {
 // and features that are not available yet.
 func UpgradeWarnings(st ClusterStatus) (lines []string) {
 	var older problemList
+	older.addMissingLevel(st.Nodes)
 	older.addOlderNodes(st.Nodes)
 	for _, p := range older {
 		lines = append(lines, p.Cause)

@@ -14,6 +14,7 @@ func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
 	leaderAt := func(level uint16) NodeStatus {
 		return NodeStatus{ID: "a", Role: "leader", Level: cluster.FeatureLevel, ClusterLevel: level}
 	}
+	releasedLeader := NodeStatus{ID: "a", Role: "leader", Level: cluster.MinLevel, ClusterLevel: oldLevel}
 	down := NodeStatus{ID: "b", Role: RoleUnreachable}
 
 	for _, tt := range []struct {
@@ -27,6 +28,7 @@ func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
 			rule: "a member runs an old release", first: leaderAt(oldLevel),
 			next: NodeStatus{ID: "b", Role: "follower", Level: oldLevel}, wantAdvice: "install the new release",
 		},
+		{rule: "no node is upgraded yet", first: releasedLeader, next: down},
 		{rule: "the level has risen", first: leaderAt(cluster.MinLevel), next: down},
 		{rule: "only a leader is sure of the level", first: NodeStatus{ID: "a", Role: "follower", Level: cluster.FeatureLevel}, next: down},
 	} {
