@@ -23,6 +23,8 @@ const (
 
 	// cloudflareTags starts the comment with the metadata of a record.
 	cloudflareTags = "cf_tags="
+	// proxiedTag marks a record for which Cloudflare serves the addresses of its proxy.
+	proxiedTag = "cf-proxied:true"
 	// cloudflareDomain is the end of the names in its SOA record, in wire format.
 	cloudflareDomain = "\x0acloudflare\x03com\x00"
 )
@@ -33,6 +35,9 @@ type cloudflareExport struct {
 	automaticTTLs int
 	hasApexCNAME  bool
 	first         Warning // the position of the first of these records
+
+	proxied      int     // number of records with proxiedTag
+	firstProxied Warning // the position of the first one
 }
 
 // applyCloudflareConventions converts the TTL and the type of a record if Options.Cloudflare is set.
@@ -64,15 +69,37 @@ func (r *masterReader) applyCloudflareConventions(src *source, first token, h *h
 	export.hasApexCNAME = export.hasApexCNAME || isApexCNAME
 }
 
-// detect looks for a sign of the export in a record and its comments.
-func (e *cloudflareExport) detect(t record.Type, data []byte, comments []lineComment) {
+// detect looks for a sign of the export in a record and its comments, and counts proxied records.
+func (e *cloudflareExport) detect(src *source, t record.Type, data []byte) {
 	if t == record.TypeSOA && bytes.Contains(data, []byte(cloudflareDomain)) {
 		e.isDetected = true
 	}
 
-	for i := range comments {
-		e.isDetected = e.isDetected || bytes.Contains(comments[i].at.text, []byte(cloudflareTags))
+	for i := range src.scanner.comments {
+		comment := &src.scanner.comments[i].at
+		_, tags, hasTags := bytes.Cut(comment.text, []byte(cloudflareTags))
+		e.isDetected = e.isDetected || hasTags
+		if !bytes.Contains(tags, []byte(proxiedTag)) {
+			continue
+		}
+
+		if e.proxied == 0 {
+			e.firstProxied = Warning{File: src.name, Line: comment.line, Column: comment.column}
+		}
+		e.proxied++
 	}
+}
+
+// warnAboutProxied reports the proxied records, once for the whole file. No conversion resolves this.
+func (r *masterReader) warnAboutProxied() {
+	if r.cloudflare.proxied == 0 {
+		return
+	}
+
+	warning := r.cloudflare.firstProxied
+	warning.What = fmt.Sprintf("the file has records that Cloudflare proxies (%d in all): their hidden addresses become public, "+
+		"and clients connect to them directly; tunnels and placeholders such as 100:: stop working", r.cloudflare.proxied)
+	r.report(warning)
 }
 
 // warnAboutCloudflare reports the records that need a conversion, once for the whole file.
@@ -94,9 +121,5 @@ func (r *masterReader) warnAboutCloudflare() {
 	warning := export.first
 	warning.Code = CodeCloudflare
 	warning.What = "the file is an export of Cloudflare: " + strings.Join(problems, "; ")
-
-	r.sum.Warnings++
-	if r.opts.Warn != nil {
-		r.opts.Warn(warning)
-	}
+	r.report(warning)
 }

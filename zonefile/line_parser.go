@@ -55,7 +55,7 @@ func ParseRR(s string, o LineOptions) (RR, error) {
 		return RR{}, err
 	}
 	o.warn(&p.rdata)
-	if o.Warn != nil && p.ownerHasAt {
+	if o.Warn != nil && p.ownerHasAt && bytes.ContainsRune([]byte(rr.Owner), viewSeparator) { // not a final .@
 		o.Warn(misplacedViewNote(rr.Owner))
 	}
 	return rr, nil

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The checks of TXT records for email examine only the text: SPF (RFC 7208), DKIM (RFC 6376) and
-// DMARC (RFC 7489). Included policies are not looked up.
+// The checks of TXT records for email examine only the text: SPF (RFC 7208), DKIM (RFC 6376),
+// DMARC (RFC 7489), MTA-STS (RFC 8461) and TLSRPT (RFC 8460). Included policies are not looked up.
 
 // maxSPFLookups is the limit of RFC 7208 section 4.6.4.
 const maxSPFLookups = 10
@@ -33,6 +33,11 @@ var (
 	dmarcVersion = regexp.MustCompile(`^v\s*=\s*DMARC1\s*(;|$)`)
 	dmarcAddress = regexp.MustCompile(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
 	dkimKey      = regexp.MustCompile(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
+
+	stsVersion    = regexp.MustCompile(`^v=STSv1\b`)
+	stsID         = regexp.MustCompile(`^[[:alnum:]]{1,32}$`)
+	tlsrptVersion = regexp.MustCompile(`^v=TLSRPTv1\b`)
+	tlsrptAddress = regexp.MustCompile(`(?i)^(mailto:\S+@|https://)\S`)
 )
 
 // MailWarning returns the problem of a TXT record for email, or "".
@@ -47,7 +52,8 @@ func MailMeaning(owner record.Name, t record.Type, data []byte) string {
 	return meaning
 }
 
-// MailRRsetWarning returns a warning if an RRset has several SPF or DMARC records, or "".
+// MailRRsetWarning returns a warning if an RRset has several policies of one kind, or a null MX
+// next to other records. Otherwise it returns "".
 func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string {
 	count := func(version *regexp.Regexp) (n int) {
 		for _, data := range records {
@@ -59,7 +65,11 @@ func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string
 	}
 
 	switch {
+	case t == record.TypeMX && len(records) > 1 && slices.ContainsFunc(records, IsNullMX):
+		return fmt.Sprintf(`the target "." declares that %s accepts no mail, but it has other MX records; remove one or the other`, owner)
 	case t != record.TypeTXT:
+	case count(stsVersion) > 1, count(tlsrptVersion) > 1:
+		return fmt.Sprintf("%s has several MTA-STS or TLSRPT records, so senders ignore them; keep one", owner)
 	case count(spfVersion) > 1:
 		return fmt.Sprintf("SPF: %s has several SPF records, so every check fails; list all senders in one record", owner)
 	case count(dmarcVersion) > 1:
@@ -67,6 +77,9 @@ func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string
 	}
 	return ""
 }
+
+// IsNullMX reports whether the rdata of an MX record has the root as its target (RFC 7505).
+func IsNullMX(data []byte) bool { return len(data) == 2+len(record.Root) }
 
 // joinStrings returns the concatenated strings of TXT rdata.
 func joinStrings(data []byte) string {
@@ -104,7 +117,24 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 	case !isDKIMName && strings.HasPrefix(text, "v=DKIM1"):
 		return "", "DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server"
 	}
-	return "", ""
+	return "", checkTransportPolicy(name, text)
+}
+
+// checkTransportPolicy returns a warning about an invalid MTA-STS or TLSRPT record, or "".
+func checkTransportPolicy(name, text string) string {
+	isSTS := stsVersion.MatchString(text)
+	isTLSRPT := tlsrptVersion.MatchString(text)
+	switch {
+	case isSTS && !strings.Contains(name, "_mta-sts."):
+		return "MTA-STS: the name must start with _mta-sts"
+	case isSTS && !stsID.MatchString(parseTags(text)["id"]):
+		return `MTA-STS: add "; id=" with 1 to 32 letters and digits`
+	case isTLSRPT && !strings.Contains(name, "_smtp._tls."):
+		return "TLSRPT: the name must start with _smtp._tls"
+	case isTLSRPT && !tlsrptAddress.MatchString(parseTags(text)["rua"]):
+		return `TLSRPT: add "; rua=mailto:ADDRESS"`
+	}
+	return ""
 }
 
 var spfQualifiers = map[string]string{

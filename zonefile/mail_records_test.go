@@ -33,6 +33,12 @@ func TestMailWarnings(t *testing.T) {
 		{rule: "a DKIM key is base64", owner: dkim, text: "v=DKIM1; p=a!b", want: "base64"},
 		{rule: "a DKIM key is public", owner: dkim, text: "v=DKIM1; p=MAkCAQACAQECAQE=", want: "private key"},
 		{rule: "DKIM has its name", owner: "www", text: "v=DKIM1; p=", want: "_domainkey"},
+		{rule: "valid MTA-STS", owner: "_mta-sts", text: "v=STSv1; id=20270105T1;", want: ""},
+		{rule: "MTA-STS has its name", owner: "mta-sts", text: "v=STSv1; id=1", want: "_mta-sts"},
+		{rule: "MTA-STS has an id", owner: "_mta-sts", text: "v=STSv1; id=2027-01-05", want: "id="},
+		{rule: "valid TLSRPT", owner: "_smtp._tls", text: "v=TLSRPTv1; rua=mailto:a@a.test", want: ""},
+		{rule: "TLSRPT has its name", owner: "_smtp._tcp", text: "v=TLSRPTv1; rua=mailto:a@a.test", want: "_smtp._tls"},
+		{rule: "TLSRPT reports go to URIs", owner: "_smtp._tls", text: "v=TLSRPTv1; rua=a@a.test", want: "mailto"},
 	}
 
 	for _, tt := range tests {

@@ -51,6 +51,7 @@ type masterReader struct {
 	hasLastTTL bool
 
 	cloudflare cloudflareExport // for warnAboutCloudflare
+	foreign    foreignServers
 
 	ttls     rrsetTTLs
 	roots    map[string]*os.Root // directories for $INCLUDE, opened on demand
@@ -98,6 +99,10 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 		return r.sum, err
 	}
 
+	if err := r.settleForeignAddresses(src); err != nil {
+		return r.sum, err
+	}
+
 	if r.rdata.converted.count > 0 {
 		r.warn(src, token{}, "%s", &r.rdata.converted)
 	}
@@ -105,6 +110,7 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 		r.warn(src, r.rdata.warnings[i].at, "%s", &r.rdata.warnings[i])
 	}
 	r.warnAboutCloudflare()
+	r.warnAboutProxied()
 
 	if o.Part {
 		return r.sum, nil
@@ -243,7 +249,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 // that the owner of an SOA record may lack.
 func (r *masterReader) readRecordOwner(owner token, afterOwner []token) *Error {
 	err := r.readOwner(owner)
-	if !r.opts.Part && isSOA(afterOwner) && r.isUndottedApex(owner, err) {
+	if isSOA(afterOwner) && r.isUndottedApex(owner, err) {
 		return r.readOwner(token{text: append(slices.Clone(owner.text), '.'), line: owner.line, column: owner.column})
 	}
 	return err
@@ -256,7 +262,7 @@ func (r *masterReader) readRData(src *source, h *header, tokens []token) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	r.cloudflare.detect(h.typ, data, src.scanner.comments)
+	r.cloudflare.detect(src, h.typ, data)
 
 	if err := r.rdata.checkInterop(r.owner, h.typ, h.typeToken); err != nil {
 		if !r.opts.Lenient {
@@ -289,6 +295,9 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 
 	isRepeatedSOA, err := r.zone.check(rr, data)
 	if err != nil {
+		if r.skipForeignAddress(rr, err) {
+			return nil
+		}
 		if !r.opts.Lenient || writtenType == record.TypeSOA {
 			return err
 		}
@@ -302,6 +311,9 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 	}
 	if writtenType == record.TypeSOA && r.origin == "" {
 		r.origin = r.owner
+	}
+	if rr.Type == record.TypeNS {
+		r.foreign.addServer(r.zone.apex, record.Name(data))
 	}
 
 	rr.TTL = r.checkTTL(src, rr)
@@ -360,6 +372,10 @@ func (r *masterReader) readOwner(t token) *Error {
 	}
 
 	r.owner = record.Name(name)
+	if text := trimOriginLabel(t.text); len(text) > 1 && hasViewSeparator(text) && !isServiceInstance(string(text)) {
+		r.rdata.warnings.add("at", misplacedViewNote(r.owner), t)
+	}
+
 	r.view = view
 	r.ownerText = append(r.ownerText[:0], original.text...)
 	r.ownerOrigin = r.origin
@@ -435,9 +451,13 @@ func (r *masterReader) cloneRData(data []byte) []byte {
 }
 
 func (r *masterReader) warn(src *source, at token, format string, args ...any) {
+	r.report(Warning{File: src.name, Line: at.line, Column: at.column, What: fmt.Sprintf(format, args...)})
+}
+
+func (r *masterReader) report(w Warning) {
 	r.sum.Warnings++
 	if r.opts.Warn != nil {
-		r.opts.Warn(Warning{File: src.name, Line: at.line, Column: at.column, What: fmt.Sprintf(format, args...)})
+		r.opts.Warn(w)
 	}
 }
 

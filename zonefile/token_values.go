@@ -21,6 +21,9 @@ func appendName(dst []byte, t token, origin record.Name, absolute bool, what str
 // scanName is like appendName, but also reports whether the name was converted to its xn-- form.
 func scanName(dst []byte, t token, origin record.Name, absolute bool, what string) (_ []byte, converted bool, _ *Error) {
 	s := t.text
+	if !absolute {
+		s = trimOriginLabel(s)
+	}
 	switch {
 	case len(s) == 0 || t.quoted:
 		return dst, false, t.expected(what)
@@ -101,6 +104,21 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 		return dst, false, t.errorf("expected %s of at most %d bytes, got one of %d", what, record.MaxName, n)
 	}
 	return dst, false, nil
+}
+
+// trimOriginLabel removes a final unescaped ".@", which leaves a relative name. Exports of GoDaddy
+// write the origin in this way, as in _autodiscover._tcp.@.
+func trimOriginLabel(name []byte) []byte {
+	relative, found := bytes.CutSuffix(name, []byte(".@"))
+	if !found || len(relative) == 0 || relative[len(relative)-1] == '.' {
+		return name
+	}
+
+	backslashes := len(relative) - len(bytes.TrimRight(relative, `\`))
+	if backslashes%2 == 1 {
+		return name
+	}
+	return relative
 }
 
 // errNoOrigin stops parsing, since every further relative name would cause the same error.

@@ -117,7 +117,7 @@ var checks = []check{
 	{"setting_ignored", "", asWarning, findIgnoredSettings, setsDependentSetting},
 	{"setting_ignored", "", asWarning, findRevertedPrimaries, sets(record.ZoneSecondary)},
 	{"zone_moving", "", inZone, findPendingMove, nil},
-	{"mail_record", "", inZone | inFile, findMailMistakes, addsText},
+	{"mail_record", "", inZone | inFile, findMailMistakes, addsMailRecord},
 	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
 
 	// Changes of single records pass through these states, such as an MX record before its address.

@@ -447,6 +447,7 @@ var recordCases = []findingCase{
 	{"mail_record", "several SPF records", "change show", adding(`z.test. 60 TXT "v=spf1 a -all"`)},
 	{"mail_record", "several DMARC records", "change show", adding(
 		`_dmarc.z.test. 60 TXT "v=DMARC1; p=none"`, `_dmarc.z.test. 60 TXT "v=DMARC1; p=reject"`)},
+	{"mail_record", "accepts no mail", "change show", adding(`m.z.test. 60 MX 0 .`, `m.z.test. 60 MX 10 mail.other.test.`)},
 	{"mail_record", "lets anyone send", "change show", adding(`a.z.test. 60 TXT "v=spf1 +all"`)},
 	{"mail_record", "DKIM: the key is incomplete", "change show", adding(`a._domainkey.z.test. 60 TXT "v=DKIM1; p=MIIB"`)},
 	{"mail_record", "a.z.test. has several SPF records", "change show", func(s site) []record.Op {

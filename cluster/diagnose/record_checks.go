@@ -129,6 +129,19 @@ func (e *examination) isTargetOfApex(name record.Name) bool {
 	return false
 }
 
+// addsMailRecord reports whether an op may add a mistake that findMailMistakes reports.
+func addsMailRecord(e *examination, op *record.Op) (record.Name, bool) {
+	if op.Type != record.TypeMX || !op.WritesRecords() {
+		return addsText(e, op)
+	}
+	if slices.ContainsFunc(op.Data, zonefile.IsNullMX) {
+		return op.Owner, true
+	}
+
+	stored := e.storedAtOwner(op, record.TypeMX)
+	return op.Owner, stored != nil && stored.Count() == 1 && zonefile.IsNullMX(stored.RRset(op.Owner, record.TypeMX).Data[0])
+}
+
 // addsText reports whether an op may add TXT records that mail servers use.
 func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 	mayBeText := op.Type == record.TypeTXT || op.Type == record.TypeView
@@ -167,14 +180,14 @@ func mayConcernMail(owner record.Name, data []byte) bool {
 	return hasVersion || bytes.Contains(text, []byte("PRIVATE KEY"))
 }
 
-// findMailMistakes checks the SPF, DKIM and DMARC records of the zone, or those at the focus.
+// findMailMistakes checks the mail policies and MX records of the zone, or those at the focus.
 func findMailMistakes(e *examination) {
 	if !e.isEditedHere() {
 		return
 	}
 
 	if e.focus != "" {
-		for _, text := range e.mailMistakesAt(e.focus) {
+		for _, text := range slices.Concat(e.mailMistakesAt(e.focus), e.nullMXMistakesAt(e.focus)) {
 			e.report(e.focus, text, "")
 		}
 		return
@@ -184,6 +197,10 @@ func findMailMistakes(e *examination) {
 	for name := range e.namesWithText {
 		for _, text := range e.mailMistakesAt(name) {
 			e.report(name, name.WithoutDot()+" TXT: "+text, "")
+			count++
+		}
+		for _, text := range e.nullMXMistakesAt(name) {
+			e.report(name, name.WithoutDot()+" MX: "+text, "")
 			count++
 		}
 		if count >= maxRecordFindings {
@@ -226,6 +243,11 @@ func (e *examination) mailMistakesAt(name record.Name) (mistakes []string) {
 
 	inViews := draft.RRsetIn(e.view, e.zone.ID, name, record.TypeView)
 	return appendMailMistakes(mistakes, name, record.TypeView, inViews.Data)
+}
+
+// nullMXMistakesAt checks the MX records of a name.
+func (e *examination) nullMXMistakesAt(name record.Name) []string {
+	return appendMailMistakes(nil, name, record.TypeMX, draft.RRsetIn(e.view, e.zone.ID, name, record.TypeMX).Data)
 }
 
 // appendMailMistakes appends the mistakes of an RRset that the list lacks. The records of each view

@@ -77,6 +77,9 @@ func hasText(set *record.RRset) bool {
 	if set.Type == record.TypeView {
 		return slices.Contains(typesInViews(set, nil), record.TypeTXT)
 	}
+	if set.Type == record.TypeMX { // a null MX is a mail policy, too
+		return slices.ContainsFunc(set.Data, zonefile.IsNullMX)
+	}
 	return set.Type == record.TypeTXT && len(set.Data) > 0
 }
 
