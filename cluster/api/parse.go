@@ -3,7 +3,6 @@ package api
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -175,17 +174,9 @@ func (b *parseBody) prepareReplacement(zones int) error {
 	return nil
 }
 
-// zones returns the zone of an SOA record at the start of the file, or else the zone after which
-// the file is named. The list is empty if there is neither.
+// zones returns the zone of the file. The list is empty if it is unknown.
 func (f *fileBody) zones() []string {
-	apex := zoneload.OriginFromFileName(f.Name)
-	options := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, Part: true}
-	_, _ = zonefile.Read(strings.NewReader(f.Text), options, func(rr zonefile.RR) error { // the import reports errors
-		if rr.Type == record.TypeSOA {
-			apex = rr.Owner
-		}
-		return io.EOF
-	})
+	apex := zoneload.ZoneOfUpload(f.Name, f.Text)
 	if apex == "" {
 		return nil
 	}

@@ -162,6 +162,9 @@ func TestZoneOfFile(t *testing.T) {
 		{name: "", text: "$ORIGIN b.test.\n@" + soa, want: `"zones":[{"name":"b.test."`},
 		{name: "c.test.zone", text: "; $ORIGIN d.test.\nb.test." + soa + "www A cut", want: `"zones":[{"name":"b.test."`},
 		{name: "db.müller.example", text: "@" + soa, want: `"readable":"müller.example."`},
+		{name: "example.com.txt", text: ";; Exported\nexample.com" + soa, want: `"zones":[{"name":"example.com."`},
+		{name: "", text: "example.com" + soa, want: `"zones":[{"name":"example.com."`},
+		{name: "export.txt", text: "b.test. 60 NS ns.\nb.test." + soa, want: `"zones":[{"name":"b.test."`},
 		{name: "notes.txt", text: "www.b.test. A 192.0.2.1\n", want: `"zones":[],"records":[],"errors":[]`},
 	}
 

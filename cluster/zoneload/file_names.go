@@ -63,6 +63,22 @@ func OriginFromFileName(path string) record.Name {
 	return name
 }
 
+// ZoneOfUpload returns the zone that a load would find in a file that starts with head. Without an SOA
+// record in head, it returns OriginFromFileName.
+func ZoneOfUpload(fileName, head string) record.Name {
+	apex := OriginFromFileName(fileName)
+	reader := Reader{Lenient: true, ForChange: true} // ForChange limits $GENERATE
+	src := UploadSource(fileName, apex, strings.NewReader(head))
+	_, _ = reader.parse(src, func(rr zonefile.RR) error { // the import reports errors
+		if rr.Type != record.TypeSOA {
+			return nil
+		}
+		apex = rr.Owner
+		return errFoundApex
+	})
+	return apex
+}
+
 // networkShape matches text that is meant as a prefix, but not the name of a classless zone (RFC 2317).
 var networkShape = regexp.MustCompile(`^([0-9.]+|[[:xdigit:]]*:[[:xdigit:]:.]*)/[0-9]*\.?$`)
 
