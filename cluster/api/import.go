@@ -16,7 +16,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -201,14 +200,15 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
 		change.ID = c.RequestID(key)
 	}
-	return commitImport(c, view, change, file.marks, append(file.serverWarnings(c, view), file.warnings...))
+	return commitImport(c, view, change, file)
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, marks *zoneload.MarkPlan, warnings []importWarning) error {
+func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, file *importFile) error {
 	ctx, cancel := context.WithTimeout(operator.WithZoneFile(c.R.Context()), endpoint.WholeZoneTimeout)
 	defer cancel()
-	response := importResult{Warnings: slices.Clip(warnings)}
+	marks := file.marks
+	response := importResult{Warnings: slices.Clip(append(file.serverWarnings(c, view), file.warnings...))}
 
 	// attempt commits the import to a preview: for a dry run, and to find the overrides of a refused one.
 	attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
@@ -219,7 +219,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, m
 		if err != nil {
 			err = endpoint.ChangeError(err)
 		}
-		return res, err
+		return file.explain(res), err
 	}
 
 	if endpoint.IsPreview(c.R) {
@@ -236,7 +236,7 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, m
 		return err
 	}
 	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Backend.As(c.Caller)))
-	if err := c.CheckResult(change.Pre, res, err); err != nil {
+	if err := c.CheckResult(change.Pre, file.explain(res), err); err != nil {
 		c.ListOverrides(err, attempt, options)
 		return err
 	}

@@ -63,7 +63,7 @@ func createdZoneNote(apex record.Name) string {
 }
 
 // explainNoZone extends the refusal of a name outside all zones. Unless the name is probably a
-// mistake, it mentions auto_zone.
+// mistake, it suggests a zone.
 func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Result {
 	explained := diagnose.ExplainNoZone(c.Reader, res, ops)
 	// If ExplainNoZone has extended the reason, it has found a probable mistake.
@@ -78,12 +78,57 @@ func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Resul
 	defer view.Close()
 
 	for i := range ops {
-		if _, ok := missingZone(&ops[i], view); ok {
-			res.Reason += `; or create zones automatically: eider config set auto_zone=true`
-			break
+		automatic, isMissing := missingZone(&ops[i], view)
+		if !isMissing {
+			continue
 		}
+
+		apex := suggestedZone(ops[i].Owner)
+		if apex != "" && ops[i].Zone == "" { // otherwise the reason names the zone of the op
+			res.Reason = fmt.Sprintf("%v: %s",
+				record.NewReason(record.ReasonNoZoneOf, ops[i].Owner), suggest.Command("eider zone create %v", apex))
+		}
+		if apex == automatic {
+			res.Reason += `; or create zones automatically: eider config set auto_zone=true`
+		}
+		break
 	}
 	return res
+}
+
+// The zones below arpa that belong to a single network.
+var (
+	arpa           = record.MustName("arpa.")
+	networkDomains = []struct {
+		parent record.Name
+		labels int // of the apex
+	}{
+		{record.MustName("in-addr.arpa."), 2 + 24/8},
+		{record.MustName("ip6.arpa."), 2 + 64/4},
+		{record.MustName("home.arpa."), 2}, // RFC 8375
+	}
+)
+
+// suggestedZone returns the zone to create for a name: its registrable domain, or the reverse zone
+// of its /24 or /64 network. It returns "" instead of a wider zone, which would deny the names of
+// others.
+func suggestedZone(name record.Name) record.Name {
+	name = name.Lower()
+	for _, domain := range networkDomains {
+		if !name.In(domain.parent) || name.Labels() < domain.labels {
+			continue
+		}
+		for name.Labels() > domain.labels {
+			name = name.Parent()
+		}
+		return name
+	}
+
+	apex := registrableDomain(name)
+	if _, err := publicsuffix.EffectiveTLDPlusOne(apex.WithoutDot()); err != nil || name.In(arpa) {
+		return ""
+	}
+	return apex
 }
 
 // registrableDomain returns the domain below a public suffix, which is probably the apex of the

@@ -199,7 +199,7 @@ type zonesIn struct{ root *tree.Node }
 
 func (z zonesIn) Zone(key []byte) (record.ZoneRef, bool) { return names.ZoneIn(z.root, key) }
 
-// guessApex returns the most likely apex of the missing zone of owner: its last two labels.
+// guessApex returns the last two labels of owner, which are part of the stored result.
 func guessApex(owner record.Name) record.Name {
 	for owner.Labels() > 2 {
 		owner = owner.Parent()

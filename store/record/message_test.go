@@ -49,3 +49,18 @@ func TestOnlyTheOwnerOfARecordIsRecognizedAsOwner(t *testing.T) {
 		assert.Equal(t, number == ReasonOtherOwner, res.IsRefusedByOwner(), res.Reason)
 	}
 }
+
+func TestAdviceForZoneFileChangesNoServedRecords(t *testing.T) {
+	name := MustName("www.a.test.")
+	for _, reason := range []*Reason{
+		NewReason(ReasonBesideCNAME, name),
+		NewReason(ReasonCNAMEBeside, name),
+		NewReason(ReasonSecondRecord, name, 2, TypeCNAME),
+		NewReason(ReasonOtherSource, name, TypePool),
+	} {
+		got := Result{Status: Refused, Cause: reason.Number.Cause(), Reason: reason.Error()}.ForZoneFile().Reason
+
+		assert.Contains(t, got, "correct the zone file")
+		assert.NotContains(t, got, "eider record")
+	}
+}

@@ -21,6 +21,16 @@ func (r Result) IsRefusedByOwner() bool {
 	return r.Cause == CauseGuard && strings.Contains(r.Reason, "override the owner")
 }
 
+// ForZoneFile returns the result for a change that replaces a zone by a file. If the records of the file
+// conflict, the usual advice would change the served records, and the file would be refused again.
+func (r Result) ForZoneFile() Result {
+	m := ParseMessage(r.Reason)
+	if r.Status == Refused && r.Cause == CauseRule && strings.Contains(m.Advice, "eider record ") {
+		r.Reason = m.Detail + "; correct the zone file; `eider zone check` lists the lines"
+	}
+	return r
+}
+
 // Message contains the parts of a text of the form "what is wrong; how to fix it".
 type Message struct {
 	Detail string // what was attempted, and what is wrong

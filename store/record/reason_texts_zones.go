@@ -8,9 +8,8 @@ var zoneTexts = map[ReasonNumber]reasonText{
 		"unknown zone %[1]v; if it was deleted, restore it: eider zone undelete %[1]v; otherwise create it first: eider zone create %[1]v",
 	},
 	ReasonNotInZone: {CauseNotZone, nil, "cannot change %v: the name is not in zone %v"},
-	ReasonNoZoneOf: {
-		CauseNoZone, nil, "cannot change %v: no zone of the cluster contains the name; create the zone first: eider zone create %[2]v",
-	},
+	// Its second argument, the last two labels of the name, is not shown: it may be co.uk or in-addr.arpa.
+	ReasonNoZoneOf:     {CauseNoZone, nil, "cannot change %[1]v: no zone of the cluster contains the name; create the zone first"},
 	ReasonNoSuchZone:   {CauseNoZone, nil, "unknown zone %v"},
 	ReasonUndeleteNone: {CauseExists, nil, "cannot restore zone %v: it exists, and no deleted version is stored"},
 	ReasonUndeleteExists: {

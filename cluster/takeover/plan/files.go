@@ -25,6 +25,9 @@ const (
 	maxLinks = 8
 )
 
+// RootAdvice follows the error about a missing file that a configuration names.
+const RootAdvice = "for a chroot or for a copy of another host's files, set --root to its directory"
+
 // Files reads configuration files and limits their number and size. The zero value is ready to use.
 type Files struct {
 	// Root is prepended to absolute paths: a chroot directory, or a copy of another host's files.
@@ -129,8 +132,7 @@ func (f *Files) Include(at Location, dir, pattern string, depth int, read func(p
 	for _, path := range paths {
 		content, err := f.Read(f.followLinks(path, maxLinks))
 		if errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("%s: included file %s does not exist; for a copy of another host's files, set --root to its directory",
-				at, path)
+			return fmt.Errorf("%s: included file %s does not exist; %s", at, path, RootAdvice)
 		}
 		if errors.Is(err, os.ErrPermission) {
 			return fmt.Errorf("%s: cannot read an included file; run the command as root or as the user of the old server: %w", at, err)
