@@ -8,7 +8,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -24,7 +23,7 @@ func versionsIn(p *zonetest.Proposer) func(context.Context, record.Name) (ZoneVe
 	}
 }
 
-// fakeCluster is a cluster at feature level 3 that applies only the ops of loads, and can fail.
+// fakeCluster is a cluster that applies only the ops of loads, and can fail.
 type fakeCluster struct {
 	index   uint64
 	zones   map[record.Name]*fakeLoad // the committed load, by apex in lower case
@@ -70,9 +69,6 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 		if err != nil {
 			return results, err
 		}
-		if record.Level(encoded) >= 4 {
-			return results, operator.ErrLevel
-		}
 		f.largest = max(f.largest, len(encoded))
 
 		res, isRepeated := f.results[c.ID]
@@ -92,9 +88,26 @@ func (f *fakeCluster) Propose(ctx context.Context, changes []record.Change) ([]r
 	return results, ctx.Err()
 }
 
+// unpackLoadSets replaces each OpLoadSets by an OpLoadAdd for each of its RRsets.
+func unpackLoadSets(ops []record.Op) (unpacked []record.Op) {
+	for _, op := range ops {
+		if op.Kind != record.OpLoadSets {
+			unpacked = append(unpacked, op)
+			continue
+		}
+
+		for _, encoded := range op.Data {
+			relative, t, stored, _ := record.ImportedSet(encoded).Split()
+			set := stored.RRset(record.Name(relative)+op.Owner, t)
+			unpacked = append(unpacked, record.LoadAddOp(op.Load, set.Owner, t, set.TTL, set.Data...))
+		}
+	}
+	return unpacked
+}
+
 func (f *fakeCluster) change(c record.Change) record.Result {
 	res := record.Result{Status: record.OK, Index: f.index}
-	for _, op := range c.Ops {
+	for _, op := range unpackLoadSets(c.Ops) {
 		l := f.loads[op.Load]
 		switch {
 		case op.Kind == record.OpLoadBegin && op.Flags&record.OpIfAbsent != 0 && f.zones[op.Owner.Lower()] != nil:

@@ -2,6 +2,7 @@ package zoneload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -109,7 +110,7 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 				counter := &batchCounter{Proposer: d}
 				l.Proposer = counter
 				if i == 1 {
-					l.Proposer = olderCluster{counter}
+					l.Proposer = plainCluster{counter}
 				}
 				if checksVersions {
 					l.Held = versionsIn(d)
@@ -164,33 +165,18 @@ func TestLoadIsRetriedOnce(t *testing.T) {
 	assert.Equal(t, 50, strings.Count(storeContent(d), " by file "))
 }
 
-// olderCluster has a node that does not support changes with several zones.
-type olderCluster struct{ operator.Proposer }
+// plainCluster refuses changes with several zones, and applies a load with one op for each RRset.
+type plainCluster struct{ operator.Proposer }
 
-func (o olderCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+func (p plainCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
+	changes = slices.Clone(changes)
 	for i := range changes {
-		if changes[i].Each || slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Kind == record.OpLoadSets }) {
-			return nil, operator.ErrLevel
+		if changes[i].Each {
+			return nil, errors.New("the change has several zones")
 		}
+		changes[i].Ops = unpackLoadSets(changes[i].Ops)
 	}
-	return o.Proposer.Propose(ctx, changes)
-}
-
-// If a node does not support changes with several zones, each zone gets its own change.
-func TestLoadWithOlderNodes(t *testing.T) {
-	dir := t.TempDir()
-	for i := range 200 {
-		writeFile(t, dir, fmt.Sprintf("z%d.test.zone", i), zoneFileText(fmt.Sprintf("z%d.test.", i)))
-	}
-	writeFile(t, dir, "big.test.zone", largeZoneFile(3000))
-	d := zonetest.NewProposer(t)
-
-	got, err := loadFiles(t, Loader{Proposer: olderCluster{d}}, dir)
-
-	require.NoError(t, err)
-	require.Len(t, got, 201)
-	assert.Regexp(t, "^loaded ", got[200])
-	assert.Contains(t, got, "loaded big.test. 3005")
+	return p.Proposer.Propose(ctx, changes)
 }
 
 // A large zone whose ops contain many RRsets each has the same content and results as with one op
@@ -218,7 +204,7 @@ func TestLargeLoadEqualsSeparateOps(t *testing.T) {
 			d := zonetest.NewProposer(t)
 			p := operator.Proposer(d)
 			if i == 1 {
-				p = olderCluster{d}
+				p = plainCluster{d}
 			}
 			got, err := loadFiles(t, Loader{Proposer: p, Lenient: lenient}, path)
 			reported[i] = fmt.Sprint(got, err)
