@@ -40,6 +40,7 @@ type ZoneLine struct {
 	Secondary bool      `json:"secondary,omitempty"` // transferred from primaries
 	Expired   bool      `json:"expired,omitempty"`   // the primaries were unreachable for the expiration time, or ever
 	Signed    bool      `json:"signed,omitempty"`    // by this cluster, or scheduled
+	Unsigning string    `json:"unsigning,omitempty"` // the setting dnssec, while signing is being disabled
 	Catalog   bool      `json:"catalog,omitempty"`   // a catalog zone, as producer or consumer
 	RRsets    int       `json:"rrsets"`              // 0 while the node is starting
 	Changed   time.Time `json:"changed,omitzero"`    // time of the last change; zero if the journal does not contain it
@@ -67,6 +68,9 @@ func (o *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
 	policy, signed := zoneconfig.PolicyOf(view, z.Apex)
 	line.Signed = signed && !policy.Off
+	if policy.Off {
+		line.Unsigning = policy.String()
+	}
 	line.Catalog = view.ZoneSetting(z.Apex, record.ZoneCatalog) != nil
 
 	line.RRsets, _ = view.CountRRsets(z.ID)

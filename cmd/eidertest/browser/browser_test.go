@@ -76,13 +76,15 @@ func startBrowser(t *testing.T) context.Context {
 	return ctx
 }
 
-// browserPage is a page in its own tab. It records page errors and requests to other hosts.
+// browserPage is a page in its own tab. It records page errors and requests to other hosts. An uncaught
+// error of a script always fails the test.
 type browserPage struct {
 	*testing.T
 	ctx context.Context
 
-	mu     sync.Mutex
-	errors []string
+	mu         sync.Mutex
+	errors     []string
+	exceptions []string
 }
 
 // openSignedIn opens the web interface of a node in an isolated tab and signs in.
@@ -101,11 +103,12 @@ func openTab(t *testing.T, browser context.Context, node *eidertest.Node, pageUR
 	t.Cleanup(cancel)
 	p := &browserPage{T: t, ctx: ctx}
 	require.NoError(t, chromedp.Do(ctx))
+	t.Cleanup(func() { assert.Empty(t, p.takeExceptions(), "uncaught errors of scripts") })
 
 	require.NoError(t, chromedp.Listen(ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			p.recordError("exception: " + e.ExceptionDetails.Text + " " + e.ExceptionDetails.Exception.Description)
+			p.recordException(e.ExceptionDetails)
 		case *cdplog.EventEntryAdded:
 			// The header of a zone polls its states, also while a test deletes the zone or stops the node.
 			if e.Entry.Level == cdplog.EntryLevelError && !strings.HasSuffix(e.Entry.URL, "?states=1") {
@@ -144,6 +147,28 @@ func (p *browserPage) recordError(text string) {
 	p.errors = append(p.errors, text)
 }
 
+// recordException records an uncaught exception, or the rejection of a promise without a handler.
+func (p *browserPage) recordException(details *runtime.ExceptionDetails) {
+	text := details.Text
+	if details.Exception != nil {
+		text += " " + details.Exception.Description
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.exceptions = append(p.exceptions, text)
+}
+
+// takeExceptions returns the recorded exceptions, and clears them.
+func (p *browserPage) takeExceptions() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	all := p.exceptions
+	p.exceptions = nil
+	return all
+}
+
 // wantNoErrors fails the test for each recorded error that contains none of the expected strings, and
 // clears the errors. The browser logs every HTTP error response, including intended ones.
 func (p *browserPage) wantNoErrors(expected ...string) {
@@ -173,7 +198,7 @@ func (p *browserPage) check(err error) {
 		text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText")) // best effort
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.Fatalf("%v; page errors: %q; page text:\n%s", err, p.errors, text)
+		p.Fatalf("%v; page errors: %q; page text:\n%s", err, slices.Concat(p.exceptions, p.errors), text)
 	}
 }
 

@@ -743,6 +743,7 @@ func TestLongTour(t *testing.T) {
 	}
 
 	p.tour("offline", append(offline, stop{name: "new-zone", hash: "#/zones", action: click("New zone"), want: "Create zone"}))
+	p.tour("offline", []stop{{name: "sign-out", hash: "#/zones", action: click("Sign out", "Discard"), want: "may still be valid"}})
 
 	covered.add(p)
 	covered.add(carol)

@@ -107,6 +107,7 @@ func TestLongViews(t *testing.T) {
 				if (init.method === 'GET')
 					return Response.json((await (await realFetch(path, init)).json()).map((v) => ({ ...v, newer: [v.name] })));
 				const { newer, ...view } = JSON.parse(init.body);
+				delete view.expect.newer;
 				window.sent = newer;
 				window.fetch = realFetch;
 				return realFetch(path, { ...init, body: JSON.stringify(view) });

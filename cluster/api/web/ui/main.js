@@ -1,7 +1,8 @@
 // The page frame: navigation, routing, keyboard shortcuts and announcements.
 import { accessPage } from './access/access.js';
+import { loadPermissions } from './access/permission_query.js';
 import { accountPage } from './account/account.js';
-import { load as loadSessions } from './account/sessions.js';
+import { load as loadSessions, reloadAccount } from './account/sessions.js';
 import { loadProvider, loadSession, signInPage, signOut } from './account/signin.js';
 import * as alerts from './alerts/alerts.js';
 import { backupsPage } from './backups/backups.js';
@@ -15,13 +16,14 @@ import { loadLatest, overviewPage, reloadStepsIfDue } from './overview/overview.
 import * as pools from './pools/pools.js';
 import { discardEdit, editing, hasInput } from './records/editor.js';
 import * as records from './records/records.js';
-import { confirmDiscard, openReview, changeTray } from './review/review.js';
+import { checkIfDue, confirmDiscard, openReview, changeTray } from './review/review.js';
 import * as secondaries from './secondaries/secondaries.js';
 import * as settings from './settings/settings.js';
 import { load as loadAccess } from './shared/access_lists.js';
 import { requestCount } from './shared/api.js';
 import { subscribe, onChange, replayAfter } from './shared/cluster_status.js';
 import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/components.js';
+import { previewIfDue } from './shared/confirm_action.js';
 import { withoutDot, displayName } from './shared/dns.js';
 import { h, paint } from './shared/dom.js';
 import { askToDiscard, dialogHasInput } from './shared/drafts.js';
@@ -31,6 +33,7 @@ import { clearResult } from './shared/last_commit.js';
 import { helpLink, zoneLink } from './shared/links.js';
 import { LongTable } from './shared/long_table.js';
 import { movedNotice } from './shared/other_nodes.js';
+import { reloader } from './shared/reloading.js';
 import { isAdmin, isRestricted, reloadRights } from './shared/rights.js';
 import { afterPending } from './shared/staged.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './shared/state.js';
@@ -84,6 +87,9 @@ function parseRoute() {
   return { page, name, tab, find };
 }
 
+/** Whether a form of the open zone has input that is neither staged nor saved. */
+const zoneHasInput = () => hasInput() || settings.hasEdits();
+
 /** Follows a link or the browser's history. It asks first if that would lose typed text. */
 function followURL() {
   const leavesZone = parseRoute().name !== state.route.zone;
@@ -136,14 +142,18 @@ function loadPage(find = '') {
   else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
     loadAccess();
-    loadSessions();
-  } else if (state.route.page === 'account') loadSessions();
-  else if (state.route.page === 'views') views.load();
+    reloadAccess();
+    if (isAdmin()) views.load(); // for the form of a rule
+  } else if (state.route.page === 'account') reloadAccount();
+  else if (state.route.page === 'views') views.loadPage();
   else if (!name) {
     zones.load();
     if (find) zones.searchZones(decodeURIComponent(find));
   }
 }
+
+/** Loads the parts of the Access page that each change of access can affect. */
+const reloadAccess = () => Promise.all([loadSessions(), loadPermissions()]);
 
 /** The function that keeps the data of each page current, and that of each tab of a zone. */
 const reloaders = new Map([
@@ -152,6 +162,9 @@ const reloaders = new Map([
   ['statistics', statistics.reloadIfDue],
   ['nodes', members.reloadIfDue],
   ['alerts', alerts.reloadIfDue],
+  ['access', reloader(reloadAccess)],
+  ['account', reloader(reloadAccount)],
+  ['views', reloader(views.reload)],
   ['zone/', records.reloadIfDue],
   ['zone/pools', pools.reloadIfDue],
   ['zone/dnssec', signing.reloadIfDue],
@@ -166,12 +179,14 @@ let wasDown = false;
 function reloadDueData() {
   if (state.session === null) loadProvider();
 
-  const isReady = state.session && state.session.role !== 'unready';
-  if (!isReady || state.nodeDown || document.hidden) return;
+  if (!state.session || state.nodeDown || document.hidden) return;
+  if (state.session.role === 'unready') return void reloaders.get('account')?.();
 
   if (wasDown) loadPage();
   wasDown = false;
   loadUnconfirmed();
+  checkIfDue();
+  previewIfDue();
 
   const { page, zone: apex, tab } = state.route;
   if (apex && (zone.missing || !zone.apex)) return;
@@ -314,6 +329,8 @@ function skipLink() {
   );
 }
 
+const askAndSignOut = () => askToDiscard(zoneHasInput(), () => confirmDiscard(signOut));
+
 /** @param {NonNullable<typeof state.session>} session */
 function navigationRail(session) {
   const current = (/** @type {string} */ page) => (state.route.page === page ? 'page' : null);
@@ -326,7 +343,7 @@ function navigationRail(session) {
     null,
     h('span', null, userName(session.who), h('small', null, t.at(session.node), session.role === 'read' && `, ${t.readOnly}`)),
     h('a', { key: 'account', href: '#/account', 'aria-current': current('account') }, t.account),
-    h('button.quiet', { key: 'out', type: 'button', onclick: () => confirmDiscard(signOut) }, t.signOut),
+    h('button.quiet', { key: 'out', type: 'button', onclick: askAndSignOut }, t.signOut),
   );
 
   return h(
@@ -483,7 +500,7 @@ addEventListener('hashchange', () => (editing?.busy ? afterPending(followURL) : 
 // The first records were requested without waiting for the stream.
 addEventListener('subscribed', async () => replayAfter(await loadedIndex()));
 addEventListener('beforeunload', (e) => {
-  if (state.session && (dialogHasInput() || hasInput() || settings.hasEdits())) e.preventDefault();
+  if (state.session && (dialogHasInput() || zoneHasInput())) e.preventDefault();
 });
 addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();

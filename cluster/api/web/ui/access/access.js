@@ -1,21 +1,21 @@
 // The Access page: tokens, users, TSIG keys, access rules and sessions.
 import { sessions } from '../account/sessions.js';
 import { kinds, lists, load, rulePath, subjectOf } from '../shared/access_lists.js';
-import { get } from '../shared/api.js';
 import { emptyState, row, table, pageHeader, loadError, searchField } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
-import { absoluteName, withoutDot, displayName, types } from '../shared/dns.js';
+import { withoutDot, displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { icon } from '../shared/icons.js';
 import { menu } from '../shared/menu.js';
-import { describeRule, zonesOf } from '../shared/rights.js';
+import { zonesOf } from '../shared/rights.js';
 import { searchable } from '../shared/search_text.js';
 import { redraw, announce, state } from '../shared/state.js';
 import { capitalize, formatDate, t, formatTime } from '../shared/text.js';
-import { VIEW, typeName } from '../shared/view_records.js';
 import { list as zoneList, loadZones } from '../shared/zone_list.js';
 import { confirmDisconnect, openConnect } from './connect.js';
 import { openCreate, openEditRule, openForm, showKey } from './create_access.js';
+import { permissionForm } from './permission_query.js';
+import { ruleLimits, rulePermission, ruleSubject } from './rule_text.js';
 import { openRoleForm } from './user_role.js';
 
 /**
@@ -55,23 +55,6 @@ function remove(kind, id, name, entry) {
 const removeFactor = (name) =>
   confirmRemoval(t.forgetFactor(name), t.forgetFactorHow, `/eider/v1/people/${encodeURIComponent(name)}/factor`);
 
-/** The identity and the addresses of a rule as text. @param {Rule} r */
-const ruleSubject = (r) =>
-  [
-    r.token && (r.token === '*' ? t.anyToken : `${t.token} ${r.token}`),
-    r.person,
-    r.group && `${t.group} ${r.group}`,
-    r.key && `${t.key} ${withoutDot(r.key)}`,
-    r.principal && `${t.principal} ${r.principal}`,
-    r.realm && `${t.realm} ${r.realm}`,
-    r.prefixes?.join(', '),
-    r.tls && t.overTLS,
-  ]
-    .filter(Boolean)
-    .join(', ');
-/** The permissions of a rule as text. @param {Rule} r */
-const rulePermission = (r) =>
-  r.allow.map((a) => t.operations[a] ?? a).join(', ') + (r.owner === 'any' && !r.types?.length && !r.own ? '' : `: ${describeRule(r)}`);
 /** @param {Rule} r */
 const searchText = (r) => searchable(`${ruleSubject(r)} ${r.owner} ${zonesOf(r).join(' ')} ${t.ruleNumber(r.id ?? 0).toLowerCase()}`);
 
@@ -148,9 +131,8 @@ const dependsOnRules = (x) => !x.role || x.role === 'rules';
 
 /** A rule in the row of its client, with the number by which the menu names it. @param {Rule} r @param {Kid[]} conditions */
 function ruleLine(r, conditions) {
-  const exceptions = r.except_keys && t.exceptKeys(r.except_keys.map(withoutDot).join(', '));
   const dormancy = r.dormant && t.dormantIn(r.dormant.map((zone) => displayName(zone)).join(', '));
-  const details = [...conditions, exceptions, r.view && t.inView(r.view), r.hidden && t.hidesZone, dormancy].filter(Boolean).join(', ');
+  const details = [...conditions, ...ruleLimits(r), dormancy].filter(Boolean).join(', ');
   return h(
     'div.rule',
     { key: r.id },
@@ -248,73 +230,6 @@ function section(kind, groups) {
       h('button', { type: 'button', onclick: () => openCreate(kind) }, icon('add'), t.addKind[kind]),
     ),
     shown.length > 0 && table('', t.kinds[kind], columns, shown.map(rowOf)),
-  );
-}
-
-const permissionQuery = { name: '', type: 'A', error: '', answer: /** @type {API['mayBody'] | null} */ (null) };
-
-/** @param {Event} event */
-async function queryPermissions(event) {
-  event.preventDefault();
-  Object.assign(permissionQuery, { error: '', answer: null });
-  try {
-    permissionQuery.answer = await get(
-      `/eider/v1/may?name=${encodeURIComponent(absoluteName(permissionQuery.name, '.'))}&type=${permissionQuery.type}`,
-    );
-  } catch (e) {
-    permissionQuery.error = /** @type {Error} */ (e).message;
-  }
-  redraw();
-}
-
-/** "Who may change this name?" */
-function permissionForm() {
-  const { answer } = permissionQuery;
-  const all = answer ? [...answer.people.map((p) => p.name), ...answer.tokens.map((x) => `${t.token} ${x.name}`)] : [];
-
-  return h(
-    'form.may',
-    { key: 'may', onsubmit: queryPermissions },
-    permissionNameField(),
-    permissionTypeField(),
-    h('button', null, t.show),
-    h(
-      'div.answer',
-      { role: 'status' },
-      permissionQuery.error && h('p.bad', null, permissionQuery.error),
-      answer && h('p', null, t.administrators, ' ', h('b', null, all.join(', ') || t.nobody)),
-      answer && h('p', null, t.byAccessRule, ' ', h('b', null, answer.rules.map(({ rule }) => ruleSubject(rule)).join('; ') || t.nobody)),
-    ),
-  );
-}
-
-function permissionNameField() {
-  return h(
-    'label',
-    null,
-    h('span', null, t.whoCanChange),
-    h('input.mono', {
-      value: permissionQuery.name,
-      required: true,
-      placeholder: 'www.example.org',
-      autocomplete: 'off',
-      spellcheck: 'false',
-      autocapitalize: 'off',
-      oninput: (/** @type {any} */ e) => (permissionQuery.name = e.target.value),
-    }),
-  );
-}
-
-function permissionTypeField() {
-  return h(
-    'label',
-    null,
-    h('span', null, t.colType),
-    h(
-      'select.mono',
-      { value: permissionQuery.type, onchange: (/** @type {any} */ e) => (permissionQuery.type = e.target.value) },
-      [...types, VIEW].map((type) => h('option', { value: type }, typeName(type))),
-    ),
   );
 }
 

@@ -1,6 +1,8 @@
 // The form that changes the role of a user.
+import { lists, load } from '../shared/access_lists.js';
 import { dialog, formFooter, notice } from '../shared/components.js';
 import { submitAction } from '../shared/confirm_action.js';
+import { isOutdated } from '../shared/consequences.js';
 import { equivalentCommand } from '../shared/controls.js';
 import { h } from '../shared/dom.js';
 import { reloadRole } from '../shared/rights.js';
@@ -26,7 +28,7 @@ async function submit(event) {
       button: t.changeRole,
       method: 'POST',
       path: `/eider/v1/people/${encodeURIComponent(form.name)}/role`,
-      body: { role: form.role },
+      body: { role: form.role, expect: form.before },
       done: async () => {
         announce(t.done);
         await reloadRole();
@@ -35,9 +37,16 @@ async function submit(event) {
     });
   } catch (e) {
     form.error = /** @type {Error} */ (e).message;
+    if (isOutdated(e)) await rebaseForm();
   }
   form.busy = false;
   redraw();
+}
+
+/** Bases the form on the current role, which the error has named. */
+async function rebaseForm() {
+  await load();
+  form.before = lists.people.find((user) => user.name === form.name)?.role ?? form.before;
 }
 
 const roleDialog = () =>

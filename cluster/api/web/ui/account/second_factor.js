@@ -3,20 +3,16 @@ import { Failure, requestJSON, get } from '../shared/api.js';
 import { formField, formFooter, dialog } from '../shared/components.js';
 import { copyButton } from '../shared/controls.js';
 import { h } from '../shared/dom.js';
+import { askBeforeClosing, showSecretDialog } from '../shared/drafts.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
 import { t } from '../shared/text.js';
+import { reloadAccount } from './sessions.js';
 
 /** @typedef {API['factorOffer']} Offer */
 
 const form = { password: '', code: '', error: '', busy: false, offer: /** @type {Offer | null} */ (null) };
 /** New recovery codes. They are shown once. @type {string[]} */
 let recoveryCodes = [];
-
-/** Reloads the session. */
-async function reloadSession() {
-  state.session = await get('/eider/v1/session');
-  redraw();
-}
 
 /**
  * Returns the response, or null after an error.
@@ -68,11 +64,7 @@ const setUpDialog = () =>
           const got = await send('/eider/v1/account/factor', { secret: form.offer?.secret ?? '' });
           if (!got) return;
           ({ paper: recoveryCodes } = got);
-          showDialog(null); // otherwise, the page would ask whether to discard its input
-          const waited = state.session?.role === 'unready';
-          await reloadSession();
-          if (waited) dispatchEvent(new Event('hashchange')); // open the requested page
-          showDialog(recoveryCodesDialog);
+          showSecretDialog(recoveryCodesDialog);
         },
       },
       h('p', { key: 'how' }, t.scan),
@@ -95,17 +87,22 @@ export async function setUp() {
   }
 }
 
+function closeRecoveryCodes() {
+  showDialog(null);
+  reloadAccount();
+}
+
 const recoveryCodesDialog = () =>
   dialog(
     t.recoveryCodesTitle,
-    { key: 'paper' },
+    { key: 'paper', oncancel: askBeforeClosing(() => true) },
     h('p', null, t.recoveryCodesHelp),
     h('pre.mono.paper', { tabindex: 0 }, recoveryCodes.join('\n')),
     h(
       'div.acts',
       null,
       copyButton(recoveryCodes.join('\n'), { class: 'primary' }),
-      h('button', { type: 'button', onclick: () => showDialog(null) }, t.recoveryCodesSaved),
+      h('button', { type: 'button', onclick: closeRecoveryCodes }, t.recoveryCodesSaved),
     ),
   );
 
@@ -121,7 +118,7 @@ const removeDialog = () =>
           if ((await send('/eider/v1/account/factor/remove')) === null) return;
           showDialog(null);
           announce(t.done);
-          await reloadSession();
+          await reloadAccount();
         },
       },
       h('p', { key: 'how' }, t.removeFactorHow),

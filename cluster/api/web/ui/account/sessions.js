@@ -3,6 +3,7 @@ import { get } from '../shared/api.js';
 import { timeAgo, row, table, iconButton, loadError } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
 import { h } from '../shared/dom.js';
+import { reloadRights, reloadRole } from '../shared/rights.js';
 import { redraw, announce, state } from '../shared/state.js';
 import { t, userName } from '../shared/text.js';
 
@@ -17,6 +18,13 @@ export async function load() {
     view.error = /** @type {Error} */ (e).message;
   }
   redraw();
+}
+
+/** Reloads the user's own session, with the state of the second factor, and the list of sessions. */
+export async function reloadAccount() {
+  await reloadRole(); // a second factor may have opened the other pages
+  if (!state.session || state.session.role === 'unready') return;
+  await Promise.all([reloadRights(), load()]);
 }
 
 /** Browser and system names in a User-Agent. Names that also occur for other products come last. */

@@ -5,7 +5,7 @@ import { h } from '../shared/dom.js';
 import { arrive } from '../shared/other_nodes.js';
 import { all, setOwner, discard as forgetStaged, total } from '../shared/staged.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
-import { capitalize, t } from '../shared/text.js';
+import { capitalize, sentence, t } from '../shared/text.js';
 import { codeField } from './second_factor.js';
 
 const form = {
@@ -83,7 +83,7 @@ export async function loadSession() {
       startSession(await get('/eider/v1/session', sessionTimeout));
     } catch (e) {
       const { status } = /** @type {Failure} */ (e);
-      if (status === 0 || status === 503) {
+      if (status === 0 || status === 429 || status >= 500) {
         localStorage.setItem(signedInKey, '1');
         redraw();
         await new Promise((next) => setTimeout(next, 1000));
@@ -186,9 +186,30 @@ const passwordDialog = () =>
     ),
   );
 
+/** @param {string} error */
+const signOutFailure = (error) =>
+  dialog(
+    t.signOutFailed,
+    { key: 'sign-out', focus: 'footer button.primary' },
+    notice('stop', t.stillSignedIn, sentence(error)),
+    h(
+      'footer',
+      null,
+      h('button', { type: 'button', onclick: () => showDialog(null) }, t.cancel),
+      h('button.primary', { type: 'button', onclick: signOut }, t.tryAgain),
+    ),
+  );
+
+/** Only the node can end the session or remove its cookie, so the user stays signed in if the request fails. */
 export async function signOut() {
-  // If the node is not responding, the session ends when it expires.
-  await requestJSON('DELETE', '/eider/v1/session').catch(() => undefined);
+  showDialog(null);
+  try {
+    await requestJSON('DELETE', '/eider/v1/session');
+  } catch (e) {
+    const { status, message } = /** @type {Failure} */ (e);
+    if (status !== 401) return showDialog(() => signOutFailure(message));
+  }
+
   localStorage.removeItem(signedInKey);
   forgetStaged(all());
   reloadPage();

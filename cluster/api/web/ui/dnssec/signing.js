@@ -85,39 +85,55 @@ async function checkDS() {
 
 const canChange = () => state.session?.role === 'admin';
 
+/** @typedef {Pick<import('../shared/confirm_action.js').Action, 'title' | 'text' | 'button' | 'danger' | 'controls'>} Words */
+
 /**
  * A change of the zone's signing that needs confirmation.
- * @param {{title: string, text: string, button: string, danger?: boolean}} words
- * @param {string} method
+ * @param {Words} words
  * @param {string} path
  * @param {unknown} body
  * @param {() => void} [back]
  */
-const changeSigning = (words, method, path, body, back) =>
+const changeSigning = (words, path, body, back) =>
   confirmAction({
     ...words,
     back,
-    method,
-    path: `${zonePath(view.zone)}/${path}`,
+    method: 'POST',
+    path,
     body,
+    conflict: t.signingOutdated,
     done: () => {
       announce(t.done);
+      view.dsCheck = '';
       load(view.zone);
-      if (path === 'dnssec/ds-seen') checkDS();
+      if (path.endsWith('/ds-seen')) checkDS();
     },
   });
 
 /**
- * @param {string} dnssec
- * @param {{title: string, text: string, button: string, danger?: boolean}} words
- * @param {() => void} [back]
+ * The request that changes settings of the zone, unless they differ from those that the user saw.
+ * @param {Record<string, string>} settings
+ * @param {Record<string, string>} seen
  */
-const setDNSSEC = (dnssec, words, back) => changeSigning(words, 'PATCH', 'settings', { dnssec }, back);
+const settingsRequest = (settings, seen) => ({
+  ops: [{ do: 'set-zone', name: view.zone, settings }],
+  expect: [{ zone: view.zone, settings: seen }],
+});
+
+/** @param {string} dnssec @param {string} seen its previous value @param {Words} words @param {() => void} [back] */
+const setDNSSEC = (dnssec, seen, words, back) =>
+  changeSigning(words, '/eider/v1/changes', settingsRequest({ dnssec }, { dnssec: seen }), back);
 
 /** A rollover cannot be canceled, so its confirmation counts as dangerous. */
-function rollKeys() {
-  const words = { title: t.rollTitle(displayName(view.zone)), text: t.rollText, button: t.roll, danger: true };
-  changeSigning(words, 'POST', 'dnssec/roll', { ksk: true, zsk: true });
+async function rollKeys() {
+  const { route } = state;
+  await load(view.zone); // the options may have changed a moment ago
+  if (state.route !== route) return;
+
+  const algorithm = view.data?.new_algorithm ?? '';
+  const text = `${t.rollText} ${t.rollAlgorithm(t.signingChoices.algorithm.options[choices.algorithm.indexOf(algorithm)] ?? algorithm)}`;
+  const words = { title: t.rollTitle(displayName(view.zone)), text, button: t.roll, danger: true };
+  changeSigning(words, `${zonePath(view.zone)}/dnssec/roll`, { ksk: true, zsk: true, algorithm });
 }
 
 /** Enables DNSSEC, and offers parent=auto unless the zone has that setting. @param {string} dnssec @param {() => void} [back] */
@@ -133,12 +149,19 @@ async function enableDNSSEC(dnssec, back) {
     button: t.sign,
     controls: () => isOffered && switchControl(choice, 'parent', t.watchParent),
   };
-  changeSigning(words, 'PATCH', 'settings', { toJSON: () => ({ dnssec, ...(choice.parent && { parent: 'auto' }) }) }, back);
+
+  const seen = { dnssec: '' };
+  const request = () =>
+    choice.parent ? settingsRequest({ dnssec, parent: 'auto' }, { ...seen, parent: '' }) : settingsRequest({ dnssec }, seen);
+  changeSigning(words, '/eider/v1/changes', { toJSON: request }, back);
 }
 
 /** The choices of the dnssec setting. Other options of the setting are kept. */
-const choices = { algorithm: ['', 'ed25519'], keys: ['', 'ksk+zsk'], denial: ['', 'nsec3', 'nsec3-optout'] };
+const choices = { algorithm: ['ecdsa', 'ed25519'], keys: ['', 'ksk+zsk'], denial: ['', 'nsec3', 'nsec3-optout'] };
 const form = {
+  /** The setting that the form replaces; empty if the zone is not signed. */
+  seen: '',
+  isChangedByOther: false,
   algorithm: '',
   keys: '',
   denial: '',
@@ -150,10 +173,14 @@ const form = {
 const durationUnits = { zsk: 'd', validity: 'd', propagation: 'h' };
 const signerOption = 'multi-signer=';
 
+/** The algorithm that new keys get with the current setting. */
+const usualAlgorithm = () => view.data?.new_algorithm ?? choices.algorithm[0];
+
 function openOptions() {
-  const words = (view.data?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'ecdsa' && w !== 'nsec');
+  const words = (view.data?.policy ?? 'on').split(',').filter((w) => w !== 'on' && w !== 'off' && w !== 'nsec');
   const has = (/** @type {string[]} */ of) => of.find((w) => w && words.includes(w)) ?? '';
-  Object.assign(form, { algorithm: has(choices.algorithm), keys: has(choices.keys), denial: has(choices.denial) });
+  Object.assign(form, { algorithm: usualAlgorithm(), keys: has(choices.keys), denial: has(choices.denial) });
+  Object.assign(form, { seen: view.data?.policy ?? '', isChangedByOther: false });
   for (const [name, unit] of Object.entries(durationUnits))
     form.durations[name] = parseDuration(words.find((w) => w.startsWith(`${name}=`))?.split('=')[1] ?? '', unit);
   form.signers = words.filter((w) => w.startsWith(signerOption)).map((w) => parseServer(w.slice(signerOption.length)));
@@ -205,15 +232,24 @@ function policy() {
     .map((s) => formatServers([s]))
     .filter(Boolean)
     .map((s) => signerOption + s);
-  return ['on', form.algorithm, form.keys, denial, ...durations, ...signers, ...form.rest].filter(Boolean).join(',');
+  const namesAlgorithm = form.algorithm !== usualAlgorithm() || form.seen.split(',').includes(form.algorithm);
+  return ['on', namesAlgorithm && form.algorithm, form.keys, denial, ...durations, ...signers, ...form.rest].filter(Boolean).join(',');
 }
 
 /** @param {Event} event */
 function submitOptions(event) {
   event.preventDefault();
-  const back = () => showDialog(optionsDialog);
-  if (view.data?.state === 'unsigned') enableDNSSEC(policy(), back);
-  else setDNSSEC(policy(), { title: t.signingChangeTitle(displayName(view.zone)), text: t.signingChange, button: t.save }, back);
+  const words = { title: t.signingChangeTitle(displayName(view.zone)), text: t.signingChange, button: t.save };
+  if (form.seen) setDNSSEC(policy(), form.seen, words, backToOptions);
+  else enableDNSSEC(policy(), backToOptions);
+}
+
+/** Returns to the form, and bases it on the current setting. */
+async function backToOptions() {
+  showDialog(optionsDialog);
+  await load(view.zone);
+  const current = view.data?.policy ?? '';
+  if (current !== form.seen) Object.assign(form, { seen: current, isChangedByOther: true });
 }
 
 const optionsDialog = () =>
@@ -223,6 +259,7 @@ const optionsDialog = () =>
     h(
       'form.form',
       { onsubmit: submitOptions },
+      form.isChangedByOther && h('p.bad', { key: 'changed', role: 'alert' }, t.settingChanged(form.seen || 'off')),
       choice('algorithm'),
       choice('keys'),
       choice('denial'),
@@ -248,7 +285,8 @@ function stepButton(step, z) {
       'button',
       {
         type: 'button',
-        onclick: () => changeSigning({ title: button, text, button, danger: true }, 'POST', 'dnssec/ds-seen', { tags: list, ttl: 0 }),
+        onclick: () =>
+          changeSigning({ title: button, text, button, danger: true }, `${zonePath(z.zone)}/dnssec/ds-seen`, { tags: list, ttl: 0 }),
       },
       button,
     );
@@ -346,7 +384,7 @@ const keyPurpose = (k) => (k.ksk && k.zsk ? t.keyBoth : k.ksk ? t.keyKSK : t.key
 /** The status of a key. @param {Key} k */
 const keyStatus = (k) =>
   [
-    k.other ? t.keyOther : k.signs ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished,
+    k.other ? t.keyOther : k.signs || k.signs_keys ? t.keySigns : k.shown ? t.keyPublished : t.keyUnpublished,
     k.leaves && !k.other && t.keyRetiring,
     k.kept && t.keyKept,
   ]
@@ -379,6 +417,19 @@ const keys = (z) =>
     ),
   );
 
+/** Whether the parent zone is on this cluster, which updates its DS records. @param {Signing} z */
+const hasLocalParent = (z) => Boolean(z.above && !z.above.lacks_ns);
+
+/** The tags of the shown DS records that were not seen in a parent zone that has another one. @param {Signing} z */
+function awaitedTags(z) {
+  const isObserved = z.parent_ds === 'matches';
+  const hasOtherDS = isObserved || (!z.parent_ds && z.secure);
+  const mayLackOne = z.parent_request?.open || (isObserved && !hasLocalParent(z));
+  if (!hasOtherDS || !mayLackOne) return [];
+
+  return (z.ds ?? []).map((ds) => ds.tag).filter((tag) => !z.keys?.some((k) => k.tag === tag && k.at_parent));
+}
+
 /** What was observed. The confirmation of a user only covers the key tag. @param {Signing} z */
 function signingSummary(z) {
   if (z.parent_ds === 'wrong') return ['stop', t.isBogus, t.isBogusMore];
@@ -386,6 +437,8 @@ function signingSummary(z) {
   if (z.state !== 'signed') return ['', t.signingStates[z.state] ?? z.state, ''];
   if (z.parent_ds === 'matches' && z.ds_withheld === 'elsewhere') return ['stop', t.isSigned, t.serversLackKeys];
   if (z.unsigned_parent) return ['', t.isSigned, t.parentUnsigned];
+  const awaited = awaitedTags(z);
+  if (awaited.length) return ['', t.isSigned, t.dsAwaited(awaited.join(', '))];
   if (z.parent_ds === 'matches') return ['good', t.isSigned, t.dsMatches];
   return ['', t.isSigned, z.parent_ds ? t.dsMissing : z.secure ? t.dsConfirmed : t.dsUnchecked];
 }
@@ -427,7 +480,7 @@ const signingActions = (z) =>
           type: 'button',
           disabled: !canCommit(),
           onclick: () =>
-            setDNSSEC('off', { title: t.unsignTitle(displayName(z.zone)), text: t.unsignText, button: t.unsign, danger: true }),
+            setDNSSEC('off', z.policy, { title: t.unsignTitle(displayName(z.zone)), text: t.unsignText, button: t.unsign, danger: true }),
         },
         t.unsign,
       ),
@@ -455,12 +508,11 @@ export function signingPage() {
   }
 
   const [kindOf, title, more] = signingSummary(z);
-  const hasLocalParent = z.above && !z.above.lacks_ns;
   return h(
     'div.signing',
     { key: `signing ${view.zone}` },
     error,
-    notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !hasLocalParent && checkButton()),
+    notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !hasLocalParent(z) && checkButton()),
     dsCheckResult(),
     steps(z),
     dsSection(z),

@@ -15,6 +15,7 @@ import {
 import { defaultTTL, displayName, secondsOf, shortTTL } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { askBeforeClosing } from '../shared/drafts.js';
+import * as staged from '../shared/staged.js';
 import { currentRRset, siblingRecords, stageParsed } from '../shared/staged_records.js';
 import { redraw, showDialog, state } from '../shared/state.js';
 import { sentence, t } from '../shared/text.js';
@@ -43,14 +44,15 @@ export function parsePool(data) {
 }
 
 /**
- * `had` is the RRset of the edited pool when the form was opened, and null for a new pool. `target`
- * is the server's reading of the name and the view.
+ * `had` is the RRset of the edited pool when the form was opened, and null if it is not stored.
+ * `target` is the server's reading of the name and the view.
  */
 const form = {
   ...parsePool(''),
   name: '',
   view: '',
   ttl: '',
+  isEdit: false,
   had: /** @type {import('../shared/state.js').RRset | null} */ (null),
   target: { name: '', view: '', type: 'POOL' },
   nameHint: '',
@@ -91,6 +93,7 @@ export async function openPoolForm(pool) {
   const had = pool && (currentRRset(set) ?? (await loadRRset(zone.apex, set).catch(() => null)));
   const [shown = pool && { data: pool.pool, ttl: pool.ttl }] = pool ? siblingRecords(target, zone.apex, had) : [];
   Object.assign(form, parsePool(shown?.data ?? 'check=https:/'), {
+    isEdit: pool !== null,
     had,
     target,
     view: target.view,
@@ -105,7 +108,7 @@ export async function openPoolForm(pool) {
   showDialog(poolDialog);
 }
 
-const typedName = () => ({ zone: zone.apex, name: form.had ? form.target.name : form.name, view: form.view });
+const typedName = () => ({ zone: zone.apex, name: form.isEdit ? form.target.name : form.name, view: form.view });
 
 /** Asks the server for the full name. */
 async function resolveName() {
@@ -122,21 +125,24 @@ async function parseForm() {
   if (!form.members.some((m) => m.address.trim())) throw new Error(t.isMissing(t.ipAddress));
   const [one] = await parseFields([{ ...typedName(), type: 'POOL', ttl: form.ttl, data: dataWords().join(' ') }]);
   if (one.error) throw new Error(sentence(one.error.text));
-  if (!form.had && siblingRecords(one).length) throw new Error(t.poolExists);
+  if (!form.isEdit && siblingRecords(one).length) throw new Error(t.poolExists);
   return one;
 }
 
 /** Stages the pool. The RRset of a view also holds the other records of the name. @param {import('../shared/typed.js').Parsed} one */
 function stagePool(one) {
-  const { had } = form;
-  const old = had?.records.find((record) => haveSameTTL(parseRecord(had, record), one));
-  stageParsed(one, had ?? currentRRset(rrsetOf(one.name, 'POOL', one.view)), had && old ? recordKey(had, old) : null);
+  const set = rrsetOf(one.name, 'POOL', one.view);
+  const had = form.isEdit ? form.had : currentRRset(set);
+  const entry = staged.entryOf(zone.apex, set);
+  const candidates = form.isEdit ? [...(had?.records ?? []), ...(entry ? staged.remainingRecords(entry) : [])] : [];
+  const old = candidates.find((record) => haveSameTTL(parseRecord({ ...set, ttl: 0 }, record), one));
+  stageParsed(one, had, old ? recordKey(set, old) : null);
 }
 
 function viewControl() {
   const names = viewNames(form.view);
   const options = Object.fromEntries(names.map((name) => [name, t.inView(name)]));
-  return names.length > 0 && !form.had && selectControl(form, 'view', t.forWhom, { '': t.everybody, ...options });
+  return names.length > 0 && !form.isEdit && selectControl(form, 'view', t.forWhom, { '': t.everybody, ...options });
 }
 
 /** @param {Event} event */
@@ -151,7 +157,12 @@ async function savePool(event) {
   const isOnlyEdit = canSave();
   stagePool(one);
   showDialog(null);
-  if (isOnlyEdit) await saveNow(replacesAddresses(one));
+  if (isOnlyEdit) await saveNow(replacesAddresses(one), reopenForm);
+}
+
+function reopenForm() {
+  showDialog(poolDialog);
+  state.typedIn = poolDialog;
 }
 
 /** @param {any} event */
@@ -182,20 +193,20 @@ function checkControls() {
 
 const poolDialog = () =>
   dialog(
-    form.had ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool,
+    form.isEdit ? `${t.editPool}${form.view && `, ${t.inView(form.view)}`}` : t.addPool,
     { key: 'pool', class: 'wide', focus: 'input:enabled', oncancel: askBeforeClosing(() => currentInput() !== initialInput) },
     h(
       'form.form',
       { onsubmit: savePool, oninput: onInput, onchange: onInput },
       controlRow(
         'name',
-        textControl(form, 'name', t.colName, { placeholder: '@', disabled: Boolean(form.had) }),
+        textControl(form, 'name', t.colName, { placeholder: '@', disabled: form.isEdit }),
         textControl(form, 'ttl', t.colTTL, { inputmode: 'text' }),
         viewControl(),
       ),
       h('p.mono.muted', { key: 'full name' }, displayName(form.target.name), viewLabel(form.target.view)),
       form.nameHint && h('p.warning', { key: 'name', role: 'status' }, sentence(form.nameHint)),
-      !form.had && replacesAddresses(form.target) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
+      !form.isEdit && replacesAddresses(form.target) && h('p.warning', { key: 'replaces', role: 'status' }, t.replacesAddresses),
       h(
         'fieldset',
         { key: 'members' },

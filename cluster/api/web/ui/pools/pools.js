@@ -1,4 +1,5 @@
 // The Pools tab of a zone: the addresses of each POOL record with their health.
+import { saving } from '../review/review.js';
 import { get, zonePath } from '../shared/api.js';
 import { canCommit } from '../shared/cluster_status.js';
 import { emptyState, loadError, row, table, timeAgo, viewLabel } from '../shared/components.js';
@@ -10,7 +11,7 @@ import { isAdmin } from '../shared/rights.js';
 import * as staged from '../shared/staged.js';
 import { announce, redraw } from '../shared/state.js';
 import { formatTime, nodeName, t, userName } from '../shared/text.js';
-import { rrsetOf } from '../shared/view_records.js';
+import { parseRecord, rrsetOf } from '../shared/view_records.js';
 import { zone } from '../shared/zone.js';
 import { openPoolForm, parsePool } from './pool_form.js';
 
@@ -68,6 +69,8 @@ async function toggleDrain(m) {
     method: action === 'drain' ? 'PUT' : 'DELETE',
     path: `/eider/v1/checks/${encodeURIComponent(m.address)}`,
     body: action === 'drain' ? { state: 'drained' } : undefined,
+    preview: true,
+    anySerial: true,
     done: () => {
       announce(t.done);
       load(view.zone);
@@ -121,23 +124,36 @@ function poolSection(pool) {
       mayEdit() &&
         h(
           'button',
-          { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: !zone.done, onclick: () => openPoolForm(pool) },
+          { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: !zone.done || saving, onclick: () => openPoolForm(pool) },
           t.editPool,
         ),
     ),
-    table(
-      'members',
-      name,
-      [t.ipAddress, t.status, t.since, t.healthCheck, t.colActions],
-      pool.members.map((m) => memberRow(pool, m)),
-    ),
+    pool.members.length > 0 &&
+      table(
+        'members',
+        name,
+        [t.ipAddress, t.status, t.since, t.healthCheck, t.colActions],
+        pool.members.map((m) => memberRow(pool, m)),
+      ),
   );
 }
+
+/**
+ * The pools that are staged but not stored, so that their form can be opened again.
+ * @param {Pool[]} stored
+ * @returns {Pool[]}
+ */
+const newPools = (stored) =>
+  staged
+    .all(zone.apex)
+    .flatMap((e) => staged.remainingRecords(e).map((record) => ({ ...parseRecord(e, record), name: e.name })))
+    .filter((one) => one.type === 'POOL' && !stored.some((pool) => pool.name === one.name && (pool.view ?? '') === one.view))
+    .map(({ name, view, ttl, data }) => ({ name, view, ttl, pool: data, answers: [], members: [] }));
 
 const mayEdit = () => isAdmin() && !zone.secondary;
 
 export function poolsPage() {
-  const { pools } = view;
+  const pools = view.pools && [...newPools(view.pools), ...view.pools];
 
   const add =
     mayEdit() &&

@@ -22,7 +22,7 @@ const title = (row, action) => `${t[action]} ${toUnicode(row.name)} ${row.type} 
  */
 function change(row, action, then, comments) {
   const { apex } = zone;
-  const { name, type } = row.set;
+  const { name, type, version } = row.set;
   const target = { zone: apex, name, type };
   const op = { ...target, do: action === 'delete' ? 'remove-disabled' : action, records: [row.key] };
 
@@ -33,7 +33,7 @@ function change(row, action, then, comments) {
     danger: action === 'delete',
     method: 'POST',
     path: '/eider/v1/changes',
-    body: { ops: comments ? [op, { ...target, do: 'comment', comments }] : [op] },
+    body: comments ? { ops: [op, { ...target, do: 'comment', comments }], expect: [{ ...target, version }] } : { ops: [op] },
     preview: true,
     anySerial: true,
     done: () => {

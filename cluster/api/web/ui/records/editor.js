@@ -258,7 +258,7 @@ export async function fillFromPaste(text, inName) {
 function showError(at, error) {
   if (editing) Object.assign(editing, { at, error, busy: false });
   redrawNow();
-  /** @type {HTMLElement | null} */ (document.querySelector(`.fields [name=${at}]`))?.focus();
+  /** @type {HTMLElement | null} */ (document.querySelector(`.fields [name="${at}"]`))?.focus();
   return false;
 }
 

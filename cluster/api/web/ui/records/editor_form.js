@@ -88,9 +88,9 @@ function nextField(e) {
 /** @param {boolean} wanted */
 const focusIf = (wanted) =>
   wanted
-    ? (/** @type {HTMLInputElement} */ el) => {
+    ? (/** @type {HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement} */ el) => {
         el.focus();
-        el.setSelectionRange(el.value.length, el.value.length);
+        if ('setSelectionRange' in el) el.setSelectionRange(el.value.length, el.value.length);
         el.closest('tr')?.scrollIntoView({ block: 'nearest' });
       }
     : undefined;

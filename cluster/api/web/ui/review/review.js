@@ -1,7 +1,7 @@
 // The review and commit of staged changes: the tray, the dry run, the commit, and conflicts with
 // the changes of others.
 import { undoCommit } from '../history/undo.js';
-import { Failure, requestJSON } from '../shared/api.js';
+import { Failure, isTemporary, requestJSON, retryPause } from '../shared/api.js';
 import { canCommit, loadStatus, servingNodes } from '../shared/cluster_status.js';
 import { ctrlKey, offlineNotice, dialog, iconButton, refusal } from '../shared/components.js';
 import { consequencesOf, isOutdated, overridesOf } from '../shared/consequences.js';
@@ -50,6 +50,10 @@ const commit = {
   interrupted: false,
   /** The commit would have done more or less than the review showed, so the review was replaced. */
   outdated: false,
+  /** When the dry run is repeated after a temporary failure, on the clock of performance.now(). */
+  retryAt: Infinity,
+  /** Opens the form that has staged the only edit; null if there is none, or if the edit may have been committed. */
+  reopenForm: /** @type {(() => void) | null} */ (null),
 };
 
 /**
@@ -76,7 +80,7 @@ export function changeTray() {
       'div.tray',
       { key: 'tray', role: 'region', 'aria-label': t.review },
       h('p', null, h('b', null, t.staged(n)), ` ${t.stagedMore}`),
-      h('button.quiet', { type: 'button', onclick: () => confirmDiscard(() => announce(t.discarded)) }, t.discard),
+      h('button.quiet', { type: 'button', onclick: () => confirmDiscard(discardAll) }, t.discard),
       h('button.primary', { type: 'button', onclick: openReview }, t.review, ' ', h('kbd', { 'aria-hidden': 'true' }, `${ctrlKey} \u23ce`)),
     );
   }
@@ -128,6 +132,11 @@ async function followResult(done) {
   redraw();
 }
 
+function discardAll() {
+  staged.discard(staged.all());
+  announce(t.discarded);
+}
+
 /**
  * Asks for confirmation before an action that discards all staged changes.
  * @param {() => void} then
@@ -136,8 +145,7 @@ export function confirmDiscard(then) {
   const n = staged.total();
   if (!n) return then();
 
-  const discardAll = () => {
-    staged.discard(staged.all());
+  const proceed = () => {
     showDialog(null);
     then();
   };
@@ -151,7 +159,7 @@ export function confirmDiscard(then) {
         'footer',
         null,
         h('button', { type: 'button', onclick: () => showDialog(null) }, t.cancel),
-        h('button.danger', { type: 'button', onclick: discardAll }, t.discard),
+        h('button.danger', { type: 'button', onclick: proceed }, t.discard),
       ),
     ),
   );
@@ -195,7 +203,7 @@ async function showReview() {
 
 function resetOptions() {
   clearResult();
-  Object.assign(commit, { conflicts: [], interrupted: false, forced: [], needsConfirmation: false });
+  Object.assign(commit, { conflicts: [], interrupted: false, forced: [], needsConfirmation: false, reopenForm: null });
 }
 
 /** Whether Save is in progress. No other edit may be staged in the meantime. */
@@ -207,10 +215,12 @@ export const canSave = () => !staged.total() && canCommit();
 /**
  * Commits the staged edit without a review, unless the dry run has something that the user must read.
  * @param {boolean} [hasWarning] the form has shown a warning
+ * @param {(() => void) | null} [reopenForm] opens the form again, with its input
  */
-export async function saveNow(hasWarning = false) {
+export async function saveNow(hasWarning = false, reopenForm = null) {
   if (!staged.total()) return;
   resetOptions();
+  commit.reopenForm = reopenForm;
   commit.reason = '';
   saving = true;
   const { version } = staged;
@@ -238,7 +248,7 @@ async function checkChange() {
   const mine = ++currentCheck;
   const all = staged.all();
 
-  commit.outdated = false;
+  Object.assign(commit, { outdated: false, retryAt: Infinity });
   Object.assign(commit, { step: 'check', ok: false, error: '', overrides: [], rrsetErrors: [], preview: null, parts: [], progress: '' });
   redraw();
   if (all.length > maxRRsets) await sleep(100); // the dialog appears first
@@ -273,6 +283,21 @@ async function checkChange() {
 
   Object.assign(commit, { ok: !isRefused, step: '', preview, overrides: preview.overrides, parts, progress: '' });
   redraw();
+}
+
+/** Repeats the dry run of the open review after a temporary failure. */
+export async function checkIfDue() {
+  if (performance.now() < commit.retryAt || state.dialog !== reviewDialog || !canCommit()) return;
+
+  const { progress } = commit; // earlier parts may have been committed
+  await checkChange();
+  if (!commit.step) commit.progress = progress;
+}
+
+/** Moves the only edit from the staged changes back to its form. */
+function backToForm() {
+  staged.discard(staged.all());
+  commit.reopenForm?.();
 }
 
 /** @param {Preview} preview @param {API['changesDone']} got the result of the dry run of one part */
@@ -312,9 +337,6 @@ const postChange = (part, query, headers, conditions = []) =>
     const body = { ops, expect: [...expect, ...conditions], reason: commit.reason.trim() };
     return requestJSON('POST', `/eider/v1/changes?${new URLSearchParams({ ...query, ...force })}`, body, headers);
   });
-
-/** Whether a failed change can succeed if it is repeated. @param {Failure} e */
-const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code ?? '');
 
 /** Repeats the dry run of a part, and reports whether its result differs from the review. @param {Entry[]} part */
 async function differsFromReview(part) {
@@ -360,8 +382,10 @@ async function sendPart(part) {
 async function commitChange() {
   if (commit.step || !commit.ok || !canCommit()) return;
 
-  const { parts } = commit;
+  const { parts, reopenForm } = commit;
+  commit.reopenForm = null;
   const all = staged.all();
+  const { version } = staged;
   const n = staged.total();
   const zones = staged.zones().map(displayName);
 
@@ -377,6 +401,7 @@ async function commitChange() {
       showFailure(/** @type {Failure} */ (e), part);
       Object.assign(commit, { interrupted: true, parts: parts.slice(i) });
       commit.progress = i > 0 ? t.partlyCommitted(i, parts.length) : '';
+      if (version === staged.version && !commit.ok) commit.reopenForm = reopenForm;
       if (!state.dialog) showDialog(reviewDialog);
       return;
     }
@@ -441,6 +466,7 @@ function showFailure(e, part) {
   Object.assign(commit, {
     step: '',
     ok: e.unknown, // the same key makes another attempt safe
+    retryAt: isTemporary(e) && !e.unknown ? performance.now() + retryPause : Infinity,
     progress: '',
     error: e.message,
     overrides: requiredOverrides(e),
@@ -612,6 +638,7 @@ function commitForm() {
       'footer',
       null,
       h('p', null, commit.parts.length > 1 ? t.severalChanges(commit.parts.length) : t.oneChange),
+      commit.reopenForm && h('button', { key: 'back', type: 'button', disabled: Boolean(commit.step), onclick: backToForm }, t.backToForm),
       h(
         removesRecords ? 'button.danger' : 'button.primary',
         { disabled: Boolean(commit.step) || !commit.ok || !canCommit() },

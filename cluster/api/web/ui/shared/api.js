@@ -17,12 +17,21 @@ export class Failure extends Error {
   }
 }
 
+/** Whether a failed request can succeed if it is repeated. @param {Failure} e */
+export const isTemporary = (e) => e.status === 0 || e.unknown || ['unavailable', 'rate_limited'].includes(e.body?.error_code ?? '');
+
+/** The time in ms after which a dry run with such a failure is repeated. */
+export const retryPause = 1000;
+
 const maxErrors = 10; // that are shown
 const readTimeout = 60_000; // ms
 const changeTimeout = 330_000; // ms; the node works on an import for up to five minutes
 
 /** The number of requests that the page has sent. */
 export let requestCount = 0;
+
+/** The number of finished requests that may have changed data or a session. */
+export let changeCount = 0;
 
 /** Ends the pending requests. */
 let pending = new AbortController();
@@ -48,6 +57,7 @@ async function send(method, path, { onWarning, ...init }, timeout = isChange(met
   const signal = AbortSignal.any([pending.signal, AbortSignal.timeout(timeout)]);
   const noResponse = isChange(method, path) ? new Failure(0, t.outcomeUnknown, undefined, true) : new Failure(0, t.requestFailed);
   const answer = await trackRequest(fetch(path, { ...init, method, signal, cache: 'no-store' })).catch(() => null);
+  if (isChange(method, path) || (method !== 'GET' && path === '/eider/v1/session')) changeCount++;
   const isJSON = answer?.headers.get('Content-Type')?.startsWith('application/json');
   const isFromNode = answer !== null && (isJSON || answer.status < 502); // a reverse proxy responds in place of a failed node
   setReachable(isFromNode);

@@ -17,9 +17,18 @@ const maxLines = 300;
 /** The type of the placeholder at a POOL or ALIAS without addresses. */
 export const NO_ADDRESS = 'TYPE65300';
 
+/** @param {Line} l */
+const isPlaceholder = (l) => l.type === NO_ADDRESS && l.rdata === '\\# 1 00';
+
+/** The numbers of added and removed records, without the placeholders. @param {ZoneDiff} d */
+export function recordCounts(d) {
+  const placeholders = (/** @type {string} */ sign) => (d.changes ?? []).filter((l) => l.sign === sign && isPlaceholder(l)).length;
+  return { ...d, added: d.added - placeholders('+'), removed: d.removed - placeholders('-') };
+}
+
 /** The lines of a difference, without those that change with each serial or stand in for addresses. @param {ZoneDiff} d */
 export function significantLines(d) {
-  const changes = (d.changes ?? []).filter((l) => l.type !== NO_ADDRESS || l.rdata !== '\\# 1 00');
+  const changes = (d.changes ?? []).filter((l) => !isPlaceholder(l));
   const hasNewSOA = new Set(changes.filter((l) => l.type === 'SOA').map((l) => `${l.ttl} ${withoutSerial(l.rdata ?? '')}`)).size > 1;
   return [...changes.filter((l) => l.type !== 'ZONEMD' && (l.type !== 'SOA' || hasNewSOA)), ...(d.attributes ?? [])];
 }

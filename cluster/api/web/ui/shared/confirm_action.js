@@ -1,6 +1,7 @@
 // Dialogs that preview and confirm an action other than an edit of records.
-import { Failure, requestJSON } from './api.js';
-import { changeLines, significantLines } from './change_lines.js';
+import { Failure, isTemporary, requestJSON, retryPause } from './api.js';
+import { changeLines, recordCounts, significantLines } from './change_lines.js';
+import { canCommit } from './cluster_status.js';
 import { formFooter, dialog, refusal } from './components.js';
 import { consequencesOf, isOutdated, overridesOf } from './consequences.js';
 import { equivalentCommand } from './controls.js';
@@ -23,11 +24,11 @@ import { isAboutSerial, warningLine } from './warnings.js';
  * @template [Response=Outcome]
  * @typedef {{title: string, text: string | ((preview: Outcome) => string), button: string, danger?: boolean, method: string, path:
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
- *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean,
+ *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean, conflict?: string,
  *   fixes?: import('./warnings.js').Fixes, controls?: () => import('./dom.js').Kid, onField?: (e: Failure) => void,
  *   done: (got: Response, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
- * brief: the preview has warnings and overrides, but no records;
+ * brief: the preview has warnings and overrides, but no records; conflict: the error if a condition in the body fails;
  * createPath: replaces path if the preview creates the zone, and fails if it exists;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * controls: options that do not affect the preview; onField: marks the invalid field in the previous form;
@@ -36,10 +37,10 @@ import { isAboutSerial, warningLine } from './warnings.js';
 
 /**
  * @typedef {{act: Action<any>, busy: boolean, ready: boolean, error: string, overrides: import('./overrides.js').Override[],
- *   forced: string[], outdated: boolean, unknownKey?: string, diff: ZoneDiff[],
+ *   forced: string[], outdated: boolean, unknownKey?: string, retryAt?: number, diff: ZoneDiff[],
  *   outcome: Outcome, warnings: import('./warnings.js').Warning[], key: string}} Confirmation
  * outdated: the zone changed, and the preview was replaced; outcome: the response to the dry run;
- * unknownKey: the key of a request with an unknown outcome
+ * unknownKey: the key of a request with an unknown outcome; retryAt: when a failed dry run is repeated
  */
 
 /** @type {Confirmation | null} */
@@ -95,7 +96,7 @@ export async function submitAction(act) {
 
 /** Requests a dry run and shows its changes. @param {Confirmation} mine */
 async function preview(mine) {
-  Object.assign(mine, { ready: false, key: crypto.randomUUID() });
+  Object.assign(mine, { ready: false, key: crypto.randomUUID(), retryAt: undefined });
   redraw();
   try {
     showPreview(mine, await send(mine, true));
@@ -103,9 +104,19 @@ async function preview(mine) {
   } catch (e) {
     showPreview(mine, /** @type {Failure} */ (e).body?.preview ?? {});
     showFailure(mine, e);
+    if (e instanceof Failure && isTemporary(e)) mine.retryAt = performance.now() + retryPause;
     if (e instanceof Failure && e.field && state.dialog === actionDialog) mine.act.onField?.(e);
   }
   redraw();
+}
+
+/** Repeats the dry run of the open dialog after a temporary failure. */
+export function previewIfDue() {
+  if (!current?.retryAt || performance.now() < current.retryAt) return;
+  if (state.dialog !== actionDialog || !canCommit()) return;
+
+  current.error = '';
+  preview(current);
 }
 
 /** @param {Confirmation} mine @param {Outcome} got the response to a dry run */
@@ -126,7 +137,7 @@ function showPreview(mine, got) {
 /** @param {Confirmation} mine @param {unknown} e */
 function showFailure(mine, e) {
   mine.overrides = requiredOverrides(/** @type {Failure} */ (e));
-  mine.error = /** @type {Failure} */ (e).message;
+  mine.error = (isOutdated(e) && mine.act.conflict) || /** @type {Failure} */ (e).message;
 }
 
 /** Repeats the action with overrides. @param {string[]} forced their kinds @param {boolean} [isComplete] no other kind is required */
@@ -261,7 +272,7 @@ function actionDialog() {
   const includeOthers = mayOverride() && !forced.includes('owner') && (() => override([...forced, 'owner']));
   const needsOverride = overrides.some((rule) => !forced.includes(rule.kind));
 
-  const counts = diff.map(describeDiff).filter(Boolean).join('; ');
+  const counts = diff.map(recordCounts).map(describeDiff).filter(Boolean).join('; ');
   const hasNoEffect = Boolean(act.restores) && outcome.status !== 'OK';
   const hasNoLines = ready && !counts && !diff.some((d) => d.start || significantLines(d).length) && (hasNoEffect || !outcome.note);
   const listsRecords = act.preview && !act.brief;

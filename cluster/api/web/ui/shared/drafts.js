@@ -1,4 +1,4 @@
-// The question before typed text is lost.
+// The question before typed text, or a secret that is shown only once, is lost.
 import { dialog } from './components.js';
 import { h } from './dom.js';
 import { redrawNow, showDialog, state } from './state.js';
@@ -7,6 +7,15 @@ import { t } from './text.js';
 /** The last question, and the dialog that it has replaced. */
 let question = { dialog: state.dialog, form: state.dialog };
 const isAsking = () => state.dialog !== null && state.dialog === question.dialog;
+
+/** The last dialog with a secret. */
+let secretDialog = state.dialog;
+
+/** Opens a dialog with a secret that cannot be shown again, which counts as input. @param {NonNullable<typeof state.dialog>} sheet */
+export function showSecretDialog(sheet) {
+  showDialog(sheet);
+  state.typedIn = secretDialog = sheet;
+}
 
 /** The attributes of a form that only composes a command. It submits nothing, so closing it needs no question. */
 export const disposableInput = { oninput: (/** @type {Event} */ e) => e.stopPropagation() };
@@ -40,15 +49,16 @@ export function askToDiscard(hasInput, discard, kept) {
     discard();
   };
 
+  const words = form && form === secretDialog ? t.discardSecret : t.discardInput;
   showDialog(() =>
     dialog(
-      t.discardInput,
+      words.title,
       { key: 'discard input', focus: 'footer button', oncancel: keep },
-      h('p', null, t.discardInputMore),
+      h('p', null, words.text),
       h(
         'footer',
         null,
-        h('button', { type: 'button', onclick: keep }, t.keepEditing),
+        h('button', { type: 'button', onclick: keep }, words.keep),
         h('button.danger', { type: 'button', onclick: closeAndDiscard }, t.discard),
       ),
     ),

@@ -226,6 +226,11 @@ export const t = {
   viewName: 'Appended to the names of its records, for example www@office',
   viewNameWrong: 'Up to 32 lower-case letters, digits, - and _; must start and end with a letter or digit',
   viewExists: 'A view with this name already exists',
+  viewChanged: (/** @type {string} */ clients) =>
+    `Someone else has changed this view. Its clients are now: ${clients || 'none'}. Check the form, and save again.`,
+  viewRemoved: 'Someone else has removed this view. You can add it again.',
+  geoipChanged: (/** @type {string} */ kind, /** @type {string} */ built) =>
+    `Someone else has installed ${kind} of ${built}. Upload again to replace it.`,
   clients: 'Clients',
   prefixes: 'Prefixes',
   prefixesHow: 'Clients with an address in one of these prefixes use this view. The longest matching prefix wins',
@@ -355,9 +360,9 @@ export const t = {
   discardAsk: (/** @type {number} */ n) => `Discard ${countOf(n, 'change')}?`,
   discardMore: 'The staged changes are lost. They have not been committed.',
   discarded: 'Discarded',
-  discardInput: 'Discard what you typed?',
-  discardInputMore: 'It has not been staged or saved.',
-  keepEditing: 'Keep editing',
+  discardInput: { title: 'Discard what you typed?', text: 'It has not been staged or saved.', keep: 'Keep editing' },
+  discardSecret: { title: 'Close without saving?', text: 'What you have not saved cannot be shown again.', keep: 'Back' },
+  backToForm: 'Back to the form',
   storageFull: 'The browser cannot store this many staged changes. Commit them before you reload or leave the page.',
   notTransferred: 'not transferred yet',
   discardChange: (/** @type {string} */ what) => `Discard the change to ${what}`,
@@ -676,6 +681,9 @@ export const t = {
   deletedZones: (/** @type {number} */ n) => countOf(n, 'deleted zone'),
   deletedWhen: 'Deleted',
   keptUntil: (/** @type {string} */ until) => `restorable until ${until}`,
+  deletedBy: (/** @type {string} */ who) => `by ${who}`,
+  recordsAtSerial: (/** @type {number} */ n, /** @type {number} */ serial) => `${countOf(n, 'record')}, serial ${serial}`,
+  deletedVersion: (/** @type {number} */ serial, /** @type {string} */ time) => `This version has serial ${serial}. Deleted: ${time}.`,
   undelete: 'Restore',
   undeleteTitle: (/** @type {string} */ zone) => `Restore ${zone}`,
   undeleteText: 'Restores its records, settings and history. All nodes serve it again.',
@@ -842,6 +850,8 @@ export const t = {
   administrators: 'Administrators:',
   byAccessRule: 'By access rule:',
   group: 'group',
+  signOutFailed: 'Failed to sign out',
+  stillSignedIn: 'Your session may still be valid.',
   factor: 'Second factor',
   factorOn: (/** @type {number} */ left) =>
     'On: you need a code from your authenticator app to sign in. ' +
@@ -901,7 +911,7 @@ export const t = {
   secret: 'Secret',
   secretHow: 'An existing secret in base64. Leave empty to create one',
   resetHow: (/** @type {string} */ name) => `${name} is signed out and gets a link to set a new password.`,
-  anyone: 'Any client with these addresses, without a key',
+  anyone: 'Any client with these addresses, with or without a key',
   from: 'From',
   fromHow: 'Addresses or networks. With a key or token, both must match',
   userZonesHow: 'The user can see these zones and change their records. Without any, add an access rule later.',
@@ -1205,6 +1215,7 @@ export const t = {
   signingChange:
     'Existing keys are kept until they are replaced. A zone with one key does not get separate keys, even in a rollover. ' +
     'Other changes re-sign the zone.',
+  signingOutdated: 'Someone else has changed the DNSSEC settings in the meantime.',
   signingRest: (/** @type {string} */ words) => `Other options that stay set: ${words}`,
   signingChoices: {
     algorithm: {
@@ -1245,6 +1256,8 @@ export const t = {
   serversLackKeys: 'It is delegated to servers without its keys, so validating resolvers reject their answers. Correct the delegation.',
   parentUnsigned: 'A zone above it is unsigned, so resolvers do not validate it.',
   dsMatches: 'The parent zone has a matching DS record.',
+  dsAwaited: (/** @type {string} */ tags) =>
+    `The DS record below, for key ${tags}, has not been seen in the parent zone yet. Resolvers still use the previous one.`,
   dsUnchecked: 'The DS record in the parent zone was not checked.',
   dsConfirmed: 'The DS record was confirmed manually or assumed by an import, but not checked.',
   leftoverDS: 'The parent zone has a DS record that matches no key of this zone. Correct or remove it at the registrar.',
@@ -1310,6 +1323,7 @@ export const t = {
   roll: 'Roll over keys',
   rollTitle: (/** @type {string} */ zone) => `Roll over the keys of ${zone}`,
   rollText: 'The keys are replaced in stages, so the zone always validates. If the parent zone needs a new DS record, this page shows it.',
+  rollAlgorithm: (/** @type {string} */ name) => `The new keys use ${name}.`,
   checkNow: 'Check now',
   checkSignatures: 'Check signatures',
   signaturesGood: (/** @type {string} */ n) => `${n} signatures are valid.`,
@@ -1394,9 +1408,7 @@ export const t = {
   drain: 'Drain',
   undrain: 'Undrain',
   drainHelp: {
-    drain:
-      'The address is removed from all pools that have another healthy address. Wait for the TTL before you stop the server. ' +
-      'It is used by:',
+    drain: 'The responses change as shown below. Wait for the TTL before you stop the server. The address is used by:',
     undrain: 'The address returns to responses while it is healthy. It is used by:',
   },
 

@@ -15,16 +15,30 @@ import { withPlaceNames } from './countries.js';
 
 const query = { name: '', from: '', at: '', error: '', answer: /** @type {Explanation | null} */ (null) };
 
+/** The parameters of the last request; empty before the first one. */
+let submitted = '';
+
 /** @param {Event} event */
-async function submit(event) {
+function submit(event) {
   event.preventDefault();
   Object.assign(query, { at: '', error: '', answer: null });
-  try {
-    query.answer = await get(`/eider/v1/explain?${new URLSearchParams({ name: query.name.trim(), from: query.from.trim() })}`);
-  } catch (e) {
-    const { field, message } = /** @type {import('../shared/api.js').Failure} */ (e);
-    Object.assign(query, { at: field || 'name', error: message });
-  }
+  submitted = String(new URLSearchParams({ name: query.name.trim(), from: query.from.trim() }));
+  loadExplanation();
+}
+
+/** Requests the answer to the last query. */
+export async function loadExplanation() {
+  const mine = submitted;
+  if (!mine) return;
+
+  const result = await get(`/eider/v1/explain?${mine}`).then(
+    (answer) => ({ answer, at: '', error: '' }),
+    (e) => ({ answer: null, at: e.field || 'name', error: e.message }),
+  );
+  if (mine !== submitted) return;
+
+  Object.assign(query, result);
+  if (result.error) submitted = '';
   redraw();
 }
 

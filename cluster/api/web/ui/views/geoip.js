@@ -2,6 +2,7 @@
 import { Failure, requestJSON, get } from '../shared/api.js';
 import { formFooter, notice, dialog } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
+import { isOutdated } from '../shared/consequences.js';
 import { h } from '../shared/dom.js';
 import { isAdmin } from '../shared/rights.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
@@ -21,10 +22,13 @@ export async function load() {
   }
 }
 
-const form = { file: /** @type {File | null} */ (null), at: '', error: '', busy: false };
+/** `seen` is the database that the upload replaces. */
+const form = { file: /** @type {File | null} */ (null), seen: '', at: '', error: '', busy: false };
+
+const describeCurrent = () => JSON.stringify({ kind: geoip.now?.kind, built: geoip.now?.built });
 
 function openUpload() {
-  Object.assign(form, { file: null, at: '', error: '', busy: false });
+  Object.assign(form, { file: null, seen: describeCurrent(), at: '', error: '', busy: false });
   showDialog(uploadDialog);
 }
 
@@ -35,15 +39,23 @@ async function upload(event) {
   Object.assign(form, { at: '', error: '', busy: true });
   redraw();
   try {
-    geoip.now = await requestJSON('PUT', '/eider/v1/countries', form.file);
+    geoip.now = await requestJSON('PUT', `/eider/v1/countries?expect=${encodeURIComponent(form.seen)}`, form.file);
     if (state.dialog === uploadDialog) showDialog(null);
     announce(t.geoipInstalled);
   } catch (e) {
     const { status, message } = /** @type {Failure} */ (e);
     Object.assign(form, { at: status === 422 || status === 413 ? 'file' : '', error: capitalize(message) });
+    if (isOutdated(e)) await rebaseForm();
   }
   form.busy = false;
   redraw();
+}
+
+/** Bases the form on the database that another user has installed. */
+async function rebaseForm() {
+  await load().catch(() => undefined); // the next upload fails again
+  form.seen = describeCurrent();
+  if (geoip.now) form.error = t.geoipChanged(geoip.now.kind, formatDate(geoip.now.built));
 }
 
 const uploadDialog = () =>

@@ -2,14 +2,15 @@
 import { requestJSON, get } from '../shared/api.js';
 import { emptyState, formField, formFooter, row, dialog, table, iconButton, pageHeader, loadError } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
+import { isOutdated } from '../shared/consequences.js';
 import { parsePrefixes, isInvalidPrefix } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { icon } from '../shared/icons.js';
 import { isAdmin, isRestricted } from '../shared/rights.js';
-import { redraw, announce, showDialog, state } from '../shared/state.js';
+import { redraw, announce, showDialog } from '../shared/state.js';
 import { t } from '../shared/text.js';
 import * as places from './countries.js';
-import { explainForm } from './explain.js';
+import { explainForm, loadExplanation } from './explain.js';
 import * as countrymap from './geoip.js';
 
 /**
@@ -19,15 +20,25 @@ import * as countrymap from './geoip.js';
 
 export const list = { views: /** @type {View[]} */ ([]), done: false, error: '' };
 
+/** Loads the list of views, which forms on other pages also offer. */
 export async function load() {
   if (isRestricted()) return; // restricted users cannot list views
   try {
-    // Only this page needs the GeoIP database.
-    const [views] = await Promise.all([get('/eider/v1/views'), state.route.page === 'views' && countrymap.load()]);
-    Object.assign(list, { views, done: true, error: '' });
+    Object.assign(list, { views: await get('/eider/v1/views'), done: true, error: '' });
   } catch (e) {
     list.error = /** @type {Error} */ (e).message;
   }
+  redraw();
+}
+
+/** Loads the list, and the answer that depends on it. */
+export const reload = () => Promise.all([load(), loadExplanation()]);
+
+/** Loads all data of the page. */
+export async function loadPage() {
+  if (isRestricted()) return;
+  const [error] = await Promise.all([countrymap.load().catch((e) => e.message), reload()]);
+  list.error ||= error ?? '';
   redraw();
 }
 
@@ -43,22 +54,35 @@ const form = {
   busy: false,
 };
 
+/** The values of the fields for the clients of a view. @param {View | null} v */
+const clientFields = (v) => ({
+  prefixes: (v?.prefixes ?? []).join('\n'),
+  keys: (v?.keys ?? []).join('\n'),
+  countries: places.formatCountries(v?.countries ?? []),
+  continents: v?.continents ?? [],
+});
+
 /** Opens the form for a view. @param {string} [name] default: a new view */
 async function openForm(name) {
-  await load(); // load the latest version, because saving replaces the whole view
+  await load(); // an outdated version would be a conflict
   const was = list.views.find((v) => v.name === name) ?? null;
-  Object.assign(form, {
-    was,
-    name: name ?? '',
-    prefixes: (was?.prefixes ?? []).join('\n'),
-    keys: (was?.keys ?? []).join('\n'),
-    countries: places.formatCountries(was?.countries ?? []),
-    continents: was?.continents ?? [],
-    at: '',
-    error: '',
-    busy: false,
-  });
+  Object.assign(form, { ...clientFields(was), was, name: name ?? '', at: '', error: '', busy: false });
   showDialog(viewDialog);
+}
+
+/** Bases the form on the view as another user has left it. The fields that this user has not changed get its values. */
+async function showConflict() {
+  await load();
+  if (!form.was) return showError('name', t.viewExists);
+
+  const current = list.views.find((v) => v.name === form.name) ?? null;
+  const [before, after] = [clientFields(form.was), clientFields(current ?? form.was)];
+  for (const name of /** @type {const} */ (['prefixes', 'keys', 'countries', 'continents'])) {
+    if (String(form[name]) === String(before[name])) Object.assign(form, { [name]: after[name] });
+  }
+
+  form.was = current;
+  showError('', current ? t.viewChanged([...(current.prefixes ?? []), ...namedClients(current)].join(', ')) : t.viewRemoved);
 }
 
 /** @param {string} at name of the field; empty for a general error @param {string} error */
@@ -74,7 +98,6 @@ async function save(event) {
   const name = form.name.trim();
 
   if (!/^[a-z0-9](?:[a-z0-9_-]{0,30}[a-z0-9])?$/.test(name)) return showError('name', t.viewNameWrong);
-  if (!form.was && list.views.some((v) => v.name === name)) return showError('name', t.viewExists);
 
   const none = parsePrefixes(form.prefixes).find(isInvalidPrefix);
   if (none) return showError('prefixes', t.noPrefix(none));
@@ -92,11 +115,13 @@ async function save(event) {
       keys: form.keys.split(/[\s,]+/).filter(Boolean),
       countries: countries.codes,
       continents: form.continents,
+      expect: form.was ?? {},
     });
     showDialog(null);
     announce(t.saved);
-    load();
+    reload();
   } catch (e) {
+    if (isOutdated(e)) return showConflict();
     const { field, message } = /** @type {import('../shared/api.js').Failure} */ (e);
     return showError(field, places.withPlaceNames(message));
   }
@@ -173,7 +198,7 @@ const remove = (name) =>
     path: `/eider/v1/views/${encodeURIComponent(name)}`,
     done: () => {
       announce(t.done);
-      load();
+      reload();
     },
   });
 

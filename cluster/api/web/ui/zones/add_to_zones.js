@@ -4,7 +4,7 @@ import { dialog } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { askBeforeClosing } from '../shared/drafts.js';
-import { stageParsed } from '../shared/staged_records.js';
+import { siblingRecords, stageParsed } from '../shared/staged_records.js';
 import { redraw, announce, showDialog, state } from '../shared/state.js';
 import { t } from '../shared/text.js';
 import { parseText } from '../shared/typed.js';
@@ -44,11 +44,25 @@ async function stageRecord(event, save) {
   } catch (e) {
     return showError(/** @type {Error} */ (e).message);
   }
+  const hasWarning = records.some((one, i) => changesTTL(one, had[i]));
   records.forEach((one, i) => stageParsed(one, had[i]));
   showDialog(null);
   announce(t.stagedIn(zones.length, zones.length));
   onStaged();
-  if (save) await saveNow();
+  if (save) await saveNow(hasWarning, reopenForm);
+}
+
+/**
+ * Whether a new record changes the TTL of existing ones, which the form does not show.
+ * @param {import('../shared/typed.js').Parsed} one
+ * @param {import('../shared/state.js').RRset | null} had
+ */
+const changesTTL = (one, had) => one.ttl !== undefined && siblingRecords(one, one.zone, had).some((other) => other.ttl !== one.ttl);
+
+function reopenForm() {
+  form.done = -1;
+  showDialog(addRecordDialog);
+  state.typedIn = addRecordDialog;
 }
 
 /** @param {string} error */

@@ -1,11 +1,11 @@
 // The deleted zones that can be restored, on the Zones page.
 import { zonePath } from '../shared/api.js';
-import { row, table, timeAgo } from '../shared/components.js';
+import { row, table } from '../shared/components.js';
 import { confirmAction } from '../shared/confirm_action.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { announce } from '../shared/state.js';
-import { formatDate, t } from '../shared/text.js';
+import { formatDate, formatTime, t, userName } from '../shared/text.js';
 import { loadZones } from '../shared/zone_list.js';
 
 /** @typedef {import('../shared/zone_list.js').DeletedZone} DeletedZone */
@@ -16,7 +16,7 @@ const maxRows = 100; // the search finds the others
 const confirmRestore = (z) =>
   confirmAction({
     title: t.undeleteTitle(displayName(z.zone)),
-    text: t.undeleteText,
+    text: `${t.undeleteText} ${t.deletedVersion(z.serial, formatTime(z.deleted))}`,
     button: t.undelete,
     method: 'POST',
     path: `${zonePath(z.zone)}/undelete?serial=${z.serial}`,
@@ -33,7 +33,8 @@ const deletedRow = (z) =>
   row(
     { key: `${z.zone} ${z.serial}` },
     displayName(z.zone),
-    [timeAgo(z.deleted), `, ${t.keptUntil(formatDate(z.until))}`],
+    t.recordsAtSerial(z.records, z.serial),
+    [formatTime(z.deleted), z.by && ` ${t.deletedBy(userName(z.by))}`, `, ${t.keptUntil(formatDate(z.until))}`],
     h('button', { type: 'button', onclick: () => confirmRestore(z) }, t.undelete),
   );
 
@@ -44,5 +45,5 @@ export const deletedZones = (zones, isOpen) =>
     'details.deleted',
     { key: 'deleted', open: isOpen },
     h('summary', null, t.deletedZones(zones.length), zones.length > maxRows && t.partOfList(maxRows, zones.length)),
-    table('', t.deletedZones(zones.length), [t.colName, t.deletedWhen, t.colActions], zones.slice(0, maxRows).map(deletedRow)),
+    table('', t.deletedZones(zones.length), [t.colName, t.records, t.deletedWhen, t.colActions], zones.slice(0, maxRows).map(deletedRow)),
   );

@@ -62,18 +62,18 @@ const selectZones = (names, on) =>
 /**
  * A change of all selected zones, with a preview.
  * @param {Zone[]} some
- * @param {Pick<import('../shared/confirm_action.js').Action, 'title' | 'text' | 'button' | 'danger' | 'controls'>} words
+ * @param {Pick<import('../shared/confirm_action.js').Action, 'title' | 'text' | 'button' | 'danger' | 'controls' | 'conflict'>} words
  * @param {(z: Zone) => object} step
- * @param {() => void} [back]
+ * @param {{back?: () => void, expect?: object[]}} [more] the previous form, and the conditions of the change
  */
-const changeZones = (some, words, step, back) =>
+const changeZones = (some, words, step, { back, expect } = {}) =>
   confirmAction({
     ...words,
     back,
     about: some.map((z) => z.name),
     method: 'POST',
     path: '/eider/v1/changes',
-    body: { toJSON: () => ({ ops: some.map(step) }) }, // with the current values of the controls
+    body: { toJSON: () => ({ ops: some.map(step), expect }) }, // with the current values of the controls
     preview: true,
     brief: true,
     done: () => {
@@ -87,11 +87,13 @@ const changeZones = (some, words, step, back) =>
 function signZones(some) {
   const choice = { parent: true };
   const controls = () => switchControl(choice, 'parent', t.watchParent);
-  changeZones(some, { title: t.signTitle(t.zonesCount(some.length)), text: t.signText, button: t.signZones, controls }, (z) => ({
+  const words = { title: t.signTitle(t.zonesCount(some.length)), text: t.signText, button: t.signZones, conflict: t.signingOutdated };
+  const step = (/** @type {Zone} */ z) => ({
     do: 'set-zone',
     name: z.name,
     settings: { dnssec: 'on', ...(choice.parent && !z.parent && { parent: 'auto' }) },
-  }));
+  });
+  changeZones(some, { ...words, controls }, step, { expect: some.map((z) => ({ zone: z.name, settings: { dnssec: z.unsigning ?? '' } })) });
 }
 
 /** @param {Zone[]} some */
@@ -138,7 +140,7 @@ async function openSettingForm(some) {
         some,
         { title, text: value ? t.setSetting(chosen.key, value) : t.resetSetting(chosen.key), button: t.save },
         (z) => ({ do: 'set-zone', name: z.name, settings: { [chosen.key]: value } }),
-        () => showDialog(view),
+        { back: () => showDialog(view) },
       );
     };
 
