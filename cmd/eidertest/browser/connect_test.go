@@ -27,7 +27,7 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.typeInto("dialog [name=names]", "www.zone.test\n")
 		p.waitForText("dns_rfc2136_name = certbot-www-zone-test.")
 		p.inspect("connect-text")
-		p.click("Close")
+		p.click("I have saved it")
 		p.waitForText("May change records: _acme-challenge.www.zone.test (TXT)")
 	})
 
@@ -38,7 +38,7 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.typeInto("dialog [name=credential]", "bob\n")
 		p.waitForText("Link for bob")
 		p.waitForText("SSH tunnel")
-		p.click("Close")
+		p.click("I have saved it")
 	})
 
 	p.step("a missing command is named, and a label is relative to the zone", "#/zones/zone.test.", func() {
@@ -50,7 +50,7 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.selectOption("dialog [name=client]", "lego")
 		p.typeInto("dialog [name=names]", "home\n")
 		p.waitForText("lego-home-zone-test")
-		p.click("Close")
+		p.click("I have saved it")
 	})
 
 	p.step("an edit keeps the other options of a rule", "#/access", func() {
@@ -104,7 +104,7 @@ func TestLongConnectAndEditRules(t *testing.T) {
 		p.waitForText("Added 401 zones to the catalog all-zones.invalid")
 		p.waitForText("Left out (feed=off): z0.test.")
 		p.inspect("connect-all-zones-text")
-		p.click("Close")
+		p.click("I have saved it")
 		p.waitForText("all-zones.invalid and its members")
 	})
 

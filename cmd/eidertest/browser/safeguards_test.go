@@ -282,7 +282,7 @@ func checkAccessPreviews(p *browserPage, c *eidertest.Cluster) {
 		p.click("Rotate the token robot")
 		p.click("Rotate token")
 		p.wait(`document.querySelector('dialog pre')?.innerText.startsWith('eider_')`)
-		p.click("Close")
+		p.click("I have saved it")
 		p.waitForText("The old secret is valid until")
 		p.screenshot("rotated")
 	})

@@ -594,13 +594,13 @@ func TestLongTour(t *testing.T) {
 		{name: "token", action: click("Add token"), want: "The program that uses the token"},
 		{name: "token-created", action: fill("dialog input", "dhcp\n"), want: "It is not shown again"},
 		{
-			name: "user", action: func() { p.click("Close"); p.wait(noDialog); p.click("Add user") },
+			name: "user", action: func() { p.click("I have saved it"); p.wait(noDialog); p.click("Add user") },
 			want: "As shown in the history",
 		},
 		{name: "user-refused", action: fill("dialog input", "carol\n"), want: "Not committed."},
 		{name: "user-created", action: fill("dialog input", "dave\n"), want: "Link for dave"},
 		{name: "reset", action: func() {
-			p.click("Close")
+			p.click("I have saved it")
 			p.wait(noDialog)
 			p.click("Reset password of carol")
 		}, want: "gets a link to set a new password"},

@@ -94,10 +94,13 @@ const zoneHasInput = () => hasInput() || settings.hasEdits();
 function followURL() {
   const leavesZone = parseRoute().name !== state.route.zone;
   const leave = () => {
-    if (leavesZone) discardEdit();
+    if (leavesZone) {
+      discardEdit();
+      settings.discardEdits();
+    }
     loadRoute();
   };
-  const losesInput = Boolean(state.session) && (dialogHasInput() || (leavesZone && hasInput()));
+  const losesInput = Boolean(state.session) && (dialogHasInput() || (leavesZone && zoneHasInput()));
   askToDiscard(losesInput, leave, () => window.history.pushState(null, '', shownURL));
 }
 

@@ -8,7 +8,7 @@ import { absoluteName, splitList, withoutDot } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { announce, redraw, showDialog } from '../shared/state.js';
 import { sentence, t } from '../shared/text.js';
-import { lifetimes, reachable, showSecret } from './create_access.js';
+import { lifetimes, reachable, showSecret, showSecretOnce } from './create_access.js';
 
 /** @type {API['Client'][]} */
 let clients = [];
@@ -66,7 +66,7 @@ async function showText(got, body) {
   const title = got.kind === 'user' ? userTitle : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
   const notes = got.catalog ? await addAllZones(got, body) : [];
   dispatchEvent(new Event('reloadpage'));
-  showSecret(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text), notes);
+  showSecretOnce(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text), notes);
 }
 
 /** @param {Event} event */

@@ -7,10 +7,12 @@ import { submitAction } from '../shared/confirm_action.js';
 import { copyButton, formatAmount, parseDuration, switchControl } from '../shared/controls.js';
 import { withoutDot, splitList } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
+import { askBeforeClosing, dialogHasInput, showSecretDialog } from '../shared/drafts.js';
 import { zonesOf } from '../shared/rights.js';
 import { redraw, announce, showDialog } from '../shared/state.js';
 import { formatTime, sentence, t } from '../shared/text.js';
 import { parseSeconds, parseZoneName } from '../shared/typed.js';
+import { optionFields, optionMembers, optionValues } from './rule_options.js';
 
 /** @typedef {import('../shared/access_lists.js').Kind | 'reset' | 'rotate'} Kind */
 
@@ -27,7 +29,19 @@ const defaults = {
   reset: { name: '' },
   rotate: { name: '', keep: '24h' },
   keys: { name: '', algorithm: 'hmac-sha256', secret: '' },
-  rules: { zone: '', who: '', prefixes: '', allow: 'update', scope: 'any', owner: '', types: '', expires: '', narrow: 'on' },
+  rules: {
+    zone: '',
+    who: '',
+    prefixes: '',
+    allow: 'update',
+    scope: 'any',
+    owner: '',
+    types: '',
+    expires: '',
+    narrow: 'on',
+    view: '',
+    except_keys: '',
+  },
 };
 
 /** @param {Kind} kind @param {string} [name] */
@@ -44,6 +58,7 @@ export function openEditRule(rule) {
   const [scope] = rule.owner.split(':');
   const everyZone = rule.zone === '*.' ? 'on' : '';
   const known = {
+    ...optionValues(rule),
     everyZone,
     zone: everyZone ? '' : zonesOf(rule).join(', '),
     who: subjectOf(rule),
@@ -114,11 +129,10 @@ async function buildRequest() {
   if (form.kind === 'people') return userRequest();
   if (form.kind !== 'rules') return [`/eider/v1/${form.kind}`, { ...f, at: undefined, error: undefined }];
   const zones = f.everyZone ? ['*'] : splitList(f.zone);
-  const { tls, hidden, view, replace_ptr, members, except_keys } = form.edited ?? {}; // the form has no fields for these
   return [
     form.edited ? rulePath(form.edited) : '/eider/v1/rules',
     {
-      ...{ tls, hidden, view, replace_ptr, members, except_keys },
+      ...optionMembers(f),
       ...(zones.length > 1 ? { zones } : { zone: zones[0] }),
       ...subjectField(f.who),
       allow: f.allow.split(','),
@@ -144,8 +158,8 @@ function showCreated(got) {
   load();
   const previous = got.previous_expires ? ` ${t.previousSecret(formatTime(got.previous_expires))}` : '';
   if (got.link) showInvitation(got);
-  else if (got.credential) showSecret(t.inviteLink(got.credential), `${sentence(usage)}.`, reachable(text));
-  else if (got.token && name) showSecret(t.newToken(name), t.newTokenHelp + previous, got.token);
+  else if (got.credential) showSecretOnce(t.inviteLink(got.credential), `${sentence(usage)}.`, reachable(text));
+  else if (got.token && name) showSecretOnce(t.newToken(name), t.newTokenHelp + previous, got.token);
   else if (got.secret) showSecret(t.keySecret(withoutDot(name)), t.keySecretHelp(algorithm), got.secret);
   else announce(t.done);
 }
@@ -176,7 +190,7 @@ async function submit(event) {
 
 /** @param {Partial<API['NewPerson']>} user */
 export const showInvitation = ({ name = '', link = '', until = '' }) =>
-  showSecret(t.inviteLink(name), t.inviteLinkHelp(formatTime(until)), reachable(link));
+  showSecretOnce(t.inviteLink(name), t.inviteLinkHelp(formatTime(until)), reachable(link));
 
 /** @param {string} name of the key */
 export async function showKey(name) {
@@ -194,14 +208,26 @@ export function showSecret(title, how, secret, notes = []) {
   showDialog(secretDialog);
 }
 
+/** Shows a secret that the cluster cannot show again. @param {Parameters<typeof showSecret>} content */
+export function showSecretOnce(...content) {
+  showSecret(...content);
+  if (created.secret) showSecretDialog(secretDialog);
+}
+
 const secretDialog = () =>
   dialog(
     created.title,
-    { key: 'once' },
+    { key: 'once', oncancel: askBeforeClosing(dialogHasInput) },
     [...created.notes, created.how].map((text) => h('p', null, withCode(text))),
     loopbackOrigin.test(created.secret) && h('p.muted', null, withCode(t.loopbackLink)),
     created.secret && h('pre.mono', { tabindex: 0 }, created.secret),
-    created.secret && h('div.acts', null, copyButton(created.secret, { class: 'primary' })),
+    created.secret &&
+      h(
+        'div.acts',
+        null,
+        copyButton(created.secret, { class: 'primary' }),
+        dialogHasInput() && h('button', { type: 'button', onclick: () => showDialog(null) }, t.secretSaved),
+      ),
   );
 
 /** @param {string} name @param {string} label @param {string[][]} options */
@@ -279,6 +305,7 @@ function ruleFields() {
         pattern: '([1-9]\\d*[wdhms])+',
         title: t.maxLeaseFormat,
       }),
+    ...optionFields(form.fields, form.edited),
   ];
 }
 

@@ -177,7 +177,7 @@ function saveBar() {
   );
 }
 
-function discardEdits() {
+export function discardEdits() {
   Object.assign(view, { fields: view.fields.map(newField), error: '' });
   redraw();
 }
