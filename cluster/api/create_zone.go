@@ -77,11 +77,22 @@ func getTemplates(c *endpoint.Call, view operator.Reader) error {
 	return c.WriteJSON(http.StatusOK, zoneconfig.Templates(view))
 }
 
-func saveTemplate(ctx context.Context, c *endpoint.Call, template zoneconfig.Template) (zoneconfig.Template, error) {
+// templateBody is the request to create or replace a template.
+type templateBody struct {
+	zoneconfig.Template
+	Expect *zoneconfig.Template `json:"expect,omitempty"` // the template as it was listed, or {} for a new one; 412 if it differs
+}
+
+func saveTemplate(ctx context.Context, c *endpoint.Call, in templateBody) (zoneconfig.Template, error) {
+	template := in.Template
 	if warnings := template.Warnings(); len(warnings) > 0 {
 		c.SetWarning(warnings[0].String())
 	}
 	return template, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+		current, _ := zoneconfig.TemplateNamed(zoneconfig.Templates(view), template.Name) // the zero value if there is none
+		if err := checkExpected("template "+operator.Truncate(template.Name), in.Expect, current); err != nil {
+			return record.Change{}, err
+		}
 		return zoneconfig.SetTemplate(view, template)
 	})
 }

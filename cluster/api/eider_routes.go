@@ -121,7 +121,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteTemplates.Route, endpoint.OnView(getTemplates)),
 		declaredAction(client.RouteEnableHTTPS, enableHTTPS).WithAdmin().WithSandbox(),
 		declaredAction(client.RouteDisableHTTPS, disableHTTPS).WithAdmin().WithSandbox(),
-		declaredAction(client.RouteSetTemplate, saveTemplate),
+		handleAction(*client.RouteSetTemplate.Route, saveTemplate), // it also accepts a condition
 		declaredAction(client.RouteRemoveTemplate, removeTemplate),
 		endpoint.Handle(client.RouteConfig.Route, endpoint.OnView(getConfig)),
 		declaredAction(client.RouteChangeConfig, changeConfig).WithAdmin().WithSandbox(),

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The forms for rules and settings show all that they replace, and ask before input or a secret is lost.
+// The forms for rules, templates and settings show all that they replace, and ask before input or a secret is lost.
 func TestLongFormsHideAndLoseNothing(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
@@ -58,5 +58,16 @@ func TestLongFormsHideAndLoseNothing(t *testing.T) {
 		p.wait(`dispatchEvent(new Event('beforeunload', { cancelable: true }))`)
 	})
 
-	p.wantNoErrors()
+	p.step("a template replaces only one that the user has seen", "#/zones/zone.test./settings", func() {
+		p.click("Save as template")
+		run("template set zone.test " + writeFile(p.T, c, "template.zone", "@ NS theirs.example.\n"))
+		p.click("Save template")
+		p.waitForText("theirs.example")
+		p.inspect("template-conflict")
+
+		p.click("Replace template")
+		p.wait(noDialog)
+	})
+
+	p.wantNoErrors("412")
 }

@@ -668,6 +668,8 @@ export const t = {
   templateNone: 'None',
   templateOf: 'Save as template',
   templateKeep: 'Save template',
+  templateReplace: 'Replace template',
+  templateChanged: 'Another template is stored under this name. It is shown above.',
   templateHow: 'Zone file format, without an SOA. Names are relative to the new zone; {zone} is replaced by its name.',
   cloneZone: 'Clone zone',
   cloneTitle: (/** @type {string} */ zone) => `Clone ${zone}`,

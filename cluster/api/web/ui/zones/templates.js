@@ -2,6 +2,7 @@
 import { requestJSON, get } from '../shared/api.js';
 import { canCommit } from '../shared/cluster_status.js';
 import { formField, formFooter, dialog } from '../shared/components.js';
+import { isOutdated } from '../shared/consequences.js';
 import { withoutDot, relativeName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { redraw, announce, showDialog } from '../shared/state.js';
@@ -23,17 +24,19 @@ export async function load() {
 }
 
 const form = { name: '', records: '', settings: '', error: '', busy: false };
+/** The stored template that the user has seen, and so may replace. @type {Template | undefined} */
+let seen;
+/** Whether that template is shown, since another user has stored it. */
+let isConflict = false;
+
+/** @param {Template} one */
+const settingWords = (one) => Object.entries(one.settings ?? {}).map((pair) => pair.join('='));
 
 /** Opens the form for a template. @param {Template} one @param {() => void} [then] called after it is saved */
 export function openTemplate(one, then = () => showDialog(null)) {
-  Object.assign(form, {
-    ...one,
-    settings: Object.entries(one.settings ?? {})
-      .map((pair) => pair.join('='))
-      .join(' '),
-    error: '',
-    busy: false,
-  });
+  Object.assign(form, { ...one, settings: settingWords(one).join(' '), error: '', busy: false });
+  seen = templates.includes(one) ? one : undefined;
+  isConflict = false;
   onSaved = then;
   showDialog(templateDialog);
 }
@@ -61,9 +64,28 @@ async function send(method, at, body) {
     onSaved();
   } catch (e) {
     form.error = /** @type {Error} */ (e).message;
+    if (isOutdated(e)) await showConflict();
   }
   form.busy = false;
   redraw();
+}
+
+/** Shows the template that the form would have replaced. The next attempt replaces it. */
+async function showConflict() {
+  const all = await get(path).catch(() => null);
+  if (!all) return;
+
+  seen = all.find((one) => one.name === form.name.trim());
+  isConflict = seen !== undefined;
+  if (isConflict) form.error = t.templateChanged;
+}
+
+/** The template that saving replaces. */
+const replaced = () => (seen?.name === form.name.trim() ? seen : undefined);
+
+function conflictingTemplate() {
+  const one = isConflict && replaced();
+  return one && h('pre.mono', { key: 'stored', tabindex: 0 }, [one.records.trim(), ...settingWords(one)].join('\n'));
 }
 
 /** @param {Event} event */
@@ -75,7 +97,7 @@ function saveTemplate(event) {
       .filter(Boolean)
       .map((word) => [word.split('=')[0], word.slice(word.indexOf('=') + 1)]),
   );
-  send('POST', path, { name: form.name.trim(), records: form.records, settings });
+  send('POST', path, { name: form.name.trim(), records: form.records, settings, expect: replaced() ?? {} });
 }
 
 const templateDialog = () =>
@@ -100,7 +122,8 @@ const templateDialog = () =>
         }),
       ),
       formField(form, 'settings', t.settings, '', { placeholder: 'dnssec=on' }),
-      formFooter(form, t.templateKeep, {
+      conflictingTemplate(),
+      formFooter(form, isConflict && replaced() ? t.templateReplace : t.templateKeep, {
         beside:
           templates.some((one) => one.name === form.name) &&
           h(
