@@ -67,8 +67,8 @@ func Restore() *cli.Command {
 			option.BoolFlag(flagWithCredentials,
 				"also add the users, tokens, keys, keytab entries and access rules that the cluster lacks, even if they were revoked"),
 			option.BoolFlag("force",
-				"restore even if that changes running leases, publishes private records, brings back a removed view, "+
-					"or hides the records of a view in a signed zone"),
+				"restore even if that changes running leases, publishes private records, replaces the zone of another account, "+
+					"brings back a removed view, or hides the records of a view in a signed zone"),
 			option.BoolFlag(flagWithSettings, "also restore the settings of the cluster; with --exact, remove all others"),
 			option.BoolFlag("yes", "replace existing zones without asking for confirmation", "y"),
 			option.BoolFlag(withoutKeys,

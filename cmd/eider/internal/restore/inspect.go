@@ -89,7 +89,12 @@ func (r *Restorer) inspectCluster(ctx context.Context) error {
 
 	// --force overrides all of these, so the user must see them together.
 	needsForce := errors.Join(
-		r.checkOpenedZones(r.currentView), r.checkRemovedViews(r.currentView), r.checkSignedViews(), r.checkLeases(r.currentView))
+		r.checkOpenedZones(r.currentView),
+		r.checkAccounts(r.currentView),
+		r.checkRemovedViews(r.currentView),
+		r.checkSignedViews(),
+		r.checkLeases(r.currentView),
+	)
 	if needsForce != nil {
 		return needsForce
 	}

@@ -24,7 +24,7 @@ type Options struct {
 	WithCredentials bool          // add the credentials and access rules that the cluster lacks; requires SelectAll
 	WithoutKeys     bool          // continue if the cluster cannot decrypt the keys of signed zones
 	OverwriteNewer  bool          // restore a zone although a newer copy cannot be saved, and with the keys of the backup
-	Force           bool          // see checkOpenedZones, checkSignedViews and checkLeases
+	Force           bool          // override the checks at the end of inspectCluster
 	DryRun          bool          // the node is a sandbox
 	Patience        time.Duration // maximum wait for a leader, for each request
 

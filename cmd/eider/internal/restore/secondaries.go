@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -57,14 +58,15 @@ func (insp *inspection) inspectSecondaries(current *store.View) {
 		switch {
 		case notifiesPrimary:
 			insp.staysPrimary[apex] = "that server is now a secondary of the zone, which stays primary"
-		case wasPromoted(current, apex):
+		case wasPromoted(current, apex, primaries):
 			insp.staysPrimary[apex] = "the zone was promoted since, and stays primary"
 		}
 	}
 }
 
-// wasPromoted reports whether a zone is primary at the end of a migration, or was so when it was deleted.
-func wasPromoted(current *store.View, apex record.Name) bool {
+// wasPromoted reports whether a zone is primary at the end of a migration from one of its saved primaries,
+// or was so when it was deleted.
+func wasPromoted(current *store.View, apex record.Name, savedPrimaries []byte) bool {
 	setting := func(n record.ZoneSetting) []byte { return current.ZoneSetting(apex, n) }
 	if _, exists := current.FindZone(apex); !exists {
 		for _, version := range current.KeptOf(apex) { // the last one is the newest
@@ -73,7 +75,10 @@ func wasPromoted(current *store.View, apex record.Name) bool {
 			}
 		}
 	}
-	return setting(record.ZoneMigrated) != nil && setting(record.ZoneSecondary) == nil
+
+	primaries, _ := secondary.DecodePrimaries(savedPrimaries) // an invalid value has none
+	isOldServer := func(p secondary.Primary) bool { return p.Addr.String() == string(setting(record.ZoneMigrated)) }
+	return setting(record.ZoneSecondary) == nil && slices.ContainsFunc(primaries, isOldServer)
 }
 
 // inspectRemovedKeys records the TSIG keys of its own backup that the cluster has removed, and does not get
