@@ -5,16 +5,18 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // planDefaults sets im.defaults if the old server has defaults for new zones, and the cluster has none.
-func (im *Importer) planDefaults(ctx context.Context) (err error) {
+func (im *Importer) planDefaults(ctx context.Context, existingRules []access.Rule) (err error) {
 	if im.Plan.DefaultSOA == "" && im.Plan.DefaultNotify == "" {
 		return nil
 	}
@@ -42,10 +44,18 @@ func (im *Importer) planDefaults(ctx context.Context) (err error) {
 			"%s need feature level %d", what, zoneconfig.DefaultTemplateLevel)
 	case existing.Name == "":
 		im.defaults = &t
+		if im.Plan.DefaultNotify != "" && !slices.ContainsFunc(slices.Concat(existingRules, im.rules), allowsTransfersOfNewZones) {
+			im.Plan.Difference(at, "`eider acl add --zone '*' --prefix PREFIX --allow transfer`",
+				"new zones will notify %s, but no access rule allows their transfer", im.Plan.DefaultNotify)
+		}
 	case existing.Records != t.Records || !maps.Equal(existing.Settings, t.Settings):
 		im.Plan.Difference(at, "`eider template remove '*'`, and repeat the import", "the existing template * applies in place of %s", what)
 	}
 	return nil
+}
+
+func allowsTransfersOfNewZones(r access.Rule) bool {
+	return r.Zone == access.EveryZone && r.Allow&access.Transfer != 0
 }
 
 // describeDefaults returns the SOA record and the setting of a template, if it has them.

@@ -138,7 +138,7 @@ func (im *Importer) Prepare(ctx context.Context) error {
 	if err := im.planRules(rules); err != nil {
 		return err
 	}
-	if err := im.planDefaults(ctx); err != nil {
+	if err := im.planDefaults(ctx, rules); err != nil {
 		return err
 	}
 	return im.checkSecret(ctx)
