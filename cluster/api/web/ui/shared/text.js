@@ -945,6 +945,7 @@ export const t = {
     exact: 'one name',
     subtree: 'a name and all names below it',
     wildcard: 'all names below a name',
+    label: 'all names with a given first label',
     self: 'the name of the key or token',
   },
   ruleTypes: 'Types',
