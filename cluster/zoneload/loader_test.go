@@ -386,7 +386,7 @@ func (r *refusingCluster) Propose(ctx context.Context, changes []record.Change) 
 	results, err := r.fakeCluster.Propose(ctx, changes)
 	if r.calls >= r.from {
 		for i := range results {
-			if changes[i].Ops[0].Kind == record.OpLoadAdd {
+			if changes[i].Ops[0].Kind == record.OpLoadSets {
 				results[i] = record.Result{Status: record.Refused, Reason: "too much"}
 			}
 		}
