@@ -226,6 +226,3 @@ func (s *socketServer) Close() error {
 	s.running.Wait()
 	return errors.Join(errs...)
 }
-
-// AdminServer returns s. The HTTP API uses it to find the server in a backend that embeds it.
-func (s *Server) AdminServer() *Server { return s }

@@ -38,15 +38,14 @@ func (b *backend) View(ctx context.Context) (view operator.Reader, confirmed boo
 	if err := operator.CallerOf(ctx).Verify(); err != nil {
 		return nil, false, err
 	}
-	view = b.reader()
-	if view == nil {
-		return nil, false, operator.ErrNoData
+	if view, err = b.LocalView(); err != nil {
+		return nil, false, err
 	}
 	return view, confirmed, nil
 }
 
-// Now returns a view of this node's data, which the caller must close.
-func (b *backend) Now() (operator.Reader, error) {
+// LocalView returns a view of this node's data, which the caller must close.
+func (b *backend) LocalView() (operator.Reader, error) {
 	if view := b.reader(); view != nil {
 		return view, nil
 	}
@@ -60,9 +59,6 @@ func (b *backend) Applied(ctx context.Context, index uint64) error {
 	}
 	return b.wait(ctx, index)
 }
-
-// Here returns a view of this node's data, or nil if there is none yet.
-func (b *backend) Here() operator.Reader { return b.reader() }
 
 var errNoTransfers = errors.New("this node does not transfer zones")
 

@@ -62,7 +62,7 @@ var ErrNotUnconfirmed = errors.New(
 
 // findUnconfirmed returns the change with this ID in one of the lists.
 func (b *backend) findUnconfirmed(id string, lists ...func(store.Reader) []history.UnconfirmedChange) (history.UnconfirmedChange, error) {
-	view, err := b.Now()
+	view, err := b.LocalView()
 	if err != nil {
 		return history.UnconfirmedChange{}, err
 	}
@@ -127,8 +127,8 @@ func (p *Preview) UndoUnconfirmed(ctx context.Context, id string) (record.Result
 // UndoOverdueChanges reverts expired unconfirmed changes. The leader calls it periodically. The
 // error names the changes that could not be reverted; the next call tries again.
 func (o *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone []string, err error) {
-	view := o.Here()
-	if view == nil {
+	view, err := o.LocalView()
+	if err != nil {
 		return nil, nil
 	}
 	hasTimeLeft := func(t history.UnconfirmedChange) bool { return t.Until > now.UnixNano() }
@@ -171,8 +171,8 @@ func (o *undoOps) UndoOverdueChanges(ctx context.Context, now time.Time) (undone
 // remaining steps that restore the content of its other zones. It reads only local data: the wait can
 // last for weeks, and each confirmed view adds an entry to the log.
 func (o *undoOps) stepsBeforeUndelete(caller operator.Caller, c *history.UnconfirmedChange) (steps []planner, waits bool) {
-	view := o.Here()
-	if view == nil {
+	view, err := o.LocalView()
+	if err != nil {
 		return nil, false
 	}
 	defer view.Close()

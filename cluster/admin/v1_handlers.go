@@ -277,7 +277,7 @@ func withView(next func(*Server, *request, operator.Reader) (any, error)) handle
 		if err := r.caller().Verify(); err != nil { // this node may have caught up
 			return nil, err
 		}
-		view, err := s.Now()
+		view, err := s.LocalView()
 		if err != nil {
 			return nil, withStatus(http.StatusServiceUnavailable, err)
 		}

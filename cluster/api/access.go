@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/internal/connect"
 	"github.com/eider-dns/eider/cluster/client"
@@ -22,12 +23,12 @@ import (
 
 // listRoute returns a route that responds with the result of list. It waits until this node is up
 // to date.
-func listRoute[T any](path string, role tokens.Role, summary string, list func(endpoint.Backend) ([]T, error)) *endpoint.Route {
+func listRoute[T any](path string, role tokens.Role, summary string, list func(*admin.Server) ([]T, error)) *endpoint.Route {
 	return endpoint.NewRoute(http.MethodGet, path, role, summary, nil, nil, []T{}, http.StatusOK, func(c *endpoint.Call) error {
 		if err := c.CatchUp(); err != nil {
 			return err
 		}
-		out, err := list(c.Backend)
+		out, err := list(c.Admin)
 		if err != nil {
 			return endpoint.AccessError(err)
 		}
@@ -36,8 +37,8 @@ func listRoute[T any](path string, role tokens.Role, summary string, list func(e
 }
 
 // listKeys returns the TSIG keys, each with the number of zone settings that use it.
-func (s *Server) listKeys(backend endpoint.Backend) ([]access.KeyInfo, error) {
-	keys, err := backend.Keys()
+func (s *Server) listKeys(server *admin.Server) ([]access.KeyInfo, error) {
+	keys, err := server.Keys()
 	if err != nil || s.KeyUses == nil {
 		return keys, err
 	}
@@ -131,11 +132,11 @@ type tokenBody struct {
 }
 
 func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (accounts.NewToken, error) {
-	return c.Backend.AddToken(ctx, accounts.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
+	return c.Admin.AddToken(ctx, accounts.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
 }
 
 func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	_, err := c.Backend.RemoveToken(ctx, c.R.PathValue("name"))
+	_, err := c.Admin.RemoveToken(ctx, c.R.PathValue("name"))
 	return noBody{}, err
 }
 
@@ -146,15 +147,15 @@ type userBody struct {
 }
 
 func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewUser, error) {
-	return c.Backend.AddPerson(ctx, in.Name, tokens.Role(in.Role))
+	return c.Admin.AddPerson(ctx, in.Name, tokens.Role(in.Role))
 }
 
 func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUser, error) {
-	return c.Backend.ResetPerson(ctx, c.R.PathValue("name"))
+	return c.Admin.ResetPerson(ctx, c.R.PathValue("name"))
 }
 
 func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	_, err := c.Backend.RemovePerson(ctx, c.R.PathValue("name"))
+	_, err := c.Admin.RemovePerson(ctx, c.R.PathValue("name"))
 	return noBody{}, err
 }
 
@@ -187,12 +188,9 @@ func removeRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 		q.Set("zone", apex.String())
 	}
 
-	switch {
-	case !q.Has("zone") && !q.Has("expect") && !q.Has("force"):
-		_, err = c.Backend.RemoveRule(ctx, id)
-	case c.Admin == nil:
-		err = endpoint.InvalidField("expect", "the backend of this node does not support it")
-	default:
+	if !q.Has("zone") && !q.Has("expect") && !q.Has("force") {
+		_, err = c.Admin.RemoveRule(ctx, id)
+	} else {
 		_, err = c.Admin.RemoveRuleWith(ctx, id, q)
 	}
 	return noBody{}, err
@@ -206,14 +204,14 @@ type keyBody struct {
 }
 
 func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (client.Key, error) {
-	return c.Backend.AddKey(ctx, c.Caller, client.Key(in))
+	return c.Admin.AddKey(ctx, c.Caller, client.Key(in))
 }
 
 // keyName parses the name of a key in the path. Keys are added without a conversion of
 // internationalized names, since the other side must have the same bytes.
 func keyName(c *endpoint.Call) (record.Name, error) {
 	id := c.R.PathValue("id")
-	if view := c.Backend.Here(); view != nil {
+	if view, err := c.Admin.LocalView(); err == nil {
 		defer view.Close()
 		if raw, err := record.ParseName(endpoint.DecodeID(id)); err == nil && access.HasKey(view, raw) {
 			return raw, nil
@@ -227,7 +225,7 @@ func showKey(ctx context.Context, c *endpoint.Call, _ noBody) (client.Key, error
 	if err != nil {
 		return client.Key{}, err
 	}
-	return c.Backend.Key(ctx, c.Caller, name)
+	return c.Admin.Key(ctx, c.Caller, name)
 }
 
 // keyRotation is the request to rotate a TSIG key.
@@ -252,7 +250,7 @@ func removeKey(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) 
 	if err != nil {
 		return noBody{}, err
 	}
-	return noBody{}, c.Backend.RemoveKey(ctx, c.Caller, name)
+	return noBody{}, c.Admin.RemoveKey(ctx, c.Caller, name)
 }
 
 func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.Changed, error) {
@@ -294,7 +292,7 @@ func removeKeytab(ctx context.Context, c *endpoint.Call, in client.KeytabSelecti
 	return client.Changed{Index: res.Index}, err
 }
 
-func listClients(endpoint.Backend) ([]connect.Client, error) { return connect.Clients, nil }
+func listClients(*admin.Server) ([]connect.Client, error) { return connect.Clients, nil }
 
 func connectClient(ctx context.Context, c *endpoint.Call, in client.ConnectRequest) (client.Connection, error) {
 	out, err := connect.Connect(ctx, c.Admin, in)
@@ -333,7 +331,7 @@ func awaitNewSecret(ctx context.Context, c *endpoint.Call, index uint64) {
 
 	waiting, cancel := context.WithTimeout(ctx, endpoint.MaxServedWait)
 	defer cancel()
-	if _, behind := c.Backend.Served(waiting, index); len(behind) > 0 {
+	if _, behind := c.Admin.Served(waiting, index); len(behind) > 0 {
 		operator.Warn(ctx, "these nodes refuse the new secret until they have caught up: "+strings.Join(behind, " "))
 	}
 }
@@ -371,7 +369,7 @@ func replayFor(out any) func(*endpoint.Call, record.Result) error {
 }
 
 func replayRule(c *endpoint.Call, res record.Result) error {
-	view, err := c.Backend.Now()
+	view, err := c.Admin.LocalView()
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -15,44 +16,44 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset",
 			[]endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}},
 			nil, rrsetPermissions{}, 200, getRRsetPermissions).SkipLeaderCheck(),
-		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", endpoint.Backend.Rules),
+		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", (*admin.Server).Rules),
 		listRoute(endpoint.EiderPath+"/connect", tokens.Read, "list the kinds of clients that can be connected", listClients),
-		declaredAction(client.RouteConnect, connectClient).WithSandbox().WithAdmin(),
-		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox().WithAdmin(),
+		declaredAction(client.RouteConnect, connectClient).WithSandbox(),
+		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox(),
 		addRuleRoute(),
 		replaceRuleRoute(),
 		removeRuleRoute("/rules/{id}", "remove an access rule"),
-		removeRuleRoute("/rules/{id}/zones/{zone}", "remove a zone from an access rule, and the rule with its last zone").WithAdmin(),
-		listRoute(endpoint.EiderPath+"/tokens", adminRole, "list tokens without their secrets", endpoint.Backend.Tokens),
+		removeRuleRoute("/rules/{id}/zones/{zone}", "remove a zone from an access rule, and the rule with its last zone"),
+		listRoute(endpoint.EiderPath+"/tokens", adminRole, "list tokens without their secrets", (*admin.Server).Tokens),
 		previewedRoute(post, endpoint.EiderPath+"/tokens", "create a token; only this response contains its secret", 201, addToken),
-		declaredAction(client.RouteRotateToken, rotateToken).WithSandbox().WithAdmin(),
+		declaredAction(client.RouteRotateToken, rotateToken).WithSandbox(),
 		previewedRoute(del, endpoint.EiderPath+"/tokens/{name}", "remove a token", 204, removeToken),
-		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", endpoint.Backend.People),
+		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", (*admin.Server).People),
 		previewedRoute(post, endpoint.EiderPath+"/people",
 			"add a user; the response contains the link for setting their password", 201, addUser),
 		previewedRoute(post, endpoint.EiderPath+"/people/{name}/reset",
 			"remove a user's password and end their sessions; the response contains the link for setting a new one", 200, resetUser),
-		declaredAction(client.RouteSetRole, setUserRole).WithSandbox().WithAdmin(),
+		declaredAction(client.RouteSetRole, setUserRole).WithSandbox(),
 		previewedRoute(del, endpoint.EiderPath+"/people/{name}", "remove a user", 204, removeUser),
-		declaredAction(client.RouteRemoveFactor, removeLostFactor).WithSandbox().WithAdmin(),
+		declaredAction(client.RouteRemoveFactor, removeLostFactor).WithSandbox(),
 
 		endpoint.Handle(client.RouteRevocations.Route, endpoint.OnView(getRevocations)),
-		declaredAction(client.RouteRevoke, revokeCertificate).WithAdmin(),
+		declaredAction(client.RouteRevoke, revokeCertificate),
 		endpoint.Handle(client.RouteNodeCertificates.Route, endpoint.OnView(getNodeCertificates)),
 		declaredAction(client.RouteRevokeNodeCertificates, revokeNodeCertificates),
 
-		endpoint.Handle(client.RouteKeytabs.Route, endpoint.OnView(getKeytabs)).WithAdmin(),
-		declaredAction(client.RouteImportKeytab, importKeytab).WithAdmin(),
-		declaredAction(client.RouteRemoveKeytab, removeKeytab).WithAdmin(),
+		endpoint.Handle(client.RouteKeytabs.Route, endpoint.OnView(getKeytabs)),
+		declaredAction(client.RouteImportKeytab, importKeytab),
+		declaredAction(client.RouteRemoveKeytab, removeKeytab),
 
-		endpoint.Handle(client.RouteStolenKeys.Route, endpoint.OnView(getStolenKeys)).WithAdmin(),
-		declaredAction(client.RouteAcceptStolenKeys, acceptStolenKeys).WithAdmin(),
+		endpoint.Handle(client.RouteStolenKeys.Route, endpoint.OnView(getStolenKeys)),
+		declaredAction(client.RouteAcceptStolenKeys, acceptStolenKeys),
 
 		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", s.listKeys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
 		previewedRoute(post, endpoint.EiderPath+"/keys/{id}/rotate",
-			"replace the secret of a TSIG key; by default with a generated one for its algorithm", 200, rotateKey).WithAdmin(),
+			"replace the secret of a TSIG key; by default with a generated one for its algorithm", 200, rotateKey),
 		previewedRoute(del, endpoint.EiderPath+"/keys/{id}", "remove an unused TSIG key", 204, removeKey),
 	}
 }

@@ -69,7 +69,7 @@ func New(o Options) *Server {
 	}
 
 	s.env = endpoint.NewEnv(&s.Options)
-	s.events.backend = o.Door
+	s.events.admin = o.Admin
 
 	s.routes = s.allRoutes()
 	for _, r := range s.routes {
@@ -180,7 +180,7 @@ func (s *Server) handler(r *endpoint.Route) http.HandlerFunc {
 			err = powerdns.CheckServerID(req)
 		}
 		if err == nil {
-			err = r.Check(s.env, req)
+			err = r.Check(req)
 		}
 
 		release := func() {}

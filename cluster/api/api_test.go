@@ -2,13 +2,16 @@ package api
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -16,17 +19,53 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// newRequest returns a request with a token from this host.
-func newRequest(method, path, body string) *http.Request {
+// optionsOn returns the options of an admin.Server that applies changes directly to a store.
+func optionsOn(st *storetest.Store) admin.Options {
+	apply := func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+		for i := range changes {
+			if _, err := changes[i].AppendBinary(nil); err != nil {
+				return nil, err
+			}
+		}
+		return st.Apply(changes...), nil
+	}
+	return admin.Options{
+		Proposer: proposerFunc(apply), Reader: func() operator.Reader { return st.View() },
+		Tokens: &tokens.Store{View: func() tokens.Reader { return st.View() }, Propose: apply},
+	}
+}
+
+// newAdmin returns an admin.Server that is closed at the end of the test.
+func newAdmin(t *testing.T, o admin.Options) *admin.Server {
+	t.Helper()
+	server, err := admin.New(o)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = server.Close() })
+	return server
+}
+
+// newServer returns a Server that applies changes directly to a store.
+func newServer(t *testing.T, st *storetest.Store) *Server {
+	t.Helper()
+	return New(Options{Admin: newAdmin(t, optionsOn(st))})
+}
+
+// newHTTPRequest returns a request from this host to http_loc, without credentials.
+func newHTTPRequest(method, path, body string) *http.Request {
 	r := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
-	r.Header.Set("X-API-Key", "key")
 	r.RemoteAddr = "127.0.0.1:1"
 	return r
 }
 
+// newRequest returns a request of an administrator who is already authenticated, as at the admin socket.
+func newRequest(method, path, body string) *http.Request {
+	r := newHTTPRequest(method, path, body)
+	return r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "test", Role: tokens.Admin}))
+}
+
 // Lists above the limit of a change are rejected before they use much memory.
 func TestOversizedListsAreRejected(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	long := "[" + strings.Repeat("{},", record.MaxOps) + "{}]"
 	for _, tt := range [][3]string{
 		{"POST", "/eider/v1/changes", `{"ops":` + long + `}`},
@@ -46,7 +85,7 @@ func TestOversizedListsAreRejected(t *testing.T) {
 
 // Responses are not cached, and browsers do not interpret their content.
 func TestResponsesAreNotCachedOrSniffed(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	for _, path := range []string{"/api", "/api/v1/servers/localhost/zones", "/api/v1/servers/localhost/zones/none", "/eider/v1/none"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, newRequest("GET", path, ""))
@@ -56,37 +95,26 @@ func TestResponsesAreNotCachedOrSniffed(t *testing.T) {
 	}
 }
 
-// revokingBackend removes the token of the caller when it is asked for the nodes.
-type revokingBackend struct {
-	*storeBackend
-	revoked atomic.Bool
-}
-
-func (b *revokingBackend) Redeem(string, string) (operator.Caller, error) {
-	if b.revoked.Load() {
-		return operator.Caller{}, errors.New("removed")
-	}
-	return operator.Caller{Who: "test", Role: tokens.Read}, nil
-}
-
-func (b *revokingBackend) Now() (operator.Reader, error) { return b.store.View(), nil }
-
-func (b *revokingBackend) Applied(ctx context.Context, _ uint64) error {
-	<-ctx.Done()
-	return ctx.Err()
-}
-
-func (b *revokingBackend) Cluster(context.Context) monitor.ClusterStatus {
-	b.revoked.Store(true)
-	return monitor.ClusterStatus{}
-}
-
 // The event stream ends when the token of its client is removed.
 func TestWatchEndsWhenTokenIsRemoved(t *testing.T) {
 	t.Parallel()
-	s := New(Options{Door: &revokingBackend{storeBackend: &storeBackend{store: storetest.New(t)}}})
+	options := optionsOn(storetest.New(t))
+	secret, _, err := options.Tokens.AddToken(t.Context(), tokens.Token{Name: "reader", Role: tokens.Read}, 0)
+	require.NoError(t, err)
+
+	removeToken := sync.OnceFunc(func() {
+		_, err := options.Tokens.Remove(t.Context(), "reader")
+		assert.NoError(t, err)
+	})
+	options.Nodes = func(context.Context) []monitor.NodeStatus { // is first called when the stream has started
+		removeToken()
+		return nil
+	}
+
+	r := newHTTPRequest("GET", "/eider/v1/watch", "")
+	r.Header.Set("X-API-Key", secret.Text())
 	w := httptest.NewRecorder()
-	s.ServeHTTP(w, newRequest("GET", "/eider/v1/watch", ""))
+	New(Options{Admin: newAdmin(t, options)}).ServeHTTP(w, r)
 	if n := strings.Count(w.Body.String(), "event: nodes"); w.Code != http.StatusOK || n > 3 {
 		t.Errorf("%d, with %d events about the nodes", w.Code, n)
 	}

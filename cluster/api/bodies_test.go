@@ -15,58 +15,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
 )
-
-// storeBackend is a Backend with a store and nothing else.
-type storeBackend struct {
-	endpoint.Backend
-	store *storetest.Store
-}
-
-func (b *storeBackend) Redeem(string, string) (operator.Caller, error) {
-	return operator.Caller{Who: "test", Role: tokens.Admin}, nil
-}
-
-func (b *storeBackend) View(context.Context) (operator.Reader, bool, error) {
-	return b.store.View(), true, nil
-}
-
-func (b *storeBackend) Here() operator.Reader { return b.store.View() }
-
-func (b *storeBackend) Different(record.Result) []history.ChangeEntry { return nil }
-
-func (b *storeBackend) Do(_ context.Context, _ operator.Caller, c record.Change) (record.Result, error) {
-	if _, err := c.AppendBinary(nil); err != nil {
-		return record.Result{}, err
-	}
-	return b.store.Apply(c)[0], nil
-}
-
-// electionBackend is a node without a leader. It only receives the zone example.org if the request
-// waits for the election.
-type electionBackend struct {
-	*storeBackend
-	elected bool
-}
-
-func (b electionBackend) View(ctx context.Context) (operator.Reader, bool, error) {
-	end, _ := ctx.Deadline()
-	if patient := time.Until(end) > time.Second; !patient || !b.elected {
-		return b.store.View(), false, nil
-	}
-	b.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-	return b.store.View(), true, nil
-}
-
-func (electionBackend) Status() monitor.NodeStatus { return monitor.NodeStatus{} }
 
 // During an election, a change of a zone that another node has just created must not fail with "not
 // found": the client would create the zone again.
@@ -83,7 +36,17 @@ func TestMissingZoneDuringElection(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			s := New(Options{Door: electionBackend{storeBackend: &storeBackend{store: storetest.New(t)}, elected: tt.elected}})
+			st := storetest.New(t)
+			options := optionsOn(st)
+			options.ReadIndex = func(ctx context.Context) (uint64, error) { // the zone arrives only with a new leader
+				end, _ := ctx.Deadline()
+				if patient := time.Until(end) > time.Second; !patient || !tt.elected {
+					return 0, operator.ErrNoLeader
+				}
+				st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+				return st.Current().Index, nil
+			}
+			s := New(Options{Admin: newAdmin(t, options)})
 			w := serveRequest(s, tt.method, powerDNSZone,
 				`{"rrsets":[{"name":"a.example.org.","type":"A","ttl":60,"changetype":"REPLACE","records":[{"content":"192.0.2.1"}]}]}`)
 
@@ -155,11 +118,8 @@ func FuzzBodies(f *testing.F) {
 		f.Add(false, []byte(body))
 	}
 
-	backend := &storeBackend{}
-	s := New(Options{Door: backend})
-
 	f.Fuzz(func(t *testing.T, patch bool, body []byte) {
-		backend.store = storetest.New(t)
+		s := newServer(t, storetest.New(t))
 		created := serveRequest(s, "POST", powerDNSZones, `{"name":"example.org.","nameservers":["ns."],"rrsets":[`+
 			`{"name":"old.example.org.","type":"A","ttl":60,"records":[{"content":"192.0.2.7"}]}]}`)
 		require.Equal(t, http.StatusCreated, created.Code, created.Body.String())

@@ -54,7 +54,7 @@ func TestOnlyListedProxiesNameTheirClient(t *testing.T) {
 }
 
 func TestStalledUploadsBlockNoOtherRequest(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	synctest.Test(t, func(t *testing.T) {
 		ctx := fairshare.WithOrigin(t.Context(), fairshare.Origin{IsProxy: true})
 		admit := func(token, start string, rest io.Reader) error {

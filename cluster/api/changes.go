@@ -134,7 +134,7 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 			return err
 		}
 	} else {
-		view = c.Backend.Here()
+		view, _ = c.Admin.LocalView() // nil on a node without data
 	}
 
 	if view != nil {

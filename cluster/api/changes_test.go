@@ -10,9 +10,9 @@ import (
 
 // Misspelled or unsupported input is rejected instead of being ignored, and nothing is changed.
 func TestUnknownInputIsRejected(t *testing.T) {
-	backend := &storeBackend{store: storetest.New(t)}
-	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
-	s := New(Options{Door: backend})
+	st := storetest.New(t)
+	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
+	s := newServer(t, st)
 	const (
 		changes = "/eider/v1/changes"
 		zones   = "/api/v1/servers/localhost/zones"
@@ -90,7 +90,6 @@ func TestUnknownInputIsRejected(t *testing.T) {
 			step(`"do":"delete"}],"expect":[{"name":"a.example.org.","type":"A","ttl":60,"records":["192.0.2.1"],"by":"x"}]}`),
 			412, `"192.0.2.2"`,
 		},
-		{"a route that only *admin.Server supports", "DELETE", "/eider/v1/checks/192.0.2.1", "", 404, "does not support"},
 		{
 			"extra members and parameters of PowerDNS clients", "PATCH", zones + "/example.org.?rectify=true",
 			`{"id":"x",` + patch[1:], 204, "",
@@ -119,9 +118,9 @@ func TestRemovalAcceptsTheTTLOfItsRRset(t *testing.T) {
 			`{"do":"delete",` + rrset + `"ttl":60},{"do":"add",` + rrset + `"ttl":90,"records":["192.0.2.3"]}`, `"records":["192.0.2.3"]`,
 		},
 	} {
-		backend := &storeBackend{store: storetest.New(t)}
-		backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
-		s := New(Options{Door: backend})
+		st := storetest.New(t)
+		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\na 60 A 192.0.2.1\na 60 A 192.0.2.2\n")
+		s := newServer(t, st)
 		for range 2 {
 			w := httptest.NewRecorder()
 			s.ServeHTTP(w, newRequest("POST", "/eider/v1/changes", `{"ops":[`+tt.ops+`]}`))

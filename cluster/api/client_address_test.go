@@ -9,13 +9,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 // serverBehindProxies has 127.0.0.1 and 10.0.0.1 in http_proxy_from, and 127.0.0.2 in proxy_from.
 func serverBehindProxies(t *testing.T, external string) *Server {
 	return New(Options{
-		Door:     &storeBackend{store: storetest.New(t)},
+		Admin:    newAdmin(t, optionsOn(storetest.New(t))),
 		External: func() string { return external },
 		Proxies:  func() []netip.Prefix { return []netip.Prefix{netip.MustParsePrefix("127.0.0.2/32")} },
 		HTTPProxies: func() []netip.Prefix {
@@ -25,7 +27,7 @@ func serverBehindProxies(t *testing.T, external string) *Server {
 }
 
 func forwardedRequest(peer, host, forwardedFor string) *http.Request {
-	r := newRequest(http.MethodGet, "/api/v1/servers", "")
+	r := newHTTPRequest(http.MethodGet, "/api/v1/servers", "")
 	r.RemoteAddr = peer + ":1"
 	r.Host = host
 	if forwardedFor != "" {
@@ -182,8 +184,14 @@ func TestPlaintextDependsOnConnectionAndHost(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
+			s := serverBehindProxies(t, tt.external)
+			token, err := s.Admin.AddToken(t.Context(), accounts.NewToken{Name: "reader", Role: tokens.Read})
+			noError(t, err)
+			r := forwardedRequest(tt.peer, tt.host, tt.header)
+			r.Header.Set("X-API-Key", token.Token)
+
 			w := httptest.NewRecorder()
-			serverBehindProxies(t, tt.external).ServeHTTP(w, forwardedRequest(tt.peer, tt.host, tt.header))
+			s.ServeHTTP(w, r)
 			assert.Equal(t, tt.want, w.Code)
 		})
 	}

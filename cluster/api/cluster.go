@@ -26,7 +26,7 @@ func newClusterBody(st monitor.ClusterStatus) clusterBody {
 
 // getCluster responds with the status of all nodes, as seen by this one.
 func getCluster(c *endpoint.Call) error {
-	st := c.Backend.Cluster(c.R.Context())
+	st := c.Admin.Cluster(c.R.Context())
 	if c.IsRestricted() {
 		return c.WriteJSON(http.StatusOK, restrictedStatus(st))
 	}
@@ -58,7 +58,7 @@ func restrictedStatus(st monitor.ClusterStatus) clusterBody {
 
 // getMembers responds with the members of the cluster and the nodes that want to join.
 func getMembers(c *endpoint.Call) error {
-	members, err := c.Backend.Members(c.R.Context())
+	members, err := c.Admin.Members(c.R.Context())
 	if err != nil {
 		return membershipError(err)
 	}
@@ -69,7 +69,7 @@ func getMembers(c *endpoint.Call) error {
 func postMembers(c *endpoint.Call) error {
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	result, err := c.Backend.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
+	result, err := c.Admin.ActOnMembers(ctx, c.Caller, c.R.PathValue("act"), c.R.URL.Query())
 	if err != nil {
 		return membershipError(err)
 	}

@@ -25,7 +25,7 @@ import (
 const configNodeWait = time.Second
 
 func getConfig(c *endpoint.Call, view operator.Reader) error {
-	return c.WriteJSON(http.StatusOK, describeConfig(clusterconfig.Read(view), c.Backend.Cluster(c.R.Context())))
+	return c.WriteJSON(http.StatusOK, describeConfig(clusterconfig.Read(view), c.Admin.Cluster(c.R.Context())))
 }
 
 // describeConfig combines the stored values with the defaults and the reports of the nodes.
@@ -86,7 +86,10 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		return done, err
 	}
 
-	view := c.Backend.Here()
+	view, err := c.Admin.LocalView()
+	if err != nil {
+		return done, err
+	}
 	done.Index = view.Index()
 	stored := clusterconfig.Read(view)
 	feedsSecondaries := slices.ContainsFunc(access.RulesIn(view), func(r access.Rule) bool { return r.Members })
@@ -181,7 +184,7 @@ func containsLocalhost(text string) bool {
 func quickStatus(ctx context.Context, c *endpoint.Call) monitor.ClusterStatus {
 	ctx, cancel := context.WithTimeout(ctx, configNodeWait)
 	defer cancel()
-	return c.Backend.Cluster(ctx)
+	return c.Admin.Cluster(ctx)
 }
 
 // checkFactorSetting refuses to require second factors that a node could not store.

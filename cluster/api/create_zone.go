@@ -47,7 +47,7 @@ func parseNewApexes(text string) ([]record.Name, error) {
 // checkImportedName returns an error if an import would create a zone that is named like a network
 // or a URL.
 func checkImportedName(c *endpoint.Call, apex record.Name) error {
-	if _, err := parseNewApexes(apex.String()); err != nil && !hasZone(c.Backend, apex) {
+	if _, err := parseNewApexes(apex.String()); err != nil && !hasZone(c.Admin, apex) {
 		return endpoint.Invalidf("zone: %v", err)
 	}
 	return nil

@@ -144,7 +144,7 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	}
 
 	// Clients stop after badauth or nohost, so these must not result from replication lag.
-	caller, err := s.env.Backend.Redeem(password, from)
+	caller, err := s.env.Admin.Redeem(password, from)
 	if err == nil {
 		if err := s.catchUp(r.Context()); err != nil {
 			return none, err
@@ -171,7 +171,7 @@ func (s *Server) catchUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, endpoint.WriteLeaderWait)
 	defer cancel()
 
-	view, confirmed, err := s.env.Backend.View(ctx)
+	view, confirmed, err := s.env.Admin.View(ctx)
 	if err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ type addressPlan struct {
 
 // planAddresses returns the plan for a name and its sorted addresses.
 func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (plan addressPlan, err error) {
-	all, err := c.Backend.Now()
+	all, err := c.Admin.LocalView()
 	if err != nil {
 		return plan, err
 	}

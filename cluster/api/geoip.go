@@ -142,7 +142,7 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	}
 	proposeParts := func(expected []byte, ops []record.Op) error {
 		change := record.Change{Pre: []record.Precondition{zoneconfig.GeoIPUnchanged(expected)}, Ops: ops}
-		res, err := c.Backend.Do(ctx, c.Caller, change)
+		res, err := c.Admin.Do(ctx, c.Caller, change)
 		if err == nil && res.Status == record.Refused && res.Cause == record.CauseSetting {
 			return countries.ErrSuperseded
 		}

@@ -36,7 +36,7 @@ func changeHTTPS(ctx context.Context, c *endpoint.Call, in *client.HTTPSRequest)
 	if err != nil || len(plan.Cleanup.Ops) == 0 {
 		return plan.Result, err
 	}
-	res, err := c.Backend.Do(operator.WithoutRequest(ctx), c.Caller, plan.Cleanup)
+	res, err := c.Admin.Do(operator.WithoutRequest(ctx), c.Caller, plan.Cleanup)
 	if res.Status == record.Refused {
 		err = errors.New(res.Reason)
 	}

@@ -235,16 +235,16 @@ func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, f
 	if err != nil {
 		return err
 	}
-	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Backend.As(c.Caller)))
+	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Admin.As(c.Caller)))
 	if err := c.CheckResult(change.Pre, file.explain(res), err); err != nil {
 		c.ListOverrides(err, attempt, options)
 		return err
 	}
-	if err := marks.Finish(ctx, c.Backend.As(c.Caller)); err != nil {
+	if err := marks.Finish(ctx, c.Admin.As(c.Caller)); err != nil {
 		return endpoint.ChangeError(err)
 	}
 
-	response.ChangeResult = c.NewChangeResult(res, c.Backend.Different(res))
+	response.ChangeResult = c.NewChangeResult(res, c.Admin.Different(res))
 	response.Whole = whole
 	response.Report.Warnings = c.Warnings()
 	response.addReportWarnings()

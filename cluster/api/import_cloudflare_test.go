@@ -30,7 +30,7 @@ func TestImportWarnsAboutCloudflareOrConverts(t *testing.T) {
 	} {
 		st := storetest.New(t)
 		st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
-		s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+		s := newServer(t, st)
 
 		got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, tt.file)
 		if !strings.Contains(got, tt.response) || strings.Contains(got, warning) != (tt.response == warning) {

@@ -28,7 +28,7 @@ func TestLargeImport(t *testing.T) {
 
 	all := head + "@ NS ns.\n" + records.String()
 	st := storetest.New(t)
-	s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}, remaining: 0}})
+	s := newServer(t, st)
 
 	steps := []struct {
 		rule, text string

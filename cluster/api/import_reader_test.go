@@ -48,7 +48,7 @@ func TestEveryImportChecksItsFile(t *testing.T) {
 			}
 
 			w := httptest.NewRecorder()
-			s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+			s := newServer(t, st)
 			s.ServeHTTP(w, newRequest("POST", way.path, way.body))
 			got := w.Header().Get("Eider-Warning") + w.Body.String()
 			hidesLoss := way.name == "PowerDNS" && tt.says == "would be lost" // its clients show no warnings
@@ -76,7 +76,7 @@ func TestImportDropsNoRecordSilently(t *testing.T) {
 		st.LoadText(importedApex + "app POOL 192.0.2.5\n")
 		st.Must(record.SetZoneSettingOp(record.MustName("a.test."), record.ZoneZONEMD, []byte("sha384")))
 
-		s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+		s := newServer(t, st)
 		if got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, tt.text); !strings.Contains(got, tt.says) {
 			t.Errorf("%s: got %.500s, want %q", tt.rule, got, tt.says)
 		}

@@ -45,7 +45,7 @@ func TestImportWarnsOrKeepsNameServers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			st := storetest.New(t)
 			st.LoadText("$ORIGIN a.test.\n@ 60 SOA ns1 h 1 2 3 4 5\n@ 60 NS ns1\nns1 60 A 192.0.2.1\n")
-			s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+			s := newServer(t, st)
 
 			got := responseTo(s, "POST", "zones/a.test./import?"+tt.query, file+tt.more)
 			assert.Contains(t, got, tt.response)
@@ -63,7 +63,7 @@ func TestImportWarnsOrKeepsNameServers(t *testing.T) {
 }
 
 func TestInvalidValuesNameTheirField(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	const rule = `{"zone":"a.test","key":"k","allow":["update"],`
 	tests := []struct{ path, body, field string }{
 		{path: "rules", body: rule + `"owner":"exact:_acme-challenge"}`, field: "owner"},
@@ -87,7 +87,7 @@ func TestInvalidValuesNameTheirField(t *testing.T) {
 }
 
 func TestTruncatedJSONNamesNoField(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 
 	var got struct{ Error, Field string }
 	err := json.Unmarshal([]byte(responseTo(s, "POST", "rules", `{"zone":"a.test",`)), &got)

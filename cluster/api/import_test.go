@@ -8,25 +8,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// concurrentBackend changes the zone before each of the next proposals, as concurrent clients would.
-type concurrentBackend struct {
-	*storeBackend
-	remaining int
-}
-
-func (b *concurrentBackend) As(operator.Caller) operator.Proposer { return b }
-
-func (b *concurrentBackend) Propose(_ context.Context, changes []record.Change) ([]record.Result, error) {
-	if b.remaining > 0 {
-		b.remaining--
-		b.store.Must(record.Op{Kind: record.OpTouch, Owner: record.MustName("example.org.")})
-	}
-	return b.store.Apply(changes...), nil
+// newBusyServer changes the zone before each of the next proposals, as concurrent clients would.
+func newBusyServer(t *testing.T, st *storetest.Store, remaining int) *Server {
+	options := optionsOn(st)
+	options.Proposer = proposerFunc(func(_ context.Context, changes []record.Change) ([]record.Result, error) {
+		if remaining > 0 {
+			remaining--
+			st.Must(record.Op{Kind: record.OpTouch, Owner: record.MustName("example.org.")})
+		}
+		return st.Apply(changes...), nil
+	})
+	return New(Options{Admin: newAdmin(t, options)})
 }
 
 // An import replaces the current content of the zone, even after concurrent changes. Repeated requests
@@ -44,7 +40,7 @@ func TestImportDuringConcurrentChanges(t *testing.T) {
 	} {
 		st := storetest.New(t)
 		st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-		s := New(Options{Door: &concurrentBackend{&storeBackend{store: st}, tt.changes}})
+		s := newBusyServer(t, st, tt.changes)
 		for i := range 3 {
 			r := newRequest("POST", "/eider/v1/zones/example.org./import",
 				"$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nnew 60 A 192.0.2.1\n")
@@ -72,7 +68,7 @@ func TestMergeAtTheApexOfTheRootZone(t *testing.T) {
 	t.Parallel()
 	st := storetest.New(t)
 	st.LoadText("$ORIGIN .\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\nns 60 A 192.0.2.1\nwww 60 CNAME ns.\n")
-	s := New(Options{Door: &concurrentBackend{storeBackend: &storeBackend{store: st}}})
+	s := newServer(t, st)
 
 	const file = "$ORIGIN .\n@ 90 NS ns2.\nns 90 A 192.0.2.2\nns2 60 A 192.0.2.3\nwww 60 CNAME ns2.\n"
 	if got := responseTo(s, "POST", "zones/%2E/import?mode=merge", file); !strings.Contains(got, `"OK"`) {

@@ -27,7 +27,7 @@ func revokeNodeCertificates(
 		return out, err
 	}
 
-	status := c.Backend.Cluster(ctx)
+	status := c.Admin.Cluster(ctx)
 	members := nodecerts.Members{} // the leader may not have recorded a removal or a renewal yet
 	for _, n := range status.Nodes {
 		members[n.ID] = n.CertificateID

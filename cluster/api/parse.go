@@ -134,7 +134,7 @@ func postParse(c *endpoint.Call) error {
 		return err
 	}
 	out := parseResult{Zones: []parsedZone{}, Records: []parsedRecord{}, Errors: []inputProblem{}, Warnings: []inputProblem{}}
-	if view := c.Backend.Here(); view != nil {
+	if view, err := c.Admin.LocalView(); err == nil {
 		defer view.Close()
 		out.view = c.Restrict(view)
 		out.zoneOf = out.view.ZoneOf

@@ -44,7 +44,7 @@ func describeParsed(t *testing.T, s *Server, body parseBody) string {
 }
 
 func TestTypedRecords(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	form := func(name, typ, data string) parseBody {
 		return parseBody{Zone: "a.test", Records: []fieldsBody{{Name: name, Type: typ, Data: data}}}
 	}
@@ -183,7 +183,7 @@ func TestErrorsNameTheirField(t *testing.T) {
 }
 
 func TestAddressIsANameInItsReverseZone(t *testing.T) {
-	s := New(Options{Door: &storeBackend{store: storetest.New(t)}})
+	s := newServer(t, storetest.New(t))
 	tests := []struct{ name, zone, typed, want string }{
 		{name: "IPv4", zone: "192.0.2.0/24", typed: "192.0.2.77", want: "| 77.2.0.192.in-addr.arpa. "},
 		{name: "a classless zone", zone: "192.0.2.64/26", typed: "192.0.2.77", want: "| 77.64-127.2.0.192.in-addr.arpa. "},

@@ -40,11 +40,11 @@ func getRRsetPermissions(c *endpoint.Call) error {
 		return err
 	}
 
-	allTokens, err := c.Backend.Tokens()
+	allTokens, err := c.Admin.Tokens()
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
-	users, err := c.Backend.People()
+	users, err := c.Admin.People()
 	if err != nil {
 		return endpoint.AccessError(err)
 	}

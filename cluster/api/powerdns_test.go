@@ -14,9 +14,9 @@ import (
 // Records are returned in the text form that the client sent, as long as their data is unchanged.
 // Comments stay.
 func TestOriginalTextIsPreserved(t *testing.T) {
-	backend := &storeBackend{store: storetest.New(t)}
-	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-	s := New(Options{Door: backend})
+	st := storetest.New(t)
+	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+	s := newServer(t, st)
 	set := func(change, rest string) string {
 		return `{"rrsets":[{"name":"a.example.org.","type":"TXT","changetype":"` + change + `",` + rest + `}]}`
 	}
@@ -88,15 +88,15 @@ func TestOriginalTextIsPreserved(t *testing.T) {
 	}
 
 	// By a client that does not know comments.
-	backend.store.Must(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName("a.example.org"), Type: record.TypeTXT})
+	st.Must(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName("a.example.org"), Type: record.TypeTXT})
 	assert.NotContains(t, serveRequest(s, "GET", powerDNSZone, "").Body.String(), "a.example.org.")
 }
 
 // Records that only PowerDNS would reject are accepted with a warning.
 func TestPowerDNSIncompatibilityWarning(t *testing.T) {
-	backend := &storeBackend{store: storetest.New(t)}
-	backend.store.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-	s := New(Options{Door: backend})
+	st := storetest.New(t)
+	st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
+	s := newServer(t, st)
 	warningFor := func(content string) string {
 		w := serveRequest(s, "PATCH", powerDNSZone,
 			`{"rrsets":[{"name":"example.org.","type":"CAA","ttl":60,"changetype":"REPLACE","records":[{"content":"`+content+`"}]}]}`)

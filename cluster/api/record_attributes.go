@@ -201,7 +201,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op,
 		if err != nil {
 			return nil, endpoint.Invalidf("%v, or %s", err, permanent)
 		}
-		end = c.AgreedTime().Add(lease).Unix() + 1
+		end = c.Admin.AgreedTime().Add(lease).Unix() + 1
 	}
 
 	options, err := c.ChangeOptions()

@@ -48,7 +48,7 @@ func getReplacements(c *endpoint.Call) error {
 		return err
 	}
 	list := replacementList{
-		replacement: r, now: c.AgreedTime(), overridesOwners: options.Overrides()&record.OverrideOwners != 0,
+		replacement: r, now: c.Admin.AgreedTime(), overridesOwners: options.Overrides()&record.OverrideOwners != 0,
 		keepsOwners: endpoint.IsSet(c.R, "keep_owners"), rrsets: []client.Replacement{},
 	}
 	if list.owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {

@@ -84,7 +84,7 @@ func newLaggingNode(t *testing.T) *laggingNode {
 
 	noError(t, err)
 	t.Cleanup(func() { n.admin.Close() })
-	n.api = New(Options{Door: n.admin})
+	n.api = New(Options{Admin: n.admin})
 	w := httptest.NewRecorder()
 	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
 	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin})))
@@ -179,11 +179,10 @@ func (n *laggingNode) sessions() *tokens.SessionList {
 // send sends a request to http_loc with a token or a session.
 func (n *laggingNode) send(credential, method, path, body string) (int, string) {
 	w := httptest.NewRecorder()
-	r := newRequest(method, path, body)
+	r := newHTTPRequest(method, path, body)
 	if _, err := tokens.Parse(credential); err == nil {
 		r.Header.Set("X-API-Key", credential)
 	} else {
-		r.Header.Del("X-API-Key")
 		r.AddCookie(&http.Cookie{Name: "eider", Value: credential})
 	}
 

@@ -25,7 +25,7 @@ func addRuleRoute() *endpoint.Route {
 }
 
 func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, err error) {
-	in := typedRule{backend: c.Backend}
+	in := typedRule{admin: c.Admin}
 	if c.R.ContentLength != 0 {
 		err = c.ReadJSON(&in)
 	}
@@ -36,7 +36,7 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 		ctx, err = admin.WithRuleOptions(ctx, c.R.URL.Query())
 	}
 	if err == nil {
-		in.rule.ID, _, err = c.Backend.AddRule(ctx, in.rule)
+		in.rule.ID, _, err = c.Admin.AddRule(ctx, in.rule)
 	}
 	return in.rule, err
 }
@@ -45,11 +45,11 @@ func replaceRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPut, endpoint.EiderPath+"/rules/{id}", "replace an access rule", http.StatusNoContent, replaceRule)
 	r.In = access.Rule{}
 	r.Query = append(r.Query, parameters.ExpectedRule, parameters.ForceRule)
-	return r.WithAdmin()
+	return r
 }
 
 func replaceRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	in := typedRule{backend: c.Backend}
+	in := typedRule{admin: c.Admin}
 	if err := c.ReadJSON(&in); err != nil {
 		return noBody{}, err
 	}
@@ -63,7 +63,7 @@ func replaceRule(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error
 // typedRule decodes an access rule as a user types it, with the conversions of `eider acl add`.
 // access.Rule converts nothing, since a stored rule must keep its meaning.
 type typedRule struct {
-	backend    endpoint.Backend
+	admin      *admin.Server
 	rule       access.Rule
 	hasRawZone bool // see convertZone
 	hasNarrow  bool // the body has a value for access.Rule.Narrow
@@ -116,7 +116,7 @@ func convertStrings(value any, convert func(string) (string, error)) (_ any, err
 // convertZone converts an internationalized name, unless only a zone with its raw bytes exists.
 func (t *typedRule) convertZone(text string) (string, error) {
 	apex, err := zonefile.ParseName(text)
-	if raw, _ := record.ParseName(text); raw != apex && hasZone(t.backend, raw) && !hasZone(t.backend, apex) {
+	if raw, _ := record.ParseName(text); raw != apex && hasZone(t.admin, raw) && !hasZone(t.admin, apex) {
 		t.hasRawZone = true
 		return text, nil
 	}
@@ -126,9 +126,9 @@ func (t *typedRule) convertZone(text string) (string, error) {
 	return apex.String(), nil
 }
 
-func hasZone(backend endpoint.Backend, apex record.Name) bool {
-	view := backend.Here()
-	if view == nil {
+func hasZone(server *admin.Server, apex record.Name) bool {
+	view, err := server.LocalView()
+	if err != nil {
 		return false
 	}
 	defer view.Close()

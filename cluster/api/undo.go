@@ -131,10 +131,7 @@ func postRollback(c *endpoint.Call) error {
 		return err
 	}
 
-	restorer := &history.Restorer{View: endpoint.Unrestricted(view), Now: c.AgreedTime()}
-	if c.Admin != nil {
-		restorer = c.Admin.Restorer(endpoint.Unrestricted(view))
-	}
+	restorer := c.Admin.Restorer(endpoint.Unrestricted(view))
 	plan, err := admin.PlanRollback(restorer, c.Caller, z, uint32(serial), options)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)

@@ -297,7 +297,7 @@ func (u *bulkUndo) attempt(change *history.Change, submitted *history.Omissions)
 	c := u.call
 
 	// If this node lags, the preconditions of the undo fail.
-	all, err := c.Backend.Now()
+	all, err := c.Admin.LocalView()
 	if err != nil {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
@@ -353,7 +353,7 @@ func (u *bulkUndo) addUndone(change *history.Change, omissions *history.Omission
 }
 
 func (u *bulkUndo) respond(selected *history.Selected, selection *history.Selection) error {
-	view, err := u.call.Backend.Now()
+	view, err := u.call.Admin.LocalView()
 	if err != nil {
 		return fmt.Errorf("the changes were processed, but the result cannot be read: %w", err)
 	}

@@ -38,15 +38,11 @@ func (a testAPI) recordsWithoutSOA() string { return a.send("GET", "/rrsets?type
 // newTestAPIInTheTimeOfItsStore is newTestAPI with a clock at which deleted zones have not expired.
 func newTestAPIInTheTimeOfItsStore(t *testing.T) testAPI {
 	s := loadTestZones(t)
-	server, err := admin.New(admin.Options{
+	server := newAdmin(t, admin.Options{
 		Proposer: s, Reader: func() operator.Reader { return s.View() },
 		Clock: func() time.Time { return time.Unix(100, 0) },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Close() })
-	return testAPI{t, New(Options{Door: userBackend{server}})}
+	return testAPI{t, New(Options{Admin: server})}
 }
 
 func addressStep(do, label string, host int) string {

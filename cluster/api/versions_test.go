@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -36,19 +35,8 @@ func newTestAPI(t *testing.T) testAPI {
 }
 
 func newTestAPIOf(t *testing.T, proposer *zonetest.Proposer, p operator.Proposer) testAPI {
-	server, err := admin.New(admin.Options{Proposer: p, Reader: func() operator.Reader { return proposer.View() }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Close() })
-	return testAPI{t, New(Options{Door: userBackend{server}})}
-}
-
-// userBackend treats every caller as a user with the role admin.
-type userBackend struct{ *admin.Server }
-
-func (userBackend) Redeem(string, string) (operator.Caller, error) {
-	return operator.Caller{Who: "test", Role: tokens.Admin}, nil
+	server := newAdmin(t, admin.Options{Proposer: p, Reader: func() operator.Reader { return proposer.View() }})
+	return testAPI{t, New(Options{Admin: server})}
 }
 
 // send returns the status and the body of the response to a request of the Eider API.

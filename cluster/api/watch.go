@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
@@ -51,7 +52,7 @@ type event struct {
 
 // eventHub sends events to all subscribers. It follows the cluster only while there are subscribers.
 type eventHub struct {
-	backend endpoint.Backend
+	admin *admin.Server
 
 	mu          sync.Mutex
 	subscribers map[chan []event]struct{}
@@ -64,7 +65,7 @@ func (hub *eventHub) subscribe() (events chan []event, err error) {
 	hub.mu.Lock()
 	defer hub.mu.Unlock()
 
-	view, err := hub.backend.Now()
+	view, err := hub.admin.LocalView()
 	if err != nil {
 		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
@@ -128,11 +129,11 @@ func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) 
 	before = markerOf(before)
 	defer func() { before.Close() }()
 	for sleep.For(ctx, minChangeInterval) {
-		if hub.backend.Applied(ctx, before.Index()+1) != nil {
+		if hub.admin.Applied(ctx, before.Index()+1) != nil {
 			continue
 		}
 
-		current, err := hub.backend.Now()
+		current, err := hub.admin.LocalView()
 		if err != nil {
 			continue
 		}
@@ -157,7 +158,7 @@ func markerOf(view operator.Reader) operator.Reader {
 func (hub *eventHub) pollNodes(ctx context.Context) {
 	for {
 		pollCtx, cancel := context.WithTimeout(ctx, nodeInterval)
-		status := hub.backend.Cluster(pollCtx)
+		status := hub.admin.Cluster(pollCtx)
 		cancel()
 
 		nodes := newEvent("nodes", 0, newClusterBody(status))
@@ -318,7 +319,7 @@ func sendEvents(c *endpoint.Call, events []event, after uint64) bool {
 	var b []byte
 	var sees history.Visibility // nil: the caller sees all changes
 	if c.IsRestricted() {
-		view, err := c.Backend.Now()
+		view, err := c.Admin.LocalView()
 		if err != nil {
 			return false
 		}

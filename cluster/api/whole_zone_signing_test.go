@@ -4,45 +4,46 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-// signingLimitBackend rejects changes because they require too many signatures, so that the whole
-// zone must be signed. Other clients change the zone during the first attempts.
-type signingLimitBackend struct {
-	*storeBackend
+// signingLimitProposer rejects changes because they require too many signatures, so that the whole
+// zone must be loaded. Other clients change the zone during the first loads.
+type signingLimitProposer struct {
+	store     *storetest.Store
 	remaining int
-	signed    map[record.RequestID]bool
+	loaded    map[record.RequestID]bool // the store has a result for these IDs
 }
 
-func (b *signingLimitBackend) Do(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {
-	if b.signed[c.ID] {
-		return b.storeBackend.Do(ctx, caller, c)
+func (p *signingLimitProposer) Propose(_ context.Context, changes []record.Change) (results []record.Result, _ error) {
+	for _, c := range changes {
+		results = append(results, p.apply(c))
 	}
-	return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: "too many"}, nil
+	return results, nil
 }
 
-func (b *signingLimitBackend) DoWhole(
-	ctx context.Context, caller operator.Caller, c record.Change, _ record.Result,
-) (record.Result, error) {
-	apex := record.MustName("example.org.")
-	view := b.store.View()
-	zone, _ := view.ZoneOf(apex)
-	view.Close()
-	if b.remaining > 0 {
-		b.remaining--
-		b.store.Must(record.Op{Kind: record.OpTouch, Owner: apex})
+func (p *signingLimitProposer) apply(c record.Change) record.Result {
+	has := func(kind record.OpKind) bool {
+		return slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == kind })
 	}
 
-	b.signed[c.ID] = true
-	c.Pre = append(c.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial})
-	return b.storeBackend.Do(ctx, caller, c)
+	switch {
+	case has(record.OpAdd) && !p.loaded[c.ID]:
+		return record.Result{Status: record.Refused, Cause: record.CauseSignatures, Reason: "too many"}
+	case has(record.OpLoadCommit):
+		p.loaded[c.ID] = true
+		if p.remaining > 0 {
+			p.remaining--
+			p.store.Must(record.Op{Kind: record.OpTouch, Owner: record.MustName("example.org.")})
+		}
+	}
+	return p.store.Apply(c)[0]
 }
 
 // A change that requires signing the whole zone is repeated after concurrent changes, and applied
@@ -64,13 +65,9 @@ func TestWholeZoneSigningDuringConcurrentChanges(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			st := storetest.New(t)
 			st.LoadText("$ORIGIN example.org.\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
-			s := New(Options{
-				Door: &signingLimitBackend{
-					storeBackend: &storeBackend{store: st},
-					remaining:    tt.others,
-					signed:       map[record.RequestID]bool{},
-				},
-			})
+			options := optionsOn(st)
+			options.Proposer = &signingLimitProposer{store: st, remaining: tt.others, loaded: map[record.RequestID]bool{}}
+			s := New(Options{Admin: newAdmin(t, options)})
 
 			for i, status := range tt.status {
 				r := newRequest("POST", "/eider/v1/changes",

@@ -95,7 +95,7 @@ func getSyncState(c *endpoint.Call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteLeaderWait)
 	defer cancel()
-	view, confirmed, err := c.Backend.View(ctx)
+	view, confirmed, err := c.Admin.View(ctx)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
 	}

@@ -59,7 +59,7 @@ type Call struct {
 	secondaries                *SecondaryStatus // after a change with wait=secondaries
 
 	expected          []expectedVersion // see ExpectVersion
-	wholeZoneAttempts int               // number of calls of Backend.DoWhole
+	wholeZoneAttempts int               // number of calls of admin.Server.DoWhole
 	isRepeated        bool              // see errRepeated
 
 	// SkipsAliases makes an ALIAS that the rules of a limited caller do not allow a conflict of its
@@ -68,14 +68,6 @@ type Call struct {
 
 	// Omissions is added to the result of an undo or a rollback.
 	Omissions history.Omissions
-}
-
-// AgreedTime returns the time on which the nodes agree, if the backend knows it.
-func (env *Env) AgreedTime() time.Time {
-	if env.Admin == nil {
-		return time.Now()
-	}
-	return env.Admin.AgreedTime()
 }
 
 // WriteJSON sends v as the response.

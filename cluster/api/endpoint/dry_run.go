@@ -44,7 +44,7 @@ func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt A
 
 // attemptOn runs an attempt on a new preview, and describes its outcome.
 func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, attempt Attempt) (record.Result, ChangeResult, error) {
-	p, err := c.Backend.Preview(Unrestricted(view), c.Caller)
+	p, err := c.Admin.Preview(Unrestricted(view), c.Caller)
 	if err != nil {
 		return record.Result{}, ChangeResult{}, ChangeError(err)
 	}
@@ -128,7 +128,7 @@ func (c *Call) preview(change record.Change) error {
 // ListOverrides adds all owners and guards in the way of a request to the error about the first one.
 func (c *Call) ListOverrides(err error, attempt Attempt, options operator.ChangeOptions) {
 	var e *Error
-	if !errors.As(err, &e) || e.code != codeOverrideRequired || c.Admin == nil {
+	if !errors.As(err, &e) || e.code != codeOverrideRequired {
 		return
 	}
 	view, err := c.OpenView()

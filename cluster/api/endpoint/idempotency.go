@@ -64,7 +64,7 @@ func (c *Call) changeID(otherwise record.RequestID) (record.RequestID, error) {
 // handleOnce runs the handler, or the replay if the request was applied before.
 func (r *Route) handleOnce(c *Call) error {
 	hasKey := r.isOnce && c.R.Header.Get(idempotencyHeader) != ""
-	if !hasKey || c.Admin == nil || IsPreview(c.R) {
+	if !hasKey || IsPreview(c.R) {
 		return r.handle(c)
 	}
 
@@ -109,8 +109,8 @@ func (r *Route) handleOnce(c *Call) error {
 // or nil. It starts at id, and skips the IDs of refused changes (operator.NextRequestID). If this
 // node lags and misses a result, a change with that ID still gets that result.
 func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Result) {
-	view := c.Backend.Here()
-	if view == nil {
+	view, err := c.Admin.LocalView()
+	if err != nil {
 		return id, nil
 	}
 	defer view.Close()
@@ -132,8 +132,8 @@ func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Resu
 // the entries that a change writes. They do not if the change got the result of another request,
 // which has generated its own secret or chosen another slot.
 func (c *Call) hasEntriesOf(change *record.Change) bool {
-	view := c.Backend.Here()
-	if view == nil {
+	view, err := c.Admin.LocalView()
+	if err != nil {
 		return false
 	}
 	defer view.Close()

@@ -268,7 +268,7 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 // ZoneLine returns the list entry of a zone. It counts only the visible RRsets, and names no author
 // if the view has only a part of the zone.
 func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
-	line := c.Backend.ZoneLine(Unrestricted(view), z)
+	line := c.Admin.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
 
 	if IsNarrow(view, z.Apex) {

@@ -206,17 +206,3 @@ func (c *Call) hidesOverrides(view operator.Reader) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && v.rules.IsNarrow(c.Caller.Token)
 }
-
-// AdminContacts is Env.AdminContacts for the caller. A token with only narrow rules learns no names.
-func (c *Call) AdminContacts() string {
-	if c.Admin == nil || c.Caller.Token == "" {
-		return c.Env.AdminContacts()
-	}
-	if view := c.Backend.Here(); view != nil {
-		defer view.Close()
-		if !c.Rules(view).IsNarrow(c.Caller.Token) {
-			return c.Env.AdminContacts()
-		}
-	}
-	return new(Env).AdminContacts() // the sentence without names
-}

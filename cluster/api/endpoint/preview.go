@@ -21,7 +21,7 @@ func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) Ch
 	remark := record.WithoutCommands(res.Reason)
 	var view operator.Reader
 	if c.IsRestricted() {
-		view = c.Backend.Here()
+		view, _ = c.Admin.LocalView() // a node that has authenticated the caller has data
 	}
 	omissions := c.visibleOmissions(view)
 	res = omissions.Annotate(res)
@@ -60,12 +60,12 @@ func (c *Call) WriteResult(res record.Result) error {
 
 // appliedEntries returns the differences of the caller's change, also if it has no serial.
 func (c *Call) appliedEntries(res record.Result) []history.ChangeEntry {
-	entries := c.Backend.Different(res)
+	entries := c.Admin.Different(res)
 	if res.Status != record.OK || len(res.Zones) > 0 {
 		return entries
 	}
-	view := c.Backend.Here()
-	if view == nil {
+	view, err := c.Admin.LocalView()
+	if err != nil {
 		return entries
 	}
 	defer view.Close()

@@ -274,12 +274,26 @@ func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
 const maxAdminContacts = 3
 
 // AdminContacts returns a sentence that names who can grant permissions.
-func (env *Env) AdminContacts() string {
+func (c *Call) AdminContacts() string {
 	var names []string
-	if env.Admin != nil {
-		names = env.Admin.Administrators(maxAdminContacts)
+	if c.seesAdministrators() {
+		names = c.Admin.Administrators(maxAdminContacts)
 	}
 	return strings.Join(append(names, "the operator of the nodes"), " or ") + " can grant the permission"
+}
+
+// seesAdministrators reports whether the caller may learn their names. A token with only narrow rules may not.
+func (c *Call) seesAdministrators() bool {
+	if c.Caller.Token == "" {
+		return true
+	}
+
+	view, err := c.Admin.LocalView()
+	if err != nil {
+		return false
+	}
+	defer view.Close()
+	return !c.Rules(view).IsNarrow(c.Caller.Token)
 }
 
 // ZoneContaining returns the apex of the zone that contains an RRset.

@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -24,16 +24,6 @@ const (
 	mine = " +owner=token:t"
 )
 
-// storeBackend is a Backend that only provides views.
-type storeBackend struct {
-	Backend
-	store *zonetest.Store
-}
-
-func (b storeBackend) View(context.Context) (operator.Reader, bool, error) {
-	return b.store.View(), true, nil
-}
-
 // restrictedCall stores an access rule for updates, by default of the token t in zonetest.Apex, and
 // returns a request with the token t.
 func restrictedCall(t *testing.T, st *zonetest.Store, rule access.Rule) *Call {
@@ -46,8 +36,14 @@ func restrictedCall(t *testing.T, st *zonetest.Store, rule access.Rule) *Call {
 		t.Fatal(err)
 	}
 	st.Commit(change)
+
+	server, err := admin.New(admin.Options{Proposer: st, Reader: func() operator.Reader { return st.View() }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Close() })
 	return &Call{
-		Env: NewEnv(&Options{Door: storeBackend{store: st}}), R: httptest.NewRequest(http.MethodPost, "/", nil),
+		Env: NewEnv(&Options{Admin: server}), R: httptest.NewRequest(http.MethodPost, "/", nil),
 		Caller: operator.Caller{Role: tokens.Rules, Token: "t"},
 	}
 }

@@ -114,9 +114,9 @@ func (c *Call) VisibleUndoError(err error) error {
 	if err == nil || !c.IsRestricted() {
 		return err
 	}
-	view := c.Backend.Here()
-	if view == nil {
-		return operator.ErrNoData
+	view, viewErr := c.Admin.LocalView()
+	if viewErr != nil {
+		return viewErr
 	}
 	defer view.Close()
 	return VisibilityOf(c.Restrict(view)).Error(err)

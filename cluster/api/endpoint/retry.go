@@ -103,12 +103,12 @@ func (c *Call) propose(original record.Change, options operator.ChangeOptions, a
 func (c *Call) commit(change record.Change) (record.Result, error) {
 	ctx, cancel := c.changeContext(&change)
 	defer cancel()
-	res, err := c.Backend.Do(ctx, c.Caller, change)
+	res, err := c.Admin.Do(ctx, c.Caller, change)
 	if err != nil || !res.TooLarge() {
 		return res, err
 	}
 	c.wholeZoneAttempts++
 	ctxWhole, cancelWhole := context.WithTimeout(c.R.Context(), WholeZoneTimeout)
 	defer cancelWhole()
-	return c.Backend.DoWhole(ctxWhole, c.Caller, change, res)
+	return c.Admin.DoWhole(ctxWhole, c.Caller, change, res)
 }

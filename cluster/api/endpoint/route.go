@@ -26,13 +26,12 @@ func isEiderAPI(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, Eid
 
 // Route is the declaration of an HTTP route together with its handler.
 //
-// NewRoute or Handle creates it. Methods such as AllowRules and WithAdmin then set options: they
+// NewRoute or Handle creates it. Methods such as AllowRules and Once then set options: they
 // modify the route and return it for chaining, and must be called before it serves requests. For
 // each request, the server authorizes the caller, and then calls Check and Serve.
 type Route struct {
 	route.Route
 	handle       func(*Call) error // sends the response, or returns the error to send
-	needsAdmin   bool              // the handler uses Env.Admin
 	anyQuery     bool              // unknown query parameters are ignored
 	repeatable   string            // the query parameter that may occur several times; empty: none
 	checkVariant variantCheck      // nil: the route does not accept IDs of zone variants
@@ -88,17 +87,12 @@ func (r *Route) AllowRepeated(name string) *Route {
 // cacheBusterParam is the parameter with which jQuery and other clients bypass caches.
 const cacheBusterParam = "_"
 
-// Check rejects a request that the backend does not support, and parameters that would be ignored,
-// such as a misspelled filter or dry_run.
+// Check rejects parameters that would be ignored, such as a misspelled filter or dry_run.
 //
 // The Eider API is strict: it rejects unknown parameters, and conflicting values of one parameter.
 // PowerDNS clients may send unknown parameters, so their GET requests are not checked, and their
 // other requests only for dry_run, wait and within.
-func (r *Route) Check(env *Env, req *http.Request) error {
-	if r.needsAdmin && env.Admin == nil {
-		return errUnsupported
-	}
-
+func (r *Route) Check(req *http.Request) error {
 	isStrict := isEiderAPI(req) && !r.anyQuery
 	if r.Method == http.MethodGet && !isStrict {
 		return nil
@@ -196,10 +190,8 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 		return err
 	}
 
-	if env.Admin != nil {
-		if err := env.Admin.ConfirmCaller(req, &r.Route, caller, WriteLeaderWait); err != nil {
-			return ChangeError(err)
-		}
+	if err := env.Admin.ConfirmCaller(req, &r.Route, caller, WriteLeaderWait); err != nil {
+		return ChangeError(err)
 	}
 
 	err := r.handleOnce(&Call{
@@ -220,16 +212,6 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 		return ChangeError(invalid)
 	}
 	return err
-}
-
-// errUnsupported is the response to a route that needs Env.Admin (WithAdmin) if the Backend is not an
-// *admin.Server.
-var errUnsupported = NotFoundf("the backend of this node does not support this request")
-
-// WithAdmin marks a route whose handler uses Env.Admin.
-func (r *Route) WithAdmin() *Route {
-	r.needsAdmin = true
-	return r
 }
 
 // variantCheck returns an error if a zone has no variant for a view.

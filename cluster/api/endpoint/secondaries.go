@@ -37,9 +37,6 @@ func parseWithin(q url.Values) (time.Duration, error) {
 // WaitForSecondaries waits until the secondaries have the zones, up to the time in the request. It
 // releases the slot of the request.
 func (c *Call) WaitForSecondaries(zones []record.ZoneSerial) (out SecondaryStatus, err error) {
-	if c.Admin == nil {
-		return out, errUnsupported
-	}
 	timeout, err := parseWithin(c.R.URL.Query())
 	if err != nil {
 		return out, err
@@ -70,8 +67,8 @@ func (c *Call) hideSecondaries(status *SecondaryStatus) {
 		return
 	}
 
-	all := c.Backend.Here()
-	if all == nil {
+	all, err := c.Admin.LocalView()
+	if err != nil {
 		status.Lacking = nil
 		status.Unawaited = nil
 		return

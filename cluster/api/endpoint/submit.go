@@ -100,8 +100,8 @@ func (c *Call) ChangeOptions() (operator.ChangeOptions, error) {
 // warnAboutRecords adds the first warning about the records of ops to the header Eider-Warning. The
 // warnings of the write path go to the body of the response, and do not reach that header.
 func (c *Call) warnAboutRecords(ops []record.Op) {
-	view := c.Backend.Here()
-	if view == nil {
+	view, err := c.Admin.LocalView()
+	if err != nil {
 		return
 	}
 	defer view.Close()
@@ -158,7 +158,7 @@ func (c *Call) CheckResult(pre []record.Precondition, res record.Result, err err
 	if c.Caller.WaitAll || c.R.URL.Query().Get("wait") == "all" {
 		ctx, cancel := context.WithTimeout(c.R.Context(), MaxServedWait)
 		defer cancel()
-		c.servingNodes, c.laggingNodes = c.Backend.Served(ctx, res.Index)
+		c.servingNodes, c.laggingNodes = c.Admin.Served(ctx, res.Index)
 		c.W.Header().Set("Eider-Serving", strings.Join(c.servingNodes, ","))
 		if len(c.laggingNodes) > 0 {
 			c.W.Header().Set("Eider-Behind", strings.Join(c.laggingNodes, ","))
@@ -244,7 +244,7 @@ func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operat
 		if len(changes[0].Ops) == 0 {
 			return []record.Result{{Status: record.Unchanged}}, nil
 		}
-		res, err := c.Backend.Do(ctx, c.Caller, changes[0])
+		res, err := c.Admin.Do(ctx, c.Caller, changes[0])
 		return []record.Result{res}, err
 	}
 

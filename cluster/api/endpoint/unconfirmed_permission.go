@@ -43,9 +43,9 @@ func (c *Call) CallerForUnconfirmed(view operator.Reader, id string, isUndo bool
 			}
 		}
 
-		current := c.Backend.Here()
-		if current == nil {
-			return nil, operator.ErrNoData
+		current, err := c.Admin.LocalView()
+		if err != nil {
+			return nil, err
 		}
 		defer current.Close()
 		rules := c.Rules(current)
@@ -77,7 +77,7 @@ func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, change *history.Unc
 // unconfirmedRRsets returns the RRsets that the reverse of a pending change modifies. It returns an
 // error if that has effects which no access rule can allow.
 func (c *Call) unconfirmedRRsets(view operator.Reader, change *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
-	plan, err := (&history.Restorer{View: view, Now: c.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(change)
+	plan, err := (&history.Restorer{View: view, Now: c.Admin.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(change)
 	reverse := plan.Change
 	if err != nil {
 		if isUndo {

@@ -17,7 +17,7 @@ import (
 func (c *Call) OpenView() (operator.Reader, error) {
 	view, confirmed, err := c.openViewWithin(readLeaderWait)
 	if err == nil && !confirmed {
-		c.W.Header().Set("Eider-Stale", staleness(c.Backend.Status()))
+		c.W.Header().Set("Eider-Stale", staleness(c.Admin.Status()))
 	}
 	return view, err
 }
@@ -26,7 +26,7 @@ func (c *Call) OpenView() (operator.Reader, error) {
 func (c *Call) openViewWithin(wait time.Duration) (view operator.Reader, confirmed bool, err error) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), wait)
 	defer cancel()
-	if view, confirmed, err = c.Backend.View(ctx); err != nil {
+	if view, confirmed, err = c.Admin.View(ctx); err != nil {
 		return nil, false, Errorf(http.StatusServiceUnavailable, "%v", err)
 	}
 	return c.Restrict(view), confirmed, nil
@@ -56,8 +56,7 @@ func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
 // changes that are evaluated when they are applied. Asking the leader took half of the time of a
 // change.
 func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) {
-	view = c.Backend.Here()
-	if view != nil {
+	if view, err = c.Admin.LocalView(); err == nil {
 		view = c.Restrict(view)
 		if z, err = c.findZone(view); err == nil {
 			return view, z, nil

@@ -86,10 +86,6 @@ func (r *Route) WithSandbox() *Route {
 
 // PreviewInSandbox runs action on a private copy of the state, and responds with its events and warnings.
 func (c *Call) PreviewInSandbox(action func(*Call) error) error {
-	if c.Admin == nil {
-		return errUnsupported
-	}
-
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -101,22 +97,27 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 		return ChangeError(err)
 	}
 	inside := *c
-	inside.Env = NewEnv(&Options{Door: server, Version: c.Version, External: c.External, PlanHTTPS: c.PlanHTTPS})
+	inside.Env = NewEnv(&Options{Admin: server, Version: c.Version, External: c.External, PlanHTTPS: c.PlanHTTPS})
 	if err := action(&inside); err != nil {
+		return err
+	}
+
+	after, err := server.LocalView()
+	if err != nil {
 		return err
 	}
 
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
 	out.Warnings = c.Warnings()
-	out.Events = timeline.Previewed(server.Here(), view.Index(), c.Caller.Role)
+	out.Events = timeline.Previewed(after, view.Index(), c.Caller.Role)
 	return c.WriteJSON(http.StatusOK, out)
 }
 
 // WarnOwnedRecords adds a warning if a key, token or user that was removed still owns records.
 // It is for the PowerDNS API, which does not collect the warnings of the write path.
 func (c *Call) WarnOwnedRecords(removed access.Client) {
-	view := c.Backend.Here()
-	if view == nil {
+	view, err := c.Admin.LocalView()
+	if err != nil {
 		return
 	}
 	defer view.Close()

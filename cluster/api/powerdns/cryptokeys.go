@@ -165,10 +165,6 @@ func activeKeys(roll *rollover.State) rollover.Set {
 
 // stolenKeyIDs returns the IDs of the keys of a zone that a thief has.
 func stolenKeyIDs(c *endpoint.Call, apex record.Name) (ids []int) {
-	if c.Admin == nil {
-		return nil
-	}
-
 	status, _ := c.Admin.SigningStatus(apex) // an unsigned zone has no keys
 	for _, key := range status.Keys {
 		if key.Stolen {

@@ -48,7 +48,7 @@ func patchZone(c *endpoint.Call) error {
 			after = changed.Serial
 		}
 	}
-	for _, diff := range c.Backend.Different(res) {
+	for _, diff := range c.Admin.Different(res) {
 		before = diff.From
 	}
 	h := c.W.Header()

@@ -95,7 +95,7 @@ type statistic struct {
 }
 
 func (s *server) getStatistics(c *endpoint.Call) error {
-	st := c.Backend.Status()
+	st := c.Admin.Status()
 	isLeader := 0
 	if st.Role == "leader" {
 		isLeader = 1

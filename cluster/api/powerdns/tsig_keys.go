@@ -45,7 +45,7 @@ func getKeys(c *endpoint.Call) error {
 	if err := c.CatchUp(); err != nil {
 		return err
 	}
-	keys, err := c.Backend.Keys()
+	keys, err := c.Admin.Keys()
 	if err != nil {
 		return endpoint.KeyError(err)
 	}
@@ -64,7 +64,7 @@ func getKey(c *endpoint.Call) error {
 	if err := c.CatchUp(); err != nil {
 		return err
 	}
-	key, err := c.Backend.Key(c.R.Context(), c.Caller, name)
+	key, err := c.Admin.Key(c.R.Context(), c.Caller, name)
 	if err != nil {
 		return endpoint.KeyError(err)
 	}
@@ -81,7 +81,7 @@ func postKey(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	key, err := c.Backend.AddKey(ctx, c.Caller, client.Key{Name: body.Name, Algorithm: body.Algorithm, Secret: body.Key})
+	key, err := c.Admin.AddKey(ctx, c.Caller, client.Key{Name: body.Name, Algorithm: body.Algorithm, Secret: body.Key})
 	if err != nil {
 		return endpoint.KeyError(err)
 	}
@@ -106,7 +106,7 @@ func putKey(c *endpoint.Call) error {
 
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	existing, err := c.Backend.Key(ctx, c.Caller, name)
+	existing, err := c.Admin.Key(ctx, c.Caller, name)
 	if err != nil {
 		return endpoint.KeyError(err)
 	}
@@ -115,7 +115,7 @@ func putKey(c *endpoint.Call) error {
 	key.Algorithm = cmp.Or(body.Algorithm, existing.Algorithm)
 	key.Secret = cmp.Or(body.Key, existing.Secret)
 	if key != existing {
-		if key, err = c.Backend.ReplaceKey(ctx, c.Caller, key); err != nil {
+		if key, err = c.Admin.ReplaceKey(ctx, c.Caller, key); err != nil {
 			return endpoint.KeyError(err)
 		}
 	}
@@ -129,7 +129,7 @@ func deleteKey(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	if err := c.Backend.RemoveKey(ctx, c.Caller, name); err != nil {
+	if err := c.Admin.RemoveKey(ctx, c.Caller, name); err != nil {
 		return endpoint.KeyError(err)
 	}
 	c.WarnOwnedRecords(access.Client{Key: name})

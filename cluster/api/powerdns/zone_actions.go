@@ -42,7 +42,7 @@ func putRetrieve(c *endpoint.Call) error {
 	}
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	if err := c.Backend.Refresh(ctx, z.Apex); err != nil {
+	if err := c.Admin.Refresh(ctx, z.Apex); err != nil {
 		return endpoint.ChangeError(err)
 	}
 	return c.WriteJSON(http.StatusOK, result{"Added retrieval request for '" + z.Apex.String() + "'"})

@@ -298,7 +298,7 @@ func postZone(c *endpoint.Call) error {
 		return err
 	}
 	if body.marks.NeedsFurtherChanges() {
-		if err := body.marks.Finish(c.R.Context(), c.Backend.As(c.Caller)); err != nil {
+		if err := body.marks.Finish(c.R.Context(), c.Admin.As(c.Caller)); err != nil {
 			return endpoint.ChangeError(err)
 		}
 	}

@@ -19,12 +19,7 @@ import (
 // Authorize returns the caller of a request, or an error if they may not use the route. Callers at
 // the admin socket and at operator_loc were authenticated there.
 func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operator.Caller, error) {
-	var caller operator.Caller
-	var authenticated bool
-	var err error
-	if env.Admin != nil {
-		caller, authenticated, err = env.Admin.RequestCaller(r)
-	}
+	caller, authenticated, err := env.Admin.RequestCaller(r)
 	switch {
 	case !authenticated:
 		caller, err = authenticate(env, r, target.Role == route.NoAuth)
@@ -85,7 +80,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 			if err := checkSameOrigin(env, r); err != nil {
 				return operator.Caller{}, err
 			}
-			caller, err := env.Backend.Operator(r.TLS, r.RemoteAddr)
+			caller, err := env.Admin.Operator(r.TLS, r.RemoteAddr)
 			if err != nil {
 				err = endpoint.LabeledErrorf(http.StatusUnauthorized, "%v", err)
 			}
@@ -93,7 +88,7 @@ func checkCredentials(env *endpoint.Env, r *http.Request) (operator.Caller, erro
 		}
 		return session.Caller, err
 	}
-	caller, err := env.Backend.Redeem(key, r.RemoteAddr)
+	caller, err := env.Admin.Redeem(key, r.RemoteAddr)
 	if err != nil {
 		return caller, signInError(err)
 	}
@@ -137,9 +132,7 @@ func browserCookie(c *endpoint.Call) *http.Cookie {
 func passwordContext(c *endpoint.Call, name string) context.Context {
 	ctx := c.R.Context()
 	origin := fairshare.OriginOf(ctx)
-	if c.Admin != nil {
-		origin.Browser = c.Admin.KnownBrowser(browserCookie(c).Value, name)
-	}
+	origin.Browser = c.Admin.KnownBrowser(browserCookie(c).Value, name)
 	if origin.Browser != "" {
 		fairshare.SetBusy(ctx, true)
 	}
@@ -148,9 +141,6 @@ func passwordContext(c *endpoint.Call, name string) context.Context {
 
 // rememberBrowser makes the browser known for the user of a session. Signing out does not reverse it.
 func rememberBrowser(c *endpoint.Call, session accounts.SignedIn) {
-	if c.Admin == nil {
-		return
-	}
 	cookie := browserCookie(c)
 	cookie.Value, cookie.Expires = c.Admin.RememberBrowser(cookie.Value, session)
 	if cookie.Value != "" {

@@ -22,8 +22,8 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(post, "/eider/v1/session", noAuth, "sign in; the response sets a cookie that is valid on every node for 12 hours",
 			nil, route.Body{Of: signInBody{}, Max: maxSignInBody}, sessionBody{}, 200, postSession),
 		endpoint.NewRoute(del, "/eider/v1/session", noAuth, "sign out and end the session on all nodes", nil, nil, nil, 204, deleteSession),
-		endpoint.Handle(client.RouteSessions.Route, getSessions).WithAdmin(),
-		endpoint.Handle(client.RouteEndSession.Route, endSession).WithAdmin(),
+		endpoint.Handle(client.RouteSessions.Route, getSessions),
+		endpoint.Handle(client.RouteEndSession.Route, endSession),
 
 		endpoint.NewRoute(get, signInPath, noAuth, "list sign-in methods other than passwords, tokens and links",
 			nil, nil, signInMethods{}, 200, getSignInMethods),
@@ -34,14 +34,14 @@ func Routes() []*endpoint.Route {
 			{"code", "authorization code"},
 			{"state", "state of the sign-in"},
 			{"error", "error code of the provider"},
-		}, nil, nil, 302, finishOpenID).WithAdmin().AllowAnyQuery(),
+		}, nil, nil, 302, finishOpenID).AllowAnyQuery(),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/account/factor", route.AnyRole,
-			"generate a secret for a new second factor; it is not stored yet", nil, nil, factorEnrollment{}, 200, getFactor).WithAdmin(),
+			"generate a secret for a new second factor; it is not stored yet", nil, nil, factorEnrollment{}, 200, getFactor),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/account/factor", route.AnyRole,
 			"enable the second factor of the current user; only this response contains the recovery codes",
-			nil, factorBody{}, recoveryCodes{}, 200, postFactor).WithAdmin(),
+			nil, factorBody{}, recoveryCodes{}, 200, postFactor),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/account/factor/remove", route.AnyRole,
-			"disable the second factor of the current user", nil, factorBody{}, nil, 204, removeFactor).WithAdmin(),
+			"disable the second factor of the current user", nil, factorBody{}, nil, 204, removeFactor),
 	}
 }

@@ -67,7 +67,7 @@ func browserSession(env *endpoint.Env, r *http.Request) (accounts.SignedIn, erro
 		return accounts.SignedIn{}, err
 	}
 
-	session, err := env.Backend.Resume(cookie.Value, r.RemoteAddr)
+	session, err := env.Admin.Resume(cookie.Value, r.RemoteAddr)
 	if err != nil {
 		return session, signInError(err)
 	}
@@ -112,17 +112,15 @@ type sessionBody struct {
 
 // writeSession responds with the description of a session. It makes the session's caller that of c.
 func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
-	out := sessionBody{Who: session.Who, Role: session.Role, Node: c.Backend.Status().ID}
+	out := sessionBody{Who: session.Who, Role: session.Role, Node: c.Admin.Status().ID}
 	if !session.Until.IsZero() {
 		out.Until = session.Until.Format(time.RFC3339)
 	}
 
-	if c.Admin != nil {
-		if user, ok := c.Admin.UserOf(session.Caller); ok {
-			out.Password = true
-			out.Factor = user.Factor
-			out.RecoveryCodes = user.Paper
-		}
+	if user, ok := c.Admin.UserOf(session.Caller); ok {
+		out.Password = true
+		out.Factor = user.Factor
+		out.RecoveryCodes = user.Paper
 	}
 	if session.Role == tokens.Admin && c.Groups != nil {
 		out.Groups = c.Groups()
@@ -157,8 +155,8 @@ func getSession(c *endpoint.Call) error {
 	if err != nil || session.Who != c.Caller.Who { // the request was authenticated by a token
 		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
-		registerSession(c, session) // the session may have started without a quorum
-		if c.Admin != nil && c.Admin.KnownBrowser(browserCookie(c).Value, session.Person) == "" {
+		c.Admin.RegisterSession(session, c.R.UserAgent()) // the session may have started without a quorum
+		if c.Admin.KnownBrowser(browserCookie(c).Value, session.Person) == "" {
 			rememberBrowser(c, session)
 		}
 	}
@@ -176,7 +174,7 @@ func postSession(c *endpoint.Call) error {
 		return err
 	}
 
-	session, err := c.Backend.SignIn(passwordContext(c, in.Name), in, c.R.RemoteAddr)
+	session, err := c.Admin.SignIn(passwordContext(c, in.Name), in, c.R.RemoteAddr)
 	if err != nil {
 		return signInError(err)
 	}
@@ -192,7 +190,7 @@ func setSessionCookie(c *endpoint.Call, session accounts.SignedIn) {
 	cookie.Expires = session.Until
 	http.SetCookie(c.W, cookie)
 	rememberBrowser(c, session)
-	registerSession(c, session)
+	c.Admin.RegisterSession(session, c.R.UserAgent())
 }
 
 // lockoutSeconds is the duration of a lockout for wrong passwords, and of the first one for wrong codes.
@@ -222,7 +220,7 @@ func deleteSession(c *endpoint.Call) error {
 		return err
 	}
 
-	if session, err := browserSession(c.Env, c.R); err == nil && c.Admin != nil {
+	if session, err := browserSession(c.Env, c.R); err == nil {
 		c.Admin.SignOut(c.R.Context(), session)
 	}
 
@@ -230,13 +228,6 @@ func deleteSession(c *endpoint.Call) error {
 	cookie.MaxAge = -1 // deletes the cookie
 	http.SetCookie(c.W, cookie)
 	return c.NoContent()
-}
-
-// registerSession adds a browser session to the session list of the cluster.
-func registerSession(c *endpoint.Call, session accounts.SignedIn) {
-	if c.Admin != nil {
-		c.Admin.RegisterSession(session, c.R.UserAgent())
-	}
 }
 
 // getSessions lists sessions, and marks the one of this request.

@@ -18,7 +18,7 @@ import (
 // and operator_loc.
 func (n *Node) newAPI() *api.Server {
 	return api.New(api.Options{
-		Door: n.admin, Plaintext: n.settings.Config.HTTPPlaintext, Version: n.settings.Version,
+		Admin: n.admin, Plaintext: n.settings.Config.HTTPPlaintext, Version: n.settings.Version,
 		External: func() string { return n.activeConfig().node.ExternalURL },
 		Proxies:  func() []netip.Prefix { return n.activeConfig().node.ProxyFrom },
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,

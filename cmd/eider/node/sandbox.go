@@ -38,7 +38,7 @@ func (n *Node) newSandboxServer(s *admin.Sandbox, o admin.Options) (*admin.Serve
 	}
 
 	server.Mount(api.EiderPrefix, api.New(api.Options{
-		Door: server, Version: o.Version, Rules: access.NewCache(n.secret).At, PlanHTTPS: n.https.Plan,
+		Admin: server, Version: o.Version, Rules: access.NewCache(n.secret).At, PlanHTTPS: n.https.Plan,
 	}))
 	return server, nil
 }

@@ -37,7 +37,7 @@ const (
 // checkQueryACL returns an error if the cluster or the file of a node sets a query_acl that may refuse
 // clients, which the secondary would answer.
 func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
-	view, err := s.Now()
+	view, err := s.LocalView()
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
 // prepareCatalog finds or creates the catalog of a secondary, and makes its members use its NOTIFY targets.
 // Afterwards, a.names[0] is the catalog.
 func (a *attempt) prepareCatalog(ctx context.Context) error {
-	view, err := a.sandbox.Now()
+	view, err := a.sandbox.LocalView()
 	if err != nil {
 		return err
 	}

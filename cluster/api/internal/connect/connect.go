@@ -113,7 +113,7 @@ func (a *attempt) run(ctx context.Context) error {
 		}
 	}
 
-	view, err := a.sandbox.Now()
+	view, err := a.sandbox.LocalView()
 	if err != nil {
 		return err
 	}

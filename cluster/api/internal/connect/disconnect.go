@@ -37,7 +37,7 @@ func Disconnect(ctx context.Context, s *admin.Server, in client.DisconnectReques
 
 // removeClient makes the changes of Disconnect, one by one; s is a sandbox.
 func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequest) (out client.Disconnection, err error) {
-	view, err := s.Now()
+	view, err := s.LocalView()
 	if err != nil {
 		return out, err
 	}

@@ -33,7 +33,7 @@ func (a *attempt) findConnection() error {
 	if a.Purpose != forSecondary {
 		return nil
 	}
-	view, err := a.sandbox.Now()
+	view, err := a.sandbox.LocalView()
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (a *attempt) isRepair(view operator.Reader) bool {
 
 // storeConnection records the secondary, after all its parts exist.
 func (a *attempt) storeConnection(ctx context.Context) error {
-	view, err := a.sandbox.Now()
+	view, err := a.sandbox.LocalView()
 	if err != nil {
 		return err
 	}
