@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/gss"
 	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -302,7 +303,7 @@ func (o *accessOps) RemoveKeyWithRules(ctx context.Context, name record.Name) er
 }
 
 // Keytabs lists the keytab entries of a view.
-func (o *accessOps) Keytabs(view operator.Reader) ([]client.KeytabEntry, error) {
+func (o *accessOps) Keytabs(view store.Reader) ([]client.KeytabEntry, error) {
 	if o.access == nil {
 		return nil, errNoKeys
 	}

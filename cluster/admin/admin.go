@@ -35,7 +35,7 @@ const DefaultTimeout = 2 * time.Second
 // Options configures a Server. Only Proposer and Reader are required.
 type Options struct {
 	Proposer  operator.Proposer
-	Reader    func() operator.Reader                         // returns a snapshot of the store; never blocks
+	Reader    func() store.Reader                            // returns a snapshot of the store; never blocks
 	Wait      func(ctx context.Context, index uint64) error  // waits until this node has applied index
 	ReadIndex func(ctx context.Context) (uint64, error)      // see cluster.Node.ReadIndex
 	Local     func() monitor.NodeStatus                      // returns the status of this node, except for what the Server adds

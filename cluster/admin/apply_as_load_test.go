@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -50,7 +51,7 @@ var tooManySignatures = record.Result{Status: record.Refused, Cause: record.Caus
 func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 	w := &competingWriter{Proposer: zonetest.NewProposer(t), remaining: 1}
 	loadZone(t, w.Proposer, "a.test", smallZone)
-	s, err := New(Options{Proposer: w, Reader: func() operator.Reader { return w.View() }})
+	s, err := New(Options{Proposer: w, Reader: func() store.Reader { return w.View() }})
 	require.NoError(t, err)
 	defer s.Close()
 
@@ -80,7 +81,7 @@ func TestApplyAsLoadDetectsConcurrentChanges(t *testing.T) {
 func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	d := zonetest.NewProposer(t)
 	loadZone(t, d, "a.test", smallZone)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() store.Reader { return d.View() }})
 	require.NoError(t, err)
 	defer s.Close()
 
@@ -178,7 +179,7 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 		for _, d := range []*zonetest.Proposer{direct, loaded} {
 			loadZone(t, d, "a.test", smallZone)
 		}
-		s, err := New(Options{Proposer: loaded, Reader: func() operator.Reader { return loaded.View() }})
+		s, err := New(Options{Proposer: loaded, Reader: func() store.Reader { return loaded.View() }})
 		require.NoError(t, err)
 		defer s.Close()
 
@@ -201,7 +202,7 @@ func TestApplyAsLoadEqualsDo(t *testing.T) {
 func TestApplyAsLoadKeepsWarnings(t *testing.T) {
 	d := zonetest.NewProposer(t)
 	loadZone(t, d, "a.test", smallZone)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() store.Reader { return d.View() }})
 	require.NoError(t, err)
 	defer s.Close()
 

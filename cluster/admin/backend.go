@@ -8,6 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -29,7 +30,7 @@ func (b *backend) Do(ctx context.Context, caller operator.Caller, c record.Chang
 // View returns a view of the store, which the caller must close. If a leader confirms it before ctx
 // is done, it contains all acknowledged changes. Otherwise confirmed is false, and the view
 // contains the data of this node. It fails if the caller of ctx turns out to have lost access.
-func (b *backend) View(ctx context.Context) (view operator.Reader, confirmed bool, err error) {
+func (b *backend) View(ctx context.Context) (view store.Reader, confirmed bool, err error) {
 	confirmed = b.readIndex == nil
 	if !confirmed {
 		_, err := b.readIndex(ctx)
@@ -45,7 +46,7 @@ func (b *backend) View(ctx context.Context) (view operator.Reader, confirmed boo
 }
 
 // LocalView returns a view of this node's data, which the caller must close.
-func (b *backend) LocalView() (operator.Reader, error) {
+func (b *backend) LocalView() (store.Reader, error) {
 	if view := b.reader(); view != nil {
 		return view, nil
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/addresses"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
@@ -104,7 +105,7 @@ type Pool struct {
 }
 
 // Pools returns the pools of a zone in canonical order.
-func Pools(view operator.Reader, z record.Zone) (out []Pool) {
+func Pools(view store.Reader, z record.Zone) (out []Pool) {
 	for source := range view.AddressSourcesOf(z) {
 		if source.Type != record.TypePool {
 			continue

@@ -28,7 +28,7 @@ import (
 // backend reads the state and proposes changes. In a sandbox, it reaches only the private copy.
 type backend struct {
 	proposer     operator.Proposer
-	reader       func() operator.Reader // returns the current view, or nil if there is none yet
+	reader       func() store.Reader // returns the current view, or nil if there is none yet
 	wait         func(ctx context.Context, index uint64) error
 	readIndex    func(ctx context.Context) (uint64, error)
 	timeout      time.Duration

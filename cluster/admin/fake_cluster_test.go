@@ -205,7 +205,7 @@ type fakeView struct {
 	zones []fakeZone
 }
 
-func (f *fakeCluster) view() operator.Reader {
+func (f *fakeCluster) view() store.Reader {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v := &fakeView{Reader: store.ViewOfPreview(apply.NewEmptyPreviewAt(record.LatestLevel())), index: f.index}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/audit"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -20,7 +20,7 @@ func (exportSigner) Export(record.Name) ([]dnssec.Key, error) { return nil, nil 
 
 // countedView counts the open views.
 type countedView struct {
-	operator.Reader
+	store.Reader
 	open *atomic.Int32
 }
 
@@ -40,7 +40,7 @@ func TestKeyExportClosesViews(t *testing.T) {
 	s := newServer(t, f, func(o *Options) {
 		o.Signer = exportSigner{}
 		o.Audit = auditLog
-		o.Reader = func() operator.Reader {
+		o.Reader = func() store.Reader {
 			open.Add(1)
 			return countedView{f.view(), &open}
 		}

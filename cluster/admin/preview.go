@@ -20,7 +20,7 @@ import (
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
 func (pv *previewer) PreviewChange(
-	view operator.Reader, caller operator.Caller, c record.Change,
+	view store.Reader, caller operator.Caller, c record.Change,
 ) (record.Result, []history.ChangeEntry, error) {
 	p, err := pv.Preview(view, caller)
 	if err != nil {
@@ -42,7 +42,7 @@ type Preview struct {
 	*store.Preview
 
 	previewer *previewer
-	view      operator.Reader
+	view      store.Reader
 
 	*previewProgress // a pointer, since Preview is released as a comparable type
 }
@@ -57,7 +57,7 @@ type previewProgress struct {
 
 // Preview starts a preview of several changes. It must be used by one goroutine, while the view is
 // open.
-func (pv *previewer) Preview(view operator.Reader, caller operator.Caller) (*Preview, error) {
+func (pv *previewer) Preview(view store.Reader, caller operator.Caller) (*Preview, error) {
 	preview, err := view.Preview(pv.clock().UnixNano())
 	if errors.Is(err, store.ErrNotLoaded) {
 		return nil, fmt.Errorf("%w: this node is still starting", operator.ErrNoLeader)
@@ -247,7 +247,7 @@ func (p *Preview) Differences() []history.ChangeEntry {
 
 // adaptToLevel adapts a change to the feature level of the cluster, as proposing it does. It returns
 // an error if the change requires a higher one.
-func adaptToLevel(v operator.Reader, c *record.Change) error {
+func adaptToLevel(v store.Reader, c *record.Change) error {
 	level := record.ClusterLevel(v)
 	adapted, required := c.AtLevel(level)
 	if required <= max(level, 1) {

@@ -23,7 +23,7 @@ type Sandbox struct {
 	applied func(record.Change)
 
 	mu         sync.Mutex
-	before     operator.Reader
+	before     store.Reader
 	preview    *Preview
 	configured map[record.Name]bool // zones whose settings may have changed, in lower case
 }
@@ -33,14 +33,14 @@ type Sandbox struct {
 type SandboxServer func(b *Sandbox, o Options) (*Server, error)
 
 // newSandbox returns a sandbox that starts with a view, which must stay open while it is used.
-func (s *sandboxTable) newSandbox(before operator.Reader, caller operator.Caller) (*Sandbox, error) {
+func (s *sandboxTable) newSandbox(before store.Reader, caller operator.Caller) (*Sandbox, error) {
 	preview, err := s.previews.Preview(before, caller)
 	if err != nil {
 		return nil, err
 	}
 	sandbox := &Sandbox{role: caller.Role, before: before, preview: preview, configured: map[record.Name]bool{}}
 	o := Options{
-		Proposer: sandbox, Reader: func() operator.Reader { return sandbox.View() },
+		Proposer: sandbox, Reader: func() store.Reader { return sandbox.View() },
 		Wait:      func(context.Context, uint64) error { return nil },
 		ReadIndex: func(context.Context) (uint64, error) { return sandbox.View().Index(), nil },
 		Local:     s.status.localStatus, Nodes: s.status.nodes, Checks: s.status.checks, Catalogs: s.catalogs, DryRun: s.previews.dryRun,
@@ -52,7 +52,7 @@ func (s *sandboxTable) newSandbox(before operator.Reader, caller operator.Caller
 
 // InSandbox returns a Server that only changes a private copy of a view, which must stay open while
 // the Server is used.
-func (s *sandboxTable) InSandbox(view operator.Reader, caller operator.Caller) (*Server, error) {
+func (s *sandboxTable) InSandbox(view store.Reader, caller operator.Caller) (*Server, error) {
 	sandbox, err := s.newSandbox(view, caller)
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (s *Sandbox) effect(ctx context.Context) (client.Effect, error) {
 }
 
 // changedSettings compares the settings of a zone in two views.
-func changedSettings(before, after operator.Reader, apex record.Name) (changes []client.SettingChange) {
+func changedSettings(before, after store.Reader, apex record.Name) (changes []client.SettingChange) {
 	value := func(s zoneconfig.ZoneSettingInfo) string {
 		if s.Set {
 			return s.Value

@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -13,7 +14,7 @@ import (
 func TestDryRunStopsWhenItsCallerLeaves(t *testing.T) {
 	d := zonetest.NewProposer(t)
 	loadZone(t, d, "a.test", smallZone)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() store.Reader { return d.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}

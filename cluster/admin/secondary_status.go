@@ -8,8 +8,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -93,7 +93,7 @@ type zoneChange struct {
 }
 
 // recentChanges returns the changes in the journal of a zone, newest first.
-func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
+func recentChanges(view store.Reader, apex record.Name) (out []zoneChange) {
 	for entry := range view.Recent(apex) {
 		if !entry.AttributesOnly() {
 			out = append(out, zoneChange{entry.Index, entry.To, time.Unix(0, entry.Time).UTC()})
@@ -104,7 +104,7 @@ func recentChanges(view operator.Reader, apex record.Name) (out []zoneChange) {
 
 // Propagation returns the state of a zone on all nodes, based on their applied index, and on all
 // secondaries, which it queries for the SOA record.
-func (w *propagationWatcher) Propagation(ctx context.Context, view operator.Reader, z record.Zone) (out ZonePropagation, err error) {
+func (w *propagationWatcher) Propagation(ctx context.Context, view store.Reader, z record.Zone) (out ZonePropagation, err error) {
 	if w.status.secondaries == nil {
 		return out, errNoNotify
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-var _ operator.Reader = (*store.View)(nil)
+var _ store.Reader = (*store.View)(nil)
 
 // Loading the dump of a zone into another store results in the same dump.
 func TestLoadDumpLoad(t *testing.T) {
@@ -32,7 +32,7 @@ func TestLoadDumpLoad(t *testing.T) {
 
 	dumpOf := func(p *zonetest.Proposer) string {
 		t.Helper()
-		s, err := New(Options{Proposer: p, Reader: func() operator.Reader { return p.View() }})
+		s, err := New(Options{Proposer: p, Reader: func() store.Reader { return p.View() }})
 		require.NoError(t, err)
 		defer s.Close()
 
@@ -63,7 +63,7 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *zonetest.
 	require.NoError(t, err)
 	_, err = d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 3600, Data: data}}}})
 	require.NoError(t, err)
-	o := Options{Proposer: d, Reader: func() operator.Reader { return d.View() }}
+	o := Options{Proposer: d, Reader: func() store.Reader { return d.View() }}
 	for _, c := range change {
 		c(&o)
 	}

@@ -37,7 +37,7 @@ import (
 
 // UnconfirmedChanges returns the unconfirmed changes, sorted by expiration. Each is reverted unless it
 // is confirmed in time.
-func UnconfirmedChanges(view operator.Reader, caller operator.Caller) []client.UnconfirmedChange {
+func UnconfirmedChanges(view store.Reader, caller operator.Caller) []client.UnconfirmedChange {
 	out := []client.UnconfirmedChange{}
 	for _, c := range history.UnconfirmedChanges(view) {
 		unconfirmed := client.UnconfirmedChange{
@@ -256,7 +256,7 @@ func (o *undoOps) undo(
 // unconfirmedPlanner returns the planner for the undo of an unconfirmed change, or of its records in one
 // zone. The undo is made as the owner of that change.
 func (pv *previewer) unconfirmedPlanner(caller operator.Caller, c *history.UnconfirmedChange, zone *record.UnconfirmedZone) planner {
-	return func(view operator.Reader) (plan history.Plan, err error) {
+	return func(view store.Reader) (plan history.Plan, err error) {
 		if zone == nil {
 			plan, err = pv.Restorer(view).UndoUnconfirmed(c)
 		} else {

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -36,7 +37,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	loadZone(t, d, "b.test", smallZone)
 
 	s, err := New(Options{
-		Proposer: d, Reader: func() operator.Reader { return d.View() },
+		Proposer: d, Reader: func() store.Reader { return d.View() },
 		ReadIndex: func(context.Context) (uint64, error) { reads++; return 0, nil },
 	})
 	require.NoError(t, err)

@@ -22,7 +22,7 @@ import (
 func (b *backend) AgreedTime() time.Time { return b.clock() }
 
 // Restorer returns the builder of undos and rollbacks for a view.
-func (pv *previewer) Restorer(view operator.Reader) *history.Restorer {
+func (pv *previewer) Restorer(view store.Reader) *history.Restorer {
 	return &history.Restorer{View: view, Now: pv.clock(), SettingName: zoneconfig.SettingKey, Check: pv.checkRestoring}
 }
 
@@ -61,7 +61,7 @@ func (noCommit) Propose(_ context.Context, changes []record.Change) ([]record.Re
 }
 
 // planner builds an undo or a rollback, including its options.
-type planner func(view operator.Reader) (history.Plan, error)
+type planner func(view store.Reader) (history.Plan, error)
 
 // undoBasis names the kinds of preconditions after whose failure an undo is built again. Settings are
 // not among them: if the setting of an unconfirmed change differs, another caller has confirmed or
@@ -106,7 +106,7 @@ func (o *undoOps) attemptPlan(ctx context.Context, caller operator.Caller, maxOp
 }
 
 // confirmedView returns a view with all acknowledged changes, which the caller must close.
-func (b *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
+func (b *backend) confirmedView(ctx context.Context) (store.Reader, error) {
 	view, confirmed, err := b.View(ctx)
 	if err == nil && !confirmed {
 		view.Close()
@@ -116,7 +116,7 @@ func (b *backend) confirmedView(ctx context.Context) (operator.Reader, error) {
 }
 
 // PlanUndo returns the undo of a change. The options are not added to its change.
-func (o *undoOps) PlanUndo(view operator.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
+func (o *undoOps) PlanUndo(view store.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
 	if _, pending := c.Unconfirmed(view); pending && options.Confirm != 0 {
 		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
 	}
@@ -152,7 +152,7 @@ func (o *undoOps) postUndo(r *request) (any, error) {
 	}
 
 	var reversed []history.ChangeEntry
-	out, err := o.servePlan(r, o.applyPlan, func(view operator.Reader, options operator.ChangeOptions) (history.Plan, error) {
+	out, err := o.servePlan(r, o.applyPlan, func(view store.Reader, options operator.ChangeOptions) (history.Plan, error) {
 		change, err := history.FindChange(view, number)
 		if err != nil {
 			return history.Plan{}, withStatus(http.StatusNotFound, err)
@@ -179,7 +179,7 @@ func (o *undoOps) postRollback(r *request) (any, error) {
 
 	var zone record.Zone
 	once := o.attemptPlan // another attempt would revert a change that the caller has not seen
-	out, err := o.servePlan(r, once, func(view operator.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
+	out, err := o.servePlan(r, once, func(view store.Reader, options operator.ChangeOptions) (plan history.Plan, err error) {
 		if zone, err = r.zone(view); err != nil {
 			return plan, err
 		}
@@ -195,7 +195,7 @@ func (o *undoOps) postRollback(r *request) (any, error) {
 // servePlan applies a plan with the options of the request. apply is applyPlan, or attemptPlan for
 // a single attempt.
 func (o *undoOps) servePlan(r *request, apply func(context.Context, operator.Caller, int, planner) (record.Result, history.Plan, error),
-	plan func(operator.Reader, operator.ChangeOptions) (history.Plan, error),
+	plan func(store.Reader, operator.ChangeOptions) (history.Plan, error),
 ) (client.ChangeResult, error) {
 	timeout, timeoutErr := r.timeout(o.changeTimeout())
 	options, optionsErr := operator.ParseChangeOptions(r.query)
@@ -203,7 +203,7 @@ func (o *undoOps) servePlan(r *request, apply func(context.Context, operator.Cal
 		return client.ChangeResult{}, err
 	}
 
-	build := func(view operator.Reader) (history.Plan, error) {
+	build := func(view store.Reader) (history.Plan, error) {
 		p, err := plan(view, options)
 		options.AddTo(&p.Change)
 		return p, err

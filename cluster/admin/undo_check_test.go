@@ -27,7 +27,7 @@ func TestUndoLeavesPoolAloneThatIsNoLongerAllowed(t *testing.T) {
 		return apply.Propose(ctx, list)
 	}
 
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }, DryRun: refusePools})
+	s, err := New(Options{Proposer: d, Reader: func() store.Reader { return d.View() }, DryRun: refusePools})
 	require.NoError(t, err)
 	defer s.Close()
 

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -210,7 +211,7 @@ func (r *request) apex() (record.Name, error) {
 }
 
 // zone returns the zone that the zone parameter names.
-func (r *request) zone(view operator.Reader) (record.Zone, error) {
+func (r *request) zone(view store.Reader) (record.Zone, error) {
 	apex, err := r.apex()
 	if err != nil {
 		return record.Zone{}, err
@@ -264,7 +265,7 @@ func withDefaultTimeout(next handler) handler {
 }
 
 // withView passes a view with the requested consistency to a handler.
-func withView(next func(*Server, *request, operator.Reader) (any, error)) handler {
+func withView(next func(*Server, *request, store.Reader) (any, error)) handler {
 	return func(s *Server, r *request) (any, error) {
 		l, err := r.consistency()
 		if err != nil {
@@ -287,8 +288,8 @@ func withView(next func(*Server, *request, operator.Reader) (any, error)) handle
 }
 
 // withZone is like withView, and also passes the requested zone.
-func withZone(next func(*Server, *request, operator.Reader, record.Zone) (any, error)) handler {
-	return withView(func(s *Server, r *request, view operator.Reader) (any, error) {
+func withZone(next func(*Server, *request, store.Reader, record.Zone) (any, error)) handler {
+	return withView(func(s *Server, r *request, view store.Reader) (any, error) {
 		zone, err := r.zone(view)
 		if err != nil {
 			return nil, err
@@ -305,12 +306,12 @@ func (r *request) stream(contentType string) *deadlineWriter {
 }
 
 // writeItems responds with one JSON value per line, followed by a client.StreamEnd.
-func writeItems[T any](r *request, view operator.Reader, items iter.Seq[T]) (any, error) {
+func writeItems[T any](r *request, view store.Reader, items iter.Seq[T]) (any, error) {
 	return writeItemsAndEnd(r, view, items, func() any { return client.StreamEnd{End: true} })
 }
 
 // writeItemsAndEnd is writeItems with another last line. It calls end after the last item.
-func writeItemsAndEnd[T any](r *request, view operator.Reader, items iter.Seq[T], end func() any) (any, error) {
+func writeItemsAndEnd[T any](r *request, view store.Reader, items iter.Seq[T], end func() any) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := bufio.NewWriterSize(r.stream(jsonLinesType), streamBufferSize)
 	enc := json.NewEncoder(out)

@@ -18,18 +18,19 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/zonefilter"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func (o *zoneOps) getDigest(_ *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getDigest(_ *request, view store.Reader) (any, error) {
 	sum := view.Digest()
 	return client.DigestInfo{Index: view.Index(), Digest: hex.EncodeToString(sum[:])}, nil
 }
 
 // getZones lists the zones that pass a filter, optionally after a name in canonical order.
-func (o *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) {
+func (o *zoneOps) getZones(r *request, view store.Reader) (_ any, err error) {
 	var after record.Name
 	if text := r.query.Get("after"); text != "" {
 		if after, err = record.ParseName(text); err != nil {
@@ -62,12 +63,12 @@ func (o *zoneOps) getZones(r *request, view operator.Reader) (_ any, err error) 
 }
 
 // getDeleted lists the deleted zones that can be restored.
-func (o *zoneOps) getDeleted(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getDeleted(r *request, view store.Reader) (any, error) {
 	return writeItems(r, view, history.DeletedZones(view))
 }
 
 // getChanges lists the recent changes of all zones, newest first.
-func (o *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getChanges(r *request, view store.Reader) (any, error) {
 	f, err := client.ParseChangesFilter(r.query)
 	if err == nil {
 		f.Limit, err = r.number("limit", 0)
@@ -83,7 +84,7 @@ func (o *zoneOps) getChanges(r *request, view operator.Reader) (any, error) {
 }
 
 // writeChanges sends the entries that match a filter, and then the zones whose journals do not cover their period.
-func writeChanges(r *request, view operator.Reader, f history.Filter, entries iter.Seq[history.ChangeEntry]) (any, error) {
+func writeChanges(r *request, view store.Reader, f history.Filter, entries iter.Seq[history.ChangeEntry]) (any, error) {
 	counted := func(yield func(history.ChangeEntry) bool) {
 		count := uint32(0)
 		for e := range entries {
@@ -99,11 +100,11 @@ func writeChanges(r *request, view operator.Reader, f history.Filter, entries it
 	return writeItemsAndEnd(r, view, counted, func() any { return client.HistoryEnd{End: true, ShortHistory: f.ShortHistory(view, nil)} })
 }
 
-func (o *zoneOps) getUnconfirmed(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getUnconfirmed(r *request, view store.Reader) (any, error) {
 	return UnconfirmedChanges(view, r.caller()), nil
 }
 
-func (o *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getZone(r *request, view store.Reader, zone record.Zone) (any, error) {
 	out := client.ZoneDetail{
 		Zone:     zone.Apex.String(),
 		Serial:   zone.Serial,
@@ -136,7 +137,7 @@ func (o *zoneOps) getZone(r *request, view operator.Reader, zone record.Zone) (a
 }
 
 // getHistory lists the changes of a zone, newest first.
-func (o *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getHistory(r *request, view store.Reader, zone record.Zone) (any, error) {
 	limit, err := r.number("limit", 0)
 	if err != nil {
 		return nil, err
@@ -146,7 +147,7 @@ func (o *zoneOps) getHistory(r *request, view operator.Reader, zone record.Zone)
 }
 
 // getDiff lists the differences between two serials, removed records first.
-func (o *zoneOps) getDiff(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getDiff(r *request, view store.Reader, zone record.Zone) (any, error) {
 	if r.query.Get("from") == "" {
 		return nil, errors.New("from: missing serial")
 	}
@@ -162,7 +163,7 @@ func (o *zoneOps) getDiff(r *request, view operator.Reader, zone record.Zone) (a
 	return writeItems(r, view, slices.Values(lines))
 }
 
-func (o *zoneOps) getDump(r *request, view operator.Reader, zone record.Zone) (any, error) {
+func (o *zoneOps) getDump(r *request, view store.Reader, zone record.Zone) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := r.stream("text/dns") // RFC 4027
 	if err := zonefile.FormatWithComments(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
@@ -171,7 +172,7 @@ func (o *zoneOps) getDump(r *request, view operator.Reader, zone record.Zone) (a
 	return nil, nil
 }
 
-func (o *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
+func (o *zoneOps) getRecords(r *request, view store.Reader) (any, error) {
 	f, err := client.ParseFilter(r.query)
 	if err != nil {
 		return nil, err
@@ -226,7 +227,7 @@ func (o *zoneOps) getRecords(r *request, view operator.Reader) (any, error) {
 
 // matchingRRsets returns the apex of each zone with its matching RRsets, in canonical order. RRSIGs
 // are part of the RRset they cover.
-func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq2[record.Name, iter.Seq[record.RRset]], error) {
+func matchingRRsets(view store.Reader, f client.Filter) (iter.Seq2[record.Name, iter.Seq[record.RRset]], error) {
 	if f.Zone == "" && f.Owner == "" {
 		return func(yield func(record.Name, iter.Seq[record.RRset]) bool) {
 			for z := range view.Zones() {
@@ -261,7 +262,7 @@ func matchingRRsets(view operator.Reader, f client.Filter) (iter.Seq2[record.Nam
 }
 
 // zoneOfFilter returns the zone that a filter names, or else the one that contains its name.
-func zoneOfFilter(view operator.Reader, f client.Filter) (record.Zone, error) {
+func zoneOfFilter(view store.Reader, f client.Filter) (record.Zone, error) {
 	if f.Zone != "" {
 		zone, ok := record.ZoneAt(view, f.Zone)
 		if !ok {

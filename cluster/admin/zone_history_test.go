@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -24,7 +24,7 @@ import (
 func newStoreClient(t *testing.T) (*zonetest.Proposer, *client.Client) {
 	t.Helper()
 	d := zonetest.NewProposer(t)
-	s, err := New(Options{Proposer: d, Reader: func() operator.Reader { return d.View() }})
+	s, err := New(Options{Proposer: d, Reader: func() store.Reader { return d.View() }})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		assert.NoError(t, s.Close())
@@ -290,7 +290,7 @@ func TestRollbackKeepsAConcurrentChangeOfAnotherName(t *testing.T) {
 
 	s, err := New(Options{
 		Proposer: &racingProposer{Proposer: d, competing: record.Change{Ops: []record.Op{between}}},
-		Reader:   func() operator.Reader { return d.View() },
+		Reader:   func() store.Reader { return d.View() },
 	})
 	require.NoError(t, err)
 	defer s.Close()

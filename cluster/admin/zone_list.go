@@ -6,10 +6,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/catalog"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -63,7 +63,7 @@ func (o *zoneOps) zoneInfo(z record.Zone) client.ZoneInfo {
 }
 
 // ZoneLine returns the list entry of a zone. Its cost does not depend on the size of the zone.
-func (o *zoneOps) ZoneLine(view operator.Reader, z record.Zone) ZoneLine {
+func (o *zoneOps) ZoneLine(view store.Reader, z record.Zone) ZoneLine {
 	info := o.zoneInfo(z)
 	line := ZoneLine{Name: info.Zone, Serial: info.Serial, Secondary: info.Secondary, Expired: info.Expired}
 	policy, signed := zoneconfig.PolicyOf(view, z.Apex)

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -258,7 +259,7 @@ func removeLostFactor(ctx context.Context, c *endpoint.Call, _ noBody) (client.C
 	return client.Changed{Index: res.Index}, err
 }
 
-func getStolenKeys(c *endpoint.Call, _ operator.Reader) error {
+func getStolenKeys(c *endpoint.Call, _ store.Reader) error {
 	keys, err := c.Admin.StolenKeys()
 	if err != nil {
 		return endpoint.KeyError(err)
@@ -275,7 +276,7 @@ func acceptStolenKeys(ctx context.Context, c *endpoint.Call, in client.StolenKey
 	return client.Changed{Index: res.Index}, err
 }
 
-func getKeytabs(c *endpoint.Call, view operator.Reader) error {
+func getKeytabs(c *endpoint.Call, view store.Reader) error {
 	entries, err := c.Admin.Keytabs(view)
 	if err != nil {
 		return endpoint.AccessError(err)
@@ -306,7 +307,7 @@ func disconnectClient(ctx context.Context, c *endpoint.Call, in client.Disconnec
 	return connect.Disconnect(ctx, c.Admin, in)
 }
 
-func getRevocations(c *endpoint.Call, view operator.Reader) error {
+func getRevocations(c *endpoint.Call, view store.Reader) error {
 	return c.WriteJSON(http.StatusOK, tokens.Revocations(view))
 }
 

@@ -6,13 +6,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func noAlertsError() error { return endpoint.NotFoundf("this node does not support alerts") }
 
-func getAlertTargets(c *endpoint.Call, view operator.Reader) error {
+func getAlertTargets(c *endpoint.Call, view store.Reader) error {
 	if c.Alerts == nil {
 		return noAlertsError()
 	}

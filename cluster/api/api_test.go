@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -30,7 +31,7 @@ func optionsOn(st *storetest.Store) admin.Options {
 		return st.Apply(changes...), nil
 	}
 	return admin.Options{
-		Proposer: proposerFunc(apply), Reader: func() operator.Reader { return st.View() },
+		Proposer: proposerFunc(apply), Reader: func() store.Reader { return st.View() },
 		Tokens: &tokens.Store{View: func() tokens.Reader { return st.View() }, Propose: apply},
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -89,7 +90,7 @@ func (b *opBody) removesWithTTL() bool { return (b.Do == "remove" || b.Do == "de
 
 // checkRemovedTTL returns an error if the TTL of a removal is not that of its RRset. The client may
 // then expect it to set the TTL, or to select records.
-func (b *opBody) checkRemovedTTL(view operator.Reader, op *record.Op) error {
+func (b *opBody) checkRemovedTTL(view store.Reader, op *record.Op) error {
 	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
 	if len(stored.Data) == 0 || stored.TTL == *b.TTL || op.Type == record.TypeView { // records of views contain their TTLs
 		return nil
@@ -127,7 +128,7 @@ func postChanges(c *endpoint.Call) error {
 
 // submitTransaction builds the change of a transaction from the current state, and submits it.
 func submitTransaction(c *endpoint.Call, body *changesBody) error {
-	var view operator.Reader // may stay nil if the transaction does not read the state
+	var view store.Reader // may stay nil if the transaction does not read the state
 	if body.readsState() {
 		var err error
 		if view, err = c.OpenView(); err != nil {
@@ -192,7 +193,7 @@ func (b *opBody) isDisabling() bool {
 }
 
 // stepOps returns the ops of a step. view may be nil unless the step reads the state (readsState).
-func (b *changesBody) stepOps(c *endpoint.Call, view operator.Reader, step *opBody) ([]record.Op, error) {
+func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody) ([]record.Op, error) {
 	switch err := step.checkMembers(); {
 	case err != nil:
 		return nil, err
@@ -454,7 +455,7 @@ type preconditionBody struct {
 func (preconditionBody) RejectUnknownMembers() {}
 
 // preconditions returns the preconditions for a condition on settings, on a serial, or on an RRset.
-func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader) ([]record.Precondition, error) {
+func (b *preconditionBody) preconditions(c *endpoint.Call, view store.Reader) ([]record.Precondition, error) {
 	hasRecords := b.Records != nil && len(*b.Records) > 0
 	namesRRset := b.Name != "" || b.Type != ""
 	hasRRset := namesRRset || b.Version != "" || hasRecords
@@ -499,7 +500,7 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view operator.Reader)
 }
 
 // settingPreconditions returns the preconditions on the settings of a zone.
-func (b *preconditionBody) settingPreconditions(c *endpoint.Call, view operator.Reader) ([]record.Precondition, error) {
+func (b *preconditionBody) settingPreconditions(c *endpoint.Call, view store.Reader) ([]record.Precondition, error) {
 	apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
 	if err != nil {
 		return nil, err

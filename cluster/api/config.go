@@ -18,13 +18,14 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // configNodeWait limits each wait for the other nodes, so that one that hangs fails no request.
 const configNodeWait = time.Second
 
-func getConfig(c *endpoint.Call, view operator.Reader) error {
+func getConfig(c *endpoint.Call, view store.Reader) error {
 	return c.WriteJSON(http.StatusOK, describeConfig(clusterconfig.Read(view), c.Admin.Cluster(c.R.Context())))
 }
 
@@ -74,7 +75,7 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	}
 
 	var before map[string]string
-	err = c.EditVersioned(ctx, clusterconfig.Plural, func(view operator.Reader) (record.Change, error) {
+	err = c.EditVersioned(ctx, clusterconfig.Plural, func(view store.Reader) (record.Change, error) {
 		before = clusterconfig.Read(view)
 		change, err := clusterconfig.Change(view, in.Set, in.Unset)
 		if err == nil && len(change.Ops) == 0 { // the view may be outdated, so the leader has to confirm its version

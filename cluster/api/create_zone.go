@@ -10,12 +10,13 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // createZoneOps returns the ops of a create-zone step, as `eider zone create` builds them.
-func (b *opBody) createZoneOps(view operator.Reader) (ops []record.Op, err error) {
+func (b *opBody) createZoneOps(view store.Reader) (ops []record.Op, err error) {
 	apexes, err := parseNewApexes(b.Name)
 	if err != nil {
 		return nil, endpoint.InvalidField("name", "%v", err)
@@ -73,7 +74,7 @@ func (b *opBody) newZoneOps(apex record.Name, t *zoneconfig.Template) (ops []rec
 	return append(ops, addresses...), err
 }
 
-func getTemplates(c *endpoint.Call, view operator.Reader) error {
+func getTemplates(c *endpoint.Call, view store.Reader) error {
 	return c.WriteJSON(http.StatusOK, zoneconfig.Templates(view))
 }
 
@@ -88,7 +89,7 @@ func saveTemplate(ctx context.Context, c *endpoint.Call, in templateBody) (zonec
 	if warnings := template.Warnings(); len(warnings) > 0 {
 		c.SetWarning(warnings[0].String())
 	}
-	return template, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+	return template, c.EditVersioned(ctx, "templates", func(view store.Reader) (record.Change, error) {
 		current, _ := zoneconfig.TemplateNamed(zoneconfig.Templates(view), template.Name) // the zero value if there is none
 		if err := checkExpected("template "+operator.Truncate(template.Name), in.Expect, current); err != nil {
 			return record.Change{}, err
@@ -98,7 +99,7 @@ func saveTemplate(ctx context.Context, c *endpoint.Call, in templateBody) (zonec
 }
 
 func removeTemplate(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	return noBody{}, c.EditVersioned(ctx, "templates", func(view operator.Reader) (record.Change, error) {
+	return noBody{}, c.EditVersioned(ctx, "templates", func(view store.Reader) (record.Change, error) {
 		return zoneconfig.RemoveTemplate(view, c.R.PathValue("name"))
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -315,7 +316,7 @@ func addressReplacements(apex, name record.Name, addresses []netip.Addr) (ops []
 
 // hidingAncestor returns the zone cut or the DNAME that hides the addresses of a name, or "". Glue is
 // not hidden: a zone cut does not count if name is one of its name servers.
-func hidingAncestor(view operator.Reader, zone record.Zone, name record.Name) record.Name {
+func hidingAncestor(view store.Reader, zone record.Zone, name record.Name) record.Name {
 	isName := func(server []byte) bool { return name.Equal(record.Name(server)) }
 	for at := name; ; at = at.Parent() {
 		if at != name && len(draft.RRsetIn(view, zone.ID, at, record.TypeDNAME).Data) > 0 {

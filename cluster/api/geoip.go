@@ -11,10 +11,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/countries/mmdb"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,7 +31,7 @@ func (s *Server) setGeoIPRoute() *endpoint.Route {
 	return r
 }
 
-func getGeoIP(c *endpoint.Call, view operator.Reader) error {
+func getGeoIP(c *endpoint.Call, view store.Reader) error {
 	database, err := countries.Load(view)
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
@@ -104,7 +104,7 @@ func deleteGeoIP(c *endpoint.Call) error {
 }
 
 // checkExpectedGeoIP checks the condition of the parameter expect, if the request has it.
-func checkExpectedGeoIP(c *endpoint.Call, state operator.Reader) error {
+func checkExpectedGeoIP(c *endpoint.Call, state store.Reader) error {
 	query := c.R.URL.Query()
 	if !query.Has("expect") {
 		return nil
@@ -136,7 +136,7 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 	}
 
 	setCurrent := func(old, next []byte) error {
-		return c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+		return c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 			return zoneconfig.SetGeoIP(state, old, next)
 		})
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
@@ -127,7 +127,7 @@ type poolInfo struct {
 
 // getPools sends one pool at a time. Without brief, each member repeats the names of all pools that share
 // its address, so the whole response may not fit into memory.
-func getPools(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getPools(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	addresses, err := c.Admin.CheckedAddresses(c.R.Context())
 	if err != nil {
 		return endpoint.NotFoundf("%v", err)

@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/timeline"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -121,7 +121,7 @@ func listChanges(c *endpoint.Call, apex record.Name) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func isHistoryVisible(view operator.Reader, apex record.Name) bool {
+func isHistoryVisible(view store.Reader, apex record.Name) bool {
 	return endpoint.IsZoneVisible(view, apex) && !endpoint.IsNarrow(view, apex)
 }
 
@@ -165,7 +165,7 @@ func getDiff(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, diff)
 }
 
-func getDeleted(c *endpoint.Call, view operator.Reader) error {
+func getDeleted(c *endpoint.Call, view store.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	for z := range history.DeletedZones(view) {
 		if !out.Add(z) {

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -29,7 +30,7 @@ func changeHTTPS(ctx context.Context, c *endpoint.Call, in *client.HTTPSRequest)
 		return none, endpoint.NotFoundf("this node does not support automatic HTTPS")
 	}
 	var plan endpoint.HTTPSPlan
-	err = c.EditVersioned(ctx, "settings", func(view operator.Reader) (_ record.Change, err error) {
+	err = c.EditVersioned(ctx, "settings", func(view store.Reader) (_ record.Change, err error) {
 		plan, err = c.PlanHTTPS(ctx, view, in)
 		return plan.Change, err
 	})

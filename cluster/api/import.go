@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -204,7 +205,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 }
 
 // commitImport commits an import or, for a dry run, responds with its differences.
-func commitImport(c *endpoint.Call, view operator.Reader, change *draft.Draft, file *importFile) error {
+func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file *importFile) error {
 	ctx, cancel := context.WithTimeout(operator.WithZoneFile(c.R.Context()), endpoint.WholeZoneTimeout)
 	defer cancel()
 	marks := file.marks

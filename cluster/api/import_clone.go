@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -25,7 +25,7 @@ func parseOriginal(q url.Values) (record.Name, error) {
 }
 
 // restrictClone returns the preconditions and ops that make the clone of a private zone private.
-func restrictClone(c *endpoint.Call, view operator.Reader, original, clone record.Name) (record.Change, error) {
+func restrictClone(c *endpoint.Call, view store.Reader, original, clone record.Name) (record.Change, error) {
 	if _, exists := record.ZoneAt(view, original); !exists { // a misspelled name would have no rules
 		return record.Change{}, endpoint.ZoneNotFound(original)
 	}

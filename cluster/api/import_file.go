@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -163,7 +164,7 @@ func (f *importFile) close() {
 }
 
 // change returns the change that applies the file to the current zone. It may add warnings.
-func (f *importFile) change(view operator.Reader, options operator.ChangeOptions) (*draft.Draft, error) {
+func (f *importFile) change(view store.Reader, options operator.ChangeOptions) (*draft.Draft, error) {
 	if _, exists := record.ZoneAt(view, f.apex); exists && f.create { // the draft of a new zone requires that it is still absent
 		return nil, endpoint.Existsf("zone %s already exists", f.apex)
 	}
@@ -201,7 +202,7 @@ func (f *importFile) change(view operator.Reader, options operator.ChangeOptions
 
 // sourceFor returns the records that replace those of the zone in a view. A transfer keeps the POOL, ALIAS
 // and view records.
-func (f *importFile) sourceFor(view operator.Reader) (draft.Source, error) {
+func (f *importFile) sourceFor(view store.Reader) (draft.Source, error) {
 	zone, exists := record.ZoneAt(view, f.apex)
 	if !exists || !f.traits.IsTransfer || !hasLocalRecords(view, zone) {
 		return f.source, nil
@@ -225,7 +226,7 @@ func (f *importFile) sourceFor(view operator.Reader) (draft.Source, error) {
 	return func(fn func(draft.Record) error) error { return draft.EachRecord(completed.RRsets(), fn) }, nil
 }
 
-func hasLocalRecords(view operator.Reader, zone record.Zone) bool {
+func hasLocalRecords(view store.Reader, zone record.Zone) bool {
 	for set := range view.RRsets(zone.ID, zone.Apex) {
 		if zoneload.IsLocalType(set.Type) {
 			return true

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -20,7 +21,7 @@ import (
 // importMerge merges a file into one version of a zone.
 type importMerge struct {
 	file    *importFile
-	view    operator.Reader
+	view    store.Reader
 	zone    record.Zone
 	classes *draft.Classes
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -63,7 +64,7 @@ func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
 }
 
 // copyFrom takes the name servers of an existing zone, their addresses in that zone, and its MNAME.
-func (o *ownServers) copyFrom(view operator.Reader, apex record.Name) (err error) {
+func (o *ownServers) copyFrom(view store.Reader, apex record.Name) (err error) {
 	servers := diagnose.NameServers(view, apex)
 	if len(servers.Data) == 0 {
 		return endpoint.InvalidField("keep_ns", "zone %s has no name servers yet; list them in the parameter ns", apex)
@@ -154,7 +155,7 @@ func (f *importFile) readRecords(reader *zoneload.Reader, src zoneload.Source, a
 
 // serverWarnings returns a warning if the file replaces all name servers of the zone, or creates one
 // whose name servers are not nodes. A merge gets none.
-func (f *importFile) serverWarnings(c *endpoint.Call, view operator.Reader) []importWarning {
+func (f *importFile) serverWarnings(c *endpoint.Call, view store.Reader) []importWarning {
 	current := diagnose.NameServers(view, f.apex)
 	code := "name_servers_replaced"
 	text := diagnose.ReplacedNameServers(current, f.servers)

@@ -12,10 +12,10 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/inspect"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -121,7 +121,7 @@ type lookupResult struct {
 // getLookup responds with the responses of nodes to a query. Callers of role rules can only look up
 // names in their zones, and get no records of other zones, to which a CNAME may lead. Limited
 // callers get only their own records.
-func getLookup(c *endpoint.Call, view operator.Reader) error {
+func getLookup(c *endpoint.Call, view store.Reader) error {
 	q, err := parseLookup(c)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func getLookup(c *endpoint.Call, view operator.Reader) error {
 }
 
 // checkRestrictedLookup returns an error if a caller of role rules may not send a query.
-func checkRestrictedLookup(c *endpoint.Call, view operator.Reader, q *inspect.Query) error {
+func checkRestrictedLookup(c *endpoint.Call, view store.Reader, q *inspect.Query) error {
 	if q.From.IsValid() { // the responses would reveal views and access rules
 		return endpoint.FieldErrorf(http.StatusForbidden, "from", "%s cannot choose a client address; %s", c.Caller.Who, c.AdminContacts())
 	}

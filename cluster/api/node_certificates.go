@@ -11,12 +11,12 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/nodecerts"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getNodeCertificates(c *endpoint.Call, view operator.Reader) error {
+func getNodeCertificates(c *endpoint.Call, view store.Reader) error {
 	return c.WriteJSON(http.StatusOK, nodecerts.All(view))
 }
 
@@ -35,7 +35,7 @@ func revokeNodeCertificates(
 
 	ctx, cancel := c.WriteContext() // an unreachable node has used up some of the time
 	defer cancel()
-	err = c.EditVersioned(ctx, "node certificates", func(view operator.Reader) (record.Change, error) {
+	err = c.EditVersioned(ctx, "node certificates", func(view store.Reader) (record.Change, error) {
 		// A removed node runs for a moment, and its status still lists it.
 		if ids := cluster.MembersIn(view.Setting).IDs; len(ids) > 0 && !slices.Contains(ids, status.Asked) {
 			return record.Change{}, endpoint.Errorf(http.StatusServiceUnavailable,
@@ -61,7 +61,7 @@ func revokeNodeCertificates(
 }
 
 // selectNodeCertificates returns at least one certificate, or an error.
-func selectNodeCertificates(view operator.Reader, in client.NodeCertificateSelection) ([]client.NodeCertificate, error) {
+func selectNodeCertificates(view store.Reader, in client.NodeCertificateSelection) ([]client.NodeCertificate, error) {
 	switch hasCertificate := len(in.Certificate) > 0; {
 	case hasCertificate == (in.Node != ""), hasCertificate && in.Serial != "":
 		return nil, endpoint.Errorf(http.StatusBadRequest, `specify either "node" with an optional "serial", or "certificate"`)

@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -19,7 +20,7 @@ import (
 // field Owner of an RRset, an op or a precondition is a domain name.
 
 // getOwners lists the owners of all zones, or of the one that the parameter zone names.
-func getOwners(c *endpoint.Call, view operator.Reader) error {
+func getOwners(c *endpoint.Call, view store.Reader) error {
 	var apex record.Name
 	var err error
 	if text := c.R.URL.Query().Get("zone"); text != "" {
@@ -35,12 +36,12 @@ func getOwners(c *endpoint.Call, view operator.Reader) error {
 	return writeOwners(c, view, zones)
 }
 
-func getZoneOwners(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getZoneOwners(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	return writeOwners(c, view, slices.Values([]record.Zone{z}))
 }
 
 // writeOwners responds with the number of records of each owner, zone by zone.
-func writeOwners(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Zone]) error {
+func writeOwners(c *endpoint.Call, view store.Reader, zones iter.Seq[record.Zone]) error {
 	out := endpoint.JSONArray{Call: c}
 	for z := range zones {
 		counts := map[record.OwnerID]client.OwnerCount{}
@@ -140,7 +141,7 @@ func parseOptionalOwner(c *endpoint.Call, text string) (id record.OwnerID, err e
 }
 
 // zones returns the zones that may have selected records.
-func (r *reassignment) zones(view operator.Reader) (iter.Seq[record.Zone], error) {
+func (r *reassignment) zones(view store.Reader) (iter.Seq[record.Zone], error) {
 	apex := r.zone
 	if apex == "" && r.name != "" {
 		var err error
@@ -152,7 +153,7 @@ func (r *reassignment) zones(view operator.Reader) (iter.Seq[record.Zone], error
 }
 
 // selectZones returns the zone with an apex, or all zones if apex is empty.
-func selectZones(view operator.Reader, apex record.Name) (iter.Seq[record.Zone], error) {
+func selectZones(view store.Reader, apex record.Name) (iter.Seq[record.Zone], error) {
 	if apex == "" {
 		return view.Zones(), nil
 	}
@@ -165,7 +166,7 @@ func selectZones(view operator.Reader, apex record.Name) (iter.Seq[record.Zone],
 
 // rrsets iterates over the RRsets of a zone with their selected records that do not have the new
 // owner yet.
-func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[record.RRset, [][]byte] {
+func (r *reassignment) rrsets(view store.Reader, z record.Zone) iter.Seq2[record.RRset, [][]byte] {
 	return func(yield func(record.RRset, [][]byte) bool) {
 		start := r.name
 		if z.Apex.Equal(r.startZone) {
@@ -185,7 +186,7 @@ func (r *reassignment) rrsets(view operator.Reader, z record.Zone) iter.Seq2[rec
 }
 
 // disabledOps iterates over the ops that give the selected disabled records of a zone the new owner.
-func (r *reassignment) disabledOps(view operator.Reader, z record.Zone) iter.Seq[record.Op] {
+func (r *reassignment) disabledOps(view store.Reader, z record.Zone) iter.Seq[record.Op] {
 	return func(yield func(record.Op) bool) {
 		// A request that continues in this zone follows one that has handled the disabled records.
 		if z.Apex.Equal(r.startZone) {
@@ -215,7 +216,7 @@ func (r *reassignment) coversName(name record.Name) bool {
 
 // selectRecords returns the selected records in data, which belongs to set, that do not have the new
 // owner yet.
-func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *record.RRset, data [][]byte) [][]byte {
+func (r *reassignment) selectRecords(view store.Reader, z record.Zone, set *record.RRset, data [][]byte) [][]byte {
 	if (r.t != 0 && set.Type != r.t) || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
 		return nil
 	}
@@ -230,7 +231,7 @@ func (r *reassignment) selectRecords(view operator.Reader, z record.Zone, set *r
 
 // change returns the change for as many records as fit, and their number. The preconditions keep it
 // from adding a record again that was removed in the meantime.
-func (r *reassignment) change(view operator.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
+func (r *reassignment) change(view store.Reader, zones iter.Seq[record.Zone]) (change record.Change, out client.OwnerChangeResult) {
 	size := 0 // estimated bytes of the change
 	zoneCount := 0
 	isFull := func() bool { return size > maxReassignedBytes || zoneCount == record.MaxResultZones }

@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/zonefilter"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -91,7 +91,7 @@ func (s *Server) getEiderZones(c *endpoint.Call) error {
 }
 
 // zoneMatcher returns the filter of a request, for the zones that the caller sees in a view.
-func zoneMatcher(c *endpoint.Call, view operator.Reader) (func(record.Zone) bool, error) {
+func zoneMatcher(c *endpoint.Call, view store.Reader) (func(record.Zone) bool, error) {
 	filter, err := zonefilter.Parse(c.R.URL.Query())
 	if err != nil {
 		return nil, endpoint.Invalidf("%v", err)
@@ -111,7 +111,7 @@ func zoneMatcher(c *endpoint.Call, view operator.Reader) (func(record.Zone) bool
 	return matches, nil
 }
 
-func (s *Server) getEiderZone(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func (s *Server) getEiderZone(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return c.WriteJSON(http.StatusOK, s.zoneLines(c, view, []record.Zone{z}, false)[0])
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -69,7 +69,7 @@ type parseResult struct {
 	Warnings []inputProblem `json:"warnings"`
 
 	zoneOf func(record.Name) (record.Zone, bool) // among the zones that the caller can see; may be nil
-	view   operator.Reader                       // of the caller; may be nil
+	view   store.Reader                          // of the caller; may be nil
 }
 
 type parsedZone struct {
@@ -280,7 +280,7 @@ func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int
 	return list
 }
 
-func newParsedRecord(view operator.Reader, zone record.Name, rr *zonefile.Typed) parsedRecord {
+func newParsedRecord(view store.Reader, zone record.Name, rr *zonefile.Typed) parsedRecord {
 	out := parsedRecord{Zone: zone.String(), View: rr.View, Line: rr.Line, Explicit: rr.Explicit}
 	if rr.Owner != "" {
 		out.Name = rr.Owner.String()

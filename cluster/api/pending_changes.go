@@ -10,16 +10,17 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getUnconfirmed(c *endpoint.Call, view operator.Reader) error {
+func getUnconfirmed(c *endpoint.Call, view store.Reader) error {
 	return c.WriteJSON(http.StatusOK, visibleUnconfirmed(c, view))
 }
 
 // visibleUnconfirmed returns the unconfirmed changes that the
 // caller may see: with the role rules, only their own.
-func visibleUnconfirmed(c *endpoint.Call, view operator.Reader) []client.UnconfirmedChange {
+func visibleUnconfirmed(c *endpoint.Call, view store.Reader) []client.UnconfirmedChange {
 	all := admin.UnconfirmedChanges(view, c.Caller)
 	if c.IsRestricted() {
 		all = slices.DeleteFunc(all, func(change client.UnconfirmedChange) bool { return !change.Mine })

@@ -10,13 +10,14 @@ import (
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // disablingOps returns the ops of a step that disables or enables records, or removes disabled ones.
 // The records keep their owners and leases.
-func (b *opBody) disablingOps(c *endpoint.Call, view operator.Reader) ([]record.Op, error) {
+func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op, error) {
 	op, err := b.target()
 	if err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func (b *opBody) checkDisabling(op *record.Op, stored *operator.StoredRRset, opt
 
 // expectUnchanged returns the preconditions that the RRset of a step is still in the state from which
 // its ops were built.
-func (b *opBody) expectUnchanged(c *endpoint.Call, view operator.Reader) []record.Precondition {
+func (b *opBody) expectUnchanged(c *endpoint.Call, view store.Reader) []record.Precondition {
 	op, _ := b.target() // stepOps has reported the error
 	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
 	return c.ExpectVersion(view, op.Zone, op.Owner, op.Type, stored.Version())
@@ -137,7 +138,7 @@ func (b *opBody) hasPredecessor() bool {
 
 // inheritedOwnership returns the owner and the lease that the records of a step get from their predecessor.
 // An automatic PTR record passes nothing on, since its successor is a manual record.
-func (b *opBody) inheritedOwnership(view operator.Reader, op *record.Op) (record.Claim, error) {
+func (b *opBody) inheritedOwnership(view store.Reader, op *record.Op) (record.Claim, error) {
 	if !b.hasPredecessor() {
 		return record.Claim{}, nil
 	}
@@ -161,7 +162,7 @@ func (b *opBody) inheritedOwnership(view operator.Reader, op *record.Op) (record
 
 // ownershipOps returns the ops that give the records of an op the lease of their step, or else the lease
 // of their predecessor. New records get the owner of the predecessor, and the others keep theirs.
-func (b *opBody) ownershipOps(c *endpoint.Call, view operator.Reader, op *record.Op) ([]record.Op, error) {
+func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op) ([]record.Op, error) {
 	inherited, err := b.inheritedOwnership(view, op)
 	if err != nil {
 		return nil, err
@@ -194,7 +195,7 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view operator.Reader, op *record
 
 // leaseOps returns the ops that give the records of an op the lease of their step. The records keep
 // their owners; without one, they get the inherited owner.
-func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op, inherited record.Claim) (ops []record.Op, err error) {
+func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, inherited record.Claim) (ops []record.Op, err error) {
 	var end int64 // of the lease, in Unix seconds; 0: permanent
 	if b.Expires != permanent {
 		lease, err := operator.ParseExpires(b.Expires)
@@ -246,7 +247,7 @@ func (b *opBody) leaseOps(c *endpoint.Call, view operator.Reader, op *record.Op,
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
 // author. isCreated is true if another step adds records to the RRset.
-func commentOp(c *endpoint.Call, view operator.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
+func commentOp(c *endpoint.Call, view store.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
 	if op, err = b.target(); err != nil {
 		return op, err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -22,7 +23,7 @@ import (
 // replacementList collects the changes of RRsets that a replacement needs.
 type replacementList struct {
 	*replacement
-	view            operator.Reader
+	view            store.Reader
 	now             time.Time
 	owner           record.OwnerID // whose records are included
 	overridesOwners bool

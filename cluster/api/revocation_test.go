@@ -98,7 +98,7 @@ func (f proposerFunc) Propose(ctx context.Context, changes []record.Change) ([]r
 	return f(ctx, changes)
 }
 
-func (n *laggingNode) view() operator.Reader {
+func (n *laggingNode) view() store.Reader {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.stale != nil {

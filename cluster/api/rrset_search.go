@@ -90,7 +90,7 @@ func containsIPv6(text string, address netip.Addr) bool {
 // searchZone calls add for each match in a zone after a cursor. If the page is full, more is true
 // and end is the cursor for the next page.
 func (search *rrsetSearch) searchZone(
-	view operator.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset),
+	view store.Reader, z record.Zone, cursor rrsetCursor, add func(endpoint.RRset),
 ) (end rrsetCursor, more bool) {
 	from := cursor.owner
 	if from == "" && !search.name.Equal(z.Apex) { // at the apex, the SOA must come first
@@ -239,7 +239,7 @@ func getAllRRsets(c *endpoint.Call) error {
 // searchZones calls add for each match on the page that a request selects, and returns the start of the
 // next page, or "".
 func (search *rrsetSearch) searchZones(
-	c *endpoint.Call, view operator.Reader, add func(record.Zone, endpoint.RRset),
+	c *endpoint.Call, view store.Reader, add func(record.Zone, endpoint.RRset),
 ) (next string, err error) {
 	text, rest, _ := strings.Cut(c.R.URL.Query().Get("after"), " ")
 	cursor, err := parseCursor(rest)

@@ -7,11 +7,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-func getZoneSerials(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getZoneSerials(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	propagation, err := c.Admin.Propagation(c.R.Context(), endpoint.Unrestricted(view), z)
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)

@@ -10,7 +10,6 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -66,13 +65,13 @@ func postUndoChange(c *endpoint.Call) error {
 }
 
 // isPartVisible reports whether a view reveals the effect of a change on one zone.
-func isPartVisible(view operator.Reader, part *store.JournalEntry) bool {
+func isPartVisible(view store.Reader, part *store.JournalEntry) bool {
 	return endpoint.IsChangeVisible(view, part.Zone, part.Attribution.Owner) && !endpoint.IsOfFormerZone(view, part.Zone, part.Index)
 }
 
 // authorizeUndo returns an error if a restricted caller may not undo a change, of which it sees at least
 // one part. It sets change.Limited. The permissions for the records are checked with the undo itself.
-func authorizeUndo(c *endpoint.Call, view operator.Reader, change *history.Change, visible []store.JournalEntry) error {
+func authorizeUndo(c *endpoint.Call, view store.Reader, change *history.Change, visible []store.JournalEntry) error {
 	if !c.IsRestricted() {
 		return nil
 	}

@@ -39,7 +39,7 @@ const (
 
 // newSelection returns the selection of all changes that the caller may undo. In a zone where access
 // rules limit the caller, these are only the caller's own changes.
-func newSelection(c *endpoint.Call, view operator.Reader) history.Selection {
+func newSelection(c *endpoint.Call, view store.Reader) history.Selection {
 	mayUndo := func(part *store.JournalEntry) bool {
 		if !isPartVisible(view, part) {
 			return false
@@ -50,8 +50,8 @@ func newSelection(c *endpoint.Call, view operator.Reader) history.Selection {
 }
 
 // openCurrentView is OpenView for handlers that would give wrong results without the latest changes.
-func openCurrentView(c *endpoint.Call) (operator.Reader, error) {
-	var view operator.Reader
+func openCurrentView(c *endpoint.Call) (store.Reader, error) {
+	var view store.Reader
 	errStale := endpoint.Errorf(http.StatusServiceUnavailable, "not done, may be repeated: no leader confirms that this node is current")
 	isStale := func(err error) bool { return errors.Is(err, errStale) }
 
@@ -124,12 +124,12 @@ func getUndoable(c *endpoint.Call) error {
 }
 
 // seesAllRecords returns a function that reports whether a view has all records of a visible zone.
-func seesAllRecords(view operator.Reader) func(record.Name) bool {
+func seesAllRecords(view store.Reader) func(record.Name) bool {
 	return func(apex record.Name) bool { return !endpoint.IsPartial(view, apex) }
 }
 
 // zonesWithVisibleHistory returns the names of those zones whose history the caller may read.
-func zonesWithVisibleHistory(view operator.Reader, zones []record.Name) (names []string) {
+func zonesWithVisibleHistory(view store.Reader, zones []record.Name) (names []string) {
 	for _, apex := range zones {
 		if isHistoryVisible(view, apex) {
 			names = append(names, apex.String())

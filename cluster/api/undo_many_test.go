@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,7 +40,7 @@ func (a testAPI) recordsWithoutSOA() string { return a.send("GET", "/rrsets?type
 func newTestAPIInTheTimeOfItsStore(t *testing.T) testAPI {
 	s := loadTestZones(t)
 	server := newAdmin(t, admin.Options{
-		Proposer: s, Reader: func() operator.Reader { return s.View() },
+		Proposer: s, Reader: func() store.Reader { return s.View() },
 		Clock: func() time.Time { return time.Unix(100, 0) },
 	})
 	return testAPI{t, New(Options{Admin: server})}

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -35,7 +36,7 @@ func newTestAPI(t *testing.T) testAPI {
 }
 
 func newTestAPIOf(t *testing.T, proposer *zonetest.Proposer, p operator.Proposer) testAPI {
-	server := newAdmin(t, admin.Options{Proposer: p, Reader: func() operator.Reader { return proposer.View() }})
+	server := newAdmin(t, admin.Options{Proposer: p, Reader: func() store.Reader { return proposer.View() }})
 	return testAPI{t, New(Options{Admin: server})}
 }
 

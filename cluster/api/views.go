@@ -11,15 +11,16 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func getViews(c *endpoint.Call, state operator.Reader) error {
+func getViews(c *endpoint.Call, state store.Reader) error {
 	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(state))
 }
 
-func findView(state operator.Reader, name string) (record.ClientView, bool) {
+func findView(state store.Reader, name string) (record.ClientView, bool) {
 	for _, v := range zoneconfig.ClientViews(state) {
 		if v.Name == name {
 			return v, true
@@ -28,7 +29,7 @@ func findView(state operator.Reader, name string) (record.ClientView, bool) {
 	return record.ClientView{}, false
 }
 
-func getView(c *endpoint.Call, state operator.Reader) error {
+func getView(c *endpoint.Call, state store.Reader) error {
 	name := c.R.PathValue("name")
 	view, ok := findView(state, name)
 	if !ok {
@@ -55,7 +56,7 @@ func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.Client
 		expected = &in.Expect.ClientView // a change of its records is not a conflict
 	}
 
-	return in.ClientView, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+	return in.ClientView, c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 		current, _ := findView(state, in.Name)
 		if err := checkExpected("view "+operator.Truncate(in.Name), expected, current); err != nil {
 			return record.Change{}, err
@@ -65,7 +66,7 @@ func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.Client
 }
 
 func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	return noBody{}, c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+	return noBody{}, c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 		return zoneconfig.RemoveClientView(state, c.R.PathValue("name"))
 	})
 }

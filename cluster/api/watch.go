@@ -15,7 +15,6 @@ import (
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -125,7 +124,7 @@ func (hub *eventHub) publish(ctx context.Context, events []event) {
 
 // followChanges publishes the changes after the view before, as this node applies them. It takes
 // ownership of that view, and runs until ctx is canceled.
-func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) {
+func (hub *eventHub) followChanges(ctx context.Context, before store.Reader) {
 	before = markerOf(before)
 	defer func() { before.Close() }()
 	for sleep.For(ctx, minChangeInterval) {
@@ -147,7 +146,7 @@ func (hub *eventHub) followChanges(ctx context.Context, before operator.Reader) 
 
 // markerOf releases all data of a view that history.Since does not need. The caller uses and closes
 // the result in place of view.
-func markerOf(view operator.Reader) operator.Reader {
+func markerOf(view store.Reader) store.Reader {
 	if v, ok := view.(*store.View); ok {
 		return v.ZonesOnly()
 	}
@@ -298,7 +297,7 @@ func parseWatchStart(c *endpoint.Call) (uint64, error) {
 
 // initialEvents returns the start of a stream: the delay before a reconnection, the changes after an
 // index, and the index of the view.
-func initialEvents(view operator.Reader, after uint64) []event {
+func initialEvents(view store.Reader, after uint64) []event {
 	index := view.Index()
 	events := []event{{text: []byte("retry: 1000\n\n")}} // milliseconds
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -68,7 +69,7 @@ func postExports(c *endpoint.Call) error {
 
 // writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, so the
 // memory it needs does not depend on their number.
-func writeArchive(c *endpoint.Call, view operator.Reader, zones iter.Seq[record.Zone]) error {
+func writeArchive(c *endpoint.Call, view store.Reader, zones iter.Seq[record.Zone]) error {
 	h := c.W.Header()
 	h.Set("Content-Type", "application/zip")
 	h.Set("Content-Disposition", `attachment; filename="zones.zip"`)

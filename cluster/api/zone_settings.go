@@ -6,8 +6,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -21,7 +21,7 @@ type zoneSettings struct {
 	CompleteSince time.Time `json:"history_complete_since,omitzero"` // only if the zone has dropped changes
 }
 
-func getSettings(c *endpoint.Call, view operator.Reader, z record.Zone) error {
+func getSettings(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	out := zoneSettings{Zone: z.Apex.String(), Serial: z.Serial, Settings: zoneconfig.Settings(view, z)}
 	out.Account = zoneconfig.AccountOf(view, z.Apex)
 	if start, hasDropped := history.StartOf(view, z); hasDropped {

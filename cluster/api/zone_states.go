@@ -7,8 +7,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zonesync"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,7 +18,7 @@ var statesParameter = endpoint.Parameter{
 }
 
 // zoneLines returns the entries of zones in the list of zones.
-func (s *Server) zoneLines(c *endpoint.Call, view operator.Reader, zones []record.Zone, withCounts bool) []admin.ZoneLine {
+func (s *Server) zoneLines(c *endpoint.Call, view store.Reader, zones []record.Zone, withCounts bool) []admin.ZoneLine {
 	lines := make([]admin.ZoneLine, len(zones))
 	wantsStates := endpoint.IsSet(c.R, "states")
 	for i, z := range zones {
@@ -43,7 +43,7 @@ func (s *Server) zoneLines(c *endpoint.Call, view operator.Reader, zones []recor
 }
 
 // countRecords returns the number of records in a zone, without those of DNSSEC and generated addresses.
-func countRecords(view operator.Reader, z record.Zone) (count int) {
+func countRecords(view store.Reader, z record.Zone) (count int) {
 	classes := record.NewClassifier(view, z.Apex)
 	for set := range view.RRsets(z.ID, "") {
 		isGenerated := record.MadeBySigning(set.Type, set.Owner.Equal(z.Apex)) || set.Type == record.TypeNoAddress ||
@@ -69,7 +69,7 @@ type recordCounts struct {
 	byVersion map[record.Zone]int
 }
 
-func (r *recordCounts) get(view operator.Reader, z record.Zone) int {
+func (r *recordCounts) get(view store.Reader, z record.Zone) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	count, ok := r.byVersion[z]

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -16,7 +16,7 @@ import (
 // withAutoZone returns the ops of a line. If auto_zone is enabled and the name is outside all
 // zones, the first op creates a zone. The state machine checks again whether a zone exists, so
 // concurrent creation is safe.
-func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op, error) {
+func (c *Console) withAutoZone(op record.Op, view store.Reader) ([]record.Op, error) {
 	if !c.AutoZone.Load() {
 		return []record.Op{op}, nil
 	}
@@ -35,7 +35,7 @@ func (c *Console) withAutoZone(op record.Op, view operator.Reader) ([]record.Op,
 }
 
 // missingZone returns the zone that auto_zone creates for an op, if any.
-func missingZone(op *record.Op, view operator.Reader) (apex record.Name, ok bool) {
+func missingZone(op *record.Op, view store.Reader) (apex record.Name, ok bool) {
 	if !op.WritesRecords() {
 		return "", false
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/zonefile/text"
 )
 
@@ -46,7 +47,7 @@ const (
 // Console serves the line protocol. Its methods are safe for concurrent use.
 type Console struct {
 	Proposer operator.Proposer
-	Reader   func() operator.Reader    // returns the current view, or nil
+	Reader   func() store.Reader       // returns the current view, or nil
 	Timeout  func() time.Duration      // returns the timeout of a proposal
 	Status   func() monitor.NodeStatus // for STATUS
 	Log      *slog.Logger
@@ -203,7 +204,7 @@ func (s *lineSession) serve(ctx context.Context, batch []Line, out io.Writer) (q
 }
 
 // handleLines returns the replies to the lines up to the first QUIT. Their changes may still be pending.
-func (s *lineSession) handleLines(ctx context.Context, batch []Line, view operator.Reader) (replies []reply, quit bool) {
+func (s *lineSession) handleLines(ctx context.Context, batch []Line, view store.Reader) (replies []reply, quit bool) {
 	replies = make([]reply, 0, len(batch))
 	for _, line := range batch {
 		s.line++
@@ -280,7 +281,7 @@ func (s *lineSession) flush(ctx context.Context) {
 
 // handle executes a command, or rejects it with parseErr. It returns the response or the change to
 // propose. view may be nil.
-func (s *lineSession) handle(cmd command, parseErr error, view operator.Reader) reply {
+func (s *lineSession) handle(cmd command, parseErr error, view store.Reader) reply {
 	if parseErr != nil {
 		return s.reject(cmd.verb, parseErr)
 	}
@@ -309,7 +310,7 @@ func (s *lineSession) handle(cmd command, parseErr error, view operator.Reader) 
 }
 
 // handleRecordLine turns ADD, REMOVE, SET or TTL into a change, or adds it to the open transaction.
-func (s *lineSession) handleRecordLine(cmd command, view operator.Reader) reply {
+func (s *lineSession) handleRecordLine(cmd command, view store.Reader) reply {
 	if s.tx != nil && s.tx.invalidBegin {
 		return reply{
 			text: fmt.Sprintf("ERROR: not done, since the preceding BEGIN%s is invalid; end its block with COMMIT or ABORT",

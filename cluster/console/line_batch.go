@@ -1,7 +1,7 @@
 package console
 
 import (
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,7 +31,7 @@ const (
 
 // lineBatcher groups lines that can share a change.
 type lineBatcher struct {
-	view     operator.Reader
+	view     store.Reader
 	key      []byte              // reusable buffer for the store key of a name
 	kinds    map[uint32]zoneKind // cache of zoneKindOf, by zone ID
 	lastZone uint32              // ID of the zone of the previous line, which the next one usually shares
@@ -39,7 +39,7 @@ type lineBatcher struct {
 }
 
 // newLineBatcher returns nil without a view.
-func newLineBatcher(view operator.Reader) *lineBatcher {
+func newLineBatcher(view store.Reader) *lineBatcher {
 	if view == nil {
 		return nil
 	}
@@ -135,7 +135,7 @@ func needsOwnChange(t record.Type) bool {
 }
 
 // zoneKindOf returns the kind of a zone. apexKey is the store key of its apex.
-func zoneKindOf(view operator.Reader, zone record.ZoneRef, apexKey []byte) zoneKind {
+func zoneKindOf(view store.Reader, zone record.ZoneRef, apexKey []byte) zoneKind {
 	apex, err := record.NameFromKey(apexKey)
 	if err != nil {
 		return unbatchedZone

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -185,7 +186,7 @@ func (p *selectiveProposer) Propose(ctx context.Context, changes []record.Change
 }
 
 // signedReader reports that b.example is signed.
-type signedReader struct{ operator.Reader }
+type signedReader struct{ store.Reader }
 
 func (r signedReader) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 	if n == record.ZoneDNSSEC && apex.String() == "b.example." {
@@ -198,7 +199,7 @@ func newSelectiveConsole(t *testing.T, proposer *selectiveProposer) *Console {
 	t.Helper()
 	_, p := newBatchConsole(t)
 	proposer.recordingProposer = p.recordingProposer
-	return newConsole(proposer, func() operator.Reader { return signedReader{p.view()} })
+	return newConsole(proposer, func() store.Reader { return signedReader{p.view()} })
 }
 
 func addLines(n int) string {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -244,7 +245,7 @@ func (c *Console) setResponses(group changeGroup, res *record.Result, created *c
 // createdZones finds the zones that auto_zone created.
 type createdZones struct {
 	console  *Console
-	view     operator.Reader      // opened at the first OpZoneEnsure
+	view     store.Reader         // opened at the first OpZoneEnsure
 	reported map[record.Name]bool // apexes that already have a note
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,7 +15,7 @@ func ResponseLine(res record.Result) string { return formatResult(res) }
 
 // OmitAutomaticCatalog removes the catalog of all zones from the result of ops that create or delete a
 // zone without naming a catalog: scripts expect only their own zones. open may return nil.
-func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() operator.Reader) record.Result {
+func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() store.Reader) record.Result {
 	addsOrRemovesZone := func(op record.Op) bool {
 		switch op.Kind {
 		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneUndelete:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -20,7 +21,7 @@ func isTTLChange(op *record.Op) bool { return op.Kind == record.OpAdd && len(op.
 
 // setTTL adds the missing data and preconditions to the TTL changes in c. If that is not possible,
 // it returns the response; otherwise an empty string.
-func setTTL(c *record.Change, view operator.Reader) (response string) {
+func setTTL(c *record.Change, view store.Reader) (response string) {
 	if view == nil {
 		return "UNAVAILABLE: not done, may be repeated: the node has no data yet"
 	}
@@ -49,7 +50,7 @@ func setTTL(c *record.Change, view operator.Reader) (response string) {
 
 // completeTTLChange gives op its data, and adds its precondition to c. earlier are the preceding ops
 // of c for the same name. It returns false if the RRset does not exist after these.
-func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, view operator.Reader) bool {
+func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, view store.Reader) bool {
 	name := op.Owner.Lower()
 	stored, zone, _ := operator.LookupRRset(view, name, op.Type)
 	if op.Zone != "" { // the name may also be in a child zone
@@ -84,7 +85,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 }
 
 // keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
-func keepAttributes(op *record.Op, data [][]byte, view operator.Reader, apex record.Name) {
+func keepAttributes(op *record.Op, data [][]byte, view store.Reader, apex record.Name) {
 	isAutomatic := len(view.ClaimsOf(apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
 	if isAutomatic {
 		op.Kind = record.OpReplaceRRset // it keeps leases, and makes an automatic record manual

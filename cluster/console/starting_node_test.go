@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 )
 
 const lineOutsideZones = "ADD: www.other.test A 192.0.2.1\n"
@@ -49,7 +50,7 @@ func TestStatusDoesNotWaitForAStartingNode(t *testing.T) {
 }
 
 func TestAutoZoneNeedsNoView(t *testing.T) {
-	c := newConsole(newRecordingProposer(t), func() operator.Reader { return nil })
+	c := newConsole(newRecordingProposer(t), func() store.Reader { return nil })
 	c.AutoZone.Store(true)
 
 	responses := sendLines(t, c, lineOutsideZones)

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -40,7 +41,7 @@ func (p *recordingProposer) Propose(ctx context.Context, changes []record.Change
 	return p.Proposer.Propose(ctx, changes)
 }
 
-func (p *recordingProposer) view() operator.Reader { return p.View() }
+func (p *recordingProposer) view() store.Reader { return p.View() }
 
 // recordsAt returns the records of a name, one per line.
 func (p *recordingProposer) recordsAt(owner string) string {
@@ -57,7 +58,7 @@ func (p *recordingProposer) recordsAt(owner string) string {
 	return b.String()
 }
 
-func newConsole(p operator.Proposer, reader func() operator.Reader) *Console {
+func newConsole(p operator.Proposer, reader func() store.Reader) *Console {
 	status := func() monitor.NodeStatus {
 		view := reader()
 		defer view.Close()

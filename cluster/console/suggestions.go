@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -90,7 +91,7 @@ func NsupdateAdvice(line string) string {
 
 // hostNumberNote returns a note if the TTL of a new record at an apex was probably meant as a name in the
 // zone, as in `2.0.192.in-addr.arpa 17 PTR`. view may be nil.
-func hostNumberNote(op *record.Op, view operator.Reader) string {
+func hostNumberNote(op *record.Op, view store.Reader) string {
 	hasSmallTTL := op.WritesRecords() && len(op.Data) > 0 && op.TTL <= math.MaxUint8
 	if !hasSmallTTL || view == nil {
 		return ""

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -139,7 +140,7 @@ func (s *lineSession) inputEnded() {
 // setTargetZone makes an op change the zone that a transaction names (ChangeOptions.Zone), even if
 // the owner is in a child zone on the same cluster. Delegations need this, since their NS records
 // are in the parent zone. The note warns if the record can only be glue.
-func setTargetZone(op *record.Op, apex record.Name, view operator.Reader) (note string) {
+func setTargetZone(op *record.Op, apex record.Name, view store.Reader) (note string) {
 	if apex == "" || view == nil || !op.Owner.In(apex) {
 		return ""
 	}

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -221,7 +221,7 @@ func (e *examination) editsOnlyThisZone() bool {
 
 // IsSignedElsewhere reports whether another server has signed a zone, so that the cluster cannot renew
 // its signatures. It reads only the apex.
-func IsSignedElsewhere(view operator.Reader, zone record.Zone) bool {
+func IsSignedElsewhere(view store.Reader, zone record.Zone) bool {
 	e := examination{view: view, zone: zone, key: zone.Apex.Key()}
 	return e.isSignedElsewhere()
 }

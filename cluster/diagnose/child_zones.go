@@ -3,8 +3,8 @@ package diagnose
 import (
 	"fmt"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -98,7 +98,7 @@ func (e *examination) reportBogusCut(cut parent.Cut, child record.Name) {
 }
 
 // isForResolvers reports whether a zone is neither a catalog nor waiting for its first transfer.
-func isForResolvers(view operator.Reader, apex record.Name) bool {
+func isForResolvers(view store.Reader, apex record.Name) bool {
 	e := examination{view: view}
 	return e.start(apex, "") && !e.hasSetting(record.ZoneCatalog) && !e.hasPlaceholderSOA()
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -22,13 +22,13 @@ const (
 )
 
 // DelegationProblems returns the texts of the findings that prevent resolvers from finding a zone (InSetup).
-func DelegationProblems(view operator.Reader, zone record.Zone) []string {
+func DelegationProblems(view store.Reader, zone record.Zone) []string {
 	found, _ := Examine(view, zone.Apex, InSetup, time.Time{})
 	return Texts(found)
 }
 
 // MissingDelegation describes the lack of NS records for a zone in its parent zone on this cluster, or returns "".
-func MissingDelegation(view operator.Reader, apex record.Name) (parentApex record.Name, problem string) {
+func MissingDelegation(view store.Reader, apex record.Name) (parentApex record.Name, problem string) {
 	cut, ok := parent.LocalCut(view, apex)
 	if !ok || cut.IsDelegated() {
 		return "", ""
@@ -144,7 +144,7 @@ func (e *examination) isDelegatedElsewhere(home record.Zone, name record.Name) b
 }
 
 // hasAddress reports whether a name in a zone has an address, or gets one from a wildcard.
-func hasAddress(view operator.Reader, zone record.Zone, name record.Name) bool {
+func hasAddress(view store.Reader, zone record.Zone, name record.Name) bool {
 	has := func(name record.Name) bool {
 		key := name.Key()
 		return view.Get(zone.ID, key, record.TypeA) != nil || view.Get(zone.ID, key, record.TypeAAAA) != nil
@@ -160,7 +160,7 @@ func hasAddress(view operator.Reader, zone record.Zone, name record.Name) bool {
 }
 
 // hasDataBelow reports whether a zone has records at or below a name.
-func hasDataBelow(view operator.Reader, zone record.Zone, name record.Name) bool {
+func hasDataBelow(view store.Reader, zone record.Zone, name record.Name) bool {
 	for set := range view.RRsets(zone.ID, name) {
 		return set.Owner.In(name)
 	}

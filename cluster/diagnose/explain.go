@@ -49,13 +49,13 @@ type ExplainedRecord struct {
 
 // Explain returns the responses that a client at an address gets for a name, using the code that
 // answers queries. Without types, it covers all types at the name, or A and AAAA if there are none.
-func Explain(data operator.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
+func Explain(data store.Reader, name record.Name, from netip.Addr, types []record.Type) (Explained, error) {
 	return ExplainWithExpired(data, nil, name, from, types)
 }
 
 // ExplainWithExpired is Explain for a node whose zones may have expired. isExpired may be nil.
 func ExplainWithExpired(
-	data operator.Reader, isExpired func(zone uint32) bool, name record.Name, from netip.Addr, types []record.Type,
+	data store.Reader, isExpired func(zone uint32) bool, name record.Name, from netip.Addr, types []record.Type,
 ) (Explained, error) {
 	state, ok := data.(*store.View)
 	if !ok {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -143,7 +143,7 @@ var checks = []check{
 
 // examination is the input and the output of checks, for one zone.
 type examination struct {
-	view   operator.Reader
+	view   store.Reader
 	now    time.Time
 	zone   record.Zone // must be reset when view changes
 	exists bool
@@ -213,7 +213,7 @@ func (e *examination) isEditedHere() bool {
 
 // Examine returns the findings about a zone that a place shows, and the time at which they change
 // without a change of the zone, if there is one. Except for InSetup, it may read the whole zone.
-func Examine(view operator.Reader, apex record.Name, place Place, now time.Time) (found []Finding, recheck time.Time) {
+func Examine(view store.Reader, apex record.Name, place Place, now time.Time) (found []Finding, recheck time.Time) {
 	e := examination{view: view, now: now}
 	if !e.start(apex, "") {
 		return nil, recheck
@@ -238,7 +238,7 @@ func (e *examination) runChecks(place Place) (found []Finding, recheck time.Time
 // ExamineCut returns the findings for health about the cut between a zone and its parent zone on this cluster.
 // They are not among those of Examine for InHealth, since a change of either zone affects them. It reads
 // only the records at the cut.
-func ExamineCut(view operator.Reader, child record.Name) []Finding {
+func ExamineCut(view store.Reader, child record.Name) []Finding {
 	e := examination{view: view}
 	if !e.start(child, "") {
 		return nil
@@ -249,7 +249,7 @@ func ExamineCut(view operator.Reader, child record.Name) []Finding {
 }
 
 // StillHolds reports whether a result of Examine holds in a later view. It reads only its subject.
-func (f Finding) StillHolds(view operator.Reader, now time.Time) bool {
+func (f Finding) StillHolds(view store.Reader, now time.Time) bool {
 	e := examination{view: view, now: now}
 	if f.check == nil || !e.start(f.apex, f.name) {
 		return false

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // NameServers returns a copy of the NS records at the apex of a zone. It has no data if the zone does
 // not exist, or was never transferred.
-func NameServers(view operator.Reader, apex record.Name) record.RRset {
+func NameServers(view store.Reader, apex record.Name) record.RRset {
 	out := record.RRset{Owner: apex, Type: record.TypeNS}
 	if zone, ok := record.ZoneAt(view, apex); ok {
 		set := draft.RRsetIn(view, zone.ID, apex, record.TypeNS)

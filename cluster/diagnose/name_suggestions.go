@@ -11,7 +11,7 @@ import (
 	"golang.org/x/net/publicsuffix"
 
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -43,7 +43,7 @@ func LacksKnownTLD(name record.Name) bool {
 
 // ExplainNoZone extends the refusal of a name outside all zones with the probable cause and a
 // suggestion.
-func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []record.Op) record.Result {
+func ExplainNoZone(reader func() store.Reader, res record.Result, ops []record.Op) record.Result {
 	if res.Status != record.Refused || res.Cause != record.CauseNoZone {
 		return res
 	}
@@ -84,7 +84,7 @@ func ExplainNoZone(reader func() operator.Reader, res record.Result, ops []recor
 
 // explainRelativeName returns the reason for refusing a name that was probably meant to be
 // relative to a zone.
-func explainRelativeName(view operator.Reader, name record.Name, viewSuffix string) string {
+func explainRelativeName(view store.Reader, name record.Name, viewSuffix string) string {
 	reason := fmt.Sprintf("no zone of the cluster holds %s; names are absolute", name)
 	otherwise := "; if this name is intended"
 	if suggestion := Qualify(name, IntendedZone(name, zoneApexes(view))); suggestion != "" {
@@ -230,7 +230,7 @@ func LooksUnqualified(name record.Name) bool {
 var localhostName, invalidName = record.MustName("localhost."), record.MustName("invalid.")
 
 // zoneApexes iterates over the apexes of a view.
-func zoneApexes(view operator.Reader) iter.Seq[record.Name] {
+func zoneApexes(view store.Reader) iter.Seq[record.Name] {
 	return func(yield func(record.Name) bool) {
 		for z := range view.Zones() {
 			if !yield(z.Apex) {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 	"github.com/eider-dns/eider/zonefile/wire"
@@ -47,7 +48,7 @@ func servedAs(t record.Type, data []byte) (record.Type, []byte) {
 
 // RecordWarnings returns warnings about the names and records that an op adds, as if all were new. The view
 // does not include the op. It omits the warnings about texts, which the parser of input lines has.
-func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
+func RecordWarnings(op *record.Op, view store.Reader) (warnings []string) {
 	if !op.WritesRecords() || view == nil {
 		return nil
 	}
@@ -59,7 +60,7 @@ func RecordWarnings(op *record.Op, view operator.Reader) (warnings []string) {
 
 // RRsetWarnings returns the warnings about the new records of an RRset, which had the records was. The
 // view includes the change.
-func RRsetWarnings(view operator.Reader, is record.RRset, was [][]byte) (warnings []string) {
+func RRsetWarnings(view store.Reader, is record.RRset, was [][]byte) (warnings []string) {
 	added := addition{is.Owner, is.Type, record.WithoutRDataFold(is.Type, is.Data, was), len(was), len(is.Data)}
 	if len(added.records) == 0 {
 		return nil
@@ -77,7 +78,7 @@ func RRsetWarnings(view operator.Reader, is record.RRset, was [][]byte) (warning
 var examinations = sync.Pool{New: func() any { return new(examination) }}
 
 // examineAddition returns the texts of the checks ofRecords that an op triggers, except those in omitted.
-func examineAddition(view operator.Reader, op *record.Op, omitted placeSet, describe func(*examination) addition) (texts []string) {
+func examineAddition(view store.Reader, op *record.Op, omitted placeSet, describe func(*examination) addition) (texts []string) {
 	e, _ := examinations.Get().(*examination)
 	defer func() {
 		*e = examination{key: e.key, buf: e.buf, lastZone: e.lastZone}
@@ -240,7 +241,7 @@ func findReplacedAddresses(e *examination) {
 }
 
 // LikelyMistake calls zonefile.LikelyMistake for a record of a zone in view.
-func LikelyMistake(view operator.Reader, owner record.Name, t record.Type, data []byte) string {
+func LikelyMistake(view store.Reader, owner record.Name, t record.Type, data []byte) string {
 	zone, ok := view.ZoneOf(owner)
 	if !ok {
 		zone.Apex = record.Root
@@ -249,7 +250,7 @@ func LikelyMistake(view operator.Reader, owner record.Name, t record.Type, data 
 }
 
 // nameExists reports whether a zone has data at or below a name, or delegates it.
-func nameExists(view operator.Reader, zone record.Zone, name record.Name) bool {
+func nameExists(view store.Reader, zone record.Zone, name record.Name) bool {
 	if other, _ := view.ZoneOf(name); !other.Apex.Equal(zone.Apex) {
 		return true
 	}
@@ -283,7 +284,7 @@ func RepeatedOrigin(owner record.Name, t record.Type, data []byte) (name record.
 
 // replacedAddressWarnings returns notes about the addresses that a name loses when it gets a POOL
 // or an ALIAS, which generates all addresses of the name. Users may overlook one address family.
-func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []string) {
+func replacedAddressWarnings(op *record.Op, view store.Reader) (warnings []string) {
 	if !op.Type.IsAddressSource() || len(op.Data) != 1 {
 		return nil
 	}
@@ -326,7 +327,7 @@ func replacedAddressWarnings(op *record.Op, view operator.Reader) (warnings []st
 }
 
 // hasAddressSource reports whether a POOL or an ALIAS already generates the addresses of a name.
-func hasAddressSource(view operator.Reader, owner record.Name) bool {
+func hasAddressSource(view store.Reader, owner record.Name) bool {
 	zone, inZone := view.ZoneOf(owner)
 	if !inZone {
 		return false
@@ -340,7 +341,7 @@ func hasAddressSource(view operator.Reader, owner record.Name) bool {
 }
 
 // addressesAt returns the addresses in the A or AAAA records of a name.
-func addressesAt(view operator.Reader, owner record.Name, t record.Type) (list []netip.Addr) {
+func addressesAt(view store.Reader, owner record.Name, t record.Type) (list []netip.Addr) {
 	set, _, _ := operator.LookupRRset(view, owner, t)
 	for _, data := range set.Data {
 		if a, ok := netip.AddrFromSlice(data); ok {

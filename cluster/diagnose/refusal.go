@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
@@ -25,7 +24,7 @@ const maxRulesNamed = 10
 
 // ExplainRefusal returns the rules that exclude an unsigned, unencrypted query from its zone, or nil.
 // Only callers who may list all access rules may see the result.
-func ExplainRefusal(data operator.Reader, name record.Name, t record.Type, from netip.Addr) *Refusal {
+func ExplainRefusal(data store.Reader, name record.Name, t record.Type, from netip.Addr) *Refusal {
 	state, ok := data.(*store.View)
 	if !ok {
 		return nil

@@ -7,12 +7,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // StalePTRWarnings returns a warning for each PTR record that still points to a host after it has
 // lost the addresses in replaced. Automatic PTR records get none, since they follow the host.
-func StalePTRWarnings(view operator.Reader, replaced record.RRset) (warnings []string) {
+func StalePTRWarnings(view store.Reader, replaced record.RRset) (warnings []string) {
 	if !isAddress(replaced.Type) {
 		return nil
 	}
@@ -36,7 +37,7 @@ func StalePTRWarnings(view operator.Reader, replaced record.RRset) (warnings []s
 
 // pointerNames returns the names that may have the PTR record of an address: its reverse name, and
 // those in classless zones (RFC 2317).
-func pointerNames(view operator.Reader, addr netip.Addr) []record.Name {
+func pointerNames(view store.Reader, addr netip.Addr) []record.Name {
 	name := record.ReverseName(addr)
 	if alias, _, _ := operator.LookupRRset(view, name, record.TypeCNAME); len(alias.Data) > 0 {
 		return []record.Name{record.Name(alias.Data[0])}
@@ -57,7 +58,7 @@ func pointerNames(view operator.Reader, addr netip.Addr) []record.Name {
 }
 
 // hasManualPTR reports whether a name has a PTR record for a host that the cluster does not maintain.
-func hasManualPTR(view operator.Reader, name, host record.Name) bool {
+func hasManualPTR(view store.Reader, name, host record.Name) bool {
 	zone, _ := view.ZoneOf(name)
 	set := operator.ReadRRset(view, zone, name, record.TypePTR)
 	return slices.ContainsFunc(set.Data, func(target []byte) bool {

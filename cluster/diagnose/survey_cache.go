@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -61,7 +60,7 @@ func (s *Surveys) Scan(view *store.View, apex record.Name, now time.Time, visit 
 }
 
 // Examine is like the function Examine, but reuses the last scan of the zone while that is current.
-func (s *Surveys) Examine(view operator.Reader, apex record.Name, place Place, now time.Time) []Finding {
+func (s *Surveys) Examine(view store.Reader, apex record.Name, place Place, now time.Time) []Finding {
 	e := examination{view: view, now: now}
 	if !e.start(apex, "") {
 		return nil

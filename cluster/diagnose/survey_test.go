@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -133,7 +133,7 @@ func TestScanIsReusedOnlyWhileItIsCurrent(t *testing.T) {
 }
 
 // withoutRRsets is the view of a caller who may not list records.
-type withoutRRsets struct{ operator.Reader }
+type withoutRRsets struct{ store.Reader }
 
 func (withoutRRsets) RRsets(uint32, record.Name) iter.Seq[record.RRset] {
 	return func(func(record.RRset) bool) {}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -18,7 +18,7 @@ const wildcardLabel = "\x01*"
 var typesWithAddresses = []record.Type{record.TypeA, record.TypeAAAA, record.TypeCNAME, record.TypePool, record.TypeAlias, record.TypeNS}
 
 // MatchingWildcard returns the wildcard that answers for a name in any view, or "".
-func MatchingWildcard(view operator.Reader, zone record.Zone, name record.Name) record.Name {
+func MatchingWildcard(view store.Reader, zone record.Zone, name record.Name) record.Name {
 	exists := func(name record.Name, inAnyView bool) bool {
 		for set := range view.RRsets(zone.ID, name) {
 			if !set.Owner.In(name) {

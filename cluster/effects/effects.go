@@ -84,7 +84,7 @@ type Override struct {
 
 // DryRun is the input of a Report.
 type DryRun struct {
-	Before, After operator.Reader
+	Before, After store.Reader
 	Request       Request
 	Diffs         []store.ZoneDiff
 	Entries       []history.ChangeEntry // the Diffs as the caller sees them
@@ -252,14 +252,14 @@ func (r *reporter) describeAutomaticPTR(op *record.Op) {
 	}
 }
 
-func hasAddress(view operator.Reader, name record.Name) bool {
+func hasAddress(view store.Reader, name record.Name) bool {
 	v4, _, _ := operator.LookupRRset(view, name, record.TypeA)
 	v6, _, _ := operator.LookupRRset(view, name, record.TypeAAAA)
 	return len(v4.Data)+len(v6.Data) > 0
 }
 
 // generatedAddresses returns the addresses that a POOL or an ALIAS gives a name.
-func generatedAddresses(view operator.Reader, zone record.Zone, name record.Name, t record.Type) [][]byte {
+func generatedAddresses(view store.Reader, zone record.Zone, name record.Name, t record.Type) [][]byte {
 	if zone.Apex == "" || !operator.HasAddressSource(view, zone, name) {
 		return nil
 	}

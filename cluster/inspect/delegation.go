@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -65,7 +65,7 @@ type ChildZone struct {
 
 // ReadChildZone copies the data for VerifyDelegation, so that the view can be closed before other
 // servers are queried.
-func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
+func ReadChildZone(view store.Reader, z record.Zone) *ChildZone {
 	c := &ChildZone{apex: z.Apex, servers: readNameServers(view, z, z.Apex)}
 	c.serverSet = ReadServers(view, z.Apex, draft.RRsetIn(view, z.ID, z.Apex, record.TypeNS).Data, nil)
 
@@ -100,7 +100,7 @@ func ReadChildZone(view operator.Reader, z record.Zone) *ChildZone {
 }
 
 // readNameServers returns the NS records at a zone cut, with the addresses of the names below it.
-func readNameServers(view operator.Reader, z record.Zone, cut record.Name) map[string][]netip.Addr {
+func readNameServers(view store.Reader, z record.Zone, cut record.Name) map[string][]netip.Addr {
 	servers := map[string][]netip.Addr{}
 	for _, data := range draft.RRsetIn(view, z.ID, cut, record.TypeNS).Data {
 		name := record.Name(data).Lower()

@@ -9,8 +9,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -85,7 +85,7 @@ func (c *ChildZone) serversDigest() string {
 
 // LastObservation returns the stored result of verifying the delegation of a zone. Delegation is empty
 // if the name servers have changed since, and DS if the matching key no longer signs.
-func LastObservation(view operator.Reader, z record.Zone) parent.Observation {
+func LastObservation(view store.Reader, z record.Zone) parent.Observation {
 	seen := parent.DecodeObservation(view.ZoneSetting(z.Apex, record.ZoneDelegation))
 	if seen.Checked.IsZero() {
 		return seen

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/resolver"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,7 +32,7 @@ type ServerSet struct {
 }
 
 // ReadServers copies the addresses of the name servers of a zone. known has those that the view lacks, and may be nil.
-func ReadServers(view operator.Reader, apex record.Name, servers [][]byte, known map[record.Name][]netip.Addr) ServerSet {
+func ReadServers(view store.Reader, apex record.Name, servers [][]byte, known map[record.Name][]netip.Addr) ServerSet {
 	s := ServerSet{apex: apex, addrs: map[string][]netip.Addr{}, homes: map[string]record.Name{}}
 	for _, data := range servers {
 		name := record.Name(data).Lower()
@@ -50,7 +50,7 @@ func ReadServers(view operator.Reader, apex record.Name, servers [][]byte, known
 	return s
 }
 
-func readAddresses(view operator.Reader, z record.Zone, name record.Name) (addrs []netip.Addr) {
+func readAddresses(view store.Reader, z record.Zone, name record.Name) (addrs []netip.Addr) {
 	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
 		for _, rdata := range draft.RRsetIn(view, z.ID, name, t).Data {
 			if addr, ok := netip.AddrFromSlice(rdata); ok {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
 )
@@ -34,9 +33,9 @@ const (
 // Collector computes the parts of a node's status that need sampling or scanning. Its methods are
 // safe for concurrent use.
 type Collector struct {
-	Reader  func() operator.Reader // returns the current view, or nil
-	Queries func() uint64          // number of queries answered since the start; may be nil
-	Traffic func() Traffic         // may be nil
+	Reader  func() store.Reader // returns the current view, or nil
+	Queries func() uint64       // number of queries answered since the start; may be nil
+	Traffic func() Traffic      // may be nil
 
 	zones        zoneCounter
 	incompatible compatibilityScanner
@@ -95,7 +94,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 }
 
 // fillLeaderFindings adds the findings that only the leader reports.
-func (c *Collector) fillLeaderFindings(st *NodeStatus, view operator.Reader) {
+func (c *Collector) fillLeaderFindings(st *NodeStatus, view store.Reader) {
 	st.NotUndone = history.OverdueChanges(view, cmp.Or(st.ClusterClock, time.Now()))
 	fillConflicts(st, view, cmp.Or(st.ClusterClock, time.Now()))
 	st.PartlyUndone = map[string]string{}
@@ -195,7 +194,7 @@ type zoneCounter struct {
 	store.Totals
 }
 
-func (z *zoneCounter) count(view operator.Reader) store.Totals {
+func (z *zoneCounter) count(view store.Reader) store.Totals {
 	if t, known := view.Totals(); known {
 		return t
 	}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 )
 
 // Rates cover the last rateWindow seconds, although more samples are stored for the latency.
 func TestRatesCoverTheRateWindow(t *testing.T) {
 	var total uint64
 	c := Collector{
-		Reader:  func() operator.Reader { return nil },
+		Reader:  func() store.Reader { return nil },
 		Queries: func() uint64 { return total },
 		Traffic: func() Traffic {
 			return Traffic{Rcodes: map[string]uint64{"NOERROR": total}, Latency: []uint64{0, total}}

@@ -79,7 +79,7 @@ func (c *Collector) Complete(st *NodeStatus, code string) error {
 }
 
 // completeScan returns a scanner whose results cover all zones. Soon after an election, it scans them itself.
-func (c *Collector) completeScan(reader operator.Reader) (*compatibilityScanner, error) {
+func (c *Collector) completeScan(reader store.Reader) (*compatibilityScanner, error) {
 	if c.incompatible.hasCompleteResults() {
 		return &c.incompatible, nil
 	}

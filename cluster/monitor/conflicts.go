@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/zonefile"
@@ -17,7 +17,7 @@ import (
 type Conflict = nodestatus.Conflict
 
 // fillConflicts adds the unresolved conflicts to a status.
-func fillConflicts(st *NodeStatus, view operator.Reader, now time.Time) {
+func fillConflicts(st *NodeStatus, view store.Reader, now time.Time) {
 	st.ConflictCounts = map[record.OwnerID]int{}
 	for c := range view.Conflicts(now) {
 		st.ConflictCounts[c.Writer]++

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -22,7 +21,7 @@ const (
 )
 
 // latestScan returns the scanner whose results a status of the leader lists, and whether they cover all zones.
-func (c *Collector) latestScan(reader operator.Reader) (scanner *compatibilityScanner, isComplete bool) {
+func (c *Collector) latestScan(reader store.Reader) (scanner *compatibilityScanner, isComplete bool) {
 	if c.incompatible.hasCompleteResults() {
 		return &c.incompatible, true
 	}
@@ -39,7 +38,7 @@ func (c *Collector) latestScan(reader operator.Reader) (scanner *compatibilitySc
 
 // ExamineZone returns the findings that `zone show` lists. On the leader, it reuses the scan of a large
 // zone while that is current.
-func (c *Collector) ExamineZone(view operator.Reader, apex record.Name) []diagnose.Finding {
+func (c *Collector) ExamineZone(view store.Reader, apex record.Name) []diagnose.Finding {
 	return c.incompatible.findings.surveys.Examine(view, apex, diagnose.InZone, time.Now())
 }
 

@@ -2,12 +2,12 @@ package monitor
 
 import (
 	"github.com/eider-dns/eider/cluster/clusterconfig"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // HTTPSName returns the name of `eider https`, or "".
-func HTTPSName(view operator.Reader) record.Name {
+func HTTPSName(view store.Reader) record.Name {
 	text := clusterconfig.Read(view)[clusterconfig.HTTPSPrefix+"name"]
 	name, err := record.ParseName(text)
 	if text == "" || err != nil {
@@ -17,7 +17,7 @@ func HTTPSName(view operator.Reader) record.Name {
 }
 
 // FollowsNodes reports whether the leader keeps the addresses of the working nodes at a name.
-func FollowsNodes(view operator.Reader, name record.Name) bool {
+func FollowsNodes(view store.Reader, name record.Name) bool {
 	zone, ok := view.ZoneOf(name)
 	if !ok || view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
 		return false

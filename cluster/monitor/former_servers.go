@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -27,11 +27,11 @@ type FormerServer = nodestatus.FormerServer
 
 // CountFormerServers returns the first ones of a view, and the number of further ones. formerHosts maps the
 // hosts of former nodes, each an address or a name, to node IDs.
-func CountFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
+func CountFormerServers(view store.Reader, formerHosts map[string]string) (out []FormerServer, more int) {
 	return firstOf(findFormerServers(view, formerHosts), maxListed)
 }
 
-func findFormerServers(view operator.Reader, formerHosts map[string]string) (out []FormerServer) {
+func findFormerServers(view store.Reader, formerHosts map[string]string) (out []FormerServer) {
 	if len(formerHosts) == 0 {
 		return nil
 	}
@@ -64,7 +64,7 @@ type formerCache[T any] struct {
 
 // servers returns the cached result, or searches again after the interval.
 func (c *formerCache[T]) servers(
-	search func(operator.Reader, map[string]string) []T, view operator.Reader, formerHosts map[string]string, now time.Time,
+	search func(store.Reader, map[string]string) []T, view store.Reader, formerHosts map[string]string, now time.Time,
 ) []T {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -80,7 +80,7 @@ func (c *formerCache[T]) servers(
 }
 
 // findMovedServers returns the name servers at the addresses in moved, which is NodeStatus.Moved.
-func findMovedServers(view operator.Reader, moved map[string]string) (out []nodestatus.MovedServer) {
+func findMovedServers(view store.Reader, moved map[string]string) (out []nodestatus.MovedServer) {
 	seen := map[nodestatus.MovedServer]bool{}
 	for zone := range view.Zones() {
 		names := []record.Name{mnameOf(view, zone)}
@@ -109,7 +109,7 @@ func findMovedServers(view operator.Reader, moved map[string]string) (out []node
 }
 
 // isNotifyTarget reports whether the settings of a zone list a secondary at an address.
-func isNotifyTarget(view operator.Reader, zone record.Zone, addr netip.Addr) bool {
+func isNotifyTarget(view store.Reader, zone record.Zone, addr netip.Addr) bool {
 	setting := notify.Configured(view, zone.Apex)
 	return slices.ContainsFunc(setting.Targets, func(t notify.Target) bool { return t.Addr.Addr() == addr })
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/store"
@@ -68,7 +67,7 @@ func (s *compatibilityScanner) hasCompleteResults() bool {
 }
 
 // run scans zones for one term.
-func (s *compatibilityScanner) run(term context.Context, reader func() operator.Reader) {
+func (s *compatibilityScanner) run(term context.Context, reader func() store.Reader) {
 	for term.Err() == nil {
 		idleFactor := time.Duration(firstScanIdleFactor)
 		if s.complete {

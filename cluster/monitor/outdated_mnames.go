@@ -11,8 +11,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/internal/addressbook"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
@@ -56,7 +56,7 @@ type MNAMEChecker struct {
 // Check returns the first outdated MNAMEs of a view. left is NodeStatus.Left. A result is reused for
 // formerCostFactor times the duration of its search.
 func (c *MNAMEChecker) Check(
-	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
+	view store.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
 ) []OutdatedMNAME {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,7 +100,7 @@ func updateTargets(nodes []NodeStatus) (out []updateTarget) {
 
 // AllOutdatedMNAMEs is like MNAMEChecker.Check, without its limit and its cache.
 func AllOutdatedMNAMEs(
-	view operator.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
+	view store.Reader, nodes []NodeStatus, left map[string]string, acceptsUpdates func(record.Name) bool,
 ) (out []OutdatedMNAME) {
 	targets := updateTargets(nodes)
 	if len(targets) == 0 || (len(targets) == 1 && len(left) == 0) {
@@ -158,7 +158,7 @@ func compareWithNodes(addrs []netip.Addr, targets []updateTarget, left map[strin
 
 // isAnsweredElsewhere reports whether a CNAME record, a DNAME record or a delegation determines the
 // addresses of a name in a zone.
-func isAnsweredElsewhere(view operator.Reader, zone record.Zone, name record.Name) bool {
+func isAnsweredElsewhere(view store.Reader, zone record.Zone, name record.Name) bool {
 	has := func(owner record.Name, t record.Type) bool {
 		return len(draft.RRsetIn(view, zone.ID, owner, t).Data) > 0
 	}
@@ -172,7 +172,7 @@ func isAnsweredElsewhere(view operator.Reader, zone record.Zone, name record.Nam
 
 // mnameCommand returns the command that corrects the MNAME of a zone. home is the zone that contains
 // the MNAME.
-func mnameCommand(view operator.Reader, zone, home record.Zone, mname record.Name) string {
+func mnameCommand(view store.Reader, zone, home record.Zone, mname record.Name) string {
 	text := func(name record.Name) string { return strings.TrimSuffix(name.String(), ".") }
 	hasOtherPurpose := isNameServer(view, home, mname) || mname.Equal(home.Apex) || mname.Wildcard()
 	if !hasOtherPurpose && mnameOf(view, home).Equal(mname) && view.ZoneSetting(home.Apex, record.ZoneSecondary) == nil {
@@ -189,27 +189,27 @@ func mnameCommand(view operator.Reader, zone, home record.Zone, mname record.Nam
 	return suggest.Command("eider zone mname %v NAME", text(zone.Apex))
 }
 
-func isNameServer(view operator.Reader, zone record.Zone, name record.Name) bool {
+func isNameServer(view store.Reader, zone record.Zone, name record.Name) bool {
 	servers := draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeNS).Data
 	return slices.ContainsFunc(servers, func(data []byte) bool { return name.Equal(record.Name(data)) })
 }
 
 // isUnused reports whether `eider zone mname` can give addresses to a name in a zone.
-func isUnused(view operator.Reader, zone record.Zone, name record.Name) bool {
+func isUnused(view store.Reader, zone record.Zone, name record.Name) bool {
 	if home, _ := view.ZoneOf(name); home.ID != zone.ID {
 		return false
 	}
 	return len(addressesOf(view, zone, name)) == 0 && !isNameServer(view, zone, name) && !isAnsweredElsewhere(view, zone, name)
 }
 
-func mnameOf(view operator.Reader, zone record.Zone) (mname record.Name) {
+func mnameOf(view store.Reader, zone record.Zone) (mname record.Name) {
 	for _, soa := range draft.RRsetIn(view, zone.ID, zone.Apex, record.TypeSOA).Data {
 		mname, _, _ = record.NameFromWire(soa)
 	}
 	return cmp.Or(mname, record.Root)
 }
 
-func addressesOf(view operator.Reader, zone record.Zone, name record.Name) (out []netip.Addr) {
+func addressesOf(view store.Reader, zone record.Zone, name record.Name) (out []netip.Addr) {
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		for _, data := range draft.RRsetIn(view, zone.ID, name, t).Data {
 			if addr, ok := netip.AddrFromSlice(data); ok {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -138,7 +137,7 @@ func (l *findingList) published() []diagnose.Finding {
 }
 
 // current returns the published findings. It verifies those that a short status lists, so that a fix shows at once.
-func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.ZoneFindings {
+func (l *findingList) current(view store.Reader, now time.Time) nodestatus.ZoneFindings {
 	all := l.published()
 	verified := map[string]int{} // by code
 	isFixed := map[int]bool{}
@@ -165,7 +164,7 @@ func (l *findingList) current(view operator.Reader, now time.Time) nodestatus.Zo
 }
 
 // allWithCode returns the findings with one code, and verifies each.
-func (l *findingList) allWithCode(view operator.Reader, code string, now time.Time) (found []diagnose.Finding) {
+func (l *findingList) allWithCode(view store.Reader, code string, now time.Time) (found []diagnose.Finding) {
 	for _, f := range l.published() {
 		if f.Code == code && f.StillHolds(view, now) {
 			found = append(found, f)

@@ -43,7 +43,7 @@ type findingSite struct {
 
 func newFindingSite(t *testing.T) *findingSite {
 	s := &findingSite{Store: storetest.New(t), t: t}
-	s.collector.Reader = func() operator.Reader { return s.View() }
+	s.collector.Reader = func() store.Reader { return s.View() }
 	s.LoadText(soundZone)
 	return s
 }

@@ -5,12 +5,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // HasClaims reports whether any record of a zone has an owner or a lease.
-func HasClaims(view Reader, apex record.Name) bool {
+func HasClaims(view store.Reader, apex record.Name) bool {
 	for range view.Claims(apex, "") {
 		return true
 	}
@@ -54,7 +55,7 @@ func ownershipComments(set *record.RRset, ownerships record.Claims) (texts []str
 }
 
 // CountOwned returns the number of records of an owner in all zones.
-func CountOwned(view Reader, id record.OwnerID) (records int) {
+func CountOwned(view store.Reader, id record.OwnerID) (records int) {
 	for z := range view.Zones() {
 		for set := range view.Claims(z.Apex, "") {
 			records += len(set.Claims.OwnedBy(id))

@@ -1,5 +1,5 @@
 // Package operator defines how the requests of operators access the cluster: they read through a
-// Reader, and write through a Proposer on behalf of a Caller.
+// store.Reader, and write through a Proposer on behalf of a Caller.
 package operator
 
 import (

@@ -9,15 +9,12 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// Reader is an immutable snapshot of the store, called a view.
-type Reader = store.Reader
-
 // ErrNoData: the node has just started and has no data yet.
 var ErrNoData = errors.New("the node has no data yet")
 
 // LookupRRset returns an RRset, without data if it does not exist, and its zone. ok is false if
 // there is no such zone.
-func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRset, zone record.Zone, ok bool) {
+func LookupRRset(view store.Reader, owner record.Name, t record.Type) (set record.RRset, zone record.Zone, ok bool) {
 	set = record.RRset{Owner: owner, Type: t}
 	if zone, ok = record.ZoneFor(view, owner, t); ok {
 		set = draft.RRsetIn(view, zone.ID, owner, t)
@@ -27,7 +24,7 @@ func LookupRRset(view Reader, owner record.Name, t record.Type) (set record.RRse
 
 // CommentsOf returns a function that returns the comments, owners and leases of an RRset for a zone
 // file, or nil if the zone has none.
-func CommentsOf(view Reader, apex record.Name) func(set *record.RRset) []string {
+func CommentsOf(view store.Reader, apex record.Name) func(set *record.RRset) []string {
 	if view.ZoneSetting(apex, record.ZoneNotes) == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -57,7 +58,7 @@ type StoredRRset struct {
 }
 
 // ZoneOfRRset returns the zone with that apex, or if apex is empty, the zone that contains an RRset.
-func ZoneOfRRset(view Reader, apex, owner record.Name, t record.Type) (zone record.Zone) {
+func ZoneOfRRset(view store.Reader, apex, owner record.Name, t record.Type) (zone record.Zone) {
 	var ok bool
 	if apex != "" {
 		zone, ok = record.ZoneAt(view, apex)
@@ -72,7 +73,7 @@ func ZoneOfRRset(view Reader, apex, owner record.Name, t record.Type) (zone reco
 
 // ReadRRset returns an RRset of a zone as users see it: without the addresses that a POOL or an
 // ALIAS generates.
-func ReadRRset(view Reader, zone record.Zone, owner record.Name, t record.Type) StoredRRset {
+func ReadRRset(view store.Reader, zone record.Zone, owner record.Name, t record.Type) StoredRRset {
 	if zone.Apex == "" {
 		return StoredRRset{RRset: record.RRset{Owner: owner, Type: t}}
 	}
@@ -85,13 +86,13 @@ func ReadRRset(view Reader, zone record.Zone, owner record.Name, t record.Type) 
 }
 
 // HasAddressSource reports whether a name has a POOL or an ALIAS for all clients.
-func HasAddressSource(view Reader, zone record.Zone, owner record.Name) bool {
+func HasAddressSource(view store.Reader, zone record.Zone, owner record.Name) bool {
 	return len(draft.RRsetIn(view, zone.ID, owner, record.TypePool).Data)+
 		len(draft.RRsetIn(view, zone.ID, owner, record.TypeAlias).Data) > 0
 }
 
 // WithAttributes returns an RRset of a zone with its attributes.
-func WithAttributes(view Reader, apex record.Name, set record.RRset) StoredRRset {
+func WithAttributes(view store.Reader, apex record.Name, set record.RRset) StoredRRset {
 	ownerships := view.ClaimsOf(apex, set.Owner, set.Type)
 	comments := view.NoteOf(apex, set.Owner, set.Type)
 	return StoredRRset{set, record.Attributes{Claims: ownerships, Note: comments}}

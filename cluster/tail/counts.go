@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -156,7 +156,7 @@ func newTopCounters() *topCounters {
 }
 
 // add counts a query for name. Without a view, the zone is not counted.
-func (t *topCounters) add(m *tap.Message, name record.Name, view operator.Reader) {
+func (t *topCounters) add(m *tap.Message, name record.Name, view store.Reader) {
 	t.clients.add(m.From.Addr().String())
 	if name == "" {
 		return

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store"
 )
 
 // batchSize is the number of queries processed between checks of the time.
@@ -18,7 +18,7 @@ const batchSize = 1000
 
 // Observer observes the queries that a node answers. Its methods are safe for concurrent use.
 type Observer struct {
-	Reader func() operator.Reader     // returns the current view, or nil
+	Reader func() store.Reader        // returns the current view, or nil
 	Tap    func(tap.Options) *tap.Tap // nil: the node answers no queries
 	active atomic.Int32               // number of open taps
 }
@@ -62,7 +62,7 @@ func (o *Observer) Stream(ctx context.Context, filter Filter, w io.Writer, flush
 // tailStream is the state of a request to observe queries.
 type tailStream struct {
 	filter   Filter
-	reader   func() operator.Reader
+	reader   func() store.Reader
 	queries  *tap.Tap
 	counters *topCounters // nil: queries are sent
 	totals   Summary
@@ -100,7 +100,7 @@ func (stream *tailStream) run(ctx context.Context, authorized func() error) {
 
 // sendQueries processes up to batchSize queries. It returns false if no more are available.
 func (stream *tailStream) sendQueries() (more bool) {
-	var view operator.Reader
+	var view store.Reader
 	var m tap.Message
 	for n := range batchSize {
 		if !stream.queries.Next(&m) {

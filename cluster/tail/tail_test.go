@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -116,7 +116,7 @@ func collectTail(t *testing.T, options Filter, total uint64, send func(set *tap.
 	var set tap.Set
 	view := storetest.New(t)
 	view.LoadText("example.org. 60 SOA ns.example.org. h.example.org. 1 1 1 1 1\nexample.org. 60 NS ns.example.net.")
-	o := Observer{Reader: func() operator.Reader { return view.View() }, Tap: set.Open}
+	o := Observer{Reader: func() store.Reader { return view.View() }, Tap: set.Open}
 	options.For = MaxDuration
 
 	r, w := io.Pipe()

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tap"
+	"github.com/eider-dns/eider/store"
 )
 
 const (
@@ -107,7 +107,7 @@ func removeBefore(windows []TopLists, t time.Time) []TopLists {
 // TopRecorder counts the most frequent names, clients and zones in a sample of the queries. It
 // stores them only in memory. Its methods are safe for concurrent use.
 type TopRecorder struct {
-	reader  func() operator.Reader
+	reader  func() store.Reader
 	sample  uint64
 	queries *tap.Tap
 	stop    chan struct{}
@@ -122,7 +122,7 @@ type TopRecorder struct {
 
 // RecordTop starts counting one in sample queries, and retains the counts for the time keep.
 // reader returns the current view, or nil.
-func RecordTop(open func(tap.Options) *tap.Tap, reader func() operator.Reader, sample int, keep time.Duration) *TopRecorder {
+func RecordTop(open func(tap.Options) *tap.Tap, reader func() store.Reader, sample int, keep time.Duration) *TopRecorder {
 	r := &TopRecorder{
 		reader: reader, sample: uint64(max(sample, 1)), queries: open(tap.Options{Reader: "top", Sample: sample}),
 		stop: make(chan struct{}), stopped: make(chan struct{}),

@@ -3,13 +3,13 @@ package zoneconfig
 import (
 	"encoding/json"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // AccountOf returns the customer of a zone, as a client of the PowerDNS API or an import has set it. It is
 // empty if the zone has none. An account grants nothing.
-func AccountOf(view operator.Reader, apex record.Name) string {
+func AccountOf(view store.Reader, apex record.Name) string {
 	return AccountIn(view.ZoneSetting(apex, record.ZoneClient))
 }
 

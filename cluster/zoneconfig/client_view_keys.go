@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -29,7 +29,7 @@ func describeView(label string, v record.ClientView) string {
 
 // normalizeKeys validates the keys of a view, and normalizes and sorts them. They must exist, since
 // a later key of that name might be meant for another client.
-func normalizeKeys(view operator.Reader, v *record.ClientView) error {
+func normalizeKeys(view store.Reader, v *record.ClientView) error {
 	for i, text := range v.Keys {
 		key, err := record.ParseViewKey(text)
 		if err != nil {

@@ -3,7 +3,7 @@ package zoneconfig
 import (
 	"iter"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -19,7 +19,7 @@ type ViewRecords struct {
 const MaxViewRecords = 10_000
 
 // ListViewRecords returns up to limit records that only clients of a view get, in zone file format.
-func ListViewRecords(view operator.Reader, name string, limit int) []string {
+func ListViewRecords(view store.Reader, name string, limit int) []string {
 	lines := []string{}
 	for owner, v := range viewRecords(view) {
 		if v.View == name {
@@ -33,7 +33,7 @@ func ListViewRecords(view operator.Reader, name string, limit int) []string {
 }
 
 // viewRecords iterates over the view-specific records of all zones.
-func viewRecords(view operator.Reader) iter.Seq2[record.Name, record.InView] {
+func viewRecords(view store.Reader) iter.Seq2[record.Name, record.InView] {
 	return func(yield func(record.Name, record.InView) bool) {
 		for owner, data := range view.InViews() {
 			if v, ok := record.SplitInView(data); ok && !yield(owner, v) {
@@ -50,7 +50,7 @@ type CountedView struct {
 }
 
 // CountedViews returns all views, sorted by name.
-func CountedViews(view operator.Reader) []CountedView {
+func CountedViews(view store.Reader) []CountedView {
 	names := map[string]int{}
 	lastOwner := map[string]record.Name{}
 	for owner, v := range viewRecords(view) {
@@ -67,7 +67,7 @@ func CountedViews(view operator.Reader) []CountedView {
 }
 
 // HasViewRecords reports whether a zone has records for clients of a view.
-func HasViewRecords(view operator.Reader, z record.Zone, name string) bool {
+func HasViewRecords(view store.Reader, z record.Zone, name string) bool {
 	for range viewOwners(view, z, name) {
 		return true
 	}
@@ -75,7 +75,7 @@ func HasViewRecords(view operator.Reader, z record.Zone, name string) bool {
 }
 
 // viewOwners iterates over the names of a zone that have records for clients of a view.
-func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[record.Name] {
+func viewOwners(view store.Reader, z record.Zone, name string) iter.Seq[record.Name] {
 	return func(yield func(record.Name) bool) {
 		var lastOwner record.Name
 		for owner, data := range view.InViewsOf(z) {
@@ -91,7 +91,7 @@ func viewOwners(view operator.Reader, z record.Zone, name string) iter.Seq[recor
 
 // RemoveViewRecords returns the ops that remove the records of a view from a zone, so that its
 // clients get the same responses as others.
-func RemoveViewRecords(view operator.Reader, z record.Zone, name string) (ops []record.Op) {
+func RemoveViewRecords(view store.Reader, z record.Zone, name string) (ops []record.Op) {
 	everyType := record.InView{View: name, Type: record.AllInView}
 	for owner := range viewOwners(view, z, name) {
 		ops = append(ops, record.RemoveOp(z.Apex, owner, record.TypeView, everyType.RDataOf()))

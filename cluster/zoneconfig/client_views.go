@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/store/suggest"
@@ -26,11 +27,11 @@ var viewList = slots.Declare(slots.List[record.ClientView]{
 })
 
 // ClientViews returns all client views, sorted by name.
-func ClientViews(view operator.Reader) []record.ClientView { return viewList.Sorted(view) }
+func ClientViews(view store.Reader) []record.ClientView { return viewList.Sorted(view) }
 
 // SetClientView returns the change that creates or replaces a client view. The change is refused if
 // any client view has changed since the view of the data (record.Edit).
-func SetClientView(view operator.Reader, v record.ClientView) (record.Change, error) {
+func SetClientView(view store.Reader, v record.ClientView) (record.Change, error) {
 	if err := normalizeLocations(view, &v); err != nil {
 		return record.Change{}, err
 	}
@@ -46,7 +47,7 @@ func SetClientView(view operator.Reader, v record.ClientView) (record.Change, er
 }
 
 // setClientViews is like SetClientView, for several client views.
-func setClientViews(view operator.Reader, list ...record.ClientView) (record.Change, error) {
+func setClientViews(view store.Reader, list ...record.ClientView) (record.Change, error) {
 	edit := viewList.Edit(view)
 	for i := range list {
 		if err := normalizePrefixes(&list[i]); err != nil {
@@ -194,7 +195,7 @@ func normalizePrefixes(v *record.ClientView) error {
 
 // normalizeLocations converts countries and continents to sorted upper-case codes and validates
 // them. Countries must be in the GeoIP database, if there is one.
-func normalizeLocations(view operator.Reader, v *record.ClientView) error {
+func normalizeLocations(view store.Reader, v *record.ClientView) error {
 	for _, list := range []*[]string{&v.Countries, &v.Continents} {
 		for i, s := range *list {
 			(*list)[i] = strings.ToUpper(s)
@@ -237,7 +238,7 @@ func normalizeLocations(view operator.Reader, v *record.ClientView) error {
 // SetPrefixView returns the change that moves a prefix to a client view, which is created if
 // necessary. If name is empty, the prefix is removed from its view. A change without ops means that
 // there is nothing to do.
-func SetPrefixView(view operator.Reader, p netip.Prefix, name string) (record.Change, error) {
+func SetPrefixView(view store.Reader, p netip.Prefix, name string) (record.Change, error) {
 	var list []record.ClientView
 	next := record.ClientView{Name: name}
 	for _, v := range ClientViews(view) {
@@ -260,7 +261,7 @@ func SetPrefixView(view operator.Reader, p netip.Prefix, name string) (record.Ch
 
 // RemoveClientView returns the change that removes a client view, with the same precondition. It
 // fails if there are records for the view.
-func RemoveClientView(view operator.Reader, name string) (record.Change, error) {
+func RemoveClientView(view store.Reader, name string) (record.Change, error) {
 	edit := viewList.Edit(view)
 	if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + operator.Truncate(name)}); err != nil {
 		return record.Change{}, err
@@ -274,7 +275,7 @@ func RemoveClientView(view operator.Reader, name string) (record.Change, error) 
 
 // SetGeoIP returns the change that replaces the description of the GeoIP database; nil removes it.
 // It fails with countries.ErrSuperseded if the current description is not previous.
-func SetGeoIP(view operator.Reader, previous, next []byte) (record.Change, error) {
+func SetGeoIP(view store.Reader, previous, next []byte) (record.Change, error) {
 	if !bytes.Equal(view.Setting(record.SettingMap), previous) {
 		return record.Change{}, countries.ErrSuperseded
 	}

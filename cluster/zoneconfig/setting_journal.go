@@ -23,7 +23,7 @@ type Journal struct {
 }
 
 // JournalOf returns the present limits of a zone.
-func JournalOf(view operator.Reader, zone record.Zone) Journal {
+func JournalOf(view store.Reader, zone record.Zone) Journal {
 	j := Journal{defaults: record.JournalBounds{Count: store.MaxZoneDiffs, Bytes: store.MaxZoneJournal}}
 	if view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) != nil {
 		j.defaults = record.JournalBounds{Count: store.MaxSignedDiffs, Bytes: store.MaxSignedJournal}

@@ -259,7 +259,7 @@ func (info ZoneSettingInfo) HasNumber(number record.ZoneSetting) bool {
 }
 
 // Settings returns all settings of a zone with their descriptions.
-func Settings(view operator.Reader, zone record.Zone) []ZoneSettingInfo {
+func Settings(view store.Reader, zone record.Zone) []ZoneSettingInfo {
 	list := make([]ZoneSettingInfo, len(zoneSettings))
 	for i, s := range zoneSettings {
 		list[i] = ZoneSettingInfo{Key: s.key, Value: s.defaultText, Help: s.help}
@@ -299,7 +299,7 @@ func SettingOps(apex record.Name, in map[string]string) ([]record.Op, error) {
 
 // ExpectSettings returns the preconditions that settings of a zone have the values that Settings
 // listed, by key. An empty value stands for a setting that is not set.
-func ExpectSettings(view operator.Reader, apex record.Name, seen map[string]string) (pre []record.Precondition, _ error) {
+func ExpectSettings(view store.Reader, apex record.Name, seen map[string]string) (pre []record.Precondition, _ error) {
 	for _, key := range slices.Sorted(maps.Keys(seen)) {
 		s, err := findZoneSetting(key)
 		if err != nil {
@@ -432,7 +432,7 @@ func parseParent(text string) ([]byte, error) {
 }
 
 // PolicyOf returns the signing policy of a zone. ok is false if the zone is not signed.
-func PolicyOf(view operator.Reader, apex record.Name) (p signer.Policy, ok bool) {
+func PolicyOf(view store.Reader, apex record.Name) (p signer.Policy, ok bool) {
 	value := view.ZoneSetting(apex, record.ZoneDNSSEC)
 	if value == nil {
 		return p, false

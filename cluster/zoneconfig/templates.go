@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 	"github.com/eider-dns/eider/zonefile"
@@ -32,7 +33,7 @@ var templateList = slots.Declare(slots.List[Template]{
 })
 
 // Templates returns all templates, sorted by name.
-func Templates(view operator.Reader) []Template { return templateList.Sorted(view) }
+func Templates(view store.Reader) []Template { return templateList.Sorted(view) }
 
 // TemplateForNewZone is like TemplateNamed. Without a name, it returns the result of DefaultsIn.
 func TemplateForNewZone(list []Template, name string) (Template, error) {
@@ -79,7 +80,7 @@ func isTemplateName(name string) bool {
 
 // SetTemplate returns the change that creates or replaces a template. The change is refused if any
 // template has changed since the view (record.Edit).
-func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
+func SetTemplate(view store.Reader, t Template) (record.Change, error) {
 	if t.Name != DefaultTemplate && !isTemplateName(t.Name) {
 		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -",
 			operator.Truncate(t.Name))
@@ -93,7 +94,7 @@ func SetTemplate(view operator.Reader, t Template) (record.Change, error) {
 }
 
 // RemoveTemplate returns the change that removes a template, with the same precondition.
-func RemoveTemplate(view operator.Reader, name string) (record.Change, error) {
+func RemoveTemplate(view store.Reader, name string) (record.Change, error) {
 	edit := templateList.Edit(view)
 	if err := templateList.Remove(edit, name, &access.NotFoundError{What: "template " + operator.Truncate(name)}); err != nil {
 		return record.Change{}, err

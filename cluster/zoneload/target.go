@@ -10,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -27,7 +28,7 @@ type Target struct {
 }
 
 // TargetIn returns a zone of a view. It is valid while the view is open.
-func TargetIn(view operator.Reader, apex record.Name) *Target {
+func TargetIn(view store.Reader, apex record.Name) *Target {
 	zone, _ := record.ZoneAt(view, apex)
 	records := func(name record.Name, t record.Type) (list []record.Claim) {
 		stored := operator.ReadRRset(view, zone, name, t)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -12,7 +13,7 @@ import (
 // the cluster has generated and removed. The plan names such lines unless the zone has their records.
 
 // ignoredSets returns the RRsets for StateLine.Ignored.
-func ignoredSets(view operator.Reader, zone record.Zone) (sets []record.RRset) {
+func ignoredSets(view store.Reader, zone record.Zone) (sets []record.RRset) {
 	classes := draft.ClassesIn(view, zone.Apex)
 	if classes.Signed {
 		for _, t := range []record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY} {

@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
@@ -32,7 +33,7 @@ type WireRRset = client.WireRRset
 
 // WriteState writes zones with the attributes of their records. It omits the records that the cluster
 // generates from the zone itself.
-func WriteState(w io.Writer, view operator.Reader, caller operator.Caller, apexes []record.Name) error {
+func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes []record.Name) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
 	hostRules := access.HostRulesIn(view)

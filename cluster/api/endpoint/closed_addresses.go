@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -94,7 +94,7 @@ func (v *restrictedView) withoutClosedAddresses(apex record.Name, set record.RRs
 
 // IsClosedAnswer reports whether a record in a DNS response is an address that the view hides, or may be
 // the signature of one.
-func IsClosedAnswer(view operator.Reader, name record.Name, t record.Type, data []byte) bool {
+func IsClosedAnswer(view store.Reader, name record.Name, t record.Type, data []byte) bool {
 	if t == record.TypeRRSIG {
 		t = record.Covered(data)
 		data = nil

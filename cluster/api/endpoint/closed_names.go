@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -32,7 +32,7 @@ func (v *restrictedView) isClosedOwnership(t record.Type, c record.Claim) bool {
 }
 
 // HasClosedNames reports whether an RRset has automatic PTR records that the view hides.
-func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type) bool {
+func HasClosedNames(view store.Reader, apex, name record.Name, t record.Type) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && t == record.TypePTR &&
 		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedOwnership(t, c) })
@@ -40,7 +40,7 @@ func HasClosedNames(view operator.Reader, apex, name record.Name, t record.Type)
 
 // WithoutClosedNames returns the RRsets of a zone without the automatic PTR records and the addresses of
 // ALIAS records that the view hides.
-func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+func WithoutClosedNames(view store.Reader, apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return sets
@@ -71,7 +71,7 @@ func WithoutClosedNames(view operator.Reader, apex record.Name, sets iter.Seq[re
 
 // HideClosedNames replaces the data from closed zones in a change from the history, or in the difference
 // between two serials (isSummary).
-func HideClosedNames(view operator.Reader, e *history.ChangeEntry, isSummary bool) {
+func HideClosedNames(view store.Reader, e *history.ChangeEntry, isSummary bool) {
 	if v, restricted := view.(*restrictedView); restricted {
 		v.hideClosedPTRs(e, isSummary)
 		v.hideClosedAddresses(e, false)

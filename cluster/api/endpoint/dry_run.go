@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,7 +18,7 @@ type Attempt func(p *admin.Preview, options operator.ChangeOptions) (record.Resu
 
 // DryRun returns the expected result of a request on a view, or the error that the request would
 // get. pre contains the preconditions of its change.
-func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt Attempt) (ChangeResult, error) {
+func (c *Call) DryRun(view store.Reader, pre []record.Precondition, attempt Attempt) (ChangeResult, error) {
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return ChangeResult{}, err
@@ -43,7 +44,7 @@ func (c *Call) DryRun(view operator.Reader, pre []record.Precondition, attempt A
 }
 
 // attemptOn runs an attempt on a new preview, and describes its outcome.
-func (c *Call) attemptOn(view operator.Reader, options operator.ChangeOptions, attempt Attempt) (record.Result, ChangeResult, error) {
+func (c *Call) attemptOn(view store.Reader, options operator.ChangeOptions, attempt Attempt) (record.Result, ChangeResult, error) {
 	p, err := c.Admin.Preview(Unrestricted(view), c.Caller)
 	if err != nil {
 		return record.Result{}, ChangeResult{}, ChangeError(err)
@@ -84,7 +85,7 @@ func appendNewWarnings(reported, findings []effects.Warning) []effects.Warning {
 }
 
 // restrictLike returns another view with the restrictions of a view.
-func restrictLike(view, other operator.Reader) operator.Reader {
+func restrictLike(view, other store.Reader) store.Reader {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return other

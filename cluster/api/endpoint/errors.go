@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -178,7 +179,7 @@ func ChangeError(err error) error {
 
 // RefusalWithState is like RefusalError. With a view, errors about preconditions include the
 // current state.
-func RefusalWithState(view operator.Reader, pre []record.Precondition, res record.Result) error {
+func RefusalWithState(view store.Reader, pre []record.Precondition, res record.Result) error {
 	err := RefusalError(res)
 	var e *Error
 	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && view != nil {
@@ -188,7 +189,7 @@ func RefusalWithState(view operator.Reader, pre []record.Precondition, res recor
 }
 
 // refusal is RefusalWithState for the change of this request.
-func (c *Call) refusal(view operator.Reader, pre []record.Precondition, res record.Result) error {
+func (c *Call) refusal(view store.Reader, pre []record.Precondition, res record.Result) error {
 	if res.Cause == record.CauseGuard && c.hidesOverrides(view) {
 		res.Reason = "the records have another owner, or a guard of the zone refuses the change; ask an administrator"
 	}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -93,7 +92,7 @@ func mayHaveDeletion(all store.Reader, zone record.Zone) bool {
 
 // IsOfFormerZone reports whether the view hides the change of a zone at a log index, since it
 // concerns a deleted zone of the same name.
-func IsOfFormerZone(view operator.Reader, apex record.Name, index uint64) bool {
+func IsOfFormerZone(view store.Reader, apex record.Name, index uint64) bool {
 	v, restricted := view.(*restrictedView)
 	if !restricted || !v.isVisible(apex) {
 		return false
@@ -103,7 +102,7 @@ func IsOfFormerZone(view operator.Reader, apex record.Name, index uint64) bool {
 }
 
 // CheckOwnSerials returns an error if the view hides one of these versions of a zone.
-func CheckOwnSerials(view operator.Reader, apex record.Name, serials ...uint32) error {
+func CheckOwnSerials(view store.Reader, apex record.Name, serials ...uint32) error {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return nil

@@ -34,14 +34,14 @@ import (
 // an RRset, an op or a precondition, but the owning writer in a Claim.
 
 // IsLimited reports whether the view contains only the caller's own records of a zone.
-func IsLimited(view operator.Reader, apex record.Name) bool {
+func IsLimited(view store.Reader, apex record.Name) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && v.writerIn(apex).Limited
 }
 
 // CheckUnlimited returns an error if the view has only a part of a zone (IsPartial). action
 // describes the request that needs all records, and completes the message "cannot ...".
-func (c *Call) CheckUnlimited(view operator.Reader, apex record.Name, action string) error {
+func (c *Call) CheckUnlimited(view store.Reader, apex record.Name, action string) error {
 	if IsLimited(view, apex) {
 		return Errorf(http.StatusForbidden, "cannot %s: %s is limited to its own records in %s", action, c.Caller.Who, apex)
 	}
@@ -58,7 +58,7 @@ func isZoneData(apex, name record.Name, t record.Type) bool {
 
 // IsAnswerOfOthers reports whether the caller is limited in the zone of a record in a DNS response,
 // and owns neither that record nor a wildcard with its data.
-func IsAnswerOfOthers(view operator.Reader, name record.Name, t record.Type, data []byte) bool {
+func IsAnswerOfOthers(view store.Reader, name record.Name, t record.Type, data []byte) bool {
 	zone, ok := record.ZoneFor(view, name, t)
 	if !ok || !IsLimited(view, zone.Apex) || isZoneData(zone.Apex, name, t) {
 		return false
@@ -80,7 +80,7 @@ func IsAnswerOfOthers(view operator.Reader, name record.Name, t record.Type, dat
 // AtName returns a view for reading one name. Its iterators may end after that name: those of a
 // limited caller would otherwise skip the records of others up to the end of the zone. The result
 // shares its data with view, so closing one closes both.
-func AtName(view operator.Reader, name record.Name) operator.Reader {
+func AtName(view store.Reader, name record.Name) store.Reader {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return view
@@ -245,12 +245,12 @@ func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t 
 // IsChangeVisible reports whether the view may reveal a change of a zone. owner is the owner as which
 // the change was made, according to the journal. Limited callers see only their own changes. Callers
 // with only narrow rules for the zone see none.
-func IsChangeVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
+func IsChangeVisible(view store.Reader, apex record.Name, owner record.OwnerID) bool {
 	return isOwnerVisible(view, apex, owner) && !IsNarrow(view, apex)
 }
 
 // isOwnerVisible is like IsChangeVisible, but ignores narrow rules.
-func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID) bool {
+func isOwnerVisible(view store.Reader, apex record.Name, owner record.OwnerID) bool {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return true
@@ -267,7 +267,7 @@ func isOwnerVisible(view operator.Reader, apex record.Name, owner record.OwnerID
 
 // ZoneLine returns the list entry of a zone. It counts only the visible RRsets, and names no author
 // if the view has only a part of the zone.
-func (c *Call) ZoneLine(view operator.Reader, z record.Zone) admin.ZoneLine {
+func (c *Call) ZoneLine(view store.Reader, z record.Zone) admin.ZoneLine {
 	line := c.Admin.ZoneLine(Unrestricted(view), z)
 	line.By = VisibilityOf(view).Text(line.By)
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -23,24 +24,24 @@ func (v *restrictedView) narrowNames(apex record.Name) []record.Name {
 }
 
 // IsNarrow reports whether the caller of a view has only narrow rules for a zone.
-func IsNarrow(view operator.Reader, apex record.Name) bool {
+func IsNarrow(view store.Reader, apex record.Name) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && v.narrowNames(apex) != nil
 }
 
 // IsPartial reports whether a view has only the caller's own records of a zone, or only some names.
-func IsPartial(view operator.Reader, apex record.Name) bool {
+func IsPartial(view store.Reader, apex record.Name) bool {
 	return IsLimited(view, apex) || IsNarrow(view, apex)
 }
 
 // isNameReadable reports whether narrow rules let the caller read a name of a visible zone.
-func isNameReadable(view operator.Reader, apex, name record.Name) bool {
+func isNameReadable(view store.Reader, apex, name record.Name) bool {
 	return !IsNarrow(view, apex) || slices.ContainsFunc(view.(*restrictedView).narrowNames(apex), name.Equal)
 }
 
 // IsRRsetReadable reports whether narrow rules let the caller read an RRset of a visible zone. Narrow
 // rules hide NSEC records even at readable names, since these records reveal the next name.
-func IsRRsetReadable(view operator.Reader, apex, name record.Name, t record.Type) bool {
+func IsRRsetReadable(view store.Reader, apex, name record.Name, t record.Type) bool {
 	if isZoneData(apex, name, t) {
 		return true
 	}
@@ -53,7 +54,7 @@ const hiddenOwner record.OwnerID = "other:hidden"
 // WithWriters returns a view in which narrow rules hide no authors and owners. Use it to build ops
 // that must preserve the authors and owners, and never for a response. The result shares its data
 // with view.
-func WithWriters(view operator.Reader) operator.Reader {
+func WithWriters(view store.Reader) store.Reader {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return view
@@ -89,7 +90,7 @@ func (v *restrictedView) visibleAuthors(apex record.Name, list []record.Comment)
 }
 
 // CheckReadable returns an error if narrow rules hide a name.
-func (c *Call) CheckReadable(view operator.Reader, apex, name record.Name) error {
+func (c *Call) CheckReadable(view store.Reader, apex, name record.Name) error {
 	if !isNameReadable(view, apex, name) {
 		return Errorf(http.StatusForbidden, "no access rule allows %s to read %s", c.Caller.Who, name)
 	}
@@ -97,7 +98,7 @@ func (c *Call) CheckReadable(view operator.Reader, apex, name record.Name) error
 }
 
 // checkConditionReadable refuses a precondition whose outcome would reveal the records of another name.
-func (c *Call) checkConditionReadable(view operator.Reader, pre *record.Precondition) error {
+func (c *Call) checkConditionReadable(view store.Reader, pre *record.Precondition) error {
 	switch pre.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs, record.PreNamesUnchanged,
 		record.PreSettingIs, record.PreZoneSettingIs:
@@ -176,7 +177,7 @@ func (v *restrictedView) Get(zone uint32, key []byte, t record.Type) record.Set 
 }
 
 // hideOtherNames removes the records that narrow rules hide from a change of the caller.
-func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
+func hideOtherNames(view store.Reader, e *history.ChangeEntry) {
 	apex, _ := record.ParseName(e.Zone) // was formatted from a name
 	if !IsNarrow(view, apex) {
 		return
@@ -202,7 +203,7 @@ func hideOtherNames(view operator.Reader, e *history.ChangeEntry) {
 
 // hidesOverrides reports whether the caller may not learn the owners and guards that refuse its change.
 // A guard names the user who has set it.
-func (c *Call) hidesOverrides(view operator.Reader) bool {
+func (c *Call) hidesOverrides(view store.Reader) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && v.rules.IsNarrow(c.Caller.Token)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/oidc"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,14 +31,14 @@ type Options struct {
 	Inspector *inspect.Inspector // provides statistics, lookups and the verification of delegations; may be nil
 
 	// PlanHTTPS returns the changes for a request of `eider https`; in is nil to disable it. It may be nil.
-	PlanHTTPS func(ctx context.Context, view operator.Reader, in *client.HTTPSRequest) (HTTPSPlan, error)
+	PlanHTTPS func(ctx context.Context, view store.Reader, in *client.HTTPSRequest) (HTTPSPlan, error)
 
 	Alerts  AlertManager          // may be nil
 	KeyUses func() map[string]int // returns the number of zone settings that use each TSIG key; may be nil
 
 	IsZoneExpired func(zone uint32) bool // reports whether queries for a zone get SERVFAIL; may be nil
 	// ZoneStates returns the observed states of zones; it may be nil.
-	ZoneStates func(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates
+	ZoneStates func(ctx context.Context, view store.Reader, zones []record.Zone) []monitor.ZoneStates
 	// ZonesWithProblem returns all zones that have the problem with a code; it may be nil.
 	ZonesWithProblem func(ctx context.Context, code string) ([]record.Name, error)
 

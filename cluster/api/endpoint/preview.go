@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -19,7 +19,7 @@ type ChangeResult = client.ChangeReport
 // other zones, such as the parent zone.
 func (c *Call) NewChangeResult(res record.Result, diff []history.ChangeEntry) ChangeResult {
 	remark := record.WithoutCommands(res.Reason)
-	var view operator.Reader
+	var view store.Reader
 	if c.IsRestricted() {
 		view, _ = c.Admin.LocalView() // a node that has authenticated the caller has data
 	}
@@ -82,7 +82,7 @@ func IsSet(r *http.Request, name string) bool { return parameters.IsSet(r.URL.Qu
 var errResponseSent = errors.New("answered")
 
 // PreviewResult returns the result of a dry run on the view.
-func (c *Call) PreviewResult(view operator.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
+func (c *Call) PreviewResult(view store.Reader, res record.Result, diff []history.ChangeEntry) ChangeResult {
 	c.setPreviewETag(diff)
 	out := c.NewChangeResult(res, diff)
 	out.DryRun = true

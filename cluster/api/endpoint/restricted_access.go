@@ -9,7 +9,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -37,7 +36,7 @@ func (c *Call) AccessIdentity() access.Client {
 
 // Restrict returns the part of a view that the caller may see. The result shares its data with view,
 // so closing one closes both.
-func (c *Call) Restrict(view operator.Reader) operator.Reader {
+func (c *Call) Restrict(view store.Reader) store.Reader {
 	if !c.IsRestricted() {
 		return view
 	}
@@ -148,14 +147,14 @@ func (v *restrictedView) Recent(apex record.Name) iter.Seq[store.JournalEntry] {
 }
 
 // IsZoneVisible reports whether the view may reveal the existence of a zone.
-func IsZoneVisible(view operator.Reader, apex record.Name) bool {
+func IsZoneVisible(view store.Reader, apex record.Name) bool {
 	v, restricted := view.(*restrictedView)
 	return !restricted || v.isVisible(apex)
 }
 
 // visibleEntries returns the entries of the caller's change that the view may reveal. It modifies
 // entries in place.
-func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
+func visibleEntries(view store.Reader, entries []history.ChangeEntry) []history.ChangeEntry {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return entries
@@ -179,14 +178,14 @@ func visibleEntries(view operator.Reader, entries []history.ChangeEntry) []histo
 
 // HideOthersAttributes removes the comments and the records of others from a change of a limited
 // caller. Comments of others go with its last record.
-func HideOthersAttributes(view operator.Reader, e *history.ChangeEntry) {
+func HideOthersAttributes(view store.Reader, e *history.ChangeEntry) {
 	if apex, _ := record.ParseName(e.Zone); IsLimited(view, apex) {
 		e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return l.OwnerID != e.OwnerID })
 	}
 }
 
 // Unrestricted returns the complete view behind a restrictedView.
-func Unrestricted(view operator.Reader) operator.Reader {
+func Unrestricted(view store.Reader) store.Reader {
 	if v, ok := view.(*restrictedView); ok {
 		return v.all
 	}
@@ -250,7 +249,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 
 // checkPrecondition returns an error if a precondition refers to an invisible zone. If a precondition
 // on a name has no zone, it sets the zone.
-func checkPrecondition(view operator.Reader, pre *record.Precondition) error {
+func checkPrecondition(view store.Reader, pre *record.Precondition) error {
 	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged { // Owner is the apex
 		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
 			return ZoneNotFound(pre.Owner)
@@ -297,7 +296,7 @@ func (c *Call) seesAdministrators() bool {
 }
 
 // ZoneContaining returns the apex of the zone that contains an RRset.
-func ZoneContaining(view operator.Reader, owner record.Name, t record.Type) (record.Name, error) {
+func ZoneContaining(view store.Reader, owner record.Name, t record.Type) (record.Name, error) {
 	z, ok := record.ZoneFor(view, owner, t)
 	if !ok {
 		return "", NotFoundf("no zone contains %s", owner)

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -37,7 +38,7 @@ func restrictedCall(t *testing.T, st *zonetest.Store, rule access.Rule) *Call {
 	}
 	st.Commit(change)
 
-	server, err := admin.New(admin.Options{Proposer: st, Reader: func() operator.Reader { return st.View() }})
+	server, err := admin.New(admin.Options{Proposer: st, Reader: func() store.Reader { return st.View() }})
 	if err != nil {
 		t.Fatal(err)
 	}

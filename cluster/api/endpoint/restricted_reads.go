@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -93,7 +92,7 @@ func none[T any](func(T) bool)        {}
 func none2[K, V any](func(K, V) bool) {}
 
 // VisibilityOf returns the filter for descriptions of changes that the view may reveal.
-func VisibilityOf(view operator.Reader) history.Visibility {
+func VisibilityOf(view store.Reader) history.Visibility {
 	if _, restricted := view.(*restrictedView); !restricted {
 		return nil
 	}
@@ -102,7 +101,7 @@ func VisibilityOf(view operator.Reader) history.Visibility {
 
 // visibleOmissions returns the part of c.Omissions that the caller may see. view is the current
 // state, or nil if the node has none.
-func (c *Call) visibleOmissions(view operator.Reader) history.Omissions {
+func (c *Call) visibleOmissions(view store.Reader) history.Omissions {
 	if view == nil && c.IsRestricted() {
 		return history.Visibility(func(record.Name, record.OwnerID) bool { return false }).Omissions(c.Omissions)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -215,7 +216,7 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 }
 
 // variantCheck returns an error if a zone has no variant for a view.
-type variantCheck func(view operator.Reader, z record.Zone, viewName string) error
+type variantCheck func(view store.Reader, z record.Zone, viewName string) error
 
 // AllowVariants makes a route accept the IDs of zone variants. A variant is the PowerDNS term for a
 // zone as the clients of one view see it: example.org..office is example.org in the view office.

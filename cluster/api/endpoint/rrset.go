@@ -7,6 +7,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -39,7 +40,7 @@ type currentRRset struct {
 }
 
 // findCurrentState returns the current state for all preconditions that do not hold, or nil.
-func findCurrentState(view operator.Reader, pre []record.Precondition) *currentState {
+func findCurrentState(view store.Reader, pre []record.Precondition) *currentState {
 	out := currentState{}
 	for i := range pre {
 		p := &pre[i]
@@ -85,7 +86,7 @@ func sameRecords(t record.Type, a, b [][]byte) bool {
 // GeneratedAddresses returns the current addresses of a POOL or ALIAS. records are the generated
 // records that clients outside of views get. A pool with weights gives each client only some of its
 // addresses, so all of them are returned.
-func GeneratedAddresses(view operator.Reader, set *record.RRset, records []record.RRset) (out []string) {
+func GeneratedAddresses(view store.Reader, set *record.RRset, records []record.RRset) (out []string) {
 	if set.Type == record.TypePool && len(set.Data) == 1 {
 		p, err := record.ParsePool(string(set.Data[0]))
 		if _, restricted := view.(*restrictedView); !restricted && err == nil && p.Weights != nil {

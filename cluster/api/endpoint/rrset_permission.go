@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -30,7 +30,7 @@ func isRecordOp(op *record.Op) bool {
 
 // rrsetsToAuthorize returns the RRsets for which an op needs access rules. A new POOL or ALIAS in a
 // view needs a rule for its type, too, since it makes the nodes contact other hosts.
-func rrsetsToAuthorize(view operator.Reader, op *record.Op) []rrsetRef {
+func rrsetsToAuthorize(view store.Reader, op *record.Op) []rrsetRef {
 	sets := []rrsetRef{{op.Zone, op.Owner, op.Type}}
 	if op.Type != record.TypeView {
 		return sets
@@ -68,7 +68,7 @@ func (c *Call) checkRRsets(rules *access.Snapshot, sets []rrsetRef) error {
 
 // IsReadOnly reports whether a view is that of a caller whose access rules forbid every change of an
 // RRset. The result does not depend on the records.
-func IsReadOnly(view operator.Reader, apex, name record.Name, t record.Type) bool {
+func IsReadOnly(view store.Reader, apex, name record.Name, t record.Type) bool {
 	v, restricted := view.(*restrictedView)
 	if !restricted {
 		return false

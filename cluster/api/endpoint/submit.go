@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -239,7 +240,7 @@ func ParseIfMatch(text string) (serial uint32, ok bool, err error) {
 // EditVersioned submits the change that build returns for settings with a version counter, such as
 // templates. If they change at the same time, build is called again. Nothing is submitted if the
 // change has no ops.
-func (c *Call) EditVersioned(ctx context.Context, kind string, build func(operator.Reader) (record.Change, error)) error {
+func (c *Call) EditVersioned(ctx context.Context, kind string, build func(store.Reader) (record.Change, error)) error {
 	propose := func(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 		if len(changes[0].Ops) == 0 {
 			return []record.Result{{Status: record.Unchanged}}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,7 +17,7 @@ import (
 // reverted unless it is confirmed in time. It returns an error unless the current access rules allow
 // the reverse change. The Credential of the result requires that the rules still allow it when a
 // change is applied. view must not be restricted.
-func (c *Call) CallerForUnconfirmed(view operator.Reader, id string, isUndo bool) (operator.Caller, error) {
+func (c *Call) CallerForUnconfirmed(view store.Reader, id string, isUndo bool) (operator.Caller, error) {
 	caller := c.Caller
 	unconfirmed := history.UnconfirmedChanges(view)
 	i := slices.IndexFunc(unconfirmed, func(change history.UnconfirmedChange) bool { return change.ID == id })
@@ -76,7 +77,7 @@ func (c *Call) checkUnconfirmedZones(rules *access.Snapshot, change *history.Unc
 
 // unconfirmedRRsets returns the RRsets that the reverse of a pending change modifies. It returns an
 // error if that has effects which no access rule can allow.
-func (c *Call) unconfirmedRRsets(view operator.Reader, change *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
+func (c *Call) unconfirmedRRsets(view store.Reader, change *history.UnconfirmedChange, isUndo bool) (sets []rrsetRef, err error) {
 	plan, err := (&history.Restorer{View: view, Now: c.Admin.AgreedTime(), SettingName: zoneconfig.SettingKey}).UndoUnconfirmed(change)
 	reverse := plan.Change
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -17,7 +18,7 @@ type expectedVersion struct {
 // ExpectVersion returns the preconditions that an RRset has a version when the change is applied.
 // A version covers only what the caller sees, so this node compares it, and the state machine checks
 // that the RRset has not changed since. apex may be empty.
-func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t record.Type, version string) []record.Precondition {
+func (c *Call) ExpectVersion(view store.Reader, apex, owner record.Name, t record.Type, version string) []record.Precondition {
 	c.expected = append(c.expected, expectedVersion{rrsetRef{apex, owner, t}, version})
 	zone := operator.ZoneOfRRset(view, apex, owner, t)
 	seen := operator.ReadRRset(view, zone, owner, t)
@@ -40,7 +41,7 @@ func (c *Call) ExpectVersion(view operator.Reader, apex, owner record.Name, t re
 
 // addChangedVersions adds the RRsets that do not have their expected version to the error about a
 // failed precondition.
-func (c *Call) addChangedVersions(view operator.Reader, e *Error) {
+func (c *Call) addChangedVersions(view store.Reader, e *Error) {
 	var changed []currentRRset
 	for _, expected := range c.expected {
 		zone := operator.ZoneOfRRset(view, expected.zone, expected.name, expected.t)

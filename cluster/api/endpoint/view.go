@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // OpenView returns a snapshot of the store as the client of the request may see it. The handler must
 // close it. It contains every change that any node has acknowledged. If no leader confirms that
 // within readLeaderWait, it is the state of this node, and the response gets the header Eider-Stale.
-func (c *Call) OpenView() (operator.Reader, error) {
+func (c *Call) OpenView() (store.Reader, error) {
 	view, confirmed, err := c.openViewWithin(readLeaderWait)
 	if err == nil && !confirmed {
 		c.W.Header().Set("Eider-Stale", staleness(c.Admin.Status()))
@@ -23,7 +23,7 @@ func (c *Call) OpenView() (operator.Reader, error) {
 }
 
 // openViewWithin waits up to the given time for a leader to confirm the view.
-func (c *Call) openViewWithin(wait time.Duration) (view operator.Reader, confirmed bool, err error) {
+func (c *Call) openViewWithin(wait time.Duration) (view store.Reader, confirmed bool, err error) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), wait)
 	defer cancel()
 	if view, confirmed, err = c.Admin.View(ctx); err != nil {
@@ -34,7 +34,7 @@ func (c *Call) openViewWithin(wait time.Duration) (view operator.Reader, confirm
 
 // findZone returns the zone in the path. For the ID of a variant, it also checks that the route
 // accepts variants, and that this one exists.
-func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
+func (c *Call) findZone(view store.Reader) (record.Zone, error) {
 	apex, viewName, err := ParseVariantID(c.R.PathValue("zone"))
 	if err != nil {
 		return record.Zone{}, err
@@ -55,7 +55,7 @@ func (c *Call) findZone(view operator.Reader) (record.Zone, error) {
 // OpenLocalZone is like OpenZone, but does not ask the leader if this node has the zone. It is for
 // changes that are evaluated when they are applied. Asking the leader took half of the time of a
 // change.
-func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) {
+func (c *Call) OpenLocalZone() (view store.Reader, z record.Zone, err error) {
 	if view, err = c.Admin.LocalView(); err == nil {
 		view = c.Restrict(view)
 		if z, err = c.findZone(view); err == nil {
@@ -68,7 +68,7 @@ func (c *Call) OpenLocalZone() (view operator.Reader, z record.Zone, err error) 
 
 // OpenZone returns the zone in the path and its view. Unless there is an error, the handler must
 // close the view.
-func (c *Call) OpenZone() (view operator.Reader, z record.Zone, err error) {
+func (c *Call) OpenZone() (view store.Reader, z record.Zone, err error) {
 	if view, err = c.OpenView(); err != nil {
 		return nil, z, err
 	}
@@ -117,7 +117,7 @@ func (c *Call) CatchUp() error {
 }
 
 // OnView returns a handler that calls h with the result of Call.OpenView.
-func OnView(h func(*Call, operator.Reader) error) func(*Call) error {
+func OnView(h func(*Call, store.Reader) error) func(*Call) error {
 	return func(c *Call) error {
 		view, err := c.OpenView()
 		if err != nil {
@@ -129,7 +129,7 @@ func OnView(h func(*Call, operator.Reader) error) func(*Call) error {
 }
 
 // OnZone returns a handler that calls h with the result of Call.OpenZone.
-func OnZone(h func(*Call, operator.Reader, record.Zone) error) func(*Call) error {
+func OnZone(h func(*Call, store.Reader, record.Zone) error) func(*Call) error {
 	return func(c *Call) error {
 		view, z, err := c.OpenZone()
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
@@ -97,7 +98,7 @@ func (b *cryptoKeyBody) dnssecSetting() (string, error) {
 }
 
 // cryptoKeys returns the keys of a zone, or none if the zone is not signed.
-func cryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) []cryptoKey {
+func cryptoKeys(c *endpoint.Call, state store.Reader, z record.Zone) []cryptoKey {
 	list := []cryptoKey{}
 	if !isSigned(state, z.Apex) {
 		return list
@@ -176,12 +177,12 @@ func stolenKeyIDs(c *endpoint.Call, apex record.Name) (ids []int) {
 
 // getCryptoKeys lists the public keys for every caller that sees the zone. A limited caller does not
 // see the DNSKEY RRset, but would try to enable DNSSEC if the keys appeared to be inactive.
-func getCryptoKeys(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getCryptoKeys(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	return c.WriteJSON(http.StatusOK, cryptoKeys(c, endpoint.Unrestricted(state), z))
 }
 
 // findKey returns the key in the path.
-func findKey(c *endpoint.Call, state operator.Reader, z record.Zone) (cryptoKey, error) {
+func findKey(c *endpoint.Call, state store.Reader, z record.Zone) (cryptoKey, error) {
 	for _, k := range cryptoKeys(c, state, z) {
 		if strconv.Itoa(k.ID) == c.R.PathValue("id") {
 			return k, nil
@@ -190,7 +191,7 @@ func findKey(c *endpoint.Call, state operator.Reader, z record.Zone) (cryptoKey,
 	return cryptoKey{}, endpoint.NotFoundf("%s has no such key", z.Apex)
 }
 
-func getCryptoKey(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getCryptoKey(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	k, err := findKey(c, state, z)
 	if err != nil {
 		return err
@@ -210,7 +211,7 @@ func postCryptoKey(c *endpoint.Call) error {
 		return err
 	}
 
-	err = editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+	err = editZone(c, func(state store.Reader, z record.Zone) (change record.Change, err error) {
 		if isSigned(state, z.Apex) {
 			return change,
 				endpoint.Invalidf("%s is signed already; the cluster replaces its keys automatically, or when you run `eider dnssec roll`",
@@ -260,7 +261,7 @@ func putCryptoKey(c *endpoint.Call) error {
 // deleteCryptoKey disables DNSSEC for a zone if the key in the path is its sole KSK or CSK. The signatures
 // stay until no resolver expects them. The cluster removes inactive keys itself.
 func deleteCryptoKey(c *endpoint.Call) error {
-	err := editZone(c, func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+	err := editZone(c, func(state store.Reader, z record.Zone) (change record.Change, err error) {
 		if !isSigned(state, z.Apex) && mayBeDroppedKey(state, z.Apex, c.R.PathValue("id")) {
 			return change, nil
 		}
@@ -287,7 +288,7 @@ func deleteCryptoKey(c *endpoint.Call) error {
 
 // mayBeDroppedKey reports whether an unsigned zone may have listed a key before. Clients delete the keys
 // one by one, but the first request empties the list. Once the keys are removed, their IDs are unknown.
-func mayBeDroppedKey(state operator.Reader, apex record.Name, id string) bool {
+func mayBeDroppedKey(state store.Reader, apex record.Name, id string) bool {
 	var stored []string
 	for n := record.ZoneKey; n < record.ZoneKey+record.MaxZoneKeys; n++ {
 		if dnskey, _, ok := record.SplitZoneKey(state.ZoneSetting(apex, n)); ok {
@@ -303,14 +304,14 @@ func mayBeDroppedKey(state operator.Reader, apex record.Name, id string) bool {
 
 // setDNSSEC returns the change of the zone setting dnssec. It requires that the setting still has
 // its value in state.
-func setDNSSEC(state operator.Reader, z record.Zone, policy string) (record.Change, error) {
+func setDNSSEC(state store.Reader, z record.Zone, policy string) (record.Change, error) {
 	ops, err := zoneconfig.ParseSettings(z.Apex, []string{"dnssec=" + policy})
 	return record.Change{Pre: []record.Precondition{settingUnchanged(state, z.Apex, record.ZoneDNSSEC)}, Ops: ops}, err
 }
 
 // isSigned reports whether DNSSEC is enabled for a zone. After it was disabled, the zone has
 // signatures until no resolver expects them, but is not considered signed.
-func isSigned(state operator.Reader, apex record.Name) bool {
+func isSigned(state store.Reader, apex record.Name) bool {
 	policy, ok := zoneconfig.PolicyOf(state, apex)
 	return ok && !policy.Off
 }
@@ -321,7 +322,7 @@ var denialByParam = map[string]string{"1 0 0 -": "nsec3", "1 1 0 -": "nsec3-opto
 
 // nsec3Param returns the NSEC3PARAM data of a zone, or an empty string if it uses NSEC or is not
 // signed.
-func nsec3Param(state operator.Reader, apex record.Name) string {
+func nsec3Param(state store.Reader, apex record.Name) string {
 	if policy, ok := zoneconfig.PolicyOf(state, apex); ok && !policy.Off {
 		for param, mode := range denialByParam {
 			if mode == policy.Denial {
@@ -333,7 +334,7 @@ func nsec3Param(state operator.Reader, apex record.Name) string {
 }
 
 // signingSettings returns the zone settings that the request requires for DNSSEC.
-func (b *zoneBody) signingSettings(state operator.Reader, apex record.Name) (settings []string, err error) {
+func (b *zoneBody) signingSettings(state store.Reader, apex record.Name) (settings []string, err error) {
 	if b.NSEC3Narrow {
 		return nil, endpoint.Invalidf("nsec3narrow is not supported; use nsec3param alone")
 	}

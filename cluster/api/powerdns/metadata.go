@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -49,7 +49,7 @@ const (
 
 // metadataOf returns the values of a kind, which is in upper case. Kinds that have an effect are read
 // from the access rules and settings; the stored values only determine their order and spelling.
-func metadataOf(c *endpoint.Call, state operator.Reader, apex record.Name, kind string) []string {
+func metadataOf(c *endpoint.Call, state store.Reader, apex record.Name, kind string) []string {
 	original := apiClientDataOf(state, apex).Metadata[kind]
 	switch kind {
 	case kindAllowAXFRFrom, kindTSIGAllowAXFR:
@@ -76,7 +76,7 @@ func inClientOrder(values, original []string, normalize func(text string) string
 	return append(out, values...)
 }
 
-func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getAllMetadata(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	out := []metadata{}
 	kinds := slices.AppendSeq([]string{kindAllowAXFRFrom, kindAlsoNotify, kindTSIGAllowAXFR},
 		maps.Keys(apiClientDataOf(state, z.Apex).Metadata))
@@ -90,7 +90,7 @@ func getAllMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) erro
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-func getMetadata(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getMetadata(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	kind := strings.ToUpper(c.R.PathValue("kind"))
 	return c.WriteJSON(http.StatusOK, metadata{"Metadata", kind, metadataOf(c, state, z.Apex, kind)})
 }
@@ -160,7 +160,7 @@ func setMetadata(c *endpoint.Call, kind string, update func(existing []string) [
 			kind, kindAllowAXFRFrom, kindTSIGAllowAXFR, kindAlsoNotify, customPrefix)
 	}
 
-	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+	err = editZone(c, func(state store.Reader, z record.Zone) (record.Change, error) {
 		existing := metadataOf(c, state, z.Apex, kind)
 		values := update(existing)
 		if slices.Equal(values, existing) {
@@ -210,7 +210,7 @@ func (data apiClientData) withMetadata(kind string, values []string) apiClientDa
 
 // saveChange returns the change that stores the data with a zone, or deletes the setting if the data
 // is empty. If the data is unchanged, the change has only its precondition and no ops.
-func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (record.Change, error) {
+func (data apiClientData) saveChange(state store.Reader, apex record.Name) (record.Change, error) {
 	c := record.Change{Pre: []record.Precondition{settingUnchanged(state, apex, record.ZoneClient)}}
 
 	op := record.DeleteZoneSettingOp(apex, record.ZoneClient)
@@ -232,7 +232,7 @@ func (data apiClientData) saveChange(state operator.Reader, apex record.Name) (r
 
 // alsoNotify returns the servers that are notified in addition to the name servers of a zone, as
 // ADDR or ADDR:PORT.
-func alsoNotify(state operator.Reader, apex record.Name) []string {
+func alsoNotify(state store.Reader, apex record.Name) []string {
 	out := []string{}
 	setting, err := notify.Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
@@ -262,7 +262,7 @@ func normalizeAddress(text string) string {
 
 // setAlsoNotify replaces the additional servers to notify. Servers that are configured already keep
 // their TSIG key, which the PowerDNS API cannot express.
-func setAlsoNotify(state operator.Reader, apex record.Name, values []string) (c record.Change, err error) {
+func setAlsoNotify(state store.Reader, apex record.Name, values []string) (c record.Change, err error) {
 	existing, err := notify.Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil {
 		return c, endpoint.Invalidf("notify: %v", err)
@@ -328,7 +328,7 @@ var knownSOAEdits = []string{"", "NONE", "EPOCH", "INCREMENT-WEEKS", "INCEPTION-
 
 // soaEditAPI returns the soa_edit_api of a zone. It is the client's spelling if that still matches
 // the serial policy.
-func soaEditAPI(state operator.Reader, apex record.Name) string {
+func soaEditAPI(state store.Reader, apex record.Name) string {
 	name := soaEditName(record.SerialPolicy(state.ZoneSetting(apex, record.ZoneSerialPolicy)))
 	original := apiClientDataOf(state, apex).SOAEditAPI
 	if original != nil && soaEditName(soaEditPolicies[strings.ToUpper(*original)]) == name {

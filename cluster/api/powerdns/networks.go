@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -35,7 +35,7 @@ type networkBody struct {
 }
 
 // listNetworks returns the networks of all views, sorted.
-func listNetworks(state operator.Reader) []network {
+func listNetworks(state store.Reader) []network {
 	out := []network{}
 	for _, v := range zoneconfig.ClientViews(state) {
 		for _, p := range v.Prefixes {
@@ -46,7 +46,7 @@ func listNetworks(state operator.Reader) []network {
 	return out
 }
 
-func getNetworks(c *endpoint.Call, state operator.Reader) error {
+func getNetworks(c *endpoint.Call, state store.Reader) error {
 	return c.WriteJSON(http.StatusOK, networkList{listNetworks(state)})
 }
 
@@ -95,7 +95,7 @@ func putNetwork(c *endpoint.Call) error {
 	oldView := ""
 	ctx, cancel := c.WriteContext()
 	defer cancel()
-	err = c.EditVersioned(ctx, "views", func(state operator.Reader) (record.Change, error) {
+	err = c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 		oldView = ""
 		for _, n := range listNetworks(state) {
 			if n.Network == p {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -117,7 +118,7 @@ func escapeLineEnds(text string) string {
 // annotationReader reads the annotations of a zone, which are its comments and disabled records, for
 // one request. A nil *annotationReader is valid, and means that not all nodes support annotations.
 type annotationReader struct {
-	state          operator.Reader
+	state          store.Reader
 	apex           record.Name
 	copiedExisting bool // the change contains existing comments that were read from state
 
@@ -136,7 +137,7 @@ type plannedComments struct {
 	op   *record.Op // sets them, and points into the ops passed to track; nil after a deletion
 }
 
-func newAnnotationReader(state operator.Reader, apex record.Name) *annotationReader {
+func newAnnotationReader(state store.Reader, apex record.Name) *annotationReader {
 	return &annotationReader{state: endpoint.WithWriters(state), apex: apex, planned: map[rrsetKey]plannedComments{}}
 }
 

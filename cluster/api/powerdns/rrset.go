@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -106,7 +106,7 @@ type annotatedRRset struct {
 // annotatedRRsets returns the RRsets of a zone in canonical order, starting at a name. Without a
 // name, the SOA comes first. It omits records that the cluster generates, since clients delete
 // records that they do not know.
-func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
+func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		next, stop := iter.Pull(state.Notes(z.Apex, from))
 		defer stop()
@@ -169,7 +169,7 @@ func annotatedRRsets(state operator.Reader, z record.Zone, from record.Name) ite
 
 // annotationsOnly returns the RRsets of a zone that have comments or disabled records, without
 // their served records.
-func annotationsOnly(state operator.Reader, z record.Zone) iter.Seq[annotatedRRset] {
+func annotationsOnly(state store.Reader, z record.Zone) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		for set := range state.Notes(z.Apex, "") {
 			if !hasNoVisibleAnnotation(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, annotation: set.Note}) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -91,7 +91,7 @@ func (s *server) getSearch(c *endpoint.Call) error {
 // search is the state of one search.
 type search struct {
 	c        *endpoint.Call
-	state    operator.Reader
+	state    store.Reader
 	match    func(string) bool
 	limit    int
 	deadline time.Time

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -54,7 +54,7 @@ func transferList(rules *access.Snapshot, apex record.Name, byKey bool) []string
 // setTransferList returns the change of access rules that makes them match a list. The entries that stay
 // keep their rules, with the options that PowerDNS cannot express. Rules that also allow other operations
 // are not changed, so their entries must be in the list.
-func setTransferList(state operator.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
+func setTransferList(state store.Reader, apex record.Name, byKey bool, values []string) (record.Change, error) {
 	isWanted := map[string]bool{}
 	var entries []string
 	for _, text := range values {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -13,7 +13,7 @@ import (
 // member that equals what GET returns is not written.
 
 // withoutUnchangedSettings returns a copy of a request without such settings.
-func (b *zoneBody) withoutUnchangedSettings(state operator.Reader, z record.Zone) *zoneBody {
+func (b *zoneBody) withoutUnchangedSettings(state store.Reader, z record.Zone) *zoneBody {
 	shown := newZoneInfo(state, z)
 	rest := *b
 
@@ -42,7 +42,7 @@ func isSameName(a, b string) bool {
 }
 
 // unchangedRRsets returns the RRsets of a zone that a request contains once, and as GET returns them.
-func unchangedRRsets(state operator.Reader, z record.Zone, sets []rrset) map[rrsetKey]bool {
+func unchangedRRsets(state store.Reader, z record.Zone, sets []rrset) map[rrsetKey]bool {
 	sent := map[rrsetKey][]rrset{}
 	for _, set := range sets {
 		set.ChangeType = "REPLACE"

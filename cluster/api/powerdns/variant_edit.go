@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -24,7 +24,7 @@ import (
 // variantEdit computes the VIEW records for a change of a variant. Its methods patch and replace
 // return the ops, and collect further results in pre and copied.
 type variantEdit struct {
-	state    operator.Reader
+	state    store.Reader
 	zone     record.Zone
 	viewName string
 

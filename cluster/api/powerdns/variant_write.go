@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -35,7 +36,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 	}
 
 	var copied []record.Name
-	res, err = editOpenedZone(c, c.OpenZone, func(state operator.Reader, current record.Zone) (change record.Change, err error) {
+	res, err = editOpenedZone(c, c.OpenZone, func(state store.Reader, current record.Zone) (change record.Change, err error) {
 		z = current
 		edit := variantEdit{state: state, zone: z, viewName: viewName}
 		change.Ops, err = edit.patch(body.RRsets)
@@ -53,7 +54,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 
 // variantChange returns the change for a PUT request: it stores the settings of a variant, and replaces
 // all its RRsets if the request has the member rrsets.
-func (b *zoneBody) variantChange(state operator.Reader, z record.Zone, viewName string) (change record.Change, err error) {
+func (b *zoneBody) variantChange(state store.Reader, z record.Zone, viewName string) (change record.Change, err error) {
 	if change, err = b.saveVariant(state, z.Apex, viewName, false); err != nil || b.RRsets == nil {
 		return change, err
 	}
@@ -72,7 +73,7 @@ func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.
 
 // saveVariant returns the change that stores the settings of a variant. These settings only matter
 // to API clients. created is true if the request creates the variant.
-func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
+func (b *zoneBody) saveVariant(state store.Reader, apex record.Name, viewName string, created bool) (change record.Change, err error) {
 	if err := b.checkViewSettings(state, apex); err != nil {
 		return change, err
 	}
@@ -111,7 +112,7 @@ func (b *zoneBody) saveVariant(state operator.Reader, apex record.Name, viewName
 }
 
 // checkViewSettings rejects settings that cannot differ between views.
-func (b *zoneBody) checkViewSettings(state operator.Reader, apex record.Name) error {
+func (b *zoneBody) checkViewSettings(state store.Reader, apex record.Name) error {
 	hasEntries := func(list *[]string) bool { return list != nil && len(*list) > 0 }
 	value := func(s *string) string {
 		if s == nil {
@@ -173,7 +174,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 	// The path of a POST has no zone, but c.OpenZone and writeZone read the variant from there.
 	c.R.SetPathValue("zone", formatVariantID(apex, viewName))
 
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (record.Change, error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state store.Reader, z record.Zone) (record.Change, error) {
 		if !hasVariant(state, z, viewName) {
 			return b.createVariant(c, state, z, viewName)
 		}
@@ -197,7 +198,7 @@ func postVariant(c *endpoint.Call, b *zoneBody, zone, viewName string) error {
 
 // repetitionProbe returns a change that cannot be applied, since it requires that the zone is absent.
 // If the cluster knows its ID, it returns the stored result; otherwise the refusal yields the status 409.
-func repetitionProbe(state operator.Reader, z record.Zone) record.Change {
+func repetitionProbe(state store.Reader, z record.Zone) record.Change {
 	// The first precondition that fails decides the status.
 	return record.Change{
 		Pre: []record.Precondition{
@@ -214,7 +215,7 @@ func repetitionProbe(state operator.Reader, z record.Zone) record.Change {
 
 // createVariant returns the change that creates a variant, and its view if that does not exist.
 func (b *zoneBody) createVariant(
-	c *endpoint.Call, state operator.Reader, z record.Zone, viewName string,
+	c *endpoint.Call, state store.Reader, z record.Zone, viewName string,
 ) (change record.Change, err error) {
 	sets, servers, err := b.initialContent(c, z.Apex)
 	if err != nil {
@@ -259,7 +260,7 @@ func (b *zoneBody) createVariant(
 
 // deleteVariant deletes a variant. Clients of the view then get the default records.
 func deleteVariant(c *endpoint.Call, viewName string) error {
-	err := editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+	err := editZone(c, func(state store.Reader, z record.Zone) (record.Change, error) {
 		change, err := apiClientDataOf(state, z.Apex).withVariant(viewName, nil).saveChange(state, z.Apex)
 		change.Ops = append(zoneconfig.RemoveViewRecords(endpoint.Unrestricted(state), z, viewName), change.Ops...)
 		return change, err
@@ -277,7 +278,7 @@ func deleteVariant(c *endpoint.Call, viewName string) error {
 func removeUnusedView(c *endpoint.Call, viewName string) {
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.MaxServedWait)
 	defer cancel()
-	_ = c.EditVersioned(ctx, "views", func(state operator.Reader) (unchanged record.Change, err error) {
+	_ = c.EditVersioned(ctx, "views", func(state store.Reader) (unchanged record.Change, err error) {
 		for _, v := range zoneconfig.ClientViews(state) {
 			if v.Name == viewName && len(v.Clients()) > 0 {
 				return unchanged, nil

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -41,7 +41,7 @@ func pathViewName(c *endpoint.Call) string {
 }
 
 // checkVariant returns an error if a zone has no variant for a view.
-func checkVariant(state operator.Reader, z record.Zone, viewName string) error {
+func checkVariant(state store.Reader, z record.Zone, viewName string) error {
 	if !hasVariant(state, z, viewName) {
 		return endpoint.ZoneNotFound(variantName(z.Apex, viewName))
 	}
@@ -50,19 +50,19 @@ func checkVariant(state operator.Reader, z record.Zone, viewName string) error {
 
 // hasVariant reports whether the view exists, and either has its own records in the zone or a client
 // has created the variant.
-func hasVariant(state operator.Reader, z record.Zone, viewName string) bool {
+func hasVariant(state store.Reader, z record.Zone, viewName string) bool {
 	return hasView(state, viewName) &&
 		(apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
 }
 
-func hasView(state operator.Reader, name string) bool {
+func hasView(state store.Reader, name string) bool {
 	return slices.ContainsFunc(zoneconfig.ClientViews(state), func(v record.ClientView) bool { return v.Name == name })
 }
 
 // createdVariants returns the views whose variants were created by API clients. Lists of zones only
 // contain these: clients that do not know variants would mistake their records for the default
 // ones.
-func createdVariants(state operator.Reader, z record.Zone) (list []string) {
+func createdVariants(state store.Reader, z record.Zone) (list []string) {
 	for viewName, v := range apiClientDataOf(state, z.Apex).Variants {
 		if v.Created && hasView(state, viewName) {
 			list = append(list, viewName)
@@ -73,7 +73,7 @@ func createdVariants(state operator.Reader, z record.Zone) (list []string) {
 }
 
 // variantInfo returns the summary of a zone, or of its variant for a view.
-func variantInfo(state operator.Reader, z record.Zone, viewName string) zoneInfo {
+func variantInfo(state store.Reader, z record.Zone, viewName string) zoneInfo {
 	info := newZoneInfo(state, z)
 	if viewName != "" {
 		data := apiClientDataOf(state, z.Apex)
@@ -111,7 +111,7 @@ type nameData struct {
 }
 
 // eachName returns the names of a zone in canonical order, starting at a name.
-func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
+func eachName(state store.Reader, z record.Zone, from record.Name) iter.Seq[*nameData] {
 	return func(yield func(*nameData) bool) {
 		n := new(nameData)
 		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
@@ -141,7 +141,7 @@ func eachName(state operator.Reader, z record.Zone, from record.Name) iter.Seq[*
 }
 
 // nameDataAt returns the records of a name, which may have none.
-func nameDataAt(state operator.Reader, z record.Zone, owner record.Name) *nameData {
+func nameDataAt(state store.Reader, z record.Zone, owner record.Name) *nameData {
 	for n := range eachName(state, z, owner) {
 		if n.owner.Equal(owner) {
 			return n
@@ -153,7 +153,7 @@ func nameDataAt(state operator.Reader, z record.Zone, owner record.Name) *nameDa
 
 // rrsetsInView returns the RRsets that clients of a view get. Default records have the text form of
 // the client that sent them. Comments and disabled records belong to the zone, not to the view.
-func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
+func rrsetsInView(state store.Reader, z record.Zone, from record.Name, viewName string) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
 		for n := range eachName(state, z, from) {
 			for _, set := range record.RRsetsInView(viewName, n.sets, n.viewData) {
@@ -187,7 +187,7 @@ func rrsetsInView(state operator.Reader, z record.Zone, from record.Name, viewNa
 
 // servedRRsets returns all records that clients of a view get in responses, as in a zone transfer:
 // the SOA first, the others in canonical order.
-func servedRRsets(state operator.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
+func servedRRsets(state store.Reader, z record.Zone, viewName string) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		soa := state.Get(z.ID, z.Apex.Key(), record.TypeSOA)
 		if soa == nil || !yield(soa.RRset(z.Apex, record.TypeSOA)) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -28,7 +28,7 @@ type viewZone struct {
 	Name string `json:"name"`
 }
 
-func getViewNames(c *endpoint.Call, state operator.Reader) error {
+func getViewNames(c *endpoint.Call, state store.Reader) error {
 	out := viewNames{[]string{}}
 	for _, v := range zoneconfig.ClientViews(state) {
 		out.Views = append(out.Views, v.Name)
@@ -43,7 +43,7 @@ func viewNotFound(name string) error {
 	return endpoint.NotFoundf("view %.80s does not exist", name)
 }
 
-func getViewZones(c *endpoint.Call, state operator.Reader) error {
+func getViewZones(c *endpoint.Call, state store.Reader) error {
 	if !hasView(state, viewParam(c)) {
 		return viewNotFound(viewParam(c))
 	}
@@ -51,7 +51,7 @@ func getViewZones(c *endpoint.Call, state operator.Reader) error {
 }
 
 // viewZoneNames returns the names of the zones in a view.
-func viewZoneNames(state operator.Reader, viewName string) []string {
+func viewZoneNames(state store.Reader, viewName string) []string {
 	out := []string{}
 	for z := range state.Zones() {
 		if name := zoneNameInView(state, z, viewName); name != "" {
@@ -62,7 +62,7 @@ func viewZoneNames(state operator.Reader, viewName string) []string {
 }
 
 // zoneNameInView returns the name under which a view contains a zone, or an empty string.
-func zoneNameInView(state operator.Reader, z record.Zone, viewName string) string {
+func zoneNameInView(state store.Reader, z record.Zone, viewName string) string {
 	data := apiClientDataOf(state, z.Apex)
 	v, stored := data.Variants[viewName]
 	switch {
@@ -91,7 +91,7 @@ func postViewZone(c *endpoint.Call) error {
 		return endpoint.Invalidf("%.300s is a variant for another view than %.80s; use %s",
 			body.Name, viewName, variantName(apex, viewName))
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state store.Reader, z record.Zone) (change record.Change, err error) {
 		if !hasView(state, viewName) {
 			if change, err = zoneconfig.SetClientView(state, record.ClientView{Name: viewName}); err != nil {
 				return change, endpoint.Invalidf("%v", err)
@@ -150,7 +150,7 @@ func deleteViewZone(c *endpoint.Call) error {
 	if !ok || !z.Apex.Equal(apex) {
 		return c.NoContent()
 	}
-	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state operator.Reader, z record.Zone) (change record.Change, err error) {
+	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state store.Reader, z record.Zone) (change record.Change, err error) {
 		data := apiClientDataOf(state, z.Apex)
 		switch variant {
 		case "":

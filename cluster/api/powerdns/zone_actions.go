@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -61,7 +61,7 @@ type zoneExport struct {
 }
 
 // getExport responds with a zone file, either as text or in a JSON object.
-func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getExport(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	isJSON := wantsJSON(c.R)
 	contentType := "text/plain"
 	if isJSON {
@@ -76,7 +76,7 @@ func getExport(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 }
 
 // writeExport writes the body of the response of getExport.
-func writeExport(c *endpoint.Call, state operator.Reader, z record.Zone, isJSON bool) error {
+func writeExport(c *endpoint.Call, state store.Reader, z record.Zone, isJSON bool) error {
 	out := io.Writer(c)
 	suffix := ""
 	if isJSON {

@@ -4,6 +4,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -72,7 +73,7 @@ func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeO
 // unless they allow more than transfers. The next zone of that name must not inherit them. A rule with
 // a view stays, since it may restrict a client that another rule admits. It is needed only until the
 // upgrade is finished: then the state machine ends the grants of every deleted zone.
-func removeTransferRules(state operator.Reader, apex record.Name) (record.Change, error) {
+func removeTransferRules(state store.Reader, apex record.Name) (record.Change, error) {
 	if _, exists := record.ZoneAt(state, apex); !exists {
 		return record.Change{}, nil
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/cluster/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -60,7 +60,7 @@ type zoneBody struct {
 // settingsChange returns the change for the properties in the request, without its records. The ops
 // are those of the zone settings, of apiClientData and of the access rules, in this order. isNew is
 // true if the zone is being created. It may set b.Masters (checkMasters).
-func (b *zoneBody) settingsChange(state operator.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
+func (b *zoneBody) settingsChange(state store.Reader, apex record.Name, isNew bool) (c record.Change, err error) {
 	// The first steps collect two things: settings, in the form KEY=VALUE of `eider zone set`, and
 	// next, the new apiClientData.
 	settings, err := b.signingSettings(state, apex)
@@ -169,7 +169,7 @@ func (b *zoneBody) copyClientData(data *apiClientData) error {
 
 // isInCatalogOfAllZones reports whether the catalog of all zones lists a zone. Clients that do not
 // know of it send an empty catalog, which must not remove the zone from the secondaries.
-func isInCatalogOfAllZones(state operator.Reader, apex record.Name) bool {
+func isInCatalogOfAllZones(state store.Reader, apex record.Name) bool {
 	catalog, _ := record.AllZonesCatalog(state, state.Setting(record.SettingAllZones))
 	member, err := record.DecodeMember(state.ZoneSetting(apex, record.ZoneMember))
 	return err == nil && member.Catalog == catalog
@@ -177,7 +177,7 @@ func isInCatalogOfAllZones(state operator.Reader, apex record.Name) bool {
 
 // primaries returns the requested primaries. Existing ones keep options that the PowerDNS API
 // cannot express. New ones use the TSIG key of the others.
-func (b *zoneBody) primaries(state operator.Reader, apex record.Name) ([]secondary.Primary, error) {
+func (b *zoneBody) primaries(state store.Reader, apex record.Name) ([]secondary.Primary, error) {
 	list := primariesOf(state, apex)
 	if b.Masters != nil {
 		existing := list
@@ -234,7 +234,7 @@ func putZone(c *endpoint.Call) error {
 	}
 	setsOwnership := options.Owner != "" || options.Expires != 0
 
-	err = editZone(c, func(state operator.Reader, z record.Zone) (record.Change, error) {
+	err = editZone(c, func(state store.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {
 			return body.variantChange(state, z, viewName)
 		}
@@ -326,7 +326,7 @@ func checkFitsOneChange(apex record.Name, change *record.Change) error {
 
 // createChange returns the change that creates the zone. It sets a missing b.SOAEditAPI to the default.
 // The ops are the creation with the SOA and NS records, the settings, and the RRsets of the request.
-func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex record.Name) (change record.Change, err error) {
+func (b *zoneBody) createChange(c *endpoint.Call, state store.Reader, apex record.Name) (change record.Change, err error) {
 	if b.SOAEditAPI == nil {
 		b.SOAEditAPI = new("DEFAULT")
 	}
@@ -374,7 +374,7 @@ func (b *zoneBody) createChange(c *endpoint.Call, state operator.Reader, apex re
 
 // applyMarks returns the ops for the records of a new zone with the owners and leases of a dump, and without
 // the records whose leases have ended. A lease of the request applies to all records instead.
-func (b *zoneBody) applyMarks(c *endpoint.Call, state operator.Reader, apex record.Name, ops []record.Op) ([]record.Op, error) {
+func (b *zoneBody) applyMarks(c *endpoint.Call, state store.Reader, apex record.Name, ops []record.Op) ([]record.Op, error) {
 	options, err := c.ChangeOptions()
 	if err != nil {
 		return nil, err
@@ -546,7 +546,7 @@ func markPlaceholder(apex record.Name) (record.Op, error) {
 // change must ensure that the zone is unchanged. If the zone has changed, build is called again.
 // Except in a dry run, nothing is submitted if the change has no ops. state is closed as soon as build
 // returns.
-func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone) (record.Change, error)) error {
+func editZone(c *endpoint.Call, build func(state store.Reader, z record.Zone) (record.Change, error)) error {
 	_, err := editOpenedZone(c, c.OpenZone, build)
 	return err
 }
@@ -554,8 +554,8 @@ func editZone(c *endpoint.Call, build func(state operator.Reader, z record.Zone)
 // editOpenedZone is like editZone for the zone that open returns. It returns the result of the
 // change.
 func editOpenedZone(
-	c *endpoint.Call, open func() (operator.Reader, record.Zone, error),
-	build func(state operator.Reader, z record.Zone) (record.Change, error),
+	c *endpoint.Call, open func() (store.Reader, record.Zone, error),
+	build func(state store.Reader, z record.Zone) (record.Change, error),
 ) (record.Result, error) {
 	var res record.Result
 	_, hasSerial, invalid := endpoint.ParseIfMatch(c.R.Header.Get("If-Match")) // SubmitForZone returns the error
@@ -578,13 +578,13 @@ func editOpenedZone(
 }
 
 // settingUnchanged returns the precondition that a zone setting still has its value in state.
-func settingUnchanged(state operator.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
+func settingUnchanged(state store.Reader, apex record.Name, n record.ZoneSetting) record.Precondition {
 	return record.ZoneSettingIs(apex, n, state.ZoneSetting(apex, n))
 }
 
 // zoneOpener returns a function like OpenZone for a zone that is not in the path.
-func zoneOpener(c *endpoint.Call, apex record.Name) func() (operator.Reader, record.Zone, error) {
-	return func() (operator.Reader, record.Zone, error) {
+func zoneOpener(c *endpoint.Call, apex record.Name) func() (store.Reader, record.Zone, error) {
+	return func() (store.Reader, record.Zone, error) {
 		state, err := c.OpenView()
 		if err != nil {
 			return nil, record.Zone{}, err

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -66,7 +66,7 @@ type apiClientData struct {
 }
 
 // apiClientDataOf returns the data of a zone, which is empty if none is stored.
-func apiClientDataOf(state operator.Reader, apex record.Name) (data apiClientData) {
+func apiClientDataOf(state store.Reader, apex record.Name) (data apiClientData) {
 	_ = json.Unmarshal(state.ZoneSetting(apex, record.ZoneClient), &data) // saveChange has encoded it
 	return data
 }
@@ -75,7 +75,7 @@ func apiClientDataOf(state operator.Reader, apex record.Name) (data apiClientDat
 const zonesURL = "/api/v1/servers/localhost/zones/"
 
 // newZoneInfo returns the summary of a zone, as far as the caller may read it.
-func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
+func newZoneInfo(state store.Reader, z record.Zone) zoneInfo {
 	data := apiClientDataOf(state, z.Apex)
 	info := zoneInfo{
 		ID: formatZoneID(z.Apex), Name: formatName(z.Apex), Kind: data.Kind, Account: data.Account,
@@ -108,7 +108,7 @@ func newZoneInfo(state operator.Reader, z record.Zone) zoneInfo {
 }
 
 // restrict removes the members that a token with narrow rules may not read.
-func (info *zoneInfo) restrict(state operator.Reader, apex record.Name) {
+func (info *zoneInfo) restrict(state store.Reader, apex record.Name) {
 	if endpoint.IsNarrow(state, apex) {
 		info.Masters = []string{}
 		info.Account = ""
@@ -116,7 +116,7 @@ func (info *zoneInfo) restrict(state operator.Reader, apex record.Name) {
 }
 
 // primariesOf returns the primaries of a secondary zone, or nil for other zones.
-func primariesOf(state operator.Reader, apex record.Name) []secondary.Primary {
+func primariesOf(state store.Reader, apex record.Name) []secondary.Primary {
 	value := state.ZoneSetting(apex, record.ZoneSecondary)
 	if value == nil {
 		return nil
@@ -126,7 +126,7 @@ func primariesOf(state operator.Reader, apex record.Name) []secondary.Primary {
 }
 
 // primaryKeyIDs returns the IDs of the TSIG keys for transfers from the primaries.
-func primaryKeyIDs(state operator.Reader, apex record.Name) []string {
+func primaryKeyIDs(state store.Reader, apex record.Name) []string {
 	out := []string{}
 	for _, p := range primariesOf(state, apex) {
 		if id := p.Key.String(); p.Key != "" && !slices.Contains(out, id) {
@@ -138,7 +138,7 @@ func primaryKeyIDs(state operator.Reader, apex record.Name) []string {
 
 // getZones lists all zones and the variants that clients have created, or only the one that the
 // parameter zone names.
-func getZones(c *endpoint.Call, state operator.Reader) error {
+func getZones(c *endpoint.Call, state store.Reader) error {
 	out := endpoint.JSONArray{Call: c}
 	if text := c.R.URL.Query().Get("zone"); text != "" {
 		apex, viewName, err := endpoint.ParseVariantID(text)
@@ -164,7 +164,7 @@ func getZones(c *endpoint.Call, state operator.Reader) error {
 	return out.Finish("")
 }
 
-func getZone(c *endpoint.Call, state operator.Reader, z record.Zone) error {
+func getZone(c *endpoint.Call, state store.Reader, z record.Zone) error {
 	c.W.Header().Set("ETag", endpoint.ETag(z.Serial))
 	return writeZone(c, http.StatusOK, state, z)
 }
@@ -172,7 +172,7 @@ func getZone(c *endpoint.Call, state operator.Reader, z record.Zone) error {
 // writeZone responds with a zone. It streams the RRsets, so the memory it needs does not depend on
 // the size of the zone. VIEW records are only included if the type is requested: some clients fail
 // on unknown types or delete such records.
-func writeZone(c *endpoint.Call, status int, state operator.Reader, z record.Zone) error {
+func writeZone(c *endpoint.Call, status int, state store.Reader, z record.Zone) error {
 	q := c.R.URL.Query()
 	data := apiClientDataOf(state, z.Apex)
 	full := zoneFull{
@@ -312,7 +312,7 @@ func (data *apiClientData) setKind(kind, current string) (settings []string, err
 
 // checkMasters returns an error if the masters do not match the kind, which must be set. A zone that
 // is no longer of kind Slave loses its masters: checkMasters then sets b.Masters to an empty list.
-func (b *zoneBody) checkMasters(state operator.Reader, apex record.Name) error {
+func (b *zoneBody) checkMasters(state store.Reader, apex record.Name) error {
 	isSecondary := slices.Contains([]string{"slave", "secondary", "consumer"}, strings.ToLower(*b.Kind))
 	hasMasters := len(primariesOf(state, apex)) > 0
 	if b.Masters != nil {
@@ -352,7 +352,7 @@ func (s sentTypes) keepsAddresses(name record.Name, t record.Type) bool {
 // contentOps returns the ops that replace all RRsets of a zone. The SOA is only replaced if the
 // request contains one. VIEW records stay, and so do generated records whose source remains.
 // The unchanged RRsets get no ops. It modifies b.RRsets.
-func (b *zoneBody) contentOps(state operator.Reader, z record.Zone, unchanged map[rrsetKey]bool) ([]record.Op, error) {
+func (b *zoneBody) contentOps(state store.Reader, z record.Zone, unchanged map[rrsetKey]bool) ([]record.Op, error) {
 	annotations := newAnnotationReader(state, z.Apex)
 	sent := sentTypes{}
 	targets := make([]record.Op, len(b.RRsets))

@@ -14,16 +14,16 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/store"
 )
 
 // newEnv returns an Env with a token of each of the roles admin and read, and the session of an administrator.
 func newEnv(t *testing.T) (env *endpoint.Env, adminToken, readToken, session string) {
 	st := zonetest.NewProposer(t)
 	server, err := admin.New(admin.Options{
-		Proposer: st, Reader: func() operator.Reader { return st.View() }, WebURL: "http://localhost",
+		Proposer: st, Reader: func() store.Reader { return st.View() }, WebURL: "http://localhost",
 		Tokens:   &tokens.Store{View: func() tokens.Reader { return st.View() }, Propose: st.Propose},
 		Sessions: tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
 	})

@@ -10,8 +10,8 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -47,7 +47,7 @@ func Parse(q url.Values) (client.ZoneFilter, error) {
 
 // Matcher returns a function that reports whether a zone of the view passes a filter. The cost of a
 // call does not depend on the size of the zone. An error means that the problems are unknown.
-func Matcher(ctx context.Context, view operator.Reader, f client.ZoneFilter, problems ProblemSource) (func(record.Zone) bool, error) {
+func Matcher(ctx context.Context, view store.Reader, f client.ZoneFilter, problems ProblemSource) (func(record.Zone) bool, error) {
 	isAffected, err := affectedZones(ctx, f.Problem, problems)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the zones with the problem %s: %w", f.Problem, err)
@@ -80,7 +80,7 @@ func affectedZones(ctx context.Context, code string, problems ProblemSource) (ma
 	return isAffected, err
 }
 
-func hasRole(view operator.Reader, z record.Zone, role client.ZoneRole) bool {
+func hasRole(view store.Reader, z record.Zone, role client.ZoneRole) bool {
 	if role == "" {
 		return true
 	}
@@ -94,7 +94,7 @@ func hasRole(view operator.Reader, z record.Zone, role client.ZoneRole) bool {
 	return !isSecondary && view.ZoneSetting(z.Apex, record.ZoneCatalog) == nil
 }
 
-func hasSigning(view operator.Reader, z record.Zone, signing client.ZoneSigning) bool {
+func hasSigning(view store.Reader, z record.Zone, signing client.ZoneSigning) bool {
 	if signing == "" {
 		return true
 	}

@@ -13,11 +13,11 @@ import (
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/port"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
 	"github.com/eider-dns/eider/nameserver"
+	"github.com/eider-dns/eider/store"
 )
 
 // inspectionRequest starts a request for inspect.Inspector.
@@ -30,7 +30,7 @@ type queryRecorders struct {
 	inspection   *datadir.Inspection
 	dns          *nameserver.Server
 	activeConfig func() *activeConfig
-	adminView    func() operator.Reader
+	adminView    func() store.Reader
 
 	statistics atomic.Pointer[statistics.Recorder] // nil until the node answers queries
 	top        atomic.Pointer[tail.TopRecorder]    // nil without top_queries

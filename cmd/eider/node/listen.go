@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/admin/metrics"
 	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/secrets"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver"
@@ -20,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/update"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -236,7 +236,7 @@ func hasSecondaries(view secondary.View, apex record.Name) bool {
 
 // adminView returns the view for the admin interface. It is nil until the node answers queries:
 // before, it could return older data than before a crash.
-func (n *Node) adminView() operator.Reader {
+func (n *Node) adminView() store.Reader {
 	if n.answeringSince.Load() == nil {
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/eider-dns/eider/cluster/checks"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/alerts"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/hostnames"
 	"github.com/eider-dns/eider/cmd/eider/node/internal/https"
@@ -51,7 +50,7 @@ type statusReporter struct {
 	reverse        *reverse.Maintainer
 	conditions     *conditionCollector
 	activeConfig   func() *activeConfig
-	adminView      func() operator.Reader
+	adminView      func() store.Reader
 	currentAccess  func() *access.Snapshot
 	answeringSince func() *time.Time
 	admin          func() *admin.Server // it completes the status, and is constructed later

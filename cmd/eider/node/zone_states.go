@@ -7,9 +7,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/parent"
 	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -18,7 +18,7 @@ import (
 const secondariesTimeout = time.Second
 
 // zoneStates returns what the cluster has observed of each zone. It sends no DNS queries.
-func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, zones []record.Zone) []monitor.ZoneStates {
+func (sr *statusReporter) zoneStates(ctx context.Context, view store.Reader, zones []record.Zone) []monitor.ZoneStates {
 	ctx, cancel := context.WithTimeout(ctx, secondariesTimeout)
 	defer cancel()
 	secondaries := sr.notifies.Summarize(ctx, zones)
@@ -62,7 +62,7 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view operator.Reader, 
 }
 
 // dnssecState returns the state of DNSSEC for a zone. It is empty if the zone is unsigned and has no wrong DS record.
-func (sr *statusReporter) dnssecState(view operator.Reader, z record.Zone, seen parent.Observation) monitor.ObservedState {
+func (sr *statusReporter) dnssecState(view store.Reader, z record.Zone, seen parent.Observation) monitor.ObservedState {
 	if seen.DS == parent.DSWrong {
 		return observedState(seen.DS, seen.Checked)
 	}

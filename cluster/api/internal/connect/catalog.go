@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/notify"
 	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -97,27 +98,27 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 }
 
 // hasFormerCatalog reports whether the secondary follows a catalog that has lost feed=all-zones.
-func (a *attempt) hasFormerCatalog(view operator.Reader) bool {
+func (a *attempt) hasFormerCatalog(view store.Reader) bool {
 	return a.connection != nil && a.connection.AllZones &&
 		string(view.ZoneSetting(a.connection.Zone, record.ZoneCatalog)) == record.CatalogProducer
 }
 
 // setFeed changes the setting feed of the catalog, a.names[0], in the sandbox.
-func (a *attempt) setFeed(ctx context.Context, view operator.Reader, feed record.Feed) error {
+func (a *attempt) setFeed(ctx context.Context, view store.Reader, feed record.Feed) error {
 	var c record.Change
 	replaceSetting(&c, view, a.names[0], record.ZoneFeed, []byte(feed))
 	return commit(ctx, a.sandbox, c)
 }
 
 // allZonesCatalog returns the catalog with feed=all-zones, or "" if there is none.
-func allZonesCatalog(view operator.Reader) record.Name {
+func allZonesCatalog(view store.Reader) record.Name {
 	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
 	return catalog
 }
 
 // createCatalog creates the catalog of all zones, under a name that no zone has. A deleted zone keeps
 // its name if access rules name it, since they would apply to the catalog.
-func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error {
+func (a *attempt) createCatalog(ctx context.Context, view store.Reader) error {
 	catalog := record.MustName("all-zones.invalid.")
 	rules := feedRules(view)
 	for n := 2; ; n++ {
@@ -145,7 +146,7 @@ func (a *attempt) createCatalog(ctx context.Context, view operator.Reader) error
 }
 
 // feedRules passes the settings that store the access rules to record.ReadFeedRules.
-func feedRules(view operator.Reader) record.FeedRules {
+func feedRules(view store.Reader) record.FeedRules {
 	return record.ReadFeedRules(func(yield func([]byte) bool) {
 		for n := record.SettingRules; n < record.SettingRules+record.MaxCredentials && yield(view.Setting(n)); n++ {
 			continue
@@ -155,7 +156,7 @@ func feedRules(view operator.Reader) record.FeedRules {
 
 // checkMembers refuses to publish members with rules for queries, and warns of others that the secondary
 // cannot serve as the cluster does. They all stay in the catalog, which other secondaries may follow.
-func (a *attempt) checkMembers(view operator.Reader) error {
+func (a *attempt) checkMembers(view store.Reader) error {
 	var closed, withViews, followers []record.Name
 	isMember := func(apex record.Name) bool { return slices.Contains(record.CatalogsOf(view, apex), a.names[0]) }
 	for _, apex := range slices.Sorted(maps.Keys(feedRules(view).Closed)) {
@@ -189,7 +190,7 @@ func (a *attempt) checkMembers(view operator.Reader) error {
 
 // warnAboutMembers names the present and future members that are for private use, or whose own setting
 // notify keeps messages from the secondary. Imported zones often have one. It also sets isPrimary.
-func (a *attempt) warnAboutMembers(view operator.Reader) {
+func (a *attempt) warnAboutMembers(view store.Reader) {
 	catalog := a.names[0]
 	rules := feedRules(view)
 	filter := record.FeedFilter{State: view, Catalog: catalog, Rules: func() record.FeedRules { return rules }}
@@ -256,7 +257,7 @@ var privateDomains = func() (domains []record.Name) {
 func isForPrivateUse(apex record.Name) bool { return slices.ContainsFunc(privateDomains, apex.In) }
 
 // isPrimaryOf reports whether the secondary of a request is a primary of a zone.
-func (r *request) isPrimaryOf(view operator.Reader, apex record.Name) bool {
+func (r *request) isPrimaryOf(view store.Reader, apex record.Name) bool {
 	value := view.ZoneSetting(apex, record.ZoneSecondary)
 	if value == nil {
 		return false
@@ -265,7 +266,7 @@ func (r *request) isPrimaryOf(view operator.Reader, apex record.Name) bool {
 	return slices.ContainsFunc(primaries, func(p secondary.Primary) bool { return p.Addr == r.secondary })
 }
 
-func hasViews(view operator.Reader, zone record.Zone) bool {
+func hasViews(view store.Reader, zone record.Zone) bool {
 	for range view.InViewsOf(zone) {
 		return true
 	}
@@ -313,7 +314,7 @@ func addZones(ctx context.Context, s *admin.Server, after string, out *client.Co
 
 // staysIn reports whether a zone is a member of a catalog, and is not moving out of it. A catalog still
 // lists a zone during a part of its move, so a new secondary can get the zone and then delete it.
-func staysIn(view operator.Reader, apex, catalog record.Name) bool {
+func staysIn(view store.Reader, apex, catalog record.Name) bool {
 	member, _ := record.DecodeMember(view.ZoneSetting(apex, record.ZoneMember)) // an invalid value names no catalog
 	return member.From != catalog && slices.Contains(record.CatalogsOf(view, apex), catalog)
 }
@@ -321,7 +322,7 @@ func staysIn(view operator.Reader, apex, catalog record.Name) bool {
 // planBatch returns the change that adds the next zones after an apex to the catalog of all zones, or
 // errNothingToAdd. It overwrites the fields of out that describe the batch, so it can be repeated after a
 // conflict. out.Next is where the next batch starts, and is empty after the last one.
-func planBatch(view operator.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
+func planBatch(view store.Reader, after record.Name, out *client.Connection) (c record.Change, err error) {
 	catalog := allZonesCatalog(view)
 	rules := feedRules(view)
 	if catalog == "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -245,7 +246,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 }
 
 // warnClosedZone warns if access rules restrict the queries for a zone of a secondary or an ACME client.
-func (a *attempt) warnClosedZone(view operator.Reader) {
+func (a *attempt) warnClosedZone(view store.Reader) {
 	consequence := map[string]string{
 		forSecondary:    "the secondary answers all clients unless you restrict it, too",
 		forCertificates: "the client and its CA must be among those that may query it",
@@ -259,7 +260,7 @@ func (a *attempt) warnClosedZone(view operator.Reader) {
 }
 
 // warnWildcards reports the names that a challenge turns into empty non-terminals, which no wildcard matches.
-func (a *attempt) warnWildcards(view operator.Reader) {
+func (a *attempt) warnWildcards(view store.Reader) {
 	for _, name := range a.names {
 		zone, ok := view.ZoneOf(name)
 		if ok && a.Purpose == forCertificates && diagnose.MatchingWildcard(view, zone, name) != "" {
@@ -270,7 +271,7 @@ func (a *attempt) warnWildcards(view operator.Reader) {
 }
 
 // warnUsedName reports the records at the name of a client that keep it from writing there, or below.
-func (a *attempt) warnUsedName(view operator.Reader, name record.Name) {
+func (a *attempt) warnUsedName(view store.Reader, name record.Name) {
 	zone, _ := view.ZoneOf(name)
 	if grants[a.Purpose].rule.Match == access.MatchSubtree && view.Get(zone.ID, name.Key(), record.TypeDNAME) != nil {
 		a.warnings = append(a.warnings, fmt.Sprintf("%v has a DNAME record, so the client can add no names below it", name))
@@ -298,7 +299,7 @@ func (a *attempt) warnUsedName(view operator.Reader, name record.Name) {
 }
 
 // addNotifyTarget adds the secondary to the setting notify, and notifies no other server than before.
-func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) error {
+func (a *attempt) addNotifyTarget(ctx context.Context, view store.Reader) error {
 	apex := a.rules[0].Zone
 	target := notify.Target{Addr: a.secondary, Key: a.key}
 	setting, err := notify.Decode(view.ZoneSetting(apex, record.ZoneNotify))
@@ -336,7 +337,7 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view operator.Reader) err
 }
 
 // replaceSetting adds an op that sets a setting, or removes it for nil, if it still has its value in view.
-func replaceSetting(c *record.Change, view operator.Reader, apex record.Name, n record.ZoneSetting, value []byte) {
+func replaceSetting(c *record.Change, view store.Reader, apex record.Name, n record.ZoneSetting, value []byte) {
 	c.Pre = append(c.Pre, record.ZoneSettingIs(apex, n, view.ZoneSetting(apex, n)))
 	c.Ops = append(c.Ops, settingOp(apex, n, value))
 }

@@ -10,10 +10,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
@@ -129,7 +129,7 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 }
 
 // removeTargets removes the NOTIFY targets with a key, and returns the number of their zones.
-func removeTargets(ctx context.Context, s *admin.Server, view operator.Reader, key record.Name) (zones int, err error) {
+func removeTargets(ctx context.Context, s *admin.Server, view store.Reader, key record.Name) (zones int, err error) {
 	var c record.Change
 	for zone := range view.Zones() {
 		setting, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one has no targets

@@ -6,12 +6,13 @@ import (
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 )
 
 // rule returns the access rule for a name, or the reason why the client could not work there.
-func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule, err error) {
+func (r *request) rule(view store.Reader, name record.Name) (rule access.Rule, err error) {
 	rule = grants[r.Purpose].rule
 	rule.Key = r.key
 	rule.Members = r.isCatalog
@@ -54,7 +55,7 @@ func (r *request) rule(view operator.Reader, name record.Name) (rule access.Rule
 }
 
 // checkAddresses returns an error if a router could not replace the addresses of its name.
-func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) error {
+func checkAddresses(view store.Reader, zone record.Zone, rule *access.Rule) error {
 	for _, t := range []record.Type{record.TypePool, record.TypeAlias} {
 		if len(operator.ReadRRset(view, zone, rule.Owner, t).Data) > 0 {
 			return invalid("names", "the addresses of %v come from its %v record; remove it first: `%s`",
@@ -74,7 +75,7 @@ func checkAddresses(view operator.Reader, zone record.Zone, rule *access.Rule) e
 }
 
 // checkWritable returns an error if the records of a rule would be refused or not served.
-func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) error {
+func checkWritable(view store.Reader, zone record.Zone, rule *access.Rule) error {
 	if view.ZoneSetting(zone.Apex, record.ZoneSecondary) != nil {
 		return invalid("names", "%v is a secondary zone; connect the client to its primary", zone.Apex)
 	}
@@ -106,7 +107,7 @@ func checkWritable(view operator.Reader, zone record.Zone, rule *access.Rule) er
 //
 // A "narrow" rule does not let its token read the whole zone. If a stored rule is a wanted one except that
 // it is not narrow, matchRules puts it into r.wideRules for removal.
-func (r *request) matchRules(view operator.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
+func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
 	r.wideRules = nil
 	for _, stored := range access.RulesIn(view) {
 		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.Person != wanted[0].Person {

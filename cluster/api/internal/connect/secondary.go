@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,7 +14,7 @@ import (
 // the secondary needs no new configuration.
 
 // connectionOf returns the connected secondary with a key, or nil.
-func connectionOf(view operator.Reader, key record.Name) *notify.Connection {
+func connectionOf(view store.Reader, key record.Name) *notify.Connection {
 	var rules []*access.Rule
 	for _, rule := range access.RulesIn(view) {
 		rules = append(rules, &rule)
@@ -49,7 +49,7 @@ func (a *attempt) isConnectedTo(apex record.Name) bool {
 
 // isRepair reports whether the key of the request exists and is that of this secondary, judging not by its
 // rules, but by the stored connection, the NOTIFY target or the default name.
-func (a *attempt) isRepair(view operator.Reader) bool {
+func (a *attempt) isRepair(view store.Reader) bool {
 	if a.Purpose != forSecondary || !access.HasKey(view, a.key) {
 		return false
 	}
@@ -90,7 +90,7 @@ func (a *attempt) storeConnection(ctx context.Context) error {
 
 // warnRefusedRefresh names the rules that Knot DNS needs for closed zones. It adds none, since such a rule
 // would keep its zone closed after the operator has removed the others.
-func (a *attempt) warnRefusedRefresh(view operator.Reader) {
+func (a *attempt) warnRefusedRefresh(view store.Reader) {
 	if a.ID != "knot" {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	zonetext "github.com/eider-dns/eider/zonefile/text"
@@ -107,7 +108,7 @@ func (e *endpoint) parse(text string) bool {
 // It does not take the MNAME of just any zone: the client may be unable to resolve that, and the
 // writers of that zone could redirect it. A zone that contains a name server of the client's zone
 // has that power anyway.
-func findNodesName(view operator.Reader, apex record.Name) record.Name {
+func findNodesName(view store.Reader, apex record.Name) record.Name {
 	zone, _ := view.ZoneOf(apex)
 	candidates := []record.Name{mnameOf(view, zone), monitor.HTTPSName(view)}
 	for _, server := range operator.ReadRRset(view, zone, zone.Apex, record.TypeNS).Data {
@@ -125,7 +126,7 @@ func findNodesName(view operator.Reader, apex record.Name) record.Name {
 }
 
 // mnameOf returns the MNAME of a zone, or "".
-func mnameOf(view operator.Reader, zone record.Zone) (mname record.Name) {
+func mnameOf(view store.Reader, zone record.Zone) (mname record.Name) {
 	for _, soa := range operator.ReadRRset(view, zone, zone.Apex, record.TypeSOA).Data {
 		mname, _, _ = record.NameFromWire(soa)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/clusterconfig"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
 	"github.com/eider-dns/eider/store/view"
@@ -26,7 +26,7 @@ import (
 const issuersTimeout = time.Second
 
 // Plan implements endpoint.Options.PlanHTTPS.
-func (s *Service) Plan(ctx context.Context, state operator.Reader, in *client.HTTPSRequest) (plan endpoint.HTTPSPlan, err error) {
+func (s *Service) Plan(ctx context.Context, state store.Reader, in *client.HTTPSRequest) (plan endpoint.HTTPSPlan, err error) {
 	stored := clusterconfig.Read(state)
 	old := settingsOf(stored)
 	next := settings{allow: old.allow} // the next enable must not open the port to all clients
