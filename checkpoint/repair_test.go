@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/view"
@@ -24,7 +23,7 @@ func (f *testFSM) flipBit(t *testing.T, inTree, inIndex bool) {
 	zone, _ := state.Names.Zone(key)
 	entry, _ := state.Names.Find(zone.ID, key)
 	indexed, _ := entry.Get(record.TypeA)
-	stored := names.SetIn(state.Root, zone.ID, key, record.TypeA)
+	stored := storetest.SetInTree(f.store.View(), zone.ID, key, record.TypeA)
 
 	if inTree {
 		stored[len(stored)-1] ^= 2

@@ -98,13 +98,8 @@ func WithMemberAuthor(ctx context.Context, author, reason string) context.Contex
 	return consensus.WithMemberAuthor(ctx, author, reason)
 }
 
-// InspectDisk reads the data directory of a stopped node without changing it.
-func InspectDisk(dir string, c datadir.Checkpoint) (Disk, error) {
-	return InspectDiskWithLog(dir, datadir.LogDir(dir), c)
-}
-
-// InspectDiskWithLog is like InspectDisk, but reads the log in raftDir.
-func InspectDiskWithLog(dir, raftDir string, c datadir.Checkpoint) (Disk, error) {
+// InspectDisk is like InspectDisk, but reads the log in raftDir.
+func InspectDisk(dir, raftDir string, c datadir.Checkpoint) (Disk, error) {
 	return consensus.InspectDisk(dir, raftDir, c)
 }
 
@@ -114,14 +109,8 @@ func BestDisk(disks []Disk) (int, error) { return consensus.BestDisk(disks) }
 // DifferingDisks returns pairs of disks that have different content at the same index.
 func DifferingDisks(disks []Disk) (pairs [][2]int) { return consensus.DifferingDisks(disks) }
 
-// RecoverDisk makes a stopped node the only voter of its cluster, at the next epoch. It writes to the
-// log that the node has used last, so a copy of a data directory needs RecoverDiskWithLog.
-func RecoverDisk(dir string, c datadir.Checkpoint, log *slog.Logger) error {
-	return RecoverDiskWithLog(dir, datadir.LogDir(dir), c, log)
-}
-
-// RecoverDiskWithLog is like RecoverDisk, but uses the log in raftDir.
-func RecoverDiskWithLog(dir, raftDir string, c datadir.Checkpoint, log *slog.Logger) error {
+// RecoverDisk is like RecoverDisk, but uses the log in raftDir.
+func RecoverDisk(dir, raftDir string, c datadir.Checkpoint, log *slog.Logger) error {
 	return consensus.RecoverDisk(dir, raftDir, c, log)
 }
 

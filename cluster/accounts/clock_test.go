@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // Tokens, sign-in links and sessions start and end by the clock of the store, not by the local one.
@@ -19,7 +19,7 @@ func TestCredentialsUseTheClockOfTheStore(t *testing.T) {
 			now := time.Now().AddDate(0, 0, days)
 			m.opts.Tokens.Now = func() time.Time { return now }
 
-			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin, Life: "2400h"})
+			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: callers.Admin, Life: "2400h"})
 			require.NoError(t, err)
 			assert.WithinDuration(t, now.Add(2400*time.Hour), token.Expires, time.Second)
 

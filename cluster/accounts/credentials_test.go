@@ -4,10 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
@@ -34,7 +35,7 @@ func TestCutBearer(t *testing.T) {
 
 func TestRuleForExpiredTokenAdvisesRotation(t *testing.T) {
 	m := newTestManager(t)
-	_, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Rules, Life: "1h"})
+	_, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: callers.Rules, Life: "1h"})
 	require.NoError(t, err)
 	m.opts.Tokens.Now = func() time.Time { return time.Now().Add(2 * time.Hour) }
 

@@ -5,8 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {
@@ -14,7 +15,7 @@ func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {
 	cookie := "damaged"
 	for i := range maxBrowserUsers + 1 {
 		name := fmt.Sprint("user", i)
-		if _, err := m.AddPerson(t.Context(), name, tokens.Read); err != nil {
+		if _, err := m.AddPerson(t.Context(), name, callers.Read); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {

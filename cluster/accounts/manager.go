@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -24,18 +26,18 @@ import (
 
 // Options configures a Manager. Only Log is required.
 type Options struct {
-	Tokens      *tokens.Store          // nil: there are no tokens and users
-	Sessions    *tokens.Signer         // signs web sessions; nil: the web interface is disabled
-	NeedsFactor func(tokens.Role) bool // reports whether users with a role need a second factor; nil: never
-	Cluster     string                 // cluster name, shown by authenticator apps
-	Keys        *pki.Keeper            // verifies operator certificates; nil: these are not accepted
+	Tokens      *tokens.Store           // nil: there are no tokens and users
+	Sessions    *tokens.Signer          // signs web sessions; nil: the web interface is disabled
+	NeedsFactor func(callers.Role) bool // reports whether users with a role need a second factor; nil: never
+	Cluster     string                  // cluster name, shown by authenticator apps
+	Keys        *pki.Keeper             // verifies operator certificates; nil: these are not accepted
 	Log         *slog.Logger
 
 	HTTPSURL func() string // returns a URL that overrides that of SetWebURL, or ""; may be nil
 
 	// SSORole maps the groups of a user of the identity provider to a role ("" if none applies), the
 	// groups it is based on, and the lifetime of sessions. It is nil without an identity provider.
-	SSORole func(groups []string) (role tokens.Role, basis []string, lifetime time.Duration)
+	SSORole func(groups []string) (role callers.Role, basis []string, lifetime time.Duration)
 }
 
 // Manager authenticates callers, and manages tokens, users and sessions. Its methods are safe for
@@ -107,7 +109,7 @@ func (m *Manager) VerifyToken(text, from string) (operator.Caller, error) {
 }
 
 // AuthenticateToken is VerifyToken for the start of a request. It refuses an unknown token only if this
-// node is current; otherwise the error is tokens.ErrUnconfirmed.
+// node is current; otherwise the error is callers.ErrUnconfirmed.
 func (m *Manager) AuthenticateToken(text, from string) (operator.Caller, error) {
 	return withCurrentData(m, func() (operator.Caller, error) { return m.VerifyToken(text, from) })
 }
@@ -191,8 +193,8 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 		switch {
 		case !ok:
 			return m.missingTokenError(rule.Token)
-		case t.Role != tokens.Rules:
-			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, tokens.Rules)
+		case t.Role != callers.Rules:
+			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, callers.Rules)
 		}
 	}
 	if rule.Person != "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix) && m.users != nil {
@@ -207,8 +209,8 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 				What: fmt.Sprintf("user %s; add the user first: %s",
 					rule.Person, suggest.Command("eider user add %v --role rules", rule.Person)),
 			}
-		case user.Role != tokens.Rules:
-			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, tokens.Rules)
+		case user.Role != callers.Rules:
+			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, callers.Rules)
 		}
 	}
 	return nil
@@ -238,7 +240,7 @@ func (m *Manager) credential(caller operator.Caller, sessionID string, authentic
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("%w: %w", operator.ErrRevoked, err)
-		case current.Role != caller.Role && current.Role != tokens.Admin:
+		case current.Role != caller.Role && current.Role != callers.Admin:
 			return nil, fmt.Errorf("%w: %s now has the role %s", operator.ErrDemoted, caller.Who, current.Role)
 		}
 		return pre, nil
@@ -247,7 +249,7 @@ func (m *Manager) credential(caller operator.Caller, sessionID string, authentic
 
 // VerifyOperator returns the caller of a certificate that a trusted CA has signed, unless it is
 // revoked. from is the client's address.
-func (m *Manager) VerifyOperator(cert tokens.Certificate, from string) (operator.Caller, error) {
+func (m *Manager) VerifyOperator(cert callers.Certificate, from string) (operator.Caller, error) {
 	caller, err := m.operatorCaller(cert)
 	if err != nil {
 		return operator.Caller{}, err
@@ -257,11 +259,11 @@ func (m *Manager) VerifyOperator(cert tokens.Certificate, from string) (operator
 	return caller, nil
 }
 
-func (m *Manager) operatorCaller(cert tokens.Certificate) (operator.Caller, error) {
+func (m *Manager) operatorCaller(cert callers.Certificate) (operator.Caller, error) {
 	if m.HasAccounts() && m.opts.Tokens.IsRevoked(cert) {
 		return operator.Caller{}, ErrRevokedCertificate
 	}
-	return operator.Caller{Who: operator.OperatorCaller.Author(cert.Operator), Role: tokens.Admin, Certificate: &cert}, nil
+	return operator.Caller{Who: operator.OperatorCaller.Author(cert.Operator), Role: callers.Admin, Certificate: &cert}, nil
 }
 
 // RevokeCertificates revokes the certificate of an operator with a serial, or all if serial is

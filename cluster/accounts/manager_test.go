@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -34,7 +36,7 @@ func newTestManager(t *testing.T) *Manager {
 
 func TestRedeemedTokenIdentifiesItsCaller(t *testing.T) {
 	m := newTestManager(t)
-	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin})
+	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: callers.Admin})
 	require.NoError(t, err)
 
 	caller, err := m.Redeem(token.Token, "192.0.2.1:5")
@@ -42,14 +44,14 @@ func TestRedeemedTokenIdentifiesItsCaller(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "token ci", caller.Who)
 	assert.Equal(t, "ci", caller.Token)
-	assert.Equal(t, tokens.Admin, caller.Role)
+	assert.Equal(t, callers.Admin, caller.Role)
 	assert.Equal(t, "192.0.2.1:5", caller.From)
 }
 
 // Removing a token invalidates it, its sessions and the sessions of its sign-in links.
 func TestSessionsEndWithTheirToken(t *testing.T) {
 	m := newTestManager(t)
-	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin})
+	token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: callers.Admin})
 	require.NoError(t, err)
 	caller, err := m.Redeem(token.Token, "192.0.2.1:5")
 	require.NoError(t, err)
@@ -84,7 +86,7 @@ func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 	_, err := m.NewLink(caller)
 	assert.ErrorIs(t, err, ErrInvalidToken, "a link for an unknown token")
 
-	_, err = m.AddToken(t.Context(), NewToken{Name: "dash", Role: tokens.Read})
+	_, err = m.AddToken(t.Context(), NewToken{Name: "dash", Role: callers.Read})
 	require.NoError(t, err)
 	link, err := m.NewLink(caller)
 	require.NoError(t, err)
@@ -92,7 +94,7 @@ func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 	session, err := m.SignIn(t.Context(), SignIn{Link: strings.TrimPrefix(link.Link, m.WebURL()+signInPath)}, "")
 	require.NoError(t, err)
 	require.Equal(t, "dash", session.Token)
-	require.Equal(t, tokens.Read, session.Role)
+	require.Equal(t, callers.Read, session.Role)
 
 	_, err = m.RemoveToken(t.Context(), "dash")
 	require.NoError(t, err)
@@ -102,7 +104,7 @@ func TestLinkIsBoundToTheTokenInWho(t *testing.T) {
 
 func TestRuleSubjectsNeedTheRoleRules(t *testing.T) {
 	m := newTestManager(t)
-	for name, role := range map[string]tokens.Role{"acme": tokens.Rules, "dash": tokens.Read} {
+	for name, role := range map[string]callers.Role{"acme": callers.Rules, "dash": callers.Read} {
 		_, err := m.AddToken(t.Context(), NewToken{Name: name, Role: role})
 		require.NoError(t, err)
 	}

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // credentialsOf returns a function that reports whether a secret is valid. Its session and that of
@@ -56,7 +56,7 @@ func TestRotatedSecretsEndWithTheirSessions(t *testing.T) {
 			m := newTestManager(t)
 			now := time.Now()
 			m.opts.Tokens.Now = func() time.Time { return now }
-			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: tokens.Admin, Life: tt.life})
+			token, err := m.AddToken(t.Context(), NewToken{Name: "ci", Role: callers.Admin, Life: tt.life})
 			require.NoError(t, err)
 
 			now = now.Add(time.Hour)

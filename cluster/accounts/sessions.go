@@ -7,6 +7,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 )
@@ -107,7 +109,7 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 	for i := range active {
 		e := &active[i]
 		owner, err := m.ownerOf(e.Session)
-		if err != nil || (owner.Who != caller.Who && caller.Role != tokens.Admin) {
+		if err != nil || (owner.Who != caller.Who && caller.Role != callers.Admin) {
 			continue // its token, user or group was removed, or it belongs to another user
 		}
 		out = append(out, BrowserSession{ID: e.ID, Who: owner.Who, Begun: e.Begun, Until: e.Until, From: e.From, Browser: e.Browser})

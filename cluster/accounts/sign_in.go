@@ -9,6 +9,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -168,7 +170,7 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 			return m.operatorCaller(tokens.CertificateFromMark(name, session.Mark))
 		}
 		out.Who = session.Name
-		out.Role = tokens.Admin
+		out.Role = callers.Admin
 	case tokens.ByToken:
 		t, ok := m.opts.Tokens.OfSession(session)
 		if !ok {
@@ -187,7 +189,7 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		out.Role = user.Role
 		out.Person = user.Name
 		if !user.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(user.Role) {
-			out.Role = tokens.FactorRequired
+			out.Role = callers.FactorRequired
 		}
 	case tokens.BySSO:
 		if m.opts.SSORole == nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
@@ -14,13 +16,13 @@ import (
 
 // NewToken is the request to create a token, and the response that contains it.
 type NewToken struct {
-	Name    string      `json:"name"`
-	Role    tokens.Role `json:"role"`
-	Life    string      `json:"life,omitempty"` // duration; empty or "never": does not expire
-	WaitAll bool        `json:"wait_all,omitempty"`
-	Token   string      `json:"token,omitempty"` // only in the response
-	Index   uint64      `json:"index,omitempty"`
-	Expires time.Time   `json:"expires,omitzero"`
+	Name    string       `json:"name"`
+	Role    callers.Role `json:"role"`
+	Life    string       `json:"life,omitempty"` // duration; empty or "never": does not expire
+	WaitAll bool         `json:"wait_all,omitempty"`
+	Token   string       `json:"token,omitempty"` // only in the response
+	Index   uint64       `json:"index,omitempty"`
+	Expires time.Time    `json:"expires,omitzero"`
 
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // after a rotation: of the old secret; zero: at once
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -14,17 +16,17 @@ const invitePath = "/ui/#invite="
 
 // NewUser is the request to create a user, and the response with an invitation link.
 type NewUser struct {
-	Name  string      `json:"name"`
-	Role  tokens.Role `json:"role"`
-	Link  string      `json:"link,omitempty"` // only in the response
-	Until time.Time   `json:"until,omitzero"` // expiration of the link
-	Index uint64      `json:"index,omitempty"`
+	Name  string       `json:"name"`
+	Role  callers.Role `json:"role"`
+	Link  string       `json:"link,omitempty"` // only in the response
+	Until time.Time    `json:"until,omitzero"` // expiration of the link
+	Index uint64       `json:"index,omitempty"`
 }
 
 var errNoWebInterface = errors.New("the web interface is disabled on this node: set \"http_loc\" in the configuration, or use another node")
 
 // AddPerson adds a user and returns an invitation link to set the password.
-func (m *Manager) AddPerson(ctx context.Context, name string, role tokens.Role) (NewUser, error) {
+func (m *Manager) AddPerson(ctx context.Context, name string, role callers.Role) (NewUser, error) {
 	if m.WebURL() == "" {
 		return NewUser{}, errNoWebInterface
 	}
@@ -42,7 +44,7 @@ func (m *Manager) ResetPerson(ctx context.Context, name string) (NewUser, error)
 }
 
 // SetUserRole changes the role of a user, also for existing sessions. Unless expected is empty, the user must have that role.
-func (m *Manager) SetUserRole(ctx context.Context, name string, role, expected tokens.Role) (record.Result, error) {
+func (m *Manager) SetUserRole(ctx context.Context, name string, role, expected callers.Role) (record.Result, error) {
 	return m.users.SetRoleIf(ctx, name, role, expected)
 }
 

@@ -14,6 +14,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
@@ -51,13 +53,13 @@ type Options struct {
 	Tap func(tap.Options) *tap.Tap // observes answered queries; nil if this node answers none
 
 	Members     Membership
-	Tokens      *tokens.Store          // API tokens
-	Sessions    *tokens.Signer         // signs web sessions; nil: the web interface is disabled
-	NeedsFactor func(tokens.Role) bool // reports whether users with a role need a second factor; nil: never
+	Tokens      *tokens.Store           // API tokens
+	Sessions    *tokens.Signer          // signs web sessions; nil: the web interface is disabled
+	NeedsFactor func(callers.Role) bool // reports whether users with a role need a second factor; nil: never
 	// Elsewhere configures single sign-on. It maps the groups of a user of the identity provider to
 	// a role ("" if none applies), the groups it is based on, and the lifetime of sessions. It is
 	// nil without an identity provider.
-	Elsewhere func(groups []string) (role tokens.Role, basis []string, life time.Duration)
+	Elsewhere func(groups []string) (role callers.Role, basis []string, life time.Duration)
 	Cluster   string // cluster name, shown by authenticator apps
 	// Verifies operator certificates at http_loc; nil: these are not accepted.
 	Keys *pki.Keeper

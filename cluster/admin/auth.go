@@ -10,13 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
@@ -46,12 +47,12 @@ func (a *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 // checkRole reports whether the caller's role allows a request. The role "read" also allows GET
 // requests to unknown paths, which return 404.
 func checkRole(c operator.Caller, r *http.Request) error {
-	if c.Role == tokens.Admin {
+	if c.Role == callers.Admin {
 		return nil
 	}
 
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if c.Role == tokens.Read && isRead && !isAdminOnly(r.URL.Path) {
+	if c.Role == callers.Read && isRead && !isAdminOnly(r.URL.Path) {
 		return nil
 	}
 	return fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
@@ -61,7 +62,7 @@ func checkRole(c operator.Caller, r *http.Request) error {
 // secrets or query data.
 func isAdminOnly(path string) bool {
 	return slices.ContainsFunc(client.Routes(), func(r *route.Route) bool {
-		return r.Path == path && r.Method == http.MethodGet && r.Role == tokens.Admin
+		return r.Path == path && r.Method == http.MethodGet && r.Role == callers.Admin
 	})
 }
 
@@ -72,7 +73,7 @@ const bearerChallenge = `Bearer realm="eider"`
 // the request with the caller in its context. On failure, it sends the response and returns false.
 func (a *authenticator) authorize(w http.ResponseWriter, r *http.Request) (*http.Request, bool) {
 	c, err := a.authenticate(r)
-	if errors.Is(err, tokens.ErrUnconfirmed) {
+	if errors.Is(err, callers.ErrUnconfirmed) {
 		w.Header().Set("Retry-After", "1")
 		reject(w, http.StatusServiceUnavailable, err)
 		return r, false
@@ -109,7 +110,7 @@ func (a *authenticator) AuthorizeMetrics(r *http.Request) error {
 	}
 
 	c, err := a.authenticate(r.WithContext(operator.WithCaller(r.Context(), operator.Caller{From: r.RemoteAddr})))
-	if err == nil && c.Role == tokens.Rules {
+	if err == nil && c.Role == callers.Rules {
 		err = fmt.Errorf("%s has the role %s, which does not allow this", c.Who, c.Role)
 	}
 	if err != nil {
@@ -143,7 +144,7 @@ func (a *authenticator) readAuthLine(c *adminConn) (operator.Caller, error) {
 		return operator.Caller{}, err
 	}
 	c.token = text
-	if found.Role != tokens.Admin {
+	if found.Role != callers.Admin {
 		return operator.Caller{}, fmt.Errorf("%s has the role %s, which does not allow the line protocol", found.Who, found.Role)
 	}
 

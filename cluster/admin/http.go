@@ -15,10 +15,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 )
 
@@ -196,7 +197,7 @@ func profileHandler() http.Handler {
 	mux.HandleFunc(ProfilePath+"symbol", pprof.Symbol)
 	mux.HandleFunc(ProfilePath+"trace", pprof.Trace)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if operator.CallerOf(r.Context()).Role != tokens.Admin {
+		if operator.CallerOf(r.Context()).Role != callers.Admin {
 			writeError(w, http.StatusForbidden, errors.New("profiles require the role admin"))
 			return
 		}

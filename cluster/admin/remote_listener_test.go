@@ -18,6 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -119,7 +121,7 @@ func (r *remoteServer) client(cert, token string) *client.Client {
 	return c
 }
 
-func (r *remoteServer) token(name string, role tokens.Role) string {
+func (r *remoteServer) token(name string, role callers.Role) string {
 	r.t.Helper()
 	secret, _, err := r.tokens.Add(r.t.Context(), name, role, 0)
 	require.NoError(r.t, err)
@@ -134,10 +136,10 @@ func TestRemoteRoles(t *testing.T) {
 	r.issue(foreign, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "mallory"})
 	r.issue(r.ca, pki.Name{Cluster: "other", Role: pki.RoleOperator, ID: "bob"})
 
-	admin := r.token("ci", tokens.Admin)
-	read := r.token("dash", tokens.Read)
-	metric := r.token("prom", tokens.Metrics)
-	removed := r.token("gone", tokens.Admin)
+	admin := r.token("ci", callers.Admin)
+	read := r.token("dash", callers.Read)
+	metric := r.token("prom", callers.Metrics)
+	removed := r.token("gone", callers.Admin)
 	_, err = r.tokens.Remove(t.Context(), "gone")
 	require.NoError(t, err)
 
@@ -249,14 +251,14 @@ func TestRemoteClosesRejectedRequests(t *testing.T) {
 // create a permanent token.
 func TestRemoteTokenWithUnknownFields(t *testing.T) {
 	r := startRemoteServer(t)
-	c := r.client("", r.token("ci", tokens.Admin))
+	c := r.client("", r.token("ci", callers.Admin))
 	resp, err := c.Request(t.Context(), http.MethodPost, "/v1/tokens",
 		[]byte(`{"name":"short","role":"read","expires":"2030-01-01T00:00:00Z"}`))
 	if err == nil {
 		resp.Body.Close()
 	}
 	assert.ErrorContains(t, err, "expires")
-	_, err = c.AddToken(t.Context(), "long", tokens.Read, time.Hour)
+	_, err = c.AddToken(t.Context(), "long", callers.Read, time.Hour)
 	assert.NoError(t, err)
 }
 
@@ -264,7 +266,7 @@ func TestRemoteTokenWithUnknownFields(t *testing.T) {
 func TestRemoteEvictsOnlyUnauthenticatedConnections(t *testing.T) {
 	r := startRemoteServer(t)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
-	token := r.token("ci", tokens.Admin)
+	token := r.token("ci", callers.Admin)
 
 	wantStatus := func(conn net.Conn) {
 		t.Helper()
@@ -298,7 +300,7 @@ func TestRemoteEvictsOnlyUnauthenticatedConnections(t *testing.T) {
 func TestRemoteRechecksOpenConnections(t *testing.T) {
 	r := startRemoteServer(t)
 	r.issue(r.ca, pki.Name{Cluster: "eider", Role: pki.RoleOperator, ID: "alice"})
-	token := r.token("ci", tokens.Admin)
+	token := r.token("ci", callers.Admin)
 	open := func(c *client.Client) (net.Conn, *bufio.Reader) {
 		t.Helper()
 		conn, err := c.DialLines(t.Context())
@@ -383,7 +385,7 @@ func TestRemoteAdditionalHandler(t *testing.T) {
 		}
 	}))
 
-	ci := r.token("ci", tokens.Read)
+	ci := r.token("ci", callers.Read)
 	tests := []struct{ rule, cert, token, method, path, want string }{
 		{rule: "an operator", cert: "alice", method: "POST", path: "/more/x", want: "operator alice admin true <nil> true"},
 		{rule: "the role read", cert: "", token: ci, method: "GET", path: "/more/x", want: "token ci read true <nil> true"},
@@ -420,10 +422,10 @@ func TestTailPermissionsAndLimit(t *testing.T) {
 	}
 
 	var reqErr *client.RequestError
-	c := r.client("", r.token("ci", tokens.Admin))
+	c := r.client("", r.token("ci", callers.Admin))
 
 	t.Run("the role read is refused", func(t *testing.T) {
-		_, err := r.client("", r.token("dash", tokens.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
+		_, err := r.client("", r.token("dash", callers.Read)).Tail(t.Context(), tail.Filter{For: time.Millisecond}, nil)
 		require.ErrorAs(t, err, &reqErr)
 		assert.Equal(t, http.StatusForbidden, reqErr.Status)
 	})

@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // The role "read" can neither read secrets nor make changes.
@@ -18,7 +19,7 @@ func TestRoutesAllowedForReadRole(t *testing.T) {
 	secrets := []string{
 		"/v1/backup", "/v1/dnssec/keys/export", "/v1/keys/export", "/v1/people", "/v1/secret/export", "/v1/tail", "/v1/tokens",
 	}
-	reader := operator.Caller{Who: "token r", Role: tokens.Read}
+	reader := operator.Caller{Who: "token r", Role: callers.Read}
 	for _, r := range client.Routes() {
 		req, err := http.NewRequestWithContext(t.Context(), r.Method, "http://eider"+r.Path, nil)
 		if err != nil {
@@ -29,7 +30,7 @@ func TestRoutesAllowedForReadRole(t *testing.T) {
 			t.Errorf("%s with the role read: %v, want %v", r.Pattern(), err, want)
 		}
 	}
-	for _, role := range []tokens.Role{tokens.Metrics, tokens.Rules, ""} {
+	for _, role := range []callers.Role{callers.Metrics, callers.Rules, ""} {
 		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://eider/v1/status", nil)
 		if checkRole(operator.Caller{Role: role}, req) == nil {
 			t.Errorf("the role %q is accepted", role)

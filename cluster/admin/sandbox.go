@@ -6,9 +6,10 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -17,7 +18,7 @@ import (
 // Sandbox is a private copy of the state, in which a client runs a command with --dry-run. It has a
 // Server of its own that cannot reach the cluster. Its methods are safe for concurrent use.
 type Sandbox struct {
-	role   tokens.Role // of the caller who opened it; only that caller knows its ID
+	role   callers.Role // of the caller who opened it; only that caller knows its ID
 	server *Server
 	// applied is called with each change that is not refused. It may be nil.
 	applied func(record.Change)

@@ -17,11 +17,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/sleep"
 )
@@ -241,7 +242,7 @@ func (s *socketServer) admit(conn net.Conn, keys *pki.Keeper) bool {
 	c := &adminConn{Conn: conn, raw: conn, server: s, keys: keys}
 	if isLocal {
 		s.localConns++
-		c.caller = operator.Caller{Who: connAuthor(conn), Role: tokens.Admin} // access is controlled by the permissions of the socket file
+		c.caller = operator.Caller{Who: connAuthor(conn), Role: callers.Admin} // access is controlled by the permissions of the socket file
 	} else {
 		c.caller = operator.Caller{From: conn.RemoteAddr().String()}
 	}
@@ -371,10 +372,10 @@ type adminConn struct {
 	in     *bufio.Reader
 	server *socketServer
 
-	keys        *pki.Keeper         // nil for local connections
-	caller      operator.Caller     // authenticated client
-	certificate *tokens.Certificate // operator certificate, if it presented one
-	token       string              // token of a line connection, if it used one
+	keys        *pki.Keeper          // nil for local connections
+	caller      operator.Caller      // authenticated client
+	certificate *callers.Certificate // operator certificate, if it presented one
+	token       string               // token of a line connection, if it used one
 }
 
 func (c *adminConn) Read(p []byte) (int, error) { return c.in.Read(p) }

@@ -8,10 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -262,7 +263,7 @@ func (pv *previewer) unconfirmedPlanner(caller operator.Caller, c *history.Uncon
 		} else {
 			plan, err = pv.Restorer(view).UndoUnconfirmedContent(c, *zone)
 		}
-		mayOverride := caller.Token == "" && caller.Role != tokens.Rules // the previous content may violate guards
+		mayOverride := caller.Token == "" && caller.Role != callers.Rules // the previous content may violate guards
 		operator.ChangeOptions{Owner: c.Owner, Force: mayOverride}.AddTo(&plan.Change)
 		return plan, err
 	}

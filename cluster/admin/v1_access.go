@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
@@ -138,7 +140,7 @@ func (ar *accountRoutes) getTokens(*request) (any, error) { return ar.accounts.T
 func (ar *accountRoutes) postToken(r *request) (any, error) {
 	var in struct { // other fields of NewToken, such as Expires, would be ignored and are therefore refused
 		Name string
-		Role tokens.Role
+		Role callers.Role
 		Life string
 		Wait bool `json:"wait_all"`
 	}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -24,7 +26,7 @@ import (
 
 // listRoute returns a route that responds with the result of list. It waits until this node is up
 // to date.
-func listRoute[T any](path string, role tokens.Role, summary string, list func(*admin.Server) ([]T, error)) *endpoint.Route {
+func listRoute[T any](path string, role callers.Role, summary string, list func(*admin.Server) ([]T, error)) *endpoint.Route {
 	return endpoint.NewRoute(http.MethodGet, path, role, summary, nil, nil, []T{}, http.StatusOK, func(c *endpoint.Call) error {
 		if err := c.CatchUp(); err != nil {
 			return err
@@ -59,7 +61,7 @@ type noBody = client.NoBody
 func actionRoute[In, Out any](
 	method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error),
 ) *endpoint.Route {
-	return handleAction(route.Route{Method: method, Path: path, Role: tokens.Admin, Sum: summary, Status: status}, action)
+	return handleAction(route.Route{Method: method, Path: path, Role: callers.Admin, Sum: summary, Status: status}, action)
 }
 
 // declaredAction is actionRoute for a route of package client.
@@ -133,7 +135,7 @@ type tokenBody struct {
 }
 
 func addToken(ctx context.Context, c *endpoint.Call, in tokenBody) (accounts.NewToken, error) {
-	return c.Admin.AddToken(ctx, accounts.NewToken{Name: in.Name, Role: tokens.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
+	return c.Admin.AddToken(ctx, accounts.NewToken{Name: in.Name, Role: callers.Role(in.Role), Life: in.Life, WaitAll: in.WaitAll})
 }
 
 func removeToken(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
@@ -148,7 +150,7 @@ type userBody struct {
 }
 
 func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewUser, error) {
-	return c.Admin.AddPerson(ctx, in.Name, tokens.Role(in.Role))
+	return c.Admin.AddPerson(ctx, in.Name, callers.Role(in.Role))
 }
 
 func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUser, error) {
@@ -338,7 +340,7 @@ func awaitNewSecret(ctx context.Context, c *endpoint.Call, index uint64) {
 }
 
 func setUserRole(ctx context.Context, c *endpoint.Call, in client.RoleChange) (client.Changed, error) {
-	res, err := c.Admin.SetUserRole(ctx, c.R.PathValue("name"), tokens.Role(in.Role), tokens.Role(in.Expect))
+	res, err := c.Admin.SetUserRole(ctx, c.R.PathValue("name"), callers.Role(in.Role), callers.Role(in.Expect))
 	if errors.Is(err, tokens.ErrOtherRole) {
 		err = endpoint.Errorf(http.StatusPreconditionFailed, "%v", err)
 	}

@@ -3,21 +3,22 @@ package api
 import (
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // accessRoutes returns the routes for tokens, users, access rules, keytabs and TSIG keys.
 func (s *Server) accessRoutes() []*endpoint.Route {
-	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, tokens.Admin
+	const get, post, del, adminRole = http.MethodGet, http.MethodPost, http.MethodDelete, callers.Admin
 	return []*endpoint.Route{
 		endpoint.NewRoute(get, endpoint.EiderPath+"/may", adminRole, "list who can change an RRset",
 			[]endpoint.Parameter{{"name", "owner name with the final dot"}, {"type", "record type"}},
 			nil, rrsetPermissions{}, 200, getRRsetPermissions).SkipLeaderCheck(),
-		listRoute(endpoint.EiderPath+"/rules", tokens.Read, "list access rules", (*admin.Server).Rules),
-		listRoute(endpoint.EiderPath+"/connect", tokens.Read, "list the kinds of clients that can be connected", listClients),
+		listRoute(endpoint.EiderPath+"/rules", callers.Read, "list access rules", (*admin.Server).Rules),
+		listRoute(endpoint.EiderPath+"/connect", callers.Read, "list the kinds of clients that can be connected", listClients),
 		declaredAction(client.RouteConnect, connectClient).WithSandbox(),
 		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox(),
 		addRuleRoute(),
@@ -49,7 +50,7 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteStolenKeys.Route, endpoint.OnView(getStolenKeys)),
 		declaredAction(client.RouteAcceptStolenKeys, acceptStolenKeys),
 
-		listRoute(endpoint.EiderPath+"/keys", tokens.Read, "list TSIG keys without their secrets", s.listKeys),
+		listRoute(endpoint.EiderPath+"/keys", callers.Read, "list TSIG keys without their secrets", s.listKeys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
 		previewedRoute(post, endpoint.EiderPath+"/keys/{id}/rotate",

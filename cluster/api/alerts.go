@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/store"
@@ -39,7 +41,7 @@ func postAlertTest(c *endpoint.Call) error {
 		return noAlertsError()
 	}
 
-	var which client.AlertSelection
+	var which webhook.AlertSelection
 	if c.R.ContentLength != 0 {
 		if err := c.ReadJSON(&which); err != nil {
 			return err

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -61,7 +63,7 @@ func newHTTPRequest(method, path, body string) *http.Request {
 // newRequest returns a request of an administrator who is already authenticated, as at the admin socket.
 func newRequest(method, path, body string) *http.Request {
 	r := newHTTPRequest(method, path, body)
-	return r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "test", Role: tokens.Admin}))
+	return r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "test", Role: callers.Admin}))
 }
 
 // Lists above the limit of a change are rejected before they use much memory.
@@ -100,7 +102,7 @@ func TestResponsesAreNotCachedOrSniffed(t *testing.T) {
 func TestWatchEndsWhenTokenIsRemoved(t *testing.T) {
 	t.Parallel()
 	options := optionsOn(storetest.New(t))
-	secret, _, err := options.Tokens.AddToken(t.Context(), tokens.Token{Name: "reader", Role: tokens.Read}, 0)
+	secret, _, err := options.Tokens.AddToken(t.Context(), tokens.Token{Name: "reader", Role: callers.Read}, 0)
 	require.NoError(t, err)
 
 	removeToken := sync.OnceFunc(func() {

@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // A request needs a slot of a pool while it runs. These are the sizes of the pools. One credential or
@@ -88,7 +89,7 @@ func acquireSlot(ctx context.Context, pool *fairshare.Pool, caller operator.Call
 	fairshare.SetBusy(ctx, true)
 	return func() {
 		free()
-		fairshare.SetBusy(ctx, caller.Role == tokens.Admin)
+		fairshare.SetBusy(ctx, caller.Role == callers.Admin)
 	}, nil
 }
 

@@ -13,11 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -59,7 +60,7 @@ func TestStalledUploadsBlockNoOtherRequest(t *testing.T) {
 		ctx := fairshare.WithOrigin(t.Context(), fairshare.Origin{IsProxy: true})
 		admit := func(token, start string, rest io.Reader) error {
 			r := httptest.NewRequest(http.MethodPatch, "/", io.MultiReader(strings.NewReader(start), rest))
-			_, err := s.admit(r.WithContext(ctx), operator.Caller{Who: token, Token: token, Role: tokens.Rules})
+			_, err := s.admit(r.WithContext(ctx), operator.Caller{Who: token, Token: token, Role: callers.Rules})
 			return err
 		}
 

@@ -7,10 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
@@ -185,7 +186,7 @@ func TestPlaintextDependsOnConnectionAndHost(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := serverBehindProxies(t, tt.external)
-			token, err := s.Admin.AddToken(t.Context(), accounts.NewToken{Name: "reader", Role: tokens.Read})
+			token, err := s.Admin.AddToken(t.Context(), accounts.NewToken{Name: "reader", Role: callers.Read})
 			noError(t, err)
 			r := forwardedRequest(tt.peer, tt.host, tt.header)
 			r.Header.Set("X-API-Key", token.Token)

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -154,11 +155,11 @@ func (s *Server) authenticateDynDNS(r *http.Request, from string) (none operator
 	}
 
 	switch {
-	case errors.Is(err, tokens.ErrUnconfirmed):
+	case errors.Is(err, callers.ErrUnconfirmed):
 		return none, err
 	case err != nil:
 		return none, dynDNSErrorf(replyBadAuth, "%v", err)
-	case caller.Role != tokens.Rules && caller.Role != tokens.Admin:
+	case caller.Role != callers.Rules && caller.Role != callers.Admin:
 		return caller, dynDNSErrorf(replyBadAuth, "%s has the role %s, but this requires the role rules", caller.Who, caller.Role)
 	}
 	return caller, nil
@@ -209,7 +210,7 @@ func (s *Server) updateHosts(w http.ResponseWriter, req *http.Request, caller op
 			}
 			return err
 		}
-		r := endpoint.NewRoute(http.MethodGet, dynDNSPath, tokens.Rules, "", nil, nil, nil, http.StatusOK, handle)
+		r := endpoint.NewRoute(http.MethodGet, dynDNSPath, callers.Rules, "", nil, nil, nil, http.StatusOK, handle)
 		if err := r.Serve(s.env, w, req, caller, func() {}); err != nil {
 			reply = s.reportDynDNSError(w, req, caller, err)
 		}

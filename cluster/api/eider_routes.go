@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
@@ -13,7 +15,6 @@ import (
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -35,7 +36,7 @@ func (s *Server) allRoutes() []*endpoint.Route {
 // eiderRoutes returns the routes of the Eider API.
 func (s *Server) eiderRoutes() []*endpoint.Route {
 	const get, post, patch = http.MethodGet, http.MethodPost, http.MethodPatch
-	const readRole, adminRole = tokens.Read, tokens.Admin
+	const readRole, adminRole = callers.Read, callers.Admin
 	transaction := endpoint.Handle(client.RouteTransaction.Route, postChanges)
 	transaction.In = changesBody{} // other clients also send preconditions and a reason
 	return []*endpoint.Route{

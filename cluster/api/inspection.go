@@ -8,13 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/inspect"
 	"github.com/eider-dns/eider/cluster/statistics"
 	"github.com/eider-dns/eider/cluster/tail"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -30,18 +31,18 @@ func inspectionRoutes() []*endpoint.Route {
 		{"from", "address of the client, for views, weighted pools and access rules"},
 		{"dnssec", "1: set the DO bit"},
 	}
-	get := func(path string, role tokens.Role, summary string, query []endpoint.Parameter, out any, handle func(
+	get := func(path string, role callers.Role, summary string, query []endpoint.Parameter, out any, handle func(
 		*endpoint.Call,
 	) error,
 	) *endpoint.Route {
 		return endpoint.NewRoute(http.MethodGet, path, role, summary, query, nil, out, http.StatusOK, withInspector(handle))
 	}
 	return []*endpoint.Route{
-		get(endpoint.EiderPath+"/statistics", tokens.Read, "show the query statistics of all nodes", period,
+		get(endpoint.EiderPath+"/statistics", callers.Read, "show the query statistics of all nodes", period,
 			inspect.QueryStatistics{}, getStatistics),
-		get(endpoint.EiderPath+"/statistics/top", tokens.Admin,
+		get(endpoint.EiderPath+"/statistics/top", callers.Admin,
 			"list the most frequent names, clients and zones of the nodes with top_queries", period, inspect.TopQueries{}, getTopQueries),
-		get(endpoint.EiderPath+"/lookup", tokens.Read, "show the response of each node to a query", lookup,
+		get(endpoint.EiderPath+"/lookup", callers.Read, "show the response of each node to a query", lookup,
 			lookupResult{}, endpoint.OnView(getLookup)).AllowRules(),
 		endpoint.Handle(client.RouteDelegation.Route, withInspector(getDelegation)),
 	}
@@ -202,7 +203,7 @@ func getQueryCount(c *endpoint.Call) error {
 	case err != nil:
 		return endpoint.NotFoundf("%v", err)
 	}
-	if c.Caller.Role != tokens.Admin { // names reveal what clients do
+	if c.Caller.Role != callers.Admin { // names reveal what clients do
 		out.Names = []tail.TopEntry{}
 	}
 	return c.WriteJSON(http.StatusOK, out)

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -57,14 +59,14 @@ func getRRsetPermissions(c *endpoint.Call) error {
 
 	for _, token := range allTokens {
 		isExpired := token.Expired(time.Now())
-		idleTokens[token.Name] = token.Role != tokens.Rules || isExpired
-		if token.Role == tokens.Admin && !isExpired {
+		idleTokens[token.Name] = token.Role != callers.Rules || isExpired
+		if token.Role == callers.Admin && !isExpired {
 			out.Tokens = append(out.Tokens, token)
 		}
 	}
 	for _, user := range users {
-		idleUsers[user.Name] = user.Role != tokens.Rules
-		if user.Role == tokens.Admin && user.Password {
+		idleUsers[user.Name] = user.Role != callers.Rules
+		if user.Role == callers.Admin && user.Password {
 			out.Users = append(out.Users, user)
 		}
 	}

@@ -7,12 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -30,7 +31,7 @@ func (n *laggingNode) sendLocal(key, line string, want int) string {
 	w := httptest.NewRecorder()
 	r := newRequest(words[0], EiderPrefix+words[1], words[2])
 	r.Header.Set("Idempotency-Key", key)
-	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
+	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: callers.Admin})))
 	require.Equal(n.t, want, w.Code, line)
 	return w.Body.String()
 }
@@ -116,7 +117,7 @@ func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
 		w := httptest.NewRecorder()
 		r := newRequest("POST", "/api/v1/servers/localhost/zones", body)
 		r.Header.Set("Idempotency-Key", key)
-		n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: tokens.Admin})))
+		n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Who: "root", Role: callers.Admin})))
 		assert.Equal(t, want, w.Code, rule)
 	}
 

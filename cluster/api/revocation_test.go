@@ -16,6 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -78,7 +80,7 @@ func newLaggingNode(t *testing.T) *laggingNode {
 			Secret: access.NewSecret(""), View: func() access.View { return n.view().(access.View) }, Propose: proposer,
 		},
 		Sessions:  tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
-		Elsewhere: func([]string) (tokens.Role, []string, time.Duration) { return tokens.Admin, nil, time.Hour },
+		Elsewhere: func([]string) (callers.Role, []string, time.Duration) { return callers.Admin, nil, time.Hour },
 		Backup:    func(io.Writer) error { return nil },
 	})
 
@@ -87,7 +89,7 @@ func newLaggingNode(t *testing.T) *laggingNode {
 	n.api = New(Options{Admin: n.admin})
 	w := httptest.NewRecorder()
 	r := newRequest("POST", "/eider/v1/changes", `{"ops":[{"do":"create-zone","name":"example.org."}]}`)
-	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: tokens.Admin})))
+	n.api.ServeHTTP(w, r.WithContext(operator.WithCaller(r.Context(), operator.Caller{Role: callers.Admin})))
 	require.Equal(t, http.StatusOK, w.Code, "creating the zone")
 	return n
 }
@@ -156,14 +158,14 @@ func (n *laggingNode) fallBack(view *store.View) {
 }
 
 func (n *laggingNode) addToken() string {
-	token, err := n.admin.AddToken(n.t.Context(), accounts.NewToken{Name: "robot", Role: tokens.Admin})
+	token, err := n.admin.AddToken(n.t.Context(), accounts.NewToken{Name: "robot", Role: callers.Admin})
 	noError(n.t, err)
 	return token.Token
 }
 
 // addUser returns the session of the new administrator alice.
 func (n *laggingNode) addUser() accounts.SignedIn {
-	user, err := n.admin.AddPerson(n.t.Context(), "alice", tokens.Admin)
+	user, err := n.admin.AddPerson(n.t.Context(), "alice", callers.Admin)
 	noError(n.t, err)
 	_, invite, _ := strings.Cut(user.Link, "#invite=")
 	session, err := n.admin.SignIn(n.t.Context(), accounts.SignIn{Invite: invite, Password: "correct horse battery"}, "")
@@ -244,7 +246,7 @@ var localRoutes = map[string]bool{
 
 // isProtected reports whether a route must refuse a caller whose removal this node has not applied.
 func isProtected(r *route.Route) bool {
-	isRead := r.Method == http.MethodGet && r.Role != tokens.Admin
+	isRead := r.Method == http.MethodGet && r.Role != callers.Admin
 	return !isRead && r.Role != route.NoAuth && !localRoutes[r.Pattern()]
 }
 
@@ -281,7 +283,7 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 			return n.addUser().Text, func() error { _, err := n.admin.ResetPerson(t.Context(), "alice"); return err }
 		}},
 		"demoted user": {want: 403, setUp: func(n *laggingNode) (string, func() error) {
-			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", tokens.Read, ""); return err }
+			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", callers.Read, ""); return err }
 		}},
 		"ended session": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
 			session := n.addUser()
@@ -310,7 +312,7 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 				n.fallBack(before)
 				status, _ := n.send(credential, r.Method, examplePath(&r.Route), cmp.Or(validBodies[r.Pattern()], "{}"))
 				assert.Zero(t, n.commits, r.Pattern())
-				if r.Role == tokens.Admin {
+				if r.Role == callers.Admin {
 					assert.Equal(t, tt.want, status, r.Pattern())
 				} else {
 					assert.GreaterOrEqual(t, status, http.StatusBadRequest, r.Pattern())

@@ -12,11 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -26,7 +27,7 @@ func TestAuditFile(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 
-	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: tokens.Admin, From: "192.0.2.1:5"})
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: callers.Admin, From: "192.0.2.1:5"})
 	owner := record.MustName("a.test.")
 	manyOps := make([]record.Op, maxNamedOps+3)
 	for i := range manyOps {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -89,7 +91,7 @@ func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
 }
 
 // AddToken creates a token. If lifetime is 0, it does not expire.
-func (c *Client) AddToken(ctx context.Context, name string, role tokens.Role, lifetime time.Duration) (accounts.NewToken, error) {
+func (c *Client) AddToken(ctx context.Context, name string, role callers.Role, lifetime time.Duration) (accounts.NewToken, error) {
 	return c.AddTokenWithOptions(ctx, accounts.NewToken{Name: name, Role: role}, lifetime)
 }
 
@@ -112,7 +114,7 @@ func (c *Client) Tokens(ctx context.Context) ([]tokens.Token, error) {
 }
 
 // AddUser adds a user who signs in with a password.
-func (c *Client) AddUser(ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error) {
+func (c *Client) AddUser(ctx context.Context, name string, role callers.Role) (accounts.NewUser, error) {
 	return v1AddUser.call(ctx, c, nil, accounts.NewUser{Name: name, Role: role})
 }
 

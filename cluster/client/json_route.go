@@ -8,8 +8,9 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // EiderPath is the path prefix of the Eider API.
@@ -61,7 +62,7 @@ func upload[Out any](path, summary string, maxBytes int64) JSONRoute[[]byte, Out
 	return r
 }
 
-func (r JSONRoute[In, Out]) withRole(role tokens.Role) JSONRoute[In, Out] {
+func (r JSONRoute[In, Out]) withRole(role callers.Role) JSONRoute[In, Out] {
 	r.Role = role
 	return r
 }

@@ -11,8 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
@@ -47,7 +48,7 @@ func TestMain(m *testing.M) {
 	must(client.RouteTransaction.Call(ctx, admin, nil, client.Transaction{Ops: []client.Step{
 		{Do: "create-zone", Name: "example.org."}, {Do: "create-zone", Name: "child.example.org."},
 	}}))
-	token := must(admin.AddToken(ctx, "examples", tokens.Admin, 0)).Token
+	token := must(admin.AddToken(ctx, "examples", callers.Admin, 0)).Token
 
 	prod = client.Options{Addresses: []string{unused, operatorLoc}, CA: filepath.Join(dir, "tls", "ca.pem"), Token: token}
 	file := client.ContextFile{Path: filepath.Join(dir, "contexts.json"), Contexts: map[string]client.Options{"prod": prod}}

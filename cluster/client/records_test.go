@@ -7,11 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 func connectAs(t *testing.T, token string) *client.Client {
@@ -60,7 +61,7 @@ func TestRefusalsAreErrorsAndChangeNothing(t *testing.T) {
 	c := connectAs(t, prod.Token)
 	id := strings.ToLower(rand.Text())
 	must(c.SetRecords(ctx, stored))
-	reader := connectAs(t, must(c.AddToken(ctx, "r"+id, tokens.Read, 0)).Token)
+	reader := connectAs(t, must(c.AddToken(ctx, "r"+id, callers.Read, 0)).Token)
 	must(client.RouteTransaction.Call(ctx, c, url.Values{"owner": {"dhcp"}}, client.Transaction{Ops: []client.Step{
 		{Do: "add", Name: "pc.example.org.", Type: "A", Records: []string{"192.0.2.9"}},
 	}}))

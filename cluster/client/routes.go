@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/invitation"
@@ -22,7 +24,7 @@ type (
 )
 
 // Minimum roles of routes.
-const adminRole, readRole = tokens.Admin, tokens.Read
+const adminRole, readRole = callers.Admin, callers.Read
 
 // Parameters of several routes.
 var (

@@ -8,12 +8,13 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // SandboxPath is the path of all sandboxes. A request for SandboxPath/ID/PATH is a request for /PATH
@@ -25,7 +26,7 @@ const SandboxLine = "SANDBOX: "
 
 var (
 	v1OpenSandbox = addRoute(route.Route{
-		Method: http.MethodPost, Path: SandboxPath, Role: tokens.Admin, Query: query{timeoutParam}, Out: SandboxInfo{},
+		Method: http.MethodPost, Path: SandboxPath, Role: callers.Admin, Query: query{timeoutParam}, Out: SandboxInfo{},
 		Sum: "open a private copy of the data until the client disconnects; its routes are below " + SandboxPath + "/ID",
 	})
 	v1SandboxEffect = postJSON[NoBody, Effect](SandboxPath+"/{id}", "effect of all changes in a sandbox", nil)

@@ -10,9 +10,10 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/route"
 	"github.com/eider-dns/eider/cluster/tail"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // routeTable contains the routes below /v1. Their declarations fill it while the package is initialized.
@@ -26,7 +27,7 @@ func addRoute(r route.Route) *route.Route {
 }
 
 // getJSON adds a GET route.
-func getJSON[Out any](path string, role tokens.Role, summary string, q query) JSONRoute[NoBody, Out] {
+func getJSON[Out any](path string, role callers.Role, summary string, q query) JSONRoute[NoBody, Out] {
 	return JSONRoute[NoBody, Out]{
 		addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)}),
 	}
@@ -34,7 +35,7 @@ func getJSON[Out any](path string, role tokens.Role, summary string, q query) JS
 
 // postJSON adds a POST route for administrators.
 func postJSON[In, Out any](path, summary string, q query) JSONRoute[In, Out] {
-	r := route.Route{Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, Query: q, Out: *new(Out)}
+	r := route.Route{Method: http.MethodPost, Path: path, Role: callers.Admin, Sum: summary, Query: q, Out: *new(Out)}
 	if in := bodyOf[In](); in != nil {
 		r.In = route.Body{Of: in}
 	}
@@ -70,7 +71,7 @@ func (c *Client) queryParams(ctx context.Context, r *route.Route, q url.Values) 
 // streamRoute is a route that responds with one JSON Item per line.
 type streamRoute[Item any] struct{ *route.Route }
 
-func getStream[Item any](path string, role tokens.Role, summary string, q query) streamRoute[Item] {
+func getStream[Item any](path string, role callers.Role, summary string, q query) streamRoute[Item] {
 	return streamRoute[Item]{addRoute(route.Route{
 		Method: http.MethodGet,
 		Path:   path,
@@ -128,7 +129,7 @@ func (r streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Val
 }
 
 // getFile adds a GET route that responds with a file of a content type.
-func getFile(path string, role tokens.Role, summary, contentType string, q query) *route.Route {
+func getFile(path string, role callers.Role, summary, contentType string, q query) *route.Route {
 	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Type: contentType}})
 }
 
@@ -137,7 +138,7 @@ func getFile(path string, role tokens.Role, summary, contentType string, q query
 func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
 	return addRoute(route.Route{
-		Method: http.MethodPost, Path: path, Role: tokens.Admin, Sum: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
+		Method: http.MethodPost, Path: path, Role: callers.Admin, Sum: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
 		Query: query{
 			timeoutParam,
 			{"causes", "highest refusal cause that the client knows"},

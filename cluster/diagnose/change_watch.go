@@ -8,8 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -92,7 +93,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 	e := &w.e
 	e.view = view
 	e.stored = view
-	e.isRestricted = operator.CallerOf(ctx).Role == tokens.Rules
+	e.isRestricted = operator.CallerOf(ctx).Role == callers.Rules
 	warns := operator.WarningsOf(ctx) != nil
 
 	var seen map[target]bool

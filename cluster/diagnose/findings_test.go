@@ -7,11 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -657,7 +658,7 @@ func TestRestrictedCallerLearnsNoOtherNames(t *testing.T) {
 	s := newSite(t)
 	s.Must(append(s.sign(15, month), s.create("kid.z.test.")...)...)
 
-	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: callers.Rules})
 	ops := s.add("kid.z.test."+otherDS, "a.z.test. 60 MX 10 www.z.test.",
 		"b.z.test. 60 CNAME example.net.z.test.", "mail.z.test. 60 POOL 192.0.2.9")
 	for _, f := range s.change(ctx, append(ops, s.add(manyAddresses(101)...)...)) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -270,7 +272,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 			rule: "tokens expire by the clocks of the nodes",
 			change: func(a, _, _ *NodeStatus) {
 				a.Conditions.Tokens = ExpiringTokens([]tokens.Token{
-					{Name: "soon", Role: tokens.Rules, WaitAll: true, Expires: testTime.Add(time.Hour)},
+					{Name: "soon", Role: callers.Rules, WaitAll: true, Expires: testTime.Add(time.Hour)},
 					{Name: "late", Expires: testTime.Add(15 * day)},
 					{Name: "past", Expires: testTime.Add(-day)},
 					{Name: "never"},

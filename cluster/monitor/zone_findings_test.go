@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/diagnose"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -274,7 +275,7 @@ func TestNewGlueIsNotHidden(t *testing.T) {
 
 func TestNoteNamesOnlyWhatConcernsItsOpAndCaller(t *testing.T) {
 	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "eu.z.test. 60 NS ns.example.net.")
-	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: tokens.Rules})
+	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: callers.Rules})
 
 	res, _ := newFindingSite(t).change(ctx, record.Change{Ops: ops, Each: true})
 

@@ -7,15 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Caller is the authenticated client of a request.
 type Caller struct {
-	Who  string      // author of its changes, for example "operator alice" or "token ci"; empty: a user of the admin socket
-	Role tokens.Role // empty: not authenticated yet
-	From string      // address of a remote client, for the audit log
+	Who  string       // author of its changes, for example "operator alice" or "token ci"; empty: a user of the admin socket
+	Role callers.Role // empty: not authenticated yet
+	From string       // address of a remote client, for the audit log
 
 	Reason string // of the request; it follows the reason of each change
 
@@ -28,15 +29,15 @@ type Caller struct {
 	// instead of applying a file or an earlier version.
 	EditsRecords bool `json:"-"`
 
-	TokenMark   tokens.Mark         `json:"-"` // identifies the secret of the token that it used
-	Certificate *tokens.Certificate `json:"-"` // its operator certificate, if it used one
+	TokenMark   callers.Mark         `json:"-"` // identifies the secret of the token that it used
+	Certificate *callers.Certificate `json:"-"` // its operator certificate, if it used one
 
 	Credential Credential `json:"-"` // nil: its access does not depend on the replicated state
 }
 
 // localCaller is a client of the admin socket. Access is controlled by file permissions or limited
 // to loopback.
-var localCaller = Caller{Role: tokens.Admin}
+var localCaller = Caller{Role: callers.Admin}
 
 type callerKey struct{}
 
@@ -116,7 +117,7 @@ func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 	reason := ErrUserRequired
 	switch {
 	case caller.Token != "":
-	case caller.Role == tokens.Rules:
+	case caller.Role == callers.Rules:
 		reason = ErrAdminRequired
 	default:
 		return nil

@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -72,6 +73,6 @@ func authorizeUndos(caller Caller, changes []record.Change) []record.Change {
 
 // mayActAs reports whether the caller may make a change as an owner.
 func (c Caller) mayActAs(id record.OwnerID) bool {
-	isRestricted := c.Token != "" || c.Role == tokens.Rules
+	isRestricted := c.Token != "" || c.Role == callers.Rules
 	return !isRestricted || !c.isOtherIdentity(id)
 }

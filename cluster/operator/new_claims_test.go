@@ -3,23 +3,24 @@ package operator
 import (
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
 func TestNewRecordKeepsItsLeaseIfTheCallerMayNotSetItsOwner(t *testing.T) {
-	token := Caller{Token: "ci", Role: tokens.Admin}
+	token := Caller{Token: "ci", Role: callers.Admin}
 	for _, tt := range []struct {
 		name                 string
 		caller               Caller
 		writer, marked, want record.OwnerID
 	}{
-		{name: "an administrator acts as a key", caller: Caller{Person: "bob", Role: tokens.Admin}, marked: "key:dhcp", want: "key:dhcp"},
+		{name: "an administrator acts as a key", caller: Caller{Person: "bob", Role: callers.Admin}, marked: "key:dhcp", want: "key:dhcp"},
 		{name: "a token does not", caller: token, marked: "key:dhcp"},
-		{name: "nor does a user with rules", caller: Caller{Person: "eve", Role: tokens.Rules}, marked: "key:dhcp"},
+		{name: "nor does a user with rules", caller: Caller{Person: "eve", Role: callers.Rules}, marked: "key:dhcp"},
 		{name: "a token acts as itself", caller: token, marked: "token:ci", want: "token:ci"},
 		{name: "a token uses a plain name", caller: token, marked: "git", want: "git"},
 		{name: "the writer gets the rest", caller: token, writer: OwnerSelf, marked: "key:dhcp", want: "token:ci"},

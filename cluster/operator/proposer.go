@@ -9,8 +9,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -59,7 +60,7 @@ func OutcomeOf(err error) Outcome {
 		return Unknown
 	case errors.Is(err, ErrNoLeader), errors.Is(err, clusterinfo.ErrClosed), errors.Is(err, clusterinfo.ErrBusy):
 		return NotDone
-	case errors.Is(err, record.ErrContended), errors.Is(err, tokens.ErrUnconfirmed):
+	case errors.Is(err, record.ErrContended), errors.Is(err, callers.ErrUnconfirmed):
 		return NotDone
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Unknown

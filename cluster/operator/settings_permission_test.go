@@ -4,7 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -16,10 +17,10 @@ func TestNoTokenOrUserWritesSettingsOfTheCluster(t *testing.T) {
 	}{
 		{Caller{Token: "ci"}, ErrOperatorRequired},
 		{Caller{Person: "alice"}, ErrOperatorRequired},
-		{Caller{Certificate: &tokens.Certificate{}}, nil},
+		{Caller{Certificate: &callers.Certificate{}}, nil},
 		{Caller{Who: "user root"}, nil},
 	} {
-		tt.caller.Role = tokens.Admin
+		tt.caller.Role = callers.Admin
 		for _, id := range []record.Setting{record.SettingConfigs, record.SettingConfig, lastSlot} {
 			changes := []record.Change{{}, {Ops: []record.Op{{Kind: record.OpAdd}, {Kind: record.OpSetting, Type: id}}}}
 			if _, err := Authorize(WithCaller(t.Context(), tt.caller), changes); !errors.Is(err, tt.want) {

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // Object is a JSON object.
@@ -157,14 +157,14 @@ func addHeaders(op Object, request, response []Parameter) {
 }
 
 // describeRoles names the tokens that have one of the roles.
-func describeRoles(roles []tokens.Role) string {
+func describeRoles(roles []callers.Role) string {
 	if len(roles) > 1 {
 		return describeRoles(roles[:1]) + ", or one of role rules if access rules allow it"
 	}
 	switch role := roles[0]; role {
 	case AnyRole:
 		return "any token"
-	case tokens.Admin:
+	case callers.Admin:
 		return "a token of role admin"
 	default:
 		return "a token of role " + string(role) + " or admin"

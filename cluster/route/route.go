@@ -12,21 +12,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // Roles of routes that cannot be assigned to a token.
 const (
-	NoAuth  tokens.Role = ""    // no authentication
-	AnyRole tokens.Role = "any" // any authenticated caller
+	NoAuth  callers.Role = ""    // no authentication
+	AnyRole callers.Role = "any" // any authenticated caller
 )
 
 // Route describes an HTTP route.
 type Route struct {
-	Method, Path string      // in the syntax of http.ServeMux
-	Role         tokens.Role // required role; tokens.Admin is always sufficient
-	Ruled        bool        // also open to the role tokens.Rules, which access rules restrict
-	Sum          string      // summary in one line
+	Method, Path string       // in the syntax of http.ServeMux
+	Role         callers.Role // required role; callers.Admin is always sufficient
+	Ruled        bool         // also open to the role callers.Rules, which access rules restrict
+	Sum          string       // summary in one line
 	Query        []Parameter
 	In, Out      any         // values of the body types, or a Body; nil: no body, or not JSON
 	Status       int         // HTTP status of success
@@ -49,7 +49,7 @@ const (
 // LeaderCheck returns the check of a route. Only routes for administrators can reveal secrets or act
 // outside the log, and those with a dry run only make a change.
 func (r *Route) LeaderCheck() LeaderCheck {
-	if r.Role != tokens.Admin || (r.Preview != nil && !r.Sandboxed) {
+	if r.Role != callers.Admin || (r.Preview != nil && !r.Sandboxed) {
 		return CheckSkipped
 	}
 	return r.Confirm
@@ -76,18 +76,18 @@ func (r *Route) HasParameter(name string) bool {
 	return slices.ContainsFunc(r.Query, func(p Parameter) bool { return p[0] == name })
 }
 
-// Roles returns the roles that can use the route, except tokens.Admin.
-func (r *Route) Roles() []tokens.Role {
+// Roles returns the roles that can use the route, except callers.Admin.
+func (r *Route) Roles() []callers.Role {
 	if r.Ruled {
-		return []tokens.Role{r.Role, tokens.Rules}
+		return []callers.Role{r.Role, callers.Rules}
 	}
-	return []tokens.Role{r.Role}
+	return []callers.Role{r.Role}
 }
 
 // Allows reports whether a role can use the route.
-func (r *Route) Allows(role tokens.Role) bool {
+func (r *Route) Allows(role callers.Role) bool {
 	switch {
-	case role == tokens.Admin, r.Role == NoAuth:
+	case role == callers.Admin, r.Role == NoAuth:
 		return true
 	case r.Role == AnyRole && role != "":
 		return true

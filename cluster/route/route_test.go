@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/tokens"
 )
 
@@ -33,8 +35,8 @@ type Token struct {
 
 func TestDescribe(t *testing.T) {
 	doc := string(OpenAPI(DocumentInfo{Failure: struct{}{}, Security: Object{"bearer": Object{}}}, []*Route{
-		{Method: "GET", Path: "/a", Role: tokens.Read, Out: []tokens.Token{}, Status: 200},
-		{Method: "POST", Path: "/a", Role: tokens.Admin, In: Body{Of: Token{}, Max: 9}, Out: Body{Of: Token{}, Lines: true}, Status: 201},
+		{Method: "GET", Path: "/a", Role: callers.Read, Out: []tokens.Token{}, Status: 200},
+		{Method: "POST", Path: "/a", Role: callers.Admin, In: Body{Of: Token{}, Max: 9}, Out: Body{Of: Token{}, Lines: true}, Status: 201},
 		{Method: "GET", Path: "/b/{id}", Role: NoAuth, Query: []Parameter{{"q", "text"}}, Out: json.RawMessage{}, Status: 200},
 	}))
 	var parsed any

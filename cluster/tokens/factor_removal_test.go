@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -22,12 +24,12 @@ func TestRemovedFactorRevivesNoSession(t *testing.T) {
 	})
 	users.attempts.rounds = 10
 
-	_, invitation, _, err := users.Add(t.Context(), "alice", Admin)
+	_, invitation, _, err := users.Add(t.Context(), "alice", callers.Admin)
 	require.NoError(t, err)
 	user, err := users.SetPassword(t.Context(), invitation, longEnough)
 	require.NoError(t, err)
 
-	var endedMarks []Mark
+	var endedMarks []callers.Mark
 	for _, secret := range []string{"first phone", "second phone"} {
 		withFactor, err := users.changeFactor(t.Context(), user, &secondFactor{Sealed: []byte(secret)})
 		require.NoError(t, err)

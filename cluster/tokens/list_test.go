@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -22,7 +24,7 @@ func TestListDecodesOnlyChangedTokens(t *testing.T) {
 	settings := &testSettings{values: map[record.Setting]string{}}
 	writer := Store{View: func() Reader { return settings }, Propose: settings.propose}
 	for i := range count {
-		_, _, err := writer.Add(t.Context(), fmt.Sprint("t", i), Read, 0)
+		_, _, err := writer.Add(t.Context(), fmt.Sprint("t", i), callers.Read, 0)
 		require.NoError(t, err)
 	}
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
@@ -16,31 +18,19 @@ import (
 // maxSerialDigits is the maximum length of a serial number in hexadecimal digits. RFC 5280 allows 40.
 const maxSerialDigits = 128
 
-// Certificate contains the parts of an operator certificate to which a Revocation refers.
-type Certificate struct {
-	Operator  string
-	Serial    string // hexadecimal; empty: unknown
-	NotBefore time.Time
-}
-
 // CertificateOf describes the certificate of an operator.
-func CertificateOf(operator string, cert *x509.Certificate) Certificate {
-	return Certificate{operator, cert.SerialNumber.Text(16), cert.NotBefore}
-}
-
-// Mark returns the Session.Mark of a session that was started with the certificate.
-func (c *Certificate) Mark() []byte {
-	return append(binary.BigEndian.AppendUint64(nil, uint64(c.NotBefore.Unix())), c.Serial...)
+func CertificateOf(operator string, cert *x509.Certificate) callers.Certificate {
+	return callers.Certificate{operator, cert.SerialNumber.Text(16), cert.NotBefore}
 }
 
 // CertificateFromMark is the inverse of Mark. Sessions of releases up to 0.4.0 have no mark, and
 // end with any revocation for their operator.
-func CertificateFromMark(operator string, mark []byte) Certificate {
+func CertificateFromMark(operator string, mark []byte) callers.Certificate {
 	const timeSize = 8
 	if len(mark) < timeSize {
-		return Certificate{Operator: operator}
+		return callers.Certificate{Operator: operator}
 	}
-	return Certificate{operator, string(mark[timeSize:]), time.Unix(int64(binary.BigEndian.Uint64(mark)), 0)}
+	return callers.Certificate{operator, string(mark[timeSize:]), time.Unix(int64(binary.BigEndian.Uint64(mark)), 0)}
 }
 
 // Revocation revokes one certificate of an operator, or all whose validity has started by its time.
@@ -53,7 +43,7 @@ type Revocation struct {
 
 func (r Revocation) key() string { return strings.TrimSpace(r.Operator + " " + r.Serial) }
 
-func (r Revocation) covers(c Certificate) bool {
+func (r Revocation) covers(c callers.Certificate) bool {
 	if r.Serial == "" {
 		return r.Operator == c.Operator && !c.NotBefore.After(r.Revoked)
 	}
@@ -88,7 +78,7 @@ func laterRevocations(current, saved []Revocation, _ bool) (later []Revocation, 
 func Revocations(view slots.Reader) []Revocation { return revocationList.Sorted(view) }
 
 // IsRevoked reports whether a revocation covers a certificate.
-func (s *Store) IsRevoked(c Certificate) bool {
+func (s *Store) IsRevoked(c callers.Certificate) bool {
 	view, _ := slots.OrEmpty(s.View())
 	defer view.Close()
 	for _, r := range revocationList.All(view) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 func TestRevocationCoversItsCertificates(t *testing.T) {
@@ -17,14 +19,14 @@ func TestRevocationCoversItsCertificates(t *testing.T) {
 	later := now.Add(time.Second)
 	for _, tt := range []struct {
 		rule string
-		cert Certificate
+		cert callers.Certificate
 		want bool
 	}{
-		{"any certificate of the name", Certificate{"alice", "1", earlier}, true},
-		{"a later certificate of the name", Certificate{"alice", "2", later}, false},
-		{"the serial", Certificate{"bob", "ab", later}, true},
-		{"another serial", Certificate{"bob", "ac", earlier}, false},
-		{"the serial of another operator", Certificate{"carol", "ab", earlier}, false},
+		{"any certificate of the name", callers.Certificate{"alice", "1", earlier}, true},
+		{"a later certificate of the name", callers.Certificate{"alice", "2", later}, false},
+		{"the serial", callers.Certificate{"bob", "ab", later}, true},
+		{"another serial", callers.Certificate{"bob", "ac", earlier}, false},
+		{"the serial of another operator", callers.Certificate{"carol", "ab", earlier}, false},
 		{"a session without a mark", CertificateFromMark("bob", nil), true},
 	} {
 		if store.IsRevoked(tt.cert) != tt.want || store.IsRevoked(CertificateFromMark(tt.cert.Operator, tt.cert.Mark())) != tt.want {

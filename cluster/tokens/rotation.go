@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/store/slots"
 )
 
@@ -32,9 +34,9 @@ func (t storedToken) hashes() []string {
 }
 
 // withMark returns the token with the Mark and the expiration of one of its secrets, if that is valid.
-func (t storedToken) withMark(mark Mark, now time.Time) (Token, bool) {
+func (t storedToken) withMark(mark callers.Mark, now time.Time) (Token, bool) {
 	for _, old := range t.Old {
-		if len(old.Hash) == sha256.Size && Mark(old.Hash) == mark {
+		if len(old.Hash) == sha256.Size && callers.Mark(old.Hash) == mark {
 			t.Mark = mark
 			t.Expires = old.Expires
 		}
@@ -50,7 +52,7 @@ func (s *Store) OfSession(session *Session) (found Token, ok bool) {
 	if !ok || len(session.Mark) != len(t.Mark) {
 		return found, false
 	}
-	return t.withMark(Mark(session.Mark), s.now())
+	return t.withMark(callers.Mark(session.Mark), s.now())
 }
 
 // Lifetime returns the duration for which the newest secret was issued, or 0 if it never expires.
@@ -90,7 +92,7 @@ func (s *Store) Rotate(ctx context.Context, name string, keep time.Duration, lif
 		}
 		out.EndedOldest = t.retireSecret(t.Rotated.Add(keep))
 		t.Hash = hash[:]
-		t.Mark = Mark(hash[:])
+		t.Mark = callers.Mark(hash[:])
 		t.Expires = time.Time{}
 		if life > 0 {
 			t.Expires = t.Rotated.Add(life)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -23,7 +25,7 @@ func TestRotatedTokensAreRestored(t *testing.T) {
 
 	source := open()
 	target := open()
-	old, _, err := source.Add(t.Context(), "ci", Admin, 0)
+	old, _, err := source.Add(t.Context(), "ci", callers.Admin, 0)
 	require.NoError(t, err)
 
 	done, err := source.Rotate(t.Context(), "ci", time.Hour, nil)

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/pquerna/otp/hotp"
 
 	"github.com/eider-dns/eider/store/record"
@@ -338,7 +340,7 @@ func (u *storedUser) replaceFactor(f *secondFactor) {
 
 // computeMark returns a value that changes with the password and second factor of a user. A session
 // stores it, and is invalid once it differs. It is zero for a user without a password.
-func computeMark(u *storedUser) (m Mark) {
+func computeMark(u *storedUser) (m callers.Mark) {
 	if u.PasswordHash == nil {
 		return m
 	}

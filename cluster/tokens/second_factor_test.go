@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/pquerna/otp/hotp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -64,7 +66,7 @@ func newUserWithFactor(t *testing.T) (p *UserStore, s *testSettings, now *time.T
 	k.Secret = testSealer{}
 	p = NewUserStore(k)
 	p.attempts.rounds = 10
-	_, invite, _, err := p.Add(t.Context(), "alice", Admin)
+	_, invite, _, err := p.Add(t.Context(), "alice", callers.Admin)
 	require.NoError(t, err)
 
 	_, err = p.SetPassword(t.Context(), invite, longEnough)

@@ -23,34 +23,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
 )
-
-// Role determines the permissions of a token or user.
-type Role string
-
-// The roles.
-const (
-	Admin   Role = "admin"   // all operations
-	Read    Role = "read"    // reads zones and the state of the cluster
-	Metrics Role = "metrics" // only reads metrics
-	Rules   Role = "rules"   // only operations that access rules allow
-
-	// FactorRequired is the temporary role of users who must set up a second factor first, and can
-	// do nothing else. It cannot be assigned.
-	FactorRequired Role = "unready"
-)
-
-// ParseRole parses a role that can be assigned to a token.
-func ParseRole(text string) (Role, error) {
-	switch r := Role(text); r {
-	case Admin, Read, Metrics, Rules:
-		return r, nil
-	}
-	return "", fmt.Errorf("invalid role %q; valid roles: admin, read, metrics, rules", text)
-}
 
 const (
 	// tokenPrefix lets secret scanners recognize tokens in files.
@@ -103,21 +81,17 @@ func (s Secret) hash() [sha256.Size]byte {
 
 // Token describes a token without its secret.
 type Token struct {
-	Name    string    `json:"name"`
-	Role    Role      `json:"role"`
-	Made    time.Time `json:"made"`               // time of creation
-	Expires time.Time `json:"expires,omitzero"`   // zero: never expires
-	WaitAll bool      `json:"wait_all,omitempty"` // responses to changes wait until all nodes serve them
+	Name    string       `json:"name"`
+	Role    callers.Role `json:"role"`
+	Made    time.Time    `json:"made"`               // time of creation
+	Expires time.Time    `json:"expires,omitzero"`   // zero: never expires
+	WaitAll bool         `json:"wait_all,omitempty"` // responses to changes wait until all nodes serve them
 
-	Mark Mark `json:"-"` // identifies its secret among all that the name has had
+	Mark callers.Mark `json:"-"` // identifies its secret among all that the name has had
 
 	Rotated         time.Time `json:"rotated,omitzero"`          // time of the last rotation
 	PreviousExpires time.Time `json:"previous_expires,omitzero"` // of the secret that it replaced; zero: at once
 }
-
-// Mark is a fingerprint of the credentials of a token or user. Sessions contain it, so that they
-// end when the credentials change. It does not grant access.
-type Mark [8]byte
 
 // Expired reports whether the token has expired.
 func (t Token) Expired(now time.Time) bool { return !t.Expires.IsZero() && !now.Before(t.Expires) }
@@ -140,7 +114,7 @@ var tokenList = slots.Declare(slots.List[storedToken]{
 		if json.Unmarshal(value, &t) != nil || len(t.Hash) != sha256.Size || t.Name == "" { // a nameless caller is an operator
 			return t, false
 		}
-		t.Mark = Mark(t.Hash)
+		t.Mark = callers.Mark(t.Hash)
 		return t, true
 	},
 })
@@ -213,7 +187,7 @@ func (s *Store) Find(secret Secret) (found Token, ok bool) {
 	defer view.Close()
 	hash := secret.hash()
 	for t := range tokenList.WithTerm(&s.index, view, string(hash[:])) {
-		return t.withMark(Mark(hash[:]), s.now())
+		return t.withMark(callers.Mark(hash[:]), s.now())
 	}
 	return found, false
 }
@@ -250,7 +224,7 @@ type NotFoundError struct{ Name string }
 func (e *NotFoundError) Error() string { return fmt.Sprintf("token %q does not exist", e.Name) }
 
 // Add adds a token with an unused name. A lifetime of 0 means that it never expires.
-func (s *Store) Add(ctx context.Context, name string, role Role, lifetime time.Duration) (Secret, record.Result, error) {
+func (s *Store) Add(ctx context.Context, name string, role callers.Role, lifetime time.Duration) (Secret, record.Result, error) {
 	return s.AddToken(ctx, Token{Name: name, Role: role}, lifetime)
 }
 
@@ -261,7 +235,7 @@ func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (
 	if err := checkName(name); err != nil {
 		return Secret{}, record.Result{}, err
 	}
-	if _, err := ParseRole(string(role)); err != nil {
+	if _, err := callers.ParseRole(string(role)); err != nil {
 		return Secret{}, record.Result{}, err
 	}
 	secret := New()
@@ -314,18 +288,15 @@ func isInvalidTokenNameRune(r rune) bool {
 // confirmTimeout limits the time that an unknown credential waits for the leader. It covers an election.
 const confirmTimeout = 3 * time.Second
 
-// ErrUnconfirmed means that a credential may be valid, although this node does not know it.
-var ErrUnconfirmed = errors.New("this node does not know the credential, but may lack recent changes; try again, or use another node")
-
 // AwaitCurrent is called before an unknown credential is refused. It waits until this node has all
-// acknowledged changes, or returns ErrUnconfirmed.
+// acknowledged changes, or returns callers.ErrUnconfirmed.
 func (s *Store) AwaitCurrent() error {
 	// Callers share a request to the leader, so a client that disconnects must not cancel it.
 	ctx, cancel := context.WithTimeout(context.Background(), confirmTimeout)
 	defer cancel()
 	switch {
 	case s.Confirm != nil && !s.Confirm(ctx):
-		return ErrUnconfirmed
+		return callers.ErrUnconfirmed
 	case s.Confirm == nil && s.CatchUp != nil:
 		s.CatchUp(ctx)
 	}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -70,16 +72,16 @@ func newTestStore() (*Store, *testSettings, *time.Time) {
 func TestTokens(t *testing.T) {
 	k, s, now := newTestStore()
 	ctx := t.Context()
-	secret, _, err := k.Add(ctx, "ci", Admin, 0)
+	secret, _, err := k.Add(ctx, "ci", callers.Admin, 0)
 	require.NoError(t, err)
-	short, _, err := k.Add(ctx, "probe", Metrics, time.Hour)
+	short, _, err := k.Add(ctx, "probe", callers.Metrics, time.Hour)
 	require.NoError(t, err)
 
 	t.Run("a token is found by its secret", func(t *testing.T) {
 		got, ok := k.Find(secret)
 		require.True(t, ok)
 		assert.Equal(t, "ci", got.Name)
-		assert.Equal(t, Admin, got.Role)
+		assert.Equal(t, callers.Admin, got.Role)
 	})
 
 	t.Run("an unknown token is not found", func(t *testing.T) {
@@ -88,7 +90,7 @@ func TestTokens(t *testing.T) {
 	})
 
 	t.Run("a name is used only once", func(t *testing.T) {
-		_, _, err = k.Add(ctx, "ci", Read, 0)
+		_, _, err = k.Add(ctx, "ci", callers.Read, 0)
 		assert.Error(t, err)
 	})
 
@@ -120,7 +122,7 @@ func TestTokens(t *testing.T) {
 	})
 
 	t.Run("a new token takes the free slot", func(t *testing.T) {
-		_, _, err = k.Add(ctx, "again", Read, 0)
+		_, _, err = k.Add(ctx, "again", callers.Read, 0)
 		require.NoError(t, err)
 
 		list, err := k.List()
@@ -135,10 +137,10 @@ func TestTokens(t *testing.T) {
 func TestConcurrentChanges(t *testing.T) {
 	k, s, _ := newTestStore()
 	s.beforeChange = func() {
-		_, _, err := k.Add(t.Context(), "first", Read, 0)
+		_, _, err := k.Add(t.Context(), "first", callers.Read, 0)
 		assert.NoError(t, err)
 	}
-	_, _, err := k.Add(t.Context(), "second", Read, 0)
+	_, _, err := k.Add(t.Context(), "second", callers.Read, 0)
 	require.NoError(t, err)
 	list, _ := k.List()
 	assert.Len(t, list, 2, "List = %+v, want 2 tokens", list)
@@ -150,8 +152,8 @@ func TestEveryTokenAndUserIsFound(t *testing.T) {
 
 	for n := range 300 {
 		name := fmt.Sprint(n)
-		secret, _, errToken := k.Add(t.Context(), name, Read, 0)
-		_, _, _, errUser := users.Add(t.Context(), name, Read)
+		secret, _, errToken := k.Add(t.Context(), name, callers.Read, 0)
+		_, _, _, errUser := users.Add(t.Context(), name, callers.Read)
 		require.NoError(t, errToken)
 		require.NoError(t, errUser)
 
@@ -166,13 +168,13 @@ func TestEveryTokenAndUserIsFound(t *testing.T) {
 func TestIndexFollowsOtherNodes(t *testing.T) {
 	here, _, _ := newTestStore()
 	other := &Store{View: here.View, Propose: here.Propose}
-	old, _, _ := other.Add(t.Context(), "a", Admin, 0)
+	old, _, _ := other.Add(t.Context(), "a", callers.Admin, 0)
 	_, ok := here.Find(old)
 	require.True(t, ok)
 
 	_, err := other.Remove(t.Context(), "a")
 	require.NoError(t, err)
-	secret, _, _ := other.Add(t.Context(), "b", Read, 0)
+	secret, _, _ := other.Add(t.Context(), "b", callers.Read, 0)
 
 	_, hasOld := here.Find(old)
 	_, hasName := here.Named("a")
@@ -186,7 +188,7 @@ func TestIndexFollowsOtherNodes(t *testing.T) {
 func TestInvalidNamesAndRolesAreRejected(t *testing.T) {
 	k, _, _ := newTestStore()
 	for _, name := range []string{"", "a b", "a\nb", strings.Repeat("x", 64), "é"} {
-		_, _, err := k.Add(t.Context(), name, Read, 0)
+		_, _, err := k.Add(t.Context(), name, callers.Read, 0)
 		assert.Error(t, err, "the name %q was accepted", name)
 	}
 	_, _, err := k.Add(t.Context(), "x", "root", 0)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
@@ -23,9 +25,11 @@ const invitationLifetime = 72 * time.Hour
 const SSOPrefix = "sso/"
 
 // IsUserRole reports whether a role can be assigned to users.
-func IsUserRole(role Role) bool { return role == Admin || role == Read || role == Rules }
+func IsUserRole(role callers.Role) bool {
+	return role == callers.Admin || role == callers.Read || role == callers.Rules
+}
 
-func checkUserRole(role Role) error {
+func checkUserRole(role callers.Role) error {
 	if !IsUserRole(role) {
 		return fmt.Errorf("invalid role %.40q for a user; valid roles: admin, read, rules", role)
 	}
@@ -45,9 +49,9 @@ func checkUserName(name string) error {
 
 // User is an account that signs in with a name and password.
 type User struct {
-	Name string    `json:"name"`
-	Role Role      `json:"role"`
-	Made time.Time `json:"made"` // time of creation
+	Name string       `json:"name"`
+	Role callers.Role `json:"role"`
+	Made time.Time    `json:"made"` // time of creation
 
 	Invited  time.Time `json:"invited,omitzero"` // the invitation link is valid until then
 	Password bool      `json:"password"`         // has a password
@@ -55,13 +59,13 @@ type User struct {
 	Factor bool `json:"factor,omitempty"`      // has a second factor
 	Paper  int  `json:"paper_codes,omitempty"` // number of unused recovery codes
 
-	Mark Mark `json:"-"` // changes with the password and the second factor
+	Mark callers.Mark `json:"-"` // changes with the password and the second factor
 }
 
 // storedUser is the value of a setting.
 type storedUser struct {
 	Name          string        `json:"name"`
-	Role          Role          `json:"role"`
+	Role          callers.Role  `json:"role"`
 	Made          time.Time     `json:"made"`
 	InviteExpires time.Time     `json:"until,omitzero"` // expiration of the invitation
 	Invite        []byte        `json:"invite,omitempty"`
@@ -91,7 +95,7 @@ func userTerms(u storedUser) (terms []string) {
 	if u.Invite != nil {
 		terms = append(terms, string(u.Invite))
 	}
-	if u.Role == Admin && u.PasswordHash != nil {
+	if u.Role == callers.Admin && u.PasswordHash != nil {
 		terms = append(terms, adminTerm)
 	}
 	return terms
@@ -193,7 +197,7 @@ type NoUserError struct{ Name string }
 func (e *NoUserError) Error() string { return fmt.Sprintf("user %q does not exist", e.Name) }
 
 // Add adds a user, who sets a password with the returned secret.
-func (s *UserStore) Add(ctx context.Context, name string, role Role) (User, Secret, record.Result, error) {
+func (s *UserStore) Add(ctx context.Context, name string, role callers.Role) (User, Secret, record.Result, error) {
 	if err := checkUserName(name); err != nil {
 		return User{}, Secret{}, record.Result{}, err
 	}
@@ -246,7 +250,7 @@ func (s *UserStore) Reset(ctx context.Context, name string) (out User, secret Se
 }
 
 // SetRole changes the role of a user. Sessions stay valid and get the new role.
-func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record.Result, error) {
+func (s *UserStore) SetRole(ctx context.Context, name string, role callers.Role) (record.Result, error) {
 	return s.SetRoleIf(ctx, name, role, "")
 }
 
@@ -254,7 +258,7 @@ func (s *UserStore) SetRole(ctx context.Context, name string, role Role) (record
 var ErrOtherRole = errors.New("the role was changed in the meantime, so nothing was changed")
 
 // SetRoleIf is SetRole on the condition that the user has the expected role, unless that is empty.
-func (s *UserStore) SetRoleIf(ctx context.Context, name string, role, expected Role) (record.Result, error) {
+func (s *UserStore) SetRoleIf(ctx context.Context, name string, role, expected callers.Role) (record.Result, error) {
 	if err := checkUserRole(role); err != nil {
 		return record.Result{}, err
 	}

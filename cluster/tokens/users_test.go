@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -21,7 +23,7 @@ func TestUserPasswords(t *testing.T) {
 		return err
 	}
 
-	_, invite, _, err := p.Add(ctx, "alice", Admin)
+	_, invite, _, err := p.Add(ctx, "alice", callers.Admin)
 	require.NoError(t, err)
 
 	t.Run("an invited user cannot sign in yet", func(t *testing.T) {
@@ -92,7 +94,7 @@ func TestWrongPasswordsAreLimited(t *testing.T) {
 	k, _, now := newTestStore()
 	p := NewUserStore(k)
 	p.attempts.rounds = 10
-	_, invite, _, err := p.Add(t.Context(), "alice", Read)
+	_, invite, _, err := p.Add(t.Context(), "alice", callers.Read)
 	require.NoError(t, err)
 	_, err = p.SetPassword(t.Context(), invite, "correct horse battery")
 	require.NoError(t, err)

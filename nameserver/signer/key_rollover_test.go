@@ -12,11 +12,11 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/storetest"
 )
 
 // Unused keys make room, so they do not limit the number of rollovers.
@@ -45,7 +45,7 @@ func TestStateMayExceedTheSizeOfOtherSettings(t *testing.T) {
 
 		state := n.setting(record.ZoneSigning)
 		assert.Greater(t, len(state), record.MaxSetting)
-		assert.NoError(t, codec.Check(codec.AppendZoneSettingKey(nil, apex.Key(), record.ZoneSigning), state))
+		assert.NoError(t, storetest.CheckZoneSetting(apex, record.ZoneSigning, state))
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing/cryptotest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -99,19 +101,19 @@ func (r *recorder) editCredentials() {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	s := &tokens.Store{View: func() tokens.Reader { return r.store.View() }, Propose: r.propose, Now: func() time.Time { return now }}
 
-	r.must(s.Add(ctx, "a", tokens.Admin, 0))
-	r.must(s.Add(ctx, "b", tokens.Rules, time.Hour))
+	r.must(s.Add(ctx, "a", callers.Admin, 0))
+	r.must(s.Add(ctx, "b", callers.Rules, time.Hour))
 	r.must(s.Remove(ctx, "a"))
-	r.must(s.Add(ctx, "c", tokens.Read, 0))
+	r.must(s.Add(ctx, "c", callers.Read, 0))
 	r.must(s.Remove(ctx, "b"))
 
 	users := tokens.NewUserStore(s)
-	r.must(users.Add(ctx, "alice", tokens.Admin))
-	r.must(users.Add(ctx, "bob", tokens.Read))
-	r.must(users.SetRole(ctx, "bob", tokens.Rules))
+	r.must(users.Add(ctx, "alice", callers.Admin))
+	r.must(users.Add(ctx, "bob", callers.Read))
+	r.must(users.SetRole(ctx, "bob", callers.Rules))
 	r.must(users.Remove(ctx, "alice"))
 	r.must(users.Reset(ctx, "bob"))
-	r.must(users.Add(ctx, "carol", tokens.Read))
+	r.must(users.Add(ctx, "carol", callers.Read))
 
 	sessions := tokens.NewSessionList(s)
 	start := func(id string, life time.Duration) {

@@ -13,12 +13,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver"
 	"github.com/eider-dns/eider/nameserver/httppanic"
 	"github.com/eider-dns/eider/nameserver/update"
@@ -150,7 +151,7 @@ func (g *Guard) Wrap(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/health" && r.URL.Path != "/ready" {
 			switch err := g.Allow(r); {
-			case errors.Is(err, tokens.ErrUnconfirmed):
+			case errors.Is(err, callers.ErrUnconfirmed):
 				w.Header().Set("Retry-After", "1")
 				writeText(w, http.StatusServiceUnavailable, err.Error())
 				return

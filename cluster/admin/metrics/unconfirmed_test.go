@@ -5,11 +5,11 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 func TestUnconfirmedTokenMayBeRepeated(t *testing.T) {
-	guard := &Guard{Allow: func(*http.Request) error { return tokens.ErrUnconfirmed }}
+	guard := &Guard{Allow: func(*http.Request) error { return callers.ErrUnconfirmed }}
 	w := httptest.NewRecorder()
 	guard.Wrap(nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {

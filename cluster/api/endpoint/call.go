@@ -17,11 +17,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -161,7 +162,7 @@ func (r *Route) Headers() (request, response []Parameter) {
 	case r.Role == route.NoAuth: // has none of these headers
 	case r.Method == http.MethodGet:
 		response = append(response, Parameter{"Eider-Stale", "age of the data in seconds, if no leader has confirmed it"})
-	case r.Role == tokens.Admin:
+	case r.Role == callers.Admin:
 		request = append(request, Parameter{client.ReasonHeader, "one line of UTF-8 for the history"})
 		response = append(response, Parameter{"Eider-Warning", "notes and likely mistakes"})
 	}

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/inspect"
@@ -54,11 +56,11 @@ type Options struct {
 // AlertManager changes and tests the targets of alerts. Changes are attributed to the caller in the
 // context. No result or error contains a URL.
 type AlertManager interface {
-	Targets(view access.Reader) []client.AlertTarget
-	Add(ctx context.Context, in client.NewAlertTarget) (record.Result, error)
-	Remove(ctx context.Context, which client.AlertSelection) (record.Result, error)
-	Resume(ctx context.Context, which client.AlertSelection) (record.Result, error)
-	Test(ctx context.Context, which client.AlertSelection) ([]client.AlertTestResult, error)
+	Targets(view access.Reader) []webhook.AlertTarget
+	Add(ctx context.Context, in webhook.NewAlertTarget) (record.Result, error)
+	Remove(ctx context.Context, which webhook.AlertSelection) (record.Result, error)
+	Resume(ctx context.Context, which webhook.AlertSelection) (record.Result, error)
+	Test(ctx context.Context, which webhook.AlertSelection) ([]webhook.AlertTestResult, error)
 }
 
 // HTTPSPlan has the changes of `eider https`.

@@ -7,15 +7,16 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A caller of the role tokens.Rules is restricted: access rules determine what it may do. It reads
+// A caller of the role callers.Rules is restricted: access rules determine what it may do. It reads
 // through a restrictedView, and checkPermission checks each of its changes. The view has five filters:
 //   - It contains only the visible zones: those for which the caller has an access rule (this file).
 //   - Where the caller is limited, it contains only the caller's own records (limited_access.go).
@@ -24,7 +25,7 @@ import (
 //   - It omits the addresses that ALIAS records copy from closed zones (closed_addresses.go).
 
 // IsRestricted reports whether access rules determine what the caller may see and change.
-func (c *Call) IsRestricted() bool { return c.Caller.Role == tokens.Rules }
+func (c *Call) IsRestricted() bool { return c.Caller.Role == callers.Rules }
 
 // AccessIdentity returns the caller in the form that access rules match.
 func (c *Call) AccessIdentity() access.Client {

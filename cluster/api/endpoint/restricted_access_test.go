@@ -9,10 +9,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -45,7 +46,7 @@ func restrictedCall(t *testing.T, st *zonetest.Store, rule access.Rule) *Call {
 	t.Cleanup(func() { _ = server.Close() })
 	return &Call{
 		Env: NewEnv(&Options{Admin: server}), R: httptest.NewRequest(http.MethodPost, "/", nil),
-		Caller: operator.Caller{Role: tokens.Rules, Token: "t"},
+		Caller: operator.Caller{Role: callers.Rules, Token: "t"},
 	}
 }
 

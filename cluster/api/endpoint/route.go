@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -48,7 +49,7 @@ type Parameter = route.Parameter
 // NewRoute returns a route that requires role, and responds with status on success. in and out are
 // values of the types of the request and response body; nil means no body, or one that is not JSON.
 func NewRoute(
-	method, path string, role tokens.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
+	method, path string, role callers.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
 ) *Route {
 	r := route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}
 	return Handle(&r, handle)
@@ -64,7 +65,7 @@ func Handle(declared *route.Route, handle func(*Call) error) *Route {
 	return r
 }
 
-// AllowRules also admits callers of the role tokens.Rules, whose permissions come from access rules.
+// AllowRules also admits callers of the role callers.Rules, whose permissions come from access rules.
 // checkPermission decides about their changes, and their views only contain the zones for which they
 // have an access rule. Handlers of such routes must not reveal data from other sources than
 // Call.OpenView.

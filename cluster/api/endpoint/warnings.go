@@ -6,11 +6,12 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -20,7 +21,7 @@ import (
 // access rules and other zones.
 func callContext(req *http.Request, caller operator.Caller) context.Context {
 	ctx := operator.WithCaller(req.Context(), caller)
-	if isEiderAPI(req) && req.Method != http.MethodGet && caller.Role == tokens.Admin {
+	if isEiderAPI(req) && req.Method != http.MethodGet && caller.Role == callers.Admin {
 		return operator.WithWarnings(ctx)
 	}
 	return ctx
@@ -29,7 +30,7 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 // changesAudience reports whether a change through the PowerDNS API may alter who gets or changes a
 // zone. That API collects no warnings for other changes.
 func (c *Call) changesAudience(ops []record.Op) bool {
-	return !isEiderAPI(c.R) && c.Caller.Role == tokens.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
+	return !isEiderAPI(c.R) && c.Caller.Role == callers.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
 		isAboutSecondaries := op.IsZoneSetting(record.ZoneMember) || op.IsZoneSetting(record.ZoneNotify)
 		return isAboutSecondaries || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete
 	})

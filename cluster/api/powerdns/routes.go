@@ -8,10 +8,11 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 const (
@@ -30,7 +31,7 @@ type server struct {
 func Routes() []*endpoint.Route {
 	s := &server{started: time.Now(), searchSlot: fairshare.NewPool(1, maxWaitingSearches)}
 	const get, post, put, patch, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete
-	const open, read, admin = route.NoAuth, tokens.Read, tokens.Admin
+	const open, read, admin = route.NoAuth, callers.Read, callers.Admin
 	includeRRsets := endpoint.Parameter{"rrsets", "true or false: include the RRsets"}
 	return []*endpoint.Route{
 		endpoint.NewRoute(get, "/api", open, "list versions of the PowerDNS API", nil, nil, []apiVersion{}, 200, getVersions),

@@ -4,12 +4,13 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -34,7 +35,7 @@ func TestInvisibleCatalogIsOmitted(t *testing.T) {
 	defer state.Close()
 	z, _ := state.ZoneOf(record.MustName("example.org."))
 	env := endpoint.NewEnv(&endpoint.Options{Rules: access.NewCache(access.NewSecret("")).At})
-	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: tokens.Rules}}
+	c := endpoint.Call{Env: env, R: httptest.NewRequest("GET", "/", nil), Caller: operator.Caller{Role: callers.Rules}}
 
 	assert.Equal(t, "catalog.test.", newZoneInfo(state, z).Catalog)
 	assert.Empty(t, newZoneInfo(c.Restrict(state), z).Catalog)

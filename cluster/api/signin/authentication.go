@@ -8,12 +8,13 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/internal/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // Authorize returns the caller of a request, or an error if they may not use the route. Callers at
@@ -29,13 +30,13 @@ func Authorize(env *endpoint.Env, r *http.Request, target *route.Route) (operato
 	if err != nil {
 		return caller, err
 	}
-	if caller.Role == tokens.FactorRequired && !target.Allows(caller.Role) {
+	if caller.Role == callers.FactorRequired && !target.Allows(caller.Role) {
 		return caller, endpoint.Errorf(http.StatusForbidden, "%s must set up a second factor first: open Account in the web interface",
 			caller.Who)
 	}
 	if !target.Allows(caller.Role) {
 		reason := fmt.Sprintf("%s has the role %s, but this requires the role %s", caller.Who, caller.Role, target.Role)
-		if caller.Role == tokens.Rules {
+		if caller.Role == callers.Rules {
 			reason += "; " + (&endpoint.Call{Env: env, Caller: caller}).AdminContacts()
 		}
 		return caller, endpoint.Errorf(http.StatusForbidden, "%s", reason)

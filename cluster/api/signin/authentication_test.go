@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -30,19 +32,19 @@ func newEnv(t *testing.T) (env *endpoint.Env, adminToken, readToken, session str
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = server.Close() })
 
-	addToken := func(role tokens.Role) string {
+	addToken := func(role callers.Role) string {
 		token, err := server.AddToken(t.Context(), accounts.NewToken{Name: string(role), Role: role})
 		require.NoError(t, err)
 		return token.Token
 	}
 
-	user, err := server.AddPerson(t.Context(), "alice", tokens.Admin)
+	user, err := server.AddPerson(t.Context(), "alice", callers.Admin)
 	require.NoError(t, err)
 	_, invite, _ := strings.Cut(user.Link, "#invite=")
 	signedIn, err := server.SignIn(t.Context(), accounts.SignIn{Invite: invite, Password: "correct horse battery"}, "")
 	require.NoError(t, err)
 
-	return endpoint.NewEnv(&endpoint.Options{Admin: server}), addToken(tokens.Admin), addToken(tokens.Read), signedIn.Text
+	return endpoint.NewEnv(&endpoint.Options{Admin: server}), addToken(callers.Admin), addToken(callers.Read), signedIn.Text
 }
 
 func TestAuthorize(t *testing.T) {
@@ -111,7 +113,7 @@ func TestAuthorize(t *testing.T) {
 				r.Header.Set(name, value)
 			}
 
-			_, err := Authorize(env, r, &route.Route{Role: tokens.Admin})
+			_, err := Authorize(env, r, &route.Route{Role: callers.Admin})
 			if tt.status == 0 {
 				assert.NoError(t, err)
 				return

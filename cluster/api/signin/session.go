@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/audit"
@@ -95,13 +97,13 @@ type signInBody = accounts.SignIn
 
 // sessionBody describes the caller and their permissions.
 type sessionBody struct {
-	Who           string      `json:"who"` // name in the change history
-	Role          tokens.Role `json:"role"`
-	Until         string      `json:"until,omitempty"`    // expiration of the session; empty for tokens
-	Node          string      `json:"node"`               // ID of the node that responded
-	Password      bool        `json:"password,omitempty"` // the caller signed in with a password and can change it
-	Factor        bool        `json:"factor,omitempty"`   // has a second factor
-	RecoveryCodes int         `json:"paper_codes"`        // number of unused recovery codes
+	Who           string       `json:"who"` // name in the change history
+	Role          callers.Role `json:"role"`
+	Until         string       `json:"until,omitempty"`    // expiration of the session; empty for tokens
+	Node          string       `json:"node"`               // ID of the node that responded
+	Password      bool         `json:"password,omitempty"` // the caller signed in with a password and can change it
+	Factor        bool         `json:"factor,omitempty"`   // has a second factor
+	RecoveryCodes int          `json:"paper_codes"`        // number of unused recovery codes
 
 	Groups        []string      `json:"groups,omitempty"` // for role admin: groups of the OpenID provider that access rules may name
 	Rules         []string      `json:"rules,omitempty"`  // for role rules: access rules of the caller, as flags of `eider acl add`
@@ -122,7 +124,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 		out.Factor = user.Factor
 		out.RecoveryCodes = user.Paper
 	}
-	if session.Role == tokens.Admin && c.Groups != nil {
+	if session.Role == callers.Admin && c.Groups != nil {
 		out.Groups = c.Groups()
 	}
 

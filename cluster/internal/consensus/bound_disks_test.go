@@ -185,7 +185,7 @@ func TestOwnVoteCountsOnlyFromTheBoundDisk(t *testing.T) {
 		wantNoLeader(t, c.Node(0))
 
 		c.Stop(0)
-		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog))
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
 		waitBound(c, 0)

@@ -264,7 +264,7 @@ func TestRecoveryFromAnOlderLog(t *testing.T) {
 		c := startWithRaftDirs(t, snapshotEveryEntry)
 		changeLog(t, c.Dir(0)+"-log", func(st *raftlog.Store) error { return st.Mark(datadir.NewToken(), datadir.NewToken()) })
 
-		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog))
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
 	})
@@ -276,7 +276,7 @@ func TestRecoveryOutlivesALateLog(t *testing.T) {
 		dir := c.Dir(0) + "-log"
 		require.NoError(t, os.Rename(dir, dir+".volume"))
 		require.NoError(t, os.Mkdir(dir, 0o700))
-		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog))
 
 		c.Restart(0)
 		propose(t, c.Node(0), 1)

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/clustertest"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/datadir"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -86,7 +87,7 @@ func TestNodeKeepsChangesThatARevertedDiskHasLost(t *testing.T) {
 		requireKept(t, c)
 
 		// A recovery makes them the state of the cluster.
-		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog))
 		c.Restart(0)
 		propose(t, c.Node(0), 1)
 	})

@@ -187,11 +187,11 @@ func TestRecoverFromCheckpointWithoutLog(t *testing.T) {
 		at := c.Checkpoint(survivor)
 		require.NotZero(t, at.Index, "no checkpoint found")
 
-		d, err := cluster.InspectDisk(c.Dir(survivor), at)
+		d, err := cluster.InspectDisk(c.Dir(survivor), datadir.LogDir(c.Dir(survivor)), at)
 		require.NoError(t, err)
 		require.Equal(t, at.Index, d.LastIndex)
 
-		require.NoError(t, cluster.RecoverDisk(c.Dir(survivor), at, discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(survivor), datadir.LogDir(c.Dir(survivor)), at, discardLog))
 		c.Restart(survivor)
 
 		waitNode(c, survivor, "leads at epoch 1", func(s cluster.Status) bool { return s.State == "leader" && s.Epoch == 1 })
@@ -231,7 +231,7 @@ func TestRecoverRejectsDamagedFiles(t *testing.T) {
 			tt.damage(b)
 			require.NoError(t, os.WriteFile(path, b, 0o600))
 
-			err = cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog)
+			err = cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog)
 
 			assert.ErrorContains(t, err, tt.want)
 		})
@@ -362,7 +362,7 @@ func TestOnlyVoterWithConflictingEntriesIsReported(t *testing.T) {
 
 		// The log has the entries of a recovery, but the identity has the previous epoch.
 		id := readIdentity(t, c.Dir(0))
-		require.NoError(t, cluster.RecoverDisk(c.Dir(0), c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(c.Dir(0), datadir.LogDir(c.Dir(0)), c.Checkpoint(0), discardLog))
 		id.StartMark = readIdentity(t, c.Dir(0)).StartMark
 		require.NoError(t, id.Write(filepath.Join(c.Dir(0), datadir.IdentityFile)))
 
@@ -384,7 +384,7 @@ func TestOriginalRejoinsAfterACopyWasRecoveredWithItsLog(t *testing.T) {
 		c := startWithRaftDirs(t, snapshotEveryEntry)
 		copied := t.TempDir()
 		require.NoError(t, os.CopyFS(copied, os.DirFS(c.Dir(0))))
-		require.NoError(t, cluster.RecoverDiskWithLog(copied, c.Dir(0)+"-log", c.Checkpoint(0), discardLog))
+		require.NoError(t, cluster.RecoverDisk(copied, c.Dir(0)+"-log", c.Checkpoint(0), discardLog))
 
 		onAllNodes(c, c.Restart)
 		propose(t, c.Node(1), 1)

@@ -17,6 +17,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+
+	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // tokenPrefix names the version of the format, and keeps a token from looking like an option.
@@ -54,6 +56,7 @@ func (t Token) Encode() string {
 
 // ParseToken parses the result of Encode. Errors contain no part of text.
 func ParseToken(text string) (t Token, err error) {
+	text = string(zonetext.TrimBOM([]byte(text))) // the shell may have read it from a file
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {
 		return t, errors.New("not the token of an invitation, which starts with " + tokenPrefix + "; `eider cluster invite` prints one")

@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/internal/invitation"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -37,8 +38,8 @@ var nouns = map[string]string{
 	"alert": "alert target",
 }
 
-var roleNames = map[tokens.Role]string{
-	tokens.Admin: "administrator", tokens.Read: "read-only", tokens.Rules: "limited by access rules", tokens.Metrics: "metrics only",
+var roleNames = map[callers.Role]string{
+	callers.Admin: "administrator", callers.Read: "read-only", callers.Rules: "limited by access rules", callers.Metrics: "metrics only",
 }
 
 // sentence returns the value of history.Event.Text.
@@ -77,7 +78,7 @@ func joinWords(words []string) string {
 // account contains the recorded fields of a user or token.
 type account struct {
 	Name                   string
-	Role                   tokens.Role
+	Role                   callers.Role
 	Invite, Secret, Factor bool
 }
 

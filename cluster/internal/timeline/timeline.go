@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cluster/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signer"
@@ -26,8 +27,8 @@ type kind struct {
 	describe func(value []byte) (name, text string)
 }
 
-func (k kind) isVisibleTo(role tokens.Role) bool {
-	return role == tokens.Admin || (role == tokens.Read && k.isPublic)
+func (k kind) isVisibleTo(role callers.Role) bool {
+	return role == callers.Admin || (role == callers.Read && k.isPublic)
 }
 
 // kinds is indexed by the first setting of a list.
@@ -50,7 +51,7 @@ var kinds = map[record.Setting]kind{
 }
 
 // List returns the changes that match a filter, with the events that a role may see.
-func List(view store.Reader, f history.Filter, role tokens.Role) (iter.Seq[history.ChangeEntry], error) {
+func List(view store.Reader, f history.Filter, role callers.Role) (iter.Seq[history.ChangeEntry], error) {
 	return history.Timeline(view, f, func(e *store.Event) *history.Event {
 		k, known := kindOf(e)
 		matches := concerns(e, f.Zone) && concerns(e, f.Name)
@@ -149,7 +150,7 @@ func eventsAfter(view store.Reader, index uint64) (list []store.Event) {
 
 // Previewed describes the changes outside of zones that a preview has made after an index, as far as a
 // role may see them.
-func Previewed(view store.Reader, index uint64, role tokens.Role) (list []history.Event) {
+func Previewed(view store.Reader, index uint64, role callers.Role) (list []history.Event) {
 	for _, e := range eventsAfter(view, index) {
 		if k, known := kindOf(&e); known && e.Zone == "" && k.isVisibleTo(role) {
 			list = append(list, *k.event(&e))

@@ -4,16 +4,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/oidc"
-	"github.com/eider-dns/eider/cluster/tokens"
 )
 
 // requiresFactor reports whether users with a role need a second factor.
-func (n *Node) requiresFactor(role tokens.Role) bool {
+func (n *Node) requiresFactor(role callers.Role) bool {
 	switch n.activeConfig().config.SecondFactor {
 	case config.FactorAdmins:
-		return role == tokens.Admin
+		return role == callers.Admin
 	case config.FactorEveryone:
 		return true
 	}
@@ -22,16 +23,16 @@ func (n *Node) requiresFactor(role tokens.Role) bool {
 
 // openIDRole returns the role, the access rule groups and the session duration for the groups that
 // the identity provider reports.
-func (n *Node) openIDRole(groups []string) (role tokens.Role, ruleGroups []string, session time.Duration) {
+func (n *Node) openIDRole(groups []string) (role callers.Role, ruleGroups []string, session time.Duration) {
 	o := &n.activeConfig().config.OpenID
 	roleName, ruleGroups := o.RoleOf(groups)
-	return tokens.Role(roleName), ruleGroups, o.Session
+	return callers.Role(roleName), ruleGroups, o.Session
 }
 
 // openIDRuleGroups returns the groups of the identity provider that access rules may name.
 func (n *Node) openIDRuleGroups() (groups []string) {
 	for group, role := range n.activeConfig().config.OpenID.Roles {
-		if tokens.Role(role) == tokens.Rules {
+		if callers.Role(role) == callers.Rules {
 			groups = append(groups, group)
 		}
 	}

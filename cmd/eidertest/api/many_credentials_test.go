@@ -9,13 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -43,10 +44,10 @@ func (n *credentialNode) add(kind string, fromEnd int) {
 	switch kind {
 	case "token":
 		var made accounts.NewToken
-		made, err = n.admin.AddToken(n.Context(), name, tokens.Rules, 0)
+		made, err = n.admin.AddToken(n.Context(), name, callers.Rules, 0)
 		n.token = made.Token
 	case "user":
-		_, err = n.admin.AddUser(n.Context(), name, tokens.Rules)
+		_, err = n.admin.AddUser(n.Context(), name, callers.Rules)
 	case "key":
 		_, err = n.admin.AddKey(n.Context(), client.Key{Name: name, Algorithm: "hmac-sha256", Secret: UpdateSecret})
 	default:

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -28,13 +29,13 @@ func TestLongManyAccessEntries(t *testing.T) {
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
 
-	token, err := node.AddToken(t.Context(), "alice", tokens.Admin, 0)
+	token, err := node.AddToken(t.Context(), "alice", callers.Admin, 0)
 	require.NoError(t, err)
 	for i := range *accessEntries - 1 { // one more token exists, and one more rule follows
 		name := fmt.Sprintf("h%04d.zone.test", i)
-		_, err = node.AddToken(t.Context(), name, tokens.Rules, 0)
+		_, err = node.AddToken(t.Context(), name, callers.Rules, 0)
 		require.NoError(t, err)
-		_, err = node.AddUser(t.Context(), name, tokens.Rules)
+		_, err = node.AddUser(t.Context(), name, callers.Rules)
 		require.NoError(t, err)
 		_, err = node.AddKey(t.Context(), client.Key{Name: name, Algorithm: "hmac-sha256", Secret: strings.Repeat("A", 44)})
 		require.NoError(t, err)

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
@@ -199,7 +201,7 @@ func (a *attempt) findUser() error {
 		return nil
 	}
 
-	if role := users[i].Role; role != tokens.Rules {
+	if role := users[i].Role; role != callers.Rules {
 		return invalid("credential", "the user %s already exists with the role %s, to which access rules do not apply; "+
 			"choose another name for the credential, or first run `%s`",
 			a.credential, role, suggest.Command("eider user set-role %v rules", a.credential))
@@ -227,7 +229,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 		key, err := a.sandbox.AddKey(ctx, caller, client.Key{Name: a.credential, Algorithm: algorithm})
 		return key.Secret, err
 	case a.kind == kindUser:
-		user, err := a.sandbox.AddPerson(ctx, a.credential, tokens.Rules)
+		user, err := a.sandbox.AddPerson(ctx, a.credential, callers.Rules)
 		return user.Link, err
 	}
 
@@ -241,7 +243,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 			a.credential, suggest.Command("eider token rotate %v", a.credential))
 	}
 
-	token, err := a.sandbox.AddToken(ctx, accounts.NewToken{Name: a.credential, Role: tokens.Rules, Life: a.life})
+	token, err := a.sandbox.AddToken(ctx, accounts.NewToken{Name: a.credential, Role: callers.Rules, Life: a.life})
 	return token.Token, err
 }
 

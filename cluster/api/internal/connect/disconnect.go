@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/tokens"
@@ -97,9 +99,9 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 		return "", err
 	}
 
-	roles := map[string]tokens.Role{}
+	roles := map[string]callers.Role{}
 	if isKey {
-		roles[kindKey] = tokens.Rules
+		roles[kindKey] = callers.Rules
 	}
 	if i := slices.IndexFunc(allTokens, func(t tokens.Token) bool { return t.Name == in.Credential }); i >= 0 {
 		roles[kindToken] = allTokens[i].Role
@@ -117,7 +119,7 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 			cmp.Or(in.Kind, "key, token or user"), in.Credential)}
 	case len(kinds) > 1:
 		return "", invalid("kind", "a %s have the name %q; choose one with --kind", strings.Join(kinds, " and a "), in.Credential)
-	case roles[kinds[0]] != tokens.Rules:
+	case roles[kinds[0]] != callers.Rules:
 		remove := suggest.Command("eider token remove %v", in.Credential)
 		if kinds[0] == kindUser {
 			remove = suggest.Command("eider user remove %v", in.Credential)

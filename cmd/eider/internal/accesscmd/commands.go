@@ -5,11 +5,12 @@ package accesscmd
 import (
 	"context"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/option"
@@ -201,7 +202,7 @@ func Token() *cli.Command {
 				"eider token add dashboard --role read --expires 30d",
 				"eider zone list --socket ns1.example.org:8053 --ca tls/ca.pem --token-file token"),
 			option.RequestFlags(
-				&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read, metrics or rules"},
+				&cli.StringFlag{Name: "role", Value: string(callers.Admin), Usage: "`ROLE`: admin, read, metrics or rules"},
 				option.StringFlag("wait", "`all`: answer each change over HTTP after all reachable nodes have applied it"),
 				&cli.StringFlag{
 					Name:  "expires",
@@ -230,7 +231,7 @@ func User() *cli.Command {
 				"eider user add alice",
 				"eider user add bob --role read",
 				"eider user add carol --role rules"),
-			option.RequestFlags(&cli.StringFlag{Name: "role", Value: string(tokens.Admin), Usage: "`ROLE`: admin, read or rules"},
+			option.RequestFlags(&cli.StringFlag{Name: "role", Value: string(callers.Admin), Usage: "`ROLE`: admin, read or rules"},
 				webURLFlag()),
 			parseInvitation, inviteUser((*client.Client).AddUser)),
 
@@ -246,7 +247,7 @@ func User() *cli.Command {
 				"eider user reset alice"),
 			option.RequestFlags(webURLFlag()),
 			parseInvitation, inviteUser(func(
-				node *client.Client, ctx context.Context, name string, _ tokens.Role,
+				node *client.Client, ctx context.Context, name string, _ callers.Role,
 			) (accounts.NewUser, error) { //nolint:revive // as a method of Client
 				return node.ResetUser(ctx, name)
 			})),

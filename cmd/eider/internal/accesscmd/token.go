@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -32,7 +34,7 @@ func parseNewToken(c *cli.Context) (t tokenRequest, err error) {
 		return t, err
 	}
 	t.Name = c.Args().First()
-	if t.Role, err = tokens.ParseRole(c.String("role")); err != nil {
+	if t.Role, err = callers.ParseRole(c.String("role")); err != nil {
 		return t, cmdline.Errorf(c, "--role: %w", err)
 	}
 	if t.lifetime, err = accounts.ParseLifetime(c.String("expires")); err != nil {

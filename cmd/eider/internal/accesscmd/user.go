@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/accounts"
@@ -21,7 +23,7 @@ import (
 // invitation describes a user who will receive a link to set a password.
 type invitation struct {
 	name    string
-	role    tokens.Role
+	role    callers.Role
 	baseURL string
 }
 
@@ -29,7 +31,7 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 	if err := cmdline.CheckArgs(c, 1, 1, "the NAME of a user"); err != nil {
 		return g, err
 	}
-	g = invitation{c.Args().First(), tokens.Role(c.String("role")), c.String("url")}
+	g = invitation{c.Args().First(), callers.Role(c.String("role")), c.String("url")}
 	if err := checkWebURL(g.baseURL); err != nil {
 		return g, cmdline.Errorf(c, "--url: %w", err)
 	}
@@ -38,7 +40,7 @@ func parseInvitation(c *cli.Context) (g invitation, err error) {
 
 // inviteUser returns a command.RequestFunc that creates a link to set a password, and prints it.
 func inviteUser(
-	do func(node *client.Client, ctx context.Context, name string, role tokens.Role) (accounts.NewUser, error),
+	do func(node *client.Client, ctx context.Context, name string, role callers.Role) (accounts.NewUser, error),
 ) command.RequestFunc[invitation] { //nolint:revive // as a method of Client
 	return func(ctx context.Context, c *cli.Context, node *client.Client, i invitation) error {
 		made, err := do(node, ctx, i.name, i.role)
@@ -91,7 +93,7 @@ func parseUserRole(c *cli.Context) (tokens.User, error) {
 	if err := cmdline.CheckArgs(c, 2, 2, "the NAME of a user with the new ROLE"); err != nil {
 		return tokens.User{}, err
 	}
-	user := tokens.User{Name: c.Args().Get(0), Role: tokens.Role(c.Args().Get(1))}
+	user := tokens.User{Name: c.Args().Get(0), Role: callers.Role(c.Args().Get(1))}
 	if !tokens.IsUserRole(user.Role) {
 		return user, cmdline.Errorf(c, "invalid role %q for a user; valid roles: admin, read, rules", user.Role)
 	}

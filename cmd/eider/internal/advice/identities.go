@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -18,9 +20,9 @@ import (
 
 // warnAddedIdentity warns of access rules that named a token or user before it was created. A restore
 // can leave such rules, and so could the removal of a credential by an earlier release.
-func warnAddedIdentity(ctx context.Context, s State, who access.Client, role tokens.Role) {
+func warnAddedIdentity(ctx context.Context, s State, who access.Client, role callers.Role) {
 	effect := "will apply to it"
-	if role != tokens.Rules {
+	if role != callers.Rules {
 		effect = "will not limit the role " + string(role)
 	}
 	warnRulesOf(ctx, s, who, "already existed and "+effect+"; `eider acl list` shows them")
@@ -40,9 +42,9 @@ func warnRemovedIdentity(ctx context.Context, s State, who access.Client) {
 }
 
 // warnChangedRole warns if the new role of a user ignores the user's access rules, or lacks them.
-func warnChangedRole(ctx context.Context, s State, user string, role tokens.Role) {
+func warnChangedRole(ctx context.Context, s State, user string, role callers.Role) {
 	who := access.Client{Person: user}
-	if role != tokens.Rules {
+	if role != callers.Rules {
 		warnRulesOf(ctx, s, who,
 			"will have no effect with the role "+string(role)+"; `eider acl list` shows them, `eider acl remove NUMBER` removes one")
 	} else if len(rulesOf(s, who)) == 0 {
@@ -73,7 +75,7 @@ type identityChange struct {
 	list    record.Setting // its first slot
 	was, is struct {
 		Name string // empty: the slot is free
-		Role tokens.Role
+		Role callers.Role
 	}
 }
 
@@ -120,14 +122,14 @@ func (c identityChange) client(name string) access.Client {
 // warnLastAdministrator warns if no administrator can sign in after a change of a user. A token counts
 // only if the caller may depend on one, which that of the admin socket does not.
 func warnLastAdministrator(ctx context.Context, s State, changes []identityChange) {
-	i := slices.IndexFunc(changes, func(c identityChange) bool { return c.was.Role == tokens.Admin && c.is.Role != tokens.Admin })
+	i := slices.IndexFunc(changes, func(c identityChange) bool { return c.was.Role == callers.Admin && c.is.Role != callers.Admin })
 	if i < 0 {
 		return
 	}
 	after := &tokens.Store{View: func() tokens.Reader { return borrowedView{s.View} }}
 	if changes[i].list == record.SettingToken {
 		list, _ := after.List() // fails only without a view
-		isAdmin := func(t tokens.Token) bool { return t.Role == tokens.Admin && !t.Expired(time.Now()) }
+		isAdmin := func(t tokens.Token) bool { return t.Role == callers.Admin && !t.Expired(time.Now()) }
 		if operator.CallerOf(ctx).Credential == nil || slices.ContainsFunc(list, isAdmin) {
 			return
 		}

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/suggest"
@@ -75,7 +76,7 @@ func warnMatchingTokens(ctx context.Context, s State, added *access.Rule) {
 	}
 	var names []string
 	for _, t := range s.tokens() {
-		if t.Role == tokens.Rules && added.NamesToken(t.Name) {
+		if t.Role == callers.Rules && added.NamesToken(t.Name) {
 			names = append(names, t.Name)
 		}
 	}

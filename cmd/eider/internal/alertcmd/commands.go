@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
@@ -99,9 +101,9 @@ func onlyArgument(c *cli.Context, least int, what string) (string, error) {
 	return c.Args().First(), nil
 }
 
-func parseNewTarget(c *cli.Context) (in client.NewAlertTarget, err error) {
+func parseNewTarget(c *cli.Context) (in webhook.NewAlertTarget, err error) {
 	in.Format = c.String("format")
-	if in.Format != "" && in.Format != client.AlertJSON && in.Format != client.AlertText {
+	if in.Format != "" && in.Format != webhook.JSON && in.Format != webhook.Text {
 		return in, cmdline.Errorf(c, "--format: unknown format; valid formats: json, text")
 	}
 
@@ -109,7 +111,7 @@ func parseNewTarget(c *cli.Context) (in client.NewAlertTarget, err error) {
 		if in.Format != "" {
 			return in, cmdline.Errorf(c, "--heartbeat cannot be combined with --format, since a heartbeat gets no messages")
 		}
-		in.Format = client.AlertHeartbeat
+		in.Format = webhook.Heartbeat
 	}
 
 	in.URL, err = onlyArgument(c, 1, "one URL")
@@ -123,18 +125,18 @@ func parseNewTarget(c *cli.Context) (in client.NewAlertTarget, err error) {
 }
 
 // parseSelection returns the parser for a command with at least so many targets.
-func parseSelection(least int) func(*cli.Context) (client.AlertSelection, error) {
-	return func(c *cli.Context) (client.AlertSelection, error) {
+func parseSelection(least int) func(*cli.Context) (webhook.AlertSelection, error) {
+	return func(c *cli.Context) (webhook.AlertSelection, error) {
 		text, err := onlyArgument(c, least, "the ID or the host of one target")
-		return client.AlertSelection{Target: text}, err
+		return webhook.AlertSelection{Target: text}, err
 	}
 }
 
-func listTargets(node *client.Client, ctx context.Context) ([]client.AlertTarget, error) {
+func listTargets(node *client.Client, ctx context.Context) ([]webhook.AlertTarget, error) {
 	return client.RouteAlertTargets.Call(ctx, node, nil, client.NoBody{})
 }
 
-func formatTarget(t *client.AlertTarget) string {
+func formatTarget(t *webhook.AlertTarget) string {
 	state := "active"
 	if t.Paused {
 		state = "paused"
@@ -142,7 +144,7 @@ func formatTarget(t *client.AlertTarget) string {
 	return fmt.Sprintf("%s\t%s\t%s\t%s", t.ID, t.Host, t.Format, state)
 }
 
-func testTargets(ctx context.Context, c *cli.Context, node *client.Client, which client.AlertSelection) error {
+func testTargets(ctx context.Context, c *cli.Context, node *client.Client, which webhook.AlertSelection) error {
 	results, err := client.RouteTestAlertTargets.Call(ctx, node, nil, which)
 	if err != nil {
 		return err
@@ -165,7 +167,7 @@ func testTargets(ctx context.Context, c *cli.Context, node *client.Client, which
 	}
 
 	// Some monitors accept any URL.
-	isAcceptedHeartbeat := func(r client.AlertTestResult) bool { return r.Format == client.AlertHeartbeat && r.Error == "" }
+	isAcceptedHeartbeat := func(r webhook.AlertTestResult) bool { return r.Format == webhook.Heartbeat && r.Error == "" }
 	if slices.ContainsFunc(results, isAcceptedHeartbeat) {
 		output.Notice(c, "check at the monitor that the heartbeat has arrived")
 	}

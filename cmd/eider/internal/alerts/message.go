@@ -9,7 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
@@ -41,7 +42,7 @@ type message struct {
 
 // encode returns the body of the request for a format, and its media type.
 func (m *message) encode(format string) (body []byte, mediaType string) {
-	if format == client.AlertText {
+	if format == webhook.Text {
 		return []byte(m.title(oneLine) + "\n" + m.details(oneLine)), "text/plain; charset=utf-8"
 	}
 

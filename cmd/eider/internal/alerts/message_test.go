@@ -7,16 +7,17 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
 func chatText(t *testing.T, m *message) string {
 	t.Helper()
-	body, _ := m.encode(client.AlertJSON)
+	body, _ := m.encode(webhook.JSON)
 	var decoded struct{ Text string }
 	require.NoError(t, json.Unmarshal(body, &decoded))
 	return decoded.Text
@@ -33,7 +34,7 @@ func TestMessageHasCauseAndNextStep(t *testing.T) {
 		"CRITICAL no_quorum: 1 of 3 voters\n  next: start them\n" +
 		"WARNING backup_failed: no space\n  next: run `df -h`\n" +
 		"ENDED node_unreachable: node ns3\nsent by node ns1"
-	got, _ := m.encode(client.AlertText)
+	got, _ := m.encode(webhook.Text)
 	assert.Equal(t, want, string(got), "got\n%s\nwant\n%s", got, want)
 }
 
@@ -50,7 +51,7 @@ func TestTextStaysText(t *testing.T) {
 	assert.Equal(t, 6, strings.Count(text, "`"), "want one code block, and the port unchanged")
 	assert.Contains(t, text, "192.0.2.1@5353", "want one code block, and the port unchanged")
 
-	plain, _ := m.encode(client.AlertText)
+	plain, _ := m.encode(webhook.Text)
 	assert.NotContains(t, string(plain), "\nENDED no_quorum")
 	assert.True(t, utf8.Valid(plain), "invalid UTF-8: %q", plain)
 }

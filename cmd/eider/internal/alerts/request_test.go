@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/eider-dns/eider/cluster/client"
 )
 
 func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
@@ -52,7 +52,7 @@ func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {
 
 		n := newFakeNode(t)
 		n.add(server.URL+"/SECRET", "")
-		results, err := n.Test(t.Context(), client.AlertSelection{})
+		results, err := n.Test(t.Context(), webhook.AlertSelection{})
 		server.Close()
 		require.NoError(t, err)
 		got := results[0].Error
@@ -89,8 +89,8 @@ func TestHeartbeatMustBeKnownToItsMonitor(t *testing.T) {
 	for body, isKnown := range map[string]bool{"OK": true, "": true, strings.Repeat("long", 100): true, "OK (not found)": false} {
 		monitor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }))
 		n := newFakeNode(t)
-		n.add(monitor.URL, client.AlertHeartbeat)
-		results, err := n.Test(t.Context(), client.AlertSelection{})
+		n.add(monitor.URL, webhook.Heartbeat)
+		results, err := n.Test(t.Context(), webhook.AlertSelection{})
 		monitor.Close()
 		require.NoError(t, err)
 
@@ -118,7 +118,7 @@ func TestTargetCanDemandALimitedPause(t *testing.T) {
 			target := &busyTarget{retryAfter: retryAfter}
 			n := newFakeNode(t)
 			n.http.Transport = target
-			n.add("https://busy.test/", client.AlertHeartbeat)
+			n.add("https://busy.test/", webhook.Heartbeat)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute-pollInterval/2)
 			defer cancel()

@@ -11,7 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/scheduling"
@@ -271,7 +272,7 @@ func (s *Service) Status() (st monitor.AlertStatus) {
 }
 
 // Test sends a test message to targets, or calls their heartbeats, from this node.
-func (s *Service) Test(ctx context.Context, which client.AlertSelection) ([]client.AlertTestResult, error) {
+func (s *Service) Test(ctx context.Context, which webhook.AlertSelection) ([]webhook.AlertTestResult, error) {
 	if s.options.Cluster.CatchUp != nil { // with a target that was just added at another node
 		s.options.Cluster.CatchUp(ctx)
 	}
@@ -284,11 +285,11 @@ func (s *Service) Test(ctx context.Context, which client.AlertSelection) ([]clie
 	}
 	slices.SortStableFunc(targets, func(a, b target) int { return cmp.Compare(a.Host, b.Host) })
 
-	results := make([]client.AlertTestResult, len(targets))
+	results := make([]webhook.AlertTestResult, len(targets))
 	var requests sync.WaitGroup
 	for i, t := range targets {
 		requests.Go(func() {
-			results[i] = client.AlertTestResult{AlertTarget: t.describe(), Node: s.options.Node}
+			results[i] = webhook.AlertTestResult{AlertTarget: t.describe(), Node: s.options.Node}
 			if err := s.testTarget(ctx, t); err != nil {
 				results[i].Error = err.Error()
 			}

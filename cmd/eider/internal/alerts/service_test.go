@@ -15,10 +15,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -150,7 +151,7 @@ func (n *fakeNode) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func (n *fakeNode) add(address, format string) {
 	n.t.Helper()
-	_, err := n.Add(n.t.Context(), client.NewAlertTarget{URL: address, Format: format})
+	_, err := n.Add(n.t.Context(), webhook.NewAlertTarget{URL: address, Format: format})
 	require.NoError(n.t, err)
 }
 
@@ -336,7 +337,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"a failed test is reported and retried": func(n *fakeNode) {
 			n.locked(func() { n.isFailing = true })
-			results, err := n.Test(n.t.Context(), client.AlertSelection{})
+			results, err := n.Test(n.t.Context(), webhook.AlertSelection{})
 			require.NoError(n.t, err)
 			require.NotEmpty(n.t, results[0].Error)
 
@@ -346,7 +347,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 			n.wantFailures(0)
 		},
 		"a target that hangs delays no other": func(n *fakeNode) {
-			n.add("https://hangs.test/", client.AlertText)
+			n.add("https://hangs.test/", webhook.Text)
 			n.pass(due, deadNode("ns2"), oneCritical)
 			n.pass(due, nil, oneEnded)
 			n.wantFailures(1)
@@ -357,7 +358,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 		t.Run(rule, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNode(t)
-				n.add("https://chat.test/hook", client.AlertText)
+				n.add("https://chat.test/hook", webhook.Text)
 				n.start()
 
 				run(n)
@@ -393,7 +394,7 @@ func TestOnlyHealthyLeaderCallsHeartbeat(t *testing.T) {
 				n := newFakeNode(t)
 				n.role = tt.role
 				n.health.Problems = tt.problems
-				n.add("https://monitor.test/ping", client.AlertHeartbeat)
+				n.add("https://monitor.test/ping", webhook.Heartbeat)
 				n.start()
 				n.pass(9*time.Minute+30*time.Second, tt.problems, slices.Repeat([]string{http.MethodGet}, tt.calls)...)
 			})
@@ -424,9 +425,9 @@ func TestProblemsOfZonesStopHeartbeatOnlyWithoutWebhook(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := newFakeNode(t)
 				n.health.Problems = tt.problems
-				n.add("https://monitor.test/ping", client.AlertHeartbeat)
+				n.add("https://monitor.test/ping", webhook.Heartbeat)
 				if tt.webhook != "" {
-					n.add(tt.webhook, client.AlertText)
+					n.add(tt.webhook, webhook.Text)
 				}
 				n.start()
 
@@ -453,7 +454,7 @@ func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNode(t)
-		n.add("https://monitor.test/ping", client.AlertHeartbeat)
+		n.add("https://monitor.test/ping", webhook.Heartbeat)
 		_, err := targetList.Update(t.Context(), n.options.Cluster, func(edit *slots.Edit) error {
 			paused := targetList.Sorted(edit)[0]
 			paused.Paused = true
@@ -463,12 +464,12 @@ func TestPausedTargetsGetNothingUntilResumed(t *testing.T) {
 		require.NoError(t, err)
 
 		n.start()
-		results, err := n.Test(t.Context(), client.AlertSelection{})
+		results, err := n.Test(t.Context(), webhook.AlertSelection{})
 		require.NoError(t, err)
 		assert.Contains(t, results[0].Error, "paused")
 		n.pass(time.Hour+time.Second, nil)
 
-		_, err = n.Resume(t.Context(), client.AlertSelection{})
+		_, err = n.Resume(t.Context(), webhook.AlertSelection{})
 		require.NoError(t, err)
 		n.pass(2*pollInterval, nil, http.MethodGet)
 	})
@@ -480,12 +481,12 @@ func TestNumberOfTargetsIsLimited(t *testing.T) {
 	longest := "https://" + strings.Repeat("a", maxHost) + "/"
 	longest += strings.Repeat("x", MaxURL-len(longest))
 	n.add(longest, "")
-	n.add(longest, client.AlertText) // the same target
+	n.add(longest, webhook.Text) // the same target
 	for i := range record.MaxAlertTargets - 1 {
 		n.add(fmt.Sprintf("https://chat.test/%d", i), "")
 	}
 
-	_, err := n.Add(t.Context(), client.NewAlertTarget{URL: "https://chat.test/more"})
+	_, err := n.Add(t.Context(), webhook.NewAlertTarget{URL: "https://chat.test/more"})
 	assert.ErrorContains(t, err, "limit of 16", "got %v, want an error about the limit", err)
 }
 

@@ -14,8 +14,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
+
 	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -41,11 +42,11 @@ type target struct {
 
 func (t target) sealContext() []byte { return []byte("eider alert\n" + t.ID + "\n" + t.Host) }
 
-func (t target) describe() client.AlertTarget {
-	return client.AlertTarget{ID: t.ID, Host: t.Host, Format: t.Format, Paused: t.Paused}
+func (t target) describe() webhook.AlertTarget {
+	return webhook.AlertTarget{ID: t.ID, Host: t.Host, Format: t.Format, Paused: t.Paused}
 }
 
-func (t target) isHeartbeat() bool { return t.Format == client.AlertHeartbeat }
+func (t target) isHeartbeat() bool { return t.Format == webhook.Heartbeat }
 
 // Replacement returns the command that replaces a target whose URL is stolen.
 func Replacement(id, host string) string {
@@ -125,13 +126,13 @@ func EachSealed(view slots.Reader, yield func(slots.Sealed) bool) bool {
 func HasTargets(view slots.Reader) bool { return len(targetList.Sorted(view)) > 0 }
 
 // Targets lists the targets of a view by host.
-func (s *Service) Targets(view access.Reader) []client.AlertTarget {
-	list := []client.AlertTarget{}
+func (s *Service) Targets(view access.Reader) []webhook.AlertTarget {
+	list := []webhook.AlertTarget{}
 	for _, t := range targetList.Sorted(view) {
 		list = append(list, t.describe())
 	}
 
-	slices.SortStableFunc(list, func(a, b client.AlertTarget) int { return cmp.Compare(a.Host, b.Host) })
+	slices.SortStableFunc(list, func(a, b webhook.AlertTarget) int { return cmp.Compare(a.Host, b.Host) })
 	return list
 }
 
@@ -173,9 +174,9 @@ func (s *Service) hasURL(t target, text string) bool {
 }
 
 // Add adds a target. If one has the same URL, it gets the format, and is resumed.
-func (s *Service) Add(ctx context.Context, in client.NewAlertTarget) (record.Result, error) {
-	format := cmp.Or(in.Format, client.AlertJSON)
-	if !slices.Contains([]string{client.AlertJSON, client.AlertText, client.AlertHeartbeat}, format) {
+func (s *Service) Add(ctx context.Context, in webhook.NewAlertTarget) (record.Result, error) {
+	format := cmp.Or(in.Format, webhook.JSON)
+	if !slices.Contains([]string{webhook.JSON, webhook.Text, webhook.Heartbeat}, format) {
 		return record.Result{}, errors.New("unknown format; valid formats: json, text, heartbeat")
 	}
 
@@ -244,7 +245,7 @@ func (s *Service) selectTargets(view slots.Reader, text string) ([]target, error
 }
 
 // Remove removes one target.
-func (s *Service) Remove(ctx context.Context, which client.AlertSelection) (record.Result, error) {
+func (s *Service) Remove(ctx context.Context, which webhook.AlertSelection) (record.Result, error) {
 	if which.Target == "" {
 		return record.Result{}, errors.New("the target is missing; specify its ID, host or URL")
 	}
@@ -264,7 +265,7 @@ func (s *Service) Remove(ctx context.Context, which client.AlertSelection) (reco
 }
 
 // Resume resumes targets that a restore has paused.
-func (s *Service) Resume(ctx context.Context, which client.AlertSelection) (record.Result, error) {
+func (s *Service) Resume(ctx context.Context, which webhook.AlertSelection) (record.Result, error) {
 	return targetList.Update(ctx, s.options.Cluster, func(edit *slots.Edit) error {
 		selected, err := s.selectTargets(edit, which.Target)
 		for _, t := range selected {

@@ -11,13 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
+
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/connect"
@@ -177,7 +178,7 @@ func listRoutes(c *cli.Context, word string) error {
 		if most := r.BodyLimit(0); most > 0 {
 			fmt.Fprintf(w, "\t  BODY\tat most %d bytes\n", most)
 		}
-		if r.Role != route.NoAuth && r.Role != tokens.Read {
+		if r.Role != route.NoAuth && r.Role != callers.Read {
 			fmt.Fprintf(w, "\t  role\t%s\n", r.Role)
 		}
 	}

@@ -144,7 +144,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 			return err
 		}
 		if points[i], err = node.CheckpointIn(dir); err == nil {
-			disks[i], err = cluster.InspectDiskWithLog(dir, logDirs[i], points[i])
+			disks[i], err = cluster.InspectDisk(dir, logDirs[i], points[i])
 		}
 		disks[i].Where = dir
 		if err != nil {
@@ -179,7 +179,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 
 	log := slog.New(slog.NewTextHandler(c.App.ErrWriter, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	before, _ := datadir.ReadIdentity(filepath.Join(dirs[best], datadir.IdentityFile)) // the recovery reports an error
-	if err := cluster.RecoverDiskWithLog(dirs[best], logDirs[best], points[best], log); err != nil {
+	if err := cluster.RecoverDisk(dirs[best], logDirs[best], points[best], log); err != nil {
 		return err
 	}
 

@@ -27,7 +27,6 @@ import (
 	"github.com/eider-dns/eider/cluster/takeover"
 	"github.com/eider-dns/eider/cluster/takeover/plan"
 	"github.com/eider-dns/eider/cmd/eider/internal/crosscheck"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
 	"github.com/eider-dns/eider/nameserver/compare"
 	"github.com/eider-dns/eider/nameserver/secondary"
 	"github.com/eider-dns/eider/nameserver/tsig"
@@ -66,6 +65,9 @@ type Result struct {
 	Promoted  int               // the number of promoted zones, whatever their final status
 	Unserved  []string          // primary zones that the old server does not serve, and that Zones omits
 }
+
+// queryTimeout limits a query to the old server.
+const queryTimeout = 5 * time.Second
 
 // promotion is one run of `zone promote`. It stores nothing, so a repetition continues it.
 type promotion struct {
@@ -223,7 +225,7 @@ func (p *promotion) oldSerial(ctx context.Context, z *Zone, status string) (seri
 	}
 	m := new(dns.Msg).SetQuestion(z.apex.String(), dns.TypeSOA)
 	m.RecursionDesired = false
-	r, err := crosscheck.ExchangeUDPThenTCP(ctx, m, crosscheck.PrimaryAddress(p.from), option.DefaultTimeout)
+	r, err := crosscheck.ExchangeUDPThenTCP(ctx, m, crosscheck.PrimaryAddress(p.from), queryTimeout)
 	if err != nil {
 		p.silence = fmt.Errorf("the old server does not respond to this host: %w", err)
 		return 0, false, p.silence

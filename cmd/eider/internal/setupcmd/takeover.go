@@ -123,7 +123,7 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 
-	disk, err := cluster.InspectDisk(t.dir, checkpoint)
+	disk, err := cluster.InspectDisk(t.dir, datadir.LogDir(t.dir), checkpoint)
 	if err != nil {
 		return fmt.Errorf("--from: %w", err)
 	}
