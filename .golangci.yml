@@ -29,7 +29,7 @@ linters:
         - float-compare # counters and JSON numbers are exact
     staticcheck:
       checks: ["all", "-ST1000", "-ST1003", "-ST1016", "-ST1020", "-ST1021", "-ST1022", "-QF1001", "-QF1008"]
-      dot-import-whitelist: [github.com/eider-dns/eider/cmd/eidertest/internal/e2e]
+      dot-import-whitelist: [github.com/eider-dns/eider/cmd/eidertest/helpers/e2e]
   exclusions:
     rules:
       # Closing what was only read, deadlines, and clean-up on the way out of an
@@ -37,7 +37,7 @@ linters:
       - linters: [errcheck]
         text: "(Close|Set(Read|Write)?Deadline|Cancel|Remove|RemoveAll|Rollback|Fprint(f|ln)?)`? is not checked"
       - linters: [errcheck]
-        path: _test\.go|cmd/eidertest/internal/e2e/
+        path: _test\.go|cmd/eidertest/helpers/e2e/
       # slots.OrEmpty returns a usable view together with its error.
       - linters: [staticcheck]
         text: "SA5001: .*OrEmpty"

@@ -24,7 +24,7 @@ demo: build ## show in 30 s what happens when nodes fail
 
 # make test has DNS, the store, zone files, Raft, input lines and the core end-to-end tests. Compiling tests takes as long as
 # running them, so it omits those of the commands, the HTTP API and the administration. The slowest packages start first.
-CORE := ./nameserver/secondary ./nameserver/signer ./cluster/internal/consensus ./store/... ./nameserver/... ./zonefile/... \
+CORE := ./nameserver/transfer/secondary ./nameserver/signing/signer ./cluster/consensus ./store/... ./nameserver/... ./zonefile/... \
 	./checkpoint $(addprefix ./cluster/,batch config console datadir internal/simulation port raftlog/... replication zoneload) \
 	./cmd/eidertest/core
 
@@ -47,7 +47,7 @@ lint: $(BIN)/golangci-lint pages ## golangci-lint, the tests of layout and style
 
 docs: ## regenerate the reference of commands, jobs and metrics in docs/ from the program
 	$(GO) test -run 'Test(Commands|Jobs)Page' ./cmd/eider -update
-	$(GO) test -run TestMetricsPage ./cluster/admin/metrics -update
+	$(GO) test -run TestMetricsPage ./cluster/api/metrics -update
 
 clean: ## remove build results; data directories remain
 	rm -rf $(BIN) $(DIST)

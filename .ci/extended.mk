@@ -4,7 +4,7 @@
 .PHONY: bench overload conformance conformance-short bench-go bench-compare
 
 simulate: ## simulate clusters in virtual time; SIMULATE=1h tries further seeds, from SEED (1) on
-	$(TEST) -timeout 0 ./cluster/internal/simulation -duration $(or $(SIMULATE),0) -seed $(or $(SEED),1)
+	$(TEST) -timeout 0 ./cluster/consensus/internal/simulation -duration $(or $(SIMULATE),0) -seed $(or $(SEED),1)
 
 measure: ## the tests that check a time or a size, one at a time; they need an idle host
 	$(TEST) -v -timeout 1h -p 1 -parallel 1 $(call tests,Measure)

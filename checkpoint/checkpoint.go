@@ -16,10 +16,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/scheduling"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/disk"
+	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
 // The store and some released names have other words for the terms of this package. To *fold* is to write a

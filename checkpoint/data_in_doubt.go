@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/util/disk"
 )
 
 // The data of a node is *in doubt* once the state in memory has contradicted the store's file or its index of

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/disk/disktest"
 	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/util/disk/disktest"
 )
 
 // newFSMOnDisk returns a state machine whose files are on disk.

@@ -11,8 +11,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/disk"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/disk"
 )
 
 // replayBatch is the number of entries that a repair applies at a time.

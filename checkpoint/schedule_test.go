@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
 func TestCheckpointThatHangsIsReported(t *testing.T) {

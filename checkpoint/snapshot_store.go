@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/disk"
+	"github.com/eider-dns/eider/store/util/disk"
 )
 
 // This file adapts the store's file to Raft's snapshots, which take three paths:

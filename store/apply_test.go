@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -110,12 +110,12 @@ func journalSize(t *testing.T, s *Store, apex string) (n, size int) {
 	t.Helper()
 	v := s.View()
 	z, _ := v.FindZone(record.MustName(apex))
-	for _, val := range readerOf(v).From(layout.AppendJournal(nil, z.ID, 0), layout.AppendID(nil, layout.Journal, z.ID)) {
+	for _, val := range readerOf(v).From(keyformat.AppendJournal(nil, z.ID, 0), keyformat.AppendID(nil, keyformat.Journal, z.ID)) {
 		n++
 		size += len(val)
 	}
 
-	val, _ := readerOf(v).Get(layout.AppendID(nil, layout.Journal, z.ID))
+	val, _ := readerOf(v).Get(keyformat.AppendID(nil, keyformat.Journal, z.ID))
 	h, _ := journal.DecodeHead(val)
 	assert.Equal(t, n, int(h.Count), apex)
 	assert.Equal(t, size, int(h.Bytes), apex)
@@ -127,14 +127,14 @@ func assertJournalTotals(t *testing.T, s *Store) {
 	t.Helper()
 	v := s.View()
 	var size, order, diffs uint64
-	for key, val := range readerOf(v).Prefix([]byte{layout.Journal}) {
-		if len(key) > layout.IDLen {
+	for key, val := range readerOf(v).Prefix([]byte{keyformat.Journal}) {
+		if len(key) > keyformat.IDLen {
 			size += uint64(len(val))
 			diffs++
 		}
 	}
 
-	for range readerOf(v).Prefix([]byte{layout.Order}) {
+	for range readerOf(v).Prefix([]byte{keyformat.Order}) {
 		order++
 	}
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -231,7 +231,7 @@ func BenchmarkLoad(b *testing.B) {
 				}
 				new(apply.Machine).Restore(t)
 				if t.Entries < s.backgroundMinKeys {
-					names.Of(t.Root)
+					nameindex.Of(t.Root)
 				}
 			}
 		})
@@ -303,7 +303,7 @@ func BenchmarkIndexTree(b *testing.B) {
 		root := s.state().Root
 		b.ReportAllocs()
 		for b.Loop() {
-			names.Of(root)
+			nameindex.Of(root)
 		}
 	})
 }

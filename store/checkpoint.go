@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/dbfile"
 )
 
 // LogPosition is a position in the Raft log that the cluster has reached without further changes
@@ -70,11 +70,11 @@ func (s *Store) KeyCount() uint64 {
 
 // currentState returns the current state for the file, and the number of changes since the last
 // checkpoint.
-func (s *Store) currentState() (to file.State, changes int) {
+func (s *Store) currentState() (to dbfile.State, changes int) {
 	s.mu.Lock() // the view and its position must match
 	defer s.mu.Unlock()
 	state := s.state()
-	return file.State{Root: state.Root, Entries: state.Entries, At: s.applied}, s.dirtyChanges
+	return dbfile.State{Root: state.Root, Entries: state.Entries, At: s.applied}, s.dirtyChanges
 }
 
 // Scrub reads all keys of the file in a transaction that blocks nothing. It verifies their
@@ -106,7 +106,7 @@ func (s *Store) Rewrite(keep func(path string)) error {
 
 	// Verify memory against the old file while that is still possible.
 	neverPause := func() bool { return true }
-	actualSum := file.Sum(state.Root, neverPause)
+	actualSum := dbfile.Sum(state.Root, neverPause)
 	expectedSumOf := s.file.ExpectedSum()
 	if actualSum != expectedSumOf(state.Root) {
 		s.MarkMemoryDamaged() // the new file hides the difference

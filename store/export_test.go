@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/view"
 )
 
@@ -19,13 +19,13 @@ import (
 // view with both.
 func CheckIndex(v *View) error {
 	err := namesOf(v).Check(view.StateOf(v).Root)
-	for apex, val := range names.EachZone(view.StateOf(v).Root) {
-		if ref, ok := v.Zone(apex); !ok || ref.ID != layout.ZoneID(val) {
+	for apex, val := range nameindex.EachZone(view.StateOf(v).Root) {
+		if ref, ok := v.Zone(apex); !ok || ref.ID != keyformat.ZoneID(val) {
 			err = fmt.Errorf("zone %q: got %v %v", apex, ref, ok)
 		}
 
-		id := layout.ZoneID(val)
-		for name, sets := range names.EachNameOf(view.StateOf(v).Root, id, len(apex)) {
+		id := keyformat.ZoneID(val)
+		for name, sets := range nameindex.EachNameOf(view.StateOf(v).Root, id, len(apex)) {
 			if got, exists := v.Node(id, name, nil); !exists || !slices.EqualFunc(got, sets, sameSet) {
 				err = fmt.Errorf("content %d: Node %q gives %v, want %v", id, name, got, sets)
 			}
@@ -45,10 +45,10 @@ func CheckIndex(v *View) error {
 func readerOf(v *View) scan.Reader { return scan.Reader{Root: view.StateOf(v).Root} }
 
 // namesOf returns the index of names of a view.
-func namesOf(v *View) *names.Index { return new(view.StateOf(v).Names) }
+func namesOf(v *View) *nameindex.Index { return new(view.StateOf(v).Names) }
 
 // withIndex returns a view of the same tree with another index of names.
-func withIndex(v *View, index names.Index) *View {
+func withIndex(v *View, index nameindex.Index) *View {
 	state := view.StateOf(v)
 	state.Names = index
 	var p view.Publisher
@@ -84,13 +84,13 @@ func contentUses(v *View) (map[uint32]int, error) {
 	var sum codec.RetainedTotal
 	var total Totals
 
-	for _, space := range [3]byte{layout.Zone, layout.Load, layout.Kept} {
+	for _, space := range [3]byte{keyformat.Zone, keyformat.Load, keyformat.Kept} {
 		for key, val := range readerOf(v).Prefix([]byte{space}) {
-			uses[layout.ZoneID(val)]++
-			if space == layout.Zone {
+			uses[keyformat.ZoneID(val)]++
+			if space == keyformat.Zone {
 				total.Zones++
 			}
-			if space != layout.Kept {
+			if space != keyformat.Kept {
 				continue
 			}
 
@@ -112,7 +112,7 @@ func contentUses(v *View) (map[uint32]int, error) {
 		}
 	}
 
-	for key, val := range readerOf(v).Prefix([]byte{layout.ZoneSetting}) {
+	for key, val := range readerOf(v).Prefix([]byte{keyformat.ZoneSetting}) {
 		if _, n, _ := codec.SplitZoneSettingKey(key); n == record.ZoneNotes {
 			uses[codec.NotesID(val)]++
 		}
@@ -122,7 +122,7 @@ func contentUses(v *View) (map[uint32]int, error) {
 		return nil, fmt.Errorf("there are %+v, counted %+v", total, stored)
 	}
 
-	val, _ := readerOf(v).Get([]byte{layout.KeptAge})
+	val, _ := readerOf(v).Get([]byte{keyformat.KeptAge})
 	if stored, _ := codec.DecodeRetainedTotal(val); stored != sum {
 		return nil, fmt.Errorf("kept are %+v, counted %+v", sum, stored)
 	}
@@ -134,7 +134,7 @@ func checkContentKeys(v *View, uses map[uint32]int) error {
 	heads := map[uint32]journal.Head{}
 	found := map[uint32]journal.Head{}
 	for key, val := range readerOf(v).Prefix(nil) {
-		if !layout.IsContent(key[0]) {
+		if !keyformat.IsContent(key[0]) {
 			continue
 		}
 		id := binary.BigEndian.Uint32(key[1:])
@@ -143,8 +143,8 @@ func checkContentKeys(v *View, uses map[uint32]int) error {
 		}
 
 		switch {
-		case key[0] != layout.Journal:
-		case len(key) == layout.IDLen:
+		case key[0] != keyformat.Journal:
+		case len(key) == keyformat.IDLen:
 			if h, _ := journal.DecodeHead(val); h.Count > 0 {
 				heads[id] = h
 			}
@@ -152,7 +152,7 @@ func checkContentKeys(v *View, uses map[uint32]int) error {
 		default:
 			h := found[id]
 			found[id] = journal.Head{Count: h.Count + 1, Bytes: h.Bytes + uint64(len(val))}
-			order, ok := readerOf(v).Get(append([]byte{layout.Order}, key[layout.IDLen:]...))
+			order, ok := readerOf(v).Get(append([]byte{keyformat.Order}, key[keyformat.IDLen:]...))
 			if !ok || binary.BigEndian.Uint32(order) != id {
 				return fmt.Errorf("the diff of content %d has %x in the global order", id, order)
 			}
@@ -175,12 +175,12 @@ func HoldIndexes(s *Store) *HeldIndexes {
 	isStopped := func() bool { return false }
 
 	s.largeZoneMinPages = 0
-	s.startLargeIndex = func(l *names.Large) {
+	s.startLargeIndex = func(l *nameindex.Large) {
 		h.waiting = append(h.waiting, func() { l.Build(isStopped); s.useLargeIndex(l) })
 	}
 
 	s.backgroundMinKeys = 0
-	s.startFullIndex = func(w *names.Whole) {
+	s.startFullIndex = func(w *nameindex.Whole) {
 		h.waiting = append(h.waiting, func() { w.Build(isStopped); s.useFullIndex(w) })
 	}
 

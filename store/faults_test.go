@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/disk/disktest"
+	"github.com/eider-dns/eider/store/util/disk/disktest"
 )
 
 type faultStep struct {

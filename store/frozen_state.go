@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/dbfile"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
@@ -65,7 +65,7 @@ func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool,
 
 	expected := f.store.expectedSum(f.state)
 	proceed := pacedScan(ctx)
-	sum = file.Sum(f.state.Root, proceed)
+	sum = dbfile.Sum(f.state.Root, proceed)
 	indexErr := f.state.Names.Verify(f.state.Root, proceed)
 	if err := ctx.Err(); err != nil {
 		return 0, false, err
@@ -78,7 +78,7 @@ func (f *frozenState) Checksum(ctx context.Context) (sum uint64, isDamaged bool,
 }
 
 func (f *frozenState) Export() (io.ReadSeekCloser, error) {
-	c, err := f.store.file.SnapshotOf(file.State{Root: f.state.Root, Entries: f.state.Entries, At: f.at})
+	c, err := f.store.file.SnapshotOf(dbfile.State{Root: f.state.Root, Entries: f.state.Entries, At: f.at})
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec/validator"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -257,7 +257,7 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 func sharesAt(v *store.View, id uint32, owner record.Name) (text string) {
 	var list []string
 	v.Content(id).(validator.ViewContent).InViews(owner.Key(), func(view string, _ record.Type, set record.Set) {
-		if of, ok := layout.ViewOfShare(view); ok && of == "" {
+		if of, ok := keyformat.ViewOfShare(view); ok && of == "" {
 			a, _ := netip.AddrFromSlice(set.First())
 			list = append(list, fmt.Sprintf("%d %v*%d ", set.TTL(), a, int(view[1]&0x7f)<<7|int(view[2]&0x7f)))
 		}

@@ -1,13 +1,13 @@
 package store
 
 import (
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/internal/threshold"
-	"github.com/eider-dns/eider/store/names"
 )
 
 // Queries find names through a hash index (package names). Two builds of it may take too long for
-// Apply to wait, and run in the background: that of all zones after a file was read (names.Whole),
-// and that of one large zone (names.Large). Sweeping frees the entries of zones that are gone.
+// Apply to wait, and run in the background: that of all zones after a file was read (nameindex.Whole),
+// and that of one large zone (nameindex.Large). Sweeping frees the entries of zones that are gone.
 
 // backgroundIndexMinKeys is the number of keys from which on the hash index of names is built in
 // the background after a start, so that changes do not wait. Indexing fewer takes at most 50 ms.
@@ -17,7 +17,7 @@ const backgroundIndexMinKeys = 100_000
 const sweepBuckets = 1 << 11
 
 // buildFullIndex builds the index of a state that was read from a file, and then reclaims memory.
-func (s *Store) buildFullIndex(whole *names.Whole) {
+func (s *Store) buildFullIndex(whole *nameindex.Whole) {
 	s.background.Go(func() {
 		whole.Build(s.stopping.Load)
 		s.useFullIndex(whole)
@@ -26,7 +26,7 @@ func (s *Store) buildFullIndex(whole *names.Whole) {
 }
 
 // useFullIndex makes views use the new index, if it is still valid.
-func (s *Store) useFullIndex(whole *names.Whole) {
+func (s *Store) useFullIndex(whole *nameindex.Whole) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
 	if s.indexer.Take(s.machine.Tree().Root, whole) {
@@ -36,7 +36,7 @@ func (s *Store) useFullIndex(whole *names.Whole) {
 
 // indexLarge indexes the records of a large zone in the background and adds them to the index. The
 // entries of replaced records are removed first, so that memory never holds both.
-func (s *Store) indexLarge(large *names.Large) {
+func (s *Store) indexLarge(large *nameindex.Large) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -53,7 +53,7 @@ func (s *Store) indexLarge(large *names.Large) {
 }
 
 // useLargeIndex adds the index of a large zone to the index, if it is still valid.
-func (s *Store) useLargeIndex(large *names.Large) {
+func (s *Store) useLargeIndex(large *nameindex.Large) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
 	if s.indexer.TakeBuilt(s.machine.Tree().Root, large) {

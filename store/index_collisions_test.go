@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
@@ -68,7 +68,7 @@ func TestIndexOfANameInManyZones(t *testing.T) {
 	key := record.MustName(owner).Key()
 	views := map[string]*View{
 		"the index as it grew": v,
-		"the index of a start": withIndex(v, names.Of(view.StateOf(v).Root).Freeze()),
+		"the index of a start": withIndex(v, nameindex.Of(view.StateOf(v).Root).Freeze()),
 	}
 	for name, v := range views {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestIndexOfANameInManyZones(t *testing.T) {
 // If content is loaded repeatedly, the index only keeps the last version.
 func TestIndexOfReloadedZone(t *testing.T) {
 	t.Parallel()
-	for _, from := range []int{4, names.LargeFrom} {
+	for _, from := range []int{4, nameindex.LargeFrom} {
 		s := openLarge(t, nil)
 		s.indexer.MakeLarge(from, s.startLargeIndex)
 		const names = 3000

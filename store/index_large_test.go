@@ -12,20 +12,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // openLarge opens a store in which content of a few pages counts as large. begin starts building an
 // index; nil: as on a node.
-func openLarge(t *testing.T, begin func(s *Store, l *names.Large)) *Store {
+func openLarge(t *testing.T, begin func(s *Store, l *nameindex.Large)) *Store {
 	t.Helper()
 	s, err := Open(filepath.Join(t.TempDir(), "store.db"), Options{NoSync: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	s.largeZoneMinPages = 4
 	if begin != nil {
-		s.startLargeIndex = func(l *names.Large) { begin(s, l) }
+		s.startLargeIndex = func(l *nameindex.Large) { begin(s, l) }
 	}
 	require.NoError(t, s.Load(context.Background()))
 
@@ -42,7 +42,7 @@ func wantNames(t *testing.T, s *Store, inTree int) {
 }
 
 // finishIndexes builds delayed indexes, and adds them to the store.
-func finishIndexes(s *Store, held []*names.Large) {
+func finishIndexes(s *Store, held []*nameindex.Large) {
 	for _, l := range held {
 		l.Build(func() bool { return false })
 		s.useLargeIndex(l)
@@ -72,8 +72,8 @@ func TestNamesOfALargeLoad(t *testing.T) {
 // If a larger index has garbage for the same names, a small index is added bucket by bucket.
 func TestLargeContentBesideLargerIndex(t *testing.T) {
 	t.Parallel()
-	var held []*names.Large
-	s := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) })
+	var held []*nameindex.Large
+	s := openLarge(t, func(_ *Store, l *nameindex.Large) { held = append(held, l) })
 	finish := func() {
 		finishIndexes(s, held)
 		held = nil
@@ -117,7 +117,7 @@ func TestWritesDuringIndexingAreLimited(t *testing.T) {
 	startBuild := sync.OnceFunc(func() { close(start) })
 	defer startBuild()
 
-	s := openLarge(t, func(_ *Store, l *names.Large) {
+	s := openLarge(t, func(_ *Store, l *nameindex.Large) {
 		go func() {
 			defer close(done)
 			<-start
@@ -160,8 +160,8 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 
 	t.Run("replaced", func(t *testing.T) {
 		t.Parallel()
-		var held []*names.Large
-		s := openLarge(t, func(_ *Store, l *names.Large) { held = append(held, l) })
+		var held []*nameindex.Large
+		s := openLarge(t, func(_ *Store, l *nameindex.Large) { held = append(held, l) })
 		other := open(t)
 		fill(t, s, 1000)
 		fill(t, other, 3000)

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
@@ -132,7 +132,7 @@ func TestIndexFollowsTree(t *testing.T) {
 			},
 			"rebuilt": func(t *rapid.T) {
 				root := s.state().Root
-				require.NoError(t, CheckIndex(withIndex(s.View(), names.Of(root).Freeze())))
+				require.NoError(t, CheckIndex(withIndex(s.View(), nameindex.Of(root).Freeze())))
 			},
 			"": func(t *rapid.T) {
 				require.NoError(t, CheckIndex(s.View()))
@@ -154,13 +154,13 @@ func TestFewZonesAndMany(t *testing.T) {
 
 		v := s.View()
 		require.NoError(t, CheckIndex(v))
-		require.NoError(t, CheckIndex(withIndex(v, names.Of(view.StateOf(v).Root).Freeze())), "created again")
+		require.NoError(t, CheckIndex(withIndex(v, nameindex.Of(view.StateOf(v).Root).Freeze())), "created again")
 
 		for _, apex := range append(apexes, "org.", "example.org.", ".") {
 			for _, owner := range []string{apex, "x." + strings.TrimPrefix(apex, ".")} {
 				key := record.MustName(owner).Key()
 				got, ok := v.Zone(key)
-				want, exists := names.ZoneIn(view.StateOf(v).Root, key)
+				want, exists := nameindex.ZoneIn(view.StateOf(v).Root, key)
 				assert.Equal(t, exists, ok, "zone of %s", owner)
 				assert.Equal(t, want.ID, got.ID, "zone of %s", owner)
 				assert.Equal(t, want.KeyLen, got.KeyLen, "zone of %s", owner)
@@ -196,7 +196,7 @@ func TestIndexOfManyZones(t *testing.T) {
 	}
 
 	v := s.View()
-	for _, idx := range []names.Index{view.StateOf(v).Names, names.Of(view.StateOf(v).Root).Freeze()} {
+	for _, idx := range []nameindex.Index{view.StateOf(v).Names, nameindex.Of(view.StateOf(v).Root).Freeze()} {
 		require.NoError(t, CheckIndex(withIndex(v, idx)))
 		idx.EachBucket(func(bucket []byte) {
 			assert.LessOrEqual(t, len(bucket), 16<<10)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/view"
 )
@@ -97,9 +97,9 @@ func contentMemory(v *View) (data, nsec, index int) {
 	view.StateOf(v).Root.EachPage(func(prefix, page []byte) {
 		switch {
 		case len(prefix) == 0: // contains the end of a key space
-		case prefix[0] == layout.RRset:
+		case prefix[0] == keyformat.RRset:
 			data += cap(page)
-		case prefix[0] == layout.NSEC:
+		case prefix[0] == keyformat.NSEC:
 			nsec += cap(page)
 		}
 	})

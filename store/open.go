@@ -6,18 +6,18 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/internal/threshold"
-	"github.com/eider-dns/eider/store/names"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Open opens or creates the file at path. It returns immediately: Views read from the file until
 // Load is called. It returns ErrLocked if another process has the file open for a second, and
 // ErrDamaged if the file is damaged.
 func Open(path string, o Options) (*Store, error) {
-	f, err := file.Open(path, file.Options{
+	f, err := dbfile.Open(path, dbfile.Options{
 		Disk:      o.Disk,
 		NoSync:    o.NoSync,
 		LowMemory: o.LowMemory,
@@ -40,7 +40,7 @@ func Open(path string, o Options) (*Store, error) {
 		options:           o,
 		file:              f,
 		applied:           at,
-		largeZoneMinPages: threshold.Select(names.LargeFrom, 2),
+		largeZoneMinPages: threshold.Select(nameindex.LargeFrom, 2),
 		backgroundMinKeys: threshold.Select(backgroundIndexMinKeys, 100),
 	}
 	s.startLargeIndex = s.indexLarge
@@ -106,25 +106,25 @@ func (s *Store) Replace(path string) error {
 
 // install makes a tree that was read from a file the state of the store, and reclaims memory. With
 // many names, their index is built afterwards. The caller holds fileMu.
-func (s *Store) install(t tree.Tree, at Meta) {
+func (s *Store) install(t btree.Tree, at Meta) {
 	s.writtenSinceReclaim = 0
 	s.keysAtReclaim = t.Entries
 
 	if t.Entries >= s.backgroundMinKeys {
-		indexer, whole := names.Later(t.Freeze())
+		indexer, whole := nameindex.Later(t.Freeze())
 		s.installState(t, at, indexer)
 		s.startFullIndex(whole)
 		return
 	}
 
-	s.installState(t, at, names.Of(t.Root))
+	s.installState(t, at, nameindex.Of(t.Root))
 	if t.Entries >= reclaimMinKeys {
 		s.background.Go(s.ReleaseMemory)
 	}
 }
 
 // installState replaces the state in memory. It keeps a newer cluster configuration.
-func (s *Store) installState(t tree.Tree, at Meta, indexer *names.Indexer) {
+func (s *Store) installState(t btree.Tree, at Meta, indexer *nameindex.Indexer) {
 	s.machineMu.Lock()
 	defer s.machineMu.Unlock()
 	s.machine.Restore(t)

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/bbolt"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -38,7 +38,7 @@ func held(t *testing.T, s *Store) (map[string]string, Meta) {
 	})
 	require.NoError(t, errors.Join(err, db.Close()))
 
-	f, err := file.Open(c.Name(), file.Options{Check: codec.Check})
+	f, err := dbfile.Open(c.Name(), dbfile.Options{Check: codec.Check})
 	require.NoError(t, err)
 	all := map[string]string{}
 	_, m, err := f.Load(t.Context(), func(key, val []byte) { all[string(key)] = string(val) })

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/disk"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/util/disk"
 )
 
 // Snapshot copies the file to a temporary file. The read transaction only lasts for the copy, since
@@ -34,7 +34,7 @@ func (s *Store) SnapshotOfMemory() (*Copy, error) {
 // SnapshotOf is like Snapshot for the state after the changes of a preview so far.
 func (s *Store) SnapshotOf(p *Preview) (*Copy, error) {
 	root, entries, at := p.State()
-	return s.file.SnapshotOf(file.State{Root: root, Entries: entries, At: at})
+	return s.file.SnapshotOf(dbfile.State{Root: root, Entries: entries, At: at})
 }
 
 // Verify reads the whole file at path and checks its pages, checksums and values, their number and
@@ -68,9 +68,9 @@ type FileInfo struct {
 func Inspect(path string) (FileInfo, error) { return readFileInfo(nil, path) }
 
 func readFileInfo(d disk.Disk, path string) (f FileInfo, err error) {
-	f.Meta, err = file.Verify(d, path, func(key, val []byte) error {
+	f.Meta, err = dbfile.Verify(d, path, func(key, val []byte) error {
 		switch {
-		case key[0] == layout.Zone:
+		case key[0] == keyformat.Zone:
 			f.Zones++
 		case bytes.Equal(key, codec.ClusterKey):
 			copy(f.Cluster[:], val)

@@ -21,21 +21,21 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/disk"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/disk"
 	"github.com/eider-dns/eider/store/view"
 )
 
 // Errors that callers branch on.
 var (
 	// ErrLocked means that another process has the file open.
-	ErrLocked = file.ErrLocked
+	ErrLocked = dbfile.ErrLocked
 	// ErrDamaged is wrapped by all errors about damaged files.
-	ErrDamaged = file.ErrDamaged
+	ErrDamaged = dbfile.ErrDamaged
 	// ErrFormat means that the file has a format that this release does not support.
-	ErrFormat = file.ErrFormat
+	ErrFormat = dbfile.ErrFormat
 	// ErrOlder means that the file passed to Replace is older than the store.
 	ErrOlder = errors.New("the file is older than this store")
 	// ErrClosed means that the store was closed.
@@ -45,10 +45,10 @@ var (
 )
 
 // Meta is the log position of a state, and the size of its file.
-type Meta = file.Meta
+type Meta = dbfile.Meta
 
 // Copy is a copy of the store's file, open for reading. Close deletes it.
-type Copy = file.Copy
+type Copy = dbfile.Copy
 
 // Options of a store. The zero value is suitable for a node.
 type Options struct {
@@ -84,16 +84,16 @@ type Store struct {
 	// The state machine and the index of names.
 	machineMu sync.Mutex // guards both; held by Apply, PreviewEntry, and those that move or index their memory
 	machine   apply.Machine
-	indexer   *names.Indexer
+	indexer   *nameindex.Indexer
 
 	// The number of tree pages from which on a zone is indexed in the background, and the function
 	// that does so (indexLarge, except in tests).
 	largeZoneMinPages int
-	startLargeIndex   func(l *names.Large)
+	startLargeIndex   func(l *nameindex.Large)
 	// The number of keys from which on a state that was read from a file is indexed in the
 	// background, and the function that does so (buildFullIndex, except in tests).
 	backgroundMinKeys int
-	startFullIndex    func(w *names.Whole)
+	startFullIndex    func(w *nameindex.Whole)
 
 	mu           sync.Mutex // guards the following fields, held briefly
 	applied      Meta       // position of the current view: index, term and configuration
@@ -104,7 +104,7 @@ type Store struct {
 	isMemoryDamaged *atomic.Bool
 
 	fileMu     sync.Mutex // held while the whole file is read or written
-	file       *file.File
+	file       *dbfile.File
 	background sync.WaitGroup // goroutines that Close waits for
 	stopping   atomic.Bool    // tells them to stop
 

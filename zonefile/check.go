@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // MaxFindings is the maximum number of findings in a Report.
@@ -296,7 +296,7 @@ func (c *checker) checkRRsets(n *node) {
 				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, inLine(f.Line))
 		}
 
-		if f := wire.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
+		if f := interop.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
 			c.reportf(false, rr, "%v", f)
 		}
 		if mistake := c.mistake(n, rr); mistake != "" {

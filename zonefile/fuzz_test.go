@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cmd/eidertest/odd"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
+	"github.com/eider-dns/eider/zonefile/oddrecords"
 )
 
 // Any line is either rejected or survives formatting and parsing.
@@ -63,9 +63,9 @@ func FuzzParseRR(f *testing.F) {
 	})
 }
 
-// Any rdata that wire.Check accepts survives formatting and parsing.
+// Any rdata that interop.Check accepts survives formatting and parsing.
 func FuzzAcceptedRData(f *testing.F) {
-	for _, form := range odd.All() {
+	for _, form := range oddrecords.All() {
 		if len(form.Data) < 1000 {
 			f.Add(uint16(form.Type), form.Data)
 		}
@@ -76,7 +76,7 @@ func FuzzAcceptedRData(f *testing.F) {
 		if rr.Type == record.TypeNSEC3 {
 			rr.Owner = "\x042t7b\x00"
 		}
-		if rr.Type.Meta() || wire.Check(rr.Owner, rr.Type, rr.Data) != nil || record.CanonicalRData(rr.Type, rr.Data) != nil {
+		if rr.Type.Meta() || interop.Check(rr.Owner, rr.Type, rr.Data) != nil || record.CanonicalRData(rr.Type, rr.Data) != nil {
 			return
 		}
 

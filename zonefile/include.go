@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/text"
 )
 
 // include processes an $INCLUDE directive. Afterwards, origin and owner are restored (RFC 1035

@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // This file reads master files. An *entry* is a record or a directive: one line, or several within

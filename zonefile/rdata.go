@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // rdataParser converts rdata tokens to uncompressed wire form, preserving case. A type is described
@@ -355,7 +355,7 @@ func (r *rdataParser) parseGeneric(t record.Type, tokens []token) *Error {
 
 // ParseRData parses rdata in zone file syntax on a single line. Names must end with a dot and texts
 // must be quoted; comments and parentheses are not allowed. The caller owns the result, which is
-// canonical. Errors are of type *Error, with a column in text. Use wire.Check to find out whether
+// canonical. Errors are of type *Error, with a column in text. Use interop.Check to find out whether
 // secondaries accept the record.
 func ParseRData(t record.Type, text string) ([]byte, error) {
 	p := lineParser{text: []byte(text)}
@@ -422,10 +422,10 @@ func Readable(t record.Type, data []byte) bool {
 // checkInterop returns an error if secondaries would reject the record that was parsed last. It is
 // not used for removals, so that such records can still be removed.
 func (r *rdataParser) checkInterop(owner record.Name, t record.Type, head token) *Error {
-	err := wire.CheckOwner(owner, t)
+	err := interop.CheckOwner(owner, t)
 	mayBeInvalid := r.generic || fieldsOf(t) == nil || t == typeSPF // the text form of other types is always valid
 	if err == nil && mayBeInvalid {
-		err = wire.CheckRData(t, r.wire)
+		err = interop.CheckRData(t, r.wire)
 	}
 	if err != nil {
 		return &Error{Line: head.line, Column: head.column, What: err.Error(), Err: err}

@@ -20,7 +20,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/text"
 )
 
 // There are four parsers for records. All of them leave the rdata to an rdataParser:

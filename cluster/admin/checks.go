@@ -9,30 +9,30 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/autorecords/poolcheck"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/phrase"
+	"github.com/eider-dns/eider/store/apply/addresses"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
-// Checks provides the health of pool addresses, as *checks.Checker does.
+// Checks provides the health of pool addresses, as *poolcheck.Checker does.
 type Checks interface {
-	Addresses(ctx context.Context) []checks.Address
+	Addresses(ctx context.Context) []poolcheck.Address
 	// Changes returns the changes that apply an override.
-	Changes(w checks.Override, by string) ([]record.Change, error)
+	Changes(w poolcheck.Override, by string) ([]record.Change, error)
 	Paused() (since time.Time, paused bool)
 	EmptiedByDrain(address netip.Addr) []string
 	ServedDespiteDrain(address netip.Addr) map[netip.Addr][]string
-	Outdated(most int) (first []checks.Outdated, all int)
-	UnhealthyPools(most int) (first []checks.UnhealthyPool, all int)
+	Outdated(most int) (first []poolcheck.Outdated, all int)
+	UnhealthyPools(most int) (first []poolcheck.UnhealthyPool, all int)
 }
 
 var errNoChecks = errors.New("this node runs no health checks")
 
 // CheckedAddresses returns all pool addresses with their state on each node.
-func (o *poolOps) CheckedAddresses(ctx context.Context) ([]checks.Address, error) {
+func (o *poolOps) CheckedAddresses(ctx context.Context) ([]poolcheck.Address, error) {
 	if o.checks == nil {
 		return nil, errNoChecks
 	}
@@ -42,7 +42,7 @@ func (o *poolOps) CheckedAddresses(ctx context.Context) ([]checks.Address, error
 // OverrideAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, override checks.Override) (total record.Result, err error) {
+func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, override poolcheck.Override) (total record.Result, err error) {
 	if o.checks == nil {
 		return total, errNoChecks
 	}

@@ -17,10 +17,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
+	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/nameserver/httppanic"
+	"github.com/eider-dns/eider/store/util/httppanic"
 )
 
 const (

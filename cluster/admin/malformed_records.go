@@ -6,7 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // noteMalformedRecords returns a copy of results, with a warning for each change that stores a record
@@ -84,7 +84,7 @@ func checkRecords(name record.Name, t record.Type, records ...[]byte) error {
 		if t == record.TypeView {
 			served, _ = record.SplitInView(data)
 		}
-		if err := wire.Check(name, served.Type, served.RData); err != nil {
+		if err := interop.Check(name, served.Type, served.RData); err != nil {
 			return fmt.Errorf("the record %v %s is malformed: %w; remove it", name, zonefile.TypeString(served.Type), err)
 		}
 	}

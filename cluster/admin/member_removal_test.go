@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
@@ -22,7 +22,7 @@ func TestDryRunPredictsTheRefusalOfARemoval(t *testing.T) {
 		{"fww", "0", "the last full node"},
 		{"fxww", "0", "the last reachable full node"},
 	} {
-		var members []cluster.Member
+		var members []consensus.Member
 		var nodes []monitor.NodeStatus
 		for i, letter := range tt.voters {
 			node := monitor.NodeStatus{ID: strconv.Itoa(i), Witness: letter == 'w'}
@@ -30,7 +30,7 @@ func TestDryRunPredictsTheRefusalOfARemoval(t *testing.T) {
 				node.Role = monitor.RoleUnreachable
 			}
 			nodes = append(nodes, node)
-			members = append(members, cluster.Member{ID: node.ID, In: true, Voter: true})
+			members = append(members, consensus.Member{ID: node.ID, In: true, Voter: true})
 		}
 
 		err := predictRemoval(members, nodes, tt.id)

@@ -8,21 +8,21 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // Membership manages the members of the cluster, as *cluster.Node does.
 type Membership interface {
-	Members(ctx context.Context) cluster.Members
-	ChangeMembers(ctx context.Context, op cluster.MemberOp) (uint64, error)
+	Members(ctx context.Context) consensus.Members
+	ChangeMembers(ctx context.Context, op consensus.MemberOp) (uint64, error)
 	TransferLeadership(ctx context.Context, id string) error
 	Leave(ctx context.Context) (uint64, error)
-	Disks(ctx context.Context) []cluster.Disk
+	Disks(ctx context.Context) []consensus.Disk
 	Recover(ctx context.Context, anyway bool) (epoch uint64, err error)
 }
 
@@ -37,7 +37,7 @@ type StatusError struct {
 func (e *StatusError) Error() string { return e.Why }
 
 // MemberList lists the members of a cluster.
-type MemberList = cluster.Members
+type MemberList = consensus.Members
 
 // Members returns the members known to this node.
 func (o *memberOps) Members(ctx context.Context) (MemberList, error) {
@@ -55,7 +55,7 @@ func (o *memberOps) ActOnMembers(
 	if o.members == nil {
 		return result, errNoMembers
 	}
-	ctx = cluster.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
+	ctx = consensus.WithMemberAuthor(operator.WithCaller(ctx, caller), caller.Who, caller.Reason)
 	id := q.Get("id")
 	var status monitor.ClusterStatus
 	if operation == "leave" || operation == "remove" || operation == "check-remove" {
@@ -84,7 +84,7 @@ func (o *memberOps) ActOnMembers(
 	case "transfer":
 		err = o.members.TransferLeadership(ctx, id)
 	case "moved":
-		op := cluster.MemberOp{Kind: cluster.MemberMoved, ID: id}
+		op := consensus.MemberOp{Kind: consensus.MemberMoved, ID: id}
 		if op.Addr, err = netip.ParseAddr(q.Get("address")); err != nil {
 			return result, &StatusError{
 				http.StatusBadRequest, fmt.Sprintf("address: invalid IP address %q", operator.Truncate(q.Get("address"))),
@@ -93,7 +93,7 @@ func (o *memberOps) ActOnMembers(
 		result.Index, err = o.members.ChangeMembers(ctx, op)
 	case "join", "remove", "promote", "demote", "cleanup", "upgrade":
 		votes := !parameters.IsFalse(q.Get("vote"))
-		op := cluster.MemberOp{Kind: cluster.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: votes}
+		op := consensus.MemberOp{Kind: consensus.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: votes}
 		if text := q.Get("after"); text != "" {
 			if op.For, err = zonetext.ParseDuration(text); err != nil {
 				return result, &StatusError{
@@ -111,8 +111,8 @@ func (o *memberOps) ActOnMembers(
 // predictRemoval returns the reason why the leader would refuse to remove a member, judging by the
 // nodes that respond to this one. The checks of the leader cannot serve a dry run: they bind disks,
 // and transfer the leadership.
-func predictRemoval(members []cluster.Member, nodes []monitor.NodeStatus, id string) error {
-	at := slices.IndexFunc(members, func(m cluster.Member) bool { return m.ID == id })
+func predictRemoval(members []consensus.Member, nodes []monitor.NodeStatus, id string) error {
+	at := slices.IndexFunc(members, func(m consensus.Member) bool { return m.ID == id })
 	if at < 0 {
 		return fmt.Errorf("there is no node %q in the cluster", operator.Truncate(id))
 	}
@@ -123,7 +123,7 @@ func predictRemoval(members []cluster.Member, nodes []monitor.NodeStatus, id str
 		responds[nodes[i].ID] = nodes[i].Role != monitor.RoleUnreachable
 		isWitness[nodes[i].ID] = nodes[i].Witness
 	}
-	countOthers := func(matches func(cluster.Member) bool) (all, responding int) {
+	countOthers := func(matches func(consensus.Member) bool) (all, responding int) {
 		for _, m := range members {
 			if m.ID == id || !m.In || !matches(m) {
 				continue
@@ -136,9 +136,9 @@ func predictRemoval(members []cluster.Member, nodes []monitor.NodeStatus, id str
 		return all, responding
 	}
 
-	voters, votes := countOthers(func(m cluster.Member) bool { return m.Voter })
-	witnesses, _ := countOthers(func(m cluster.Member) bool { return isWitness[m.ID] })
-	full, respondingFull := countOthers(func(m cluster.Member) bool { return !isWitness[m.ID] })
+	voters, votes := countOthers(func(m consensus.Member) bool { return m.Voter })
+	witnesses, _ := countOthers(func(m consensus.Member) bool { return isWitness[m.ID] })
+	full, respondingFull := countOthers(func(m consensus.Member) bool { return !isWitness[m.ID] })
 	mayLeaveOnlyWitnesses := witnesses > 0 && members[at].In && !isWitness[id]
 
 	switch {

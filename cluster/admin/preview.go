@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/timeline"
+	"github.com/eider-dns/eider/cluster/admin/timeline"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -51,7 +51,7 @@ type Preview struct {
 type previewProgress struct {
 	caller  operator.Caller
 	state   *store.View // nil: not built yet
-	request effects.Request
+	request dryrun.Request
 	notes   []string
 }
 
@@ -121,20 +121,20 @@ func (p *Preview) View() *store.View {
 }
 
 // DryRun returns the input of Report.
-func (p *Preview) DryRun() effects.DryRun {
+func (p *Preview) DryRun() dryrun.DryRun {
 	run, _ := p.describe(context.Background()) // only the context makes it fail
 	return run
 }
 
 // describe is DryRun for any number of zones: it stops when ctx ends.
-func (p *Preview) describe(ctx context.Context) (effects.DryRun, error) {
-	run := effects.DryRun{
+func (p *Preview) describe(ctx context.Context) (dryrun.DryRun, error) {
+	run := dryrun.DryRun{
 		Before: p.view, After: p.View(), Request: p.request, Entries: []history.ChangeEntry{},
 		Notes: slices.Clip(p.notes), Violations: p.Violations(),
 	}
 	for diff := range p.ZoneDiffs() {
 		if err := ctx.Err(); err != nil {
-			return effects.DryRun{}, operator.DryRunError(err)
+			return dryrun.DryRun{}, operator.DryRunError(err)
 		}
 		run.Diffs = append(run.Diffs, diff)
 		run.Entries = append(run.Entries, history.PreviewEntries(p.view, []store.ZoneDiff{diff})...)
@@ -162,7 +162,7 @@ func (p *Preview) automaticPTRs() []record.Op {
 
 // Report describes the outcome of the changes so far. Its overrides include those of the changes that
 // an owner or a guard has refused.
-func (p *Preview) Report() effects.Report {
+func (p *Preview) Report() dryrun.Report {
 	run := p.DryRun()
 	return run.Report()
 }
@@ -254,7 +254,7 @@ func adaptToLevel(v store.Reader, c *record.Change) error {
 		*c = adapted
 		return nil
 	}
-	return cluster.FeatureLevelError(required, v.Setting, nil)
+	return consensus.FeatureLevelError(required, v.Setting, nil)
 }
 
 // Different returns the differences caused by an applied change, as far as the journals of its

@@ -8,10 +8,10 @@ import (
 	"net"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/pki"
-	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/nameserver"
+	"github.com/eider-dns/eider/cluster/auth/fairshare"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/config/pki"
+	"github.com/eider-dns/eider/nameserver/server"
 )
 
 // Limits of operator_loc. At a limit, a new connection evicts one that has not authenticated.
@@ -31,7 +31,7 @@ func (s *socketServer) ListenRemote(addr string, keys *pki.Keeper) (string, erro
 	if err != nil {
 		return "", fmt.Errorf("operator_loc %s: %w", addr, err)
 	}
-	return l.Addr().String(), s.serveListener(nameserver.LimitListener(l, maxRemoteConns, maxRemoteConnsPerClient), keys)
+	return l.Addr().String(), s.serveListener(server.LimitListener(l, maxRemoteConns, maxRemoteConnsPerClient), keys)
 }
 
 // handshake performs the TLS handshake of a remote connection and sets the caller if there is a

@@ -20,11 +20,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store/record"
+	_ "github.com/eider-dns/eider/store/util/testenv"
 )
 
 // socketPath returns a path that is short enough for a socket.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"math"
 
+	"github.com/eider-dns/eider/cluster/autorecords/alias"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/nameserver/alias"
 )
 
 // Status returns the status of this node.

@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zonetest"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )

@@ -9,13 +9,13 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/console"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/zones/history"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )

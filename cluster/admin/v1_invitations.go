@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/internal/invitation"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/invitation"
 )
 
 // inviter is a Membership that supports invitations.
@@ -15,7 +15,7 @@ type inviter interface {
 	Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error)
 	Invitations(ctx context.Context) (invitation.List, error)
 	CancelInvitation(ctx context.Context, id string) (invitation.List, error)
-	SetRekey(ctx context.Context, r cluster.Rekey) error
+	SetRekey(ctx context.Context, r consensus.Rekey) error
 }
 
 func withInviter(next func(*Server, context.Context, inviter, *request) (any, error)) handler {
@@ -24,7 +24,7 @@ func withInviter(next func(*Server, context.Context, inviter, *request) (any, er
 		if !ok {
 			return nil, errNoMembers
 		}
-		result, err := next(s, cluster.WithMemberAuthor(r.Context(), r.caller().Who, r.caller().Reason), node, r)
+		result, err := next(s, consensus.WithMemberAuthor(r.Context(), r.caller().Who, r.caller().Reason), node, r)
 		return result, changeError(http.StatusConflict, err)
 	})
 }
@@ -53,7 +53,7 @@ func (s *Server) postRekey(ctx context.Context, node inviter, r *request) (any, 
 	if _, isRemote := r.Context().Value(connKey{}).(*adminConn); isRemote {
 		return nil, &StatusError{http.StatusForbidden, "a rekey needs the admin socket; run `eider cluster rekey` on the host of a voter"}
 	}
-	var next cluster.Rekey
+	var next consensus.Rekey
 	if err := r.decode(&next); err != nil {
 		return nil, withStatus(http.StatusBadRequest, err)
 	}

@@ -6,10 +6,10 @@ import (
 	"net/http"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/monitor/tail"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 func (s *statusReporter) getStatus(*request) (any, error) { return s.Status(), nil }

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/console"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 // maxSandboxAge limits the time for which a sandbox keeps an old state in memory.

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/audit"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
@@ -94,7 +94,7 @@ func TestSwitchNeedsEveryMemberWithASecret(t *testing.T) {
 
 func TestSupersededSecretIsRefused(t *testing.T) {
 	files := []string{"stolen", "new"}
-	nodes := []monitor.NodeStatus{{SecretFiles: files}, {SecretFiles: files, Rekey: &cluster.Rekey{Superseded: files[:1]}}}
+	nodes := []monitor.NodeStatus{{SecretFiles: files}, {SecretFiles: files, Rekey: &consensus.Rekey{Superseded: files[:1]}}}
 
 	assert.Error(t, checkMaySwitch(nodes, "stolen"))
 	assert.NoError(t, checkMaySwitch(nodes, "new"))

@@ -18,7 +18,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/web"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/internal/fairshare"
+	"github.com/eider-dns/eider/cluster/auth/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
 )
 

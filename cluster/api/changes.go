@@ -10,11 +10,11 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // This file handles transactions of the Eider API. A transaction has steps (opBody) and conditions
@@ -334,7 +334,7 @@ func parseRecords(owner record.Name, t record.Type, records []string, isNew bool
 		d, err := zonefile.ParseRData(t, text)
 		if err == nil && isNew {
 			d = record.WithServerName(owner, t, d)
-			err = wire.Check(owner, t, d)
+			err = interop.Check(owner, t, d)
 		}
 
 		if err != nil {

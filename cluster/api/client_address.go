@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/internal/fairshare"
+	"github.com/eider-dns/eider/cluster/auth/fairshare"
 )
 
 // This file determines the client of a request, once and before routing. Only a listed proxy can

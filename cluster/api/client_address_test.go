@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/accounts"
+	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/store/storetest"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clusterconfig"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/config/replicated"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -26,7 +26,7 @@ import (
 const configNodeWait = time.Second
 
 func getConfig(c *endpoint.Call, view store.Reader) error {
-	return c.WriteJSON(http.StatusOK, describeConfig(clusterconfig.Read(view), c.Admin.Cluster(c.R.Context())))
+	return c.WriteJSON(http.StatusOK, describeConfig(replicated.Read(view), c.Admin.Cluster(c.R.Context())))
 }
 
 // describeConfig combines the stored values with the defaults and the reports of the nodes.
@@ -48,7 +48,7 @@ func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.C
 		if _, ok := stored[key]; ok {
 			s.Origin = client.OriginCluster
 		}
-		if strings.HasSuffix(key, clusterconfig.SealedSuffix) {
+		if strings.HasSuffix(key, replicated.SealedSuffix) {
 			s.Value = "(encrypted)"
 		}
 
@@ -75,9 +75,9 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	}
 
 	var before map[string]string
-	err = c.EditVersioned(ctx, clusterconfig.Plural, func(view store.Reader) (record.Change, error) {
-		before = clusterconfig.Read(view)
-		change, err := clusterconfig.Change(view, in.Set, in.Unset)
+	err = c.EditVersioned(ctx, replicated.Plural, func(view store.Reader) (record.Change, error) {
+		before = replicated.Read(view)
+		change, err := replicated.Change(view, in.Set, in.Unset)
 		if err == nil && len(change.Ops) == 0 { // the view may be outdated, so the leader has to confirm its version
 			change.Ops = []record.Op{{Kind: record.OpSetting, Type: record.SettingConfigs, Data: change.Pre[0].Data}}
 		}
@@ -92,7 +92,7 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 		return done, err
 	}
 	done.Index = view.Index()
-	stored := clusterconfig.Read(view)
+	stored := replicated.Read(view)
 	feedsSecondaries := slices.ContainsFunc(access.RulesIn(view), func(r access.Rule) bool { return r.Members })
 	view.Close()
 
@@ -109,7 +109,7 @@ func changeConfig(ctx context.Context, c *endpoint.Call, in client.ConfigChange)
 	}
 
 	limitsQueries := in.Set["query_acl.allow"] != "" || in.Set["query_acl.deny"] != ""
-	if limitsQueries && stored[clusterconfig.HTTPSPrefix+"directory"] != "" {
+	if limitsQueries && stored[replicated.HTTPSPrefix+"directory"] != "" {
 		operator.Warn(ctx, "the certificates of `eider https` are only renewed if query_acl allows the queries of the CA")
 	}
 	if limitsQueries && feedsSecondaries {
@@ -132,7 +132,7 @@ func checkConfigChange(ctx context.Context, c *endpoint.Call, keys []string, val
 		return endpoint.Invalidf(`no settings given; for example {"set": {"limits.rrl": "500"}}`)
 	}
 	for _, key := range keys {
-		if strings.HasPrefix(key, clusterconfig.HTTPSPrefix) {
+		if strings.HasPrefix(key, replicated.HTTPSPrefix) {
 			return endpoint.Invalidf("cannot change %.80q alone; use `eider https enable` or `eider https disable`", key)
 		}
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tail"
-	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/history"
+	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/zonefile"
 )
 

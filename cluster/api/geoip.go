@@ -11,9 +11,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/countries"
-	"github.com/eider-dns/eider/nameserver/countries/mmdb"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/views/geoip"
+	"github.com/eider-dns/eider/nameserver/views/geoip/mmdb"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -32,7 +32,7 @@ func (s *Server) setGeoIPRoute() *endpoint.Route {
 }
 
 func getGeoIP(c *endpoint.Call, view store.Reader) error {
-	database, err := countries.Load(view)
+	database, err := geoip.Load(view)
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "%v", err)
 	}
@@ -54,14 +54,14 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 		return err
 	}
 
-	isPacked := countries.IsPacked(packed) // as in a backup
+	isPacked := geoip.IsPacked(packed) // as in a backup
 	if !isPacked {
 		if packed, err = mmdb.Pack(packed); err != nil {
 			return endpoint.Invalidf("%v", err)
 		}
 	}
 
-	database, err := countries.Read(packed)
+	database, err := geoip.Read(packed)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
@@ -79,19 +79,19 @@ func (s *Server) putGeoIP(c *endpoint.Call) error {
 
 // withOtherFamily completes a GeoIP database that contains only IPv4 or IPv6 with the addresses of
 // the other family in the current database.
-func withOtherFamily(c *endpoint.Call, packed []byte, database *countries.Map) ([]byte, *countries.Map, error) {
+func withOtherFamily(c *endpoint.Call, packed []byte, database *geoip.Map) ([]byte, *geoip.Map, error) {
 	view, err := c.OpenView()
 	if err != nil {
 		return nil, nil, err
 	}
 	defer view.Close()
-	current, err := countries.Load(view)
+	current, err := geoip.Load(view)
 	if err != nil || current == nil {
 		return packed, database, nil //nolint:nilerr // an unreadable database is replaced
 	}
 	if merged, ok := database.Merge(current); ok {
 		packed = merged
-		database, err = countries.Read(merged)
+		database, err = geoip.Read(merged)
 	}
 	return packed, database, err
 }
@@ -110,11 +110,11 @@ func checkExpectedGeoIP(c *endpoint.Call, state store.Reader) error {
 		return nil
 	}
 
-	var expected, current countries.About
+	var expected, current geoip.About
 	if err := json.Unmarshal([]byte(query.Get("expect")), &expected); err != nil {
 		return endpoint.InvalidField("expect", "%v; specify kind and built of the database as they are shown, or {}", err)
 	}
-	if database, err := countries.Load(state); err == nil && database != nil { // an unreadable database counts as none
+	if database, err := geoip.Load(state); err == nil && database != nil { // an unreadable database counts as none
 		current = database.About
 	}
 	return checkExpected("the GeoIP database", &expected, current)
@@ -144,13 +144,13 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 		change := record.Change{Pre: []record.Precondition{zoneconfig.GeoIPUnchanged(expected)}, Ops: ops}
 		res, err := c.Admin.Do(ctx, c.Caller, change)
 		if err == nil && res.Status == record.Refused && res.Cause == record.CauseSetting {
-			return countries.ErrSuperseded
+			return geoip.ErrSuperseded
 		}
 		return c.CheckResult(change.Pre, res, err)
 	}
 
-	err = countries.Replace(packed, rand.Text(), state, setCurrent, proposeParts)
-	if errors.Is(err, countries.ErrSuperseded) {
+	err = geoip.Replace(packed, rand.Text(), state, setCurrent, proposeParts)
+	if errors.Is(err, geoip.ErrSuperseded) {
 		return endpoint.Errorf(http.StatusConflict, "%v by another client, and this one was canceled", err)
 	}
 	if err != nil {
@@ -163,7 +163,7 @@ func storeGeoIP(c *endpoint.Call, packed []byte) error {
 		return err
 	}
 	defer current.Close()
-	for list := range slices.Chunk(countries.UnusedParts(current), record.MaxMapParts) {
+	for list := range slices.Chunk(geoip.UnusedParts(current), record.MaxMapParts) {
 		if err := proposeParts(current.Setting(record.SettingMap), list); err != nil {
 			break // the next upload replaces them
 		}

@@ -11,12 +11,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/checks"
+	"github.com/eider-dns/eider/cluster/autorecords/poolcheck"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 func getChecks(c *endpoint.Call) error {
@@ -35,7 +35,7 @@ func putCheck(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	override := checks.Override{}
+	override := poolcheck.Override{}
 	switch in.State {
 	case "up":
 		override.State = record.Up
@@ -55,10 +55,10 @@ func putCheck(c *endpoint.Call) error {
 	return overrideAddress(c, override)
 }
 
-func deleteCheck(c *endpoint.Call) error { return overrideAddress(c, checks.Override{}) }
+func deleteCheck(c *endpoint.Call) error { return overrideAddress(c, poolcheck.Override{}) }
 
 // overrideAddress sets or removes the override of the address in the path.
-func overrideAddress(c *endpoint.Call, override checks.Override) error {
+func overrideAddress(c *endpoint.Call, override poolcheck.Override) error {
 	var err error
 	if override.Address, err = netip.ParseAddr(c.R.PathValue("address")); err != nil {
 		return endpoint.Invalidf("invalid address %.80q", c.R.PathValue("address"))
@@ -77,7 +77,7 @@ func overrideAddress(c *endpoint.Call, override checks.Override) error {
 
 // previewOverride responds with the records that an override changes. Names that keep a drained address, or that
 // have none left, are a warning.
-func previewOverride(c *endpoint.Call, override checks.Override) error {
+func previewOverride(c *endpoint.Call, override poolcheck.Override) error {
 	view, err := c.OpenView()
 	if err != nil {
 		return err
@@ -95,19 +95,19 @@ func previewOverride(c *endpoint.Call, override checks.Override) error {
 
 	out := c.PreviewResult(view, record.Result{Status: res.Status, Zones: res.Zones}, sandbox.Different(res))
 	if res.Reason != "" {
-		out.Warnings = append(out.Warnings, effects.NewWarning("", effects.Subject{}, res.Reason))
+		out.Warnings = append(out.Warnings, dryrun.NewWarning("", dryrun.Subject{}, res.Reason))
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }
 
 // submitOverride applies an override to the cluster, or to a sandbox.
-func submitOverride(c *endpoint.Call, server *admin.Server, override checks.Override) (record.Result, error) {
+func submitOverride(c *endpoint.Call, server *admin.Server, override poolcheck.Override) (record.Result, error) {
 	ctx, cancel := c.WriteContext()
 	defer cancel()
 
 	res, err := server.OverrideAddress(ctx, c.Caller, override)
 	switch {
-	case errors.Is(err, checks.ErrNoPool):
+	case errors.Is(err, poolcheck.ErrNoPool):
 		return res, endpoint.NotFoundf("%v", err)
 	case err != nil:
 		return res, endpoint.ChangeError(err)
@@ -117,12 +117,12 @@ func submitOverride(c *endpoint.Call, server *admin.Server, override checks.Over
 
 // poolInfo describes a name with a POOL record.
 type poolInfo struct {
-	Name    string           `json:"name"`
-	View    string           `json:"view,omitempty"` // empty: the pool is for all clients
-	TTL     uint32           `json:"ttl"`
-	Pool    string           `json:"pool"`    // record data as entered
-	Answers []string         `json:"answers"` // addresses in current responses
-	Members []checks.Address `json:"members"` // all addresses, in the order of the record
+	Name    string              `json:"name"`
+	View    string              `json:"view,omitempty"` // empty: the pool is for all clients
+	TTL     uint32              `json:"ttl"`
+	Pool    string              `json:"pool"`    // record data as entered
+	Answers []string            `json:"answers"` // addresses in current responses
+	Members []poolcheck.Address `json:"members"` // all addresses, in the order of the record
 }
 
 // getPools sends one pool at a time. Without brief, each member repeats the names of all pools that share
@@ -134,7 +134,7 @@ func getPools(c *endpoint.Call, view store.Reader, z record.Zone) error {
 	}
 
 	isBrief := endpoint.IsSet(c.R, "brief")
-	members := map[string]checks.Address{}
+	members := map[string]poolcheck.Address{}
 	for _, a := range addresses {
 		if isBrief {
 			a.Names = []string{}
@@ -161,14 +161,14 @@ func getPools(c *endpoint.Call, view store.Reader, z record.Zone) error {
 }
 
 // newPoolInfo describes a pool. members contains the addresses of all pools, by record.Subject.
-func newPoolInfo(p *admin.Pool, members map[string]checks.Address) poolInfo {
+func newPoolInfo(p *admin.Pool, members map[string]poolcheck.Address) poolInfo {
 	pool := poolInfo{
 		Name:    p.Owner.String(),
 		View:    p.View,
 		TTL:     p.TTL,
 		Pool:    p.Pool.String(),
 		Answers: []string{},
-		Members: []checks.Address{},
+		Members: []poolcheck.Address{},
 	}
 	for _, a := range p.Answers {
 		pool.Answers = append(pool.Answers, a.String())

@@ -8,7 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/config/replicated"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -54,7 +54,7 @@ func replayHTTPS(c *endpoint.Call, _ record.Result) error {
 		return err
 	}
 	defer view.Close()
-	stored := clusterconfig.Read(view)
-	revision, _ := strconv.ParseUint(stored[clusterconfig.HTTPSPrefix+"revision"], 10, 64) // 0 if HTTPS is disabled
-	return c.WriteJSON(http.StatusOK, client.HTTPSResult{Revision: revision, Name: stored[clusterconfig.HTTPSPrefix+"name"]})
+	stored := replicated.Read(view)
+	revision, _ := strconv.ParseUint(stored[replicated.HTTPSPrefix+"revision"], 10, 64) // 0 if HTTPS is disabled
+	return c.WriteJSON(http.StatusOK, client.HTTPSResult{Revision: revision, Name: stored[replicated.HTTPSPrefix+"name"]})
 }

@@ -12,10 +12,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -66,11 +66,11 @@ type importWarning struct {
 	Line   int `json:"line"` // starts at 1; 0 for the entire file
 	Column int `json:"column"`
 
-	effects.Warning
+	dryrun.Warning
 }
 
 func fileWarning(line, column int, text string) importWarning {
-	return importWarning{line, column, effects.Warning{Code: "zone_file", Text: text}}
+	return importWarning{line, column, dryrun.Warning{Code: "zone_file", Text: text}}
 }
 
 // withCode returns the warning with the code that the parser has given it, if any.

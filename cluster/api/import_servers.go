@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/cluster/monitor/inspect"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cluster/zoneload"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
+	"github.com/eider-dns/eider/cluster/zones/diagnose"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -169,5 +169,5 @@ func (f *importFile) serverWarnings(c *endpoint.Call, view store.Reader) []impor
 	if text == "" || f.merge {
 		return []importWarning{}
 	}
-	return []importWarning{{Warning: effects.NewWarning(code, effects.Subject{Zone: f.apex.String()}, text)}}
+	return []importWarning{{Warning: dryrun.NewWarning(code, dryrun.Subject{Zone: f.apex.String()}, text)}}
 }

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/internal/nodecerts"
-	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/config/nodecerts"
+	"github.com/eider-dns/eider/cluster/config/pki"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -37,7 +37,7 @@ func revokeNodeCertificates(
 	defer cancel()
 	err = c.EditVersioned(ctx, "node certificates", func(view store.Reader) (record.Change, error) {
 		// A removed node runs for a moment, and its status still lists it.
-		if ids := cluster.MembersIn(view.Setting).IDs; len(ids) > 0 && !slices.Contains(ids, status.Asked) {
+		if ids := consensus.MembersIn(view.Setting).IDs; len(ids) > 0 && !slices.Contains(ids, status.Asked) {
 			return record.Change{}, endpoint.Errorf(http.StatusServiceUnavailable,
 				"not done, may be repeated: node %s was removed; connect to a member", status.Asked)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 //go:embed testdata/schemas.txt

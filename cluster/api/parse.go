@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/zoneload"
-	"github.com/eider-dns/eider/nameserver/reverse"
+	"github.com/eider-dns/eider/cluster/autorecords/reverse"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"

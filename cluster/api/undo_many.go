@@ -10,11 +10,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 	"github.com/eider-dns/eider/zonefile"
 )
 

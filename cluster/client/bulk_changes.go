@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -57,8 +57,8 @@ type UndoReport struct {
 	ShortHistory []string `json:"short_history,omitempty"` // zones whose history may have dropped their part of a change
 	Differences  []string `json:"differences,omitempty"`   // zones and RRsets that are not as before from_change
 
-	EndedLeases int               `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
-	Warnings    []effects.Warning `json:"warnings,omitempty"`     // the first ones
+	EndedLeases int              `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
+	Warnings    []dryrun.Warning `json:"warnings,omitempty"`     // the first ones
 }
 
 // RemainingChange describes changes that are not undone, or only partly.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // CatalogCopies compares a catalog of the cluster with the copies that its NOTIFY targets have.

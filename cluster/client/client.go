@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/pki"
 )
 
 // Parts of the protocol on which the server and the client agree.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/eider-dns/eider/cluster/clustertest/testenv"
+	_ "github.com/eider-dns/eider/store/util/testenv"
 )
 
 func TestSplitAddr(t *testing.T) {

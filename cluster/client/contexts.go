@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/store/suggest"
-	"github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/suggest"
+	"github.com/eider-dns/eider/store/util/text"
 )
 
 // ContextsFileVariable is the environment variable for the path of the file with the contexts.

@@ -3,7 +3,7 @@ package client
 import (
 	"context"
 
-	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/store/record"
 )
 

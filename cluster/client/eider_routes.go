@@ -3,16 +3,16 @@ package client
 import (
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/checks"
-	"github.com/eider-dns/eider/cluster/diagnose"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/auth/accounts"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/autorecords/poolcheck"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/countries"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/diagnose"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/views/geoip"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -49,8 +49,8 @@ var (
 	RouteSetView    = action[record.ClientView, record.ClientView](post, "/views", "create or replace a view").oneChange("")
 	RouteRemoveView = removal("/views/{name}", "remove a view that has no records").oneChange("")
 
-	RouteGeoIP    = read[countries.Summary]("/countries", "show the GeoIP database, which maps addresses to countries")
-	RouteSetGeoIP = upload[countries.Summary]("/countries",
+	RouteGeoIP    = read[geoip.Summary]("/countries", "show the GeoIP database, which maps addresses to countries")
+	RouteSetGeoIP = upload[geoip.Summary]("/countries",
 		"replace the GeoIP database by the body, in MaxMind DB format (.mmdb)", maxGeoIPFile)
 	RouteRemoveGeoIP = removal("/countries", "remove the GeoIP database; views then match no countries")
 
@@ -83,7 +83,7 @@ var (
 	RouteLagging = read[LaggingPage]("/behind", "list zones with lagging secondaries, one row for each secondary, in pages",
 		parameters.Page...)
 
-	RouteChecks      = read[[]checks.Address]("/checks", "list the addresses of pools with their state and the last result of each node")
+	RouteChecks      = read[[]poolcheck.Address]("/checks", "list the addresses of pools with their state and the last result of each node")
 	RouteSetOverride = action[StateOverride, ChangeReport](put, "/checks/{address}",
 		"override the state of an address, for maintenance or external monitoring").oneChange("")
 	RouteRemoveOverride = action[NoBody, ChangeReport](del, "/checks/{address}", "remove the override of an address").oneChange("")

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 // A Client with failover sends each request to its current node. While a request waits, watch probes

@@ -10,7 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 // EiderPath is the path prefix of the Eider API.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"net/url"
 
-	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/cluster/internal/nodecerts"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/invitation"
+	"github.com/eider-dns/eider/cluster/config/nodecerts"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/cluster/consensus/invitation"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 )
 
 // MemberResult is the result of a membership operation. Index is 0 if no log entry was needed.

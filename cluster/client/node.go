@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/cluster/monitor/tail"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 // Status returns the status of the node.

@@ -8,8 +8,8 @@ import (
 	"net"
 	"strings"
 
+	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/pki"
 )
 
 // Options describes how to reach a cluster. An operator_loc needs CA, and either Token or Cert and

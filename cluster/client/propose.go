@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -218,7 +218,7 @@ type ChangeReport struct {
 	Conflict bool `json:"conflict,omitempty"`
 
 	history.Omissions // of an undo or a rollback
-	effects.Report    // of a dry run; other results only have warnings
+	dryrun.Report     // of a dry run; other results only have warnings
 
 	Secondaries *SecondaryStatus `json:"secondaries,omitempty"` // with wait=secondaries
 

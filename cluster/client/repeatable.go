@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"path"
 
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 // repetition determines what a client does with a request if its node fails.

@@ -3,7 +3,7 @@ package client
 import (
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/internal/nodecerts"
+	"github.com/eider-dns/eider/cluster/config/nodecerts"
 )
 
 // A revoked node would not report its own revocation, so each user has a list, with one certificate in

@@ -7,15 +7,15 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/accounts"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/invitation"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tail"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/auth/accounts"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/consensus/invitation"
+	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/nameserver/signing/signer"
 )
 
 type (

@@ -10,11 +10,11 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/history"
 )
 
 // SandboxPath is the path of all sandboxes. A request for SandboxPath/ID/PATH is a request for /PATH
@@ -42,7 +42,7 @@ type Effect struct {
 	Diff     []history.ChangeEntry `json:"diff"` // differences in each zone
 	Settings []SettingChange       `json:"settings,omitempty"`
 
-	effects.Report
+	dryrun.Report
 }
 
 // SettingChange is a changed setting of a zone. From and To are empty for the default.

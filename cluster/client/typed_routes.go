@@ -12,8 +12,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/tail"
+	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 // routeTable contains the routes below /v1. Their declarations fill it while the package is initialized.

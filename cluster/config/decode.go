@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/text"
 )
 
 // Parse parses the content of a configuration file. file is its name, for messages.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/text"
 )
 
 // commonKeys are the keys that the files of all hosts should share, since the cluster cannot store them.

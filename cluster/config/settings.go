@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // setting is a key whose value the cluster can store for all nodes. Its type and its checks are those

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // value binds a JSON value to a variable.

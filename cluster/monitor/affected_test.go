@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 )
 
 func problemsOfLeader(n NodeStatus) []Problem {

@@ -3,9 +3,9 @@ package monitor
 import (
 	"fmt"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // AlertStatus contains the numbers of the targets of alerts, and the deliveries that fail at one node.

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
 // Traffic contains the response counters of a node since its start.

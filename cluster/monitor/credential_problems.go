@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/config/pki"
 )
 
 func TestCertificateWarningsFollowTheLifetime(t *testing.T) {

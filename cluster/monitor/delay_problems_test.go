@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 )
 
 func TestLastingDelaysNameTheNode(t *testing.T) {
 	t.Parallel()
-	for delays, want := range map[cluster.Delays]string{
+	for delays, want := range map[consensus.Delays]string{
 		{BehindSeconds: 29, StuckSeconds: 29, CommitSeconds: 19}: "",
 
 		{BehindSeconds: 90, StuckSeconds: 29}: "node_catching_up at a",
@@ -20,7 +20,7 @@ func TestLastingDelaysNameTheNode(t *testing.T) {
 		{SlowSyncMS: 900}:                     "disk_slow at a",
 	} {
 		var l problemList
-		st := StatusOf(cluster.Status{ID: "a", Delays: delays})
+		st := StatusOf(consensus.Status{ID: "a", Delays: delays})
 		l.addNode(&st)
 		got := ""
 		for _, p := range l {

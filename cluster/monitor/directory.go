@@ -7,16 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cluster/internal/addressbook"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/addressbook"
 )
 
 // DirectoryOptions are the dependencies of a Directory.
 type DirectoryOptions struct {
 	Config    *config.Config
 	Self      func() config.Node      // returns the active configuration of this node
-	Cluster   func() *cluster.Node    // returns nil while the node starts
+	Cluster   func() *consensus.Node  // returns nil while the node starts
 	Listeners func() []netip.AddrPort // for DNS
 	Lookup    func(ctx context.Context, host string) ([]netip.Addr, error)
 	Prefix    byte // starts the requests to other nodes, which pass the rest to HandleRequest
@@ -140,7 +140,7 @@ func formatAddrs(addrs []netip.AddrPort) (out []string) {
 
 // directoryCluster implements addressbook.Cluster.
 type directoryCluster struct {
-	*cluster.Node
+	*consensus.Node
 	options *DirectoryOptions
 }
 

@@ -1,14 +1,14 @@
 package monitor
 
 import (
-	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/config/replicated"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // HTTPSName returns the name of `eider https`, or "".
 func HTTPSName(view store.Reader) record.Name {
-	text := clusterconfig.Read(view)[clusterconfig.HTTPSPrefix+"name"]
+	text := replicated.Read(view)[replicated.HTTPSPrefix+"name"]
 	name, err := record.ParseName(text)
 	if text == "" || err != nil {
 		return ""

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/nameserver/notify"
-	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/scheduling"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // After a search, the result is cached for formerCostFactor times its duration.

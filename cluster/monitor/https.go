@@ -3,7 +3,7 @@ package monitor
 import (
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 )
 
 // HTTPSStatus is the state of `eider https` at one node. Serve is empty if it is disabled.

@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/nameserver/scheduling"
-	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/scheduling"
+	"github.com/eider-dns/eider/store/util/sleep"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // IncompatibleRRset is an RRset because of which secondaries may refuse the whole zone. Some are refused only
@@ -213,15 +213,15 @@ func incompatibility(set *record.RRset) (t record.Type, reason string) {
 		return set.Type, zonefile.TooManyRecords(set.Owner, set.Type)
 	}
 	for _, data := range set.Data {
-		if err := wire.Check(set.Owner, set.Type, data); err != nil {
+		if err := interop.Check(set.Owner, set.Type, data); err != nil {
 			return set.Type, err.Error()
 		}
-		if f := wire.CheckPowerDNS(set.Owner, set.Type, data); f != nil {
+		if f := interop.CheckPowerDNS(set.Owner, set.Type, data); f != nil {
 			return set.Type, f.Error()
 		}
 	}
 	for _, data := range set.Sigs {
-		if err := wire.Check(set.Owner, record.TypeRRSIG, data); err != nil {
+		if err := interop.Check(set.Owner, record.TypeRRSIG, data); err != nil {
 			return record.TypeRRSIG, err.Error()
 		}
 	}

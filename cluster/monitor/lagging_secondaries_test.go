@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/transfer/notify"
 )
 
 func TestSecondaryWithSeveralKeysIsOneCause(t *testing.T) {

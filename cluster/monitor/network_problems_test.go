@@ -6,16 +6,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestOnlyLastingCutsBetweenRunningVotersAreReported(t *testing.T) {
-	type links = map[string]cluster.Link
-	steady := cluster.Link{Works: true, Lasting: true}
-	recent := cluster.Link{Works: true}
-	cut := cluster.Link{Lasting: true}
+	type links = map[string]consensus.Link
+	steady := consensus.Link{Works: true, Lasting: true}
+	recent := consensus.Link{Works: true}
+	cut := consensus.Link{Lasting: true}
 	for _, tt := range []struct {
 		rule    string
 		a, b, c links

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 const (

@@ -9,14 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/addressbook"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/nameserver/scheduling"
+	"github.com/eider-dns/eider/cluster/consensus/addressbook"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
-	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/scheduling"
+	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 )
 
 // Problem is a condition of the cluster that needs an operator.

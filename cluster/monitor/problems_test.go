@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 )
 
 // Nodes that cannot decrypt keys are reported with a solution.
@@ -85,7 +85,7 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 // features, as reported by the node with the highest applied index.
 func TestWarningsAboutUpgrades(t *testing.T) {
 	t.Parallel()
-	u := &cluster.Upgrade{
+	u := &consensus.Upgrade{
 		From:   14,
 		To:     15,
 		BackTo: "dc8b454c",
@@ -94,7 +94,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		rule             string
-		lagging, current *cluster.Upgrade
+		lagging, current *consensus.Upgrade
 		want             string
 	}{
 		{
@@ -147,8 +147,8 @@ func healthyCluster() ClusterStatus {
 func TestProblemsNameTheCause(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	fail := func(n *NodeStatus, f cluster.Failure) { *n = NodeStatus{ID: n.ID, Role: RoleUnreachable, Failure: f} }
-	isolate := func(f cluster.Failure) func(a, b, c *NodeStatus) {
+	fail := func(n *NodeStatus, f consensus.Failure) { *n = NodeStatus{ID: n.ID, Role: RoleUnreachable, Failure: f} }
+	isolate := func(f consensus.Failure) func(a, b, c *NodeStatus) {
 		return func(a, b, c *NodeStatus) {
 			a.Role = "candidate"
 			a.Leader = ""
@@ -166,14 +166,14 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{rule: "a healthy cluster has none", change: func(_, _, _ *NodeStatus) {}},
 		{
 			rule:   "a stopped node",
-			change: func(_, b, _ *NodeStatus) { fail(b, cluster.FailureNotListening) },
+			change: func(_, b, _ *NodeStatus) { fail(b, consensus.FailureNotListening) },
 			codes:  "node_unreachable",
 			text:   "systemctl start",
 		},
 		{
 			rule: "a stopped node of a trial",
 			change: func(_, b, _ *NodeStatus) {
-				fail(b, cluster.FailureNotListening)
+				fail(b, consensus.FailureNotListening)
 				b.RaftAddr = "127.0.0.1:4322"
 			},
 			codes: "node_unreachable",
@@ -187,31 +187,31 @@ func TestProblemsNameTheCause(t *testing.T) {
 		},
 		{
 			rule:   "recovery is the last resort",
-			change: isolate(cluster.FailureNoResponse),
+			change: isolate(consensus.FailureNoResponse),
 			codes:  "no_quorum node_unreachable node_unreachable",
 			text:   "only if",
 		},
 		{
 			rule:   "recovery has a price",
-			change: isolate(cluster.FailureNoResponse),
+			change: isolate(consensus.FailureNoResponse),
 			codes:  "no_quorum node_unreachable node_unreachable",
 			text:   "can lose",
 		},
 		{
 			rule:   "nodes with new disks need a recovery",
-			change: isolate(cluster.FailureHandshake),
+			change: isolate(consensus.FailureHandshake),
 			codes:  "no_quorum node_unreachable node_unreachable",
 			text:   "only if",
 		},
 		{
 			rule:   "running nodes rule out a recovery",
-			change: isolate(cluster.FailureNotYetValid),
+			change: isolate(consensus.FailureNotYetValid),
 			codes:  "no_quorum clock_wrong",
 			text:   "do not recover",
 		},
 		{
 			rule:   "expiration depends on the clock",
-			change: isolate(cluster.FailureExpired),
+			change: isolate(consensus.FailureExpired),
 			codes:  "no_quorum certificate_expired certificate_expired",
 			text:   "clock of node a, which shows 2027-01-02T03:04:05Z",
 		},
@@ -229,7 +229,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 			change: func(a, b, c *NodeStatus) {
 				a.Leader = ""
 				c.Leader = ""
-				fail(b, cluster.FailureNotListening)
+				fail(b, consensus.FailureNotListening)
 			},
 			codes: "no_leader node_unreachable",
 		},
@@ -242,7 +242,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 		},
 		{
 			rule:   "a peer rejects valid certificates",
-			change: func(_, b, _ *NodeStatus) { fail(b, cluster.FailurePeerClock) },
+			change: func(_, b, _ *NodeStatus) { fail(b, consensus.FailurePeerClock) },
 			codes:  "clock_wrong",
 			text:   "node b",
 		},
@@ -320,7 +320,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{
 			rule: "a rekey replaces the problems of its steps, and names the hosts that lack its files",
 			change: func(a, b, c *NodeStatus) {
-				rekey := &cluster.Rekey{Host: a.ID, CA: "new"}
+				rekey := &consensus.Rekey{Host: a.ID, CA: "new"}
 				a.Rekey = rekey
 				b.Rekey = rekey
 				c.Rekey = rekey
@@ -333,15 +333,15 @@ func TestProblemsNameTheCause(t *testing.T) {
 		},
 		{
 			rule:   "a theft without a new CA is reported after a finished rekey",
-			change: func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true, NewlyStolen: []string{"d"}} },
+			change: func(a, _, _ *NodeStatus) { a.Rekey = &consensus.Rekey{Finished: true, NewlyStolen: []string{"d"}} },
 			codes:  "rekey_unfinished",
 			text:   "run `eider cluster rekey` on",
 		},
-		{rule: "a finished rekey is not reported", change: func(a, _, _ *NodeStatus) { a.Rekey = &cluster.Rekey{Finished: true} }},
+		{rule: "a finished rekey is not reported", change: func(a, _, _ *NodeStatus) { a.Rekey = &consensus.Rekey{Finished: true} }},
 		{
 			rule: "a superseded secret is not advised",
 			change: func(a, b, _ *NodeStatus) {
-				a.Rekey = &cluster.Rekey{Finished: true, Superseded: []string{"3fa1"}}
+				a.Rekey = &consensus.Rekey{Finished: true, Superseded: []string{"3fa1"}}
 				b.NewSecrets = []string{"3fa1"}
 			},
 			codes: "",
@@ -355,7 +355,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{
 			rule: "critical problems come first",
 			change: func(a, _, c *NodeStatus) {
-				a.Asking = []cluster.Asking{{ID: "d"}}
+				a.Asking = []consensus.Asking{{ID: "d"}}
 				c.Conditions.FullDisks = []FullDisk{{Dir: "/data"}}
 				a.CertificateExpires = testTime.Add(day)
 				a.CAExpires = testTime.Add(100 * day)

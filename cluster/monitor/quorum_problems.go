@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // addUnreachable adds each node that does not respond, with the cause that its connection shows.
@@ -24,16 +24,16 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 			continue
 		}
 		switch n.Failure {
-		case cluster.FailureNotListening:
+		case consensus.FailureNotListening:
 			l.addAtNode(codeNodeUnreachable, n, "it is not running, or a firewall rejects connections to "+n.RaftAddr,
 				nextStartNode(n))
-		case cluster.FailureExpired:
+		case consensus.FailureExpired:
 			l.addAtNode(codeCertificateExpired, n,
 				fmt.Sprintf("its certificate or CA has expired by the clock of node %s, which shows %s", asked.ID, formatTime(asked.Clock)),
 				"if that time is wrong, correct the clock; otherwise "+nextRenewNode(n.ID))
-		case cluster.FailureNotYetValid:
+		case consensus.FailureNotYetValid:
 			notYetValid = append(notYetValid, n.ID)
-		case cluster.FailurePeerClock:
+		case consensus.FailurePeerClock:
 			l.addAtNode(codeClockWrong, n,
 				fmt.Sprintf("it rejects the valid certificate of node %s, so its clock is outside the validity of the certificates",
 					asked.ID),
@@ -41,8 +41,8 @@ func (l *problemList) addUnreachable(st ClusterStatus) {
 		case clusterinfo.FailureRevoked:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it rejects the certificate of node %s, which is revoked", asked.ID),
 				fmt.Sprintf("if node %s was removed, stop it; otherwise %s", asked.ID, nextRenewNode(asked.ID)))
-		case cluster.FailureOwnCertificate: // addCertificates has reported the cause
-		case cluster.FailureHandshake:
+		case consensus.FailureOwnCertificate: // addCertificates has reported the cause
+		case consensus.FailureHandshake:
 			l.addFailedHandshake(st, n)
 		default:
 			l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("it does not respond at %s: %s", n.RaftAddr, n.Error), nextSilentNode(n))
@@ -106,7 +106,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 		if n.Voter {
 			responding++
 		}
-		if n.Failure == cluster.FailureNotListening {
+		if n.Failure == consensus.FailureNotListening {
 			stopped++
 		}
 

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 )
 
 func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
@@ -15,7 +15,7 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 	up := func(id string) NodeStatus { return NodeStatus{ID: id, Leader: "0", Term: 2, Voter: true, Voters: 3} }
 	silent := func(id string) NodeStatus { return NodeStatus{ID: id, Role: RoleUnreachable} }
 	stopped := func(id string) NodeStatus {
-		return NodeStatus{ID: id, Role: RoleUnreachable, Failure: cluster.FailureNotListening}
+		return NodeStatus{ID: id, Role: RoleUnreachable, Failure: consensus.FailureNotListening}
 	}
 	for _, tt := range []struct {
 		rule, asked string
@@ -41,7 +41,7 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 }
 
 func TestJoiningNodeDoesNotCallRunningPeerUnreachable(t *testing.T) {
-	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: RoleUnreachable, Failure: cluster.FailureHandshake}}
+	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: RoleUnreachable, Failure: consensus.FailureHandshake}}
 
 	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // addSettings reports the keys in which the files of full nodes make them differ, and the stored values

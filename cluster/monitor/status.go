@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/internal/nodestatus"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
 )
 
 // NodeStatus is the status that a node reports.
@@ -26,7 +26,7 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 }
 
 // StatusOf returns the part of a node's status that package cluster provides.
-func StatusOf(st cluster.Status) NodeStatus {
+func StatusOf(st consensus.Status) NodeStatus {
 	out := NodeStatus{
 		ID:             st.ID,
 		Role:           st.State,
@@ -82,7 +82,7 @@ func StatusOf(st cluster.Status) NodeStatus {
 
 // NodesOf returns the status of all nodes: the one that each node reported, or what package cluster
 // knows about it.
-func NodesOf(nodes []cluster.NodeStatus) []NodeStatus {
+func NodesOf(nodes []consensus.NodeStatus) []NodeStatus {
 	out := make([]NodeStatus, len(nodes))
 	for i, n := range nodes {
 		report, err := DecodeReport(n.Report)

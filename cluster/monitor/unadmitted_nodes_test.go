@@ -6,14 +6,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 )
 
 func TestLostQuorumNamesTheUnadmittedNodeAndTheNodeToStart(t *testing.T) {
 	nodes := []NodeStatus{
 		{ID: "0", Role: "candidate", Term: 2, Voter: true, Voters: 3},
-		{ID: "1", Role: RoleUnreachable, Failure: cluster.FailureNotListening},
-		{ID: "2", Role: RoleUnreachable, Failure: cluster.FailureHandshake, NeedsAdmission: true},
+		{ID: "1", Role: RoleUnreachable, Failure: consensus.FailureNotListening},
+		{ID: "2", Role: RoleUnreachable, Failure: consensus.FailureHandshake, NeedsAdmission: true},
 	}
 
 	problems := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)

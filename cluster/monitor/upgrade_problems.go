@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // addUpgrade adds the nodes that prevent a new feature level, and the unfinished upgrade.
@@ -25,25 +25,27 @@ func (l *problemList) addUpgrade(st ClusterStatus) {
 
 // addMissingLevel adds the nodes that keep the cluster below the level at which it accepts changes.
 func (l *problemList) addMissingLevel(nodes []NodeStatus) {
-	leadsBelowMinLevel := func(n NodeStatus) bool { return n.Role == "leader" && n.Level > 0 && n.ClusterLevel < cluster.MinLevel }
-	hasMinLevel := func(n NodeStatus) bool { return n.ClusterLevel >= cluster.MinLevel }
-	waitsForMinLevel := func(n NodeStatus) bool { return n.Level > cluster.MinLevel } // releases up to that level accept changes
+	leadsBelowMinLevel := func(n NodeStatus) bool {
+		return n.Role == "leader" && n.Level > 0 && n.ClusterLevel < consensus.MinLevel
+	}
+	hasMinLevel := func(n NodeStatus) bool { return n.ClusterLevel >= consensus.MinLevel }
+	waitsForMinLevel := func(n NodeStatus) bool { return n.Level > consensus.MinLevel } // releases up to that level accept changes
 	isBelowMinLevel := slices.ContainsFunc(nodes, leadsBelowMinLevel) && !slices.ContainsFunc(nodes, hasMinLevel)
 	if !isBelowMinLevel || !slices.ContainsFunc(nodes, waitsForMinLevel) {
 		return
 	}
 
-	release := record.ReleaseAt(cluster.MinLevel).Version
+	release := record.ReleaseAt(consensus.MinLevel).Version
 	for i := range nodes {
 		n := &nodes[i]
 		switch {
 		case n.Role == RoleUnreachable:
 			l.add(codeLevelMissing, Problem{
 				Node:  n.ID,
-				Cause: fmt.Sprintf("changes are refused until node %s responds: feature level %d needs every member", n.ID, cluster.MinLevel),
+				Cause: fmt.Sprintf("changes are refused until node %s responds: feature level %d needs every member", n.ID, consensus.MinLevel),
 				Next:  fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
 			})
-		case n.Level < cluster.MinLevel:
+		case n.Level < consensus.MinLevel:
 			l.add(codeLevelMissing, Problem{
 				Node:  n.ID,
 				Cause: fmt.Sprintf("changes are refused while node %s runs a release before %s", n.ID, release),
@@ -60,7 +62,7 @@ func (l *problemList) addOlderNodes(nodes []NodeStatus) {
 		newest = max(newest, nodes[i].Level)
 		current = max(current, nodes[i].ClusterLevel)
 	}
-	if current >= newest || current < cluster.MinLevel { // see addMissingLevel
+	if current >= newest || current < consensus.MinLevel { // see addMissingLevel
 		return
 	}
 	for i := range nodes {
@@ -82,7 +84,7 @@ func (l *problemList) addOlderNodes(nodes []NodeStatus) {
 
 // pendingUpgrade returns the upgrade that the leader has not recorded yet, without its end time,
 // once all nodes run the later release. Otherwise it returns nil.
-func pendingUpgrade(c ClusterStatus) *cluster.Upgrade {
+func pendingUpgrade(c ClusterStatus) *consensus.Upgrade {
 	current := uint16(0)
 	supported := uint16(math.MaxUint16)
 	for i := range c.Nodes {
@@ -93,10 +95,10 @@ func pendingUpgrade(c ClusterStatus) *cluster.Upgrade {
 		current = max(current, n.ClusterLevel)
 		supported = min(supported, n.Level)
 	}
-	if current < cluster.MinLevel || supported <= current { // below MinLevel, the level rises without an upgrade
+	if current < consensus.MinLevel || supported <= current { // below MinLevel, the level rises without an upgrade
 		return nil
 	}
-	return &cluster.Upgrade{From: current, To: supported, BackTo: record.Release(current), Waits: record.FeaturesUpTo(current, supported)}
+	return &consensus.Upgrade{From: current, To: supported, BackTo: record.Release(current), Waits: record.FeaturesUpTo(current, supported)}
 }
 
 // describeUpgrade returns the deadline for a downgrade, and the features that are not available yet.

@@ -6,15 +6,15 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 )
 
 func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
-	const oldLevel = cluster.MinLevel - 1
+	const oldLevel = consensus.MinLevel - 1
 	leaderAt := func(level uint16) NodeStatus {
-		return NodeStatus{ID: "a", Role: "leader", Level: cluster.FeatureLevel, ClusterLevel: level}
+		return NodeStatus{ID: "a", Role: "leader", Level: consensus.FeatureLevel, ClusterLevel: level}
 	}
-	releasedLeader := NodeStatus{ID: "a", Role: "leader", Level: cluster.MinLevel, ClusterLevel: oldLevel}
+	releasedLeader := NodeStatus{ID: "a", Role: "leader", Level: consensus.MinLevel, ClusterLevel: oldLevel}
 	down := NodeStatus{ID: "b", Role: RoleUnreachable}
 
 	for _, tt := range []struct {
@@ -29,8 +29,8 @@ func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
 			next: NodeStatus{ID: "b", Role: "follower", Level: oldLevel}, wantAdvice: "install the new release",
 		},
 		{rule: "no node is upgraded yet", first: releasedLeader, next: down},
-		{rule: "the level has risen", first: leaderAt(cluster.MinLevel), next: down},
-		{rule: "only a leader is sure of the level", first: NodeStatus{ID: "a", Role: "follower", Level: cluster.FeatureLevel}, next: down},
+		{rule: "the level has risen", first: leaderAt(consensus.MinLevel), next: down},
+		{rule: "only a leader is sure of the level", first: NodeStatus{ID: "a", Role: "follower", Level: consensus.FeatureLevel}, next: down},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var l problemList

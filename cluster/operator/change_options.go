@@ -11,10 +11,10 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/store/record"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 	"github.com/eider-dns/eider/zonefile"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
 )
 
 // ChangeOptions modify how a change is applied. They are set by command flags, words after BEGIN or

@@ -11,7 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/internal/clusterinfo"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/raftlog/segments"
+	"github.com/eider-dns/eider/cluster/consensus/raftlog/segments"
 )
 
 // diskSyncs syncs are timed, each after a write of diskWrite bytes, about one log entry.

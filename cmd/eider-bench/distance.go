@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/mesh"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/mesh"
 )
 
 const (

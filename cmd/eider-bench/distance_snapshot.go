@@ -12,7 +12,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/mesh"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/mesh"
 )
 
 // wanBandwidth is the bandwidth to the remote node in bytes per second: 100 Mbit/s.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // Encrypted transports, as dnsperf names them. Both reuse connections.
@@ -59,7 +59,7 @@ func (e *encrypted) nodeConfig() map[string]any {
 
 // configure adds the listeners to a third-party server's setup, and drops the ports of transports
 // that it does not support.
-func (e *encrypted) configure(name string, s *others.Setup) {
+func (e *encrypted) configure(name string, s *otherservers.Setup) {
 	switch {
 	case e.ports == nil:
 	case name == "bind":

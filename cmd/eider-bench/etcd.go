@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // etcdWorkloads are the workloads of the benchmark "updates" that compare with etcd, by their number of clients.
@@ -144,7 +144,7 @@ func (s *session) startReplicated(name string) (*replicatedTarget, error) {
 
 // etcdCluster is three nodes of etcd with its default settings.
 type etcdCluster struct {
-	nodes []*others.Server
+	nodes []*otherservers.Server
 	keys  atomic.Uint64 // number of keys sent
 }
 
@@ -181,14 +181,14 @@ func (s *session) startEtcd() (*replicatedTarget, error) {
 }
 
 // startEtcdNode starts one of the members, which have the form NAME=URL. Clients reach it at addr.
-func (s *session) startEtcdNode(member, addr string, members []string) (*others.Server, error) {
+func (s *session) startEtcdNode(member, addr string, members []string) (*otherservers.Server, error) {
 	name, peerURL, _ := strings.Cut(member, "=")
 	dir := filepath.Join(s.dir, name)
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
 		return nil, err
 	}
 
-	return others.Run("etcd", dir, addr, "etcd", "--name", name, "--data-dir", filepath.Join(dir, "data"),
+	return otherservers.Run("etcd", dir, addr, "etcd", "--name", name, "--data-dir", filepath.Join(dir, "data"),
 		"--listen-client-urls", "http://"+addr, "--advertise-client-urls", "http://"+addr,
 		"--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster", strings.Join(members, ","))
 }

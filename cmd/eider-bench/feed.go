@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 const (
@@ -130,7 +130,7 @@ func (s *session) followWithKnot(primary *eidertest.Node, zones smallZones) (cos
 	defer os.RemoveAll(dir)
 
 	// Knot logs each transfer, as Eider does.
-	server, err := others.Knot.Launch(others.Setup{Dir: dir, Config: fmt.Sprintf(knotConsumer, portOf(primary.Query))})
+	server, err := otherservers.Knot.Launch(otherservers.Setup{Dir: dir, Config: fmt.Sprintf(knotConsumer, portOf(primary.Query))})
 	if err != nil {
 		return cost{}, err
 	}

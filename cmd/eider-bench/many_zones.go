@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 const (
@@ -82,11 +82,11 @@ func (s *session) zonesOnOther(name string, list []zone, zones smallZones) error
 	o.Dir = dir
 	o.Quiet = true
 	for _, z := range list {
-		o.Zones = append(o.Zones, others.Zone{Apex: z.apex, File: z.file})
+		o.Zones = append(o.Zones, otherservers.Zone{Apex: z.apex, File: z.file})
 	}
 
 	begin := time.Now()
-	server, err := others.Named(name).Launch(o)
+	server, err := otherservers.Named(name).Launch(o)
 	if err != nil {
 		return err
 	}

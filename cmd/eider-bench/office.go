@@ -12,8 +12,8 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/internal/clockpatch"
-	"github.com/eider-dns/eider/cmd/internal/office"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/clockpatch"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/office"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // serverNames lists the servers in output order.
@@ -39,7 +39,7 @@ var echoSource []byte
 type instance struct {
 	name  string
 	port  int
-	other *others.Server
+	other *otherservers.Server
 	nodes *eidertest.Cluster // eider
 
 	FirstAnswer time.Duration
@@ -61,7 +61,7 @@ func missingProgram(name string) (program, debian string) {
 		}
 		return "", ""
 	}
-	m := others.Named(name)
+	m := otherservers.Named(name)
 	if _, err := m.Path(); err != nil {
 		return m.Program, m.Debian
 	}
@@ -216,7 +216,7 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		if err != nil {
 			return err
 		}
-		if in.other, err = others.Run("echo", dir, addr, program, strconv.Itoa(in.port)); err != nil {
+		if in.other, err = otherservers.Run("echo", dir, addr, program, strconv.Itoa(in.port)); err != nil {
 			return err
 		}
 	case "gdnsd":
@@ -230,9 +230,9 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		s.Quiet = true
 		in.configure(in.name, &s)
 		for _, z := range d.zones {
-			s.Zones = append(s.Zones, others.Zone{Apex: z.apex, File: z.file})
+			s.Zones = append(s.Zones, otherservers.Zone{Apex: z.apex, File: z.file})
 		}
-		if in.other, err = others.Named(in.name).Launch(s); err != nil {
+		if in.other, err = otherservers.Named(in.name).Launch(s); err != nil {
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 }
 
 // queryOptions gives third-party servers minimal responses, no statistics and enough connections.
-var queryOptions = map[string]others.Setup{
+var queryOptions = map[string]otherservers.Setup{
 	"nsd": {Options: "  minimal-responses: yes\n  statistics: 0\n  tcp-count: 1000\n  tcp-query-count: 0\n  tcp-timeout: 60\n"},
 	"knot": {
 		Options: "  tcp-idle-timeout: 60\n",
@@ -257,7 +257,7 @@ var queryOptions = map[string]others.Setup{
 }
 
 // startGdnsd starts gdnsd with one UDP thread. It takes the name of each zone from that of its file.
-func startGdnsd(dir, addr string, d *dataset) (*others.Server, error) {
+func startGdnsd(dir, addr string, d *dataset) (*otherservers.Server, error) {
 	zones := filepath.Join(dir, "zones")
 	config := fmt.Sprintf("options => {\n  listen => %q\n  udp_threads => 1\n  tcp_threads => 1\n  run_dir => %q\n  state_dir => %q\n}\n",
 		addr, filepath.Join(dir, "run"), filepath.Join(dir, "state"))
@@ -268,7 +268,7 @@ func startGdnsd(dir, addr string, d *dataset) (*others.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return others.Run("gdnsd", dir, addr, "gdnsd", "-c", dir, "start")
+	return otherservers.Run("gdnsd", dir, addr, "gdnsd", "-c", dir, "start")
 }
 
 func buildEcho(dir string) (string, error) {

@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 var (
@@ -388,10 +388,10 @@ func (s *session) measureKnot(in *instance, name string, z knotZone) (c cost, er
 		}
 	}
 
-	in.other, err = others.Knot.Launch(others.Setup{
+	in.other, err = otherservers.Knot.Launch(otherservers.Setup{
 		Dir: dir, Within: []string{"taskset", "-c", serverCore}, Config: z.config,
 		Options: "  tcp-io-timeout: 0\n", // a secondary that stalls would pay for a second transfer
-		Zones:   []others.Zone{{Apex: registryApex, File: file, More: z.options + knotJournal}},
+		Zones:   []otherservers.Zone{{Apex: registryApex, File: file, More: z.options + knotJournal}},
 	})
 	if err != nil {
 		return c, err

@@ -16,7 +16,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // updateCase is a workload of the updates benchmark.
@@ -269,7 +269,7 @@ func (s *session) startOtherUpdates(name string) (*updateTarget, error) {
 	}
 
 	// Keep the default journal, and accept updates from loopback.
-	setup := others.Setup{Dir: dir, Quiet: true, AllCores: true, Zones: []others.Zone{{Apex: "bench.test", File: zone}}}
+	setup := otherservers.Setup{Dir: dir, Quiet: true, AllCores: true, Zones: []otherservers.Zone{{Apex: "bench.test", File: zone}}}
 	if name == "knot" {
 		setup.Options = "  tcp-idle-timeout: 60\n"
 		setup.Config = "acl:\n  - id: loopback\n    address: 127.0.0.0/8\n    action: update\n"
@@ -286,7 +286,7 @@ func (s *session) startOtherUpdates(name string) (*updateTarget, error) {
 		}
 	}
 
-	server, err := others.Named(name).Start(setup)
+	server, err := otherservers.Named(name).Start(setup)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 //go:embed bogus/spoil.go.txt
@@ -24,13 +24,13 @@ var spoilSource string
 // spoiling builds a faulty signer. The first label of a zone selects the signing error.
 var spoiling = []edit{
 	addFile(ourModule, "nameserver/signer/spoil.go", spoilSource),
-	replaceLine("nameserver/signer/sign_entry.go", "validate",
+	replaceLine("nameserver/signing/signer/sign_entry.go", "validate",
 		"ops = spoil(s, z, ops, now); if err := unproved(s.validate(z, ops, now, workers)); err != nil {"),
-	replaceLine("nameserver/signer/load_signing.go", "validate-load",
+	replaceLine("nameserver/signing/signer/load_signing.go", "validate-load",
 		"ops = spoilLoad(params.Apex, ops); if err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {"),
-	replaceLine("nameserver/signer/parent_ds.go", "make-ds", "op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))"),
-	replaceLine("nameserver/signer/parent_ds.go", "validate-ds", "if err := unproved(k.validateDS(view, apex, &d, ops)); err != nil {"),
-	insertBefore("nameserver/signer/repair.go", "repair", "if err := unrepaired(); err != nil { return err }"),
+	replaceLine("nameserver/signing/signer/parent_ds.go", "make-ds", "op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))"),
+	replaceLine("nameserver/signing/signer/parent_ds.go", "validate-ds", "if err := unproved(k.validateDS(view, apex, &d, ops)); err != nil {"),
+	insertBefore("nameserver/signing/signer/repair.go", "repair", "if err := unrepaired(); err != nil { return err }"),
 }
 
 // spoiled lists the signing errors, each with a query whose response fails validation afterwards.
@@ -220,7 +220,7 @@ func (c *faultyCluster) resolver(node *eidertest.Node) func(name string, qtype u
 
 	config := filepath.Join(dir, "unbound.conf")
 	c.must(os.WriteFile(config, []byte(text), 0o600))
-	server, err := others.Run("unbound", dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config)
+	server, err := otherservers.Run("unbound", dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config)
 	c.must(err)
 	c.Cleanup(server.Stop)
 	c.must(server.Await())

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/consensus/datadir"
 )
 
 // repairDelay is the time after which a damaged node that reports an error is wiped, as its message

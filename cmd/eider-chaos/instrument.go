@@ -26,24 +26,24 @@ var points = []struct {
 	wal     bool   // reached only with the segmented log
 	signed  bool   // reached during a key rollover
 }{
-	{name: "checkpoint-before", file: "store/file/checkpoint.go"},
-	{name: "checkpoint-after", file: "store/file/checkpoint.go"},
+	{name: "checkpoint-before", file: "store/internal/dbfile/checkpoint.go"},
+	{name: "checkpoint-after", file: "store/internal/dbfile/checkpoint.go"},
 	// Between the data pages and the meta page of a bbolt commit.
 	{name: "commit-store.db"},
 	{name: "commit-raft.db"},
-	{name: "append-before", file: "cluster/raftlog/store.go"},
-	{name: "append-after", file: "cluster/raftlog/store.go"},
+	{name: "append-before", file: "cluster/consensus/raftlog/store.go"},
+	{name: "append-after", file: "cluster/consensus/raftlog/store.go"},
 	// Between the write and the sync of an append, and while a segment is created.
-	{name: "segment-written", file: "cluster/raftlog/segments/append.go", wal: true},
-	{name: "segment-begun", file: "cluster/raftlog/segments/append.go", wal: true},
-	{name: "apply-before", file: "cluster/internal/consensus/fsm.go"},
-	{name: "apply-after", file: "cluster/internal/consensus/fsm.go"},
+	{name: "segment-written", file: "cluster/consensus/raftlog/segments/append.go", wal: true},
+	{name: "segment-begun", file: "cluster/consensus/raftlog/segments/append.go", wal: true},
+	{name: "apply-before", file: "cluster/consensus/fsm.go"},
+	{name: "apply-after", file: "cluster/consensus/fsm.go"},
 	{name: "receive", file: "checkpoint/snapshot_store.go", install: true},
-	{name: "install-before", file: "store/file/snapshot.go", install: true},
-	{name: "install-after", file: "store/file/snapshot.go", install: true},
-	{name: "move-before", file: "nameserver/signer/key_rollover.go", signed: true},
+	{name: "install-before", file: "store/internal/dbfile/snapshot.go", install: true},
+	{name: "install-after", file: "store/internal/dbfile/snapshot.go", install: true},
+	{name: "move-before", file: "nameserver/signing/signer/key_rollover.go", signed: true},
 	// A change that only stores a note is no transition.
-	{name: "move-after", file: "nameserver/signer/key_rollover.go", signed: true, when: "move != rollover.None || newChain"},
+	{name: "move-after", file: "nameserver/signing/signer/key_rollover.go", signed: true, when: "move != rollover.None || newChain"},
 }
 
 // hookVariables declares the hooks of an edited package. They are unexported, and need no import,
@@ -59,8 +59,8 @@ var (
 
 // hookedPackages are the packages of Eider that call hooks.
 var hookedPackages = []string{
-	"store/file", "checkpoint", "cluster/internal/consensus", "cluster/datadir", "cluster/raftlog", "cluster/raftlog/segments",
-	"nameserver/signer",
+	"store/internal/dbfile", "checkpoint", "cluster/consensus", "cluster/consensus/datadir", "cluster/consensus/raftlog", "cluster/consensus/raftlog/segments",
+	"nameserver/signing/signer",
 }
 
 // instrumentation returns all edits of the instrumented build.
@@ -78,11 +78,11 @@ func instrumentation() []edit {
 			"db.ops.writeAt = func(b []byte, at int64) (int, error) { "+
 				"if err := chaosFail(db.path); err != nil { return 0, err }; return db.file.WriteAt(b, at) }"),
 
-		insertBefore("cluster/datadir/identity_file.go", "identity-written", "err = errors.Join(err, chaosFail(path))"),
-		replaceLine("cluster/raftlog/commit_hint.go", "hint-write",
+		insertBefore("cluster/consensus/datadir/identity_file.go", "identity-written", "err = errors.Join(err, chaosFail(path))"),
+		replaceLine("cluster/consensus/raftlog/commit_hint.go", "hint-write",
 			"err := chaosFail(h.file.Name()); if err == nil { _, err = h.file.WriteAt(b[:], 0) }"),
-		insertBefore("cluster/raftlog/segments/sync_linux.go", "segment-sync", "chaosSync()"),
-		replaceLine("cluster/raftlog/segments/append.go", "segment-write",
+		insertBefore("cluster/consensus/raftlog/segments/sync_linux.go", "segment-sync", "chaosSync()"),
+		replaceLine("cluster/consensus/raftlog/segments/append.go", "segment-write",
 			"if err = chaosFail(l.dir); err == nil { _, err = seg.file.WriteAt(b, at) }; if err == nil {"),
 		insertBefore("checkpoint/snapshot_store.go", "received", "chaosDamage(s.file.Name())"),
 	}

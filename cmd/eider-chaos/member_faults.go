@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 )
 
 // memberTimeout limits one attempt to change the members.
@@ -12,7 +12,7 @@ const memberTimeout = 5 * time.Second
 
 // changeMember requests an operation on n through another node. If disturb is true, the leader is
 // killed at a random moment during the request.
-func (inj *injection) changeMember(kind cluster.MemberKind, n *node, disturb bool) error {
+func (inj *injection) changeMember(kind consensus.MemberKind, n *node, disturb bool) error {
 	via := n
 	if others := inj.s.except(n); len(others) > 0 {
 		via = others[inj.rnd.IntN(len(others))]
@@ -22,7 +22,7 @@ func (inj *injection) changeMember(kind cluster.MemberKind, n *node, disturb boo
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 		defer cancel()
-		_, err := via.client.ChangeMembers(ctx, cluster.MemberOp{Kind: kind, ID: n.ID, Vote: true})
+		_, err := via.client.ChangeMembers(ctx, consensus.MemberOp{Kind: kind, ID: n.ID, Vote: true})
 		result <- err
 	}()
 	if disturb && leader.snapshot().state == up {
@@ -37,7 +37,7 @@ func (inj *injection) changeMember(kind cluster.MemberKind, n *node, disturb boo
 }
 
 // insist repeats an operation until it succeeds and done returns true, even if the run is over.
-func (inj *injection) insist(kind cluster.MemberKind, n *node, done func() bool) {
+func (inj *injection) insist(kind consensus.MemberKind, n *node, done func() bool) {
 	for end := time.Now().Add(healTimeout); inj.changeMember(kind, n, false) != nil || !done(); time.Sleep(500 * time.Millisecond) {
 		if time.Now().After(end) {
 			inj.s.fail("%v: %s %s has no effect after %v: %v", inj.fault, kind, n.ID, healTimeout, inj.s.checkHealth())
@@ -51,12 +51,12 @@ func (inj *injection) insist(kind cluster.MemberKind, n *node, done func() bool)
 func changeVoters(inj *injection) {
 	n := inj.randomNode()
 	for end := time.Now().Add(inj.length); inj.activeUntil(end); {
-		for _, kind := range []cluster.MemberKind{cluster.MemberDemote, cluster.MemberPromote} {
+		for _, kind := range []consensus.MemberKind{consensus.MemberDemote, consensus.MemberPromote} {
 			_ = inj.changeMember(kind, n, inj.rnd.IntN(3) == 0) // it is logged
 			inj.wait(time.Duration(inj.rnd.Int64N(int64(2 * time.Second))))
 		}
 	}
-	inj.insist(cluster.MemberPromote, n, func() bool { return inj.s.waitHealthy(memberTimeout) == nil })
+	inj.insist(consensus.MemberPromote, n, func() bool { return inj.s.waitHealthy(memberTimeout) == nil })
 }
 
 // removeMember removes a dead node, and lets it join with an empty disk. The leader is killed during
@@ -73,11 +73,11 @@ func removeMember(inj *injection) {
 		members, err := inj.s.except(n)[0].client.Members(context.Background())
 		return err == nil && len(members.Nodes) < len(inj.s.nodes)
 	}
-	_ = inj.changeMember(cluster.MemberRemove, n, true) // it is logged
-	inj.require("node "+n.ID+" is removed", func() bool { return isRemoved() || inj.changeMember(cluster.MemberRemove, n, false) == nil })
+	_ = inj.changeMember(consensus.MemberRemove, n, true) // it is logged
+	inj.require("node "+n.ID+" is removed", func() bool { return isRemoved() || inj.changeMember(consensus.MemberRemove, n, false) == nil })
 	inj.hold()
-	if inj.changeMember(cluster.MemberJoin, n, true) != nil {
-		inj.insist(cluster.MemberJoin, n, func() bool { return true })
+	if inj.changeMember(consensus.MemberJoin, n, true) != nil {
+		inj.insist(consensus.MemberJoin, n, func() bool { return true })
 	}
 	inj.rejoin(n)
 }

@@ -30,7 +30,7 @@ var mutants = map[string]mutant{
 		edits:       []edit{forgetIDs},
 	},
 	"no-hint": {description: "after a kill a node answers from its stale checkpoint", only: "kill-one,kill-all", edits: []edit{
-		insertBefore("cluster/raftlog/commit_hint.go", "hint-log", "index = 0"),
+		insertBefore("cluster/consensus/raftlog/commit_hint.go", "hint-log", "index = 0"),
 	}},
 	"no-index": {
 		description: "a replayed entry is applied twice (IDs, which would hide this, are ignored)",
@@ -55,19 +55,19 @@ var mutants = map[string]mutant{
 		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheVote"},
 		finding:     "the disk has the term",
 		edits: []edit{
-			insertBefore("cluster/raftlog/bolt_store.go", "open-votes", "options.NoSync = true"),
+			insertBefore("cluster/consensus/raftlog/bolt_store.go", "open-votes", "options.NoSync = true"),
 		},
 	},
 	"no-sync-store": {
 		description: "checkpoints are not synced",
 		test:        [2]string{"./cmd/eider-chaos", "TestPowerCutKeepsTheCheckpoint"},
 		finding:     "the checkpoint has the index",
-		edits:       []edit{replaceLine("store/file/handle.go", "store-sync", "NoSync: true,")},
+		edits:       []edit{replaceLine("store/internal/dbfile/handle.go", "store-sync", "NoSync: true,")},
 	},
 	"no-verify": {description: "a snapshot is installed without verification", only: "damage-install", edits: []edit{
-		replaceLine("store/file/verify.go", "verify-file", "return m, nil"),
-		replaceLine("store/file/sums.go", "verify-value", "if got := crc; false {"),
-		insertBefore("store/file/meta.go", "verify-totals", "entries, total = m.Entries, m.Sum"),
+		replaceLine("store/internal/dbfile/verify.go", "verify-file", "return m, nil"),
+		replaceLine("store/internal/dbfile/sums.go", "verify-value", "if got := crc; false {"),
+		insertBefore("store/internal/dbfile/meta.go", "verify-totals", "entries, total = m.Entries, m.Sum"),
 	}},
 	"no-rule": {description: "key rollovers do not wait for resolver caches", only: signedKind, finding: "is bogus", edits: []edit{
 		insertBefore("store/dnssec/rollover/validity_rule.go", "first-rule", "case true: return true"),
@@ -86,8 +86,8 @@ var mutants = map[string]mutant{
 	"no-end": {
 		description: "a failure to forward is reported forever", only: "closed-leader", finding: "still reports forwarding_failed",
 		edits: []edit{
-			replaceLine("cluster/internal/progress/forwarding.go", "streak-ends", "if false {"),
-			replaceLine("cluster/internal/progress/forwarding.go", "streak-lasts",
+			replaceLine("cluster/consensus/internal/progress/forwarding.go", "streak-ends", "if false {"),
+			replaceLine("cluster/consensus/internal/progress/forwarding.go", "streak-lasts",
 				"return s.failures >= minFailures && s.last.Sub(s.first) >= minStreak"),
 		},
 	},
@@ -97,27 +97,27 @@ var mutants = map[string]mutant{
 	},
 	"no-yield": {
 		description: "a leader without progress stays", only: "mtu-leader", finding: "changes succeed",
-		edits: []edit{replaceLine("cluster/internal/consensus/stuck_leader.go", "yield", "const yieldPolls = 1000")},
+		edits: []edit{replaceLine("cluster/consensus/stuck_leader.go", "yield", "const yieldPolls = 1000")},
 	},
 	"log-blocks": {
 		description: "a node waits for the reader of its log", only: "blocked-log", finding: "changes succeed",
 		edits: []edit{
-			replaceLine("cmd/eider/internal/logqueue/queue.go", "enqueue",
+			replaceLine("cluster/node/logqueue/queue.go", "enqueue",
 				"_, _ = q.Out.Write(line); if budget := time.Duration(0); budget > 0 {"),
 		},
 	},
 	"fast-path": {
 		description: "heartbeats change the term outside Raft's main loop (hashicorp/raft 695)",
-		test:        [2]string{"./cluster/replication", "TestHeartbeatsUseMainLoop"},
+		test:        [2]string{"./cluster/consensus/internal/replication", "TestHeartbeatsUseMainLoop"},
 		edits: []edit{
-			replaceLine("cluster/replication/transport.go", "heartbeat-handler", ""),
+			replaceLine("cluster/consensus/internal/replication/transport.go", "heartbeat-handler", ""),
 		},
 	},
 }
 
 var (
 	forgetIDs       = replaceLine("store/apply/apply.go", "repeated", "if res, ok := b.results.find(&c); ok && false {")
-	skipSegmentSync = replaceLine("cluster/raftlog/segments/sync_linux.go", "segment-sync", "err := error(nil)")
+	skipSegmentSync = replaceLine("cluster/consensus/raftlog/segments/sync_linux.go", "segment-sync", "err := error(nil)")
 )
 
 // testMutant runs the mutant's test and reports whether it failed.

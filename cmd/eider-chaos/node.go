@@ -174,7 +174,7 @@ func (n *node) stoppedSince(epoch uint64, timeout time.Duration) bool {
 const replayWindow = 15 * time.Second
 
 // isReplaying reports whether the node logged at this start that it answers from its checkpoint. A
-// node waits only a limited time for the replay (see cmd/eider/node).
+// node waits only a limited time for the replay (see cluster/node).
 func (n *node) isReplaying(at nodeSnapshot) bool {
 	if time.Since(at.started) > replayWindow {
 		return false

@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/mesh"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/mesh"
 )
 
 const (

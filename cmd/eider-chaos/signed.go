@@ -12,7 +12,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // signedKind is the value of -only that selects the signed-zone run.
@@ -36,7 +36,7 @@ type signedRun struct {
 	*session
 	parent      *parent
 	validators  []*validator
-	secondaries []*others.Server
+	secondaries []*otherservers.Server
 	watch       *zoneWatch
 	updates     *updater
 	killer      *leaderKiller

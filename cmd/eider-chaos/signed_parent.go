@@ -17,7 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 const (
@@ -53,7 +53,7 @@ host A 192.0.2.7
 // from the child's CDS records with dnssec-cds (RFC 7344, RFC 8078).
 type parent struct {
 	r        *signedRun
-	server   *others.Server
+	server   *otherservers.Server
 	anchor   string // DNSKEY record
 	secureDS string // DS record of secureChild
 	dsset    string // state file of dnssec-cds
@@ -71,7 +71,7 @@ func startParent(r *signedRun) (*parent, error) {
 
 	p := &parent{r: r, dsset: filepath.Join(dir, "dsset"), reported: true}
 	signed := "dnssec-policy default; allow-update { 127.0.0.0/8; }; "
-	zones := []others.Zone{
+	zones := []otherservers.Zone{
 		{Apex: parentApex, File: "test", More: signed},
 		{Apex: insecureChild, File: "plain"},
 		{Apex: secureChild, File: "safe", More: signed},
@@ -87,7 +87,7 @@ func startParent(r *signedRun) (*parent, error) {
 	}
 
 	var err error
-	if p.server, err = others.BIND.Start(others.Setup{Dir: dir, Quiet: true, Zones: zones}); err != nil {
+	if p.server, err = otherservers.BIND.Start(otherservers.Setup{Dir: dir, Quiet: true, Zones: zones}); err != nil {
 		return nil, err
 	}
 

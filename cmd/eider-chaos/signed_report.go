@@ -10,7 +10,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // startSecondaries starts BIND and NSD as secondaries of all nodes.
@@ -20,20 +20,20 @@ func (r *signedRun) startSecondaries() error {
 		primaries = append(primaries, n.Query)
 	}
 	for _, s := range []struct {
-		make *others.Make
+		make *otherservers.Make
 		more string
 	}{
-		{others.BIND, "min-refresh-time 1; max-refresh-time 1; "},
-		{others.NSD, "  provide-xfr: 127.0.0.0/8 NOKEY\n"},
+		{otherservers.BIND, "min-refresh-time 1; max-refresh-time 1; "},
+		{otherservers.NSD, "  provide-xfr: 127.0.0.0/8 NOKEY\n"},
 	} {
 		dir := filepath.Join(r.dir, s.make.Name)
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
-		server, err := s.make.Start(others.Setup{
+		server, err := s.make.Start(otherservers.Setup{
 			Dir:   dir,
 			Quiet: true,
-			Zones: []others.Zone{{Apex: apex, File: "child", Primaries: primaries, More: s.more}},
+			Zones: []otherservers.Zone{{Apex: apex, File: "child", Primaries: primaries, More: s.more}},
 		})
 		if err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 const (
@@ -73,7 +73,7 @@ type validator struct {
 	r      *signedRun
 	name   string
 	nodes  []*node
-	server *others.Server
+	server *otherservers.Server
 
 	queries, secure, bogus int
 	excused, unanswered    int // unanswered while its node was down, and while it was up
@@ -152,7 +152,7 @@ remote-control:
 	if err != nil {
 		return err
 	}
-	if v.server, err = others.Run(v.name, dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config); err != nil {
+	if v.server, err = otherservers.Run(v.name, dir, fmt.Sprintf("127.0.0.1:%d", free[0]), path, "-d", "-c", config); err != nil {
 		return err
 	}
 	if err := v.server.Await(); err != nil {

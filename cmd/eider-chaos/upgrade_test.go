@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,7 +27,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
 	current := buildBinary(t)
-	old, err := eidertest.Released(record.Release(cluster.FeatureLevel - 1))
+	old, err := eidertest.Released(record.Release(consensus.FeatureLevel - 1))
 	if err != nil {
 		t.Skipf("release binary unavailable: %v", err)
 	}
@@ -122,7 +122,7 @@ func (u *upgrade) checkOldNodeCannotJoin(id, bin string) {
 	n.Bin = bin
 	u.must(n.Start("--join", u.c.Nodes[0].Raft))
 	u.must(eidertest.Until("the node logs that its release is too old", func() bool {
-		return strings.Contains(n.Log(), fmt.Sprintf(", and the cluster is at %d", cluster.FeatureLevel))
+		return strings.Contains(n.Log(), fmt.Sprintf(", and the cluster is at %d", consensus.FeatureLevel))
 	}))
 	if _, err := n.Stop(); err != nil {
 		u.Fatal(err)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 	"github.com/eider-dns/eider/cmd/eider-conformance/diff"
 	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
-	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
 // verdict is the result of comparing the responses to one query.

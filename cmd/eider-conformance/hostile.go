@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 	"github.com/eider-dns/eider/cmd/eider-conformance/diff"
 	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
-	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
 // compareHostile sends hostile packets to all servers. Their responses may differ, but Eider must

@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 	"github.com/eider-dns/eider/cmd/eider-conformance/diff"
 	"github.com/eider-dns/eider/cmd/eider-conformance/gen"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
-	"github.com/eider-dns/eider/nameserver/compare/reply"
 )
 
 // runner processes the batches of zones.

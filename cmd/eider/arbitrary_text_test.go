@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/eider-dns/eider/store/util/testenv"
 	"github.com/eider-dns/eider/zonefile"
 )
 

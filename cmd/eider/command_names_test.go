@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/syntax"
 )
 
 func TestSynonymsNameTheSameCommand(t *testing.T) {

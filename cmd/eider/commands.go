@@ -6,27 +6,21 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/accesscmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/alertcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/apicmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/backupcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/certcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/checkcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/clustercmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/completion"
-	"github.com/eider-dns/eider/cmd/eider/internal/contextcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/dnsseccmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/historycmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/httpscmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/migratecmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/nodecmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/querycmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/recordcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/setupcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
-	"github.com/eider-dns/eider/cmd/eider/internal/viewcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/zonecmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/completion"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/accesscmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/backupcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/certcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/clustercmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/dnsseccmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/historycmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/migratecmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/monitorcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/nodecmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/recordcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/setupcmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/zonecmd"
 )
 
 func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
@@ -50,18 +44,18 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *cli.App {
 		Action:                    syntax.UnknownCommand,
 		// Help sorts the categories by name.
 		Commands: slices.Concat(
-			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), recordcmd.Console(), querycmd.Query(),
+			category("Basics", nodecmd.Node(), zonecmd.Zone(), recordcmd.Record(), recordcmd.Console(), monitorcmd.Query(),
 				clustercmd.Status(), accesscmd.Web(), accesscmd.Connect(), accesscmd.Disconnect(), historycmd.Changes(), historycmd.Undo()),
-			category("DNS features", dnssec, viewcmd.View(), checkcmd.Check(), zonecmd.Template(),
+			category("DNS features", dnssec, zonecmd.View(), monitorcmd.Check(), zonecmd.Template(),
 				recordcmd.Owner(), historycmd.Confirm()),
 			category("Migration and backup", migratecmd.Import(), migratecmd.Compare(), backupcmd.Backup(), backupcmd.Restore()),
 			category("Operation",
-				setupcmd.Setup(), clustercmd.Cluster(), alertcmd.Alert(), contextcmd.Context(), nodecmd.Config(), querycmd.Tail(),
-				checkcmd.Verify()),
+				setupcmd.Setup(), clustercmd.Cluster(), monitorcmd.Alert(), accesscmd.Context(), nodecmd.Config(), monitorcmd.Tail(),
+				monitorcmd.Verify()),
 			category("Security",
 				accesscmd.Key(), accesscmd.Keytab(), accesscmd.ACL(), accesscmd.Token(), accesscmd.User(), accesscmd.Session(),
-				certcmd.Certificate(), httpscmd.HTTPS()),
-			category("Tools", apicmd.API(), versionCommand(), completion.Command(), manCommand(), connectionTopic()),
+				certcmd.Certificate(), certcmd.HTTPS()),
+			category("Tools", nodecmd.API(), versionCommand(), completion.Command(), manCommand(), connectionTopic()),
 		),
 	}
 	prepareCommands(app.Commands)

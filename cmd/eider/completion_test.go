@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/completion"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/completion"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 )
 
 // On a busy host, a completion can time out and print nothing. Only a script that tests the timeout

@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // tourStep is a command line that uses a context. % stands for a word that differs in each tour.

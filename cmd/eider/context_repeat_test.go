@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/pki"
+	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/tokens"
-	"github.com/eider-dns/eider/cmd/eider/internal/contexts"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/contexts"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 )
 
 // The admin socket would run the command with all permissions instead of those of the token.

@@ -15,16 +15,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/checkpoint/backup"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cluster/monitor/audit"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/backup"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The tests in this file need no change for a new list or zone setting. They are in this package
@@ -77,12 +77,12 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		record.SettingSecret,
 		record.SettingAllZones,
 	}
-	for kind := range slots.Kinds() {
+	for kind := range settinglist.Kinds() {
 		declared = append(declared, kind.First, kind.Counter.Setting)
 	}
 	for name, id := range settingNumbers(t, "Setting") {
 		assert.Contains(t, declared, id, "record.%s belongs to no list, so a restore omits it; use slots.Declare", name)
-		if kind := slots.KindOf(id); kind != nil {
+		if kind := settinglist.KindOf(id); kind != nil {
 			assert.Equal(t, id, kind.First, "record.%s is among the slots of %s", name, kind.Plural)
 		}
 		line := auditLine(t, record.Op{Kind: record.OpSetting, Type: id})
@@ -97,7 +97,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 
 // addSampleEntry returns the change that adds an entry to an empty list. The state machine does not
 // interpret entries.
-func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Change {
+func addSampleEntry(t *testing.T, kind *settinglist.Kind, view settinglist.Reader) record.Change {
 	edit := kind.Edit(view)
 	edit.Write(kind.First, []byte(`{"name":"sample","hash":"`+strings.Repeat("A", 43)+`="}`)) // a token needs the hash
 	if kind.Counter.Lists > 0 {
@@ -109,7 +109,7 @@ func addSampleEntry(t *testing.T, kind *slots.Kind, view slots.Reader) record.Ch
 }
 
 func TestListsAreCompletelyDeclared(t *testing.T) {
-	for kind := range slots.Kinds() {
+	for kind := range settinglist.Kinds() {
 		t.Run(fmt.Sprintf("%#x", uint16(kind.First)), func(t *testing.T) {
 			assert.NotEmpty(t, kind.Name)
 			assert.NotEmpty(t, kind.Plural)
@@ -205,7 +205,7 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 	source := startTestNode(t)
 	target := startTestNode(t)
 
-	for kind := range slots.Kinds() {
+	for kind := range settinglist.Kinds() {
 		_, view := source.backUp()
 		source.mustPropose(addSampleEntry(t, kind, view))
 	}
@@ -221,10 +221,10 @@ func TestBackupAndRestoreFollowDeclarations(t *testing.T) {
 	target.mustRun("restore", "--with-credentials", "--with-settings", path)
 	_, restored := target.backUp()
 
-	for kind := range slots.Kinds() {
+	for kind := range settinglist.Kinds() {
 		assert.NotNil(t, saved.Setting(kind.First), "the backup lacks %s", kind.Plural)
 		isRestored := kind.Used(restored) > 0 && restored.Setting(kind.First) != nil
-		assert.Equal(t, kind.Restore != slots.NotRestored, isRestored, kind.Plural)
+		assert.Equal(t, kind.Restore != settinglist.NotRestored, isRestored, kind.Plural)
 	}
 
 	for n, apex := range zones {

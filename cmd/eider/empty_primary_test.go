@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func TestNewSerialDoesNotServeAZoneWithoutTransfer(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/syntax"
 )
 
 // A new option must be added here, or to the options that refuse an empty value.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 )
 
 // Text and errors of all commands are escaped, but JSON is not.

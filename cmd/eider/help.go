@@ -9,10 +9,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 )
 
 const (

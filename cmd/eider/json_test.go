@@ -11,8 +11,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 )
 
 // withoutJSON has the commands that print no data, and the reason.

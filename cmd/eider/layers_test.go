@@ -44,9 +44,9 @@ var layers = []struct {
 	{"admin socket", patterns{"cluster/admin"}},
 	{"HTTP API", patterns{"cluster/api"}},
 	{"shared parts of the program", patterns{"cmd/eider/internal"}},
-	{"node", patterns{"cmd/eider/node"}},
+	{"node", patterns{"cluster/node"}},
 	{"commands", patterns{"cmd/eider", "cmd/eider/internal/*cmd"}},
-	{"test tools", patterns{"cmd", "cluster/clustertest", "cluster/internal/virtual"}},
+	{"test tools", patterns{"cmd", "cluster/consensus/clustertest", "cluster/consensus/clustertest/virtualtime"}},
 }
 
 // layerOf returns the position of a package in layers, or -1 if it is not one of Eider.
@@ -92,33 +92,33 @@ var prohibitions = []struct {
 	},
 	{
 		reason:   "consensus knows neither DNS nor its callers",
-		packages: patterns{"checkpoint", "cluster/internal/consensus", "cluster/raftlog", "cluster/replication", "cluster/port"},
-		never:    patterns{"nameserver", "cluster/operator", "cluster/client", "cluster/history"},
-		except:   patterns{"nameserver/scheduling"},
+		packages: patterns{"checkpoint", "cluster/consensus", "cluster/consensus/raftlog", "cluster/consensus/internal/replication", "cluster/consensus/peerconn"},
+		never:    patterns{"nameserver", "cluster/operator", "cluster/client", "cluster/zones/history"},
+		except:   patterns{"store/util/scheduling"},
 	},
 	{
 		reason: "only commands read flags and print",
 		packages: patterns{
-			"checkpoint", "cluster", "nameserver", "store", "zonefile", "cmd/eider/node",
-			"cmd/eider/internal/restore", "cmd/eider/internal/rekey", "cmd/eider/internal/promotion", "cmd/eider/internal/zonereplace",
-			"cmd/eider/internal/crosscheck", "cmd/eider/internal/dryrun",
+			"checkpoint", "cluster", "nameserver", "store", "zonefile", "cluster/node",
+			"cluster/procedures/restore", "cluster/procedures/rekey", "cluster/procedures/migrate/promotion", "cluster/procedures/zonereplace",
+			"cluster/procedures/migrate/crosscheck", "cluster/client",
 		},
-		never: patterns{"github.com/urfave/cli", "cmd/eider/internal/output"},
+		never: patterns{"github.com/urfave/cli", "cmd/eider/internal/cli/output"},
 	},
 	{
 		reason:   "the validator would repeat the mistakes of the signer",
 		packages: patterns{"store/dnssec/validator"},
 		never:    ownPackages,
-		except:   patterns{"store/record", "store/phrase"},
+		except:   patterns{"store/record", "store/util/phrase"},
 	},
 	{
 		reason:   "the model would repeat the mistakes of Eider",
-		packages: patterns{"cmd/internal/model"},
+		packages: patterns{"cmd/eidertest/modeltest/model"},
 		never:    ownPackages,
 	},
 	{
 		reason:   "it verifies files on which bbolt would crash",
-		packages: patterns{"store/boltfile"},
+		packages: patterns{"store/util/boltfile"},
 		never:    patterns{"go.etcd.io/bbolt"},
 	},
 }
@@ -207,7 +207,7 @@ func TestImportsFollowLayersAndProhibitions(t *testing.T) {
 		{"a lower layer", "cluster/new", "store/record", true},
 		{"a higher layer", "nameserver/new", "cluster", false},
 		{"the most specific pattern decides", "cluster/client", "cluster/api/endpoint", false},
-		{"shared code knows no command", "cmd/eider/internal/output", "cmd/eider/internal/zonecmd", false},
+		{"shared code knows no command", "cmd/eider/internal/cli/output", "cmd/eider/internal/commands/zonecmd", false},
 		{"the product has no test tool", "cmd/eider", "store/storetest", false},
 		{"a prohibition covers subpackages", "store/apply", "math/rand/v2", false},
 		{"it can have exceptions", "store/apply", "net/netip", true},

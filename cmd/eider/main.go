@@ -13,13 +13,13 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/alertcmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/clustercmd"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/completion"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
-	"github.com/eider-dns/eider/cmd/eider/internal/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/completion"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/syntax"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/clustercmd"
+	"github.com/eider-dns/eider/cmd/eider/internal/commands/monitorcmd"
 )
 
 func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
@@ -53,7 +53,7 @@ func runApp(ctx context.Context, app *cli.App, args []string) int {
 	}
 	if errors.As(err, new(*cmdline.Error)) {
 		clustercmd.ReportHealthMisuse(app, args[1:], err)
-		err = alertcmd.WithoutURLs(app, args[1:], err)
+		err = monitorcmd.WithoutURLs(app, args[1:], err)
 	}
 	if err != nil {
 		err = syntax.WithUsage(app, args[1:], err)

@@ -14,10 +14,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/web"
 	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/manual"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
 )
 
 // manCommand writes the manual pages, for packages. ToMan of cli omits descriptions and examples.

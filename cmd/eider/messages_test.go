@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 )
 
 // commandInMessage matches a command that a message suggests, in backquotes or after a colon.

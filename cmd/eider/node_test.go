@@ -10,8 +10,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/eider-dns/eider/cluster/clustertest/ports"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	"github.com/eider-dns/eider/cluster/consensus/clustertest/ports"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
 )
 
 // TestNodeScripts tests commands against a running node. Each script has its own node at

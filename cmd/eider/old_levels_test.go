@@ -15,13 +15,13 @@ import (
 // other code can assume that level, since a cluster accepts no change before.
 var knowsOldLevels = patterns{
 	// Log entries and stored data keep the rules and the format of their level.
-	"store/record", "store/apply", "store/view", "store/addresses", "store/storetest",
-	"cluster/clusterconfig/stored.go",
+	"store/record", "store/apply", "store/view", "store/apply/addresses", "store/storetest",
+	"cluster/config/replicated/stored.go",
 	// Members are changed at any level, so that a dead one can be removed.
-	"cluster/batch/pending_entries.go",
-	"cluster/internal/consensus/binding.go", "cluster/internal/consensus/member_table.go",
+	"cluster/consensus/internal/batch/pending_entries.go",
+	"cluster/consensus/binding.go", "cluster/consensus/member_table.go",
 	// The leader raises the level from any earlier one, and trims entries of old levels from the log.
-	"cluster/internal/consensus/feature_level.go",
+	"cluster/consensus/feature_level.go",
 }
 
 // oldLevelNames returns the constants of package record for the feature levels 1 to 13.

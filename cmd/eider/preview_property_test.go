@@ -23,12 +23,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cmd/eider/internal/connect"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var (
@@ -125,7 +125,7 @@ func TestPreviewEqualsEffect(t *testing.T) {
 
 // unlistedOverrides repeats a refused dry run of a command with the overrides that it lists, and
 // returns those that only the second one lists.
-func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Override {
+func (p *previewTest) unlistedOverrides(r request, first outcome) []dryrun.Override {
 	listed := first.effect.Overrides
 	kinds := map[string]bool{}
 	if first.status != exit.Failed || len(listed) == 0 || !slices.Contains([]string{"add", "set", "remove", "ttl", "replace"}, r.args[1]) {
@@ -137,7 +137,7 @@ func (p *previewTest) unlistedOverrides(r request, first outcome) []effects.Over
 	if r.args[0] != "owner" {
 		r.args = append(slices.Clone(r.args), "--force="+strings.Join(slices.Sorted(maps.Keys(kinds)), ","))
 	}
-	return slices.DeleteFunc(p.send(r, true).effect.Overrides, func(o effects.Override) bool { return slices.Contains(listed, o) })
+	return slices.DeleteFunc(p.send(r, true).effect.Overrides, func(o dryrun.Override) bool { return slices.Contains(listed, o) })
 }
 
 // predicts reports whether a dry run has the status and the result of its request.
@@ -261,12 +261,12 @@ func (p *previewTest) send(r request, isDryRun bool) (out outcome) {
 
 // effectOf runs a command in a sandbox, and returns its effect.
 func (p *previewTest) effectOf(r request, isSync bool) client.Effect {
-	sandbox := new(connect.SandboxRequest)
+	sandbox := new(dial.SandboxRequest)
 	args := r.args
 	if isSync {
 		args = append(slices.Clone(args), "--yes")
 	}
-	_, stderr, _ := p.run(connect.WithSandbox(output.WithDryRun(p.t.Context()), sandbox), r.stdin, args...)
+	_, stderr, _ := p.run(dial.WithSandbox(output.WithDryRun(p.t.Context()), sandbox), r.stdin, args...)
 	require.NotNil(p.t, sandbox.Opened, "%v: the dry run did not open the sandbox: %s", r, stderr)
 	defer sandbox.Opened.Close()
 	effect, err := sandbox.Opened.Effect(p.t.Context())

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zones/history"
 )
 
 // The zones of the preview test. Only signedZone is signed, and only otherZone is ever deleted.

@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/store/util/suggest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func numberedLines(format string, count int) string {
@@ -33,7 +33,7 @@ func startUpgradedNode(t *testing.T) adviceNode {
 	n := startAdviceNode(t)
 	testenv.Until(t, "the feature level is set", func() bool {
 		out, _ := n.paste("eider cluster status --json")
-		return strings.Contains(out, fmt.Sprintf(`"cluster_level":%d`, cluster.FeatureLevel))
+		return strings.Contains(out, fmt.Sprintf(`"cluster_level":%d`, consensus.FeatureLevel))
 	})
 	return n
 }

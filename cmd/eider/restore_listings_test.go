@@ -16,16 +16,16 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/geoipfile"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/gss/gsstest"
+	"github.com/eider-dns/eider/nameserver/access/gss/gsstest"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // listing is a command that prints replicated data. Its output may differ after a restore only if
@@ -130,7 +130,7 @@ func (n testNode) output(line string) string {
 // fillCluster adds something for each listing. silent is an address of the test that never responds.
 func fillCluster(t *testing.T, n testNode, silent string) {
 	dir := t.TempDir()
-	geoIP, err := mapfile.Write(dir, [][3]string{{"198.51.100.0/24", "AT", "EU"}})
+	geoIP, err := geoipfile.Write(dir, [][3]string{{"198.51.100.0/24", "AT", "EU"}})
 	require.NoError(t, err)
 	template := filepath.Join(dir, "template")
 	require.NoError(t, os.WriteFile(template, []byte("@ NS ns1.plain.test.\n"), 0o600))
@@ -164,7 +164,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	n.mustPropose(record.Change{Ops: []record.Op{disable}})
 
 	_, view := n.backUp()
-	sessions := slots.KindOf(record.SettingSession)
+	sessions := settinglist.KindOf(record.SettingSession)
 	until := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 	edit := sessions.Edit(view)
 	edit.Write(sessions.First, fmt.Appendf(nil, `{"id":"0123abcd","until":%q,"session":{"k":"link","n":"operator","u":%[1]q}}`, until))

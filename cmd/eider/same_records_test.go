@@ -22,9 +22,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func TestSameRecordsByAnyWay(t *testing.T) { testAllWays(t, plainForms) }

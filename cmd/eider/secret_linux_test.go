@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cmd/eider/internal/exit"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Each kind of key, also as the only one, protects the secret that encrypts it.

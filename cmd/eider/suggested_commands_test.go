@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 )
 
 // messageText returns the text of a string literal or a concatenation, with %v for each operand that
@@ -174,7 +174,7 @@ func TestAdviceOfImportsHasCompleteRules(t *testing.T) {
 	checked := 0
 	inspectProduct(t, func(at token.Position, n ast.Node) {
 		text, ok := stringLiteral(n)
-		if !ok || !strings.Contains(filepath.ToSlash(at.Filename), "cluster/takeover/") {
+		if !ok || !strings.Contains(filepath.ToSlash(at.Filename), "cluster/procedures/migrate/") {
 			return
 		}
 		for _, m := range ruleInAdvice.FindAllStringSubmatch(text, -1) {

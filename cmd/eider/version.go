@@ -4,10 +4,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/buildinfo"
-	"github.com/eider-dns/eider/cmd/eider/internal/cmdline"
-	"github.com/eider-dns/eider/cmd/eider/internal/command"
-	"github.com/eider-dns/eider/cmd/eider/internal/option"
-	"github.com/eider-dns/eider/cmd/eider/internal/output"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 )
 
 // Set by the linker: -ldflags "-X main.version=... -X main.commit=... -X main.date=...".

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
 )
 
 // Data returns the RDATA of the answer records of type qtype, in presentation format and response

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/eider-dns/eider/cluster/clustertest/ports"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv" // also sets short socket paths and adds the directories of daemons to PATH
+	"github.com/eider-dns/eider/cluster/consensus/clustertest/ports"
+	"github.com/eider-dns/eider/store/util/testenv" // also sets short socket paths and adds the directories of daemons to PATH
 )
 
 // Patience is the timeout for conditions. It allows for a busy host.

@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // Cache creates a new Snapshot when keys or rules have changed. It decodes and decrypts only the
@@ -22,8 +22,8 @@ type Cache struct {
 }
 
 type decoders struct {
-	keys  slots.Decoder[cachedKey]
-	rules slots.Decoder[Rule]
+	keys  settinglist.Decoder[cachedKey]
+	rules settinglist.Decoder[Rule]
 }
 
 // cachedKey is a stored key and the result of decrypting it.

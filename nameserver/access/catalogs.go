@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // AllowsTransfer reports whether a client may transfer a zone, by a rule for it or for the members

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // RestrictClone returns the change that restricts the queries of a new zone like those of its original.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // The state machine lists a deleted zone in Rule.Dormant (store/apply/grants.go). Until that zone
@@ -49,7 +49,7 @@ func (r Rule) replacementOf(previous *Rule) Rule {
 // addRule writes a rule to a free slot. If there is none, it replaces a rule without effect, since
 // clients that create and delete zones never see those. A rule with a limit stays: the zone could
 // return without it.
-func addRule(edit *slots.Edit, r Rule) (slot int) {
+func addRule(edit *settinglist.Edit, r Rule) (slot int) {
 	if !ruleList.IsFull(edit) {
 		return ruleList.Add(edit, r)
 	}

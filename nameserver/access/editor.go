@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
-	"github.com/eider-dns/eider/store/phrase"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // View is a state that must be closed after use.
@@ -38,7 +38,7 @@ type Editor struct {
 	// Nil if no setting can contain keys.
 	Uses func(key record.Name) []string
 
-	keyIndex slots.Index
+	keyIndex settinglist.Index
 	queue    record.EditQueue
 }
 
@@ -48,9 +48,9 @@ type NotFoundError struct{ What string }
 func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
 // edit proposes the writes of build to keys and rules. Without AllowWidening, they must pass CheckWidening.
-func (e *Editor) edit(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
-	cluster := slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.propose, CatchUp: e.CatchUp, Queue: &e.queue}
-	return keyList.Update(ctx, cluster, func(edit *slots.Edit) error {
+func (e *Editor) edit(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {
+	cluster := settinglist.Cluster{View: func() settinglist.View { return e.View() }, Propose: e.propose, CatchUp: e.CatchUp, Queue: &e.queue}
+	return keyList.Update(ctx, cluster, func(edit *settinglist.Edit) error {
 		if err := build(edit); err != nil || ctx.Value(wideningKey{}) != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 	}
 	ownFingerprint := fingerprint(secret)
 	set, _ := e.Secret.read() // sealingSecret has succeeded
-	return e.edit(ctx, func(edit *slots.Edit) error {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
 		previous, slot, exists := keyList.Lookup(&e.keyIndex, edit, sealed.Name)
 		choice := SecretChoiceOf(edit)
 		isChosen := choice.Current == fingerprintText(secret) || choice.IsSwitched // after a concurrent switch, the leader re-encrypts it
@@ -124,7 +124,7 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 
 // sealingSecret returns the secret for encrypting a new key.
 func (e *Editor) sealingSecret() ([]byte, error) {
-	view, err := slots.OrEmpty(e.View())
+	view, err := settinglist.OrEmpty(e.View())
 	defer view.Close()
 	if err != nil {
 		return nil, err
@@ -157,7 +157,7 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 	if e.CatchUp != nil { // another node may just have added the key to a zone setting
 		e.CatchUp(ctx)
 	}
-	return e.edit(ctx, func(edit *slots.Edit) error {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
 		for _, r := range RulesIn(edit) {
 			switch {
 			case r.Key != name:
@@ -179,7 +179,7 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 // setting contains the key.
 func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (record.Result, error) {
 	name = name.Lower()
-	return e.edit(ctx, func(edit *slots.Edit) error {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
 		for _, r := range RulesIn(edit) {
 			if r.Key == name {
 				edit.Write(ruleList.Setting(r.ID-1), nil)
@@ -191,7 +191,7 @@ func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (reco
 
 // Keys returns all keys, ordered by name.
 func (e *Editor) Keys() ([]KeyInfo, error) {
-	view, err := slots.OrEmpty(e.View())
+	view, err := settinglist.OrEmpty(e.View())
 	defer view.Close()
 	out := []KeyInfo{}
 	for _, k := range keyList.Sorted(view) {
@@ -203,7 +203,7 @@ func (e *Editor) Keys() ([]KeyInfo, error) {
 
 // Key returns a key with its secret.
 func (e *Editor) Key(name record.Name) (*tsig.Key, error) {
-	view, err := slots.OrEmpty(e.View())
+	view, err := settinglist.OrEmpty(e.View())
 	defer view.Close()
 	if k, _, ok := keyList.Lookup(&e.keyIndex, view, name.Lower().String()); ok {
 		return e.Secret.open(k)
@@ -220,7 +220,7 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 		return 0, res, errDormantInput
 	}
 
-	res, err = e.storeRule(ctx, r, func(edit *slots.Edit, r Rule) error {
+	res, err = e.storeRule(ctx, r, func(edit *settinglist.Edit, r Rule) error {
 		if err := checkOwnKey(edit, &r, 0); err != nil {
 			return err
 		}
@@ -232,7 +232,7 @@ func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result
 
 // ReplaceRuleIf replaces the rule with this ID in one step. See RemoveRuleIf for isExpected.
 func (e *Editor) ReplaceRuleIf(ctx context.Context, id int, r Rule, isExpected func(*Rule) bool) error {
-	_, err := e.storeRule(ctx, r, func(edit *slots.Edit, r Rule) error {
+	_, err := e.storeRule(ctx, r, func(edit *settinglist.Edit, r Rule) error {
 		previous, ok := ruleList.Decode(ruleValue(edit, id))
 		switch {
 		case !ok:
@@ -259,7 +259,7 @@ func ruleValue(view Reader, id int) []byte {
 }
 
 // storeRule checks a rule, and passes its stored form to write.
-func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*slots.Edit, Rule) error) (res record.Result, err error) {
+func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*settinglist.Edit, Rule) error) (res record.Result, err error) {
 	if err := r.Check(); err != nil {
 		return res, err
 	}
@@ -276,7 +276,7 @@ func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*slots.Edit, 
 		}
 		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
 	}
-	return e.edit(ctx, func(edit *slots.Edit) error {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
 		if r.Key != "" && !e.hasKey(edit, r.Key) {
 			if err := tsig.CheckName(r.Key); err != nil {
 				return err
@@ -308,7 +308,7 @@ var ErrOtherRule = errors.New("it differs from the expected rule, so nothing was
 // RemoveRuleIf is RemoveRuleZone, or RemoveRule if apex is nil. Unless isExpected is nil, it must accept
 // the rule that has the ID when the change is applied.
 func (e *Editor) RemoveRuleIf(ctx context.Context, id int, apex *record.Name, isExpected func(*Rule) bool) (record.Result, error) {
-	return e.edit(ctx, func(edit *slots.Edit) error {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
 		value := ruleValue(edit, id)
 		r, isValid := ruleList.Decode(value)
 		matches := isExpected == nil || (isValid && isExpected(&r))
@@ -330,26 +330,26 @@ func (e *Editor) RemoveRuleIf(ctx context.Context, id int, apex *record.Name, is
 
 // Rules returns all rules in the order of their IDs.
 func (e *Editor) Rules() ([]Rule, error) {
-	view, err := slots.OrEmpty(e.View())
+	view, err := settinglist.OrEmpty(e.View())
 	defer view.Close()
 	return RulesIn(view), err
 }
 
 // counter is shared by keys and rules. Its further data is the fingerprint of the secret.
-var counter = slots.Counter{Setting: record.SettingAccess, Lists: 2, Extra: 8}
+var counter = settinglist.Counter{Setting: record.SettingAccess, Lists: 2, Extra: 8}
 
-var keyList = slots.Declare(slots.List[sealedKey]{
-	Kind: slots.Kind{
+var keyList = settinglist.Declare(settinglist.List[sealedKey]{
+	Kind: settinglist.Kind{
 		Name: "key", Plural: "keys", First: record.SettingKeys, Limit: record.MaxCredentials,
-		Counter: counter, Restore: slots.WithZones,
+		Counter: counter, Restore: settinglist.WithZones,
 	},
 	Key:    func(k sealedKey) string { return k.Name },
 	Decode: decodeKey,
 })
 
-var ruleList = slots.Declare(slots.List[Rule]{Kind: slots.Kind{
+var ruleList = settinglist.Declare(settinglist.List[Rule]{Kind: settinglist.Kind{
 	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials,
-	Counter: counter, Position: 1, ValueLevel: ruleLevel, Restore: slots.WithZones,
+	Counter: counter, Position: 1, ValueLevel: ruleLevel, Restore: settinglist.WithZones,
 }, Size: ruleSize})
 
 // ruleSize returns the size of a rule without its dormant zones, for which there is further room.
@@ -391,7 +391,7 @@ func HasKey(view Reader, name record.Name) bool { return keyList.Has(view, name.
 
 // removeZones removes the selected zones from the rule in a slot, and the rule with its last zone. It
 // reports whether there were any.
-func removeZones(edit *slots.Edit, slot int, r Rule, selected func(record.Name) bool) bool {
+func removeZones(edit *settinglist.Edit, slot int, r Rule, selected func(record.Name) bool) bool {
 	rest := slices.DeleteFunc(slices.Clone(r.Apexes()), selected)
 	switch len(rest) {
 	case len(r.Apexes()):

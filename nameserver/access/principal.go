@@ -8,7 +8,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/eider-dns/eider/nameserver/internal/kerberos/limits"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -164,8 +163,8 @@ func (r *Rule) checkKerberos() error {
 		return nil
 	case r.Allow != Update:
 		return errors.New("a rule for a principal or realm can only allow updates; use --allow update")
-	case len(r.Principal)+len(r.Realm) > limits.MaxPrincipal:
-		return fmt.Errorf("the principal or realm is too long: at most %d bytes", limits.MaxPrincipal)
+	case len(r.Principal)+len(r.Realm) > MaxPrincipal:
+		return fmt.Errorf("the principal or realm is too long: at most %d bytes", MaxPrincipal)
 	case r.Realm != "" && isInvalid(r.Realm, `@/\*, `):
 		return fmt.Errorf("invalid realm %q; specify one, for example EXAMPLE.COM", r.Realm)
 	case r.Realm != "":

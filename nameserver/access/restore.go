@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // RestoreOptions selects what a restore does to keys and rules. By default, it adds the missing ones,
@@ -91,7 +91,7 @@ func PlanRestore(current, saved Reader, o RestoreOptions) (plan RestorePlan, err
 	}
 	w.endChange()
 
-	if slices.ContainsFunc(w.changes, func(c record.Change) bool { return slots.IsBelowLevel(current, c.Level) }) {
+	if slices.ContainsFunc(w.changes, func(c record.Change) bool { return settinglist.IsBelowLevel(current, c.Level) }) {
 		return plan, errors.New("the keys and access rules of the backup need a higher feature level than the cluster has; " +
 			"upgrade all nodes, and run `eider cluster upgrade finish`")
 	}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // Seal encrypts text with the secret of the cluster (AES-256-GCM). additionalData is authenticated as
@@ -132,7 +132,7 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 }
 
 // reencrypt returns the ciphertext of a value for another secret, or nil if l does not decrypt it.
-func (l secretList) reencrypt(s slots.Sealed, next []byte) []byte {
+func (l secretList) reencrypt(s settinglist.Sealed, next []byte) []byte {
 	for _, secret := range l {
 		if text, err := unseal(secret, s.AdditionalData, s.Ciphertext); err == nil {
 			ciphertext, _ := encrypt(next, s.AdditionalData, text) // the size of the secret is valid

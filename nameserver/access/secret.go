@@ -20,12 +20,12 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
-	"github.com/eider-dns/eider/store/newfile"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
-	"github.com/eider-dns/eider/store/suggest"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/atomicfile"
+	"github.com/eider-dns/eider/store/util/suggest"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // ErrNoSecret is wrapped by all errors of a node without a usable secret file.
@@ -41,7 +41,7 @@ type Secret struct {
 	path    string
 	cluster *SecretCluster // nil: the file is not compared with stored keys
 
-	listUnsettled func(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed] // see SkipSettled; may be nil
+	listUnsettled func(basis string, isSettled func(settinglist.Sealed) bool) iter.Seq[settinglist.Sealed] // see SkipSettled; may be nil
 
 	mu    sync.Mutex
 	set   secretSet
@@ -97,7 +97,7 @@ func AddSecretFile(path, from string) (file, id string, err error) {
 	if err := writeSecret(file, secret); err != nil {
 		return "", "", err
 	}
-	newfile.ChownLike(file, others...)
+	atomicfile.ChownLike(file, others...)
 	if info, err := os.Stat(others[0]); err == nil && info.Mode().Perm()&0o044 == 0o040 { // the node may read it through its group
 		return file, id, os.Chmod(file, 0o640)
 	}
@@ -105,10 +105,10 @@ func AddSecretFile(path, from string) (file, id string, err error) {
 }
 
 func writeSecret(path string, b []byte) error {
-	if err := newfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	err := newfile.Create(path, []byte(hex.EncodeToString(b)+"\n"), 0o600)
+	err := atomicfile.Create(path, []byte(hex.EncodeToString(b)+"\n"), 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists; overwriting it would make the keys encrypted with it unusable", path)
 	}
@@ -234,14 +234,14 @@ type sealedKey struct {
 // for another key.
 func (k *sealedKey) sealContext() []byte { return []byte("eider key\n" + k.Name + "\n" + k.Algorithm) }
 
-func (k *sealedKey) value() slots.Sealed {
+func (k *sealedKey) value() settinglist.Sealed {
 	ciphertext, _ := base64.StdEncoding.DecodeString(k.Sealed) // the decryption detects damage
 	name := k.Name
 	replacement := func() string {
 		return suggest.Command("eider key rotate %v", name) + "  # then update its clients and secondaries"
 	}
 
-	return slots.Sealed{Label: "TSIG key " + name, AdditionalData: k.sealContext(), Ciphertext: ciphertext, Replacement: replacement}
+	return settinglist.Sealed{Label: "TSIG key " + name, AdditionalData: k.sealContext(), Ciphertext: ciphertext, Replacement: replacement}
 }
 
 func seal(secret []byte, k *tsig.Key) (sealedKey, error) {

@@ -6,14 +6,14 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // SecretCluster is the cluster with which a Secret compares its file.
 type SecretCluster struct {
-	View func() slots.View
+	View func() settinglist.View
 	// Sealed iterates over the stored values that Seal has returned.
-	Sealed iter.Seq[slots.Sealed]
+	Sealed iter.Seq[settinglist.Sealed]
 	// Majority returns the Fingerprint that most members report, or "". It is called only while
 	// nothing is encrypted.
 	Majority func() string
@@ -30,20 +30,20 @@ func NewClusterSecret(path string, cluster SecretCluster) *Secret {
 // SkipSettled makes the checks that run regularly use list in place of SecretCluster.Sealed. list may omit
 // the values for which isSettled is true, and may remember that result for as long as the value and basis
 // stay the same. Call SkipSettled before any other method.
-func (s *Secret) SkipSettled(list func(basis string, isSettled func(slots.Sealed) bool) iter.Seq[slots.Sealed]) {
+func (s *Secret) SkipSettled(list func(basis string, isSettled func(settinglist.Sealed) bool) iter.Seq[settinglist.Sealed]) {
 	s.listUnsettled = list
 }
 
-func (s *Secret) view() slots.View {
+func (s *Secret) view() settinglist.View {
 	if s.cluster == nil {
-		empty, _ := slots.OrEmpty(nil)
+		empty, _ := settinglist.OrEmpty(nil)
 		return empty
 	}
 	return s.cluster.View()
 }
 
 // storedWithContexts iterates over everything that is encrypted.
-func (s *Secret) storedWithContexts(view Reader) iter.Seq[slots.Sealed] {
+func (s *Secret) storedWithContexts(view Reader) iter.Seq[settinglist.Sealed] {
 	if s.cluster == nil {
 		return keysAnd(view, nil)
 	}
@@ -52,7 +52,7 @@ func (s *Secret) storedWithContexts(view Reader) iter.Seq[slots.Sealed] {
 
 // unsettled is storedWithContexts for the checks that run regularly. It may omit the values that need no
 // attention: the active secret is in a file and decrypts them, and they are not stolen.
-func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.Sealed] {
+func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[settinglist.Sealed] {
 	if s.listUnsettled == nil || len(set.inFiles) == 0 {
 		return s.storedWithContexts(view)
 	}
@@ -61,7 +61,7 @@ func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.
 		return s.storedWithContexts(view)
 	}
 
-	isSettled := func(sealed slots.Sealed) bool {
+	isSettled := func(sealed settinglist.Sealed) bool {
 		_, isStolen := t.identify(set.known, sealed)
 		return !isStolen && opens(active, sealed)
 	}
@@ -70,8 +70,8 @@ func (s *Secret) unsettled(view Reader, set secretSet, t thefts) iter.Seq[slots.
 }
 
 // keysAnd iterates over the TSIG keys, and then over the others, which may be nil.
-func keysAnd(view Reader, others iter.Seq[slots.Sealed]) iter.Seq[slots.Sealed] {
-	return func(yield func(slots.Sealed) bool) {
+func keysAnd(view Reader, others iter.Seq[settinglist.Sealed]) iter.Seq[settinglist.Sealed] {
+	return func(yield func(settinglist.Sealed) bool) {
 		for slot, k := range keyList.All(view) {
 			s := k.value()
 			s.Setting = keyList.Setting(slot)
@@ -86,14 +86,14 @@ func keysAnd(view Reader, others iter.Seq[slots.Sealed]) iter.Seq[slots.Sealed] 
 }
 
 // stored omits the security contexts, whose loss does no lasting harm.
-func (s *Secret) stored(view Reader) iter.Seq[slots.Sealed] {
-	return func(yield func(slots.Sealed) bool) {
-		s.storedWithContexts(view)(func(sealed slots.Sealed) bool { return sealed.Context != "" || yield(sealed) })
+func (s *Secret) stored(view Reader) iter.Seq[settinglist.Sealed] {
+	return func(yield func(settinglist.Sealed) bool) {
+		s.storedWithContexts(view)(func(sealed settinglist.Sealed) bool { return sealed.Context != "" || yield(sealed) })
 	}
 }
 
 // anyStored reports whether an encrypted value matches.
-func (s *Secret) anyStored(view Reader, matches func(slots.Sealed) bool) bool {
+func (s *Secret) anyStored(view Reader, matches func(settinglist.Sealed) bool) bool {
 	for sealed := range s.stored(view) {
 		if matches(sealed) {
 			return true
@@ -103,14 +103,14 @@ func (s *Secret) anyStored(view Reader, matches func(slots.Sealed) bool) bool {
 }
 
 func (s *Secret) isNeeded(view Reader) bool {
-	return s.anyStored(view, func(slots.Sealed) bool { return true })
+	return s.anyStored(view, func(settinglist.Sealed) bool { return true })
 }
 
 func (s *Secret) opensAny(view Reader, secret []byte) bool {
-	return s.anyStored(view, func(sealed slots.Sealed) bool { return opens(secret, sealed) })
+	return s.anyStored(view, func(sealed settinglist.Sealed) bool { return opens(secret, sealed) })
 }
 
-func opens(secret []byte, s slots.Sealed) bool {
+func opens(secret []byte, s settinglist.Sealed) bool {
 	_, err := unseal(secret, s.AdditionalData, s.Ciphertext)
 	return err == nil
 }
@@ -130,7 +130,7 @@ func (s *Secret) isOfCluster(view Reader, secret []byte) bool {
 	case choice.IsSwitched, choice.HasReplaced(id):
 		return false
 	}
-	return !s.anyStored(view, func(sealed slots.Sealed) bool { return !opens(secret, sealed) })
+	return !s.anyStored(view, func(sealed settinglist.Sealed) bool { return !opens(secret, sealed) })
 }
 
 // forSealing returns the secret for new ciphertexts. An error wraps ErrNoSecret.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 func TestSecretIsComparedWithStoredValues(t *testing.T) {
@@ -52,10 +52,10 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 				return NewSecret(path)
 			}
 
-			var values []slots.Sealed
+			var values []settinglist.Sealed
 			for i, digit := range tt.stored + tt.deleted {
 				ciphertext, _ := write(string(digit)).Seal(nil, secret)
-				values = append(values, slots.Sealed{Ciphertext: ciphertext, IsDeleted: i >= len(tt.stored)})
+				values = append(values, settinglist.Sealed{Ciphertext: ciphertext, IsDeleted: i >= len(tt.stored)})
 			}
 
 			if tt.adopted != "" {
@@ -72,7 +72,7 @@ func TestSecretIsComparedWithStoredValues(t *testing.T) {
 			write(tt.files[:1])
 			s := NewClusterSecret(path,
 				SecretCluster{
-					View:   func() slots.View { return f.View() },
+					View:   func() settinglist.View { return f.View() },
 					Sealed: slices.Values(values), Majority: func() string { return majority },
 				})
 			for _, digit := range tt.files[1:] {

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // SecretChoice is the value of record.SettingSecret. It names secrets by their fingerprints.
@@ -50,7 +50,7 @@ func (c SecretChoice) hasAdopted(secret []byte) bool {
 // editChoice proposes the choice that edit leaves.
 func (e *Editor) editChoice(ctx context.Context, edit func(Reader, *SecretChoice) error) (record.Result, error) {
 	return record.Edit(ctx, "secrets", e.Propose, e.CatchUp, func() (c record.Change, err error) {
-		view, err := slots.OrEmpty(e.View())
+		view, err := settinglist.OrEmpty(e.View())
 		defer view.Close()
 		if err != nil {
 			return c, err

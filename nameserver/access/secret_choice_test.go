@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // replacement is a cluster with the key "k." and a new secret.
@@ -38,8 +38,8 @@ func startReplacement(t *testing.T) replacement {
 func (r replacement) restart() {
 	r.Secret = NewClusterSecret(r.Secret.path,
 		SecretCluster{
-			View:   func() slots.View { return r.View() },
-			Sealed: slices.Values([]slots.Sealed{}), Majority: func() string { return "" },
+			View:   func() settinglist.View { return r.View() },
+			Sealed: slices.Values([]settinglist.Sealed{}), Majority: func() string { return "" },
 		})
 }
 

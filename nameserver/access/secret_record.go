@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/eider-dns/eider/store/newfile"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/atomicfile"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // The files of retired secrets stay on a host, since old backups need them. Only the SecretChoice of
@@ -40,7 +40,7 @@ func ReadSecretRecord(path string) SecretChoice {
 
 // WriteSecretRecord replaces the record for the secret_file at path.
 func WriteSecretRecord(path string, choice SecretChoice) error {
-	return newfile.Replace(SecretRecordPath(path), 0o644, func(w io.Writer) error { return json.NewEncoder(w).Encode(choice) })
+	return atomicfile.Replace(SecretRecordPath(path), 0o644, func(w io.Writer) error { return json.NewEncoder(w).Encode(choice) })
 }
 
 // SecretIDOf returns the fingerprint of the secret in one file.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // secretList is a list of secrets without duplicates.
@@ -51,7 +51,7 @@ func (l secretList) startingWith(id string) secretList {
 }
 
 // indexFor returns the index of the secret that decrypts a value, or -1.
-func (l secretList) indexFor(s slots.Sealed) int {
+func (l secretList) indexFor(s settinglist.Sealed) int {
 	return slices.IndexFunc(l, func(secret []byte) bool { return opens(secret, s) })
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 const (
@@ -24,7 +24,7 @@ type slotWriter struct {
 	fingerprint [8]byte
 
 	changes []record.Change
-	edit    *slots.Edit            // the state after changes
+	edit    *settinglist.Edit      // the state after changes
 	pending map[record.Setting]int // size of the op for each slot that differs from that state
 	size    int                    // sum of pending
 }
@@ -35,7 +35,7 @@ func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
 	w.fingerprint = [8]byte(w.edit.Extra())
 	// All slots are read: an interrupted restore by an earlier release leaves values beyond the
 	// used ones, which must not take effect when more slots are used.
-	for _, list := range []*slots.Kind{&keyList.Kind, &ruleList.Kind} {
+	for _, list := range []*settinglist.Kind{&keyList.Kind, &ruleList.Kind} {
 		for slot := range list.Limit {
 			w.set(list.Setting(slot), nil)
 		}
@@ -48,7 +48,7 @@ func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
 
 // convert changes the keys or the rules to wanted. Entries that are already stored are never
 // absent, and an entry takes the place of one that it replaces in one step.
-func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
+func (w *slotWriter) convert(list *settinglist.Kind, wanted []*slotEntry) error {
 	obsolete := make([]*slotEntry, list.Limit)
 	for i := range obsolete {
 		obsolete[i] = w.slots[list.Setting(i)]
@@ -109,7 +109,7 @@ func (w *slotWriter) convert(list *slots.Kind, wanted []*slotEntry) error {
 
 // returnToOwnSlots moves the entries to the slots from which they were read, because the slot of a
 // rule is its ID. If several entries had the same slot, the first one takes precedence.
-func (w *slotWriter) returnToOwnSlots(list *slots.Kind, entries []*slotEntry) {
+func (w *slotWriter) returnToOwnSlots(list *settinglist.Kind, entries []*slotEntry) {
 	isFinal := map[record.Setting]bool{}
 	for _, e := range entries {
 		if !isFinal[e.slot] && w.slots[e.slot] != e {
@@ -123,13 +123,13 @@ func (w *slotWriter) returnToOwnSlots(list *slots.Kind, entries []*slotEntry) {
 
 // keepsSlots reports whether the entries of a list stay in their slots. The history would show a key
 // that moves as changed.
-func keepsSlots(list *slots.Kind) bool {
+func keepsSlots(list *settinglist.Kind) bool {
 	return list == &keyList.Kind
 }
 
 // freeSlot returns a free slot, if possible the preferred one. A key avoids the slots that the same
 // change frees, so that the history shows a removal and an addition.
-func (w *slotWriter) freeSlot(list *slots.Kind, preferred record.Setting) record.Setting {
+func (w *slotWriter) freeSlot(list *settinglist.Kind, preferred record.Setting) record.Setting {
 	isFree := func(slot record.Setting) bool {
 		return w.slots[slot] == nil && (!keepsSlots(list) || w.edit.Setting(slot) == nil)
 	}
@@ -189,7 +189,7 @@ func (w *slotWriter) endChange() {
 	copy(w.edit.Extra(), w.fingerprint[:])
 	clear(w.pending)
 	w.size = 0
-	for _, list := range []*slots.Kind{&keyList.Kind, &ruleList.Kind} {
+	for _, list := range []*settinglist.Kind{&keyList.Kind, &ruleList.Kind} {
 		used := list.Limit
 		for used > 0 && w.slots[list.Setting(used-1)] == nil {
 			used--

@@ -11,8 +11,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // A thief who has a secret has every key that was ever encrypted with it, also those in the backups on
@@ -52,10 +52,10 @@ type theftPart struct {
 	Fingerprints []byte `json:"fingerprints"`
 }
 
-var theftList = slots.Declare(slots.List[theftPart]{
-	Kind: slots.Kind{
+var theftList = settinglist.Declare(settinglist.List[theftPart]{
+	Kind: settinglist.Kind{
 		Name: "list of stolen keys", Plural: "lists of stolen keys", First: record.SettingTheft, Limit: record.MaxTheftParts,
-		Counter: slots.Counter{Setting: record.SettingThefts, Lists: 1}, Restore: slots.AfterZones,
+		Counter: settinglist.Counter{Setting: record.SettingThefts, Lists: 1}, Restore: settinglist.AfterZones,
 	},
 	Key:   func(p theftPart) string { return p.ID },
 	Merge: longerParts,
@@ -124,7 +124,7 @@ func (id fingerprintID) String() string { return hex.EncodeToString(id[:]) }
 
 // identify returns the fingerprint of the key in a value, if that key is stolen. It does not recognize a
 // value that none of the secrets decrypts.
-func (t thefts) identify(secrets secretList, s slots.Sealed) (id fingerprintID, isStolen bool) {
+func (t thefts) identify(secrets secretList, s settinglist.Sealed) (id fingerprintID, isStolen bool) {
 	if len(t.secrets) == 0 || s.Context != "" { // a security context expires within an hour
 		return id, false
 	}
@@ -144,7 +144,7 @@ func (t thefts) identify(secrets secretList, s slots.Sealed) (id fingerprintID, 
 }
 
 // appendFingerprints adds to the parts that have the Kind and the Secret of like, and then to new ones.
-func appendFingerprints(edit *slots.Edit, like theftPart, ids []fingerprintID) {
+func appendFingerprints(edit *settinglist.Edit, like theftPart, ids []fingerprintID) {
 	fill := func(p theftPart) theftPart {
 		for len(ids) > 0 && len(p.Fingerprints) < fingerprintsPerPart*fingerprintSize {
 			p.Fingerprints = append(p.Fingerprints, ids[0][:]...)
@@ -190,8 +190,8 @@ func (t thefts) planRecord(view Reader, ids []fingerprintID) (changes []record.C
 }
 
 // editThefts proposes the writes of build to theftList.
-func (e *Editor) editThefts(ctx context.Context, build func(*slots.Edit) error) (record.Result, error) {
-	return theftList.Update(ctx, slots.Cluster{View: func() slots.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp}, build)
+func (e *Editor) editThefts(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {
+	return theftList.Update(ctx, settinglist.Cluster{View: func() settinglist.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp}, build)
 }
 
 // RecordStolenSecrets records that a thief has all secrets that the cluster has used, and the unused
@@ -208,7 +208,7 @@ func (e *Editor) RecordStolenSecrets(ctx context.Context, next string, more []st
 		return nil
 	}
 
-	_, err := e.editThefts(ctx, func(edit *slots.Edit) error {
+	_, err := e.editThefts(ctx, func(edit *settinglist.Edit) error {
 		stolen := slices.Clone(more)
 		for _, secret := range e.Secret.inventory(edit).Secrets {
 			stolen = append(stolen, secret.ID)
@@ -247,8 +247,8 @@ type StolenKey struct {
 }
 
 // stolenValues iterates over the stolen keys that are in use and not accepted.
-func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, slots.Sealed] {
-	return func(yield func(fingerprintID, slots.Sealed) bool) {
+func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, settinglist.Sealed] {
+	return func(yield func(fingerprintID, settinglist.Sealed) bool) {
 		if len(t.secrets) == 0 {
 			return
 		}
@@ -269,14 +269,14 @@ func (s *Secret) stolenValues(view Reader, t thefts) iter.Seq2[fingerprintID, sl
 }
 
 // StolenIn returns a function that reports whether a value has a stolen key that is not accepted.
-func (s *Secret) StolenIn(view Reader) func(slots.Sealed) bool {
+func (s *Secret) StolenIn(view Reader) func(settinglist.Sealed) bool {
 	t := readThefts(view)
 	if len(t.secrets) == 0 { // there is no need to read the files
-		return func(slots.Sealed) bool { return false }
+		return func(settinglist.Sealed) bool { return false }
 	}
 
 	set, _ := s.reload() // a node without the secret cannot use the value either
-	return func(sealed slots.Sealed) bool {
+	return func(sealed settinglist.Sealed) bool {
 		id, isStolen := t.identify(set.known, sealed)
 		return isStolen && !t.accepted[id]
 	}
@@ -320,7 +320,7 @@ func (s *Secret) StolenKeys() (StolenKeys, error) {
 	return out, nil
 }
 
-func replacementOf(s slots.Sealed) string {
+func replacementOf(s settinglist.Sealed) string {
 	if s.Replacement != nil {
 		return s.Replacement()
 	}
@@ -339,7 +339,7 @@ func (e *Editor) AcceptStolenKeys(ctx context.Context, ids []string) (res record
 
 	like := theftPart{Kind: acceptedKeys, Secret: e.Secret.Fingerprint()}
 	for some := range slices.Chunk(selected, fingerprintsPerChange) {
-		res, err = e.editThefts(ctx, func(edit *slots.Edit) error {
+		res, err = e.editThefts(ctx, func(edit *settinglist.Edit) error {
 			appendFingerprints(edit, like, some)
 			return nil
 		})

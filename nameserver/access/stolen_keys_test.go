@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // rekeyAfterTheft switches to the new secret as a rekey does, and re-encrypts the keys.
@@ -88,7 +88,7 @@ func TestStolenKeysCountUntilReplacedOrAccepted(t *testing.T) {
 			ciphertext, err := r.Secret.Seal(nil, other)
 			r.want("", err)
 			r.want("", r.RecordStolenSecrets(r.t.Context(), r.newID, nil))
-			r.Secret.cluster.Sealed = slices.Values([]slots.Sealed{
+			r.Secret.cluster.Sealed = slices.Values([]settinglist.Sealed{
 				{Label: "used", Ciphertext: ciphertext, Zone: record.Root, IsUnused: func() bool { return false }},
 				{Label: "unused", Ciphertext: ciphertext, Zone: record.Root, IsUnused: func() bool { return true }},
 				{Label: "deleted", Ciphertext: ciphertext, Zone: record.Root, IsDeleted: true},

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // checkNotInViews returns an error if a view names a key. Such a key must not be removed, since the next

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // UpdatesView reports whether the rule allows updates into a view.

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // ZoneState is a state of the cluster with its zones.
@@ -70,7 +70,7 @@ func checkZonesStayPrivate(before ZoneState, after Reader) error {
 			continue
 		}
 		if remaining == nil {
-			remaining = newSnapshot(new(slots.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule))
+			remaining = newSnapshot(new(settinglist.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule))
 		}
 
 		for _, apex := range r.Apexes() {

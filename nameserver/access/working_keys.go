@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // A cluster, and so its backups, can have keys that are encrypted with different secrets. Only a
@@ -60,7 +60,7 @@ func (e *Editor) KeepReencryptedKeys(c *record.Change) {
 }
 
 func setsKey(op *record.Op) bool {
-	return op.Kind == record.OpSetting && slots.KindOf(op.Type) == &keyList.Kind && len(op.Data) == 1
+	return op.Kind == record.OpSetting && settinglist.KindOf(op.Type) == &keyList.Kind && len(op.Data) == 1
 }
 
 // isSameKey reports whether two values decrypt to the same key.

@@ -22,10 +22,10 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 const (
@@ -75,7 +75,7 @@ type Options struct {
 	// OnTransfer is like OnRequest, for a client that has got a zone and is not limited to its own records.
 	// It is called after the last message.
 	OnTransfer func(zone record.Zone, to netip.Addr)
-	// FindContext is as in nameserver.Options. Contexts only sign refusals: after an unsigned one, the
+	// FindContext is as in server.Options. Contexts only sign refusals: after an unsigned one, the
 	// client would miss a sequence number, and reject the next response.
 	FindContext func(name record.Name) (tsig.Context, error)
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 // minCatchUpInterval is the minimum interval between two calls of CatchUp. Each call involves a

@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // rcode is a response code (RFC 2136 section 2.2).
@@ -272,10 +272,10 @@ func (m *updateMessage) addUpdate(r *rr, msg []byte) rcode {
 	// An added record has three outcomes. Valid: wireErr stays nil. Malformed (Broken): valid returns
 	// false, which gives FORMERR. Well-formed but invalid: valid sets wireErr, which gives REFUSED.
 	valid := zonefile.Readable // existing records can be removed even if they are no longer valid
-	var wireErr *wire.Error
+	var wireErr *interop.Error
 	if op.Kind == record.OpAdd {
 		valid = func(t record.Type, data []byte) bool {
-			err := wire.Check(r.owner, t, data)
+			err := interop.Check(r.owner, t, data)
 			if m.invalidRecord == nil {
 				m.invalidRecord = err
 			}

@@ -14,10 +14,10 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var (
@@ -29,22 +29,22 @@ var (
 // allows updates and transfers from loopback addresses.
 type referenceServer struct {
 	name string
-	make *others.Make
-	with others.Setup
+	make *otherservers.Make
+	with otherservers.Setup
 	zone string // configuration of the zone
 }
 
 var referenceServers = []referenceServer{
 	{
 		name: "BIND",
-		make: others.BIND,
-		with: others.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"},
+		make: otherservers.BIND,
+		with: otherservers.Setup{Options: "  allow-transfer { any; };\n  notify no;\n"},
 		zone: "allow-update { any; }; check-names ignore; check-integrity no; ",
 	},
 	{
 		name: "Knot",
-		make: others.Knot,
-		with: others.Setup{Config: "acl:\n  - id: home\n    address: 127.0.0.0/8\n    action: [update, transfer]\n"},
+		make: otherservers.Knot,
+		with: otherservers.Setup{Config: "acl:\n  - id: home\n    address: 127.0.0.0/8\n    action: [update, transfer]\n"},
 		zone: "    acl: home\n    zonefile-sync: -1\n    semantic-checks: off\n",
 	},
 }
@@ -54,7 +54,7 @@ func (rs *referenceServer) start(t *testing.T) (addr string) {
 	t.Helper()
 	s := rs.with
 	s.Dir = t.TempDir()
-	s.Zones = []others.Zone{{Apex: "example.org", File: filepath.Join(s.Dir, "zone"), More: rs.zone}}
+	s.Zones = []otherservers.Zone{{Apex: "example.org", File: filepath.Join(s.Dir, "zone"), More: rs.zone}}
 	require.NoError(t, os.WriteFile(s.Zones[0].File, []byte(zoneText), 0o644))
 	addr = rs.make.StartForTest(t, s).Addr
 

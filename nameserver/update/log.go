@@ -3,7 +3,7 @@ package update
 import (
 	"log/slog"
 
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/tsig"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/store/record"
 )
 

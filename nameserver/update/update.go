@@ -23,12 +23,12 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/gss"
+	"github.com/eider-dns/eider/nameserver/access/gss"
+	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/nameserver/message"
-	"github.com/eider-dns/eider/nameserver/tsig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 const (
@@ -399,7 +399,7 @@ func (req *request) warn() {
 			continue
 		}
 
-		if f := wire.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && req.server.warningLog.Allow(req.server.options.Now()) {
+		if f := interop.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && req.server.warningLog.Allow(req.server.options.Now()) {
 			req.server.options.Log.Warn("secondaries may refuse the zone",
 				slog.String("zone", req.message.zone.String()), slog.String("why", f.Error()))
 		}

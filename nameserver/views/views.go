@@ -11,8 +11,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/nameserver/countries"
-	"github.com/eider-dns/eider/nameserver/prefixes"
+	"github.com/eider-dns/eider/nameserver/internal/prefixes"
+	"github.com/eider-dns/eider/nameserver/views/geoip"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,7 +34,7 @@ type keyEntry struct {
 
 // New returns the table for a list of views, or nil if no client can be in one. Without a GeoIP
 // database, views by country or continent have no clients.
-func New(list []record.ClientView, geoIP *countries.Map) *Table {
+func New(list []record.ClientView, geoIP *geoip.Map) *Table {
 	t := &Table{names: []string{""}, byKey: map[record.Name][]keyEntry{}}
 	var entries []prefixes.Entry[uint8]
 	for _, v := range list[:min(len(list), record.MaxViews)] {
@@ -60,7 +60,7 @@ func New(list []record.ClientView, geoIP *countries.Map) *Table {
 
 	t.byPrefix = prefixes.New(entries, 0)
 	if len(t.geoViews) > 0 {
-		viewIndex := map[countries.Location]uint8{}
+		viewIndex := map[geoip.Location]uint8{}
 		for _, p := range geoIP.Locations() {
 			name, _ := viewOfLocation(list, p)
 			viewIndex[p] = uint8(max(0, slices.Index(t.names, name)))
@@ -76,7 +76,7 @@ func New(list []record.ClientView, geoIP *countries.Map) *Table {
 }
 
 // viewOfLocation returns the view of a country, otherwise of its continent, and the reason.
-func viewOfLocation(list []record.ClientView, l countries.Location) (name, reason string) {
+func viewOfLocation(list []record.ClientView, l geoip.Location) (name, reason string) {
 	for _, v := range list {
 		if slices.Contains(v.Countries, l.Country) {
 			return v.Name, record.CountryWord + l.Country
@@ -129,7 +129,7 @@ func (t *Table) OfSubnet(from, client netip.Addr) (name string, length int, ok b
 
 // Explain returns the view of a client and the reason: a prefix, a country or a continent. It takes
 // time proportional to the size of the GeoIP database.
-func Explain(list []record.ClientView, geoIP *countries.Map, from netip.Addr) (name, reason string) {
+func Explain(list []record.ClientView, geoIP *geoip.Map, from netip.Addr) (name, reason string) {
 	from = from.Unmap()
 	longest := -1
 	for _, v := range list {

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"testing"
 
-	"github.com/eider-dns/eider/nameserver/countries"
 	"github.com/eider-dns/eider/nameserver/views"
+	"github.com/eider-dns/eider/nameserver/views/geoip"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,10 +14,10 @@ import (
 func worldDatabase(tb testing.TB) []byte {
 	tb.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
-	var b countries.Builder
+	var b geoip.Builder
 	add := func(p netip.Prefix) {
 		i := r.IntN(250)
-		place := countries.Location{Country: string([]byte{'A' + byte(i/16), 'A' + byte(i%16)}), Continent: record.Continents[i%7]}
+		place := geoip.Location{Country: string([]byte{'A' + byte(i/16), 'A' + byte(i%16)}), Continent: record.Continents[i%7]}
 		if err := b.Add(p, place); err != nil {
 			tb.Fatal(err)
 		}
@@ -57,7 +57,7 @@ func BenchmarkNewTable(b *testing.B) {
 	list := worldViews()
 	b.ReportAllocs()
 	for b.Loop() {
-		m, err := countries.Read(packed)
+		m, err := geoip.Read(packed)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func BenchmarkNewTable(b *testing.B) {
 }
 
 func BenchmarkOf(b *testing.B) {
-	m, err := countries.Read(worldDatabase(b))
+	m, err := geoip.Read(worldDatabase(b))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func BenchmarkOf(b *testing.B) {
 	}
 	for _, with := range []struct {
 		name string
-		m    *countries.Map
+		m    *geoip.Map
 	}{{"without", nil}, {"with", m}} {
 		table := views.New(worldViews(), with.m)
 		b.Run("map="+with.name, func(b *testing.B) {

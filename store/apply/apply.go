@@ -5,9 +5,9 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // This file has the order of the steps. A batch consists of log entries, an entry of changes, and a
@@ -173,7 +173,7 @@ func (b *batchState) applyAndCheck(c *record.Change) error {
 	hadSignedZones := b.counters.Signed > 0
 
 	// Such a change may be refused after finish, whose writes only a savepoint can revert.
-	var rootBefore *tree.Node
+	var rootBefore *btree.Node
 	if len(b.signed.unsignable) > 0 || ch.unconfirmed {
 		rootBefore = b.savepoint()
 	}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A change that alters only attributes has no serial. Its diff is in a second journal of the zone
@@ -22,8 +22,8 @@ func (js *journalStore) appendAttributeDiff(z *zoneState, w *journal.Writer) {
 	js.counters.NextDiff++
 
 	val := js.linkDiff(js.ch.stamp(w), z.id, seq).Append(nil)
-	js.tree.Put(layout.AppendDiff(nil, layout.AttributeJournal, z.id, seq), val)
-	js.tree.Put(layout.AppendSeq(nil, layout.Order, seq), binary.BigEndian.AppendUint32(nil, z.id))
+	js.tree.Put(keyformat.AppendDiff(nil, keyformat.AttributeJournal, z.id, seq), val)
+	js.tree.Put(keyformat.AppendSeq(nil, keyformat.Order, seq), binary.BigEndian.AppendUint32(nil, z.id))
 
 	if js.counters.AttributeBytes == 0 {
 		js.counters.FirstAttributeDiff = seq
@@ -51,13 +51,13 @@ func (js *journalStore) appendAttributeDiff(z *zoneState, w *journal.Writer) {
 
 // attributeHead returns the number and total size of the attribute diffs of a zone.
 func (js *journalStore) attributeHead(zone uint32) journal.AttributeHead {
-	val, _ := js.tree.Get(layout.AppendID(nil, layout.AttributeJournal, zone))
+	val, _ := js.tree.Get(keyformat.AppendID(nil, keyformat.AttributeJournal, zone))
 	h, _ := journal.DecodeAttributeHead(val)
 	return h
 }
 
 func (js *journalStore) setAttributeHead(zone uint32, h journal.AttributeHead) {
-	key := layout.AppendID(nil, layout.AttributeJournal, zone)
+	key := keyformat.AppendID(nil, keyformat.AttributeJournal, zone)
 	if h == (journal.AttributeHead{}) {
 		js.tree.Delete(key)
 	} else {
@@ -70,14 +70,14 @@ func (js *journalStore) setAttributeHead(zone uint32, h journal.AttributeHead) {
 // from which sequence number on the history is complete.
 func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) journal.AttributeHead {
 	h := js.attributeHead(zone)
-	oldest := js.oldestDiff(layout.AttributeJournal, zone)
+	oldest := js.oldestDiff(keyformat.AttributeJournal, zone)
 	if oldest.val == nil {
 		return journal.AttributeHead{}
 	}
 
 	size := uint64(len(oldest.val))
-	js.tree.Drop(layout.AppendDiff(nil, layout.AttributeJournal, zone, oldest.seq))
-	js.tree.Drop(layout.AppendSeq(nil, layout.Order, oldest.seq))
+	js.tree.Drop(keyformat.AppendDiff(nil, keyformat.AttributeJournal, zone, oldest.seq))
+	js.tree.Drop(keyformat.AppendSeq(nil, keyformat.Order, oldest.seq))
 	js.counters.AttributeBytes -= size
 
 	h.Count--
@@ -93,7 +93,7 @@ func (js *journalStore) dropOldestAttributeDiff(zone uint32, leavesGap bool) jou
 // dropAttributeDiffsBefore removes the attribute diffs of a zone that precede a sequence number.
 func (js *journalStore) dropAttributeDiffsBefore(zone uint32, end uint64) {
 	for js.counters.AttributeBytes > 0 {
-		if oldest := js.oldestDiff(layout.AttributeJournal, zone); oldest.val == nil || oldest.seq >= end {
+		if oldest := js.oldestDiff(keyformat.AttributeJournal, zone); oldest.val == nil || oldest.seq >= end {
 			return
 		}
 		js.dropOldestAttributeDiff(zone, false)
@@ -103,8 +103,8 @@ func (js *journalStore) dropAttributeDiffsBefore(zone uint32, end uint64) {
 // zoneOfOldestAttributeDiff returns the zone with the oldest attribute diff. Each diff of any zone
 // is passed at most once by all calls.
 func (js *journalStore) zoneOfOldestAttributeDiff() (zone uint32, ok bool) {
-	var c tree.Cursor
-	start := layout.AppendSeq(nil, layout.Order, js.counters.FirstAttributeDiff)
+	var c btree.Cursor
+	start := keyformat.AppendSeq(nil, keyformat.Order, js.counters.FirstAttributeDiff)
 	for ok := c.Seek(js.tree.Root, start); ok && c.HasPrefix(start[:1]); ok = c.Next() {
 		zone := binary.BigEndian.Uint32(c.Val())
 		seq := binary.BigEndian.Uint64(c.AppendKey(nil)[1:])
@@ -120,7 +120,7 @@ func (js *journalStore) isAttributeDiff(zone uint32, seq uint64) bool {
 	if js.counters.AttributeBytes == 0 {
 		return false
 	}
-	_, is := js.tree.Get(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
+	_, is := js.tree.Get(keyformat.AppendDiff(nil, keyformat.AttributeJournal, zone, seq))
 	return is
 }
 
@@ -137,8 +137,8 @@ func (js *journalStore) linkDiff(w *journal.Writer, zone uint32, seq uint64) *jo
 	// Mark the previous diff as continued. It may be in either journal.
 	w.Part = ch.diffs
 	if w.Part > 0 {
-		for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
-			key := layout.AppendDiff(nil, space, ch.lastDiffZone, seq-1)
+		for _, space := range [...]byte{keyformat.Journal, keyformat.AttributeJournal} {
+			key := keyformat.AppendDiff(nil, space, ch.lastDiffZone, seq-1)
 			if val, ok := js.tree.Get(key); ok {
 				js.tree.Put(key, journal.Encoded(bytes.Clone(val)).MarkContinued())
 			}

@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // attributeStore reads and writes owners, leases, comments and disabled records, and keeps the
@@ -45,8 +45,8 @@ func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
 // nodes. Only their absence is therefore cached, until a write or its reversal may add one.
 func (as *attributeStore) anyOwnership() bool {
 	if !as.noOwnership {
-		var c tree.Cursor
-		space := [1]byte{layout.Claim}
+		var c btree.Cursor
+		space := [1]byte{keyformat.Claim}
 		as.noOwnership = as.level < record.OwnerLevel || !c.Seek(as.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
 	return !as.noOwnership
@@ -68,7 +68,7 @@ func (as *attributeStore) readOwnership(ref rrsetRef) record.Claims {
 	if id == 0 {
 		return nil
 	}
-	val, _ := as.tree.Get(layout.AppendSet(nil, layout.Claim, id, ref.name, ref.t))
+	val, _ := as.tree.Get(keyformat.AppendSet(nil, keyformat.Claim, id, ref.name, ref.t))
 	list, _ := record.DecodeClaims(bytes.Clone(val))
 	return list
 }
@@ -85,12 +85,12 @@ func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) 
 		return err
 	}
 
-	key := layout.AppendSet(nil, layout.Claim, id, ref.name, ref.t)
+	key := keyformat.AppendSet(nil, keyformat.Claim, id, ref.name, ref.t)
 	if len(list) == 0 {
 		as.ch.changed = as.delete(key) || as.ch.changed
 	} else {
 		as.noOwnership = false
-		as.format = max(as.format, file.FormatClaims) // older releases would report the key as damage
+		as.format = max(as.format, dbfile.FormatClaims) // older releases would report the key as damage
 		as.ch.changed = as.put(key, list.Append(nil)) || as.ch.changed
 	}
 
@@ -101,19 +101,19 @@ func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) 
 		return nil
 	}
 	if oldExpiry != 0 {
-		as.delete(layout.AppendLease(nil, id, oldExpiry, ref.name, ref.t))
+		as.delete(keyformat.AppendLease(nil, id, oldExpiry, ref.name, ref.t))
 	}
 	if newExpiry != 0 {
-		as.put(layout.AppendLease(nil, id, newExpiry, ref.name, ref.t), []byte(ref.z.apex))
+		as.put(keyformat.AppendLease(nil, id, newExpiry, ref.name, ref.t), []byte(ref.z.apex))
 	}
 	return nil
 }
 
 // ownedSetsAt returns the RRsets with owners or leases at the name of ref.
 func (as *attributeStore) ownedSetsAt(ref rrsetRef) (sets []rrsetRef) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, as.idOf(ref.z)), ref.name...), 0)
+	prefix := append(append(keyformat.AppendID(nil, keyformat.Claim, as.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
-		_, _, ref.t, _ = layout.SplitSet(key)
+		_, _, ref.t, _ = keyformat.SplitSet(key)
 		sets = append(sets, ref)
 	}
 	return sets
@@ -121,9 +121,9 @@ func (as *attributeStore) ownedSetsAt(ref rrsetRef) (sets []rrsetRef) {
 
 // ownedPTRs returns the PTR RRsets with owners or leases at and below a name.
 func (as *attributeStore) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
-	prefix := append(layout.AppendID(nil, layout.Claim, as.idOf(z)), name...)
+	prefix := append(keyformat.AppendID(nil, keyformat.Claim, as.idOf(z)), name...)
 	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
-		if _, name, t, _ := layout.SplitSet(key); t == record.TypePTR {
+		if _, name, t, _ := keyformat.SplitSet(key); t == record.TypePTR {
 			sets = append(sets, rrsetRef{z, bytes.Clone(name), t})
 		}
 	}
@@ -132,7 +132,7 @@ func (as *attributeStore) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef)
 
 // readCommentsAndDisabled returns the comments and disabled records of an RRset.
 func (as *attributeStore) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
-	as.key = layout.AppendSet(as.key[:0], layout.Note, id, name, t)
+	as.key = keyformat.AppendSet(as.key[:0], keyformat.Note, id, name, t)
 	val, _ := as.tree.Get(as.key)
 	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
 	return n
@@ -145,7 +145,7 @@ func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name,
 		n.TTL = 0
 	}
 
-	key := layout.AppendSet(nil, layout.Note, id, name, t)
+	key := keyformat.AppendSet(nil, keyformat.Note, id, name, t)
 	if n.Empty() {
 		as.ch.changed = as.delete(key) || as.ch.changed
 		return nil
@@ -202,14 +202,14 @@ func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
 
 	// Start with the current values, and revert the writes. The first one has the previous value.
 	for _, u := range slices.Backward(as.undo.current()) {
-		id, name, t, ok := layout.SplitSet(u.key)
+		id, name, t, ok := keyformat.SplitSet(u.key)
 		switch {
 		case !ok:
-		case u.key[0] == layout.Claim && id == attributesID:
+		case u.key[0] == keyformat.Claim && id == attributesID:
 			find(name, t).Claims = u.old
-		case u.key[0] == layout.Note && id == attributesID:
+		case u.key[0] == keyformat.Note && id == attributesID:
 			find(name, t).Note = u.old
-		case u.key[0] == layout.Of(t) && id == z.id:
+		case u.key[0] == keyformat.Of(t) && id == z.id:
 			find(name, t).set = u.old
 			if t.IsAddressSource() { // it may generate the addresses that the name had
 				find(name, record.TypeA)
@@ -239,11 +239,11 @@ func (as *attributeStore) replacedRRsets(z *zoneState) (list []*storedRRset) {
 
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {
-		for _, space := range [...]byte{layout.Claim, layout.Note} {
-			for key := range (scan.Reader{Root: source.Root}).Prefix(layout.AppendID(nil, space, source.ID)) {
-				if !seen[string(key[layout.IDLen:])] {
-					seen[string(key[layout.IDLen:])] = true
-					_, name, t, _ := layout.SplitSet(bytes.Clone(key))
+		for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
+			for key := range (scan.Reader{Root: source.Root}).Prefix(keyformat.AppendID(nil, space, source.ID)) {
+				if !seen[string(key[keyformat.IDLen:])] {
+					seen[string(key[keyformat.IDLen:])] = true
+					_, name, t, _ := keyformat.SplitSet(bytes.Clone(key))
 					list = append(list, storedIn(before.Root, content, before.ID, name, t))
 				}
 			}
@@ -262,13 +262,13 @@ func (as *attributeStore) previousAttributes(z *zoneState) journal.AttributeSour
 }
 
 // attributesOf returns the attributes of a zone in a state.
-func attributesOf(root *tree.Node, apexKey []byte) journal.AttributeSource {
+func attributesOf(root *btree.Node, apexKey []byte) journal.AttributeSource {
 	value, _ := root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes))
 	return journal.AttributeSource{Root: root, ID: codec.NotesID(value)}
 }
 
 // retainedAttributes returns the attributes of a retained version of a zone in a state.
-func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.AttributeSource {
+func retainedAttributes(root *btree.Node, z *zoneState, content uint32) journal.AttributeSource {
 	value, _ := root.Get(codec.AppendRetainedKey(nil, z.apexKey, content))
 	r, _ := codec.DecodeRetained(value)
 	return journal.AttributeSource{Root: root, ID: r.NotesID()}
@@ -278,15 +278,15 @@ func retainedAttributes(root *tree.Node, z *zoneState, content uint32) journal.A
 // The copy has no index of leases, since it never becomes that of a zone.
 func (as *attributeStore) copyAttributes(from journal.AttributeSource) (settings []byte) {
 	var id uint32
-	for _, space := range [...]byte{layout.Note, layout.Claim} {
-		for key, val := range (scan.Reader{Root: from.Root}).Prefix(layout.AppendID(nil, space, from.ID)) {
+	for _, space := range [...]byte{keyformat.Note, keyformat.Claim} {
+		for key, val := range (scan.Reader{Root: from.Root}).Prefix(keyformat.AppendID(nil, space, from.ID)) {
 			if id == 0 {
 				var err error
 				if id, err = as.newContentID(); err != nil {
 					return nil // the attributes of the version are unknown
 				}
 			}
-			as.tree.Put(append(layout.AppendID(nil, space, id), key[layout.IDLen:]...), val)
+			as.tree.Put(append(keyformat.AppendID(nil, space, id), key[keyformat.IDLen:]...), val)
 		}
 	}
 	return codec.AppendRetainedSetting(nil, record.ZoneNotes, binary.BigEndian.AppendUint32(nil, id))

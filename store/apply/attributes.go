@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // From level 7 on, a record is one value with its attributes. Ops write records and attributes
@@ -54,8 +54,8 @@ func (r *decodedRRset) servesUserData() bool {
 func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Note.Disabled) > 0 }
 
 // storedIn returns an RRset of some content, with its attributes under an attributes ID.
-func storedIn(root *tree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
-	return &storedRRset{name, t, names.SetIn(root, content, name, t), journal.AttributesIn(root, attributesID, name, t)}
+func storedIn(root *btree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
+	return &storedRRset{name, t, nameindex.SetIn(root, content, name, t), journal.AttributesIn(root, attributesID, name, t)}
 }
 
 // settleAttributes is checkOwners from level 7 on.

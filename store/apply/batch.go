@@ -4,7 +4,7 @@ import (
 	"errors"
 	"maps"
 
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/dbfile"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -62,7 +62,7 @@ type batchState struct {
 }
 
 // reset prepares b for a new batch after the position at, and keeps its buffers.
-func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusions) *batchState {
+func (b *batchState) reset(state *machineState, at *dbfile.Meta, excluded exclusions) *batchState {
 	// The components point into b. They are connected on its first use.
 	if b.ch.transaction != &b.transaction {
 		b.connect()
@@ -77,7 +77,7 @@ func (b *batchState) reset(state *machineState, at *file.Meta, excluded exclusio
 }
 
 // commit ends a successful run and advances at.
-func (b *batchState) commit(state *machineState, batch []Entry, at *file.Meta) {
+func (b *batchState) commit(state *machineState, batch []Entry, at *dbfile.Meta) {
 	state.counters = b.counters
 	state.requests.commit()
 

@@ -195,7 +195,7 @@ func (cp *catalogProducer) removeMember(catalog record.Name, label string) {
 
 // A zone moves between two catalogs of the cluster in steps (record.Move). Otherwise consumers
 // would delete it. A user starts the move by changing the setting record.ZoneMember.
-// nameserver/catalog proposes each further step once the consumers have processed the previous one.
+// nameserver/transfer/catalog proposes each further step once the consumers have processed the previous one.
 
 // joinOrMove adds a zone to the catalog of next, or moves it there, and returns the new value of
 // ZoneMember. old is the previous value; its ID is empty if there is none.

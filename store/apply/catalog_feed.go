@@ -5,11 +5,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // New zones join the catalog of all zones: the one that has record.FeedAllZones. The state machine
@@ -55,7 +55,7 @@ func (cp *catalogProducer) setFeed(apex record.Name, value []byte) error {
 }
 
 // feedRulesIn evaluates the access rules of a state.
-func feedRulesIn(root *tree.Node) record.FeedRules {
+func feedRulesIn(root *btree.Node) record.FeedRules {
 	first := codec.AppendSettingKey(nil, record.SettingRules)
 	end := codec.AppendSettingKey(nil, record.SettingRules+record.MaxCredentials)
 	return record.ReadFeedRules(func(yield func([]byte) bool) {
@@ -124,8 +124,8 @@ func (cp *catalogProducer) offer(filter record.FeedFilter, apex record.Name, id 
 }
 
 func (cp *catalogProducer) hasViews(id uint32) bool {
-	for key := range (scan.Reader{Root: cp.tree.Root}).Prefix(layout.AppendID(nil, layout.Source, id)) {
-		if _, _, t, _ := layout.SplitSet(key); t == record.TypeView {
+	for key := range (scan.Reader{Root: cp.tree.Root}).Prefix(keyformat.AppendID(nil, keyformat.Source, id)) {
+		if _, _, t, _ := keyformat.SplitSet(key); t == record.TypeView {
 			return true
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // changeState is the state of the change that is being applied. Its slices are reused.
@@ -147,12 +147,12 @@ func (ch *changeState) zoneByID(id uint32) *zoneState {
 // zoneAt returns the zone with that apex, or nil. The pointer is valid until the next zone is
 // looked up.
 func (ch *changeState) zoneAt(apexKey []byte) *zoneState {
-	ch.key = append(append(ch.key[:0], layout.Zone), apexKey...)
+	ch.key = append(append(ch.key[:0], keyformat.Zone), apexKey...)
 	val, ok := ch.tree.Get(ch.key)
 	if !ok {
 		return nil
 	}
-	if z := ch.zoneByID(layout.ZoneID(val)); z != nil {
+	if z := ch.zoneByID(keyformat.ZoneID(val)); z != nil {
 		return z
 	}
 
@@ -195,9 +195,9 @@ func (ch *changeState) zoneFor(zone, owner record.Name, ownerKey []byte, t recor
 }
 
 // zonesIn finds zones in a tree.
-type zonesIn struct{ root *tree.Node }
+type zonesIn struct{ root *btree.Node }
 
-func (z zonesIn) Zone(key []byte) (record.ZoneRef, bool) { return names.ZoneIn(z.root, key) }
+func (z zonesIn) Zone(key []byte) (record.ZoneRef, bool) { return nameindex.ZoneIn(z.root, key) }
 
 // guessApex returns the last two labels of owner, which are part of the stored result.
 func guessApex(owner record.Name) record.Name {
@@ -289,7 +289,7 @@ func (ch *changeState) lastSerial(apexKey []byte) (serial uint32, exists, tombst
 		return z.serial, true, false
 	}
 
-	val, ok := ch.tree.Get(append(append(ch.key[:0], layout.Tombstone), apexKey...))
+	val, ok := ch.tree.Get(append(append(ch.key[:0], keyformat.Tombstone), apexKey...))
 	if ok {
 		serial, _ = codec.DecodeTombstone(val)
 	}
@@ -299,8 +299,8 @@ func (ch *changeState) lastSerial(apexKey []byte) (serial uint32, exists, tombst
 // setZone stores z as the zone at its apex and removes the tombstone.
 func (ch *changeState) setZone(z zoneState) {
 	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
-	ch.put(append(append(ch.key[:0], layout.Zone), z.apexKey...), v.Append(ch.val[:0]))
-	ch.delete(append(append(ch.key[:0], layout.Tombstone), z.apexKey...))
+	ch.put(append(append(ch.key[:0], keyformat.Zone), z.apexKey...), v.Append(ch.val[:0]))
+	ch.delete(append(append(ch.key[:0], keyformat.Tombstone), z.apexKey...))
 
 	z.appeared = true
 

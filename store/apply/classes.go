@@ -1,7 +1,7 @@
 package apply
 
 import (
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -24,7 +24,7 @@ func (z currentZones) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 
 func (z currentZones) ZoneOf(name record.Name) (record.Zone, bool) {
 	key := name.Key()
-	ref, ok := names.ZoneIn(z.tx.tree.Root, key)
+	ref, ok := nameindex.ZoneIn(z.tx.tree.Root, key)
 	if !ok {
 		return record.Zone{}, false
 	}

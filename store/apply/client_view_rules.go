@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // The records that the clients of a DNS view (split horizon) see are transferred to secondaries as
@@ -40,7 +40,7 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 	if vr.level < checkedViewsLevel || isByCluster {
 		return nil
 	}
-	if !z.isLive() || !scan.HasSets(vr.tree.Root, layout.Source, z.id) {
+	if !z.isLive() || !scan.HasSets(vr.tree.Root, keyformat.Source, z.id) {
 		return nil
 	}
 
@@ -55,7 +55,7 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 	}
 
 	for _, u := range writes {
-		_, name, t, _ := layout.SplitSet(u.key)
+		_, name, t, _ := keyformat.SplitSet(u.key)
 		if _, has := vr.tree.Get(u.key); !has && t != record.TypeView {
 			continue
 		}
@@ -81,10 +81,10 @@ func (vr *viewRules) checkViews(z *zoneState, writes []undoEntry) error {
 // checkViewsBelow calls checkViewsAt for a name and all names below it.
 func (vr *viewRules) checkViewsBelow(z *zoneState, name []byte) error {
 	var list [][]byte
-	prefix := append(layout.AppendID(nil, layout.Source, z.id), name...)
-	var c tree.Cursor
+	prefix := append(keyformat.AppendID(nil, keyformat.Source, z.id), name...)
+	var c btree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); t == record.TypeView {
+		if _, at, t, _ := keyformat.SplitSet(c.AppendKey(nil)); t == record.TypeView {
 			list = append(list, at)
 		}
 	}
@@ -128,10 +128,10 @@ func (vr *viewRules) checkViewsAt(z *zoneState, name []byte) error {
 
 // setsInView returns the RRsets at a name that are specific to a view.
 func (vr *viewRules) setsInView(z *zoneState, name []byte, view string) (sets []record.TypeSet) {
-	prefix := layout.AppendInView(nil, z.id, name, view)
-	var c tree.Cursor
+	prefix := keyformat.AppendInView(nil, z.id, name, view)
+	var c btree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		_, _, _, t, _ := layout.SplitInView(c.AppendKey(nil))
+		_, _, _, t, _ := keyformat.SplitInView(c.AppendKey(nil))
 		sets = append(sets, record.TypeSet{Type: t, Set: c.Val()})
 	}
 	return sets
@@ -145,22 +145,22 @@ func (vr *viewRules) typeInView(z *zoneState, name []byte, view string, t record
 			return s.Set.Count() > 0
 		}
 	}
-	return names.SetIn(vr.tree.Root, z.id, name, t) != nil && !record.HiddenInView(sets, t)
+	return nameindex.SetIn(vr.tree.Root, z.id, name, t) != nil && !record.HiddenInView(sets, t)
 }
 
 // anyBelowInView reports whether clients of a view get records at any name below the given one.
 func (vr *viewRules) anyBelowInView(z *zoneState, name []byte, view string) bool {
-	var c tree.Cursor
-	prefix := append(layout.AppendID(nil, layout.InView, z.id), name...)
+	var c btree.Cursor
+	prefix := append(keyformat.AppendID(nil, keyformat.InView, z.id), name...)
 	for ok := c.Seek(vr.tree.Root, append(bytes.Clone(prefix), 1)); ok && c.HasPrefix(prefix); ok = c.Next() {
-		if _, _, of, t, _ := layout.SplitInView(c.AppendKey(nil)); of == view && t != record.Nothing && record.Set(c.Val()).Count() > 0 {
+		if _, _, of, t, _ := keyformat.SplitInView(c.AppendKey(nil)); of == view && t != record.Nothing && record.Set(c.Val()).Count() > 0 {
 			return true
 		}
 	}
 
-	common := append(layout.AppendID(nil, layout.RRset, z.id), name...)
+	common := append(keyformat.AppendID(nil, keyformat.RRset, z.id), name...)
 	for ok := c.Seek(vr.tree.Root, append(bytes.Clone(common), 1)); ok && c.HasPrefix(common); ok = c.Next() {
-		if _, at, t, _ := layout.SplitSet(c.AppendKey(nil)); !record.HiddenInView(vr.setsInView(z, at, view), t) {
+		if _, at, t, _ := keyformat.SplitSet(c.AppendKey(nil)); !record.HiddenInView(vr.setsInView(z, at, view), t) {
 			return true
 		}
 	}
@@ -179,9 +179,9 @@ func (vr *viewRules) adaptViews(z *zoneState, writes []undoEntry) error {
 		return nil
 	}
 
-	space := byte(layout.Source) // includes VIEW records that currently generate nothing
+	space := byte(keyformat.Source) // includes VIEW records that currently generate nothing
 	if vr.level < checkedViewsLevel {
-		space = layout.InView
+		space = keyformat.InView
 	}
 	if !scan.HasSets(vr.tree.Root, space, z.id) {
 		return nil
@@ -205,8 +205,8 @@ func (vr *viewRules) adaptAllNames(z *zoneState) error {
 	checks := viewChecks{sources: isChecked && z.signing.started, withheld: isChecked}
 
 	var nameKeys [][]byte
-	for key := range scan.SetsIn(vr.tree.Freeze(), layout.Source, z.id) {
-		if _, name, t, _ := layout.SplitSet(key); t == record.TypeView {
+	for key := range scan.SetsIn(vr.tree.Freeze(), keyformat.Source, z.id) {
+		if _, name, t, _ := keyformat.SplitSet(key); t == record.TypeView {
 			nameKeys = append(nameKeys, bytes.Clone(name))
 		}
 	}
@@ -223,10 +223,10 @@ func (vr *viewRules) adaptAllNames(z *zoneState) error {
 func (vr *viewRules) adaptWrittenNames(z *zoneState, writes []undoEntry) error {
 	isChecked := !vr.ch.maintenance
 	for len(writes) > 0 {
-		_, name, _, _ := layout.SplitSet(writes[0].key)
+		_, name, _, _ := keyformat.SplitSet(writes[0].key)
 		affectsAddresses := false
 		for len(writes) > 0 {
-			_, nextName, t, _ := layout.SplitSet(writes[0].key)
+			_, nextName, t, _ := keyformat.SplitSet(writes[0].key)
 			if !bytes.Equal(nextName, name) {
 				break
 			}
@@ -266,12 +266,12 @@ func (vr *viewRules) adaptName(z *zoneState, name []byte, checks viewChecks) err
 	}
 
 	// Each RRset that views still serve at the name needs one of the same type outside of views.
-	prefix := layout.AppendInView(nil, z.id, name, "")
-	var c tree.Cursor
+	prefix := keyformat.AppendInView(nil, z.id, name, "")
+	var c btree.Cursor
 	for ok := c.Seek(vr.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-		_, _, view, t, _ := layout.SplitInView(c.AppendKey(nil))
+		_, _, view, t, _ := keyformat.SplitInView(c.AppendKey(nil))
 		switch {
-		case t != record.Nothing && names.SetIn(vr.tree.Root, z.id, name, t) != nil:
+		case t != record.Nothing && nameindex.SetIn(vr.tree.Root, z.id, name, t) != nil:
 		case t == record.Nothing:
 			return refuse(record.ReasonSignedViewNone, z.apex, view, owner)
 		default:
@@ -311,7 +311,7 @@ func (vr *viewRules) checkWithheld(z *zoneState, owner record.Name, name []byte,
 		v, _ := record.SplitInView(d)
 		switch {
 		case v.Type == record.Nothing, v.Type.IsAddressSource(): // adaptName and checkViewSourceServed check these
-		case names.SetIn(vr.tree.Root, z.id, name, v.Type) != nil, vr.generator.awaitsGeneratedAddress(z, name, v.Type):
+		case nameindex.SetIn(vr.tree.Root, z.id, name, v.Type) != nil, vr.generator.awaitsGeneratedAddress(z, name, v.Type):
 			// It is served, or will be once the address is generated.
 		case z.signing.started || !vr.dependedOnLeases(z, name, v.Type, d):
 			return refuse(record.ReasonSignedViewType, z.apex, owner, v.Type, v.View)
@@ -328,9 +328,9 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 		id = z.previous.id
 	}
 
-	views, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Source, id, name, record.TypeView)))
-	common, _ := recordsOf(vr.valueBefore(layout.AppendSet(nil, layout.Of(t), id, name, t)))
-	ownerships, _ := record.DecodeClaims(vr.valueBefore(layout.AppendSet(nil, layout.Claim, vr.attributes.idOf(z), name, t)))
+	views, _ := recordsOf(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Source, id, name, record.TypeView)))
+	common, _ := recordsOf(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Of(t), id, name, t)))
+	ownerships, _ := record.DecodeClaims(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Claim, vr.attributes.idOf(z), name, t)))
 
 	isPermanent := func(rdata []byte) bool { return ownerships.Of(t, rdata).Expires == 0 }
 	return !lacksAll(views, [][]byte{viewRecord}) && !slices.ContainsFunc(common, isPermanent)

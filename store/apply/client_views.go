@@ -6,17 +6,17 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // VIEW records contain the records that clients of a DNS view (split horizon) get at a name instead
 // of the common ones. Users write them, and the journal, history and loads contain them. For
-// queries, they are converted to RRsets (layout.InView) whenever they change.
+// queries, they are converted to RRsets (keyformat.InView) whenever they change.
 
 // setViewRecords adds or replaces VIEW records.
 func (rg *rrsetGenerator) setViewRecords(tg target) error {
@@ -143,7 +143,7 @@ func (rg *rrsetGenerator) removeAllViewRecords(tg *target) error {
 
 // deleteViewRecords removes all VIEW records of a name and reports whether there were any.
 func (rg *rrsetGenerator) deleteViewRecords(tg target) bool {
-	if !rg.delete(layout.AppendSet(nil, layout.Source, tg.z.id, tg.name, record.TypeView)) {
+	if !rg.delete(keyformat.AppendSet(nil, keyformat.Source, tg.z.id, tg.name, record.TypeView)) {
 		return false
 	}
 	rg.generateInViews(tg.z, tg.owner, tg.name)
@@ -177,7 +177,7 @@ func (rg *rrsetGenerator) checkViewRecords(tg *target) error {
 
 // hasView reports whether the cluster has a view of that name.
 func (rg *rrsetGenerator) hasView(name string) bool {
-	var c tree.Cursor
+	var c btree.Cursor
 	quoted := []byte(`"` + name + `"`)
 	from := codec.AppendSettingKey(nil, record.SettingView)
 	end := codec.AppendSettingKey(nil, record.SettingView+record.MaxViews)
@@ -242,7 +242,7 @@ func checkViewConflicts(owner record.Name, list [][]byte) error {
 // also applies to addresses written by users if the addresses outside of views are generated.
 func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name []byte) (changed bool) {
 	// generated collects the RRsets that the name should have, by their keys.
-	prefix := layout.AppendInView(nil, z.id, name, "")
+	prefix := keyformat.AppendInView(nil, z.id, name, "")
 	generated := map[string]record.Set{}
 
 	// sameTypes means that views may only serve the types that exist outside of views.
@@ -270,14 +270,14 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 			switch {
 			case v.Type.IsAddressSource():
 				rg.generateForView(z, name, &v, func(v *record.InView, t record.Type, data [][]byte) {
-					if !sameTypes || (len(data) > 0 && names.SetIn(rg.tree.Root, z.id, name, t) != nil) {
+					if !sameTypes || (len(data) > 0 && nameindex.SetIn(rg.tree.Root, z.id, name, t) != nil) {
 						put(v, t, data)
 					}
 				})
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
 			case sameTypes && rg.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
-			case sameTypes && rg.level >= withheldViewsLevel && names.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
+			case sameTypes && rg.level >= withheldViewsLevel && nameindex.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
 			default:
 				put(&v, v.Type, data)
 			}
@@ -286,7 +286,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 
 	// The weighted addresses for clients outside of views have the same prefix. generateShares
 	// maintains them.
-	defaultShares := layout.AppendShares(nil, z.id, name, "")
+	defaultShares := keyformat.AppendShares(nil, z.id, name, "")
 	return rg.replaceViewRRsets(prefix, func(key []byte) bool { return !bytes.HasPrefix(key, defaultShares) }, generated)
 }
 
@@ -294,7 +294,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 // reports whether any has changed. Unchanged ones keep their signatures.
 func (rg *rrsetGenerator) replaceViewRRsets(prefix []byte, accepts func(key []byte) bool, generated map[string]record.Set) (changed bool) {
 	var obsolete [][]byte
-	var c tree.Cursor
+	var c btree.Cursor
 	for ok := c.Seek(rg.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		if key := c.AppendKey(nil); generated[string(key)] == nil && accepts(key) {
 			obsolete = append(obsolete, key)
@@ -326,7 +326,7 @@ func (rg *rrsetGenerator) markViewsChanged(z *zoneState, name []byte) {
 
 	// In the preview of an entry, the signatures of the views count towards its limit.
 	if rg.signed.scope != nil && rg.clusterSigns(z.apexKey) {
-		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, layout.AppendSet(nil, layout.Source, z.id, name, record.TypeView))
+		rg.signed.scope.zone(z.apexKey).count(rg.signed.scope, keyformat.AppendSet(nil, keyformat.Source, z.id, name, record.TypeView))
 	}
 }
 
@@ -366,7 +366,7 @@ func (rg *rrsetGenerator) generateForView(
 
 // keyInView returns the key of an RRset that is specific to a view.
 func keyInView(content uint32, name []byte, view string, t record.Type) []byte {
-	return record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, content, name, view), []byte{0}), t)
+	return record.AppendTypeKey(bytes.TrimSuffix(keyformat.AppendInView(nil, content, name, view), []byte{0}), t)
 }
 
 // addressesInView returns the addresses at a name that are specific to a view.
@@ -404,13 +404,13 @@ func (rg *rrsetGenerator) awaitsGeneratedAddress(z *zoneState, name []byte, t re
 	if rg.level < checkedViewsLevel || !t.Address() {
 		return false
 	}
-	return names.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
+	return nameindex.SetIn(rg.tree.Root, z.id, name, t) == nil && rg.mayHaveAddress(z, name, t)
 }
 
 // mayHaveAddress reports whether a name has an address of a type outside of views, or its POOL or
 // ALIAS may generate one.
 func (rg *rrsetGenerator) mayHaveAddress(z *zoneState, name []byte, t record.Type) bool {
-	if names.SetIn(rg.tree.Root, z.id, name, t) != nil {
+	if nameindex.SetIn(rg.tree.Root, z.id, name, t) != nil {
 		return true
 	}
 	source, set := rg.rrsets.sourceAt(z, name)

@@ -3,9 +3,9 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // Users store comments and disabled records with RRsets. Queries never return them.
@@ -114,7 +114,7 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 		return nil
 	}
 
-	ar.key = layout.AppendSet(ar.key[:0], layout.Note, id, ar.name, op.Type)
+	ar.key = keyformat.AppendSet(ar.key[:0], keyformat.Note, id, ar.name, op.Type)
 	if val, ok := ar.tree.Get(ar.key); !ok || (op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0) {
 		return nil // most RRsets have none, or only comments
 	}
@@ -152,7 +152,7 @@ func (ar *attributeRules) dropComments(apex record.Name) error {
 	}
 
 	// They are deleted one by one, so that the history has them.
-	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Note, id)) {
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Note, id)) {
 		z.writes |= clientAttributes
 		ar.ch.changed = ar.delete(key)
 		ar.ch.removed++

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // Clients hide or ignore conflicts, so the state keeps them for the operator (View.Conflicts).
@@ -82,7 +82,7 @@ func (lw *limitedWriter) storeConflicts(err error) {
 	}
 
 	hash := sha256.Sum256([]byte(lw.ch.writer.ID)) // an ID is too long for a key
-	prefix := append([]byte{layout.Conflict}, hash[:8]...)
+	prefix := append([]byte{keyformat.Conflict}, hash[:8]...)
 	keyOf := func(name record.Name, t record.Type) []byte {
 		return record.AppendTypeKey(name.AppendKey(append(lw.key[:0], prefix...)), t)
 	}

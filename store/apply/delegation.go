@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // maxListedKeyTags is the maximum number of DS records that the warning of removeParentDS names.
@@ -33,13 +33,13 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 		return
 	}
 
-	ref, found := names.ZoneIn(dk.tree.Root, record.ParentKey(apexKey))
+	ref, found := nameindex.ZoneIn(dk.tree.Root, record.ParentKey(apexKey))
 	if !found {
 		return
 	}
 
 	parentKey := apexKey[:ref.KeyLen]
-	set := names.SetIn(dk.tree.Root, ref.ID, apexKey, record.TypeDS)
+	set := nameindex.SetIn(dk.tree.Root, ref.ID, apexKey, record.TypeDS)
 	if set == nil || dk.isSecondary(parentKey) {
 		return
 	}
@@ -97,8 +97,8 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 			continue
 		}
 
-		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
-			hasDS := !z.isApex(key[1:]) && names.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
+		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{keyformat.Zone}, z.apexKey...)) {
+			hasDS := !z.isApex(key[1:]) && nameindex.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
 			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // the only warning that may be replaced
 				child, _ := record.NameFromKey(key[1:])
 				dk.warnAboutDSOf(child)
@@ -111,14 +111,14 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 // whose parent is in this cluster.
 func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	key := apex.AppendKey(nil)
-	child, found := names.ZoneIn(dk.tree.Root, key)
-	parent, delegated := names.ZoneIn(dk.tree.Root, record.ParentKey(key))
+	child, found := nameindex.ZoneIn(dk.tree.Root, key)
+	parent, delegated := nameindex.ZoneIn(dk.tree.Root, record.ParentKey(key))
 	if !found || !delegated || child.KeyLen != len(key) {
 		return
 	}
 
 	rdata := func(zone uint32, t record.Type) (list [][]byte) {
-		if set := names.SetIn(dk.tree.Root, zone, key, t); set != nil {
+		if set := nameindex.SetIn(dk.tree.Root, zone, key, t); set != nil {
 			for it := set.Data(); it.Next(); {
 				list = append(list, it.RData())
 			}

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -44,7 +44,7 @@ func (db *diffBuilder) finishZone(z *zoneState) bool {
 		return false
 	}
 
-	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
+	soaKey := db.undo.save(keyformat.AppendSet(db.key[:0], keyformat.RRset, z.id, z.apexKey, record.TypeSOA))
 	soa, _ := db.tree.Get(soaKey)
 	oldSOA := db.undo.save(soa)
 	for i := range writes {
@@ -125,7 +125,7 @@ func (db *diffBuilder) expectsSigningChange(z *zoneState) bool {
 // alignSerial aligns the serial of a new zone with its SOA, which later ops of the change may
 // have replaced.
 func (db *diffBuilder) alignSerial(z *zoneState) {
-	soa, _ := record.ParseSOA(names.SetIn(db.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+	soa, _ := record.ParseSOA(nameindex.SetIn(db.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 	if soa.Serial == z.serial {
 		return
 	}
@@ -161,7 +161,9 @@ func (db *diffBuilder) fillDiff(w *journal.Writer, z *zoneState, writes []undoEn
 
 // addWrittenAttributes adds the attributes that the change has modified in a zone to w.
 func (db *diffBuilder) addWrittenAttributes(w *journal.Writer, z *zoneState) {
-	isAttribute := func(u undoEntry) bool { return len(u.key) > 0 && (u.key[0] == layout.Claim || u.key[0] == layout.Note) }
+	isAttribute := func(u undoEntry) bool {
+		return len(u.key) > 0 && (u.key[0] == keyformat.Claim || u.key[0] == keyformat.Note)
+	}
 	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -22,10 +22,10 @@ type eventForm struct {
 }
 
 var (
-	zoneForm       = eventForm{class: layout.ZoneEvents}
-	feedForm       = eventForm{class: layout.ZoneEvents, level: record.CatalogFeedLevel}
-	usedSerialForm = eventForm{class: layout.ZoneEvents, level: record.UsedSerialLevel}
-	accountForm    = eventForm{class: layout.ZoneEvents, level: record.Level15, fields: []string{"account"}}
+	zoneForm       = eventForm{class: keyformat.ZoneEvents}
+	feedForm       = eventForm{class: keyformat.ZoneEvents, level: record.CatalogFeedLevel}
+	usedSerialForm = eventForm{class: keyformat.ZoneEvents, level: record.UsedSerialLevel}
+	accountForm    = eventForm{class: keyformat.ZoneEvents, level: record.Level15, fields: []string{"account"}}
 	membersForm    = eventForm{fields: []string{"nodes", "cleanup", "recovered", "invitation"}} // no table has the last below level 9
 )
 
@@ -54,7 +54,7 @@ var recordedSettings = []struct {
 		fields: []string{"name", "role", "expires", "wait_all", "previous_expires"}, secrets: []string{"hash"},
 	}},
 	{record.SettingUser, record.MaxCredentials, &eventForm{ // each sign-in alters "factor"
-		class: layout.UserEvents, fields: []string{"name", "role"},
+		class: keyformat.UserEvents, fields: []string{"name", "role"},
 		flags: []string{"invite", "secret", "factor"}, secrets: []string{"invite", "secret"},
 	}},
 }

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // maxEventBytes is the maximum size of the events of one class: about 15,000 with short reasons.
@@ -127,20 +127,20 @@ func (el *eventLog) watchedValue(op *record.Op) []byte {
 		value = append(value, part...)
 	}
 
-	const headerSize = 10 // see cluster/internal/consensus/member_table.go
+	const headerSize = 10 // see cluster/consensus/member_table.go
 	return value[min(headerSize, len(value)):]
 }
 
 // addEvent stores an event, and removes the oldest ones of its class beyond maxEventBytes.
 func (el *eventLog) addEvent(class byte, e *journal.Event) {
-	// The key layout.Event alone holds the last sequence number, and prefix the size of the class.
+	// The key keyformat.Event alone holds the last sequence number, and prefix the size of the class.
 	val := e.Append(nil)
-	prefix := []byte{layout.Event, class}
-	el.tree.Put(layout.EventKey(class, el.addToNumber([]byte{layout.Event}, 1)), val)
+	prefix := []byte{keyformat.Event, class}
+	el.tree.Put(keyformat.EventKey(class, el.addToNumber([]byte{keyformat.Event}, 1)), val)
 
 	for size := el.addToNumber(prefix, len(val)); size > maxEventBytes; {
-		var oldest tree.Cursor
-		if !oldest.Seek(el.tree.Root, layout.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
+		var oldest btree.Cursor
+		if !oldest.Seek(el.tree.Root, keyformat.EventKey(class, 0)) || !oldest.HasPrefix(prefix) {
 			return
 		}
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -43,8 +43,8 @@ func (zr *zoneRules) checkArrivingSignatures(z *zoneState) error {
 		return nil
 	}
 
-	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	if !zr.externallySigned(z.apexKey, soa) || z.signing.ended || names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
+	soa := nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	if !zr.externallySigned(z.apexKey, soa) || z.signing.ended || nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil {
 		return nil
 	}
 
@@ -81,7 +81,7 @@ func (zr *zoneRules) needsSignedSerial(z *zoneState) bool {
 	}
 
 	hadKeys := zr.apexSetBefore(z, record.TypeDNSKEY) != nil
-	hasKeys := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil
+	hasKeys := nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil
 	return hadKeys && hasKeys && !zr.isSecondary(z.apexKey) && !zr.mayBreakSignatures(z)
 }
 
@@ -117,7 +117,7 @@ func (zr *zoneRules) hasSignedSerial(z *zoneState) bool {
 		return false
 	}
 
-	soa := names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	numbers, _ := record.ParseSOA(soa.First())
 	if !z.isNew() && !record.SerialLess(z.serial, numbers.Serial) {
 		return false
@@ -143,7 +143,7 @@ func (zr *zoneRules) apexSetBefore(z *zoneState, t record.Type) record.Set {
 		id = z.previous.id
 	}
 
-	zr.key = layout.AppendSet(zr.key[:0], layout.RRset, id, z.apexKey, t)
+	zr.key = keyformat.AppendSet(zr.key[:0], keyformat.RRset, id, z.apexKey, t)
 	if set := zr.valueBefore(zr.key); len(set) > 0 { // it is empty if this change has created the RRset
 		return set
 	}
@@ -181,8 +181,8 @@ func (zr *zoneRules) checkValidated(z *zoneState) error {
 		return nil
 	}
 
-	hasKeys := func(id uint32) bool { return names.SetIn(zr.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
-	dnskeyKey := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeDNSKEY)
+	hasKeys := func(id uint32) bool { return nameindex.SetIn(zr.tree.Root, id, z.apexKey, record.TypeDNSKEY) != nil }
+	dnskeyKey := keyformat.AppendSet(nil, keyformat.RRset, z.id, z.apexKey, record.TypeDNSKEY)
 	writesKeys := func(u undoEntry) bool { return bytes.Equal(u.key, dnskeyKey) }
 	hasOrHadKeys := hasKeys(z.id) || (z.previous.wasCurrent && hasKeys(z.previous.id))
 	if hasOrHadKeys || slices.ContainsFunc(writes, writesKeys) {

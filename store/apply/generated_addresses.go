@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A POOL or an ALIAS, the address source of its name, generates all A and AAAA records of the name
@@ -171,7 +171,7 @@ func (rg *rrsetGenerator) checkSource(tg *target) error {
 	if z.isLoad() {
 		return nil
 	}
-	return rg.checkSourcesSigned(z, names.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeSOA))
+	return rg.checkSourcesSigned(z, nameindex.SetIn(rg.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
 // allowsSourceAnywhere reports whether an op may leave a POOL or an ALIAS at a name server or below a
@@ -216,7 +216,7 @@ func (rg *rrsetGenerator) checkNotDelegated(tg *target) error {
 	}
 
 	for cut := tg.name; len(cut) > len(tg.z.apexKey); cut = record.ParentKey(cut) {
-		if names.SetIn(rg.tree.Root, tg.z.id, cut, record.TypeNS) != nil {
+		if nameindex.SetIn(rg.tree.Root, tg.z.id, cut, record.TypeNS) != nil {
 			cutName, _ := record.NameFromKey(cut)
 			return refuse(record.ReasonSourceDelegated, cutName, tg.owner, tg.t)
 		}
@@ -230,7 +230,7 @@ func (rg *rrsetGenerator) checkSourcesSigned(z *zoneState, soa record.Set) error
 	if soa == nil || !rg.externallySigned(z.apexKey, soa) {
 		return nil
 	}
-	if z.isLoad() && !scan.HasSets(rg.tree.Root, layout.Source, z.id) {
+	if z.isLoad() && !scan.HasSets(rg.tree.Root, keyformat.Source, z.id) {
 		return nil
 	}
 	return refuse(record.ReasonSourceUnsigned, z.apex)
@@ -312,7 +312,7 @@ func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name
 	}
 
 	for _, family := range addresses.Types {
-		if names.SetIn(rg.tree.Root, z.id, name, family) != nil {
+		if nameindex.SetIn(rg.tree.Root, z.id, name, family) != nil {
 			rg.deleteGenerated(z, name, record.TypeNoAddress)
 			return nil
 		}
@@ -327,7 +327,7 @@ func (rg *rrsetGenerator) ensureNameExists(z *zoneState, owner record.Name, name
 func (rg *rrsetGenerator) restoreAddresses(z *zoneState, name []byte) {
 	var keys [2][]byte
 	for i, t := range addresses.Types {
-		keys[i] = layout.AppendSet(nil, layout.RRset, z.id, name, t)
+		keys[i] = keyformat.AppendSet(nil, keyformat.RRset, z.id, name, t)
 		if _, has := rg.tree.Get(keys[i]); has {
 			return
 		}
@@ -342,7 +342,7 @@ func (rg *rrsetGenerator) restoreAddresses(z *zoneState, name []byte) {
 }
 
 func (rg *rrsetGenerator) deleteGenerated(z *zoneState, name []byte, t record.Type) {
-	rg.delete(layout.AppendSet(nil, layout.RRset, z.id, name, t))
+	rg.delete(keyformat.AppendSet(nil, keyformat.RRset, z.id, name, t))
 }
 
 // removeGenerated removes the addresses of a POOL or an ALIAS that an op has removed.
@@ -392,11 +392,11 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 // query chooses by weight. They are for clients that are in no view or whose view has no records of
 // its own at the name.
 func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name []byte, ttl uint32, shares []addresses.Share) {
-	prefix := layout.AppendShares(nil, z.id, name, "")
+	prefix := keyformat.AppendShares(nil, z.id, name, "")
 	generated := map[string]record.Set{}
 	addresses.ShareSets(shares, "", func(view string, t record.Type, data [][]byte) {
 		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: ttl, Data: data}
-		generated[string(record.AppendTypeKey(append(layout.AppendInView(nil, z.id, name, ""), view...), t))] = set.Append(nil)
+		generated[string(record.AppendTypeKey(append(keyformat.AppendInView(nil, z.id, name, ""), view...), t))] = set.Append(nil)
 	})
 
 	if rg.replaceViewRRsets(prefix, func([]byte) bool { return true }, generated) {
@@ -422,8 +422,8 @@ func (rg *rrsetGenerator) coveredType(signatures [][]byte) record.Type {
 // refreshSources generates the addresses of a retained version from the current observations. It
 // refuses a version with records of a view that was removed since.
 func (rg *rrsetGenerator) refreshSources(apex record.Name, content uint32) error {
-	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Source, content) {
-		_, name, t, _ := layout.SplitSet(key)
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), keyformat.Source, content) {
+		_, name, t, _ := keyformat.SplitSet(key)
 		for it := set.Data(); t == record.TypeView && it.Next(); {
 			if v, _ := record.SplitInView(it.RData()); !rg.hasView(v.View) {
 				return refuse(record.ReasonNoView, v.View)

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // Access rules name zones, and a name can pass from one zone to another. The grants of a rule are all
@@ -39,7 +39,7 @@ type grantKeeper struct {
 
 // tombstoneGeneration returns the generation of the deleted zone with an apex, if there is a tombstone.
 func (tx *transaction) tombstoneGeneration(apexKey []byte) (generation uint64, ok bool) {
-	value, ok := tx.tree.Get(append([]byte{layout.Tombstone}, apexKey...))
+	value, ok := tx.tree.Get(append([]byte{keyformat.Tombstone}, apexKey...))
 	return codec.TombstoneGeneration(value), ok
 }
 

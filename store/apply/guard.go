@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A zone with the setting record.ZoneGuard has guards: conditions that no change may break. They
@@ -150,7 +150,7 @@ func (gr *guardRules) checkNewAliases(z *zoneState, g *record.Guard, writes []un
 			continue
 		}
 
-		key := layout.AppendSet(nil, layout.Source, z.id, name.Key(), record.TypeAlias)
+		key := keyformat.AppendSet(nil, keyformat.Source, z.id, name.Key(), record.TypeAlias)
 		if !z.isNew() && !slices.ContainsFunc(writes, func(u undoEntry) bool { return bytes.Equal(u.key, key) }) {
 			continue
 		}
@@ -172,7 +172,7 @@ func (gr *guardRules) aliasWillRemove(z *zoneState, name []byte, types []record.
 	}
 
 	targetKey := record.Name(set.First()).Key()
-	targetZone, isLocal := names.ZoneIn(gr.tree.Root, targetKey)
+	targetZone, isLocal := nameindex.ZoneIn(gr.tree.Root, targetKey)
 	if !isLocal || !gr.hasAny(targetZone.ID, targetKey, addresses.Types[:]) {
 		return false
 	}
@@ -180,16 +180,16 @@ func (gr *guardRules) aliasWillRemove(z *zoneState, name []byte, types []record.
 	// The present addresses of the target prove nothing if they are glue, or kept by its own ALIAS.
 	content := zoneVersion{set: gr.setsOf(targetZone.ID), isZone: func([]byte) bool { return false }} // it is the closest zone
 	_, depth := content.highestCut(targetKey[:targetZone.KeyLen], targetKey)
-	_, hasAlias := gr.tree.Get(layout.AppendSet(nil, layout.Source, targetZone.ID, targetKey, record.TypeAlias))
+	_, hasAlias := gr.tree.Get(keyformat.AppendSet(nil, keyformat.Source, targetZone.ID, targetKey, record.TypeAlias))
 	if depth != noCut || hasAlias {
 		return false
 	}
 
 	return !slices.ContainsFunc(types, func(t record.Type) bool {
 		if t.Address() {
-			return names.SetIn(gr.tree.Root, targetZone.ID, targetKey, t) != nil
+			return nameindex.SetIn(gr.tree.Root, targetZone.ID, targetKey, t) != nil
 		}
-		return names.SetIn(gr.tree.Root, z.id, name, t) != nil
+		return nameindex.SetIn(gr.tree.Root, z.id, name, t) != nil
 	})
 }
 
@@ -200,7 +200,7 @@ func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, wri
 	}
 
 	return slices.ContainsFunc(writes, func(u undoEntry) bool {
-		_, writtenName, t, isRRset := layout.SplitSet(u.key)
+		_, writtenName, t, isRRset := keyformat.SplitSet(u.key)
 		isRequired := isRRset && bytes.Equal(writtenName, name) && slices.Contains(types, t)
 		return isRequired && u.had
 	})
@@ -208,7 +208,7 @@ func (gr *guardRules) hadAny(z *zoneState, name []byte, types []record.Type, wri
 
 // hasAny reports whether a name has an RRset of one of the types.
 func (gr *guardRules) hasAny(id uint32, name []byte, types []record.Type) bool {
-	return slices.ContainsFunc(types, func(t record.Type) bool { return names.SetIn(gr.tree.Root, id, name, t) != nil })
+	return slices.ContainsFunc(types, func(t record.Type) bool { return nameindex.SetIn(gr.tree.Root, id, name, t) != nil })
 }
 
 // checkRemovals refuses a change if too many RRsets of the zone were removed recently.
@@ -282,7 +282,7 @@ func (gr *guardRules) countRRsetsUpTo(z *zoneState, leases *zoneLeases, window *
 	}
 
 	window.minRRsets = 0
-	for key := range scan.SetsIn(gr.tree.Root, layout.RRset, z.id) {
+	for key := range scan.SetsIn(gr.tree.Root, keyformat.RRset, z.id) {
 		if countsAsRemoval(z, key) && leases.countsAsRemaining(key, window) {
 			window.minRRsets++
 			if window.minRRsets >= 2*enough { // so that the next change need not count
@@ -313,7 +313,7 @@ func (gr *guardRules) changedRRsets(z *zoneState, writes []undoEntry) (changes r
 	}
 
 	for _, u := range writes {
-		if !layout.HoldsSet(u.key[0]) || u.contentID() != z.id {
+		if !keyformat.HoldsSet(u.key[0]) || u.contentID() != z.id {
 			continue
 		}
 		if _, has := gr.tree.Get(u.key); has != u.had {
@@ -326,7 +326,7 @@ func (gr *guardRules) changedRRsets(z *zoneState, writes []undoEntry) (changes r
 // compareWithPrevious is changedRRsets for a zone with new content.
 func (gr *guardRules) compareWithPrevious(z *zoneState, changes *rrsetChanges) {
 	changes.newContent = true
-	for p := range scan.Pairs(gr.tree.Root, z.previous.id, gr.tree.Root, z.id, layout.RRset) {
+	for p := range scan.Pairs(gr.tree.Root, z.previous.id, gr.tree.Root, z.id, keyformat.RRset) {
 		if p.Had != p.Has {
 			changes.add(z, p.Key, p.Had)
 		}

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -98,7 +98,7 @@ func (gr *guardRules) checkNewCuts(z *zoneState, g *record.Guard, writes []undoE
 	}
 
 	mayAddCut := func(u undoEntry) bool {
-		_, _, t, ok := layout.SplitSet(u.key)
+		_, _, t, ok := keyformat.SplitSet(u.key)
 		addsCut := !u.had && (t == record.TypeNS || t == record.TypeDNAME)
 		return ok && (addsCut || t == record.TypeView)
 	}
@@ -123,7 +123,7 @@ func (gr *guardRules) checkChildZone(apex record.Name, apexKey []byte) error {
 		return nil
 	}
 
-	ref, found := names.ZoneIn(gr.tree.Root, record.ParentKey(apexKey))
+	ref, found := nameindex.ZoneIn(gr.tree.Root, record.ParentKey(apexKey))
 	if !found {
 		return nil
 	}
@@ -191,7 +191,7 @@ func (gr *guardRules) newlyHidden(z *zoneState, g *record.Guard, writes []undoEn
 
 // setsOf returns a function that reads the current RRsets of a content.
 func (gr *guardRules) setsOf(id uint32) func([]byte, record.Type) record.Set {
-	return func(name []byte, t record.Type) record.Set { return names.SetIn(gr.tree.Root, id, name, t) }
+	return func(name []byte, t record.Type) record.Set { return nameindex.SetIn(gr.tree.Root, id, name, t) }
 }
 
 // setsBefore is like setsOf for the content of a zone before the writes.
@@ -213,16 +213,16 @@ func (gr *guardRules) setsBefore(z *zoneState, writes []undoEntry) func([]byte, 
 	}
 
 	return func(name []byte, t record.Type) record.Set {
-		if set, ok := old[string(layout.AppendSet(nil, layout.Of(t), id, name, t))]; ok {
+		if set, ok := old[string(keyformat.AppendSet(nil, keyformat.Of(t), id, name, t))]; ok {
 			return set
 		}
-		return names.SetIn(gr.tree.Root, id, name, t)
+		return nameindex.SetIn(gr.tree.Root, id, name, t)
 	}
 }
 
 // wasZone reports whether a zone existed before the change, and still does.
 func (gr *guardRules) wasZone(apexKey []byte) bool {
-	ref, found := names.ZoneIn(gr.tree.Root, apexKey)
+	ref, found := nameindex.ZoneIn(gr.tree.Root, apexKey)
 	if !found || ref.KeyLen != len(apexKey) {
 		return false
 	}

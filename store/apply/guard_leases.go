@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // Guards do not apply when a lease ends. From feature level 7 on, an RRset therefore counts as
@@ -49,7 +49,7 @@ func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
 	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
 	l.exemptsOwned = gr.level >= exemptLeasesLevel
 
-	prefix := layout.AppendID(nil, layout.Claim, l.attributesID)
+	prefix := keyformat.AppendID(nil, keyformat.Claim, l.attributesID)
 	for _, u := range gr.undo.current() {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
 			l.previous[string(u.key)] = u.old
@@ -77,9 +77,9 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 		return rrsetAbsent
 	}
 
-	_, name, t, _ := layout.SplitSet(key)
+	_, name, t, _ := keyformat.SplitSet(key)
 	ownershipOf := func(t record.Type) record.Claims {
-		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, l.attributesID, name, t)))
+		ownerships, _ := record.DecodeClaims(valueOf(keyformat.AppendSet(nil, keyformat.Claim, l.attributesID, name, t)))
 		return ownerships
 	}
 
@@ -114,7 +114,7 @@ func (l *zoneLeases) changedRRsets(writes []undoEntry) rrsetChanges {
 	z := l.z
 	changes := rrsetChanges{leases: l, newContent: l.z.previous.wasCurrent}
 	if changes.newContent {
-		for p := range scan.Pairs(l.tree.Root, z.previous.id, l.tree.Root, z.id, layout.RRset) {
+		for p := range scan.Pairs(l.tree.Root, z.previous.id, l.tree.Root, z.id, keyformat.RRset) {
 			if l.compare(&changes, p.Key, p.Old, p.New) == rrsetPermanent && countsAsRemoval(z, p.Key) {
 				changes.remaining++
 			}
@@ -141,13 +141,13 @@ func (l *zoneLeases) changedRRsets(writes []undoEntry) rrsetChanges {
 	}
 
 	for _, ownershipKey := range l.written { // the records may be the same as before
-		_, name, t, _ := layout.SplitSet(ownershipKey)
+		_, name, t, _ := keyformat.SplitSet(ownershipKey)
 		types := []record.Type{t}
 		if t.IsAddressSource() {
 			types = []record.Type{record.TypeA, record.TypeAAAA}
 		}
 		for _, t := range types {
-			key := layout.AppendSet(nil, layout.RRset, z.id, name, t)
+			key := keyformat.AppendSet(nil, keyformat.RRset, z.id, name, t)
 			compareOnce(key, l.valueNow(key))
 		}
 	}
@@ -249,10 +249,10 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 // valueOf reads the state before or after the change.
 func (gr *guardRules) hasPermanentRecord(ref rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
 	ownershipOf := func(t record.Type) record.Claims {
-		ownerships, _ := record.DecodeClaims(valueOf(layout.AppendSet(nil, layout.Claim, gr.attributes.idOf(ref.z), ref.name, t)))
+		ownerships, _ := record.DecodeClaims(valueOf(keyformat.AppendSet(nil, keyformat.Claim, gr.attributes.idOf(ref.z), ref.name, t)))
 		return ownerships
 	}
-	data, _ := recordsOf(valueOf(layout.AppendSet(nil, layout.Of(ref.t), id, ref.name, ref.t)))
+	data, _ := recordsOf(valueOf(keyformat.AppendSet(nil, keyformat.Of(ref.t), id, ref.name, ref.t)))
 	ownerships := ownershipOf(ref.t)
 
 	// Generated addresses end with their source.

@@ -3,8 +3,8 @@ package apply
 import (
 	"cmp"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -176,11 +176,11 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 func (b *batchState) changesRRsets(undos []undoEntry) bool {
 	for i := range undos {
 		u := &undos[i]
-		if u.key[0] == layout.Claim || u.key[0] == layout.Note {
+		if u.key[0] == keyformat.Claim || u.key[0] == keyformat.Note {
 			return true
 		}
 
-		if !layout.HoldsSet(u.key[0]) {
+		if !keyformat.HoldsSet(u.key[0]) {
 			continue
 		}
 

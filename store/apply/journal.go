@@ -6,11 +6,11 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Limits of the journal. A secondary with an older serial must transfer the whole zone.
@@ -46,7 +46,7 @@ func JournalShare(others uint64) uint64 {
 }
 
 // journalStore stores the diffs of all zones within their limits. Each diff also has a key in
-// layout.Order, and the heads and counters hold the sums of their sizes. Diffs are dropped oldest
+// keyformat.Order, and the heads and counters hold the sums of their sizes. Diffs are dropped oldest
 // first, so a journal always ends at the current serial. Only a savepoint can revert its writes.
 type journalStore struct {
 	*transaction
@@ -56,14 +56,14 @@ type journalStore struct {
 // head returns the number and total size of the diffs of a zone. In this file, a zone of type uint32
 // is its content ID.
 func (js *journalStore) head(zone uint32) journal.Head {
-	js.key = layout.AppendID(js.key[:0], layout.Journal, zone)
+	js.key = keyformat.AppendID(js.key[:0], keyformat.Journal, zone)
 	val, _ := js.tree.Get(js.key)
 	h, _ := journal.DecodeHead(val)
 	return h
 }
 
 func (js *journalStore) setHead(zone uint32, h journal.Head) {
-	js.key = layout.AppendID(js.key[:0], layout.Journal, zone)
+	js.key = keyformat.AppendID(js.key[:0], keyformat.Journal, zone)
 	js.val = h.Append(js.val[:0])
 	js.tree.Put(js.key, js.val)
 }
@@ -97,9 +97,9 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, w *journ
 
 	seq := js.counters.NextDiff
 	js.counters.NextDiff++
-	js.key = layout.AppendJournal(js.key[:0], zone, seq)
+	js.key = keyformat.AppendJournal(js.key[:0], zone, seq)
 	js.tree.Put(js.key, js.val)
-	js.key = layout.AppendSeq(js.key[:0], layout.Order, seq)
+	js.key = keyformat.AppendSeq(js.key[:0], keyformat.Order, seq)
 	js.tree.Put(js.key, binary.BigEndian.AppendUint32(js.val[:0], zone))
 
 	h.Count++
@@ -115,8 +115,8 @@ func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, w *journ
 // holds while changes are unconfirmed.
 func (js *journalStore) trimAllJournals() {
 	for js.counters.JournalBytes > MaxJournal {
-		var c tree.Cursor
-		if !c.Seek(js.tree.Root, []byte{layout.Order}) || !c.HasPrefix([]byte{layout.Order}) {
+		var c btree.Cursor
+		if !c.Seek(js.tree.Root, []byte{keyformat.Order}) || !c.HasPrefix([]byte{keyformat.Order}) {
 			return
 		}
 
@@ -152,7 +152,7 @@ func (js *journalStore) bounds(apexKey []byte) journalLimits {
 // trimToBounds drops the oldest diffs of a zone until its limits are met. The age of a diff depends
 // on the time of the current entry, so old diffs are only dropped when the zone changes.
 func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds journalLimits) {
-	for js.isOldestTooOld(layout.Archive, zone, bounds) {
+	for js.isOldestTooOld(keyformat.Archive, zone, bounds) {
 		js.dropOldestArchived(zone)
 	}
 
@@ -162,10 +162,10 @@ func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds journa
 		exceedsSetSize := (hasTooMany && bounds.isCountSet) || (isTooLarge && bounds.isSizeSet)
 
 		switch {
-		case exceedsSetSize || js.isOldestTooOld(layout.Journal, zone, bounds):
+		case exceedsSetSize || js.isOldestTooOld(keyformat.Journal, zone, bounds):
 			js.dropArchive(zone) // it has even older diffs
 		case (hasTooMany || isTooLarge) && !js.hasRoom(h):
-			js.archive(zone, js.oldestDiff(layout.Journal, zone))
+			js.archive(zone, js.oldestDiff(keyformat.Journal, zone))
 		default:
 			return
 		}
@@ -196,14 +196,14 @@ type storedDiff struct {
 
 // oldestDiff returns the oldest diff of a zone in a key space. Its val is nil if there is none.
 func (js *journalStore) oldestDiff(space byte, zone uint32) storedDiff {
-	js.key = layout.AppendDiff(js.key[:0], space, zone, 0)
-	var c tree.Cursor
-	if !c.Seek(js.tree.Root, js.key) || !c.HasPrefix(js.key[:layout.IDLen]) {
+	js.key = keyformat.AppendDiff(js.key[:0], space, zone, 0)
+	var c btree.Cursor
+	if !c.Seek(js.tree.Root, js.key) || !c.HasPrefix(js.key[:keyformat.IDLen]) {
 		return storedDiff{}
 	}
 
 	js.key = c.AppendKey(js.key[:0])
-	return storedDiff{seq: binary.BigEndian.Uint64(js.key[layout.IDLen:]), val: c.Val()}
+	return storedDiff{seq: binary.BigEndian.Uint64(js.key[keyformat.IDLen:]), val: c.Val()}
 }
 
 // trim applies new limits to the journal of a zone.
@@ -218,15 +218,15 @@ func (js *journalStore) trim(z *zoneState) {
 
 // dropOldest removes the oldest diff of a zone.
 func (js *journalStore) dropOldest(zone uint32, h *journal.Head) {
-	oldest := js.oldestDiff(layout.Journal, zone)
+	oldest := js.oldestDiff(keyformat.Journal, zone)
 	if h.Count == 0 || oldest.val == nil {
 		*h = journal.Head{}
 		return
 	}
 
 	size := uint64(len(oldest.val))
-	js.tree.Drop(layout.AppendJournal(js.key[:0], zone, oldest.seq))
-	js.tree.Drop(layout.AppendSeq(js.key[:0], layout.Order, oldest.seq))
+	js.tree.Drop(keyformat.AppendJournal(js.key[:0], zone, oldest.seq))
+	js.tree.Drop(keyformat.AppendSeq(js.key[:0], keyformat.Order, oldest.seq))
 
 	h.Count--
 	h.Bytes -= size
@@ -243,7 +243,7 @@ func (js *journalStore) drop(zone uint32, withArchive bool) {
 
 	for h := js.head(zone); h.Count > 0; {
 		if !withArchive {
-			js.archive(zone, js.oldestDiff(layout.Journal, zone))
+			js.archive(zone, js.oldestDiff(keyformat.Journal, zone))
 		}
 		js.dropOldest(zone, &h)
 	}
@@ -253,11 +253,11 @@ func (js *journalStore) drop(zone uint32, withArchive bool) {
 // move moves the journals of one content to another without journals.
 func (js *journalStore) move(from, to uint32) {
 	if h := js.head(from); h.Count > 0 {
-		js.moveDiffs(layout.Journal, from, to)
+		js.moveDiffs(keyformat.Journal, from, to)
 		js.setHead(to, h)
 	}
 	if size := js.archiveSize(from); size > 0 {
-		js.moveDiffs(layout.Archive, from, to)
+		js.moveDiffs(keyformat.Archive, from, to)
 		js.setArchiveSize(to, size)
 	}
 
@@ -265,29 +265,29 @@ func (js *journalStore) move(from, to uint32) {
 		return
 	}
 	if h := js.attributeHead(from); h != (journal.AttributeHead{}) {
-		js.moveDiffs(layout.AttributeJournal, from, to)
+		js.moveDiffs(keyformat.AttributeJournal, from, to)
 		js.setAttributeHead(to, h)
 	}
 }
 
 // moveDiffs moves the diffs in one key space to another content, and removes their head.
 func (js *journalStore) moveDiffs(space byte, from, to uint32) {
-	prefix := layout.AppendID(nil, space, from)
+	prefix := keyformat.AppendID(nil, space, from)
 	type entry struct{ key, val []byte }
 	var entries []entry
-	var c tree.Cursor
-	for ok := c.Seek(js.tree.Root, layout.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
+	var c btree.Cursor
+	for ok := c.Seek(js.tree.Root, keyformat.AppendDiff(nil, space, from, 0)); ok && c.HasPrefix(prefix); ok = c.Next() {
 		entries = append(entries, entry{c.AppendKey(nil), bytes.Clone(c.Val())})
 	}
 
-	// Store each diff under the new content ID, and make its key in layout.Order refer to that ID.
+	// Store each diff under the new content ID, and make its key in keyformat.Order refer to that ID.
 	js.deleteSpace(space, from)
-	id := layout.AppendID(nil, space, to)
+	id := keyformat.AppendID(nil, space, to)
 	for _, e := range entries {
 		copy(e.key, id)
 		js.tree.Put(e.key, e.val)
-		if space != layout.Archive {
-			order := append([]byte{layout.Order}, e.key[layout.IDLen:]...)
+		if space != keyformat.Archive {
+			order := append([]byte{keyformat.Order}, e.key[keyformat.IDLen:]...)
 			js.tree.Put(order, id[1:])
 		}
 	}
@@ -302,7 +302,7 @@ func (js *journalStore) hasUnconfirmed() bool {
 	if js.level < record.ConfirmLevel {
 		return false
 	}
-	var c tree.Cursor
+	var c btree.Cursor
 	var first, end [codec.SettingKeyLen]byte
 	return c.Seek(js.tree.Root, codec.AppendSettingKey(first[:0], record.SettingUnconfirmed)) &&
 		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingUnconfirmed+record.MaxUnconfirmed)) < 0
@@ -333,7 +333,7 @@ func (js *journalStore) changeNumber(first uint64) uint64 {
 	}
 
 	for seq := first; seq < end; seq++ {
-		js.key = layout.AppendSeq(js.key[:0], layout.Order, seq)
+		js.key = keyformat.AppendSeq(js.key[:0], keyformat.Order, seq)
 		if _, ok := js.tree.Get(js.key); !ok {
 			return 0
 		}
@@ -353,7 +353,7 @@ func (ch *changeState) exceedsUndo() bool {
 			continue
 		}
 
-		zone := op.Owner.AppendKey([]byte{layout.Zone})
+		zone := op.Owner.AppendKey([]byte{keyformat.Zone})
 		setting := codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
 		_, exists := ch.tree.Get(zone)
 		value, _ := ch.tree.Get(setting)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -42,7 +42,7 @@ func (js *journalStore) archive(zone uint32, d storedDiff) {
 	}
 
 	js.val = append(js.val[:0], d.val...) // Put may move the page that has d.val
-	js.tree.Put(layout.AppendDiff(js.key[:0], layout.Archive, zone, d.seq), js.val)
+	js.tree.Put(keyformat.AppendDiff(js.key[:0], keyformat.Archive, zone, d.seq), js.val)
 	js.counters.ArchiveBytes += size
 
 	// The total was within its limit before, so the loop ends with the new diff at the latest.
@@ -58,7 +58,7 @@ func (js *journalStore) archiveSize(zone uint32) uint64 {
 	if js.counters.ArchiveBytes == 0 {
 		return 0
 	}
-	val, ok := js.tree.Get(layout.AppendID(js.key[:0], layout.Archive, zone))
+	val, ok := js.tree.Get(keyformat.AppendID(js.key[:0], keyformat.Archive, zone))
 	if !ok {
 		return 0
 	}
@@ -66,7 +66,7 @@ func (js *journalStore) archiveSize(zone uint32) uint64 {
 }
 
 func (js *journalStore) setArchiveSize(zone uint32, size uint64) {
-	js.key = layout.AppendID(js.key[:0], layout.Archive, zone)
+	js.key = keyformat.AppendID(js.key[:0], keyformat.Archive, zone)
 	if size == 0 {
 		js.tree.Drop(js.key)
 		return
@@ -76,11 +76,11 @@ func (js *journalStore) setArchiveSize(zone uint32, size uint64) {
 
 // dropOldestArchived removes the oldest diff from the archive of a zone, and returns the remaining size.
 func (js *journalStore) dropOldestArchived(zone uint32) uint64 {
-	oldest := js.oldestDiff(layout.Archive, zone)
+	oldest := js.oldestDiff(keyformat.Archive, zone)
 	size := uint64(len(oldest.val))
 	remaining := js.archiveSize(zone) - size
 
-	js.tree.Drop(layout.AppendDiff(js.key[:0], layout.Archive, zone, oldest.seq))
+	js.tree.Drop(keyformat.AppendDiff(js.key[:0], keyformat.Archive, zone, oldest.seq))
 	js.counters.ArchiveBytes -= size
 	js.setArchiveSize(zone, remaining)
 	return remaining
@@ -89,7 +89,7 @@ func (js *journalStore) dropOldestArchived(zone uint32) uint64 {
 // dropArchive removes the archive of a zone.
 func (js *journalStore) dropArchive(zone uint32) {
 	if size := js.archiveSize(zone); size > 0 {
-		js.deleteSpace(layout.Archive, zone)
+		js.deleteSpace(keyformat.Archive, zone)
 		js.counters.ArchiveBytes -= size
 	}
 }

@@ -12,10 +12,10 @@ import (
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/view"
 )
@@ -92,8 +92,8 @@ func (j *journals) data() scan.Reader { return scan.Reader{Root: view.StateOf(j.
 // size returns the number and the size of the diffs of a zone in a key space.
 func (j *journals) size(space byte, zone string) (count, bytes int) {
 	z, _ := j.View().FindZone(name(zone))
-	for key, val := range j.data().Prefix(layout.AppendID(nil, space, z.ID)) {
-		if len(key) > layout.IDLen {
+	for key, val := range j.data().Prefix(keyformat.AppendID(nil, space, z.ID)) {
+		if len(key) > keyformat.IDLen {
 			count++
 			bytes += len(val)
 		}
@@ -119,15 +119,15 @@ func (j *journals) checkArchiveSizes() {
 	stored := map[string]uint64{}
 	counted := map[string]uint64{}
 	total := uint64(0)
-	for key, val := range j.data().Prefix([]byte{layout.Archive}) {
-		if len(key) == layout.IDLen {
+	for key, val := range j.data().Prefix([]byte{keyformat.Archive}) {
+		if len(key) == keyformat.IDLen {
 			stored[string(key)] = binary.BigEndian.Uint64(val)
 			continue
 		}
-		counted[string(key[:layout.IDLen])] += uint64(len(val))
+		counted[string(key[:keyformat.IDLen])] += uint64(len(val))
 		total += uint64(len(val))
 
-		_, isOrdered := j.data().Get(append([]byte{layout.Order}, key[layout.IDLen:]...))
+		_, isOrdered := j.data().Get(append([]byte{keyformat.Order}, key[keyformat.IDLen:]...))
 		assert.False(j.t, isOrdered, "an archived diff has a key in the order of all diffs")
 	}
 
@@ -142,7 +142,7 @@ func TestDefaultCountDropsNothingWhileThereIsRoom(t *testing.T) {
 
 			j.write("a.test.", person, store.MaxZoneDiffs+10)
 
-			count, _ := j.size(layout.Journal, "a.test.")
+			count, _ := j.size(keyformat.Journal, "a.test.")
 			assert.Equal(t, want, count)
 			assert.Empty(t, j.archived("a.test."))
 		})
@@ -154,19 +154,19 @@ func TestBusyZonesShareTheRoom(t *testing.T) {
 	j.write("quiet.test.", person, 5)
 
 	j.writeLarge("a.test.", dhcp, 17*mib)
-	_, alone := j.size(layout.Journal, "a.test.")
+	_, alone := j.size(keyformat.Journal, "a.test.")
 	assert.InDelta(t, 16*mib, alone, largeDiff)
 
 	for range 6 {
 		j.writeLarge("b.test.", dhcp, 2*mib)
 		j.writeLarge("a.test.", dhcp, 0)
 	}
-	_, first := j.size(layout.Journal, "a.test.")
-	_, second := j.size(layout.Journal, "b.test.")
+	_, first := j.size(keyformat.Journal, "a.test.")
+	_, second := j.size(keyformat.Journal, "b.test.")
 	assert.InDelta(t, 32*mib/3, first, 2*largeDiff)
 	assert.InDelta(t, 32*mib/3, second, 2*largeDiff)
 
-	quiet, _ := j.size(layout.Journal, "quiet.test.")
+	quiet, _ := j.size(keyformat.Journal, "quiet.test.")
 	assert.Equal(t, 6, quiet)
 }
 
@@ -180,11 +180,11 @@ func TestLimitsThatAreSetIgnoreTheRoom(t *testing.T) {
 		j.write(zone, person, 20)
 	}
 
-	count, _ := j.size(layout.Journal, "count.test.")
+	count, _ := j.size(keyformat.Journal, "count.test.")
 	assert.Equal(t, 3, count)
-	_, bytes := j.size(layout.Journal, "bytes.test.")
+	_, bytes := j.size(keyformat.Journal, "bytes.test.")
 	assert.LessOrEqual(t, bytes, 1000)
-	count, _ = j.size(layout.Journal, "age.test.")
+	count, _ = j.size(keyformat.Journal, "age.test.")
 	assert.Equal(t, 5, count, "one for each second")
 	assert.Empty(t, archivedAuthors(j.Store.Store, ""))
 }
@@ -249,7 +249,7 @@ func TestArchive(t *testing.T) {
 
 		j.writeLarge(zone, "token bulk", 3*mib)
 
-		_, bytes := j.size(layout.Archive, zone)
+		_, bytes := j.size(keyformat.Archive, zone)
 		assert.InDelta(t, mib-largeDiff/2, bytes, largeDiff/2)
 		assert.NotContains(t, j.archived(zone), person)
 	})
@@ -331,8 +331,8 @@ func TestArchive(t *testing.T) {
 
 		assert.True(t, slices.IsSorted(indexes))
 		archived := 0
-		for key := range j.data().Prefix([]byte{layout.Archive}) {
-			if len(key) > layout.IDLen {
+		for key := range j.data().Prefix([]byte{keyformat.Archive}) {
+			if len(key) > keyformat.IDLen {
 				archived++
 			}
 		}

@@ -3,8 +3,8 @@ package apply
 import (
 	"bytes"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -120,7 +120,7 @@ func (db *diffBuilder) diffSinceRollback(z *zoneState) {
 	}
 
 	// The diff leads from the restored version, so its old SOA has the serial of that version.
-	soaKey := db.undo.save(layout.AppendSet(db.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA))
+	soaKey := db.undo.save(keyformat.AppendSet(db.key[:0], keyformat.RRset, z.id, z.apexKey, record.TypeSOA))
 	soa, _ := db.tree.Get(soaKey)
 	before := bytes.Clone(soa)
 	for i := range writes {

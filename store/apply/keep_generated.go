@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // The leader writes automatic PTR records and the DS records of child zones with ordinary ops. From
@@ -49,13 +49,13 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 	switch {
 	case ar.hasExternalSignaturesOrDigest(z):
 		k.room = 0 // any further record would invalidate the zone
-	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC3, z.id):
+	case k.classifier.Signed && scan.HasSets(k.root, keyformat.NSEC3, z.id):
 		k.room = maxKeptWithNSEC3
-	case k.classifier.Signed && scan.HasSets(k.root, layout.NSEC, z.id):
+	case k.classifier.Signed && scan.HasSets(k.root, keyformat.NSEC, z.id):
 		k.room = maxKeptWithNSEC
 	}
 
-	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) { // the zone and those below it
+	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{keyformat.Zone}, z.apexKey...)) { // the zone and those below it
 		k.keep(rrsetRef{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
 	}
 
@@ -103,15 +103,15 @@ func (ar *automaticRecords) removalsIn(z *zoneState) map[string][]record.Op {
 func (ar *automaticRecords) hasExternalSignaturesOrDigest(z *zoneState) bool {
 	classifier := ar.classifier(z)
 	hasOwnDigest := !classifier.GeneratesRRset(z.apex, record.TypeZONEMD) &&
-		names.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeZONEMD) != nil
-	return hasOwnDigest || ar.externallySigned(z.apexKey, names.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeSOA))
+		nameindex.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeZONEMD) != nil
+	return hasOwnDigest || ar.externallySigned(z.apexKey, nameindex.SetIn(ar.tree.Root, z.id, z.apexKey, record.TypeSOA))
 }
 
 // generatedKeeper is the state of keepGenerated.
 type generatedKeeper struct {
 	from       *automaticRecords
 	z          *zoneState
-	root       *tree.Node // has the previous content, and the new one as it was loaded
+	root       *btree.Node // has the previous content, and the new one as it was loaded
 	classifier record.Classifier
 	room       int // number of RRsets that may still be kept
 
@@ -127,15 +127,15 @@ func (k *generatedKeeper) isRemoved(ref rrsetRef, rdata []byte) bool {
 
 // keep copies the generated records of an RRset if they survive the load.
 func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Claims) {
-	previous := names.SetIn(k.root, k.z.previous.id, ref.name, ref.t)
+	previous := nameindex.SetIn(k.root, k.z.previous.id, ref.name, ref.t)
 	if previous == nil || k.room == 0 {
 		return
 	}
 
 	name := previous.Owner(ref.ownerName())
-	isLoaded := func(t record.Type) bool { return names.SetIn(k.root, k.z.id, ref.name, t) != nil }
+	isLoaded := func(t record.Type) bool { return nameindex.SetIn(k.root, k.z.id, ref.name, t) != nil }
 	data, ttl := recordsOf(previous)
-	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, ref.name, ref.t))
+	loaded, _ := recordsOf(nameindex.SetIn(k.root, k.z.id, ref.name, ref.t))
 	data = slices.DeleteFunc(data, func(d []byte) bool {
 		isGenerated := k.classifier.ClassOf(name, ref.t, ownerships.Of(ref.t, d)) == record.ClassGenerated
 		return !isGenerated || record.HasRData(ref.t, loaded, d) || k.isRemoved(ref, d)
@@ -153,7 +153,7 @@ func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Claims) {
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.
 func (k *generatedKeeper) takeOver(ref rrsetRef, ownerships record.Claims) error {
-	loaded, _ := recordsOf(names.SetIn(k.root, k.z.id, ref.name, ref.t))
+	loaded, _ := recordsOf(nameindex.SetIn(k.root, k.z.id, ref.name, ref.t))
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil
 	}

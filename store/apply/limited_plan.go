@@ -4,9 +4,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // This file decides which ops of a limited writer conflict with records of others, in the state
@@ -233,13 +233,13 @@ func (lw *limitedWriter) holdsRRset(ref rrsetRef) bool {
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
 func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 	return func(yield func(foreignSet) bool) {
-		for _, space := range [...]byte{layout.RRset, layout.Source, layout.Note} {
+		for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Note} {
 			id := at.z.id
-			if space == layout.Note {
+			if space == keyformat.Note {
 				id = lw.attributes.idOf(at.z)
 			}
 
-			prefix := append(layout.AppendID(nil, space, id), at.name...)
+			prefix := append(keyformat.AppendID(nil, space, id), at.name...)
 			start := append(slices.Clone(prefix), 1) // a 0 separates the name from its types
 			if !below {
 				prefix = append(prefix, 0)
@@ -247,7 +247,7 @@ func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSe
 			}
 
 			for key := range (scan.Reader{Root: lw.tree.Root}).From(start, prefix) {
-				_, name, t, _ := layout.SplitSet(key)
+				_, name, t, _ := keyformat.SplitSet(key)
 				s := rrsetRef{at.z, name, t}
 				served, disabled := lw.othersIn(s)
 				isZoneData := at.z.isZoneData(name, t)

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A load replaces a whole zone with more records than one log entry can hold:
@@ -220,7 +220,7 @@ func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data []
 		return lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Owner, nil)
 	}
 	if _, had, _ := lo.rrsets.find(z, name, op.Type); had {
-		lo.rrsets.deleteRRset(rrsetRef{z, name, op.Type}, layout.Of(op.Type))
+		lo.rrsets.deleteRRset(rrsetRef{z, name, op.Type}, keyformat.Of(op.Type))
 	}
 	return nil
 }
@@ -228,7 +228,7 @@ func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data []
 // reuseServed copies the signatures of up to n names from the served zone to an open load, starting
 // at from. The first step also copies the addresses that stay, so that they are signed with the load.
 func (lo *loadOps) reuseServed(z *zoneState, from []byte, n int) error {
-	served, ok := names.ZoneIn(lo.tree.Root, z.apexKey)
+	served, ok := nameindex.ZoneIn(lo.tree.Root, z.apexKey)
 	if !ok || served.KeyLen != len(z.apexKey) {
 		return nil
 	}
@@ -266,7 +266,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	if exists && lo.catalogs.produced(load.apex) != nil {
 		return refuse(record.ReasonCatalogLoad, load.apex)
 	}
-	soa := names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
 	if err := lo.checkComplete(&load, soa, op.Count()); err != nil {
 		return err
 	}
@@ -347,7 +347,7 @@ func (lo *loadOps) checkComplete(load *zoneState, soa record.Set, count uint32) 
 	if soa == nil || soa.Count() != 1 {
 		return refuse(record.ReasonLoadSOA, load.apex)
 	}
-	if names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeNS) == nil {
+	if nameindex.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeNS) == nil {
 		return refuse(record.ReasonLoadNS, load.apex)
 	}
 	return nil
@@ -368,7 +368,7 @@ func (lo *loadOps) unsignIfGenerating(load *zoneState, soa record.Set) (record.S
 	lo.savepoint()
 	lo.signatures.removeSignatures(load.id, load.apexKey)
 	lo.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
-	return names.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA), nil
+	return nameindex.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA), nil
 }
 
 // followPreviousContent ends the current content of the zone of next, and makes next continue its
@@ -428,16 +428,16 @@ func (lo *loadOps) repeatsLastVersion(load *zoneState, last uint32) bool {
 
 // sameContent reports whether two contents have the same RRsets and signatures, according to equal.
 func (tx *transaction) sameContent(id, other uint32, equal func(t record.Type, a, b record.Set) bool) bool {
-	for _, space := range layout.OfContent {
-		if !layout.HoldsSet(space) {
+	for _, space := range keyformat.OfContent {
+		if !keyformat.HoldsSet(space) {
 			continue
 		}
 
 		sets := 0
-		otherKey := layout.AppendID(nil, space, other)
+		otherKey := keyformat.AppendID(nil, space, other)
 		for key, set := range scan.SetsIn(tx.tree.Root, space, id) {
-			_, _, t, _ := layout.SplitSet(key)
-			otherKey = append(otherKey[:layout.IDLen], key[layout.IDLen:]...)
+			_, _, t, _ := keyformat.SplitSet(key)
+			otherKey = append(otherKey[:keyformat.IDLen], key[keyformat.IDLen:]...)
 			if val, ok := tx.tree.Get(otherKey); !ok || !equal(t, set, val) {
 				return false
 			}

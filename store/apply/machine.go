@@ -7,7 +7,7 @@
 // Start with apply.go for the order of the steps, rollback.go for the ways to revert them, and
 // components.go for the parts that perform them. The code uses these terms:
 //
-//   - The tree is one sorted map with the replicated state, except for what file.Meta holds, such as
+//   - The tree is one sorted map with the replicated state, except for what dbfile.Meta holds, such as
 //     the feature level and the hash chain. The first byte of a key is its key space (package layout).
 //   - A content is a set of RRsets whose keys have the same content ID. A zone refers to one content.
 //     A load fills another, and its commit makes the zone refer to that. A retained version is a
@@ -18,7 +18,7 @@
 //     A field or parameter "owner" of type record.Name is the domain name of a record instead, and a
 //     "name" of type []byte is the same name encoded as a key.
 //   - An address source is a POOL or an ALIAS record. These and VIEW records are in the key space
-//     layout.Source, and the state machine generates served RRsets from them.
+//     keyformat.Source, and the state machine generates served RRsets from them.
 //   - A diff is the effect of a change on one zone. The journal of the zone keeps the diffs for IXFR
 //     and the history. If a zone gets new content without a diff, as by a load, the journal gets a
 //     start instead.
@@ -43,13 +43,13 @@ package apply
 import (
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Machine is the state machine. It must not be used concurrently. The zero value needs Restore.
@@ -75,13 +75,13 @@ type machineState struct {
 }
 
 // Restore replaces the state.
-func (m *Machine) Restore(t tree.Tree) {
+func (m *Machine) Restore(t btree.Tree) {
 	r := scan.Reader{Root: t.Root}
 	m.tree = trackedTree{Tree: t}
 	m.counters = codec.ReadCounters(r)
 
 	m.requests = requestIndex{}
-	for key, val := range r.Prefix([]byte{layout.Request}) {
+	for key, val := range r.Prefix([]byte{keyformat.Request}) {
 		id, _, _ := codec.SplitRequest(val)
 		m.requests.load(id, binary.BigEndian.Uint64(key[1:]))
 	}
@@ -93,7 +93,7 @@ func (m *Machine) Restore(t tree.Tree) {
 }
 
 // Tree returns the tree with the state. The caller may move its pages, but not change its keys.
-func (m *Machine) Tree() *tree.Tree { return &m.tree.Tree }
+func (m *Machine) Tree() *btree.Tree { return &m.tree.Tree }
 
 // Counters returns the counters of the state.
 func (m *Machine) Counters() codec.Counters { return m.counters }
@@ -103,7 +103,7 @@ func (m *Machine) Settings() SettingsVersion { return m.settings }
 
 // Apply applies the entries after the position at, advances at, and updates the index of names. It
 // returns the results, which are nil for skipped entries, and the number of changes.
-func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (results [][]record.Result, changes int) {
+func (m *Machine) Apply(batch []Entry, at *dbfile.Meta, index *nameindex.Indexer) (results [][]record.Result, changes int) {
 	before := m.counters
 	results = m.applyBatch(batch, at)
 
@@ -119,7 +119,7 @@ func (m *Machine) Apply(batch []Entry, at *file.Meta, index *names.Indexer) (res
 
 // applyBatch runs a batch until it succeeds. If a change panics, possibly while writing the tree, or
 // a zone lacks signatures, it starts again from the previous root without that change (rollback.go).
-func (m *Machine) applyBatch(batch []Entry, at *file.Meta) [][]record.Result {
+func (m *Machine) applyBatch(batch []Entry, at *dbfile.Meta) [][]record.Result {
 	root := m.tree.Freeze()
 	entries := m.tree.Entries
 
@@ -171,28 +171,28 @@ func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
 func formatAt(level uint16) byte {
 	switch {
 	case level >= record.ViewKeysLevel:
-		return file.FormatViewKeys
+		return dbfile.FormatViewKeys
 	case level >= record.JournalArchiveLevel:
-		return file.FormatArchive
+		return dbfile.FormatArchive
 	case level >= record.EventLevel:
-		return file.FormatEvents
+		return dbfile.FormatEvents
 	case level >= record.AttributionLevel:
-		return file.FormatAttributed
+		return dbfile.FormatAttributed
 	case level >= sourcesLevel:
-		return file.FormatMade
+		return dbfile.FormatMade
 	case level >= record.UndeleteLevel:
-		return file.FormatKept
+		return dbfile.FormatKept
 	case level >= zoneSettingsLevel:
-		return file.FormatSettings
+		return dbfile.FormatSettings
 	}
-	return file.FormatFirst
+	return dbfile.FormatFirst
 }
 
 // trackedTree is the tree of the state machine. It records the names and zones whose keys are
 // written, so that the index of names can be updated.
 type trackedTree struct {
-	tree.Tree
-	written names.Written // since the last View
+	btree.Tree
+	written nameindex.Written // since the last View
 }
 
 func (t *trackedTree) Put(key, val []byte) {
@@ -218,7 +218,7 @@ func (t *trackedTree) Drop(key []byte) bool {
 }
 
 // PutRun stores RRsets of the load that written tracks.
-func (t *trackedTree) PutRun(items []tree.Item) {
+func (t *trackedTree) PutRun(items []btree.Item) {
 	t.written.NoteLoaded(len(items))
 	t.Tree.PutRun(items)
 }

@@ -9,26 +9,26 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 	"github.com/eider-dns/eider/zonefile"
 )
 
 // testMachine is a Machine with its position and index.
 type testMachine struct {
 	Machine
-	at    file.Meta
-	index *names.Indexer
+	at    dbfile.Meta
+	index *nameindex.Indexer
 }
 
 func newTestMachine() *testMachine {
-	m := &testMachine{index: names.New()}
-	m.Restore(tree.New())
+	m := &testMachine{index: nameindex.New()}
+	m.Restore(btree.New())
 	return m
 }
 
@@ -96,7 +96,7 @@ func TestPanicRefusesOneChange(t *testing.T) {
 		withoutPanic := newMachineWithBomb(t)
 		withoutPanic.apply([]Entry{{Index: 2, Changes: [][]byte{first, encode(t, record.Change{}), last}}})
 
-		m.tree.Delete(layout.AppendSeq(nil, layout.Request, 0))
+		m.tree.Delete(keyformat.AppendSeq(nil, keyformat.Request, 0))
 		m.counters.NextRequest--
 		m.tree.Put(codec.CountersKey, m.counters.Append(nil))
 		assert.Equal(t, withoutPanic.state(), m.state())

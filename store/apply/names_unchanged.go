@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // checkNamesUnchanged evaluates PreNamesUnchanged. It reads the journals backwards to the log index in
@@ -28,9 +28,9 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 	serial := z.serial
 	budget := maxUnchangedDiffs
 
-	for _, space := range [...]byte{layout.Journal, layout.AttributeJournal} {
-		prefix := layout.AppendID(nil, space, z.id)
-		var c tree.Cursor
+	for _, space := range [...]byte{keyformat.Journal, keyformat.AttributeJournal} {
+		prefix := keyformat.AppendID(nil, space, z.id)
+		var c btree.Cursor
 		c.Seek(pr.tree.Root, binary.BigEndian.AppendUint64(bytes.Clone(prefix), math.MaxUint64))
 		for c.Prev() && c.HasPrefix(prefix) {
 			isHead := c.KeyLen() <= len(prefix)
@@ -44,7 +44,7 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 				return refuse(record.ReasonNamesChanged, p.Owner)
 			}
 
-			if space == layout.Journal {
+			if space == keyformat.Journal {
 				serial = d.From
 			}
 		}

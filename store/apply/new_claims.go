@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -36,9 +36,9 @@ func (ar *attributeRules) existedBefore(ref rrsetRef, rdata []byte) bool {
 	servedBefore := func(t record.Type) (data [][]byte) {
 		switch {
 		case !ref.z.isNew():
-			data, _ = recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(t), ref.z.id, ref.name, t)))
+			data, _ = recordsOf(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Of(t), ref.z.id, ref.name, t)))
 		case ref.z.previous.wasCurrent:
-			data, _ = recordsOf(names.SetIn(ar.tree.Root, ref.z.previous.id, ref.name, t))
+			data, _ = recordsOf(nameindex.SetIn(ar.tree.Root, ref.z.previous.id, ref.name, t))
 		}
 		return data
 	}

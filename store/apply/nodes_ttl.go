@@ -3,8 +3,8 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -31,7 +31,7 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 
 		ref := rrsetRef{z, previous.name, previous.t}
 		kept := previous.set.TTL()
-		data, ttl := recordsOf(slices.Clone(names.SetIn(ar.tree.Root, z.id, ref.name, ref.t)))
+		data, ttl := recordsOf(slices.Clone(nameindex.SetIn(ar.tree.Root, z.id, ref.name, ref.t)))
 		if ttl <= kept || ar.hasExternalSignaturesOrDigest(z) { // another TTL would invalidate them
 			continue
 		}
@@ -58,7 +58,7 @@ func (ar *automaticRecords) candidatesForNodesTTL(z *zoneState) []*storedRRset {
 
 	// Most changes overwrite no RRset with such a TTL, and need no second pass over their attributes.
 	hadShortTTL := func(u undoEntry) bool {
-		return len(u.old) > 0 && u.key[0] == layout.RRset && record.Set(u.old).TTL() <= record.NodesTTL
+		return len(u.old) > 0 && u.key[0] == keyformat.RRset && record.Set(u.old).TTL() <= record.NodesTTL
 	}
 	if !slices.ContainsFunc(ar.undo.current(), hadShortTTL) {
 		return nil

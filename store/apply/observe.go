@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -45,7 +45,7 @@ func (ot *observationTable) observe(op *record.Op) error {
 		return refuse(record.ReasonObservationChanged, subject)
 	case len(value) == 0:
 		ot.ch.setOrDelete(key, nil)
-	case !had && ot.tree.Root.Count([]byte{layout.Observation}, []byte{layout.Observation + 1}) >= MaxObservations:
+	case !had && ot.tree.Root.Count([]byte{keyformat.Observation}, []byte{keyformat.Observation + 1}) >= MaxObservations:
 		return refuse(record.ReasonObservations, MaxObservations)
 	default:
 		ot.ch.setOrDelete(key, value)

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // This file has the rules that a later feature level has replaced. None of them runs at the latest
@@ -85,9 +85,9 @@ func (rg *rrsetGenerator) checkSignaturesAsNameServers(tg *target) error {
 func (ar *attributeRules) dropCommentsAtOnce(z *zoneState, id uint32) {
 	ar.savepoint()
 
-	var c tree.Cursor
-	if ownerships := layout.AppendID(nil, layout.Claim, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
-		ar.deleteSpace(layout.Note, id) // the ownerships keep the id
+	var c btree.Cursor
+	if ownerships := keyformat.AppendID(nil, keyformat.Claim, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
+		ar.deleteSpace(keyformat.Note, id) // the ownerships keep the id
 	} else {
 		ar.retained.dropContent(id)
 		ar.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
@@ -124,19 +124,19 @@ func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undoEntry
 
 	// A POOL or an ALIAS may generate the addresses that the name had.
 	for _, u := range writes {
-		_, name, t, _ := layout.SplitSet(u.key)
+		_, name, t, _ := keyformat.SplitSet(u.key)
 		if !t.IsAddressSource() {
 			continue
 		}
 		for _, family := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 			writes = append(writes, undoEntry{
-				key: layout.AppendSet(nil, layout.RRset, z.id, name, family),
-				old: bytes.Clone(names.SetIn(ar.tree.Root, z.id, name, family)),
+				key: keyformat.AppendSet(nil, keyformat.RRset, z.id, name, family),
+				old: bytes.Clone(nameindex.SetIn(ar.tree.Root, z.id, name, family)),
 			})
 		}
 	}
 
-	prefix := layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))
+	prefix := keyformat.AppendID(nil, keyformat.Claim, ar.attributes.idOf(z))
 	for _, u := range ar.undo.current() {
 		if bytes.HasPrefix(u.key, prefix) {
 			writes = append(writes, undoEntry{key: u.key})
@@ -144,7 +144,7 @@ func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undoEntry
 	}
 
 	for _, u := range writes {
-		_, name, t, _ := layout.SplitSet(u.key)
+		_, name, t, _ := keyformat.SplitSet(u.key)
 		if err := ar.checkOwnership(rrsetRef{z, name, t}, u.old); err != nil {
 			return err
 		}
@@ -154,11 +154,11 @@ func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undoEntry
 
 // checkAllOwnership is checkWrittenOwnership for a zone with new content.
 func (ar *attributeRules) checkAllOwnership(z *zoneState) error {
-	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(layout.AppendID(nil, layout.Claim, ar.attributes.idOf(z))) {
-		_, name, t, _ := layout.SplitSet(key)
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Claim, ar.attributes.idOf(z))) {
+		_, name, t, _ := keyformat.SplitSet(key)
 		var previous record.Set
 		if z.previous.wasCurrent {
-			previous = names.SetIn(ar.tree.Root, z.previous.id, name, t)
+			previous = nameindex.SetIn(ar.tree.Root, z.previous.id, name, t)
 		}
 		if err := ar.checkOwnership(rrsetRef{z, name, t}, previous); err != nil {
 			return err
@@ -203,7 +203,7 @@ func (ar *attributeRules) checkOwnership(ref rrsetRef, previous record.Set) erro
 
 // commentsSince returns the comments and disabled records of a zone that have changed since an earlier
 // state. An unconfirmed change stores them at undoneCommentsLevel; later, the journal has them.
-func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (list []record.UnconfirmedNote) {
+func (cs *confirmationStore) commentsSince(z *zoneState, before *btree.Node) (list []record.UnconfirmedNote) {
 	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
 	ids := []uint32{codec.NotesID(was), codec.NotesID(cs.zoneSettingValue(z.apexKey, record.ZoneNotes))}
 	if ids[0] == ids[1] {
@@ -215,12 +215,12 @@ func (cs *confirmationStore) commentsSince(z *zoneState, before *tree.Node) (lis
 		if id == 0 {
 			continue
 		}
-		prefix := layout.AppendID(nil, layout.Note, id)
-		_ = tree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
+		prefix := keyformat.AppendID(nil, keyformat.Note, id)
+		_ = btree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
 			if !bytes.HasPrefix(key, prefix) {
 				return errStop // after the attributes
 			}
-			_, name, t, _ := layout.SplitSet(key)
+			_, name, t, _ := keyformat.SplitSet(key)
 			owner, _ := record.NameFromKey(name)
 			list = append(list, record.UnconfirmedNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
 			return nil

@@ -6,8 +6,8 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -131,7 +131,7 @@ func (ro *recordOps) setSOA(tg target) error {
 
 	set := record.RRset{Owner: old.Owner(tg.owner.Lower()), Type: record.TypeSOA, TTL: ttl, Data: tg.data}
 	ro.val = set.Append(ro.val[:0])
-	ro.put(layout.AppendSet(ro.key[:0], layout.RRset, tg.z.id, tg.name, record.TypeSOA), ro.val)
+	ro.put(keyformat.AppendSet(ro.key[:0], keyformat.RRset, tg.z.id, tg.name, record.TypeSOA), ro.val)
 	return nil
 }
 
@@ -163,7 +163,7 @@ func (ro *recordOps) remove(op *record.Op) error {
 	}
 
 	if op.Type == record.TypeSOA && tg.z.isApex(tg.name) {
-		if set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA); set != nil && contains(tg.t, tg.data, set.First()) {
+		if set := nameindex.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA); set != nil && contains(tg.t, tg.data, set.First()) {
 			return refuse(record.ReasonRemoveSOA, tg.z.apex)
 		}
 	}
@@ -227,12 +227,12 @@ func (ro *recordOps) stripSigs(tg target) (stripped int) {
 
 		stripped++
 		ro.ch.removed++
-		if key[0] == layout.Orphan {
+		if key[0] == keyformat.Orphan {
 			ro.delete(key)
 			continue
 		}
 
-		_, _, t, _ := layout.SplitSet(key)
+		_, _, t, _ := keyformat.SplitSet(key)
 		ro.val = appendUnsigned(ro.val[:0], set, tg.owner.Lower(), t)
 		ro.put(key, ro.val)
 	}
@@ -248,7 +248,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 
 	found := false
 	for _, key := range ro.rrsets.keysAt(tg.z, tg.name) {
-		_, _, t, _ := layout.SplitSet(key)
+		_, _, t, _ := keyformat.SplitSet(key)
 		if tg.z.isApexSOAOrNS(tg.name, t) || ro.keptByRemoveName(tg.z, tg.name, t) {
 			continue
 		}
@@ -260,7 +260,7 @@ func (ro *recordOps) removeName(op *record.Op) error {
 	if t, _ := ro.rrsets.sourceAt(tg.z, tg.name); t != 0 {
 		found = true
 		ro.ch.removed++
-		ro.delete(layout.AppendSet(ro.key[:0], layout.Source, tg.z.id, tg.name, t))
+		ro.delete(keyformat.AppendSet(ro.key[:0], keyformat.Source, tg.z.id, tg.name, t))
 		ro.generator.generateShares(tg.z, tg.owner, tg.name, 0, nil)
 	}
 

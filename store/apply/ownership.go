@@ -4,10 +4,10 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // An ownership is the owner and the lease of one record. Its type is record.Claim: "claim" and
@@ -292,9 +292,9 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 	}
 
 	count := 0
-	for _, space := range [...]byte{layout.RRset, layout.Source} {
+	for _, space := range [...]byte{keyformat.RRset, keyformat.Source} {
 		for p := range scan.Pairs(root, previousID, root, z.id, space) {
-			_, name, t, _ := layout.SplitSet(p.Key)
+			_, name, t, _ := keyformat.SplitSet(p.Key)
 			ref := rrsetRef{z, name, t}
 			if !p.Has && t.IsAddressSource() && ar.level >= ownedValueLevel {
 				if err := ar.ownFormerlyGenerated(ref); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/dbfile"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/zonefile"
@@ -627,10 +627,10 @@ func TestUnconfirmedLeaseOfPermanentRecordNeedsAttributesLevel(t *testing.T) {
 func TestTheFirstOwnerRaisesTheFileFormat(t *testing.T) {
 	s := storetest.NewAt(t, record.OwnerLevel-1)
 	s.LoadText(exampleZone)
-	assert.Less(t, s.Current().Format, byte(file.FormatClaims), "format without claims")
+	assert.Less(t, s.Current().Format, byte(dbfile.FormatClaims), "format without claims")
 
 	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
-	assert.EqualValues(t, file.FormatClaims, s.Current().Format, "format with a claim")
+	assert.EqualValues(t, dbfile.FormatClaims, s.Current().Format, "format with a claim")
 }
 
 // Nodes apply the same entries in different batches.

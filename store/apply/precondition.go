@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // preconditionRules evaluates preconditions. It runs before the first op and writes nothing.
@@ -94,7 +94,7 @@ func (pr *preconditionRules) checkRRsetEquals(p *record.Precondition, z *zoneSta
 
 	withTTL := p.Kind == record.PreRRsetAndTTL
 	if withTTL && p.Type == record.TypeSOA && len(want) == 1 {
-		soa, _ := record.ParseSOA(names.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+		soa, _ := record.ParseSOA(nameindex.SetIn(pr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 		want[0] = record.WithSerial(want[0], soa.Serial)
 	}
 
@@ -158,13 +158,13 @@ func (pr *preconditionRules) readRRset(z *zoneState, name []byte, t record.Type)
 // hasRecords reports whether a name has records (RFC 2136, section 2.4.4). Names below it do not
 // matter.
 func (pr *preconditionRules) hasRecords(z *zoneState, name []byte) bool {
-	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3} {
-		pr.key = append(append(layout.AppendID(pr.key[:0], space, z.id), name...), 0)
-		var c tree.Cursor
+	for _, space := range [...]byte{keyformat.RRset, keyformat.NSEC, keyformat.NSEC3} {
+		pr.key = append(append(keyformat.AppendID(pr.key[:0], space, z.id), name...), 0)
+		var c btree.Cursor
 		if c.Seek(pr.tree.Root, pr.key) && c.HasPrefix(pr.key) {
 			return true
 		}
-		if space == layout.RRset && pr.clusterSigns(z.apexKey) {
+		if space == keyformat.RRset && pr.clusterSigns(z.apexKey) {
 			return false // NSEC and NSEC3 records do not count, and those of removed names are removed at the end of the entry
 		}
 	}
@@ -179,9 +179,9 @@ func (pr *preconditionRules) hasRRset(z *zoneState, name []byte, t record.Type) 
 		return had
 	}
 
-	for _, space := range [...]byte{layout.Orphan, layout.RRset, layout.NSEC, layout.NSEC3} {
-		pr.key = append(append(layout.AppendID(pr.key[:0], space, z.id), name...), 0)
-		var c tree.Cursor
+	for _, space := range [...]byte{keyformat.Orphan, keyformat.RRset, keyformat.NSEC, keyformat.NSEC3} {
+		pr.key = append(append(keyformat.AppendID(pr.key[:0], space, z.id), name...), 0)
+		var c btree.Cursor
 		for ok := c.Seek(pr.tree.Root, pr.key); ok && c.HasPrefix(pr.key); ok = c.Next() {
 			if record.Set(c.Val()).SigCount() > 0 {
 				return true
@@ -202,9 +202,9 @@ func (pr *preconditionRules) unchangedSince(z *zoneState, serial uint32) bool {
 		return false
 	}
 
-	prefix := layout.AppendID(nil, layout.Journal, z.id)
-	var c tree.Cursor
-	c.Seek(pr.tree.Root, layout.AppendJournal(nil, z.id, math.MaxUint64))
+	prefix := keyformat.AppendID(nil, keyformat.Journal, z.id)
+	var c btree.Cursor
+	c.Seek(pr.tree.Root, keyformat.AppendJournal(nil, z.id, math.MaxUint64))
 	for range maxUnchangedDiffs {
 		if !c.Prev() || !c.HasPrefix(prefix) || c.KeyLen() == len(prefix) { // the prefix alone is the key of the head
 			return false

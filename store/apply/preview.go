@@ -10,15 +10,15 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/file"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Preview applies changes to a private copy of the state, with the same code as Apply. It blocks
@@ -26,8 +26,8 @@ import (
 // the view is open.
 type Preview struct {
 	m     Machine
-	base  *tree.Node // the state without the changes
-	at    file.Meta
+	base  *btree.Node // the state without the changes
+	at    dbfile.Meta
 	now   int64
 	zones []string // apex keys of the zones that changes have used, in order
 
@@ -37,10 +37,10 @@ type Preview struct {
 
 // NewPreview returns a preview on a root with that number of entries, at a log index and feature
 // level. now is the time for all of its changes, in Unix nanoseconds.
-func NewPreview(root *tree.Node, entries int, index uint64, level uint16, now int64) *Preview {
-	pv := &Preview{base: root, at: file.Meta{Index: index, Level: level}, now: now}
+func NewPreview(root *btree.Node, entries int, index uint64, level uint16, now int64) *Preview {
+	pv := &Preview{base: root, at: dbfile.Meta{Index: index, Level: level}, now: now}
 	pv.at.Chain.Since = math.MaxUint64 // never compared
-	pv.m.tree.Tree = tree.Fork(root, entries)
+	pv.m.tree.Tree = btree.Fork(root, entries)
 	pv.m.counters = codec.ReadCounters(scan.Reader{Root: root})
 	pv.m.scratch.signed.isPreview = true
 	return pv
@@ -117,7 +117,7 @@ func (pv *Preview) loadStoredResults(id record.RequestID) {
 	}
 
 	same, first := id.Equivalents()
-	for key, val := range (scan.Reader{Root: pv.base}).Prefix([]byte{layout.Request}) {
+	for key, val := range (scan.Reader{Root: pv.base}).Prefix([]byte{keyformat.Request}) {
 		known, _, ok := codec.SplitRequest(val)
 		isSameRequest := known == id || known == same || known == first
 		if ok && isSameRequest {
@@ -209,18 +209,18 @@ func (pv *Preview) diffZone(apexKey []byte, maxBytes int) (out ZoneDiff, size in
 // errStop ends a comparison of trees early.
 var errStop = errors.New("comparison stopped")
 
-// setSpaces are the key spaces for which layout.HoldsSet is true, in the order of their keys.
-var setSpaces = slices.DeleteFunc(slices.Clone(layout.OfContent[:]), func(space byte) bool { return !layout.HoldsSet(space) })
+// setSpaces are the key spaces for which keyformat.HoldsSet is true, in the order of their keys.
+var setSpaces = slices.DeleteFunc(slices.Clone(keyformat.OfContent[:]), func(space byte) bool { return !keyformat.HoldsSet(space) })
 
 // errEndOfContent stops a comparison of two trees at the first key of another content.
 var errEndOfContent = errors.New("end of the content")
 
-// diffSpaces is tree.Diff for the keys of one content in some key spaces. The differences of other
+// diffSpaces is btree.Diff for the keys of one content in some key spaces. The differences of other
 // contents add nothing to its cost.
-func diffSpaces(before, after *tree.Node, id uint32, spaces []byte, fn func(key, old, val []byte, had, has bool) error) error {
+func diffSpaces(before, after *btree.Node, id uint32, spaces []byte, fn func(key, old, val []byte, had, has bool) error) error {
 	for _, space := range spaces {
-		prefix := layout.AppendID(nil, space, id)
-		err := tree.DiffFrom(before, after, prefix, func(key, old, val []byte, had, has bool) error {
+		prefix := keyformat.AppendID(nil, space, id)
+		err := btree.DiffFrom(before, after, prefix, func(key, old, val []byte, had, has bool) error {
 			if !bytes.HasPrefix(key, prefix) {
 				return errEndOfContent
 			}
@@ -236,11 +236,11 @@ func diffSpaces(before, after *tree.Node, id uint32, spaces []byte, fn func(key,
 // diffContent adds the differences within one content to w. It returns false if they are too large.
 // The cost depends on the writes to this content.
 func (pv *Preview) diffContent(id uint32, apexKey []byte, maxBytes int, w *journal.Writer) bool {
-	soa := layout.AppendSet(nil, layout.RRset, id, apexKey, record.TypeSOA)
+	soa := keyformat.AppendSet(nil, keyformat.RRset, id, apexKey, record.TypeSOA)
 
 	before := pv.base
 	after := pv.m.tree.Root
-	w.AddRRset(soa, names.SetIn(before, id, apexKey, record.TypeSOA), names.SetIn(after, id, apexKey, record.TypeSOA), true, true)
+	w.AddRRset(soa, nameindex.SetIn(before, id, apexKey, record.TypeSOA), nameindex.SetIn(after, id, apexKey, record.TypeSOA), true, true)
 
 	err := diffSpaces(before, after, id, setSpaces, func(key, old, val []byte, had, has bool) error {
 		if bytes.Equal(key, soa) {
@@ -297,7 +297,7 @@ func (pv *Preview) ChangedZone(apex record.Name) (z ChangedZone, ok bool) {
 	}
 
 	_ = diffSpaces(pv.base, after, current.ID, setSpaces, func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
-		if _, name, t, isSet := layout.SplitSet(key); isSet {
+		if _, name, t, isSet := keyformat.SplitSet(key); isSet {
 			z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})
 		}
 		return nil
@@ -316,11 +316,11 @@ func (pv *Preview) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 func NewEmptyPreview() *Preview { return NewEmptyPreviewAt(record.LatestLevel()) }
 
 // NewEmptyPreviewAt is NewEmptyPreview for a cluster at another feature level.
-func NewEmptyPreviewAt(level uint16) *Preview { return NewPreview(tree.New().Root, 0, 0, level, 0) }
+func NewEmptyPreviewAt(level uint16) *Preview { return NewPreview(btree.New().Root, 0, 0, level, 0) }
 
 // State returns the state after the changes so far: an immutable root, its number of entries, and
 // the position in the log. Later changes do not affect it.
-func (pv *Preview) State() (root *tree.Node, entries int, at file.Meta) {
+func (pv *Preview) State() (root *btree.Node, entries int, at dbfile.Meta) {
 	if pv.m.counters != codec.ReadCounters(scan.Reader{Root: pv.m.tree.Root}) { // a preview of this state needs them
 		pv.m.tree.Put(codec.CountersKey, pv.m.counters.Append(nil))
 	}

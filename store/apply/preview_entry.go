@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/validator"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/dnssec/zonemd"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
-	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // PreviewedEntry is the effect on signed zones that changes would have as the next log entry.
@@ -41,7 +41,7 @@ type PreviewedZone struct {
 	Setting        []byte           // the same after the changes; nil: the zone will not be signed
 	dnssec.Content                  // after the changes
 
-	root *tree.Node
+	root *btree.Node
 	key  []byte
 	fork *batchState
 }
@@ -89,7 +89,7 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 
 // PreviewEntry returns the effect on signed zones that changes would have as the entry after the
 // position at. time is in Unix nanoseconds. It skips changes that cannot affect these zones.
-func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *file.Meta, index *names.Indexer) *PreviewedEntry {
+func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *dbfile.Meta, index *nameindex.Indexer) *PreviewedEntry {
 	if !m.mayAffectSigned(changes, index) {
 		return &PreviewedEntry{Changes: len(changes)}
 	}
@@ -137,7 +137,7 @@ func (pv *Preview) PreviewEntry(c record.Change) (*PreviewedEntry, error) {
 }
 
 // applyOnFork applies changes to a copy of the state. It returns their effects and the new root.
-func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*signingScope, *tree.Node) {
+func (m *Machine) applyOnFork(at *dbfile.Meta, changes [][]byte, time int64) (*signingScope, *btree.Node) {
 	entry := Entry{Index: at.Index + 1, Time: time, Changes: changes}
 	for _, c := range changes {
 		entry.Level = max(entry.Level, record.Level(c))
@@ -164,7 +164,7 @@ func (m *Machine) applyOnFork(at *file.Meta, changes [][]byte, time int64) (*sig
 }
 
 // toPreviewedEntry returns the recorded effects between two roots.
-func (s *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchState) *PreviewedEntry {
+func (s *signingScope) toPreviewedEntry(before, after *btree.Node, fork *batchState) *PreviewedEntry {
 	out := &PreviewedEntry{Changes: s.changeCount, Deleted: s.deleted, Split: s.split}
 	slices.SortFunc(s.signedChanged, func(a, b signedZoneChange) int { return cmp.Compare(a.apexKey, b.apexKey) })
 	for i := range s.signedChanged {
@@ -193,7 +193,7 @@ func (s *signingScope) toPreviewedEntry(before, after *tree.Node, fork *batchSta
 }
 
 // mayAffectSigned reports whether changes may affect a zone that is signed or will be.
-func (m *Machine) mayAffectSigned(changes [][]byte, index *names.Indexer) bool {
+func (m *Machine) mayAffectSigned(changes [][]byte, index *nameindex.Indexer) bool {
 	for _, encoded := range changes {
 		c, err := record.DecodeChange(encoded)
 		if err == nil && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return m.opMayAffectSigned(&op, index) }) {
@@ -204,7 +204,7 @@ func (m *Machine) mayAffectSigned(changes [][]byte, index *names.Indexer) bool {
 }
 
 // opMayAffectSigned reports whether an op may change a zone that the cluster signs.
-func (m *Machine) opMayAffectSigned(op *record.Op, index *names.Indexer) bool {
+func (m *Machine) opMayAffectSigned(op *record.Op, index *nameindex.Indexer) bool {
 	if mayStartSigning(*op) {
 		return true
 	}
@@ -259,8 +259,8 @@ func (m *Machine) isSigned(apexKey []byte) bool {
 
 // LongestTTL returns the longest TTL of the zone's data in seconds, including that of views.
 func (z *PreviewedZone) LongestTTL() (ttl uint32) {
-	for _, space := range [...]byte{layout.RRset, layout.InView} {
-		for _, set := range (scan.Reader{Root: z.root}).Prefix(layout.AppendID(nil, space, z.ID)) {
+	for _, space := range [...]byte{keyformat.RRset, keyformat.InView} {
+		for _, set := range (scan.Reader{Root: z.root}).Prefix(keyformat.AppendID(nil, space, z.ID)) {
 			ttl = max(ttl, record.Set(set).TTL())
 		}
 	}

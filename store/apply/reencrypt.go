@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/base64"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -43,7 +43,7 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 	case record.SealedInZone:
 		co.modifyPrivateKeys(op.Owner.Key(), swap)
 	case record.SealedInContext:
-		co.modify(layout.ContextKey(op.Owner), func(value []byte) {
+		co.modify(keyformat.ContextKey(op.Owner), func(value []byte) {
 			context, _ := record.DecodeSecurityContext(value)
 			swap(context.Sealed)
 		})

@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestReencryptionComparesAndFollowsTheKey(t *testing.T) {
 	apex := record.MustName("a.test.")
 	swap := func(old, next string) record.Op {
-		return (&slots.Sealed{Zone: apex, Ciphertext: []byte(old)}).ReplaceOp([]byte(next))
+		return (&settinglist.Sealed{Zone: apex, Ciphertext: []byte(old)}).ReplaceOp([]byte(next))
 	}
 	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
 	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}

@@ -3,9 +3,9 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // This file has the rules for limited writers at feature level 6, which must not change. It skips
@@ -157,9 +157,9 @@ func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []reco
 
 // removalsOfOwn narrows OpRemoveName at a name that has records of others.
 func (lw *releasedLimitedWriter) removalsOfOwn(ref rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	prefix := append(append(layout.AppendID(nil, layout.Claim, lw.attributes.idOf(ref.z)), ref.name...), 0)
+	prefix := append(append(keyformat.AppendID(nil, keyformat.Claim, lw.attributes.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
-		_, _, ref.t, _ = layout.SplitSet(key)
+		_, _, ref.t, _ = keyformat.SplitSet(key)
 		if own := lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
 			ops = append(ops, record.RemoveOp(ref.z.apex, op.Owner, ref.t, own...).WithFlags(op.Flags&^record.OpNoted))
 		}
@@ -184,21 +184,21 @@ func (lw *releasedLimitedWriter) foreignRecords(ref rrsetRef) [][]byte {
 // records count unless it owns a part of their RRset. With below, it includes the names below it.
 // With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
 func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
-	for _, space := range [...]byte{layout.RRset, layout.Source, layout.Note} {
+	for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Note} {
 		id := at.z.id
-		if space == layout.Note {
+		if space == keyformat.Note {
 			id = lw.attributes.idOf(at.z)
 		}
 
-		prefix := append(layout.AppendID(nil, space, id), at.name...)
+		prefix := append(keyformat.AppendID(nil, space, id), at.name...)
 		if !below {
 			prefix = append(prefix, 0)
 		}
 
 		for key, val := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
-			_, name, t, _ := layout.SplitSet(key)
+			_, name, t, _ := keyformat.SplitSet(key)
 			switch s := (rrsetRef{at.z, name, t}); {
-			case space == layout.Note:
+			case space == keyformat.Note:
 				if record.DisabledIn(val) > 0 && len(lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)) == 0 {
 					return true
 				}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -62,7 +62,7 @@ func minuteOf(t int64) uint32 { return uint32(t / int64(time.Minute)) }
 
 // rrsetHash returns a hash of the key of an RRset.
 func rrsetHash(key []byte) uint64 {
-	sum := sha256.Sum256(key[layout.IDLen:])
+	sum := sha256.Sum256(key[keyformat.IDLen:])
 	return binary.BigEndian.Uint64(sum[:])
 }
 
@@ -258,6 +258,6 @@ func appendTracked(list []uint64, sum uint64) []uint64 {
 // countsAsRemoval reports whether removing an RRset counts, by its key. The SOA and DNSSEC records
 // do not.
 func countsAsRemoval(z *zoneState, key []byte) bool {
-	_, name, t, _ := layout.SplitSet(key)
-	return key[0] == layout.RRset && t != record.TypeSOA && !record.MadeBySigning(t, z.isApex(name))
+	_, name, t, _ := keyformat.SplitSet(key)
+	return key[0] == keyformat.RRset && t != record.TypeSOA && !record.MadeBySigning(t, z.isApex(name))
 }

@@ -6,12 +6,12 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A small change can remove much. From record.RetainReplacedLevel on, the version before any change
@@ -94,7 +94,7 @@ func (db *diffBuilder) maxCopyBytes(writes []undoEntry) uint64 {
 
 // retainBefore retains a copy of z without some writes, and reports whether it fits.
 func (db *diffBuilder) retainBefore(z *zoneState, writes []undoEntry, maxBytes uint64) bool {
-	state := tree.Fork(db.stateBefore(), db.tree.Entries)
+	state := btree.Fork(db.stateBefore(), db.tree.Entries)
 	for _, u := range writes { // the serial and the digest have bypassed the undo log
 		if u.had {
 			state.Put(u.key, u.old)
@@ -111,7 +111,7 @@ func (db *diffBuilder) retainBefore(z *zoneState, writes []undoEntry, maxBytes u
 }
 
 // copyContent stores the RRsets that some content has in root under a new id, unless they exceed maxBytes.
-func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64) (id uint32, ok bool) {
+func (db *diffBuilder) copyContent(root *btree.Node, from uint32, maxBytes uint64) (id uint32, ok bool) {
 	if _, _, fits := db.retained.measureContent(root, from, maxBytes); !fits {
 		return 0, false
 	}
@@ -121,23 +121,23 @@ func (db *diffBuilder) copyContent(root *tree.Node, from uint32, maxBytes uint64
 		return 0, false
 	}
 
-	for _, space := range layout.OfContent {
-		if !layout.HoldsSet(space) && space != layout.InView {
+	for _, space := range keyformat.OfContent {
+		if !keyformat.HoldsSet(space) && space != keyformat.InView {
 			continue
 		}
 
-		prefix := layout.AppendID(nil, space, id)
-		var run []tree.Item
-		for key, val := range (scan.Reader{Root: root}).Prefix(layout.AppendID(nil, space, from)) {
-			if space == layout.InView { // the index of names tracks these keys, even of retained versions
-				db.tree.Put(slices.Concat(prefix, key[layout.IDLen:]), val)
+		prefix := keyformat.AppendID(nil, space, id)
+		var run []btree.Item
+		for key, val := range (scan.Reader{Root: root}).Prefix(keyformat.AppendID(nil, space, from)) {
+			if space == keyformat.InView { // the index of names tracks these keys, even of retained versions
+				db.tree.Put(slices.Concat(prefix, key[keyformat.IDLen:]), val)
 				continue
 			}
 			if len(run) == copiedRun {
 				db.tree.PutRun(run)
 				run = run[:0]
 			}
-			run = append(run, tree.Item{Prefix: prefix, Suffix: slices.Clone(key[layout.IDLen:]), Val: val})
+			run = append(run, btree.Item{Prefix: prefix, Suffix: slices.Clone(key[keyformat.IDLen:]), Val: val})
 		}
 
 		if len(run) > 0 {
@@ -192,10 +192,10 @@ func (js *journalStore) appendSigningDiff(z *zoneState, w *journal.Writer) {
 		js.val = w.Append(js.val[:0])
 		size := len(js.val)
 
-		js.key = layout.AppendJournal(js.key[:0], z.id, math.MaxUint64)
-		var c tree.Cursor
+		js.key = keyformat.AppendJournal(js.key[:0], z.id, math.MaxUint64)
+		var c btree.Cursor
 		c.Seek(js.tree.Root, js.key)
-		for c.Prev() && c.HasPrefix(js.key[:layout.IDLen]) && c.KeyLen() > layout.IDLen {
+		for c.Prev() && c.HasPrefix(js.key[:keyformat.IDLen]) && c.KeyLen() > keyformat.IDLen {
 			earlier := journal.Encoded(c.Val())
 			if earlier.Index() != js.index {
 				break

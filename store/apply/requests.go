@@ -1,8 +1,8 @@
 package apply
 
 import (
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,7 +34,7 @@ func (rs *resultStore) find(c *record.Change) (record.Result, bool) {
 		return record.Result{}, false
 	}
 
-	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, seq)
+	rs.key = keyformat.AppendSeq(rs.key[:0], keyformat.Request, seq)
 	val, ok := rs.tree.Get(rs.key)
 	if !ok {
 		return record.Result{}, false
@@ -80,7 +80,7 @@ func (rs *resultStore) storeForFirstSender(id record.RequestID, res *record.Resu
 func (rs *resultStore) storeUnder(id record.RequestID, res *record.Result) {
 	counters := &rs.counters
 	rs.val, _ = res.AppendBinary(append(rs.val[:0], id[:]...)) // never fails
-	rs.key = layout.AppendSeq(rs.key[:0], layout.Request, counters.NextRequest)
+	rs.key = keyformat.AppendSeq(rs.key[:0], keyformat.Request, counters.NextRequest)
 	rs.tree.Put(rs.key, rs.val)
 	rs.requests.add(id, counters.NextRequest)
 
@@ -88,7 +88,7 @@ func (rs *resultStore) storeUnder(id record.RequestID, res *record.Result) {
 	counters.NextRequest += res.Slots()
 
 	for counters.NextRequest-counters.FirstRequest > MaxRequests {
-		rs.key = layout.AppendSeq(rs.key[:0], layout.Request, counters.FirstRequest)
+		rs.key = keyformat.AppendSeq(rs.key[:0], keyformat.Request, counters.FirstRequest)
 		if val, ok := rs.tree.Get(rs.key); ok {
 			old, _, _ := codec.SplitRequest(val)
 			rs.requests.drop(old)
@@ -101,7 +101,7 @@ func (rs *resultStore) storeUnder(id record.RequestID, res *record.Result) {
 // requestIndex finds the stored result of a request id. Changes by a batch are kept separately
 // until it ends.
 type requestIndex struct {
-	seq     map[record.RequestID]uint64 // sequence numbers in layout.Request, as of the last batch
+	seq     map[record.RequestID]uint64 // sequence numbers in keyformat.Request, as of the last batch
 	added   map[record.RequestID]uint64 // by the current batch
 	dropped []record.RequestID          // by the current batch; they stay in seq until commit
 }

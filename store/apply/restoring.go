@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -104,8 +104,8 @@ func (ar *attributeRules) wasPermanent(ref rrsetRef, rdata []byte) bool {
 		return true
 	}
 
-	served, _ := recordsOf(ar.valueBefore(layout.AppendSet(nil, layout.Of(ref.t), ref.z.id, ref.name, ref.t)))
-	ownerships, _ := record.DecodeClaims(ar.valueBefore(layout.AppendSet(nil, layout.Claim, ar.attributes.idOf(ref.z), ref.name, ref.t)))
+	served, _ := recordsOf(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Of(ref.t), ref.z.id, ref.name, ref.t)))
+	ownerships, _ := record.DecodeClaims(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Claim, ar.attributes.idOf(ref.z), ref.name, ref.t)))
 	return record.HasRData(ref.t, served, rdata) && ownerships.Of(ref.t, rdata).Expires == 0
 }
 
@@ -140,7 +140,7 @@ func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 	current := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}
 	retained := journal.AttributeSource{Root: root, ID: version.NotesID()}
 	for _, key := range journal.DifferingAttributes(current, retained) {
-		_, name, t, _ := layout.SplitSet(key)
+		_, name, t, _ := keyformat.SplitSet(key)
 		ref := rrsetRef{z, name, t}
 		past := storedIn(root, version.ID, retained.ID, name, t).decode()
 		kept := slices.DeleteFunc(ar.attributes.readOwnership(ref), func(c record.Claim) bool { return past.has(c.RData) })

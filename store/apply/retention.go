@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Deleted zones, and content replaced by loads, are retained for a while. Their keys do not move,
@@ -36,17 +36,17 @@ type retainedVersions struct {
 
 // total returns the number and size of all retained versions.
 func (rv *retainedVersions) total() codec.RetainedTotal {
-	val, _ := rv.tree.Get([]byte{layout.KeptAge})
+	val, _ := rv.tree.Get([]byte{keyformat.KeptAge})
 	total, _ := codec.DecodeRetainedTotal(val)
 	return total
 }
 
 func (rv *retainedVersions) setTotal(total codec.RetainedTotal) {
 	if total.Count == 0 {
-		rv.tree.Delete([]byte{layout.KeptAge})
+		rv.tree.Delete([]byte{keyformat.KeptAge})
 		return
 	}
-	rv.tree.Put([]byte{layout.KeptAge}, total.Append(nil))
+	rv.tree.Put([]byte{keyformat.KeptAge}, total.Append(nil))
 }
 
 func (rv *retainedVersions) bounds() record.KeptBounds {
@@ -119,16 +119,16 @@ func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits
 
 // measureContent counts the records of some content and the bytes of its keys and values. complete
 // is false if there are more than maxBytes.
-func (rv *retainedVersions) measureContent(root *tree.Node, id uint32, maxBytes uint64) (records, size uint64, complete bool) {
-	for _, space := range layout.OfContent {
-		if space == layout.Journal || space == layout.AttributeJournal || space == layout.Archive {
+func (rv *retainedVersions) measureContent(root *btree.Node, id uint32, maxBytes uint64) (records, size uint64, complete bool) {
+	for _, space := range keyformat.OfContent {
+		if space == keyformat.Journal || space == keyformat.AttributeJournal || space == keyformat.Archive {
 			continue
 		}
 
-		prefix := layout.AppendID(rv.key[:0], space, id)
-		var c tree.Cursor
+		prefix := keyformat.AppendID(rv.key[:0], space, id)
+		var c btree.Cursor
 		for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
-			if layout.HoldsSet(space) {
+			if keyformat.HoldsSet(space) {
 				set := record.Set(c.Val())
 				records += uint64(set.Count() + set.SigCount())
 			}
@@ -144,7 +144,7 @@ func (rv *retainedVersions) measureContent(root *tree.Node, id uint32, maxBytes 
 // versionsOf returns the versions of a zone, oldest first. They are valid until the next change.
 func (rv *retainedVersions) versionsOf(apexKey []byte) (list []codec.Retained) {
 	prefix := codec.AppendRetainedPrefix(nil, apexKey)
-	var c tree.Cursor
+	var c btree.Cursor
 	for ok := c.Seek(rv.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		version, _ := codec.DecodeRetained(bytes.Clone(c.Val()))
 		list = append(list, version)
@@ -178,8 +178,8 @@ func (rv *retainedVersions) dropContents(version *codec.Retained) {
 
 // oldest returns the oldest version.
 func (rv *retainedVersions) oldest() (apexKey []byte, version codec.Retained, ok bool) {
-	var c tree.Cursor
-	if !c.Seek(rv.tree.Root, layout.AppendSeq(nil, layout.KeptAge, 0)) || !c.HasPrefix([]byte{layout.KeptAge}) {
+	var c btree.Cursor
+	if !c.Seek(rv.tree.Root, keyformat.AppendSeq(nil, keyformat.KeptAge, 0)) || !c.HasPrefix([]byte{keyformat.KeptAge}) {
 		return nil, version, false
 	}
 
@@ -201,7 +201,7 @@ func (rv *retainedVersions) dropOldest() {
 
 // expire removes versions that have expired, and those that exceed new limits.
 func (rv *retainedVersions) expire() {
-	if _, kept := rv.tree.Get([]byte{layout.KeptAge}); !kept {
+	if _, kept := rv.tree.Get([]byte{keyformat.KeptAge}); !kept {
 		return
 	}
 
@@ -220,7 +220,7 @@ func (rv *retainedVersions) expire() {
 func (rv *retainedVersions) dropContent(id uint32) {
 	rv.journals.drop(id, true)
 	rv.tree.written.Drop(id)
-	for _, space := range layout.OfContent {
+	for _, space := range keyformat.OfContent {
 		rv.deleteSpace(space, id)
 	}
 }

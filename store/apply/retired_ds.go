@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A dump or a backup has the DS records that the cluster has generated for child zones. Once the child
@@ -28,7 +28,7 @@ func (ar *automaticRecords) retiredDS(name record.Name) (retired [][]byte, paren
 	}
 
 	child, _ := zones.ZoneOf(name)
-	published, _ := recordsOf(names.SetIn(ar.tree.Root, child.ID, key, record.TypeDNSKEY))
+	published, _ := recordsOf(nameindex.SetIn(ar.tree.Root, child.ID, key, record.TypeDNSKEY))
 	classifier := ar.classifier(&zoneState{id: parent.ID, apex: parent.Apex, apexKey: parent.Apex.Key()})
 	return classifier.RetiredDS(name, published), parent.ID
 }
@@ -58,8 +58,8 @@ func (ar *automaticRecords) removeRetiredDS(z *zoneState) {
 	}
 
 	var children [][]byte
-	for key := range (scan.Reader{Root: ar.tree.Root}).Prefix(append([]byte{layout.Zone}, z.apexKey...)) {
-		if names.SetIn(ar.tree.Root, z.id, key[1:], record.TypeDS) != nil {
+	for key := range (scan.Reader{Root: ar.tree.Root}).Prefix(append([]byte{keyformat.Zone}, z.apexKey...)) {
+		if nameindex.SetIn(ar.tree.Root, z.id, key[1:], record.TypeDS) != nil {
 			children = append(children, bytes.Clone(key[1:]))
 		}
 	}
@@ -67,7 +67,7 @@ func (ar *automaticRecords) removeRetiredDS(z *zoneState) {
 	for _, key := range children {
 		child, _ := record.NameFromKey(key)
 		retired, parentID := ar.retiredDS(child)
-		loaded, _ := recordsOf(names.SetIn(ar.tree.Root, z.id, key, record.TypeDS))
+		loaded, _ := recordsOf(nameindex.SetIn(ar.tree.Root, z.id, key, record.TypeDS))
 		hasRetired := slices.ContainsFunc(loaded, func(ds []byte) bool { return contains(record.TypeDS, retired, ds) })
 		if parentID != z.id || !hasRetired || ar.hasExternalSignaturesOrDigest(z) {
 			continue

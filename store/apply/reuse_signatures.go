@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // New content of a signed zone by a load or rollback has no signatures or old ones. The signatures
@@ -31,8 +31,8 @@ const MaxReusedNames = 5000
 func (ss *signatureStore) reuseSignatures(z *zoneState) {
 	before := ss.tree.Freeze()
 	for _, t := range [...]record.Type{record.TypeDNSKEY, record.TypeCDS, record.TypeCDNSKEY, record.TypeNSEC3PARAM} {
-		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
-		if set := names.SetIn(before, z.previous.id, z.apexKey, t); set != nil {
+		key := keyformat.AppendSet(nil, keyformat.RRset, z.id, z.apexKey, t)
+		if set := nameindex.SetIn(before, z.previous.id, z.apexKey, t); set != nil {
 			ss.tree.Put(key, set)
 		} else {
 			ss.tree.Delete(key)
@@ -54,7 +54,7 @@ func (ss *signatureStore) reuseSignatures(z *zoneState) {
 		}
 	}
 
-	for key, set := range scan.SetsIn(before, layout.RRset, z.previous.id) {
+	for key, set := range scan.SetsIn(before, keyformat.RRset, z.previous.id) {
 		if set.SigCount() == 0 {
 			continue
 		}
@@ -68,7 +68,7 @@ func (ss *signatureStore) reuseSignatures(z *zoneState) {
 // copySignatures copies the signatures of an RRset to the one at key, if both have the same
 // records.
 func (ss *signatureStore) copySignatures(key []byte, val, signed record.Set) {
-	_, name, t, _ := layout.SplitSet(key)
+	_, name, t, _ := keyformat.SplitSet(key)
 	if val.TTL() != signed.TTL() || !sameRecords(t, val, signed) {
 		return
 	}
@@ -86,14 +86,14 @@ func (ss *signatureStore) copySignatures(key []byte, val, signed record.Set) {
 func (ss *signatureStore) reuseInLoad(z *zoneState, servedID uint32, from []byte, n int) {
 	before := ss.tree.Freeze()
 	var param []byte
-	if set := names.SetIn(before, servedID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
+	if set := nameindex.SetIn(before, servedID, z.apexKey, record.TypeNSEC3PARAM); set != nil && set.Count() == 1 {
 		param = set.First()
 	}
 
 	var last []byte
 	left := 4 * n // a name may have many RRsets
-	for key, set := range scan.SetsFrom(before, layout.RRset, z.id, from) {
-		_, name, t, _ := layout.SplitSet(key)
+	for key, set := range scan.SetsFrom(before, keyformat.RRset, z.id, from) {
+		_, name, t, _ := keyformat.SplitSet(key)
 		if !bytes.Equal(name, last) {
 			n--
 			if n < 0 {
@@ -108,7 +108,7 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, servedID uint32, from []byte
 			return
 		}
 
-		if signed := names.SetIn(before, servedID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
+		if signed := nameindex.SetIn(before, servedID, name, t); signed != nil && signed.SigCount() > 0 && set.SigCount() == 0 {
 			ss.copySignatures(key, set, signed)
 		}
 	}
@@ -117,10 +117,10 @@ func (ss *signatureStore) reuseInLoad(z *zoneState, servedID uint32, from []byte
 // reuseDenials copies the NSEC or NSEC3 record of a name from other content to an open load. It
 // does the same for names above it without data, if this is the first name below them. last is the
 // previous name.
-func (ss *signatureStore) reuseDenials(before *tree.Node, previousID uint32, z *zoneState, name, last, param []byte) {
+func (ss *signatureStore) reuseDenials(before *btree.Node, previousID uint32, z *zoneState, name, last, param []byte) {
 	copyRRset := func(key []byte, t record.Type) {
-		if set := names.SetIn(before, previousID, key, t); set != nil && names.SetIn(before, z.id, key, t) == nil {
-			ss.tree.Put(layout.AppendSet(nil, layout.Of(t), z.id, key, t), set)
+		if set := nameindex.SetIn(before, previousID, key, t); set != nil && nameindex.SetIn(before, z.id, key, t) == nil {
+			ss.tree.Put(keyformat.AppendSet(nil, keyformat.Of(t), z.id, key, t), set)
 		}
 	}
 	copyRRset(name, record.TypeNSEC)
@@ -138,13 +138,13 @@ func (ss *signatureStore) reuseDenials(before *tree.Node, previousID uint32, z *
 }
 
 // hasMoreThan reports whether some content has more than n RRsets, without NSEC and NSEC3.
-func hasMoreThan(root *tree.Node, id uint32, n int) bool {
-	return root.Count(layout.AppendID(nil, layout.RRset, id), layout.AppendID(nil, layout.RRset, id+1)) > n
+func hasMoreThan(root *btree.Node, id uint32, n int) bool {
+	return root.Count(keyformat.AppendID(nil, keyformat.RRset, id), keyformat.AppendID(nil, keyformat.RRset, id+1)) > n
 }
 
 // keyInContent returns the key of an RRset for another content id.
 func keyInContent(key []byte, id uint32) []byte {
-	return append(layout.AppendID(make([]byte, 0, len(key)), key[0], id), key[layout.IDLen:]...)
+	return append(keyformat.AppendID(make([]byte, 0, len(key)), key[0], id), key[keyformat.IDLen:]...)
 }
 
 // sameRecords reports whether two sets have the same records of type t, regardless of case.
@@ -170,7 +170,7 @@ func (ss *signatureStore) keepSignatures() {
 		return
 	}
 	ss.ch.touched = slices.DeleteFunc(ss.ch.touched, func(u undoEntry) bool {
-		if !u.had || u.key[0] != layout.RRset || record.Set(u.old).SigCount() == 0 {
+		if !u.had || u.key[0] != keyformat.RRset || record.Set(u.old).SigCount() == 0 {
 			return false
 		}
 
@@ -182,7 +182,7 @@ func (ss *signatureStore) keepSignatures() {
 			return false
 		}
 
-		_, name, t, _ := layout.SplitSet(u.key)
+		_, name, t, _ := keyformat.SplitSet(u.key)
 		owner, _ := record.NameFromKey(name)
 		ss.val = appendUnsigned(ss.val[:0], u.old, owner, t)
 		val, has := ss.tree.Get(u.key)

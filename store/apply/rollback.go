@@ -3,8 +3,8 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
 )
 
 // Ops write to the tree at once, and a later op or check may still refuse the change. There are
@@ -37,7 +37,7 @@ import (
 
 // savepoint makes rollback restore the current tree, and returns its root. Use it before writes
 // that are too many to record by key.
-func (tx *transaction) savepoint() *tree.Node {
+func (tx *transaction) savepoint() *btree.Node {
 	entries := tx.tree.Entries
 	root := tx.tree.Freeze()
 	tx.undo.writes = append(tx.undo.writes, undoEntry{root: root, entries: entries})

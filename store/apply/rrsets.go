@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // rrsetStore reads and writes single RRsets within the limits and the rules of DNS. The signatures
@@ -29,12 +29,12 @@ func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record
 	rs.setData = rs.setData[:0]
 	rs.setSigs = rs.setSigs[:0]
 
-	rs.key = layout.AppendSet(rs.key[:0], layout.Of(t), z.id, name, t)
+	rs.key = keyformat.AppendSet(rs.key[:0], keyformat.Of(t), z.id, name, t)
 	if val, ok := rs.tree.Get(rs.key); ok {
 		return val, true, false
 	}
 
-	rs.key[0] = layout.Orphan
+	rs.key[0] = keyformat.Orphan
 	val, ok := rs.tree.Get(rs.key)
 	return val, false, ok
 }
@@ -42,14 +42,14 @@ func (rs *rrsetStore) find(z *zoneState, name []byte, t record.Type) (set record
 // spaceOf returns the key space of an RRset that find has returned.
 func spaceOf(t record.Type, orphan bool) byte {
 	if orphan {
-		return layout.Orphan
+		return keyformat.Orphan
 	}
-	return layout.Of(t)
+	return keyformat.Of(t)
 }
 
 // findForWrite is like find for an RRset that will be written. It also finds its neighbors.
 func (rs *rrsetStore) findForWrite(tg *target) (set record.Set, had, orphan bool) {
-	if layout.Of(tg.t) != layout.RRset {
+	if keyformat.Of(tg.t) != keyformat.RRset {
 		return rs.find(tg.z, tg.name, tg.t)
 	}
 
@@ -68,8 +68,8 @@ func (rs *rrsetStore) findForWrite(tg *target) (set record.Set, had, orphan bool
 // hasOrphanSignatures reports whether z has signatures without the RRset that they cover.
 func (rs *rrsetStore) hasOrphanSignatures(z *zoneState) bool {
 	if !z.known.noOrphans {
-		rs.key = layout.AppendID(rs.key[:0], layout.Orphan, z.id)
-		var c tree.Cursor
+		rs.key = keyformat.AppendID(rs.key[:0], keyformat.Orphan, z.id)
+		var c btree.Cursor
 		z.known.noOrphans = !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key)
 	}
 	return !z.known.noOrphans
@@ -93,17 +93,17 @@ func (rs *rrsetStore) unpack(set record.Set) {
 
 // hasRecordsAtOrBelow reports whether a name or a name below it has records.
 func (rs *rrsetStore) hasRecordsAtOrBelow(z *zoneState, name []byte) bool {
-	prefix := append(layout.AppendID(nil, layout.RRset, z.id), name...)
-	var c tree.Cursor
+	prefix := append(keyformat.AppendID(nil, keyformat.RRset, z.id), name...)
+	var c btree.Cursor
 	return c.Seek(rs.tree.Root, prefix) && c.HasPrefix(prefix)
 }
 
 // keysAt returns the keys of the served RRsets and the orphans of a name. It omits POOL, ALIAS and
 // VIEW records, and the RRsets of views. The keys are valid until the next change.
 func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {
-	for _, space := range [...]byte{layout.RRset, layout.NSEC, layout.NSEC3, layout.Orphan} {
-		prefix := append(append(layout.AppendID(nil, space, z.id), name...), 0)
-		var c tree.Cursor
+	for _, space := range [...]byte{keyformat.RRset, keyformat.NSEC, keyformat.NSEC3, keyformat.Orphan} {
+		prefix := append(append(keyformat.AppendID(nil, space, z.id), name...), 0)
+		var c btree.Cursor
 		for ok := c.Seek(rs.tree.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 			start := len(rs.undo.arena)
 			rs.undo.arena = c.AppendKey(rs.undo.arena)
@@ -116,7 +116,7 @@ func (rs *rrsetStore) keysAt(z *zoneState, name []byte) (keys [][]byte) {
 // recordsIn returns the sorted records of an RRset in some content, valid until the next write, and
 // its TTL.
 func (rs *rrsetStore) recordsIn(id uint32, ref rrsetRef) (data [][]byte, ttl uint32) {
-	return recordsOf(names.SetIn(rs.tree.Root, id, ref.name, ref.t))
+	return recordsOf(nameindex.SetIn(rs.tree.Root, id, ref.name, ref.t))
 }
 
 // recordsOf returns the sorted records and the TTL of a set, which may be empty.
@@ -133,9 +133,9 @@ func recordsOf(set record.Set) (data [][]byte, ttl uint32) {
 // sourceAt returns the POOL or ALIAS of a name; kind is 0 if there is none. The set is valid until the
 // next write.
 func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set record.Set) {
-	var c tree.Cursor
+	var c btree.Cursor
 	if rs.sources == sourcesUnknown {
-		space := [1]byte{layout.Source}
+		space := [1]byte{keyformat.Source}
 		rs.sources = hasSources
 		if !c.Seek(rs.tree.Root, space[:]) || !c.HasPrefix(space[:]) {
 			rs.sources = noSources
@@ -146,13 +146,13 @@ func (rs *rrsetStore) sourceAt(z *zoneState, name []byte) (kind record.Type, set
 		return 0, nil
 	}
 
-	rs.key = append(append(layout.AppendID(rs.key[:0], layout.Source, z.id), name...), 0)
+	rs.key = append(append(keyformat.AppendID(rs.key[:0], keyformat.Source, z.id), name...), 0)
 	if !c.Seek(rs.tree.Root, rs.key) || !c.HasPrefix(rs.key) {
 		return 0, nil
 	}
 
 	rs.key = c.AppendKey(rs.key[:0])
-	_, _, kind, _ = layout.SplitSet(rs.key)
+	_, _, kind, _ = keyformat.SplitSet(rs.key)
 	if !kind.IsAddressSource() { // VIEW records sort after them
 		return 0, nil
 	}
@@ -256,10 +256,10 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, mode writeMode) erro
 	switch {
 	case len(set.Data) == 0:
 		tg.z.known.noOrphans = false
-		rs.put(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t), rs.val)
+		rs.put(keyformat.AppendSet(rs.key[:0], keyformat.Orphan, tg.z.id, tg.name, tg.t), rs.val)
 		return nil
 	case orphan: // its signatures move to the RRset
-		rs.delete(layout.AppendSet(rs.key[:0], layout.Orphan, tg.z.id, tg.name, tg.t))
+		rs.delete(keyformat.AppendSet(rs.key[:0], keyformat.Orphan, tg.z.id, tg.name, tg.t))
 		old = nil
 	case had && bytes.Equal(old, rs.val):
 		return nil
@@ -268,7 +268,7 @@ func (rs *rrsetStore) write(tg target, data, sigs [][]byte, mode writeMode) erro
 	if tg.t == record.TypeDNAME {
 		tg.z.known.withoutDNAME = nil
 	}
-	rs.replace(layout.AppendSet(rs.key[:0], layout.Of(tg.t), tg.z.id, tg.name, tg.t), old, had, rs.val)
+	rs.replace(keyformat.AppendSet(rs.key[:0], keyformat.Of(tg.t), tg.z.id, tg.name, tg.t), old, had, rs.val)
 	return nil
 }
 
@@ -314,7 +314,7 @@ func (rs *rrsetStore) setBeforeChange(tg *target) record.Set {
 		return nil
 	}
 
-	key := layout.AppendSet(nil, layout.Of(tg.t), tg.z.id, tg.name, tg.t)
+	key := keyformat.AppendSet(nil, keyformat.Of(tg.t), tg.z.id, tg.name, tg.t)
 	if !rs.undo.isRecorded(key) {
 		return nil
 	}
@@ -384,7 +384,7 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 
 	r := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
 	rs.val = r.Append(rs.val[:0])
-	rs.put(layout.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
+	rs.put(keyformat.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
 }
 
 // countMissing counts the records of a list that are not in a sorted one, regardless of case.
@@ -399,8 +399,8 @@ func countMissing(t record.Type, list, existing [][]byte) (n int) {
 
 // deleteRRset deletes an RRset from the key space that holds it.
 func (rs *rrsetStore) deleteRRset(ref rrsetRef, space byte) {
-	if ref.t == record.TypeNS && space == layout.RRset && ref.z.isApex(ref.name) {
+	if ref.t == record.TypeNS && space == keyformat.RRset && ref.z.isApex(ref.name) {
 		ref.z.pending |= checkApexNS
 	}
-	rs.delete(layout.AppendSet(rs.key[:0], space, ref.z.id, ref.name, ref.t))
+	rs.delete(keyformat.AppendSet(rs.key[:0], space, ref.z.id, ref.name, ref.t))
 }

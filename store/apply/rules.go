@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Limits of the state machine; package record describes them.
@@ -62,7 +62,7 @@ func checkType(tg *target) error {
 // neighbors describes the other RRsets of a name.
 type neighbors struct {
 	set          record.Set // the RRset itself, nil if it does not exist; valid until the next write
-	types        int        // number of other types in layout.RRset
+	types        int        // number of other types in keyformat.RRset
 	cname, dname bool
 	ns           bool
 	other        bool // has a type that cannot exist next to a CNAME
@@ -75,9 +75,9 @@ func (rs *rrsetStore) findNeighbors(z *zoneState, name []byte, t record.Type) *n
 	rs.neighbors = neighbors{}
 	n := &rs.neighbors
 
-	rs.key = append(append(layout.AppendID(rs.key[:0], layout.RRset, z.id), name...), 0)
+	rs.key = append(append(keyformat.AppendID(rs.key[:0], keyformat.RRset, z.id), name...), 0)
 	prefix := rs.key
-	var c tree.Cursor
+	var c btree.Cursor
 	if !c.Seek(rs.tree.Root, prefix) {
 		return n
 	}
@@ -142,7 +142,7 @@ func (rs *rrsetStore) checkNeighbors(tg *target) error {
 
 	for key := name; len(key) > len(z.apexKey); {
 		key = record.ParentKey(key)
-		rs.key = layout.AppendSet(rs.key[:0], layout.RRset, z.id, key, record.TypeDNAME)
+		rs.key = keyformat.AppendSet(rs.key[:0], keyformat.RRset, z.id, key, record.TypeDNAME)
 		if _, ok := rs.tree.Get(rs.key); ok {
 			above, _ := record.NameFromKey(key)
 			return refuse(record.ReasonBelowDNAME, owner, above)
@@ -218,7 +218,7 @@ func (zr *zoneRules) checkApex(z *zoneState) error {
 	if !z.pending.has(checkApexNS) || !z.isLive() {
 		return nil
 	}
-	if names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeNS) == nil {
+	if nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeNS) == nil {
 		return refuse(record.ReasonLastNS, z.apex)
 	}
 	return nil

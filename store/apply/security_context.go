@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // The table of security contexts is also the replay cache of the cluster. A context is dropped only
@@ -16,7 +16,7 @@ import (
 // maxDroppedContexts is the maximum number of expired contexts that a new one drops.
 const maxDroppedContexts = 64
 
-// storedContext is a security context and its key in layout.ContextByName.
+// storedContext is a security context and its key in keyformat.ContextByName.
 type storedContext struct {
 	key []byte
 	record.SecurityContext
@@ -45,8 +45,8 @@ func (ct *contextTable) store(op *record.Op) error {
 		return refuse(record.ReasonTokenTime)
 	}
 
-	key := layout.ContextKey(op.Owner)
-	byPrincipal, byTime := layout.ContextIndexKeys(&c)
+	key := keyformat.ContextKey(op.Owner)
+	byPrincipal, byTime := keyformat.ContextIndexKeys(&c)
 	if _, isReplay := ct.tree.Get(byTime); isReplay {
 		return refuse(record.ReasonTokenReplayed)
 	}
@@ -70,8 +70,8 @@ func (ct *contextTable) store(op *record.Op) error {
 
 // makeRoomForContext drops expired contexts. If c would exceed a limit, it also drops the oldest one.
 func (ct *contextTable) makeRoomForContext(c *record.SecurityContext) error {
-	all := []byte{layout.Context, layout.ContextByTime}
-	own := layout.PrincipalContexts(c)
+	all := []byte{keyformat.Context, keyformat.ContextByTime}
+	own := keyformat.PrincipalContexts(c)
 
 	for range maxDroppedContexts {
 		oldest, exists := ct.oldestContext(all)
@@ -125,7 +125,7 @@ func (ct *contextTable) countContexts(prefix []byte) int {
 }
 
 func (ct *contextTable) dropContext(c *storedContext) {
-	byPrincipal, byTime := layout.ContextIndexKeys(&c.SecurityContext)
+	byPrincipal, byTime := keyformat.ContextIndexKeys(&c.SecurityContext)
 	for _, key := range [...][]byte{c.key, byPrincipal, byTime} {
 		ct.delete(key)
 	}

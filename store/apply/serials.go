@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // serialAssigner chooses and writes serials. A serial that the cluster assigns identifies one
@@ -56,14 +56,14 @@ func (sa *serialAssigner) needsJump(apexKey []byte) bool {
 // the serials of their primaries.
 func (sa *serialAssigner) jumpAll() {
 	keys := func(space byte) (list [][]byte) { // collected first, since writes invalidate a cursor
-		var c tree.Cursor
+		var c btree.Cursor
 		for ok := c.Seek(sa.tree.Root, []byte{space}); ok && c.HasPrefix([]byte{space}); ok = c.Next() {
 			list = append(list, c.AppendKey(nil))
 		}
 		return list
 	}
 
-	for _, key := range keys(layout.Tombstone) { // a zone of that name may be created again
+	for _, key := range keys(keyformat.Tombstone) { // a zone of that name may be created again
 		val, _ := sa.tree.Get(key)
 		val = bytes.Clone(val)
 		serial, _ := codec.DecodeTombstone(val)
@@ -71,7 +71,7 @@ func (sa *serialAssigner) jumpAll() {
 		sa.put(key, val)
 	}
 
-	for _, key := range keys(layout.Zone) {
+	for _, key := range keys(keyformat.Zone) {
 		if apexKey := key[1:]; sa.assignsSerials(apexKey) {
 			sa.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneSerialJump), []byte{1})
 		}
@@ -105,7 +105,7 @@ func (sa *serialAssigner) startOwnSerials(z *zoneState) {
 
 // writeSerial sets the serial in the SOA of z.
 func (sa *serialAssigner) writeSerial(z *zoneState, serial uint32) {
-	key := layout.AppendSet(sa.key[:0], layout.RRset, z.id, z.apexKey, record.TypeSOA)
+	key := keyformat.AppendSet(sa.key[:0], keyformat.RRset, z.id, z.apexKey, record.TypeSOA)
 	val, _ := sa.tree.Get(key)
 	sa.val = append(sa.val[:0], val...)
 	record.Set(sa.val).SetSerial(serial)
@@ -116,5 +116,5 @@ func (sa *serialAssigner) writeSerial(z *zoneState, serial uint32) {
 // writeZone writes the zone value. It is called after the checks of finish.
 func (sa *serialAssigner) writeZone(z *zoneState) {
 	v := codec.Zone{ID: z.id, Serial: z.serial, Apex: z.apex}
-	sa.tree.Put(append(append(sa.key[:0], layout.Zone), z.apexKey...), v.Append(sa.val[:0]))
+	sa.tree.Put(append(append(sa.key[:0], keyformat.Zone), z.apexKey...), v.Append(sa.val[:0]))
 }

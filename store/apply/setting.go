@@ -1,7 +1,7 @@
 package apply
 
 import (
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/record"
 )
 

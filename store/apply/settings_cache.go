@@ -3,10 +3,10 @@ package apply
 import (
 	"bytes"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // cachedSettings contains the settings of the zone that was read last. Each change of a zone reads
@@ -44,17 +44,17 @@ func (tx *transaction) loadSettings(apexKey []byte) {
 	s.version = tx.settingsVersion.All
 	s.apexKey = append(s.apexKey[:0], apexKey...)
 
-	tx.key = append(append(append(tx.key[:0], layout.ZoneSetting), apexKey...), 0)
+	tx.key = append(append(append(tx.key[:0], keyformat.ZoneSetting), apexKey...), 0)
 	s.list = appendSettings(s.list[:0], tx.tree.Root, tx.key)
 }
 
 // settingsOf returns a copy of the settings of a zone, ordered by number.
-func settingsOf(root *tree.Node, apexKey []byte) []zoneSettingEntry {
-	return appendSettings(nil, root, append(append([]byte{layout.ZoneSetting}, apexKey...), 0))
+func settingsOf(root *btree.Node, apexKey []byte) []zoneSettingEntry {
+	return appendSettings(nil, root, append(append([]byte{keyformat.ZoneSetting}, apexKey...), 0))
 }
 
-func appendSettings(list []zoneSettingEntry, root *tree.Node, prefix []byte) []zoneSettingEntry {
-	var c tree.Cursor
+func appendSettings(list []zoneSettingEntry, root *btree.Node, prefix []byte) []zoneSettingEntry {
+	var c btree.Cursor
 	for ok := c.Seek(root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, value := c.Entry()
 		list = append(list, zoneSettingEntry{record.Type(c.Tail(suffix, len(prefix))), bytes.Clone(value)})
@@ -72,7 +72,7 @@ func (tx *transaction) dropZoneSettings(apexKey []byte) {
 		tx.counters.Signed--
 	}
 
-	prefix := append([]byte{layout.ZoneSetting}, apexKey...)
+	prefix := append([]byte{keyformat.ZoneSetting}, apexKey...)
 	// A 0 separates a name from its settings. No label of a name below begins with 0.
 	tx.tree.DeleteRange(append(bytes.Clone(prefix), 0), append(prefix, 1))
 
@@ -101,7 +101,7 @@ func (tx *transaction) externallySigned(apexKey []byte, soa record.Set) bool {
 
 // isExternallySigned is externallySigned for the current SOA of a zone.
 func (tx *transaction) isExternallySigned(z *zoneState) bool {
-	soa := names.SetIn(tx.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(tx.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	return soa != nil && tx.externallySigned(z.apexKey, soa)
 }
 

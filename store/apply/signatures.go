@@ -4,10 +4,10 @@ import (
 	"bytes"
 
 	"github.com/eider-dns/eider/store/dnssec/validator"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // signatureStore sets, copies and removes the signatures of RRsets. It never generates or verifies
@@ -63,7 +63,7 @@ func (ss *signatureStore) setSignatures(ref rrsetRef, owner record.Name, sigs []
 	}
 
 	ss.val = signed.Append(ss.val[:0]) // before the tree changes, which backs set
-	ss.put(layout.AppendSet(ss.key[:0], layout.Of(ref.t), ref.z.id, ref.name, ref.t), ss.val)
+	ss.put(keyformat.AppendSet(ss.key[:0], keyformat.Of(ref.t), ref.z.id, ref.name, ref.t), ss.val)
 	return nil
 }
 
@@ -82,7 +82,7 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
 	}
 
-	key := record.AppendTypeKey(bytes.TrimSuffix(layout.AppendInView(nil, z.id, name, rrset.View), []byte{0}), rrset.Type)
+	key := record.AppendTypeKey(bytes.TrimSuffix(keyformat.AppendInView(nil, z.id, name, rrset.View), []byte{0}), rrset.Type)
 	set, had := ss.tree.Get(key)
 	if !had {
 		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
@@ -96,15 +96,15 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 
 // removeSignatures removes all records that the cluster's signing has generated from some content.
 // It returns the previous state. Call savepoint before.
-func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *tree.Node) {
+func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *btree.Node) {
 	signed = ss.tree.Freeze()
 
-	for _, space := range [...]byte{layout.NSEC, layout.NSEC3} {
+	for _, space := range [...]byte{keyformat.NSEC, keyformat.NSEC3} {
 		ss.deleteSpace(space, id)
 	}
 
-	for key, set := range scan.SetsIn(signed, layout.RRset, id) {
-		_, name, t, _ := layout.SplitSet(key)
+	for key, set := range scan.SetsIn(signed, keyformat.RRset, id) {
+		_, name, t, _ := keyformat.SplitSet(key)
 		switch {
 		case t.IsSignerOutput(), string(name) == string(apexKey) && t.IsKey():
 			ss.tree.Drop(key)
@@ -115,7 +115,7 @@ func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *t
 		}
 	}
 
-	for key, set := range scan.SetsIn(signed, layout.InView, id) {
+	for key, set := range scan.SetsIn(signed, keyformat.InView, id) {
 		if set.SigCount() > 0 {
 			ss.val = appendUnsigned(ss.val[:0], set, record.Root, record.TypeView)
 			ss.tree.Put(key, ss.val)
@@ -126,8 +126,8 @@ func (ss *signatureStore) removeSignatures(id uint32, apexKey []byte) (signed *t
 
 // restoreSignatures reverts removeSignatures. Below viewSignaturesLevel, it omits the RRsets of views.
 func (ss *signatureStore) restoreSignatures(z *zoneState) {
-	for _, space := range layout.OfContent {
-		isRestored := layout.HoldsSet(space) || (space == layout.InView && ss.level >= viewSignaturesLevel)
+	for _, space := range keyformat.OfContent {
+		isRestored := keyformat.HoldsSet(space) || (space == keyformat.InView && ss.level >= viewSignaturesLevel)
 		if !isRestored {
 			continue
 		}

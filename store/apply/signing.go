@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -86,8 +86,8 @@ func (so *settingOps) hasNothingToUnsign(z *zoneState, value []byte) bool {
 		}
 	}
 
-	soa := names.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	return soa != nil && soa.SigCount() == 0 && names.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil
+	soa := nameindex.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	return soa != nil && soa.SigCount() == 0 && nameindex.SetIn(so.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) == nil
 }
 
 // checkSignerRecords refuses changes of the signer's records by others.
@@ -111,7 +111,7 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 		return nil
 	}
 
-	set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
+	set := nameindex.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 	setsTTL := op.Kind == record.OpAdd && !tg.keepTTL && ro.level >= keyTTLWarningLevel
 	if setsTTL && set != nil && set.TTL() != tg.ttl {
 		ro.ch.warning = record.NewReason(record.ReasonNoteKeyTTL, tg.t, tg.z.apex)

@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // What an entry must sign follows from the states before and after it, whichever ops it has. The
@@ -18,13 +18,13 @@ import (
 // signer also checks the whole zone.
 
 // signedSpaces are the key spaces of the RRsets that queries get, apart from the chain.
-var signedSpaces = [...]byte{layout.RRset, layout.InView}
+var signedSpaces = [...]byte{keyformat.RRset, keyformat.InView}
 
 // chainSpaces are the key spaces of the NSEC and NSEC3 chains.
-var chainSpaces = [...]byte{layout.NSEC, layout.NSEC3}
+var chainSpaces = [...]byte{keyformat.NSEC, keyformat.NSEC3}
 
 // compareWithBase sets z.Touched and z.Whole. before is the state before the entry.
-func (z *PreviewedZone) compareWithBase(before *tree.Node) {
+func (z *PreviewedZone) compareWithBase(before *btree.Node) {
 	served, wasServed := codec.ReadZone(before, z.key)
 	z.Touched = []dnssec.Touched{{Key: z.key, Type: record.TypeSOA}}
 	z.Whole = z.Whole || z.Was == nil
@@ -53,12 +53,12 @@ func (z *PreviewedZone) compareWithBase(before *tree.Node) {
 }
 
 // hasChain reports whether some content has NSEC or NSEC3 records.
-func hasChain(root *tree.Node, id uint32) bool {
-	return scan.HasSets(root, layout.NSEC, id) || scan.HasSets(root, layout.NSEC3, id)
+func hasChain(root *btree.Node, id uint32) bool {
+	return scan.HasSets(root, keyformat.NSEC, id) || scan.HasSets(root, keyformat.NSEC3, id)
 }
 
 // hasChainOf reports whether z has exactly the NSEC and NSEC3 records of other content.
-func (z *PreviewedZone) hasChainOf(root *tree.Node, id uint32) bool {
+func (z *PreviewedZone) hasChainOf(root *btree.Node, id uint32) bool {
 	for _, space := range chainSpaces {
 		for p := range scan.Pairs(root, id, z.root, z.ID, space) {
 			if !bytes.Equal(p.Old, p.New) {
@@ -71,7 +71,7 @@ func (z *PreviewedZone) hasChainOf(root *tree.Node, id uint32) bool {
 
 // addWritten adds the RRsets that differ from the same content in an earlier state. The cost depends
 // on their number.
-func (z *PreviewedZone) addWritten(before *tree.Node) {
+func (z *PreviewedZone) addWritten(before *btree.Node) {
 	_ = diffSpaces(before, z.root, z.ID, signedSpaces[:], func(key, _, _ []byte, _, _ bool) error { // fails only if the callback does
 		z.addTouched(key)
 		return nil
@@ -79,7 +79,7 @@ func (z *PreviewedZone) addWritten(before *tree.Node) {
 }
 
 // addDifferent adds the RRsets that differ from other content. The cost depends on the size of both.
-func (z *PreviewedZone) addDifferent(root *tree.Node, id uint32) {
+func (z *PreviewedZone) addDifferent(root *btree.Node, id uint32) {
 	for _, space := range signedSpaces {
 		for p := range scan.Pairs(root, id, z.root, z.ID, space) {
 			if !bytes.Equal(p.Old, p.New) {
@@ -92,9 +92,9 @@ func (z *PreviewedZone) addDifferent(root *tree.Node, id uint32) {
 // addTouched adds an RRset by its key. The type VIEW stands for all RRsets of views and weighted
 // addresses at a name.
 func (z *PreviewedZone) addTouched(key []byte) {
-	_, name, t, _ := layout.SplitSet(key)
-	if key[0] == layout.InView {
-		_, name, _, _, _ = layout.SplitInView(key)
+	_, name, t, _ := keyformat.SplitSet(key)
+	if key[0] == keyformat.InView {
+		_, name, _, _, _ = keyformat.SplitInView(key)
 		t = record.TypeView
 	}
 	z.Touched = append(z.Touched, dnssec.Touched{Key: bytes.Clone(name), Type: t})

@@ -3,7 +3,7 @@ package apply
 import (
 	"bytes"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -83,11 +83,11 @@ func (s *signingScope) recordChange(z *zoneState) {
 // count adds a modified RRset to the estimate, by its key. It needs a signature. Its name and the
 // previous one each need an NSEC or NSEC3 record.
 func (z *touchedZone) count(s *signingScope, key []byte) {
-	if _, _, t, _ := layout.SplitSet(key); t.IsAddressSource() {
+	if _, _, t, _ := keyformat.SplitSet(key); t.IsAddressSource() {
 		return // the generated records are counted separately
 	}
 
-	key = key[layout.IDLen:]
+	key = key[keyformat.IDLen:]
 	if _, known := z.counted[string(key)]; known {
 		return
 	}

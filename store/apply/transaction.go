@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // transaction is the access of a batch to the replicated state. It knows keys, values and the
@@ -48,7 +48,7 @@ type entryInfo struct {
 }
 
 // open prepares tx for a batch after the position at, and keeps its buffers.
-func (tx *transaction) open(state *machineState, at *file.Meta) {
+func (tx *transaction) open(state *machineState, at *dbfile.Meta) {
 	tx.tree = &state.tree
 	tx.counters = state.counters
 	tx.settingsVersion = &state.settings
@@ -96,7 +96,7 @@ func (tx *transaction) delete(key []byte) bool {
 
 // countSettingWrite counts a write if it affects the settings of a zone.
 func (tx *transaction) countSettingWrite(key []byte) {
-	if key[0] != layout.ZoneSetting {
+	if key[0] != keyformat.ZoneSetting {
 		return
 	}
 
@@ -131,7 +131,7 @@ func (tx *transaction) valueBefore(key []byte) []byte {
 }
 
 // stateBefore returns the state before the change. Nothing may be written to it.
-func (tx *transaction) stateBefore() *tree.Node {
+func (tx *transaction) stateBefore() *btree.Node {
 	writes := tx.undo.writes
 	tx.tree.Freeze()
 	before := tx.tree.Fork()
@@ -162,6 +162,6 @@ func (tx *transaction) newContentID() (uint32, error) {
 
 // deleteSpace removes the keys with a content id from one key space.
 func (tx *transaction) deleteSpace(space byte, id uint32) {
-	var from, end [layout.IDLen]byte
-	tx.tree.DeleteRange(layout.AppendID(from[:0], space, id), layout.AppendID(end[:0], space, id+1))
+	var from, end [keyformat.IDLen]byte
+	tx.tree.DeleteRange(keyformat.AppendID(from[:0], space, id), keyformat.AppendID(end[:0], space, id+1))
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // A change with record.OpConfirm is undone unless a user confirms it. The state machine stores its
@@ -41,7 +41,7 @@ func isInternalSetting(n record.ZoneSetting) bool {
 
 // require stores the effects of a change that must be confirmed within that many seconds. before is
 // the state without the change.
-func (cs *confirmationStore) require(c *record.Change, before *tree.Node, within uint32) error {
+func (cs *confirmationStore) require(c *record.Change, before *btree.Node, within uint32) error {
 	if within > uint32(record.MaxConfirmTime/time.Second) {
 		return refuse(record.ReasonUnconfirmedTime, record.MaxConfirmTime)
 	}
@@ -93,7 +93,7 @@ func (cs *confirmationStore) store(unconfirmed *record.Unconfirmed) error {
 }
 
 // unconfirmedZones returns the effects of a change on each zone that differs from the state before.
-func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Node) (zones []record.UnconfirmedZone, err error) {
+func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *btree.Node) (zones []record.UnconfirmedZone, err error) {
 	var handled [][]byte // apex keys; several zoneStates may have the same one
 	catalog, _ := cs.allZonesCatalog()
 	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
@@ -121,7 +121,7 @@ func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *tree.Nod
 // unconfirmedZone returns the effects of a change on one zone. A zone that the change creates or
 // deletes may be a member of the catalog allZones.
 func (cs *confirmationStore) unconfirmedZone(
-	z *zoneState, before *tree.Node, allZones record.Name,
+	z *zoneState, before *btree.Node, allZones record.Name,
 ) (out record.UnconfirmedZone, differs bool, err error) {
 	previous, had := codec.ReadZone(before, z.apexKey)
 	current, has := codec.ReadZone(cs.tree.Root, z.apexKey)
@@ -207,6 +207,6 @@ func refuseUndo(z *zoneState, n record.ZoneSetting) error {
 }
 
 // userSettings returns the settings of a zone that users set, ordered by number.
-func userSettings(root *tree.Node, apexKey []byte) []zoneSettingEntry {
+func userSettings(root *btree.Node, apexKey []byte) []zoneSettingEntry {
 	return slices.DeleteFunc(settingsOf(root, apexKey), func(s zoneSettingEntry) bool { return isInternalSetting(s.n) })
 }

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // retainDeleted stores the content and settings of a deleted zone as a retained version. Call
@@ -62,7 +62,7 @@ func (zo *zoneOps) encodeSettings(apexKey []byte) (out []byte) {
 // serial. Call savepoint before.
 func (zo *zoneOps) restoreContent(id uint32) {
 	restores := func(space byte) bool {
-		return layout.HoldsSet(space) || (space == layout.InView && zo.level >= record.CorrectedLevel)
+		return keyformat.HoldsSet(space) || (space == keyformat.InView && zo.level >= record.CorrectedLevel)
 	}
 	for _, u := range slices.Backward(zo.undo.writes) {
 		switch {
@@ -97,7 +97,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 	zo.ch.changed = true
 	member := zo.restoreSettings(apexKey, &version)
 
-	var signedRoot *tree.Node
+	var signedRoot *btree.Node
 	if version.Signed && !zo.clusterSigns(apexKey) { // it was deleted in the entry that ended its signing
 		signedRoot = zo.signatures.removeSignatures(version.ID, apexKey)
 		if zo.level < endOfSigningLevel {
@@ -106,7 +106,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 	}
 
 	// An externally signed zone keeps its serial if there is no later one.
-	soa := names.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
 	serial := version.Serial
 	if zo.serials.assignsSerials(apexKey) {
 		isExternallySigned := zo.externallySigned(apexKey, soa)
@@ -129,7 +129,7 @@ func (zo *zoneOps) undelete(op *record.Op) error {
 
 	// By put, so that finish sees a modified SOA and adds a diff for the new serial.
 	if serial != version.Serial {
-		key := layout.AppendSet(nil, layout.RRset, version.ID, apexKey, record.TypeSOA)
+		key := keyformat.AppendSet(nil, keyformat.RRset, version.ID, apexKey, record.TypeSOA)
 		val := bytes.Clone(soa)
 		record.Set(val).SetSerial(serial)
 		zo.put(key, val)
@@ -260,7 +260,7 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 	if version.Signed && !zo.clusterSigns(apexKey) {
 		zo.signatures.removeSignatures(version.ID, apexKey)
 	}
-	soa := names.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(zo.tree.Root, version.ID, apexKey, record.TypeSOA)
 	next := zoneState{
 		id:             version.ID,
 		apex:           old.apex,

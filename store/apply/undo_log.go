@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 )
 
 // undoEntry reverts one write: key had the value old, or did not exist. If it is a savepoint, it
@@ -15,14 +15,14 @@ type undoEntry struct {
 	key, old []byte
 	had      bool // the key existed
 
-	root    *tree.Node // of a savepoint, which has no key
-	entries int        // number of keys under root
+	root    *btree.Node // of a savepoint, which has no key
+	entries int         // number of keys under root
 }
 
 func (u *undoEntry) isSavepoint() bool { return u.root != nil }
 
 // isRRset reports whether u is the write of an RRset, not of another key or a savepoint.
-func (u *undoEntry) isRRset() bool { return !u.isSavepoint() && layout.HoldsSet(u.key[0]) }
+func (u *undoEntry) isRRset() bool { return !u.isSavepoint() && keyformat.HoldsSet(u.key[0]) }
 
 // contentID returns the content ID in the key, which must belong to some content.
 func (u *undoEntry) contentID() uint32 { return binary.BigEndian.Uint32(u.key[1:]) }

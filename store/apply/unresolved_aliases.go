@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"net/netip"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // A name keeps its addresses until the target of its ALIAS is resolved. An ordinary change leaves
@@ -18,7 +18,7 @@ import (
 // keepUnresolved gives each unresolved ALIAS of an open or committed load the previous addresses of
 // its name, unless the load has brought some.
 func (rg *rrsetGenerator) keepUnresolved(z *zoneState, previousID uint32) error {
-	if rg.level < loadLikeChangeLevel || !scan.HasSets(rg.tree.Root, layout.Source, z.id) {
+	if rg.level < loadLikeChangeLevel || !scan.HasSets(rg.tree.Root, keyformat.Source, z.id) {
 		return nil
 	}
 
@@ -27,8 +27,8 @@ func (rg *rrsetGenerator) keepUnresolved(z *zoneState, previousID uint32) error 
 		return nil
 	}
 
-	for key, set := range scan.SetsIn(rg.tree.Freeze(), layout.Source, z.id) {
-		_, name, t, _ := layout.SplitSet(bytes.Clone(key))
+	for key, set := range scan.SetsIn(rg.tree.Freeze(), keyformat.Source, z.id) {
+		_, name, t, _ := keyformat.SplitSet(bytes.Clone(key))
 		switch t {
 		case record.TypeAlias:
 			if err := rg.keepAddresses(rrsetRef{z, name, t}, set, previousID); err != nil {
@@ -50,15 +50,15 @@ func (rg *rrsetGenerator) isResolved(z *zoneState, view string, rdata []byte) bo
 
 // keepAddresses is keepUnresolved for an ALIAS outside of views.
 func (rg *rrsetGenerator) keepAddresses(ref rrsetRef, alias record.Set, previousID uint32) error {
-	hasAddresses := names.SetIn(rg.tree.Root, ref.z.id, ref.name, record.TypeNoAddress) == nil
+	hasAddresses := nameindex.SetIn(rg.tree.Root, ref.z.id, ref.name, record.TypeNoAddress) == nil
 	if hasAddresses || rg.isResolved(ref.z, "", alias.First()) {
 		return nil
 	}
 
 	owner := ref.ownerName()
 	for _, t := range addresses.Types {
-		if previous := names.SetIn(rg.tree.Root, previousID, ref.name, t); previous != nil {
-			rg.put(layout.AppendSet(nil, layout.RRset, ref.z.id, ref.name, t), appendUnsigned(nil, previous, owner, t))
+		if previous := nameindex.SetIn(rg.tree.Root, previousID, ref.name, t); previous != nil {
+			rg.put(keyformat.AppendSet(nil, keyformat.RRset, ref.z.id, ref.name, t), appendUnsigned(nil, previous, owner, t))
 		}
 	}
 	return rg.serveKept(ref.z, owner, ref.name, alias.TTL())
@@ -67,7 +67,7 @@ func (rg *rrsetGenerator) keepAddresses(ref rrsetRef, alias record.Set, previous
 // serveKept gives the addresses that an unresolved ALIAS keeps its TTL, and makes its name exist.
 func (rg *rrsetGenerator) serveKept(z *zoneState, owner record.Name, name []byte, ttl uint32) error {
 	for _, t := range addresses.Types {
-		kept := names.SetIn(rg.tree.Root, z.id, name, t)
+		kept := nameindex.SetIn(rg.tree.Root, z.id, name, t)
 		if rg.level < keptAddressesLevel || kept == nil || kept.TTL() == ttl {
 			continue
 		}
@@ -96,7 +96,7 @@ func (rg *rrsetGenerator) keptInView(z *zoneState, name []byte, alias *record.In
 		return current
 	}
 
-	before, _ := recordsOf(rg.valueBefore(layout.AppendSet(nil, layout.Source, z.id, name, record.TypeView)))
+	before, _ := recordsOf(rg.valueBefore(keyformat.AppendSet(nil, keyformat.Source, z.id, name, record.TypeView)))
 	if existed := len(record.WithoutInViews(before, [][]byte{alias.RDataOf()})) < len(before); existed {
 		return current
 	}

@@ -3,7 +3,7 @@ package apply
 import (
 	"cmp"
 
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -39,7 +39,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 		}
 
 		next := tg.data[len(tg.data)-1:]
-		set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
+		set := nameindex.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 		unchanged := set != nil && set.Count() == 1 && record.EqualRData(tg.t, set.First(), next[0]) // equal except for case: keep it
 		return ro.rrsets.write(tg, next, nil, mergeIf(unchanged))
 	}
@@ -49,7 +49,7 @@ func (ro *recordOps) addByUpdate(tg target) error {
 // isLaterSOA reports whether the SOA of tg is later than that of the zone (RFC 1982). A change has a
 // single new serial. A second SOA in it is compared with the first.
 func (ro *recordOps) isLaterSOA(tg target) bool {
-	set := names.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA)
+	set := nameindex.SetIn(ro.tree.Root, tg.z.id, tg.name, record.TypeSOA)
 	if set == nil || len(tg.data) != 1 {
 		return true // setSOA returns the error
 	}

@@ -3,8 +3,8 @@ package apply
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -62,7 +62,7 @@ func (db *diffBuilder) recordUsedSerial(z *zoneState) {
 // still have it, since they can miss a short absence of the zone.
 func (db *diffBuilder) lastServedVersion(z *zoneState) (last servedVersion, ok bool) {
 	wasServed := func(id uint32) bool {
-		soa := names.SetIn(db.tree.Root, id, z.apexKey, record.TypeSOA)
+		soa := nameindex.SetIn(db.tree.Root, id, z.apexKey, record.TypeSOA)
 		return soa != nil && !record.IsPlaceholderSOA(soa.First())
 	}
 	if z.previous.wasCurrent && wasServed(z.previous.id) {

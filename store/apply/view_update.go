@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -60,7 +60,7 @@ func (u viewUpdate) inheritedSets(name []byte) map[record.Type]record.Set {
 	own := u.setsInView(u.z, name, u.view)
 	sets := map[record.Type]record.Set{}
 	for _, key := range u.rrsets.keysAt(u.z, name) {
-		if _, _, t, _ := layout.SplitSet(key); !isHidden(own, t) {
+		if _, _, t, _ := keyformat.SplitSet(key); !isHidden(own, t) {
 			sets[t], _ = u.tree.Get(key)
 		}
 	}

@@ -1,9 +1,9 @@
 package apply
 
 import (
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -32,7 +32,7 @@ func (zo *zoneOps) ensure(op *record.Op) error {
 	if !op.Zone.Valid() || !op.Owner.In(op.Zone) {
 		return refuse(record.ReasonNotInZone, op.Owner, op.Zone)
 	}
-	if _, ok := names.ZoneIn(zo.tree.Root, op.Owner.Key()); ok {
+	if _, ok := nameindex.ZoneIn(zo.tree.Root, op.Owner.Key()); ok {
 		return nil
 	}
 	return zo.createZone(op, op.Zone)
@@ -85,7 +85,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 		{Owner: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
 	} {
 		zo.val = set.Append(zo.val[:0])
-		zo.put(layout.AppendSet(zo.key[:0], layout.RRset, id, apexKey, set.Type), zo.val)
+		zo.put(keyformat.AppendSet(zo.key[:0], keyformat.RRset, id, apexKey, set.Type), zo.val)
 	}
 
 	next := zoneState{id: id, apex: apex, apexKey: apexKey, serial: serial, origin: contentCreated, previous: previousContent{serial: last}}
@@ -142,8 +142,8 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 		zo.dropZoneSettings(z.apexKey)
 	}
 
-	zo.tree.Delete(append(append(zo.key[:0], layout.Zone), z.apexKey...))
-	zo.tree.Put(append(append(zo.key[:0], layout.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex, generation))
+	zo.tree.Delete(append(append(zo.key[:0], keyformat.Zone), z.apexKey...))
+	zo.tree.Put(append(append(zo.key[:0], keyformat.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex, generation))
 
 	z.fate = zoneRemoved
 	z.effect.newVersion = true

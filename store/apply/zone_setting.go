@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/dnssec/zonemd"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // Settings of a zone are stored by apex and not with its content. They stay when the content is
@@ -184,7 +184,7 @@ func (so *settingOps) setSecondary(z *zoneState, value []byte) error {
 		return refuse(record.ReasonZoneIsProducer, z.apex)
 	}
 	if !so.isSecondary(z.apexKey) {
-		if so.level >= sourcesLevel && scan.HasSets(so.tree.Root, layout.Source, z.id) {
+		if so.level >= sourcesLevel && scan.HasSets(so.tree.Root, keyformat.Source, z.id) {
 			return refuse(record.ReasonSecondaryLocal, z.apex)
 		}
 		so.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneRefresh))
@@ -233,7 +233,7 @@ func (zr *zoneRules) checkSecondary(z *zoneState) error {
 		return nil
 	}
 
-	soa, _ := record.ParseSOA(names.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
+	soa, _ := record.ParseSOA(nameindex.SetIn(zr.tree.Root, z.id, z.apexKey, record.TypeSOA).First())
 	if !record.SerialLess(z.serial, soa.Serial) {
 		return refuse(record.ReasonTransferSerial, z.apex, soa.Serial, z.serial)
 	}

@@ -3,9 +3,9 @@ package apply
 import (
 	"bytes"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // zoneState is the state of a zone or an open load in the current change. Its content is the set of
@@ -126,7 +126,7 @@ type signingTransition struct {
 
 	// signedRoot is the state in which restored content still has its signatures. It is nil if they
 	// were not removed.
-	signedRoot *tree.Node
+	signedRoot *btree.Node
 }
 
 // zoneEffect is the net effect of a change on a zone. It is complete only after finish.

@@ -5,11 +5,11 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/dnssec/zonemd"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // MaxZONEMDRecords is the maximum number of records in a zone for which a ZONEMD record is
@@ -66,7 +66,7 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 	}
 
 	// The cluster does not sign the zone, so these keys are those of an external signer.
-	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+	if nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		if err == nil && dw.ch.warning == nil {
 			dw.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
 		}
@@ -80,7 +80,7 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 // Verifiers reject a zone with such a record (RFC 8976, section 4). Secondary zones keep theirs,
 // and so do externally signed ones, since their NSEC records list the types at the apex.
 func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
-	set := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
+	set := nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeZONEMD)
 	if set == nil {
 		return false
 	}
@@ -91,7 +91,7 @@ func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	if dw.level < outdatedDigestLevel || dw.isSecondary(z.apexKey) {
 		return false
 	}
-	if names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
+	if nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		return false
 	}
 
@@ -115,7 +115,7 @@ func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
 	}
 
 	find := func(t record.Type) (had, written bool) {
-		key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, t)
+		key := keyformat.AppendSet(nil, keyformat.RRset, z.id, z.apexKey, t)
 		i := slices.IndexFunc(writes, func(u undoEntry) bool { return bytes.Equal(u.key, key) })
 		return i >= 0 && writes[i].had, i >= 0
 	}
@@ -128,14 +128,14 @@ func (dw *digestWriter) becomesSigned(z *zoneState, writes []undoEntry) bool {
 // write generates the ZONEMD record of a zone whose SOA has the final serial. It removes the record
 // if a is noDigest or the zone is too large.
 func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
-	key := layout.AppendSet(nil, layout.RRset, z.id, z.apexKey, record.TypeZONEMD)
+	key := keyformat.AppendSet(nil, keyformat.RRset, z.id, z.apexKey, record.TypeZONEMD)
 	data := dw.compute(z, serial, a)
 	if data == nil {
 		dw.tree.Delete(key)
 		return
 	}
 
-	soa := names.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeSOA)
+	soa := nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeSOA)
 	set := record.RRset{Owner: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
 	dw.val = set.Append(dw.val[:0])
 	dw.tree.Put(key, dw.val)
@@ -174,7 +174,7 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 // and its current value. It must therefore precede write. The result is nil if there are neither
 // writes nor a record to generate or remove.
 func (dw *digestWriter) includeDigest(z *zoneState, writes []undoEntry, a zonemd.Algorithm) []undoEntry {
-	key := dw.undo.save(layout.AppendSet(dw.key[:0], layout.RRset, z.id, z.apexKey, record.TypeZONEMD))
+	key := dw.undo.save(keyformat.AppendSet(dw.key[:0], keyformat.RRset, z.id, z.apexKey, record.TypeZONEMD))
 	val, had := dw.tree.Get(key)
 	if len(writes) == 0 && a == noDigest && !had {
 		return nil

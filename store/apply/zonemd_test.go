@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/dnssec/zonemd"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
-	"github.com/eider-dns/eider/store/zonemd"
 )
 
 // verify verifies the ZONEMD record of a zone and returns its serial.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/sleep"
+	"github.com/eider-dns/eider/store/util/sleep"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // AttributeDiff is the effect of a change on the attributes of one RRset. Removed and Added contain
@@ -42,14 +42,14 @@ func (d *AttributeDiff) Apply(a record.Attributes) record.Attributes {
 	return a
 }
 
-// StoredAttributes are the values of an RRset in layout.Claim and layout.Note. Either may be nil.
+// StoredAttributes are the values of an RRset in keyformat.Claim and keyformat.Note. Either may be nil.
 type StoredAttributes struct{ Claims, Note []byte }
 
 // AttributesIn returns the attributes of an RRset under an attributes ID.
-func AttributesIn(root *tree.Node, id uint32, name []byte, t record.Type) (a StoredAttributes) {
-	key := layout.AppendSet(nil, layout.Claim, id, name, t)
+func AttributesIn(root *btree.Node, id uint32, name []byte, t record.Type) (a StoredAttributes) {
+	key := keyformat.AppendSet(nil, keyformat.Claim, id, name, t)
 	a.Claims, _ = root.Get(key)
-	key[0] = layout.Note
+	key[0] = keyformat.Note
 	a.Note, _ = root.Get(key)
 	return a
 }
@@ -108,7 +108,7 @@ func decodeAttributeDiffs(v []byte) (list []AttributeDiff, ok bool) {
 				return nil, false
 			}
 		}
-		_, name, t, ok := layout.SplitSet(append(make([]byte, layout.IDLen), fields[0]...))
+		_, name, t, ok := keyformat.SplitSet(append(make([]byte, keyformat.IDLen), fields[0]...))
 		owner, nameErr := record.NameFromKey(name)
 		removed, removedErr := record.DecodeAttributes(fields[1], fields[2])
 		added, addedErr := record.DecodeAttributes(fields[3], fields[4])
@@ -122,8 +122,8 @@ func decodeAttributeDiffs(v []byte) (list []AttributeDiff, ok bool) {
 
 // AttributeSource locates the attributes of one version of a zone. ID 0 has none.
 type AttributeSource struct {
-	Root *tree.Node // must not be written to
-	ID   uint32     // the attributes ID
+	Root *btree.Node // must not be written to
+	ID   uint32      // the attributes ID
 }
 
 // CompareAttributes adds the differences between the attributes of two versions of a zone. It
@@ -133,7 +133,7 @@ func (w *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRes
 		if w.Size() > maxBytes {
 			return false
 		}
-		_, name, t, _ := layout.SplitSet(key)
+		_, name, t, _ := keyformat.SplitSet(key)
 		w.AddAttributes(name, t, AttributesIn(from.Root, from.ID, name, t), AttributesIn(to.Root, to.ID, name, t), isRestored)
 	}
 	return w.Size() <= maxBytes
@@ -142,29 +142,29 @@ func (w *Writer) CompareAttributes(from, to AttributeSource, maxBytes int, isRes
 var errEndOfSpace = errors.New("end of the key space")
 
 // DifferingAttributes returns the RRsets whose attributes differ, in order, as keys for
-// layout.SplitSet. If the IDs are equal, the cost depends on the size of the difference.
+// keyformat.SplitSet. If the IDs are equal, the cost depends on the size of the difference.
 func DifferingAttributes(from, to AttributeSource) (keys [][]byte) {
 	differing := map[string]struct{}{}
-	for _, space := range [...]byte{layout.Claim, layout.Note} {
+	for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
 		if from.ID != to.ID {
 			for p := range scan.Pairs(from.Root, from.ID, to.Root, to.ID, space) {
 				if !bytes.Equal(p.Old, p.New) {
-					differing[string(p.Key[layout.IDLen:])] = struct{}{}
+					differing[string(p.Key[keyformat.IDLen:])] = struct{}{}
 				}
 			}
 			continue
 		}
-		prefix := layout.AppendID(nil, space, to.ID)
-		_ = tree.DiffFrom(from.Root, to.Root, prefix, func(key, _, _ []byte, _, _ bool) error {
+		prefix := keyformat.AppendID(nil, space, to.ID)
+		_ = btree.DiffFrom(from.Root, to.Root, prefix, func(key, _, _ []byte, _, _ bool) error {
 			if to.ID == 0 || !bytes.HasPrefix(key, prefix) {
 				return errEndOfSpace
 			}
-			differing[string(key[layout.IDLen:])] = struct{}{}
+			differing[string(key[keyformat.IDLen:])] = struct{}{}
 			return nil
 		})
 	}
 	for _, suffix := range slices.Sorted(maps.Keys(differing)) {
-		keys = append(keys, append(make([]byte, layout.IDLen, layout.IDLen+len(suffix)), suffix...))
+		keys = append(keys, append(make([]byte, keyformat.IDLen, keyformat.IDLen+len(suffix)), suffix...))
 	}
 	return keys
 }

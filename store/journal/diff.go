@@ -6,11 +6,11 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Diff is the effect of one change on a zone (RFC 1995, section 2). Removed and Added begin with
@@ -100,8 +100,8 @@ func soaIn(sets []record.RRset) record.RRset {
 // Comparison computes the diff between two versions of a zone, given by their zone IDs, in a tree
 // that is not written to.
 type Comparison struct {
-	Root                  *tree.Node
-	PreviousRoot          *tree.Node // contains the previous content; nil: root does
+	Root                  *btree.Node
+	PreviousRoot          *btree.Node // contains the previous content; nil: root does
 	PreviousID, CurrentID uint32
 	Differs               func(key []byte) // called for each different RRset; may be nil
 	MaxBytes              int              // maximum size of the diff in bytes
@@ -114,12 +114,12 @@ func (c *Comparison) Run(apexKey []byte) bool {
 	if c.PreviousRoot == nil {
 		c.PreviousRoot = c.Root
 	}
-	soa := layout.AppendSet(nil, layout.RRset, c.CurrentID, apexKey, record.TypeSOA)
-	old := names.SetIn(c.PreviousRoot, c.PreviousID, apexKey, record.TypeSOA)
-	val := names.SetIn(c.Root, c.CurrentID, apexKey, record.TypeSOA)
+	soa := keyformat.AppendSet(nil, keyformat.RRset, c.CurrentID, apexKey, record.TypeSOA)
+	old := nameindex.SetIn(c.PreviousRoot, c.PreviousID, apexKey, record.TypeSOA)
+	val := nameindex.SetIn(c.Root, c.CurrentID, apexKey, record.TypeSOA)
 	c.Diff.AddRRset(soa, old, val, old != nil, val != nil)
-	for _, space := range layout.OfContent {
-		if layout.HoldsSet(space) && !c.compareSpace(space, soa) {
+	for _, space := range keyformat.OfContent {
+		if keyformat.HoldsSet(space) && !c.compareSpace(space, soa) {
 			return false
 		}
 	}
@@ -135,7 +135,7 @@ func (c *Comparison) compareSpace(space byte, soa []byte) bool {
 			return false
 		}
 		switch {
-		case space == soa[0] && bytes.Equal(p.Key[layout.IDLen:], soa[layout.IDLen:]): // it was added first
+		case space == soa[0] && bytes.Equal(p.Key[keyformat.IDLen:], soa[keyformat.IDLen:]): // it was added first
 		case p.Had && p.Has && p.New.EqualFold(p.Old):
 			continue
 		default:

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -73,7 +73,7 @@ func (w *Writer) Size() int { return len(w.Removed) + len(w.Added) + len(w.Attri
 // AddRRset adds the change of the RRset at key from old (if had) to val (if has). If the TTL stays,
 // it adds only the records and signatures that differ, and otherwise both RRsets as a whole.
 func (w *Writer) AddRRset(key, old, val []byte, had, has bool) {
-	_, name, t, _ := layout.SplitSet(key)
+	_, name, t, _ := keyformat.SplitSet(key)
 	keepsTTL := had && has && record.Set(old).TTL() == record.Set(val).TTL()
 	if keepsTTL && !replacesSingle(old, val) {
 		owner, _ := record.NameFromKey(name)

@@ -27,7 +27,7 @@ type Attribution struct {
 	Undoes string  // the change that this one undoes: a UnconfirmedID or a ChangeRef
 	Partly bool    // with Undoes: some of its effects remain
 
-	// Details describes an undo, as encoded by cluster/history, from UndoLevel on. It names other changes
+	// Details describes an undo, as encoded by cluster/zones/history, from UndoLevel on. It names other changes
 	// and zones, so String omits it.
 	Details string
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // ReasonNumber identifies a message about a change (reason_numbers.go, reason_texts.go).

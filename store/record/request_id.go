@@ -3,7 +3,7 @@ package record
 import "encoding/binary"
 
 // RequestID identifies a change. A change that is proposed again with the same ID is applied only
-// once (cluster/internal/consensus/README.md). No result is stored for the zero ID.
+// once (cluster/consensus/README.md). No result is stored for the zero ID.
 type RequestID [16]byte
 
 // A request that any client can replay byte for byte gets its ID from SenderID: a hash of the

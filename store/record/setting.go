@@ -17,12 +17,12 @@ const (
 	// SettingCluster is the ID of the cluster that owns the state. The first entry sets it, and no
 	// op may change it.
 	SettingCluster Setting = 0
-	// SettingCookies holds the secrets for DNS Cookies, as encoded by cluster/secrets.
+	// SettingCookies holds the secrets for DNS Cookies, as encoded by nameserver/access/cookiekeys.
 	SettingCookies Setting = 1
 	// SettingAccess is the version counter of TSIG keys and access rules. It serializes their
 	// changes and lets readers detect them (nameserver/access).
 	SettingAccess Setting = 2
-	// SettingTokens is the version counter of tokens (cluster/tokens).
+	// SettingTokens is the version counter of tokens (cluster/auth/tokens).
 	SettingTokens Setting = 3
 	// SettingLevel is the feature level that all nodes support, in two bytes. Package cluster
 	// raises it.
@@ -33,7 +33,7 @@ const (
 	SettingSerialJump Setting = 5
 	// SettingKept holds the KeptBounds for deleted and replaced content.
 	SettingKept Setting = 6
-	// SettingUsers is the version counter of users (cluster/tokens).
+	// SettingUsers is the version counter of users (cluster/auth/tokens).
 	SettingUsers Setting = 7
 	// SettingUpgrade describes an unfinished upgrade, as encoded by package cluster.
 	SettingUpgrade Setting = 8
@@ -41,11 +41,11 @@ const (
 	SettingTemplates Setting = 9
 	// SettingViews is the version counter of views.
 	SettingViews Setting = 10
-	// SettingMap identifies the GeoIP database, as encoded by nameserver/countries.
+	// SettingMap identifies the GeoIP database, as encoded by nameserver/views/geoip.
 	SettingMap Setting = 11
 	// SettingSessions is the version counter of sessions.
 	SettingSessions Setting = 12
-	// SettingGrace is the time before which no lease ends, as encoded by cluster/leases. Releases up
+	// SettingGrace is the time before which no lease ends, as encoded by cluster/autorecords/leases. Releases up
 	// to 0.4.0 store and ignore it.
 	SettingGrace Setting = 13
 	// SettingRevocations is the version counter of revoked operator certificates.
@@ -55,7 +55,7 @@ const (
 	// SettingKeytabs is the version counter of keytab entries.
 	SettingKeytabs Setting = 15
 	// SettingClockGaps lists the periods that steps of the agreed time have skipped, as encoded by
-	// nameserver/signer.
+	// nameserver/signing/signer.
 	SettingClockGaps Setting = 16
 	// SettingSecret identifies the secret that an operator has chosen, and those that it replaces
 	// (nameserver/access).
@@ -89,19 +89,19 @@ const (
 	// current one, and one that is being uploaded.
 	SettingMapParts Setting = 0x9000
 	// SettingSession is the first of MaxSessions settings, each of which describes a browser
-	// session (cluster/tokens). Releases up to 0.3.0 store and ignore them.
+	// session (cluster/auth/tokens). Releases up to 0.3.0 store and ignore them.
 	SettingSession Setting = 0xA000
 	// SettingRevocation is the first of MaxRevocations settings, each of which revokes certificates of
-	// an operator (cluster/tokens).
+	// an operator (cluster/auth/tokens).
 	SettingRevocation Setting = 0xB000
 	// SettingNodeCertificate is the first of MaxNodeCertificates settings, each with a certificate of a
-	// node and its revocation (cluster/internal/nodecerts).
+	// node and its revocation (cluster/config/nodecerts).
 	SettingNodeCertificate Setting = 0xB400
 	// SettingKeytab is the first of MaxKeytabEntries settings, each with one key version of a Kerberos
-	// service (nameserver/gss).
+	// service (nameserver/access/gss).
 	SettingKeytab Setting = 0xC000
 	// SettingConnection is the first of MaxConnections settings, each with a secondary that
-	// `eider connect` has set up (nameserver/notify).
+	// `eider connect` has set up (nameserver/transfer/notify).
 	SettingConnection Setting = 0xD400
 	// SettingAlert is the first of MaxAlertTargets settings with one target of alerts each, and
 	// SettingAlerts is their version counter.
@@ -112,7 +112,7 @@ const (
 	SettingTheft  Setting = 0xD040
 	SettingThefts Setting = 51
 	// SettingConfig is the first of MaxConfigEntries settings with the values of `eider config set`, and
-	// SettingConfigs is their version counter (cluster/clusterconfig).
+	// SettingConfigs is their version counter (cluster/config/replicated).
 	SettingConfig  Setting = 0xE000
 	SettingConfigs Setting = 28
 )

@@ -49,7 +49,7 @@ const (
 	// ZoneSigning holds the state of the signer, which writes it with OpSigner.
 	ZoneSigning ZoneSetting = 15
 	// ZoneParent selects the servers to query for the DS records in the parent zone
-	// (nameserver/signer).
+	// (nameserver/signing/signer).
 	ZoneParent ZoneSetting = 16
 	// ZonePrimarySerial is the primary's serial for the current content of a secondary zone, in
 	// four bytes. While it is set, the zone has its own serials, because the cluster signs or
@@ -62,7 +62,7 @@ const (
 	// ZoneRemovals counts recent removals for Guard.Removals. Only the state machine sets it.
 	ZoneRemovals ZoneSetting = 22
 	// ZoneValidation is the policy for new versions of a zone that another server signs
-	// (nameserver/validation). With any value but ValidationLog, the state machine requires that the
+	// (nameserver/signing/validation). With any value but ValidationLog, the state machine requires that the
 	// proposer has validated them (ValidatedWith).
 	ZoneValidation ZoneSetting = 23
 	// ZoneValidated holds the results of that validation.
@@ -70,7 +70,7 @@ const (
 	// ZoneReverse makes the leader maintain the PTR records of a reverse zone (OwnerReverse), or
 	// excludes the addresses of a forward zone from them.
 	ZoneReverse ZoneSetting = 25
-	// ZoneDelegation holds the result of the last verification of the delegation (nameserver/parent),
+	// ZoneDelegation holds the result of the last verification of the delegation (nameserver/signing/parent),
 	// from Level9 on. The state machine does not interpret it.
 	ZoneDelegation ZoneSetting = 26
 	// ZoneFeed is the Feed of a zone, from CatalogFeedLevel on.
@@ -91,7 +91,7 @@ const (
 	// secondaries, from UsedSerialLevel on. The state machine does not interpret it.
 	ZoneUncompared ZoneSetting = 35
 	// ZoneProvenServers lists the name servers that have proved to be secondaries of the zone
-	// (nameserver/notify), from Level13 on. The state machine does not interpret it.
+	// (nameserver/transfer/notify), from Level13 on. The state machine does not interpret it.
 	ZoneProvenServers ZoneSetting = 38
 	// ZoneGeneration tells a zone from the other zones that have had its name, in eight bytes. From
 	// DormantGrantsLevel on, the state machine sets it when a new zone follows a deleted one. The first

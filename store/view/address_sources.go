@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/eider-dns/eider/store/addresses"
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/apply/addresses"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // AddressSource is a POOL or an ALIAS record, from which the cluster generates A and AAAA records.
@@ -26,11 +26,11 @@ type AddressSource struct {
 
 // AddressSources iterates over all POOL and ALIAS records, by zone, with the names in canonical
 // order.
-func (v *View) AddressSources() iter.Seq[AddressSource] { return v.sources([]byte{layout.Source}) }
+func (v *View) AddressSources() iter.Seq[AddressSource] { return v.sources([]byte{keyformat.Source}) }
 
 // AddressSourcesOf is AddressSources for one zone.
 func (v *View) AddressSourcesOf(zone record.Zone) iter.Seq[AddressSource] {
-	return v.sources(layout.AppendID(nil, layout.Source, zone.ID))
+	return v.sources(keyformat.AppendID(nil, keyformat.Source, zone.ID))
 }
 
 // sources iterates over the POOL and ALIAS records whose keys have the prefix, including those in
@@ -61,7 +61,7 @@ func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 		id := uint32(0)
 		served := false
 		for key, val := range v.data.Prefix(prefix) {
-			setZone, name, t, _ := layout.SplitSet(key)
+			setZone, name, t, _ := keyformat.SplitSet(key)
 			if setZone != id {
 				id = setZone
 				zone, served = v.FindZone(v.apexOf(setZone))
@@ -77,7 +77,7 @@ func (v *View) localSets(prefix []byte) iter.Seq2[record.Zone, record.RRset] {
 // AddressSourcesAt iterates over the sources of a name in a zone: one for all clients, and one for
 // each DNS view.
 func (v *View) AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[AddressSource] {
-	return v.sources(append(append(layout.AppendID(nil, layout.Source, zone.ID), owner.Key()...), 0))
+	return v.sources(append(append(keyformat.AppendID(nil, keyformat.Source, zone.ID), owner.Key()...), 0))
 }
 
 // HasCurrentAddresses reports whether the name of a source has the addresses that follow from the
@@ -208,9 +208,9 @@ func (v *View) hasCurrentShares(src *AddressSource, key []byte, generated *addre
 	}
 	want := map[string][]byte{}
 	addresses.ShareSets(generated.Shares, src.View, func(view string, t record.Type, data [][]byte) {
-		want[string(record.AppendTypeKey(append(layout.AppendInView(nil, src.Zone.ID, key, ""), view...), t))] = data[0]
+		want[string(record.AppendTypeKey(append(keyformat.AppendInView(nil, src.Zone.ID, key, ""), view...), t))] = data[0]
 	})
-	for k, val := range v.data.Prefix(layout.AppendShares(nil, src.Zone.ID, key, src.View)) {
+	for k, val := range v.data.Prefix(keyformat.AppendShares(nil, src.Zone.ID, key, src.View)) {
 		set := record.Set(val)
 		if address, ok := want[string(k)]; !ok || set.TTL() != src.TTL || !bytes.Equal(set.First(), address) {
 			return false
@@ -231,7 +231,7 @@ func (v *View) Observation(s record.Subject) (o record.Observation, ok bool) {
 // Observations iterates over all observations in the order of their subjects.
 func (v *View) Observations() iter.Seq2[record.Subject, record.Observation] {
 	return func(yield func(record.Subject, record.Observation) bool) {
-		for key, val := range v.data.Prefix([]byte{layout.Observation}) {
+		for key, val := range v.data.Prefix([]byte{keyformat.Observation}) {
 			if o, err := record.DecodeObservation(val); err == nil && !yield(record.Subject(key[1:]), o) {
 				return
 			}
@@ -253,13 +253,13 @@ func (v *View) HasAddressSource(zone record.Zone, name record.Name) bool {
 // records. It returns false while one of them reads from the file. The cost is at most that of all
 // differences between the snapshots, and usually negligible.
 func (v *View) SameAddressSources(other *View) bool {
-	if !v.sameSpace(other, layout.Source) {
+	if !v.sameSpace(other, keyformat.Source) {
 		return false
 	}
 	// A load, a deletion or a rollback changes which content is served, and not the keys of its records.
 	same := true
-	_ = tree.DiffFrom(other.data.Root, v.data.Root, []byte{layout.Zone}, func(key, before, after []byte, _, _ bool) error {
-		if key[0] != layout.Zone {
+	_ = btree.DiffFrom(other.data.Root, v.data.Root, []byte{keyformat.Zone}, func(key, before, after []byte, _, _ bool) error {
+		if key[0] != keyformat.Zone {
 			return errStop
 		}
 		was, _ := codec.DecodeZone(before)
@@ -275,14 +275,14 @@ func (v *View) SameAddressSources(other *View) bool {
 
 // hasLocalSets reports whether the content with an ID has any POOL, ALIAS or VIEW record.
 func (v *View) hasLocalSets(id uint32) bool {
-	for range v.data.Prefix(layout.AppendID(nil, layout.Source, id)) {
+	for range v.data.Prefix(keyformat.AppendID(nil, keyformat.Source, id)) {
 		return true
 	}
 	return false
 }
 
 // SameObservations is SameAddressSources for observations.
-func (v *View) SameObservations(other *View) bool { return v.sameSpace(other, layout.Observation) }
+func (v *View) SameObservations(other *View) bool { return v.sameSpace(other, keyformat.Observation) }
 
 // sameSpace reports whether a key space is the same in both snapshots.
 func (v *View) sameSpace(other *View, space byte) bool {
@@ -290,7 +290,7 @@ func (v *View) sameSpace(other *View, space byte) bool {
 		return false
 	}
 	same := true
-	_ = tree.DiffFrom(other.data.Root, v.data.Root, []byte{space}, func(key, _, _ []byte, _, _ bool) error {
+	_ = btree.DiffFrom(other.data.Root, v.data.Root, []byte{space}, func(key, _, _ []byte, _, _ bool) error {
 		same = key[0] != space
 		return errStop // keys are sorted, so the first difference decides
 	})

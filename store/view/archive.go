@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -50,14 +50,14 @@ func compareSequence(a, b archivePosition) int { return cmp.Compare(a.seq, b.seq
 func (v *View) openArchives(apex record.Name) (archives []archivePosition) {
 	if apex != "" {
 		z, _ := v.FindZone(apex)
-		if val, seq := v.diffBelow(layout.Archive, z.ID, math.MaxUint64); val != nil {
+		if val, seq := v.diffBelow(keyformat.Archive, z.ID, math.MaxUint64); val != nil {
 			archives = append(archives, archivePosition{z.ID, seq, val})
 		}
 		return archives
 	}
 
 	for zone := uint32(math.MaxUint32); ; zone-- {
-		key, val := v.data.Floor(nil, layout.AppendDiff(nil, layout.Archive, zone, math.MaxUint64), []byte{layout.Archive})
+		key, val := v.data.Floor(nil, keyformat.AppendDiff(nil, keyformat.Archive, zone, math.MaxUint64), []byte{keyformat.Archive})
 		if len(key) != diffKeyLen || len(val) < journal.HeaderSize {
 			break
 		}
@@ -75,7 +75,7 @@ func (v *View) takeNewest(archives []archivePosition) (JournalEntry, []archivePo
 	archives = archives[:len(archives)-1]
 
 	next := archivePosition{zone: newest.zone}
-	next.val, next.seq = v.diffBelow(layout.Archive, newest.zone, newest.seq)
+	next.val, next.seq = v.diffBelow(keyformat.Archive, newest.zone, newest.seq)
 	var before journal.Encoded
 	if next.val != nil {
 		at, _ := slices.BinarySearchFunc(archives, next, compareSequence)

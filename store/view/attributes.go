@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,11 +34,11 @@ func (a VersionAttributes) At(name record.Name) map[record.Type]record.Attribute
 	if a.id == 0 {
 		return sets
 	}
-	for _, space := range [...]byte{layout.Claim, layout.Note} {
-		for key, val := range a.view.data.Prefix(append(append(layout.AppendID(nil, space, a.id), name.Key()...), 0)) {
-			_, _, t, _ := layout.SplitSet(key)
+	for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
+		for key, val := range a.view.data.Prefix(append(append(keyformat.AppendID(nil, space, a.id), name.Key()...), 0)) {
+			_, _, t, _ := keyformat.SplitSet(key)
 			set := sets[t]
-			if space == layout.Claim {
+			if space == keyformat.Claim {
 				set.Claims, _ = record.DecodeClaims(val)
 			} else {
 				set.Note, _ = record.DecodeNote(val)
@@ -66,7 +66,7 @@ func (a VersionAttributes) DifferingNames(other VersionAttributes) (names []reco
 	root := a.view.data.Root
 	for _, key := range journal.DifferingAttributes(journal.AttributeSource{Root: root, ID: a.id},
 		journal.AttributeSource{Root: root, ID: other.id}) {
-		_, nameKey, _, _ := layout.SplitSet(key)
+		_, nameKey, _, _ := keyformat.SplitSet(key)
 		if name, err := record.NameFromKey(nameKey); err == nil {
 			names = append(names, name)
 		}
@@ -77,7 +77,7 @@ func (a VersionAttributes) DifferingNames(other VersionAttributes) (names []reco
 // AttributesCompleteFrom returns the number of the first change from which on the history of a zone
 // lacks no change of attributes.
 func (v *View) AttributesCompleteFrom(z record.Zone) uint64 {
-	val, _ := v.data.Get(layout.AppendID(nil, layout.AttributeJournal, z.ID))
+	val, _ := v.data.Get(keyformat.AppendID(nil, keyformat.AttributeJournal, z.ID))
 	h, _ := journal.DecodeAttributeHead(val)
 	return h.CompleteFrom + 1
 }
@@ -89,7 +89,7 @@ func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
 	if id == 0 {
 		return record.Note{}
 	}
-	val, _ := v.data.Get(layout.AppendSet(nil, layout.Note, id, owner.Key(), t))
+	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Note, id, owner.Key(), t))
 	n, _ := record.DecodeNote(val) // empty if there is none
 	return n
 }
@@ -117,13 +117,13 @@ func (v *View) commentsFrom(id uint32, from record.Name) iter.Seq[NotedSet] {
 		if id == 0 {
 			return
 		}
-		prefix := layout.AppendID(nil, layout.Note, id)
+		prefix := keyformat.AppendID(nil, keyformat.Note, id)
 		start := prefix
 		if from != "" {
 			start = append(bytes.Clone(prefix), from.Key()...)
 		}
 		for key, val := range v.data.From(start, prefix) {
-			_, name, t, _ := layout.SplitSet(key)
+			_, name, t, _ := keyformat.SplitSet(key)
 			owner, err := record.NameFromKey(name)
 			n, bad := record.DecodeNote(val)
 			if err == nil && bad == nil && !yield(NotedSet{record.RRset{Owner: owner, Type: t}, n}) {

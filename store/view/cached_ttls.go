@@ -3,7 +3,7 @@ package view
 import (
 	"iter"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -25,7 +25,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 		return out
 	}
 
-	for _, val := range v.scanDiffs(layout.AppendJournal(nil, z.ID, 0)) {
+	for _, val := range v.scanDiffs(keyformat.AppendJournal(nil, z.ID, 0)) {
 		at := val.Time() / 1e9
 		if at < since {
 			continue
@@ -58,7 +58,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 // of all views, and weighted addresses.
 func (v *View) SetsInViews(zone uint32) iter.Seq[record.Set] {
 	return func(yield func(record.Set) bool) {
-		for _, set := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
+		for _, set := range v.data.Prefix(keyformat.AppendID(nil, keyformat.InView, zone)) {
 			if !yield(set) {
 				return
 			}

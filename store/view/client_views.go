@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // InView appends to dst the RRsets that a DNS view (split horizon) has at a name. In this file,
@@ -17,8 +17,8 @@ import (
 // below. InView does not lock, and does not allocate if dst has room.
 func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet) (sets []record.TypeSet, anyView bool) {
 	if v.data.File != nil {
-		for k, val := range v.data.Prefix(layout.AppendInView(nil, zone, key, view)) {
-			_, _, _, t, _ := layout.SplitInView(k)
+		for k, val := range v.data.Prefix(keyformat.AppendInView(nil, zone, key, view)) {
+			_, _, _, t, _ := keyformat.SplitInView(k)
 			dst = append(dst, record.TypeSet{Type: t, Set: val})
 		}
 		return dst, true
@@ -29,9 +29,9 @@ func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet
 	if !v.names.InViews(zone, key) {
 		return dst, v.names.BelowInViews(zone, key)
 	}
-	var buf [layout.MaxKey]byte
-	var c tree.Cursor
-	prefix := layout.AppendInView(buf[:0], zone, key, view)
+	var buf [keyformat.MaxKey]byte
+	var c btree.Cursor
+	prefix := keyformat.AppendInView(buf[:0], zone, key, view)
 	for ok := c.Seek(v.data.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, val := c.Entry()
 		dst = append(dst, record.TypeSet{Type: record.Type(c.Tail(suffix, len(prefix))), Set: val})
@@ -43,8 +43,8 @@ func (v *View) InView(zone uint32, key []byte, view string, dst []record.TypeSet
 // covers the common records.
 func (v *View) EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var names [][]byte // names with records of the view
-	for key := range v.data.Prefix(layout.AppendID(nil, layout.InView, zone)) {
-		_, name, viewName, _, ok := layout.SplitInView(key)
+	for key := range v.data.Prefix(keyformat.AppendID(nil, keyformat.InView, zone)) {
+		_, name, viewName, _, ok := keyformat.SplitInView(key)
 		if !ok || viewName != view {
 			continue
 		}
@@ -107,11 +107,11 @@ func (v *View) ClientViews() (list []record.ClientView) {
 }
 
 // InViews iterates over the VIEW records of all zones, by zone, with the names in canonical order.
-func (v *View) InViews() iter.Seq2[record.Name, []byte] { return v.inViews([]byte{layout.Source}) }
+func (v *View) InViews() iter.Seq2[record.Name, []byte] { return v.inViews([]byte{keyformat.Source}) }
 
 // InViewsOf is InViews for one zone.
 func (v *View) InViewsOf(zone record.Zone) iter.Seq2[record.Name, []byte] {
-	return v.inViews(layout.AppendID(nil, layout.Source, zone.ID))
+	return v.inViews(keyformat.AppendID(nil, keyformat.Source, zone.ID))
 }
 
 // inViews iterates over the VIEW records whose keys have the prefix.
@@ -144,18 +144,18 @@ func (v *View) BelowInView(zone uint32, key []byte, view string) bool {
 	if v.names.BelowInView(zone, key, view) && v.hasOwnBelow(zone, key, view) {
 		return true
 	}
-	var start, here [layout.MaxKey]byte
-	var c tree.Cursor
-	above := append(layout.AppendID(start[:0], layout.RRset, zone), key...)
+	var start, here [keyformat.MaxKey]byte
+	var c btree.Cursor
+	above := append(keyformat.AppendID(start[:0], keyformat.RRset, zone), key...)
 	n := 0
 	for ok := c.Seek(v.data.Root, append(above, 1)); ok && c.HasPrefix(above); {
 		at := c.AppendKey(here[:0])
-		_, name, _, _ := layout.SplitSet(at)
+		_, name, _, _ := keyformat.SplitSet(at)
 		n++
 		if n > maxNamesBelow || !v.isHidden(zone, name, view) {
 			return true
 		}
-		at = at[:layout.IDLen+len(name)+1] // prefix of all RRsets of the name
+		at = at[:keyformat.IDLen+len(name)+1] // prefix of all RRsets of the name
 		for ok = c.Next(); ok && c.HasPrefix(at); ok = c.Next() {
 			continue
 		}
@@ -168,9 +168,9 @@ func (v *View) isHidden(zone uint32, name []byte, view string) bool {
 	if !v.names.InViews(zone, name) {
 		return false
 	}
-	var buf [layout.MaxKey]byte
-	var c tree.Cursor
-	prefix := layout.AppendInView(buf[:0], zone, name, view)
+	var buf [keyformat.MaxKey]byte
+	var c btree.Cursor
+	prefix := keyformat.AppendInView(buf[:0], zone, name, view)
 	nothing := false
 	for ok := c.Seek(v.data.Root, prefix); ok && c.HasPrefix(prefix); ok = c.Next() {
 		suffix, _ := c.Entry()
@@ -184,9 +184,9 @@ func (v *View) isHidden(zone uint32, name []byte, view string) bool {
 
 // hasOwnBelow reports whether a view has RRsets of its own at a name below another.
 func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
-	var start, here [layout.MaxKey]byte
-	var c tree.Cursor
-	name := layout.AppendInView(start[:0], zone, key, "")
+	var start, here [keyformat.MaxKey]byte
+	var c btree.Cursor
+	name := keyformat.AppendInView(start[:0], zone, key, "")
 	name = name[:len(name)-1]
 	n := 0
 	for ok := c.Seek(v.data.Root, append(name, 1)); ok && c.HasPrefix(name); ok = c.Next() {
@@ -194,7 +194,7 @@ func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 		if n > maxNamesBelow {
 			return true
 		}
-		if t, ok := layout.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {
+		if t, ok := keyformat.TypeInView(c.AppendKey(here[:0]), view); ok && t != record.Nothing {
 			return true
 		}
 	}
@@ -203,16 +203,16 @@ func (v *View) hasOwnBelow(zone uint32, key []byte, view string) bool {
 
 // belowInViewFromFile is BelowInView for a snapshot that reads from the file.
 func (v *View) belowInViewFromFile(zone uint32, key []byte, view string) bool {
-	name := layout.AppendInView(nil, zone, key, "")
+	name := keyformat.AppendInView(nil, zone, key, "")
 	name = name[:len(name)-1]
 	for k := range v.data.From(append(bytes.Clone(name), 1), name) {
-		if t, ok := layout.TypeInView(k, view); ok && t != record.Nothing {
+		if t, ok := keyformat.TypeInView(k, view); ok && t != record.Nothing {
 			return true
 		}
 	}
-	above := append(layout.AppendID(nil, layout.RRset, zone), key...)
+	above := append(keyformat.AppendID(nil, keyformat.RRset, zone), key...)
 	for k := range v.data.From(append(bytes.Clone(above), 1), above) {
-		_, name, _, _ := layout.SplitSet(k)
+		_, name, _, _ := keyformat.SplitSet(k)
 		own, _ := v.InView(zone, name, view, nil)
 		if len(own) == 0 || own[len(own)-1].Type != record.Nothing {
 			return true

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"iter"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // The methods in this file compare two views of one Store. Both must be Resident.
@@ -27,15 +27,15 @@ func (v *View) ChangedSets(before *View, oldID, newID uint32) iter.Seq[SetChange
 	return func(yield func(SetChange) bool) {
 		more := true
 		visit := func(key, old, val []byte) bool {
-			_, name, t, _ := layout.SplitSet(key)
+			_, name, t, _ := keyformat.SplitSet(key)
 			more = bytes.Equal(old, val) || yield(SetChange{name, t, old, val})
 			return more
 		}
-		for _, space := range [...]byte{layout.RRset, layout.Source} {
+		for _, space := range [...]byte{keyformat.RRset, keyformat.Source} {
 			switch {
 			case !more:
 			case oldID == newID:
-				v.diffPrefix(before, layout.AppendID(nil, space, newID), visit)
+				v.diffPrefix(before, keyformat.AppendID(nil, space, newID), visit)
 			default:
 				for p := range scan.Pairs(before.data.Root, oldID, v.data.Root, newID, space) {
 					if !visit(p.Key, p.Old, p.New) {
@@ -53,9 +53,9 @@ func (v *View) ChangedSets(before *View, oldID, newID uint32) iter.Seq[SetChange
 func (v *View) ChangedAnnotations(before *View, t record.Type) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		more := true
-		for _, space := range [...]byte{layout.Note, layout.Claim} {
+		for _, space := range [...]byte{keyformat.Note, keyformat.Claim} {
 			v.diffPrefix(before, []byte{space}, func(key, _, _ []byte) bool {
-				_, name, changed, _ := layout.SplitSet(key)
+				_, name, changed, _ := keyformat.SplitSet(key)
 				more = more && (changed != t || yield(name))
 				return more
 			})
@@ -65,7 +65,7 @@ func (v *View) ChangedAnnotations(before *View, t record.Type) iter.Seq[[]byte] 
 
 // diffPrefix calls fn for the keys with a prefix whose values differ, until it returns false.
 func (v *View) diffPrefix(before *View, prefix []byte, fn func(key, old, val []byte) bool) {
-	_ = tree.DiffFrom(before.data.Root, v.data.Root, prefix, func(key, old, val []byte, _, _ bool) error {
+	_ = btree.DiffFrom(before.data.Root, v.data.Root, prefix, func(key, old, val []byte, _, _ bool) error {
 		if !bytes.HasPrefix(key, prefix) || !fn(key, old, val) {
 			return errStop
 		}
@@ -78,7 +78,7 @@ func (v *View) diffPrefix(before *View, prefix []byte, fn func(key, old, val []b
 // DNAME records lead, and the ancestors of all these. The cost depends on the differences between the
 // views, not on the names. It returns false if one of the views is not Resident.
 func (v *View) SameAddresses(before *View, names map[record.Name]bool) bool {
-	if !v.sameSpace(before, layout.InView) {
+	if !v.sameSpace(before, keyformat.InView) {
 		return false
 	}
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -82,7 +82,7 @@ func (v *View) findDiffFrom(z record.Zone, from uint32) []byte {
 	for span := uint64(2 * apply.MaxZoneDiffs); ; span *= 2 {
 		first := last - min(last, span)
 		key, passed := v.searchDiffs(z.ID, first, from)
-		if older, _ := v.diffBelow(layout.Journal, z.ID, first); older == nil || (key != nil && passed >= apply.MaxZoneDiffs) {
+		if older, _ := v.diffBelow(keyformat.Journal, z.ID, first); older == nil || (key != nil && passed >= apply.MaxZoneDiffs) {
 			return key
 		}
 	}
@@ -93,7 +93,7 @@ func (v *View) findDiffFrom(z record.Zone, from uint32) []byte {
 func (v *View) searchDiffs(zone uint32, first uint64, from uint32) (start []byte, passed int) {
 	earlier := false // that serial belongs to previous content without a diff to the next
 	lastIndex := uint64(0)
-	for key, val := range v.scanDiffs(layout.AppendJournal(nil, zone, first)) {
+	for key, val := range v.scanDiffs(keyformat.AppendJournal(nil, zone, first)) {
 		before := val.From()
 		index := val.Index()
 		sameEntry := index == lastIndex && val.IsSigned()
@@ -199,7 +199,7 @@ func (v *View) lastVersionBefore(zone uint32, index uint64) uint64 {
 		return 0
 	}
 
-	for val, seq := v.lastDiff(zone); val != nil; val, seq = v.diffBelow(layout.Journal, zone, seq) {
+	for val, seq := v.lastDiff(zone); val != nil; val, seq = v.diffBelow(keyformat.Journal, zone, seq) {
 		if val.Index() < index && !val.IsDeleted() && !val.IsSigning() {
 			return seq
 		}
@@ -219,7 +219,7 @@ func (v *View) JournalShare(z record.Zone) uint64 {
 	if record.ClusterLevel(v) < record.JournalArchiveLevel {
 		return 0
 	}
-	val, _ := v.data.Get(layout.AppendID(nil, layout.Journal, z.ID))
+	val, _ := v.data.Get(keyformat.AppendID(nil, keyformat.Journal, z.ID))
 	own, _ := journal.DecodeHead(val)
 	return apply.JournalShare(codec.ReadCounters(v.data).JournalBytes - own.Bytes)
 }
@@ -230,7 +230,7 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 	return func(yield func(uint64, journal.Encoded) bool) {
 		var seqs []uint64
 		var attributes []journal.Encoded
-		for key, val := range v.scanDiffs(layout.AppendDiff(nil, layout.AttributeJournal, zone, start)) {
+		for key, val := range v.scanDiffs(keyformat.AppendDiff(nil, keyformat.AttributeJournal, zone, start)) {
 			seqs = append(seqs, sequenceIn(key))
 			attributes = append(attributes, val)
 		}
@@ -242,7 +242,7 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 			}
 			return true
 		}
-		for key, val := range v.scanDiffs(layout.AppendJournal(nil, zone, start)) {
+		for key, val := range v.scanDiffs(keyformat.AppendJournal(nil, zone, start)) {
 			if seq := sequenceIn(key); !yieldAttributesBefore(seq) || !yield(seq, val) {
 				return
 			}
@@ -251,12 +251,12 @@ func (v *View) allDiffs(zone uint32, start uint64) iter.Seq2[uint64, journal.Enc
 	}
 }
 
-func sequenceIn(diffKey []byte) uint64 { return binary.BigEndian.Uint64(diffKey[layout.IDLen:]) }
+func sequenceIn(diffKey []byte) uint64 { return binary.BigEndian.Uint64(diffKey[keyformat.IDLen:]) }
 
 // scanDiffs iterates over the encoded diffs in one journal of a zone, starting at the given key.
 func (v *View) scanDiffs(from []byte) iter.Seq2[[]byte, journal.Encoded] {
 	return func(yield func([]byte, journal.Encoded) bool) {
-		for key, val := range v.data.From(from, from[:layout.IDLen]) {
+		for key, val := range v.data.From(from, from[:keyformat.IDLen]) {
 			if len(val) < journal.HeaderSize || !yield(key, val) {
 				return
 			}
@@ -271,19 +271,19 @@ func (v *View) diffBelow(space byte, zone uint32, end uint64) (val journal.Encod
 		return nil, 0
 	}
 
-	want := layout.AppendDiff(make([]byte, 0, diffKeyLen), space, zone, end-1)
-	key, val := v.data.Floor(make([]byte, 0, diffKeyLen), want, want[:layout.IDLen])
+	want := keyformat.AppendDiff(make([]byte, 0, diffKeyLen), space, zone, end-1)
+	key, val := v.data.Floor(make([]byte, 0, diffKeyLen), want, want[:keyformat.IDLen])
 	if len(key) != len(want) || len(val) < journal.HeaderSize {
 		return nil, 0
 	}
 	return val, sequenceIn(key)
 }
 
-const diffKeyLen = layout.IDLen + 8
+const diffKeyLen = keyformat.IDLen + 8
 
 // lastDiff returns the newest diff in the journal of a zone id, or nil.
 func (v *View) lastDiff(zone uint32) (val journal.Encoded, seq uint64) {
-	return v.diffBelow(layout.Journal, zone, math.MaxUint64)
+	return v.diffBelow(keyformat.Journal, zone, math.MaxUint64)
 }
 
 // DiffAt returns the diff by which the log entry at index led a zone to a serial, also if that
@@ -297,7 +297,7 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 		id = list[len(list)-1].ID
 	}
 
-	for val, seq := v.lastDiff(id); val != nil && val.Index() >= index; val, seq = v.diffBelow(layout.Journal, id, seq) {
+	for val, seq := v.lastDiff(id); val != nil && val.Index() >= index; val, seq = v.diffBelow(keyformat.Journal, id, seq) {
 		if val.Index() == index && val.To() == serial && !val.IsSigning() {
 			d, ok := val.Decode()
 			d.DropSignatures()
@@ -317,7 +317,7 @@ func (v *View) LastDiff(z record.Zone) (JournalEntry, bool) {
 	}
 	entry := journalEntry(z.Apex, seq, val, nil)
 	for val.IsSigning() {
-		val, seq = v.diffBelow(layout.Journal, z.ID, seq)
+		val, seq = v.diffBelow(keyformat.Journal, z.ID, seq)
 		if val == nil || val.Index() != entry.Index {
 			break
 		}
@@ -374,9 +374,9 @@ func (v *View) Events() iter.Seq[journal.Event] {
 
 // eventBefore returns the last event of any class before a sequence number. seq is 0 if there is none.
 func (v *View) eventBefore(end uint64) (seq uint64, val []byte) {
-	for class := range layout.EventClasses {
-		key, found := v.data.Floor(nil, layout.EventKey(class, end-1), []byte{layout.Event, class})
-		if n := layout.EventSeq(key); n > seq {
+	for class := range keyformat.EventClasses {
+		key, found := v.data.Floor(nil, keyformat.EventKey(class, end-1), []byte{keyformat.Event, class})
+		if n := keyformat.EventSeq(key); n > seq {
 			seq = n
 			val = found
 		}

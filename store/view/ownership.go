@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -32,7 +32,7 @@ func (v *View) ownershipIn(id uint32, name record.Name, t record.Type) record.Cl
 	if id == 0 {
 		return nil
 	}
-	val, _ := v.data.Get(layout.AppendSet(nil, layout.Claim, id, name.Key(), t))
+	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Claim, id, name.Key(), t))
 	list, _ := record.DecodeClaims(val)
 	return list
 }
@@ -53,13 +53,13 @@ func (v *View) Claims(apex, from record.Name) iter.Seq[ClaimedSet] {
 // ownershipFrom is Claims for an attributes ID.
 func (v *View) ownershipFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
 	return func(yield func(ClaimedSet) bool) {
-		prefix := layout.AppendID(nil, layout.Claim, id) // id 0 has no content
+		prefix := keyformat.AppendID(nil, keyformat.Claim, id) // id 0 has no content
 		start := prefix
 		if from != "" {
 			start = append(bytes.Clone(prefix), from.Key()...)
 		}
 		for key, val := range v.data.From(start, prefix) {
-			_, nameKey, t, _ := layout.SplitSet(key)
+			_, nameKey, t, _ := keyformat.SplitSet(key)
 			name, err := record.NameFromKey(nameKey)
 			list, bad := record.DecodeClaims(val)
 			if err == nil && bad == nil && !yield(ClaimedSet{name, t, list}) {
@@ -89,16 +89,16 @@ type LeasedSet struct {
 // zone that has leases.
 func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
 	return func(yield func(LeasedSet) bool) {
-		space := []byte{layout.Lease}
+		space := []byte{keyformat.Lease}
 		for start := space; start != nil; {
 			keys := v.data.From(start, space)
 			start = nil
 			var checked uint32
 			for key, apex := range keys {
-				id, expires, nameKey, t, _ := layout.SplitLease(key)
+				id, expires, nameKey, t, _ := keyformat.SplitLease(key)
 				if expires > until || (id != checked && v.attributesID(record.Name(apex)) != id) { // the latter: a deleted zone
 					if id < math.MaxUint32 {
-						start = binary.BigEndian.AppendUint32([]byte{layout.Lease}, id+1)
+						start = binary.BigEndian.AppendUint32([]byte{keyformat.Lease}, id+1)
 					}
 					break
 				}
@@ -117,7 +117,7 @@ func (v *View) Leases(until int64) iter.Seq[LeasedSet] {
 // or when it has not occurred for record.ConflictRetention.
 func (v *View) Conflicts(now time.Time) iter.Seq[record.Conflict] {
 	return func(yield func(record.Conflict) bool) {
-		for _, val := range v.data.Prefix([]byte{layout.Conflict}) {
+		for _, val := range v.data.Prefix([]byte{keyformat.Conflict}) {
 			c, ok := record.DecodeConflict(val)
 			isUnresolved := ok && c.IsRecent(now.Unix()) && v.hasObstacle(&c)
 			if isUnresolved && !yield(c) {
@@ -136,7 +136,7 @@ func (v *View) hasObstacle(c *record.Conflict) bool {
 	name := c.OtherName
 	t := c.OtherType
 	data := v.NoteOf(c.Zone, name, t).Disabled
-	if val, ok := v.data.Get(layout.AppendSet(nil, layout.Of(t), zone.ID, name.Key(), t)); ok {
+	if val, ok := v.data.Get(keyformat.AppendSet(nil, keyformat.Of(t), zone.ID, name.Key(), t)); ok {
 		data = append(data, record.Set(val).RRset(name, t).Data...)
 	}
 	ownerships := v.ClaimsOf(c.Zone, name, t)

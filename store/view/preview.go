@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -34,7 +34,7 @@ func (v *View) PreviewChange(c record.Change, now int64) (apply.Previewed, error
 // names, and is not meant for queries.
 func OfPreview(p *apply.Preview) *View {
 	root, entries, at := p.State()
-	indexer, _ := names.Later(root)
+	indexer, _ := nameindex.Later(root)
 	state := State{Index: at.Index, Root: root, Entries: entries, Names: indexer.Freeze(), Level: at.Level}
 	return state.newView()
 }

@@ -4,21 +4,21 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/store/apply"
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/file"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/dbfile"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // State is the data of a View that reads from memory.
 type State struct {
 	Index    uint64 // of the last visible entry
-	Root     *tree.Node
+	Root     *btree.Node
 	Entries  int // number of keys in Root
-	Names    names.Index
+	Names    nameindex.Index
 	Settings apply.SettingsVersion
 	Level    uint16 // feature level
 }
@@ -59,7 +59,7 @@ func (p *Publisher) Latest() *View { return acquireFrom(&p.current) }
 
 // EmptyState returns a state without data.
 func EmptyState(index uint64) *State {
-	return &State{Index: index, Root: tree.New().Root, Names: names.New().Freeze()}
+	return &State{Index: index, Root: btree.New().Root, Names: nameindex.New().Freeze()}
 }
 
 // Withhold makes Acquire return an empty View until Release is called.
@@ -110,10 +110,10 @@ func (v *View) acquire() bool {
 }
 
 // PublishFile publishes the first View, which reads from a file at that log index.
-func (p *Publisher) PublishFile(index uint64, from *file.View) {
+func (p *Publisher) PublishFile(index uint64, from *dbfile.View) {
 	v := &View{index: index, data: scan.Reader{File: from}}
 	v.refs.Store(1)
-	for range v.data.Prefix([]byte{layout.InView}) {
+	for range v.data.Prefix([]byte{keyformat.InView}) {
 		v.hasWeightedPools = true
 		break
 	}
@@ -177,7 +177,7 @@ func (w *ZoneWatcher) Changed(current any, fn func(apex record.Name)) bool {
 	}
 	var previous record.Name
 	if v.Settings() != before.Settings() {
-		v.diffPrefix(before, []byte{layout.ZoneSetting}, func(key, _, _ []byte) bool {
+		v.diffPrefix(before, []byte{keyformat.ZoneSetting}, func(key, _, _ []byte) bool {
 			apexKey, _, _ := codec.SplitZoneSettingKey(key)
 			if apex, err := record.NameFromKey(apexKey); err == nil && apex != previous {
 				previous = apex

@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -124,20 +124,20 @@ func (v *View) recentOf(apex record.Name) iter.Seq[JournalEntry] {
 func (v *View) allDiffsBackward(zone uint32) iter.Seq2[uint64, journal.Encoded] {
 	return func(yield func(uint64, journal.Encoded) bool) {
 		val, seq := v.lastDiff(zone)
-		attributes, attributesSeq := v.diffBelow(layout.AttributeJournal, zone, math.MaxUint64)
+		attributes, attributesSeq := v.diffBelow(keyformat.AttributeJournal, zone, math.MaxUint64)
 		for val != nil || attributes != nil {
 			if val == nil || attributesSeq > seq {
 				if !yield(attributesSeq, attributes) {
 					return
 				}
-				attributes, attributesSeq = v.diffBelow(layout.AttributeJournal, zone, attributesSeq)
+				attributes, attributesSeq = v.diffBelow(keyformat.AttributeJournal, zone, attributesSeq)
 				continue
 			}
 
 			if !yield(seq, val) {
 				return
 			}
-			val, seq = v.diffBelow(layout.Journal, zone, seq)
+			val, seq = v.diffBelow(keyformat.Journal, zone, seq)
 		}
 	}
 }
@@ -162,22 +162,22 @@ func journalEntry(apex record.Name, seq uint64, val, before journal.Encoded) Jou
 
 // diffBefore returns the previous diff in the journal of a zone, or nil.
 func (v *View) diffBefore(zone uint32, seq uint64) journal.Encoded {
-	val, _ := v.diffBelow(layout.Journal, zone, seq)
+	val, _ := v.diffBelow(keyformat.Journal, zone, seq)
 	return val
 }
 
 // anyDiffUpTo returns the newest diff of all zones whose sequence number is at most limit. ok is false
 // if there is none. Otherwise val is only nil in a damaged file.
 func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.Encoded, ok bool) {
-	want := layout.AppendSeq(nil, layout.Order, limit)
+	want := keyformat.AppendSeq(nil, keyformat.Order, limit)
 	key, id := v.data.Floor(nil, want, want[:1])
 	if len(key) != len(want) || len(id) < 4 {
 		return 0, 0, nil, false
 	}
 	zone = binary.BigEndian.Uint32(id)
 	seq = binary.BigEndian.Uint64(key[1:])
-	if val, ok = v.data.Get(layout.AppendJournal(nil, zone, seq)); !ok {
-		val, _ = v.data.Get(layout.AppendDiff(nil, layout.AttributeJournal, zone, seq))
+	if val, ok = v.data.Get(keyformat.AppendJournal(nil, zone, seq)); !ok {
+		val, _ = v.data.Get(keyformat.AppendDiff(nil, keyformat.AttributeJournal, zone, seq))
 	}
 	if len(val) < journal.HeaderSize {
 		val = nil
@@ -188,8 +188,8 @@ func (v *View) anyDiffUpTo(limit uint64) (zone uint32, seq uint64, val journal.E
 // apexOf returns the apex of the zone with that id, which is the first name of its content. It is
 // empty if there is no content.
 func (v *View) apexOf(zone uint32) record.Name {
-	for key := range v.data.Prefix(layout.AppendID(nil, layout.RRset, zone)) {
-		if _, name, _, ok := layout.SplitSet(key); ok {
+	for key := range v.data.Prefix(keyformat.AppendID(nil, keyformat.RRset, zone)) {
+		if _, name, _, ok := keyformat.SplitSet(key); ok {
 			apex, _ := record.NameFromKey(name) // checked when it was stored
 			return apex
 		}

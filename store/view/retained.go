@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/store/codec"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/journal"
-	"github.com/eider-dns/eider/store/layout"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -51,7 +51,7 @@ func zoneVersion(r *codec.Retained) ZoneVersion {
 // Kept iterates over all retained versions, in the canonical order of their zones.
 func (v *View) Kept() iter.Seq[ZoneVersion] {
 	return func(yield func(ZoneVersion) bool) {
-		for _, val := range v.data.Prefix([]byte{layout.Kept}) {
+		for _, val := range v.data.Prefix([]byte{keyformat.Kept}) {
 			if r, ok := codec.DecodeRetained(val); ok && !yield(zoneVersion(&r)) {
 				return
 			}
@@ -76,7 +76,7 @@ func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
 
 // KeptTotal returns the number of retained versions and their size in bytes.
 func (v *View) KeptTotal() (count int, size uint64) {
-	val, _ := v.data.Get([]byte{layout.KeptAge})
+	val, _ := v.data.Get([]byte{keyformat.KeptAge})
 	total, _ := codec.DecodeRetainedTotal(val)
 	return int(total.Count), total.Bytes
 }
@@ -136,7 +136,7 @@ func (v *View) isSignedVersion(apex record.Name, id uint32) bool {
 // KeptDue returns the time when the oldest retained version expires. It returns false if there is
 // none.
 func (v *View) KeptDue() (time.Time, bool) {
-	for key, apexKey := range v.data.Prefix([]byte{layout.KeptAge}) {
+	for key, apexKey := range v.data.Prefix([]byte{keyformat.KeptAge}) {
 		if len(key) == 1 {
 			continue
 		}

@@ -3,8 +3,8 @@ package view
 import (
 	"iter"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -21,15 +21,15 @@ func (v *View) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 	if !apex.Valid() {
 		return nil
 	}
-	var buf [layout.MaxKey]byte
-	val, _ := v.data.Get(record.AppendTypeKey(apex.AppendKey(append(buf[:0], layout.ZoneSetting)), n))
+	var buf [keyformat.MaxKey]byte
+	val, _ := v.data.Get(record.AppendTypeKey(apex.AppendKey(append(buf[:0], keyformat.ZoneSetting)), n))
 	return val
 }
 
 // ZoneSettings iterates over the zones that have a value for a setting.
 func (v *View) ZoneSettings(n record.ZoneSetting) iter.Seq2[record.Zone, []byte] {
 	return func(yield func(record.Zone, []byte) bool) {
-		for key, val := range v.data.Prefix([]byte{layout.ZoneSetting}) {
+		for key, val := range v.data.Prefix([]byte{keyformat.ZoneSetting}) {
 			name, t, ok := codec.SplitZoneSettingKey(key)
 			if !ok || t != n {
 				continue
@@ -48,14 +48,14 @@ func (v *View) ZoneSettings(n record.ZoneSetting) iter.Seq2[record.Zone, []byte]
 // SecurityContext returns the context with a key name, which may have expired. It is valid while the
 // View is open.
 func (v *View) SecurityContext(name record.Name) (c record.SecurityContext, exists bool) {
-	val, _ := v.data.Get(layout.ContextKey(name))
+	val, _ := v.data.Get(keyformat.ContextKey(name))
 	return record.DecodeSecurityContext(val)
 }
 
 // SecurityContexts iterates over all contexts of a view by their key names, like View.SecurityContext.
 func (v *View) SecurityContexts() iter.Seq2[record.Name, record.SecurityContext] {
 	return func(yield func(record.Name, record.SecurityContext) bool) {
-		prefix := []byte{layout.Context, layout.ContextByName}
+		prefix := []byte{keyformat.Context, keyformat.ContextByName}
 		for key, val := range v.data.Prefix(prefix) {
 			name, _ := record.NameFromKey(key[len(prefix):])
 			if c, ok := record.DecodeSecurityContext(val); ok && !yield(name, c) {

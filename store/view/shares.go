@@ -3,9 +3,9 @@ package view
 import (
 	"net/netip"
 
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/keyformat"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // Share returns the RRset with the address that the client at from gets from a weighted pool,
@@ -18,16 +18,16 @@ func (v *View) Share(zone uint32, key []byte, view string, t record.Type, from n
 	if len(key) > record.MaxKey || !v.names.Shares(zone, key) {
 		return nil
 	}
-	var prefix, at [layout.MaxKey]byte
+	var prefix, at [keyformat.MaxKey]byte
 	if view != "" {
-		viewPrefix := layout.AppendInView(prefix[:0], zone, key, view)
+		viewPrefix := keyformat.AppendInView(prefix[:0], zone, key, view)
 		if _, has := v.data.Root.Get(record.AppendTypeKey(viewPrefix[:len(viewPrefix)-1], t)); !has {
 			view = "" // the view uses the common RRset and its shares
 		}
 	}
-	shares := layout.AppendShares(prefix[:0], zone, key, view)
+	shares := keyformat.AppendShares(prefix[:0], zone, key, view)
 	best := shareSelection{client: record.ClientOf(from), t: t}
-	var c tree.Cursor
+	var c btree.Cursor
 	for ok := c.Seek(v.data.Root, shares); ok && c.HasPrefix(shares); ok = c.Next() {
 		best.consider(c.AppendKey(at[:0]), c.Val())
 	}
@@ -37,13 +37,13 @@ func (v *View) Share(zone uint32, key []byte, view string, t record.Type, from n
 // shareFromFile is Share for a snapshot that reads from the file.
 func (v *View) shareFromFile(zone uint32, key []byte, view string, t record.Type, from netip.Addr) record.Set {
 	if view != "" {
-		prefix := layout.AppendInView(nil, zone, key, view)
+		prefix := keyformat.AppendInView(nil, zone, key, view)
 		if _, has := v.data.Get(record.AppendTypeKey(prefix[:len(prefix)-1], t)); !has {
 			view = ""
 		}
 	}
 	best := shareSelection{client: record.ClientOf(from), t: t}
-	for k, val := range v.data.Prefix(layout.AppendShares(nil, zone, key, view)) {
+	for k, val := range v.data.Prefix(keyformat.AppendShares(nil, zone, key, view)) {
 		best.consider(k, val)
 	}
 	return best.set
@@ -59,7 +59,7 @@ type shareSelection struct {
 }
 
 func (s *shareSelection) consider(key, val []byte) {
-	weight, seed, t := layout.SplitShare(key)
+	weight, seed, t := keyformat.SplitShare(key)
 	if t != s.t {
 		return
 	}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
-	"github.com/eider-dns/eider/store/tree"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
 )
 
 // Totals contains statistics of a view. They are updated with each change, so reading them is
@@ -26,7 +26,7 @@ func (v *View) Totals() (t Totals, ok bool) {
 	_, size := v.KeptTotal()
 	t = Totals{Zones: v.names.Zones(), Deleted: v.deletedZones, Kept: size}
 	if v.names.None() {
-		t.Zones = names.CountZones(v.data.Root)
+		t.Zones = nameindex.CountZones(v.data.Root)
 	}
 	return t, true
 }
@@ -49,8 +49,8 @@ func countDeletedZones(v, before *View) (n int) {
 	if v.sameRetained(before) {
 		return n
 	}
-	_ = tree.DiffFrom(before.data.Root, v.data.Root, []byte{layout.Kept}, func(key, old, val []byte, had, has bool) error {
-		if key[0] != layout.Kept {
+	_ = btree.DiffFrom(before.data.Root, v.data.Root, []byte{keyformat.Kept}, func(key, old, val []byte, had, has bool) error {
+		if key[0] != keyformat.Kept {
 			return errStop
 		}
 		if r, ok := codec.DecodeRetained(old); had && ok && r.Deleted {
@@ -68,7 +68,7 @@ func countDeletedZones(v, before *View) (n int) {
 // it is sufficient to compare the last key and the number.
 func (v *View) sameRetained(before *View) bool {
 	last := func(v *View) []byte {
-		key, _ := v.data.Floor(nil, []byte{layout.KeptAge + 1}, nil)
+		key, _ := v.data.Floor(nil, []byte{keyformat.KeptAge + 1}, nil)
 		return key
 	}
 	n, _ := v.KeptTotal()

@@ -8,10 +8,10 @@ import (
 
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/dnssec"
-	"github.com/eider-dns/eider/store/layout"
-	"github.com/eider-dns/eider/store/names"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/nameindex"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
 )
 
 // View is an immutable snapshot of the store, not to be confused with a DNS view (split horizon).
@@ -24,8 +24,8 @@ type View struct {
 	version      uint64
 	data         scan.Reader
 	entries      int
-	names        names.Index // for data.Root
-	deletedZones int         // number of deleted zones (totals.go)
+	names        nameindex.Index // for data.Root
+	deletedZones int             // number of deleted zones (totals.go)
 
 	settings         apply.SettingsVersion
 	attached         any
@@ -81,7 +81,7 @@ func (v *View) Zone(key []byte) (record.ZoneRef, bool) {
 	}
 	ref, ok := v.names.Zone(key)
 	if !ok && v.names.None() {
-		return names.ZoneIn(v.data.Root, key)
+		return nameindex.ZoneIn(v.data.Root, key)
 	}
 	return ref, ok
 }
@@ -101,22 +101,22 @@ func (v *View) Get(zone uint32, key []byte, t record.Type) record.Set {
 			return nil
 		}
 		return v.data.File.Get(zone, key, t)
-	case layout.Of(t) != layout.RRset || zone == 0:
+	case keyformat.Of(t) != keyformat.RRset || zone == 0:
 		if t.Local() {
 			return nil
 		}
-		return names.SetIn(v.data.Root, zone, key, t)
+		return nameindex.SetIn(v.data.Root, zone, key, t)
 	}
 	e, ok := v.names.Find(zone, key)
 	if !ok {
 		if v.names.LeavesToTree(zone) {
-			return names.SetIn(v.data.Root, zone, key, t)
+			return nameindex.SetIn(v.data.Root, zone, key, t)
 		}
 		return nil
 	}
 	set, inTree := e.Get(t)
 	if inTree {
-		return names.SetIn(v.data.Root, zone, key, t)
+		return nameindex.SetIn(v.data.Root, zone, key, t)
 	}
 	return set
 }
@@ -133,11 +133,11 @@ func (v *View) Node(zone uint32, key []byte, dst []record.TypeSet) (sets []recor
 		return dst, false
 	case !ok:
 		if v.names.LeavesToTree(zone) {
-			return names.NodeIn(v.data.Root, zone, key, dst)
+			return nameindex.NodeIn(v.data.Root, zone, key, dst)
 		}
 		return dst, false
 	case !e.Whole():
-		return names.NodeIn(v.data.Root, zone, key, dst)
+		return nameindex.NodeIn(v.data.Root, zone, key, dst)
 	}
 	return e.Append(dst), true
 }
@@ -150,7 +150,7 @@ func (v *View) Before(zone uint32, key []byte, t record.Type, buf []byte) (owner
 	if v.data.File != nil {
 		return v.data.File.Before(zone, key, t, buf)
 	}
-	return names.BeforeIn(v.data.Root, zone, key, t, buf)
+	return nameindex.BeforeIn(v.data.Root, zone, key, t, buf)
 }
 
 // Content returns the records with that zone ID, of a zone or an open load, for signing and

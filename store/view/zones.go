@@ -4,17 +4,17 @@ import (
 	"encoding/binary"
 	"iter"
 
-	"github.com/eider-dns/eider/store/codec"
-	"github.com/eider-dns/eider/store/layout"
+	"github.com/eider-dns/eider/store/internal/btree"
+	"github.com/eider-dns/eider/store/internal/codec"
+	"github.com/eider-dns/eider/store/internal/keyformat"
+	"github.com/eider-dns/eider/store/internal/scan"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/scan"
-	"github.com/eider-dns/eider/store/tree"
 )
 
 // FindZone returns the zone with that apex.
 func (v *View) FindZone(apex record.Name) (record.Zone, bool) {
-	var buf [layout.MaxKey]byte
-	val, ok := v.data.Get(apex.AppendKey(append(buf[:0], layout.Zone)))
+	var buf [keyformat.MaxKey]byte
+	val, ok := v.data.Get(apex.AppendKey(append(buf[:0], keyformat.Zone)))
 	if !ok {
 		return record.Zone{}, false
 	}
@@ -50,11 +50,11 @@ func (v *View) ZoneOf(name record.Name) (record.Zone, bool) {
 }
 
 // Zones iterates over all zones in the canonical order of their apexes.
-func (v *View) Zones() iter.Seq[record.Zone] { return v.zonesFrom([]byte{layout.Zone}) }
+func (v *View) Zones() iter.Seq[record.Zone] { return v.zonesFrom([]byte{keyformat.Zone}) }
 
 // Tombstone returns the last serial of a zone that was deleted and not created again.
 func (v *View) Tombstone(apex record.Name) (serial uint32, ok bool) {
-	val, ok := v.data.Get(apex.AppendKey([]byte{layout.Tombstone}))
+	val, ok := v.data.Get(apex.AppendKey([]byte{keyformat.Tombstone}))
 	if !ok {
 		return 0, false
 	}
@@ -63,7 +63,7 @@ func (v *View) Tombstone(apex record.Name) (serial uint32, ok bool) {
 
 // DeletedGeneration returns the record.ZoneGeneration that a zone with a Tombstone had, or nil.
 func (v *View) DeletedGeneration(apex record.Name) []byte {
-	val, _ := v.data.Get(apex.AppendKey([]byte{layout.Tombstone}))
+	val, _ := v.data.Get(apex.AppendKey([]byte{keyformat.Tombstone}))
 	if generation := codec.TombstoneGeneration(val); generation != 0 {
 		return binary.BigEndian.AppendUint64(nil, generation)
 	}
@@ -76,7 +76,7 @@ func (v *View) ZonesAfter(apex record.Name) iter.Seq[record.Zone] {
 	if apex == "" {
 		return v.Zones()
 	}
-	return v.zonesFrom(append(apex.AppendKey([]byte{layout.Zone}), 0))
+	return v.zonesFrom(append(apex.AppendKey([]byte{keyformat.Zone}), 0))
 }
 
 // zonesFrom iterates over the zones whose keys do not sort before start.
@@ -95,7 +95,7 @@ func (v *View) CountDataRRsets(zone uint32) int {
 	if v.data.File != nil {
 		return 0
 	}
-	return v.data.Root.Count(layout.AppendID(nil, layout.RRset, zone), layout.AppendID(nil, layout.RRset, zone+1))
+	return v.data.Root.Count(keyformat.AppendID(nil, keyformat.RRset, zone), keyformat.AppendID(nil, keyformat.RRset, zone+1))
 }
 
 // CountRRsets counts the RRsets with a zone ID without reading them. This takes some milliseconds
@@ -104,9 +104,9 @@ func (v *View) CountRRsets(zone uint32) (n int, ok bool) {
 	if v.data.File != nil {
 		return 0, false
 	}
-	for _, space := range layout.OfContent {
-		if layout.HoldsSet(space) && space != layout.Orphan && space != layout.Source {
-			n += v.data.Root.Count(layout.AppendID(nil, space, zone), layout.AppendID(nil, space, zone+1))
+	for _, space := range keyformat.OfContent {
+		if keyformat.HoldsSet(space) && space != keyformat.Orphan && space != keyformat.Source {
+			n += v.data.Root.Count(keyformat.AppendID(nil, space, zone), keyformat.AppendID(nil, space, zone+1))
 		}
 	}
 	return n, true
@@ -130,7 +130,7 @@ func (v *View) ZonesOnly() *View {
 	if v.data.File != nil {
 		return v
 	}
-	return &View{index: v.index, data: scan.Reader{Root: v.data.Root.From([]byte{layout.Zone})}}
+	return &View{index: v.index, data: scan.Reader{Root: v.data.Root.From([]byte{keyformat.Zone})}}
 }
 
 // EachZoneSince is ZonesSince that also reports deleted zones: exists is false, and z is the last
@@ -140,11 +140,11 @@ func (v *View) EachZoneSince(before *View, fn func(z record.Zone, exists bool)) 
 		return false
 	}
 	// The last key space; fn returns no errors.
-	_ = tree.DiffFrom(before.data.Root, v.data.Root, []byte{layout.Zone}, func(key, old, val []byte, _, has bool) error {
+	_ = btree.DiffFrom(before.data.Root, v.data.Root, []byte{keyformat.Zone}, func(key, old, val []byte, _, has bool) error {
 		if !has {
 			val = old
 		}
-		if z, ok := codec.DecodeZone(val); ok && key[0] == layout.Zone {
+		if z, ok := codec.DecodeZone(val); ok && key[0] == keyformat.Zone {
 			fn(z.Record(), has)
 		}
 		return nil

@@ -20,9 +20,9 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/history"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"

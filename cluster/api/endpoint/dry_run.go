@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/admin"
-	"github.com/eider-dns/eider/cluster/effects"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -73,10 +73,10 @@ func (c *Call) attemptOn(view store.Reader, options operator.ChangeOptions, atte
 
 // appendNewWarnings appends the findings of a change that its report lacks. The finding about a whole zone
 // starts with the name, which the report has in a field.
-func appendNewWarnings(reported, findings []effects.Warning) []effects.Warning {
+func appendNewWarnings(reported, findings []dryrun.Warning) []dryrun.Warning {
 	all := reported
 	for _, finding := range findings {
-		isSame := func(w effects.Warning) bool { return w.Zone != "" && strings.HasSuffix(finding.Text, w.Text) }
+		isSame := func(w dryrun.Warning) bool { return w.Zone != "" && strings.HasSuffix(finding.Text, w.Text) }
 		if !slices.ContainsFunc(reported, isSame) {
 			all = append(all, finding)
 		}
@@ -95,7 +95,7 @@ func restrictLike(view, other store.Reader) store.Reader {
 	return &out
 }
 
-func withoutCommands(list []effects.Override) []effects.Override {
+func withoutCommands(list []dryrun.Override) []dryrun.Override {
 	for i := range list {
 		list[i].Text = record.WithoutCommands(list[i].Text)
 	}

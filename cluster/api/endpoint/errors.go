@@ -8,30 +8,30 @@ import (
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/admin"
-	"github.com/eider-dns/eider/cluster/effects"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // Error is an error with its HTTP status.
 type Error struct {
 	Status     int
 	Text       string
-	Detail     string             // Text without its leading status or field name; empty: Text has no such label
-	details    []string           // all errors, if there are several
-	current    *currentState      // with status 412
-	code       string             // empty: that of the status
-	field      string             // the parameter or member that is wrong; may be empty
-	cause      record.Cause       // of a refusal with status 412
-	problems   Problems           // details, with their positions as members
-	overrides  []effects.Override // the owners and guards that refuse a change
-	preview    *ChangeResult      // in a dry run: the result if these are overridden
-	NeedsCode  bool               // the sign-in requires a code of the second factor
-	RetryAfter int                // seconds, with status 429 or 503; 0: one second
+	Detail     string            // Text without its leading status or field name; empty: Text has no such label
+	details    []string          // all errors, if there are several
+	current    *currentState     // with status 412
+	code       string            // empty: that of the status
+	field      string            // the parameter or member that is wrong; may be empty
+	cause      record.Cause      // of a refusal with status 412
+	problems   Problems          // details, with their positions as members
+	overrides  []dryrun.Override // the owners and guards that refuse a change
+	preview    *ChangeResult     // in a dry run: the result if these are overridden
+	NeedsCode  bool              // the sign-in requires a code of the second factor
+	RetryAfter int               // seconds, with status 429 or 503; 0: one second
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -126,8 +126,8 @@ type ErrorBody struct {
 	Field     string    `json:"field,omitempty"`      // the parameter or member that is wrong, if known
 	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
 
-	Overrides []effects.Override `json:"overrides,omitempty"` // with rule: all owners and guards in the way
-	Preview   *ChangeResult      `json:"preview,omitempty"`   // with rule and dry_run: the result if they are overridden
+	Overrides []dryrun.Override `json:"overrides,omitempty"` // with rule: all owners and guards in the way
+	Preview   *ChangeResult     `json:"preview,omitempty"`   // with rule and dry_run: the result if they are overridden
 }
 
 // WriteError sends an error as the response. Errors other than an Error have the status 500.
@@ -241,8 +241,8 @@ func AccessError(err error) error {
 		return Errorf(http.StatusPreconditionFailed, "%v", err)
 	}
 	if widening, ok := errors.AsType[*access.WideningError](err); ok {
-		override := effects.Override{Kind: "access", Subject: effects.Subject{Zone: widening.Zone.String()}, Text: widening.Effect}
-		return &Error{Status: http.StatusConflict, Text: err.Error(), code: codeOverrideRequired, overrides: []effects.Override{override}}
+		override := dryrun.Override{Kind: "access", Subject: dryrun.Subject{Zone: widening.Zone.String()}, Text: widening.Effect}
+		return &Error{Status: http.StatusConflict, Text: err.Error(), code: codeOverrideRequired, overrides: []dryrun.Override{override}}
 	}
 	return KeyError(err)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 // A client may send a request again with the same Idempotency-Key. The key determines the ID of the
@@ -139,7 +139,7 @@ func (c *Call) hasEntriesOf(change *record.Change) bool {
 	defer view.Close()
 
 	return !slices.ContainsFunc(change.Ops, func(op record.Op) bool {
-		isEntry := op.Kind == record.OpSetting && slots.KindOf(op.Type) != nil
+		isEntry := op.Kind == record.OpSetting && settinglist.KindOf(op.Type) != nil
 		return isEntry && !bytes.Equal(view.Setting(op.Type), slices.Concat(op.Data...))
 	})
 }

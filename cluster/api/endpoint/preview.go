@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/parameters"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )

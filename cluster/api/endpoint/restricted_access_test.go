@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
 	"github.com/eider-dns/eider/cluster/admin"
-	"github.com/eider-dns/eider/cluster/internal/zonetest"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/zonetest"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"

@@ -8,13 +8,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/effects"
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/internal/timeline"
+	"github.com/eider-dns/eider/cluster/admin/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/dryrun"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // callContext returns the context of a Call. Only administrators get warnings, since these name
@@ -56,11 +56,11 @@ func (c *Call) writeAudienceWarnings() {
 }
 
 // Warnings returns the warnings and hints about the changes so far.
-func (c *Call) Warnings() (list []effects.Warning) {
+func (c *Call) Warnings() (list []dryrun.Warning) {
 	all := operator.WarningsOf(c.R.Context())
 	for _, text := range slices.Concat(all.Texts()) {
 		topic := all.TopicOf(text)
-		list = append(list, effects.NewWarning(topic.Code, effects.Subject{Zone: topic.Zone}, text))
+		list = append(list, dryrun.NewWarning(topic.Code, dryrun.Subject{Zone: topic.Zone}, text))
 	}
 	return list
 }

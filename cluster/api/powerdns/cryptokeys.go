@@ -9,9 +9,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/route"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/signer"
+	"github.com/eider-dns/eider/cluster/operator/route"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"

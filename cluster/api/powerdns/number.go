@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 // number is a non-negative integer in a format that PowerDNS clients use: 60, 60.0 or "60". It

@@ -11,8 +11,8 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/internal/fairshare"
-	"github.com/eider-dns/eider/cluster/route"
+	"github.com/eider-dns/eider/cluster/auth/fairshare"
+	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
 const (

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
 )
 
 // This file translates the RRsets of a request into ops. Each RRset has a changetype:
@@ -289,7 +289,7 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && changeType != "PRUNE" { // invalid records can still be removed
 			data = record.WithServerName(op.Owner, op.Type, data)
-			err = wire.Check(op.Owner, op.Type, data)
+			err = interop.Check(op.Owner, op.Type, data)
 		}
 		if err != nil {
 			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)

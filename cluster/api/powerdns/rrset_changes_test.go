@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/internal/zonetest"
+	"github.com/eider-dns/eider/cluster/zones/zonetest"
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/slots"
+	"github.com/eider-dns/eider/store/settinglist"
 )
 
 func deleteZone(c *endpoint.Call) error {
@@ -46,7 +46,7 @@ func submitDeletion(c *endpoint.Call, apex record.Name, options operator.ChangeO
 	}
 
 	var change record.Change
-	if options.Confirm == 0 && slots.IsBelowLevel(state, record.DormantGrantsLevel) { // an undo would not bring the rules back
+	if options.Confirm == 0 && settinglist.IsBelowLevel(state, record.DormantGrantsLevel) { // an undo would not bring the rules back
 		change, err = removeTransferRules(state, apex)
 	}
 	removesRules := len(change.Ops) > 0

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/oidc"
+	"github.com/eider-dns/eider/cluster/auth/accounts"
+	"github.com/eider-dns/eider/cluster/auth/oidc"
 )
 
 const (

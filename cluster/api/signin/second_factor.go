@@ -8,9 +8,9 @@ import (
 
 	"github.com/boombuler/barcode/qr"
 
-	"github.com/eider-dns/eider/cluster/accounts"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/tokens"
+	"github.com/eider-dns/eider/cluster/auth/accounts"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
 )
 
 // factorTimeout limits a change of a second factor. It includes the check of the password, which takes seconds on a

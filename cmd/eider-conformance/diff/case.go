@@ -1,6 +1,6 @@
 package diff
 
-import "github.com/eider-dns/eider/nameserver/compare/reply"
+import "github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 
 // Case is one query with Eider's response and that of one peer.
 type Case struct {

@@ -3,7 +3,7 @@ package diff
 import (
 	"encoding/binary"
 
-	"github.com/eider-dns/eider/nameserver/compare/reply"
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 )
 
 // HostileRule explains why Eider treats a hostile packet differently from most peers.

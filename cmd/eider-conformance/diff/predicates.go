@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/nameserver/compare/reply"
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 )
 
 // isMetaQuery reports whether QTYPE matches several RRsets.

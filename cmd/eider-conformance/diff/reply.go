@@ -1,10 +1,10 @@
 // Package diff contains the rules that explain known differences between the responses of two
 // servers. README.md in the parent directory lists them.
 //
-// Package nameserver/compare/reply parses and compares the responses.
+// Package cluster/procedures/migrate/compare/reply parses and compares the responses.
 package diff
 
-import "github.com/eider-dns/eider/nameserver/compare/reply"
+import "github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 
 // Aliases for types that moved to package reply.
 type (

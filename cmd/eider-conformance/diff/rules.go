@@ -5,7 +5,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/nameserver/compare/reply"
+	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 )
 
 // Rules are tried in order. A test checks that README.md lists them.

@@ -1,20 +1,20 @@
 package peer
 
 import (
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // Kinds lists the servers to compare with. Like Eider, they are configured with minimal responses,
 // a UDP limit of 1232 bytes, no rate limit and no cookies.
 var Kinds = []Kind{
-	kind(others.NSD, others.Setup{Quiet: true, Options: `  minimal-responses: yes
+	kind(otherservers.NSD, otherservers.Setup{Quiet: true, Options: `  minimal-responses: yes
   ipv4-edns-size: 1232
   tcp-count: 100
   tcp-timeout: 60
   tcp-query-count: 0
   answer-cookie: no
 `}),
-	kind(others.Knot, others.Setup{Quiet: true, Options: `  tcp-idle-timeout: 60
+	kind(otherservers.Knot, otherservers.Setup{Quiet: true, Options: `  tcp-idle-timeout: 60
   tcp-max-clients: 100
   udp-max-payload: 1232
 `, Config: `template:
@@ -24,7 +24,7 @@ var Kinds = []Kind{
     zonefile-load: whole
     journal-content: none
 `}),
-	kind(others.BIND, others.Setup{Quiet: true, Options: `  allow-query { any; };
+	kind(otherservers.BIND, otherservers.Setup{Quiet: true, Options: `  allow-query { any; };
   notify no;
   minimal-responses yes;
   zero-no-soa-ttl no;
@@ -47,20 +47,20 @@ var Kinds = []Kind{
 
 // Secondaries lists common secondary servers, with their default zone checks.
 var Secondaries = []Kind{
-	kind(others.NSD, others.Setup{}),
-	kind(others.Knot, others.Setup{}),
-	kind(others.BIND, others.Setup{Options: `  notify no;
+	kind(otherservers.NSD, otherservers.Setup{}),
+	kind(otherservers.Knot, otherservers.Setup{}),
+	kind(otherservers.BIND, otherservers.Setup{Options: `  notify no;
   serial-query-rate 1000;
   transfers-in 40;
   transfers-per-ns 40;
   tcp-clients 200;
 `}),
-	kind(others.PowerDNS, others.Setup{Options: `secondary=yes
+	kind(otherservers.PowerDNS, otherservers.Setup{Options: `secondary=yes
 retrieval-threads=8
 query-local-address=127.0.0.1
 `}),
 }
 
-func kind(m *others.Make, setup others.Setup) Kind {
+func kind(m *otherservers.Make, setup otherservers.Setup) Kind {
 	return Kind{Name: m.Name, Program: m.Program, make: m, setup: setup}
 }

@@ -5,7 +5,7 @@ package peer
 import (
 	"time"
 
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // Zone is a zone to be served.
@@ -33,22 +33,22 @@ func (s *Server) Stop() { s.stop() }
 // Kind is a nameserver that may be installed.
 type Kind struct {
 	Name, Program string
-	make          *others.Make
-	setup         others.Setup
+	make          *otherservers.Make
+	setup         otherservers.Setup
 }
 
 // Path returns the path of the program, or an error if it is not installed.
 func (k Kind) Path() (string, error) { return k.make.Path() }
 
 // KillAll kills all servers immediately. It is meant for signal handlers.
-func KillAll() { others.KillAll() }
+func KillAll() { otherservers.KillAll() }
 
 // Start starts a server for the zones with dir as its working directory.
 func (k Kind) Start(dir string, zones []Zone) (*Server, error) {
 	setup := k.setup
 	setup.Dir = dir
 	for _, z := range zones {
-		zone := others.Zone{Apex: z.Apex, File: z.File}
+		zone := otherservers.Zone{Apex: z.Apex, File: z.File}
 		if z.Primary != "" {
 			zone.Primaries = []string{z.Primary}
 		}

@@ -39,7 +39,7 @@ release: release-prerequisites ## build archives, deb, rpm, image, SBOM, checksu
 # The report differs between runs, so it has no checksum.
 report: ## write the results of .ci/run all for this commit to dist/report.md; fails if a stage has not passed
 	@mkdir -p $(DIST)
-	$(GO) run ./cmd/eider-report $(BIN)/stages $(SECOND_TIER) > $(DIST)/report.md
+	$(GO) run ./cmd/internal/testreport $(BIN)/stages $(SECOND_TIER) > $(DIST)/report.md
 
 # The checksums of the generator would differ between hosts.
 sbom: $(DIST)/linux-amd64 ## list the modules of the binary and Go's standard library in dist/
@@ -103,7 +103,7 @@ $(DIST)/share: $(NATIVE) $(DIST)/THIRD-PARTY
 
 # The manual and every file that it links to. The tests of cmd/eider/internal/manual read this list.
 ARCHIVED := LICENSE README.md CHANGELOG.md cluster-config.json docs examples
-ARCHIVED += cmd/eider/README.md cmd/eider/node/README.md cmd/eider-bench/README.md
+ARCHIVED += cmd/eider/README.md cluster/node/README.md cmd/eider-bench/README.md
 
 # The trial and the examples call bin/eider.
 archives: $(SYSTEMS:%=$(DIST)/%) $(DIST)/share ## build the archives of all systems into dist/

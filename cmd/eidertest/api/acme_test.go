@@ -20,7 +20,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 var acmeIssuances = flag.Int("acme-issuances", 6, "number of certificates that TestACMEWithoutDelay requests")

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // The first entry of a term is not passed to the state machine. The applied index excludes it, so

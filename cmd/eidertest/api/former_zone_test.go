@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // Access rules apply to a new zone of the same name, but reveal nothing of the deleted one.

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // acmeCluster has three nodes with a signed zone. Its CA queries only the secondary, Knot DNS.
@@ -35,7 +35,7 @@ func startACMECluster(t *testing.T, pebbleKeys map[string]any) *acmeCluster {
 	t.Helper()
 	SkipIfSigned(t, "it signs its own zone")
 	RequireProgram(t, "pebble", "make clients")
-	RequireServers(t, others.Knot)
+	RequireServers(t, otherservers.Knot)
 	if !RunInNamespaces(t) {
 		return nil
 	}
@@ -51,8 +51,8 @@ func startACMECluster(t *testing.T, pebbleKeys map[string]any) *acmeCluster {
 	c.run("cluster wait --all")
 	c.run("zone create example.com dnssec=on notify=127.0.0.1:5353")
 	c.run("acl add --zone example.com --prefix 192.0.2.0/24 --prefix 127.0.0.0/8 --allow transfer")
-	knot := others.Knot.StartForTest(t, others.Setup{
-		Dir: t.TempDir(), Port: 5353, Zones: []others.Zone{{Apex: "example.com", File: "copy", Primaries: primaries}},
+	knot := otherservers.Knot.StartForTest(t, otherservers.Setup{
+		Dir: t.TempDir(), Port: 5353, Zones: []otherservers.Zone{{Apex: "example.com", File: "copy", Primaries: primaries}},
 	})
 	c.pebble = StartPebbleWith(t, knot.Addr, pebbleKeys)
 	return c

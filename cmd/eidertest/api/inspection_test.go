@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/inspect"
+	"github.com/eider-dns/eider/cluster/monitor/inspect"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // refusingResolver returns a configuration whose only resolver refuses all queries.

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // PowerDNS clients work with only a new address and key, both in steady state and right after the
@@ -28,13 +28,13 @@ func TestPowerDNSClients(t *testing.T) {
 	t.Parallel()
 	t.Run("PowerDNS", func(t *testing.T) {
 		t.Parallel()
-		server, url, err := others.StartAPI(others.Setup{Dir: t.TempDir(), Options: "gsqlite3-dnssec=yes\n"}, "gsqlite3")
-		if errors.Is(err, others.ErrMissing) {
+		server, url, err := otherservers.StartAPI(otherservers.Setup{Dir: t.TempDir(), Options: "gsqlite3-dnssec=yes\n"}, "gsqlite3")
+		if errors.Is(err, otherservers.ErrMissing) {
 			t.Skip(err)
 		}
 		require.NoError(t, err)
 		t.Cleanup(server.Stop)
-		runPDNSClients(t, url, others.APIKey, http.DefaultClient, 1) // SQLite fails concurrent writes
+		runPDNSClients(t, url, otherservers.APIKey, http.DefaultClient, 1) // SQLite fails concurrent writes
 		if t.Failed() {
 			t.Log(server.LogTail())
 		}

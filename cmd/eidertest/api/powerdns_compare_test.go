@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // comparedRequest is a request from a table file, with Eider's intended deviation from PowerDNS, if
@@ -274,8 +274,8 @@ func TestAPIMatchesPowerDNS(t *testing.T) {
 // The same holds for requests about views, which PowerDNS supports since 5.0.
 func TestAPIMatchesPowerDNSViews(t *testing.T) {
 	t.Parallel()
-	path, err := others.PowerDNS.Path()
-	if errors.Is(err, others.ErrMissing) {
+	path, err := otherservers.PowerDNS.Path()
+	if errors.Is(err, otherservers.ErrMissing) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -289,8 +289,8 @@ func TestAPIMatchesPowerDNSViews(t *testing.T) {
 // compareWithPowerDNS sends the requests of a table to both servers and compares the responses.
 func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 	t.Helper()
-	pdns, pdnsURL, err := others.StartAPI(others.Setup{Dir: t.TempDir(), Options: powerDNSZoneDefaults + options}, backend)
-	if errors.Is(err, others.ErrMissing) {
+	pdns, pdnsURL, err := otherservers.StartAPI(otherservers.Setup{Dir: t.TempDir(), Options: powerDNSZoneDefaults + options}, backend)
+	if errors.Is(err, otherservers.ErrMissing) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -298,7 +298,7 @@ func compareWithPowerDNS(t *testing.T, backend, options, table string) {
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	token := APIToken(t, c, "robot", "admin")
-	theirs := comparedServer{pdnsURL, others.APIKey, new(string)}
+	theirs := comparedServer{pdnsURL, otherservers.APIKey, new(string)}
 	ours := comparedServer{"http://" + c.Nodes[0].HTTP, token, new(string)}
 	for _, r := range readComparedRequests(t, table) {
 		want, err := theirs.send(&r)

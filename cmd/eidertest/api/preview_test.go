@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // A preview shows the automatic PTR records that follow a change.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/history"
-	"github.com/eider-dns/eider/cluster/leases"
+	"github.com/eider-dns/eider/cluster/autorecords/leases"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 

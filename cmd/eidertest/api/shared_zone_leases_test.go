@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // leaseGrant is a request for a lease. Its acknowledged time is zero if the outcome is unknown.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // An access rule limits a token to the TXT records of one subtree. The permissions of all routes

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
 )
 
 // The commands of the dialog add a node to a cluster of `eider setup --dir`, and the dialog follows it.

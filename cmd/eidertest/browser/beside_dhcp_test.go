@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/internal/office"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/office"
 )
 
 // startClusterWithDHCP is like startCluster, with three clients of a DHCP server in zone.test.

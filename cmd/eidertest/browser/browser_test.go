@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
 )
 
 var eider string // path of the binary

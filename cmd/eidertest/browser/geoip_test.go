@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/geoipfile"
 )
 
 // noGeoIP matches the error that the browser logs if the cluster has no GeoIP database.
@@ -18,7 +18,7 @@ const noGeoIP = "/eider/v1/countries"
 // writeGeoIP writes a GeoIP database with four countries.
 func writeGeoIP(t *testing.T, dir string) string {
 	t.Helper()
-	path, err := mapfile.Write(dir, [][3]string{
+	path, err := geoipfile.Write(dir, [][3]string{
 		{"127.0.0.0/8", "DE", "EU"},
 		{"198.51.100.0/24", "AT", "EU"},
 		{"203.0.113.0/24", "CH", "EU"},

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Users can end their other sessions on the Account page. Administrators can end all sessions on

@@ -4,7 +4,7 @@ package core_test
 import (
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 func TestMain(m *testing.M) { CoreMain(m, CheckOperationsOfCore) }

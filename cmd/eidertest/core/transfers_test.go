@@ -14,15 +14,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // Knot or BIND changes a zone at random while the leader, which transfers it, is killed repeatedly.
 // Every node follows the primary's content and serials through IXFR.
 func TestSecondaryFollowsPrimary(t *testing.T) {
 	t.Parallel()
-	for _, m := range []*others.Make{others.Knot, others.BIND} {
+	for _, m := range []*otherservers.Make{otherservers.Knot, otherservers.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "out.test")

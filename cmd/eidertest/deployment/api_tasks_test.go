@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // apiTask is one example of the HTTP API in the manual: its commands and their expected output.

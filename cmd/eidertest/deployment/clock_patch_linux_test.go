@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/internal/clockpatch"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/clockpatch"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // clockPatch shifts the wall clock of the tested binary. An error ends the test.

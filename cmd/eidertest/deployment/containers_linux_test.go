@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // The commands of docs/containers.md start a single node and a cluster, upgrade the cluster and

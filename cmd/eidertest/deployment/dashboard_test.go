@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // grafanaPanel is a panel of examples/grafana.json.
@@ -148,7 +148,7 @@ scrape_configs: [{job_name: eider, static_configs: [{targets: [%q]}]}]
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+config,
+	server, err := otherservers.Run("prometheus", dir, addr, prometheus, "--config.file="+config,
 		"--storage.tsdb.path="+dir, "--web.listen-address="+addr)
 	require.NoError(t, err)
 	t.Cleanup(server.Stop)

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Three hosts lose all their data twice: first with the cluster's configuration files, then
@@ -21,7 +21,7 @@ import (
 // NSD and Knot continue automatically, also after a recovery from one remaining host.
 func TestManualDisasterRecovery(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.NSD, others.Knot)
+	RequireServers(t, otherservers.NSD, otherservers.Knot)
 	h := installCluster(t)
 	if h == nil {
 		return
@@ -49,24 +49,24 @@ func TestManualDisasterRecovery(t *testing.T) {
 	require.NotNil(t, secret, "key export printed no secret")
 
 	secondaries := []string{"198.51.100.7", "198.51.100.8"}
-	for i, m := range []*others.Make{others.NSD, others.Knot} {
+	for i, m := range []*otherservers.Make{otherservers.NSD, otherservers.Knot} {
 		run("ip addr add " + secondaries[i] + "/32 dev switch")
-		z := others.Zone{
+		z := otherservers.Zone{
 			Apex:      "example.org",
 			File:      "example.org",
 			Primaries: []string{"192.0.2.1:53", "192.0.2.2:53", "192.0.2.3:53"},
 			Key:       "xfr-key",
 		}
 
-		if m == others.NSD {
+		if m == otherservers.NSD {
 			z.More = "  provide-xfr: 0.0.0.0/0 xfr-key\n"
 		}
-		m.StartForTest(t, others.Setup{
+		m.StartForTest(t, otherservers.Setup{
 			Dir:   t.TempDir(),
 			Addr:  secondaries[i],
 			Port:  53,
-			Keys:  []others.Key{{Name: "xfr-key", Secret: secret[1]}},
-			Zones: []others.Zone{z},
+			Keys:  []otherservers.Key{{Name: "xfr-key", Secret: secret[1]}},
+			Zones: []otherservers.Zone{z},
 		})
 	}
 

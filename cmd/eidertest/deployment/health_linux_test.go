@@ -18,12 +18,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // healthSite is an installed cluster of three hosts, and the computer of its operator.
@@ -42,7 +42,7 @@ func TestManualProblems(t *testing.T) {
 		t.Skip("shifts the clock of amd64 binaries only")
 	}
 	RequireTools(t, "setpriv", "nsenter", "nsupdate")
-	RequireServers(t, others.NSD)
+	RequireServers(t, otherservers.NSD)
 	if !RunInNamespaces(t) {
 		return
 	}
@@ -98,9 +98,9 @@ func (s healthSite) failingServices() {
 	s.Cleanup(func() { server.Close() })
 
 	s.waitProblem(ns1, "secondary_behind")
-	others.NSD.StartForTest(s.T, others.Setup{
+	otherservers.NSD.StartForTest(s.T, otherservers.Setup{
 		Dir: s.TempDir(), Addr: "192.0.2.254", Port: 53,
-		Zones: []others.Zone{{Apex: "example.org", File: "example.org", Primaries: []string{ns1 + ":53", ns2 + ":53", ns3 + ":53"}}},
+		Zones: []otherservers.Zone{{Apex: "example.org", File: "example.org", Primaries: []string{ns1 + ":53", ns2 + ":53", ns3 + ":53"}}},
 	})
 	s.waitHealthy()
 	s.run("eider record remove www.example.org POOL", "eider zone set example.org notify=off")

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // The commands of docs/access.md also cover a node that was invited in the directory of `cluster init`.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // The commands of docs/members.md change the members of an installed cluster, and no change that is

@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/mapfile"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/geoipfile"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func TestShownOutputMayDifferOnlyInWhatVaries(t *testing.T) {
@@ -93,7 +93,7 @@ func TestManualExamplesWithPreconditions(t *testing.T) {
 	runOnFirstNode(t, c, "eider key init-secret -c "+c.Config)
 	Run(t, c, "zone", "load", ExampleZone(t))
 
-	database, err := mapfile.Write(c.Dir, [][3]string{
+	database, err := geoipfile.Write(c.Dir, [][3]string{
 		{"192.0.2.0/25", "DE", "EU"}, {"192.0.2.128/25", "AT", "EU"}, {"203.0.113.0/24", "CH", "EU"},
 	})
 	require.NoError(t, err)

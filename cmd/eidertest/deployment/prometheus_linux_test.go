@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // monitorWithPrometheus follows docs/monitoring.md. Prometheus runs on the operator's computer, in
@@ -39,7 +39,7 @@ func (h *installedHosts) monitorWithPrometheus() {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "alerts.yml"), rules, 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o644))
 	const addr = "127.0.0.1:9090"
-	server, err := others.Run("prometheus", dir, addr, prometheus, "--config.file="+filepath.Join(dir, "prometheus.yml"),
+	server, err := otherservers.Run("prometheus", dir, addr, prometheus, "--config.file="+filepath.Join(dir, "prometheus.yml"),
 		"--storage.tsdb.path="+t.TempDir(), "--web.listen-address="+addr)
 	require.NoError(t, err)
 	defer server.Stop()

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 var fencedBlock = regexp.MustCompile("(?ms)^```.*?^```$")
@@ -191,7 +191,7 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 	tests := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, dir := range []string{
 		"../*", "../../eider", "../../eider/internal/alerts", "../../eider-chaos",
-		"../../../cluster", "../../../cluster/internal/consensus",
+		"../../../cluster", "../../../cluster/consensus",
 	} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		require.NoError(t, err)

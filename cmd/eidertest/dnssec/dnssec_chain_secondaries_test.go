@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // serialAtServer returns a server's serial for a zone, or 0 if it does not answer.
@@ -31,7 +31,7 @@ func serialAtServer(addr, zone string) uint32 {
 // Secondaries follow a zone that switches between NSEC and NSEC3, and serve it after a restart.
 func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	t.Parallel()
-	products := []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS}
+	products := []*otherservers.Make{otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS}
 	RequireServers(t, products...)
 	c := StartSigningCluster(t, 1, "on,propagation=1s")
 	node := c.Nodes[0]
@@ -47,15 +47,15 @@ func TestSecondariesFollowNSECChainChanges(t *testing.T) {
 	Run(t, c, "zone", "load", "many.test="+file)
 
 	zones := []string{"example.org", "many.test"}
-	var servers []*others.Server
+	var servers []*otherservers.Server
 	var notify []string
 
 	for _, m := range products {
-		s := others.Setup{Dir: t.TempDir()}
+		s := otherservers.Setup{Dir: t.TempDir()}
 		for _, z := range zones {
-			s.Zones = append(s.Zones, others.Zone{Apex: z, File: filepath.Join(s.Dir, z+".zone"), Primaries: []string{node.Query}})
+			s.Zones = append(s.Zones, otherservers.Zone{Apex: z, File: filepath.Join(s.Dir, z+".zone"), Primaries: []string{node.Query}})
 		}
-		if m == others.PowerDNS {
+		if m == otherservers.PowerDNS {
 			s.Options = "secondary=yes\nallow-notify-from=127.0.0.1\n"
 		}
 		server := m.StartForTest(t, s)

@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // BIND is the hidden primary of an unsigned zone. The cluster signs the zone with its own serials
@@ -23,7 +23,7 @@ import (
 func TestSecondaryZoneIsSigned(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "example.org", "cat.test")
-	p := StartPrimary(t, others.BIND, c, 3600, "example.org", "cat.test")
+	p := StartPrimary(t, otherservers.BIND, c, 3600, "example.org", "cat.test")
 	p.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR example.org.")
 	Run(t, c, "zone", "create", "cat.test", "primaries="+strings.Replace(p.Addr, ":", "@", 1)+"%out", "catalog=consumer")
 	WaitRcode(t, c, "example.org", dns.RcodeSuccess)

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // residentMemory returns the lines about the current and peak memory of a process, on Linux.
@@ -153,10 +153,10 @@ func TestMeasureIncrementalValidation(t *testing.T) {
 	t.Run("knot", func(t *testing.T) {
 		theirs = measure(t, "Knot", func(primary string) (string, int) {
 			dir := t.TempDir()
-			knot := others.Knot.StartForTest(t, others.Setup{
+			knot := otherservers.Knot.StartForTest(t, otherservers.Setup{
 				Dir:     dir,
 				Options: "  tcp-remote-io-timeout: 0\n",
-				Zones: []others.Zone{
+				Zones: []otherservers.Zone{
 					{Apex: s.apex, File: filepath.Join(dir, "zone"), Primaries: []string{primary}, More: "    dnssec-validation: on\n"},
 				},
 			})

@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // zoneForSigners has the names and types that signers treat specially.
@@ -75,25 +75,25 @@ var signWith = map[string]func(t *testing.T, dir string, cases []signerCase) (pr
 		return ""
 	},
 	"knot": func(t *testing.T, dir string, cases []signerCase) string {
-		s := others.Setup{Dir: dir, Config: "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\npolicy:\n"}
+		s := otherservers.Setup{Dir: dir, Config: "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\npolicy:\n"}
 		for i, z := range cases {
 			s.Config += fmt.Sprintf("  - id: p%d\n    algorithm: %s\n    nsec3: %t\n    nsec3-opt-out: %t\n",
 				i, strings.ToLower(z.algorithm), z.denial != "nsec", z.denial == "optout")
-			s.Zones = append(s.Zones, others.Zone{
+			s.Zones = append(s.Zones, otherservers.Zone{
 				Apex: z.apex,
 				File: z.file,
 				More: fmt.Sprintf("    acl: all\n    dnssec-signing: on\n    dnssec-policy: p%d\n", i),
 			})
 		}
-		return others.Knot.StartForTest(t, s).Addr
+		return otherservers.Knot.StartForTest(t, s).Addr
 	},
 	"powerdns": func(t *testing.T, dir string, cases []signerCase) string {
-		s := others.Setup{Dir: dir, Options: "security-poll-suffix=\nbind-dnssec-db=" + filepath.Join(dir, "dnssec.db") + "\n"}
+		s := otherservers.Setup{Dir: dir, Options: "security-poll-suffix=\nbind-dnssec-db=" + filepath.Join(dir, "dnssec.db") + "\n"}
 		for _, z := range cases {
-			s.Zones = append(s.Zones, others.Zone{Apex: z.apex, File: z.file})
+			s.Zones = append(s.Zones, otherservers.Zone{Apex: z.apex, File: z.file})
 		}
 		runSigner(t, dir, "pdnsutil --config-dir=. create-bind-db dnssec.db")
-		server := others.PowerDNS.StartForTest(t, s)
+		server := otherservers.PowerDNS.StartForTest(t, s)
 		server.Stop()
 		for _, z := range cases {
 			runSigner(t, dir, "pdnsutil --config-dir=. add-zone-key %s ksk %s active %s",
@@ -188,16 +188,16 @@ func TestValidUpdatesOfOtherSigners(t *testing.T) {
 		"nsec3param iterations 0 optout %s salt-length 0; };\n"
 
 	tests := []struct {
-		signer         *others.Make
+		signer         *otherservers.Make
 		config, signed string
 	}{
 		{
-			signer: others.BIND,
+			signer: otherservers.BIND,
 			config: fmt.Sprintf(bindPolicy, "nsec3", "no") + fmt.Sprintf(bindPolicy, "optout", "yes"),
 			signed: "dnssec-policy %s; inline-signing yes; ",
 		},
 		{
-			signer: others.Knot,
+			signer: otherservers.Knot,
 			config: "policy:\n  - id: default\n  - id: nsec3\n    nsec3: on\n  - id: optout\n    nsec3: on\n    nsec3-opt-out: on\n",
 			signed: "    dnssec-signing: on\n    dnssec-policy: %s\n",
 		},
@@ -333,7 +333,7 @@ policy.add(policy.all(policy.REFUSE))
 		require.NoError(t, err)
 		config := WriteFile(t, filepath.Join(dir, "config"),
 			fmt.Sprintf(r.config, dir, free[0], strings.Replace(server, ":", r.portSeparator, 1), anchor.Hdr.Name, anchor.PublicKey))
-		resolver, err := others.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]),
+		resolver, err := otherservers.Run(r.program, dir, fmt.Sprintf("127.0.0.1:%d", free[0]),
 			RequireProgram(t, r.program, "Debian: "+r.debian), append(strings.Fields(r.flags), "-c", config)...)
 		require.NoError(t, err)
 		t.Cleanup(resolver.Stop)
@@ -408,16 +408,16 @@ func TestLongCollidingKeysAreNotServed(t *testing.T) {
 	}
 
 	writeZone(10, zsks[:1])
-	primary := others.BIND.StartForTest(t,
-		others.Setup{Dir: dir, Options: "  notify no;\n", Zones: []others.Zone{{Apex: apex, File: "zone"}}})
+	primary := otherservers.BIND.StartForTest(t,
+		otherservers.Setup{Dir: dir, Options: "  notify no;\n", Zones: []otherservers.Zone{{Apex: apex, File: "zone"}}})
 	c := StartCluster(t, 3, nil)
 	Run(t, c, "acl", "add", "--zone", apex, "--prefix", "127.0.0.1/32", "--allow", "transfer")
 	Run(t, c, "zone", "create", apex, "primaries="+primary.Addr, "dnssec-validation=enforce", "notify=off")
 	waitServedSerial(t, c.Nodes[0], apex, 10)
 
-	secondary := others.Knot.StartForTest(t, others.Setup{
+	secondary := otherservers.Knot.StartForTest(t, otherservers.Setup{
 		Dir:   t.TempDir(),
-		Zones: []others.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
+		Zones: []otherservers.Zone{{Apex: apex, File: filepath.Join(dir, "copy"), Primaries: []string{c.Nodes[0].Query}}},
 	})
 
 	testenv.Until(t, "the secondary has the zone", func() bool {

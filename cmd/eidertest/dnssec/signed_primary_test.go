@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A zone that another server signs is transferred with its signatures after each change. This
@@ -22,13 +22,13 @@ import (
 func TestSecondaryOfSignedZone(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
-		signer     *others.Make
+		signer     *otherservers.Make
 		config     string
 		zoneConfig map[string]string // by apex
 		ixfr       bool              // whether IXFR is expected
 	}{
 		{
-			signer: others.BIND,
+			signer: otherservers.BIND,
 			config: "dnssec-policy nsec3 { keys { csk lifetime unlimited algorithm ecdsap256sha256; }; " +
 				"nsec3param iterations 0 optout no salt-length 0; };\n",
 			zoneConfig: map[string]string{
@@ -38,7 +38,7 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 			ixfr: true,
 		},
 		{
-			signer: others.Knot,
+			signer: otherservers.Knot,
 			config: "policy:\n  - id: nsec3\n    nsec3: on\n",
 			zoneConfig: map[string]string{
 				"nsec.test":  "    dnssec-signing: on\n",
@@ -46,7 +46,7 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 			},
 			ixfr: true,
 		},
-		{signer: others.Knot, config: "", zoneConfig: map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}},
+		{signer: otherservers.Knot, config: "", zoneConfig: map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}},
 	}
 
 	for _, tt := range tests {
@@ -113,7 +113,7 @@ func TestLongSignedZoneDuringUpgrade(t *testing.T) {
 	RunEider(t, c, "cluster", "wait", "--all", "-c", c.Config)
 	RunEider(t, c, "key", "add", "-c", c.Config, "out", "--secret", UpdateSecret)
 	RunEider(t, c, "acl", "add", "-c", c.Config, "--zone", zone, "--key", "out", "--allow", "transfer")
-	primary := StartPrimaryWith(t, others.BIND, c, 3600, "",
+	primary := StartPrimaryWith(t, otherservers.BIND, c, 3600, "",
 		map[string]string{zone: "dnssec-policy default; inline-signing yes; "}, zone)
 	testenv.Until(t, "the primary has signed the zone", func() bool { return primary.Signs(zone) })
 	RunEider(t, c, "zone", "create", "-c", c.Config, zone, "primaries="+strings.Replace(primary.Addr, ":", "@", 1)+"%out")

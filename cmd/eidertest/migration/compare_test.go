@@ -14,26 +14,26 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // startReferenceServer starts a third-party server with a dump of the cluster's example.org zone.
 // Not all servers can read the original file, which uses $GENERATE.
-func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *others.Make) *others.Server {
+func startReferenceServer(t *testing.T, c *eidertest.Cluster, m *otherservers.Make) *otherservers.Server {
 	t.Helper()
 	RequireServers(t, m)
-	zone := others.Zone{
+	zone := otherservers.Zone{
 		Apex: "example.org",
 		File: WriteFile(t, filepath.Join(t.TempDir(), "example.org.zone"), Run(t, c, "zone", "dump", "example.org")),
 	}
-	if m == others.NSD {
+	if m == otherservers.NSD {
 		zone.More = "  provide-xfr: 127.0.0.1 NOKEY\n"
 	}
-	setup := others.Setup{Dir: t.TempDir(), Zones: []others.Zone{zone}}
-	if m == others.PowerDNS {
+	setup := otherservers.Setup{Dir: t.TempDir(), Zones: []otherservers.Zone{zone}}
+	if m == otherservers.PowerDNS {
 		setup.Options = "dname-processing=yes\n"
 	}
 	s := m.StartForTest(t, setup)
@@ -51,14 +51,14 @@ func TestCompare(t *testing.T) {
 	addr := "@" + c.Nodes[0].Query
 
 	t.Run("no differences", func(t *testing.T) {
-		for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
+		for _, m := range []*otherservers.Make{otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS} {
 			t.Run(m.Name, func(t *testing.T) {
 				t.Parallel()
 				old := startReferenceServer(t, c, m)
 
 				out := Run(t, c, "compare", "@"+old.Addr, addr, "--zone", "example.org", "--rate", "0")
 				assert.Regexp(t, `^\d\d\d queries, 0 differences`, out)
-				if m != others.NSD {
+				if m != otherservers.NSD {
 					return
 				}
 
@@ -71,7 +71,7 @@ func TestCompare(t *testing.T) {
 		}
 	})
 
-	old := startReferenceServer(t, c, others.Knot)
+	old := startReferenceServer(t, c, otherservers.Knot)
 	Run(t, c, "record", "remove", "web.example.org", "CNAME")
 	Run(t, c, "record", "set", "mail.example.org", "3600", "A", "192.0.2.26")
 	list := filepath.Join(t.TempDir(), "list")
@@ -143,7 +143,7 @@ func TestCompareShadow(t *testing.T) {
 	SetNodeConfig(t, c, c.Nodes[0].ID, map[string]any{"dnstap": map[string]any{"to": socket}})
 	require.NoError(t, c.StartAll("-z", ExampleZone(t)))
 	WaitData(t, c.Nodes[0], "sip1.example.org.", dns.TypeA, "192.0.2.31")
-	other := startReferenceServer(t, c, others.Knot)
+	other := startReferenceServer(t, c, otherservers.Knot)
 
 	cmd := exec.Command(Binary, "compare", "@"+c.Nodes[0].Query, "@"+other.Addr, "--dnstap", socket)
 	var out bytes.Buffer

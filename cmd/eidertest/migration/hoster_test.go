@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 const (
@@ -52,7 +52,7 @@ func (c *customer) author() string { return `"token ` + c.name + `"` }
 
 // hoster has a PowerDNS, a cluster, and a panel that uses the PowerDNS API.
 type hoster struct {
-	old       *others.Server
+	old       *otherservers.Server
 	cluster   *eidertest.Cluster
 	panel     APIClient
 	customers []*customer
@@ -77,7 +77,7 @@ func moveHoster(t *testing.T, customers int) {
 }
 
 func (h *hoster) startPowerDNS(t *testing.T) {
-	RequireServers(t, others.PowerDNS)
+	RequireServers(t, otherservers.PowerDNS)
 	dir := t.TempDir()
 	CreatePDNSDatabase()(t, dir)
 
@@ -98,7 +98,7 @@ func (h *hoster) startPowerDNS(t *testing.T) {
 	sql.WriteString(insertRecordSQL("shop0.test", "ftp.shop0.test", "A", "192.0.2.8") + "COMMIT;\n")
 	runTool(t, sql.String(), "sqlite3", "-batch", dir+"/db")
 
-	h.old = others.PowerDNS.StartForTest(t, others.Setup{
+	h.old = otherservers.PowerDNS.StartForTest(t, otherservers.Setup{
 		Dir: dir,
 		Options: "launch=gsqlite3\ngsqlite3-database=" + dir + "/db\nsecurity-poll-suffix=\nonly-notify=\n" +
 			"default-soa-content=ns.test noc.hoster.test 0 10800 3600 2419200 600\n",

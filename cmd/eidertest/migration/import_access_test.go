@@ -16,17 +16,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // importCase is the configuration of another server. After an import, clients that it denied must
 // still be denied.
 type importCase struct {
 	name           string
-	make           *others.Make
+	make           *otherservers.Make
 	files          map[string]string // by path; DIR, PORT and SECRET are placeholders
 	flags          []string          // for `eider import`
 	keys           []string          // TSIG keys to try
@@ -131,7 +131,7 @@ func (ic *importCase) attempts() (list []accessAttempt) {
 				for _, owner := range append([]string{"@"}, ic.owners...) {
 					for _, t := range []string{"A", "TXT", "NS"} {
 						list = append(list, accessAttempt{zone, owner, "query " + t, from, key})
-						if ic.make != others.NSD { // NSD does not support UPDATE
+						if ic.make != otherservers.NSD { // NSD does not support UPDATE
 							list = append(list, accessAttempt{zone, owner, t, from, key})
 						}
 					}
@@ -172,7 +172,7 @@ func (ic *importCase) test(t *testing.T, c *eidertest.Cluster) {
 		}
 	}
 
-	old := ic.make.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf})
+	old := ic.make.StartForTest(t, otherservers.Setup{Dir: dir, Port: ports[0], Own: conf})
 	if ic.signed {
 		testenv.Until(t, "all zones are signed", func() bool {
 			return !slices.ContainsFunc(ic.zones, func(zone string) bool { return !servesDenialOfExistence(old.Addr, zone) })
@@ -219,7 +219,7 @@ func (ic *importCase) compareAccess(t *testing.T, old, node string) {
 
 		// NOKEY matches unsigned requests, and any client can omit its key.
 		isNewAccess := allowedNow && !allowedBefore
-		if isNewAccess && a.key != "" && ic.make == others.NSD {
+		if isNewAccess && a.key != "" && ic.make == otherservers.NSD {
 			a.key = ""
 			allowedBefore, want, err = a.send(old, timeout)
 			require.NoError(t, err)

@@ -3,7 +3,7 @@ package migration_test
 import (
 	"strings"
 
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // genericZone is a zone file that works for any origin.
@@ -35,7 +35,7 @@ func bindKeyStatements(names ...string) (text string) {
 // bindImportCases are typical named.conf files.
 var bindImportCases = []importCase{
 	{
-		name: "Debian layout", make: others.BIND, zones: []string{"debian.test"}, owners: []string{"www"},
+		name: "Debian layout", make: otherservers.BIND, zones: []string{"debian.test"}, owners: []string{"www"},
 		files: map[string]string{
 			"named.conf": `// This is the primary configuration file for the BIND DNS server named.
 include "DIR/named.conf.options";
@@ -58,7 +58,7 @@ zone "127.in-addr.arpa" { type master; file "DIR/db.debian"; };
 		},
 	},
 	{
-		name: "nested ACLs and blackhole", make: others.BIND, zones: []string{"lists.test", "open.lists.test", "nobody.lists.test"},
+		name: "nested ACLs and blackhole", make: otherservers.BIND, zones: []string{"lists.test", "open.lists.test", "nobody.lists.test"},
 		keys: []string{"list-a", "list-b"}, owners: []string{"www"},
 		files: map[string]string{
 			"z1": genericZone,
@@ -81,13 +81,13 @@ zone "nobody.lists.test" { type primary; file "z3"; allow-query { none; }; };
 		},
 	},
 	{
-		name: "the inner view", make: others.BIND, zones: []string{"corp.views.test"},
+		name: "the inner view", make: otherservers.BIND, zones: []string{"corp.views.test"},
 		keys: []string{"view-in", "view-out"}, owners: []string{"www"},
 		flags: []string{"--view", "inside"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindViewsConf},
 	},
 	{
-		name: "the outer view", make: others.BIND, zones: []string{"public.views.test"},
+		name: "the outer view", make: otherservers.BIND, zones: []string{"public.views.test"},
 		keys: []string{"view-in2", "view-out"}, owners: []string{"www"},
 		flags: []string{"--view", "outside"},
 		files: map[string]string{
@@ -98,7 +98,7 @@ zone "nobody.lists.test" { type primary; file "z3"; allow-query { none; }; };
 		},
 	},
 	{
-		name: "update-policy of all kinds", make: others.BIND, zones: []string{"policy.test"},
+		name: "update-policy of all kinds", make: otherservers.BIND, zones: []string{"policy.test"},
 		keys:   []string{"pol-a", "pol-b", "pol-c", "self.dyn.policy.test"},
 		owners: []string{"www", "host.dyn", "x.host.dyn", "self.dyn", "x.self.dyn", "_acme-challenge.www"},
 		files: map[string]string{
@@ -120,7 +120,7 @@ zone policy.test { type primary; file "z1"; update-policy {
 		}, stricterReason: "an earlier deny overlaps a grant",
 	},
 	{
-		name: "zones override options", make: others.BIND, zones: []string{"a.inherit.test", "b.inherit.test"},
+		name: "zones override options", make: otherservers.BIND, zones: []string{"a.inherit.test", "b.inherit.test"},
 		keys: []string{"inh-a"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements("inh-a") + `
 options {` + bindLoopbackOptions + `
@@ -132,14 +132,14 @@ zone b.inherit.test { type primary; file "z2"; allow-query { !127.0.0.2; 127/8; 
 `},
 	},
 	{
-		name: "negated keys", make: others.BIND, zones: []string{"denied.test"}, keys: []string{"den-a"}, owners: []string{"www"},
+		name: "negated keys", make: otherservers.BIND, zones: []string{"denied.test"}, keys: []string{"den-a"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements("den-a") + `
 options {` + bindLoopbackOptions + ` allow-transfer { !key den-a; 127.0.0.0/24; }; allow-query { !key den-a; any; }; };
 zone denied.test { type primary; file "z1"; };
 `},
 	},
 	{
-		name: "signed zones", make: others.BIND, zones: []string{"one.signed.test", "two.signed.test"},
+		name: "signed zones", make: otherservers.BIND, zones: []string{"one.signed.test", "two.signed.test"},
 		owners: []string{"www"}, signed: true,
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements() + `
 dnssec-policy strong { keys { ksk lifetime unlimited algorithm ecdsap256sha256; zsk lifetime 30d algorithm ecdsap256sha256; };
@@ -150,7 +150,7 @@ zone two.signed.test { type primary; file "z2"; dnssec-policy strong; allow-upda
 `}, wantOutput: []string{", signed with 1 existing key", ", signed with 2 existing keys"},
 	},
 	{
-		name: "resolver options and server lists", make: others.BIND, zones: []string{"mixed.test"},
+		name: "resolver options and server lists", make: otherservers.BIND, zones: []string{"mixed.test"},
 		keys: []string{"mix-a"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements("mix-a") + `
 masters hidden { 127.0.0.99 port 5399; };
@@ -177,7 +177,7 @@ zone "." { type hint; file "/usr/share/dns/root.hints"; };
 		},
 	},
 	{
-		name: "Red Hat layout", make: others.BIND, zones: []string{"redhat.test"}, owners: []string{"www"},
+		name: "Red Hat layout", make: otherservers.BIND, zones: []string{"redhat.test"}, owners: []string{"www"},
 		stricterReason: "without allow-transfer, BIND 9.18 sends zones to everyone",
 		files: map[string]string{"redhat.test.db": genericZone, "named.localhost": genericZone, "named.rfc1912.zones": `
 zone "localhost.localdomain" IN { type master; file "named.localhost"; allow-update { none; }; };
@@ -204,7 +204,7 @@ include "DIR/named.rfc1912.zones";
 `},
 	},
 	{
-		name: "a zone in two views", make: others.BIND, zones: []string{"both.test", "alone.both.test"}, keys: []string{"both-a"},
+		name: "a zone in two views", make: otherservers.BIND, zones: []string{"both.test", "alone.both.test"}, keys: []string{"both-a"},
 		owners: []string{"www"}, flags: []string{"--view", "second"}, stricterReason: "clients of the first view",
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "named.conf": bindKeyStatements("both-a") + `
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.0/8; }; };
@@ -215,7 +215,7 @@ view second { match-clients { 127/8; }; allow-transfer { 127.0.1.1; }; zone both
 `},
 	},
 	{
-		name: "statements without an equivalent access rule", make: others.BIND,
+		name: "statements without an equivalent access rule", make: otherservers.BIND,
 		zones: []string{"odd.test", "fine.odd.test"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "named.conf": bindKeyStatements() + `
 options {` + bindLoopbackOptions + ` allow-transfer { 127.0.0.1; }; rate-limit { responses-per-second 1000; }; };

@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // runImport runs `eider import` and returns its output.
@@ -183,14 +183,14 @@ func TestImportResumesAfterCrash(t *testing.T) {
 func TestImportSignedSecondaryZone(t *testing.T) {
 	SkipIfSigned(t, "it imports the zone's keys")
 	t.Parallel()
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	RequireProgram(t, "named-compilezone", "Debian: bind9-utils")
 	c := startNodeWithSecret(t)
 
-	hidden := others.BIND.StartForTest(t, others.Setup{
+	hidden := otherservers.BIND.StartForTest(t, otherservers.Setup{
 		Dir:     t.TempDir(),
 		Options: "  allow-transfer { any; };\n",
-		Zones:   []others.Zone{{Apex: "pulled.test", File: WriteFile(t, t.TempDir()+"/z", oldZone(7))}},
+		Zones:   []otherservers.Zone{{Apex: "pulled.test", File: WriteFile(t, t.TempDir()+"/z", oldZone(7))}},
 	})
 
 	host, port, err := net.SplitHostPort(hidden.Addr)
@@ -205,7 +205,7 @@ func TestImportSignedSecondaryZone(t *testing.T) {
 			"dnssec-policy default; inline-signing yes; };\n",
 			host, port))
 
-	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	old := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: dir, Port: free[0], Own: conf})
 	testenv.Until(t, "the old server has signed the zone", func() bool { return servesDenialOfExistence(old.Addr, "pulled.test") })
 	testenv.Until(t, "the old server has saved the signed zone", func() bool {
 		_, err := os.Stat(dir + "/z.signed")

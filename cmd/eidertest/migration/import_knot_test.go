@@ -5,9 +5,9 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // knotImportZone is the content of most zones in these cases.
@@ -37,7 +37,7 @@ key:
 
 var knotImportCases = []multiZoneImportCase{
 	{
-		name: "Knot: ACLs, first match wins", Make: others.Knot,
+		name: "Knot: ACLs, first match wins", Make: otherservers.Knot,
 		files: map[string]string{"all.zone": knotImportZone, "knot.conf": knotBaseConfig + `remote:
   - id: secondary
     address: [127.0.0.2, "127.0.0.3@5353"]
@@ -144,7 +144,7 @@ zone:
 		},
 	},
 	{
-		name: "Knot: conf-export format, automatic-acl and includes", Make: others.Knot,
+		name: "Knot: conf-export format, automatic-acl and includes", Make: otherservers.Knot,
 		files: map[string]string{
 			"a.auto.test.zone": knotImportZone,
 			"b.auto.test.zone": knotImportZone,
@@ -172,7 +172,7 @@ include: zones/*.conf
 		zones: []importedZone{{apex: "a.auto.test"}, {apex: "b.auto.test"}},
 	},
 	{
-		name: "Knot: modules that restrict access", Make: others.Knot,
+		name: "Knot: modules that restrict access", Make: otherservers.Knot,
 		files: map[string]string{"all.zone": knotImportZone, "knot.conf": knotBaseConfig + `mod-queryacl:
   - id: near
     address: [127.0.0.0/23]
@@ -211,7 +211,7 @@ zone:
 		},
 	},
 	{
-		name: "Knot: journaled zones, signed zones and a catalog", Make: others.Knot,
+		name: "Knot: journaled zones, signed zones and a catalog", Make: otherservers.Knot,
 		files: map[string]string{
 			"all.zone": knotImportZone, "no-ttl.zone": "@ SOA ns1 hostmaster 7 3600 900 1209600 300\n@ 77 NS ns1\nns1 A 192.0.2.1\n",
 			"catalog.zone": "@ 0 SOA invalid. invalid. 1 3600 600 2147483646 0\n@ 0 NS invalid.\nversion 0 TXT 2\n" +

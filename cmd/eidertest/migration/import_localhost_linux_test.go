@@ -10,16 +10,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The view for the resolver of the old host precedes that of the office, in whose network the host is.
 func TestImportKeepsTheOldHostOutOfLaterViews(t *testing.T) {
 	SkipIfSigned(t, "BIND signs none of these zones")
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	if !RunInNamespaces(t) {
 		return
 	}
@@ -43,7 +43,7 @@ func TestImportKeepsTheOldHostOutOfLaterViews(t *testing.T) {
 		view office { match-clients { 10.1/16; };
 			zone corp.test { type primary; file "inside"; }; zone lan.test { type primary; file "inside"; }; };
 		view world { zone corp.test { type primary; file "outside"; }; };`))
-	old := others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf}).Addr
+	old := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: dir, Port: ports[0], Own: conf}).Addr
 	c := startNodeWithSecret(t)
 	node := c.Nodes[0].Query
 

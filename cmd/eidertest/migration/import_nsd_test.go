@@ -3,7 +3,7 @@ package migration_test
 import (
 	"strings"
 
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 const nsdBaseConfig = `server:
@@ -25,7 +25,7 @@ remote-control:
 // nsdImportCases are typical nsd.conf files.
 var nsdImportCases = []importCase{
 	{
-		name: "patterns and BLOCKED", make: others.NSD, zones: []string{"a.nsd.test", "b.nsd.test"},
+		name: "patterns and BLOCKED", make: otherservers.NSD, zones: []string{"a.nsd.test", "b.nsd.test"},
 		keys: []string{"nsd-a"}, owners: []string{"www"},
 		files: map[string]string{"a.nsd.test.zone": genericZone, "nsd/b": genericZone, "nsd.conf": nsdBaseConfig + `
 key:
@@ -53,7 +53,7 @@ zone:
 `},
 	},
 	{
-		name: "example from the NSD manual", make: others.NSD, zones: []string{"manual.nsd.test"},
+		name: "example from the NSD manual", make: otherservers.NSD, zones: []string{"manual.nsd.test"},
 		keys: []string{"tsig.manual"}, owners: []string{"www"},
 		files: map[string]string{
 			"manual/z":  strings.TrimPrefix(genericZone, "$TTL 300\n"),
@@ -82,7 +82,7 @@ zone:
 		}, wantOutput: []string{"second.nsd.test. secondary primaries=127.0.0.99@5399%tsig.manual,tls://127.0.0.98@8530#ns1.example.net"},
 	},
 	{
-		name: "all queries blocked", make: others.NSD, zones: []string{"shut.nsd.test", "asked.nsd.test"}, owners: []string{"www"},
+		name: "all queries blocked", make: otherservers.NSD, zones: []string{"shut.nsd.test", "asked.nsd.test"}, owners: []string{"www"},
 		files: map[string]string{"z1": genericZone, "z2": genericZone, "z3": genericZone, "nsd.conf": nsdBaseConfig + `
 zone:
   name: shut.nsd.test

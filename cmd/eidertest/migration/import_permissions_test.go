@@ -12,17 +12,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // multiZoneImportCase is like importCase, but has many zones with their own access rules, and data
 // in databases or journals.
 type multiZoneImportCase struct {
 	name string
-	*others.Make
+	*otherservers.Make
 	files   map[string]string // as in importCase
 	prepare func(t *testing.T, dir string)
 	after   func(t *testing.T, dir, port string) // runs after the server has started, before the import
@@ -145,7 +145,7 @@ func (ic *multiZoneImportCase) test(t *testing.T, c *eidertest.Cluster, dir stri
 	if ic.prepare != nil {
 		ic.prepare(t, dir)
 	}
-	server := ic.StartForTest(t, others.Setup{Dir: dir, Port: free[0], Own: conf})
+	server := ic.StartForTest(t, otherservers.Setup{Dir: dir, Port: free[0], Own: conf})
 	if ic.after != nil {
 		ic.after(t, dir, strconv.Itoa(free[0]))
 	}

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // powerDNSBaseConfig is common to all cases.
@@ -37,7 +37,7 @@ func withPdnsutil(before func(*testing.T, string), commands ...string) func(t *t
 
 var powerDNSImportCases = []multiZoneImportCase{
 	{
-		name: "PowerDNS: SQLite with permissions in metadata", Make: others.PowerDNS,
+		name: "PowerDNS: SQLite with permissions in metadata", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf": powerDNSBaseConfig +
 				"launch=gsqlite3\ngsqlite3-database=DIR/db\ndnsupdate=yes\nallow-dnsupdate-from=\n" +
@@ -67,7 +67,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 		},
 	},
 	{
-		name: "PowerDNS: SQLite with loosely formatted records", Make: others.PowerDNS,
+		name: "PowerDNS: SQLite with loosely formatted records", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf":            powerDNSBaseConfig + "include-dir=DIR/pdns.d\nlaunch=\n",
 			"pdns.d/gsqlite3.conf": "launch+=gsqlite3\ngsqlite3-database=DIR/db\ngsqlite3-dnssec=yes\ndefault-soa-edit=INCREMENT-WEEKS\n",
@@ -98,7 +98,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 		},
 	},
 	{
-		name: "PowerDNS: BIND backend, Debian layout", Make: others.PowerDNS,
+		name: "PowerDNS: BIND backend, Debian layout", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf": powerDNSBaseConfig +
 				"launch=bind\nbind-config=DIR/named.conf\ndefault-ttl=1234\ndnsupdate=yes\nallow-axfr-ips=127.0.0.0/8,\ndisable-axfr=no\n",
@@ -113,7 +113,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 		zones: []importedZone{{apex: "native.bind.test"}, {apex: "primary.bind.test"}, {apex: "lacks.bind.test"}},
 	},
 	{
-		name: "PowerDNS: BIND backend with a DNSSEC database", Make: others.PowerDNS,
+		name: "PowerDNS: BIND backend with a DNSSEC database", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf": powerDNSBaseConfig +
 				"launch=bind\nbind-config=DIR/named.conf\nbind-dnssec-db=DIR/bind.db\nallow-axfr-ips=127.0.1.0/24\n",
@@ -127,7 +127,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 		zones: []importedZone{{apex: "signed.beside.test", signed: true}, {apex: "keyed.beside.test"}},
 	},
 	{
-		name: "PowerDNS: transfers and updates disabled", Make: others.PowerDNS,
+		name: "PowerDNS: transfers and updates disabled", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf": powerDNSBaseConfig +
 				"launch=gsqlite3:one\ngsqlite3-one-database=DIR/db\ndisable-axfr\ndnsupdate=no\nallow-axfr-ips=0.0.0.0/0\n",
@@ -140,7 +140,7 @@ var powerDNSImportCases = []multiZoneImportCase{
 		zones: []importedZone{{apex: "off.test"}},
 	},
 	{
-		name: "PowerDNS: HTTP API with signed zones and a broken zone", Make: others.PowerDNS,
+		name: "PowerDNS: HTTP API with signed zones and a broken zone", Make: otherservers.PowerDNS,
 		files: map[string]string{
 			"pdns.conf": powerDNSBaseConfig +
 				"launch=gsqlite3\ngsqlite3-database=DIR/db\ngsqlite3-dnssec=yes\nallow-axfr-ips=127.0.0.1\n" +

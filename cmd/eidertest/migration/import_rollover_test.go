@@ -15,10 +15,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // keyPhase is the position of a key in its life.
@@ -126,24 +126,24 @@ func runTool(t *testing.T, stdin, program string, args ...string) {
 }
 
 // startBINDWithKeys starts a BIND that signs zones according to the times in their key files.
-func startBINDWithKeys(t *testing.T, zones map[string][]oldKey) *others.Server {
-	setup := others.Setup{Dir: t.TempDir(), Options: "notify no; check-names primary ignore; allow-transfer { 127.0.0.1; };\n"}
+func startBINDWithKeys(t *testing.T, zones map[string][]oldKey) *otherservers.Server {
+	setup := otherservers.Setup{Dir: t.TempDir(), Options: "notify no; check-names primary ignore; allow-transfer { 127.0.0.1; };\n"}
 	for apex, keys := range zones {
 		for _, key := range keys {
 			key.writeFiles(t, setup.Dir, apex)
 		}
 
 		file := WriteFile(t, filepath.Join(setup.Dir, strings.ReplaceAll(apex, "/", "_")), oldZone(1))
-		setup.Zones = append(setup.Zones, others.Zone{Apex: apex, File: file, More: "auto-dnssec maintain; inline-signing yes; "})
+		setup.Zones = append(setup.Zones, otherservers.Zone{Apex: apex, File: file, More: "auto-dnssec maintain; inline-signing yes; "})
 	}
-	return others.BIND.StartForTest(t, setup)
+	return otherservers.BIND.StartForTest(t, setup)
 }
 
 // startKnotWithKeys starts a Knot DNS that signs zones according to the times of their keys.
-func startKnotWithKeys(t *testing.T, zones map[string][]oldKey) *others.Server {
-	RequireServers(t, others.Knot)
+func startKnotWithKeys(t *testing.T, zones map[string][]oldKey) *otherservers.Server {
+	RequireServers(t, otherservers.Knot)
 
-	setup := others.Setup{
+	setup := otherservers.Setup{
 		Dir:    t.TempDir(),
 		Config: "policy:\n  - id: manual\n    manual: on\nacl:\n  - id: local\n    address: 127.0.0.1\n    action: transfer\n",
 	}
@@ -152,22 +152,22 @@ func startKnotWithKeys(t *testing.T, zones map[string][]oldKey) *others.Server {
 			runTool(t, "", "keymgr", "-D", setup.Dir+"/keys", apex, "import-bind", key.writeFiles(t, t.TempDir(), apex))
 		}
 
-		setup.Zones = append(setup.Zones, others.Zone{
+		setup.Zones = append(setup.Zones, otherservers.Zone{
 			Apex: apex, File: WriteFile(t, filepath.Join(setup.Dir, apex), oldZone(1)),
 			More: "    dnssec-signing: on\n    dnssec-policy: manual\n    acl: local\n",
 		})
 	}
-	return others.Knot.StartForTest(t, setup)
+	return otherservers.Knot.StartForTest(t, setup)
 }
 
 // startPowerDNSWithKeys starts a PowerDNS with the SQLite database db, next to its configuration.
-func startPowerDNSWithKeys(t *testing.T, zones map[string][]oldKey) *others.Server {
+func startPowerDNSWithKeys(t *testing.T, zones map[string][]oldKey) *otherservers.Server {
 	return startPowerDNSWithSQL(t, zones, "")
 }
 
 // startPowerDNSWithSQL is like startPowerDNSWithKeys, and runs further statements before the start.
-func startPowerDNSWithSQL(t *testing.T, zones map[string][]oldKey, more string) *others.Server {
-	RequireServers(t, others.PowerDNS)
+func startPowerDNSWithSQL(t *testing.T, zones map[string][]oldKey, more string) *otherservers.Server {
+	RequireServers(t, otherservers.PowerDNS)
 
 	var rows []SqliteZone
 	sql := "BEGIN;\n"
@@ -186,7 +186,7 @@ func startPowerDNSWithSQL(t *testing.T, zones map[string][]oldKey, more string) 
 		"security-poll-suffix=\ndnssec-key-cache-ttl=0\nenable-lua-records=yes\n"
 	WriteFile(t, dir+"/pdns.conf", options)
 	runTool(t, "", "pdnsutil", "--config-dir="+dir, "rectify-all-zones")
-	return others.PowerDNS.StartForTest(t, others.Setup{Dir: dir, Options: options})
+	return otherservers.PowerDNS.StartForTest(t, otherservers.Setup{Dir: dir, Options: options})
 }
 
 // signedRRset is an RRset with its signatures.
@@ -240,7 +240,7 @@ func publishedTags(addr, apex string, flags uint16) (tags []uint16) {
 }
 
 // waitSignedWith waits until the old server has signed the zones, and publishes their keys.
-func waitSignedWith(t *testing.T, old *others.Server, zones map[string][]oldKey) {
+func waitSignedWith(t *testing.T, old *otherservers.Server, zones map[string][]oldKey) {
 	t.Helper()
 
 	for apex, keys := range zones {
@@ -300,7 +300,7 @@ func TestImportInEachPhaseOfRollover(t *testing.T) {
 
 	for _, tt := range []struct {
 		server string
-		start  func(*testing.T, map[string][]oldKey) *others.Server
+		start  func(*testing.T, map[string][]oldKey) *otherservers.Server
 		more   map[string][]oldKey
 	}{
 		{"bind", startBINDWithKeys, map[string][]oldKey{"0/25.2.0.192.in-addr.arpa": {ksk(keyActive), zsk(keyActive)}}},

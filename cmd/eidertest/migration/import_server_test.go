@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The node that replaces the old server uses the same port on another address, so clients change
@@ -31,11 +31,11 @@ const (
 var oldServerKeys = []string{"xfr-named", "xfr-nsd", "xfr-knotd", "ddns", "acme"}
 
 // secondaryKinds are the secondaries of the old server, in the order of their ports and keys.
-var secondaryKinds = []*others.Make{others.BIND, others.NSD, others.Knot}
+var secondaryKinds = []*otherservers.Make{otherservers.BIND, otherservers.NSD, otherservers.Knot}
 
 // oldServer is a third-party name server to import.
 type oldServer struct {
-	*others.Make
+	*otherservers.Make
 	supportsUpdate   bool
 	wholeZoneUpdates bool   // update permissions cannot be limited to names
 	notifyKey        string // key for all secondaries; empty if each has its own
@@ -56,7 +56,7 @@ func oldZone(i int) string {
 func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) (start func(addr string)) {
 	t.Helper()
 	RequireServers(t, secondaryKinds...)
-	var running []*others.Server
+	var running []*otherservers.Server
 	dirs := [3]string{t.TempDir(), t.TempDir(), t.TempDir()}
 	return func(addr string) {
 		for _, s := range running {
@@ -65,14 +65,14 @@ func secondaryStarter(t *testing.T, port string, ports []int, sharedKey string) 
 		running = nil
 		for i, m := range secondaryKinds {
 			key := cmp.Or(sharedKey, "xfr-"+m.Program)
-			s := others.Setup{Dir: dirs[i], Port: ports[i], Keys: []others.Key{{Name: key, Secret: UpdateSecret}}}
+			s := otherservers.Setup{Dir: dirs[i], Port: ports[i], Keys: []otherservers.Key{{Name: key, Secret: UpdateSecret}}}
 			zones := 1
-			if m == others.BIND {
+			if m == otherservers.BIND {
 				zones = oldServerZones
 				s.Options = "  notify no;\n  serial-query-rate 1000;\n  transfers-in 50;\n  transfers-per-ns 50;\n"
 			}
 			for z := range zones {
-				s.Zones = append(s.Zones, others.Zone{
+				s.Zones = append(s.Zones, otherservers.Zone{
 					Apex:      fmt.Sprintf("z%d.test", z),
 					File:      fmt.Sprintf("%s/z%d", s.Dir, z),
 					Primaries: []string{net.JoinHostPort(addr, port)},
@@ -133,7 +133,7 @@ func importServer(t *testing.T, old oldServer) {
 
 	dir := t.TempDir()
 	own, conf := old.write(t, dir, port, ports)
-	before := old.StartForTest(t, others.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
+	before := old.StartForTest(t, otherservers.Setup{Dir: dir, Addr: oldServerAddr, Port: oldPort, Own: own})
 	oldAt := before.Addr
 	testenv.Until(t, "the old server answers", func() bool { return FirstAnswer(oldAt, "www.z39.test", dns.TypeA) == "10.0.0.39" })
 
@@ -177,7 +177,7 @@ func importServer(t *testing.T, old oldServer) {
 
 		wantComparison := " queries, 0 differences"
 		switch {
-		case old.Make == others.PowerDNS && !strings.HasPrefix(conf[0], "http"):
+		case old.Make == otherservers.PowerDNS && !strings.HasPrefix(conf[0], "http"):
 			// The database lacks empty non-terminals until `pdnsutil rectify-all-zones`.
 			wantComparison = "40  rcode (OLD NXDOMAIN, NEW NOERROR)"
 		case strings.HasPrefix(conf[0], "http"):
@@ -185,7 +185,7 @@ func importServer(t *testing.T, old oldServer) {
 		}
 
 		assert.Contains(t, out, wantComparison)
-		if old.Make == others.PowerDNS {
+		if old.Make == otherservers.PowerDNS {
 			assert.Contains(t, out, ", 2 RRsets with comments or disabled records", "comments and disabled records are not in the plan")
 		}
 	})
@@ -218,7 +218,7 @@ func importServer(t *testing.T, old oldServer) {
 
 // oldBIND has a typical configuration, with all comment styles, includes and an update-policy.
 var oldBIND = oldServer{
-	Make: others.BIND, supportsUpdate: true,
+	Make: otherservers.BIND, supportsUpdate: true,
 	write: func(t *testing.T, dir, port string, secondaryPorts []int) (string, []string) {
 		RequireProgram(t, "named-compilezone", "Debian: bind9-utils") // needed to read journals
 		text := fmt.Sprintf(`/* The old
@@ -254,7 +254,7 @@ primaries told { 127.0.0.1 port %d key xfr-named; 127.0.0.1 port %d key xfr-nsd;
 
 // oldNSD uses patterns, an included file and a zone that was added at run time.
 var oldNSD = oldServer{
-	Make: others.NSD,
+	Make: otherservers.NSD,
 	write: func(t *testing.T, dir, port string, secondaryPorts []int) (string, []string) {
 		text := strings.NewReplacer("DIR", dir, "OWN", port).Replace("server:\n  port: OWN\n  ip-address: " + oldServerAddr + `
   rrl-ratelimit: 0
@@ -293,7 +293,7 @@ remote-control:
 
 // oldKnot uses a template and never writes zone files, so updates exist only in its journal.
 var oldKnot = oldServer{
-	Make: others.Knot, supportsUpdate: true,
+	Make: otherservers.Knot, supportsUpdate: true,
 	write: func(t *testing.T, dir, port string, secondaryPorts []int) (string, []string) {
 		text := strings.NewReplacer("DIR", dir, "OWN", port, "ADDR", oldServerAddr).Replace(`server:
   listen: ADDR@OWN
@@ -388,7 +388,7 @@ INSERT INTO comments (domain_id, name, type, modified_at, account, comment) VALU
 // oldPowerDNS uses a SQLite database. If api is set, the import reads the HTTP API instead.
 func oldPowerDNS(api bool) oldServer {
 	return oldServer{
-		Make: others.PowerDNS, supportsUpdate: true, wholeZoneUpdates: true, notifyKey: oldServerKeys[0],
+		Make: otherservers.PowerDNS, supportsUpdate: true, wholeZoneUpdates: true, notifyKey: oldServerKeys[0],
 		write: func(t *testing.T, dir, port string, secondaryPorts []int) (string, []string) {
 			schema, err := os.ReadFile("/usr/share/doc/pdns-backend-sqlite3/schema.sqlite3.sql")
 			if err != nil {

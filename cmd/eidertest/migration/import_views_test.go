@@ -20,10 +20,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // splitHorizon is a named.conf with views, from testdata/views. The archive's comment lists the
@@ -274,7 +274,7 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 			t.Parallel()
 			h.loadNames(t)
 			conf := filepath.Join(h.dir, "named.conf")
-			old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
+			old := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: h.dir, Port: h.port, Own: conf})
 			c := startNodeWithSecret(t)
 
 			out := Run(t, c, "import", "--yes", conf)
@@ -301,7 +301,7 @@ func importViews(t *testing.T, all []splitHorizon, queries int) {
 }
 
 // compareResponses sends the same queries to both servers from the clients of all views.
-func (h *splitHorizon) compareResponses(t *testing.T, c *eidertest.Cluster, old *others.Server, queries int) {
+func (h *splitHorizon) compareResponses(t *testing.T, c *eidertest.Cluster, old *otherservers.Server, queries int) {
 	t.Helper()
 	for i, from := range h.clients {
 		list := WriteFile(t, filepath.Join(t.TempDir(), "list"),
@@ -325,7 +325,7 @@ func TestImportGeoIPViews(t *testing.T) {
 	})
 	require.NoError(t, os.Rename(database, filepath.Join(h.dir, "GeoLite2-Country.mmdb")))
 	conf := filepath.Join(h.dir, "named.conf")
-	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
+	old := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: h.dir, Port: h.port, Own: conf})
 	c := NewCluster(t, 1, nil)
 	require.NoError(t, c.StartAll())
 	WaitLeaderKnown(t, c)
@@ -344,7 +344,7 @@ func TestImportSignedViews(t *testing.T) {
 
 	h := loadSplitHorizon(t, "testdata/viewssigned/signed.txtar")
 	conf := filepath.Join(h.dir, "named.conf")
-	old := others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: conf})
+	old := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: h.dir, Port: h.port, Own: conf})
 	testenv.Until(t, "BIND has signed the zone", func() bool { return FirstAnswer(old.Addr, "example.org", dns.TypeDNSKEY) != "" })
 
 	testenv.Until(t, "BIND has written its signatures", func() bool {

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // insertZoneSQL returns the statements that add an unsigned zone to the database of PowerDNS.
@@ -176,7 +176,7 @@ func TestImportNamesOnlineSigning(t *testing.T) {
 	SkipIfSigned(t, "the old server signs the zone")
 
 	dir := t.TempDir()
-	old := others.Knot.StartForTest(t, others.Setup{Dir: dir, Zones: []others.Zone{
+	old := otherservers.Knot.StartForTest(t, otherservers.Setup{Dir: dir, Zones: []otherservers.Zone{
 		{Apex: "online.test", File: WriteFile(t, dir+"/zone", oldZone(1)), More: "    module: mod-onlinesign\n"},
 	}})
 	testenv.Until(t, "Knot DNS signs the zone", func() bool { return len(publishedTags(old.Addr, "online.test", 0)) > 0 })

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // signedByBIND is the zone statement of the old server.
@@ -107,16 +107,16 @@ func TestPrimaryWithOtherKeysIsRefused(t *testing.T) {
 	VerifyZone(t, c, "after the import")
 }
 
-func startSigningBIND(t *testing.T, dir string) *others.Server {
+func startSigningBIND(t *testing.T, dir string) *otherservers.Server {
 	t.Helper()
 	WriteFile(t, filepath.Join(dir, "db.example.org"), migrationZone)
-	bind := others.BIND.StartForTest(t, others.Setup{Dir: dir, Options: "notify no;\n", Config: signedByBIND})
+	bind := otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: dir, Options: "notify no;\n", Config: signedByBIND})
 	waitSignedByBIND(t, bind, dir)
 	return bind
 }
 
 // waitSignedByBIND waits until the signing state has the flag for completion, and the zone is on disk.
-func waitSignedByBIND(t *testing.T, bind *others.Server, dir string) {
+func waitSignedByBIND(t *testing.T, bind *otherservers.Server, dir string) {
 	t.Helper()
 	testenv.Until(t, "BIND has signed the zone", func() bool {
 		if _, err := os.Stat(filepath.Join(dir, "db.example.org.signed")); err != nil {

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The commands in docs/migration.md and docs/import.md move a zone from BIND to a cluster and back.
@@ -27,7 +27,7 @@ func TestManualMigration(t *testing.T) {
 	c := m.cluster
 	source := StartCluster(t, 1, nil) // in c, a deleted zone would leave a later serial than that of the old server
 	Run(t, source, "zone", "load", ExampleZone(t))
-	m.old = startReferenceServer(t, source, others.BIND)
+	m.old = startReferenceServer(t, source, otherservers.BIND)
 
 	require.NoError(t, os.WriteFile(filepath.Join(m.dir, "queries.pcap"),
 		pcapOfQueries(t, "www.example.org.", "nothing.example.org.", "lab.example.org.", "example.net."), 0o644))
@@ -53,7 +53,7 @@ func TestManualImportedViews(t *testing.T) {
 	SkipIfSigned(t, "BIND signs none of these zones")
 	m := startManualMigration(t)
 	h := loadSplitHorizon(t, "testdata/views/split-horizon.txtar")
-	m.old = others.BIND.StartForTest(t, others.Setup{Dir: h.dir, Port: h.port, Own: filepath.Join(h.dir, "named.conf")})
+	m.old = otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: h.dir, Port: h.port, Own: filepath.Join(h.dir, "named.conf")})
 	m.run(ManualBlock(t, "import:"))
 	out := m.run(strings.NewReplacer("office", "inner", "10.0.0.5", h.clients[0]).Replace(ManualBlock(t, "imported views:")))
 	assert.Contains(t, out, "127.40.0.0/16")
@@ -64,14 +64,14 @@ func TestManualImportedViews(t *testing.T) {
 type manualMigration struct {
 	t       *testing.T
 	cluster *eidertest.Cluster
-	old     *others.Server
+	old     *otherservers.Server
 	dir     string
 }
 
 // startManualMigration starts one node, and creates the context of docs/install.md.
 func startManualMigration(t *testing.T) *manualMigration {
 	t.Helper()
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	c := NewCluster(t, 1, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "secret_file": "secret.key"})
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
@@ -135,8 +135,8 @@ func (m *manualMigration) makeBINDSecondary() {
 func (m *manualMigration) restartBIND(zoneStatement string) {
 	m.t.Helper()
 	m.old.Stop()
-	m.old = others.BIND.StartForTest(m.t, others.Setup{
-		Dir: m.dir, Options: "notify no;\n", Config: zoneStatement, Keys: []others.Key{{Name: "xfr-key", Secret: UpdateSecret}},
+	m.old = otherservers.BIND.StartForTest(m.t, otherservers.Setup{
+		Dir: m.dir, Options: "notify no;\n", Config: zoneStatement, Keys: []otherservers.Key{{Name: "xfr-key", Secret: UpdateSecret}},
 	})
 	testenv.Until(m.t, "BIND has the new record", func() bool {
 		return FirstAnswer(m.old.Addr, "moved.example.org", dns.TypeA) != ""

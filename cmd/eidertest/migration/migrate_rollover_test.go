@@ -11,9 +11,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // oldKeyTTL is the TTL of the old server's DNSKEY RRset. All other TTLs in the zone are one second.
@@ -26,12 +26,12 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	SkipIfSigned(t, "the zone is already signed")
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	dir := t.TempDir()
-	old := others.BIND.StartForTest(t, others.Setup{
+	old := otherservers.BIND.StartForTest(t, otherservers.Setup{
 		Dir: dir, Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n",
 		Config: fmt.Sprintf("dnssec-policy old { dnskey-ttl %d; "+
 			"keys { ksk lifetime unlimited algorithm 13; zsk lifetime unlimited algorithm 13; }; };\n",
 			oldKeyTTL/time.Second),
-		Zones: []others.Zone{{
+		Zones: []otherservers.Zone{{
 			Apex: "example.org", File: WriteFile(t, filepath.Join(dir, "example.org"), migrationZone),
 			More: "dnssec-policy old; inline-signing yes; ",
 		}},
@@ -57,9 +57,9 @@ func TestRolloverRightAfterMigration(t *testing.T) {
 	servers := []string{c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query}
 	Run(t, c, "acl", "add", "--zone", "example.org", "--prefix", "127.0.0.1", "--allow", "transfer")
 	dir = t.TempDir()
-	secondary := others.NSD.StartForTest(t, others.Setup{
+	secondary := otherservers.NSD.StartForTest(t, otherservers.Setup{
 		Dir:   dir,
-		Zones: []others.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}},
+		Zones: []otherservers.Zone{{Apex: "example.org", File: filepath.Join(dir, "example.org"), Primaries: servers}},
 	})
 	Run(t, c, "zone", "set", "example.org", "notify="+strings.Replace(secondary.Addr, ":", "@", 1))
 	testenv.Until(t, "the secondary has the zone", func() bool { return exampleDNSKEYs(secondary.Addr) != nil })

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // migrationZone has very short TTLs, so that resolvers keep querying.
@@ -107,19 +107,19 @@ func manualCommands(t *testing.T, marker string, replacements ...string) (comman
 
 // signingServers are other servers that sign zones automatically.
 var signingServers = []struct {
-	make  *others.Make
-	setup others.Setup
+	make  *otherservers.Make
+	setup otherservers.Setup
 	more  string // per-zone configuration
 	dir   string // key directory used in the manual
 }{
 	{
-		others.BIND,
-		others.Setup{Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n"},
+		otherservers.BIND,
+		otherservers.Setup{Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n"},
 		"dnssec-policy default; inline-signing yes; ", "/var/cache/bind",
 	},
 	{
-		others.Knot,
-		others.Setup{Config: "acl:\n  - id: any\n    address: 127.0.0.1\n    action: transfer\n"},
+		otherservers.Knot,
+		otherservers.Setup{Config: "acl:\n  - id: any\n    address: 127.0.0.1\n    action: transfer\n"},
 		"    dnssec-signing: on\n    acl: any\n", "/var/lib/knot",
 	},
 }
@@ -136,7 +136,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 			setup.Dir = t.TempDir()
 			for _, apex := range []string{"example.org", "other.test"} {
 				file := WriteFile(t, filepath.Join(setup.Dir, apex), strings.ReplaceAll(migrationZone, "example.org", apex))
-				setup.Zones = append(setup.Zones, others.Zone{Apex: apex, File: file, More: server.more})
+				setup.Zones = append(setup.Zones, otherservers.Zone{Apex: apex, File: file, More: server.more})
 			}
 
 			old := server.make.StartForTest(t, setup)
@@ -163,7 +163,7 @@ func TestMigrateSignedZoneWithKeys(t *testing.T) {
 			balancer.setServers(c.Nodes[0].Query, c.Nodes[1].Query, c.Nodes[2].Query)
 			old.Stop()
 			WantLine(t, c.Nodes[0], "ADD: new.example.org 1 A 192.0.2.9", "OK")
-			if server.make == others.BIND { // remove BIND's signing state records
+			if server.make == otherservers.BIND { // remove BIND's signing state records
 				Run(t, c, "record", "remove", "example.org", "TYPE65534")
 			}
 

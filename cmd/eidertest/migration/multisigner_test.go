@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // parentRegistry is a separate cluster that serves the signed parent zone of example.org. Tests
@@ -158,22 +158,22 @@ func migrateWithoutKeys(t *testing.T, kind signingProviderKind) {
 }
 
 // signingProvider is a server that signs example.org, accepts updates and does not export its keys.
-type signingProvider struct{ *others.Server }
+type signingProvider struct{ *otherservers.Server }
 
 // signingProviderKind configures a provider with one key and a DNSKEY RRset that accepts other
 // keys.
 type signingProviderKind struct {
-	make  *others.Make
-	setup others.Setup
+	make  *otherservers.Make
+	setup otherservers.Setup
 	more  string // per-zone configuration
 }
 
 var signingProviders = []signingProviderKind{
-	{others.BIND, others.Setup{
+	{otherservers.BIND, otherservers.Setup{
 		Options: "  allow-transfer { 127.0.0.1; };\n  notify no;\n",
 		Config:  "dnssec-policy own { dnskey-ttl 1; keys { csk lifetime unlimited algorithm ecdsap256sha256; }; };\n",
 	}, "dnssec-policy own; allow-update { 127.0.0.1; }; "},
-	{others.Knot, others.Setup{
+	{otherservers.Knot, otherservers.Setup{
 		Config: "acl:\n  - id: customers\n    address: 127.0.0.1\n    action: [transfer, update]\n" +
 			"policy:\n  - id: own\n    single-type-signing: on\n    dnskey-ttl: 1\n" +
 			"    dnskey-management: incremental\n    delete-delay: 1d\n",
@@ -185,7 +185,7 @@ func startSigningProvider(t *testing.T, kind signingProviderKind) signingProvide
 	setup := kind.setup
 	setup.Dir = t.TempDir()
 	file := WriteFile(t, filepath.Join(setup.Dir, "example.org"), migrationZone)
-	setup.Zones = []others.Zone{{Apex: "example.org", File: file, More: kind.more}}
+	setup.Zones = []otherservers.Zone{{Apex: "example.org", File: file, More: kind.more}}
 	server := kind.make.StartForTest(t, setup)
 	testenv.Until(t, "the provider has signed the zone", func() bool { return exampleDNSKEYs(server.Addr) != nil })
 	return signingProvider{server}

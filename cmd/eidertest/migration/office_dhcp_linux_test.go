@@ -12,10 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The router has these addresses. Each is that of a client, and of a secondary.
@@ -41,7 +41,7 @@ type dhcpOffice struct {
 func TestLongKeaUpdatesAnImportedView(t *testing.T) {
 	eidertest.Long(t)
 	SkipIfSigned(t, "a signed zone refuses updates into a view")
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	RequireTools(t, "kea-dhcp4", "kea-dhcp-ddns", "dhclient", "dig", "ss")
 	if !RunInNamespaces(t) {
 		return
@@ -122,10 +122,10 @@ view world {
 // startSecondaries starts BIND at both addresses. Only NOTIFY makes them follow in time.
 func (o dhcpOffice) startSecondaries() {
 	for _, address := range []string{insideAddress, outsideAddress} {
-		others.BIND.StartForTest(o.t, others.Setup{
+		otherservers.BIND.StartForTest(o.t, otherservers.Setup{
 			Dir: o.t.TempDir(), Addr: address, Port: 53,
 			Options: "transfer-source " + address + "; notify no; allow-notify { any; }; allow-transfer { any; };\n",
-			Zones:   []others.Zone{{Apex: "corp.test", File: "copy", Primaries: []string{o.node.Query}}},
+			Zones:   []otherservers.Zone{{Apex: "corp.test", File: "copy", Primaries: []string{o.node.Query}}},
 		})
 	}
 }

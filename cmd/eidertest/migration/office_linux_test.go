@@ -17,10 +17,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A generated configuration runs in BIND, and is imported into a node. Both servers get the same queries,
@@ -33,7 +33,7 @@ import (
 func TestLongImportGeneratedOffices(t *testing.T) {
 	eidertest.Long(t)
 	SkipIfSigned(t, "BIND signs none of these zones")
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	if !RunInNamespaces(t) {
 		return
 	}
@@ -150,7 +150,7 @@ func migrateOffice(t *testing.T, o *office) *migratedOffice {
 	t.Cleanup(m.logFailure)
 
 	conf := filepath.Join(dir, "named.conf")
-	m.old = others.BIND.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Own: conf}).Addr
+	m.old = otherservers.BIND.StartForTest(t, otherservers.Setup{Dir: dir, Port: ports[0], Own: conf}).Addr
 	m.cluster = startNodeWithSecret(t)
 	m.node = m.cluster.Nodes[0].Query
 	m.readReport(runImport(t, m.cluster, false, "--yes", "--no-compare", "--json", conf))

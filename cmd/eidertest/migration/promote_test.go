@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // addAtOldServer adds the name new to a zone of the old server.
@@ -52,9 +52,9 @@ func wantStatuses(t *testing.T, out string, want map[string]string) {
 func TestPromotionLosesNoChange(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "it creates secondary zones")
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	c := StartCluster(t, 1, nil)
-	setup := others.Setup{Dir: t.TempDir(), Options: "notify no;\n"}
+	setup := otherservers.Setup{Dir: t.TempDir(), Options: "notify no;\n"}
 
 	for _, name := range []string{"plain", "before", "during", "raced", "late", "edited", "foreign", "denied", "pool"} {
 		text := oldZone(1)
@@ -67,10 +67,10 @@ func TestPromotionLosesNoChange(t *testing.T) {
 			text += "version TXT 2\n" // so that it can become a catalog
 		}
 
-		setup.Zones = append(setup.Zones, others.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
+		setup.Zones = append(setup.Zones, otherservers.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
 	}
 
-	old := others.BIND.StartForTest(t, setup)
+	old := otherservers.BIND.StartForTest(t, setup)
 	waitServed := func() {
 		for _, z := range setup.Zones {
 			testenv.Until(t, "BIND serves "+z.Apex, func() bool { return FirstAnswer(old.Addr, "www."+z.Apex, dns.TypeA) != "" })

@@ -22,9 +22,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // countersSource makes a node write and reset its coverage counters on a signal. A build overlay
@@ -33,7 +33,7 @@ import (
 //go:embed testdata/counters.go.txt
 var countersSource []byte
 
-const counterHookPackage = "nameserver/scheduling"
+const counterHookPackage = "store/util/scheduling"
 
 // instrumentedPackages returns the packages of the binary except counterHookPackage, for -coverpkg.
 func instrumentedPackages(t *testing.T) string {

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/store/newfile"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/util/atomicfile"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // smallDiskSize is enough for a node with a small zone, and quick to fill.
@@ -341,7 +341,7 @@ func TestLowDiskIsReportedBeforeItIsFull(t *testing.T) {
 	}
 	waitReported(false)
 
-	free, _ := newfile.FreeSpace(node.DataDir)
+	free, _ := atomicfile.FreeSpace(node.DataDir)
 	ballast, err := os.Create(ballastPath(node))
 	require.NoError(t, err)
 	defer ballast.Close()

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/checkpoint"
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/raftlog"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/raftlog"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -82,12 +82,12 @@ func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster) {
 
 	Run(t, c, "record", "add", "next.last.test", "A", "192.0.2.100")
 	for _, node := range c.Nodes {
-		waitFeatureLevel(t, node, cluster.MinLevel)
+		waitFeatureLevel(t, node, consensus.MinLevel)
 	}
 
 	Run(t, c, "cluster", "upgrade", "finish")
 	Run(t, c, "record", "add", "later.last.test", "A", "192.0.2.101")
-	waitFeatureLevel(t, c.Nodes[0], cluster.FeatureLevel)
+	waitFeatureLevel(t, c.Nodes[0], consensus.FeatureLevel)
 	RequireSameStores(t, c)
 }
 

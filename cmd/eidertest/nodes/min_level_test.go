@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -37,7 +37,7 @@ func TestUpgradedFollowerEndsTheUnfinishedUpgradeOfItsLeader(t *testing.T) {
 
 			RestartWithBinary(t, c, upgraded, Binary)
 			WantLine(t, upgraded, "ADD: upgraded.last.test A 192.0.2.1", "OK")
-			waitFeatureLevel(t, upgraded, cluster.MinLevel)
+			waitFeatureLevel(t, upgraded, consensus.MinLevel)
 
 			RestartWithBinary(t, c, upgraded, old)
 			WantLine(t, upgraded, "ADD: returned.last.test A 192.0.2.2", "OK")
@@ -79,7 +79,7 @@ func TestDeadMemberOfAnOldClusterStopsOnlyChanges(t *testing.T) {
 				"record", "add", SocketOption(node), "refused.last.test", "A", "192.0.2.1")
 
 			tt.resolve(t, c)
-			waitFeatureLevel(t, node, cluster.MinLevel)
+			waitFeatureLevel(t, node, consensus.MinLevel)
 			WantLine(t, node, "ADD: accepted.last.test A 192.0.2.2", "OK")
 			assert.Empty(t, node.Data("refused.last.test.", dns.TypeA))
 			assert.NotContains(t, health(), "changes are refused")

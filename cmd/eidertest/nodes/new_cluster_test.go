@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	"github.com/eider-dns/eider/cluster/datadir"
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func waitFeatureLevel(t *testing.T, node *eidertest.Node, want uint16) {
@@ -76,12 +76,12 @@ func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
 
 			require.NoError(t, c.Nodes[0].Start())
 			require.NoError(t, c.Nodes[1].Start())
-			waitFeatureLevel(t, c.Nodes[0], cluster.FeatureLevel)
+			waitFeatureLevel(t, c.Nodes[0], consensus.FeatureLevel)
 			require.NoError(t, older.Start())
 			WaitLog(t, older, tt.logs)
 
 			RestartWithBinary(t, c, older, Binary)
-			waitFeatureLevel(t, older, cluster.FeatureLevel)
+			waitFeatureLevel(t, older, consensus.FeatureLevel)
 			RequireSameStores(t, c)
 		})
 	}

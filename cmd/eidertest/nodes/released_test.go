@@ -18,13 +18,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Each testdata/released-COMMIT.tar.gz contains a data directory written by a release, and the
@@ -300,7 +300,7 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 	if release.Level >= 6 {
 		MustFail(t, c, "git", "record", "remove", "synced.made.test", "A", "-c", c.Config)
 	}
-	if release.Level == cluster.FeatureLevel-1 {
+	if release.Level == consensus.FeatureLevel-1 {
 		CheckShownOutput(t, "upgrade", RunEider(t, c, "cluster", "upgrade", "-c", c.Config))
 	}
 

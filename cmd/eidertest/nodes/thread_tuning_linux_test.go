@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The Go runtime's sysmon thread has a large timer slack, so it wakes less often. UDP workers keep

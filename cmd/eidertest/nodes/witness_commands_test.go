@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // `cluster init --witness` writes a witness, and suggests commands that only query full nodes. It

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Three nodes consume a manually written catalog from BIND (RFC 9432). Member zones are added and
@@ -23,7 +23,7 @@ import (
 func TestRacedCatalogConsumer(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
-	p := StartPrimary(t, others.BIND, c, 3600, "cat.test", "m1.test", "m2.test")
+	p := StartPrimary(t, otherservers.BIND, c, 3600, "cat.test", "m1.test", "m2.test")
 	primaries := "primaries=" + strings.Replace(p.Addr, ":", "@", 1) + "%out"
 	p.ChangeCatalog(t, `version TXT "2"`, "a.zones PTR m1.test.", "own.zones PTR zone.test.")
 	Run(t, c, "zone", "create", "cat.test", primaries, "catalog=consumer")
@@ -109,7 +109,7 @@ func TestRacedCatalogConsumer(t *testing.T) {
 func TestCatalogFromKnot(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")
-	p := StartPrimary(t, others.Knot, c, 3600, "idle.test")
+	p := StartPrimary(t, otherservers.Knot, c, 3600, "idle.test")
 	for _, z := range []string{"m1.test", "m2.test"} {
 		require.NoError(t, os.WriteFile(filepath.Join(p.Dir, z+".zone"), fmt.Appendf(nil, ExternalZone, z, 3600), 0o600))
 	}
@@ -156,7 +156,7 @@ func TestManualSecondaryZones(t *testing.T) {
 	SkipIfSigned(t, "it converts a zone to a secondary zone")
 	blocks := ManualBlock(t, "primaries:") + ManualBlock(t, "catalog here:") + ManualBlock(t, "catalog elsewhere:")
 	c := StartSecondaryCluster(t, "example.net", "m1.test")
-	p := StartPrimary(t, others.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
+	p := StartPrimary(t, otherservers.BIND, c, 3600, "example.net", "example.org", "catalog.net", "m1.test")
 	Run(t, c, "zone", "create", "example.org")
 
 	addr := strings.Replace(p.Addr, ":", "@", 1)

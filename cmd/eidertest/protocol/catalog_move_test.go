@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // While a zone moves between two catalogs, a consumer of both keeps it (RFC 9432 section 4.3.1).
@@ -20,14 +20,14 @@ import (
 // Knot does not support changes of ownership and serves the zone again within seconds.
 func TestCatalogMove(t *testing.T) {
 	t.Parallel()
-	for _, m := range []*others.Make{others.BIND, others.Knot, others.PowerDNS} {
+	for _, m := range []*otherservers.Make{otherservers.BIND, otherservers.Knot, otherservers.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "old.test", "new.test", "m1.test", "m2.test")
 			ports, err := eidertest.FreePorts(1)
 			require.NoError(t, err)
 			notify := fmt.Sprintf("notify=127.0.0.1@%d", ports[0])
-			if m == others.Knot {
+			if m == otherservers.Knot {
 				notify += "%out" // as after `eider connect`; Knot does not sign its refusal of a zone that it lacks
 			}
 			Run(t, c, "zone", "create", "old.test", "--ns", "invalid", "catalog=producer", notify)
@@ -49,7 +49,7 @@ func TestCatalogMove(t *testing.T) {
 			Run(t, c, "zone", "set", "m1.test", "member=new.test")
 			var failures []string
 			watch := func() {
-				if code := rcode("m1.test"); code > dns.RcodeSuccess && (m != others.BIND || code != dns.RcodeServerFailure) {
+				if code := rcode("m1.test"); code > dns.RcodeSuccess && (m != otherservers.BIND || code != dns.RcodeServerFailure) {
 					failures = append(failures, dns.RcodeToString[code])
 				}
 			}
@@ -66,7 +66,7 @@ func TestCatalogMove(t *testing.T) {
 				return done
 			})
 
-			if m != others.Knot {
+			if m != otherservers.Knot {
 				assert.Empty(t, failures, "the consumer failed to serve the zone while it moved")
 			}
 

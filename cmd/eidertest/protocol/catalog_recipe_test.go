@@ -9,10 +9,10 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // With the recipe of docs/reference/clients.md for untrusted hosts, Knot DNS finds a zone in the catalog
@@ -41,14 +41,14 @@ func TestManualUntrustedSecondary(t *testing.T) {
 		}
 	}
 
-	start := func(port int, config, template string) *others.Server {
+	start := func(port int, config, template string) *otherservers.Server {
 		dir := t.TempDir()
 		const option = "    dnssec-signing:"
 		config = strings.Replace(local.Replace(config), option, fmt.Sprintf("    storage: %q\n%s%s", dir, template, option), 1)
-		return others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: port, Config: config})
+		return otherservers.Knot.StartForTest(t, otherservers.Setup{Dir: dir, Port: port, Config: config})
 	}
 
-	wantChange := func(knot *others.Server, name string) {
+	wantChange := func(knot *otherservers.Server, name string) {
 		Run(t, c, "record", "add", name, "A", "192.0.2.10")
 		testenv.Until(t, name+" at the secondary", func() bool {
 			r, err := dns.Exchange(new(dns.Msg).SetQuestion(name, dns.TypeA), knot.Addr)

@@ -14,27 +14,27 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // startCatTestConsumer starts Knot or BIND as a consumer of the catalog cat.test.
-func startCatTestConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int) string {
+func startCatTestConsumer(t *testing.T, m *otherservers.Make, c *eidertest.Cluster, port int) string {
 	t.Helper()
 	return startCatalogConsumer(t, m, c, port, "cat.test")
 }
 
 // startCatalogConsumer starts Knot, BIND or PowerDNS as a consumer of the catalogs and returns its
 // address.
-func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, port int, catalogs ...string) string {
+func startCatalogConsumer(t *testing.T, m *otherservers.Make, c *eidertest.Cluster, port int, catalogs ...string) string {
 	t.Helper()
-	if m == others.PowerDNS {
+	if m == otherservers.PowerDNS {
 		return startPowerDNSConsumer(t, c, port, catalogs)
 	}
 
-	s := others.Setup{Dir: t.TempDir(), Port: port, Keys: []others.Key{{Name: "out", Secret: UpdateSecret}}}
+	s := otherservers.Setup{Dir: t.TempDir(), Port: port, Keys: []otherservers.Key{{Name: "out", Secret: UpdateSecret}}}
 	var addrs []string
 	var primaries strings.Builder
 	for _, n := range c.Nodes {
@@ -43,7 +43,7 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 		fmt.Fprintf(&primaries, "%s port %s key out; ", host, p)
 	}
 
-	if m == others.Knot {
+	if m == otherservers.Knot {
 		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
 			"    journal-content: all\n    acl: [n, signed]\n    master: eider\n    semantic-checks: off\n",
 			s.Dir)
@@ -71,9 +71,9 @@ func startCatalogConsumer(t *testing.T, m *others.Make, c *eidertest.Cluster, po
 func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalogs []string) string {
 	t.Helper()
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.0/8", "--allow", "transfer")
-	s := others.Setup{Dir: t.TempDir(), Port: port, Options: "secondary=yes\ngsqlite3-dnssec=yes\nsecurity-poll-suffix=\n"}
-	server, url, err := others.StartAPI(s, "gsqlite3")
-	if errors.Is(err, others.ErrMissing) {
+	s := otherservers.Setup{Dir: t.TempDir(), Port: port, Options: "secondary=yes\ngsqlite3-dnssec=yes\nsecurity-poll-suffix=\n"}
+	server, url, err := otherservers.StartAPI(s, "gsqlite3")
+	if errors.Is(err, otherservers.ErrMissing) {
 		t.Skip(err)
 	}
 	require.NoError(t, err)
@@ -93,7 +93,7 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 		require.NoError(t, err)
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/servers/localhost/zones", bytes.NewReader(body))
 		require.NoError(t, err)
-		req.Header.Set("X-API-Key", others.APIKey)
+		req.Header.Set("X-API-Key", otherservers.APIKey)
 		res, err := http.DefaultClient.Do(req)
 		require.NoError(t, err)
 		require.NoError(t, res.Body.Close())
@@ -105,7 +105,7 @@ func startPowerDNSConsumer(t *testing.T, c *eidertest.Cluster, port int, catalog
 // Knot and BIND follow the catalog as member zones are added, removed and added again.
 func TestCatalogProducer(t *testing.T) {
 	t.Parallel()
-	for _, m := range []*others.Make{others.Knot, others.BIND} {
+	for _, m := range []*otherservers.Make{otherservers.Knot, otherservers.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "cat.test", "m1.test", "m2.test")

@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Each secondary gets the texts for two zones. Only NOTIFY can bring it the change in time.
 // Knot DNS adds no signatures, although it signs its other zones.
 func TestConnectedSecondariesFollowChanges(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.NSD, others.Knot, others.BIND)
+	RequireServers(t, otherservers.NSD, otherservers.Knot, otherservers.BIND)
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	zones := []string{"plain.test.", `a\"b\;c'd#e{f.test.`}
@@ -32,9 +32,9 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 
 	ports, err := eidertest.FreePorts(3)
 	require.NoError(t, err)
-	var servers []*others.Server
+	var servers []*otherservers.Server
 	for i, name := range []string{"nsd", "knot", "bind"} {
-		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
+		s := otherservers.Setup{Dir: t.TempDir(), Port: ports[i]}
 		if name == "bind" {
 			s.Options = "dnssec-policy default;\n"
 		}
@@ -46,7 +46,7 @@ func TestConnectedSecondariesFollowChanges(t *testing.T) {
 			text := Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]))
 			s.Config += strings.ReplaceAll(text, "/var/lib/nsd", s.Dir)
 		}
-		servers = append(servers, others.Named(name).StartForTest(t, s))
+		servers = append(servers, otherservers.Named(name).StartForTest(t, s))
 	}
 
 	for _, text := range []string{"first", "second"} {
@@ -101,19 +101,19 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 // Secondaries for all zones get current and new zones with their changes, but no private ones.
 func TestSecondariesForAllZones(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.Knot, others.BIND)
+	RequireServers(t, otherservers.Knot, otherservers.BIND)
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "zone create old.test --ns ns.example.net.", "zone create private.test --ns ns.example.net.",
 		"acl add --zone private.test --prefix 127.0.0.0/8 --allow query")
 
 	ports, err := eidertest.FreePorts(2)
 	require.NoError(t, err)
-	var servers []*others.Server
+	var servers []*otherservers.Server
 	for i, name := range []string{"knot", "bind"} {
-		s := others.Setup{Dir: t.TempDir(), Port: ports[i]}
+		s := otherservers.Setup{Dir: t.TempDir(), Port: ports[i]}
 		s.Config = Connect(t, c, name, "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[i]))
 		s.Config = strings.Replace(s.Config, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", s.Dir), 1)
-		servers = append(servers, others.Named(name).StartForTest(t, s))
+		servers = append(servers, otherservers.Named(name).StartForTest(t, s))
 	}
 
 	// Changes of an old and of a new zone arrive.

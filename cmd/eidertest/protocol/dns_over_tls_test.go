@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // startEncryptedCluster starts n nodes with encrypted transports. They allow encrypted transfers of
@@ -181,12 +181,12 @@ func TestKdigOverTLS(t *testing.T) {
 // tlsSecondaries are third-party servers that can transfer zones over TLS, with the configuration
 // that they need in addition to the manual's block.
 var tlsSecondaries = []struct {
-	*others.Make
+	*otherservers.Make
 	options, config string
 }{
-	{others.BIND, "  allow-transfer { 127.0.0.1; };\n  notify no;\n  min-retry-time 1;\n", ""},
-	{others.NSD, `  tls-cert-bundle: "/etc/ssl/certs/ca-certificates.crt"` + "\n", ""},
-	{others.Knot, "", `remote:
+	{otherservers.BIND, "  allow-transfer { 127.0.0.1; };\n  notify no;\n  min-retry-time 1;\n", ""},
+	{otherservers.NSD, `  tls-cert-bundle: "/etc/ssl/certs/ca-certificates.crt"` + "\n", ""},
+	{otherservers.Knot, "", `remote:
   - id: ns1
     address: 127.0.0.1@PORT
     key: xfr-key
@@ -223,7 +223,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 			RequireServers(t, tool.Make)
 			block := ""
 			path, _ := tool.Path()
-			if tool.Make != others.Knot {
+			if tool.Make != otherservers.Knot {
 				block = ManualBlock(t, "over tls: "+tool.Name)
 			} else if out, err := RunProgram(t, nil, "", path, "--version"); err != nil || knotBefore34.MatchString(out) {
 				t.Skipf("%s cannot transfer over TLS; Knot 3.4 can (%v)", strings.TrimSpace(out), err)
@@ -236,9 +236,9 @@ func TestSecondariesOverTLS(t *testing.T) {
 				"192.0.2.0/24", "127.0.0.1", "example.com", "zone.test", "/etc/ssl/certs/ca-certificates.crt",
 				cert.CA, "PORT", strconv.Itoa(ports[follower]))
 
-			server := tool.StartForTest(t, others.Setup{
+			server := tool.StartForTest(t, otherservers.Setup{
 				Dir:     dir,
-				Keys:    []others.Key{{Name: xfrKey, Secret: UpdateSecret}},
+				Keys:    []otherservers.Key{{Name: xfrKey, Secret: UpdateSecret}},
 				Options: replacer.Replace(tool.options),
 				Config:  replacer.Replace(tool.config + block),
 			})
@@ -316,15 +316,15 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 	require.Error(t, err, "zone load of a zone that the primary lacks")
 	assert.Contains(t, out, "NOTAUTH")
 
-	for m, s := range map[*others.Make]others.Setup{
-		others.BIND: {
+	for m, s := range map[*otherservers.Make]otherservers.Setup{
+		otherservers.BIND: {
 			Options: "  listen-on port OWN tls here { 127.0.0.1; };\n" +
 				"  allow-transfer port OWN transport tls { key xfr-key; };\n  notify no;\n",
 			Config: "tls here { cert-file \"CERT\"; key-file \"KEY\"; };\n",
 		},
-		others.NSD: {
+		otherservers.NSD: {
 			Options: "  ip-address: 127.0.0.1@OWN\n  tls-port: OWN\n  tls-service-key: \"KEY\"\n  tls-service-pem: \"CERT\"\n",
-			Zones:   []others.Zone{{More: "  provide-xfr: 127.0.0.1 xfr-key\n"}},
+			Zones:   []otherservers.Zone{{More: "  provide-xfr: 127.0.0.1 xfr-key\n"}},
 		},
 	} {
 		t.Run(m.Name, func(t *testing.T) {
@@ -333,9 +333,9 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			apex := m.Name + ".test"
 			replacer := strings.NewReplacer("CERT", cert.Cert, "KEY", cert.Key, "OWN", strconv.Itoa(free[0]))
 			s.Dir, s.Options, s.Config, s.Keys = t.TempDir(), replacer.Replace(s.Options),
-				replacer.Replace(s.Config), []others.Key{{Name: xfrKey, Secret: UpdateSecret}}
+				replacer.Replace(s.Config), []otherservers.Key{{Name: xfrKey, Secret: UpdateSecret}}
 			if s.Zones == nil {
-				s.Zones = make([]others.Zone, 1)
+				s.Zones = make([]otherservers.Zone, 1)
 			}
 			s.Zones[0].Apex = apex
 			s.Zones[0].File = "zone"
@@ -345,7 +345,7 @@ func TestRacedTransferInOverTLS(t *testing.T) {
 			Run(t, c, "zone", "create", apex, fmt.Sprintf("primaries=tls://127.0.0.1@%d%%%s#%s", free[0], xfrKey, TLSServerName))
 			WaitRcode(t, c, apex, dns.RcodeSuccess)
 			lines, serial := TransferOf(server.Addr, apex, xfrKey+".")
-			if m == others.BIND { // the test proves nothing if the server allows plain text
+			if m == otherservers.BIND { // the test proves nothing if the server allows plain text
 				assert.Empty(t, lines, "transfer in plain text")
 				assert.Zero(t, serial, "transfer in plain text")
 			}

@@ -18,10 +18,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var (
@@ -59,7 +59,7 @@ func TestMeasureFailover(t *testing.T) {
 // runFailovers stops web servers one after the other, and calls late for each missed limit.
 func runFailovers(t *testing.T, deaths int, late func(format string, args ...any)) {
 	SkipIfSigned(t, "it signs its own zone")
-	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
+	RequireServers(t, otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartCluster(t, 3, map[string]any{"secret_file": "secret.key", "check_allow": []string{"127.0.0.0/8"}})
 	Run(t, c, "key", "init-secret")

@@ -16,11 +16,11 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // To run TestLongFeaturesTogether longer or with another seed:
@@ -93,7 +93,7 @@ const (
 )
 
 func startFeatureFixture(t *testing.T) *featureFixture {
-	RequireServers(t, others.BIND)
+	RequireServers(t, otherservers.BIND)
 	f := &featureFixture{T: t, Rand: rand.New(rand.NewPCG(*togetherSeed, 0)), outcomes: map[string]int{}}
 	lb := new(externalServer)
 	lb.setAddresses("192.0.2.200", "2001:db8::200")
@@ -140,12 +140,12 @@ func (f *featureFixture) startSecondaries() {
 	}
 	host, port, err := net.SplitHostPort(downstream.Nodes[0].Query)
 	require.NoError(f.T, err)
-	bind := others.BIND.StartForTest(f.T, others.Setup{
+	bind := otherservers.BIND.StartForTest(f.T, otherservers.Setup{
 		Dir: f.TempDir(),
 		Options: fmt.Sprintf("  allow-transfer { 127.0.0.1; };\n  notify explicit;\n"+
 			"  also-notify { %s port %s; };\n  notify-delay 0;\n  serial-query-rate 100;\n",
 			host, port),
-		Zones: []others.Zone{{Apex: "zone.test", File: "zone.test.zone", Primaries: primaries}},
+		Zones: []otherservers.Zone{{Apex: "zone.test", File: "zone.test.zone", Primaries: primaries}},
 	})
 	f.servers["bind"], f.servers["secondary"] = bind.Addr, downstream.Nodes[0].Query
 	Run(f.T, f.c, "zone", "set", "zone.test", "notify="+strings.Replace(bind.Addr, ":", "@", 1))

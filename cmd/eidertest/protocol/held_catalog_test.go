@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A secondary has the last copy of a zone. Neither a restored catalog nor that of a new cluster
 // deletes it, and the advised commands save the zone and release the catalog.
 func TestCatalogOfAnotherClusterIsHeldBack(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.Knot)
+	RequireServers(t, otherservers.Knot)
 	for _, isRestored := range []bool{true, false} {
 		t.Run(fmt.Sprint("restored=", isRestored), func(t *testing.T) {
 			t.Parallel()
@@ -91,19 +91,19 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 	config := map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")}
 	dir := t.TempDir()
 	backup := filepath.Join(t.TempDir(), "backup")
-	connect := func(c *eidertest.Cluster) others.Setup {
+	connect := func(c *eidertest.Cluster) otherservers.Setup {
 		text := Connect(t, c, "knot", "--all-zones", "--credential", "edge", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
-		return others.Setup{Dir: dir, Port: ports[0], Config: text}
+		return otherservers.Setup{Dir: dir, Port: ports[0], Config: text}
 	}
-	serves := func(knot *others.Server, zone string) bool {
+	serves := func(knot *otherservers.Server, zone string) bool {
 		m, err := dns.Exchange(new(dns.Msg).SetQuestion(zone, dns.TypeSOA), knot.Addr)
 		return err == nil && len(m.Answer) == 1
 	}
 
 	lost := StartCluster(t, 1, config)
 	Run(t, lost, "key", "init-secret")
-	knot := others.Knot.StartForTest(t, connect(lost))
+	knot := otherservers.Knot.StartForTest(t, connect(lost))
 	Run(t, lost, "backup", backup)
 	Run(t, lost, "zone", "create", "late.test", "--ns", "ns.example.net.", "--wait", "2m", "parent=off", "dnssec=on")
 
@@ -112,7 +112,7 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 		WantTexts(t, Run(t, c, "restore", "--yes", backup), catalog+" is held back", "lacks: late.test.;")
 	}
 	knot.Stop()
-	knot = others.Knot.StartForTest(t, connect(c))
+	knot = otherservers.Knot.StartForTest(t, connect(c))
 
 	// The catalog passes the serial of the secondary, which still gets the changes of its members.
 	RunLines(t, c, "zone create a.test --ns ns.example.net.", "zone create b.test --ns ns.example.net.")

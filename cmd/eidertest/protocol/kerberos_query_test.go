@@ -7,9 +7,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/nameserver/gss/gsstest"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/nameserver/access/gss/gsstest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A query that a context signs gets a signed response at every node, with the rights of an unsigned query.

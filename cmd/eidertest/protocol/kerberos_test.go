@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/nameserver/gss/gsstest"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/nameserver/access/gss/gsstest"
 )
 
 var dnsService = gsstest.Service{Principal: "DNS/ns1.zone.test@ZONE.TEST", Version: 2}

@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // matrixZone is a zone of the matrix. If its primary keeps a journal, secondaries receive
@@ -69,20 +69,20 @@ func (z matrixZone) text() string {
 //   - NSD sends full transfers, unless it is at least 4.5 and configured to store differences.
 //   - PowerDNS always sends full transfers, and requests them unless a zone has the metadata IXFR.
 var matrixServers = []struct {
-	*others.Make
+	*otherservers.Make
 	in, out       bool
 	options, zone string
 }{
 	{
-		others.BIND, true, true,
+		otherservers.BIND, true, true,
 		"  notify no;\n  allow-transfer { 127.0.0.1; };\n  min-refresh-time 1;\n  serial-query-rate 1000;\n" +
 			"  transfers-in 50;\n  transfers-per-ns 50;\n  max-ixfr-ratio unlimited;\n",
 		"",
 	},
-	{others.Knot, true, true, "", ""},
-	{others.NSD, true, false, "", "  provide-xfr: 127.0.0.1 NOKEY\n"},
+	{otherservers.Knot, true, true, "", ""},
+	{otherservers.NSD, true, false, "", "  provide-xfr: 127.0.0.1 NOKEY\n"},
 	{
-		others.PowerDNS, false, false,
+		otherservers.PowerDNS, false, false,
 		"secondary=yes\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\nquery-local-address=127.0.0.1\n", "",
 	},
 }
@@ -91,7 +91,7 @@ var matrixServers = []struct {
 type matrixRelay struct {
 	name    string
 	out     bool
-	server  *others.Server
+	server  *otherservers.Server
 	cluster *eidertest.Cluster
 }
 
@@ -189,8 +189,8 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 			t.Logf("skipped: %v", err)
 			continue
 		}
-		s := others.Setup{Dir: t.TempDir(), Options: m.options}
-		if m.Make == others.PowerDNS { // it needs a database to serve signed zones
+		s := otherservers.Setup{Dir: t.TempDir(), Options: m.options}
+		if m.Make == otherservers.PowerDNS { // it needs a database to serve signed zones
 			db := filepath.Join(s.Dir, "dnssec.db")
 			out, err := RunProgram(t, nil, "", RequireProgram(t, "pdnsutil", m.Debian), "--config-dir="+s.Dir, "create-bind-db", db)
 			require.NoError(t, err, "pdnsutil create-bind-db failed:\n%s", out)
@@ -198,7 +198,7 @@ func matrixRelays(t *testing.T, primary *eidertest.Cluster, zones []matrixZone) 
 		}
 
 		for _, z := range zones {
-			s.Zones = append(s.Zones, others.Zone{
+			s.Zones = append(s.Zones, otherservers.Zone{
 				Apex:      z.apex(),
 				File:      filepath.Join(s.Dir, z.apex()),
 				Primaries: []string{primary.Nodes[0].Query},

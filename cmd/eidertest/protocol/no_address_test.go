@@ -8,16 +8,16 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A name exists even if its ALIAS has no address. Secondaries must not synthesize a response from
 // the wildcard, in signed and unsigned zones.
 func TestNameWithoutAddressAtSecondaries(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
+	RequireServers(t, otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS)
 	c := NewCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone+"* A 192.0.2.9\n"), 0o644))
 	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))

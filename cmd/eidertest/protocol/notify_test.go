@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A new NOTIFY target is notified immediately, without waiting for the next change.
@@ -27,7 +27,7 @@ func TestNewSecondaryIsNotified(t *testing.T) {
 func startWithNSDSecondary(t *testing.T) (*eidertest.Cluster, *secondaryServer) {
 	t.Helper()
 	SkipIfSigned(t, "NSD has no keys to follow")
-	RequireServers(t, others.NSD)
+	RequireServers(t, otherservers.NSD)
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	Run(t, c, "key", "init-secret")
 	Run(t, c, "key", "add", xfrKey, "--secret", UpdateSecret)

@@ -7,9 +7,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // PowerDNS transfers ALIAS and LUA records with private types. `zone load` converts the ALIAS. For

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 const poolData = "192.0.2.10 192.0.2.11 else 198.51.100.7 check=https:/health name=www.zone.test"
@@ -177,10 +177,10 @@ func TestPoolsInZoneFiles(t *testing.T) {
 	dump := Run(t, c, "zone", "dump", "pool.test")
 	file := WriteFile(t, filepath.Join(t.TempDir(), "dump.zone"), dump)
 
-	for _, m := range []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS} {
+	for _, m := range []*otherservers.Make{otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS} {
 		t.Run(m.Name, func(t *testing.T) {
 			RequireServers(t, m)
-			s := m.StartForTest(t, others.Setup{Dir: t.TempDir(), Zones: []others.Zone{{Apex: "pool.test", File: file}}})
+			s := m.StartForTest(t, otherservers.Setup{Dir: t.TempDir(), Zones: []otherservers.Zone{{Apex: "pool.test", File: file}}})
 			testenv.Until(t, m.Name+" has the zone", func() bool {
 				return FirstAnswer(s.Addr, "text.pool.test", dns.TypeTXT) != ""
 			})

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // exchangeFromAddress sends m to server from a local source address.
@@ -40,7 +40,7 @@ func startDnsdist(t *testing.T, dir, conf string) (proxyAddr string) {
 	proxyAddr = fmt.Sprintf("127.0.0.1:%d", ports[0])
 	file := filepath.Join(dir, "dnsdist.conf")
 	require.NoError(t, os.WriteFile(file, []byte(strings.ReplaceAll(conf, "FRONT", proxyAddr)+`setSecurityPollSuffix("")`+"\n"), 0o600))
-	server, err := others.Run("dnsdist", dir, proxyAddr, RequireProgram(t, "dnsdist", "Debian: dnsdist"),
+	server, err := otherservers.Run("dnsdist", dir, proxyAddr, RequireProgram(t, "dnsdist", "Debian: dnsdist"),
 		"-C", file, "--supervised", "--disable-syslog")
 	require.NoError(t, err)
 	t.Cleanup(func() {

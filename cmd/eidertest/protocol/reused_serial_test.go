@@ -10,10 +10,10 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // A promoted zone follows its primary again, which reaches the serial that Knot DNS has from the
@@ -21,7 +21,7 @@ import (
 func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	SkipIfSigned(t, "a signed secondary zone has its own serials")
 	t.Parallel()
-	RequireServers(t, others.Knot)
+	RequireServers(t, otherservers.Knot)
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -44,7 +44,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	dir := t.TempDir()
 	text := Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 	text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
-	knot := others.Knot.StartForTest(t, others.Setup{Dir: dir, Port: ports[0], Config: text})
+	knot := otherservers.Knot.StartForTest(t, otherservers.Setup{Dir: dir, Port: ports[0], Config: text})
 	Run(t, c, "backup", backup)
 	promote := func() {
 		t.Helper()
@@ -91,28 +91,28 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 func TestSecondaryThatKeepsTheZoneOfATrialIsReported(t *testing.T) {
 	SkipIfSigned(t, "the signer changes the serials")
 	t.Parallel()
-	RequireServers(t, others.Knot)
+	RequireServers(t, otherservers.Knot)
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
 	dir := t.TempDir()
 
-	start := func(name string) (*eidertest.Cluster, others.Setup) {
+	start := func(name string) (*eidertest.Cluster, otherservers.Setup) {
 		c := StartCluster(t, 1, map[string]any{"secret_file": filepath.Join(t.TempDir(), "secret.key")})
 		RunLines(t, c, "key init-secret", "zone create moved.test --ns ns.example.net.", "record set www.moved.test TXT "+name)
 		RunLines(t, c, "view set office 10.0.0.0/8", "record set www.moved.test@office TXT office") // which Knot DNS does not get
 
 		text := Connect(t, c, "knot", "moved.test", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 		text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
-		return c, others.Setup{Dir: dir, Port: ports[0], Config: text}
+		return c, otherservers.Setup{Dir: dir, Port: ports[0], Config: text}
 	}
 
 	_, setup := start("trial")
-	knot := others.Knot.StartForTest(t, setup)
+	knot := otherservers.Knot.StartForTest(t, setup)
 	waitForMovedText(t, knot.Addr, "trial")
 	knot.Stop()
 
 	c, setup := start("production")
-	knot = others.Knot.StartForTest(t, setup)
+	knot = otherservers.Knot.StartForTest(t, setup)
 	raiseSerialAsAdvised(t, c)
 	waitForMovedText(t, knot.Addr, "production")
 	waitForSerialWarning(t, c, false)

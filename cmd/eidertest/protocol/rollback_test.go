@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // NSD and Knot follow a zone that is set up as in docs/secondaries.md. A rollback of 1,000 random
@@ -26,7 +26,7 @@ import (
 func TestSecondariesFollowRollback(t *testing.T) {
 	t.Parallel()
 	names := []string{"nsd", "knot"}
-	RequireServers(t, others.NSD, others.Knot)
+	RequireServers(t, otherservers.NSD, otherservers.Knot)
 
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	large := secondaryZone // large enough that the rollback is smaller than the zone

@@ -20,10 +20,10 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var (
@@ -44,16 +44,16 @@ func lagTestZone(i int) string { return fmt.Sprintf("z%d.many.test.", i) }
 // startLagTestSecondary starts a secondary for all zones of the catalog. Knot and BIND consume the
 // catalog. NSD before 4.9 and the BIND backend of PowerDNS cannot, so their configuration lists the
 // zones.
-func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, port, zones int) *others.Server {
+func startLagTestSecondary(t *testing.T, m *otherservers.Make, c *eidertest.Cluster, port, zones int) *otherservers.Server {
 	t.Helper()
-	s := others.Setup{Dir: t.TempDir(), Port: port, Quiet: true}
+	s := otherservers.Setup{Dir: t.TempDir(), Port: port, Quiet: true}
 	var primaries, knotAddrs []string
 	for _, n := range c.Nodes {
 		primaries = append(primaries, n.Query)
 		knotAddrs = append(knotAddrs, strings.Replace(n.Query, ":", "@", 1))
 	}
 	switch m {
-	case others.Knot:
+	case otherservers.Knot:
 		common := fmt.Sprintf("    storage: %q\n    zonefile-sync: -1\n    zonefile-load: none\n"+
 			"    journal-content: none\n    acl: n\n    master: eider\n    semantic-checks: off\n",
 			s.Dir)
@@ -61,7 +61,7 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 			"    address: 127.0.0.1\n    action: [notify, transfer]\ntemplate:\n  - id: default\n%s  - id: member\n"+
 			"%szone:\n  - domain: cat.test\n    catalog-role: interpret\n    catalog-template: member\n",
 			strings.Join(knotAddrs, ", "), common, common)
-	case others.BIND:
+	case otherservers.BIND:
 		list := ""
 		for _, p := range primaries {
 			host, primaryPort, _ := net.SplitHostPort(p)
@@ -74,12 +74,12 @@ func startLagTestSecondary(t *testing.T, m *others.Make, c *eidertest.Cluster, p
 		s.Config = fmt.Sprintf("zone \"cat.test\" { type secondary; primaries { %s}; file \"cat.db\"; };\n", list)
 	default:
 		s.Options = "  xfrd-reload-timeout: 1\n"
-		if m == others.PowerDNS {
+		if m == otherservers.PowerDNS {
 			s.Options = "secondary=yes\nallow-notify-from=127.0.0.1\nretrieval-threads=8\nxfr-cycle-interval=5\n"
 		}
 		for i := range zones {
 			s.Zones = append(s.Zones,
-				others.Zone{Apex: lagTestZone(i), File: filepath.Join(s.Dir, fmt.Sprintf("z%d", i)), Primaries: primaries})
+				otherservers.Zone{Apex: lagTestZone(i), File: filepath.Join(s.Dir, fmt.Sprintf("z%d", i)), Primaries: primaries})
 		}
 	}
 	return m.StartForTest(t, s)
@@ -172,7 +172,7 @@ func wrongLagReports(before, reported, after map[string]bool) (missed, falseRepo
 // after a minute, and then waits for it unless the test has failed.
 func checkLagIsReported(t *testing.T, n int, late func(format string, args ...any)) {
 	SkipIfSigned(t, "it compares the serials of many zones")
-	products := []*others.Make{others.NSD, others.Knot, others.BIND, others.PowerDNS}
+	products := []*otherservers.Make{otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS}
 	RequireServers(t, products...)
 	c := StartCluster(t, 3, nil)
 	Run(t, c, "acl", "add", "--zone", "*", "--prefix", "127.0.0.1", "--allow", "transfer")
@@ -200,7 +200,7 @@ func checkLagIsReported(t *testing.T, n int, late func(format string, args ...an
 	t.Logf("%d zones created in %v", n, time.Since(start).Round(time.Second))
 
 	// Wait until every secondary has all zones and the cluster has confirmed it.
-	servers := map[string]*others.Server{}
+	servers := map[string]*otherservers.Server{}
 	for i, m := range products {
 		servers[targets[i]] = startLagTestSecondary(t, m, c, ports[i], n)
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Without its primary, a zone expires on every node and stays expired across a restart. It recovers
@@ -23,7 +23,7 @@ import (
 func TestRacedSecondaryExpires(t *testing.T) {
 	t.Parallel()
 	c := StartSecondaryCluster(t, "out.test", "never.test")
-	p := StartPrimary(t, others.BIND, c, 6, "out.test")
+	p := StartPrimary(t, otherservers.BIND, c, 6, "out.test")
 	primaryAddr := strings.Replace(p.Addr, ":", "@", 1) + "%out"
 	Run(t, c, "zone", "create", "out.test", "primaries="+primaryAddr)
 	Run(t, c, "zone", "create", "never.test", "primaries="+primaryAddr)
@@ -84,7 +84,7 @@ func TestRacedSecondaryExpires(t *testing.T) {
 func TestLoadFromPrimary(t *testing.T) {
 	SkipIfSigned(t, "it compares serials with an external primary")
 	t.Parallel()
-	for _, m := range []*others.Make{others.Knot, others.BIND} {
+	for _, m := range []*otherservers.Make{otherservers.Knot, otherservers.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
 			t.Parallel()
 			c := StartSecondaryCluster(t, "out.test")

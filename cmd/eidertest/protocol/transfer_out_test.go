@@ -21,10 +21,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var secondariesTime = flag.Duration("secondaries", 20*time.Second, "duration of changes and leader kills in TestLongSecondaries")
@@ -58,7 +58,7 @@ func startSecondary(t *testing.T, name, port, secret string, primaries []string)
 	t.Helper()
 	portNumber, err := strconv.Atoi(port)
 	require.NoError(t, err)
-	s := others.Setup{Dir: t.TempDir(), Port: portNumber}
+	s := otherservers.Setup{Dir: t.TempDir(), Port: portNumber}
 	text := ManualBlock(t, "secondary: "+name)
 	for i, p := range primaries { // add the ports, in each server's syntax
 		at := fmt.Sprintf("192.0.2.%d", i+1)
@@ -92,7 +92,7 @@ func startSecondary(t *testing.T, name, port, secret string, primaries []string)
 		s.Options = "secondary=yes\nquery-local-address=127.0.0.9\nallow-axfr-ips=127.0.0.1\nallow-notify-from=127.0.0.1\n"
 	}
 	s.Config += text
-	others.Named(name).StartForTest(t, s)
+	otherservers.Named(name).StartForTest(t, s)
 	return &secondaryServer{name: name, query: net.JoinHostPort("127.0.0.1", port), seen: map[uint32]string{}}
 }
 
@@ -247,7 +247,7 @@ func (w *zoneWriter) step() {
 func TestLongSecondaries(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
-	RequireServers(t, others.NSD, others.Knot, others.BIND, others.PowerDNS)
+	RequireServers(t, otherservers.NSD, otherservers.Knot, otherservers.BIND, otherservers.PowerDNS)
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(secondaryZone), 0o644))
 	require.NoError(t, c.Nodes[0].Start("-z", ZoneFile(c)))
@@ -368,15 +368,15 @@ func TestTransferMatchesOtherServers(t *testing.T) {
 	_, want, err := ListZone(c.Nodes[0].Query, "")
 	require.NoError(t, err)
 
-	for _, m := range []*others.Make{others.Knot, others.BIND} {
+	for _, m := range []*otherservers.Make{otherservers.Knot, otherservers.BIND} {
 		t.Run(m.Name, func(t *testing.T) {
-			s := others.Setup{
+			s := otherservers.Setup{
 				Dir:     t.TempDir(),
 				Options: "notify no; allow-transfer { 127.0.0.1; };\n",
-				Zones:   []others.Zone{{Apex: "zone.test", File: ZoneFile(c)}},
+				Zones:   []otherservers.Zone{{Apex: "zone.test", File: ZoneFile(c)}},
 			}
 
-			if m == others.Knot {
+			if m == otherservers.Knot {
 				s.Options = ""
 				s.Config = "acl:\n  - id: all\n    address: 127.0.0.1\n    action: transfer\n"
 				s.Zones[0].More = "    acl: all\n    zonefile-sync: -1\n"

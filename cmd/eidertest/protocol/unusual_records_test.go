@@ -17,15 +17,15 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eider-conformance/peer"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/odd"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/testenv"
 	"github.com/eider-dns/eider/zonefile"
-	"github.com/eider-dns/eider/zonefile/wire"
+	"github.com/eider-dns/eider/zonefile/interop"
+	"github.com/eider-dns/eider/zonefile/oddrecords"
 )
 
 var (
@@ -53,7 +53,7 @@ var stricterRefusals = []string{
 // oddZone is a zone with one unusual record.
 type oddZone struct {
 	apex              string
-	form              odd.Form
+	form              oddrecords.Form
 	owner             record.Name
 	data              []byte
 	sentAsLine        bool // the record fit on an admin line
@@ -109,9 +109,9 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 	for zoneIndex, z := range zones {
 		everywhere := true
 		for i, h := range loaded {
-			everywhere = everywhere && h != nil && (h[zoneIndex] || peer.Secondaries[i].Name == others.PowerDNS.Name)
+			everywhere = everywhere && h != nil && (h[zoneIndex] || peer.Secondaries[i].Name == otherservers.PowerDNS.Name)
 		}
-		refusedByWireCheck := wire.Check(z.owner, z.form.Type, z.data) != nil // rather than by the state machine
+		refusedByWireCheck := interop.Check(z.owner, z.form.Type, z.data) != nil // rather than by the state machine
 		isDeliberate := slices.ContainsFunc(stricterRefusals, func(s string) bool { return strings.Contains(z.response, s) })
 		if z.accepted || !refusedByWireCheck || isDeliberate {
 			continue
@@ -123,10 +123,10 @@ func TestOddRecordsReachSecondaries(t *testing.T) {
 // oddZones returns the zones and writes them to one zone file.
 func oddZones(t *testing.T, c *eidertest.Cluster) (zones []*oddZone) {
 	var file strings.Builder
-	for i, f := range odd.Some(*oddSeed, *oddRecords) {
+	for i, f := range oddrecords.Some(*oddSeed, *oddRecords) {
 		z := &oddZone{apex: fmt.Sprintf("z%d.test.", i), form: f}
 		z.owner, z.data = f.In(record.MustName(z.apex))
-		z.powerDNSMayReject = wire.CheckPowerDNS(z.owner, f.Type, z.data) != nil
+		z.powerDNSMayReject = interop.CheckPowerDNS(z.owner, f.Type, z.data) != nil
 		zones = append(zones, z)
 		fmt.Fprintf(&file, "%s 300 SOA [\"ns.invalid\", \"hostmaster.invalid\"]\n%s 300 NS ns.invalid\n", z.apex, z.apex)
 	}
@@ -217,7 +217,7 @@ func transferOddZones(t *testing.T, k peer.Kind, dir string, zones []*oddZone, n
 
 	var loaded []bool
 	isMissing := func(i int) bool {
-		mayReject := zones[i].powerDNSMayReject && k.Name == others.PowerDNS.Name
+		mayReject := zones[i].powerDNSMayReject && k.Name == otherservers.PowerDNS.Name
 		return zones[i].accepted && !loaded[i] && !mayReject
 	}
 	missing := func() (n int) {

@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 	"github.com/eider-dns/eider/nameserver/resolver/resolvertest"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // fakeSecondary answers SOA queries with a configurable serial or rcode. It never transfers a zone.
@@ -258,7 +258,7 @@ func TestZonePropagationReportsLagCauses(t *testing.T) {
 // secondary for symptoms that NSD does not produce.
 func TestManualSecondaryIsBehind(t *testing.T) {
 	SkipIfSigned(t, "NSD has no keys to follow")
-	RequireServers(t, others.NSD)
+	RequireServers(t, otherservers.NSD)
 	t.Parallel()
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	node := c.Nodes[0]

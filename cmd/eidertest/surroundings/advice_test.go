@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // problem is an entry of `eider cluster health`.

@@ -11,16 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
 )
 
 // secondary is a server that the operator can connect. The old primary is one, too.
 type secondary struct {
 	name    string // also its directory
-	product *others.Make
+	product *otherservers.Make
 	address string
-	server  *others.Server // nil until it is connected; the old primary always runs
+	server  *otherservers.Server // nil until it is connected; the old primary always runs
 
 	ownZones   []string // those of which it is the primary
 	reloadedIn int      // the last step in which it has reloaded its configuration
@@ -97,8 +97,8 @@ func (s *secondary) zoneStatements(options string) (text string) {
 // startSecondary starts a server whose configuration includes its file eider.conf.
 func (w *world) startSecondary(s *secondary, options string) {
 	included := w.path(s.name + "/eider.conf")
-	setup := others.Setup{Addr: s.address, Config: fmt.Sprintf("include: %q\n", included)}
-	if s.product == others.BIND {
+	setup := otherservers.Setup{Addr: s.address, Config: fmt.Sprintf("include: %q\n", included)}
+	if s.product == otherservers.BIND {
 		setup.Config = fmt.Sprintf("include %q;\n", included)
 		setup.Options = fmt.Sprintf("  notify explicit;\n  notify-source %s;\n  transfer-source %[1]s;\n%s", s.address, options)
 	}
@@ -149,7 +149,7 @@ func (w *world) runConnect(s *secondary, command string) {
 	previousText := ""
 	if s.server == nil {
 		w.must("mkdir -p %s", s.name)
-	} else if s.product == others.Knot {
+	} else if s.product == otherservers.Knot {
 		previousText = w.readFile(s.name + "/text")
 	}
 
@@ -167,13 +167,13 @@ func (w *world) runConnect(s *secondary, command string) {
 	}
 
 	switch {
-	case s.product == others.Knot && text == previousText:
+	case s.product == otherservers.Knot && text == previousText:
 		// After a repair, it transfers its catalog at once. A reload during that transfer can make
 		// Knot DNS 3.2 crash, or fail the queries for its other zones.
 		return
 	case s == w.old:
 		w.configureOldPrimary(text, notices)
-	case s.product == others.BIND:
+	case s.product == otherservers.BIND:
 		w.must("cp %[1]s/text %[1]s/eider.conf", s.name)
 	default:
 		// On a host of its own, Knot DNS would need neither a directory nor a source address.
@@ -210,7 +210,7 @@ func (w *world) restartIfCrashed(s *secondary) {
 		return
 	}
 
-	if s.product != others.Knot || s.reloadedIn != w.counts.steps {
+	if s.product != otherservers.Knot || s.reloadedIn != w.counts.steps {
 		w.fail(s.name+" has exited", s.server.LogTail())
 	}
 

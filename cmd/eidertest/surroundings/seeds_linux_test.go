@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 var (
@@ -32,7 +32,7 @@ const runEnv = "EIDER_TEST_SURROUNDINGS"
 func TestLongSurroundings(t *testing.T) {
 	eidertest.Long(t)
 	SkipIfSigned(t, "it signs its own zones")
-	RequireServers(t, others.Knot, others.BIND)
+	RequireServers(t, otherservers.Knot, otherservers.BIND)
 	RequireTools(t, "unbound", "nsupdate", "dig")
 	t.Parallel()
 

@@ -16,10 +16,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // Each seed has a network of its own, so every server has a fixed address and port 53.
@@ -58,7 +58,7 @@ type world struct {
 	node    *eidertest.Node // a running node, which gets the commands
 
 	old, knot, bind, edge *secondary
-	resolver              *others.Server
+	resolver              *otherservers.Server
 
 	zones       map[string]zone // of the cluster, after the last command
 	zonesBefore map[string]zone // of the same cluster, before the current step
@@ -87,10 +87,10 @@ func (z zone) catalog() string { return strings.TrimSuffix(z.settings["member"],
 // newWorld starts the parent zone, the resolver, the old primary, and a cluster without zones.
 func newWorld(t *testing.T, seed uint64, bound time.Duration) *world {
 	w := &world{t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), bound: bound}
-	w.old = &secondary{name: "old", product: others.BIND, address: oldAddress, ownZones: oldZones}
-	w.knot = &secondary{name: "knot", product: others.Knot, address: knotAddress}
-	w.bind = &secondary{name: "bind", product: others.BIND, address: bindAddress}
-	w.edge = &secondary{name: "edge", product: others.Knot, address: edgeAddress}
+	w.old = &secondary{name: "old", product: otherservers.BIND, address: oldAddress, ownZones: oldZones}
+	w.knot = &secondary{name: "knot", product: otherservers.Knot, address: knotAddress}
+	w.bind = &secondary{name: "bind", product: otherservers.BIND, address: bindAddress}
+	w.edge = &secondary{name: "edge", product: otherservers.Knot, address: edgeAddress}
 
 	w.configureCluster()
 	t.Cleanup(w.stopSecondaries) // runs before the directory of the cluster is removed, which has their logs
@@ -166,7 +166,7 @@ func (w *world) replaceCluster() {
 }
 
 // startServer starts BIND or Knot DNS in the existing directory name.
-func (w *world) startServer(name string, product *others.Make, setup others.Setup) *others.Server {
+func (w *world) startServer(name string, product *otherservers.Make, setup otherservers.Setup) *otherservers.Server {
 	setup.Dir = w.path(name)
 	setup.Port = 53
 	server, err := product.Start(setup)
@@ -179,8 +179,8 @@ func (w *world) startServer(name string, product *others.Make, setup others.Setu
 	return server
 }
 
-func (w *world) recordStart(name string, product *others.Make) {
-	if product == others.BIND {
+func (w *world) recordStart(name string, product *otherservers.Make) {
+	if product == otherservers.BIND {
 		w.script.add("start %[1]s named -g -n 1 -c $PWD/%[1]s/named.conf; sleep 2", name)
 		return
 	}
@@ -206,10 +206,10 @@ func (w *world) startParent() {
 	w.must("mkdir parent")
 	w.writeFile("parent/zone", text)
 
-	server := w.startServer("parent", others.Knot, others.Setup{
+	server := w.startServer("parent", otherservers.Knot, otherservers.Setup{
 		Addr:   parentAddress,
 		Config: "acl:\n  - id: registrar\n    address: 127.0.0.1\n    action: update\n",
-		Zones:  []others.Zone{{Apex: "test", File: w.path("parent/zone"), More: "    dnssec-signing: on\n    acl: registrar\n"}},
+		Zones:  []otherservers.Zone{{Apex: "test", File: w.path("parent/zone"), More: "    dnssec-signing: on\n    acl: registrar\n"}},
 	})
 	w.t.Cleanup(server.Stop)
 	testenv.Until(w.t, "the parent zone is signed", func() bool { return len(DNSKEYsAt(server.Addr, "test.")) > 0 })
@@ -244,7 +244,7 @@ stub-zone:
 `, resolverAddress, w.path("resolver"), parentAddress))
 
 	unbound := RequireProgram(w.t, "unbound", "Debian: unbound")
-	server, err := others.Run("unbound", w.path("resolver"), resolverAddress+":53", unbound, "-d", "-c", w.path("resolver/unbound.conf"))
+	server, err := otherservers.Run("unbound", w.path("resolver"), resolverAddress+":53", unbound, "-d", "-c", w.path("resolver/unbound.conf"))
 	require.NoError(w.t, err)
 	w.t.Cleanup(server.Stop)
 	require.NoError(w.t, server.Await())

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 const zoneHead = "$TTL 1\n@ SOA ns1.zone.test. h 1 2h 15m 2w 1\n@ NS ns1.zone.test.\n"

@@ -4,7 +4,7 @@ package zones_test
 import (
 	"testing"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 func TestMain(m *testing.M) { Main(m) }

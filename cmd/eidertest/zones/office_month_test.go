@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/internal/clockpatch"
-	"github.com/eider-dns/eider/cmd/internal/office"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/clockpatch"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/office"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // The short form of `eider-bench -only office`. Each day verifies the leases, the secondary and the backups.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // A copy has the query restrictions of its original, in the cluster or else in the backup.

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
 	"github.com/eider-dns/eider/cmd/eidertest"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/eidertest/others"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // serialPolicyZones are unsigned zones with different serial policies.
@@ -30,7 +30,7 @@ var serialPolicyZones = []struct{ apex, serial, setting string }{
 // throughout.
 func TestSecondariesFollowRestore(t *testing.T) {
 	t.Parallel()
-	RequireServers(t, others.NSD, others.Knot)
+	RequireServers(t, otherservers.NSD, otherservers.Knot)
 	unbound := RequireProgram(t, "unbound", "Debian: unbound")
 	c := StartSigningCluster(t, 1, "on")
 	node := c.Nodes[0]
@@ -50,10 +50,10 @@ func TestSecondariesFollowRestore(t *testing.T) {
 	var addrs []string
 	var stops []func() int
 	_, dnskey := TrustAnchor(t, c, "example.org")
-	for _, m := range []*others.Make{others.NSD, others.Knot} {
-		s := others.Setup{Dir: t.TempDir()}
+	for _, m := range []*otherservers.Make{otherservers.NSD, otherservers.Knot} {
+		s := otherservers.Setup{Dir: t.TempDir()}
 		for _, apex := range zones {
-			s.Zones = append(s.Zones, others.Zone{Apex: apex, File: filepath.Join(s.Dir, apex), Primaries: []string{node.Query}})
+			s.Zones = append(s.Zones, otherservers.Zone{Apex: apex, File: filepath.Join(s.Dir, apex), Primaries: []string{node.Query}})
 		}
 		addrs = append(addrs, m.StartForTest(t, s).Addr)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 )
 
 // The printed IDs undo everything that a sync did, in the order in which they expire.

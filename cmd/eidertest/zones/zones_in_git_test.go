@@ -11,9 +11,9 @@ import (
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/require"
 
-	"github.com/eider-dns/eider/cluster/clustertest/testenv"
-	. "github.com/eider-dns/eider/cmd/eidertest/internal/e2e"
-	"github.com/eider-dns/eider/cmd/internal/timelimit"
+	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/cmd/eidertest/helpers/timelimit"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 // examples/zones-in-git keeps a cluster in sync with a repository. The test edits the files and runs

@@ -38,7 +38,7 @@ type owner struct {
 // New returns a Reader without zones.
 func New() *Zones { return &Zones{apexes: make(map[string]uint32)} }
 
-// Close does nothing. It makes Zones a nameserver.View, together with Warm.
+// Close does nothing. It makes Zones a server.View, together with Warm.
 func (z *Zones) Close() {}
 
 // Warm does nothing.

@@ -10,16 +10,16 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/clusterconfig"
+	"github.com/eider-dns/eider/cluster/config/replicated"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zoneconfig"
-	"github.com/eider-dns/eider/nameserver/notify"
-	"github.com/eider-dns/eider/nameserver/secondary"
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/transfer/notify"
+	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/phrase"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // A secondary that needs many zones follows a catalog zone (RFC 9432), which lists them as its members.
@@ -44,7 +44,7 @@ func checkQueryACL(s *admin.Server, nodes []monitor.NodeStatus) error {
 	}
 	defer view.Close()
 
-	stored := clusterconfig.Read(view)
+	stored := replicated.Read(view)
 	for _, key := range []string{"query_acl.allow", "query_acl.deny"} {
 		values := []string{stored[key]}
 		for i := range nodes {

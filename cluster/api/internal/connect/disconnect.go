@@ -11,13 +11,13 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
 	"github.com/eider-dns/eider/cluster/admin"
+	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/tokens"
 	"github.com/eider-dns/eider/nameserver/access"
-	"github.com/eider-dns/eider/nameserver/notify"
+	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // Disconnect removes the access rules, the NOTIFY targets and the credential of a client, or nothing.

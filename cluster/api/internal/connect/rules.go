@@ -3,12 +3,12 @@ package connect
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/audit"
+	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // rule returns the access rule for a name, or the reason why the client could not work there.

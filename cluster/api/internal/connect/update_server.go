@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/suggest"
-	zonetext "github.com/eider-dns/eider/zonefile/text"
+	"github.com/eider-dns/eider/store/util/suggest"
+	zonetext "github.com/eider-dns/eider/store/util/text"
 )
 
 // This file selects the server to which ACME clients and external-dns send their updates: the one that

@@ -1,5 +1,5 @@
 // The Account page: permissions and credentials of the signed-in user.
-import { confirmDiscard } from '../review/review.js';
+import { confirmDiscard } from '../zones/review/review.js';
 import { notice, row, table, pageHeader } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';

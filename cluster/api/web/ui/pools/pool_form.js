@@ -1,7 +1,7 @@
 // The form that edits a POOL record.
-import { viewNames } from '../records/editor_form.js';
-import { replacesAddresses } from '../records/record_hint.js';
-import { canSave, saveNow, saving } from '../review/review.js';
+import { viewNames } from '../zones/records/editor_form.js';
+import { replacesAddresses } from '../zones/records/record_hint.js';
+import { canSave, saveNow, saving } from '../zones/review/review.js';
 import { dialog, formFooter, viewLabel } from '../shared/components.js';
 import {
   controlRow,

@@ -1,5 +1,5 @@
 // The Pools tab of a zone: the addresses of each POOL record with their health.
-import { saving } from '../review/review.js';
+import { saving } from '../zones/review/review.js';
 import { get, zonePath } from '../shared/api.js';
 import { canCommit } from '../shared/cluster_status.js';
 import { emptyState, loadError, row, table, timeAgo, viewLabel } from '../shared/components.js';

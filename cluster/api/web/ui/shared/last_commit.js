@@ -3,7 +3,7 @@
 /**
  * `changes` identifies its parts in the history, and is empty if one is missing there.
  * @typedef {{n: number, index: number, serials: string, zones: string[], entries: import('./staged.js').Entry[],
- *   changes: import('../history/undo.js').ChangeRef[]}} Commit
+ *   changes: import('../zones/history/undo.js').ChangeRef[]}} Commit
  */
 
 export const lastCommit = { done: /** @type {Commit | null} */ (null) };

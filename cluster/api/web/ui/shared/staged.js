@@ -328,7 +328,7 @@ export function unstage(e, key) {
  * Bases an entry on the current RRset.
  * @param {Entry} e
  * @param {RRset} had the current RRset
- * @param {import('../review/conflicts.js').Version} want
+ * @param {import('../zones/review/conflicts.js').Version} want
  */
 export function rebase(e, had, { ttl, records, comments }) {
   entries.delete(keyOf(e.zone, e));

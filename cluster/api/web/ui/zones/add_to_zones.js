@@ -1,5 +1,5 @@
 // The form that adds one record to many zones. It is staged in each zone.
-import { canSave, saveNow } from '../review/review.js';
+import { canSave, saveNow } from './review/review.js';
 import { dialog } from '../shared/components.js';
 import { displayName } from '../shared/dns.js';
 import { h } from '../shared/dom.js';

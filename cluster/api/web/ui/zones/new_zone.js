@@ -1,5 +1,5 @@
 // The form for new zones.
-import { formatServers, parseServer } from '../settings/setting_forms.js';
+import { formatServers, parseServer } from './settings/setting_forms.js';
 import { loadKeys } from '../shared/access_lists.js';
 import { keyChoices } from '../shared/choices.js';
 import { formField, formFooter, dialog, formSelect } from '../shared/components.js';

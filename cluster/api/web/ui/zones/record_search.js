@@ -1,5 +1,5 @@
 // The search for records in all zones, and bulk changes of its results.
-import { stageAndReview } from '../review/review.js';
+import { stageAndReview } from './review/review.js';
 import { canonicalAddress, hasAddress, hasAddressLabels } from '../shared/addresses.js';
 import { get } from '../shared/api.js';
 import { tableHead, viewLabel, loadError, badge, wrapName } from '../shared/components.js';

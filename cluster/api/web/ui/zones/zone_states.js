@@ -1,5 +1,5 @@
 // The observed states of a zone, on its tabs and in the list of zones.
-import { problemsOf } from '../overview/problems.js';
+import { problemsOf } from '../cluster/overview/problems.js';
 import { get, zonePath } from '../shared/api.js';
 import { h } from '../shared/dom.js';
 import { icon } from '../shared/icons.js';

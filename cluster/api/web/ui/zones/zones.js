@@ -1,8 +1,8 @@
 // The Zones page, including the search for records.
 import { rightsSection } from '../account/account.js';
-import { firstSteps } from '../overview/first_steps.js';
-import { problemsLine, problemsOf } from '../overview/problems.js';
-import { formOf, isOnlyRemovable, settingForms } from '../settings/setting_forms.js';
+import { firstSteps } from '../cluster/overview/first_steps.js';
+import { problemsLine, problemsOf } from '../cluster/overview/problems.js';
+import { formOf, isOnlyRemovable, settingForms } from './settings/setting_forms.js';
 import { loadKeys } from '../shared/access_lists.js';
 import { get, download, zonePath } from '../shared/api.js';
 import { timeAgo, emptyState, formFooter, tableHead, searchField, dialog, pageHeader, loadError, wrapName } from '../shared/components.js';

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/zones/diagnose"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// For a renewal, Kea removes the records of its client, and adds them again only if the name has no
+// others (RFC 4703 section 5.3). Another record at that name therefore takes the address of the client
+// out of DNS permanently, like a forced removal.
+
+// refuseAtDHCPNames adds the changes to refused that put a record at the name of a DHCP client without
+// overriding its owner. It only concerns callers who edit single records.
+func refuseAtDHCPNames(ctx context.Context, to destination, changes []record.Change, refused refusals) {
+	if !operator.CallerOf(ctx).EditsRecords {
+		return
+	}
+	view := to.view()
+	defer view.Close()
+
+	for i := range changes {
+		if _, isRefused := refused[i]; isRefused {
+			continue
+		}
+
+		refused.addViolations(to, i, &changes[i], findDHCPNames(view, &changes[i]))
+	}
+}
+
+// findDHCPNames returns a violation for each op of a change that would end the updates of a DHCP client.
+func findDHCPNames(view *store.View, c *record.Change) (violations []store.Violation) {
+	writer, _ := c.Writer() // the state machine refuses an invalid marker
+
+	// A limited writer gets to the name only by a rule with --shared, which is meant for that.
+	if writer.Limited {
+		return nil
+	}
+
+	for i := range c.Ops {
+		op := &c.Ops[i]
+		if !diagnose.MayOutlastDHCPClient(op) {
+			continue
+		}
+
+		zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+		if zone.Apex == "" {
+			continue
+		}
+		clients := view.ClaimsOf(zone.Apex, op.Owner, diagnose.TypeDHCID)
+		at := slices.IndexFunc(clients, func(dhcid record.Claim) bool { return dhcid.Excludes(writer.ID) })
+		if at < 0 {
+			continue
+		}
+
+		// An existing RRset is either the client's, which the state machine protects, or in its way already.
+		if len(operator.ReadRRset(view, zone, op.Owner, op.Type).Data) > 0 {
+			continue
+		}
+
+		owner := clients[at].Owner
+		violations = append(violations, store.Violation{
+			Kind: record.OverrideOwners, Zone: zone.Apex, Name: op.Owner, Type: op.Type, Owner: owner,
+			Reason: fmt.Sprintf("cannot add a record at %s: the name belongs to a DHCP client of %q, which would lose its address "+
+				"at the next renewal; put the record at another name, or override the owner with --force=owner", op.Owner, owner),
+		})
+	}
+	return violations
+}

@@ -1,0 +1,118 @@
+package bind
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
+	catalogs "github.com/eider-dns/eider/nameserver/transfer/catalog"
+	"github.com/eider-dns/eider/store/draft"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/zonefile"
+)
+
+// findCatalogs records the zones listed in catalog-zones. view may be nil.
+func (r *reader) findCatalogs(in *scope, view *statement) {
+	s := in.find("catalog-zones")
+	if s == nil {
+		return
+	}
+	for _, c := range s.block() {
+		if apex, err := record.ParseName(c.text(1)); err == nil {
+			r.catalogZones[apex.Lower()] = c
+		}
+	}
+	if view == nil {
+		return
+	}
+
+	// A catalog has members only in the view that defines it.
+	for _, zone := range view.block() {
+		isReference := zone.name() == "zone" && newScope(zone.block(), nil).find("in-view") != nil
+		if apex, err := record.ParseName(zone.text(1)); err == nil && isReference {
+			delete(r.catalogZones, apex.Lower())
+		}
+	}
+}
+
+// defaultPrimaries returns that option of an entry of catalog-zones as a primaries statement, or nil.
+func defaultPrimaries(entry statement) *statement {
+	at := slices.IndexFunc(entry.words, func(w word) bool { return w.is("default-primaries") || w.is("default-masters") })
+	if at < 0 {
+		return nil
+	}
+	return &statement{at: entry.at, words: append([]word{{text: "primaries"}}, entry.words[at+1:]...)}
+}
+
+// addLocalMembers adds the members of the catalogs that named reads from files, as secondary zones. The
+// configured zones take precedence, even those that are not imported.
+func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
+	isConfigured := map[record.Name]bool{}
+	for _, z := range configured {
+		if apex, err := record.ParseName(z.text(1)); err == nil {
+			isConfigured[apex.Lower()] = true
+		}
+	}
+
+	for _, catalog := range r.plan.Zones {
+		entry, isCatalog := r.catalogZones[catalog.Apex.Lower()]
+		if !isCatalog || catalog.Secondary() {
+			continue
+		}
+
+		primaries := defaultPrimaries(entry)
+		members, ok := plainMembers(&catalog)
+		if !ok || primaries == nil {
+			r.plan.NotImported(catalog.At, plan.LocalCatalogInstead, plan.LocalCatalog, catalog.Apex)
+			continue
+		}
+
+		r.plan.Difference(catalog.At, "`eider zone create` and `eider zone delete`, for later members",
+			"the members of catalog %s become independent secondary zones", catalog.Apex)
+		options := word{braces: true, block: []statement{{words: []word{{text: "type"}, {text: "secondary"}}}, *primaries}}
+		for _, member := range members {
+			if isConfigured[member.Zone] {
+				r.plan.Difference(catalog.At, "", "member %s of catalog %s is skipped, since a zone statement has its name",
+					member.Zone, catalog.Apex)
+				continue
+			}
+
+			zone := statement{at: entry.at, words: []word{{text: "zone"}, {text: member.Zone.String()}, options}}
+			if err := r.addZone(&zone, in); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// plainMembers returns the members of a catalog. ok is false if it is unreadable or broken, or has records that
+// give members their own primaries or access lists.
+func plainMembers(catalog *plan.Zone) (members []catalogs.Member, ok bool) {
+	options := zonefile.Options{Name: catalog.Source(), Form: zonefile.RFC1035, Origin: catalog.Apex, Include: catalog.Include}
+	if catalog.File == "" {
+		text, err := catalog.Text(context.Background())
+		if err != nil {
+			return nil, false
+		}
+		options.Content = bytes.NewReader(text)
+	}
+
+	content := draft.New(catalog.Apex, draft.Bounds{})
+	hasProperties := false
+	_, err := zonefile.ReadFile(catalog.File, options, func(rr zonefile.RR) error {
+		labels := strings.Split(rr.Owner.Lower().Under(catalog.Apex, record.Root).WithoutDot(), ".")
+		for _, property := range []string{"primaries", "masters", "allow-query", "allow-transfer"} {
+			hasProperties = hasProperties || slices.Contains(labels, property)
+		}
+		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+	})
+	if err != nil || hasProperties {
+		return nil, false
+	}
+
+	members, err = catalogs.Read(catalog.Apex, content.RRsets())
+	return members, err == nil
+}

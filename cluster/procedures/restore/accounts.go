@@ -1,0 +1,39 @@
+package restore
+
+import (
+	"fmt"
+
+	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
+)
+
+// checkAccounts returns an error if a zone has another account than in the backup. The access rules
+// of its present customer would then apply to the records of the former one. A dry run continues,
+// since it shows the user what to consent to.
+func (s *zoneSteps) checkAccounts(current *store.View) error {
+	if s.opts.Force {
+		return nil
+	}
+
+	var resold []string
+	for _, zone := range s.zones {
+		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
+		present := zoneconfig.AccountOf(current, zone.Apex)
+		if saved != "" && present != "" && saved != present && !s.isSkipped(zone) {
+			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
+		}
+	}
+	if len(resold) == 0 {
+		return nil
+	}
+
+	problem := fmt.Sprintf("these zones have another account than in the backup, whose access rules would apply to the restored records: %s; "+
+		"add --force to restore them anyway, or first delete them, which ends their rules", phrase.ListFirst(resold, maxNamedZones, ", "))
+	if s.opts.DryRun {
+		s.out.Noticef("restore: %s", problem)
+		return nil
+	}
+	return fmt.Errorf("nothing was changed: %s", problem)
+}

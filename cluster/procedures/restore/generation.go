@@ -1,0 +1,80 @@
+package restore
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// The state machine wakes the dormant grants for a name if the zone that arrives there has the generation
+// of the deleted one (store/apply/grants.go). So a restore states the generations of the backup.
+
+// generationOps returns the op that gives a missing zone its generation. A copy is a new zone.
+func (s *zoneSteps) generationOps(zone *savedZone) []record.Op {
+	if s.currentZones[zone.Apex.Lower()] != nil || zone.isCopy() || s.level < record.DormantGrantsLevel {
+		return nil
+	}
+	return []record.Op{s.generationOp(zone.Apex, s.setting(zone, record.ZoneGeneration))}
+}
+
+// generationOp returns the op that sets a generation of the backup. That is nil for the first zone of a
+// name, which must not be taken for the first zone of that name in another cluster.
+func (insp *inspection) generationOp(apex record.Name, saved []byte) record.Op {
+	switch {
+	case saved != nil:
+		return record.SetZoneSettingOp(apex, record.ZoneGeneration, saved)
+	case insp.isOwnBackup:
+		return record.DeleteZoneSettingOp(apex, record.ZoneGeneration)
+	}
+
+	founding := consensus.MembersIn(insp.view.Setting).Founding
+	generation := binary.BigEndian.Uint64(founding[:]) | 1 // old backups have no founding
+	return record.SetZoneSettingOp(apex, record.ZoneGeneration, binary.BigEndian.AppendUint64(nil, generation))
+}
+
+// savedAccess returns the keys and rules of the backup as the cluster stores them.
+func (insp *inspection) savedAccess() access.Reader {
+	if insp.level < record.DormantGrantsLevel {
+		return insp.view
+	}
+	return access.WithDormantGrants(insp.view)
+}
+
+// restoreTombstones creates and deletes the zones for which the backup has dormant grants, if the cluster has
+// never had their names. Otherwise the next zone of such a name would neither wake nor drop these grants.
+func (s *accessSteps) restoreTombstones(ctx context.Context) error {
+	current, err := s.currentState(ctx)
+	if err != nil {
+		return err
+	}
+
+	ctx = operator.WithWarnings(ctx) // those about new zones do not apply
+	queue := s.newQueue()
+	isDone := map[record.Name]bool{}
+	for _, rule := range access.RulesIn(s.savedAccess()) {
+		for _, apex := range rule.Dormant {
+			serial, isDeleted := s.view.Tombstone(apex)
+			_, exists := current.FindZone(apex)
+			_, hasExisted := current.Tombstone(apex)
+			if !isDeleted || exists || hasExisted || isDone[apex.Lower()] {
+				continue
+			}
+			isDone[apex.Lower()] = true
+
+			soa := record.WithSerial([]byte(record.PlaceholderSOA), serial)
+			ops := []record.Op{
+				record.CreateZoneOp(apex, 0, [][]byte{soa, []byte(record.Root)}),
+				s.generationOp(apex, s.view.DeletedGeneration(apex)),
+				record.DeleteZoneOp(apex),
+			}
+			if err := queue.add(ctx, "deleted zone "+apex.String(), record.Change{Ops: ops}); err != nil {
+				return err
+			}
+		}
+	}
+	return queue.flush(ctx)
+}

@@ -1,0 +1,47 @@
+package zoneconfig
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/suggest"
+)
+
+// viewLevel returns the feature level of a stored view. Nodes below it would ignore its keys, and
+// answer signed queries from another view.
+func viewLevel(value []byte) uint16 {
+	if v, _ := record.DecodeClientView(value); len(v.Keys) > 0 {
+		return record.ViewKeysLevel
+	}
+	return 0
+}
+
+// describeView returns the text for the audit log, which names the keys of a view like those of access rules.
+func describeView(label string, v record.ClientView) string {
+	for _, key := range v.Keys {
+		label += " " + record.KeyWord + key
+	}
+	return label
+}
+
+// normalizeKeys validates the keys of a view, and normalizes and sorts them. They must exist, since
+// a later key of that name might be meant for another client.
+func normalizeKeys(view store.Reader, v *record.ClientView) error {
+	for i, text := range v.Keys {
+		key, err := record.ParseViewKey(text)
+		if err != nil {
+			return err
+		}
+		if !access.HasKey(view, key.Name) {
+			return fmt.Errorf("the key %v does not exist; add it first: %s", key.Name, suggest.Command("eider key add %v", key.Name))
+		}
+		v.Keys[i] = key.String()
+	}
+
+	slices.Sort(v.Keys)
+	v.Keys = slices.Compact(v.Keys)
+	return nil
+}

@@ -1,9 +1,0 @@
-//go:build !linux && !darwin
-
-package listeners
-
-import "errors"
-
-func peerProcess(int) (int, error) { return 0, errors.ErrUnsupported }
-
-func processAtPort(_, _ string) string { return "" }

@@ -1,0 +1,91 @@
+package catalog
+
+import (
+	"bytes"
+	"crypto/rand"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/nameserver/transfer/secondary"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// changes returns the changes that adapt the zones to the catalog, one per zone. Their
+// preconditions are the previous states of the catalog and the zone, so two nodes that consider
+// themselves leader do no harm.
+func (p *plan) changes() []record.Change {
+	var out []record.Change
+	for i := range p.create {
+		out = append(out, p.newChange(&p.create[i], false, p.createOps(&p.create[i])...))
+	}
+	for i := range p.update {
+		out = append(out, p.newChange(&p.update[i], true, p.settingOps(&p.update[i])...))
+	}
+	if !bytes.Equal(p.confirmed, p.nextConfirmed) {
+		out = append(out, p.confirmationChange())
+	}
+	if p.needsConfirmation {
+		return out
+	}
+	for i := range p.reset {
+		deleteOp := record.DeleteZoneOp(p.reset[i].apex)
+		out = append(out, p.newChange(&p.reset[i], true, append([]record.Op{deleteOp}, p.createOps(&p.reset[i])...)...))
+	}
+	for i := range p.remove {
+		out = append(out, p.newChange(&p.remove[i], true, record.DeleteZoneOp(p.remove[i].apex)))
+	}
+	return out
+}
+
+// confirmationChange returns the change that updates ZoneConfirmed, unless a user has confirmed in the meantime.
+func (p *plan) confirmationChange() record.Change {
+	pre := append(p.preconditions(), record.ZoneSettingIs(p.apex, record.ZoneConfirmed, p.confirmed))
+	if p.nextConfirmed == nil {
+		return p.authoredChange(pre, record.DeleteZoneSettingOp(p.apex, record.ZoneConfirmed))
+	}
+	return p.authoredChange(pre, record.SetZoneSettingOp(p.apex, record.ZoneConfirmed, p.nextConfirmed))
+}
+
+// createOps returns the ops that create a zone.
+func (p *plan) createOps(c *zoneChange) []record.Op {
+	setOrigin := record.SetZoneSettingOp(c.apex, record.ZoneOrigin, p.origin(c.member))
+	return slices.Concat(secondary.Create(c.apex, p.memberPrimaries()), []record.Op{setOrigin}, c.kept)
+}
+
+// settingOps returns the ops that update the settings of a zone.
+func (p *plan) settingOps(c *zoneChange) []record.Op {
+	return []record.Op{
+		record.SetZoneSettingOp(c.apex, record.ZoneSecondary, p.memberPrimaries()),
+		record.SetZoneSettingOp(c.apex, record.ZoneOrigin, p.origin(c.member)),
+	}
+}
+
+func (p *plan) newChange(c *zoneChange, exists bool, ops ...record.Op) record.Change {
+	pre := p.preconditions()
+	if exists {
+		pre = append(pre, record.ZoneSettingIs(c.apex, record.ZoneOrigin, c.origin))
+	} else {
+		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: c.apex})
+	}
+	if c.oldOwner != nil {
+		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Owner: c.oldOwner.apex, Serial: c.oldOwner.serial})
+	}
+	return p.authoredChange(pre, ops...)
+}
+
+// authoredChange returns a change with the catalog as its author.
+func (p *plan) authoredChange(pre []record.Precondition, ops ...record.Op) record.Change {
+	c := record.Change{By: record.Author("catalog " + strings.TrimSuffix(p.apex.String(), ".")), Pre: pre, Ops: ops}
+	_, _ = rand.Read(c.ID[:]) // never fails
+	return c
+}
+
+// preconditions returns the preconditions that the catalog is unchanged.
+func (s *catalogState) preconditions() []record.Precondition {
+	return []record.Precondition{
+		{Kind: record.PreSerialIs, Owner: s.apex, Serial: s.serial},
+		record.ZoneSettingIs(s.apex, record.ZoneCatalog, []byte(record.CatalogConsumer)),
+		record.ZoneSettingIs(s.apex, record.ZoneSecondary, s.primaries),
+		record.ZoneSettingIs(s.apex, record.ZoneTemplate, s.template),
+	}
+}

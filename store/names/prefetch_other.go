@@ -1,8 +1,0 @@
-//go:build !amd64 && !arm64
-
-package names
-
-import "unsafe"
-
-// prefetch does nothing on this architecture.
-func prefetch(*unsafe.Pointer, int) {}

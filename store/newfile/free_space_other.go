@@ -1,9 +1,0 @@
-//go:build !linux
-
-package newfile
-
-// FreeSpace returns false: free space is only determined on Linux.
-func FreeSpace(string) (size uint64, ok bool) { return 0, false }
-
-// DiskSpace returns false, like FreeSpace.
-func DiskSpace(string) (free, total uint64, ok bool) { return 0, 0, false }
