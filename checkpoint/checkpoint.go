@@ -41,12 +41,12 @@ type Options struct {
 	Dir string
 	// Disk contains Dir. Default: the disk of the system.
 	Disk disk.Disk
-	// FoldChanges is the number of changes since the last checkpoint that triggers the next one
+	// CheckpointChanges is the number of changes since the last checkpoint that triggers the next one
 	// immediately.
-	FoldChanges int
-	// FoldAge is the time between a change and the next checkpoint. It is extended if checkpoints take long
+	CheckpointChanges int
+	// CheckpointAge is the time between a change and the next checkpoint. It is extended if checkpoints take long
 	// (writeDelay).
-	FoldAge time.Duration
+	CheckpointAge time.Duration
 	// Observe is called after a batch of entries is visible in views, on the goroutine that applies
 	// entries. zones contains the changed zones; consecutive changes of a zone are combined, with
 	// the latest serial. more reports whether other zones may have changed, for example after a
@@ -96,7 +96,7 @@ type FSM struct {
 	log     *slog.Logger
 
 	wake       chan struct{}  // signaled after entries were applied
-	urgent     chan struct{}  // signaled when at least FoldChanges changes are waiting
+	urgent     chan struct{}  // signaled when at least CheckpointChanges changes are waiting
 	damaged    chan struct{}  // signaled when the store's file was found to be damaged
 	done       chan struct{}  // closed by Close
 	goroutines sync.WaitGroup // runWriter and runVerifier
@@ -140,25 +140,25 @@ func (c *counters) countEntry(changes [][]byte) {
 
 // Stats contains statistics since the start of the process.
 type Stats struct {
-	Entries, Changes, Refused uint64 // number of applied log entries, applied changes and refused changes
-	Panics                    uint64 // number of changes refused because of a panic (store.Store.Panics)
-	Folds, FoldErrors         uint64
-	Rewrites                  uint64        // number of damaged files that were replaced by one written from memory
-	FoldTime, ApplyTime       time.Duration // total
-	SnapshotsOut, SnapshotsIn uint64        // number of snapshots sent to and received from other nodes
-	Unfolded                  int           // number of changes since the last checkpoint
-	FoldError                 string        // error of the last checkpoint, or ""
-	Halted                    string        // why the state machine has stopped, or ""
+	Entries, Changes, Refused     uint64 // number of applied log entries, applied changes and refused changes
+	Panics                        uint64 // number of changes refused because of a panic (store.Store.Panics)
+	Checkpoints, CheckpointErrors uint64
+	Rewrites                      uint64        // number of damaged files that were replaced by one written from memory
+	CheckpointTime, ApplyTime     time.Duration // total
+	SnapshotsOut, SnapshotsIn     uint64        // number of snapshots sent to and received from other nodes
+	Dirty                         int           // number of changes since the last checkpoint
+	CheckpointError               string        // error of the last checkpoint, or ""
+	Halted                        string        // why the state machine has stopped, or ""
 }
 
 // New returns a state machine for st, which must be loaded, and starts writing checkpoints. It
 // removes incompletely received snapshots of previous processes.
 func New(st *store.Store, o Options) (*FSM, error) {
-	if o.FoldChanges <= 0 {
-		o.FoldChanges = defaultWriteChanges
+	if o.CheckpointChanges <= 0 {
+		o.CheckpointChanges = defaultWriteChanges
 	}
-	if o.FoldAge <= 0 {
-		o.FoldAge = defaultWriteAge
+	if o.CheckpointAge <= 0 {
+		o.CheckpointAge = defaultWriteAge
 	}
 	if o.VerifyEvery <= 0 {
 		o.VerifyEvery = defaultVerifyEvery
@@ -195,22 +195,22 @@ func New(st *store.Store, o Options) (*FSM, error) {
 // Stats returns the statistics. It is safe for concurrent use.
 func (f *FSM) Stats() Stats {
 	s := Stats{
-		Entries:      f.stats.entries.Load(),
-		Changes:      f.stats.changes.Load(),
-		Refused:      f.stats.refused.Load(),
-		Folds:        f.stats.writes.Load(),
-		FoldErrors:   f.stats.writeErrors.Load(),
-		Rewrites:     f.stats.rewrites.Load(),
-		FoldTime:     time.Duration(f.stats.writeNanos.Load()),
-		ApplyTime:    time.Duration(f.stats.applyNanos.Load()),
-		SnapshotsOut: f.stats.snapshotsOut.Load(),
-		SnapshotsIn:  f.stats.snapshotsIn.Load(),
-		Unfolded:     f.store.Dirty(),
-		Panics:       f.store.Panics(),
+		Entries:          f.stats.entries.Load(),
+		Changes:          f.stats.changes.Load(),
+		Refused:          f.stats.refused.Load(),
+		Checkpoints:      f.stats.writes.Load(),
+		CheckpointErrors: f.stats.writeErrors.Load(),
+		Rewrites:         f.stats.rewrites.Load(),
+		CheckpointTime:   time.Duration(f.stats.writeNanos.Load()),
+		ApplyTime:        time.Duration(f.stats.applyNanos.Load()),
+		SnapshotsOut:     f.stats.snapshotsOut.Load(),
+		SnapshotsIn:      f.stats.snapshotsIn.Load(),
+		Dirty:            f.store.Dirty(),
+		Panics:           f.store.Panics(),
 	}
 
 	if err := f.lastWriteError(); err != nil {
-		s.FoldError = err.Error()
+		s.CheckpointError = err.Error()
 	}
 	if err := f.Halted(); err != nil {
 		s.Halted = err.Error()
@@ -271,7 +271,7 @@ func countRefused(results []record.Result) (refused uint64) {
 		if results[i].Status == record.Refused {
 			refused++
 		}
-		for _, o := range results[i].Each {
+		for _, o := range results[i].Outcomes {
 			if o.Status == record.Refused {
 				refused += uint64(o.Count)
 			}

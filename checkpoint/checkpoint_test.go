@@ -38,8 +38,8 @@ func newTestFSM(t *testing.T, o Options) *testFSM {
 	if o.Dir == "" {
 		o.Dir = filepath.Dir(st.Path)
 	}
-	if o.FoldAge == 0 {
-		o.FoldAge = time.Hour // only write requested checkpoints
+	if o.CheckpointAge == 0 {
+		o.CheckpointAge = time.Hour // only write requested checkpoints
 	}
 
 	f, err := New(st.Store, o)
@@ -156,7 +156,7 @@ func TestObserve(t *testing.T) {
 	}})
 
 	other := createZone()
-	other[0].Owner = record.MustName("other.test.")
+	other[0].Name = record.MustName("other.test.")
 	f.ApplyBatch([]*raft.Log{command(t, 1, 1, createZone(), other)})
 	add := func(text string) []record.Op { return storetest.Add(t, text+" 60 A 192.0.2.1") }
 
@@ -289,7 +289,7 @@ func TestDamagedCheckpointIsRewritten(t *testing.T) {
 	to := newTestFSM(t, Options{})
 	from.fill(t)
 	takeSnapshot(t, from, 3)
-	storetest.Rot(t, from.store.Path, []byte{192, 0, 2, 1})
+	storetest.FlipBits(t, from.store.Path, []byte{192, 0, 2, 1})
 
 	_, _, err := from.Snapshots().Open(ownID)
 	require.ErrorIs(t, err, store.ErrDamaged, "opened a damaged checkpoint")
@@ -489,20 +489,20 @@ func waitDurable(t *testing.T, f *testFSM, index uint64) {
 
 func TestCheckpointSchedule(t *testing.T) {
 	t.Run("after FoldAge", func(t *testing.T) {
-		fsm := newTestFSM(t, Options{FoldAge: time.Millisecond})
+		fsm := newTestFSM(t, Options{CheckpointAge: time.Millisecond})
 		fsm.fill(t)
 		waitDurable(t, fsm, 3)
 	})
 
 	t.Run("after FoldChanges", func(t *testing.T) {
-		fsm := newTestFSM(t, Options{FoldChanges: 1})
+		fsm := newTestFSM(t, Options{CheckpointChanges: 1})
 		fsm.fill(t)
 		waitDurable(t, fsm, 3)
 	})
 
 	t.Run("FoldAge after another checkpoint", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			fsm := newTestFSM(t, Options{FoldAge: 3 * time.Second})
+			fsm := newTestFSM(t, Options{CheckpointAge: 3 * time.Second})
 			fsm.ApplyBatch([]*raft.Log{configuration(1, "a"), command(t, 2, Level, createZone())})
 			<-time.After(2 * time.Second)
 			require.NoError(t, fsm.Checkpoint())
@@ -525,7 +525,7 @@ func TestCheckpointSchedule(t *testing.T) {
 
 	t.Run("failed checkpoints are reported and retried", func(t *testing.T) {
 		st := storetest.NewAt(t, record.Level1) // without entries; those of the test state their level
-		f, err := New(st.Store, Options{Dir: filepath.Dir(st.Path), FoldAge: time.Hour})
+		f, err := New(st.Store, Options{Dir: filepath.Dir(st.Path), CheckpointAge: time.Hour})
 		require.NoError(t, err)
 		fsm := &testFSM{FSM: f, store: st, dir: ""}
 		fsm.fill(t)
@@ -539,7 +539,7 @@ func TestCheckpointSchedule(t *testing.T) {
 		require.NoError(t, os.Remove(st.Path))
 		require.NoError(t, os.Rename(moved, st.Path))
 		if writeErr != nil {
-			assert.Contains(t, f.Stats().FoldError, writeErr.Error())
+			assert.Contains(t, f.Stats().CheckpointError, writeErr.Error())
 		}
 
 		require.NoError(t, f.Close())

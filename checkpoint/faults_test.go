@@ -27,7 +27,7 @@ func newFSMOnDisk(t *testing.T, disk *disktest.Disk) *testFSM {
 	t.Cleanup(func() { st.Close() })
 	require.NoError(t, st.Load(t.Context()))
 
-	f, err := New(st, Options{Dir: filepath.Dir(path), FoldAge: time.Hour, Disk: disk})
+	f, err := New(st, Options{Dir: filepath.Dir(path), CheckpointAge: time.Hour, Disk: disk})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, f.Close()) })
 

@@ -14,7 +14,7 @@ import (
 const rewriteRetryDelay = 30 * time.Second
 
 // runVerifier periodically verifies the store's file until Close is called. Otherwise, damage would
-// only be found at the next start, when the data is no longer in memory. Rotten reports damage
+// only be found at the next start, when the data is no longer in memory. ReportDamage reports damage
 // found elsewhere.
 func (f *FSM) runVerifier() {
 	defer f.goroutines.Done()
@@ -69,9 +69,9 @@ func (f *FSM) runVerifier() {
 	}
 }
 
-// Rotten reports the result of reading the store's file. If it is store.ErrDamaged, the file is
+// ReportDamage reports the result of reading the store's file. If it is store.ErrDamaged, the file is
 // verified again and rewritten in the background. It does not block and is safe for concurrent use.
-func (f *FSM) Rotten(err error) {
+func (f *FSM) ReportDamage(err error) {
 	if errors.Is(err, store.ErrDamaged) {
 		signal(f.damaged)
 	}

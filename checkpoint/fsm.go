@@ -284,10 +284,10 @@ func (s fsmSnapshot) Persist(to raft.SnapshotSink) error {
 
 func (fsmSnapshot) Release() {}
 
-// Apart reports whether two lists of signing changes have no zone in common, since signatures of different
+// AreIndependent reports whether two lists of signing changes have no zone in common, since signatures of different
 // zones are independent. A change whose zone is unknown may concern any zone. It implements
 // batch.IndependenceChecker: more was added to the next entry, and others to entries that are still pending.
-func (f *FSM) Apart(more, others [][]byte) bool {
+func (f *FSM) AreIndependent(more, others [][]byte) bool {
 	const unknownZone record.Name = ""
 
 	otherZones := make(map[record.Name]bool, len(others))
@@ -311,5 +311,5 @@ func signedZone(change []byte) record.Name {
 	if err != nil || len(c.Pre) == 0 || c.Pre[0].Kind != record.PreSerialIs {
 		return ""
 	}
-	return c.Pre[0].Owner.Lower()
+	return c.Pre[0].Name.Lower()
 }

@@ -125,7 +125,7 @@ func (f *FSM) replay(ctx context.Context, to *store.Store, logs raft.LogStore) e
 		}
 	}
 
-	return to.Fold(store.LogPosition{Index: target.Index, Term: target.Term, ConfigIndex: target.ConfigIndex, Config: target.Config})
+	return to.Checkpoint(store.LogPosition{Index: target.Index, Term: target.Term, ConfigIndex: target.ConfigIndex, Config: target.Config})
 }
 
 // readLog returns the entries from first to last, inclusive.

@@ -11,7 +11,7 @@ import (
 // A checkpoint writes the applied changes to the store's file, after which Raft may trim its log.
 // One goroutine, the writer (runWriter), decides when:
 //   - After a batch of entries, it is woken (wake), and waits for writeDelay to collect more changes.
-//   - If FoldChanges changes are waiting, it writes at once (urgent).
+//   - If CheckpointChanges changes are waiting, it writes at once (urgent).
 //   - If more than maxUnwritten are waiting, applying entries pauses until it has written them.
 //
 // Raft's snapshots, repairs and Close also write checkpoints. writeMu serializes all of them.
@@ -21,7 +21,7 @@ import (
 // must not hold f.applying.
 func (f *FSM) scheduleCheckpoint() {
 	signal(f.wake)
-	if f.store.Dirty() < f.options.FoldChanges {
+	if f.store.Dirty() < f.options.CheckpointChanges {
 		return
 	}
 
@@ -107,10 +107,10 @@ func (f *FSM) nextWrite() <-chan struct{} {
 	return f.written
 }
 
-// writeDelay returns the time between a change and the next checkpoint: FoldAge, or longer if
+// writeDelay returns the time between a change and the next checkpoint: CheckpointAge, or longer if
 // checkpoints take long.
 func (f *FSM) writeDelay() time.Duration {
-	return max(f.options.FoldAge, min(maxWriteDelay, writeDelayFactor*time.Duration(f.lastDuration.Load())))
+	return max(f.options.CheckpointAge, min(maxWriteDelay, writeDelayFactor*time.Duration(f.lastDuration.Load())))
 }
 
 // writeCheckpoint durably writes all applied changes to the store's file. reached is the position of a Raft
@@ -126,7 +126,7 @@ func (f *FSM) writeCheckpoint(reached store.LogPosition) error {
 
 	start := time.Now()
 	changes := f.store.Dirty()
-	err := f.store.Fold(reached)
+	err := f.store.Checkpoint(reached)
 	took := time.Since(start)
 
 	f.lastDuration.Store(int64(took))

@@ -64,7 +64,7 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 
 	c, err := s.fsm.verifiedCopy()
 	if err != nil {
-		s.fsm.Rotten(err)
+		s.fsm.ReportDamage(err)
 		return nil, nil, fmt.Errorf("open the checkpoint: %w", err)
 	}
 	if s.fsm.store.IsMemoryDamaged() { // the file may have been written from it
@@ -247,7 +247,7 @@ func (f *FSM) install(r *receivedSnapshot) (err error) {
 	}
 
 	// The snapshot would overwrite a foreign file. A checkpoint detects it, and a rewrite moves it aside.
-	if err := f.store.Fold(store.LogPosition{}); errors.Is(err, disk.ErrReplaced) && !f.rewrite(err) {
+	if err := f.store.Checkpoint(store.LogPosition{}); errors.Is(err, disk.ErrReplaced) && !f.rewrite(err) {
 		return fmt.Errorf("install the snapshot at index %d: %w", r.meta.Index, err)
 	}
 

@@ -82,15 +82,15 @@ func zoneDeletion(apex string) record.Change {
 func TestFailedCheckpointLosesNothing(t *testing.T) {
 	s := open(t)
 	s.Apply([]Entry{{Index: 1, Term: 1, Changes: [][]byte{encode(t, createZone("a.test."))}}})
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	s.Apply([]Entry{{Index: 2, Term: 1, Changes: [][]byte{encode(t, addA("x.a.test.", 1))}}})
 
 	s.file.Close() // the next commit fails
-	require.Error(t, s.Fold(LogPosition{}))
+	require.Error(t, s.Checkpoint(LogPosition{}))
 	assert.NotZero(t, s.Dirty())
 	assert.EqualValues(t, 1, s.Durable().Index)
 
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	assert.Zero(t, s.Dirty())
 	assert.EqualValues(t, 2, s.Durable().Index)
 

@@ -62,7 +62,7 @@ func BenchmarkQuery(b *testing.B) {
 			fill(b, s, n)
 
 			// As after a start: with packed pages.
-			require.NoError(b, s.Fold(LogPosition{}))
+			require.NoError(b, s.Checkpoint(LogPosition{}))
 			reload(b, s)
 			return s.View()
 		})
@@ -221,7 +221,7 @@ func BenchmarkLoad(b *testing.B) {
 		b.Run(fmt.Sprintf("rrsets=%d", 2*n), func(b *testing.B) {
 			s := open(b)
 			fill(b, s, n)
-			require.NoError(b, s.Fold(LogPosition{}))
+			require.NoError(b, s.Checkpoint(LogPosition{}))
 
 			b.ReportAllocs()
 			for b.Loop() {
@@ -238,7 +238,7 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-func BenchmarkFold(b *testing.B) {
+func BenchmarkCheckpoint(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("names=1000000/changed=%d", n), func(b *testing.B) {
 			s, err := Open(filepath.Join(b.TempDir(), "store.db"), Options{})
@@ -247,7 +247,7 @@ func BenchmarkFold(b *testing.B) {
 
 			require.NoError(b, s.Load(b.Context()))
 			fill(b, s, 1_000_000)
-			require.NoError(b, s.Fold(LogPosition{}))
+			require.NoError(b, s.Checkpoint(LogPosition{}))
 
 			rnd := rand.New(rand.NewPCG(1, 2))
 			round := 0
@@ -260,7 +260,7 @@ func BenchmarkFold(b *testing.B) {
 				}
 				s.Apply([]Entry{e})
 				b.StartTimer()
-				if err := s.Fold(LogPosition{}); err != nil {
+				if err := s.Checkpoint(LogPosition{}); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -277,7 +277,7 @@ func BenchmarkViewMemory(b *testing.B) {
 				before := heap()
 				fill(b, s, 1_000_000)
 				if packed {
-					require.NoError(b, s.Fold(LogPosition{}))
+					require.NoError(b, s.Checkpoint(LogPosition{}))
 					reload(b, s)
 				}
 

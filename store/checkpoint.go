@@ -15,14 +15,14 @@ type LogPosition struct {
 	Config      []byte
 }
 
-// Fold writes a checkpoint: it writes the changes since the last one to the file, in one synced
+// Checkpoint writes a checkpoint: it writes the changes since the last one to the file, in one synced
 // transaction with the index, the term and the configuration. If reached is later than the position
-// of the store, it advances the index and term; it never reverts the configuration. Fold may run
+// of the store, it advances the index and term; it never reverts the configuration. Checkpoint may run
 // concurrently with Apply and blocks neither writers nor readers.
 //
 // If the commit fails, no data is lost and all changes remain dirty. The file is opened again,
 // since bbolt's handle is unreliable after a failed sync, and the error is returned.
-func (s *Store) Fold(reached LogPosition) error {
+func (s *Store) Checkpoint(reached LogPosition) error {
 	s.fileMu.Lock()
 	defer s.fileMu.Unlock()
 	if err := s.checkWritable(); err != nil {
@@ -33,7 +33,7 @@ func (s *Store) Fold(reached LogPosition) error {
 	s.Advance(reached.Index, reached.Term)
 
 	state, changes := s.currentState()
-	writtenKeys, err := s.file.Fold(state)
+	writtenKeys, err := s.file.Checkpoint(state)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func commentOp(t *testing.T, owner string, comments []record.Comment, disabled .
 	for _, n := range disabled {
 		data = append(data, []byte{192, 0, 2, n})
 	}
-	op, err := record.NoteOp(name("example.org."), name(owner), record.TypeA, 60, comments, data)
+	op, err := record.AnnotateOp(name("example.org."), name(owner), record.TypeA, 60, comments, data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,13 +26,13 @@ func commentOp(t *testing.T, owner string, comments []record.Comment, disabled .
 // commentsText returns all comments and disabled records of a zone in one line.
 func commentsText(v *store.View, apex string) string {
 	var b strings.Builder
-	for n := range v.Notes(name(apex), "") {
-		fmt.Fprintf(&b, "%v %v", n.Owner, n.Type)
-		for _, c := range n.Note.Comments {
+	for n := range v.Annotations(name(apex), "") {
+		fmt.Fprintf(&b, "%v %v", n.Name, n.Type)
+		for _, c := range n.Annotation.Comments {
 			fmt.Fprintf(&b, " %q by %q at %d", c.Text, c.Account, c.Time)
 		}
-		for _, d := range n.Note.Disabled {
-			fmt.Fprintf(&b, " ttl %d %v", n.Note.TTL, d)
+		for _, d := range n.Annotation.Disabled {
+			fmt.Fprintf(&b, " ttl %d %v", n.Annotation.TTL, d)
 		}
 		b.WriteString("; ")
 	}
@@ -48,7 +48,7 @@ func TestCommentsOfRRsets(t *testing.T) {
 func testCommentsOfRRsets(t *testing.T, level uint16) {
 	www := name("www.example.org.")
 	op := func(kind record.OpKind, flags uint8, data ...byte) record.Op {
-		op := record.Op{Kind: kind, Flags: flags, Owner: www, Type: record.TypeA, TTL: 60}
+		op := record.Op{Kind: kind, Flags: flags, Name: www, Type: record.TypeA, TTL: 60}
 		for _, n := range data {
 			op.Data = append(op.Data, []byte{192, 0, 2, n})
 		}
@@ -88,13 +88,13 @@ func testCommentsOfRRsets(t *testing.T, level uint16) {
 			`www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7] ttl 60 [192 0 2 8] ttl 60 [192 0 2 9]; `,
 		},
 		{"replaced by a client without support for notes", op(record.OpReplaceRRset, 0, 7), afterEnabling},
-		{"replaced", op(record.OpReplaceRRset, record.OpNoted, 3), comment},
-		{"replaced by nothing", op(record.OpReplaceRRset, record.OpNoted), withoutRecords},
-		{"added", op(record.OpAdd, record.OpNoted, 7), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 8]; `},
-		{"removed", op(record.OpRemove, record.OpNoted, 8), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7]; `},
+		{"replaced", op(record.OpReplaceRRset, record.OpAnnotated, 3), comment},
+		{"replaced by nothing", op(record.OpReplaceRRset, record.OpAnnotated), withoutRecords},
+		{"added", op(record.OpAdd, record.OpAnnotated, 7), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 8]; `},
+		{"removed", op(record.OpRemove, record.OpAnnotated, 8), `www.example.org. A "x" by "ann" at 5 ttl 60 [192 0 2 7]; `},
 		{"the RRset is removed by a client without support for notes", op(record.OpRemoveRRset, 0), both},
-		{"the RRset removed", op(record.OpRemoveRRset, record.OpNoted), ""},
-		{"all of the zone", record.Op{Kind: record.OpNote, Owner: name("example.org.")}, ""},
+		{"the RRset removed", op(record.OpRemoveRRset, record.OpAnnotated), ""},
+		{"all of the zone", record.Op{Kind: record.OpAnnotate, Name: name("example.org.")}, ""},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			s := storetest.NewAt(t, level)
@@ -115,7 +115,7 @@ func testCommentsOfRRsets(t *testing.T, level uint16) {
 			if got := commentsText(v, "example.org."); got != tt.want {
 				t.Errorf("got %s, want %s", got, tt.want)
 			}
-			if after, _ := v.FindZone(z.Apex); tt.op.Kind == record.OpNote && after.Serial != z.Serial {
+			if after, _ := v.FindZone(z.Apex); tt.op.Kind == record.OpAnnotate && after.Serial != z.Serial {
 				t.Errorf("serial %d after a change of a note, want %d", after.Serial, z.Serial)
 			}
 		})
@@ -135,21 +135,21 @@ func TestCommentsStayWithTheZone(t *testing.T) {
 		want string
 	}{
 		{"loaded again", func() { s.LoadText(exampleZone) }, want},
-		{"deleted", func() { s.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex}) }, ""},
-		{"undeleted", func() { s.Must(record.Op{Kind: record.OpZoneUndelete, Owner: apex}) }, want},
+		{"deleted", func() { s.Must(record.Op{Kind: record.OpZoneDelete, Name: apex}) }, ""},
+		{"undeleted", func() { s.Must(record.Op{Kind: record.OpZoneUndelete, Name: apex}) }, want},
 		{"deleted and created again", func() {
-			s.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex})
+			s.Must(record.Op{Kind: record.OpZoneDelete, Name: apex})
 			s.Must(newZone(t, record.OpZoneCreate, "example.org.", 50))
 		}, ""},
 		{"rolled back to the deleted content", func() {
 			v := s.View()
-			kept := v.KeptOf(apex)
+			kept := v.RetainedOf(apex)
 			v.Close()
-			s.Must(record.Op{Kind: record.OpZoneReturn, Owner: apex, TTL: kept[len(kept)-1].Serial})
+			s.Must(record.Op{Kind: record.OpZoneReturn, Name: apex, TTL: kept[len(kept)-1].Serial})
 		}, want},
 	} {
 		tt.do()
-		if err := s.Fold(store.LogPosition{}); err != nil {
+		if err := s.Checkpoint(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		v := s.View()
@@ -167,7 +167,7 @@ func TestCommentsStayWithTheZone(t *testing.T) {
 func TestCommentsAreBounded(t *testing.T) {
 	s := storetest.New(t)
 	s.Must(newZone(t, record.OpZoneCreate, "example.org.", 5))
-	long := record.Comment{Text: strings.Repeat("x", record.MaxNote-100)}
+	long := record.Comment{Text: strings.Repeat("x", record.MaxAnnotation-100)}
 	s.Must(commentOp(t, "www.example.org.", []record.Comment{long}))
 	many := make([]byte, 100)
 	for i := range many {
@@ -180,20 +180,20 @@ func TestCommentsAreBounded(t *testing.T) {
 		{"together too large", "at most 16384 are allowed", commentOp(t, "www.example.org.", nil, many...)},
 		{
 			"invalid comments", "the number of comments is wrong",
-			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}},
+			record.Op{Kind: record.OpAnnotate, Name: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{9, 9}}},
 		},
 		{
 			"invalid records", "it needs 4 bytes",
-			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{}, {1}}},
+			record.Op{Kind: record.OpAnnotate, Name: name("www.example.org."), Type: record.TypeA, Data: [][]byte{{}, {1}}},
 		},
 		{
 			"a meta-type", "it needs a type",
-			record.Op{Kind: record.OpNote, Owner: name("www.example.org."), Type: record.TypeANY, Data: [][]byte{{}}},
+			record.Op{Kind: record.OpAnnotate, Name: name("www.example.org."), Type: record.TypeANY, Data: [][]byte{{}}},
 		},
-		{"no zone", "no zone", record.Op{Kind: record.OpNote, Owner: name("www.example.net."), Type: record.TypeA, Data: [][]byte{{}}}},
+		{"no zone", "no zone", record.Op{Kind: record.OpAnnotate, Name: name("www.example.net."), Type: record.TypeA, Data: [][]byte{{}}}},
 		{
 			"the setting with their id", "cannot change the id",
-			record.Op{Kind: record.OpZoneSetting, Owner: name("example.org."), Type: record.ZoneNotes, Data: [][]byte{{0, 0, 0, 1}}},
+			record.Op{Kind: record.OpZoneSetting, Name: name("example.org."), Type: record.ZoneAttributesID, Data: [][]byte{{0, 0, 0, 1}}},
 		},
 	} {
 		res := s.Apply(record.Change{Ops: []record.Op{tt.op}})[0]

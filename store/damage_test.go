@@ -42,7 +42,7 @@ func pagesInUse(t *testing.T, s *store.Store) []byte {
 func TestEveryDamagedPageIsRefusedOrHarmless(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
-	if err := s.Fold(store.LogPosition{}); err != nil {
+	if err := s.Checkpoint(store.LogPosition{}); err != nil {
 		t.Fatal(err)
 	}
 	whole := pagesInUse(t, s.Store)

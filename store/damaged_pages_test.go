@@ -21,7 +21,7 @@ func examplePages(t *testing.T) []byte {
 	t.Helper()
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	return pagesInUse(t, s.Store)
 }
 
@@ -44,7 +44,7 @@ func TestDamagedPagesDuringCheckpoint(t *testing.T) {
 
 			done := make(chan error, 1)
 			go func() {
-				err := s.Fold(store.LogPosition{})
+				err := s.Checkpoint(store.LogPosition{})
 				if err == nil {
 					err = s.Scrub(t.Context())
 				}
@@ -186,7 +186,7 @@ func TestDamagedMetaPages(t *testing.T) {
 			_, err := s.Snapshot()
 			assert.ErrorIs(t, err, store.ErrDamaged)
 			assert.ErrorIs(t, s.Scrub(t.Context()), store.ErrDamaged)
-			assert.ErrorIs(t, s.Fold(store.LogPosition{}), store.ErrDamaged)
+			assert.ErrorIs(t, s.Checkpoint(store.LogPosition{}), store.ErrDamaged)
 
 			require.NoError(t, errors.Join(s.Rewrite(func(string) {}), s.Close()))
 			got, err := readDamaged(path)

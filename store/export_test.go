@@ -84,13 +84,13 @@ func contentUses(v *View) (map[uint32]int, error) {
 	var sum codec.RetainedTotal
 	var total Totals
 
-	for _, space := range [3]byte{keyformat.Zone, keyformat.Load, keyformat.Kept} {
+	for _, space := range [3]byte{keyformat.Zone, keyformat.Load, keyformat.Retained} {
 		for key, val := range readerOf(v).Prefix([]byte{space}) {
 			uses[keyformat.ZoneID(val)]++
 			if space == keyformat.Zone {
 				total.Zones++
 			}
-			if space != keyformat.Kept {
+			if space != keyformat.Retained {
 				continue
 			}
 
@@ -99,8 +99,8 @@ func contentUses(v *View) (map[uint32]int, error) {
 				total.Deleted++
 			}
 
-			total.Kept += r.Bytes
-			if id := r.NotesID(); id != 0 {
+			total.Retained += r.Bytes
+			if id := r.AttributesID(); id != 0 {
 				uses[id]++
 			}
 			sum.Count++
@@ -113,8 +113,8 @@ func contentUses(v *View) (map[uint32]int, error) {
 	}
 
 	for key, val := range readerOf(v).Prefix([]byte{keyformat.ZoneSetting}) {
-		if _, n, _ := codec.SplitZoneSettingKey(key); n == record.ZoneNotes {
-			uses[codec.NotesID(val)]++
+		if _, n, _ := codec.SplitZoneSettingKey(key); n == record.ZoneAttributesID {
+			uses[codec.AttributesID(val)]++
 		}
 	}
 
@@ -122,7 +122,7 @@ func contentUses(v *View) (map[uint32]int, error) {
 		return nil, fmt.Errorf("there are %+v, counted %+v", total, stored)
 	}
 
-	val, _ := readerOf(v).Get([]byte{keyformat.KeptAge})
+	val, _ := readerOf(v).Get([]byte{keyformat.RetainedAge})
 	if stored, _ := codec.DecodeRetainedTotal(val); stored != sum {
 		return nil, fmt.Errorf("kept are %+v, counted %+v", sum, stored)
 	}

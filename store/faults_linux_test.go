@@ -18,7 +18,7 @@ import (
 func TestCheckpointIntoReadOnlyFile(t *testing.T) {
 	s := open(t)
 	applyOne(t, s, createZone("a.test."))
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	durable := s.Durable()
 	applyOne(t, s, addA("x.a.test.", 1))
 
@@ -28,12 +28,12 @@ func TestCheckpointIntoReadOnlyFile(t *testing.T) {
 	defer readOnly.Close()
 	require.NoError(t, syscall.Dup3(int(readOnly.Fd()), writable, syscall.O_CLOEXEC))
 
-	assert.ErrorIs(t, s.Fold(LogPosition{}), syscall.EBADF)
+	assert.ErrorIs(t, s.Checkpoint(LogPosition{}), syscall.EBADF)
 	assert.Equal(t, durable.Index, s.Durable().Index)
 	asAfterAKill(t, s, "after the fold")
 
 	// The next checkpoint succeeds, and no change is lost.
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	assert.Equal(t, s.Applied(), s.Durable().Index)
 
 	v := s.View()

@@ -28,9 +28,9 @@ func faultSteps(t *testing.T, other string) []faultStep {
 	}
 
 	return []faultStep{
-		{name: "fold", do: func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
+		{name: "fold", do: func(s *Store) error { change(s); return s.Checkpoint(LogPosition{}) }},
 		{name: "rewrite", do: func(s *Store) error { change(s); return s.Rewrite(func(string) {}) }},
-		{name: "fold into that", do: func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
+		{name: "fold into that", do: func(s *Store) error { change(s); return s.Checkpoint(LogPosition{}) }},
 		{
 			name: "copy",
 			do: func(s *Store) error {
@@ -50,7 +50,7 @@ func faultSteps(t *testing.T, other string) []faultStep {
 				return s.Replace(received)
 			},
 		},
-		{name: "fold into the received file", do: func(s *Store) error { change(s); return s.Fold(LogPosition{}) }},
+		{name: "fold into the received file", do: func(s *Store) error { change(s); return s.Checkpoint(LogPosition{}) }},
 	}
 }
 
@@ -62,7 +62,7 @@ func TestDiskFailures(t *testing.T) {
 	for i := range 60 {
 		applyOne(t, donor, addA("donor.a.test.", i))
 	}
-	require.NoError(t, donor.Fold(LogPosition{}))
+	require.NoError(t, donor.Checkpoint(LogPosition{}))
 
 	for _, isPermanent := range []bool{false, true} {
 		for n := 1; ; n++ {
@@ -108,7 +108,7 @@ func faultAt(t *testing.T, donor string, n int, isPermanent bool) (failed string
 	if call := disk.Disarm(); call != "" {
 		failed = call
 	}
-	assert.NoError(t, s.Fold(LogPosition{}), "fold, once the disk works")
+	assert.NoError(t, s.Checkpoint(LogPosition{}), "fold, once the disk works")
 
 	v := s.View()
 	index := v.Index()

@@ -39,7 +39,7 @@ func exampleFile(t *testing.T) string {
 	t.Helper()
 	s := storetest.New(t)
 	s.LoadText(exampleZone)
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	path := filepath.Join(t.TempDir(), "copy")
 	snapshotTo(t, s.Store, path)
 	return path
@@ -82,7 +82,7 @@ func TestCheckpointWritesPosition(t *testing.T) {
 	s.SetConfiguration(40, 2, []byte("conf 40"))
 	assert.NotZero(t, s.Dirty(), "not dirty after a load")
 
-	require.NoError(t, s.Fold(store.LogPosition{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{Index: 50, Term: 3, ConfigIndex: 30, Config: []byte("conf 30")}))
 	assert.Zero(t, s.Dirty(), "after a fold")
 
 	assertPosition := func(m store.Meta, what string) {
@@ -115,7 +115,7 @@ func TestReplaceWhileQueriesGoOn(t *testing.T) {
 	from.LoadText(exampleZone, childZone)
 	to.LoadText(signedZone)
 	from.Advance(100, 1)
-	require.NoError(t, from.Fold(store.LogPosition{}))
+	require.NoError(t, from.Checkpoint(store.LogPosition{}))
 
 	old := to.View()
 	defer old.Close()
@@ -148,10 +148,10 @@ func TestReplaceRefusesOlderAndInvalidFiles(t *testing.T) {
 // Replaced content is removed from memory at once, and from the file by several checkpoints.
 func TestGarbageIsPurgedInSteps(t *testing.T) {
 	s := storetest.New(t)
-	s.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{Octets: 1}.Append(nil))) // a retained version is no garbage
+	s.Must(record.SetSettingOp(record.SettingRetention, record.RetentionBounds{Octets: 1}.Append(nil))) // a retained version is no garbage
 	big := exampleZone + "$GENERATE 1-30000 h$ A 192.0.2.1\n"
 	s.LoadText(big)
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	s.LoadText(exampleZone)
 	require.GreaterOrEqual(t, countKeys(t, s), 30000, "before the purge")
 
@@ -159,7 +159,7 @@ func TestGarbageIsPurgedInSteps(t *testing.T) {
 		require.LessOrEqual(t, i, 5, "too many checkpoints")
 		path := filepath.Join(t.TempDir(), "copy")
 		s.Advance(s.Current().Index+1, 1)
-		require.NoError(t, s.Fold(store.LogPosition{}))
+		require.NoError(t, s.Checkpoint(store.LogPosition{}))
 		snapshotTo(t, s.Store, path)
 		reopened := storetest.Reopen(t, path)
 		require.Equal(t, digest(s.Store), digest(reopened), "removed keys are in the file again")
@@ -289,7 +289,7 @@ func TestLoadCanBeStopped(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	require.ErrorIs(t, reopened.Load(ctx), context.Canceled)
-	assert.ErrorIs(t, reopened.Fold(store.LogPosition{}), store.ErrNotLoaded, "fold before load")
+	assert.ErrorIs(t, reopened.Checkpoint(store.LogPosition{}), store.ErrNotLoaded, "fold before load")
 
 	require.NoError(t, reopened.Load(context.Background()))
 	v := reopened.View()

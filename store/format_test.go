@@ -18,7 +18,7 @@ func TestFileHasOldestSufficientFormat(t *testing.T) {
 		if res := s.Apply(c)[0]; res.Status != record.OK {
 			t.Fatalf("%s: the change returned %+v, want OK", rule, res)
 		}
-		if err := s.Fold(store.LogPosition{}); err != nil {
+		if err := s.Checkpoint(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		if got := formatOf(t, s.Store); got != want {
@@ -34,7 +34,7 @@ func TestFileHasOldestSufficientFormat(t *testing.T) {
 	snapshotTo(t, s.Store, path)
 	again := storetest.Reopen(t, path)
 	defer again.Close()
-	if err := again.Fold(store.LogPosition{Index: again.Applied() + 1, Term: 1}); err != nil {
+	if err := again.Checkpoint(store.LogPosition{Index: again.Applied() + 1, Term: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if got := formatOf(t, again); got != 2 {
@@ -46,7 +46,7 @@ func TestFileHasOldestSufficientFormat(t *testing.T) {
 	if err := other.Replace(path); err != nil {
 		t.Fatal(err)
 	}
-	if err := other.Fold(store.LogPosition{Index: other.Applied() + 1, Term: 1}); err != nil {
+	if err := other.Checkpoint(store.LogPosition{Index: other.Applied() + 1, Term: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if got := formatOf(t, other.Store); got != 2 {

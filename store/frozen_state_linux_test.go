@@ -19,7 +19,7 @@ func BenchmarkChecksum(b *testing.B) {
 	b.Run("names=1000000", func(b *testing.B) {
 		s := open(b)
 		fill(b, s, 1_000_000)
-		require.NoError(b, s.Fold(LogPosition{}))
+		require.NoError(b, s.Checkpoint(LogPosition{}))
 		s.background.Wait() // for the index of names
 		state := s.Freeze()
 

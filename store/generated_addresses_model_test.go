@@ -158,7 +158,7 @@ func (m *addressModel) among(t *rapid.T, sets []record.RRset) (out []record.RRse
 			continue
 		}
 		kind, data := drawAddressSource(t)
-		source := record.RRset{Owner: set.Owner, Type: kind, TTL: 60, Data: [][]byte{data}}
+		source := record.RRset{Name: set.Name, Type: kind, TTL: 60, Data: [][]byte{data}}
 		if rapid.Bool().Draw(t, "first") {
 			out = append(out, source, set)
 		} else {
@@ -187,7 +187,7 @@ func (m *addressModel) before(s *store.Store) {
 func generatedNamesIn(v *store.View, id uint32) map[string]generatedName {
 	byOwner := map[string]generatedName{}
 	for set := range v.RRsets(id, "") {
-		owner := set.Owner.Lower().String()
+		owner := set.Name.Lower().String()
 		n := byOwner[owner]
 		switch {
 		case set.Type.IsAddressSource():
@@ -220,7 +220,7 @@ func (m *addressModel) check(t *rapid.T, s *store.Store) {
 		served[z.Apex] = z.ID
 	}
 
-	for zv := range v.Kept() {
+	for zv := range v.Retained() {
 		ids[zv.ID] = zv.Apex
 	}
 

@@ -97,7 +97,7 @@ func addTo(t *testing.T, n int) []record.Op {
 const testSetting record.Setting = 7
 
 func zoneSet(apex string, n record.ZoneSetting, value ...string) record.Op {
-	op := record.Op{Kind: record.OpZoneSetting, Owner: name(apex), Type: n}
+	op := record.Op{Kind: record.OpZoneSetting, Name: name(apex), Type: n}
 	for _, v := range value {
 		op.Data = append(op.Data, []byte(v))
 	}

@@ -20,7 +20,7 @@ const largeSet = 1<<10 - 64
 // largestOps returns ops that give a name the largest possible size in the index.
 func largestOps(op record.Op, owner string) (ops []record.Op) {
 	for i := range 4 {
-		op.Owner = record.MustName(owner)
+		op.Name = record.MustName(owner)
 		op.Type = record.Type(1000 + i)
 		op.TTL = 60
 		op.Data = [][]byte{make([]byte, largeSet)}

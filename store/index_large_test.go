@@ -38,7 +38,7 @@ func wantNames(t *testing.T, s *Store, inTree int) {
 	v := s.View()
 	defer v.Close()
 	assert.NoError(t, CheckIndex(v))
-	assert.Equal(t, inTree, namesOf(v).ToCome())
+	assert.Equal(t, inTree, namesOf(v).Unindexed())
 }
 
 // finishIndexes builds delayed indexes, and adds them to the store.
@@ -165,7 +165,7 @@ func TestObsoleteIndexIsDiscarded(t *testing.T) {
 		other := open(t)
 		fill(t, s, 1000)
 		fill(t, other, 3000)
-		require.NoError(t, other.Fold(LogPosition{}))
+		require.NoError(t, other.Checkpoint(LogPosition{}))
 
 		r, err := other.Snapshot()
 		require.NoError(t, err)
@@ -192,7 +192,7 @@ func TestFirstChangeNeedsNoIndex(t *testing.T) {
 	for i := range zones {
 		applyOne(t, s, createZone(fmt.Sprintf("z%d.test.", i)))
 	}
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	require.NoError(t, s.Close())
 
 	s, err := Open(s.path, Options{NoSync: true})

@@ -28,23 +28,23 @@ func drawIndexOp(t *rapid.T) record.Op {
 			record.OpZoneCreate, record.OpZoneDelete, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAdd,
 			record.OpLoadCommit, record.OpLoadAbort,
 		}).Draw(t, "kind"),
-		Owner: record.MustName(strings.TrimRight(owner+zone.String(), ".") + "."),
-		TTL:   60,
+		Name: record.MustName(strings.TrimRight(owner+zone.String(), ".") + "."),
+		TTL:  60,
 	}
 
 	switch op.Kind {
 	case record.OpZoneCreate:
-		op.Owner = zone
+		op.Name = zone
 		op.Data = [][]byte{soaOf("a.test.", 1), {0}}
 	case record.OpZoneDelete:
-		op.Owner = zone
+		op.Name = zone
 	case record.OpLoadBegin:
-		op.Owner = zone
+		op.Name = zone
 		op.Load = load
 
 	case record.OpLoadCommit, record.OpLoadAbort:
 		op.Load = load
-		op.Owner = zone
+		op.Name = zone
 		op.TTL = 0
 
 	case record.OpRemoveName:
@@ -56,7 +56,7 @@ func drawIndexOp(t *rapid.T) record.Op {
 		case record.TypeA:
 			op.Data = [][]byte{{192, 0, 2, byte(rapid.IntRange(0, 3).Draw(t, "a"))}}
 		case record.TypeSOA:
-			op.Owner = zone
+			op.Name = zone
 			op.Data = [][]byte{soaOf("a.test.", 7)}
 
 		case record.TypeTXT: // some of them too long for a bucket
@@ -189,7 +189,7 @@ func TestIndexOfManyZones(t *testing.T) {
 		var ops []record.Op
 		for i := first; i < first+perChange; i++ {
 			c := createZone("org.")
-			c.Ops[0].Owner = record.MustName(fmt.Sprintf("%d.%d.10.in-addr.arpa.", i%256, i/256))
+			c.Ops[0].Name = record.MustName(fmt.Sprintf("%d.%d.10.in-addr.arpa.", i%256, i/256))
 			ops = append(ops, c.Ops...)
 		}
 		applyOne(t, s, record.Change{Ops: ops})

@@ -20,7 +20,7 @@ func TestLevelStaysWithTheState(t *testing.T) {
 	}
 	assert.EqualValues(t, 7, s.Current().Level, "in memory")
 
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	require.NoError(t, s.Close())
 	meta, err := Verify(s.path)
 	require.NoError(t, err)

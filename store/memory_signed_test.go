@@ -47,7 +47,7 @@ func signSteps(tb testing.TB, s *Store, apex record.Name) {
 		signing := record.Change{
 			By:  record.SignedBy,
 			Ops: ops,
-			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}},
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: z.Serial + 1}},
 		}
 
 		changes := [][]byte{encode(tb, record.Change{Ops: []record.Op{first}}), encode(tb, signing)}
@@ -127,7 +127,7 @@ func TestMemoryOfASignedName(t *testing.T) {
 	signSteps(t, s, record.MustName("bench.test."))
 	assertSize("signed", perSigned)
 
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	reload(t, s)
 	assertSize("read from the file", perSigned)
 }

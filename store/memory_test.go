@@ -76,7 +76,7 @@ func TestMemoryOfAName(t *testing.T) {
 	assertSize := func(when string) {
 		t.Helper()
 		// Otherwise the store also keeps the last checkpointed state.
-		require.NoError(t, s.Fold(LogPosition{}))
+		require.NoError(t, s.Checkpoint(LogPosition{}))
 		s.background.Wait() // for the index of the load
 
 		got := float64(heap()-before) / hosts
@@ -87,7 +87,7 @@ func TestMemoryOfAName(t *testing.T) {
 	benchZone(t, s, hosts)
 	assertSize("loaded")
 
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	reload(t, s)
 	assertSize("read from the file")
 

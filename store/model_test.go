@@ -59,7 +59,7 @@ func (m *model) apply(ops []record.Op) (after *model, status record.Status) {
 	}
 
 	for _, op := range ops {
-		owner := op.Owner.Lower().String()
+		owner := op.Name.Lower().String()
 		k := modelKey{zone: zoneOf(owner), owner: owner, t: op.Type}
 		set, exists := next.sets[k]
 		switch op.Kind {
@@ -178,7 +178,7 @@ func (m *model) patch(zone string, set record.RRset, add bool) {
 	if set.Type == record.TypeSOA {
 		return
 	}
-	k := modelKey{zone: zone, owner: set.Owner.Lower().String(), t: set.Type}
+	k := modelKey{zone: zone, owner: set.Name.Lower().String(), t: set.Type}
 	s, ok := m.sets[k]
 	if !ok {
 		s = modelSet{data: map[string]bool{}}
@@ -207,9 +207,9 @@ func drawOp(t *rapid.T) record.Op {
 			record.OpAdd, record.OpAdd, record.OpAdd, record.OpRemove, record.OpRemove, record.OpRemoveRRset,
 			record.OpRemoveName, record.OpReplaceRRset,
 		}).Draw(t, "kind"),
-		Owner: name(owner),
-		Type:  rapid.SampledFrom([]record.Type{record.TypeA, record.TypeTXT, record.TypeNS}).Draw(t, "type"),
-		TTL:   rapid.SampledFrom([]uint32{60, 60, 300}).Draw(t, "ttl"),
+		Name: name(owner),
+		Type: rapid.SampledFrom([]record.Type{record.TypeA, record.TypeTXT, record.TypeNS}).Draw(t, "type"),
+		TTL:  rapid.SampledFrom([]uint32{60, 60, 300}).Draw(t, "ttl"),
 	}
 
 	if op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset {
@@ -265,7 +265,7 @@ func (m *machine) index(t *rapid.T) {
 
 // installSnapshotOf replaces the state of m with that of source.
 func (m *machine) installSnapshotOf(t *rapid.T, source *machine) {
-	require.NoError(t, source.s.Fold(store.LogPosition{}))
+	require.NoError(t, source.s.Checkpoint(store.LogPosition{}))
 	r, err := source.s.Snapshot()
 	require.NoError(t, err)
 	defer r.Close()
@@ -319,7 +319,7 @@ func TestStoreAgainstModel(t *testing.T) {
 			})
 			require.Equal(t, record.OK, res[0][0].Status)
 			m.serial[zone] = 10
-			m.patch(zone, record.RRset{Owner: name(zone), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(name("ns0.test."))}}, true)
+			m.patch(zone, record.RRset{Name: name(zone), Type: record.TypeNS, TTL: 60, Data: [][]byte{[]byte(name("ns0.test."))}}, true)
 		}
 
 		reopen := func() { // a crash: changes that were not checkpointed are applied again
@@ -373,7 +373,7 @@ func TestStoreAgainstModel(t *testing.T) {
 				setting = value
 			},
 			"fold": func(t *rapid.T) {
-				require.NoError(t, rough.s.Fold(store.LogPosition{}))
+				require.NoError(t, rough.s.Checkpoint(store.LogPosition{}))
 				require.Equal(t, uint64(len(log)), rough.s.Durable().Index)
 			},
 			"crash":   func(*rapid.T) { reopen() },

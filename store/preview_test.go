@@ -35,7 +35,7 @@ func previewed(t *rapid.T, v *store.View, now int64, changes []record.Change) ([
 
 	results, err := pv.Propose(t.Context(), changes)
 	require.NoError(t, err)
-	return results, pv.Different()
+	return results, pv.Differences()
 }
 
 // previewAndApply previews changes, applies them and compares the results.
@@ -119,7 +119,7 @@ func TestPreviewAgainstApply(t *testing.T) {
 				z, _ := v.FindZone(name("a.test."))
 				v.Close()
 				s.last.Pre = []record.Precondition{
-					{Kind: record.PreSerialIs, Owner: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))},
+					{Kind: record.PreSerialIs, Name: name("a.test."), Serial: z.Serial + uint32(rapid.IntRange(0, 1).Draw(t, "off by"))},
 				}
 			}
 
@@ -145,7 +145,7 @@ func TestPreviewAgainstApply(t *testing.T) {
 				}
 			},
 			"after a start": func(t *rapid.T) {
-				require.NoError(t, s.calm.s.Fold(store.LogPosition{}))
+				require.NoError(t, s.calm.s.Checkpoint(store.LogPosition{}))
 				s.calm.s.Close()
 				s.calm = openMachine(t, s.calm.path)
 			},
@@ -198,6 +198,6 @@ func TestPreviewBesideApply(t *testing.T) {
 
 	z, _ := v.FindZone(name("a.test."))
 	for set := range v.RRsets(z.ID, "") {
-		assert.False(t, strings.HasPrefix(set.Owner.String(), "t"), "a preview left %v", set.Owner)
+		assert.False(t, strings.HasPrefix(set.Name.String(), "t"), "a preview left %v", set.Name)
 	}
 }

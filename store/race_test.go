@@ -16,7 +16,7 @@ import (
 func TestReadersBesideApply(t *testing.T) {
 	first := open(t)
 	applyOne(t, first, createZone("a.test."))
-	require.NoError(t, first.Fold(LogPosition{}))
+	require.NoError(t, first.Checkpoint(LogPosition{}))
 	first.Close()
 
 	s, err := Open(first.path, Options{NoSync: true})
@@ -38,7 +38,7 @@ func TestReadersBesideApply(t *testing.T) {
 	}
 
 	repeatConcurrently(func() {
-		if err := s.Fold(LogPosition{}); err != nil {
+		if err := s.Checkpoint(LogPosition{}); err != nil {
 			assert.ErrorIs(t, err, ErrNotLoaded)
 		}
 	})

@@ -66,10 +66,10 @@ func (m *retainedModel) content(zone string, n int) (sets []record.RRset) {
 	for i := range 6 {
 		if n>>i&1 != 0 {
 			sets = append(sets, record.RRset{
-				Owner: name(fmt.Sprintf("h%d.%s", i, zone)),
-				Type:  record.TypeA,
-				TTL:   60,
-				Data:  [][]byte{{192, 0, 2, byte(n)}},
+				Name: name(fmt.Sprintf("h%d.%s", i, zone)),
+				Type: record.TypeA,
+				TTL:  60,
+				Data: [][]byte{{192, 0, 2, byte(n)}},
 			})
 		}
 	}
@@ -93,7 +93,7 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 	v := m.calm.s.View()
 	defer v.Close()
 
-	if kept := v.KeptOf(apex); len(kept) > 0 && rapid.Bool().Draw(t, "one of several") {
+	if kept := v.RetainedOf(apex); len(kept) > 0 && rapid.Bool().Draw(t, "one of several") {
 		serial = kept[rapid.IntRange(0, len(kept)-1).Draw(t, "which")].Serial
 	}
 	n := rapid.IntRange(0, 63).Draw(t, "content")
@@ -108,7 +108,7 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 	case "add":
 		var ops []record.Op
 		for _, set := range m.content(zone, n|1) {
-			ops = append(ops, record.ReplaceOp(apex, set.Owner, set.Type, set.TTL, set.Data...))
+			ops = append(ops, record.ReplaceOp(apex, set.Name, set.Type, set.TTL, set.Data...))
 		}
 		return ops
 
@@ -123,12 +123,12 @@ func (m *retainedModel) draw(t *rapid.T) []record.Op {
 		return m.drawLoad(t, zone, n)
 
 	case "note":
-		op, _ := record.NoteOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)), record.TypeA, 60,
+		op, _ := record.AnnotateOp(apex, name(fmt.Sprintf("h%d.%s", n%6, zone)), record.TypeA, 60,
 			[]record.Comment{{Text: fmt.Sprint(n)}}, [][]byte{{192, 0, 2, byte(n)}})
 		return []record.Op{op}
 
 	case "denote":
-		return []record.Op{{Kind: record.OpNote, Owner: apex}}
+		return []record.Op{{Kind: record.OpAnnotate, Name: apex}}
 	case "undelete":
 		return []record.Op{record.UndeleteZoneOp(apex, serial)}
 	case "return":
@@ -157,14 +157,14 @@ func (m *retainedModel) drawLoad(t *rapid.T, zone string, n int) []record.Op {
 		sets = m.sources.among(t, sets)
 	}
 	for _, set := range sets {
-		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+		ops = append(ops, record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 	}
 	return append(ops, record.CommitLoadOp(id, apex, 0))
 }
 
 // drawEach returns a change with independent ops. Some of them are refused.
 func (m *retainedModel) drawEach(t *rapid.T) record.Change {
-	c := record.Change{Each: true}
+	c := record.Change{Independent: true}
 	for range rapid.IntRange(1, 40).Draw(t, "ops") {
 		zone := rapid.SampledFrom([]string{"a.test.", "b.test."}).Draw(t, "zone")
 		n := rapid.IntRange(0, 63).Draw(t, "content")
@@ -172,14 +172,14 @@ func (m *retainedModel) drawEach(t *rapid.T) record.Change {
 			Kind: rapid.SampledFrom([]record.OpKind{
 				record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset,
 			}).Draw(t, "kind"),
-			Owner: name(fmt.Sprintf("h%d.%s", n%6, zone)),
-			Type:  record.TypeA,
-			TTL:   60,
+			Name: name(fmt.Sprintf("h%d.%s", n%6, zone)),
+			Type: record.TypeA,
+			TTL:  60,
 		}
 
 		switch n {
 		case 0:
-			op.Owner = name(zone)
+			op.Name = name(zone)
 			op.Type = record.TypeNS // possibly the last name server
 			op.Data = [][]byte{[]byte(name("ns0.test."))}
 		case 1:
@@ -238,7 +238,7 @@ func (m *retainedModel) check(t *rapid.T) {
 		}
 	}
 
-	for zv := range roughView.Kept() {
+	for zv := range roughView.Retained() {
 		zone := zv.Apex.String()
 		if then := m.versions[zone][zv.Serial]; then != nil {
 			require.True(t, then.equal(contentOf(roughView, zone, zv.ID)), "the retained version %d of %s has changed", zv.Serial, zone)
@@ -318,7 +318,7 @@ func keptAgainstModel(t *rapid.T, signed bool, sources *addressModel) {
 		"time passes":       func(t *rapid.T) { m.now += 20 * 24 * 3600e9 },
 		"fold": func(t *rapid.T) {
 			m.rough.s.Apply(m.log)
-			require.NoError(t, m.rough.s.Fold(store.LogPosition{}))
+			require.NoError(t, m.rough.s.Checkpoint(store.LogPosition{}))
 		},
 		"crash": func(t *rapid.T) {
 			m.rough.s.Close()

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/storetest"
 )
 
-func keptBounds(b record.KeptBounds) record.Op {
-	return record.SetSettingOp(record.SettingKept, b.Append(nil))
+func keptBounds(b record.RetentionBounds) record.Op {
+	return record.SetSettingOp(record.SettingRetention, b.Append(nil))
 }
 
 func deleteZone(apex string) record.Op {
@@ -65,7 +65,7 @@ func TestDeletedZoneIsRetained(t *testing.T) {
 	assert.NotContains(t, storetest.Dump(v, "cat.test."), "blue")
 	assert.NoError(t, store.CheckIndex(v))
 
-	versions := slices.Collect(v.Kept())
+	versions := slices.Collect(v.Retained())
 	require.Len(t, versions, 1)
 	assert.True(t, versions[0].Deleted)
 	assert.Equal(t, "bob", versions[0].By)
@@ -164,7 +164,7 @@ func TestRetentionLimits(t *testing.T) {
 	kept := func(s *storetest.Store) (out string) {
 		v := s.View()
 		defer v.Close()
-		for zv := range v.Kept() {
+		for zv := range v.Retained() {
 			out += strings.TrimSuffix(zv.Apex.String(), ".test.")
 		}
 		return out
@@ -172,17 +172,17 @@ func TestRetentionLimits(t *testing.T) {
 
 	tests := []struct {
 		rule   string
-		bounds record.KeptBounds
+		bounds record.RetentionBounds
 		late   bool // set after the zones were deleted
 		want   string
 	}{
-		{rule: "the defaults", bounds: record.DefaultKept, want: "abc"},
-		{rule: "nothing", bounds: record.KeptBounds{Octets: 1 << 20}, want: ""},
-		{rule: "no retention", bounds: record.KeptBounds{Octets: 1 << 20}, late: true, want: ""},
-		{rule: "age: entries are a second apart", bounds: record.KeptBounds{Age: 5, Octets: 1 << 20}, want: "bc"},
-		{rule: "size: the oldest are dropped", bounds: record.KeptBounds{Age: 1000, Octets: 1500}, want: "bc"},
-		{rule: "size, set later", bounds: record.KeptBounds{Age: 1000, Octets: 1500}, late: true, want: "bc"},
-		{rule: "size: a single version exceeds it", bounds: record.KeptBounds{Age: 1000, Octets: 50}, want: ""},
+		{rule: "the defaults", bounds: record.DefaultRetention, want: "abc"},
+		{rule: "nothing", bounds: record.RetentionBounds{Octets: 1 << 20}, want: ""},
+		{rule: "no retention", bounds: record.RetentionBounds{Octets: 1 << 20}, late: true, want: ""},
+		{rule: "age: entries are a second apart", bounds: record.RetentionBounds{Age: 5, Octets: 1 << 20}, want: "bc"},
+		{rule: "size: the oldest are dropped", bounds: record.RetentionBounds{Age: 1000, Octets: 1500}, want: "bc"},
+		{rule: "size, set later", bounds: record.RetentionBounds{Age: 1000, Octets: 1500}, late: true, want: "bc"},
+		{rule: "size: a single version exceeds it", bounds: record.RetentionBounds{Age: 1000, Octets: 50}, want: ""},
 	}
 
 	for _, tt := range tests {
@@ -223,7 +223,7 @@ func TestNoRetentionBelowLevelFour(t *testing.T) {
 
 	v := s.View()
 	defer v.Close()
-	n, size := v.KeptTotal()
+	n, size := v.RetainedTotal()
 	assert.Zero(t, n)
 	assert.Zero(t, size)
 	assert.Empty(t, slices.Collect(v.History(name("example.org."))))

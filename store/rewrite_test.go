@@ -73,12 +73,12 @@ func TestRewrittenFileEqualsCheckpoints(t *testing.T) {
 		e := []Entry{{Index: updated.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{encode(t, c)}}}
 		updated.Apply(e)
 		rewritten.Apply(e)
-		checkpoint := func() error { return rewritten.Fold(LogPosition{}) }
+		checkpoint := func() error { return rewritten.Checkpoint(LogPosition{}) }
 		if rnd.IntN(2) == 0 {
 			checkpoint = func() error { return rewritten.Rewrite(func(string) {}) }
 		}
 
-		require.NoError(t, updated.Fold(LogPosition{}))
+		require.NoError(t, updated.Checkpoint(LogPosition{}))
 		require.NoError(t, checkpoint())
 
 		want, wantMeta := held(t, updated)
@@ -99,7 +99,7 @@ func TestLargeCheckpointRewritesFile(t *testing.T) {
 		t.Helper()
 		before, err := os.Stat(s.path)
 		require.NoError(t, err)
-		require.NoError(t, s.Fold(LogPosition{}))
+		require.NoError(t, s.Checkpoint(LogPosition{}))
 		assert.Zero(t, s.Dirty())
 		assert.Equal(t, s.Applied(), s.Durable().Index)
 
@@ -133,7 +133,7 @@ func TestCrashDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 2000)
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 	old := s.Applied()
 	fill(t, s, 3000)
 
@@ -184,7 +184,7 @@ func TestNewFileRemovedDuringRewrite(t *testing.T) {
 	t.Parallel()
 	s := open(t)
 	fill(t, s, 500)
-	require.NoError(t, s.Fold(LogPosition{}))
+	require.NoError(t, s.Checkpoint(LogPosition{}))
 
 	for range 10 {
 		done := make(chan struct{})

@@ -43,10 +43,10 @@ type (
 	Reader        = view.Reader
 	AddressSource = view.AddressSource
 	CachedTTLs    = view.CachedTTLs
-	ClaimedSet    = view.ClaimedSet
+	OwnedSet      = view.OwnedSet
 	LeasedSet     = view.LeasedSet
 	JournalEntry  = view.JournalEntry
-	NotedSet      = view.NotedSet
+	AnnotatedSet  = view.AnnotatedSet
 	OpenLoad      = view.OpenLoad
 	SetChange     = view.SetChange
 	Totals        = view.Totals

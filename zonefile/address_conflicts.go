@@ -28,7 +28,7 @@ func (s *addressSources) add(rr *RR, isCommented bool) {
 	if *s == nil {
 		*s = addressSources{}
 	}
-	(*s)[rr.Owner.Lower()] = &addressSource{*rr, isCommented}
+	(*s)[rr.Name.Lower()] = &addressSource{*rr, isCommented}
 }
 
 // mayHaveGenerated reports whether an address may be a generated one, which is not lost: one of the
@@ -58,7 +58,7 @@ func (s addressSources) check(path string, o Options) error {
 
 	onlyWarns := o.Lenient || o.Part || o.WarnLostAddresses
 	for _, rr := range lost {
-		source := s[rr.Owner.Lower()]
+		source := s[rr.Name.Lower()]
 		e := &Error{File: rr.File, Line: rr.Line, Column: rr.Column, What: source.conflictWith(&rr)}
 		isWarning := onlyWarns || source.isCommented
 		switch {
@@ -84,7 +84,7 @@ func (s addressSources) findLost(path string, o Options) (lost []RR, err error) 
 		o.onError = func(*Error) bool { return true }
 	}
 	_, err = readFile(path, o, func(rr RR) error {
-		owner := rr.Owner.Lower()
+		owner := rr.Name.Lower()
 		switch source := s[owner]; {
 		case !rr.Type.Address():
 		case source != nil && !source.mayHaveGenerated(&rr):
@@ -95,7 +95,7 @@ func (s addressSources) findLost(path string, o Options) (lost []RR, err error) 
 		return nil
 	})
 
-	isAtTarget := func(rr RR) bool { return atTarget[s[rr.Owner.Lower()].target()][string(rr.Data)] }
+	isAtTarget := func(rr RR) bool { return atTarget[s[rr.Name.Lower()].target()][string(rr.Data)] }
 	return slices.DeleteFunc(lost, isAtTarget), err
 }
 
@@ -111,5 +111,5 @@ func (s *addressSource) target() record.Name {
 func (rr *RR) conflictWith(address *RR) string {
 	return fmt.Sprintf("the %s of %s%s generates all A and AAAA records of its name, so this %s would be lost; "+
 		"remove one of the two",
-		TypeString(rr.Type), rr.Owner, inLine(rr.Line), TypeString(address.Type))
+		TypeString(rr.Type), rr.Name, inLine(rr.Line), TypeString(address.Type))
 }

@@ -166,7 +166,7 @@ func (p *argParser) noteFieldsInText(typed []string) {
 	}
 
 	if t, _ := ParseType(typed[0]); len(typed) > 1 && hasStrings(t) {
-		p.addNote(fmt.Sprintf("%s is part of the text, and the name is %s; write the name and its zone as one word", typed[0], p.out.Owner))
+		p.addNote(fmt.Sprintf("%s is part of the text, and the name is %s; write the name and its zone as one word", typed[0], p.out.Name))
 	}
 }
 
@@ -188,7 +188,7 @@ func (p *argParser) parseRecord(text string) (data argData, _ *Error) {
 	line.rdata.onName = func(name token) { names = append(names, name) }
 	wire, err := line.rdata.parse(t, token{}, tokens)
 	if err == nil && p.purpose != ToSelect {
-		err = line.rdata.checkInterop(p.out.Owner, t, token{})
+		err = line.rdata.checkInterop(p.out.Name, t, token{})
 	}
 	if err != nil {
 		return data, err

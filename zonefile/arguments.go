@@ -33,7 +33,7 @@ const (
 
 // ArgRecords are the records that the arguments of a command describe.
 type ArgRecords struct {
-	Owner   record.Name
+	Name    record.Name
 	View    string // empty for all clients
 	Type    record.Type
 	HasType bool
@@ -47,9 +47,9 @@ type ArgRecords struct {
 	IfAbsolute  record.Name   // what a relative owner would be as an absolute name, if it looks like one and has no note
 }
 
-// Name returns the owner and the view as a word of a line.
-func (r *ArgRecords) Name() string {
-	name := string(appendNameText(nil, r.Owner))
+// NameWord returns the owner and the view as a word of a line.
+func (r *ArgRecords) NameWord() string {
+	name := string(appendNameText(nil, r.Name))
 	if r.View != "" {
 		name += string(viewSeparator) + r.View
 	}
@@ -59,7 +59,7 @@ func (r *ArgRecords) Name() string {
 // Lines returns each record in the canonical form for ParseRR. Without data, it returns one line for
 // ParseTarget. The lines have no comments and no control characters.
 func (r *ArgRecords) Lines() (lines []string) {
-	head := r.Name()
+	head := r.NameWord()
 	if r.HasTTL {
 		head += fmt.Sprintf(" %d", r.TTL)
 	}
@@ -225,15 +225,15 @@ func (p *argParser) parseAbsoluteOwner(line *lineParser) (err *Error) {
 	if p.args[0] == "@" {
 		return argErrorf("@ stands for the apex only with --zone ZONE; add that option, or write the name in full")
 	}
-	if p.out.Owner, err = line.parseOwner(exampleRecord); err != nil {
+	if p.out.Name, err = line.parseOwner(exampleRecord); err != nil {
 		return err
 	}
 
 	if name, _ := splitView(token{text: line.text[:line.pos]}); !hasFinalDot(name) {
-		p.out.Unqualified = append(p.out.Unqualified, p.out.Owner)
+		p.out.Unqualified = append(p.out.Unqualified, p.out.Name)
 	}
 	if line.ownerHasAt && p.purpose != ToSelect {
-		p.addNote(misplacedViewNote(p.out.Owner))
+		p.addNote(misplacedViewNote(p.out.Name))
 	}
 	return nil
 }
@@ -252,7 +252,7 @@ func (p *argParser) parseRelativeOwner(line *lineParser) *Error {
 	if err := form.parseOwner(&rr, name); err != nil {
 		return err
 	}
-	p.out.Owner = rr.Owner
+	p.out.Name = rr.Name
 	line.view = rr.View
 
 	for _, warning := range form.Warnings {
@@ -260,12 +260,12 @@ func (p *argParser) parseRelativeOwner(line *lineParser) *Error {
 	}
 	typed, _ := splitView(name)
 	absolute, _ := ParseName(string(typed.text))
-	if len(form.Warnings) == 0 && absolute != rr.Owner && DomainSuffix(absolute.String()) {
+	if len(form.Warnings) == 0 && absolute != rr.Name && DomainSuffix(absolute.String()) {
 		p.out.IfAbsolute = absolute
 	}
 
 	if !isASCII(name.text) {
-		line.rdata.converted.add(name, []byte(rr.Owner))
+		line.rdata.converted.add(name, []byte(rr.Name))
 	}
 	return nil
 }

@@ -179,9 +179,9 @@ func FuzzParseArgs(f *testing.F) {
 			target, err := ParseTarget(line)
 			require.NoError(t, err)
 			assert.NotRegexp(t, `[\x00-\x1f]`, line)
-			assert.Equal(t, records.Owner, target.Owner)
+			assert.Equal(t, records.Name, target.Name)
 			if records.View == "" && len(records.Data) > 0 {
-				assert.Equal(t, string(record.WithServerName(target.Owner, records.Type, records.Data[i])), string(target.Data))
+				assert.Equal(t, string(record.WithServerName(target.Name, records.Type, records.Data[i])), string(target.Data))
 			}
 		}
 	})

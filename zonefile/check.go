@@ -33,8 +33,8 @@ type Finding struct {
 	Line, Column int
 	What         string
 
-	Code  string      // one of the Code constants, or empty
-	Owner record.Name // of the record, for a finding with one of the codes below
+	Code string      // one of the Code constants, or empty
+	Name record.Name // of the record, for a finding with one of the codes below
 }
 
 // The values of Finding.Code. They never change.
@@ -202,7 +202,7 @@ func (c *checker) reportAs(f Finding, rr *RR, format string, args ...any) {
 	f.Column = rr.Column
 	f.What = fmt.Sprintf(format, args...)
 	if f.Code != "" {
-		f.Owner = rr.Owner
+		f.Name = rr.Name
 	}
 	c.addFinding(f)
 }
@@ -218,7 +218,7 @@ func inLine(line int) string {
 func (c *checker) addRecord(rr RR) error {
 	// A record of a view replaces the other records for that view, so it cannot conflict with them.
 	if rr.Type != record.TypeView {
-		key := rr.Owner.Lower()
+		key := rr.Name.Lower()
 		n := c.nodes[key]
 		if n == nil {
 			n = &node{owner: key}
@@ -263,7 +263,7 @@ func (c *checker) checkZones() {
 
 func (c *checker) checkSOA(n *node, soa *RR) {
 	if n.first(record.TypeNS) == nil {
-		c.reportf(true, soa, "the zone %s has no NS record at its apex", soa.Owner)
+		c.reportf(true, soa, "the zone %s has no NS record at its apex", soa.Name)
 	}
 	if v, ok := record.ParseSOA(soa.Data); ok && v.Expire < v.Refresh+v.Retry {
 		c.reportAs(Finding{Code: CodeSOATimers}, soa, "the SOA expire time (%d s) is less than refresh plus retry (%d s); "+
@@ -293,10 +293,10 @@ func (c *checker) checkRRsets(n *node) {
 			reported[s] = true
 			c.reportf(false, rr, "the %s records of %s have different TTLs, %d here and %d%s; "+
 				"an RRset must have a single TTL (RFC 2181 section 5.2)",
-				TypeString(rr.Type), rr.Owner, rr.TTL, f.TTL, inLine(f.Line))
+				TypeString(rr.Type), rr.Name, rr.TTL, f.TTL, inLine(f.Line))
 		}
 
-		if f := interop.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
+		if f := interop.CheckPowerDNS(rr.Name, rr.Type, rr.Data); f != nil {
 			c.reportf(false, rr, "%v", f)
 		}
 		if mistake := c.mistake(n, rr); mistake != "" {
@@ -309,7 +309,7 @@ func (c *checker) checkRRsets(n *node) {
 
 		counts[s]++
 		if counts[s] == MaxRecordsPerType+1 {
-			c.reportf(false, rr, "%s", TooManyRecords(rr.Owner, rr.Type))
+			c.reportf(false, rr, "%s", TooManyRecords(rr.Name, rr.Type))
 		}
 
 		key := string(append([]byte{byte(rr.Type >> 8), byte(rr.Type)}, record.Canonical(rr.Type, rr.Data)...))
@@ -323,7 +323,7 @@ func (c *checker) checkRRsets(n *node) {
 
 // mistake returns a description of a likely mistake in a record, or an empty string.
 func (c *checker) mistake(n *node, rr *RR) string {
-	return LikelyMistake(n.apex, rr.Owner, rr.Type, rr.Data, func(name record.Name) bool {
+	return LikelyMistake(n.apex, rr.Name, rr.Type, rr.Data, func(name record.Name) bool {
 		name = name.Lower()
 		if c.nodes[name] != nil || c.cutOf(name, n.apex) != nil {
 			return true
@@ -342,7 +342,7 @@ func (c *checker) checkCNAME(n *node) {
 		for i := range n.rrs {
 			if rr := &n.rrs[i]; rr.Type == t && !record.EqualRData(t, rr.Data, first.Data) {
 				c.reportf(!c.lenient, rr, "%s already has a %s%s; only one is allowed (RFC 2181 section 10.1)",
-					rr.Owner, TypeString(t), inLine(first.Line))
+					rr.Name, TypeString(t), inLine(first.Line))
 			}
 		}
 	}
@@ -356,11 +356,11 @@ func (c *checker) checkCNAME(n *node) {
 		case record.TypeCNAME, record.TypeRRSIG, record.TypeNSEC:
 		default:
 			advice := ""
-			if rr.Owner.Equal(n.apex) {
+			if rr.Name.Equal(n.apex) {
 				advice = "; at the apex, use an ALIAS record instead of the CNAME"
 			}
 			c.reportf(!c.lenient, rr, "%s has a CNAME%s, so it cannot have a record of type %s (RFC 1034 section 3.6.2)%s",
-				rr.Owner, inLine(cname.Line), TypeString(rr.Type), advice)
+				rr.Name, inLine(cname.Line), TypeString(rr.Type), advice)
 			return
 		}
 	}
@@ -387,7 +387,7 @@ func (c *checker) checkOcclusion(n *node) {
 	rr := &n.rrs[0]
 	if dname := c.findAncestor(n, record.TypeDNAME); dname != nil {
 		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s%s, so it cannot have records (RFC 6672 section 2.4)",
-			rr.Owner, dname.Owner, inLine(dname.Line))
+			rr.Name, dname.Name, inLine(dname.Line))
 		return
 	}
 
@@ -399,13 +399,13 @@ func (c *checker) checkOcclusion(n *node) {
 	switch ds := n.first(record.TypeDS); {
 	case ds == nil || atCut:
 	case n.owner == n.apex:
-		c.reportf(!c.lenient, ds, "%s has a DS record at its apex; move it to the parent zone (RFC 4035 section 2.4)", ds.Owner)
+		c.reportf(!c.lenient, ds, "%s has a DS record at its apex; move it to the parent zone (RFC 4035 section 2.4)", ds.Name)
 	default:
-		c.reportAs(Finding{Code: CodeDelegationInvalid}, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Owner)
+		c.reportAs(Finding{Code: CodeDelegationInvalid}, ds, "%s has a DS record but is not a delegation (RFC 4034 section 5)", ds.Name)
 	}
 
 	if dname := n.first(record.TypeDNAME); dname != nil && atCut {
-		c.reportf(!c.lenient, dname, "%s is a zone cut, so it cannot have a DNAME (RFC 6672 section 2.3)", dname.Owner)
+		c.reportf(!c.lenient, dname, "%s is a zone cut, so it cannot have a DNAME (RFC 6672 section 2.3)", dname.Name)
 		return
 	}
 
@@ -425,12 +425,12 @@ func (c *checker) checkOcclusion(n *node) {
 		hidden := Finding{IsInZoneShow: true}
 		if cut != nil {
 			c.reportAs(hidden, rr, "the %s of %s is occluded by the zone cut %s%s; it is never served",
-				TypeString(rr.Type), rr.Owner, cut.Owner, inLine(cut.Line))
+				TypeString(rr.Type), rr.Name, cut.Name, inLine(cut.Line))
 			return
 		}
 		if atCut {
 			c.reportAs(hidden, rr, "%s is a zone cut, so its %s belongs in the child zone and is never served",
-				rr.Owner, TypeString(rr.Type))
+				rr.Name, TypeString(rr.Type))
 			return
 		}
 	}
@@ -468,7 +468,7 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	if target.first(record.TypeCNAME) != nil {
 		c.reportAs(Finding{Fatal: isNS, Code: CodeTargetIsAlias}, rr,
 			"the %s of %s points to %s, which is a CNAME; the target must have A or AAAA records (RFC 2181 section 10.3)",
-			TypeString(rr.Type), rr.Owner, name)
+			TypeString(rr.Type), rr.Name, name)
 		return
 	}
 
@@ -488,14 +488,14 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	case isNS && needsGlue:
 		noAddress.Code = CodeGlueMissing
 		c.reportAs(noAddress, rr, "the zone cut %s has no glue: its name server %s is in the child zone and has no A or AAAA in this zone",
-			rr.Owner, name)
+			rr.Name, name)
 	case cut != nil:
-		c.reportf(false, rr, "%s is below the zone cut %s%s and has no A or AAAA in this zone", name, cut.Owner, inLine(cut.Line))
+		c.reportf(false, rr, "%s is below the zone cut %s%s and has no A or AAAA in this zone", name, cut.Name, inLine(cut.Line))
 	case isNS:
-		c.reportAs(noAddress, rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Owner)
+		c.reportAs(noAddress, rr, "the name server %s of %s is in this zone and has no A or AAAA", name, rr.Name)
 	case c.mistake(n, rr) == "": // otherwise the mistake is reported
 		c.reportAs(Finding{Code: CodeTargetMissing}, rr, "the %s of %s points to %s, which has no A or AAAA",
-			TypeString(rr.Type), rr.Owner, name)
+			TypeString(rr.Type), rr.Name, name)
 	}
 }
 
@@ -541,7 +541,7 @@ func ContentFindings(apex record.Name, sets iter.Seq[record.RRset]) []Finding {
 	c.report.Summary.Apexes = []record.Name{apex}
 	for set := range sets {
 		for _, data := range set.Data {
-			_ = c.addRecord(RR{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: data}) // cannot fail without emit
+			_ = c.addRecord(RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: data}) // cannot fail without emit
 		}
 	}
 	c.checkZones()
@@ -595,7 +595,7 @@ func (c *checker) checkLimits(n *node) {
 		if isFirstRecord && t != record.TypeNSEC && t != record.TypeNSEC3 {
 			types++
 			if types == record.MaxNameTypes+1 {
-				c.reportf(!c.lenient, rr, "%s has more than %d record types, which is the limit for a name", rr.Owner, record.MaxNameTypes)
+				c.reportf(!c.lenient, rr, "%s has more than %d record types, which is the limit for a name", rr.Name, record.MaxNameTypes)
 			}
 		}
 
@@ -604,11 +604,11 @@ func (c *checker) checkLimits(n *node) {
 		case max(u.records, u.signatures) > record.MaxSetRecords:
 			u.reported = true
 			c.reportf(!c.lenient, rr, "%s has more than %d %s records, which is the limit for an RRset",
-				rr.Owner, record.MaxSetRecords, TypeString(rr.Type))
+				rr.Name, record.MaxSetRecords, TypeString(rr.Type))
 		case record.MessageBase+u.bytes > record.MaxMessage:
 			u.reported = true
 			c.reportf(!c.lenient, rr, "the %s records of %s do not fit in a DNS message of %d bytes",
-				TypeString(t), rr.Owner, record.MaxMessage)
+				TypeString(t), rr.Name, record.MaxMessage)
 		}
 		sets[t] = u
 	}

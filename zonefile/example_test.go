@@ -17,7 +17,7 @@ $TTL 1h
 ns1  300 A 192.0.2.53
 `
 	_, err := zonefile.Read(strings.NewReader(file), zonefile.Options{}, func(rr zonefile.RR) error {
-		fmt.Println(rr.Owner, rr.TTL, zonefile.TypeString(rr.Type), zonefile.FormatRData(rr.Type, rr.Data))
+		fmt.Println(rr.Name, rr.TTL, zonefile.TypeString(rr.Type), zonefile.FormatRData(rr.Type, rr.Data))
 		return nil
 	})
 	if err != nil {
@@ -34,7 +34,7 @@ func ExampleParseRR() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(rr.Owner, rr.TTL, zonefile.FormatRData(rr.Type, rr.Data))
+	fmt.Println(rr.Name, rr.TTL, zonefile.FormatRData(rr.Type, rr.Data))
 	// Output: example.org. 300 10 mail.example.org.
 }
 

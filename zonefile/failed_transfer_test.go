@@ -108,13 +108,13 @@ func TestErrorCountsAnywhereUnlessAnAttemptReachesTheEnd(t *testing.T) {
 func TestDumpLoadsWhateverItsCommentsSay(t *testing.T) {
 	var sets []record.RRset
 	_, err := Read(strings.NewReader("a.test. 60 IN SOA ns. admin. 7 1 1 1 1\na.test. 60 IN NS ns.\n"), Options{}, func(rr RR) error {
-		sets = append(sets, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{slices.Clone(rr.Data)}})
+		sets = append(sets, record.RRset{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{slices.Clone(rr.Data)}})
 		return nil
 	})
 	require.NoError(t, err)
 	comments := func(*record.RRset) []string { return []string{"Transfer failed.", "; no servers could be reached"} }
 	var dump strings.Builder
-	require.NoError(t, FormatWithComments(&dump, sets[0].Owner, slices.Values(sets), comments))
+	require.NoError(t, FormatWithComments(&dump, sets[0].Name, slices.Values(sets), comments))
 
 	_, err = Read(strings.NewReader(dump.String()), Options{}, func(RR) error { return nil })
 

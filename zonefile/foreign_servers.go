@@ -44,8 +44,8 @@ func (r *masterReader) skipForeignAddress(rr *RR, err *Error) bool {
 	}
 
 	err.File = rr.File
-	address := foreignAddress{rr.Owner, err}
-	if r.foreign.names[rr.Owner.Lower()] {
+	address := foreignAddress{rr.Name, err}
+	if r.foreign.names[rr.Name.Lower()] {
 		r.warnAboutForeignAddress(address)
 		return true
 	}

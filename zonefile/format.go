@@ -31,9 +31,9 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 	first := true
 	for set := range sets {
 		if first {
-			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Owner.Equal(apex) {
+			if set.Type != record.TypeSOA || len(set.Data) == 0 || !set.Name.Equal(apex) {
 				return fmt.Errorf("cannot write the zone %s: it must start with its SOA, not with the %s of %s",
-					apex, TypeString(set.Type), set.Owner)
+					apex, TypeString(set.Type), set.Name)
 			}
 			soa, _ := record.ParseSOA(set.Data[0])
 			buf = fmt.Appendf(buf[:0], "; zone %s, serial %d\n$ORIGIN ", apex, soa.Serial)
@@ -87,7 +87,7 @@ var localPrefix = []byte(";$ ")
 
 // appendLocal appends Eider-specific records as comments that other servers ignore.
 func appendLocal(dst []byte, set record.RRset) []byte {
-	rr := RR{Owner: set.Owner, TTL: set.TTL, Type: set.Type}
+	rr := RR{Name: set.Name, TTL: set.TTL, Type: set.Type}
 	for _, rr.Data = range set.Data {
 		dst = append(AppendRR(append(dst, localPrefix...), rr), '\n')
 	}
@@ -96,7 +96,7 @@ func appendLocal(dst []byte, set record.RRset) []byte {
 
 // AppendRRset appends the records of set and then its RRSIGs, one per line.
 func AppendRRset(dst []byte, set record.RRset) []byte {
-	rr := RR{Owner: set.Owner, TTL: set.TTL}
+	rr := RR{Name: set.Name, TTL: set.TTL}
 	for _, rr.Data = range set.Data {
 		rr.Type = set.Type
 		dst = append(AppendRR(dst, rr), '\n')
@@ -114,11 +114,11 @@ func FormatRR(rr RR) string { return string(AppendRR(nil, rr)) }
 // AppendRR appends the result of FormatRR to dst.
 func AppendRR(dst []byte, rr RR) []byte {
 	if rr.Type == record.TypeView {
-		if dst, ok := appendInView(dst, rr.Owner, rr.Data); ok {
+		if dst, ok := appendInView(dst, rr.Name, rr.Data); ok {
 			return dst
 		}
 	}
-	dst = appendNameText(dst, rr.Owner)
+	dst = appendNameText(dst, rr.Name)
 	dst = append(dst, '\t')
 	dst = strconv.AppendUint(dst, uint64(rr.TTL), 10)
 	dst = append(dst, "\tIN\t"...)

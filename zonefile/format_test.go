@@ -64,7 +64,7 @@ func TestEveryTypeRoundTrips(t *testing.T) {
 			msg := make([]byte, 1024)
 			n, err := dns.PackRR(lib, msg, 0, nil, false)
 			require.NoError(t, err)
-			rdataStart := len(rr.Owner) + 10
+			rdataStart := len(rr.Name) + 10
 			assert.Equal(t, string(rr.Data), string(msg[rdataStart:n]))
 		})
 	}
@@ -96,9 +96,9 @@ func TestFormatRoundTrip(t *testing.T) {
 	slices.Sort(types)
 	rapid.Check(t, func(t *rapid.T) {
 		rr := RR{
-			Owner: genName(t, "owner"),
-			Type:  rapid.SampledFrom(types).Draw(t, "type"),
-			TTL:   rapid.Uint32Range(0, record.MaxTTL).Draw(t, "ttl"),
+			Name: genName(t, "owner"),
+			Type: rapid.SampledFrom(types).Draw(t, "type"),
+			TTL:  rapid.Uint32Range(0, record.MaxTTL).Draw(t, "ttl"),
 		}
 
 		name := []byte(genName(t, "name"))
@@ -150,22 +150,22 @@ func groupRRsets(rrs []RR) []record.RRset {
 	var out []record.RRset
 	find := func(owner record.Name, typ record.Type, ttl uint32) *record.RRset {
 		for i := range out {
-			if out[i].Owner.Equal(owner) && out[i].Type == typ {
+			if out[i].Name.Equal(owner) && out[i].Type == typ {
 				return &out[i]
 			}
 		}
 
-		out = append(out, record.RRset{Owner: owner, Type: typ, TTL: ttl})
+		out = append(out, record.RRset{Name: owner, Type: typ, TTL: ttl})
 		return &out[len(out)-1]
 	}
 
 	for _, rr := range rrs {
 		if rr.Type == record.TypeRRSIG {
-			r := find(rr.Owner, record.Covered(rr.Data), rr.TTL)
+			r := find(rr.Name, record.Covered(rr.Data), rr.TTL)
 			r.Sigs = append(r.Sigs, rr.Data)
 			continue
 		}
-		r := find(rr.Owner, rr.Type, rr.TTL)
+		r := find(rr.Name, rr.Type, rr.TTL)
 		r.Data = append(r.Data, rr.Data)
 	}
 
@@ -191,7 +191,7 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 
 	for _, zone := range [][]RR{rrs, example} {
 		var dump bytes.Buffer
-		require.NoError(t, Format(&dump, zone[0].Owner, slices.Values(groupRRsets(zone))))
+		require.NoError(t, Format(&dump, zone[0].Name, slices.Values(groupRRsets(zone))))
 
 		var again []RR
 		sum, err := Read(bytes.NewReader(dump.Bytes()), Options{}, func(rr RR) error { again = append(again, rr); return nil })
@@ -199,7 +199,7 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 		require.Equal(t, RFC1035, sum.Form)
 
 		var second bytes.Buffer
-		err = Format(&second, again[0].Owner, slices.Values(groupRRsets(again)))
+		err = Format(&second, again[0].Name, slices.Values(groupRRsets(again)))
 		require.NoError(t, err)
 		assert.Equal(t, dump.String(), second.String())
 		assert.Len(t, again, len(zone))
@@ -208,7 +208,7 @@ alone RRSIG A 8 2 60 20300101000000 20260101000000 12345 a. AAECAw==
 
 func TestFormatNeedsTheSOAFirst(t *testing.T) {
 	apex := record.MustName("a.")
-	address := record.RRset{Owner: apex, Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}}
+	address := record.RRset{Name: apex, Type: record.TypeA, Data: [][]byte{{192, 0, 2, 1}}}
 
 	assert.Error(t, Format(io.Discard, apex, slices.Values([]record.RRset{})), "no records")
 	assert.Error(t, Format(io.Discard, apex, slices.Values([]record.RRset{address})), "another RRset first")
@@ -222,8 +222,8 @@ func TestFormatZoneText(t *testing.T) {
 	var out strings.Builder
 
 	err = Format(&out, apex, slices.Values([]record.RRset{
-		{Owner: apex, Type: record.TypeSOA, TTL: 60, Data: [][]byte{DefaultSOA(apex, "", "")}},
-		{Owner: host, Type: record.TypeA, TTL: 5, Data: [][]byte{{192, 0, 2, 1}, {192, 0, 2, 2}}, Sigs: [][]byte{sig.Data}},
+		{Name: apex, Type: record.TypeSOA, TTL: 60, Data: [][]byte{DefaultSOA(apex, "", "")}},
+		{Name: host, Type: record.TypeA, TTL: 5, Data: [][]byte{{192, 0, 2, 1}, {192, 0, 2, 2}}, Sigs: [][]byte{sig.Data}},
 	}))
 
 	want := `; zone a., serial 1

@@ -43,7 +43,7 @@ func FuzzParseRR(f *testing.F) {
 			return
 		}
 
-		require.True(t, rr.Owner.Valid())
+		require.True(t, rr.Name.Valid())
 		if rr.Type.Meta() {
 			require.True(t, rr.Type.Local())
 		}
@@ -56,7 +56,7 @@ func FuzzParseRR(f *testing.F) {
 		assertSameRR(t, rr, again)
 
 		require.NoError(t, targetErr)
-		require.Equal(t, rr.Owner, target.Owner)
+		require.Equal(t, rr.Name, target.Name)
 		if target.HasData {
 			require.Equal(t, string(rr.Data), string(target.Data))
 		}
@@ -72,11 +72,11 @@ func FuzzAcceptedRData(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, typ uint16, data []byte) {
-		rr := RR{Owner: "\x012\x07example\x00", Type: record.Type(typ), Data: bytes.Clone(data)}
+		rr := RR{Name: "\x012\x07example\x00", Type: record.Type(typ), Data: bytes.Clone(data)}
 		if rr.Type == record.TypeNSEC3 {
-			rr.Owner = "\x042t7b\x00"
+			rr.Name = "\x042t7b\x00"
 		}
-		if rr.Type.Meta() || interop.Check(rr.Owner, rr.Type, rr.Data) != nil || record.CanonicalRData(rr.Type, rr.Data) != nil {
+		if rr.Type.Meta() || interop.Check(rr.Name, rr.Type, rr.Data) != nil || record.CanonicalRData(rr.Type, rr.Data) != nil {
 			return
 		}
 
@@ -136,8 +136,8 @@ func FuzzRead(f *testing.F) {
 			}
 
 			for _, rr := range rrs[:min(len(rrs), 300)] {
-				_, ok := sum.ApexOf(rr.Owner)
-				require.True(t, ok, "%v is in no zone", rr.Owner)
+				_, ok := sum.ApexOf(rr.Name)
+				require.True(t, ok, "%v is in no zone", rr.Name)
 				require.Positive(t, rr.Line)
 
 				target, err := ParseTarget(FormatRR(rr))

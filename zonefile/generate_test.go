@@ -76,7 +76,7 @@ func ownersOf(t *testing.T, path string) []string {
 
 	owners := make([]string, len(rrs))
 	for i, rr := range rrs {
-		owners[i] = rr.Owner.String()
+		owners[i] = rr.Name.String()
 	}
 	slices.Sort(owners)
 	return owners

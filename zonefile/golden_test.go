@@ -111,19 +111,19 @@ func golden(t *testing.T, file string) {
 
 // assertSameRR compares two records, without their positions in a file.
 func assertSameRR(t assert.TestingT, want, got RR) {
-	assert.Equal(t, want.Owner, got.Owner)
+	assert.Equal(t, want.Name, got.Name)
 	assert.Equal(t, want.Type, got.Type)
 	assert.Equal(t, want.TTL, got.TTL)
-	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Owner, want.Type)
+	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Name, want.Type)
 }
 
 // assertTargetSelects asserts that a target selects exactly the record want.
 func assertTargetSelects(t assert.TestingT, want RR, got Target) {
-	assert.Equal(t, want.Owner, got.Owner)
+	assert.Equal(t, want.Name, got.Name)
 	assert.True(t, got.HasType)
 	assert.Equal(t, want.Type, got.Type)
 	assert.True(t, got.HasData)
-	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Owner, want.Type)
+	assert.Equal(t, string(want.Data), string(got.Data), "rdata of %v %v", want.Name, want.Type)
 }
 
 func compareLines(t *testing.T, what, got, want string) {

@@ -32,7 +32,7 @@ func TestInternationalizedNames(t *testing.T) {
 			var note string
 			rr, err := ParseRR(tt.in+" A 192.0.2.1", LineOptions{Warn: func(s string) { note = s }})
 			require.NoError(t, err)
-			assert.Equal(t, name, rr.Owner)
+			assert.Equal(t, name, rr.Name)
 			assert.Equal(t, isASCII(tt.in), note == "", "note: %q", note)
 		})
 	}
@@ -63,7 +63,7 @@ func TestInternationalizedNamesInFile(t *testing.T) {
 	var warnings []string
 	_, err := Read(strings.NewReader("$ORIGIN müller.example.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\nbüro CNAME www.東京.example.\n"),
 		Options{Name: "z", Warn: func(w Warning) { warnings = append(warnings, w.String()) }},
-		func(rr RR) error { got = append(got, rr.Owner.String()+" "+FormatRData(rr.Type, rr.Data)); return nil })
+		func(rr RR) error { got = append(got, rr.Name.String()+" "+FormatRData(rr.Type, rr.Data)); return nil })
 
 	require.NoError(t, err)
 	require.Len(t, got, 2)

@@ -196,13 +196,13 @@ func completeSOA(tokens []token) []token {
 // data.
 func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 	at := token{line: rr.Line, column: rr.Column}
-	key := rr.Owner.Lower()
+	key := rr.Name.Lower()
 	info := r.owners[key]
 	if info == nil {
 		if len(r.owners) == MaxOwners {
 			return false, at.errorf("expected at most %d owners in the legacy format; RFC 1035 zone files have no limit", MaxOwners)
 		}
-		info = &ownerInfo{name: rr.Owner, line: rr.Line}
+		info = &ownerInfo{name: rr.Name, line: rr.Line}
 		r.owners[key] = info
 		r.order = append(r.order, info)
 	}
@@ -213,7 +213,7 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 			if record.EqualRData(rr.Type, info.soaData, rr.Data) {
 				return true, nil
 			}
-			return false, at.errorf("expected one SOA for %s, got a second one that differs from line %d", rr.Owner, info.soaLine)
+			return false, at.errorf("expected one SOA for %s, got a second one that differs from line %d", rr.Name, info.soaLine)
 		}
 		info.soaLine = rr.Line
 		info.soaData = rr.Data
@@ -239,7 +239,7 @@ func (r *legacyReader) trackOwner(rr *RR) (skip bool, parseErr *Error) {
 	info.warned = true
 	r.warn(rr.Line,
 		fmt.Sprintf("%s has a CNAME in line %d and other data in line %d (RFC 1034 section 3.6.2); the legacy format keeps both",
-			rr.Owner, info.cnameLine, info.otherLine))
+			rr.Name, info.cnameLine, info.otherLine))
 	return false, nil
 }
 
@@ -283,7 +283,7 @@ func (r *legacyReader) addApex(info *ownerInfo) {
 
 	mname, _, _ := record.NameFromWire(info.soaData)
 	r.warn(info.soaLine, fmt.Sprintf("the zone %s has no NS record; added NS %s, the primary name server in its SOA", info.name, mname))
-	r.synthesize(RR{Owner: info.name, Type: record.TypeNS, TTL: info.soaTTL, Data: []byte(mname), Line: info.soaLine})
+	r.synthesize(RR{Name: info.name, Type: record.TypeNS, TTL: info.soaTTL, Data: []byte(mname), Line: info.soaLine})
 }
 
 // zoneOf returns the closest SOA owner at or above name.
@@ -313,9 +313,9 @@ func (r *legacyReader) synthesizeZone(apex record.Name, info *ownerInfo) error {
 	r.warn(info.line,
 		fmt.Sprintf("%s is outside all zones of this file; added the zone %s with a default SOA and NS ns1.%s", info.name, apex, apex))
 	r.sum.Apexes = append(r.sum.Apexes, apex)
-	r.synthesize(RR{Owner: apex, Type: record.TypeSOA, Data: soa, Line: info.line})
+	r.synthesize(RR{Name: apex, Type: record.TypeSOA, Data: soa, Line: info.line})
 	if apexInfo := r.owners[apex.Lower()]; apexInfo == nil || !apexInfo.hasNS {
-		r.synthesize(RR{Owner: apex, Type: record.TypeNS, Data: ns, Line: info.line})
+		r.synthesize(RR{Name: apex, Type: record.TypeNS, Data: ns, Line: info.line})
 	}
 	return nil
 }

@@ -55,8 +55,8 @@ func ParseRR(s string, o LineOptions) (RR, error) {
 		return RR{}, err
 	}
 	o.warn(&p.rdata)
-	if o.Warn != nil && p.ownerHasAt && bytes.ContainsRune([]byte(rr.Owner), viewSeparator) { // not a final .@
-		o.Warn(misplacedViewNote(rr.Owner))
+	if o.Warn != nil && p.ownerHasAt && bytes.ContainsRune([]byte(rr.Name), viewSeparator) { // not a final .@
+		o.Warn(misplacedViewNote(rr.Name))
 	}
 	return rr, nil
 }
@@ -67,7 +67,7 @@ func misplacedViewNote(owner record.Name) string {
 
 // Target is the argument of a REMOVE line: a record, an RRset or all records of a name.
 type Target struct {
-	Owner   record.Name
+	Name    record.Name
 	HasType bool
 	Type    record.Type // 0 means all types
 	HasData bool
@@ -140,7 +140,7 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 	}
 
 	data = record.WithServerName(owner, h.typ, data)
-	rr := RR{Owner: owner, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL, Data: append([]byte{}, data...), Line: p.line, Column: 1}
+	rr := RR{Name: owner, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL, Data: append([]byte{}, data...), Line: p.line, Column: 1}
 	if !h.hasTTL {
 		rr.TTL = cmp.Or(o.DefaultTTL, DefaultTTL)
 	}
@@ -154,7 +154,7 @@ func (p *lineParser) parseRR(o LineOptions) (RR, *Error) {
 }
 
 func (p *lineParser) parseTarget() (t Target, err *Error) {
-	if t.Owner, err = p.parseOwner(exampleTarget); err != nil {
+	if t.Name, err = p.parseOwner(exampleTarget); err != nil {
 		return t, err
 	}
 
@@ -196,7 +196,7 @@ func (p *lineParser) parseTarget() (t Target, err *Error) {
 		return t, err
 	}
 	t.HasData = true
-	t.Data = append([]byte{}, record.WithServerName(t.Owner, h.typ, data)...)
+	t.Data = append([]byte{}, record.WithServerName(t.Name, h.typ, data)...)
 	return t.inView(p.view, h.ttlOr(DefaultTTL)), nil
 }
 

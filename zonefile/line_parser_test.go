@@ -39,7 +39,7 @@ func TestParseTargetWithOrigin(t *testing.T) {
 	target, err := o.ParseTarget("www CNAME host")
 
 	require.NoError(t, err)
-	assert.Equal(t, record.MustName("www.example.org."), target.Owner)
+	assert.Equal(t, record.MustName("www.example.org."), target.Name)
 	assert.Equal(t, string(record.MustName("host.example.org.")), string(target.Data))
 }
 
@@ -283,7 +283,7 @@ func TestParseTarget(t *testing.T) {
 			got, err := ParseTarget(tt.line)
 			require.NoError(t, err)
 
-			text := got.Owner.String()
+			text := got.Name.String()
 			if got.HasType {
 				text += " " + TypeString(got.Type)
 			}
@@ -335,7 +335,7 @@ func TestNotationsOfARecordAreEqual(t *testing.T) {
 			rr, err := ParseRR(line, LineOptions{})
 			require.NoError(t, err, "%s and %s", same[0], line)
 			assert.True(t, record.EqualRData(rr.Type, rr.Data, first.Data), "%s and %s", same[0], line)
-			assert.True(t, rr.Owner.Equal(first.Owner), "%s and %s", same[0], line)
+			assert.True(t, rr.Name.Equal(first.Name), "%s and %s", same[0], line)
 		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 type Mark struct {
 	Owner      record.OwnerID
 	Expires    int64 // end of the lease in Unix seconds; 0: the record is permanent
-	Shared     bool  // see record.Claim
+	Shared     bool  // see record.Ownership
 	WholeRRset bool
 	HasHeading bool // otherwise the mark may remain from a deleted line
 }

@@ -225,7 +225,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 		return err
 	}
 
-	rr := RR{Owner: r.owner, Type: h.typ, HasTTL: h.hasTTL, File: src.name, Line: first.line, Column: first.column}
+	rr := RR{Name: r.owner, Type: h.typ, HasTTL: h.hasTTL, File: src.name, Line: first.line, Column: first.column}
 	rr.TTL = r.ttlOf(h, data)
 	if r.view != "" {
 		rr.Type, data, err = wrapInView(r.view, &h, rr.TTL, data)
@@ -233,7 +233,7 @@ func (r *masterReader) parseRR(src *source, tokens []token, indented bool) error
 			return err
 		}
 	}
-	rr.Mark = src.scanner.marks.next(rr.Owner, rr.Type, data)
+	rr.Mark = src.scanner.marks.next(rr.Name, rr.Type, data)
 
 	if r.opts.Part {
 		rr.HasTTL = r.hasFileTTL || r.hasLastTTL
@@ -327,7 +327,7 @@ func (r *masterReader) checkTTL(src *source, rr *RR) uint32 {
 		at := token{line: rr.Line, column: rr.Column}
 		r.warn(src, at, "the %s records of %s have different TTLs, %d here and %d before; "+
 			"the first TTL applies to the whole RRset (RFC 2181 section 5.2)",
-			TypeString(rr.Type), rr.Owner, rr.TTL, ttl)
+			TypeString(rr.Type), rr.Name, rr.TTL, ttl)
 	}
 	return ttl
 }

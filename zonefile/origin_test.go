@@ -63,7 +63,7 @@ func TestOriginWithoutFinalDot(t *testing.T) {
 			o := Options{Form: RFC1035, Origin: record.MustName(tt.origin)}
 
 			sum, err := Read(strings.NewReader(tt.text+"www A 192.0.2.1\n"), o, func(rr RR) error {
-				last = rr.Owner
+				last = rr.Name
 				return nil
 			})
 

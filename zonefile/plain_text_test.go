@@ -110,7 +110,7 @@ func TestSyntaxInStoredDataIsAMistake(t *testing.T) {
 		rr, err := ParseRR(line, LineOptions{})
 		require.NoError(t, err, line)
 
-		got := LikelyMistake(record.MustName("a.test"), rr.Owner, rr.Type, rr.Data, nil)
+		got := LikelyMistake(record.MustName("a.test"), rr.Name, rr.Type, rr.Data, nil)
 		assert.Equal(t, want == "", got == "", line)
 		assert.Contains(t, got, want, line)
 	}

@@ -530,7 +530,7 @@ func TestCheckStopsAtOverlongText(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, []byte(head+text), 0o600))
 
 			report, err := CheckEach(path, Options{}, func(rr RR) error {
-				assert.NotEqual(t, record.TypeA, rr.Type, "got an A record of %s, want no record from the rest of the text", rr.Owner)
+				assert.NotEqual(t, record.TypeA, rr.Type, "got an A record of %s, want no record from the rest of the text", rr.Name)
 				return nil
 			})
 			require.NoError(t, err)
@@ -548,7 +548,7 @@ func TestLargestRData(t *testing.T) {
 	for i := 0; i < len(data); i += 256 {
 		data[i] = byte(min(255, len(data)-i-1))
 	}
-	rr := RR{Owner: record.MustName("t.a."), Type: record.TypeTXT, TTL: 5, Data: data}
+	rr := RR{Name: record.MustName("t.a."), Type: record.TypeTXT, TTL: 5, Data: data}
 
 	for form, text := range map[string]string{
 		"strings": FormatRR(rr),
@@ -573,7 +573,7 @@ func TestReadAllocatesPerOwner(t *testing.T) {
 	owners := 0
 	last := RR{}
 	sum, err := Read(strings.NewReader(string(text)), Options{}, func(rr RR) error {
-		if rr.Owner != last.Owner {
+		if rr.Name != last.Name {
 			owners++
 		}
 		last = rr

@@ -15,7 +15,7 @@ func readAfterSOA(lines string) (records, warnings string, err error) {
 	o := Options{Form: RFC1035, Origin: record.MustName("a.test."), Warn: func(w Warning) { warnings += w.String() + "\n" }}
 	_, err = Read(strings.NewReader("@ 60 SOA ns h 1 2 3 4 5\n"+lines), o, func(rr RR) error {
 		if rr.Type != record.TypeSOA {
-			records += rr.Owner.String() + " " + FormatRData(rr.Type, rr.Data) + "\n"
+			records += rr.Name.String() + " " + FormatRData(rr.Type, rr.Data) + "\n"
 		}
 		return nil
 	})
@@ -104,7 +104,7 @@ func TestLikelyMistakesInNamesAndCertificateRecords(t *testing.T) {
 			rr, err := ParseRR(tt.line, LineOptions{Origin: zone})
 			require.NoError(t, err)
 
-			assertMentions(t, LikelyMistake(zone, rr.Owner, rr.Type, rr.Data, nil), tt.want)
+			assertMentions(t, LikelyMistake(zone, rr.Name, rr.Type, rr.Data, nil), tt.want)
 		})
 	}
 }

@@ -174,7 +174,7 @@ func joinNames(zone, host string) (_, name string) {
 	if form.parseOwner(&rr, token{text: []byte(host)}) != nil || len(form.Warnings) > 0 || !hostWord.MatchString(zone) {
 		return "", ""
 	}
-	return zone, strings.TrimSuffix(rr.Owner.WithoutDot()+"@"+rr.View, "@")
+	return zone, strings.TrimSuffix(rr.Name.WithoutDot()+"@"+rr.View, "@")
 }
 
 // arrangeData returns the data as it is, with a final preference first, and split into records.

@@ -20,8 +20,8 @@ func (l *rrsetTTLs) ttl(rr *RR) uint32 {
 	if rr.Type == record.TypeRRSIG { // its TTL depends on the covered type
 		return rr.TTL
 	}
-	if l.owner != rr.Owner && !l.owner.Equal(rr.Owner) {
-		l.owner = rr.Owner
+	if l.owner != rr.Name && !l.owner.Equal(rr.Name) {
+		l.owner = rr.Name
 		l.sets = l.sets[:0]
 	}
 	for i := range l.sets {

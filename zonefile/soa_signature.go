@@ -17,16 +17,16 @@ const maxSignatures = 16
 // algorithm, such as Ed448, are accepted: resolvers either verify them or treat the zone as
 // unsigned.
 func SOASignatureValid(soa, keys record.RRset) bool {
-	rrs := miekgRRs(soa.Owner, record.TypeSOA, soa.TTL, soa.Data)
+	rrs := miekgRRs(soa.Name, record.TypeSOA, soa.TTL, soa.Data)
 	var tried int
-	for _, rr := range miekgRRs(soa.Owner, record.TypeRRSIG, soa.TTL, soa.Sigs) {
+	for _, rr := range miekgRRs(soa.Name, record.TypeRRSIG, soa.TTL, soa.Sigs) {
 		sig, ok := rr.(*dns.RRSIG)
 		tried++
 		if !ok || tried > maxSignatures {
 			continue
 		}
 
-		for _, rr := range miekgRRs(keys.Owner, record.TypeDNSKEY, keys.TTL, keys.Data) {
+		for _, rr := range miekgRRs(keys.Name, record.TypeDNSKEY, keys.TTL, keys.Data) {
 			key, ok := rr.(*dns.DNSKEY)
 			if !ok || key.KeyTag() != sig.KeyTag {
 				continue

@@ -29,7 +29,7 @@ func TestSOASignatureValidByAlgorithm(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			return record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+			return record.RRset{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 		}
 		public := base64.StdEncoding.EncodeToString(make([]byte, tt.size))
 		keys := data(fmt.Sprintf("z.test. 60 DNSKEY 257 3 %d %s", tt.algorithm, public))

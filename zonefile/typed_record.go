@@ -31,7 +31,7 @@ type Fields struct {
 
 // Typed is a record that a user has typed.
 type Typed struct {
-	Owner    record.Name // empty if it is invalid
+	Name     record.Name // empty if it is invalid
 	View     string      // empty for all clients
 	Type     record.Type
 	TTL      uint32 // in seconds
@@ -144,7 +144,7 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 		}
 	}
 
-	rr.Owner = record.Name(wire)
+	rr.Name = record.Name(wire)
 	rr.View = view
 	return nil
 }
@@ -295,11 +295,11 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 		return err
 	}
 
-	if rr.Owner != "" {
-		if err := parser.checkInterop(rr.Owner, rr.Type, head); err != nil {
+	if rr.Name != "" {
+		if err := parser.checkInterop(rr.Name, rr.Type, head); err != nil {
 			return err
 		}
-		data = record.WithServerName(rr.Owner, rr.Type, data)
+		data = record.WithServerName(rr.Name, rr.Type, data)
 	}
 	if rr.View != "" {
 		if _, _, err := wrapInView(rr.View, &header{typ: rr.Type, typeToken: head}, rr.TTL, data); err != nil {
@@ -312,10 +312,10 @@ func (p *TypedParser) parseData(rr *Typed, head token, tokens []token) *Error {
 	for i := range parser.warnings {
 		p.addWarning(parser.warnings[i].at, parser.warnings[i].String())
 	}
-	if rr.Owner == "" {
+	if rr.Name == "" {
 		return nil
 	}
-	for _, warning := range [...]string{LikelyMistake(p.Zone, rr.Owner, rr.Type, data, nil), MailWarning(rr.Owner, rr.Type, data)} {
+	for _, warning := range [...]string{LikelyMistake(p.Zone, rr.Name, rr.Type, data, nil), MailWarning(rr.Name, rr.Type, data)} {
 		if warning != "" {
 			p.addWarning(head, warning)
 		}
@@ -335,7 +335,7 @@ func (p *TypedParser) ParseText(text string) (records []Typed) {
 		t     record.Type
 	}
 	withTTL := map[rrsetID]Typed{} // the first record of each RRset that states a TTL
-	previous := Typed{Owner: p.Zone}
+	previous := Typed{Name: p.Zone}
 	for scanner := newTextTokenizer(text); len(p.Errors) < MaxFindings; {
 		var err *Error
 		if scanErr := scanner.next(); errors.Is(scanErr, io.EOF) {
@@ -346,7 +346,7 @@ func (p *TypedParser) ParseText(text string) (records []Typed) {
 		}
 
 		rr, err := p.parseLine(scanner, &previous)
-		id := rrsetID{rr.Owner.Lower(), rr.View, rr.Type}
+		id := rrsetID{rr.Name.Lower(), rr.View, rr.Type}
 		first, known := withTTL[id]
 		switch {
 		case err != nil:
@@ -388,7 +388,7 @@ func (p *TypedParser) parseLine(scanner *tokenizer, previous *Typed) (rr Typed, 
 		return rr, endOf(first, scanner.tokens).errorf("expected a type, got the end of the record; for example: www 5m A 192.0.2.1")
 	}
 
-	rr = Typed{Owner: previous.Owner, View: previous.View, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL}
+	rr = Typed{Name: previous.Name, View: previous.View, Type: h.typ, TTL: h.ttl, HasTTL: h.hasTTL}
 	rr.Line = first.line
 	rr.Explicit = h.hasTTL || h.hasClass
 

@@ -34,15 +34,15 @@ func TestTypedRecordsRoundTrip(t *testing.T) {
 		records = append(records, p.ParseFields(Fields{Name: text.String(), Type: "CAA", Parts: []string{"0", "issue", text.String()}}))
 
 		for _, rr := range records {
-			if !rr.HasData || rr.Owner == "" || rr.Type == record.Nothing {
+			if !rr.HasData || rr.Name == "" || rr.Type == record.Nothing {
 				continue
 			}
 
 			// The rdata can be given as one text or in parts.
-			fields := Fields{Name: ReadableName(rr.Owner), Type: TypeString(rr.Type), Data: ReadableRData(rr.Type, rr.Data)}
+			fields := Fields{Name: ReadableName(rr.Name), Type: TypeString(rr.Type), Data: ReadableRData(rr.Type, rr.Data)}
 			for _, fields.Parts = range [][]string{nil, SplitParts(rr.Type, fields.Data)} {
 				again := p.ParseFields(fields)
-				require.Equal(t, rr.Owner.Lower(), again.Owner.Lower(), "%+v", fields)
+				require.Equal(t, rr.Name.Lower(), again.Name.Lower(), "%+v", fields)
 				require.Equal(t, string(rr.Data), string(again.Data), "%+v", fields)
 			}
 		}

@@ -10,17 +10,17 @@ import (
 // Unread is a record of a zone file that cannot be parsed.
 type Unread struct {
 	*Error
-	Owner  record.Name // empty if it cannot be parsed
+	Name   record.Name // empty if it cannot be parsed
 	Origin record.Name // the origin of relative names
 	TTL    uint32      // seconds
 	Words  []string    // the type and the rdata as written in the file, including quotes
 }
 
-// Name returns the owner and type of the record, as far as they can be parsed.
-func (u *Unread) Name() string {
+// Describe returns the owner and type of the record, as far as they can be parsed.
+func (u *Unread) Describe() string {
 	switch {
-	case u.Owner != "" && len(u.Words) > 0:
-		return u.Owner.String() + " " + u.Words[0]
+	case u.Name != "" && len(u.Words) > 0:
+		return u.Name.String() + " " + u.Words[0]
 	case len(u.Words) > 0:
 		return strings.Join(u.Words, " ")
 	}
@@ -63,7 +63,7 @@ func (r *masterReader) reportUnread(src *source, err error) error {
 		}
 		tokens = tokens[1:]
 	}
-	u.Owner = r.owner
+	u.Name = r.owner
 
 	// Skip the TTL and class. The words of the record start with its type, which may be unknown.
 	h := header{inView: r.view != ""}

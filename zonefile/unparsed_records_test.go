@@ -61,13 +61,13 @@ func TestUnread(t *testing.T) {
 			var unread, read []string
 			o := Options{Form: RFC1035, Origin: record.MustName("z.")}
 			o.Unread = func(u Unread) error {
-				unread = append(unread, fmt.Sprintf("%v %d %v %s", u.Owner, u.TTL, u.Origin, strings.Join(u.Words, " ")))
+				unread = append(unread, fmt.Sprintf("%v %d %v %s", u.Name, u.TTL, u.Origin, strings.Join(u.Words, " ")))
 				return nil
 			}
 
 			_, err := Read(strings.NewReader(unreadHead+tt.text), o, func(rr RR) error {
 				if rr.Type == record.TypeA {
-					read = append(read, rr.Owner.String())
+					read = append(read, rr.Name.String())
 				}
 				return nil
 			})

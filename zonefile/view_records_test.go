@@ -37,7 +37,7 @@ func TestOnlyAnUnescapedAtSignSelectsAView(t *testing.T) {
 				return
 			}
 			assert.Empty(t, p.Errors)
-			assert.Equal(t, zone.Below(tt.label), rr.Owner)
+			assert.Equal(t, zone.Below(tt.label), rr.Name)
 			assert.Equal(t, tt.view, rr.View)
 		})
 

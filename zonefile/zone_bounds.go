@@ -30,16 +30,16 @@ func (z *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 
 	// This is the SOA, so the records before it can now be checked.
 	for _, other := range z.seen {
-		if !other.Owner.In(rr.Owner) {
+		if !other.Name.In(rr.Name) {
 			at := token{line: other.Line, column: other.Column}
 			parseErr := at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s",
-				rr.Owner, rr.Line, other.Owner)
+				rr.Name, rr.Line, other.Name)
 			parseErr.File = other.File
 			return false, parseErr
 		}
 	}
 
-	z.apex = rr.Owner
+	z.apex = rr.Name
 	z.soa = bytes.Clone(data)
 	z.soaLine = rr.Line
 	z.seen = nil
@@ -49,14 +49,14 @@ func (z *zoneBounds) check(rr *RR, data []byte) (skip bool, parseErr *Error) {
 // checkAfterSOA is check once the apex is known.
 func (z *zoneBounds) checkAfterSOA(rr *RR, data []byte) (skip bool, parseErr *Error) {
 	at := token{line: rr.Line, column: rr.Column}
-	if !rr.Owner.In(z.apex) {
-		return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", z.apex, z.soaLine, rr.Owner)
+	if !rr.Name.In(z.apex) {
+		return false, at.errorf("expected a name in the zone %s (the owner of the SOA in line %d), got %s", z.apex, z.soaLine, rr.Name)
 	}
 	if rr.Type != record.TypeSOA {
 		return false, nil
 	}
 
-	if rr.Owner.Equal(z.apex) && record.EqualRData(rr.Type, data, z.soa) {
+	if rr.Name.Equal(z.apex) && record.EqualRData(rr.Type, data, z.soa) {
 		return true, nil
 	}
 	return false, at.errorf("expected one SOA, got a second one that differs from line %d", z.soaLine)
@@ -65,14 +65,14 @@ func (z *zoneBounds) checkAfterSOA(rr *RR, data []byte) (skip bool, parseErr *Er
 // narrow shortens the common suffix to include the owner of rr.
 func (z *zoneBounds) narrow(rr *RR) {
 	if z.suffix == "" {
-		z.suffix = rr.Owner
+		z.suffix = rr.Name
 		z.seen = append(z.seen, *rr)
 		return
 	}
-	if rr.Owner.In(z.suffix) {
+	if rr.Name.In(z.suffix) {
 		return
 	}
-	for !rr.Owner.In(z.suffix) {
+	for !rr.Name.In(z.suffix) {
 		z.suffix = z.suffix.Parent()
 	}
 	z.seen = append(z.seen, *rr)

@@ -74,7 +74,7 @@ func (f Form) String() string {
 
 // RR is a parsed resource record.
 type RR struct {
-	Owner  record.Name // absolute, in its original case
+	Name   record.Name // absolute, in its original case
 	Type   record.Type
 	TTL    uint32 // in seconds, at most record.MaxTTL
 	HasTTL bool   // the record has an explicit TTL

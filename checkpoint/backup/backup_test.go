@@ -22,7 +22,7 @@ func TestBackup(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText("example.org. 300 IN SOA ns.example.org. h.example.org. 7 1 1 1 1\n" +
 		"example.org. 300 IN NS ns.example.org.\nns.example.org. 300 IN A 192.0.2.1\n")
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 
 	var b bytes.Buffer
 	header, err := backup.Write(s.Store, backup.Header{Cluster: "c", Node: "0"}, &b)

@@ -56,11 +56,11 @@ type Options struct {
 	Tokens      *tokens.Store           // API tokens
 	Sessions    *tokens.Signer          // signs web sessions; nil: the web interface is disabled
 	NeedsFactor func(callers.Role) bool // reports whether users with a role need a second factor; nil: never
-	// Elsewhere configures single sign-on. It maps the groups of a user of the identity provider to
+	// SSORole configures single sign-on. It maps the groups of a user of the identity provider to
 	// a role ("" if none applies), the groups it is based on, and the lifetime of sessions. It is
 	// nil without an identity provider.
-	Elsewhere func(groups []string) (role callers.Role, basis []string, life time.Duration)
-	Cluster   string // cluster name, shown by authenticator apps
+	SSORole func(groups []string) (role callers.Role, basis []string, life time.Duration)
+	Cluster string // cluster name, shown by authenticator apps
 	// Verifies operator certificates at http_loc; nil: these are not accepted.
 	Keys *pki.Keeper
 	// URL of this node's web interface, for example "https://ns1.example.org:8080"; empty:
@@ -71,10 +71,10 @@ type Options struct {
 	Backup        func(io.Writer) error                            // writes a backup of this node's data; nil: unavailable
 	BackupSent    func()                                           // is called after a backup that is not temporary; may be nil
 	Access        *access.Editor                                   // TSIG keys and access rules
-	Puller        Refresher                                        // transfers secondary zones; nil: disabled
+	Refresher     Refresher                                        // transfers secondary zones; nil: disabled
 	Catalogs      Catalogs                                         // catalog consumer; nil: disabled
 	Aliases       Aliases                                          // resolves ALIAS targets; nil: disabled
-	Arrivals      SecondaryTracker                                 // tracks the serials of secondaries; nil: they are not notified
+	Secondaries   SecondaryTracker                                 // tracks the serials of secondaries; nil: they are not notified
 	Signer        Signer                                           // signs zones; nil: disabled
 	Checks        Checks                                           // health checks of pool addresses; nil: disabled
 	RotateCookies func(ctx context.Context) (record.Result, error) // replaces the secrets of DNS Cookies
@@ -151,7 +151,7 @@ func New(o Options) (*Server, error) {
 		Tokens:      o.Tokens,
 		Sessions:    o.Sessions,
 		NeedsFactor: o.NeedsFactor,
-		SSORole:     o.Elsewhere,
+		SSORole:     o.SSORole,
 		Cluster:     o.Cluster,
 		Keys:        o.Keys,
 		HTTPSURL:    o.HTTPSURL,

@@ -57,7 +57,7 @@ func LostRace(c *record.Change, res record.Result) bool {
 func changesOnlyContent(c *record.Change) bool {
 	for i := range c.Ops {
 		kind := c.Ops[i].Kind
-		isAnnotation := kind == record.OpNote || kind == record.OpAttributes
+		isAnnotation := kind == record.OpAnnotate || kind == record.OpAttributes
 		isContent := kind.ChangesRecords() || kind == record.OpZoneReturn || isAnnotation
 		if !isContent && !kind.Marker() && !history.EndsUnconfirmed(&c.Ops[i]) {
 			return false

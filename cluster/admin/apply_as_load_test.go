@@ -30,11 +30,11 @@ func (w *competingWriter) Propose(ctx context.Context, changes []record.Change) 
 	if changes[0].Ops[0].Kind == record.OpLoadCommit && w.remaining > 0 {
 		w.remaining--
 		op := record.Op{
-			Kind:  record.OpAdd,
-			Owner: record.MustName(fmt.Sprintf("rival%d.a.test.", w.remaining)),
-			Type:  record.TypeA,
-			TTL:   60,
-			Data:  [][]byte{{192, 0, 2, 1}},
+			Kind: record.OpAdd,
+			Name: record.MustName(fmt.Sprintf("rival%d.a.test.", w.remaining)),
+			Type: record.TypeA,
+			TTL:  60,
+			Data: [][]byte{{192, 0, 2, 1}},
 		}
 		if _, err := w.Proposer.Propose(ctx, []record.Change{{Ops: []record.Op{op}}}); err != nil {
 			return nil, err
@@ -110,7 +110,7 @@ func TestApplyAsLoadKeepsConfirmation(t *testing.T) {
 	defer v.Close()
 	z, _ := v.FindZone(record.MustName("a.test."))
 	assert.Empty(t, history.UnconfirmedChanges(v))
-	assert.Nil(t, v.Get(z.ID, add.Owner.Key(), record.TypeA))
+	assert.Nil(t, v.Get(z.ID, add.Name.Key(), record.TypeA))
 }
 
 // zoneContent returns the records, comments and disabled records of a zone without its serial.
@@ -123,13 +123,13 @@ func zoneContent(p *zonetest.Proposer, apex record.Name) string {
 		if set.Type == record.TypeSOA {
 			set.Data[0] = record.WithSerial(set.Data[0], 0)
 		}
-		fmt.Fprintf(&b, "%v %v %d %x\n", set.Owner, set.Type, set.TTL, set.Data)
+		fmt.Fprintf(&b, "%v %v %d %x\n", set.Name, set.Type, set.TTL, set.Data)
 	}
-	for n := range v.Notes(apex, "") {
-		for i := range n.Note.Comments {
-			n.Note.Comments[i].Time = 0
+	for n := range v.Annotations(apex, "") {
+		for i := range n.Annotation.Comments {
+			n.Annotation.Comments[i].Time = 0
 		}
-		fmt.Fprintf(&b, "%v %v is noted %+v\n", n.Owner, n.Type, n.Note)
+		fmt.Fprintf(&b, "%v %v is noted %+v\n", n.Name, n.Type, n.Annotation)
 	}
 	return b.String()
 }
@@ -137,17 +137,17 @@ func zoneContent(p *zonetest.Proposer, apex record.Name) string {
 // randomAddressOps returns ops on the addresses, comments and disabled records of a few names in a.test.
 func randomAddressOps(t *testing.T, r *rand.Rand, comment string) (ops []record.Op) {
 	apex := record.MustName("a.test.")
-	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpNote}
+	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpAnnotate}
 
 	for range 1 + r.IntN(8) {
 		owner := record.MustName([]string{"x.a.test.", "X.a.test.", "y.x.a.test.", "www.a.test."}[r.IntN(4)])
 		op := record.Op{
-			Kind: kinds[r.IntN(len(kinds))], Zone: apex, Owner: owner, Type: record.TypeA, TTL: 60,
+			Kind: kinds[r.IntN(len(kinds))], Zone: apex, Name: owner, Type: record.TypeA, TTL: 60,
 			Data: [][]byte{{192, 0, 2, byte(r.IntN(3))}},
 		}
 
 		if r.IntN(2) == 0 {
-			op.Flags = record.OpNoted
+			op.Flags = record.OpAnnotated
 		}
 
 		switch op.Kind {
@@ -157,9 +157,9 @@ func randomAddressOps(t *testing.T, r *rand.Rand, comment string) (ops []record.
 			op.Type = 0
 			op.Data = nil
 			op.Flags = 0
-		case record.OpNote:
+		case record.OpAnnotate:
 			var err error
-			op, err = record.NoteOp(apex, owner, op.Type, op.TTL, []record.Comment{{Text: comment}}, op.Data)
+			op, err = record.AnnotateOp(apex, owner, op.Type, op.TTL, []record.Comment{{Text: comment}}, op.Data)
 			require.NoError(t, err)
 		}
 

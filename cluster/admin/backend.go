@@ -108,7 +108,7 @@ func (b *backend) retainSigningSettings(changes ...record.Change) {
 			if view == nil {
 				return
 			}
-			op.Data = [][]byte{signer.MergePolicy(op.Data[0], func(n record.ZoneSetting) []byte { return view.ZoneSetting(op.Owner, n) })}
+			op.Data = [][]byte{signer.MergePolicy(op.Data[0], func(n record.ZoneSetting) []byte { return view.ZoneSetting(op.Name, n) })}
 			view.Close()
 		}
 	}

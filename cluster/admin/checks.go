@@ -97,7 +97,7 @@ func (o *poolOps) drainedAddressNote(address netip.Addr) string {
 
 // Pool is a POOL record.
 type Pool struct {
-	Owner   record.Name
+	Name    record.Name
 	TTL     uint32 // seconds
 	Pool    record.Pool
 	Answers []netip.Addr // current responses contain these; with weights, each client gets one of them
@@ -111,7 +111,7 @@ func Pools(view store.Reader, z record.Zone) (out []Pool) {
 			continue
 		}
 		if p, err := record.ParsePool(string(source.RData)); err == nil { // records of a later release are skipped
-			out = append(out, Pool{source.Owner, source.TTL, p, view.ServedAddresses(&p), source.View})
+			out = append(out, Pool{source.Name, source.TTL, p, view.ServedAddresses(&p), source.View})
 		}
 	}
 	return out

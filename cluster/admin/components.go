@@ -187,8 +187,8 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	auth := &s.authenticator
 	previews := &s.previewer
 	s.statusReporter = statusReporter{
-		accounts: s.Manager, localStatus: o.Local, leading: o.Leading, nodes: o.Nodes, transfers: o.Puller, checks: o.Checks,
-		aliases: o.Aliases, secondaries: o.Arrivals, version: o.Version,
+		accounts: s.Manager, localStatus: o.Local, leading: o.Leading, nodes: o.Nodes, transfers: o.Refresher, checks: o.Checks,
+		aliases: o.Aliases, secondaries: o.Secondaries, version: o.Version,
 		collector: monitor.Collector{Reader: o.Reader, Queries: o.Queries, Traffic: o.Traffic},
 	}
 	s.propagationWatcher = propagationWatcher{backend: b, membership: o.Members, status: status}
@@ -197,7 +197,7 @@ func (s *Server) connect(o *Options, cancel context.CancelFunc) {
 	s.accessOps = accessOps{backend: b, accounts: s.Manager, status: status, access: o.Access, audit: o.Audit}
 	s.signingOps = signingOps{backend: b, signer: o.Signer, audit: o.Audit}
 	s.poolOps = poolOps{backend: b, checks: o.Checks}
-	s.zoneOps = zoneOps{transfers: o.Puller, catalogs: o.Catalogs, collector: &status.collector, problems: o.ZonesWithProblem}
+	s.zoneOps = zoneOps{transfers: o.Refresher, catalogs: o.Catalogs, collector: &status.collector, problems: o.ZonesWithProblem}
 	s.memberOps = memberOps{backend: b, status: status, members: o.Members, leaveInProgress: make(chan struct{}, 1)}
 	s.nodeOps = nodeOps{
 		auth: auth, audit: o.Audit, backup: o.Backup, backupSent: o.BackupSent, rotateCookies: o.RotateCookies, reload: o.Reload,

@@ -62,7 +62,7 @@ func TestDeletedZoneErrorsAndHistory(t *testing.T) {
 		_, err = c.History(t.Context(), apex, 0, func(history.ChangeEntry) error { return nil })
 		assert.EqualError(t, err, want)
 
-		_, err = c.Records(t.Context(), client.Filter{Owner: "\x03www" + apex}, func(history.Record) error { return nil })
+		_, err = c.Records(t.Context(), client.Filter{Name: "\x03www" + apex}, func(history.Record) error { return nil })
 		assert.EqualError(t, err, want)
 	})
 

@@ -131,7 +131,7 @@ func (f *fakeCluster) change(c record.Change) record.Result {
 }
 
 func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
-	z := f.zoneOf(op.Owner)
+	z := f.zoneOf(op.Name)
 	switch op.Kind {
 	case record.OpZoneEnsure:
 		if z == nil {
@@ -140,14 +140,14 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 		return 0, nil, ""
 	}
 	if z == nil {
-		return record.Refused, nil, "no zone of the cluster holds " + op.Owner.String()
+		return record.Refused, nil, "no zone of the cluster holds " + op.Name.String()
 	}
-	set := z.sets[rrsetKey(op.Owner, op.Type)]
+	set := z.sets[rrsetKey(op.Name, op.Type)]
 	switch op.Kind {
 	case record.OpAdd:
 		if set == nil {
-			set = &record.RRset{Owner: op.Owner, Type: op.Type}
-			z.sets[rrsetKey(op.Owner, op.Type)] = set
+			set = &record.RRset{Name: op.Name, Type: op.Type}
+			z.sets[rrsetKey(op.Name, op.Type)] = set
 		}
 		if i := slices.IndexFunc(set.Data, func(d []byte) bool { return record.EqualRData(op.Type, d, op.Data[0]) }); i >= 0 {
 			return record.Unchanged, z, ""
@@ -167,11 +167,11 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 		if set == nil {
 			return record.NotFound, nil, ""
 		}
-		delete(z.sets, rrsetKey(op.Owner, op.Type))
+		delete(z.sets, rrsetKey(op.Name, op.Type))
 	case record.OpRemoveName:
 		n := len(z.sets)
 		for k, r := range z.sets {
-			if r.Owner.Equal(op.Owner) {
+			if r.Name.Equal(op.Name) {
 				delete(z.sets, k)
 			}
 		}
@@ -179,7 +179,7 @@ func (f *fakeCluster) op(op record.Op) (record.Status, *fakeZone, string) {
 			return record.NotFound, nil, ""
 		}
 	case record.OpZoneSetting:
-		if z == nil || !z.Apex.Equal(op.Owner) {
+		if z == nil || !z.Apex.Equal(op.Name) {
 			return record.Refused, nil, "no such zone"
 		}
 		if len(op.Data) == 0 {
@@ -257,12 +257,12 @@ func (v *fakeView) Get(zone uint32, key []byte, t record.Type) record.Set {
 }
 
 func (v *fakeView) Setting(record.Setting) []byte { return nil }
-func (v *fakeView) NoteOf(record.Name, record.Name, record.Type) (n record.Note) {
+func (v *fakeView) AnnotationOf(record.Name, record.Name, record.Type) (n record.Annotation) {
 	return n
 }
 
-func (v *fakeView) Notes(record.Name, record.Name) iter.Seq[store.NotedSet] {
-	return func(func(store.NotedSet) bool) {}
+func (v *fakeView) Annotations(record.Name, record.Name) iter.Seq[store.AnnotatedSet] {
+	return func(func(store.AnnotatedSet) bool) {}
 }
 
 func (v *fakeView) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {

@@ -23,7 +23,7 @@ func noteMalformedRecords(changes []record.Change, results []record.Result) []re
 		switch err := firstMalformed(changes[i].Ops); {
 		case err == nil:
 			// No warning is needed.
-		case res.Reason == "" || res.HasSerialNote(): // clients hide a note about the serial, so it is replaced
+		case res.Reason == "" || res.HasSerialWarning(): // clients hide a note about the serial, so it is replaced
 			res.Reason = err.Error()
 		default:
 			res.Reason += "; " + err.Error()
@@ -43,13 +43,13 @@ func firstMalformed(ops []record.Op) (err error) {
 
 		switch op.Kind {
 		case record.OpAdd, record.OpReplaceRRset, record.OpLoadAdd:
-			err = checkRecords(op.Owner, op.Type, op.Data...)
-		case record.OpNote:
-			err = checkRecords(op.Owner, op.Type, op.Data[1:]...) // the disabled records; Data[0] has the comments
+			err = checkRecords(op.Name, op.Type, op.Data...)
+		case record.OpAnnotate:
+			err = checkRecords(op.Name, op.Type, op.Data[1:]...) // the disabled records; Data[0] has the comments
 		case record.OpLoadSets:
-			err = checkImportedSets(op.Owner, op.Data)
+			err = checkImportedSets(op.Name, op.Data)
 		case record.OpZoneImport:
-			err = checkImportedSets(op.Owner, op.Data[1:])
+			err = checkImportedSets(op.Name, op.Data[1:])
 		}
 	}
 	return err

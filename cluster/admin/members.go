@@ -62,7 +62,7 @@ func (o *memberOps) ActOnMembers(
 		status = o.status.Cluster(ctx)
 		leaving := id
 		if operation == "leave" {
-			leaving = status.Asked
+			leaving = status.Responder
 		}
 		formerHosts := status.HostsOf(leaving)
 		defer func() {

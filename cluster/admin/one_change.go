@@ -61,7 +61,7 @@ func joinSettingChanges(changes []record.Change) (joined record.Change, err erro
 				return joined, fmt.Errorf("cannot join an operation of kind %v", op.Kind)
 			}
 
-			if i := indexOfWrite(joined.Ops, op.Owner, op.Type); i >= 0 {
+			if i := indexOfWrite(joined.Ops, op.Name, op.Type); i >= 0 {
 				joined.Ops = slices.Delete(joined.Ops, i, i+1)
 			}
 			joined.Ops = append(joined.Ops, op)
@@ -77,17 +77,17 @@ func joinSettingChanges(changes []record.Change) (joined record.Change, err erro
 // affectsPrecondition reports whether ops create the zone of a precondition, or write its setting.
 func affectsPrecondition(ops []record.Op, pre *record.Precondition) bool {
 	createsZone := slices.ContainsFunc(ops, func(op record.Op) bool {
-		return op.Kind == record.OpZoneCreate && op.Owner.Equal(pre.Owner)
+		return op.Kind == record.OpZoneCreate && op.Name.Equal(pre.Name)
 	})
 	if createsZone {
 		return true
 	}
 
 	isOnSetting := pre.Kind == record.PreSettingIs || pre.Kind == record.PreZoneSettingIs
-	return isOnSetting && indexOfWrite(ops, pre.Owner, pre.Type) >= 0
+	return isOnSetting && indexOfWrite(ops, pre.Name, pre.Type) >= 0
 }
 
 // indexOfWrite returns the index of the op that writes a setting, or -1.
 func indexOfWrite(ops []record.Op, zone record.Name, setting record.Setting) int {
-	return slices.IndexFunc(ops, func(op record.Op) bool { return op.Owner == zone && op.Type == setting })
+	return slices.IndexFunc(ops, func(op record.Op) bool { return op.Name == zone && op.Type == setting })
 }

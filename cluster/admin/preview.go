@@ -104,7 +104,7 @@ func (p *Preview) write(ctx context.Context, changes []record.Change, apply prev
 		results, err = apply.Propose(ctx, changes)
 	}
 	for i := range results {
-		isExpected := results[i].HasSerialNote() && keepsSOA(&changes[i])
+		isExpected := results[i].HasSerialWarning() && keepsSOA(&changes[i])
 		if results[i].Status != record.Refused && results[i].Reason != "" && !isExpected {
 			p.notes = append(p.notes, results[i].Reason)
 		}
@@ -242,7 +242,7 @@ func isLoadStep(c *record.Change) bool {
 
 // Differences returns the differences that all changes so far would cause.
 func (p *Preview) Differences() []history.ChangeEntry {
-	return history.PreviewEntries(p.view, p.Preview.Different())
+	return history.PreviewEntries(p.view, p.Preview.Differences())
 }
 
 // adaptToLevel adapts a change to the feature level of the cluster, as proposing it does. It returns
@@ -257,9 +257,9 @@ func adaptToLevel(v store.Reader, c *record.Change) error {
 	return consensus.FeatureLevelError(required, v.Setting, nil)
 }
 
-// Different returns the differences caused by an applied change, as far as the journals of its
+// ChangesOf returns the differences caused by an applied change, as far as the journals of its
 // zones contain them.
-func (pv *previewer) Different(res record.Result) []history.ChangeEntry {
+func (pv *previewer) ChangesOf(res record.Result) []history.ChangeEntry {
 	out := []history.ChangeEntry{}
 	view := pv.reader()
 	if view == nil {

@@ -166,7 +166,7 @@ func TestRemoteRoles(t *testing.T) {
 			c := r.client(tt.cert, tt.token)
 			_, readErr := c.Status(t.Context())
 			results, changeErr := c.Propose(t.Context(),
-				[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneEnsure, Owner: record.MustName("a.test.")}}}})
+				[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneEnsure, Name: record.MustName("a.test.")}}}})
 			_, secretErr := c.Tokens(t.Context())
 
 			assert.Equal(t, tt.mayRead, readErr == nil)

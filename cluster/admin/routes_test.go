@@ -56,7 +56,7 @@ func TestRoutesAreDescribed(t *testing.T) {
 		if handlers[r.Pattern()] == nil {
 			t.Errorf("%s has no handler", r.Pattern())
 		}
-		if got := described.Paths[r.Path][strings.ToLower(r.Method)].Summary; got == "" || got != r.Sum {
+		if got := described.Paths[r.Path][strings.ToLower(r.Method)].Summary; got == "" || got != r.Summary {
 			t.Errorf("%s is described as %q", r.Pattern(), got)
 		}
 	}

@@ -74,7 +74,7 @@ func (s *Sandbox) Propose(ctx context.Context, changes []record.Change) ([]recor
 	for i := range changes {
 		for j := range changes[i].Ops {
 			if op := &changes[i].Ops[j]; op.Kind == record.OpZoneSetting || op.Kind == record.OpZoneUndelete {
-				s.configured[op.Owner.Lower()] = true
+				s.configured[op.Name.Lower()] = true
 			}
 		}
 	}

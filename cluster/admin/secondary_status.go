@@ -16,14 +16,14 @@ import (
 // SecondaryTracker reports which secondaries have received the changes of zones, as *notify.Sender
 // does. A notify.Place is the state of one zone on one secondary.
 type SecondaryTracker interface {
-	// Where queries all secondaries of a zone for their serial.
-	Where(ctx context.Context, apex record.Name) ([]notify.SecondaryStatus, error)
+	// QuerySecondaries queries all secondaries of a zone for their serial.
+	QuerySecondaries(ctx context.Context, apex record.Name) ([]notify.SecondaryStatus, error)
 	// Behind lists the zones for which secondaries lag behind.
 	Behind(ctx context.Context, after string, limit int) (notify.BehindPage, error)
 	// Tally returns a summary for the status of the leader.
 	Tally() notify.LagSummary
-	// Arrived waits until all secondaries have the serials, and returns those that do not.
-	Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.SecondaryStatus, err error)
+	// WaitForSecondaries waits until all secondaries have the serials, and returns those that do not.
+	WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) (lacking []notify.SecondaryStatus, err error)
 }
 
 // catalogComparer is a SecondaryTracker that also reads the secondaries' copies of catalogs.
@@ -120,7 +120,7 @@ func (w *propagationWatcher) Propagation(ctx context.Context, view store.Reader,
 	unproven := make(chan []notify.UnprovenServer, 1)
 	go func() { unproven <- w.unprovenServers(ctx, z.Apex) }()
 
-	secondaries, err := w.status.secondaries.Where(ctx, z.Apex)
+	secondaries, err := w.status.secondaries.QuerySecondaries(ctx, z.Apex)
 	out.Catalog = <-copies
 	out.Unproven = <-unproven
 	for _, n := range (<-nodes).Nodes {
@@ -179,7 +179,7 @@ func (w *propagationWatcher) WaitForSecondaries(ctx context.Context, zones []rec
 	if w.status.secondaries == nil {
 		return nil, errNoNotify
 	}
-	return w.status.secondaries.Arrived(ctx, zones)
+	return w.status.secondaries.WaitForSecondaries(ctx, zones)
 }
 
 // LaggingSecondaries lists the zones of which secondaries lack changes.

@@ -24,13 +24,13 @@ func replaceZoneOps(t *testing.T, id record.LoadID, hosts int) []record.Op {
 	for i := range hosts {
 		lines = append(lines, fmt.Sprintf("load%d.z.test. 300 A 192.0.2.%d", i, id[0]))
 	}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Name: apex, Load: id}}
 	for _, line := range lines {
 		o := parseOp(t, record.OpLoadAdd, 0, line)
 		o.Load = id
 		ops = append(ops, o)
 	}
-	return append(ops, record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})
+	return append(ops, record.Op{Kind: record.OpLoadCommit, Name: apex, Load: id})
 }
 
 // assertDiffEqualsContents checks that the difference between two serials equals that between their contents,
@@ -40,7 +40,7 @@ func assertDiffEqualsContents(t *testing.T, c *client.Client, contents map[uint3
 
 	reported := map[string]bool{}
 	_, err := c.Diff(t.Context(), record.MustName("z.test"), from, &to, func(l history.DiffLine) error {
-		reported[l.Sign+l.Owner+" "+l.Type+" "+l.RData] = true
+		reported[l.Sign+l.Name+" "+l.Type+" "+l.RData] = true
 		return nil
 	})
 	if err != nil {
@@ -107,13 +107,13 @@ func TestRollbackOverLoads(t *testing.T) {
 				applyOps(t, c, replaceZoneOps(t, record.LoadID{byte(i)}, 100)...)
 				lastLoad = len(serials)
 			case i%40 == 20:
-				applyOps(t, c, record.Op{Kind: record.OpZoneDelete, Owner: apex})
-				applyOps(t, c, record.Op{Kind: record.OpZoneUndelete, Owner: apex})
+				applyOps(t, c, record.Op{Kind: record.OpZoneDelete, Name: apex})
+				applyOps(t, c, record.Op{Kind: record.OpZoneUndelete, Name: apex})
 			case i%40 == 30:
-				applyOps(t, c, record.Op{Kind: record.OpZoneDelete, Owner: apex})
+				applyOps(t, c, record.Op{Kind: record.OpZoneDelete, Name: apex})
 				data, err := zoneconfig.DefaultZoneData(apex)
 				require.NoError(t, err)
-				applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300, Data: data})
+				applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Name: apex, TTL: 300, Data: data})
 			case i%7 == 6:
 				target := r.IntN(len(serials))
 				_, err := c.Rollback(ctx, apex, serials[target])

@@ -119,7 +119,7 @@ func TestSocketHTTP(t *testing.T) {
 	t.Run("status of the cluster", func(t *testing.T) {
 		all, err := c.Cluster(ctx)
 		require.NoError(t, err)
-		assert.Equal(t, "0", all.Asked)
+		assert.Equal(t, "0", all.Responder)
 		assert.Len(t, all.Nodes, 1)
 		assert.Equal(t, "0", all.Leader())
 	})
@@ -159,7 +159,7 @@ func addressChange(owner, address string) record.Change {
 	ip := net.ParseIP(address).To4()
 	return record.Change{
 		ID:  operator.NewRequestID(),
-		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}},
+		Ops: []record.Op{{Kind: record.OpAdd, Name: record.MustName(owner), Type: record.TypeA, TTL: 60, Data: [][]byte{ip}}},
 	}
 }
 
@@ -176,18 +176,18 @@ func TestRecordsFilter(t *testing.T) {
 	}{
 		{"all zones", client.Filter{}, "[example.com. a.example.com. b.a.example.com. aa.example.com. a.example.org.]"},
 		{"one zone", client.Filter{Zone: record.MustName("example.ORG")}, "[a.example.org.]"},
-		{"one owner", client.Filter{Owner: record.MustName("a.example.com")}, "[a.example.com.]"},
+		{"one owner", client.Filter{Name: record.MustName("a.example.com")}, "[a.example.com.]"},
 		{
 			"an owner and names below it",
-			client.Filter{Owner: record.MustName("A.example.com"), Below: true},
+			client.Filter{Name: record.MustName("A.example.com"), Below: true},
 			"[a.example.com. b.a.example.com.]",
 		},
 		{"a type", client.Filter{Type: record.TypeMX}, "[]"},
-		{"an owner without records", client.Filter{Owner: record.MustName("zz.example.com")}, "[]"},
+		{"an owner without records", client.Filter{Name: record.MustName("zz.example.com")}, "[]"},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var got []string
-			_, err := c.Records(t.Context(), tt.f, func(r history.Record) error { got = append(got, r.Owner); return nil })
+			_, err := c.Records(t.Context(), tt.f, func(r history.Record) error { got = append(got, r.Name); return nil })
 			require.NoError(t, err)
 			assert.Equal(t, tt.want, fmt.Sprint(got))
 		})
@@ -195,8 +195,8 @@ func TestRecordsFilter(t *testing.T) {
 	var reqErr *client.RequestError
 	for _, f := range []client.Filter{
 		{Zone: record.MustName("a.example.com")},
-		{Owner: record.MustName("x.test")},
-		{Zone: record.MustName("example.org"), Owner: record.MustName("a.example.com")},
+		{Name: record.MustName("x.test")},
+		{Zone: record.MustName("example.org"), Name: record.MustName("a.example.com")},
 	} {
 		_, err := c.Records(t.Context(), f, nil)
 		require.ErrorAs(t, err, &reqErr, "%+v", f)
@@ -233,7 +233,7 @@ func TestClientManyChanges(t *testing.T) {
 	f := newFakeCluster("example.com")
 	_, c := newListeningServer(t, f)
 	largeChange := record.Change{
-		Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("big.example.com"), Type: record.TypeTXT, TTL: 1}},
+		Ops: []record.Op{{Kind: record.OpAdd, Name: record.MustName("big.example.com"), Type: record.TypeTXT, TTL: 1}},
 	}
 
 	for len(largeChange.Ops[0].Data) < 30 {
@@ -268,7 +268,7 @@ func (v *fakeView) sets() map[string]int {
 	out := map[string]int{}
 	for _, z := range v.zones {
 		for _, r := range z.sets {
-			out[r.Owner.String()] += len(r.Data)
+			out[r.Name.String()] += len(r.Data)
 		}
 	}
 	return out

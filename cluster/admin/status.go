@@ -34,7 +34,7 @@ func (s *statusReporter) collect() monitor.NodeStatus {
 	}
 
 	if s.transfers != nil {
-		st.PullErrors, st.NotPulled = s.transfers.Failing(math.MaxInt)
+		st.RefreshErrors, st.NotRefreshed = s.transfers.Failing(math.MaxInt)
 	}
 	if keys, ok := s.transfers.(keyComparer); ok {
 		st.KeyDifferences, st.OtherKeys = keys.KeyDifferences(math.MaxInt)
@@ -74,9 +74,9 @@ func (s *statusReporter) isLeader() bool {
 func (s *statusReporter) Cluster(ctx context.Context) monitor.ClusterStatus {
 	local := s.Status()
 	if s.nodes == nil {
-		return monitor.ClusterStatus{Asked: local.ID, Nodes: []monitor.NodeStatus{local}}
+		return monitor.ClusterStatus{Responder: local.ID, Nodes: []monitor.NodeStatus{local}}
 	}
-	out := monitor.ClusterStatus{Asked: local.ID, Nodes: s.nodes(ctx)}
+	out := monitor.ClusterStatus{Responder: local.ID, Nodes: s.nodes(ctx)}
 	newest := out.Applied()
 	for i := range out.Nodes {
 		n := &out.Nodes[i]

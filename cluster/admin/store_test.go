@@ -61,7 +61,7 @@ func newStoreServer(t testing.TB, change ...func(*Options)) (*Server, *zonetest.
 	apex := record.MustName("example.org")
 	data, err := zoneconfig.DefaultZoneData(apex)
 	require.NoError(t, err)
-	_, err = d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Owner: apex, TTL: 3600, Data: data}}}})
+	_, err = d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneCreate, Name: apex, TTL: 3600, Data: data}}}})
 	require.NoError(t, err)
 	o := Options{Proposer: d, Reader: func() store.Reader { return d.View() }}
 	for _, c := range change {

@@ -63,7 +63,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 		ops = append(ops, add(fmt.Sprintf("wrong%d.a.test.", i)))
 	}
 	apply(append(ops, record.Confirm(time.Minute))...)
-	apply(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("b.test.")})
+	apply(record.Op{Kind: record.OpZoneDelete, Name: record.MustName("b.test.")})
 
 	if isManual {
 		view := d.View()
@@ -82,7 +82,7 @@ func checkUndoWithDeletedZone(t *testing.T, records int, isManual bool) {
 	expire(0)
 	assert.Zero(t, reads, "reads without anything to undo")
 
-	apply(record.Op{Kind: record.OpZoneUndelete, Owner: record.MustName("b.test.")})
+	apply(record.Op{Kind: record.OpZoneUndelete, Name: record.MustName("b.test.")})
 	expire(1)
 	view := d.View()
 	defer view.Close()

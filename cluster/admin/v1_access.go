@@ -156,22 +156,22 @@ func (ar *accountRoutes) postRemoveToken(r *request) (any, error) {
 	return changedResponse(ar.accounts.RemoveToken(r.Context(), r.query.Get("name")))
 }
 
-func (ar *accountRoutes) getUsers(*request) (any, error) { return ar.accounts.People() }
+func (ar *accountRoutes) getUsers(*request) (any, error) { return ar.accounts.Users() }
 
 func (ar *accountRoutes) postUser(r *request) (any, error) {
 	var in accounts.NewUser
 	if err := r.decode(&in); err != nil {
 		return nil, fmt.Errorf("invalid user: expected a JSON object with name and role: %w", err)
 	}
-	return ar.accounts.AddPerson(r.Context(), in.Name, in.Role)
+	return ar.accounts.AddUser(r.Context(), in.Name, in.Role)
 }
 
 func (ar *accountRoutes) postResetUser(r *request) (any, error) {
-	return ar.accounts.ResetPerson(r.Context(), r.query.Get("name"))
+	return ar.accounts.ResetUser(r.Context(), r.query.Get("name"))
 }
 
 func (ar *accountRoutes) postRemoveUser(r *request) (any, error) {
-	return changedResponse(ar.accounts.RemovePerson(r.Context(), r.query.Get("name")))
+	return changedResponse(ar.accounts.RemoveUser(r.Context(), r.query.Get("name")))
 }
 
 func (ar *accountRoutes) postWebLink(r *request) (any, error) { return ar.accounts.NewLink(r.caller()) }

@@ -202,7 +202,7 @@ func (o *zoneOps) postRefresh(r *request) (any, error) {
 
 	force := parameters.IsTrue(r.query.Get("force"))
 	if force && r.caller().Token == "" {
-		err = o.transfers.Overrule(r.Context(), apex)
+		err = o.transfers.RefreshIgnoringGuard(r.Context(), apex)
 	} else {
 		err = o.transfers.Refresh(r.Context(), apex, force)
 	}
@@ -240,8 +240,8 @@ const defaultKnownCauses = record.CauseSetting + 1
 // for CauseSigning: the results then end before that change, and err is replaced.
 func translateCauses(results []record.Result, err error, knownCauses record.Cause) ([]record.Result, error) {
 	for i := range results {
-		for j := range results[i].Each {
-			if o := &results[i].Each[j]; o.Cause >= knownCauses {
+		for j := range results[i].Outcomes {
+			if o := &results[i].Outcomes[j]; o.Cause >= knownCauses {
 				o.Cause = record.CauseRule
 			}
 		}

@@ -190,16 +190,16 @@ func (o *zoneOps) getRecords(r *request, view store.Reader) (any, error) {
 	matchesType := func(t record.Type) bool { return f.Type == 0 || f.Type == t }
 	return writeItems(r, view, func(yield func(history.Record) bool) {
 		for apex, sets := range zones {
-			hasOwnership := operator.HasClaims(view, apex)
+			hasOwnership := operator.HasOwnerships(view, apex)
 			if !hasOwnership && f.OwnerID != "" {
 				continue
 			}
 
 			classes := draft.ClassesIn(view, apex)
 			for set := range sets {
-				var ownerships record.Claims
+				var ownerships record.Ownerships
 				if hasOwnership && matchesType(set.Type) {
-					ownerships = view.ClaimsOf(apex, set.Owner, set.Type)
+					ownerships = view.OwnershipsOf(apex, set.Name, set.Type)
 				}
 
 				i := 0 // signatures follow the records
@@ -209,9 +209,9 @@ func (o *zoneOps) getRecords(r *request, view store.Reader) (any, error) {
 						rec.OwnerID = ownership.Owner
 						rec.Expires = operator.LeaseEnd(ownership)
 						rec.Shared = ownership.Shared
-						rec.Generated = classes.ClassOf(set.Owner, set.Type, ownership) == record.ClassGenerated
+						rec.Generated = classes.ClassOf(set.Name, set.Type, ownership) == record.ClassGenerated
 					} else {
-						rec.Generated = classes.GeneratesRRset(set.Owner, record.TypeRRSIG)
+						rec.Generated = classes.GeneratesRRset(set.Name, record.TypeRRSIG)
 					}
 					i++
 
@@ -228,7 +228,7 @@ func (o *zoneOps) getRecords(r *request, view store.Reader) (any, error) {
 // matchingRRsets returns the apex of each zone with its matching RRsets, in canonical order. RRSIGs
 // are part of the RRset they cover.
 func matchingRRsets(view store.Reader, f client.Filter) (iter.Seq2[record.Name, iter.Seq[record.RRset]], error) {
-	if f.Zone == "" && f.Owner == "" {
+	if f.Zone == "" && f.Name == "" {
 		return func(yield func(record.Name, iter.Seq[record.RRset]) bool) {
 			for z := range view.Zones() {
 				if !yield(z.Apex, view.RRsets(z.ID, "")) {
@@ -244,16 +244,16 @@ func matchingRRsets(view store.Reader, f client.Filter) (iter.Seq2[record.Name, 
 	}
 
 	matchesName := func(name record.Name) bool {
-		if f.Owner == "" || name.Equal(f.Owner) {
+		if f.Name == "" || name.Equal(f.Name) {
 			return true
 		}
-		return f.Below && name.In(f.Owner)
+		return f.Below && name.In(f.Name)
 	}
 
 	// In canonical order, the names below f.Owner follow it directly, so the first other name is the end.
 	sets := func(yield func(record.RRset) bool) {
-		for set := range view.RRsets(zone.ID, f.Owner) {
-			if !matchesName(set.Owner) || !yield(set) {
+		for set := range view.RRsets(zone.ID, f.Name) {
+			if !matchesName(set.Name) || !yield(set) {
 				return
 			}
 		}
@@ -268,18 +268,18 @@ func zoneOfFilter(view store.Reader, f client.Filter) (record.Zone, error) {
 		if !ok {
 			return zone, history.ZoneNotFoundError(view, f.Zone)
 		}
-		if f.Owner != "" && !f.Owner.In(zone.Apex) {
-			return zone, fmt.Errorf("%s is not in the zone %s", f.Owner, zone.Apex)
+		if f.Name != "" && !f.Name.In(zone.Apex) {
+			return zone, fmt.Errorf("%s is not in the zone %s", f.Name, zone.Apex)
 		}
 		return zone, nil
 	}
 
-	zone, ok := record.ZoneFor(view, f.Owner, f.Type)
+	zone, ok := record.ZoneFor(view, f.Name, f.Type)
 	if ok {
 		return zone, nil
 	}
-	if version, deleted := history.DeletedAncestor(view, f.Owner); deleted {
+	if version, deleted := history.DeletedAncestor(view, f.Name); deleted {
 		return zone, history.ZoneDeletedError(&version)
 	}
-	return zone, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Owner)
+	return zone, fmt.Errorf("no zone contains %s; `eider zone list` shows the zones", f.Name)
 }

@@ -52,7 +52,7 @@ func (o *accessOps) postAdoptSecret(r *request) (any, error) {
 	st := o.status.Cluster(r.Context())
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		if n.ID == st.Asked { // this node
+		if n.ID == st.Responder { // this node
 			n.Conditions.Secret = o.access.Secret.Check() // the status may be some seconds old
 		}
 

@@ -68,7 +68,7 @@ func (w *propagationWatcher) hasZone(apex record.Name) (index uint64, ok bool) {
 func (w *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, indexSet *bool) (monitor.ClusterStatus, error) {
 	if !f.All && !f.Leader {
 		local := w.status.Status()
-		status := monitor.ClusterStatus{Asked: local.ID, Nodes: []monitor.NodeStatus{local}}
+		status := monitor.ClusterStatus{Responder: local.ID, Nodes: []monitor.NodeStatus{local}}
 		if local.Applied < f.Index {
 			return status, fmt.Errorf("this node has applied %d of %d", local.Applied, f.Index)
 		}
@@ -83,7 +83,7 @@ func (w *propagationWatcher) checkWait(ctx context.Context, f *client.WaitFor, i
 		return status, errors.New("no node knows a leader")
 	}
 
-	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n monitor.NodeStatus) bool { return !f.All && n.ID != status.Asked })
+	nodes := slices.DeleteFunc(slices.Clone(status.Nodes), func(n monitor.NodeStatus) bool { return !f.All && n.ID != status.Responder })
 	for _, n := range nodes {
 		switch {
 		case n.Role == monitor.RoleUnreachable:

@@ -40,7 +40,7 @@ func newStoreClient(t *testing.T) (*zonetest.Proposer, *client.Client) {
 	apex := record.MustName("z.test")
 	data, err := zoneconfig.DefaultZoneData(apex)
 	require.NoError(t, err)
-	created := applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300, Data: data})
+	created := applyOps(t, c, record.Op{Kind: record.OpZoneCreate, Name: apex, TTL: 300, Data: data})
 	require.Equal(t, record.OK, created.Status, "creating the zone")
 	return d, c
 }
@@ -73,7 +73,7 @@ func parseOp(t *testing.T, kind record.OpKind, flags uint8, text string) record.
 	t.Helper()
 	rr, err := zonefile.ParseRR(text, zonefile.LineOptions{DefaultTTL: 300})
 	require.NoError(t, err)
-	return record.Op{Kind: kind, Flags: flags, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+	return record.Op{Kind: kind, Flags: flags, Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 }
 
 // randomOp returns a random change of z.test. The changes cover everything that a diff can contain:
@@ -93,9 +93,9 @@ func randomOp(t *testing.T, r *rand.Rand) record.Op {
 	case 2:
 		return parseOp(t, record.OpRemove, 0, fmt.Sprintf("%s A 192.0.2.%d", owner, r.IntN(5)))
 	case 3:
-		return record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName(owner), Type: record.TypeTXT}
+		return record.Op{Kind: record.OpRemoveRRset, Name: record.MustName(owner), Type: record.TypeTXT}
 	case 4:
-		return record.Op{Kind: record.OpRemoveName, Owner: record.MustName(owner)}
+		return record.Op{Kind: record.OpRemoveName, Name: record.MustName(owner)}
 	case 5:
 		return parseOp(t, record.OpReplaceRRset, record.OpLenient, fmt.Sprintf("%s %d CNAME c%d.z.test.", owner, ttl, r.IntN(3)))
 	case 6:

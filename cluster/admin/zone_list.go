@@ -21,8 +21,8 @@ type keyComparer interface {
 // Refresher transfers secondary zones, as *secondary.Refresher does.
 type Refresher interface {
 	Refresh(ctx context.Context, apex record.Name, force bool) error
-	// Overrule transfers a zone, ignoring its guard.
-	Overrule(ctx context.Context, apex record.Name) error
+	// RefreshIgnoringGuard transfers a zone, ignoring its guard.
+	RefreshIgnoringGuard(ctx context.Context, apex record.Name) error
 	Status(apex record.Name) (secondary.Status, bool)
 	// Failing returns some of the zones that cannot be refreshed, and their total number.
 	Failing(few int) (first []secondary.Failure, all int)

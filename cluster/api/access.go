@@ -61,7 +61,7 @@ type noBody = client.NoBody
 func actionRoute[In, Out any](
 	method, path, summary string, status int, action func(context.Context, *endpoint.Call, In) (Out, error),
 ) *endpoint.Route {
-	return handleAction(route.Route{Method: method, Path: path, Role: callers.Admin, Sum: summary, Status: status}, action)
+	return handleAction(route.Route{Method: method, Path: path, Role: callers.Admin, Summary: summary, Status: status}, action)
 }
 
 // declaredAction is actionRoute for a route of package client.
@@ -150,15 +150,15 @@ type userBody struct {
 }
 
 func addUser(ctx context.Context, c *endpoint.Call, in userBody) (accounts.NewUser, error) {
-	return c.Admin.AddPerson(ctx, in.Name, callers.Role(in.Role))
+	return c.Admin.AddUser(ctx, in.Name, callers.Role(in.Role))
 }
 
 func resetUser(ctx context.Context, c *endpoint.Call, _ noBody) (accounts.NewUser, error) {
-	return c.Admin.ResetPerson(ctx, c.R.PathValue("name"))
+	return c.Admin.ResetUser(ctx, c.R.PathValue("name"))
 }
 
 func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
-	_, err := c.Admin.RemovePerson(ctx, c.R.PathValue("name"))
+	_, err := c.Admin.RemoveUser(ctx, c.R.PathValue("name"))
 	return noBody{}, err
 }
 

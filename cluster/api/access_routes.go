@@ -29,7 +29,7 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 		previewedRoute(post, endpoint.EiderPath+"/tokens", "create a token; only this response contains its secret", 201, addToken),
 		declaredAction(client.RouteRotateToken, rotateToken).WithSandbox(),
 		previewedRoute(del, endpoint.EiderPath+"/tokens/{name}", "remove a token", 204, removeToken),
-		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", (*admin.Server).People),
+		listRoute(endpoint.EiderPath+"/people", adminRole, "list users", (*admin.Server).Users),
 		previewedRoute(post, endpoint.EiderPath+"/people",
 			"add a user; the response contains the link for setting their password", 201, addUser),
 		previewedRoute(post, endpoint.EiderPath+"/people/{name}/reset",

@@ -91,7 +91,7 @@ func (b *opBody) removesWithTTL() bool { return (b.Do == "remove" || b.Do == "de
 // checkRemovedTTL returns an error if the TTL of a removal is not that of its RRset. The client may
 // then expect it to set the TTL, or to select records.
 func (b *opBody) checkRemovedTTL(view store.Reader, op *record.Op) error {
-	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
+	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type), op.Name, op.Type)
 	if len(stored.Data) == 0 || stored.TTL == *b.TTL || op.Type == record.TypeView { // records of views contain their TTLs
 		return nil
 	}
@@ -241,7 +241,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	defer view.Close()
 
 	for i := range ops {
-		zone := operator.ZoneOfRRset(view, ops[i].Zone, ops[i].Owner, ops[i].Type)
+		zone := operator.ZoneOfRRset(view, ops[i].Zone, ops[i].Name, ops[i].Type)
 		if i > 0 && zone.Apex != apex {
 			return "", endpoint.Invalidf("If-Match refers to one zone, but these ops change %s and %s; use `expect` instead",
 				apex, zone.Apex)
@@ -250,7 +250,7 @@ func zoneForIfMatch(c *endpoint.Call, ops []record.Op) (apex record.Name, err er
 	}
 
 	if apex == "" {
-		return "", endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: no zone contains %s", ops[0].Owner)
+		return "", endpoint.Errorf(http.StatusPreconditionFailed, "If-Match: no zone contains %s", ops[0].Name)
 	}
 	return apex, nil
 }
@@ -263,7 +263,7 @@ func deletionsFirst(ops []record.Op) []record.Op {
 		zone, owner record.Name
 		t           record.Type
 	}
-	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Zone, op.Owner.Lower(), op.Type} }
+	idOf := func(op *record.Op) rrsetID { return rrsetID{op.Zone, op.Name.Lower(), op.Type} }
 
 	opCount := map[rrsetID]int{}
 	for i := range ops {
@@ -321,8 +321,8 @@ func parseZoneOf(owner record.Name, zone string) (record.Name, error) {
 
 // target returns an op with the zone, owner and type of a step.
 func (b *opBody) target() (op record.Op, err error) {
-	if op.Owner, op.Type, err = parseOwnerAndType(b.Name, b.Type); err == nil {
-		op.Zone, err = parseZoneOf(op.Owner, b.Zone)
+	if op.Name, op.Type, err = parseOwnerAndType(b.Name, b.Type); err == nil {
+		op.Zone, err = parseZoneOf(op.Name, b.Zone)
 	}
 	return op, err
 }
@@ -380,7 +380,7 @@ func (b *opBody) op() (op record.Op, err error) {
 	if op, err = b.target(); err != nil {
 		return op, err
 	}
-	owner := op.Owner
+	owner := op.Name
 	t := op.Type
 	op.TTL = zoneconfig.DefaultTTL
 	if b.TTL != nil {
@@ -438,11 +438,11 @@ type preconditionBody struct {
 	Settings map[string]string `json:"settings,omitempty"` // of the zone, as they are listed; empty for one that is not set
 
 	// These describe an RRset in responses, which clients send back. They are not compared.
-	By       string             `json:"by,omitempty"`
-	Time     string             `json:"time,omitempty"`
-	Comments []endpoint.Comment `json:"comments,omitempty"`
-	Claims   []endpoint.Claim   `json:"claims,omitempty"`
-	Answered []string           `json:"answered,omitempty"`
+	By         string               `json:"by,omitempty"`
+	Time       string               `json:"time,omitempty"`
+	Comments   []endpoint.Comment   `json:"comments,omitempty"`
+	Ownerships []endpoint.Ownership `json:"claims,omitempty"`
+	Answered   []string             `json:"answered,omitempty"`
 
 	Disabled         []string `json:"disabled,omitempty"`
 	ReadableName     string   `json:"readable_name,omitempty"`
@@ -467,7 +467,7 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view store.Reader) ([
 		return b.settingPreconditions(c, view)
 	case hasSerial && b.Zone != "" && !hasRRset:
 		apex, err := endpoint.ParseAbsoluteName("zone", b.Zone)
-		return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: *b.Serial}}, err
+		return []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: *b.Serial}}, err
 	case hasSerial || !hasRRset:
 		return nil, endpoint.Invalidf(`%s: expected a zone with its serial, or the name, type and records of an RRset`,
 			cmp.Or(b.Zone, b.Name))
@@ -477,7 +477,7 @@ func (b *preconditionBody) preconditions(c *endpoint.Call, view store.Reader) ([
 	if err != nil {
 		return nil, err
 	}
-	p := record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: t}
+	p := record.Precondition{Kind: record.PreRRsetAbsent, Name: owner, Type: t}
 	if p.Zone, err = parseZoneOf(owner, b.Zone); err != nil {
 		return nil, err
 	}
@@ -525,7 +525,7 @@ type earlierOps map[stepTarget][]record.Op
 
 func (e earlierOps) add(ops []record.Op) {
 	for _, op := range ops {
-		target := stepTarget{op.Owner.Lower(), op.Type}
+		target := stepTarget{op.Name.Lower(), op.Type}
 		e[target] = append(e[target], op)
 	}
 }
@@ -539,7 +539,7 @@ func (e earlierOps) check(step *opBody) error {
 	}
 
 	target, _ := step.target() // stepOps reports the errors
-	ops := e[stepTarget{target.Owner.Lower(), target.Type}]
+	ops := e[stepTarget{target.Name.Lower(), target.Type}]
 
 	if step.Do == "comment" {
 		if len(ops) > 0 && ops[len(ops)-1].Kind == record.OpRemoveRRset && len(step.Comments) > 0 {
@@ -548,7 +548,7 @@ func (e earlierOps) check(step *opBody) error {
 		return nil
 	}
 
-	records, _ := parseRecords(target.Owner, target.Type, step.Records, false)
+	records, _ := parseRecords(target.Name, target.Type, step.Records, false)
 	records = record.SortRData(target.Type, records)
 	isNamed := func(data []byte) bool { return record.HasRData(target.Type, records, data) }
 	for _, op := range ops {

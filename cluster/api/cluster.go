@@ -36,7 +36,7 @@ func getCluster(c *endpoint.Call) error {
 // restrictedStatus returns the part of the status that callers of role rules may see: the nodes,
 // the leader and the replication lag, but no numbers of zones or queries.
 func restrictedStatus(st monitor.ClusterStatus) clusterBody {
-	out := clusterBody{monitor.ClusterStatus{Asked: st.Asked, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}, nil}
+	out := clusterBody{monitor.ClusterStatus{Responder: st.Responder, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}, nil}
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
 		out.Nodes = append(out.Nodes, monitor.NodeStatus{

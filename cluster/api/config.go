@@ -31,7 +31,7 @@ func getConfig(c *endpoint.Call, view store.Reader) error {
 
 // describeConfig combines the stored values with the defaults and the reports of the nodes.
 func describeConfig(stored map[string]string, st monitor.ClusterStatus) client.ClusterConfig {
-	out := client.ClusterConfig{Node: st.Asked}
+	out := client.ClusterConfig{Node: st.Responder}
 	reports := map[string]*config.SettingsReport{}
 	for i := range st.Nodes {
 		if n := &st.Nodes[i]; n.Conditions.Settings == nil {

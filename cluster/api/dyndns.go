@@ -281,9 +281,9 @@ func planAddresses(c *endpoint.Call, name record.Name, addresses []netip.Addr) (
 		switch stored := operator.ReadRRset(all, zone, name, replace.Type); {
 		case len(stored.Data) > 0:
 			replace.TTL = stored.TTL
-			plan.isLeased = plan.isLeased || stored.Claims.FirstExpiry() != 0
-		case len(stored.Note.Disabled) > 0:
-			replace.TTL = stored.Note.TTL
+			plan.isLeased = plan.isLeased || stored.Ownerships.FirstExpiry() != 0
+		case len(stored.Annotation.Disabled) > 0:
+			replace.TTL = stored.Annotation.TTL
 		}
 
 		current := draft.RRsetIn(view, zone.ID, name, replace.Type)

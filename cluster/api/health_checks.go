@@ -93,7 +93,7 @@ func previewOverride(c *endpoint.Call, override poolcheck.Override) error {
 		return err
 	}
 
-	out := c.PreviewResult(view, record.Result{Status: res.Status, Zones: res.Zones}, sandbox.Different(res))
+	out := c.PreviewResult(view, record.Result{Status: res.Status, Zones: res.Zones}, sandbox.ChangesOf(res))
 	if res.Reason != "" {
 		out.Warnings = append(out.Warnings, dryrun.NewWarning("", dryrun.Subject{}, res.Reason))
 	}
@@ -163,7 +163,7 @@ func getPools(c *endpoint.Call, view store.Reader, z record.Zone) error {
 // newPoolInfo describes a pool. members contains the addresses of all pools, by record.Subject.
 func newPoolInfo(p *admin.Pool, members map[string]poolcheck.Address) poolInfo {
 	pool := poolInfo{
-		Name:    p.Owner.String(),
+		Name:    p.Name.String(),
 		View:    p.View,
 		TTL:     p.TTL,
 		Pool:    p.Pool.String(),

@@ -42,7 +42,7 @@ func changeHTTPS(ctx context.Context, c *endpoint.Call, in *client.HTTPSRequest)
 		err = errors.New(res.Reason)
 	}
 	if err != nil {
-		plan.Result.Warning = "the addresses of " + plan.Cleanup.Ops[0].Owner.String() + " remain: " + err.Error()
+		plan.Result.Warning = "the addresses of " + plan.Cleanup.Ops[0].Name.String() + " remain: " + err.Error()
 	}
 	return plan.Result, nil
 }

@@ -195,7 +195,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	}
 
 	if hasSerial {
-		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: file.apex, Serial: serial})
+		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Name: file.apex, Serial: serial})
 	}
 	change.By = importAuthor
 	if key := c.R.Header.Get("Idempotency-Key"); key != "" {
@@ -245,7 +245,7 @@ func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file
 		return endpoint.ChangeError(err)
 	}
 
-	response.ChangeResult = c.NewChangeResult(res, c.Admin.Different(res))
+	response.ChangeResult = c.NewChangeResult(res, c.Admin.ChangesOf(res))
 	response.Whole = whole
 	response.Report.Warnings = c.Warnings()
 	response.addReportWarnings()

@@ -105,7 +105,7 @@ var errImportStorage = errors.New("cannot store the records of the file")
 
 // add checks a record, and stores it in f.records.
 func (f *importFile) add(rr zonefile.RR) error {
-	if err := draft.CheckRecord(f.apex, rr.Owner, rr.Type, rr.Data); err != nil {
+	if err := draft.CheckRecord(f.apex, rr.Name, rr.Type, rr.Data); err != nil {
 		return &zonefile.Error{Line: rr.Line, Column: rr.Column, What: err.Error(), Err: err}
 	}
 	if rr.Type == record.TypeSOA {
@@ -116,12 +116,12 @@ func (f *importFile) add(rr zonefile.RR) error {
 	}
 
 	if rr.IsAutomatic() {
-		f.automatic.Add(rr.Owner, rr.Type, rr.Data)
+		f.automatic.Add(rr.Name, rr.Type, rr.Data)
 		f.firstAutomatic = cmp.Or(f.firstAutomatic, rr.Line)
 	}
 
 	f.count++
-	f.size += len(rr.Owner) + len(rr.Data)
+	f.size += len(rr.Name) + len(rr.Data)
 	if f.count > draft.MaxRecords || f.size > draft.MaxOctets {
 		return fmt.Errorf("the zone has more than %d records or %d bytes of names and data", draft.MaxRecords, draft.MaxOctets)
 	}
@@ -211,7 +211,7 @@ func (f *importFile) sourceFor(view store.Reader) (draft.Source, error) {
 	current := draft.New(f.apex, draft.Bounds{})
 	transfer := draft.New(f.apex, draft.Bounds{})
 	addTo := func(c *draft.Content) func(draft.Record) error {
-		return func(r draft.Record) error { return c.Add(r.Owner, r.Type, r.TTL, r.Data) }
+		return func(r draft.Record) error { return c.Add(r.Name, r.Type, r.TTL, r.Data) }
 	}
 	if err := cmp.Or(draft.EachRecord(view.RRsets(zone.ID, zone.Apex), addTo(current)), f.source(addTo(transfer))); err != nil {
 		return nil, err
@@ -244,8 +244,8 @@ func (f *importFile) source(fn func(draft.Record) error) error {
 // skipsAutomatic, its automatic PTR records, which would become manual records.
 func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
 	return f.records.Each(func(rr zonefile.RR) error {
-		isAutomatic := f.skipsAutomatic && f.automatic.Has(rr.Owner, rr.Type, rr.Data)
-		if isAutomatic || f.marks.Ended.Has(rr.Owner, rr.Type, rr.Data) {
+		isAutomatic := f.skipsAutomatic && f.automatic.Has(rr.Name, rr.Type, rr.Data)
+		if isAutomatic || f.marks.Ended.Has(rr.Name, rr.Type, rr.Data) {
 			return nil
 		}
 		return fn(rr)
@@ -253,7 +253,7 @@ func (f *importFile) eachRecord(fn func(zonefile.RR) error) error {
 }
 
 func draftRecord(rr *zonefile.RR) draft.Record {
-	return draft.Record{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: rr.Data}
+	return draft.Record{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: rr.Data}
 }
 
 // draftOnSource is draft.OnSource for a view that stays open until the draft is committed.
@@ -266,12 +266,12 @@ func draftOnSource(view draft.View, apex record.Name, next draft.Source, flags u
 
 	var last record.RRset // the records of an RRset are consecutive
 	stored := func(r draft.Record) *record.RRset {
-		if last.Type != r.Type || !last.Owner.Equal(r.Owner) {
-			last = draft.RRsetIn(view, zone.ID, r.Owner, r.Type)
+		if last.Type != r.Type || !last.Name.Equal(r.Name) {
+			last = draft.RRsetIn(view, zone.ID, r.Name, r.Type)
 		}
 		return &last
 	}
 	d.IsStored = func(r draft.Record) bool { return record.HasRData(r.Type, stored(r).Data, r.Data) }
-	d.StoredName = func(r draft.Record) record.Name { return stored(r).Owner }
+	d.StoredName = func(r draft.Record) record.Name { return stored(r).Name }
 	return d, nil
 }

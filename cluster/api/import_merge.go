@@ -68,7 +68,7 @@ func (m *importMerge) eachName(fn func(added []addedRRset) error) error {
 			return nil
 		}
 
-		if len(added) > 0 && !added[0].Owner.Equal(rr.Owner) {
+		if len(added) > 0 && !added[0].Name.Equal(rr.Name) {
 			if err := fn(added); err != nil {
 				return err
 			}
@@ -76,7 +76,7 @@ func (m *importMerge) eachName(fn func(added []addedRRset) error) error {
 		}
 
 		if len(added) == 0 || added[len(added)-1].Type != rr.Type {
-			set := record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: m.ttlOf(&rr)}
+			set := record.RRset{Name: rr.Name, Type: rr.Type, TTL: m.ttlOf(&rr)}
 			added = append(added, addedRRset{RRset: set, hasTTL: rr.HasTTL})
 		}
 		last := &added[len(added)-1]
@@ -96,12 +96,12 @@ func (m *importMerge) ttlOf(first *zonefile.RR) uint32 {
 		return first.TTL
 	}
 
-	stored := operator.ReadRRset(m.view, m.zone, first.Owner, first.Type)
+	stored := operator.ReadRRset(m.view, m.zone, first.Name, first.Type)
 	switch {
 	case len(stored.Data) > len(m.classes.GeneratedOf(&stored.RRset)):
 		return stored.TTL
-	case len(stored.Note.Disabled) > 0:
-		return stored.Note.TTL
+	case len(stored.Annotation.Disabled) > 0:
+		return stored.Annotation.TTL
 	}
 	return first.TTL
 }
@@ -112,19 +112,19 @@ func (m *importMerge) check(added []addedRRset) error {
 	addsSource := slices.ContainsFunc(added, func(set addedRRset) bool { return set.Type.IsAddressSource() })
 
 	// Unless the merge is lenient, the state machine refuses this.
-	isThisName := func(server []byte) bool { return added[0].Owner.Equal(record.Name(server)) }
+	isThisName := func(server []byte) bool { return added[0].Name.Equal(record.Name(server)) }
 	if addsSource && slices.ContainsFunc(draft.RRsetIn(m.view, m.zone.ID, m.zone.Apex, record.TypeNS).Data, isThisName) {
 		m.warnf("the name server %s gets a POOL or an ALIAS, which generates changing addresses; give it A and AAAA records",
-			added[0].Owner)
+			added[0].Name)
 	}
 
 	for _, set := range added {
-		isGenerated := m.classes.GeneratesRRset(set.Owner, set.Type)
+		isGenerated := m.classes.GeneratesRRset(set.Name, set.Type)
 		if !isGenerated && !isSingleton(set.Type) {
 			continue
 		}
 
-		stored := draft.RRsetIn(m.view, m.zone.ID, set.Owner, set.Type)
+		stored := draft.RRsetIn(m.view, m.zone.ID, set.Name, set.Type)
 		isNew := func(data []byte) bool { return !record.HasRData(set.Type, stored.Data, data) }
 		if !slices.ContainsFunc(set.Data, isNew) {
 			continue
@@ -134,12 +134,12 @@ func (m *importMerge) check(added []addedRRset) error {
 		case set.Type.IsGenerated():
 			if !addsSource {
 				return endpoint.Invalidf("cannot add %s records to %s: its POOL or ALIAS record generates its addresses; "+
-					"change that record, or remove it first", set.Type, set.Owner)
+					"change that record, or remove it first", set.Type, set.Name)
 			}
 		case isGenerated:
 			m.warnf("the cluster generates the %s records of this zone, and does not take them from the file", set.Type)
 		case len(stored.Data) > 0:
-			m.warnf("this record replaces %s %s %s", set.Owner, set.Type, zonefile.FormatRData(set.Type, stored.Data[0]))
+			m.warnf("this record replaces %s %s %s", set.Name, set.Type, zonefile.FormatRData(set.Type, stored.Data[0]))
 		}
 	}
 	return nil
@@ -161,7 +161,7 @@ func (m *importMerge) ops(flags uint8) (ops []record.Op, err error) {
 		}
 
 		for _, set := range added {
-			op := record.AddOp(m.file.apex, set.Owner, set.Type, set.TTL, set.Data...).WithFlags(flags)
+			op := record.AddOp(m.file.apex, set.Name, set.Type, set.TTL, set.Data...).WithFlags(flags)
 			if isSingleton(set.Type) {
 				op.Kind = record.OpReplaceRRset
 			}
@@ -179,17 +179,17 @@ func (m *importMerge) ops(flags uint8) (ops []record.Op, err error) {
 func (m *importMerge) adoptions(owner record.OwnerID) (ops []record.Op, err error) {
 	err = m.eachName(func(added []addedRRset) error {
 		for _, set := range added {
-			if len(ops) > record.MaxOps || m.classes.GeneratesRRset(set.Owner, set.Type) {
+			if len(ops) > record.MaxOps || m.classes.GeneratesRRset(set.Name, set.Type) {
 				continue
 			}
 
-			stored := operator.ReadRRset(m.view, m.zone, set.Owner, set.Type)
+			stored := operator.ReadRRset(m.view, m.zone, set.Name, set.Type)
 			adopted := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-				ownership := stored.Claims.Of(set.Type, data)
+				ownership := stored.Ownerships.Of(set.Type, data)
 				return !record.HasRData(set.Type, stored.Data, data) || (ownership.Owner == owner && ownership.Expires == 0)
 			})
 			if len(adopted) > 0 {
-				op := record.AddOp(m.file.apex, set.Owner, set.Type, set.TTL, adopted...)
+				op := record.AddOp(m.file.apex, set.Name, set.Type, set.TTL, adopted...)
 				ops = append(ops, op.WithFlags(record.OpKeepTTL|record.OpLenient))
 			}
 		}
@@ -209,7 +209,7 @@ func (m *importMerge) content(fn func(draft.Record) error) error {
 	stored.advance()
 
 	err := m.eachName(func(added []addedRRset) error {
-		key := added[0].Owner.Key()
+		key := added[0].Name.Key()
 		if err := stored.copyBefore(key, fn); err != nil {
 			return err
 		}
@@ -239,7 +239,7 @@ func (m *importMerge) combine(existing []record.RRset, added []addedRRset, fn fu
 
 	merged := draft.New(m.zone.Apex, draft.Bounds{})
 	err := draft.EachRecord(slices.Values(sets), func(r draft.Record) error {
-		return merged.Add(r.Owner, r.Type, r.TTL, r.Data)
+		return merged.Add(r.Name, r.Type, r.TTL, r.Data)
 	})
 	if err != nil {
 		return err
@@ -260,7 +260,7 @@ type rrsetQueue struct {
 func (q *rrsetQueue) advance() {
 	q.first, q.hasFirst = q.next()
 	if q.hasFirst {
-		q.key = q.first.Owner.AppendKey(q.key[:0])
+		q.key = q.first.Name.AppendKey(q.key[:0])
 	}
 }
 

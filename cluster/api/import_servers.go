@@ -55,10 +55,10 @@ func readOwnServers(c *endpoint.Call, apex record.Name) (*ownServers, error) {
 	}
 	own.primary = names[0]
 	for _, name := range names {
-		own.add(record.RRset{Owner: apex, Type: record.TypeNS, TTL: zoneconfig.DefaultTTL, Data: [][]byte{[]byte(name)}})
+		own.add(record.RRset{Name: apex, Type: record.TypeNS, TTL: zoneconfig.DefaultTTL, Data: [][]byte{[]byte(name)}})
 	}
 	for _, op := range addresses {
-		own.add(record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data})
+		own.add(record.RRset{Name: op.Name, Type: op.Type, TTL: op.TTL, Data: op.Data})
 	}
 	return own, nil
 }
@@ -84,7 +84,7 @@ func (o *ownServers) copyFrom(view store.Reader, apex record.Name) (err error) {
 
 func (o *ownServers) add(set record.RRset) {
 	for _, data := range set.Data {
-		o.records = append(o.records, zonefile.RR{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: bytes.Clone(data)})
+		o.records = append(o.records, zonefile.RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: bytes.Clone(data)})
 	}
 }
 
@@ -96,7 +96,7 @@ func (o *ownServers) replaces(rr *zonefile.RR) bool {
 		return false
 	}
 	return slices.ContainsFunc(o.records, func(own zonefile.RR) bool {
-		return own.Owner.Equal(rr.Owner) && isNS == (own.Type == record.TypeNS)
+		return own.Name.Equal(rr.Name) && isNS == (own.Type == record.TypeNS)
 	})
 }
 
@@ -108,19 +108,19 @@ const maxComparedServers = 13
 func (f *importFile) readRecords(reader *zoneload.Reader, src zoneload.Source, add func(zonefile.RR) error) error {
 	f.serverAddrs = map[record.Name][]netip.Addr{}
 	accept := func(rr zonefile.RR) error {
-		if rr.Type == record.TypeCNAME && rr.Owner.Equal(f.apex) {
+		if rr.Type == record.TypeCNAME && rr.Name.Equal(f.apex) {
 			f.hasApexCNAME = true
 		}
-		if rr.Type == record.TypeNS && rr.Owner.Equal(f.apex) {
+		if rr.Type == record.TypeNS && rr.Name.Equal(f.apex) {
 			f.servers = append(f.servers, bytes.Clone(rr.Data))
 		}
 
 		isServer := slices.ContainsFunc(f.servers[:min(len(f.servers), maxComparedServers)], func(name []byte) bool {
-			return rr.Owner.Equal(record.Name(name))
+			return rr.Name.Equal(record.Name(name))
 		})
 		isAddress := rr.Type == record.TypeA || rr.Type == record.TypeAAAA
 		if addr, ok := netip.AddrFromSlice(rr.Data); ok && isServer && isAddress {
-			f.serverAddrs[rr.Owner.Lower()] = append(f.serverAddrs[rr.Owner.Lower()], addr)
+			f.serverAddrs[rr.Name.Lower()] = append(f.serverAddrs[rr.Name.Lower()], addr)
 		}
 		return add(rr)
 	}

@@ -18,7 +18,7 @@ func newBusyServer(t *testing.T, st *storetest.Store, remaining int) *Server {
 	options.Proposer = proposerFunc(func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 		if remaining > 0 {
 			remaining--
-			st.Must(record.Op{Kind: record.OpTouch, Owner: record.MustName("example.org.")})
+			st.Must(record.Op{Kind: record.OpTouch, Name: record.MustName("example.org.")})
 		}
 		return st.Apply(changes...), nil
 	})
@@ -81,7 +81,7 @@ func TestMergeAtTheApexOfTheRootZone(t *testing.T) {
 
 	var got []string
 	for set := range view.RRsets(zone.ID, zone.Apex) {
-		got = append(got, fmt.Sprintf("%s %d %s: %d", set.Owner, set.TTL, set.Type, len(set.Data)))
+		got = append(got, fmt.Sprintf("%s %d %s: %d", set.Name, set.TTL, set.Type, len(set.Data)))
 	}
 	slices.Sort(got)
 	want := []string{". 60 SOA: 1", ". 90 NS: 2", "ns. 90 A: 2", "ns2. 60 A: 1", "www. 60 CNAME: 1"}

@@ -37,9 +37,9 @@ func revokeNodeCertificates(
 	defer cancel()
 	err = c.EditVersioned(ctx, "node certificates", func(view store.Reader) (record.Change, error) {
 		// A removed node runs for a moment, and its status still lists it.
-		if ids := consensus.MembersIn(view.Setting).IDs; len(ids) > 0 && !slices.Contains(ids, status.Asked) {
+		if ids := consensus.MembersIn(view.Setting).IDs; len(ids) > 0 && !slices.Contains(ids, status.Responder) {
 			return record.Change{}, endpoint.Errorf(http.StatusServiceUnavailable,
-				"not done, may be repeated: node %s was removed; connect to a member", status.Asked)
+				"not done, may be repeated: node %s was removed; connect to a member", status.Responder)
 		}
 
 		selected, err := selectNodeCertificates(view, in)

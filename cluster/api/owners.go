@@ -45,8 +45,8 @@ func writeOwners(c *endpoint.Call, view store.Reader, zones iter.Seq[record.Zone
 	out := endpoint.JSONArray{Call: c}
 	for z := range zones {
 		counts := map[record.OwnerID]client.OwnerCount{}
-		for set := range view.Claims(z.Apex, "") {
-			for _, ownership := range set.Claims {
+		for set := range view.Ownerships(z.Apex, "") {
+			for _, ownership := range set.Ownerships {
 				count := counts[ownership.Owner]
 				count.Records++
 				if ownership.Expires != 0 {
@@ -174,7 +174,7 @@ func (r *reassignment) rrsets(view store.Reader, z record.Zone) iter.Seq2[record
 		}
 
 		for set := range draft.Written(draft.GeneratedIn(view, z.Apex).Without(z.Apex, view.RRsets(z.ID, start))) {
-			if !r.coversName(set.Owner) {
+			if !r.coversName(set.Name) {
 				return
 			}
 			selected := r.selectRecords(view, z, &set, set.Data)
@@ -193,12 +193,12 @@ func (r *reassignment) disabledOps(view store.Reader, z record.Zone) iter.Seq[re
 			return
 		}
 
-		for set := range view.Notes(z.Apex, r.name) {
-			if !r.coversName(set.Owner) {
+		for set := range view.Annotations(z.Apex, r.name) {
+			if !r.coversName(set.Name) {
 				return
 			}
-			selected := r.selectRecords(view, z, &set.RRset, set.Note.Disabled)
-			op, _ := record.NoteOp(z.Apex, set.Owner, set.Type, set.Note.TTL, nil, selected) // only comments can be invalid
+			selected := r.selectRecords(view, z, &set.RRset, set.Annotation.Disabled)
+			op, _ := record.AnnotateOp(z.Apex, set.Name, set.Type, set.Annotation.TTL, nil, selected) // only comments can be invalid
 			if len(selected) > 0 && !yield(op) {
 				return
 			}
@@ -217,11 +217,11 @@ func (r *reassignment) coversName(name record.Name) bool {
 // selectRecords returns the selected records in data, which belongs to set, that do not have the new
 // owner yet.
 func (r *reassignment) selectRecords(view store.Reader, z record.Zone, set *record.RRset, data [][]byte) [][]byte {
-	if (r.t != 0 && set.Type != r.t) || !record.Claimable(set.Type, set.Owner.Equal(z.Apex)) {
+	if (r.t != 0 && set.Type != r.t) || !record.IsOwnable(set.Type, set.Name.Equal(z.Apex)) {
 		return nil
 	}
 
-	ownerships := view.ClaimsOf(z.Apex, set.Owner, set.Type)
+	ownerships := view.OwnershipsOf(z.Apex, set.Name, set.Type)
 	return slices.DeleteFunc(slices.Clone(data), func(d []byte) bool {
 		owner := ownerships.Of(set.Type, d).Owner
 		isUnselected := r.from != "" && owner != r.from
@@ -238,7 +238,7 @@ func (r *reassignment) change(view store.Reader, zones iter.Seq[record.Zone]) (c
 
 	for z := range zones {
 		isDone := r.startZone != "" && bytes.Compare(z.Apex.Key(), r.startZone.Key()) < 0
-		if isDone || (r.from != "" && !operator.HasClaims(view, z.Apex)) {
+		if isDone || (r.from != "" && !operator.HasOwnerships(view, z.Apex)) {
 			continue
 		}
 
@@ -252,25 +252,25 @@ func (r *reassignment) change(view store.Reader, zones iter.Seq[record.Zone]) (c
 			change.Ops = append(change.Ops, op)
 			out.Records = out.Records + len(op.Data) - 1 // Data[0] is for comments, not a record
 			for _, data := range op.Data {
-				size += recordOverhead + len(z.Apex) + len(op.Owner) + len(data)
+				size += recordOverhead + len(z.Apex) + len(op.Name) + len(data)
 			}
 		}
 
 		for set, selected := range r.rrsets(view, z) {
 			out.More = isFull()
 			if out.More {
-				out.Next = client.OwnerPosition{Zone: z.Apex.String(), Name: set.Owner.String()}
+				out.Next = client.OwnerPosition{Zone: z.Apex.String(), Name: set.Name.String()}
 				return change, out
 			}
 
 			change.Pre = append(change.Pre,
-				record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Owner: set.Owner, Type: set.Type, Data: set.Data})
-			add := record.AddOp(z.Apex, set.Owner, set.Type, set.TTL, selected...)
+				record.Precondition{Kind: record.PreRRsetEquals, Zone: z.Apex, Name: set.Name, Type: set.Type, Data: set.Data})
+			add := record.AddOp(z.Apex, set.Name, set.Type, set.TTL, selected...)
 			change.Ops = append(change.Ops, add.WithFlags(record.OpKeepTTL|record.OpLenient))
 
 			out.Records += len(selected)
 			for _, data := range set.Data {
-				size += recordOverhead + len(z.Apex) + len(set.Owner) + len(data)
+				size += recordOverhead + len(z.Apex) + len(set.Name) + len(data)
 			}
 		}
 

@@ -175,7 +175,7 @@ func parseCursor(text string) (cursor rrsetCursor, err error) {
 
 // includes reports whether a set was on this page or an earlier one. The SOA is always first.
 func (cursor rrsetCursor) includes(set *record.RRset) bool {
-	if cursor.owner == "" || !set.Owner.Equal(cursor.owner) {
+	if cursor.owner == "" || !set.Name.Equal(cursor.owner) {
 		return false
 	}
 	return set.Type == record.TypeSOA || (cursor.t != record.TypeSOA && set.Type <= cursor.t)

@@ -282,15 +282,15 @@ func appendProblems(list []inputProblem, problems []zonefile.Problem, index *int
 
 func newParsedRecord(view store.Reader, zone record.Name, rr *zonefile.Typed) parsedRecord {
 	out := parsedRecord{Zone: zone.String(), View: rr.View, Line: rr.Line, Explicit: rr.Explicit}
-	if rr.Owner != "" {
-		out.Name = rr.Owner.String()
-		out.ReadableName = zonefile.ReadableName(rr.Owner)
+	if rr.Name != "" {
+		out.Name = rr.Name.String()
+		out.ReadableName = zonefile.ReadableName(rr.Name)
 
 		storedType := rr.Type
 		if rr.View != "" {
 			storedType = record.TypeView
 		}
-		out.ReadOnly = endpoint.IsReadOnly(view, zone, rr.Owner, storedType)
+		out.ReadOnly = endpoint.IsReadOnly(view, zone, rr.Name, storedType)
 	}
 
 	if rr.HasTTL {
@@ -303,7 +303,7 @@ func newParsedRecord(view store.Reader, zone record.Name, rr *zonefile.Typed) pa
 		out.Type = record.NothingText
 	default:
 		out.Type = zonefile.TypeString(rr.Type)
-		out.Meaning = zonefile.MailMeaning(rr.Owner, rr.Type, rr.Data)
+		out.Meaning = zonefile.MailMeaning(rr.Name, rr.Type, rr.Data)
 		out.Data = zonefile.FormatRData(rr.Type, rr.Data)
 		out.ReadableData = zonefile.ReadableRData(rr.Type, rr.Data)
 		out.Parts = zonefile.SplitParts(rr.Type, out.ReadableData)

@@ -46,7 +46,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
-	users, err := c.Admin.People()
+	users, err := c.Admin.Users()
 	if err != nil {
 		return endpoint.AccessError(err)
 	}
@@ -72,7 +72,7 @@ func getRRsetPermissions(c *endpoint.Call) error {
 	}
 
 	for _, r := range c.Rules(view).RulesChanging(zone, owner, t) {
-		if !idleTokens[r.Token] && !idleUsers[r.Person] {
+		if !idleTokens[r.Token] && !idleUsers[r.User] {
 			out.Rules = append(out.Rules, permissionRule{r, audit.RuleText(&r)})
 		}
 	}

@@ -88,7 +88,7 @@ func TestOriginalTextIsPreserved(t *testing.T) {
 	}
 
 	// By a client that does not know comments.
-	st.Must(record.Op{Kind: record.OpRemoveRRset, Owner: record.MustName("a.example.org"), Type: record.TypeTXT})
+	st.Must(record.Op{Kind: record.OpRemoveRRset, Name: record.MustName("a.example.org"), Type: record.TypeTXT})
 	assert.NotContains(t, serveRequest(s, "GET", powerDNSZone, "").Body.String(), "a.example.org.")
 }
 

@@ -22,7 +22,7 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 	if err != nil {
 		return nil, err
 	}
-	if op.Data, err = parseRecords(op.Owner, op.Type, b.Records, b.Do == "enable"); err != nil {
+	if op.Data, err = parseRecords(op.Name, op.Type, b.Records, b.Do == "enable"); err != nil {
 		return nil, err
 	}
 
@@ -31,18 +31,18 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 		return nil, err
 	}
 
-	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
-	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
+	stored := operator.ReadRRset(view, zone, op.Name, op.Type)
 	useStoredForms(&op, &stored)
 	if err := b.checkDisabling(&op, &stored, options); err != nil {
 		return nil, err
 	}
 
 	op.Kind = record.OpRemove
-	op.Flags = record.OpNoted
+	op.Flags = record.OpAnnotated
 	op.TTL = stored.TTL
 	if len(stored.Data) == 0 {
-		op.TTL = stored.Note.TTL
+		op.TTL = stored.Annotation.TTL
 	}
 
 	var ops []record.Op
@@ -51,13 +51,13 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 		return []record.Op{op}, nil
 	case "enable":
 		op.Kind = record.OpAdd
-		op.Flags = record.OpNoted | record.OpKeepTTL
+		op.Flags = record.OpAnnotated | record.OpKeepTTL
 		op.Data = record.WithoutRDataFold(op.Type, record.SortRData(op.Type, op.Data), stored.Data)
 		if len(op.Data) > 0 {
 			ops = append(ops, op)
 		}
 	default: // disable: remove the served records, and store them as disabled
-		commentOp, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, nil, op.Data)
+		commentOp, err := record.AnnotateOp(op.Zone, op.Name, op.Type, op.TTL, nil, op.Data)
 		if err != nil {
 			return nil, err
 		}
@@ -65,15 +65,15 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 	}
 
 	adopts := options.Owner != "" && !endpoint.IsLimited(view, zone.Apex)
-	if !adopts || !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)) {
+	if !adopts || !record.IsOwnable(op.Type, op.Name.Equal(zone.Apex)) {
 		return ops, nil
 	}
 
 	// The ops above would give records without an owner to the owner of the request. Restore their state.
 	for _, data := range op.Data {
-		if ownership := stored.Claims.Of(op.Type, data); ownership.Owner == "" {
+		if ownership := stored.Ownerships.Of(op.Type, data); ownership.Owner == "" {
 			ownership.RData = data
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
+			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
 		}
 	}
 	return ops, nil
@@ -82,10 +82,10 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 // useStoredForms gives the records of op the form in which they are stored, as served or disabled records.
 func useStoredForms(op *record.Op, stored *operator.StoredRRset) {
 	isStored := func(data []byte) bool {
-		return record.HasRData(op.Type, stored.Data, data) || record.HasRData(op.Type, stored.Note.Disabled, data)
+		return record.HasRData(op.Type, stored.Data, data) || record.HasRData(op.Type, stored.Annotation.Disabled, data)
 	}
 	for i, data := range op.Data {
-		forms := record.StoredForms(op.Owner, op.Type, data)
+		forms := record.StoredForms(op.Name, op.Type, data)
 		if at := slices.IndexFunc(forms, isStored); at >= 0 && !isStored(data) {
 			op.Data[i] = forms[at]
 		}
@@ -106,8 +106,8 @@ func (b *opBody) checkDisabling(op *record.Op, stored *operator.StoredRRset, opt
 
 	for _, data := range op.Data {
 		isServed := record.HasRData(op.Type, stored.Data, data)
-		isDisabled := record.HasRData(op.Type, stored.Note.Disabled, data)
-		text := fmt.Sprintf("%s %s %s", op.Owner, b.Type, zonefile.FormatRData(op.Type, data))
+		isDisabled := record.HasRData(op.Type, stored.Annotation.Disabled, data)
+		text := fmt.Sprintf("%s %s %s", op.Name, b.Type, zonefile.FormatRData(op.Type, data))
 
 		switch {
 		case b.Do == "remove-disabled" && isServed:
@@ -123,8 +123,8 @@ func (b *opBody) checkDisabling(op *record.Op, stored *operator.StoredRRset, opt
 // its ops were built.
 func (b *opBody) expectUnchanged(c *endpoint.Call, view store.Reader) []record.Precondition {
 	op, _ := b.target() // stepOps has reported the error
-	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type), op.Owner, op.Type)
-	return c.ExpectVersion(view, op.Zone, op.Owner, op.Type, stored.Version())
+	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type), op.Name, op.Type)
+	return c.ExpectVersion(view, op.Zone, op.Name, op.Type, stored.Version())
 }
 
 // permanent is the value of expires that ends the lease of a record without removing it.
@@ -138,24 +138,24 @@ func (b *opBody) hasPredecessor() bool {
 
 // inheritedOwnership returns the owner and the lease that the records of a step get from their predecessor.
 // An automatic PTR record passes nothing on, since its successor is a manual record.
-func (b *opBody) inheritedOwnership(view store.Reader, op *record.Op) (record.Claim, error) {
+func (b *opBody) inheritedOwnership(view store.Reader, op *record.Op) (record.Ownership, error) {
 	if !b.hasPredecessor() {
-		return record.Claim{}, nil
+		return record.Ownership{}, nil
 	}
 
 	name, t, err := parseOwnerAndType(b.Succeeds.Name, b.Succeeds.Type)
 	if err != nil {
-		return record.Claim{}, err
+		return record.Ownership{}, err
 	}
 	data, err := parseRecords(name, t, []string{b.Succeeds.Record}, false)
 	if err != nil {
-		return record.Claim{}, err
+		return record.Ownership{}, err
 	}
 
 	zone := operator.ZoneOfRRset(view, op.Zone, name, t)
-	ownership := endpoint.WithWriters(view).ClaimsOf(zone.Apex, name, t).Of(t, data[0])
+	ownership := endpoint.WithWriters(view).OwnershipsOf(zone.Apex, name, t).Of(t, data[0])
 	if ownership.Owner == record.OwnerReverse {
-		return record.Claim{}, nil
+		return record.Ownership{}, nil
 	}
 	return ownership, nil
 }
@@ -168,8 +168,8 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op
 		return nil, err
 	}
 
-	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
-	isClaimable := record.Claimable(op.Type, op.Owner.Equal(zone.Apex))
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
+	isClaimable := record.IsOwnable(op.Type, op.Name.Equal(zone.Apex))
 	switch {
 	case b.Expires != "":
 		return b.leaseOps(c, view, op, inherited)
@@ -183,11 +183,11 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op
 	}
 
 	var ops []record.Op
-	stored := operator.ReadRRset(view, zone, op.Owner, op.Type)
+	stored := operator.ReadRRset(view, zone, op.Name, op.Type)
 	for _, data := range op.Data {
 		if !record.HasRData(op.Type, stored.Data, data) {
 			inherited.RData = data
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, inherited))
+			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, inherited))
 		}
 	}
 	return ops, nil
@@ -195,7 +195,7 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op
 
 // leaseOps returns the ops that give the records of an op the lease of their step. The records keep
 // their owners; without one, they get the inherited owner.
-func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, inherited record.Claim) (ops []record.Op, err error) {
+func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, inherited record.Ownership) (ops []record.Op, err error) {
 	var end int64 // of the lease, in Unix seconds; 0: permanent
 	if b.Expires != permanent {
 		lease, err := operator.ParseExpires(b.Expires)
@@ -214,15 +214,15 @@ func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, in
 		return nil, endpoint.Invalidf("%v", err)
 	}
 
-	zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
 	switch {
-	case !record.Claimable(op.Type, op.Owner.Equal(zone.Apex)):
-		return nil, endpoint.Invalidf("%v", record.NewReason(record.ReasonLeaseType, op.Owner, op.Type))
+	case !record.IsOwnable(op.Type, op.Name.Equal(zone.Apex)):
+		return nil, endpoint.Invalidf("%v", record.NewReason(record.ReasonLeaseType, op.Name, op.Type))
 	case endpoint.IsLimited(view, zone.Apex):
 		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
 	}
 
-	ownerships := endpoint.WithWriters(view).ClaimsOf(zone.Apex, op.Owner, op.Type)
+	ownerships := endpoint.WithWriters(view).OwnershipsOf(zone.Apex, op.Name, op.Type)
 	for _, data := range op.Data {
 		ownership := ownerships.Of(op.Type, data)
 		if ownership.Owner == "" {
@@ -236,11 +236,11 @@ func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, in
 		isShorter := end != 0 && (end < ownership.Expires || options.Expires != 0)
 		ownership.RData = data
 		ownership.Expires = 0
-		if isShorter { // record.SetClaim keeps a later end, so the current lease is removed first
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
+		if isShorter { // record.SetOwnership keeps a later end, so the current lease is removed first
+			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
 		}
 		ownership.Expires = end
-		ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
+		ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
 	}
 	return ops, nil
 }
@@ -252,11 +252,11 @@ func commentOp(c *endpoint.Call, view store.Reader, b *opBody, isCreated bool) (
 		return op, err
 	}
 
-	owner := op.Owner
+	owner := op.Name
 	t := op.Type
 	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
 	set := operator.ReadRRset(endpoint.WithWriters(view), z, owner, t)
-	comments := set.Note
+	comments := set.Annotation
 	visible, originals := powerdns.SplitComments(comments.Comments)
 
 	isGenerated := t.Address() && operator.HasAddressSource(view, z, owner)
@@ -279,7 +279,7 @@ func commentOp(c *endpoint.Call, view store.Reader, b *opBody, isCreated bool) (
 		}
 	}
 
-	op, err = record.NoteOp(cmp.Or(op.Zone, z.Apex), owner, t, set.TTL, append(updated, originals...), nil)
+	op, err = record.AnnotateOp(cmp.Or(op.Zone, z.Apex), owner, t, set.TTL, append(updated, originals...), nil)
 	if err != nil {
 		return op, endpoint.Invalidf("%s %s: %v", owner, b.Type, err)
 	}

@@ -138,8 +138,8 @@ func TestRepeatedVariantCreationGetsTheFirstStatus(t *testing.T) {
 	post("a repetition whose body has become invalid", "first", 201)
 
 	before = n.snapshot()
-	n.store.Must(record.DeleteZoneSettingOp(touch.Owner, record.ZoneClient),
-		record.RemoveRRsetOp(touch.Owner, record.MustName("www.example.org."), record.TypeView),
+	n.store.Must(record.DeleteZoneSettingOp(touch.Name, record.ZoneClient),
+		record.RemoveRRsetOp(touch.Name, record.MustName("www.example.org."), record.TypeView),
 		storetest.Op(t, record.OpReplaceRRset, "example.org. 60 SOA "+soa))
 	n.fallBack(before)
 	post("a new request at a node that has missed the deletion", "third", 201)

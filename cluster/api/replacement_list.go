@@ -91,8 +91,8 @@ func (l *replacementList) countDisabled(only record.Name) (count int) {
 		if only != "" && !z.Apex.Equal(only) {
 			continue
 		}
-		for set := range l.view.Notes(z.Apex, "") {
-			for _, data := range set.Note.Disabled {
+		for set := range l.view.Annotations(z.Apex, "") {
+			for _, data := range set.Annotation.Disabled {
 				if _, matches := l.replaceData(set.Type, data); matches {
 					count++
 				}
@@ -105,7 +105,7 @@ func (l *replacementList) countDisabled(only record.Name) (count int) {
 // replacedRecord is the data of a record before and after a replacement.
 type replacedRecord struct {
 	old, new  []byte
-	ownership record.Claim // of old
+	ownership record.Ownership // of old
 }
 
 // add adds the change of an RRset that the search has found, and the reason for records that stay.
@@ -120,7 +120,7 @@ func (l *replacementList) add(z record.Zone, row *endpoint.RRset) error {
 	var replaced []replacedRecord
 	var skipped string
 	for _, data := range set.Data {
-		ownership := set.Claims.Of(t, data)
+		ownership := set.Ownerships.Of(t, data)
 		ownership.RData = data
 		text, ok := l.replaceData(t, data)
 		if !ok || classes.ClassOf(name, t, ownership) == record.ClassGenerated {
@@ -222,7 +222,7 @@ func (l *replacementList) replaceData(t record.Type, data []byte) (string, bool)
 
 // parseReplaced returns the new data of a record, as a form of the web interface would parse its text.
 func parseReplaced(apex record.Name, set *operator.StoredRRset, old []byte, text string) ([]byte, error) {
-	fields := zonefile.Fields{Name: set.Owner.String(), Type: zonefile.TypeString(set.Type), Data: text}
+	fields := zonefile.Fields{Name: set.Name.String(), Type: zonefile.TypeString(set.Type), Data: text}
 	v, isInView := record.SplitInView(old)
 	isInView = isInView && set.Type == record.TypeView
 	if isInView {
@@ -243,7 +243,7 @@ func parseReplaced(apex record.Name, set *operator.StoredRRset, old []byte, text
 }
 
 // obstacle returns the reason why a record stays as it is, or "".
-func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row *endpoint.RRset, ownership record.Claim) string {
+func (l *replacementList) obstacle(z record.Zone, set *operator.StoredRRset, row *endpoint.RRset, ownership record.Ownership) string {
 	isLimited := endpoint.IsLimited(l.view, z.Apex) // the view then has no records of others
 	switch {
 	case l.view.ZoneSetting(z.Apex, record.ZoneSecondary) != nil:
@@ -301,7 +301,7 @@ func (l *replacementList) withSteps(entry client.Replacement, set *operator.Stor
 	}
 
 	entry.Diff = slices.Concat(diffLinesOf("-", set.RRset, removed), diffLinesOf("+", set.RRset, added))
-	entry.Warnings = diagnose.StalePTRWarnings(l.view, record.RRset{Owner: set.Owner, Type: set.Type, Data: removed})
+	entry.Warnings = diagnose.StalePTRWarnings(l.view, record.RRset{Name: set.Name, Type: set.Type, Data: removed})
 	return entry
 }
 
@@ -312,7 +312,7 @@ func (l *replacementList) leaseOf(set *operator.StoredRRset, r *replacedRecord) 
 	switch {
 	case isLeased && !exists:
 		return fmt.Sprintf("%ds", max(r.ownership.Expires-l.now.Unix(), 1))
-	case !isLeased && set.Claims.Of(set.Type, r.new).Expires != 0: // otherwise a permanent record would end with the lease of another
+	case !isLeased && set.Ownerships.Of(set.Type, r.new).Expires != 0: // otherwise a permanent record would end with the lease of another
 		return permanent
 	}
 	return ""

@@ -79,9 +79,9 @@ func newLaggingNode(t *testing.T) *laggingNode {
 		Access: &access.Editor{
 			Secret: access.NewSecret(""), View: func() access.View { return n.view().(access.View) }, Propose: proposer,
 		},
-		Sessions:  tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
-		Elsewhere: func([]string) (callers.Role, []string, time.Duration) { return callers.Admin, nil, time.Hour },
-		Backup:    func(io.Writer) error { return nil },
+		Sessions: tokens.NewSigner(func(string) ([]byte, error) { return nil, errors.ErrUnsupported }),
+		SSORole:  func([]string) (callers.Role, []string, time.Duration) { return callers.Admin, nil, time.Hour },
+		Backup:   func(io.Writer) error { return nil },
 	})
 
 	noError(t, err)
@@ -165,7 +165,7 @@ func (n *laggingNode) addToken() string {
 
 // addUser returns the session of the new administrator alice.
 func (n *laggingNode) addUser() accounts.SignedIn {
-	user, err := n.admin.AddPerson(n.t.Context(), "alice", callers.Admin)
+	user, err := n.admin.AddUser(n.t.Context(), "alice", callers.Admin)
 	noError(n.t, err)
 	_, invite, _ := strings.Cut(user.Link, "#invite=")
 	session, err := n.admin.SignIn(n.t.Context(), accounts.SignIn{Invite: invite, Password: "correct horse battery"}, "")
@@ -277,10 +277,10 @@ func TestRoutesRefuseRevokedCallers(t *testing.T) {
 			return session.Text, removeToken(n)
 		}},
 		"removed user": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
-			return n.addUser().Text, func() error { _, err := n.admin.RemovePerson(t.Context(), "alice"); return err }
+			return n.addUser().Text, func() error { _, err := n.admin.RemoveUser(t.Context(), "alice"); return err }
 		}},
 		"reset password": {want: 401, setUp: func(n *laggingNode) (string, func() error) {
-			return n.addUser().Text, func() error { _, err := n.admin.ResetPerson(t.Context(), "alice"); return err }
+			return n.addUser().Text, func() error { _, err := n.admin.ResetUser(t.Context(), "alice"); return err }
 		}},
 		"demoted user": {want: 403, setUp: func(n *laggingNode) (string, func() error) {
 			return n.addUser().Text, func() error { _, err := n.admin.SetUserRole(t.Context(), "alice", callers.Read, ""); return err }
@@ -329,7 +329,7 @@ func TestOperatorRoutesRefuseRemovedToken(t *testing.T) {
 	before := n.snapshot()
 	_, err := n.admin.RemoveToken(t.Context(), "robot")
 	noError(t, err)
-	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Owner: record.MustName("www.example.org.")}}}}
+	changes := []record.Change{{Ops: []record.Op{{Kind: record.OpRemoveName, Name: record.MustName("www.example.org.")}}}}
 
 	for _, r := range client.Routes() {
 		if !isProtected(r) {

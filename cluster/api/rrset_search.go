@@ -97,18 +97,18 @@ func (search *rrsetSearch) searchZone(
 		from = search.name
 	}
 
-	hasComments := view.ZoneSetting(z.Apex, record.ZoneNotes) != nil
+	hasComments := view.ZoneSetting(z.Apex, record.ZoneAttributesID) != nil
 	sets := endpoint.AtName(view, search.name).RRsets(z.ID, from)
 	if len(search.types) == 0 { // an explicit type also selects generated records
 		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
 	}
 	written := draft.Written(sets)
 	if search.details && hasComments {
-		written = withCommentedRRsets(written, endpoint.AtName(view, search.name).Notes(z.Apex, from))
+		written = withCommentedRRsets(written, endpoint.AtName(view, search.name).Annotations(z.Apex, from))
 	}
 
 	for set, addresses := range written {
-		if search.name != "" && !set.Owner.Equal(search.name) {
+		if search.name != "" && !set.Name.Equal(search.name) {
 			break
 		}
 
@@ -116,7 +116,7 @@ func (search *rrsetSearch) searchZone(
 		if hasComments { // owners are stored with the comments
 			stored = operator.WithAttributes(view, z.Apex, set)
 		}
-		isListed := len(set.Data) > 0 || (search.details && isListedWithoutRecords(set.Type, &stored.Note))
+		isListed := len(set.Data) > 0 || (search.details && isListedWithoutRecords(set.Type, &stored.Annotation))
 		if !isListed || cursor.includes(&set) {
 			continue
 		}
@@ -127,11 +127,11 @@ func (search *rrsetSearch) searchZone(
 		}
 
 		// The cursor also passes the RRsets that the filters reject, so the next page does not scan them again.
-		cursor = rrsetCursor{set.Owner, set.Type}
+		cursor = rrsetCursor{set.Name, set.Type}
 		if len(search.types) > 0 && !slices.Contains(search.types, set.Type) {
 			continue
 		}
-		if search.owner != "" && len(stored.Claims.OwnedBy(search.owner)) == 0 {
+		if search.owner != "" && len(stored.Ownerships.OwnedBy(search.owner)) == 0 {
 			continue
 		}
 
@@ -141,7 +141,7 @@ func (search *rrsetSearch) searchZone(
 		}
 		if search.details {
 			row = stored.FormatWithDetails()
-			row.ReadOnly = endpoint.IsReadOnly(view, z.Apex, set.Owner, set.Type)
+			row.ReadOnly = endpoint.IsReadOnly(view, z.Apex, set.Name, set.Type)
 		}
 		row.Answered = endpoint.GeneratedAddresses(view, &set, addresses)
 		for _, data := range row.Records {
@@ -156,7 +156,7 @@ func (search *rrsetSearch) searchZone(
 
 // matches reports whether an RRset contains the text, in its canonical or its readable form.
 func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRset) bool {
-	if search.match(row.Name) || search.match(zonefile.ReadableName(set.Owner)) {
+	if search.match(row.Name) || search.match(zonefile.ReadableName(set.Name)) {
 		return true
 	}
 	for i, text := range row.Records {
@@ -168,19 +168,19 @@ func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRse
 	matchesData := func(data []byte) bool {
 		return search.match(zonefile.FormatRData(set.Type, data)) || search.match(zonefile.ReadableRData(set.Type, data))
 	}
-	return (search.details && slices.ContainsFunc(set.Note.Disabled, matchesData)) ||
+	return (search.details && slices.ContainsFunc(set.Annotation.Disabled, matchesData)) ||
 		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
 }
 
 // isListedWithoutRecords reports whether an RRset has disabled records, or comments on addresses,
 // which a POOL or an ALIAS may generate.
-func isListedWithoutRecords(t record.Type, comments *record.Note) bool {
+func isListedWithoutRecords(t record.Type, comments *record.Annotation) bool {
 	return len(comments.Disabled) > 0 || (t.Address() && len(comments.UserComments()) > 0)
 }
 
 // withCommentedRRsets inserts an empty RRset for each commented one that isListedWithoutRecords and
 // whose RRset is not in sets. Both are in canonical order.
-func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commentedSets iter.Seq[store.NotedSet],
+func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commentedSets iter.Seq[store.AnnotatedSet],
 ) iter.Seq2[record.RRset, []record.RRset] {
 	return func(yield func(record.RRset, []record.RRset) bool) {
 		next, stop := iter.Pull(commentedSets)
@@ -188,13 +188,13 @@ func withCommentedRRsets(sets iter.Seq2[record.RRset, []record.RRset], commented
 
 		commented, more := next()
 		yieldCommented := func() bool {
-			return !isListedWithoutRecords(commented.Type, &commented.Note) ||
-				yield(record.RRset{Owner: commented.Owner, Type: commented.Type}, nil)
+			return !isListedWithoutRecords(commented.Type, &commented.Annotation) ||
+				yield(record.RRset{Name: commented.Name, Type: commented.Type}, nil)
 		}
 
 		for set, addresses := range sets {
 			for ; more && set.Type != record.TypeSOA; commented, more = next() { // the SOA comes first, out of order
-				order := cmp.Or(bytes.Compare(commented.Owner.Key(), set.Owner.Key()), cmp.Compare(commented.Type, set.Type))
+				order := cmp.Or(bytes.Compare(commented.Name.Key(), set.Name.Key()), cmp.Compare(commented.Type, set.Type))
 				if order > 0 {
 					break
 				}

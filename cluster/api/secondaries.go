@@ -99,9 +99,9 @@ func getLaggingSecondaries(c *endpoint.Call) error {
 	if err != nil {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "cannot get the lagging secondaries from the leader: %v", err)
 	}
-	out := client.LaggingPage{Behind: list.Places, Complete: list.Complete}
-	if len(list.Places) == limit {
-		out.Next = list.Places[limit-1].Key()
+	out := client.LaggingPage{Behind: list.Secondaries, Complete: list.Complete}
+	if len(list.Secondaries) == limit {
+		out.Next = list.Secondaries[limit-1].Key()
 	}
 	return c.WriteJSON(http.StatusOK, out)
 }

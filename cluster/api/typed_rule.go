@@ -144,7 +144,7 @@ func (t *typedRule) convertOwner(text string) (_ string, err error) {
 		return text, nil
 	}
 	var r access.Rule
-	r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(text)
+	r.Match, r.Name, err = zoneconfig.ParseRuleOwner(text)
 	return r.OwnerText(), err
 }
 

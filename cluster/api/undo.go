@@ -100,7 +100,7 @@ func changesOtherZones(undo *record.Change, parts []store.JournalEntry) bool {
 	for i := range parts {
 		zones[parts[i].Zone.Lower()] = true
 	}
-	return slices.ContainsFunc(undo.Ops, func(op record.Op) bool { return !op.Kind.Marker() && !zones[cmp.Or(op.Zone, op.Owner).Lower()] })
+	return slices.ContainsFunc(undo.Ops, func(op record.Op) bool { return !op.Kind.Marker() && !zones[cmp.Or(op.Zone, op.Name).Lower()] })
 }
 
 // postRollback restores the content that a zone had at an earlier serial.
@@ -137,7 +137,7 @@ func postRollback(c *endpoint.Call) error {
 	}
 
 	if !plan.HasEffect() { // the response names the zone
-		plan.Change.Pre = []record.Precondition{{Kind: record.PreZoneExists, Owner: z.Apex}}
+		plan.Change.Pre = []record.Precondition{{Kind: record.PreZoneExists, Name: z.Apex}}
 	}
 	return submitPlan(c, z.Apex, &plan)
 }

@@ -98,7 +98,7 @@ func TestUndoOfManyChangesKeepsThoseOfOthers(t *testing.T) {
 	a := newTestAPIOf(t, s, s)
 	changeAs := func(author string, kind record.OpKind, label string) {
 		name, _ := record.ParseName(label + ".a.test.")
-		s.Apply(record.Change{By: author, Ops: []record.Op{{Kind: kind, Owner: name, Type: record.TypeA, Data: [][]byte{{10, 0, 0, 1}}}}})
+		s.Apply(record.Change{By: author, Ops: []record.Op{{Kind: kind, Name: name, Type: record.TypeA, Data: [][]byte{{10, 0, 0, 1}}}}})
 	}
 
 	a.change("", addressStep("add", "a", 1))

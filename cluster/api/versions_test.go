@@ -349,8 +349,8 @@ func TestStateMachineComparesDigests(t *testing.T) {
 	defer view.Close()
 	zone, _ := view.ZoneOf(name)
 	seen := operator.ReadRRset(view, zone, name, record.TypeA)
-	comment, _ := record.NoteOp("", name, record.TypeA, 0, []record.Comment{{Text: "x"}}, nil)
-	pre := record.Precondition{Kind: record.PreRRsetDigest, Owner: name, Type: record.TypeA, Data: [][]byte{seen.Digest()}}
+	comment, _ := record.AnnotateOp("", name, record.TypeA, 0, []record.Comment{{Text: "x"}}, nil)
+	pre := record.Precondition{Kind: record.PreRRsetDigest, Name: name, Type: record.TypeA, Data: [][]byte{seen.Digest()}}
 	for _, want := range []record.Status{record.OK, record.Refused} {
 		if res := s.Apply(record.Change{Pre: []record.Precondition{pre}, Ops: []record.Op{comment}})[0]; res.Status != want {
 			t.Errorf("got %+v, want %v", res, want)

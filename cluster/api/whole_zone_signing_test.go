@@ -40,7 +40,7 @@ func (p *signingLimitProposer) apply(c record.Change) record.Result {
 		p.loaded[c.ID] = true
 		if p.remaining > 0 {
 			p.remaining--
-			p.store.Must(record.Op{Kind: record.OpTouch, Owner: record.MustName("example.org.")})
+			p.store.Must(record.Op{Kind: record.OpTouch, Name: record.MustName("example.org.")})
 		}
 	}
 	return p.store.Apply(c)[0]

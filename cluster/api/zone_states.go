@@ -46,14 +46,14 @@ func (s *Server) zoneLines(c *endpoint.Call, view store.Reader, zones []record.Z
 func countRecords(view store.Reader, z record.Zone) (count int) {
 	classes := record.NewClassifier(view, z.Apex)
 	for set := range view.RRsets(z.ID, "") {
-		isGenerated := record.MadeBySigning(set.Type, set.Owner.Equal(z.Apex)) || set.Type == record.TypeNoAddress ||
-			classes.GeneratesRRset(set.Owner, set.Type)
+		isGenerated := record.MadeBySigning(set.Type, set.Name.Equal(z.Apex)) || set.Type == record.TypeNoAddress ||
+			classes.GeneratesRRset(set.Name, set.Type)
 		if !isGenerated {
 			count += len(set.Data)
 		}
 		if set.Type.IsAddressSource() {
 			for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
-				count -= len(draft.RRsetIn(view, z.ID, set.Owner, t).Data)
+				count -= len(draft.RRsetIn(view, z.ID, set.Name, t).Data)
 			}
 		}
 	}

@@ -37,8 +37,8 @@ var (
 	// The response is a stream, which needs Client.Request.
 	RouteSyncState = &route.Route{
 		Method: http.MethodGet, Path: EiderPath + "/sync-state", Role: readRole, Status: http.StatusOK,
-		Sum:   "stream zones in wire format with the owners of their records, for `eider zone sync`",
-		Query: query{{"zone", "name of a zone; repeatable"}}, Out: route.Body{Of: StateLine{}, Lines: true},
+		Summary: "stream zones in wire format with the owners of their records, for `eider zone sync`",
+		Query:   query{{"zone", "name of a zone; repeatable"}}, Out: route.Body{Of: StateLine{}, Lines: true},
 	}
 )
 

@@ -41,7 +41,7 @@ func Example_wholeZone() {
 	}
 
 	_, err = c.Records(ctx, client.Filter{Zone: zone, Type: record.TypeA}, func(r history.Record) error {
-		fmt.Println(r.Owner, r.RData)
+		fmt.Println(r.Name, r.RData)
 		return nil
 	})
 	if err != nil {

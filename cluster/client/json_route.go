@@ -28,7 +28,7 @@ type JSONRoute[In, Out any] struct{ *route.Route }
 // action declares a route below EiderPath for administrators.
 func action[In, Out any](method, path, summary string, q ...parameter) JSONRoute[In, Out] {
 	r := &route.Route{
-		Method: method, Path: EiderPath + path, Role: adminRole, Sum: summary, Query: q,
+		Method: method, Path: EiderPath + path, Role: adminRole, Summary: summary, Query: q,
 		In: bodyOf[In](), Out: bodyOf[Out](), Status: http.StatusOK,
 	}
 	if r.Out == nil {

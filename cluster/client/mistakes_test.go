@@ -26,7 +26,7 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 	const name = "www.a.test."
 	ctx := t.Context()
 	for rule, call := range map[string]func(){
-		"records of a name": func() { c.Records(ctx, Filter{Owner: name}, nil) },
+		"records of a name": func() { c.Records(ctx, Filter{Name: name}, nil) },
 		"records of a zone": func() { c.Records(ctx, Filter{Zone: name}, nil) },
 		"changes of a name": func() { c.Changes(ctx, history.Filter{Name: name}, nil) },
 		"changes of a zone": func() { c.Changes(ctx, history.Filter{Zone: name}, nil) },
@@ -43,7 +43,7 @@ func TestNamesInTextFormSelectOnlyThemselves(t *testing.T) {
 		got := query.Load().(string)
 		assert.Contains(t, got, "="+name, "%s: sent %q", rule, got)
 	}
-	for _, rule := range []access.Rule{{Zone: name}, {Key: name}, {Owner: name}} {
+	for _, rule := range []access.Rule{{Zone: name}, {Key: name}, {Name: name}} {
 		_, err := c.AddRule(ctx, rule)
 		assert.ErrorContains(t, err, "record.ParseName", "AddRule(%+v) = %v, want an error that names record.ParseName", rule, err)
 	}

@@ -67,7 +67,7 @@ func (c *Client) listSelected(ctx context.Context, set textRRset) ([]string, err
 // the DS records of an apex, but has made the node catch up.
 func (c *Client) appendStored(ctx context.Context, records []string, name, typ string) ([]string, error) {
 	_, err := v1Records.call(ctx, c, url.Values{"owner": {name}, "type": {typ}}, func(r history.Record) error {
-		records = append(records, fmt.Sprintf("%s %d %s %s", r.Owner, r.TTL, r.Type, r.RData))
+		records = append(records, fmt.Sprintf("%s %d %s %s", r.Name, r.TTL, r.Type, r.RData))
 		return nil
 	})
 	var response *RequestError
@@ -256,7 +256,7 @@ func parseSelector(text string) (set textRRset, err error) {
 		return set, fmt.Errorf("%q: %w", text, err)
 	}
 
-	set.Name = target.Owner.String()
+	set.Name = target.Name.String()
 	if target.Type != 0 {
 		set.Type = zonefile.TypeString(target.Type)
 	}
@@ -277,7 +277,7 @@ func parseRRset(records []string) (set textRRset, err error) {
 			return set, fmt.Errorf("%q: %w", text, err)
 		}
 
-		name := rr.Owner.String()
+		name := rr.Name.String()
 		typ := zonefile.TypeString(rr.Type)
 		if i == 0 {
 			set.Name = name

@@ -27,7 +27,7 @@ const SandboxLine = "SANDBOX: "
 var (
 	v1OpenSandbox = addRoute(route.Route{
 		Method: http.MethodPost, Path: SandboxPath, Role: callers.Admin, Query: query{timeoutParam}, Out: SandboxInfo{},
-		Sum: "open a private copy of the data until the client disconnects; its routes are below " + SandboxPath + "/ID",
+		Summary: "open a private copy of the data until the client disconnects; its routes are below " + SandboxPath + "/ID",
 	})
 	v1SandboxEffect = postJSON[NoBody, Effect](SandboxPath+"/{id}", "effect of all changes in a sandbox", nil)
 )

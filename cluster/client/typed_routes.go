@@ -29,13 +29,13 @@ func addRoute(r route.Route) *route.Route {
 // getJSON adds a GET route.
 func getJSON[Out any](path string, role callers.Role, summary string, q query) JSONRoute[NoBody, Out] {
 	return JSONRoute[NoBody, Out]{
-		addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: *new(Out)}),
+		addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Summary: summary, Query: q, Out: *new(Out)}),
 	}
 }
 
 // postJSON adds a POST route for administrators.
 func postJSON[In, Out any](path, summary string, q query) JSONRoute[In, Out] {
-	r := route.Route{Method: http.MethodPost, Path: path, Role: callers.Admin, Sum: summary, Query: q, Out: *new(Out)}
+	r := route.Route{Method: http.MethodPost, Path: path, Role: callers.Admin, Summary: summary, Query: q, Out: *new(Out)}
 	if in := bodyOf[In](); in != nil {
 		r.In = route.Body{Of: in}
 	}
@@ -73,12 +73,12 @@ type streamRoute[Item any] struct{ *route.Route }
 
 func getStream[Item any](path string, role callers.Role, summary string, q query) streamRoute[Item] {
 	return streamRoute[Item]{addRoute(route.Route{
-		Method: http.MethodGet,
-		Path:   path,
-		Role:   role,
-		Sum:    summary,
-		Query:  q,
-		Out:    route.Body{Of: *new(Item), Lines: true, Last: StreamEnd{}},
+		Method:  http.MethodGet,
+		Path:    path,
+		Role:    role,
+		Summary: summary,
+		Query:   q,
+		Out:     route.Body{Of: *new(Item), Lines: true, Last: StreamEnd{}},
 	})}
 }
 
@@ -130,7 +130,7 @@ func (r streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Val
 
 // getFile adds a GET route that responds with a file of a content type.
 func getFile(path string, role callers.Role, summary, contentType string, q query) *route.Route {
-	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Sum: summary, Query: q, Out: route.Body{Type: contentType}})
+	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Summary: summary, Query: q, Out: route.Body{Type: contentType}})
 }
 
 // postChanges adds a route that accepts encoded changes and responds with a frame for each
@@ -138,7 +138,7 @@ func getFile(path string, role callers.Role, summary, contentType string, q quer
 func postChanges(path, summary string) *route.Route {
 	framed := route.Body{Type: ChangesType, Max: MaxProposeBody}
 	return addRoute(route.Route{
-		Method: http.MethodPost, Path: path, Role: callers.Admin, Sum: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
+		Method: http.MethodPost, Path: path, Role: callers.Admin, Summary: summary, In: framed, Out: framed, Confirm: route.CheckSkipped,
 		Query: query{
 			timeoutParam,
 			{"causes", "highest refusal cause that the client knows"},

@@ -186,7 +186,7 @@ func (c *Client) GeneratedContent(ctx context.Context, current *draft.Content) (
 				return nil
 			}
 
-			name, nameErr := record.ParseName(rec.Owner)
+			name, nameErr := record.ParseName(rec.Name)
 			data, dataErr := zonefile.ParseRData(t, rec.RData)
 			records.Add(name, t, data)
 			return cmp.Or(nameErr, dataErr)
@@ -239,8 +239,8 @@ func zoneQuery(apex record.Name) url.Values {
 // Filter selects records. Empty fields match all records.
 type Filter struct {
 	Zone  record.Name // only this zone
-	Owner record.Name // only records of this name, in its closest zone
-	Below bool        // with Owner: include names below it in the zone
+	Name  record.Name // only records of this name, in its closest zone
+	Below bool        // with Name: include names below it in the zone
 	Type  record.Type
 
 	OwnerID record.OwnerID // only records that belong to this writer
@@ -251,8 +251,8 @@ func (f Filter) params() url.Values {
 	if f.Zone != "" {
 		q.Set("zone", nameText(f.Zone))
 	}
-	if f.Owner != "" {
-		q.Set("owner", nameText(f.Owner))
+	if f.Name != "" {
+		q.Set("owner", nameText(f.Name))
 	}
 	if f.OwnerID != "" {
 		q.Set("owned_by", string(f.OwnerID))
@@ -274,7 +274,7 @@ func ParseFilter(q url.Values) (f Filter, err error) {
 		}
 	}
 	if s := q.Get("owner"); s != "" {
-		if f.Owner, err = zonefile.ParseName(s); err != nil {
+		if f.Name, err = zonefile.ParseName(s); err != nil {
 			return f, fmt.Errorf("owner: %w", err)
 		}
 	}
@@ -373,12 +373,12 @@ type ZoneHeader struct {
 
 // WireRRset is an RRset with its name and data in wire format.
 type WireRRset struct {
-	Name   []byte   `json:"name"`
-	Type   uint16   `json:"type"`
-	TTL    uint32   `json:"ttl"`
-	Data   [][]byte `json:"data,omitempty"`
-	Sigs   [][]byte `json:"sigs,omitempty"`
-	Claims []byte   `json:"claims,omitempty"` // record.Claims
+	Name       []byte   `json:"name"`
+	Type       uint16   `json:"type"`
+	TTL        uint32   `json:"ttl"`
+	Data       [][]byte `json:"data,omitempty"`
+	Sigs       [][]byte `json:"sigs,omitempty"`
+	Ownerships []byte   `json:"claims,omitempty"` // record.Ownerships
 
 	Generated [][]byte `json:"generated,omitempty"` // the part of Data that has record.ClassGenerated
 	Static    [][]byte `json:"static,omitempty"`    // the VIEW records that cannot be hosts, since no rule for updates covers them

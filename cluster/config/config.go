@@ -200,7 +200,7 @@ type Limits struct {
 	Transfers      int  // concurrent outgoing zone transfers (AXFR, IXFR)
 	TransferRate   int  // bytes per second for all outgoing transfers; 0 means unlimited
 	NotifyRate     int  // NOTIFYs per second to one address
-	PullMemory     int  // bytes of memory for all incoming transfers
+	RefreshMemory  int  // bytes of memory for all incoming transfers
 	Workers        int  // number of UDP workers, and of TCP workers; 0 means one per CPU
 	WorkerNice     int  // added to the nice value of workers; 0 leaves it unchanged
 	TuneThreads    bool // raise the scheduling priority of workers
@@ -256,7 +256,7 @@ func defaultLimits() Limits {
 		TCPPerClient:      64,
 		Transfers:         16,
 		TransferRate:      64 << 20,
-		PullMemory:        2560 << 20,
+		RefreshMemory:     2560 << 20,
 		NotifyRate:        defaultNotifyRate,
 		WorkerNice:        DefaultWorkerNice,
 		TuneThreads:       true,

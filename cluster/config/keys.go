@@ -122,7 +122,7 @@ func (l *Limits) fields() fields {
 		{"transfers", intValue(&l.Transfers, 1, 1000, 16)},
 		{"transfer_rate", intValue(&l.TransferRate, 0, 1<<40, 64<<20)},
 		{"notify_rate", intValue(&l.NotifyRate, 1, 10_000, defaultNotifyRate).omitIf(l.NotifyRate == defaultNotifyRate)},
-		{"pull_memory", intValue(&l.PullMemory, 16<<20, 1<<40, 2560<<20)},
+		{"pull_memory", intValue(&l.RefreshMemory, 16<<20, 1<<40, 2560<<20)},
 		{"workers", intValue(&l.Workers, 0, 1024, 0)},
 		{"worker_nice", intValue(&l.WorkerNice, -20, 0, -10)},
 		{"tune_threads", boolValue(&l.TuneThreads, "false")},

@@ -46,7 +46,7 @@ func (c *Config) withSettingsOf(next *Config, node Node, id string) *Config {
 	to.TCPPerClient = from.TCPPerClient
 	to.Transfers = from.Transfers
 	to.TransferRate = from.TransferRate
-	to.PullMemory = from.PullMemory
+	to.RefreshMemory = from.RefreshMemory
 	to.NotifyRate = from.NotifyRate
 	to.UpdateLeaseMin = from.UpdateLeaseMin
 	to.UpdateLeaseMax = from.UpdateLeaseMax

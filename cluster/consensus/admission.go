@@ -82,7 +82,7 @@ func (m *memberManager) admit(ctx context.Context, r *raftInstance, peer peerInf
 	}
 
 	m.stateMu.Lock()
-	m.joinRequests = slices.DeleteFunc(m.joinRequests, func(a Asking) bool { return a.ID == peer.ID })
+	m.joinRequests = slices.DeleteFunc(m.joinRequests, func(a JoinRequest) bool { return a.ID == peer.ID })
 	m.stateMu.Unlock()
 
 	m.log.Info("node admitted", slog.String("peer", peer.ID), slog.String("address", peer.Address), slog.Bool("before", server != nil))
@@ -276,21 +276,21 @@ func (m *memberManager) confirmMember(r *raftInstance, peer peerInfo) bool {
 func (m *memberManager) addJoinRequest(peer peerInfo) {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
-	m.joinRequests = slices.DeleteFunc(m.joinRequests, func(a Asking) bool { return a.ID == peer.ID })
+	m.joinRequests = slices.DeleteFunc(m.joinRequests, func(a JoinRequest) bool { return a.ID == peer.ID })
 	if len(m.joinRequests) == maxJoinRequests {
 		m.joinRequests = m.joinRequests[1:]
 	}
-	m.joinRequests = append(m.joinRequests, Asking{ID: peer.ID, Address: peer.Address, At: time.Now()})
+	m.joinRequests = append(m.joinRequests, JoinRequest{ID: peer.ID, Address: peer.Address, At: time.Now()})
 }
 
 // joinRequestLifetime is the time after which a node that has not repeated its request has stopped.
 const joinRequestLifetime = 10 * time.Second
 
 // waitingToJoin returns the nodes that still ask to join without being expected.
-func (m *memberManager) waitingToJoin() []Asking {
+func (m *memberManager) waitingToJoin() []JoinRequest {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
-	return slices.DeleteFunc(slices.Clone(m.joinRequests), func(a Asking) bool { return time.Since(a.At) > joinRequestLifetime })
+	return slices.DeleteFunc(slices.Clone(m.joinRequests), func(a JoinRequest) bool { return time.Since(a.At) > joinRequestLifetime })
 }
 
 // onAdmit answers callAdmit.

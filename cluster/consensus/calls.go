@@ -17,11 +17,11 @@ const (
 	callPropose       peerconn.Method = 'p' // propose changes (leader only)
 	callStatus        peerconn.Method = 's' // return the status; the leader includes a leaderUpdate
 	callTransfer      peerconn.Method = 't' // transfer leadership (leader only)
-	callLeaderMessage peerconn.Method = 'n' // pass a message to the leader's Options.Told
+	callLeaderMessage peerconn.Method = 'n' // pass a message to the leader's Options.OnMessage
 	callRead          peerconn.Method = 'r' // return the index for a linearizable read (leader only)
 	callMember        peerconn.Method = 'm' // change the members of the cluster (leader only)
 	callInvitations   peerconn.Method = 'v' // return the invitations, or cancel those for the node in the payload
-	callRequest       peerconn.Method = 'q' // pass a request to Options.Asked (Node.Ask)
+	callRequest       peerconn.Method = 'q' // pass a request to Options.OnRequest (Node.Request)
 	callLeaderSilence peerconn.Method = 'l' // return the time since the last contact with a leader
 	callSnapshot      peerconn.Method = 'i' // receive a piece of a snapshot
 	callContent       peerconn.Method = 'c' // take a step in the comparison of data
@@ -136,9 +136,9 @@ func callJSON[T any](ctx context.Context, pool *peerconn.ClientPool, id string, 
 	return response, err
 }
 
-// Ask sends a request to a node of the cluster, or to this node, and returns the response of its
-// Options.Asked.
-func (n *Node) Ask(ctx context.Context, id string, request []byte) ([]byte, error) {
+// Request sends a request to a node of the cluster, or to this node, and returns the response of its
+// Options.OnRequest.
+func (n *Node) Request(ctx context.Context, id string, request []byte) ([]byte, error) {
 	if id == n.id {
 		return n.onRequest(request)
 	}
@@ -155,14 +155,14 @@ func (n *Node) onRequest(request []byte) ([]byte, error) {
 	return n.onAppRequest(request)
 }
 
-// MaxNote is the maximum length of a message for Tell, in bytes.
-const MaxNote = 512
+// MaxMessage is the maximum length of a message for SendToLeader, in bytes.
+const MaxMessage = 512
 
-// Tell passes a message to Options.Told of the current leader, which may be this node. The message
+// SendToLeader passes a message to Options.OnMessage of the current leader, which may be this node. The message
 // is not part of the log, and is lost if the leader fails.
-func (n *Node) Tell(ctx context.Context, message []byte) error {
-	if len(message) > MaxNote {
-		return fmt.Errorf("message of %d bytes is too long; the limit is %d", len(message), MaxNote)
+func (n *Node) SendToLeader(ctx context.Context, message []byte) error {
+	if len(message) > MaxMessage {
+		return fmt.Errorf("message of %d bytes is too long; the limit is %d", len(message), MaxMessage)
 	}
 
 	r, to, _, err := n.state.findLeader()
@@ -180,7 +180,7 @@ func (n *Node) Tell(ctx context.Context, message []byte) error {
 }
 
 func (n *Node) onLeaderMessage(message []byte) error {
-	if n.onMessage == nil || len(message) > MaxNote {
+	if n.onMessage == nil || len(message) > MaxMessage {
 		return errors.New("this node does not accept such messages")
 	}
 	return n.onMessage(message)

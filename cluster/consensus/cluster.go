@@ -91,8 +91,8 @@ type Options struct {
 	StateMachine StateMachine                          // ready to apply entries
 	Snapshots    raft.SnapshotStore                    // of StateMachine, which has loaded the newest one
 	Dir          string                                // data directory; default: that of Config
-	Told         func(message []byte) error            // handles messages to the leader (Node.Tell); nil: they are rejected
-	Asked        func(question []byte) ([]byte, error) // handles requests from other nodes (Node.Ask); nil: they are rejected
+	OnMessage    func(message []byte) error            // handles messages to the leader (Node.SendToLeader); nil: they are rejected
+	OnRequest    func(question []byte) ([]byte, error) // handles requests from other nodes (Node.Request); nil: they are rejected
 	// Returns data to include in the status for other nodes, called at any time; may be nil.
 	Report func() []byte
 	Log    *slog.Logger // nil: no logging

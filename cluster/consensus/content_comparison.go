@@ -78,10 +78,10 @@ func (c *contentComparer) start(reachable map[string]Status) {
 // comparisonRound is one comparison. Its steps fill in members, which has one element for each server.
 type comparisonRound struct {
 	*resources
-	content  *contentMember
-	patience func(time.Duration) time.Duration
-	members  []divergence.Member
-	index    uint64 // at which the nodes are compared
+	content      *contentMember
+	scaleTimeout func(time.Duration) time.Duration
+	members      []divergence.Member
+	index        uint64 // at which the nodes are compared
 }
 
 // compare runs one comparison, and the repair that follows from it.
@@ -100,7 +100,7 @@ func (c *contentComparer) compare(reachable map[string]Status) error {
 		defer func() { *waiting <- c.previous.Confirms(r.id) }()
 	}
 
-	round := comparisonRound{resources: r.resources, content: r.content, patience: r.patience}
+	round := comparisonRound{resources: r.resources, content: r.content, scaleTimeout: r.scaleTimeout}
 	for _, s := range r.servers() {
 		round.members = append(round.members, divergence.Member{ID: string(s.ID), IsVoter: s.Suffrage == raft.Voter})
 	}
@@ -156,7 +156,7 @@ func (c *comparisonRound) call(ctx context.Context, id string, request contentRe
 
 // chooseIndex makes the members keep their states, and chooses an index that none has passed.
 func (c *comparisonRound) chooseIndex(ctx context.Context, reachable map[string]Status) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience(contentCallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.scaleTimeout(contentCallTimeout))
 	defer cancel()
 
 	var mu sync.Mutex
@@ -235,7 +235,7 @@ func (c *comparisonRound) querySum(ctx context.Context, m *divergence.Member, ow
 
 // announce sends each member its outcome. A member that misses it stays due.
 func (c *comparisonRound) announce(ctx context.Context, result divergence.Result, toRepair string, sum uint64) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience(contentCallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.scaleTimeout(contentCallTimeout))
 	defer cancel()
 
 	c.forEachMember(func(m *divergence.Member) {

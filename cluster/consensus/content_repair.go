@@ -106,7 +106,7 @@ func (m *contentMember) runRepair(r *raftInstance, sm comparableStateMachine, or
 		return errors.Join(err, old.undoSave())
 	}
 
-	n.NoteAside(old.saved)
+	n.RecordQuarantined(old.saved)
 	n.log.Warn("store replaced by that of the majority", slog.String("saved", old.saved.To))
 	return nil
 }

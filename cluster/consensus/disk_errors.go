@@ -36,7 +36,7 @@ func (d *diskMonitor) diskErrors() []string {
 			datadir.IdentityFile, err))
 	}
 
-	if err := d.fsm.hint.Trouble(); err != nil {
+	if err := d.fsm.hint.WriteError(); err != nil {
 		out = append(out,
 			fmt.Sprintf("failed to write %s: %v; after a restart without a quorum, the node would answer from its last checkpoint",
 				raftlog.HintFile, err))
@@ -67,7 +67,7 @@ func (d *diskMonitor) retryWrites() {
 		hadErrors = len(diskErrs) > 0
 		if hadErrors {
 			d.identity.RetryWrite()
-			d.fsm.hint.Again() // repeats a failed write of the commit hint
+			d.fsm.hint.Retry() // repeats a failed write of the commit hint
 		}
 	}
 }

@@ -64,7 +64,7 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 		case member.Reachable:
 			byID[member.ID] = []Disk{diskOfStatus(member.Status, peerInfo{})}
 		default:
-			byID[member.ID] = []Disk{{ID: member.ID, Where: member.Address, Error: member.Error}}
+			byID[member.ID] = []Disk{{ID: member.ID, Location: member.Address, Error: member.Error}}
 		}
 	}
 
@@ -151,7 +151,7 @@ func (n *Node) addDisk(info *peerInfo) {
 func diskOfStatus(s Status, hello peerInfo) Disk {
 	d := Disk{
 		ID:         s.ID,
-		Where:      s.Address,
+		Location:   s.Address,
 		Cluster:    s.Cluster,
 		ClusterID:  s.ClusterID,
 		Founding:   foundingText(hello.Founding, s.Epoch),

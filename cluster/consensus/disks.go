@@ -36,13 +36,13 @@ func checkComparable(d, o *Disk) error {
 	switch {
 	case d.Epoch == o.Epoch && d.Recovery != o.Recovery:
 		return fmt.Errorf("%s and %s were recovered independently, both to epoch %d, and have different histories",
-			d.Where, o.Where, d.Epoch)
+			d.Location, o.Location, d.Epoch)
 	case areFoundingsKnown && d.Founding == o.Founding: // a node that has lost its identity has a provisional cluster ID
 		return nil
 	case d.ClusterID != o.ClusterID:
-		return fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s", d.Where, d.ClusterID, o.Where, o.ClusterID)
+		return fmt.Errorf("%s belongs to cluster %.8s, and %s to cluster %.8s", d.Location, d.ClusterID, o.Location, o.ClusterID)
 	case areFoundingsKnown:
-		return fmt.Errorf("%s and %s belong to clusters that were created separately", d.Where, o.Where)
+		return fmt.Errorf("%s and %s belong to clusters that were created separately", d.Location, o.Location)
 	}
 	return nil
 }
@@ -120,12 +120,12 @@ type checkpointSummer interface {
 func InspectDisk(dir, raftDir string, checkpoint datadir.Checkpoint) (Disk, error) {
 	id, hasLog, err := datadir.InspectForRecovery(dir, raftDir, checkpoint)
 	if err != nil {
-		return Disk{ID: id.ID, Where: dir}, err
+		return Disk{ID: id.ID, Location: dir}, err
 	}
 
 	d := Disk{
 		ID:         id.ID,
-		Where:      dir,
+		Location:   dir,
 		Cluster:    id.Name,
 		ClusterID:  id.Cluster.String(),
 		Founding:   foundingText(id.Founding, id.Epoch),

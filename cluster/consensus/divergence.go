@@ -111,7 +111,7 @@ func referenceNode(chains map[string]record.Chain, leader string, nodes int) str
 // transferToHealthy transfers leadership to a node with the state of the majority, since new nodes
 // copy the state of the leader.
 func (m *memberManager) transferToHealthy(r *raftInstance) {
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience(transferTimeout))
+	ctx, cancel := context.WithTimeout(r.ctx, r.scaleTimeout(transferTimeout))
 	defer cancel()
 
 	isHealthy := func(s raft.Server) bool {

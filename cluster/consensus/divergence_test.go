@@ -31,7 +31,7 @@ func TestDivergedNodeIsDetectedAndRejoins(t *testing.T) {
 		c.WaitEqual()
 		waitDiverged(c, noNode)
 
-		c.Ledger(diverged).Spoil()
+		c.Ledger(diverged).Corrupt()
 		waitDiverged(c, diverged)
 		assert.GreaterOrEqual(t, c.Node(diverged).Status().StalenessMS, int64(0), "the diverged node does not report its staleness")
 
@@ -64,7 +64,7 @@ func TestDivergedLeaderStepsDown(t *testing.T) {
 		propose(t, c.Node(leader), 1)
 		c.WaitEqual()
 
-		c.Ledger(leader).Spoil()
+		c.Ledger(leader).Corrupt()
 
 		waitUntil(c, "another node is the leader", func() bool { return c.WaitLeader() != leader })
 		waitDiverged(c, leader)

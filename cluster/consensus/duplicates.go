@@ -58,12 +58,12 @@ func (d *duplicateFinder) findOriginal(ctx context.Context, caller peerInfo, hos
 	}
 	d.mu.Unlock()
 
-	if isOriginal || caller.IsDuplicate || caller.Patience <= 0 {
+	if isOriginal || caller.IsDuplicate || caller.SearchTime <= 0 {
 		return ""
 	}
 
 	hints := []addressbook.Hint{{ID: caller.ID, Address: stored}}
-	original := d.peers.probe(ctx, hints, min(caller.Patience, peerTimeout))[stored]
+	original := d.peers.probe(ctx, hints, min(caller.SearchTime, peerTimeout))[stored]
 	if original.Incarnation != caller.Incarnation {
 		return ""
 	}

@@ -190,7 +190,7 @@ func TestLateAndSwappedVolumesLoseNothing(t *testing.T) {
 				for i := range 3 {
 					s := c.Node(i).Status()
 					assert.Equal(t, "joining", s.State, "node %d", i)
-					assert.Empty(t, s.Aside, "node %d", i)
+					assert.Empty(t, s.Quarantined, "node %d", i)
 					assert.Contains(t, s.Reason, c.Dir(i), "node %d", i)
 					c.Kill(i)
 				}

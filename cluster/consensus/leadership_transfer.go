@@ -172,7 +172,7 @@ func (r *raftInstance) transferTo(ctx context.Context, successors []raft.Server)
 
 // transferStepTimeout returns the timeout of one step of a transfer.
 func (r *raftInstance) transferStepTimeout() time.Duration {
-	return r.patience(max(transferTimeout, 2*r.config.Timeouts.Election))
+	return r.scaleTimeout(max(transferTimeout, 2*r.config.Timeouts.Election))
 }
 
 // waitReady waits until one of the nodes responds to a message sent after the call and has the
@@ -251,7 +251,7 @@ func (r *raftInstance) pollUntil(ctx context.Context, condition func() bool) err
 // prepareShutdown transfers leadership to another node and takes a snapshot of the applied state.
 func (r *raftInstance) prepareShutdown(ctx context.Context) {
 	if r.raft.State() == raft.Leader && len(r.servers()) > 1 {
-		transfer, cancel := context.WithTimeout(ctx, r.patience(transferTimeout))
+		transfer, cancel := context.WithTimeout(ctx, r.scaleTimeout(transferTimeout))
 		if err := r.transferLeadership(transfer, ""); err != nil { // also waits for the new leader, which may need the vote of this node
 			r.log.Info("stopping without a successor as leader", slog.Any("err", err)) // normal if all nodes stop
 		}

@@ -140,7 +140,7 @@ func (l *logFiles) discardLost() error {
 	isDamaged := errors.Is(reason, boltfile.ErrDamaged)
 	isDisowned := facts.Boot != (datadir.Token{}) && !facts.Follows(l.identity.Get().StartMark)
 	switch {
-	case isDisowned || !facts.There:
+	case isDisowned || !facts.Exists:
 		reason = errLogReplaced
 	case !isDamaged:
 		return nil

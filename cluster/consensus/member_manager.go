@@ -79,7 +79,7 @@ type memberManager struct {
 	unreachableSince map[string]time.Time // unreachable nodes, and since when
 	diverged         map[string]uint64    // nodes with a different state, and the first index known to differ
 	compared         bool                 // diverged is valid for the current leadership
-	joinRequests     []Asking             // nodes that asked to join without being expected
+	joinRequests     []JoinRequest        // nodes that asked to join without being expected
 	// previousIndex is the last index of the leader at the previous poll. A node that keeps up has
 	// reached it.
 	previousIndex uint64
@@ -253,7 +253,7 @@ func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *po
 		_ = m.identity.ConfirmPeers(update.Nodes, update.Target) // diskErrors reports it
 	}
 
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience(pollTimeout))
+	ctx, cancel := context.WithTimeout(r.ctx, r.scaleTimeout(pollTimeout))
 	defer cancel()
 
 	var mu sync.Mutex // guards round

@@ -57,8 +57,8 @@ type Members = clusterinfo.Members
 // Member describes one node.
 type Member = clusterinfo.Member
 
-// Asking is a node that asked to join without being expected.
-type Asking = clusterinfo.Asking
+// JoinRequest is a node that asked to join without being expected.
+type JoinRequest = clusterinfo.JoinRequest
 
 // memberRequest is the request of callMember.
 type memberRequest struct {
@@ -244,6 +244,6 @@ func (m *memberManager) list() Members {
 
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
-	out.Asking = slices.Clone(m.joinRequests)
+	out.JoinRequests = slices.Clone(m.joinRequests)
 	return out
 }

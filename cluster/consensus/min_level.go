@@ -70,7 +70,7 @@ func (m *memberManager) raiseToMinLevel(r *raftInstance, servers []raft.Server, 
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience(changeTimeout))
+	ctx, cancel := context.WithTimeout(r.ctx, r.scaleTimeout(changeTimeout))
 	defer cancel()
 
 	// The level may have risen since the poll, and must never fall.

@@ -56,7 +56,7 @@ func (m *memberManager) setFirstLevel(r *raftInstance, servers []raft.Server, an
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	ctx, cancel := context.WithTimeout(r.ctx, r.patience(changeTimeout))
+	ctx, cancel := context.WithTimeout(r.ctx, r.scaleTimeout(changeTimeout))
 	defer cancel()
 
 	// Entries of a previous leader may have a level, a founding or other members.

@@ -162,6 +162,6 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	return nil
 }
 
-// Strangers returns the number of connections that the cluster port has rejected since the start,
+// RejectedConnections returns the number of connections that the cluster port has rejected since the start,
 // by reason: crowd (too many connections), tls, certificate, hello (invalid handshake), cluster (not a member).
-func (n *Node) Strangers() map[string]uint64 { return n.port.Rejections() }
+func (n *Node) RejectedConnections() map[string]uint64 { return n.port.Rejections() }

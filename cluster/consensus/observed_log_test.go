@@ -33,7 +33,7 @@ func TestEntryThatRotsAfterTheStartIsNotApplied(t *testing.T) {
 			rot(t, files[len(files)-1], change.ID[:])
 			c.Restart(1)
 			c.Restart(2)
-			waitStatus(c, 0, "the log is replaced", func(st consensus.Status) bool { return len(st.Aside) > 0 && st.Voter })
+			waitStatus(c, 0, "the log is replaced", func(st consensus.Status) bool { return len(st.Quarantined) > 0 && st.Voter })
 			propose(t, c.Node(0), 1)
 		})
 	}

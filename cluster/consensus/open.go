@@ -90,8 +90,8 @@ func newNode(o *Options) (*Node, error) {
 			stopped:  make(chan struct{}),
 		},
 		report:           o.Report,
-		onMessage:        o.Told,
-		onAppRequest:     o.Asked,
+		onMessage:        o.OnMessage,
+		onAppRequest:     o.OnRequest,
 		done:             make(chan struct{}),
 		recoveryRequests: make(chan recoveryRequest),
 		measureRequests:  make(chan struct{}, 1),
@@ -128,7 +128,7 @@ func (n *Node) openDirectories(o *Options) (err error) {
 			return err
 		}
 	}
-	n.state.quarantined = n.inspection.Aside
+	n.state.quarantined = n.inspection.Quarantined
 
 	if saved := LastContact(n.dir); !saved.IsZero() {
 		n.progress.staleness.AsOf = time.Now().Add(-time.Since(saved)) // continues on the monotonic clock

@@ -278,7 +278,7 @@ func (l *logFiles) preflight(logs *raftlog.Store) error {
 		return fmt.Errorf("read the log: %w", err)
 	}
 	// The log must not have lost its end: it has to reach the index in the commit hint.
-	if err := logs.Short(l.fsm.hint.Said(), last, l.snapshotIndex()); err != nil {
+	if err := logs.Short(l.fsm.hint.StoredIndex(), last, l.snapshotIndex()); err != nil {
 		return fmt.Errorf("%w: %w", errLogMismatch, err)
 	}
 

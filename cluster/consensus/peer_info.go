@@ -64,7 +64,7 @@ type peerInfo struct {
 	History progress.History `json:"history,omitzero"`
 
 	IsDuplicate bool          `json:"duplicate,omitempty"` // it has stopped Raft, since another process has its incarnation
-	Patience    time.Duration `json:"patience,omitempty"`  // time that the responder may spend on finding such a process
+	SearchTime  time.Duration `json:"patience,omitempty"`  // time that the responder may spend on finding such a process
 
 	// PastAddresses are the addresses at which its disk is known to have run, and KnownIndex is the index up
 	// to which it knows the configurations. See findLaterCopy.
@@ -192,7 +192,7 @@ func (f *peerFinder) queryAll(local peerInfo, timeout time.Duration) map[string]
 
 // query is queryAll for the given addresses.
 func (f *peerFinder) query(hints []addressbook.Hint, local peerInfo, timeout time.Duration) map[string]peerInfo {
-	local.Patience = timeout / 4 // the responder may make a call of its own (findOriginal), and must still respond in time
+	local.SearchTime = timeout / 4 // the responder may make a call of its own (findOriginal), and must still respond in time
 	answers := map[string]peerInfo{}
 	leads := func(peer peerInfo) bool { return peer.Leads && f.isOfCluster(peer) }
 

@@ -53,7 +53,7 @@ func TestOrderAndCoalescing(t *testing.T) {
 		for i := range changes {
 			changes[i] = newChange()
 		}
-		changes[refused].Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: record.Root}}
+		changes[refused].Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Name: record.Root}}
 		ctx, cancel := context.WithTimeout(context.Background(), clustertest.Patience)
 		defer cancel()
 

@@ -56,7 +56,7 @@ type raftDependencies struct {
 
 	measureRequests <-chan struct{}
 	agreedTime      func(context.Context) (time.Time, bool)
-	patience        func(time.Duration) time.Duration
+	scaleTimeout    func(time.Duration) time.Duration
 	divergedAt      func() uint64
 }
 
@@ -66,7 +66,7 @@ func (n *Node) raftDependencies() raftDependencies {
 		peers: n.peers, validator: n.validator, content: n.content, witnesses: &n.witnesses,
 		progress: &n.progress, links: &n.links, latencies: &n.latencies, roundTrips: &n.roundTrips,
 		members: n.members, search: n.search, guard: &n.guard, secondCluster: &n.secondCluster, catchUp: n.catchUp,
-		measureRequests: n.measureRequests, agreedTime: n.agreedTime, patience: n.Patience, divergedAt: n.divergedAt,
+		measureRequests: n.measureRequests, agreedTime: n.agreedTime, scaleTimeout: n.Patience, divergedAt: n.divergedAt,
 	}
 }
 
@@ -124,7 +124,7 @@ func (r *raftInstance) start() error {
 // startLibrary creates the transport, and starts the Raft library with it.
 func (r *raftInstance) startLibrary() (err error) {
 	r.logs.Hint = r.fsm.hint
-	if err := r.logs.LookAtEnds(); err != nil { // initializes Ends and ToApply
+	if err := r.logs.ReadEnds(); err != nil { // initializes Ends and ToApply
 		return err
 	}
 	if err := r.enterAdmissionTerm(); err != nil {

@@ -108,7 +108,7 @@ func TestSupersededNodesStayHaltedAfterRestart(t *testing.T) {
 		for _, i := range others {
 			waitReason(c, i, "failed", "left behind by a recovery")
 			waitNode(c, i, "names the epoch", func(s consensus.Status) bool { return s.LeftBehind == 1 })
-			waitUntil(c, "the node requests a restart", func() bool { return isClosed(c.Node(i).Anew()) })
+			waitUntil(c, "the node requests a restart", func() bool { return isClosed(c.Node(i).RestartRequired()) })
 		}
 
 		onAllNodes(c, c.Kill)

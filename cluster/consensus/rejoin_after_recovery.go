@@ -265,9 +265,9 @@ func (rj *rejoiner) discardState(leader peerInfo, text string) {
 	<-rj.ctx.Done()
 }
 
-// Anew returns a channel that is closed when this node must be shut down and opened again. The next
+// RestartRequired returns a channel that is closed when this node must be shut down and opened again. The next
 // start moves the state that it cannot keep to quarantine.
-func (n *Node) Anew() <-chan struct{} { return n.state.restartRequired }
+func (n *Node) RestartRequired() <-chan struct{} { return n.state.restartRequired }
 
 // tryResume returns an instance to resume with if this recovery and another one yielded to each
 // other, because each decided with outdated information. The one with the larger recovery ID

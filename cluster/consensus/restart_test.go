@@ -201,9 +201,9 @@ func TestGapBetweenCheckpointAndLog(t *testing.T) {
 		propose(t, c.Node(at), 1)
 
 		s := c.Node(at).Status()
-		require.Len(t, s.Aside, 1)
-		assert.Equal(t, "raft.db", s.Aside[0].File)
-		assert.Contains(t, s.Aside[0].Why, "does not match the checkpoint")
+		require.Len(t, s.Quarantined, 1)
+		assert.Equal(t, "raft.db", s.Quarantined[0].File)
+		assert.Contains(t, s.Quarantined[0].Why, "does not match the checkpoint")
 
 		c.WaitVoters(3)
 		propose(t, c.Node(at), 1)

@@ -102,7 +102,7 @@ func (c grownCluster) wantRejoin(voters int) {
 	c.t.Helper()
 	c.Until("node 0 asks for a restart", func() error {
 		select {
-		case <-c.Node(0).Anew():
+		case <-c.Node(0).RestartRequired():
 			return nil
 		default:
 			return fmt.Errorf("it reports %q", c.Node(0).Status().SecondCluster)
@@ -113,10 +113,10 @@ func (c grownCluster) wantRejoin(voters int) {
 	c.WaitVoters(voters)
 	c.WaitEqual()
 
-	aside := c.Node(0).Status().Aside
+	quarantined := c.Node(0).Status().Quarantined
 	assert.Equal(c.t, 2, c.Ledger(0).Count())
-	require.NotEmpty(c.t, aside)
-	assert.Contains(c.t, aside[0].To, "left-behind")
+	require.NotEmpty(c.t, quarantined)
+	assert.Contains(c.t, quarantined[0].To, "left-behind")
 }
 
 // wantRefused checks that a change at node i is not made.

@@ -243,12 +243,12 @@ func TestTLSRefusals(t *testing.T) {
 		}
 
 		for _, tt := range tests {
-			count := c.Node(leader).Strangers()[tt.reason]
+			count := c.Node(leader).RejectedConnections()[tt.reason]
 
 			require.Error(t, tryTLS(c, leader, tt.cert, tt.change), tt.rule)
 
 			c.Until("the rejection is counted: "+tt.rule, func() error {
-				if now := c.Node(leader).Strangers(); now[tt.reason] == count {
+				if now := c.Node(leader).RejectedConnections(); now[tt.reason] == count {
 					return fmt.Errorf("not counted as %s: %v", tt.reason, now)
 				}
 				return nil

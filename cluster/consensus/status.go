@@ -96,11 +96,11 @@ type Status struct {
 
 	Content ContentStatus `json:"content,omitzero"`
 
-	Troubles []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
+	DiskErrors []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
 
-	Aside []datadir.Aside `json:"aside,omitempty"` // files moved to quarantine since the start
+	Quarantined []datadir.Aside `json:"aside,omitempty"` // files moved to quarantine since the start
 
-	Asking []Asking `json:"asking,omitempty"` // on the leader: nodes that wait for approval to join
+	JoinRequests []JoinRequest `json:"asking,omitempty"` // on the leader: nodes that wait for approval to join
 }
 
 // Staleness returns the maximum age of the node's data. ok is false if it never had contact with a
@@ -155,7 +155,7 @@ func (n *Node) Status() Status {
 		Delays:       observed.delays,
 		Level:        FeatureLevel,
 		ClusterLevel: n.ClusterLevel(),
-		Aside:        slices.Clone(n.state.quarantined),
+		Quarantined:  slices.Clone(n.state.quarantined),
 		Diverged:     cmp.Or(id.LostFrom, n.divergedAt()),
 	}
 	n.state.mu.Unlock()
@@ -186,7 +186,7 @@ func (n *Node) addProblems(s *Status, id *datadir.Identity) {
 	s.HoldsLostChanges = id.LostFrom != 0
 	s.Duplicates = n.duplicates.describe()
 	s.RefusedHosts = n.state.refusals.describeHosts()
-	s.Troubles = n.disk.diskErrors()
+	s.DiskErrors = n.disk.diskErrors()
 
 	s.IsReplaced = n.peers.isDuplicate.Load()
 	if refusal := n.state.replaced.Load(); refusal != nil && s.Leader == "" {
@@ -227,12 +227,12 @@ func (n *Node) addRaftStatus(s *Status, r *raftInstance) {
 	s.Queued = r.batcher.QueuedChanges()
 	s.LogBytes = r.logs.Bytes.Load()
 	s.Degraded = r.logs.Degraded()
-	s.LogStore = r.logs.KeptIn()
+	s.LogStore = r.logs.Engine()
 	s.LogSlowest = r.logs.Slowest().String()
 
 	if state == raft.Leader {
 		s.StalledSeconds = n.members.stalledSeconds()
-		s.Asking = n.members.waitingToJoin()
+		s.JoinRequests = n.members.waitingToJoin()
 	}
 }
 
@@ -373,5 +373,5 @@ func (n *Node) addRemoteStatus(ctx context.Context, s *NodeStatus) {
 	s.Links = answer.Links
 }
 
-// NoteAside adds a quarantined file to the status.
-func (n *Node) NoteAside(a datadir.Aside) { n.state.addQuarantined(a) }
+// RecordQuarantined adds a quarantined file to the status.
+func (n *Node) RecordQuarantined(a datadir.Aside) { n.state.addQuarantined(a) }

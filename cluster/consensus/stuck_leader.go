@@ -37,7 +37,7 @@ func (r *raftInstance) watchCommits() {
 // yieldIfStuck makes another voter start an election if package progress decides so. A regular
 // transfer would wait for the entries that do not arrive.
 func (r *raftInstance) yieldIfStuck() {
-	ctx, cancel := context.WithTimeout(r.ctx, 2*r.patience(pollTimeout))
+	ctx, cancel := context.WithTimeout(r.ctx, 2*r.scaleTimeout(pollTimeout))
 	defer cancel()
 
 	responses := queryVoters(r, "", func(s raft.Server) (v progress.Voter, ok bool) {
@@ -75,7 +75,7 @@ func (t *progressTracker) chooseSuccessor(r *raftInstance, responses []progress.
 
 // onProbe answers callProbe.
 func (r *raftInstance) onProbe(ctx context.Context, leader string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(pollTimeout))
 	defer cancel()
 
 	reaches := queryVoters(r, leader, func(s raft.Server) (string, bool) {

@@ -100,7 +100,7 @@ func (m *memberManager) announceMembers(ctx context.Context, r *raftInstance) {
 	}
 
 	update := m.newLeaderUpdate(r)
-	ctx, cancel := context.WithTimeout(ctx, r.patience(pollTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(pollTimeout))
 	defer cancel()
 
 	var calls sync.WaitGroup

@@ -60,7 +60,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 		return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d until the upgrade is finished; "+
 			"to finish it now, run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s; "+
 			"it is finished automatically at %s",
-			ErrLevel, required, level, u.Back(), u.Ends.Format(time.RFC3339))
+			ErrLevel, required, level, u.DowngradeTarget(), u.Ends.Format(time.RFC3339))
 	}
 
 	nodes := ""
@@ -70,7 +70,7 @@ func FeatureLevelError(required uint16, setting func(record.Setting) []byte, old
 			u := Upgrade{From: level}
 			return fmt.Errorf("%w: the change needs feature level %d, and the cluster is at %d; "+
 				"run `eider cluster upgrade finish`, after which nodes can no longer be downgraded to %s",
-				ErrLevel, required, level, u.Back())
+				ErrLevel, required, level, u.DowngradeTarget())
 		}
 	}
 	return fmt.Errorf("%w: the change needs feature level %d, "+

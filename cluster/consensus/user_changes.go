@@ -44,7 +44,7 @@ func (u *userChanges) pass(ctx context.Context, changes []record.Change, propose
 	}
 
 	results, err := propose()
-	hadEffect := func(r record.Result) bool { return r.Status == record.OK || len(r.Each) > 0 }
+	hadEffect := func(r record.Result) bool { return r.Status == record.OK || len(r.Outcomes) > 0 }
 	if !errors.Is(err, ErrUnknown) && !slices.ContainsFunc(results, hadEffect) {
 		u.accepted.Add(-1)
 	}

@@ -17,7 +17,7 @@ func problemsOfLeader(n NodeStatus) []Problem {
 	n.ID = "a"
 	n.Role = "leader"
 	n.Leader = "a"
-	return Problems(ClusterStatus{Asked: "a", Nodes: []NodeStatus{Shorten(n)}}, time.Now())
+	return Problems(ClusterStatus{Responder: "a", Nodes: []NodeStatus{Shorten(n)}}, time.Now())
 }
 
 func TestProblemsNameTheirPools(t *testing.T) {
@@ -40,9 +40,9 @@ func TestProblemsNameTheirPools(t *testing.T) {
 }
 
 func TestOneCauseMakesOneGroup(t *testing.T) {
-	n := NodeStatus{NotPulled: 2, Conditions: Conditions{ExpiredZones: 2}}
+	n := NodeStatus{NotRefreshed: 2, Conditions: Conditions{ExpiredZones: 2}}
 	for _, zone := range []string{"a.test.", "b.test."} {
-		n.PullErrors = append(n.PullErrors, secondary.Failure{Zone: zone})
+		n.RefreshErrors = append(n.RefreshErrors, secondary.Failure{Zone: zone})
 		n.Conditions.Affected.Expired.AddIf(true, Affected{Zone: zone})
 	}
 

@@ -70,7 +70,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 		st.Queries = c.Queries()
 	}
 	c.fillRates(st)
-	st.Unfit, st.UnfitZones = c.incompatible.results()
+	st.Incompatible, st.IncompatibleZones = c.incompatible.results()
 
 	view := c.Reader()
 	if view == nil {
@@ -86,7 +86,7 @@ func (c *Collector) Fill(st *NodeStatus) {
 	totals := c.zones.count(view)
 	st.Zones = totals.Zones
 	st.DeletedZones = totals.Deleted
-	st.KeptBytes = totals.Kept
+	st.RetainedBytes = totals.Retained
 
 	if st.Role == "leader" {
 		c.fillLeaderFindings(st, view)
@@ -103,7 +103,7 @@ func (c *Collector) fillLeaderFindings(st *NodeStatus, view store.Reader) {
 	}
 
 	scanner, isComplete := c.latestScan(view)
-	st.Unfit, st.UnfitZones = scanner.results()
+	st.Incompatible, st.IncompatibleZones = scanner.results()
 	st.Findings = scanner.findings.current(view, time.Now())
 	st.Findings.IsIncomplete = !isComplete
 
@@ -207,8 +207,8 @@ func (z *zoneCounter) count(view store.Reader) store.Totals {
 		for range view.Zones() {
 			z.Zones++
 		}
-		for zv := range view.Kept() {
-			z.Kept += zv.Octets
+		for zv := range view.Retained() {
+			z.Retained += zv.Octets
 			if zv.Deleted {
 				z.Deleted++
 			}

@@ -73,7 +73,7 @@ func (c *Collector) Complete(st *NodeStatus, code string) error {
 	if err != nil {
 		return err
 	}
-	st.Unfit, st.UnfitZones = scanner.results()
+	st.Incompatible, st.IncompatibleZones = scanner.results()
 	st.Findings.First = scanner.findings.allWithCode(view, code, time.Now())
 	return nil
 }

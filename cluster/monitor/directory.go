@@ -152,5 +152,5 @@ func (c directoryCluster) Role() (leader string, isVoter bool) {
 func (c directoryCluster) Send(ctx context.Context, id string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Patience(2*time.Second))
 	defer cancel()
-	return c.Ask(ctx, id, append([]byte{c.options.Prefix}, request...))
+	return c.Request(ctx, id, append([]byte{c.options.Prefix}, request...))
 }

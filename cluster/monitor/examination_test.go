@@ -69,7 +69,7 @@ func TestHealthFollowsBothSidesOfACut(t *testing.T) {
 	}
 	create := func(name string) []record.Op {
 		soa := storetest.Add(t, "test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0]
-		return []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(name), Data: [][]byte{soa, []byte(record.Root)}}}
+		return []record.Op{{Kind: record.OpZoneCreate, Name: record.MustName(name), Data: [][]byte{soa, []byte(record.Root)}}}
 	}
 	const delegation = "us.z.test. 60 NS ns.example.net."
 
@@ -83,7 +83,7 @@ func TestHealthFollowsBothSidesOfACut(t *testing.T) {
 		{"a child of an unsigned zone", create("us.z.test."), nil},
 		{
 			"the parent is signed",
-			[]record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("{}")}}},
+			[]record.Op{{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("{}")}}},
 			[]string{"us.z.test."},
 		},
 		{"the delegation is added", inParent(storetest.Add(t, delegation)), nil},
@@ -91,7 +91,7 @@ func TestHealthFollowsBothSidesOfACut(t *testing.T) {
 		{"the delegation is removed", inParent(storetest.Remove(t, delegation)), []string{"us.z.test."}},
 		{
 			"the zone in between is deleted",
-			[]record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("us.z.test.")}},
+			[]record.Op{{Kind: record.OpZoneDelete, Name: record.MustName("us.z.test.")}},
 			[]string{"a.us.z.test."},
 		},
 		{"another child", create("ca.z.test."), []string{"a.us.z.test.", "ca.z.test."}},

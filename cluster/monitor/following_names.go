@@ -24,8 +24,8 @@ func FollowsNodes(view store.Reader, name record.Name) bool {
 	}
 
 	hasAddressOf := func(owner record.OwnerID) bool {
-		return len(view.ClaimsOf(zone.Apex, name, record.TypeA).OwnedBy(owner)) > 0 ||
-			len(view.ClaimsOf(zone.Apex, name, record.TypeAAAA).OwnedBy(owner)) > 0
+		return len(view.OwnershipsOf(zone.Apex, name, record.TypeA).OwnedBy(owner)) > 0 ||
+			len(view.OwnershipsOf(zone.Apex, name, record.TypeAAAA).OwnedBy(owner)) > 0
 	}
 	return hasAddressOf(record.OwnerNodes) || (hasAddressOf(record.OwnerHTTPS) && name.Equal(HTTPSName(view)))
 }

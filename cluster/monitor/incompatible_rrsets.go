@@ -188,12 +188,12 @@ const placeholderSOAReason = "its EXPIRE is 0, since the zone was never transfer
 func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *IncompatibleRRset {
 	for _, data := range set.Data {
 		if set.Type == record.TypeSOA && record.IsPlaceholderSOA(data) && !draft.IsPlaceholder(view, z) {
-			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: "SOA", Why: placeholderSOAReason}
+			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Name.String(), Type: "SOA", Why: placeholderSOAReason}
 		}
-		if reason := secondary.Uncomputed(set.Owner, set.Type, data); reason != "" {
+		if reason := secondary.Uncomputed(set.Name, set.Type, data); reason != "" {
 			return &IncompatibleRRset{
 				Zone:      z.Apex.String(),
-				Owner:     set.Owner.String(),
+				Owner:     set.Name.String(),
 				Type:      zonefile.TypeString(set.Type),
 				Why:       reason,
 				NoAddress: true,
@@ -202,7 +202,7 @@ func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *Incompa
 	}
 
 	if t, reason := incompatibility(set); reason != "" {
-		return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Owner.String(), Type: zonefile.TypeString(t), Why: reason}
+		return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Name.String(), Type: zonefile.TypeString(t), Why: reason}
 	}
 	return nil
 }
@@ -210,18 +210,18 @@ func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *Incompa
 // incompatibility returns the reason why secondaries may refuse an RRset or its signatures, or "".
 func incompatibility(set *record.RRset) (t record.Type, reason string) {
 	if len(set.Data) > zonefile.MaxRecordsPerType {
-		return set.Type, zonefile.TooManyRecords(set.Owner, set.Type)
+		return set.Type, zonefile.TooManyRecords(set.Name, set.Type)
 	}
 	for _, data := range set.Data {
-		if err := interop.Check(set.Owner, set.Type, data); err != nil {
+		if err := interop.Check(set.Name, set.Type, data); err != nil {
 			return set.Type, err.Error()
 		}
-		if f := interop.CheckPowerDNS(set.Owner, set.Type, data); f != nil {
+		if f := interop.CheckPowerDNS(set.Name, set.Type, data); f != nil {
 			return set.Type, f.Error()
 		}
 	}
 	for _, data := range set.Sigs {
-		if err := interop.Check(set.Owner, record.TypeRRSIG, data); err != nil {
+		if err := interop.Check(set.Name, record.TypeRRSIG, data); err != nil {
 			return record.TypeRRSIG, err.Error()
 		}
 	}

@@ -24,7 +24,7 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	}
 
 	addManyRecords := func(i int) { // more records of a type than BIND accepts
-		op := record.Op{Kind: record.OpAdd, Owner: apex(i), Type: record.TypeA, TTL: 60}
+		op := record.Op{Kind: record.OpAdd, Name: apex(i), Type: record.TypeA, TTL: 60}
 		for n := range 101 {
 			op.Data = append(op.Data, []byte{192, 0, 2, byte(n)})
 		}
@@ -62,7 +62,7 @@ func TestScannerChecksOnlyChangedZones(t *testing.T) {
 	expect(3, apex(2))
 	scan(0, "no changes")
 
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: apex(2)})
+	s.Must(record.Op{Kind: record.OpZoneDelete, Name: apex(2)})
 	addManyRecords(8)
 	scan(1, "one zone was deleted and one changed")
 	expect(3, apex(7))
@@ -72,8 +72,8 @@ func TestServedZoneWithPlaceholderSOAIsReported(t *testing.T) {
 	s := storetest.New(t)
 	apex := record.MustName("a.test.")
 	for i, op := range []record.Op{
-		{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
-		{Kind: record.OpAdd, Owner: apex.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}},
+		{Kind: record.OpZoneCreate, Name: apex, Data: [][]byte{[]byte(record.PlaceholderSOA), []byte(record.Root)}},
+		{Kind: record.OpAdd, Name: apex.Below("www"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}},
 	} {
 		s.Must(op)
 		var scanner compatibilityScanner
@@ -87,7 +87,7 @@ func TestAdviceForIncompatibleRRset(t *testing.T) {
 	for rrType, want := range map[string]string{"SOA": "`eider zone replace q.test. FILE`", "A": "correct or remove the record"} {
 		var problems problemList
 		var n NodeStatus
-		n.Unfit = []IncompatibleRRset{{Zone: "q.test.", Owner: "q.test.", Type: rrType}}
+		n.Incompatible = []IncompatibleRRset{{Zone: "q.test.", Owner: "q.test.", Type: rrType}}
 		problems.addTransfers(&n)
 		require.Len(t, problems, 1, rrType)
 		assert.Contains(t, problems[0].Next, want, rrType)

@@ -41,15 +41,15 @@ func (l *problemList) addDisk(n *NodeStatus) {
 		l.addAtNode(codeDiskLow, n, fmt.Sprintf("the disk of %s is almost full (%d MiB free)", d.Dir, d.Free>>20), nextFreeSpace(d.Dir))
 	}
 
-	for _, diskError := range n.Troubles {
+	for _, diskError := range n.DiskErrors {
 		l.addAtNode(codeDiskError, n, diskError, "on its host, check `df -h` and `sudo dmesg`; the node continues once writes succeed")
 	}
 
 	isNoDamage := map[string]bool{} // by reason, which the small files share with the log and the store
-	for _, a := range n.SetAside {
+	for _, a := range n.Quarantined {
 		isNoDamage[a.Why] = isNoDamage[a.Why] || a.IsIntact
 	}
-	for _, a := range n.SetAside {
+	for _, a := range n.Quarantined {
 		next := "on its host, check `sudo dmesg` for disk errors"
 		switch {
 		case a.HadDiverged:
@@ -102,7 +102,7 @@ func (l *problemList) addMembershipAndConfig(n *NodeStatus) {
 			"on its host, add \"join\" with the raft_loc of other members to the configuration, and run `sudo systemctl restart eider`")
 	}
 
-	for _, a := range n.Asking {
+	for _, a := range n.JoinRequests {
 		l.add(codeJoinRequest, Problem{
 			Subject: "node " + a.ID,
 			Cause:   fmt.Sprintf("node %s at %s waits for approval to join", a.ID, a.Address),

@@ -136,7 +136,7 @@ var testTime = time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
 
 // healthyCluster returns the nodes a, b and c, as seen by the leader a.
 func healthyCluster() ClusterStatus {
-	st := ClusterStatus{Asked: "a"}
+	st := ClusterStatus{Responder: "a"}
 	for _, id := range []string{"a", "b", "c"} {
 		st.Nodes = append(st.Nodes, NodeStatus{ID: id, Role: "follower", Leader: "a", Voter: true, Voters: 3, Term: 1, Clock: testTime})
 	}
@@ -355,7 +355,7 @@ func TestProblemsNameTheCause(t *testing.T) {
 		{
 			rule: "critical problems come first",
 			change: func(a, _, c *NodeStatus) {
-				a.Asking = []consensus.Asking{{ID: "d"}}
+				a.JoinRequests = []consensus.JoinRequest{{ID: "d"}}
 				c.Conditions.FullDisks = []FullDisk{{Dir: "/data"}}
 				a.CertificateExpires = testTime.Add(day)
 				a.CAExpires = testTime.Add(100 * day)
@@ -397,7 +397,7 @@ func TestEmptyPrimariesAreNotCountedAsSecondaries(t *testing.T) {
 	st := healthyCluster()
 	for i := range st.Nodes {
 		n := &st.Nodes[i]
-		n.NotPulled = 1
+		n.NotRefreshed = 1
 		n.Conditions.ExpiredZones = 5
 		n.Conditions.EmptyPrimaries = 4
 	}

@@ -13,8 +13,8 @@ import (
 
 // addUnreachable adds each node that does not respond, with the cause that its connection shows.
 func (l *problemList) addUnreachable(st ClusterStatus) {
-	asked := &NodeStatus{ID: st.Asked}
-	if i := slices.IndexFunc(st.Nodes, func(n NodeStatus) bool { return n.ID == st.Asked }); i >= 0 {
+	asked := &NodeStatus{ID: st.Responder}
+	if i := slices.IndexFunc(st.Nodes, func(n NodeStatus) bool { return n.ID == st.Responder }); i >= 0 {
 		asked = &st.Nodes[i]
 	}
 	var notYetValid []string
@@ -66,10 +66,10 @@ func (l *problemList) addFailedHandshake(st ClusterStatus, n *NodeStatus) {
 		l.addAtNode(codeNodeUnreachable, n, "it is running, but the leader has not admitted it", nextAskNode(n))
 	case st.AwaitsAdmissionBy(n):
 		l.addAtNode(codeNodeJoining, n,
-			fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s", st.Asked, n.Error),
+			fmt.Sprintf("it is running, but node %s is not admitted, and cannot use the connection to it: %s", st.Responder, n.Error),
 			nextAskNode(n))
 	default:
-		l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", st.Asked, n.Error),
+		l.addAtNode(codeNodeUnreachable, n, fmt.Sprintf("node %s cannot use the connection to it: %s", st.Responder, n.Error),
 			nextAskNode(n)+"; if a node has missed a new CA, see members.md#renew-the-certificate-of-a-member")
 	}
 }
@@ -122,14 +122,14 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 
 	hasMajority := voters == 0 || 2*responding > voters
 	// Nodes name their leader until a timeout ends. A leader that merely gets no status may be fine.
-	isLeaderLost := isLeaderUnreachable || (leader == st.Asked && 2*(stopped-nonVoters) >= voters)
+	isLeaderLost := isLeaderUnreachable || (leader == st.Responder && 2*(stopped-nonVoters) >= voters)
 
 	switch {
 	case leader != "" && (hasMajority || !isLeaderLost):
 	case slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.IsReplaced }): // the cluster has a leader without it
 	case hasMajority && slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return st.AwaitsAdmissionBy(&n) }):
 		l.add(codeNoLeader, Problem{
-			Cause: fmt.Sprintf("node %s is not admitted yet, so it knows no leader, and refuses changes", st.Asked),
+			Cause: fmt.Sprintf("node %s is not admitted yet, so it knows no leader, and refuses changes", st.Responder),
 			Next:  "on the host of a member, `sudo eider cluster health` shows whether the cluster has one",
 		})
 	case hasMajority:
@@ -146,7 +146,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 // advises against a recovery if areOthersRunning.
 func quorumProblem(st ClusterStatus, responding, voters int, areOthersRunning bool) Problem {
 	cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
-		st.Asked, responding, voters, voters/2+1)
+		st.Responder, responding, voters, voters/2+1)
 	if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {
 		cause += "; queries are still answered"
 	}

@@ -27,7 +27,7 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 		{"only the leader has stopped", "2", []NodeStatus{stopped("0"), up("1"), up("2")}, codeNodeUnreachable},
 		{"the leader gets a status too late", "0", []NodeStatus{up("0"), silent("1"), stopped("2")}, codeNodeUnreachable},
 	} {
-		got := Problems(ClusterStatus{Asked: tt.asked, Nodes: tt.nodes}, time.Now())
+		got := Problems(ClusterStatus{Responder: tt.asked, Nodes: tt.nodes}, time.Now())
 		assert.Equal(t, tt.want.name, got[0].Code, "%s: the problems are %q, want %s first", tt.rule, Texts(got), tt.want.name)
 	}
 }
@@ -35,7 +35,7 @@ func TestLostQuorumIsFirstWhileNodesStillNameALeader(t *testing.T) {
 func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 	t.Parallel()
 	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: "follower", Term: 2, Voters: 1, NonVoters: 1}}
-	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, time.Now())[0]
+	got := Problems(ClusterStatus{Responder: "0", Nodes: nodes}, time.Now())[0]
 	assert.Equal(t, codeNoQuorum.name, got.Code)
 	assert.Regexp(t, "^all nodes are running", got.Next)
 }
@@ -43,7 +43,7 @@ func TestLostLogOfTheOnlyVoterDoesNotBlameRunningNodes(t *testing.T) {
 func TestJoiningNodeDoesNotCallRunningPeerUnreachable(t *testing.T) {
 	nodes := []NodeStatus{{ID: "0", Role: "joining"}, {ID: "1", Role: RoleUnreachable, Failure: consensus.FailureHandshake}}
 
-	got := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)
+	got := Problems(ClusterStatus{Responder: "0", Nodes: nodes}, testTime)
 
 	require.Len(t, got, 2)
 	assert.Equal(t, codeNoLeader.name, got[0].Code)

@@ -118,9 +118,9 @@ func ownLists(n *NodeStatus) []countedList {
 		withTotal(codePoolDown, &n.UnhealthyPools, n.UnhealthyPoolCount, maxListed),
 		withTotal(codeAliasUnresolved, &n.AliasErrors, n.AliasesFailed, maxListed),
 		withTotal(codeAddressesOutdated, &n.Outdated, n.OutdatedNames, maxListed),
-		withTotal(codeTransferFailed, &n.PullErrors, n.NotPulled, maxListed),
+		withTotal(codeTransferFailed, &n.RefreshErrors, n.NotRefreshed, maxListed),
 		withTotal(codePrimaryKeysDiffer, &n.KeyDifferences, n.OtherKeys, maxListed),
-		withTotal(codeZoneIncompatible, &n.Unfit, n.UnfitZones, maxListed),
+		withTotal(codeZoneIncompatible, &n.Incompatible, n.IncompatibleZones, maxListed),
 		withTotal(codePTROutdated, &n.ReverseErrors, n.ReverseFailed, maxListed),
 		withRest(codeMNAMEOutdated, &n.OutdatedMNAMEs, &n.MoreOutdatedMNAMEs, maxListed),
 	}

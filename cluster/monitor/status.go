@@ -39,7 +39,7 @@ func StatusOf(st consensus.Status) NodeStatus {
 		NonVoters:      st.NonVoters,
 		RaftAddr:       st.Address,
 		Error:          st.Reason,
-		Troubles:       st.Troubles,
+		DiskErrors:     st.DiskErrors,
 		Term:           st.Term,
 		Commit:         st.Commit,
 		Applied:        st.Applied,
@@ -51,14 +51,14 @@ func StatusOf(st consensus.Status) NodeStatus {
 		Delays:         st.Delays,
 		StalledSeconds: st.StalledSeconds,
 		Content:        st.Content,
-		SetAside:       st.Aside,
+		Quarantined:    st.Quarantined,
 		Level:          st.Level,
 		ClusterLevel:   st.ClusterLevel,
 		Diverged:       st.Diverged,
 		LeftBehind:     st.LeftBehind,
 		Upgrade:        st.Upgrade,
 		Left:           st.Left,
-		Asking:         st.Asking,
+		JoinRequests:   st.JoinRequests,
 	}
 	out.CertificateID = st.Certificate.ID
 	out.CertificateCA = st.Certificate.CA

@@ -16,7 +16,7 @@ func TestLostQuorumNamesTheUnadmittedNodeAndTheNodeToStart(t *testing.T) {
 		{ID: "2", Role: RoleUnreachable, Failure: consensus.FailureHandshake, NeedsAdmission: true},
 	}
 
-	problems := Problems(ClusterStatus{Asked: "0", Nodes: nodes}, testTime)
+	problems := Problems(ClusterStatus{Responder: "0", Nodes: nodes}, testTime)
 
 	require.Len(t, problems, 3)
 	assert.Contains(t, problems[0].Cause, "node 2 is running, but cannot vote")

@@ -113,7 +113,7 @@ func describeUpgrade(st ClusterStatus) []string {
 	if u == nil {
 		return nil
 	}
-	lines := []string{fmt.Sprintf("each node can go back to %s until `eider cluster upgrade finish`%s", u.Back(), deadline)}
+	lines := []string{fmt.Sprintf("each node can go back to %s until `eider cluster upgrade finish`%s", u.DowngradeTarget(), deadline)}
 	if len(u.Waits) > 0 {
 		lines = append(lines, "unavailable until then: "+strings.Join(u.Waits, "; "))
 	}

@@ -100,7 +100,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	remove := func(lines ...string) []record.Op { return storetest.Remove(t, lines...) }
 
 	zone := func(kind record.OpKind, text string) []record.Op {
-		op := record.Op{Kind: kind, Owner: record.MustName(text)}
+		op := record.Op{Kind: kind, Name: record.MustName(text)}
 		if kind == record.OpZoneCreate {
 			op.Data = [][]byte{add("test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0], []byte(record.MustName("ns.example.net."))}
 		}
@@ -108,7 +108,7 @@ func TestEachFindingIsShownWhereItAppliesUntilItIsFixed(t *testing.T) {
 	}
 
 	guard := record.Guard{Keeps: []record.RequiredRRset{{Text: "shop.eu A", Name: record.MustName("shop.eu."), Types: []record.Type{1}}}}
-	guarded := []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
+	guarded := []record.Op{{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneGuard, Data: [][]byte{guard.Encode()}}}
 	view := record.Op{Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"v"}`)}}
 	const viewCut = "eu.z.test.@v 60 NS ns.example.net."
 	const belowCut = "new.far.z.test. 60 A 192.0.2.1"
@@ -222,10 +222,10 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 	kid := record.MustName("kid.z.test.")
 	soa := storetest.Add(t, "test. 60 SOA ns. h. 1 1 1 1 1")[0].Data[0]
 	create := func(apex record.Name) record.Op {
-		return record.Op{Kind: record.OpZoneCreate, Owner: apex, Data: [][]byte{soa, []byte(kid)}}
+		return record.Op{Kind: record.OpZoneCreate, Name: apex, Data: [][]byte{soa, []byte(kid)}}
 	}
 	primaries := func(text string) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte(text)}}
+		return record.Op{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte(text)}}
 	}
 
 	tests := map[string]struct {
@@ -237,10 +237,10 @@ func TestWarningsAboutWholeZones(t *testing.T) {
 		"an unused name": {before: nil, op: create(record.MustName("us.z.test.")), want: ""},
 		"a delegated zone": {
 			before: []record.Op{create(kid)},
-			op:     record.Op{Kind: record.OpZoneDelete, Owner: kid},
+			op:     record.Op{Kind: record.OpZoneDelete, Name: kid},
 			want:   "delegation_remains z.test.",
 		},
-		"a zone without parent": {before: nil, op: record.Op{Kind: record.OpZoneDelete, Owner: apex}, want: ""},
+		"a zone without parent": {before: nil, op: record.Op{Kind: record.OpZoneDelete, Name: apex}, want: ""},
 		"the first primaries":   {before: nil, op: primaries("192.0.2.1"), want: "becomes_secondary z.test."},
 		"other primaries":       {before: []record.Op{primaries("192.0.2.1")}, op: primaries("192.0.2.2"), want: ""},
 	}
@@ -277,7 +277,7 @@ func TestNoteNamesOnlyWhatConcernsItsOpAndCaller(t *testing.T) {
 	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "eu.z.test. 60 NS ns.example.net.")
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Role: callers.Rules})
 
-	res, _ := newFindingSite(t).change(ctx, record.Change{Ops: ops, Each: true})
+	res, _ := newFindingSite(t).change(ctx, record.Change{Ops: ops, Independent: true})
 
 	ofDelegation := res.ForOp(1, &ops[1]).Reason
 	assert.Empty(t, res.ForOp(0, &ops[0]).Reason)

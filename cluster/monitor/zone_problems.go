@@ -123,7 +123,7 @@ func (l *problemList) addPools(n *NodeStatus) {
 
 // addTransfers adds failed transfers from primaries, and zones that secondaries may refuse.
 func (l *problemList) addTransfers(n *NodeStatus) {
-	for _, f := range n.PullErrors {
+	for _, f := range n.RefreshErrors {
 		l.add(codeTransferFailed, Problem{
 			Kind: kindTransfer, Zone: f.Zone,
 			Cause: fmt.Sprintf("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error),
@@ -132,7 +132,7 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		})
 	}
 	l.addKeyDifferences(n)
-	for _, u := range n.Unfit {
+	for _, u := range n.Incompatible {
 		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
 		if u.NoAddress {
 			cause = fmt.Sprintf("zone %s: %s", u.Zone, u.Why)
@@ -262,7 +262,7 @@ func (l *problemList) addUnconfirmedChanges(n *NodeStatus) {
 
 // reportsExpiration reports whether the expired secondary zones of a node are problems. A new zone
 // counts as expired during its first transfer.
-func reportsExpiration(n *NodeStatus) bool { return n.NotPulled > 0 || n.Leader == "" }
+func reportsExpiration(n *NodeStatus) bool { return n.NotRefreshed > 0 || n.Leader == "" }
 
 // addZoneConditions adds the problems with zones that every node knows, as reported by n.
 func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {

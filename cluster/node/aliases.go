@@ -107,7 +107,7 @@ func (v aliasView) aliasesByUse(before *store.View) map[aliasUse]alias.Alias {
 			a.Zones = append(a.Zones, source.Zone.Apex)
 		}
 
-		key := source.Owner.Key()
+		key := source.Name.Key()
 		for _, kind := range []record.Type{record.TypeA, record.TypeAAAA} {
 			hasHadType := v.Get(source.Zone.ID, key, kind) != nil || before.Get(source.Zone.ID, key, kind) != nil
 			if hasHadType && !slices.Contains(a.Types, kind) {

@@ -94,7 +94,7 @@ func (bw *backupWriter) writeBackup(w io.Writer) error {
 	}
 
 	_, err := backup.Write(bw.store, header, w)
-	fsm.Rotten(err) // if err shows that the store's file is damaged, this has the file rewritten
+	fsm.ReportDamage(err) // if err shows that the store's file is damaged, this has the file rewritten
 	return err
 }
 

@@ -21,10 +21,10 @@ import (
 	"github.com/eider-dns/eider/store"
 )
 
-// CheckFolder verifies all files in the data directory of a stopped node. For each it returns
+// CheckDataDir verifies all files in the data directory of a stopped node. For each it returns
 // whether the file is usable and what the next start would do. raftDir is the directory of the log;
 // if it is empty, the data directory determines it. Nothing is changed.
-func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
+func CheckDataDir(dir, raftDir string) ([]datadir.Finding, error) {
 	stored, storeFinding, err := checkStore(dir)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
@@ -47,7 +47,7 @@ func CheckFolder(dir, raftDir string) ([]datadir.Finding, error) {
 	if !storeVerdict.OK {
 		storeFinding = storeVerdict
 	}
-	storeFinding.Then = cmp.Or(storeFinding.Then, storeVerdict.Then)
+	storeFinding.NextStart = cmp.Or(storeFinding.NextStart, storeVerdict.NextStart)
 
 	findings := append([]datadir.Finding{storeFinding}, otherFindings...)
 	return append(findings, checkCleanStop(dir, raftDir)), nil
@@ -96,20 +96,20 @@ func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err er
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.OK = true
-		f.Says = "missing"
-		f.Then = "the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
+		f.Text = "missing"
+		f.NextStart = "the next start creates an empty one and fills it from the log or other nodes; queries are refused until then"
 	case errors.Is(err, store.ErrLocked):
 		return found, f, datadir.ErrInUse
 	case datadir.ExplainReadError(err) != nil:
 		return found, f, datadir.ExplainReadError(err)
 	case errors.Is(err, store.ErrFormat):
-		f.Says = err.Error()
-		f.Then = "the next start fails with this error; run a release that supports the format"
+		f.Text = err.Error()
+		f.NextStart = "the next start fails with this error; run a release that supports the format"
 	case err != nil:
 		found.Damage = err
 	default:
 		f.OK = true
-		f.Says = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
+		f.Text = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
 			facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
 		found.Cluster = facts.Cluster
 		found.Checkpoint = datadir.Checkpoint{
@@ -126,14 +126,14 @@ func checkCleanStop(dir, raftDir string) datadir.Finding {
 	var atStop map[string]fileState
 	switch {
 	case err != nil:
-		f.Says = "missing: the node was killed, or never ran here"
-		f.Then = "the next start verifies all files first"
+		f.Text = "missing: the node was killed, or never ran here"
+		f.NextStart = "the next start verifies all files first"
 	case json.Unmarshal(b, &atStop) != nil || !maps.EqualFunc(atStop, fileStates(dir, raftDir), fileState.matches):
-		f.Says = "the files have changed since the node stopped"
-		f.Then = "the next start verifies all files first"
+		f.Text = "the files have changed since the node stopped"
+		f.NextStart = "the next start verifies all files first"
 	default:
-		f.Says = "the node was stopped cleanly and its files are unchanged"
-		f.Then = "the next start loads the store without a separate verification"
+		f.Text = "the node was stopped cleanly and its files are unchanged"
+		f.NextStart = "the next start loads the store without a separate verification"
 	}
 	return f
 }

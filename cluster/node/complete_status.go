@@ -52,7 +52,7 @@ func (sr *statusReporter) requestCompleteStatus(ctx context.Context, id string, 
 
 	ctx, cancel := context.WithTimeout(ctx, completeStatusTimeout)
 	defer cancel()
-	response, err := c.Ask(ctx, id, append([]byte{completeStatusRequest}, strings.Join(codes, " ")...))
+	response, err := c.Request(ctx, id, append([]byte{completeStatusRequest}, strings.Join(codes, " ")...))
 	if err != nil {
 		return st, err
 	}

@@ -78,7 +78,7 @@ func (z *watchedZone) setParent(seen parent.Observation) {
 }
 
 func (z *watchedZone) turnParentOff() {
-	z.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneParent, Data: [][]byte{[]byte("off")}})
+	z.store.Must(record.Op{Kind: record.OpZoneSetting, Name: z.apex, Type: record.ZoneParent, Data: [][]byte{[]byte("off")}})
 }
 
 // expect lets time pass, and compares the numbers of verifications and log entries since the last call.

@@ -48,26 +48,26 @@ func findDHCPNames(view *store.View, c *record.Change) (violations []store.Viola
 			continue
 		}
 
-		zone := operator.ZoneOfRRset(view, op.Zone, op.Owner, op.Type)
+		zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
 		if zone.Apex == "" {
 			continue
 		}
-		clients := view.ClaimsOf(zone.Apex, op.Owner, diagnose.TypeDHCID)
-		at := slices.IndexFunc(clients, func(dhcid record.Claim) bool { return dhcid.Excludes(writer.ID) })
+		clients := view.OwnershipsOf(zone.Apex, op.Name, diagnose.TypeDHCID)
+		at := slices.IndexFunc(clients, func(dhcid record.Ownership) bool { return dhcid.Excludes(writer.ID) })
 		if at < 0 {
 			continue
 		}
 
 		// An existing RRset is either the client's, which the state machine protects, or in its way already.
-		if len(operator.ReadRRset(view, zone, op.Owner, op.Type).Data) > 0 {
+		if len(operator.ReadRRset(view, zone, op.Name, op.Type).Data) > 0 {
 			continue
 		}
 
 		owner := clients[at].Owner
 		violations = append(violations, store.Violation{
-			Kind: record.OverrideOwners, Zone: zone.Apex, Name: op.Owner, Type: op.Type, Owner: owner,
+			Kind: record.OverrideOwners, Zone: zone.Apex, Name: op.Name, Type: op.Type, Owner: owner,
 			Reason: fmt.Sprintf("cannot add a record at %s: the name belongs to a DHCP client of %q, which would lose its address "+
-				"at the next renewal; put the record at another name, or override the owner with --force=owner", op.Owner, owner),
+				"at the next renewal; put the record at another name, or override the owner with --force=owner", op.Name, owner),
 		})
 	}
 	return violations

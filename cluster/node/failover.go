@@ -77,7 +77,7 @@ func (r *deferredRaft) askMember(ctx context.Context, id string, kind byte, requ
 	if c == nil {
 		return nil, errStarting
 	}
-	return c.Ask(ctx, id, append([]byte{kind}, request...))
+	return c.Request(ctx, id, append([]byte{kind}, request...))
 }
 
 // newHandOver returns the component that moves the leadership away from a node that cannot reach
@@ -92,7 +92,7 @@ func (n *Node) newHandOver() *failover.HandOver {
 		Members:      n.raft.memberIDs,
 		CanLead:      n.canTakeOver,
 		IsRekeying:   n.raft.isRekeying,
-		Ask: func(ctx context.Context, id string, request []byte) ([]byte, error) {
+		Request: func(ctx context.Context, id string, request []byte) ([]byte, error) {
 			return n.raft.askMember(ctx, id, probeRequest, request)
 		},
 		TransferTo: func(ctx context.Context, id string) error {

@@ -22,7 +22,7 @@ func (n *Node) newChecker() *poolcheck.Checker {
 	guard := &poolcheck.Guard{Allow: func() []config.CheckTarget { return n.activeConfig().config.CheckAllow }, Own: n.ownAddresses.get}
 	return poolcheck.New(poolcheck.Options{
 		ID: n.settings.Node.ID, Labels: func() map[string]string { return n.activeConfig().node.Labels },
-		Eyes: &poolcheck.Prober{Guard: guard, Dial: poolcheck.Dial, Node: n.settings.Node.ID, Resolve: n.resolveAddresses},
+		Prober: &poolcheck.Prober{Guard: guard, Dial: poolcheck.Dial, Node: n.settings.Node.ID, Resolve: n.resolveAddresses},
 		View: func() poolcheck.View {
 			v := n.store.View()
 			if !v.Resident() { // the store is still being loaded, so there is no leader
@@ -44,9 +44,9 @@ func (n *Node) newChecker() *poolcheck.Checker {
 			}
 			return 0
 		},
-		Ask: func(ctx context.Context, id string, question []byte) ([]byte, error) {
+		Request: func(ctx context.Context, id string, question []byte) ([]byte, error) {
 			if c := n.raft.get(); c != nil {
-				return c.Ask(ctx, id, question)
+				return c.Request(ctx, id, question)
 			}
 			return nil, errors.New("this node is still starting")
 		},
@@ -113,10 +113,10 @@ func (v checksView) Made(zone, owner record.Name) bool {
 	return true
 }
 
-// Makers iterates over the POOL and ALIAS records.
-func (v checksView) Makers(yield func(poolcheck.AddressSource) bool) {
+// EachAddressSource iterates over the POOL and ALIAS records.
+func (v checksView) EachAddressSource(yield func(poolcheck.AddressSource) bool) {
 	for m := range v.View.AddressSources() {
-		if !yield(poolcheck.AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData, View: m.View}) {
+		if !yield(poolcheck.AddressSource{Zone: m.Zone.Apex, Name: m.Name, Type: m.Type, RData: m.RData, View: m.View}) {
 			return
 		}
 	}

@@ -22,7 +22,7 @@ func (n *Node) newAPI() *api.Server {
 		External: func() string { return n.activeConfig().node.ExternalURL },
 		Proxies:  func() []netip.Prefix { return n.activeConfig().node.ProxyFrom },
 		OpenID:   n.openID.Load, Groups: n.openIDRuleGroups, Log: n.log, Inspector: n.inspector,
-		Rules: n.access.At, Notify: n.raft.notifySecondaries, Settings: n.configValues, Figures: n.reporter.powerDNSStats,
+		Rules: n.access.At, Notify: n.raft.notifySecondaries, Settings: n.configValues, QueryCounters: n.reporter.powerDNSStats,
 		PlanHTTPS:     n.https.Plan,
 		Alerts:        n.alerts,
 		HTTPProxies:   func() []netip.Prefix { return n.activeConfig().node.HTTPProxyFrom },

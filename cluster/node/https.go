@@ -116,7 +116,7 @@ func (n *Node) waitServed(ctx context.Context, index uint64, zones []record.Zone
 		lacking = append(lacking, "node "+id)
 	}
 
-	secondaries, err := n.notifies.Arrived(ctx, zones)
+	secondaries, err := n.notifies.WaitForSecondaries(ctx, zones)
 	if err != nil {
 		return append(lacking, "the secondaries")
 	}

@@ -166,9 +166,9 @@ func (il *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
 	file := slog.String("file", l.Source.Path)
 	for _, rr := range l.Mixed {
 		rrType := zonefile.TypeString(rr.Type)
-		remove := suggest.Command("eider record remove %v %v %v", rr.Owner, rrType, zonefile.FormatRData(rr.Type, rr.Data))
+		remove := suggest.Command("eider record remove %v %v %v", rr.Name, rrType, zonefile.FormatRData(rr.Type, rr.Data))
 		il.unsilenced.Warn("zone file added a record beside typed ones", file,
-			slog.Any("name", rr.Owner), slog.String("type", rrType), slog.String("remove", remove))
+			slog.Any("name", rr.Name), slog.String("type", rrType), slog.String("remove", remove))
 	}
 }
 

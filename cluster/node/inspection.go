@@ -58,7 +58,7 @@ func (n *Node) requestInspection(ctx context.Context, id string, request []byte)
 		return nil, errStarting
 	}
 
-	response, err := c.Ask(ctx, id, append([]byte{inspectionRequest}, request...))
+	response, err := c.Request(ctx, id, append([]byte{inspectionRequest}, request...))
 	if errors.Is(err, peerconn.ErrNotSent) {
 		return nil, errors.New("the node is unreachable")
 	}

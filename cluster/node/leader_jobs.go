@@ -59,12 +59,12 @@ func (k *deletedZoneKeeper) deletedZonesOp(now time.Time) (op record.Op, due boo
 	defer view.Close()
 
 	limits := k.settings.Config.Limits
-	configured := record.KeptBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}
-	stored, _ := record.DecodeKeptBounds(view.Setting(record.SettingKept))
+	configured := record.RetentionBounds{Age: uint32(limits.DeletedFor / time.Second), Octets: uint64(limits.DeletedMemory)}
+	stored, _ := record.DecodeRetentionBounds(view.Setting(record.SettingRetention))
 
-	nextExpiry, hasRetainedVersions := view.KeptDue()
+	nextExpiry, hasRetainedVersions := view.RetentionDue()
 	hasExpiredVersion := hasRetainedVersions && !now.Before(nextExpiry)
-	return record.SetSettingOp(record.SettingKept, configured.Append(nil)), stored != configured || hasExpiredVersion
+	return record.SetSettingOp(record.SettingRetention, configured.Append(nil)), stored != configured || hasExpiredVersion
 }
 
 // undoCheckInterval is the interval at which the leader checks for expired unconfirmed changes.

@@ -87,7 +87,7 @@ func (r *deferredRaft) requestFromLeader(ctx context.Context, request []byte) ([
 	if id == "" {
 		return nil, consensus.ErrNoLeader
 	}
-	return c.Ask(ctx, id, append([]byte{secondariesRequest}, request...))
+	return c.Request(ctx, id, append([]byte{secondariesRequest}, request...))
 }
 
 // sendToLeader sends a message to the leader.
@@ -96,7 +96,7 @@ func (r *deferredRaft) sendToLeader(ctx context.Context, message []byte) error {
 	if c == nil {
 		return errors.New("this node is still starting")
 	}
-	return c.Tell(ctx, message)
+	return c.SendToLeader(ctx, message)
 }
 
 // receiveMessage handles a message to the leader.
@@ -112,7 +112,7 @@ func (m *messageRouter) receiveMessage(message []byte) error {
 	}
 
 	if len(message) < 2 || message[0] != notifyMessage {
-		return m.transfersIn.Told(message)
+		return m.transfersIn.OnMessage(message)
 	}
 
 	apex := record.Name(message[1:])

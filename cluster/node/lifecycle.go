@@ -207,8 +207,8 @@ func (n *Node) startRaft(ctx context.Context) error {
 		ID:         s.Node.ID,
 		Config:     s.Config,
 		Dir:        s.Node.DataDir,
-		Told:       n.messages.receiveMessage,
-		Asked:      n.messages.answerNode,
+		OnMessage:  n.messages.receiveMessage,
+		OnRequest:  n.messages.answerNode,
 		Load:       func(o *consensus.Options) error { return n.loadStore(ctx, o) },
 		Report:     n.reporter.encodeStatus,
 		Log:        s.Log,
@@ -277,7 +277,7 @@ func (n *Node) loadStore(ctx context.Context, o *consensus.Options) error {
 		Disk:   n.inspection.DataDir,
 	}
 	if s.Node.Witness {
-		options.FoldChanges = witnessCheckpointChanges
+		options.CheckpointChanges = witnessCheckpointChanges
 	}
 
 	fsm, err := checkpoint.New(n.store, options)

@@ -104,9 +104,9 @@ func (n *Node) newQueryServer() (*server.Server, error) {
 		Notify: func(packet []byte, from netip.AddrPort, t server.Transport) []byte {
 			return n.transfersIn.Notify(packet, from, t)
 		},
-		Left: n.remainingValidity,
-		Now:  n.clock.Time,
-		Log:  n.log,
+		SecondsUntilExpiry: n.remainingValidity,
+		Now:                n.clock.Time,
+		Log:                n.log,
 	})
 }
 
@@ -141,12 +141,12 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		Traffic:       n.reporter.queryStats,
 		RotateCookies: n.secrets.Rotate,
 		Members:       n.membership,
-		Puller:        n.transfersIn,
+		Refresher:     n.transfersIn,
 		Catalogs:      n.catalogs,
 		Signer:        verifyingSigner{Signer: n.signer, log: n.log, raft: n.raft, store: n.store, resolvers: n.resolvers},
 		Checks:        n.checks,
 		Aliases:       n.aliases,
-		Arrivals:      secondaryTracker{n.notifies, n.copies},
+		Secondaries:   secondaryTracker{n.notifies, n.copies},
 		Backup:        n.backups.writeBackup,
 		BackupSent:    n.backups.recordRequestedBackup,
 		Tokens: &tokens.Store{
@@ -158,7 +158,7 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		WebURL:        n.certs.webURL(),
 		HTTPSURL:      n.httpsWebURL,
 		NeedsFactor:   n.requiresFactor,
-		Elsewhere:     n.openIDRole,
+		SSORole:       n.openIDRole,
 		Cluster:       s.Config.Cluster,
 		Tap:           n.recorders.tap(),
 		Clock:         n.clock.Time,
@@ -193,7 +193,7 @@ func (n *Node) metricsSources() metrics.Sources {
 		Kerberos:   n.kerberos.Stats,
 		Notifies:   n.notifies.Stats,
 		Behind:     n.notifies.Tally,
-		Pulls:      n.transfersIn.Stats,
+		Refreshes:  n.transfersIn.Stats,
 		Catalogs:   n.catalogs.Stats,
 		DNSSEC:     n.signer.Stats,
 		Validation: n.validator.Stats,
@@ -220,9 +220,9 @@ func (n *Node) metricsSources() metrics.Sources {
 func (n *Node) newTransfersIn() *secondary.Refresher {
 	return secondary.New(secondary.Options{
 		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
-		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.PullMemory,
+		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.RefreshMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
-		Tell: n.raft.sendToLeader, Validator: n.validator, AgreedTime: n.clock.Time, Log: n.log,
+		SendToLeader: n.raft.sendToLeader, Validator: n.validator, AgreedTime: n.clock.Time, Log: n.log,
 		Jobs: n.settings.Jobs, SkipsFirstSearch: true, // start runs it while the store is loaded
 		HasSecondaries: hasSecondaries,
 	})

@@ -14,19 +14,19 @@ import (
 func checkNewCatalogs(open func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		if !op.IsZoneSetting(record.ZoneCatalog) || op.DeletesSetting() || bringsCatalog(c, op.Owner) {
+		if !op.IsZoneSetting(record.ZoneCatalog) || op.DeletesSetting() || bringsCatalog(c, op.Name) {
 			continue
 		}
 
 		view := open()
-		example := ordinaryRRset(view, op.Owner)
+		example := ordinaryRRset(view, op.Name)
 		view.Close()
 
 		if example != "" {
 			return fmt.Errorf("cannot make %v a catalog: it has ordinary records, such as %s, and a catalog answers no queries for them; "+
 				"create a separate zone, as in `eider zone create catalog.invalid --ns invalid catalog=producer`, "+
 				"and list this one in it: %s",
-				op.Owner, example, suggest.Command("eider zone set %v member=catalog.invalid", op.Owner))
+				op.Name, example, suggest.Command("eider zone set %v member=catalog.invalid", op.Name))
 		}
 	}
 	return nil
@@ -36,13 +36,13 @@ func checkNewCatalogs(open func() *store.View, c *record.Change) error {
 // writes its version record, or states settings that no other change combines.
 func bringsCatalog(c *record.Change, apex record.Name) bool {
 	bringsContent := slices.ContainsFunc(c.Ops, func(op record.Op) bool {
-		isLoad := op.Kind == record.OpLoadCommit && op.Owner.Equal(apex)
-		isVersion := op.WritesRecords() && op.Type == record.TypeTXT && op.Owner.Equal(apex.Below("version"))
+		isLoad := op.Kind == record.OpLoadCommit && op.Name.Equal(apex)
+		isVersion := op.WritesRecords() && op.Type == record.TypeTXT && op.Name.Equal(apex.Below("version"))
 		return isLoad || isVersion
 	})
 
 	states := func(n record.ZoneSetting) bool {
-		return slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.IsZoneSetting(n) && op.Owner.Equal(apex) })
+		return slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.IsZoneSetting(n) && op.Name.Equal(apex) })
 	}
 	return bringsContent || (states(record.ZoneOrigin) && states(record.ZoneClient))
 }
@@ -65,8 +65,8 @@ func ordinaryRRset(view *store.View, apex record.Name) string {
 
 	for set := range view.RRsets(zone.ID, "") {
 		describesZone := set.Type == record.TypeSOA || set.Type == record.TypeNS || set.Type == record.TypeZONEMD
-		if !describesZone || !set.Owner.Equal(apex) {
-			return fmt.Sprint(set.Owner, " ", set.Type)
+		if !describesZone || !set.Name.Equal(apex) {
+			return fmt.Sprint(set.Name, " ", set.Type)
 		}
 	}
 	return ""

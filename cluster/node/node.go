@@ -46,9 +46,9 @@ type Settings struct {
 	offline bool // the node contacts no other server, and does not follow stored settings; see StartTemporary
 }
 
-// ErrAnew is returned by Run if the process has to be restarted. The new process quarantines
+// ErrRestartRequired is returned by Run if the process has to be restarted. The new process quarantines
 // unusable data before it opens any file.
-var ErrAnew = errors.New("the node has to restart")
+var ErrRestartRequired = errors.New("the node has to restart")
 
 // Start starts a node. When it returns, the node answers queries, unless ctx has ended. Only one
 // node per process is supported, since Start tunes garbage collection and threads. If the store
@@ -87,7 +87,7 @@ func Start(ctx context.Context, s Settings) (*Node, error) {
 }
 
 // Run executes lines from in, writes the answers to out, and loads the zone files of the settings.
-// It returns when ctx ends, with nil after the node was removed from the cluster, with ErrAnew if
+// It returns when ctx ends, with nil after the node was removed from the cluster, with ErrRestartRequired if
 // the process has to restart, with another error if systemd has to start it again, or with the error of
 // an invalid file if Strict is set. Call it once, then Stop.
 func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
@@ -117,8 +117,8 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		case <-n.raft.get().Removed():
 			n.log.Warn("this node was removed from the cluster and exits; to join again as a new node, move its data directory away")
 			return nil
-		case <-n.raft.get().Anew():
-			return ErrAnew
+		case <-n.raft.get().RestartRequired():
+			return ErrRestartRequired
 		case err := <-outdatedMount:
 			return err
 		case err := <-imported:
@@ -137,7 +137,7 @@ func (n *Node) Stop() error {
 	defer cancel()
 
 	select {
-	case <-n.raft.get().Anew(): // the process continues; systemd would kill it after a STOPPING message
+	case <-n.raft.get().RestartRequired(): // the process continues; systemd would kill it after a STOPPING message
 	default:
 		n.systemd.stop()
 		n.systemd.notify("STOPPING=1\nSTATUS=stopping")

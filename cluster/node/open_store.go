@@ -60,7 +60,7 @@ func (d *dataFiles) openFiles() error {
 		return err
 	}
 	if firstAttempt != nil {
-		d.inspection.Aside = append(firstAttempt.Aside, d.inspection.Aside...)
+		d.inspection.Quarantined = append(firstAttempt.Quarantined, d.inspection.Quarantined...)
 	}
 
 	if err := d.openStore(filepath.Join(dir, storeFile), isCleanStop); err != nil {
@@ -140,7 +140,7 @@ func (d *dataFiles) quarantineStore(reason error) (isMoved bool, err error) {
 	if d.inspection.Discard != "" {
 		quarantined.Backup = d.backUpDiscarded(quarantined)
 	}
-	d.inspection.Aside = append(d.inspection.Aside, quarantined)
+	d.inspection.Quarantined = append(d.inspection.Quarantined, quarantined)
 	return true, nil
 }
 
@@ -201,7 +201,7 @@ func (d *dataFiles) quarantineDamaged(path string, why error) {
 	}
 
 	if c := d.raft.get(); c != nil {
-		c.NoteAside(a)
+		c.RecordQuarantined(a)
 	}
 }
 

@@ -290,7 +290,7 @@ func (n *Node) constructWorkers() {
 
 	n.transfersIn = n.newTransfersIn()
 	n.compareSecondaries()
-	n.moves = secondarywatch.NewMoves(n.store.View, n.notifies.Where)
+	n.moves = secondarywatch.NewMoves(n.store.View, n.notifies.QuerySecondaries)
 	n.moves.Query = n.notifies.Query
 	n.catalogs = n.newCatalogFollower()
 

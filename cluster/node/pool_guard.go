@@ -185,7 +185,7 @@ func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change,
 			if (op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn) || results[i].Status != record.OK {
 				continue
 			}
-			if zone, ok := view.FindZone(op.Owner); ok {
+			if zone, ok := view.FindZone(op.Name); ok {
 				if err := g.checkZonePools(view, zone); err != nil {
 					results = slices.Clone(results) // other goroutines may use the results
 					diagnose.AddNote(&results[i], err.Error())
@@ -205,7 +205,7 @@ func (g *poolGuard) checkZonePools(view *store.View, zone record.Zone) error {
 		}
 		if p, err := record.ParsePool(string(source.RData)); err == nil {
 			if err := checkPool(&p); err != nil {
-				return fmt.Errorf("the POOL of %s is not probed and does not fail over: %w", source.Owner, err)
+				return fmt.Errorf("the POOL of %s is not probed and does not fail over: %w", source.Name, err)
 			}
 		}
 	}

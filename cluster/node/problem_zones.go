@@ -75,7 +75,7 @@ func requestProblemZones(ctx context.Context, n *consensus.Node, id, code string
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	response, err := n.Ask(ctx, id, append([]byte{problemZonesRequest}, code...))
+	response, err := n.Request(ctx, id, append([]byte{problemZonesRequest}, code...))
 	if err != nil {
 		return nil, err
 	}

@@ -196,7 +196,7 @@ func (n *Node) applyConfig(next *activeConfig) {
 	n.directory.Refresh()
 	n.transfers.SetLimits(limits.Transfers, transferRate(limits))
 	n.notifies.SetRate(limits.NotifyRate)
-	n.transfersIn.SetMemory(limits.PullMemory)
+	n.transfersIn.SetMemory(limits.RefreshMemory)
 	n.admin.SetAutoZone(n.autoZone(next.config))
 	n.admin.SetWebURL(n.certs.webURL())
 	n.https.Configure(next.stored)

@@ -24,7 +24,7 @@ func withAllZones(state func() *store.View, changes []record.Change, results []r
 	results = slices.Clone(results) // the state machine may keep them for retries
 	for i := range results {
 		// The sender of independent ops limits their zones, or takes them from the ops.
-		if mayBeCut(results[i]) && !changes[i].Each {
+		if mayBeCut(results[i]) && !changes[i].Independent {
 			results[i].Zones = allZones(view, &changes[i], &results[i])
 		}
 	}
@@ -69,8 +69,8 @@ func zoneOfOp(view *store.View, op *record.Op) (record.Zone, bool) {
 	switch {
 	case op.Zone != "":
 		return view.FindZone(op.Zone)
-	case op.Owner != "":
-		return record.ZoneFor(view, op.Owner, op.Type)
+	case op.Name != "":
+		return record.ZoneFor(view, op.Name, op.Type)
 	}
 	return record.Zone{}, false
 }

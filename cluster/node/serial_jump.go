@@ -38,10 +38,10 @@ func (j *serialJump) run(term context.Context) {
 			return // continued at the next tick
 		}
 
-		j.lastZone = changes[len(changes)-1].Ops[0].Owner
+		j.lastZone = changes[len(changes)-1].Ops[0].Name
 		for i := range results {
 			if results[i].Status != record.OK {
-				apex := changes[i].Ops[0].Owner
+				apex := changes[i].Ops[0].Name
 				j.log.Warn("secondaries may keep lost changes until the zone changes",
 					slog.String("zone", apex.String()), slog.String("why", results[i].Reason))
 			}

@@ -18,7 +18,7 @@ func TestLeastExpire(t *testing.T) {
 	create := func(apex string, expire byte) {
 		name, err := record.ParseName(apex)
 		require.NoError(t, err)
-		s.Must(record.Op{Kind: record.OpZoneCreate, Owner: name, TTL: 60, Data: [][]byte{
+		s.Must(record.Op{Kind: record.OpZoneCreate, Name: name, TTL: 60, Data: [][]byte{
 			storetest.RData(record.TypeSOA, "%[1]v %[1]v 1 3600 900 %[2]d 60", name, expire),
 			[]byte(name),
 		}})

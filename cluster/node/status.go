@@ -166,7 +166,7 @@ func (sr *statusReporter) addCertificates(st *monitor.NodeStatus) {
 // addStorageProblems adds the problems of the audit log and the state machine.
 func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 	if d, hangs := sr.audit.Hanging(); hangs {
-		st.Troubles = append(st.Troubles,
+		st.DiskErrors = append(st.DiskErrors,
 			fmt.Sprintf("a write to audit_file has been blocked for %v; until it completes, changes through this node time out",
 				d.Round(time.Second)))
 	}
@@ -179,9 +179,9 @@ func (sr *statusReporter) addStorageProblems(st *monitor.NodeStatus) {
 	stats := fsm.Stats()
 	if stats.Halted != "" {
 		st.Error = stats.Halted
-	} else if stats.FoldError != "" {
-		st.Troubles = append(st.Troubles,
-			storeFile+" cannot be written: "+stats.FoldError+"; changes are only stored in memory and in the log")
+	} else if stats.CheckpointError != "" {
+		st.DiskErrors = append(st.DiskErrors,
+			storeFile+" cannot be written: "+stats.CheckpointError+"; changes are only stored in memory and in the log")
 	}
 	st.ApplyPanics = stats.Panics
 }
@@ -307,5 +307,5 @@ func (sr *statusReporter) readiness() (warnings []string, err error) {
 	for _, f := range st.ZoneFaults {
 		warnings = append(warnings, f.Text)
 	}
-	return append(warnings, st.Troubles...), nil
+	return append(warnings, st.DiskErrors...), nil
 }

@@ -28,21 +28,21 @@ const catchUpTimeout = time.Second
 // newTransfers returns the server for AXFR and IXFR.
 func (n *Node) newTransfers() *transfer.Server {
 	return transfer.New(transfer.Options{
-		View:         func() store.Reader { return n.store.View() },
-		Access:       n.access,
-		CatchUp:      n.barrier.catchUpForQuery,
-		FindContext:  n.kerberos.QueryContext,
-		Down:         n.withholdsZone,
-		Admit:        func(c access.Client, zone record.Zone) bool { return n.copies.Admit(c, zone) },
-		Left:         n.remainingValidity,
-		Now:          n.clock.Time,
-		Max:          n.activeConfig().config.Limits.Transfers,
-		Rate:         transferRate(&n.activeConfig().config.Limits),
-		MaxUDP:       n.settings.Config.Limits.UDPSize,
-		PlainThreads: !n.settings.Config.Limits.TuneThreads,
-		Log:          n.log,
-		OnRequest:    n.notifies.TransferRequested,
-		OnTransfer:   n.notifies.Transferred,
+		View:               func() store.Reader { return n.store.View() },
+		Access:             n.access,
+		CatchUp:            n.barrier.catchUpForQuery,
+		FindContext:        n.kerberos.QueryContext,
+		Down:               n.withholdsZone,
+		Admit:              func(c access.Client, zone record.Zone) bool { return n.copies.Admit(c, zone) },
+		SecondsUntilExpiry: n.remainingValidity,
+		Now:                n.clock.Time,
+		Max:                n.activeConfig().config.Limits.Transfers,
+		Rate:               transferRate(&n.activeConfig().config.Limits),
+		MaxUDP:             n.settings.Config.Limits.UDPSize,
+		PlainThreads:       !n.settings.Config.Limits.TuneThreads,
+		Log:                n.log,
+		OnRequest:          n.notifies.TransferRequested,
+		OnTransfer:         n.notifies.Transferred,
 	})
 }
 
@@ -56,7 +56,7 @@ func transferRate(l *config.Limits) int {
 
 // remainingValidity returns the time until a secondary zone expires, in seconds.
 func (n *Node) remainingValidity(zone uint32) (seconds uint32, ok bool) {
-	return n.transfersIn.Left(zone)
+	return n.transfersIn.SecondsUntilExpiry(zone)
 }
 
 // readBarrier makes requests wait for committed changes. While isCutOff is set, one goroutine waits instead

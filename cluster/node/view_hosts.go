@@ -44,7 +44,7 @@ func zoneLosingViews(view *store.View, c *record.Change) (zone record.Zone, ok b
 		op := &c.Ops[i]
 		switch {
 		case op.Kind == record.OpLoadCommit:
-			zone, ok = view.FindZone(op.Owner)
+			zone, ok = view.FindZone(op.Name)
 		case op.Kind.ChangesRecords() && op.Type == record.TypeView:
 			zone, ok = view.FindZone(op.Zone)
 		default:
@@ -119,7 +119,7 @@ func (w *writePath) previewReplacement(ctx context.Context, view *store.View, ch
 func hasWrittenRecords(view *store.View, zone record.Zone, name record.Name) bool {
 	classes := draft.ClassesIn(view, zone.Apex)
 	for set := range view.RRsets(zone.ID, name) {
-		if !set.Owner.Equal(name) {
+		if !set.Name.Equal(name) {
 			break
 		}
 		if len(classes.GeneratedOf(&set)) < len(set.Data) {

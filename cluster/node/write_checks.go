@@ -89,12 +89,12 @@ func checkViewUpdates(open func() *store.View, rules *access.Cache, c *record.Ch
 		}
 
 		view := open()
-		isSigned := view.ZoneSetting(op.Owner, record.ZoneDNSSEC) != nil
-		updates := rules.At(view).RulesNaming(op.Owner, access.Update)
+		isSigned := view.ZoneSetting(op.Name, record.ZoneDNSSEC) != nil
+		updates := rules.At(view).RulesNaming(op.Name, access.Update)
 		view.Close()
 
 		policy, _ := signer.DecodePolicy(op.SettingValue()) // an invalid one counts as on
-		bringsKeys := func(other record.Op) bool { return other.HasFlag(record.OpSigner) && other.Owner.Equal(op.Owner) }
+		bringsKeys := func(other record.Op) bool { return other.HasFlag(record.OpSigner) && other.Name.Equal(op.Name) }
 		at := slices.IndexFunc(updates, func(r access.Rule) bool { return r.UpdatesView() })
 		if at < 0 || isSigned || policy.Off || slices.ContainsFunc(c.Ops, bringsKeys) {
 			continue
@@ -102,7 +102,7 @@ func checkViewUpdates(open func() *store.View, rules *access.Cache, c *record.Ch
 
 		return fmt.Errorf("cannot sign %s: access rule %d allows updates into view %s, which a signed zone refuses; "+
 			"move these names to a separate zone, and run `%s`",
-			op.Owner, updates[at].ID, updates[at].View, suggest.Command("eider acl remove %v --zone=%v", updates[at].ID, op.Owner))
+			op.Name, updates[at].ID, updates[at].View, suggest.Command("eider acl remove %v --zone=%v", updates[at].ID, op.Name))
 	}
 	return nil
 }
@@ -117,14 +117,14 @@ func checkSkippedZones(open func() *store.View, c *record.Change) error {
 		}
 
 		view := open()
-		zone, exists := view.FindZone(op.Owner)
+		zone, exists := view.FindZone(op.Name)
 		isSkipped := exists && draft.IsSkipped(view, zone)
 		view.Close()
 
-		setsServers := func(other record.Op) bool { return other.Type == record.TypeNS && other.Owner.Equal(op.Owner) }
+		setsServers := func(other record.Op) bool { return other.Type == record.TypeNS && other.Name.Equal(op.Name) }
 		if isSkipped && !slices.ContainsFunc(c.Ops, setsServers) {
 			return fmt.Errorf("cannot change the SOA record of %s: a restore has skipped the zone; first run `%s`",
-				op.Owner, suggest.Command("eider restore --zone=%v FILE", op.Owner))
+				op.Name, suggest.Command("eider restore --zone=%v FILE", op.Name))
 		}
 	}
 	return nil

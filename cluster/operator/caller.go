@@ -21,7 +21,7 @@ type Caller struct {
 	Reason string // of the request; it follows the reason of each change
 
 	Token   string   // name of its token, if it used one
-	Person  string   // user name in access rules; empty: not a user
+	User    string   // user name in access rules; empty: not a user
 	Groups  []string // groups of the user that access rules may name
 	WaitAll bool     // wait for all nodes before responding to a change
 
@@ -99,7 +99,7 @@ var ErrOperatorRequired = errors.New("tokens and users cannot change settings of
 // CheckSettingsPermission returns an error if the caller may not change settings of the cluster, some
 // of which protect the hosts against tokens and users.
 func (c Caller) CheckSettingsPermission() error {
-	if c.Token != "" || c.Person != "" {
+	if c.Token != "" || c.User != "" {
 		return ErrOperatorRequired
 	}
 	return nil
@@ -132,7 +132,7 @@ func CheckGuardPermission(ctx context.Context, changes []record.Change) error {
 		}
 		for j := range c.Ops {
 			if op := &c.Ops[j]; op.Kind == record.OpZoneSetting && op.Type == record.ZoneGuard {
-				return fmt.Errorf("setting the guard of %s: %w", op.Owner, reason)
+				return fmt.Errorf("setting the guard of %s: %w", op.Name, reason)
 			}
 		}
 	}

@@ -248,9 +248,9 @@ func (p *optionsProposer) Propose(ctx context.Context, changes []record.Change) 
 		changes = slices.Clone(changes)
 		for i := range changes {
 			switch {
-			case changes[i].Each && options.Confirm != 0:
+			case changes[i].Independent && options.Confirm != 0:
 				return nil, errors.New("confirmation is not supported for so many new zones at once; load fewer at a time")
-			case changes[i].Each:
+			case changes[i].Independent:
 				return nil, errors.New("an owner is not supported for so many new zones at once; load fewer at a time")
 			case hasVisibleEffect(&changes[i]):
 				options.AddTo(&changes[i])

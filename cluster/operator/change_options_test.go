@@ -32,7 +32,7 @@ func TestChangeOptionsRoundTrip(t *testing.T) {
 // Tokens can neither override nor change the guard of a zone.
 func TestTokensCannotOverrideGuards(t *testing.T) {
 	apex := record.MustName("example.org")
-	add := record.Op{Kind: record.OpAdd, Owner: apex, Type: record.TypeTXT, Data: [][]byte{{1, 'x'}}}
+	add := record.Op{Kind: record.OpAdd, Name: apex, Type: record.TypeTXT, Data: [][]byte{{1, 'x'}}}
 	token := WithCaller(context.Background(), Caller{Who: "token ci", Token: "ci"})
 	user := WithCaller(context.Background(), Caller{Who: "person ann"})
 	for _, tt := range []struct {
@@ -42,7 +42,7 @@ func TestTokensCannotOverrideGuards(t *testing.T) {
 	}{
 		{"a record", false, []record.Op{add}},
 		{"overriding the guard", true, []record.Op{add, record.OverrideAllOp()}},
-		{"changing the guard", true, []record.Op{add, {Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneGuard}}},
+		{"changing the guard", true, []record.Op{add, {Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneGuard}}},
 	} {
 		changes := []record.Change{{Ops: []record.Op{add}}, {Ops: tt.ops}}
 		if err := CheckGuardPermission(token, changes); errors.Is(err, ErrUserRequired) != tt.users {

@@ -41,19 +41,19 @@ func independentChanges(t *testing.T) []record.Change {
 	op := func(kind record.OpKind, name string, rrType record.Type, text string) record.Op {
 		rr, err := zonefile.ParseRR(name+" 60 IN "+rrType.String()+" "+text, zonefile.LineOptions{})
 		require.NoError(t, err)
-		return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+		return record.Op{Kind: kind, Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 	}
 	zone := func(name string, flags uint8) record.Op {
 		soa := op(record.OpLoadAdd, name, record.TypeSOA, "ns.test. admin.test. 7 60 60 60 60")
-		imported, _ := record.ImportZone(soa.Owner, name, []record.Op{soa, op(record.OpLoadAdd, name, record.TypeNS, "ns.test.")})
+		imported, _ := record.ImportZone(soa.Name, name, []record.Op{soa, op(record.OpLoadAdd, name, record.TypeNS, "ns.test.")})
 		imported.Flags = flags
 		return imported
 	}
 	return []record.Change{
-		{ID: NewRequestID(), By: "file ", Each: true, Ops: []record.Op{
+		{ID: NewRequestID(), By: "file ", Independent: true, Ops: []record.Op{
 			zone("a.test.", 0), zone("b.test.", 0), zone("a.test.", 0), zone("b.test.", record.OpIfAbsent),
 		}},
-		{ID: NewRequestID(), Each: true, Ops: []record.Op{
+		{ID: NewRequestID(), Independent: true, Ops: []record.Op{
 			op(record.OpAdd, "www.a.test.", record.TypeA, "192.0.2.1"),
 			op(record.OpAdd, "www.a.test.", record.TypeA, "192.0.2.1"),
 			op(record.OpAdd, "www.a.test.", record.TypeCNAME, "b.test."),

@@ -76,7 +76,7 @@ func ParseExpires(text string) (time.Duration, error) {
 // OwnerID returns the identity of the caller as an owner of records. It is empty for callers that
 // are neither a token nor a user.
 func (c Caller) OwnerID() record.OwnerID {
-	return access.Client{Token: c.Token, Person: c.Person}.OwnerID()
+	return access.Client{Token: c.Token, User: c.User}.OwnerID()
 }
 
 // ResolveOwner returns id, or the identity of the caller if id is OwnerSelf.
@@ -115,7 +115,7 @@ func Authorize(ctx context.Context, changes []record.Change) ([]record.Change, e
 		resolved[i].SetWriter(w)
 	}
 	resolved = authorizeUndos(CallerOf(ctx), resolved)
-	return authorizeClaims(ctx, resolved), CheckGuardPermission(ctx, resolved)
+	return authorizeOwnerships(ctx, resolved), CheckGuardPermission(ctx, resolved)
 }
 
 // isOtherIdentity reports whether an owner is the identity of someone other than the caller. Any

@@ -10,25 +10,25 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// HasClaims reports whether any record of a zone has an owner or a lease.
-func HasClaims(view store.Reader, apex record.Name) bool {
-	for range view.Claims(apex, "") {
+// HasOwnerships reports whether any record of a zone has an owner or a lease.
+func HasOwnerships(view store.Reader, apex record.Name) bool {
+	for range view.Ownerships(apex, "") {
 		return true
 	}
 	return false
 }
 
 // LeaseEnd returns the end of the lease of a record, or the zero time if the record is permanent.
-func LeaseEnd(c record.Claim) time.Time {
+func LeaseEnd(c record.Ownership) time.Time {
 	if c.Expires == 0 {
 		return time.Time{}
 	}
 	return time.Unix(c.Expires, 0).UTC()
 }
 
-// DescribeClaim returns the owner and the end of the lease of a record as text for a comment. It is
+// DescribeOwnership returns the owner and the end of the lease of a record as text for a comment. It is
 // empty if the record has neither.
-func DescribeClaim(id record.OwnerID, expires time.Time) string {
+func DescribeOwnership(id record.OwnerID, expires time.Time) string {
 	var words []string
 	if id != "" {
 		words = append(words, ownerKey+"="+string(id))
@@ -41,10 +41,12 @@ func DescribeClaim(id record.OwnerID, expires time.Time) string {
 
 // ownershipComments returns the comments that describe the owners and leases of an RRset in a zone
 // file: one if they are the same for all its records, otherwise one for each record that has either.
-func ownershipComments(set *record.RRset, ownerships record.Claims) (texts []string) {
-	isDisabled := func(c record.Claim) bool { return !record.HasRData(set.Type, set.Data, c.RData) }
+func ownershipComments(set *record.RRset, ownerships record.Ownerships) (texts []string) {
+	isDisabled := func(c record.Ownership) bool { return !record.HasRData(set.Type, set.Data, c.RData) }
 	ownerships = slices.DeleteFunc(ownerships, isDisabled)
-	differs := func(c record.Claim) bool { return !c.SameTerms(ownerships[0]) || c.Expires != ownerships[0].Expires }
+	differs := func(c record.Ownership) bool {
+		return !c.SameTerms(ownerships[0]) || c.Expires != ownerships[0].Expires
+	}
 	if len(ownerships) > 0 && len(ownerships) == len(set.Data) && !slices.ContainsFunc(ownerships, differs) {
 		return []string{markOf(ownerships[0])}
 	}
@@ -57,16 +59,16 @@ func ownershipComments(set *record.RRset, ownerships record.Claims) (texts []str
 // CountOwned returns the number of records of an owner in all zones.
 func CountOwned(view store.Reader, id record.OwnerID) (records int) {
 	for z := range view.Zones() {
-		for set := range view.Claims(z.Apex, "") {
-			records += len(set.Claims.OwnedBy(id))
+		for set := range view.Ownerships(z.Apex, "") {
+			records += len(set.Ownerships.OwnedBy(id))
 		}
 	}
 	return records
 }
 
 // markOf returns an owner and a lease as a zonefile.Mark without data.
-func markOf(c record.Claim) string {
-	text := DescribeClaim(c.Owner, LeaseEnd(c))
+func markOf(c record.Ownership) string {
+	text := DescribeOwnership(c.Owner, LeaseEnd(c))
 	if c.Shared && c.Owner != "" {
 		text += " " + zonefile.SharedMark
 	}

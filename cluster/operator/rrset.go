@@ -18,9 +18,9 @@ type RRset struct {
 	TTL     uint32   `json:"ttl"` // in seconds
 	Records []string `json:"records"`
 
-	Comments []Comment `json:"comments,omitempty"` // only in lists
-	Answered []string  `json:"answered,omitempty"` // only in lists, for POOL and ALIAS: the generated addresses
-	Claims   []Claim   `json:"claims,omitempty"`   // only in lists: the records that have an owner or a lease
+	Comments   []Comment   `json:"comments,omitempty"` // only in lists
+	Answered   []string    `json:"answered,omitempty"` // only in lists, for POOL and ALIAS: the generated addresses
+	Ownerships []Ownership `json:"claims,omitempty"`   // only in lists: the records that have an owner or a lease
 
 	RRsetDetails
 }
@@ -44,8 +44,8 @@ type Comment struct {
 	Time time.Time `json:"time,omitzero"`
 }
 
-// Claim is the owner and the lease of a record.
-type Claim struct {
+// Ownership is the owner and the lease of a record.
+type Ownership struct {
 	Record  string         `json:"record"` // as in RRset.Records
 	OwnerID record.OwnerID `json:"owned_by,omitempty"`
 	Expires time.Time      `json:"expires,omitzero"` // end of the lease
@@ -75,7 +75,7 @@ func ZoneOfRRset(view store.Reader, apex, owner record.Name, t record.Type) (zon
 // ALIAS generates.
 func ReadRRset(view store.Reader, zone record.Zone, owner record.Name, t record.Type) StoredRRset {
 	if zone.Apex == "" {
-		return StoredRRset{RRset: record.RRset{Owner: owner, Type: t}}
+		return StoredRRset{RRset: record.RRset{Name: owner, Type: t}}
 	}
 	set := draft.RRsetIn(view, zone.ID, owner, t)
 	if t.Address() && len(set.Data) > 0 && HasAddressSource(view, zone, owner) {
@@ -93,9 +93,9 @@ func HasAddressSource(view store.Reader, zone record.Zone, owner record.Name) bo
 
 // WithAttributes returns an RRset of a zone with its attributes.
 func WithAttributes(view store.Reader, apex record.Name, set record.RRset) StoredRRset {
-	ownerships := view.ClaimsOf(apex, set.Owner, set.Type)
-	comments := view.NoteOf(apex, set.Owner, set.Type)
-	return StoredRRset{set, record.Attributes{Claims: ownerships, Note: comments}}
+	ownerships := view.OwnershipsOf(apex, set.Name, set.Type)
+	comments := view.AnnotationOf(apex, set.Name, set.Type)
+	return StoredRRset{set, record.Attributes{Ownerships: ownerships, Annotation: comments}}
 }
 
 // noVersion is the version of an RRset without records and comments.
@@ -108,7 +108,7 @@ func (s *StoredRRset) Digest() []byte {
 
 // Version returns a text that changes whenever s is edited.
 func (s *StoredRRset) Version() string {
-	if len(s.Data)+len(s.Note.Disabled)+len(s.Note.UserComments()) == 0 {
+	if len(s.Data)+len(s.Annotation.Disabled)+len(s.Annotation.UserComments()) == 0 {
 		return noVersion
 	}
 	return hex.EncodeToString(s.Digest())
@@ -119,9 +119,9 @@ const maxJSONTime = 253402300799
 
 // Format returns s as text, without its details.
 func (s *StoredRRset) Format() RRset {
-	out := RRset{Name: s.Owner.String(), Type: zonefile.TypeString(s.Type), TTL: s.TTL, Claims: s.formatOwnerships(s.Data)}
+	out := RRset{Name: s.Name.String(), Type: zonefile.TypeString(s.Type), TTL: s.TTL, Ownerships: s.formatOwnerships(s.Data)}
 	out.Records = s.formatRecords(s.Data, zonefile.FormatRData)
-	for _, c := range s.Note.UserComments() {
+	for _, c := range s.Annotation.UserComments() {
 		comment := Comment{Text: c.Text, By: c.Account}
 		if c.Time > 0 && c.Time <= maxJSONTime {
 			comment.Time = time.Unix(int64(c.Time), 0).UTC()
@@ -134,15 +134,15 @@ func (s *StoredRRset) Format() RRset {
 // FormatWithDetails is Format with RRsetDetails.
 func (s *StoredRRset) FormatWithDetails() RRset {
 	out := s.Format()
-	disabled := record.WithoutRDataFold(s.Type, s.Note.Disabled, s.Data) // releases kept a record there when it was added again
+	disabled := record.WithoutRDataFold(s.Type, s.Annotation.Disabled, s.Data) // releases kept a record there when it was added again
 	out.Version = s.Version()
 	out.Disabled = s.formatRecords(disabled, zonefile.FormatRData)
-	out.Claims = append(out.Claims, s.formatOwnerships(disabled)...)
+	out.Ownerships = append(out.Ownerships, s.formatOwnerships(disabled)...)
 	if len(s.Data) == 0 {
-		out.TTL = s.Note.TTL
+		out.TTL = s.Annotation.TTL
 	}
 
-	if readable := zonefile.ReadableName(s.Owner); readable != out.Name {
+	if readable := zonefile.ReadableName(s.Name); readable != out.Name {
 		out.ReadableName = readable
 	}
 	if readable := s.formatRecords(s.Data, zonefile.ReadableRData); !slices.Equal(readable, out.Records) {
@@ -162,10 +162,10 @@ func (s *StoredRRset) formatRecords(records [][]byte, format func(record.Type, [
 	return texts
 }
 
-func (s *StoredRRset) formatOwnerships(records [][]byte) (out []Claim) {
+func (s *StoredRRset) formatOwnerships(records [][]byte) (out []Ownership) {
 	for _, data := range records {
-		if at, found := s.Claims.Search(s.Type, data); found {
-			out = append(out, Claim{zonefile.FormatRData(s.Type, data), s.Claims[at].Owner, LeaseEnd(s.Claims[at])})
+		if at, found := s.Ownerships.Search(s.Type, data); found {
+			out = append(out, Ownership{zonefile.FormatRData(s.Type, data), s.Ownerships[at].Owner, LeaseEnd(s.Ownerships[at])})
 		}
 	}
 	return out

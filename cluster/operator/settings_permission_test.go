@@ -16,7 +16,7 @@ func TestNoTokenOrUserWritesSettingsOfTheCluster(t *testing.T) {
 		want   error
 	}{
 		{Caller{Token: "ci"}, ErrOperatorRequired},
-		{Caller{Person: "alice"}, ErrOperatorRequired},
+		{Caller{User: "alice"}, ErrOperatorRequired},
 		{Caller{Certificate: &callers.Certificate{}}, nil},
 		{Caller{Who: "user root"}, nil},
 	} {

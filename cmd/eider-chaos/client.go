@@ -202,7 +202,7 @@ func parseSerial(answer string) uint32 {
 func (c *loadClient) changeContended() entry {
 	o := op{rrset: c.s.rrset(c.rnd.IntN(rrsets)), action: action(c.rnd.IntN(int(read))), value: c.rnd.IntN(values)}
 	owner := record.MustName(o.rrset)
-	ch := record.Change{Ops: []record.Op{{Owner: owner, Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(o.value)}}}}
+	ch := record.Change{Ops: []record.Op{{Name: owner, Type: record.TypeA, TTL: ttl, Data: [][]byte{valueData(o.value)}}}}
 	switch o.action {
 	case add:
 		ch.Ops[0].Kind = record.OpAdd
@@ -214,9 +214,9 @@ func (c *loadClient) changeContended() entry {
 		if r, err := c.home.query(o.rrset, dns.TypeA); err == nil {
 			o.old = answerMask(r)
 		}
-		pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: owner, Type: record.TypeA, Data: o.old.data()}
+		pre := record.Precondition{Kind: record.PreRRsetEquals, Name: owner, Type: record.TypeA, Data: o.old.data()}
 		if o.old == 0 {
-			pre = record.Precondition{Kind: record.PreRRsetAbsent, Owner: owner, Type: record.TypeA}
+			pre = record.Precondition{Kind: record.PreRRsetAbsent, Name: owner, Type: record.TypeA}
 		}
 		ch.Pre = []record.Precondition{pre}
 		fallthrough
@@ -248,10 +248,10 @@ func (c *loadClient) read() entry {
 
 	var err error
 	e.index, err = target.client.WithLevel(l).
-		Records(ctx, client.Filter{Owner: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
+		Records(ctx, client.Filter{Name: record.MustName(e.op.rrset), Type: record.TypeA}, func(r history.Record) error {
 			v := 0
 			if _, err := fmt.Sscanf(r.RData, "10.9.0.%d", &v); err != nil || v < 0 || v >= values {
-				return fmt.Errorf("%s is %s", r.Owner, r.RData)
+				return fmt.Errorf("%s is %s", r.Name, r.RData)
 			}
 			e.out.state |= 1 << v
 			return nil

@@ -73,7 +73,7 @@ type finalZone struct {
 func (s *session) readFinalZone() (finalZone, error) {
 	zone := finalZone{rrsets: map[string]mask{}, markers: map[string]int{}}
 	_, err := s.nodes[0].client.Records(context.Background(), client.Filter{Zone: record.MustName(apex)}, func(r history.Record) error {
-		name := r.Owner
+		name := r.Name
 		if !strings.HasSuffix(name, ".") {
 			name += "."
 		}

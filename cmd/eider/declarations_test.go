@@ -67,7 +67,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		record.SettingCookies,
 		record.SettingLevel,
 		record.SettingSerialJump,
-		record.SettingKept,
+		record.SettingRetention,
 		record.SettingUpgrade,
 		record.SettingGrace,
 		record.SettingMembers,
@@ -89,7 +89,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		assert.NotContains(t, line, "SETTING 0x", "record.%s has no name in the audit log", name)
 	}
 	for name, n := range settingNumbers(t, "ZoneSetting") {
-		line := auditLine(t, record.Op{Kind: record.OpZoneSetting, Owner: record.Root, Type: n})
+		line := auditLine(t, record.Op{Kind: record.OpZoneSetting, Name: record.Root, Type: n})
 		assert.NotContains(t, line, fmt.Sprintf("setting %d", n),
 			"record.%s is missing from the audit log and from restores; add a row to package zoneconfig", name)
 	}
@@ -136,11 +136,11 @@ func sampleZone(t *testing.T, n record.ZoneSetting, server string) (apex record.
 		if n == record.ZoneOrigin {
 			value = record.Origin{Catalog: catalog, ID: "id"}.Encode()
 		}
-		settings = append(settings, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n, Data: [][]byte{value}})
+		settings = append(settings, record.Op{Kind: record.OpZoneSetting, Name: apex, Type: n, Data: [][]byte{value}})
 	}
 	data, err := zoneconfig.DefaultZoneData(apex)
 	require.NoError(t, err)
-	return apex, zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: data}, settings)
+	return apex, zoneconfig.CreateZone(record.Op{Kind: record.OpZoneCreate, Name: apex, TTL: 60, Data: data}, settings)
 }
 
 // testNode is a cluster of one node in the process of the test.

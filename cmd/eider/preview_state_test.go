@@ -43,7 +43,7 @@ func newAttributes(ttl uint32, owner record.OwnerID, expires time.Time) attribut
 
 func (f facts) addRecord(zone string, r history.Record) {
 	if !slices.Contains(bookkeepingTypes, r.Type) {
-		f[fact{zone, servedFact, r.Owner, r.Type, r.RData}] = newAttributes(r.TTL, r.OwnerID, r.Expires)
+		f[fact{zone, servedFact, r.Name, r.Type, r.RData}] = newAttributes(r.TTL, r.OwnerID, r.Expires)
 	}
 }
 
@@ -83,9 +83,9 @@ func (p *previewTest) readFacts() (facts, map[string]uint32) {
 		}
 
 		for _, data := range set.Disabled {
-			var c operator.Claim
-			if i := slices.IndexFunc(set.Claims, func(c operator.Claim) bool { return c.Record == data }); i >= 0 {
-				c = set.Claims[i]
+			var c operator.Ownership
+			if i := slices.IndexFunc(set.Ownerships, func(c operator.Ownership) bool { return c.Record == data }); i >= 0 {
+				c = set.Ownerships[i]
 			}
 			f[fact{zone: set.Zone, kind: disabledFact, name: set.Name, rrtype: set.Type, data: data}] = newAttributes(0, c.OwnerID,
 				c.Expires)
@@ -162,7 +162,7 @@ func (f facts) applyLines(e *history.ChangeEntry, sign string, ownerships facts)
 	}
 	for _, l := range e.Changes {
 		if l.Sign == sign && !slices.Contains(bookkeepingTypes, l.Type) {
-			apply(fact{e.Zone, servedFact, l.Owner, l.Type, l.RData}, newAttributes(l.TTL, l.OwnerID, l.Expires), true)
+			apply(fact{e.Zone, servedFact, l.Name, l.Type, l.RData}, newAttributes(l.TTL, l.OwnerID, l.Expires), true)
 		}
 	}
 	for _, l := range e.Attributes {

@@ -158,7 +158,7 @@ func fillCluster(t *testing.T, n testNode, silent string) {
 	}
 
 	n.mustRun("zone", "set", "plain.test", "guard=@ NS")
-	disable, err := record.NoteOp(record.MustName("plain.test."), record.MustName("www.plain.test."), record.TypeA, 60, nil,
+	disable, err := record.AnnotateOp(record.MustName("plain.test."), record.MustName("www.plain.test."), record.TypeA, 60, nil,
 		[][]byte{{192, 0, 2, 9}})
 	require.NoError(t, err)
 	n.mustPropose(record.Change{Ops: []record.Op{disable}})

@@ -253,7 +253,7 @@ func (n *recordsNode) listZone(t *testing.T, zone string) (z zoneListing) {
 		case r.Type == "RRSIG":
 			z.isSigned = true
 		case slices.Contains(bookkeepingTypes, r.Type):
-		case strings.HasPrefix(r.Owner, paddingPrefix):
+		case strings.HasPrefix(r.Name, paddingPrefix):
 			z.padding++
 		case slices.ContainsFunc(baseRecords, func(base string) bool { return strings.HasPrefix(listedRecord(zone, r), base) }):
 			z.base++ // with any owner
@@ -281,7 +281,7 @@ func (n *recordsNode) listResolvedZone(t *testing.T, zone string) (z zoneListing
 }
 
 func listedRecord(zone string, r history.Record) string {
-	line := strings.ReplaceAll(fmt.Sprintf("%s %d %s %s", r.Owner, r.TTL, r.Type, r.RData), zone, "ZONE")
+	line := strings.ReplaceAll(fmt.Sprintf("%s %d %s %s", r.Name, r.TTL, r.Type, r.RData), zone, "ZONE")
 	if r.OwnerID != "" {
 		line += " owner=" + string(r.OwnerID)
 	}

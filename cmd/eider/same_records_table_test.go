@@ -233,7 +233,7 @@ var extendedForms = []form{
 	{name: "over one change", names: 70, stringsEach: 16, needs: overChange},
 	{name: "signed over one change", names: 70, stringsEach: 16, needs: overChange, isSigned: true, isShuffled: true},
 
-	// record.MaxEach and signer.MaxSignatures
+	// record.MaxIndependentOps and signer.MaxSignatures
 	{name: "over one batch", names: 1100, needs: overEntry, grouping: onlyCombined},
 	{name: "over the signatures", names: 4200, needs: overSignatures, isSigned: true, grouping: onlyCombined},
 

@@ -94,9 +94,9 @@ type Client struct {
 	Key  record.Name // lower case; empty: not signed
 	// Token is the name of the API token that was used over HTTP. Only rules with that token apply.
 	Token string
-	// Person is the user who is logged in to the web interface, and Groups are the user's groups
+	// User is the user who is logged in to the web interface, and Groups are the user's groups
 	// according to the identity provider. Only rules for that user or one of the groups apply.
-	Person string
+	User   string
 	Groups []string
 	TLS    bool // the connection is encrypted (Transport.Encrypted)
 	// Principal is the client that signed the message with GSS-TSIG, in its canonical form.
@@ -298,7 +298,7 @@ type Rule struct {
 	Zones    []record.Name  // apexes, if there are several; the rule acts like one rule for each
 	Key      record.Name    // empty: signature not required
 	Token    string         // API token of role rules, or AnyToken; a rule without token, user and group applies to DNS messages
-	Person   string         // user of role rules
+	User     string         // user of role rules
 	Group    string         // group of users, according to the identity provider
 	Prefixes []netip.Prefix // empty: all addresses
 	TLS      bool           // only encrypted connections: TLS, QUIC or HTTPS
@@ -309,7 +309,7 @@ type Rule struct {
 	Expires  time.Duration  // with Own: the default and maximum lease of its records, in whole seconds; 0: none
 	Allow    Operation
 	Match    Match
-	Owner    record.Name
+	Name     record.Name
 	Types    []record.Type // empty: all types except POOL and ALIAS, which make nodes connect to other addresses
 
 	Principal Principal // Kerberos client or pattern, in its canonical form
@@ -411,7 +411,7 @@ func (r *Rule) Check() error {
 
 // principalCount returns how many of key, token, user, group, principal and realm the rule has.
 func (r *Rule) principalCount() (n int) {
-	for _, is := range []bool{r.Key != "", r.Token != "", r.Person != "", r.Group != "", r.Principal != "", r.Realm != ""} {
+	for _, is := range []bool{r.Key != "", r.Token != "", r.User != "", r.Group != "", r.Principal != "", r.Realm != ""} {
 		if is {
 			n++
 		}
@@ -420,7 +420,7 @@ func (r *Rule) principalCount() (n int) {
 }
 
 // OverHTTP reports whether the rule applies to clients over HTTP, not to DNS messages.
-func (r *Rule) OverHTTP() bool { return r.Token != "" || r.Person != "" || r.Group != "" }
+func (r *Rule) OverHTTP() bool { return r.Token != "" || r.User != "" || r.Group != "" }
 
 // matchesPrincipal reports whether the rule applies to the identity of a client.
 func (r *Rule) matchesPrincipal(client Client) bool {
@@ -435,7 +435,7 @@ func (r *Rule) matchesPrincipal(client Client) bool {
 	}
 
 	matchesKey := (r.Key == "" || r.Key == client.Key) && !slices.Contains(r.ExceptKeys, client.Key)
-	return r.Token == client.Token && r.Person == client.Person && matchesKey
+	return r.Token == client.Token && r.User == client.User && matchesKey
 }
 
 // allowsClient reports whether the rule allows op for the identity, address and transport of a client.
@@ -461,10 +461,10 @@ func (r *Rule) allowsClient(client Client, op Operation) bool {
 // appliesToZone reports whether the rule can apply to names in a zone. This matters for EveryZone
 // with an owner.
 func (r *Rule) appliesToZone(zone record.Name) bool {
-	if r.Zone != EveryZone || r.Owner == "" || r.Match == MatchLabel {
+	if r.Zone != EveryZone || r.Name == "" || r.Match == MatchLabel {
 		return true
 	}
-	return r.Owner.In(zone) || (r.Match != MatchExact && zone.In(r.Owner))
+	return r.Name.In(zone) || (r.Match != MatchExact && zone.In(r.Name))
 }
 
 // appliesTo is appliesToZone for one client. A rule for the name of a token or machine neither
@@ -498,13 +498,13 @@ func (r *Rule) coversName(client Client, owner record.Name) bool {
 	case MatchAny:
 		return true
 	case MatchExact:
-		return owner.Equal(r.Owner)
+		return owner.Equal(r.Name)
 	case MatchSubtree:
-		return owner.In(r.Owner)
+		return owner.In(r.Name)
 	case MatchWildcard:
-		return owner.In(r.Owner) && !owner.Equal(r.Owner)
+		return owner.In(r.Name) && !owner.Equal(r.Name)
 	case MatchLabel:
-		return firstLabel(owner).Equal(r.Owner)
+		return firstLabel(owner).Equal(r.Name)
 	case MatchSelf:
 		self := client.Key
 		if r.Token != "" {
@@ -533,11 +533,11 @@ func (r *Rule) OwnerText() string {
 	case MatchSelf:
 		return "self"
 	case MatchWildcard:
-		return "wildcard:*." + strings.TrimPrefix(r.Owner.String(), ".")
+		return "wildcard:*." + strings.TrimPrefix(r.Name.String(), ".")
 	case MatchLabel:
-		return "label:" + strings.TrimSuffix(r.Owner.String(), ".")
+		return "label:" + strings.TrimSuffix(r.Name.String(), ".")
 	}
-	return string(r.Match) + ":" + r.Owner.String()
+	return string(r.Match) + ":" + r.Name.String()
 }
 
 // ParseOwner parses "NAME", "exact:NAME", "subtree:NAME", "wildcard:*.NAME", "label:LABEL", "self" or "any".

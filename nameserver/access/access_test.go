@@ -574,7 +574,7 @@ func TestTokenRules(t *testing.T) {
 	name := record.MustName("_acme-challenge.example.org.")
 	here := netip.MustParsePrefix("127.0.0.0/8")
 	s := newSnapshot([]*Rule{
-		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSubtree, Owner: name, Types: []record.Type{record.TypeTXT}},
+		{Zone: zone, Token: "acme", Allow: Update, Match: MatchSubtree, Name: name, Types: []record.Type{record.TypeTXT}},
 		{Zone: zone, Prefixes: []netip.Prefix{here}, Allow: Update, Types: []record.Type{record.TypeA}},
 	})
 
@@ -605,8 +605,8 @@ func TestInvalidRulesForTokensAndUsers(t *testing.T) {
 		"a token for queries":                   {Token: "acme", Allow: Query},
 		"a token and a key":                     {Token: "acme", Key: record.MustName("k."), Allow: Update},
 		"self for a token that is no host name": {Token: "acme", Allow: Update, Match: MatchSelf},
-		"a user and a group":                    {Person: "carol", Group: "web", Allow: Update},
-		"a user for transfers":                  {Person: "carol", Allow: Transfer},
+		"a user and a group":                    {User: "carol", Group: "web", Allow: Update},
+		"a user for transfers":                  {User: "carol", Allow: Transfer},
 		"a line break in a group":               {Group: "a\nb", Allow: Update},
 	}
 
@@ -624,17 +624,17 @@ func TestUserRules(t *testing.T) {
 	zone := record.MustName("example.com.")
 	name := record.MustName("www.example.com.")
 	rules := []Rule{
-		{Zone: zone, Person: "carol", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeA}},
-		{Zone: zone, Group: "web team", Allow: Update, Match: MatchExact, Owner: name, Types: []record.Type{record.TypeTXT}},
+		{Zone: zone, User: "carol", Allow: Update, Match: MatchExact, Name: name, Types: []record.Type{record.TypeA}},
+		{Zone: zone, Group: "web team", Allow: Update, Match: MatchExact, Name: name, Types: []record.Type{record.TypeTXT}},
 		{
 			Zone:     zone,
 			Prefixes: prefixList("0.0.0.0/0"),
 			Allow:    Update,
 			Match:    MatchExact,
-			Owner:    name,
+			Name:     name,
 			Types:    []record.Type{record.TypeMX},
 		},
-		{Zone: EveryZone, Person: "dave", Allow: Update, Match: MatchSubtree, Owner: name},
+		{Zone: EveryZone, User: "dave", Allow: Update, Match: MatchSubtree, Name: name},
 	}
 	f.addRules(t, rules...)
 	s := f.current()
@@ -645,11 +645,11 @@ func TestUserRules(t *testing.T) {
 		who   Client
 		types string
 	}{
-		{rule: "user", who: Client{Person: "carol"}, types: "A"},
-		{rule: "group", who: Client{Person: "sso/eve", Groups: []string{"other", "web team"}}, types: "TXT"},
-		{rule: "both", who: Client{Person: "carol", Groups: []string{"web team"}}, types: "A TXT"},
+		{rule: "user", who: Client{User: "carol"}, types: "A"},
+		{rule: "group", who: Client{User: "sso/eve", Groups: []string{"other", "web team"}}, types: "TXT"},
+		{rule: "both", who: Client{User: "carol", Groups: []string{"web team"}}, types: "A TXT"},
 		{rule: "token with the name of a user", who: Client{Token: "carol"}, types: ""},
-		{rule: "other user", who: Client{Person: "eve"}, types: ""},
+		{rule: "other user", who: Client{User: "eve"}, types: ""},
 		{rule: "not logged in", who: Client{}, types: "MX"},
 	}
 
@@ -666,7 +666,7 @@ func TestUserRules(t *testing.T) {
 		})
 	}
 
-	dave := Client{Person: "dave", From: from}
+	dave := Client{User: "dave", From: from}
 	for apex, sees := range map[string]bool{
 		"example.com.":       true,
 		"www.example.com.":   true,

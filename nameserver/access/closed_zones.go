@@ -22,7 +22,7 @@ func (s *Snapshot) isClosedTo(client Client, zone record.Name) bool {
 	}
 
 	op := Transfer
-	if client.Token != "" || client.Person != "" {
+	if client.Token != "" || client.User != "" {
 		op = Update // a rule lets its token or user read the zone, unless it has Rule.Narrow
 	}
 
@@ -84,7 +84,7 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 // principalMayRead reports whether the token, user or group of a rule may read all records of a
 // zone, from any of its addresses.
 func (s *Snapshot) principalMayRead(of *Rule, zone record.Name) bool {
-	client := Client{Token: of.Token, Person: of.Person, Groups: []string{of.Group}}
+	client := Client{Token: of.Token, User: of.User, Groups: []string{of.Group}}
 	hasRule := s.anyRule(&client, zone, func(r *Rule) bool {
 		grantsReading := r.OverHTTP() && !r.Narrow
 		return grantsReading && r.matchesPrincipal(client) && r.appliesTo(client, zone)

@@ -235,7 +235,7 @@ func TestRefusedDeletionLeavesTheGrants(t *testing.T) {
 
 func TestEarlierZoneDoesNotWakeTheGrantsOfALaterOne(t *testing.T) {
 	f := shopFixture(t)
-	first := f.store.Must(record.Op{Kind: record.OpTouch, Owner: shop}).Zones[0].Serial
+	first := f.store.Must(record.Op{Kind: record.OpTouch, Name: shop}).Zones[0].Serial
 	f.store.Must(record.DeleteZoneOp(shop))
 	f.store.Must(createZoneOp(shop))
 	f.addRules(t, parseRules(t, updateRule)...)

@@ -447,7 +447,7 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 func RemoveRulesOf(view Reader, client Client) (record.Change, error) {
 	edit := ruleList.Edit(view)
 	for slot, r := range ruleList.All(view) {
-		if (r.Token != "" && r.Token == client.Token) || (r.Person != "" && r.Person == client.Person) {
+		if (r.Token != "" && r.Token == client.Token) || (r.User != "" && r.User == client.User) {
 			edit.Write(ruleList.Setting(slot), nil)
 		}
 	}

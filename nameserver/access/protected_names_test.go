@@ -20,6 +20,6 @@ func TestMachineNamedWPADCannotRegisterItself(t *testing.T) {
 
 	assert.True(t, s.ProtectsName(machine, zone, wpad, record.TypeA))
 
-	rules.add(&Rule{Zone: zone, Principal: machine.Principal, Allow: Update, Match: MatchExact, Owner: wpad})
+	rules.add(&Rule{Zone: zone, Principal: machine.Principal, Allow: Update, Match: MatchExact, Name: wpad})
 	assert.False(t, s.ProtectsName(machine, zone, wpad, record.TypeA), "with a rule for the name")
 }

@@ -20,7 +20,7 @@ type ruleJSON struct {
 	Zones    []string       `json:"zones,omitempty"` // instead of Zone
 	Key      string         `json:"key,omitempty"`
 	Token    string         `json:"token,omitempty"`
-	Person   string         `json:"person,omitempty"`
+	User     string         `json:"person,omitempty"`
 	Group    string         `json:"group,omitempty"`
 	Prefixes []netip.Prefix `json:"prefixes,omitempty"`
 	TLS      bool           `json:"tls,omitempty"`
@@ -50,7 +50,7 @@ func (Rule) JSONType() reflect.Type { return reflect.TypeFor[ruleJSON]() }
 
 // MarshalJSON returns the format that UnmarshalJSON parses.
 func (r Rule) MarshalJSON() ([]byte, error) {
-	for _, name := range slices.Concat([]record.Name{r.Zone, r.Key, r.Owner}, r.Zones, r.ExceptKeys) {
+	for _, name := range slices.Concat([]record.Name{r.Zone, r.Key, r.Name}, r.Zones, r.ExceptKeys) {
 		if name != "" && !name.Valid() { // its text would be empty, and the rule would allow more
 			return nil, fmt.Errorf("the name %q is not in wire format; use record.ParseName", string(name))
 		}
@@ -58,7 +58,7 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 	j := ruleJSON{
 		ID:       r.ID,
 		Token:    r.Token,
-		Person:   r.Person,
+		User:     r.User,
 		Group:    r.Group,
 		Prefixes: r.Prefixes,
 		TLS:      r.TLS,
@@ -109,7 +109,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 	*r = Rule{
 		ID:         j.ID,
 		Token:      j.Token,
-		Person:     j.Person,
+		User:       j.User,
 		Group:      j.Group,
 		Prefixes:   j.Prefixes,
 		TLS:        j.TLS,
@@ -162,7 +162,7 @@ func (r *Rule) UnmarshalJSON(b []byte) error {
 		r.Allow |= op
 	}
 
-	if r.Match, r.Owner, err = ParseOwner(j.Owner); err != nil {
+	if r.Match, r.Name, err = ParseOwner(j.Owner); err != nil {
 		return inMember("owner", err)
 	}
 

@@ -53,8 +53,8 @@ func (idx *ruleIndex) add(r *Rule) {
 		appendTo(&idx.byKey, r.Key, r)
 	case r.Token != "":
 		appendTo(&idx.byToken, r.Token, r)
-	case r.Person != "":
-		appendTo(&idx.byUser, r.Person, r)
+	case r.User != "":
+		appendTo(&idx.byUser, r.User, r)
 	case r.Group != "":
 		appendTo(&idx.byGroup, r.Group, r)
 	case r.UsesKerberos():
@@ -102,7 +102,7 @@ func (s *ruleSet) any(client *Client, matches func(*Rule) bool) bool {
 	}
 
 	idx := s.index
-	for _, rules := range [...][]*Rule{idx.byKey[client.Key], idx.byToken[client.Token], idx.byToken[AnyToken], idx.byUser[client.Person]} {
+	for _, rules := range [...][]*Rule{idx.byKey[client.Key], idx.byToken[client.Token], idx.byToken[AnyToken], idx.byUser[client.User]} {
 		if slices.ContainsFunc(rules, matches) {
 			return true
 		}
@@ -186,7 +186,7 @@ func (r *Rule) NamesToken(name string) bool {
 
 // checkName returns an error if the name to which the rule is limited is outside of one of its zones.
 func (r *Rule) checkName() error {
-	name := r.Owner
+	name := r.Name
 	switch {
 	case r.isTokenSelf() && r.Token != AnyToken:
 		name = TokenHost(r.Token)
@@ -213,7 +213,7 @@ func (s *Snapshot) AcceptsDNSUpdates(zone record.Name) bool {
 // NeedsMNAME is like AcceptsDNSUpdates, but ignores the rules that `eider connect` creates for ACME
 // clients, which have the address of their server.
 func (s *Snapshot) NeedsMNAME(zone record.Name) bool {
-	return s.hasUpdateRule(zone, func(r *Rule) bool { return !r.Shared || !strings.HasPrefix(string(r.Owner), "\x0f_acme-challenge") })
+	return s.hasUpdateRule(zone, func(r *Rule) bool { return !r.Shared || !strings.HasPrefix(string(r.Name), "\x0f_acme-challenge") })
 }
 
 func (s *Snapshot) hasUpdateRule(zone record.Name, counts func(*Rule) bool) bool {
@@ -247,7 +247,7 @@ func (s *Snapshot) NarrowNames(client Client, zone record.Name) (names []record.
 		if r.Match == MatchSelf {
 			names = append(names, TokenHost(client.Token))
 		} else {
-			names = append(names, r.Owner)
+			names = append(names, r.Name)
 		}
 		return !r.Narrow
 	})

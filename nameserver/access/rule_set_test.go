@@ -26,7 +26,7 @@ func randomRule(r *rand.Rand, id int) *Rule {
 		{},
 		{Key: record.MustName(randomName(r) + ".")},
 		{Token: randomName(r)},
-		{Person: randomName(r)},
+		{User: randomName(r)},
 		{Group: randomName(r)},
 		{Token: AnyToken, Match: MatchSelf},
 	}[r.IntN(7)]
@@ -46,7 +46,7 @@ func randomClient(r *rand.Rand) Client {
 		{},
 		{Key: record.MustName(randomName(r) + ".")},
 		{Token: randomName(r)},
-		{Person: randomName(r), Groups: []string{randomName(r), randomName(r)}},
+		{User: randomName(r), Groups: []string{randomName(r), randomName(r)}},
 	}[r.IntN(4)]
 
 	if r.IntN(10) > 0 {
@@ -82,9 +82,9 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 	for i := range record.MaxCredentials / 4 {
 		name := fmt.Sprintf("n%d.", i)
 		from := netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)})
-		clients = []Client{{Key: record.MustName(name)}, {Token: name}, {Person: name}, {From: from}}
+		clients = []Client{{Key: record.MustName(name)}, {Token: name}, {User: name}, {From: from}}
 		rules = append(rules, &Rule{Zone: zone, Allow: Query, Key: clients[0].Key}, &Rule{Zone: zone, Allow: Update, Token: name},
-			&Rule{Zone: zone, Allow: Update, Person: name},
+			&Rule{Zone: zone, Allow: Update, User: name},
 			&Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(from, 32)}})
 	}
 
@@ -108,11 +108,11 @@ func TestNarrowRuleNeedsATokenAndASingleName(t *testing.T) {
 		rule    Rule
 		isValid bool
 	}{
-		"a token and a name":     {rule: Rule{Token: "t", Match: MatchExact, Owner: home}, isValid: true},
+		"a token and a name":     {rule: Rule{Token: "t", Match: MatchExact, Name: home}, isValid: true},
 		"the name of each token": {rule: Rule{Token: AnyToken, Match: MatchSelf}, isValid: true},
-		"a subtree":              {rule: Rule{Token: "t", Match: MatchSubtree, Owner: home}, isValid: false},
+		"a subtree":              {rule: Rule{Token: "t", Match: MatchSubtree, Name: home}, isValid: false},
 		"the whole zone":         {rule: Rule{Token: "t"}, isValid: false},
-		"a user":                 {rule: Rule{Person: "ann", Match: MatchExact, Owner: home}, isValid: false},
+		"a user":                 {rule: Rule{User: "ann", Match: MatchExact, Name: home}, isValid: false},
 	}
 
 	for name, tt := range tests {

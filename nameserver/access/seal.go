@@ -120,7 +120,7 @@ func (s *Secret) PlanReencryption() (changes []record.Change, lacksSecret bool) 
 		last := &changes[len(changes)-1]
 		op := sealed.ReplaceOp(ciphertext)
 		last.Ops = append(last.Ops, op)
-		room -= len(op.Owner) + 2*len(ciphertext)
+		room -= len(op.Name) + 2*len(ciphertext)
 
 		if id, isStolen := thefts.identify(set.known, sealed); isStolen {
 			exposed = append(exposed, id)

@@ -57,7 +57,7 @@ func TestRuleForAnyToken(t *testing.T) {
 			client:   Client{Token: "a.other.test"},
 		},
 		{rule: "an invalid name", ruleZone: "dyn.test.", zone: "dyn.test.", name: "a.dyn.test.", client: Client{Token: "a..dyn.test"}},
-		{rule: "no user", ruleZone: "dyn.test.", zone: "dyn.test.", name: "a.dyn.test.", client: Client{Person: "a.dyn.test"}},
+		{rule: "no user", ruleZone: "dyn.test.", zone: "dyn.test.", name: "a.dyn.test.", client: Client{User: "a.dyn.test"}},
 		{
 			rule:     "no key",
 			ruleZone: "dyn.test.",

@@ -22,7 +22,7 @@ func TestHostRulesCoverWhatUpdatesCanWrite(t *testing.T) {
 		{"another view", Rule{Zone: apex, View: "guest"}, record.TypeA, false},
 		{"another zone", Rule{Zone: other, View: "office"}, record.TypeA, false},
 		{"another type", Rule{Zone: apex, View: "office", Types: []record.Type{record.TypeA}}, record.TypeTXT, false},
-		{"another name", Rule{Zone: apex, View: "office", Match: MatchExact, Owner: apex}, record.TypeA, false},
+		{"another name", Rule{Zone: apex, View: "office", Match: MatchExact, Name: apex}, record.TypeA, false},
 		{"the name of the key", Rule{Zone: apex, View: "office", Match: MatchSelf, Key: pc}, record.TypeA, true},
 		{"NOTHING", Rule{Zone: apex, View: "office"}, record.Nothing, false},
 		{"a POOL", Rule{Zone: apex, View: "office", Types: []record.Type{record.TypePool}}, record.TypePool, false},

@@ -94,7 +94,7 @@ func TestRulesChangingIncludeThoseForViews(t *testing.T) {
 		Rule{Zone: zone, Key: key, Allow: Update, Types: []record.Type{record.TypeView, record.TypeTXT}},
 		Rule{Zone: zone, Key: key, Allow: Update, Types: []record.Type{record.TypeDS}},
 		Rule{Zone: zone, Key: key, Allow: Transfer, View: "office"},
-		Rule{Zone: zone, Key: key, Allow: Update, View: "office", Match: MatchExact, Owner: record.MustName("other.a.test.")},
+		Rule{Zone: zone, Key: key, Allow: Update, View: "office", Match: MatchExact, Name: record.MustName("other.a.test.")},
 	)
 
 	for recordType, want := range map[record.Type][]int{

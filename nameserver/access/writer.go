@@ -37,8 +37,8 @@ func (c Client) OwnerID() record.OwnerID {
 		return ownerID(record.OwnerKey, strings.TrimSuffix(c.Key.Lower().String(), "."))
 	case c.Token != "":
 		return ownerID(record.OwnerToken, c.Token)
-	case c.Person != "":
-		return ownerID(record.OwnerUser, c.Person)
+	case c.User != "":
+		return ownerID(record.OwnerUser, c.User)
 	case c.Principal != "":
 		return ownerID(record.OwnerPrincipal, string(c.Principal))
 	}

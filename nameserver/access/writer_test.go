@@ -19,7 +19,7 @@ func TestOneOwnRuleLimitsAllRulesOfTheZone(t *testing.T) {
 	for _, r := range []Rule{
 		{Zone: EveryZone, Key: key, Allow: Update},
 		{Zone: a, Key: key, Allow: Transfer, Own: true, TLS: true, Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}},
-		{Zone: EveryZone, Token: "ci", Allow: Update, Own: true, Match: MatchSubtree, Owner: b},
+		{Zone: EveryZone, Token: "ci", Allow: Update, Own: true, Match: MatchSubtree, Name: b},
 		{Zone: a, Group: "web", Allow: Update, Own: true},
 	} {
 		if _, _, err := f.AddRule(t.Context(), r); err != nil {
@@ -37,8 +37,8 @@ func TestOneOwnRuleLimitsAllRulesOfTheZone(t *testing.T) {
 		{Client{From: netip.MustParseAddr("192.0.2.1"), TLS: true}, a, ""},
 		{Client{Token: "ci"}, b, "token:ci"},
 		{Client{Token: "ci"}, a, ""},
-		{Client{Person: "ann", Groups: []string{"web"}}, a, "user:ann"},
-		{Client{Person: "ann"}, a, ""},
+		{Client{User: "ann", Groups: []string{"web"}}, a, "user:ann"},
+		{Client{User: "ann"}, a, ""},
 	} {
 		if got := s.Writer(tt.client, tt.zone); got != (record.Writer{ID: tt.want, Limited: tt.want != ""}) {
 			t.Errorf("%+v in %v: got %+v, want %q", tt.client, tt.zone, got, tt.want)
@@ -52,7 +52,7 @@ func TestOneOwnRuleLimitsAllRulesOfTheZone(t *testing.T) {
 func TestOwnerIDsAreValidAndDistinct(t *testing.T) {
 	seen := map[record.OwnerID]bool{}
 	for _, name := range []string{"a b", "a%20b", "Zoë", strings.Repeat("a", 300), strings.Repeat("a", 301)} {
-		id := Client{Person: name}.OwnerID()
+		id := Client{User: name}.OwnerID()
 		if !id.Valid() || seen[id] {
 			t.Errorf("%q has the invalid or duplicate ID %q", name, id)
 		}

@@ -43,7 +43,7 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 		"own records of the source": {rules: []Rule{transfer(EveryZone, ""), own(source)}, common: false, view: true},
 		"own records of the copy":   {rules: []Rule{transfer(copied, ""), own(copied)}, common: true, view: true},
 		"all zones below another name": {
-			rules:  []Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Owner: copied}},
+			rules:  []Rule{{Zone: EveryZone, Key: key, Allow: Update | Transfer, Match: MatchSubtree, Name: copied}},
 			common: false,
 			view:   true,
 		},
@@ -92,7 +92,7 @@ func TestZoneIsClosedToClientsThatCannotReadAllOfIt(t *testing.T) {
 		"a limited token":     {client: Client{Token: "t"}, rule: Rule{Token: "t", Allow: Update, Own: true}, isClosed: true},
 		"a narrow token": {
 			client:   Client{Token: "t"},
-			rule:     Rule{Token: "t", Allow: Update, Narrow: true, Match: MatchExact, Owner: zone},
+			rule:     Rule{Token: "t", Allow: Update, Narrow: true, Match: MatchExact, Name: zone},
 			isClosed: true,
 		},
 	}

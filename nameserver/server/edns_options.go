@@ -36,8 +36,8 @@ func (r *responder) appendExpire(s *scratch) {
 		return
 	}
 
-	if zone, labels := s.answer.QuestionZone(); labels >= 0 && r.options.Left != nil {
-		if left, secondary := r.options.Left(zone); secondary {
+	if zone, labels := s.answer.QuestionZone(); labels >= 0 && r.options.SecondsUntilExpiry != nil {
+		if left, secondary := r.options.SecondsUntilExpiry(zone); secondary {
 			soa.Expire = left
 		}
 	}

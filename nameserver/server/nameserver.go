@@ -135,9 +135,9 @@ type Options struct {
 	// Notify answers NOTIFY messages (RFC 1996); it returns nil for no answer. nil: NOTIMP. It is
 	// called in the same way as Transfer.
 	Notify func(packet []byte, from netip.AddrPort, t Transport) []byte
-	// Left returns the remaining seconds until a secondary zone expires; ok is false for other
+	// SecondsUntilExpiry returns the remaining seconds until a secondary zone expires; ok is false for other
 	// zones, whose SOA applies. It runs in the query path, so it must not lock.
-	Left func(zone uint32) (seconds uint32, ok bool)
+	SecondsUntilExpiry func(zone uint32) (seconds uint32, ok bool)
 	// Now returns the time for TSIG. It must not block; nil means time.Now.
 	Now func() time.Time
 	// Update answers UPDATE messages (RFC 2136); nil: NOTIMP. It may block, and up to maxUpdates

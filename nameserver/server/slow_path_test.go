@@ -392,9 +392,9 @@ func TestExpireOption(t *testing.T) {
 	var left uint32
 
 	s, _ := serve(t, Options{
-		Addrs: []string{"127.0.0.1:0"},
-		View:  func() View { return st.View() },
-		Left:  func(uint32) (uint32, bool) { return left, left > 0 },
+		Addrs:              []string{"127.0.0.1:0"},
+		View:               func() View { return st.View() },
+		SecondsUntilExpiry: func(uint32) (uint32, bool) { return left, left > 0 },
 	})
 
 	tests := []struct {

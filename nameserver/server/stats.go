@@ -139,16 +139,16 @@ func (s *stats) received() (n uint64) {
 
 // Stats contains the counters of a Server since it was created.
 type Stats struct {
-	Replies        []ReplyCount // without those that are 0
-	Dropped        map[string]uint64
-	Truncated      uint64
-	Panics         uint64
-	Slipped        uint64 // truncated replies sent instead of answers over the rate limit
-	Cookies        uint64 // queries with a valid server cookie
-	Updates        uint64 // accepted UPDATE messages
-	UpdatesDropped uint64 // UPDATE messages dropped because too many were in progress
-	Asides         uint64 // signed queries, transfers and NOTIFYs over UDP that the slow path accepted
-	AsidesDropped  uint64 // those that it dropped, because too many were in progress
+	Replies         []ReplyCount // without those that are 0
+	Dropped         map[string]uint64
+	Truncated       uint64
+	Panics          uint64
+	Slipped         uint64 // truncated replies sent instead of answers over the rate limit
+	Cookies         uint64 // queries with a valid server cookie
+	Updates         uint64 // accepted UPDATE messages
+	UpdatesDropped  uint64 // UPDATE messages dropped because too many were in progress
+	SlowPath        uint64 // signed queries, transfers and NOTIFYs over UDP that the slow path accepted
+	SlowPathDropped uint64 // those that it dropped, because too many were in progress
 	// KernelDropped counts packets that the kernel dropped because a socket buffer was full;
 	// HasKernel is false if the system does not report this.
 	KernelDropped uint64
@@ -212,10 +212,10 @@ func (s *Server) Stats() Stats {
 		HTTPSFailed:      s.https.handshaker.failed.Load(),
 		HasHTTPS:         len(s.options.HTTPSAddrs) > 0,
 
-		Updates:        s.updates.accepted.Load(),
-		UpdatesDropped: s.updates.dropped.Load(),
-		Asides:         s.slowPath.accepted.Load(),
-		AsidesDropped:  s.slowPath.dropped.Load(),
+		Updates:         s.updates.accepted.Load(),
+		UpdatesDropped:  s.updates.dropped.Load(),
+		SlowPath:        s.slowPath.accepted.Load(),
+		SlowPathDropped: s.slowPath.dropped.Load(),
 
 		HeldOff: int(s.floodFilter.active.Load()),
 		TapLost: s.responder.taps.Lost(),

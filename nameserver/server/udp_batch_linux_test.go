@@ -36,7 +36,7 @@ func loadBig(tb testing.TB, s *storetest.Store, n int) {
 	tb.Helper()
 	var sets []record.RRset
 	add := func(owner string, t record.Type, data ...[]byte) {
-		sets = append(sets, record.RRset{Owner: record.MustName(owner + "bench.test."), Type: t, TTL: 3600, Data: data})
+		sets = append(sets, record.RRset{Name: record.MustName(owner + "bench.test."), Type: t, TTL: 3600, Data: data})
 	}
 	wire := func(name string) []byte { return []byte(record.MustName(name + "bench.test.")) }
 	addr := func(i int) []byte { return []byte{10, byte(i >> 16), byte(i >> 8), byte(i)} }

@@ -45,13 +45,13 @@ func loadLeniently(tb testing.TB, s *storetest.Store, id record.LoadID, apex, te
 	sets, err := lookuptest.Parse(apex, text)
 	require.NoError(tb, err)
 
-	s.Must(record.Op{Kind: record.OpLoadBegin, Flags: record.OpLenient, Owner: record.MustName(apex), Load: id})
+	s.Must(record.Op{Kind: record.OpLoadBegin, Flags: record.OpLenient, Name: record.MustName(apex), Load: id})
 
 	for _, set := range sets {
 		for _, part := range [2]record.Op{{Type: set.Type, Data: set.Data}, {Type: record.TypeRRSIG, Data: set.Sigs}} {
 			if len(part.Data) > 0 {
 				part.Kind = record.OpLoadAdd
-				part.Owner = set.Owner
+				part.Name = set.Name
 				part.TTL = set.TTL
 				part.Load = id
 				s.Must(part)
@@ -59,7 +59,7 @@ func loadLeniently(tb testing.TB, s *storetest.Store, id record.LoadID, apex, te
 		}
 	}
 
-	s.Must(record.Op{Kind: record.OpLoadCommit, Owner: record.MustName(apex), Load: id})
+	s.Must(record.Op{Kind: record.OpLoadCommit, Name: record.MustName(apex), Load: id})
 }
 
 // storeViews loads the zones into a store: memory reads from its tree, disk from its file, like a
@@ -82,7 +82,7 @@ func storeViews(tb testing.TB, a *archive) (memory, disk func() View) {
 // copyFile returns a copy of the store's file.
 func copyFile(tb testing.TB, s *storetest.Store) (path string) {
 	tb.Helper()
-	require.NoError(tb, s.Fold(store.LogPosition{}))
+	require.NoError(tb, s.Checkpoint(store.LogPosition{}))
 	r, err := s.Snapshot()
 	require.NoError(tb, err)
 	defer r.Close()

@@ -40,7 +40,7 @@ func (s *session) mayRevealClosedData(view store.Reader) bool {
 			switch {
 			case set.Type == record.TypePTR && slices.ContainsFunc(set.Data, isClosedName),
 				set.Type == record.TypeAlias, // the zones that its target led to are unknown
-				set.Type.Address() && mayHaveClosedTarget(view, rules, zone, set.Owner):
+				set.Type.Address() && mayHaveClosedTarget(view, rules, zone, set.Name):
 				return true
 			}
 		}

@@ -54,7 +54,7 @@ func (s *testServer) randomChange(rnd *rand.Rand) {
 	case 0:
 		s.store.LoadText(zoneText + fmt.Sprintf("loaded %d A 192.0.2.99\n", 60+rnd.IntN(9)))
 	case 1:
-		made := record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 300}
+		made := record.Op{Kind: record.OpZoneCreate, Name: apex, TTL: 300}
 		soa := storetest.Op(s.tb, record.OpAdd, "example.org. 300 SOA ns1 admin 1 2 3 86400 5")
 		ns := storetest.Op(s.tb, record.OpAdd, "example.org. 300 NS ns1")
 		made.Data = [][]byte{soa.Data[0], ns.Data[0]}
@@ -77,7 +77,7 @@ func (s *testServer) randomChange(rnd *rand.Rand) {
 		for range 1 + rnd.IntN(4) {
 			op := storetest.Op(s.tb, []record.OpKind{record.OpAdd, record.OpAdd, record.OpRemove, record.OpReplaceRRset}[rnd.IntN(4)], rr())
 			if rnd.IntN(8) == 0 {
-				op = record.RemoveNameOp("", op.Owner)
+				op = record.RemoveNameOp("", op.Name)
 			}
 			ops = append(ops, op)
 		}

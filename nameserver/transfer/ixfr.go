@@ -150,7 +150,7 @@ func condense(apex []byte, diffs iter.Seq[store.Diff], maxBytes int) (b ixfrBody
 // records returns the records of an RRset, followed by its signatures.
 func records(r *record.RRset) iter.Seq[resourceRecord] {
 	return func(yield func(resourceRecord) bool) {
-		owner := []byte(r.Owner)
+		owner := []byte(r.Name)
 		for _, rdata := range r.Data {
 			if !yield(resourceRecord{owner, r.Type, r.TTL, rdata}) {
 				return

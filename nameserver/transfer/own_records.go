@@ -19,11 +19,11 @@ func (s *session) sendOwnRecords(view store.Reader, zone record.Zone) error {
 		return err
 	}
 
-	for set := range view.Claims(zone.Apex, "") {
+	for set := range view.Ownerships(zone.Apex, "") {
 		if set.Type.Local() { // POOL and ALIAS do not exist in DNS messages
 			continue
 		}
-		isOwn := func(rdata []byte) bool { return set.Claims.Of(set.Type, rdata).Owner == s.ownerID }
+		isOwn := func(rdata []byte) bool { return set.Ownerships.Of(set.Type, rdata).Owner == s.ownerID }
 		if err := s.sendSelected(view, set.Name, set.Type, isOwn); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (s *session) sendSelected(view store.Reader, name record.Name, t record.Typ
 		return nil
 	}
 
-	owner := []byte(set.Owner(name))
+	owner := []byte(set.Name(name))
 	for it := set.Data(); it.Next(); {
 		if !selected(it.RData()) {
 			continue

@@ -261,8 +261,8 @@ func (s *session) appendOptions(b, soa []byte) []byte {
 		return append(b, 0, 0) // the length of the RDATA: no options
 	}
 
-	if s.server.options.Left != nil {
-		if left, secondary := s.server.options.Left(s.zone); secondary {
+	if s.server.options.SecondsUntilExpiry != nil {
+		if left, secondary := s.server.options.SecondsUntilExpiry(s.zone); secondary {
 			numbers.Expire = left
 		}
 	}

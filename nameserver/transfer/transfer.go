@@ -67,9 +67,9 @@ type Options struct {
 	Down func(zone uint32) bool
 	// Admit reports whether an authorized client gets a zone now. It may block for seconds. Nil: always.
 	Admit func(access.Client, record.Zone) bool
-	// Left returns the number of seconds until a secondary zone expires. If it is nil or returns
+	// SecondsUntilExpiry returns the number of seconds until a secondary zone expires. If it is nil or returns
 	// false, the value in the SOA applies (RFC 7314).
-	Left func(zone uint32) (seconds uint32, ok bool)
+	SecondsUntilExpiry func(zone uint32) (seconds uint32, ok bool)
 	// OnRequest is called with the address of each authorized query. It must not block, and may be nil.
 	OnRequest func(from netip.Addr)
 	// OnTransfer is like OnRequest, for a client that has got a zone and is not limited to its own records.
@@ -313,7 +313,7 @@ func (s *session) respond(view store.Reader, zone record.Zone) error {
 	it := soa.Data()
 	it.Next()
 	s.zone = zone.ID
-	s.soa = resourceRecord{owner: []byte(soa.Owner(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
+	s.soa = resourceRecord{owner: []byte(soa.Name(zone.Apex)), t: record.TypeSOA, ttl: soa.TTL(), rdata: it.RData()}
 
 	rules := s.server.options.Access.At(view)
 	// view may be newer than the one that was authorized. A limit in either of them applies.
@@ -397,7 +397,7 @@ func precedesRelease(view store.Reader, apex record.Name, serial uint32) bool {
 // list the records of a former zone of that name, which may have belonged to someone else.
 func precedesDeletion(view store.Reader, apex record.Name, serial uint32) bool {
 	// The journal may have dropped the deletion, and then does not mark the change after it.
-	for _, version := range view.KeptOf(apex) {
+	for _, version := range view.RetainedOf(apex) {
 		if version.Deleted && version.Serial == serial {
 			return true
 		}

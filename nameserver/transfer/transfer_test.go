@@ -678,7 +678,7 @@ func TestExpire(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			s := newTestServer(t, Options{Left: func(uint32) (uint32, bool) { return tt.left, tt.left > 0 }}, zoneText)
+			s := newTestServer(t, Options{SecondsUntilExpiry: func(uint32) (uint32, bool) { return tt.left, tt.left > 0 }}, zoneText)
 			m := newQuery(dns.TypeAXFR, 0)
 			m.SetEdns0(1232, false)
 			m.IsEdns0().Option = append(m.IsEdns0().Option, &dns.EDNS0_EXPIRE{Code: dns.EDNS0EXPIRE, Empty: true})

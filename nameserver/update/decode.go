@@ -176,7 +176,7 @@ func rank(p *record.Precondition) int {
 // addPrerequisite parses a prerequisite and checks it as far as possible without the zone (RFC 2136
 // section 3.2.5).
 func (m *updateMessage) addPrerequisite(r *rr, msg []byte) rcode {
-	p := record.Precondition{Zone: m.zone, Owner: r.owner, Type: r.t}
+	p := record.Precondition{Zone: m.zone, Name: r.owner, Type: r.t}
 	switch {
 	case r.ttl != 0:
 		return formErr
@@ -228,14 +228,14 @@ func (m *updateMessage) addRRsetRecord(r *rr, msg []byte) rcode {
 		m.rrsetIndex = make(map[rrsetKey]int)
 	}
 	m.rrsetIndex[at] = len(m.pre)
-	m.pre = append(m.pre, record.Precondition{Kind: record.PreRRsetEquals, Zone: m.zone, Owner: r.owner, Type: r.t, Data: [][]byte{data}})
+	m.pre = append(m.pre, record.Precondition{Kind: record.PreRRsetEquals, Zone: m.zone, Name: r.owner, Type: r.t, Data: [][]byte{data}})
 	return noError
 }
 
 // addUpdate parses an update, checks it (RFC 2136 section 3.4.1) and adds the op for it (section
 // 3.4.2).
 func (m *updateMessage) addUpdate(r *rr, msg []byte) rcode {
-	op := record.Op{Flags: record.OpUpdate, Zone: m.zone, Owner: r.owner, Type: r.t}
+	op := record.Op{Flags: record.OpUpdate, Zone: m.zone, Name: r.owner, Type: r.t}
 	switch {
 	case !r.owner.In(m.zone):
 		return notZone
@@ -310,14 +310,14 @@ func (m *updateMessage) inView(view string) (pre []record.Precondition, ops []re
 			op.Flags |= record.OpWhole
 		}
 
-		converted := record.RemoveOp(op.Zone, op.Owner, record.TypeView, v.RDataOf())
+		converted := record.RemoveOp(op.Zone, op.Name, record.TypeView, v.RDataOf())
 		if op.Kind == record.OpAdd {
-			converted = record.AddOp(op.Zone, op.Owner, record.TypeView, 0, v.RDataOf())
+			converted = record.AddOp(op.Zone, op.Name, record.TypeView, 0, v.RDataOf())
 		}
 		ops = append(ops, converted.WithFlags(op.Flags))
 	}
 
-	inView := record.Precondition{Kind: record.PreInView, Owner: m.zone, Data: [][]byte{[]byte(view)}}
+	inView := record.Precondition{Kind: record.PreInView, Name: m.zone, Data: [][]byte{[]byte(view)}}
 	return append([]record.Precondition{inView}, m.pre...), ops
 }
 

@@ -80,7 +80,7 @@ func (req *request) setWriter(change *record.Change) {
 	if w.Limited {
 		grants := make([]record.Grant, len(req.message.ops))
 		for i, op := range req.message.ops {
-			grants[i] = req.snapshot.Grant(req.client, req.message.zone, op.Owner, op.Type)
+			grants[i] = req.snapshot.Grant(req.client, req.message.zone, op.Name, op.Type)
 			grants[i].ReplacesPTR = i == 0 && req.message.replacesPTR
 			if op.Kind == record.OpAdd {
 				granted.shorten(op.Type, grants[i].MaxLease(op.Type))

@@ -32,7 +32,7 @@ func (req *request) logRefusal(code rcode) {
 	case req.message.invalidRecord != nil:
 		why = req.message.invalidRecord.Error()
 	case req.client.Principal != "":
-		why = req.notAllowed(&record.Op{Owner: req.message.zone}).Error()
+		why = req.notAllowed(&record.Op{Name: req.message.zone}).Error()
 	}
 
 	if isDenied && req.client.Principal != "" {

@@ -18,7 +18,7 @@ import (
 type NameView interface {
 	View
 	Node(zone uint32, key []byte, dst []record.TypeSet) (sets []record.TypeSet, exists bool)
-	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
+	OwnershipsOf(apex, name record.Name, t record.Type) record.Ownerships
 }
 
 // findContext is a tsig.ContextFunc. It stores the context in req, or the reason for its absence.
@@ -54,13 +54,13 @@ func (req *request) addNarrowed(view NameView, zone uint32, op record.Op) error 
 		return req.addNameRemoval(view, zone, op)
 	}
 
-	isOwnPTR, mayReplace := req.snapshot.AllowsOwnPTR(req.client, req.message.zone, op.Owner)
+	isOwnPTR, mayReplace := req.snapshot.AllowsOwnPTR(req.client, req.message.zone, op.Name)
 	isOwnPTR = isOwnPTR && op.Type == record.TypePTR
 
 	host := req.client.Principal.Host()
 	isHost := func(target []byte) bool { return record.Name(target).Equal(host) }
 	namesHost := len(op.Data) > 0 && isHost(op.Data[0])
-	address, _ := op.Owner.ReverseAddress()
+	address, _ := op.Name.ReverseAddress()
 	isFromAddress := req.transport != access.UDP && address == req.client.From.WithZone("")
 
 	// A replacement adds a record for this host, or removes others.
@@ -70,7 +70,7 @@ func (req *request) addNarrowed(view NameView, zone uint32, op record.Op) error 
 	switch {
 	case mayReplaceOthers && isReplacement:
 		if !req.message.replacesPTR {
-			removal := record.RemoveRRsetOp(op.Zone, op.Owner, op.Type).WithFlags(record.OpUpdate)
+			removal := record.RemoveRRsetOp(op.Zone, op.Name, op.Type).WithFlags(record.OpUpdate)
 			req.message.ops = slices.Insert(req.message.ops, 0, removal)
 			req.message.replacesPTR = true
 		}
@@ -80,11 +80,11 @@ func (req *request) addNarrowed(view NameView, zone uint32, op record.Op) error 
 	case len(op.Data) > 0 && !namesHost:
 		return fmt.Errorf("a PTR record of this machine must point to %v", host)
 	default:
-		if set := view.Get(zone, op.Owner.Key(), op.Type); set != nil {
+		if set := view.Get(zone, op.Name.Key(), op.Type); set != nil {
 			for it := set.Data(); it.Next(); {
 				if !isHost(it.RData()) {
 					return fmt.Errorf("%v points to %v; replacing it needs a rule with --replace-ptr, and TCP from that address",
-						op.Owner, record.Name(it.RData()))
+						op.Name, record.Name(it.RData()))
 				}
 			}
 		}
@@ -100,7 +100,7 @@ func (req *request) addNarrowed(view NameView, zone uint32, op record.Op) error 
 
 // addNameRemoval adds the removal of each type that the rules list, if the op would remove no others.
 func (req *request) addNameRemoval(view NameView, zone uint32, op record.Op) error {
-	types := slices.DeleteFunc(req.snapshot.ListedTypes(req.client, req.message.zone, op.Owner), record.Type.Local)
+	types := slices.DeleteFunc(req.snapshot.ListedTypes(req.client, req.message.zone, op.Name), record.Type.Local)
 	if len(types) == 0 {
 		return req.notAllowed(&op)
 	}
@@ -108,15 +108,15 @@ func (req *request) addNameRemoval(view NameView, zone uint32, op record.Op) err
 
 	var sets []record.TypeSet
 	if req.client.View == "" {
-		sets, _ = view.Node(zone, op.Owner.Key(), nil)
+		sets, _ = view.Node(zone, op.Name.Key(), nil)
 	} else {
 		op.Flags |= record.OpWhole // the state machine refuses the deletion if a record remains
 	}
 
 	for _, set := range sets {
-		isAffected := !writer.Limited || len(view.ClaimsOf(req.message.zone, op.Owner, set.Type).OwnedBy(writer.ID)) > 0
+		isAffected := !writer.Limited || len(view.OwnershipsOf(req.message.zone, op.Name, set.Type).OwnedBy(writer.ID)) > 0
 		if isAffected && !slices.Contains(types, set.Type) {
-			return fmt.Errorf("the update removes all records of %v, and no access rule allows the type %v there", op.Owner, set.Type)
+			return fmt.Errorf("the update removes all records of %v, and no access rule allows the type %v there", op.Name, set.Type)
 		}
 	}
 	op.Kind = record.OpRemoveRRset
@@ -130,7 +130,7 @@ func (req *request) addNameRemoval(view NameView, zone uint32, op record.Op) err
 
 // notAllowed returns the reason for the refusal of an op that no rule covers.
 func (req *request) notAllowed(op *record.Op) error {
-	text := "no access rule allows updates of " + op.Owner.String()
+	text := "no access rule allows updates of " + op.Name.String()
 	if op.Type != 0 {
 		text += " " + op.Type.String()
 	}
@@ -139,7 +139,7 @@ func (req *request) notAllowed(op *record.Op) error {
 	case req.client.Principal == "":
 	case host == "":
 		text += "; rules with self do not apply, since the principal is not a machine"
-	case !host.Equal(op.Owner):
+	case !host.Equal(op.Name):
 		text += fmt.Sprintf("; the name of this machine is %v", host)
 	}
 	return errors.New(text)

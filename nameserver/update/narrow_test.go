@@ -25,8 +25,8 @@ func TestMachineReplacesOnlyThePTRRecordsThatItsRuleAllows(t *testing.T) {
 	)
 	zone := record.MustName(apex)
 	add := storetest.Op(t, record.OpAdd, ptr+own)
-	removeRRset := record.RemoveRRsetOp(zone, add.Owner, record.TypePTR)
-	removeName := record.Op{Kind: record.OpRemoveName, Zone: zone, Owner: add.Owner}
+	removeRRset := record.RemoveRRsetOp(zone, add.Name, record.TypePTR)
+	removeName := record.Op{Kind: record.OpRemoveName, Zone: zone, Name: add.Name}
 
 	for _, tt := range []struct {
 		rule          string

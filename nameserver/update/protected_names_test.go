@@ -16,7 +16,7 @@ func TestProtectedNamesNeedARuleOfTheirOwn(t *testing.T) {
 	all := keyRule("good.")
 	forName := func(rule access.Rule, match access.Match, types ...record.Type) access.Rule {
 		rule.Match = match
-		rule.Owner = record.MustName("wpad.example.org.")
+		rule.Name = record.MustName("wpad.example.org.")
 		rule.Types = types
 		return rule
 	}

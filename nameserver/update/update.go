@@ -348,8 +348,8 @@ func (req *request) mayTestPrerequisites(apexKey []byte) bool {
 
 	for i := range req.message.pre {
 		p := &req.message.pre[i]
-		isOwnName := req.client.View != "" && req.snapshot.AllowsName(req.client, req.message.zone, p.Owner)
-		if !isOwnName && !req.snapshot.Allows(req.client, access.Update, req.message.zone, p.Owner, p.Type) {
+		isOwnName := req.client.View != "" && req.snapshot.AllowsName(req.client, req.message.zone, p.Name)
+		if !isOwnName && !req.snapshot.Allows(req.client, access.Update, req.message.zone, p.Name, p.Type) {
 			return false
 		}
 	}
@@ -366,9 +366,9 @@ func (req *request) checkOps() bool {
 	}
 
 	for _, op := range req.message.ops {
-		if op.Kind == record.OpAdd && req.snapshot.ProtectsName(req.client, req.message.zone, op.Owner, op.Type) {
+		if op.Kind == record.OpAdd && req.snapshot.ProtectsName(req.client, req.message.zone, op.Name, op.Type) {
 			req.refusal = fmt.Errorf("other hosts take their network settings from %v, so adding its %v records needs an access rule "+
-				"whose --name is exactly that name", op.Owner, op.Type)
+				"whose --name is exactly that name", op.Name, op.Type)
 			return false
 		}
 	}
@@ -386,7 +386,7 @@ func (req *request) checkOps() bool {
 }
 
 func (req *request) allows(op *record.Op) bool {
-	return req.snapshot.Allows(req.client, access.Update, req.message.zone, op.Owner, op.Type)
+	return req.snapshot.Allows(req.client, access.Update, req.message.zone, op.Name, op.Type)
 }
 
 // warn logs a warning if the message added a record that secondaries may refuse, or more records of
@@ -399,7 +399,7 @@ func (req *request) warn() {
 			continue
 		}
 
-		if f := interop.CheckPowerDNS(op.Owner, op.Type, op.Data[0]); f != nil && req.server.warningLog.Allow(req.server.options.Now()) {
+		if f := interop.CheckPowerDNS(op.Name, op.Type, op.Data[0]); f != nil && req.server.warningLog.Allow(req.server.options.Now()) {
 			req.server.options.Log.Warn("secondaries may refuse the zone",
 				slog.String("zone", req.message.zone.String()), slog.String("why", f.Error()))
 		}
@@ -412,7 +412,7 @@ func (req *request) warn() {
 			defer view.Close()
 		}
 
-		key := op.Owner.Key()
+		key := op.Name.Key()
 		zone, ok := record.ZoneForKey(view, key, op.Type)
 		if !ok {
 			continue
@@ -420,7 +420,7 @@ func (req *request) warn() {
 		set := view.Get(zone.ID, key, op.Type)
 		if set != nil && set.Count() > zonefile.MaxRecordsPerType && req.server.warningLog.Allow(req.server.options.Now()) {
 			req.server.options.Log.Warn("secondaries may refuse the zone", slog.String("zone", req.message.zone.String()),
-				slog.String("why", zonefile.TooManyRecords(op.Owner, op.Type)))
+				slog.String("why", zonefile.TooManyRecords(op.Name, op.Type)))
 		}
 	}
 }

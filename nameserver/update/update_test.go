@@ -678,7 +678,7 @@ func TestAccess(t *testing.T) {
 	owner := func(match access.Match, name string) access.Rule {
 		return with(keyRule("good."), func(r *access.Rule) {
 			r.Match = match
-			r.Owner = record.MustName(name)
+			r.Name = record.MustName(name)
 		})
 	}
 
@@ -1283,7 +1283,7 @@ func FuzzHandle(f *testing.F) {
 
 		for _, c := range last {
 			for _, op := range c.Ops {
-				require.True(t, op.Owner.In(record.MustName("example.org.")), "%x changes %v", msg, op.Owner)
+				require.True(t, op.Name.In(record.MustName("example.org.")), "%x changes %v", msg, op.Name)
 			}
 		}
 	})

@@ -43,7 +43,7 @@ func (s *testServer) allRecords() (lines []string) {
 	zone, _ := view.FindZone(record.MustName("example.org."))
 	for set := range view.RRsets(zone.ID, "") {
 		for _, data := range set.Data {
-			text := string(zonefile.AppendRR(nil, zonefile.RR{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: data}))
+			text := string(zonefile.AppendRR(nil, zonefile.RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: data}))
 			if set.Type != record.TypeSOA {
 				lines = append(lines, strings.NewReplacer(";$ ", "", ".example.org.", "", "\tIN\t", " ", "\t", " ").Replace(text))
 			}

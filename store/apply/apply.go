@@ -133,7 +133,7 @@ func (b *batchState) applyEncoded(encoded []byte, earlierPanic error) record.Res
 // applyChange applies a change of any kind, and returns its result.
 func (b *batchState) applyChange(c *record.Change) record.Result {
 	b.ch.start(c)
-	if c.Each {
+	if c.Independent {
 		return b.applyIndependent(c)
 	}
 
@@ -262,15 +262,15 @@ type opScope uint8
 
 const (
 	servedOnly        opScope = iota
-	servedAndDisabled         // record.OpNoted: the op enables the disabled records that it adds
+	servedAndDisabled         // record.OpAnnotated: the op enables the disabled records that it adds
 )
 
-// applyOp applies one op to the served records and, with record.OpNoted, to the disabled ones.
+// applyOp applies one op to the served records and, with record.OpAnnotated, to the disabled ones.
 func (b *batchState) applyOp(op *record.Op) error {
 	if b.beforeOp != nil {
 		b.beforeOp(op)
 	}
-	if !op.Owner.Valid() && op.Kind.NeedsOwner() {
+	if !op.Name.Valid() && op.Kind.NeedsOwner() {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
 
@@ -279,13 +279,13 @@ func (b *batchState) applyOp(op *record.Op) error {
 		return nil
 	}
 
-	if !op.HasFlag(record.OpNoted) || !op.Kind.ChangesRecords() {
+	if !op.HasFlag(record.OpAnnotated) || !op.Kind.ChangesRecords() {
 		return b.dispatchOp(op, servedOnly)
 	}
 
 	if !b.owners.removesOnlyDisabled(op) {
 		plain := *op
-		plain.Flags &^= record.OpNoted
+		plain.Flags &^= record.OpAnnotated
 		if err := b.dispatchOp(&plain, servedAndDisabled); err != nil {
 			return err
 		}
@@ -330,7 +330,7 @@ func (b *batchState) dispatchOp(op *record.Op, scope opScope) error {
 		return b.zones.undelete(op)
 	case record.OpZoneReturn:
 		return b.zones.returnToVersion(op)
-	case record.OpNote:
+	case record.OpAnnotate:
 		return b.owners.setCommentsAndDisabled(op)
 	case record.OpSign:
 		return b.signatures.sign(op)
@@ -359,9 +359,9 @@ func (b *batchState) checkMarker(op *record.Op) error {
 	// OpConfirm has its deadline in the TTL field, and OpOverride may have a set of protections there.
 	isPartialOverride := b.level >= record.PartialOverrideLevel && op.Kind == record.OpOverride && op.TTL < uint32(record.OverrideAll)
 	hasValidTTL := (op.TTL != 0) == (op.Kind == record.OpConfirm) || isPartialOverride
-	mayNameOwners := op.Kind == record.OpRestoring && b.level >= record.NewClaimLevel
+	mayNameOwners := op.Kind == record.OpRestoring && b.level >= record.OwnershipIfNewLevel
 	hasValidData := (len(op.Data) > 0) == (op.Kind == record.OpWriter) || mayNameOwners
-	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0
+	namesRRset := op.Zone != "" || op.Name != record.Root || op.Type != 0
 
 	isValid := hasValidTTL && hasValidData && op.Flags == 0
 	if namesRRset || !isValid {

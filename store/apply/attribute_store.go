@@ -24,7 +24,7 @@ type attributeStore struct {
 
 // idOf returns the content id of the attributes of a zone, or 0.
 func (as *attributeStore) idOf(z *zoneState) uint32 {
-	return codec.NotesID(as.zoneSettingValue(z.apexKey, record.ZoneNotes))
+	return codec.AttributesID(as.zoneSettingValue(z.apexKey, record.ZoneAttributesID))
 }
 
 // ensureID is like idOf, but allocates an id for a zone without one.
@@ -35,7 +35,7 @@ func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
 	}
 
 	if id, err = as.newContentID(); err == nil {
-		as.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+		as.put(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneAttributesID), binary.BigEndian.AppendUint32(nil, id))
 	}
 	return id, err
 }
@@ -46,7 +46,7 @@ func (as *attributeStore) ensureID(z *zoneState) (id uint32, err error) {
 func (as *attributeStore) anyOwnership() bool {
 	if !as.noOwnership {
 		var c btree.Cursor
-		space := [1]byte{keyformat.Claim}
+		space := [1]byte{keyformat.Ownership}
 		as.noOwnership = as.level < record.OwnerLevel || !c.Seek(as.tree.Root, space[:]) || !c.HasPrefix(space[:])
 	}
 	return !as.noOwnership
@@ -57,25 +57,25 @@ func (as *attributeStore) mayHaveOwnership(op *record.Op) bool {
 	if !as.anyOwnership() {
 		return false
 	}
-	as.name = op.Owner.AppendKey(as.name[:0])
-	z, err := as.ch.zoneFor(op.Zone, op.Owner, as.name, op.Type)
+	as.name = op.Name.AppendKey(as.name[:0])
+	z, err := as.ch.zoneFor(op.Zone, op.Name, as.name, op.Type)
 	return err == nil && as.idOf(z) != 0
 }
 
 // readOwnership returns a copy of the ownerships of an RRset.
-func (as *attributeStore) readOwnership(ref rrsetRef) record.Claims {
+func (as *attributeStore) readOwnership(ref rrsetRef) record.Ownerships {
 	id := as.idOf(ref.z)
 	if id == 0 {
 		return nil
 	}
-	val, _ := as.tree.Get(keyformat.AppendSet(nil, keyformat.Claim, id, ref.name, ref.t))
-	list, _ := record.DecodeClaims(bytes.Clone(val))
+	val, _ := as.tree.Get(keyformat.AppendSet(nil, keyformat.Ownership, id, ref.name, ref.t))
+	list, _ := record.DecodeOwnerships(bytes.Clone(val))
 	return list
 }
 
 // writeOwnership replaces the ownerships old of an RRset, and updates the index of leases.
-func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) error {
-	list = slices.DeleteFunc(list, func(c record.Claim) bool { return c.Owner == "" && c.Expires == 0 })
+func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Ownerships) error {
+	list = slices.DeleteFunc(list, func(c record.Ownership) bool { return c.Owner == "" && c.Expires == 0 })
 	if len(old)+len(list) == 0 {
 		return nil
 	}
@@ -85,12 +85,12 @@ func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) 
 		return err
 	}
 
-	key := keyformat.AppendSet(nil, keyformat.Claim, id, ref.name, ref.t)
+	key := keyformat.AppendSet(nil, keyformat.Ownership, id, ref.name, ref.t)
 	if len(list) == 0 {
 		as.ch.changed = as.delete(key) || as.ch.changed
 	} else {
 		as.noOwnership = false
-		as.format = max(as.format, dbfile.FormatClaims) // older releases would report the key as damage
+		as.format = max(as.format, dbfile.FormatOwnerships) // older releases would report the key as damage
 		as.ch.changed = as.put(key, list.Append(nil)) || as.ch.changed
 	}
 
@@ -111,7 +111,7 @@ func (as *attributeStore) writeOwnership(ref rrsetRef, old, list record.Claims) 
 
 // ownedSetsAt returns the RRsets with owners or leases at the name of ref.
 func (as *attributeStore) ownedSetsAt(ref rrsetRef) (sets []rrsetRef) {
-	prefix := append(append(keyformat.AppendID(nil, keyformat.Claim, as.idOf(ref.z)), ref.name...), 0)
+	prefix := append(append(keyformat.AppendID(nil, keyformat.Ownership, as.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
 		_, _, ref.t, _ = keyformat.SplitSet(key)
 		sets = append(sets, ref)
@@ -121,7 +121,7 @@ func (as *attributeStore) ownedSetsAt(ref rrsetRef) (sets []rrsetRef) {
 
 // ownedPTRs returns the PTR RRsets with owners or leases at and below a name.
 func (as *attributeStore) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef) {
-	prefix := append(keyformat.AppendID(nil, keyformat.Claim, as.idOf(z)), name...)
+	prefix := append(keyformat.AppendID(nil, keyformat.Ownership, as.idOf(z)), name...)
 	for key := range (scan.Reader{Root: as.tree.Root}).Prefix(prefix) {
 		if _, name, t, _ := keyformat.SplitSet(key); t == record.TypePTR {
 			sets = append(sets, rrsetRef{z, bytes.Clone(name), t})
@@ -131,29 +131,29 @@ func (as *attributeStore) ownedPTRs(z *zoneState, name []byte) (sets []rrsetRef)
 }
 
 // readCommentsAndDisabled returns the comments and disabled records of an RRset.
-func (as *attributeStore) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Note {
-	as.key = keyformat.AppendSet(as.key[:0], keyformat.Note, id, name, t)
+func (as *attributeStore) readCommentsAndDisabled(id uint32, name []byte, t record.Type) record.Annotation {
+	as.key = keyformat.AppendSet(as.key[:0], keyformat.Annotation, id, name, t)
 	val, _ := as.tree.Get(as.key)
-	n, _ := record.DecodeNote(bytes.Clone(val)) // empty if there is none
+	n, _ := record.DecodeAnnotation(bytes.Clone(val)) // empty if there is none
 	return n
 }
 
 // writeCommentsAndDisabled stores the comments and disabled records of an RRset, or deletes them if
 // n is empty.
-func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Note) error {
+func (as *attributeStore) writeCommentsAndDisabled(id uint32, owner record.Name, name []byte, t record.Type, n *record.Annotation) error {
 	if len(n.Disabled) == 0 {
 		n.TTL = 0
 	}
 
-	key := keyformat.AppendSet(nil, keyformat.Note, id, name, t)
+	key := keyformat.AppendSet(nil, keyformat.Annotation, id, name, t)
 	if n.Empty() {
 		as.ch.changed = as.delete(key) || as.ch.changed
 		return nil
 	}
 
 	val, err := n.Append(nil)
-	if err == nil && len(val) > record.MaxNote {
-		return refuse(record.ReasonNoteSize, owner, t, len(val), record.MaxNote)
+	if err == nil && len(val) > record.MaxAnnotation {
+		return refuse(record.ReasonAnnotationSize, owner, t, len(val), record.MaxAnnotation)
 	}
 	if err != nil {
 		return refuse(record.ReasonBadDisabled, owner, t, err)
@@ -205,9 +205,9 @@ func (as *attributeStore) writtenRRsets(z *zoneState) []*storedRRset {
 		id, name, t, ok := keyformat.SplitSet(u.key)
 		switch {
 		case !ok:
-		case u.key[0] == keyformat.Claim && id == attributesID:
-			find(name, t).Claims = u.old
-		case u.key[0] == keyformat.Note && id == attributesID:
+		case u.key[0] == keyformat.Ownership && id == attributesID:
+			find(name, t).Ownerships = u.old
+		case u.key[0] == keyformat.Annotation && id == attributesID:
 			find(name, t).Note = u.old
 		case u.key[0] == keyformat.Of(t) && id == z.id:
 			find(name, t).set = u.old
@@ -239,7 +239,7 @@ func (as *attributeStore) replacedRRsets(z *zoneState) (list []*storedRRset) {
 
 	seen := map[string]bool{}
 	for _, source := range [...]journal.AttributeSource{before, current} {
-		for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
+		for _, space := range [...]byte{keyformat.Ownership, keyformat.Annotation} {
 			for key := range (scan.Reader{Root: source.Root}).Prefix(keyformat.AppendID(nil, space, source.ID)) {
 				if !seen[string(key[keyformat.IDLen:])] {
 					seen[string(key[keyformat.IDLen:])] = true
@@ -263,22 +263,22 @@ func (as *attributeStore) previousAttributes(z *zoneState) journal.AttributeSour
 
 // attributesOf returns the attributes of a zone in a state.
 func attributesOf(root *btree.Node, apexKey []byte) journal.AttributeSource {
-	value, _ := root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes))
-	return journal.AttributeSource{Root: root, ID: codec.NotesID(value)}
+	value, _ := root.Get(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneAttributesID))
+	return journal.AttributeSource{Root: root, ID: codec.AttributesID(value)}
 }
 
 // retainedAttributes returns the attributes of a retained version of a zone in a state.
 func retainedAttributes(root *btree.Node, z *zoneState, content uint32) journal.AttributeSource {
 	value, _ := root.Get(codec.AppendRetainedKey(nil, z.apexKey, content))
 	r, _ := codec.DecodeRetained(value)
-	return journal.AttributeSource{Root: root, ID: r.NotesID()}
+	return journal.AttributeSource{Root: root, ID: r.AttributesID()}
 }
 
 // copyAttributes stores a copy of the attributes for a retained version, and returns its settings.
 // The copy has no index of leases, since it never becomes that of a zone.
 func (as *attributeStore) copyAttributes(from journal.AttributeSource) (settings []byte) {
 	var id uint32
-	for _, space := range [...]byte{keyformat.Note, keyformat.Claim} {
+	for _, space := range [...]byte{keyformat.Annotation, keyformat.Ownership} {
 		for key, val := range (scan.Reader{Root: from.Root}).Prefix(keyformat.AppendID(nil, space, from.ID)) {
 			if id == 0 {
 				var err error
@@ -289,5 +289,5 @@ func (as *attributeStore) copyAttributes(from journal.AttributeSource) (settings
 			as.tree.Put(append(keyformat.AppendID(nil, space, id), key[keyformat.IDLen:]...), val)
 		}
 	}
-	return codec.AppendRetainedSetting(nil, record.ZoneNotes, binary.BigEndian.AppendUint32(nil, id))
+	return codec.AppendRetainedSetting(nil, record.ZoneAttributesID, binary.BigEndian.AppendUint32(nil, id))
 }

@@ -35,23 +35,23 @@ type decodedRRset struct {
 func (s *storedRRset) decode() decodedRRset {
 	out := decodedRRset{t: s.t}
 	out.served, out.ttl = recordsOf(bytes.Clone(s.set))
-	out.Attributes, _ = record.DecodeAttributes(bytes.Clone(s.Claims), bytes.Clone(s.Note))
+	out.Attributes, _ = record.DecodeAttributes(bytes.Clone(s.Ownerships), bytes.Clone(s.Note))
 	return out
 }
 
 func (r *decodedRRset) serves(rdata []byte) bool { return record.HasRData(r.t, r.served, rdata) }
 
 func (r *decodedRRset) has(rdata []byte) bool {
-	return r.serves(rdata) || record.HasRData(r.t, r.Note.Disabled, rdata)
+	return r.serves(rdata) || record.HasRData(r.t, r.Annotation.Disabled, rdata)
 }
 
 // servesUserData reports whether the RRset serves records of users: neither generated addresses nor
 // only automatic PTR records.
 func (r *decodedRRset) servesUserData() bool {
-	return !r.generated && slices.ContainsFunc(r.served, func(d []byte) bool { return r.Claims.Of(r.t, d).Owner != record.OwnerReverse })
+	return !r.generated && slices.ContainsFunc(r.served, func(d []byte) bool { return r.Ownerships.Of(r.t, d).Owner != record.OwnerReverse })
 }
 
-func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Note.Disabled) > 0 }
+func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Annotation.Disabled) > 0 }
 
 // storedIn returns an RRset of some content, with its attributes under an attributes ID.
 func storedIn(root *btree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
@@ -85,7 +85,7 @@ func (ar *attributeRules) settleAttributes(z *zoneState) error {
 // detach copies the values, which later writes to the tree may move.
 func (s *storedRRset) detach() {
 	s.set = bytes.Clone(s.set)
-	s.Claims = bytes.Clone(s.Claims)
+	s.Ownerships = bytes.Clone(s.Ownerships)
 	s.Note = bytes.Clone(s.Note)
 }
 
@@ -97,7 +97,7 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	current := storedIn(ar.tree.Root, z.id, attributesID, ref.name, ref.t)
 
 	// Nobody owned the RRset, and it has no attributes to drop.
-	if len(previous.Claims)+len(current.Claims)+len(current.Note) == 0 {
+	if len(previous.Ownerships)+len(current.Ownerships)+len(current.Note) == 0 {
 		return nil
 	}
 	was := previous.decode()
@@ -105,7 +105,7 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 
 	// A user may have disabled a record since the leader planned an automatic PTR record.
 	isAutomatic := ar.ch.writer.ID == record.OwnerReverse
-	if isAutomatic && len(was.Note.Disabled) > 0 && len(record.WithoutRDataFold(ref.t, is.served, was.served)) > 0 {
+	if isAutomatic && len(was.Annotation.Disabled) > 0 && len(record.WithoutRDataFold(ref.t, is.served, was.served)) > 0 {
 		return refuse(record.ReasonRRsetExists, ref.ownerName(), ref.t)
 	}
 
@@ -113,9 +113,9 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	if ar.rrsets.isGenerated(ref) {
 		is.served = nil // they belong to their POOL or ALIAS
 		was.generated = bytes.Equal(previous.set, current.set)
-	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Note.Comments, is.Note.Comments) {
+	} else if was.hasRecords() && !is.hasRecords() && slices.Equal(was.Annotation.Comments, is.Annotation.Comments) {
 		// Comments go with the last record, unless this change has written them.
-		is.Note.Comments = nil
+		is.Annotation.Comments = nil
 	}
 	is.alignAttributes(z)
 
@@ -124,29 +124,29 @@ func (ar *attributeRules) settleRRset(z *zoneState, previous *storedRRset) error
 	}
 
 	// alignAttributes only removes ownerships, so an equal count means an equal list.
-	if len(is.Claims) != len(stored.Claims) {
-		if err := ar.attributes.writeOwnership(ref, stored.Claims, is.Claims); err != nil {
+	if len(is.Ownerships) != len(stored.Ownerships) {
+		if err := ar.attributes.writeOwnership(ref, stored.Ownerships, is.Ownerships); err != nil {
 			return err
 		}
 	}
-	if is.Note.Equal(&stored.Note) {
+	if is.Annotation.Equal(&stored.Annotation) {
 		return nil
 	}
-	return ar.attributes.writeCommentsAndDisabled(attributesID, ref.ownerName(), ref.name, ref.t, &is.Note)
+	return ar.attributes.writeCommentsAndDisabled(attributesID, ref.ownerName(), ref.name, ref.t, &is.Annotation)
 }
 
 // alignAttributes makes the attributes of an RRset in z agree with its records.
 func (r *decodedRRset) alignAttributes(z *zoneState) {
 	// A record is served or disabled, never both.
-	r.Note.Disabled = record.WithoutRDataFold(r.t, r.Note.Disabled, r.served)
+	r.Annotation.Disabled = record.WithoutRDataFold(r.t, r.Annotation.Disabled, r.served)
 
 	// An RRset has one TTL.
 	mayChangeTTL := z.writes.has(clientRecords|clientAttributes) || z.isNew()
-	if len(r.Note.Disabled) > 0 && r.servesUserData() && mayChangeTTL {
-		r.Note.TTL = r.ttl
+	if len(r.Annotation.Disabled) > 0 && r.servesUserData() && mayChangeTTL {
+		r.Annotation.TTL = r.ttl
 	}
 
-	r.Claims = slices.DeleteFunc(slices.Clone(r.Claims), func(c record.Claim) bool { return !r.has(c.RData) })
+	r.Ownerships = slices.DeleteFunc(slices.Clone(r.Ownerships), func(c record.Ownership) bool { return !r.has(c.RData) })
 }
 
 // checkSettled checks the net effect on an RRset against its owners. Of the guard of its zone, it
@@ -172,8 +172,8 @@ func (ar *attributeRules) checkSettled(ref rrsetRef, was, is *decodedRRset) erro
 // leasesDisabledRecord reports whether a permanent record that is or was disabled has got a lease.
 // checkNewLeases covers the served ones.
 func leasesDisabledRecord(was, is *decodedRRset) bool {
-	return slices.ContainsFunc(is.Claims, func(c record.Claim) bool {
-		wasPermanent := was.has(c.RData) && was.Claims.Of(was.t, c.RData).Expires == 0
+	return slices.ContainsFunc(is.Ownerships, func(c record.Ownership) bool {
+		wasPermanent := was.has(c.RData) && was.Ownerships.Of(was.t, c.RData).Expires == 0
 		staysServed := was.serves(c.RData) && is.serves(c.RData)
 		return c.Expires != 0 && wasPermanent && !staysServed
 	})
@@ -185,9 +185,9 @@ func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []r
 	writer := ar.ch.writer.ID
 
 	// Next to served records of users, the TTL of the disabled ones follows theirs.
-	changesDisabledTTL := was.Note.TTL != is.Note.TTL && !was.servesUserData() && !is.servesUserData()
+	changesDisabledTTL := was.Annotation.TTL != is.Annotation.TTL && !was.servesUserData() && !is.servesUserData()
 
-	for _, c := range was.Claims {
+	for _, c := range was.Ownerships {
 		if !c.Excludes(writer) || !was.has(c.RData) {
 			continue
 		}
@@ -195,18 +195,18 @@ func (ar *attributeRules) otherOwnersAffected(was, is *decodedRRset) (owners []r
 			continue
 		}
 
-		now := is.Claims.Of(is.t, c.RData)
+		now := is.Ownerships.Of(is.t, c.RData)
 		changesOwnership := !c.SameTerms(now) || c.Expires != now.Expires
 		isServed := is.serves(c.RData)
-		wasServed := !record.HasRData(was.t, was.Note.Disabled, c.RData) // a POOL may have generated an equal address
+		wasServed := !record.HasRData(was.t, was.Annotation.Disabled, c.RData) // a POOL may have generated an equal address
 		changesTTL := (isServed && was.ttl != is.ttl) || changesDisabledTTL
 		if changesOwnership || isServed != wasServed || changesTTL {
 			owners = append(owners, c.Owner)
 		}
 	}
 
-	for _, c := range is.Claims {
-		if ar.ch.restoring && c.Excludes(writer) && was.Claims.Of(is.t, c.RData).Owner != c.Owner {
+	for _, c := range is.Ownerships {
+		if ar.ch.restoring && c.Excludes(writer) && was.Ownerships.Of(is.t, c.RData).Owner != c.Owner {
 			owners = append(owners, c.Owner)
 		}
 	}

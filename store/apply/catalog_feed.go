@@ -92,7 +92,7 @@ func (cp *catalogProducer) addNewZones() error {
 		if filter.Catalog == "" {
 			filter = cp.newFilter()
 		}
-		isDecided := func(op record.Op) bool { return op.IsZoneSetting(record.ZoneMember) && op.Owner.Equal(z.apex) }
+		isDecided := func(op record.Op) bool { return op.IsZoneSetting(record.ZoneMember) && op.Name.Equal(z.apex) }
 		if filter.Catalog == "" || slices.ContainsFunc(cp.ch.ops, isDecided) {
 			continue
 		}
@@ -117,7 +117,7 @@ func (cp *catalogProducer) offer(filter record.FeedFilter, apex record.Name, id 
 		return err
 	case record.ExcludedClosed, record.ExcludedViews, record.ExcludedLoop:
 		if cp.ch.warning == nil {
-			cp.ch.warning = record.NewReason(record.ReasonNoteLeftOut, apex, filter.Catalog, string(why))
+			cp.ch.warning = record.NewReason(record.ReasonWarnLeftOut, apex, filter.Catalog, string(why))
 		}
 	}
 	return nil
@@ -172,7 +172,7 @@ func zonesRestrictedBy(ops []record.Op) (zones []record.Name) {
 		case op.Kind == record.OpSetting && op.Type >= record.SettingRules && op.Type < record.SettingRules+record.MaxCredentials:
 			rules = append(rules, op.SettingValue())
 		case op.IsZoneSetting(record.ZoneCatalog):
-			zones = append(zones, op.Owner.Lower())
+			zones = append(zones, op.Name.Lower())
 		}
 	}
 

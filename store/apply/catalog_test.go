@@ -47,7 +47,7 @@ func catalogMembers(t *testing.T, s *storetest.Store, catalog string) (groupOf, 
 	hasVersion := false
 
 	for set := range v.RRsets(z.ID, "") {
-		parts := strings.Split(strings.TrimSuffix(set.Owner.String(), "."), ".")
+		parts := strings.Split(strings.TrimSuffix(set.Name.String(), "."), ".")
 		switch {
 		case set.Type == record.TypePTR && len(set.Data) == 1 && parts[1] == "zones":
 			labels[record.Name(set.Data[0]).String()] = parts[0]

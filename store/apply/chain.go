@@ -56,7 +56,7 @@ func appendResult(dst []byte, r *record.Result, level uint16) []byte {
 		dst = append(append(dst, byte(len(z.Zone))), z.Zone...)
 	}
 
-	for _, each := range r.Each {
+	for _, each := range r.Outcomes {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(each.First))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(each.Count))
 		dst = append(dst, byte(each.Status), byte(each.Cause))

@@ -17,7 +17,7 @@ func chainEntries(t *testing.T, n int) []store.Entry {
 	t.Helper()
 	entries := make([]store.Entry, n)
 	for i := range entries {
-		ops := []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(fmt.Sprintf("z%d.test.", i/2))}}
+		ops := []record.Op{{Kind: record.OpZoneCreate, Name: record.MustName(fmt.Sprintf("z%d.test.", i/2))}}
 		b, err := (&record.Change{ID: record.RequestID{byte(i / 3), byte(i / 3 >> 8), 1}, Ops: ops}).AppendBinary(nil)
 		require.NoError(t, err)
 		entries[i] = store.Entry{Index: uint64(2*i + 2), Term: 1, Time: int64(i), Level: record.LatestLevel(), Changes: [][]byte{b, b}}
@@ -49,7 +49,7 @@ func TestChainDependsOnEntries(t *testing.T) {
 		}
 
 		batched.Advance(batched.Applied()+1, 1)
-		require.NoError(t, batched.Fold(store.LogPosition{}))
+		require.NoError(t, batched.Checkpoint(store.LogPosition{}))
 		if i%140 == 0 {
 			require.NoError(t, batched.Close())
 			batched = storetest.Reopen(t, path)

@@ -27,7 +27,7 @@ type changeState struct {
 
 	// reset keeps the following fields, since it also runs between the diffs of independent ops.
 	by           attribution
-	independent  bool           // record.Change.Each
+	independent  bool           // record.Change.Independent
 	irreversible bool           // neither a diff nor a retained version leads back
 	displaces    bool           // its diff fits only while changes are unconfirmed, and then displaces all others
 	violations   *violationList // collects the overridden owners and guards; nil except in previews
@@ -88,7 +88,7 @@ func (p *changeProgress) statusWithoutEffect() record.Status {
 func (ch *changeState) start(c *record.Change) {
 	ch.reset()
 	ch.by = attributionOf(c)
-	ch.independent = c.Each
+	ch.independent = c.Independent
 	ch.irreversible = false
 	ch.displaces = false
 }
@@ -278,8 +278,8 @@ func (ch *changeState) touchedIn(id uint32) (writes []undoEntry) {
 
 // resolveSet returns the RRset of an op. Its zone is valid until the next zone is looked up.
 func (ch *changeState) resolveSet(op *record.Op) (ref rrsetRef, err error) {
-	ref = rrsetRef{name: op.Owner.Key(), t: op.Type}
-	ref.z, err = ch.zoneFor(op.Zone, op.Owner, ref.name, op.Type)
+	ref = rrsetRef{name: op.Name.Key(), t: op.Type}
+	ref.z, err = ch.zoneFor(op.Zone, op.Name, ref.name, op.Type)
 	return ref, err
 }
 
@@ -398,7 +398,7 @@ func (a *attribution) setOwner(id record.OwnerID) {
 
 func (a *attribution) setUnconfirmed(id string) {
 	if a.inFields {
-		a.fields.Trial = id
+		a.fields.UnconfirmedID = id
 	} else {
 		a.text = record.MarkUnconfirmed(a.text, id)
 	}

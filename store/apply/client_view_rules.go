@@ -330,7 +330,7 @@ func (vr *viewRules) dependedOnLeases(z *zoneState, name []byte, t record.Type, 
 
 	views, _ := recordsOf(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Source, id, name, record.TypeView)))
 	common, _ := recordsOf(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Of(t), id, name, t)))
-	ownerships, _ := record.DecodeClaims(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Claim, vr.attributes.idOf(z), name, t)))
+	ownerships, _ := record.DecodeOwnerships(vr.valueBefore(keyformat.AppendSet(nil, keyformat.Ownership, vr.attributes.idOf(z), name, t)))
 
 	isPermanent := func(rdata []byte) bool { return ownerships.Of(t, rdata).Expires == 0 }
 	return !lacksAll(views, [][]byte{viewRecord}) && !slices.ContainsFunc(common, isPermanent)
@@ -342,6 +342,6 @@ func (vr *viewRules) restoresSignedZone(z *zoneState) bool {
 	return vr.level >= withheldViewsLevel && slices.ContainsFunc(vr.ch.ops, func(op record.Op) bool {
 		bringsKeys := op.Kind == record.OpZoneUndelete || op.IsZoneSetting(record.ZoneSigning)
 		keepsKeys := op.Kind == record.OpLoadCommit && op.HasFlag(record.OpLenient) && !z.signing.started
-		return (bringsKeys || keepsKeys) && op.Owner.Equal(z.apex)
+		return (bringsKeys || keepsKeys) && op.Name.Equal(z.apex)
 	})
 }

@@ -102,7 +102,7 @@ func TestViewRulesForEachLine(t *testing.T) {
 	ops := storetest.Add(t, "a.z.test. 60 A 192.0.2.1", "z.test.@office 60 CNAME a.example.",
 		"new.z.test.@office 60 A 10.0.0.1", "b.z.test. 60 A 192.0.2.1")
 
-	res := s.Apply(record.Change{Each: true, Ops: ops})[0]
+	res := s.Apply(record.Change{Independent: true, Ops: ops})[0]
 
 	for i, want := range []record.Status{record.OK, record.Refused, record.Refused, record.OK} {
 		assert.Equal(t, want, res.ForOp(i, &ops[i]).Status, "line %d", i)

@@ -249,7 +249,7 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 	sameTypes := !z.isLoad() && rg.clusterSigns(z.apexKey)
 
 	put := func(v *record.InView, t record.Type, data [][]byte) {
-		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
+		set := record.RRset{Name: owner.Lower(), Type: t, TTL: v.TTL, Data: data}
 		generated[string(record.AppendTypeKey(append(bytes.Clone(prefix), v.View...), t))] = set.Append(nil)
 	}
 

@@ -88,7 +88,7 @@ func TestRecordsOfViews(t *testing.T) {
 	remove := func(line string) record.Op {
 		target, err := zonefile.ParseTarget(line)
 		require.NoError(t, err)
-		return record.RemoveOp("", target.Owner, target.Type, target.Data)
+		return record.RemoveOp("", target.Name, target.Type, target.Data)
 	}
 
 	tests := []struct {
@@ -212,7 +212,7 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 				op.TTL = 0
 
 			case record.OpZoneDelete:
-				s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Owner: apex}}})
+				s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Name: apex}}})
 				op = record.UndeleteZoneOp(apex, 0)
 			}
 
@@ -221,7 +221,7 @@ func TestViewRRsetsMatchViewRecords(t *testing.T) {
 
 		checkViewRRsets(rt, s.Store)
 
-		require.NoError(rt, s.Fold(store.LogPosition{}))
+		require.NoError(rt, s.Checkpoint(store.LogPosition{}))
 		file, err := os.ReadFile(s.Path)
 		require.NoError(rt, err)
 		path := filepath.Join(t.TempDir(), "copy")

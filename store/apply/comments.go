@@ -13,16 +13,16 @@ import (
 // of the zone is replaced, and are deleted, retained and restored with the zone without being
 // moved.
 
-// setCommentsAndDisabled applies OpNote. Data[0] has the new comments, or is empty to keep them. The
+// setCommentsAndDisabled applies OpAnnotate. Data[0] has the new comments, or is empty to keep them. The
 // rest are records to add as disabled ones.
 func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 	if op.Type == 0 && len(op.Data) == 0 && op.Zone == "" {
-		return ar.dropComments(op.Owner)
+		return ar.dropComments(op.Name)
 	}
 
 	hasValidType := !op.Type.Meta() || op.Type.Local()
 	if !hasValidType || len(op.Data) == 0 || op.Flags != 0 {
-		return refuse(record.ReasonBadNote, op.Kind)
+		return refuse(record.ReasonBadAnnotation, op.Kind)
 	}
 	if err := checkTTL(op.TTL); err != nil {
 		return err
@@ -32,8 +32,8 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 		return err
 	}
 
-	ar.name = op.Owner.AppendKey(ar.name[:0])
-	z, err := ar.ch.zoneFor(op.Zone, op.Owner, ar.name, op.Type)
+	ar.name = op.Name.AppendKey(ar.name[:0])
+	z, err := ar.ch.zoneFor(op.Zone, op.Name, ar.name, op.Type)
 	if err != nil {
 		return err
 	}
@@ -42,46 +42,46 @@ func (ar *attributeRules) setCommentsAndDisabled(op *record.Op) error {
 		return err
 	}
 
-	note := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
+	annotation := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
 	if encodedComments := op.Data[0]; len(encodedComments) > 0 {
-		if note.Comments, err = record.DecodeComments(encodedComments); err != nil {
-			return refuse(record.ReasonBadComments, op.Owner, op.Type, err)
+		if annotation.Comments, err = record.DecodeComments(encodedComments); err != nil {
+			return refuse(record.ReasonBadComments, op.Name, op.Type, err)
 		}
-		ar.dateComments(&note)
+		ar.dateComments(&annotation)
 	}
 	if len(disabled) > 0 {
-		note.TTL = op.TTL
-		note.Disabled = union(op.Type, note.Disabled, disabled)
+		annotation.TTL = op.TTL
+		annotation.Disabled = union(op.Type, annotation.Disabled, disabled)
 	}
 
 	z.writes |= clientAttributes
-	if err := ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &note); err != nil {
+	if err := ar.attributes.writeCommentsAndDisabled(id, op.Name, ar.name, op.Type, &annotation); err != nil {
 		return err
 	}
 	if len(disabled) == 0 {
 		return nil
 	}
-	return ar.ownDisabled(rrsetRef{z, op.Owner.Key(), op.Type}, op)
+	return ar.ownDisabled(rrsetRef{z, op.Name.Key(), op.Type}, op)
 }
 
 // dateComments gives the comments without a time that of the entry, in Unix seconds.
-func (ar *attributeRules) dateComments(note *record.Note) {
-	for i := range note.Comments {
-		if c := &note.Comments[i]; c.Time == 0 {
+func (ar *attributeRules) dateComments(annotation *record.Annotation) {
+	for i := range annotation.Comments {
+		if c := &annotation.Comments[i]; c.Time == 0 {
 			c.Time = uint64(max(ar.time, 0)) / 1e9
 		}
 	}
 }
 
-// ownDisabled gives the records that an OpNote disables the owner and the lease of the writer,
+// ownDisabled gives the records that an OpAnnotate disables the owner and the lease of the writer,
 // like records that it adds.
 func (ar *attributeRules) ownDisabled(ref rrsetRef, op *record.Op) error {
 	w := &ar.ch.writer
-	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
+	if ar.level < ownedValueLevel || *w == (record.Writer{}) || !record.IsOwnable(ref.t, ref.z.isApex(ref.name)) {
 		return nil
 	}
 
-	disabling := record.Op{Kind: record.OpNote, Owner: op.Owner, Data: op.Data[1:]} // without the comments
+	disabling := record.Op{Kind: record.OpAnnotate, Name: op.Name, Data: op.Data[1:]} // without the comments
 	return ar.assignOwnership(ref, &disabling, ar.attributes.readOwnership(ref), servedOnly)
 }
 
@@ -101,10 +101,10 @@ func (ar *attributeRules) removesOnlyDisabled(op *record.Op) bool {
 	return err == nil && len(record.WithoutRDataFold(op.Type, op.Data, ar.attributes.disabledRecords(ref))) == 0
 }
 
-// updateDisabled applies the flag OpNoted after an op.
+// updateDisabled applies the flag OpAnnotated after an op.
 func (ar *attributeRules) updateDisabled(op *record.Op) error {
-	ar.name = op.Owner.AppendKey(ar.name[:0])
-	z, err := ar.ch.zoneFor(op.Zone, op.Owner, ar.name, op.Type)
+	ar.name = op.Name.AppendKey(ar.name[:0])
+	z, err := ar.ch.zoneFor(op.Zone, op.Name, ar.name, op.Type)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 		return nil
 	}
 
-	ar.key = keyformat.AppendSet(ar.key[:0], keyformat.Note, id, ar.name, op.Type)
+	ar.key = keyformat.AppendSet(ar.key[:0], keyformat.Annotation, id, ar.name, op.Type)
 	if val, ok := ar.tree.Get(ar.key); !ok || (op.Kind != record.OpRemoveRRset && record.DisabledIn(val) == 0) {
 		return nil // most RRsets have none, or only comments
 	}
@@ -123,14 +123,14 @@ func (ar *attributeRules) updateDisabled(op *record.Op) error {
 	n := ar.attributes.readCommentsAndDisabled(id, ar.name, op.Type)
 	switch op.Kind {
 	case record.OpRemoveRRset:
-		n = record.Note{}
+		n = record.Annotation{}
 	case record.OpReplaceRRset:
 		n.Disabled = nil
 	case record.OpAdd, record.OpRemove:
 		n.Disabled = slices.DeleteFunc(n.Disabled, func(d []byte) bool { return contains(op.Type, op.Data, d) })
 	}
 
-	return ar.attributes.writeCommentsAndDisabled(id, op.Owner, ar.name, op.Type, &n)
+	return ar.attributes.writeCommentsAndDisabled(id, op.Name, ar.name, op.Type, &n)
 }
 
 // dropComments removes all comments and disabled records of a zone.
@@ -152,7 +152,7 @@ func (ar *attributeRules) dropComments(apex record.Name) error {
 	}
 
 	// They are deleted one by one, so that the history has them.
-	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Note, id)) {
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Annotation, id)) {
 		z.writes |= clientAttributes
 		ar.ch.changed = ar.delete(key)
 		ar.ch.removed++

@@ -58,7 +58,7 @@ func (lw *limitedWriter) reportSkipped(res *record.Result) {
 		return
 	}
 
-	reason := record.NewReason(record.ReasonNoteConflict, c.Name, c.Writer, lw.ch.limited.skipped)
+	reason := record.NewReason(record.ReasonWarnConflict, c.Name, c.Writer, lw.ch.limited.skipped)
 	if c.Kind == record.ConflictDenied {
 		reason = record.NewReason(record.ReasonTypeDenied, c.Name, c.Writer, c.Type)
 	}
@@ -96,7 +96,7 @@ func (lw *limitedWriter) storeConflicts(err error) {
 		p := &plan.ops[i]
 		wasApplied := err == nil && p.name != nil && !p.name.isSkipped()
 		if wasApplied && len(addedData(p.Op)) > 0 {
-			lw.tree.Delete(keyOf(p.Owner, p.Type))
+			lw.tree.Delete(keyOf(p.Name, p.Type))
 		}
 	}
 
@@ -139,7 +139,7 @@ func (lw *limitedWriter) outdatedAddresses(plan *limitedPlan, keyOf func(record.
 			continue
 		}
 
-		val, _ := lw.tree.Get(keyOf(p.Owner, p.Type))
+		val, _ := lw.tree.Get(keyOf(p.Name, p.Type))
 		stored, _ := record.DecodeConflict(val)
 		if !slices.Contains(removed[p.name], p.Type) && stored.Detail != record.DetailOutdated {
 			continue

@@ -64,7 +64,7 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 
 	z := dk.ch.zoneAt(parentKey)
 	if len(otherKeyTags) > 0 {
-		dk.ch.warning = record.NewReason(record.ReasonNoteOtherDS, z.apex, strings.Join(otherKeyTags, " "), apex)
+		dk.ch.warning = record.NewReason(record.ReasonWarnOtherDS, z.apex, strings.Join(otherKeyTags, " "), apex)
 	}
 	if len(obsolete) > 0 {
 		z.writes |= clientRecords
@@ -78,7 +78,7 @@ func (dk *delegationKeeper) removeParentDS(apex record.Name, apexKey []byte) {
 func (dk *delegationKeeper) warnAboutDS(op *record.Op) {
 	writesDS := op.Type == record.TypeDS && op.WritesRecords()
 	if writesDS && dk.level >= foreignDSWarningLevel && dk.ch.warning == nil {
-		dk.warnAboutDSOf(op.Owner)
+		dk.warnAboutDSOf(op.Name)
 	}
 }
 
@@ -99,7 +99,7 @@ func (dk *delegationKeeper) warnAboutChildren(ops []record.Op) {
 
 		for key := range (scan.Reader{Root: dk.tree.Root}).Prefix(append([]byte{keyformat.Zone}, z.apexKey...)) {
 			hasDS := !z.isApex(key[1:]) && nameindex.SetIn(dk.tree.Root, z.id, key[1:], record.TypeDS) != nil
-			if hasDS && !dk.ch.hasWarning(record.ReasonNoteDNSSECRecords) { // the only warning that may be replaced
+			if hasDS && !dk.ch.hasWarning(record.ReasonWarnDNSSECRecords) { // the only warning that may be replaced
 				child, _ := record.NameFromKey(key[1:])
 				dk.warnAboutDSOf(child)
 			}
@@ -130,7 +130,7 @@ func (dk *delegationKeeper) warnAboutDSOf(apex record.Name) {
 	keys := rdata(child.ID, record.TypeDNSKEY)
 
 	if len(dsRecords) > 0 && !slices.ContainsFunc(dsRecords, func(ds []byte) bool { return record.IsDSOf(apex, ds, keys...) }) {
-		dk.ch.warning = record.NewReason(record.ReasonNoteDS, apex)
+		dk.ch.warning = record.NewReason(record.ReasonWarnDS, apex)
 	}
 }
 

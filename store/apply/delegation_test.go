@@ -16,11 +16,11 @@ func TestWarningAboutDSWithoutKey(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText("$ORIGIN test.\n@"+apexData+"kid 60 NS ns.test.\nelsewhere 60 NS ns.test.\n", "$ORIGIN kid.test.\n@"+apexData)
 	key := append([]byte{1, 1, 3, dnssec.ECDSAP256SHA256}, make([]byte, 64)...)
-	s.Must(record.Op{Kind: record.OpAdd, Owner: name("kid.test."), Type: record.TypeDNSKEY, TTL: 60, Data: [][]byte{key}})
+	s.Must(record.Op{Kind: record.OpAdd, Name: name("kid.test."), Type: record.TypeDNSKEY, TTL: 60, Data: [][]byte{key}})
 	good := dnssec.DS(name("kid.test."), key, dnssec.DigestSHA256)
 	coming := append([]byte{0, 1, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
 	ds := func(kind record.OpKind, owner string, data ...[]byte) record.Op {
-		return record.Op{Kind: kind, Zone: name("test."), Owner: name(owner), Type: record.TypeDS, TTL: 60, Data: data}
+		return record.Op{Kind: kind, Zone: name("test."), Name: name(owner), Type: record.TypeDS, TTL: 60, Data: data}
 	}
 	for _, tt := range []struct {
 		rule  string
@@ -47,7 +47,7 @@ func TestUndeletedParentWarnsAboutDSWithoutKey(t *testing.T) {
 		"$ORIGIN kid.test.\n@"+apexData)
 	var res record.Result
 	for _, kind := range []record.OpKind{record.OpZoneDelete, record.OpZoneUndelete} {
-		res = s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Owner: name("test.")}}})[0]
+		res = s.Apply(record.Change{Ops: []record.Op{{Kind: kind, Name: name("test.")}}})[0]
 	}
 	if res.Status != record.OK || !strings.Contains(res.Reason, "eider record remove kid.test. DS") {
 		t.Errorf("got %+v, want OK with a warning about the DS", res)

@@ -162,7 +162,7 @@ func (db *diffBuilder) fillDiff(w *journal.Writer, z *zoneState, writes []undoEn
 // addWrittenAttributes adds the attributes that the change has modified in a zone to w.
 func (db *diffBuilder) addWrittenAttributes(w *journal.Writer, z *zoneState) {
 	isAttribute := func(u undoEntry) bool {
-		return len(u.key) > 0 && (u.key[0] == keyformat.Claim || u.key[0] == keyformat.Note)
+		return len(u.key) > 0 && (u.key[0] == keyformat.Ownership || u.key[0] == keyformat.Annotation)
 	}
 	if db.level < record.AttributesLevel || !slices.ContainsFunc(db.undo.writes, isAttribute) {
 		return

@@ -69,16 +69,16 @@ func eventFormOf(op *record.Op, author string) *eventForm {
 			}
 		}
 	case record.OpZoneSetting:
-		if op.Owner.Valid() && op.Type == record.ZoneFeed {
+		if op.Name.Valid() && op.Type == record.ZoneFeed {
 			return &feedForm
 		}
-		if op.Owner.Valid() && op.Type == record.ZoneUsedSerial {
+		if op.Name.Valid() && op.Type == record.ZoneUsedSerial {
 			return &usedSerialForm
 		}
-		if op.Owner.Valid() && op.Type == record.ZoneClient {
+		if op.Name.Valid() && op.Type == record.ZoneClient {
 			return &accountForm
 		}
-		if op.Owner.Valid() && isRecordedZoneSetting(op.Type, author) {
+		if op.Name.Valid() && isRecordedZoneSetting(op.Type, author) {
 			return &zoneForm
 		}
 	}

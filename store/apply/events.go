@@ -37,7 +37,7 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 	isBatch := el.level >= record.CatalogFeedLevel && len(c.Ops) > 0 && c.Ops[0].IsZoneSetting(record.ZoneFeed)
 
 	for _, w := range watched {
-		if isBatch && w.op.IsZoneSetting(record.ZoneMember) && !w.op.Owner.Equal(c.Ops[0].Owner) {
+		if isBatch && w.op.IsZoneSetting(record.ZoneMember) && !w.op.Name.Equal(c.Ops[0].Name) {
 			continue
 		}
 
@@ -49,7 +49,7 @@ func (el *eventLog) record(c *record.Change, watched []watchedSetting) {
 		}
 
 		e := journal.Event{
-			Index: el.index, Time: el.time, Zone: w.op.Owner, Setting: w.op.Type,
+			Index: el.index, Time: el.time, Zone: w.op.Name, Setting: w.op.Type,
 			Attribution: record.Attribution{Author: c.By, Reason: c.Reason},
 		}
 		w.form.setValues(&e, w.before, el.watchedValue(w.op))
@@ -104,7 +104,7 @@ func withOtherSettings(watched, further []watchedSetting) []watchedSetting {
 
 func watchedKey(op *record.Op) []byte {
 	if op.Kind == record.OpZoneSetting {
-		return codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
+		return codec.AppendZoneSettingKey(nil, op.Name.Key(), op.Type)
 	}
 	return codec.AppendSettingKey(nil, op.Type)
 }

@@ -175,7 +175,7 @@ func (zr *zoneRules) checkValidated(z *zoneState) error {
 	writes := zr.ch.touchedIn(z.id)
 	isModified := len(writes) > 0 || z.isNew() || z.pending.has(raiseSerial|updateDigest)
 	exempts := func(p record.Precondition) bool {
-		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Owner.Equal(z.apex)
+		return (p.DeclaresValidation() || p.Kind == record.PreZoneAbsent) && p.Name.Equal(z.apex)
 	}
 	if !isModified || slices.ContainsFunc(zr.ch.preconditions, exempts) {
 		return nil

@@ -98,7 +98,7 @@ func TestPresignedZoneRefusesOnlyItsOwnIndependentOps(t *testing.T) {
 	loadPresigned(t, s)
 	ops := storetest.Add(t, presignedHost, "new.example.org. 60 A 192.0.2.1")
 
-	res := s.Apply(record.Change{Each: true, Ops: ops})[0]
+	res := s.Apply(record.Change{Independent: true, Ops: ops})[0]
 
 	require.Equal(t, record.OK, res.Status, res.Reason)
 	assert.Equal(t, record.Refused, res.ForOp(0, &ops[0]).Status)

@@ -123,7 +123,7 @@ func (rg *rrsetGenerator) setSource(tg target) error {
 	}
 	isSlowPool := tg.t == record.TypePool && tg.ttl > PoolWarningTTL
 	if isSlowPool && !tg.z.isLoad() && rg.ch.warning == nil {
-		rg.ch.warning = record.NewReason(record.ReasonNotePoolTTL, tg.owner, tg.ttl)
+		rg.ch.warning = record.NewReason(record.ReasonWarnPoolTTL, tg.owner, tg.ttl)
 	}
 
 	return rg.generateAddresses(tg.z, tg.owner, tg.name)
@@ -250,7 +250,7 @@ func (rg *rrsetGenerator) isGeneratedInLoad(z *zoneState, op *record.Op, name []
 	}
 
 	if op.Type == record.TypeCNAME {
-		return false, refuse(record.ReasonSourceAndCNAME, op.Owner, source)
+		return false, refuse(record.ReasonSourceAndCNAME, op.Name, source)
 	}
 	if op.Type == record.TypeNoAddress {
 		return true, nil
@@ -361,8 +361,8 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 		return refuse(record.ReasonBadRemake, op.Kind)
 	}
 
-	rg.name = op.Owner.AppendKey(rg.name[:0])
-	z, err := rg.ch.zoneFor(op.Zone, op.Owner, rg.name, record.TypeA)
+	rg.name = op.Name.AppendKey(rg.name[:0])
+	z, err := rg.ch.zoneFor(op.Zone, op.Name, rg.name, record.TypeA)
 	if err != nil {
 		return err
 	}
@@ -376,7 +376,7 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 
 	z.recordWrite(op.Flags)
 	if inView {
-		if rg.generateInViews(z, op.Owner, rg.name) {
+		if rg.generateInViews(z, op.Name, rg.name) {
 			rg.markViewsChanged(z, rg.name)
 		}
 		source, set = rg.rrsets.sourceAt(z, rg.name)
@@ -385,7 +385,7 @@ func (rg *rrsetGenerator) regenerate(op *record.Op) error {
 		}
 	}
 
-	return rg.generateAddresses(z, set.Owner(op.Owner.Lower()), rg.name)
+	return rg.generateAddresses(z, set.Name(op.Name.Lower()), rg.name)
 }
 
 // generateShares generates the shares of a weighted pool: one RRset for each address, among which a
@@ -395,7 +395,7 @@ func (rg *rrsetGenerator) generateShares(z *zoneState, owner record.Name, name [
 	prefix := keyformat.AppendShares(nil, z.id, name, "")
 	generated := map[string]record.Set{}
 	addresses.ShareSets(shares, "", func(view string, t record.Type, data [][]byte) {
-		set := record.RRset{Owner: owner.Lower(), Type: t, TTL: ttl, Data: data}
+		set := record.RRset{Name: owner.Lower(), Type: t, TTL: ttl, Data: data}
 		generated[string(record.AppendTypeKey(append(keyformat.AppendInView(nil, z.id, name, ""), view...), t))] = set.Append(nil)
 	})
 

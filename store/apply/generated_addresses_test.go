@@ -202,7 +202,7 @@ func TestRemakeAppliesObservations(t *testing.T) {
 		v := s.View()
 		defer v.Close()
 		for m := range v.OutdatedSources() {
-			out = append(out, m.Owner.String())
+			out = append(out, m.Name.String())
 		}
 		return out
 	}
@@ -227,7 +227,7 @@ func TestObservationsAndGeneratedAddressesAreInTheFile(t *testing.T) {
 	s.Must(record.Observe("lb.example.", nil, &record.Observation{Addresses: []netip.Addr{netip.MustParseAddr("198.51.100.1")}}))
 	s.Must(record.Remake(name("z.test."), name("lb.z.test.")))
 
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	path := filepath.Join(t.TempDir(), "copy")
 	snapshotTo(t, s.Store, path)
 	cold, err := store.Open(path, store.Options{NoSync: true}) // not loaded yet: views read from the file

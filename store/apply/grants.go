@@ -59,7 +59,7 @@ func (tx *transaction) generationOf(apexKey []byte) uint64 {
 // on its own, so their rules stay. Only its changes have a precondition on the origin of the zone.
 func (gk *grantKeeper) noteDeletion(apex record.Name) {
 	isByCatalog := slices.ContainsFunc(gk.ch.preconditions, func(p record.Precondition) bool {
-		return p.Kind == record.PreZoneSettingIs && p.Type == record.ZoneOrigin && len(p.Data) > 0 && p.Owner.Equal(apex)
+		return p.Kind == record.PreZoneSettingIs && p.Type == record.ZoneOrigin && len(p.Data) > 0 && p.Name.Equal(apex)
 	})
 	if gk.level >= record.DormantGrantsLevel && !isByCatalog {
 		gk.ch.nameChanges = append(gk.ch.nameChanges, nameChange{apex: apex.Lower(), isDeletion: true})

@@ -25,7 +25,7 @@ type zoneVersion struct {
 // inView returns v with the NS and DNAME records of a view.
 func (v zoneVersion) inView(view string) zoneVersion {
 	setInView := func(name []byte, t record.Type) record.Set {
-		own := record.RRset{Owner: record.Root, Type: t}
+		own := record.RRset{Name: record.Root, Type: t}
 		for _, cut := range v.viewCuts(name) {
 			if cut.View == view && cut.Type == t {
 				own.Data = append(own.Data, cut.RData)

@@ -30,7 +30,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 	}
 
 	imported, _ := record.ImportZone(name("eu.z.test."), "test", add(content("eu.z.test.")...))
-	eu := func(kind record.OpKind) []record.Op { return []record.Op{{Kind: kind, Owner: name("eu.z.test.")}} }
+	eu := func(kind record.OpKind) []record.Op { return []record.Op{{Kind: kind, Name: name("eu.z.test.")}} }
 	inView := func(at, view string, typ record.Type) []record.Op {
 		r := record.InView{View: view, Type: typ, TTL: 60}
 		if typ != record.Nothing {
@@ -130,7 +130,7 @@ func TestGuardedRecordsCannotBeHidden(t *testing.T) {
 				}
 
 				before := digest(s.Store)
-				res := s.Apply(record.Change{Ops: tt.ops, Each: tt.each})[0]
+				res := s.Apply(record.Change{Ops: tt.ops, Independent: tt.each})[0]
 				if tt.each {
 					res = res.ForOp(0, &tt.ops[0])
 				}

@@ -49,7 +49,7 @@ func (gr *guardRules) leasesOf(z *zoneState) *zoneLeases {
 	l := &zoneLeases{tree: gr.tree, z: z, attributesID: gr.attributes.idOf(z), previous: map[string][]byte{}, replaced: map[uint64]bool{}}
 	l.exemptsOwned = gr.level >= exemptLeasesLevel
 
-	prefix := keyformat.AppendID(nil, keyformat.Claim, l.attributesID)
+	prefix := keyformat.AppendID(nil, keyformat.Ownership, l.attributesID)
 	for _, u := range gr.undo.current() {
 		if _, seen := l.previous[string(u.key)]; !seen && bytes.HasPrefix(u.key, prefix) {
 			l.previous[string(u.key)] = u.old
@@ -78,8 +78,8 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	}
 
 	_, name, t, _ := keyformat.SplitSet(key)
-	ownershipOf := func(t record.Type) record.Claims {
-		ownerships, _ := record.DecodeClaims(valueOf(keyformat.AppendSet(nil, keyformat.Claim, l.attributesID, name, t)))
+	ownershipOf := func(t record.Type) record.Ownerships {
+		ownerships, _ := record.DecodeOwnerships(valueOf(keyformat.AppendSet(nil, keyformat.Ownership, l.attributesID, name, t)))
 		return ownerships
 	}
 
@@ -99,7 +99,7 @@ func (l *zoneLeases) permanenceOf(key []byte, set record.Set, valueOf func(key [
 	return state
 }
 
-func (l *zoneLeases) permanenceOfRecord(ownership record.Claim) permanence {
+func (l *zoneLeases) permanenceOfRecord(ownership record.Ownership) permanence {
 	switch {
 	case ownership.Expires == 0:
 		return rrsetPermanent
@@ -248,8 +248,8 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 // hasPermanentRecord reports whether an RRset has a record without a lease in the content id.
 // valueOf reads the state before or after the change.
 func (gr *guardRules) hasPermanentRecord(ref rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
-	ownershipOf := func(t record.Type) record.Claims {
-		ownerships, _ := record.DecodeClaims(valueOf(keyformat.AppendSet(nil, keyformat.Claim, gr.attributes.idOf(ref.z), ref.name, t)))
+	ownershipOf := func(t record.Type) record.Ownerships {
+		ownerships, _ := record.DecodeOwnerships(valueOf(keyformat.AppendSet(nil, keyformat.Ownership, gr.attributes.idOf(ref.z), ref.name, t)))
 		return ownerships
 	}
 	data, _ := recordsOf(valueOf(keyformat.AppendSet(nil, keyformat.Of(ref.t), id, ref.name, ref.t)))

@@ -115,7 +115,7 @@ func TestZonesKeepTheirRules(t *testing.T) {
 		{rule: "an option op before the others", ops: slices.Concat(force, add("x.example.org. 60 A 192.0.2.1")), status: record.OK},
 		{
 			rule:   "an option op with a name",
-			ops:    []record.Op{{Kind: record.OpOverride, Owner: name(apex)}},
+			ops:    []record.Op{{Kind: record.OpOverride, Name: name(apex)}},
 			status: record.Refused,
 			cause:  record.CauseFormat,
 		},
@@ -159,7 +159,7 @@ type guarded struct {
 
 func (g *guarded) do(each bool, ops ...record.Op) record.Result {
 	g.t.Helper()
-	c := record.Change{By: "token dhcp", Ops: ops, Each: each, Level: record.LatestLevel()}
+	c := record.Change{By: "token dhcp", Ops: ops, Independent: each, Level: record.LatestLevel()}
 	encoded, err := c.AppendBinary(nil)
 	require.NoError(g.t, err)
 

@@ -37,8 +37,8 @@ func TestImportRefusesAlone(t *testing.T) {
 	s := storetest.New(t)
 	existing := imported(t, "there.test.", 1)
 	deleted := imported(t, "gone.test.", 1)
-	s.Apply(record.Change{Each: true, Ops: []record.Op{existing, deleted}})
-	s.Must(record.DeleteZoneOp(deleted.Owner))
+	s.Apply(record.Change{Independent: true, Ops: []record.Op{existing, deleted}})
+	s.Must(record.DeleteZoneOp(deleted.Name))
 
 	ifAbsent := existing
 	ifAbsent.Flags = record.OpIfAbsent
@@ -61,7 +61,7 @@ func TestImportRefusesAlone(t *testing.T) {
 		{name: "a child zone", op: imported(t, "below.b.test.", 2), status: record.OK},
 		{name: "a zone of the same change", op: imported(t, "a.test.", 1), status: record.Refused, cause: record.CauseExists},
 	}
-	change := record.Change{ID: record.RequestID{1}, Each: true, By: "who: "}
+	change := record.Change{ID: record.RequestID{1}, Independent: true, By: "who: "}
 	for _, tt := range tests {
 		change.Ops = append(change.Ops, tt.op)
 	}
@@ -92,7 +92,7 @@ func TestImportRefusesAlone(t *testing.T) {
 func TestImportStartsTheHistory(t *testing.T) {
 	s := storetest.New(t)
 
-	s.Apply(record.Change{Each: true, By: "who: ", Ops: []record.Op{imported(t, "a.test.", 2)}})
+	s.Apply(record.Change{Independent: true, By: "who: ", Ops: []record.Op{imported(t, "a.test.", 2)}})
 
 	v := s.View()
 	defer v.Close()
@@ -122,7 +122,7 @@ func TestDamagedImports(t *testing.T) {
 		good := imported(t, fmt.Sprintf("good%d.test.", i), 2)
 		ops := []record.Op{bad, good}
 
-		res := s.Apply(record.Change{Each: true, Ops: ops})[0]
+		res := s.Apply(record.Change{Independent: true, Ops: ops})[0]
 		require.Equal(t, record.OK, res.ForOp(1, &ops[1]).Status, "next to a damaged one")
 	}
 

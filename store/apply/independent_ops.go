@@ -8,7 +8,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Input lines that arrive together become one change with record.Change.Each. Each op has the
+// Input lines that arrive together become one change with record.Change.Independent. Each op has the
 // outcome that it would have as a change of its own, but the ops share a serial and a diff, which
 // are most of the cost of a change.
 //
@@ -51,8 +51,8 @@ func (b *batchState) applyIndependent(c *record.Change) record.Result {
 // applyParts applies independent ops. An error refuses all of them, and the caller must roll back.
 func (b *batchState) applyParts(ops []record.Op) (record.Result, error) {
 	b.changeCount += len(ops) // write a checkpoint as early as after that many separate changes
-	if len(ops) > record.MaxEach {
-		return record.Result{}, refuse(record.ReasonBadEach)
+	if len(ops) > record.MaxIndependentOps {
+		return record.Result{}, refuse(record.ReasonBadIndependentOps)
 	}
 
 	res := record.Result{Status: record.Unchanged, Index: b.index}
@@ -166,8 +166,8 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 	if panicked, bad := b.excluded.panicked[b.at]; bad {
 		return refuse(record.ReasonInternal, panicked)
 	}
-	if !op.Kind.ChangesRecords() || op.HasFlag(record.OpSigner|record.OpTransferred|record.OpNoted) || op.Type == record.TypeSOA {
-		return refuse(record.ReasonNotIndependent, op.Kind, op.Owner)
+	if !op.Kind.ChangesRecords() || op.HasFlag(record.OpSigner|record.OpTransferred|record.OpAnnotated) || op.Type == record.TypeSOA {
+		return refuse(record.ReasonNotIndependent, op.Kind, op.Name)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (b *batchState) checkIndependentOp(op *record.Op) error {
 func (b *batchState) changesRRsets(undos []undoEntry) bool {
 	for i := range undos {
 		u := &undos[i]
-		if u.key[0] == keyformat.Claim || u.key[0] == keyformat.Note {
+		if u.key[0] == keyformat.Ownership || u.key[0] == keyformat.Annotation {
 			return true
 		}
 
@@ -279,9 +279,9 @@ func (b *batchState) importZones(c *record.Change) record.Result {
 		}
 
 		res.Status = record.OK
-		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Owner, Serial: b.loads.importing.serial})
+		res.Zones = append(res.Zones, record.ZoneSerial{Zone: op.Name, Serial: b.loads.importing.serial})
 		if filter.Catalog != "" {
-			res.AddOutcome(i, b.offerImported(filter, op.Owner))
+			res.AddOutcome(i, b.offerImported(filter, op.Name))
 		}
 	}
 

@@ -46,10 +46,10 @@ func randomOp(r *rand.Rand) record.Op {
 	}
 
 	op := record.Op{
-		Kind:  kinds[r.IntN(len(kinds))],
-		Owner: name(owner),
-		Type:  types[r.IntN(len(types))],
-		TTL:   []uint32{60, 60, 300, 1 << 31}[min(r.IntN(40), 3)],
+		Kind: kinds[r.IntN(len(kinds))],
+		Name: name(owner),
+		Type: types[r.IntN(len(types))],
+		TTL:  []uint32{60, 60, 300, 1 << 31}[min(r.IntN(40), 3)],
 	}
 
 	if op.Kind == record.OpAdd || op.Kind == record.OpReplaceRRset {
@@ -85,7 +85,7 @@ func dataOf(s *storetest.Store) string {
 			if set.Type == record.TypeSOA || set.Type == record.TypeNSEC {
 				continue
 			}
-			fmt.Fprintf(&b, "%v %v %d %x\n", set.Owner.Lower(), set.Type, set.TTL, set.Data)
+			fmt.Fprintf(&b, "%v %v %d %x\n", set.Name.Lower(), set.Type, set.TTL, set.Data)
 		}
 	}
 
@@ -109,7 +109,7 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 			separately := openEach(t)
 
 			for range 25 {
-				c := record.Change{By: "test", Each: true, ID: record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}}
+				c := record.Change{By: "test", Independent: true, ID: record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}}
 				for range 1 + r.IntN(60) {
 					c.Ops = append(c.Ops, randomOp(r))
 				}
@@ -144,7 +144,7 @@ func TestIndependentOpsKeepHistory(t *testing.T) {
 	first := s.Must(storetest.Add(t, "first.a.test. 60 A 192.0.2.1")...)
 
 	for i := range 3 {
-		c := record.Change{Each: true}
+		c := record.Change{Independent: true}
 		for n := range 200 {
 			text := append([]byte{250}, make([]byte, 250)...)
 			c.Ops = append(c.Ops, record.AddOp("", name(fmt.Sprintf("n%d-%d.a.test.", i, n)), record.TypeTXT, 60, text))
@@ -153,7 +153,7 @@ func TestIndependentOpsKeepHistory(t *testing.T) {
 		before := first.Zones[0].Serial
 		res := s.Apply(c)[0]
 		require.Equal(t, record.OK, res.Status, res.Reason)
-		require.Empty(t, res.Each)
+		require.Empty(t, res.Outcomes)
 		require.NotEqual(t, before, res.Zones[0].Serial)
 	}
 
@@ -178,8 +178,8 @@ func TestIndependentOpsAreLimited(t *testing.T) {
 	removeSOA := record.RemoveRRsetOp("", name("a.test."), record.TypeSOA)
 
 	res := s.Apply(record.Change{
-		Each: true,
-		Ops:  []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, removeSOA, record.DeleteZoneOp(name("a.test.")), add},
+		Independent: true,
+		Ops:         []record.Op{zoneSet("a.test.", record.ZoneNotify, "x"), add, removeSOA, record.DeleteZoneOp(name("a.test.")), add},
 	})[0]
 
 	var got []record.Status

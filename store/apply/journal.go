@@ -353,8 +353,8 @@ func (ch *changeState) exceedsUndo() bool {
 			continue
 		}
 
-		zone := op.Owner.AppendKey([]byte{keyformat.Zone})
-		setting := codec.AppendZoneSettingKey(nil, op.Owner.Key(), op.Type)
+		zone := op.Name.AppendKey([]byte{keyformat.Zone})
+		setting := codec.AppendZoneSettingKey(nil, op.Name.Key(), op.Type)
 		_, exists := ch.tree.Get(zone)
 		value, _ := ch.tree.Get(setting)
 		if exists && len(ch.valueBefore(zone)) > 0 && !bytes.Equal(ch.valueBefore(setting), value) {

@@ -27,8 +27,8 @@ var unarchivedAuthors = []string{
 	"", "signer", "dnssec", "DS", "check", "alias", "primary", "catalog", "follow-nodes", "https",
 }
 
-// isByPerson reports whether a diff belongs in the archive, apart from its size.
-func isByPerson(val journal.Encoded) bool {
+// isByUser reports whether a diff belongs in the archive, apart from its size.
+func isByUser(val journal.Encoded) bool {
 	_, a := val.Attribution()
 	word, _, _ := strings.Cut(a.Author, " ")
 	return !val.IsSigning() && !slices.Contains(unarchivedAuthors, strings.TrimSuffix(word, ":"))
@@ -37,7 +37,7 @@ func isByPerson(val journal.Encoded) bool {
 // archive copies a diff of a zone to its archive if a person has made it, and applies the limits.
 func (js *journalStore) archive(zone uint32, d storedDiff) {
 	size := uint64(len(d.val))
-	if js.level < record.JournalArchiveLevel || size > maxZoneArchive || !isByPerson(d.val) {
+	if js.level < record.JournalArchiveLevel || size > maxZoneArchive || !isByUser(d.val) {
 		return
 	}
 

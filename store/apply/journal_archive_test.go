@@ -68,7 +68,7 @@ func (j *journals) write(zone, author string, count int) {
 	for range count {
 		j.writes++
 		address := binary.BigEndian.AppendUint32(nil, uint32(j.writes))
-		op := record.Op{Kind: record.OpReplaceRRset, Owner: name("small." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{address}}
+		op := record.Op{Kind: record.OpReplaceRRset, Name: name("small." + zone), Type: record.TypeA, TTL: 60, Data: [][]byte{address}}
 		j.change(author, op)
 	}
 }
@@ -79,7 +79,7 @@ func (j *journals) writeLarge(zone, author string, size int) {
 	for range size/largeDiff + 2 { // the first one may replace nothing
 		j.writes++
 		data := binary.BigEndian.AppendUint32(make([]byte, largeDiff/2), uint32(j.writes))
-		op := record.Op{Kind: record.OpReplaceRRset, Owner: name("large." + zone), Type: privateType, TTL: 60, Data: [][]byte{data}}
+		op := record.Op{Kind: record.OpReplaceRRset, Name: name("large." + zone), Type: privateType, TTL: 60, Data: [][]byte{data}}
 		j.change(author, op)
 	}
 }
@@ -220,7 +220,7 @@ func TestArchive(t *testing.T) {
 		for _, author := range slices.Concat(programs, people) {
 			j.write(zone, author, 1)
 		}
-		comment, err := record.NoteOp(name(zone), name("small."+zone), record.TypeA, 0, []record.Comment{{Text: "new"}}, nil)
+		comment, err := record.AnnotateOp(name(zone), name("small."+zone), record.TypeA, 0, []record.Comment{{Text: "new"}}, nil)
 		require.NoError(t, err)
 		j.Apply(record.Change{By: "user commenter", Ops: []record.Op{comment}})
 
@@ -296,7 +296,7 @@ func TestArchive(t *testing.T) {
 		want := j.archived(zone)
 
 		j.Must(record.DeleteZoneOp(name(zone)))
-		assert.Less(t, j.View().KeptOf(name(zone))[0].Octets, uint64(largeDiff))
+		assert.Less(t, j.View().RetainedOf(name(zone))[0].Octets, uint64(largeDiff))
 
 		j.Must(record.UndeleteZoneOp(name(zone), 0))
 		assert.Equal(t, want, j.archived(zone))
@@ -340,7 +340,7 @@ func TestArchive(t *testing.T) {
 	})
 
 	t.Run("is in a snapshot", func(t *testing.T) {
-		require.NoError(t, j.Fold(store.LogPosition{}))
+		require.NoError(t, j.Checkpoint(store.LogPosition{}))
 		path := filepath.Join(t.TempDir(), "copy")
 		snapshotTo(t, j.Store.Store, path)
 
@@ -354,9 +354,9 @@ func TestArchive(t *testing.T) {
 	run("goes with the retained version", func(t *testing.T, zone string) {
 		others := archivedAuthors(j.Store.Store, "")
 		archiveOne(zone)
-		require.NoError(t, j.Fold(store.LogPosition{}))
+		require.NoError(t, j.Checkpoint(store.LogPosition{}))
 
-		j.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{}.Append(nil)))
+		j.Must(record.SetSettingOp(record.SettingRetention, record.RetentionBounds{}.Append(nil)))
 		j.Must(record.DeleteZoneOp(name(zone)))
 
 		assert.Equal(t, others, archivedAuthors(j.Store.Store, ""))

@@ -87,11 +87,11 @@ func (ar *automaticRecords) removalsIn(z *zoneState) map[string][]record.Op {
 
 		apex := op.Zone
 		if apex == "" {
-			zone, _ := record.ZoneFor(currentZones{ar.transaction}, op.Owner, op.Type)
+			zone, _ := record.ZoneFor(currentZones{ar.transaction}, op.Name, op.Type)
 			apex = zone.Apex
 		}
 		if apex.Equal(z.apex) {
-			name := string(op.Owner.Key())
+			name := string(op.Name.Key())
 			removals[name] = append(removals[name], op)
 		}
 	}
@@ -126,13 +126,13 @@ func (k *generatedKeeper) isRemoved(ref rrsetRef, rdata []byte) bool {
 }
 
 // keep copies the generated records of an RRset if they survive the load.
-func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Claims) {
+func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Ownerships) {
 	previous := nameindex.SetIn(k.root, k.z.previous.id, ref.name, ref.t)
 	if previous == nil || k.room == 0 {
 		return
 	}
 
-	name := previous.Owner(ref.ownerName())
+	name := previous.Name(ref.ownerName())
 	isLoaded := func(t record.Type) bool { return nameindex.SetIn(k.root, k.z.id, ref.name, t) != nil }
 	data, ttl := recordsOf(previous)
 	loaded, _ := recordsOf(nameindex.SetIn(k.root, k.z.id, ref.name, ref.t))
@@ -152,7 +152,7 @@ func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Claims) {
 }
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.
-func (k *generatedKeeper) takeOver(ref rrsetRef, ownerships record.Claims) error {
+func (k *generatedKeeper) takeOver(ref rrsetRef, ownerships record.Ownerships) error {
 	loaded, _ := recordsOf(nameindex.SetIn(k.root, k.z.id, ref.name, ref.t))
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil

@@ -37,10 +37,10 @@ func TestRecordsOfUsersReplaceOnlyAutomaticPTRsInTheirWay(t *testing.T) {
 		s.Must(loadOps(t, 1)...)
 		if !tt.off {
 			s.Must(record.Op{
-				Kind:  record.OpZoneSetting,
-				Owner: name(ownedApex),
-				Type:  record.ZoneReverse,
-				Data:  [][]byte{[]byte("auto")},
+				Kind: record.OpZoneSetting,
+				Name: name(ownedApex),
+				Type: record.ZoneReverse,
+				Data: [][]byte{[]byte("auto")},
 			})
 		}
 		applyAs(s, record.Writer{ID: record.OwnerReverse}, ownerOps(t, "add 1.n 60 PTR a.test.; add 2.n 60 PTR b.test."))

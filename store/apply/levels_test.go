@@ -37,7 +37,7 @@ func TestResultsAreStoredAsInFirstRelease(t *testing.T) {
 // the same entries.
 func TestRulesOfLevelThree(t *testing.T) {
 	setting := func(zone string, n record.ZoneSetting, value string) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: n, Data: [][]byte{[]byte(value)}}
+		return record.Op{Kind: record.OpZoneSetting, Name: record.MustName(zone), Type: n, Data: [][]byte{[]byte(value)}}
 	}
 	digested := exampleZone + "@ 300 ZONEMD 100 1 1 " + strings.Repeat("ab", 48) + "\n"
 	has := func(s *storetest.Store, apex string, what string) bool {
@@ -54,15 +54,15 @@ func TestRulesOfLevelThree(t *testing.T) {
 			s.Must(setting("cat.test.", record.ZoneCatalog, record.CatalogProducer))
 			s.Must(newZone(t, record.OpZoneCreate, "m.test.", 1))
 			s.Must(record.Op{
-				Kind:  record.OpZoneSetting,
-				Owner: record.MustName("m.test."),
-				Type:  record.ZoneMember,
-				Data:  [][]byte{record.Member{Catalog: record.MustName("cat.test.")}.Encode()},
+				Kind: record.OpZoneSetting,
+				Name: record.MustName("m.test."),
+				Type: record.ZoneMember,
+				Data: [][]byte{record.Member{Catalog: record.MustName("cat.test.")}.Encode()},
 			})
-			res := s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: record.MustName("cat.test.")}}})[0]
+			res := s.Apply(record.Change{Ops: []record.Op{{Kind: record.OpZoneDelete, Name: record.MustName("cat.test.")}}})[0]
 			if res.Status != record.OK {
-				s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("m.test.")},
-					record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("cat.test.")})
+				s.Must(record.Op{Kind: record.OpZoneDelete, Name: record.MustName("m.test.")},
+					record.Op{Kind: record.OpZoneDelete, Name: record.MustName("cat.test.")})
 			}
 			return res.Status == record.OK
 		}},

@@ -55,7 +55,7 @@ type limitedName struct {
 	first   *limitedOp
 	foreign []foreignSet // at the name
 	hasOwn  bool         // the writer has a record at the name
-	isHeld  bool         // it has one that gives it a right to the name (record.Claim.Shared)
+	isHeld  bool         // it has one that gives it a right to the name (record.Ownership.Shared)
 
 	repeated map[string]bool // the rdata of the records of others that ops add again
 
@@ -121,23 +121,23 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, o *limitedOp) error {
 	data := o.Data
 	switch o.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
-	case record.OpNote:
+	case record.OpAnnotate:
 		if o.Type == 0 || len(data) == 0 {
-			return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
+			return refuse(record.ReasonLimitedOp, o.Kind, o.Name)
 		}
 		data = data[1:]
 	case record.OpAttributes:
 		data = nil
 		if o.Type == 0 {
-			return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
+			return refuse(record.ReasonLimitedOp, o.Kind, o.Name)
 		}
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
-		return refuse(record.ReasonLimitedOp, o.Kind, o.Owner)
+		return refuse(record.ReasonLimitedOp, o.Kind, o.Name)
 	default:
 		return nil
 	}
 
-	if !o.Owner.Valid() {
+	if !o.Name.Valid() {
 		return refuse(record.ReasonOpWithoutOwner, o.Kind)
 	}
 	ref, err := lw.ch.resolveSet(o.Op)
@@ -149,7 +149,7 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, o *limitedOp) error {
 		return err
 	}
 
-	id := zonedName{ref.z.id, o.Owner.Lower()}
+	id := zonedName{ref.z.id, o.Name.Lower()}
 	if plan.byName[id] == nil {
 		n := lw.inspectName(ref)
 		n.first = o
@@ -165,7 +165,7 @@ func (lw *limitedWriter) planOp(plan *limitedPlan, o *limitedOp) error {
 	case o.grant.Denied:
 		n.conflict = lw.newConflict(record.ConflictDenied, o, nil)
 	case o.repeats:
-	case o.Kind != record.OpRemoveName && !record.Claimable(ref.t, ref.z.isApex(ref.name)):
+	case o.Kind != record.OpRemoveName && !record.IsOwnable(ref.t, ref.z.isApex(ref.name)):
 		n.conflict = lw.newConflict(record.ConflictZoneData, o, nil)
 	default:
 		if other := lw.obstacleTo(ref, o); other != nil {
@@ -225,7 +225,7 @@ func (lw *limitedWriter) inspectName(ref rrsetRef) *limitedName {
 
 // holdsRRset reports whether the writer has a record in an RRset that gives it a right to the name.
 func (lw *limitedWriter) holdsRRset(ref rrsetRef) bool {
-	return slices.ContainsFunc(lw.attributes.readOwnership(ref), func(c record.Claim) bool {
+	return slices.ContainsFunc(lw.attributes.readOwnership(ref), func(c record.Ownership) bool {
 		return c.Owner == lw.ch.writer.ID && !c.Shared
 	})
 }
@@ -233,9 +233,9 @@ func (lw *limitedWriter) holdsRRset(ref rrsetRef) bool {
 // foreignSets iterates over the RRsets with records of others at a name, or else below it.
 func (lw *limitedWriter) foreignSets(at rrsetRef, below bool) iter.Seq[foreignSet] {
 	return func(yield func(foreignSet) bool) {
-		for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Note} {
+		for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Annotation} {
 			id := at.z.id
-			if space == keyformat.Note {
+			if space == keyformat.Annotation {
 				id = lw.attributes.idOf(at.z)
 			}
 
@@ -284,7 +284,7 @@ func (lw *limitedWriter) obstacleTo(ref rrsetRef, o *limitedOp) *foreignSet {
 		return lw.obstacleToAdding(ref, o, same)
 	case o.Kind == record.OpRemove && overlaps(o.Data, served):
 		return same
-	case o.Kind == record.OpRemove, o.Kind == record.OpNote, n.hasOwn, o.grant.Shared: // it only removes own records, if any
+	case o.Kind == record.OpRemove, o.Kind == record.OpAnnotate, n.hasOwn, o.grant.Shared: // it only removes own records, if any
 		return nil
 	}
 	return n.find(func(f foreignSet) bool { return o.Kind == record.OpRemoveName || (f.t == ref.t && f.isServed) })
@@ -370,11 +370,11 @@ func excludes(t, other record.Type) bool {
 
 // hasUserComments reports whether an op writes comments that users see.
 func hasUserComments(op *record.Op) bool {
-	if op.Kind != record.OpNote || len(op.Data[0]) == 0 {
+	if op.Kind != record.OpAnnotate || len(op.Data[0]) == 0 {
 		return false
 	}
 	comments, _ := record.DecodeComments(op.Data[0]) // setCommentsAndDisabled reports an error
-	return len((&record.Note{Comments: comments}).UserComments()) > 0
+	return len((&record.Annotation{Comments: comments}).UserComments()) > 0
 }
 
 // ownRecords returns the writer's served and disabled records of an RRset. Until the end of the

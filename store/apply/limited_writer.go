@@ -35,7 +35,7 @@ func (lw *limitedWriter) applyOps(ops []record.Op) error {
 		case p.name == nil:
 			err = lw.next.applyOp(p.Op)
 		case p.name.isSkipped() && lw.ch.restoring: // the history would call the change undone
-			err = refuse(record.ReasonConflict, p.Owner, lw.ch.writer.ID)
+			err = refuse(record.ReasonConflict, p.Name, lw.ch.writer.ID)
 		case p.name.isSkipped():
 			plan.skipped++
 		case p.repeats:
@@ -90,7 +90,7 @@ func (lw *limitedWriter) applyNarrowed(o *limitedOp) error {
 	}
 
 	if o.Kind == record.OpReplaceRRset { // the records that stay keep their leases
-		lw.ch.replacedName = o.Owner
+		lw.ch.replacedName = o.Name
 		lw.ch.replacedType = o.Type
 	}
 	for i := range ops {
@@ -105,7 +105,7 @@ func (lw *limitedWriter) applyNarrowed(o *limitedOp) error {
 	return lw.markShared(o.Op, own)
 }
 
-// markShared sets record.Claim.Shared for the records that an op has added, except for those that
+// markShared sets record.Ownership.Shared for the records that an op has added, except for those that
 // the writer owned before.
 func (lw *limitedWriter) markShared(op *record.Op, ownedBefore [][]byte) error {
 	ref, err := lw.ch.resolveSet(op)
@@ -139,13 +139,13 @@ func (lw *limitedWriter) narrowToOwn(ref rrsetRef, o *limitedOp, own [][]byte) [
 	needsNoOwnRecords := isFreeName || adds
 	if isFreeRRset && (needsNoOwnRecords || lw.servesOwn(ref, own)) {
 		if len(own) == 0 && op.Kind == record.OpRemoveRRset {
-			op.Flags &^= record.OpNoted // its comments are not the writer's
+			op.Flags &^= record.OpAnnotated // its comments are not the writer's
 		}
 		return []record.Op{op}
 	}
 
 	// The comments of an RRset with records of others are theirs, so only disabled records remain.
-	if op.Kind == record.OpNote {
+	if op.Kind == record.OpAnnotate {
 		if !adds {
 			return nil
 		}
@@ -159,7 +159,7 @@ func (lw *limitedWriter) narrowToOwn(ref rrsetRef, o *limitedOp, own [][]byte) [
 	if len(foreignServed) > 0 || (len(foreignDisabled) > 0 && !lw.ch.restoring) {
 		lw.keepSharedTTL(ref, &op)
 	}
-	if !op.HasFlag(record.OpNoted) && lw.rrsets.isGenerated(ref) {
+	if !op.HasFlag(record.OpAnnotated) && lw.rrsets.isGenerated(ref) {
 		own = nil // they are disabled, and removing served addresses would be refused
 	}
 	return splitIntoRecords(op, own)
@@ -168,7 +168,7 @@ func (lw *limitedWriter) narrowToOwn(ref rrsetRef, o *limitedOp, own [][]byte) [
 // narrowRemoveName turns an OpRemoveName into removals of the writer's records at the name.
 func (lw *limitedWriter) narrowRemoveName(at rrsetRef, op record.Op) (ops []record.Op) {
 	op.Kind = record.OpRemove
-	op.Flags &^= record.OpNoted
+	op.Flags &^= record.OpAnnotated
 	op.Zone = at.z.apex
 
 	for _, s := range lw.attributes.ownedSetsAt(at) {
@@ -216,7 +216,7 @@ func (lw *limitedWriter) keepSharedTTL(ref rrsetRef, op *record.Op) {
 	}
 
 	if !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl && len(addedData(op)) > 0 {
-		lw.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, ref.t, ttl)
+		lw.ch.warning = record.NewReason(record.ReasonWarnSharedTTL, op.Name, ref.t, ttl)
 	}
 
 	op.Flags |= record.OpKeepTTL
@@ -253,7 +253,7 @@ func (lw *limitedWriter) disabledRemovals(at rrsetRef, op *record.Op) (ops []rec
 		})
 
 		if len(data) > 0 {
-			ops = append(ops, record.RemoveOp(s.z.apex, op.Owner, s.t, data...).WithFlags(record.OpNoted))
+			ops = append(ops, record.RemoveOp(s.z.apex, op.Name, s.t, data...).WithFlags(record.OpAnnotated))
 		}
 	}
 	return ops
@@ -299,7 +299,7 @@ func addedData(op *record.Op) [][]byte {
 	switch {
 	case op.Kind == record.OpAdd, op.Kind == record.OpReplaceRRset:
 		return op.Data
-	case op.Kind == record.OpNote && len(op.Data) > 0:
+	case op.Kind == record.OpAnnotate && len(op.Data) > 0:
 		return op.Data[1:]
 	}
 	return nil
@@ -380,7 +380,7 @@ func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (re
 		if !grants[i].ReplacesPTR {
 			continue
 		}
-		if op.Kind != record.OpRemoveRRset || op.Type != record.TypePTR || !op.Owner.Valid() {
+		if op.Kind != record.OpRemoveRRset || op.Type != record.TypePTR || !op.Name.Valid() {
 			return nil, refuse(record.ReasonBadMarker, record.OpWriter)
 		}
 
@@ -398,7 +398,7 @@ func (lw *limitedWriter) replacePTRs(ops []record.Op, grants []record.Grant) (re
 
 		replaced = append(replaced, zonedName{ref.z.id, ref.ownerName()})
 		old := lw.attributes.readOwnership(ref)
-		own := slices.DeleteFunc(slices.Clone(old), func(c record.Claim) bool { return c.Owner != lw.ch.writer.ID })
+		own := slices.DeleteFunc(slices.Clone(old), func(c record.Ownership) bool { return c.Owner != lw.ch.writer.ID })
 		if err := lw.attributes.writeOwnership(ref, old, own); err != nil {
 			return nil, err
 		}

@@ -191,7 +191,7 @@ func TestLimitedWritersKeepTheirCNAMENextToAView(t *testing.T) {
 
 	for name, wantConflict := range map[string]bool{"own": false, "taken": true} {
 		ops := ownerOps(t, "replace "+name+" 60 CNAME y.test.")
-		view := record.AddOp("", ops[0].Owner, record.TypeView, 60, inView.RDataOf())
+		view := record.AddOp("", ops[0].Name, record.TypeView, 60, inView.RDataOf())
 		require.Equal(t, record.OK, applyChange(s, view).Status, "adding the record of the view")
 		assert.Equal(t, wantConflict, applyGranted(s, w, record.Grant{}, ops).Status != record.OK, name)
 	}
@@ -211,7 +211,7 @@ func TestLimitedWritersCannotRemoveTheAddressesOfTheirPool(t *testing.T) {
 func TestLimitedWritersKeepTheTTLOfDisabledRecords(t *testing.T) {
 	s := openSharedZone(t)
 	add := ownerOps(t, "add off 999 A 192.0.2.2")
-	commentOp, err := record.NoteOp("", add[0].Owner, record.TypeA, 30, nil, [][]byte{{192, 0, 2, 1}})
+	commentOp, err := record.AnnotateOp("", add[0].Name, record.TypeA, 30, nil, [][]byte{{192, 0, 2, 1}})
 	require.NoError(t, err)
 	s.Must(commentOp)
 
@@ -219,8 +219,8 @@ func TestLimitedWritersKeepTheTTLOfDisabledRecords(t *testing.T) {
 
 	v := s.View()
 	defer v.Close()
-	z, _ := v.ZoneOf(commentOp.Owner)
-	set := v.Get(z.ID, commentOp.Owner.Key(), record.TypeA)
+	z, _ := v.ZoneOf(commentOp.Name)
+	set := v.Get(z.ID, commentOp.Name.Key(), record.TypeA)
 	require.NotNil(t, set)
 	assert.EqualValues(t, 30, set.TTL())
 }
@@ -251,13 +251,13 @@ func TestLimitedWritersLeaveCommentsOfOthers(t *testing.T) {
 	host := name("h." + ownedApex)
 	standby := []byte{192, 0, 2, 50}
 	commentOp := func(comments ...record.Comment) record.Op {
-		op, _ := record.NoteOp(apex, host, record.TypeA, 90, append([]record.Comment{}, comments...), nil)
+		op, _ := record.AnnotateOp(apex, host, record.TypeA, 90, append([]record.Comment{}, comments...), nil)
 		return op
 	}
 
 	withDisabled := func(steps string) record.Op {
 		op := ownerOps(t, steps)[0]
-		op.Flags = record.OpNoted
+		op.Flags = record.OpAnnotated
 		return op
 	}
 
@@ -285,7 +285,7 @@ func TestLimitedWritersLeaveCommentsOfOthers(t *testing.T) {
 
 			v := s.View()
 			defer v.Close()
-			got := v.NoteOf(apex, host, record.TypeA)
+			got := v.AnnotationOf(apex, host, record.TypeA)
 			assert.Equal(t, tt.conflict, res.HasConflict())
 			assert.Len(t, got.Disabled, 1)
 			require.Len(t, got.Comments, 1)
@@ -317,7 +317,7 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.steps, func(t *testing.T) {
 			s := openSharedZone(t)
-			disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
+			disable, _ := record.AnnotateOp(apex, host, record.TypeA, 60, nil, [][]byte{own, standby})
 			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.OverrideAllOp())})
 			ops := ownerOps(t, tt.steps)
 			for i := range ops {
@@ -329,7 +329,7 @@ func TestUpdatesOfLimitedWritersReachTheirDisabledRecords(t *testing.T) {
 			v := s.View()
 			defer v.Close()
 			assert.False(t, res.HasConflict())
-			assert.Equal(t, tt.disabled, v.NoteOf(apex, host, record.TypeA).Disabled)
+			assert.Equal(t, tt.disabled, v.AnnotationOf(apex, host, record.TypeA).Disabled)
 			if strings.Contains(tt.steps, "add") {
 				assert.EqualValues(t, limitedID, ownedRecords(t, s)["h A 192.0.2.1"].owner)
 			}
@@ -347,7 +347,7 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 	}{
 		{steps: "clear h A", flags: 0, disabled: 1},
 		{steps: "remove h 60 A 192.0.2.1", flags: 0, disabled: 1},
-		{steps: "clear h A", flags: record.OpNoted, disabled: 0},
+		{steps: "clear h A", flags: record.OpAnnotated, disabled: 0},
 		{steps: "clear h A", flags: record.OpUpdate, disabled: 0},
 		{steps: "clear h", flags: 0, disabled: 1},
 		{steps: "clear h", flags: record.OpUpdate, disabled: 0},
@@ -356,7 +356,7 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(fmt.Sprintf("%s with flags %d", tt.steps, tt.flags), func(t *testing.T) {
 			s := openSharedZone(t)
-			disable, _ := record.NoteOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
+			disable, _ := record.AnnotateOp(apex, host, record.TypeA, 60, nil, [][]byte{{192, 0, 2, 1}})
 			s.Apply(record.Change{Ops: append(ownerOps(t, "clear h A"), disable, record.OverrideAllOp())})
 			s.Must(ownerOps(t, "add h 60 POOL 192.0.2.7")...)
 			ops := ownerOps(t, tt.steps)
@@ -367,7 +367,7 @@ func TestLimitedWritersRemoveAddressesNextToAPoolOfOthers(t *testing.T) {
 			v := s.View()
 			defer v.Close()
 			assert.NotEqual(t, record.Refused, res.Status, res.Reason)
-			assert.Len(t, v.NoteOf(apex, host, record.TypeA).Disabled, tt.disabled)
+			assert.Len(t, v.AnnotationOf(apex, host, record.TypeA).Disabled, tt.disabled)
 		})
 	}
 }
@@ -402,7 +402,7 @@ func TestConflictsAreListedUntilTheyAreResolved(t *testing.T) {
 }
 
 func TestConflictsNameARemedyThatWorks(t *testing.T) {
-	comment, _ := record.NoteOp(name(ownedApex), name("j."+ownedApex), record.TypeTXT, 0, []record.Comment{{Text: "x"}}, nil)
+	comment, _ := record.AnnotateOp(name(ownedApex), name("j."+ownedApex), record.TypeTXT, 0, []record.Comment{{Text: "x"}}, nil)
 	tests := []struct {
 		rule   string
 		ops    []record.Op

@@ -56,10 +56,10 @@ func (lo *loadOps) start(op *record.Op) error {
 		return refuse(record.ReasonLoadOpen, op.Load)
 	}
 
-	apexKey := lo.undo.save(op.Owner.AppendKey(lo.name[:0]))
+	apexKey := lo.undo.save(op.Name.AppendKey(lo.name[:0]))
 	if op.HasFlag(record.OpIfAbsent) {
 		if last, exists, tombstone := lo.ch.lastSerial(apexKey); exists || tombstone {
-			return zoneNotAbsent(op.Owner, last, exists)
+			return zoneNotAbsent(op.Name, last, exists)
 		}
 	}
 
@@ -74,7 +74,7 @@ func (lo *loadOps) start(op *record.Op) error {
 		flags |= record.OpSigner
 	}
 
-	l := codec.Load{ID: id, Flags: flags, Order: lo.counters.NextLoad, Apex: op.Owner}
+	l := codec.Load{ID: id, Flags: flags, Order: lo.counters.NextLoad, Apex: op.Name}
 	lo.counters.NextLoad++
 	lo.put(codec.AppendLoadKey(lo.key[:0], op.Load), l.Append(lo.val[:0]))
 	lo.ch.changed = true
@@ -147,13 +147,13 @@ func (lo *loadOps) add(op *record.Op) error {
 	}
 
 	bySigner := op.HasFlag(record.OpSigner)
-	if !op.Owner.Valid() || (len(op.Data) == 0 && !bySigner) {
+	if !op.Name.Valid() || (len(op.Data) == 0 && !bySigner) {
 		return refuse(record.ReasonEmptyLoad, z.apex, op.Type)
 	}
-	lo.name = op.Owner.AppendKey(lo.name[:0])
+	lo.name = op.Name.AppendKey(lo.name[:0])
 	name := lo.name
 	if !bytes.HasPrefix(name, z.apexKey) {
-		return refuse(record.ReasonNotInZone, op.Owner, z.apex)
+		return refuse(record.ReasonNotInZone, op.Name, z.apex)
 	}
 
 	if bySigner && op.Type == record.TypeView { // its data are signatures
@@ -179,7 +179,7 @@ func (lo *loadOps) add(op *record.Op) error {
 
 		// Further records invalidate the signatures of an RRset.
 		if set, had, _ := lo.rrsets.find(z, name, op.Type); had && set.SigCount() > 0 {
-			if err := lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Owner, nil); err != nil {
+			if err := lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Name, nil); err != nil {
 				return err
 			}
 		}
@@ -189,7 +189,7 @@ func (lo *loadOps) add(op *record.Op) error {
 		return err
 	}
 	return lo.records.addTo(target{
-		z: z, owner: op.Owner, name: name, t: op.Type, data: data, ttl: op.TTL,
+		z: z, owner: op.Name, name: name, t: op.Type, data: data, ttl: op.TTL,
 		keepTTL: op.HasFlag(record.OpKeepTTL),
 		lenient: (op.Flags|z.loadInfo.Flags)&record.OpLenient != 0,
 	})
@@ -207,17 +207,17 @@ func (lo *loadOps) addBySigner(z *zoneState, op *record.Op, name []byte, data []
 	case op.Type == record.TypeView:
 		return lo.signatures.signViewRRset(z, op, name)
 	case op.Type == record.TypeRRSIG && len(data) > 0:
-		return lo.signatures.setSignatures(rrsetRef{z, name, record.Covered(data[0])}, op.Owner, data)
+		return lo.signatures.setSignatures(rrsetRef{z, name, record.Covered(data[0])}, op.Name, data)
 	case op.Type == record.TypeRRSIG:
 		return lo.reuseServed(z, bytes.Clone(name), min(int(op.Count()), MaxReusedNames))
 	case len(data) > 0:
-		tg := target{z: z, owner: op.Owner, name: name, t: op.Type, data: data, ttl: op.TTL, lenient: true}
+		tg := target{z: z, owner: op.Name, name: name, t: op.Type, data: data, ttl: op.TTL, lenient: true}
 		return lo.rrsets.write(tg, data, nil, replaceRecords)
 	}
 
 	// Without data, the op removes an RRset of the signer, or the signatures of any other.
 	if !record.MadeBySigning(op.Type, z.isApex(name)) {
-		return lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Owner, nil)
+		return lo.signatures.setSignatures(rrsetRef{z, name, op.Type}, op.Name, nil)
 	}
 	if _, had, _ := lo.rrsets.find(z, name, op.Type); had {
 		lo.rrsets.deleteRRset(rrsetRef{z, name, op.Type}, keyformat.Of(op.Type))
@@ -259,7 +259,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 		if !exists { // the result lists the deleted zone
 			lo.ch.zones = append(lo.ch.zones, zoneState{apex: load.apex, serial: lastSerial, fate: zoneRemoved})
 		}
-		lo.ch.warning = record.NewReason(record.ReasonNoteZoneExisted)
+		lo.ch.warning = record.NewReason(record.ReasonWarnZoneExisted)
 		return nil
 	}
 
@@ -341,7 +341,7 @@ func (lo *loadOps) checkComplete(load *zoneState, soa record.Set, count uint32) 
 	case !isSigned && wasSigned: // it may contain signatures that would not be renewed
 		return refuse(record.ReasonLoadSigned, load.apex)
 	case load.loadInfo.Flags&loadSkippedDNSSEC != 0:
-		lo.ch.warning = record.NewReason(record.ReasonNoteDNSSECRecords)
+		lo.ch.warning = record.NewReason(record.ReasonWarnDNSSECRecords)
 	}
 
 	if soa == nil || soa.Count() != 1 {
@@ -367,7 +367,7 @@ func (lo *loadOps) unsignIfGenerating(load *zoneState, soa record.Set) (record.S
 
 	lo.savepoint()
 	lo.signatures.removeSignatures(load.id, load.apexKey)
-	lo.ch.warning = record.NewReason(record.ReasonNoteUnsigned, load.apex)
+	lo.ch.warning = record.NewReason(record.ReasonWarnUnsigned, load.apex)
 	return nameindex.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA), nil
 }
 
@@ -393,7 +393,7 @@ func (lo *loadOps) followPreviousContent(next *zoneState, tombstone bool) {
 func (lo *loadOps) restoresKeys(apex record.Name) bool {
 	sets := func(n record.ZoneSetting) bool {
 		return slices.ContainsFunc(lo.ch.ops, func(op record.Op) bool {
-			return op.IsZoneSetting(n) && !op.DeletesSetting() && op.Owner.Equal(apex)
+			return op.IsZoneSetting(n) && !op.DeletesSetting() && op.Name.Equal(apex)
 		})
 	}
 	return lo.level >= record.SignedRestoreLevel && sets(record.ZoneSigning) && sets(record.ZoneDNSSEC)

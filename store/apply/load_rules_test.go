@@ -22,7 +22,7 @@ func loadInOrder(t *testing.T, s *storetest.Store, flags uint8, lines ...string)
 
 	ops := []record.Op{record.BeginLoadOp(id, apex).WithFlags(flags)}
 	for _, op := range storetest.Add(t, slices.Concat(head, lines)...) {
-		ops = append(ops, record.LoadAddOp(id, op.Owner, op.Type, op.TTL, op.Data...))
+		ops = append(ops, record.LoadAddOp(id, op.Name, op.Type, op.TTL, op.Data...))
 	}
 	ops = append(ops, record.CommitLoadOp(id, apex, 0).WithFlags(flags))
 	return s.Apply(record.Change{Ops: ops})[0].Status == record.OK

@@ -20,7 +20,7 @@ import (
 func loaded(t *testing.T, r *rand.Rand, apex string, n int) (sets []record.RRset) {
 	t.Helper()
 	add := func(owner string, t record.Type, data ...[]byte) {
-		sets = append(sets, record.RRset{Owner: name(owner), Type: t, TTL: uint32(60 * (1 + r.IntN(2))), Data: data})
+		sets = append(sets, record.RRset{Name: name(owner), Type: t, TTL: uint32(60 * (1 + r.IntN(2))), Data: data})
 	}
 	add(apex, record.TypeSOA, storetest.Op(t, record.OpAdd, apex+" 60 SOA ns. h. 7 1 1 1 1").Data...)
 	add(apex, record.TypeNS, []byte(name("ns."+apex)))
@@ -53,7 +53,7 @@ func loaded(t *testing.T, r *rand.Rand, apex string, n int) (sets []record.RRset
 	}
 
 	slices.SortStableFunc(sets, func(a, b record.RRset) int {
-		return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
+		return cmp.Or(bytes.Compare(a.Name.Key(), b.Name.Key()), cmp.Compare(a.Type, b.Type))
 	})
 	return sets
 }
@@ -98,9 +98,9 @@ func TestLoadSetsEqualLoadAdds(t *testing.T) {
 				load := record.LoadSetsOp(id, name(apex))
 				for _, set := range part {
 					adds = append(adds,
-						record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+						record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 					d, ok := record.AppendImportedSet(nil, name(apex), &set)
-					require.True(t, ok, "cannot encode the RRset %v %v", set.Owner, set.Type)
+					require.True(t, ok, "cannot encode the RRset %v %v", set.Name, set.Type)
 					load.Data = append(load.Data, d)
 				}
 
@@ -138,10 +138,10 @@ func TestDamagedLoadSets(t *testing.T) {
 		op := record.LoadSetsOp(id, apex)
 		for j := range 20 {
 			set := record.RRset{
-				Owner: name(fmt.Sprintf("h%03d-%d.a.test.", i, j)),
-				Type:  record.TypeNS,
-				TTL:   60,
-				Data:  [][]byte{[]byte(apex), []byte(name("b.test."))},
+				Name: name(fmt.Sprintf("h%03d-%d.a.test.", i, j)),
+				Type: record.TypeNS,
+				TTL:  60,
+				Data: [][]byte{[]byte(apex), []byte(name("b.test."))},
 			}
 
 			d, _ := record.AppendImportedSet(nil, apex, &set)
@@ -157,7 +157,7 @@ func TestDamagedLoadSets(t *testing.T) {
 		case 2:
 			op.Load[3] = 1
 		case 3:
-			op.Owner = name("test.")
+			op.Name = name("test.")
 		default:
 			op.Data[at][r.IntN(len(op.Data[at]))] ^= 1 << r.IntN(8)
 		}

@@ -12,8 +12,8 @@
 //   - A content is a set of RRsets whose keys have the same content ID. A zone refers to one content.
 //     A load fills another, and its commit makes the zone refer to that. A retained version is a
 //     content that no zone refers to any more.
-//   - The attributes of a record are its owner and lease (an ownership, record.Claim), and its
-//     comments and disabled state (record.Note). They are stored under a content ID of their own.
+//   - The attributes of a record are its owner and lease (an ownership, record.Ownership), and its
+//     comments and disabled state (record.Annotation). They are stored under a content ID of their own.
 //   - The writer is the sender of a change (record.Writer), and becomes the owner of its records.
 //     A field or parameter "owner" of type record.Name is the domain name of a record instead, and a
 //     "name" of type []byte is the same name encoded as a key.
@@ -133,7 +133,7 @@ func (m *Machine) applyBatch(batch []Entry, at *dbfile.Meta) [][]record.Result {
 			return results
 		}
 
-		m.tree.Back(root, entries)
+		m.tree.Revert(root, entries)
 		m.tree.written.Reset()
 		m.requests.revert()
 		excluded.add(failure)
@@ -181,7 +181,7 @@ func formatAt(level uint16) byte {
 	case level >= sourcesLevel:
 		return dbfile.FormatMade
 	case level >= record.UndeleteLevel:
-		return dbfile.FormatKept
+		return dbfile.FormatRetained
 	case level >= zoneSettingsLevel:
 		return dbfile.FormatSettings
 	}

@@ -53,7 +53,7 @@ func newMachineWithBomb(t *testing.T) *testMachine {
 	m := newTestMachine()
 	m.apply([]Entry{{Index: 1, Level: record.LatestLevel(), Changes: [][]byte{encode(t, createZone("a.test."))}}})
 	m.BeforeOp = func(op *record.Op) {
-		if strings.HasPrefix(op.Owner.String(), "bomb") {
+		if strings.HasPrefix(op.Name.String(), "bomb") {
 			panic("boom")
 		}
 	}
@@ -106,7 +106,7 @@ func TestPanicRefusesOneChange(t *testing.T) {
 // The same applies to one of several independent ops.
 func TestPanicRefusesOneOp(t *testing.T) {
 	m := newMachineWithBomb(t)
-	c := record.Change{ID: record.RequestID{1}, Each: true}
+	c := record.Change{ID: record.RequestID{1}, Independent: true}
 	for _, owner := range []string{"x.a.test.", "bomb1.a.test.", "y.a.test.", "bomb2.a.test.", "z.a.test."} {
 		c.Ops = append(c.Ops, addA(owner, 1).Ops...)
 	}
@@ -131,7 +131,7 @@ func TestPanicRefusesOneOp(t *testing.T) {
 	}
 }
 
-// A panic in the middle of an op with OpNoted does not pass that flag on to later ops. One without
+// A panic in the middle of an op with OpAnnotated does not pass that flag on to later ops. One without
 // the flag that adds a disabled record with a lease is not taken as enabling it, and gets a warning.
 func TestPanicInNotedOpDoesNotAffectLaterChanges(t *testing.T) {
 	const level = record.AttributesLevel
@@ -142,16 +142,16 @@ func TestPanicInNotedOpDoesNotAffectLaterChanges(t *testing.T) {
 	}
 
 	add := addA("www.a.test.", 1).Ops[0]
-	disable, err := record.NoteOp("", add.Owner, add.Type, add.TTL, nil, add.Data)
+	disable, err := record.AnnotateOp("", add.Name, add.Type, add.TTL, nil, add.Data)
 	require.NoError(t, err)
 
 	setUp := []Entry{
 		entry(1, record.Writer{}, createZone("a.test.").Ops...),
 		entry(2, record.Writer{Lease: 3600}, add),
-		entry(3, record.Writer{}, disable, record.RemoveOp("", add.Owner, add.Type, add.Data...)),
+		entry(3, record.Writer{}, disable, record.RemoveOp("", add.Name, add.Type, add.Data...)),
 	}
 
-	bomb := entry(4, record.Writer{}, add.WithFlags(record.OpNoted))
+	bomb := entry(4, record.Writer{}, add.WithFlags(record.OpAnnotated))
 	later := entry(5, record.Writer{}, add)
 
 	withoutPanic := newTestMachine()
@@ -171,7 +171,7 @@ func TestPanicInNotedOpDoesNotAffectLaterChanges(t *testing.T) {
 			// A panic in BeforeOp itself would come before the op has begun. A nil pointer causes one inside.
 			change := m.scratch.owners.ch
 			m.BeforeOp = func(op *record.Op) {
-				if op.HasFlag(record.OpNoted) {
+				if op.HasFlag(record.OpAnnotated) {
 					m.scratch.owners.ch = nil
 				}
 			}
@@ -214,7 +214,7 @@ func addApplySeeds(f *testing.F) {
 
 	f.Add(encode(f, record.Change{
 		Pre: []record.Precondition{
-			{Kind: record.PreRRsetEquals, Owner: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{{0}}},
+			{Kind: record.PreRRsetEquals, Name: record.MustName("a.test."), Type: record.TypeNS, Data: [][]byte{{0}}},
 		},
 		Ops: []record.Op{record.ReplaceOp("", record.MustName("a.test."), record.TypeRRSIG, 0, append(make([]byte, 18), 0))},
 	}))
@@ -225,8 +225,8 @@ func addApplySeeds(f *testing.F) {
 	}
 	create := createZone("cat.").Ops[0]
 	catalog := set(record.ZoneCatalog, record.CatalogProducer)
-	catalog.Owner = create.Owner
-	member := set(record.ZoneMember, string(record.Member{Catalog: create.Owner, Group: "g"}.Encode()))
+	catalog.Name = create.Name
+	member := set(record.ZoneMember, string(record.Member{Catalog: create.Name, Group: "g"}.Encode()))
 	pulled := addA("x.a.test.", 3).Ops[0]
 	pulled.Flags = record.OpTransferred | record.OpLenient
 	soa := record.AddOp("", apex, record.TypeSOA, 0, soaOf("a.test.", 77)).WithFlags(pulled.Flags)
@@ -246,7 +246,7 @@ func addApplySeeds(f *testing.F) {
 	} {
 		c := record.Change{
 			By:  "someone",
-			Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: apex, Type: record.ZoneNotify}},
+			Pre: []record.Precondition{{Kind: record.PreZoneSettingIs, Name: apex, Type: record.ZoneNotify}},
 			Ops: ops,
 		}
 		f.Add(encode(f, c))

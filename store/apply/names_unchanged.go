@@ -16,7 +16,7 @@ import (
 // the precondition, and refuses the change if a diff affects one of the names of its ops.
 func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zoneState) error {
 	if z == nil {
-		return refuse(record.ReasonNoSuchZone, p.Owner)
+		return refuse(record.ReasonNoSuchZone, p.Name)
 	}
 	if len(p.Data) != 1 || len(p.Data[0]) != 8 {
 		return refuse(record.ReasonUnknownPre, p.Kind)
@@ -41,7 +41,7 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 			d, ok := journal.Encoded(c.Val()).Decode()
 			budget--
 			if budget < 0 || !ok || scope.isAffectedBy(&d) {
-				return refuse(record.ReasonNamesChanged, p.Owner)
+				return refuse(record.ReasonNamesChanged, p.Name)
 			}
 
 			if space == keyformat.Journal {
@@ -51,7 +51,7 @@ func (pr *preconditionRules) checkNamesUnchanged(p *record.Precondition, z *zone
 	}
 
 	if serial != p.Serial { // the journal lacks later changes
-		return refuse(record.ReasonNamesChanged, p.Owner)
+		return refuse(record.ReasonNamesChanged, p.Name)
 	}
 	return nil
 }
@@ -72,9 +72,9 @@ func scopeOf(ops []record.Op, apex record.Name) changeScope {
 	for i := range ops {
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneReturn, op.Kind == record.OpZoneDelete:
-			s.all = s.all || op.Owner.Equal(apex)
+			s.all = s.all || op.Name.Equal(apex)
 		case op.Zone.Equal(apex):
-			s.names[op.Owner.Lower()] = true
+			s.names[op.Name.Lower()] = true
 			s.soa = s.soa || op.Type == record.TypeSOA
 		}
 	}
@@ -87,9 +87,9 @@ func (s *changeScope) isAffectedBy(d *journal.Diff) bool {
 		if set.Type == record.TypeSOA || set.Type == record.TypeZONEMD { // they change with each serial
 			return s.soa && (!s.ignoresSerial || d.ChangesSOA())
 		}
-		return s.all || s.names[set.Owner.Lower()]
+		return s.all || s.names[set.Name.Lower()]
 	}
-	affectsAttributes := func(a journal.AttributeDiff) bool { return s.all || s.names[a.Owner] }
+	affectsAttributes := func(a journal.AttributeDiff) bool { return s.all || s.names[a.Name] }
 
 	if d.Start || d.Deleted {
 		return true

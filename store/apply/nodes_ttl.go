@@ -41,7 +41,7 @@ func (ar *automaticRecords) keepNodesTTL(z *zoneState) error {
 			return err
 		}
 		if ar.ch.warning == nil {
-			ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, ref.ownerName(), ref.t, kept)
+			ar.ch.warning = record.NewReason(record.ReasonWarnSharedTTL, ref.ownerName(), ref.t, kept)
 		}
 	}
 	return nil
@@ -73,7 +73,7 @@ func (s *storedRRset) hasNodesOfOthers(writer record.OwnerID) bool {
 		return false
 	}
 
-	return slices.ContainsFunc(s.decode().Claims, func(c record.Claim) bool {
+	return slices.ContainsFunc(s.decode().Ownerships, func(c record.Ownership) bool {
 		return (c.Owner == record.OwnerNodes || c.Owner == record.OwnerHTTPS) && c.Excludes(writer)
 	})
 }

@@ -25,7 +25,7 @@ type observationTable struct {
 // observe applies OpObserve. Its data are the subject, the expected value, and the new one. An empty
 // value means that there is no observation.
 func (ot *observationTable) observe(op *record.Op) error {
-	namesRRset := op.Zone != "" || op.Owner != record.Root || op.Type != 0
+	namesRRset := op.Zone != "" || op.Name != record.Root || op.Type != 0
 	hasOptions := op.TTL != 0 || op.Flags != 0
 	if namesRRset || hasOptions || len(op.Data) != 3 {
 		return refuse(record.ReasonBadObserve, op.Kind)

@@ -86,11 +86,11 @@ func (ar *attributeRules) dropCommentsAtOnce(z *zoneState, id uint32) {
 	ar.savepoint()
 
 	var c btree.Cursor
-	if ownerships := keyformat.AppendID(nil, keyformat.Claim, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
-		ar.deleteSpace(keyformat.Note, id) // the ownerships keep the id
+	if ownerships := keyformat.AppendID(nil, keyformat.Ownership, id); c.Seek(ar.tree.Root, ownerships) && c.HasPrefix(ownerships) {
+		ar.deleteSpace(keyformat.Annotation, id) // the ownerships keep the id
 	} else {
 		ar.retained.dropContent(id)
-		ar.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
+		ar.delete(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneAttributesID))
 	}
 
 	ar.ch.changed = true
@@ -136,7 +136,7 @@ func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undoEntry
 		}
 	}
 
-	prefix := keyformat.AppendID(nil, keyformat.Claim, ar.attributes.idOf(z))
+	prefix := keyformat.AppendID(nil, keyformat.Ownership, ar.attributes.idOf(z))
 	for _, u := range ar.undo.current() {
 		if bytes.HasPrefix(u.key, prefix) {
 			writes = append(writes, undoEntry{key: u.key})
@@ -154,7 +154,7 @@ func (ar *attributeRules) checkWrittenOwnership(z *zoneState, writes []undoEntry
 
 // checkAllOwnership is checkWrittenOwnership for a zone with new content.
 func (ar *attributeRules) checkAllOwnership(z *zoneState) error {
-	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Claim, ar.attributes.idOf(z))) {
+	for key := range (scan.Reader{Root: ar.tree.Freeze()}).Prefix(keyformat.AppendID(nil, keyformat.Ownership, ar.attributes.idOf(z))) {
 		_, name, t, _ := keyformat.SplitSet(key)
 		var previous record.Set
 		if z.previous.wasCurrent {
@@ -181,7 +181,7 @@ func (ar *attributeRules) checkOwnership(ref rrsetRef, previous record.Set) erro
 	hasOtherTTL := len(previous) > 0 && previous.TTL() != ttl
 	isProtected := ref.z.writes.has(clientRecords) && ar.ch.enforces(record.OverrideOwners) && !ar.isMaintainedDS(ref)
 
-	var remaining record.Claims
+	var remaining record.Ownerships
 	for _, c := range old {
 		exists := record.HasRData(ref.t, data, c.RData)
 		isAffected := len(previous) > 0 && (!exists || hasOtherTTL)
@@ -203,9 +203,9 @@ func (ar *attributeRules) checkOwnership(ref rrsetRef, previous record.Set) erro
 
 // commentsSince returns the comments and disabled records of a zone that have changed since an earlier
 // state. An unconfirmed change stores them at undoneCommentsLevel; later, the journal has them.
-func (cs *confirmationStore) commentsSince(z *zoneState, before *btree.Node) (list []record.UnconfirmedNote) {
-	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneNotes))
-	ids := []uint32{codec.NotesID(was), codec.NotesID(cs.zoneSettingValue(z.apexKey, record.ZoneNotes))}
+func (cs *confirmationStore) commentsSince(z *zoneState, before *btree.Node) (list []record.UnconfirmedAnnotation) {
+	was, _ := before.Get(codec.AppendZoneSettingKey(nil, z.apexKey, record.ZoneAttributesID))
+	ids := []uint32{codec.AttributesID(was), codec.AttributesID(cs.zoneSettingValue(z.apexKey, record.ZoneAttributesID))}
 	if ids[0] == ids[1] {
 		ids = ids[1:]
 	}
@@ -215,14 +215,14 @@ func (cs *confirmationStore) commentsSince(z *zoneState, before *btree.Node) (li
 		if id == 0 {
 			continue
 		}
-		prefix := keyformat.AppendID(nil, keyformat.Note, id)
+		prefix := keyformat.AppendID(nil, keyformat.Annotation, id)
 		_ = btree.DiffFrom(before, now, prefix, func(key, old, val []byte, _, _ bool) error {
 			if !bytes.HasPrefix(key, prefix) {
 				return errStop // after the attributes
 			}
 			_, name, t, _ := keyformat.SplitSet(key)
 			owner, _ := record.NameFromKey(name)
-			list = append(list, record.UnconfirmedNote{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
+			list = append(list, record.UnconfirmedAnnotation{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
 			return nil
 		})
 	}

@@ -33,7 +33,7 @@ func (ro *recordOps) addOrReplace(op *record.Op) error {
 // addRecords applies OpAdd.
 func (ro *recordOps) addRecords(op *record.Op) error {
 	if len(op.Data) == 0 {
-		return refuse(record.ReasonAddWithoutData, op.Owner, op.Type)
+		return refuse(record.ReasonAddWithoutData, op.Name, op.Type)
 	}
 
 	tg, err := ro.resolveTarget(op)
@@ -126,10 +126,10 @@ func (ro *recordOps) setSOA(tg target) error {
 		if isSame && ttl == old.TTL() {
 			return nil
 		}
-		ro.ch.warning = record.NewReason(record.ReasonNoteSerial)
+		ro.ch.warning = record.NewReason(record.ReasonWarnSerial)
 	}
 
-	set := record.RRset{Owner: old.Owner(tg.owner.Lower()), Type: record.TypeSOA, TTL: ttl, Data: tg.data}
+	set := record.RRset{Name: old.Name(tg.owner.Lower()), Type: record.TypeSOA, TTL: ttl, Data: tg.data}
 	ro.val = set.Append(ro.val[:0])
 	ro.put(keyformat.AppendSet(ro.key[:0], keyformat.RRset, tg.z.id, tg.name, record.TypeSOA), ro.val)
 	return nil
@@ -138,7 +138,7 @@ func (ro *recordOps) setSOA(tg target) error {
 // remove applies OpRemove.
 func (ro *recordOps) remove(op *record.Op) error {
 	if len(op.Data) == 0 {
-		return refuse(record.ReasonRemoveWithoutData, op.Owner, op.Type)
+		return refuse(record.ReasonRemoveWithoutData, op.Name, op.Type)
 	}
 
 	tg, err := ro.resolveTarget(op)
@@ -304,9 +304,9 @@ func (ro *recordOps) replaceRRset(op *record.Op) error {
 
 // resolveTarget finds the zone of an op on an RRset and checks the fields of the op.
 func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
-	ro.name = op.Owner.AppendKey(ro.name[:0])
+	ro.name = op.Name.AppendKey(ro.name[:0])
 	tg := target{
-		owner:       op.Owner,
+		owner:       op.Name,
 		name:        ro.name,
 		t:           op.Type,
 		ttl:         op.TTL,
@@ -326,7 +326,7 @@ func (ro *recordOps) resolveTarget(op *record.Op) (target, error) {
 	if zoneType == record.TypeRRSIG && allCover(tg.data, record.TypeDS) {
 		zoneType = record.TypeDS // signatures are in the zone of the records that they cover
 	}
-	if tg.z, err = ro.ch.zoneFor(op.Zone, op.Owner, tg.name, zoneType); err != nil {
+	if tg.z, err = ro.ch.zoneFor(op.Zone, op.Name, tg.name, zoneType); err != nil {
 		return tg, err
 	}
 

@@ -135,13 +135,13 @@ func wholeLoad(t *testing.T, id record.LoadID, apex string, lines ...string) []r
 	t.Helper()
 	ops := []record.Op{record.BeginLoadOp(id, name(apex))}
 	for _, add := range storetest.Add(t, lines...) {
-		ops = append(ops, record.LoadAddOp(id, add.Owner, add.Type, add.TTL, add.Data...))
+		ops = append(ops, record.LoadAddOp(id, add.Name, add.Type, add.TTL, add.Data...))
 	}
 	return append(ops, record.CommitLoadOp(id, name(apex), 0))
 }
 
 func opWithoutData(kind record.OpKind, owner string, t record.Type) []record.Op {
-	return []record.Op{{Kind: kind, Owner: name(owner), Type: t}}
+	return []record.Op{{Kind: kind, Name: name(owner), Type: t}}
 }
 
 func TestAddingRecords(t *testing.T) {
@@ -701,10 +701,10 @@ func TestAddingAndRemovingSignatures(t *testing.T) {
 func TestPreconditions(t *testing.T) {
 	add := storetest.Add(t, "new.example.org 60 A 192.0.2.99")
 	pre := func(k record.PreKind, owner string, typ record.Type) []record.Precondition {
-		return []record.Precondition{{Kind: k, Owner: name(owner), Type: typ}}
+		return []record.Precondition{{Kind: k, Name: name(owner), Type: typ}}
 	}
 	equals := func(owner string, data ...[]byte) []record.Precondition {
-		return []record.Precondition{{Kind: record.PreRRsetEquals, Owner: name(owner), Type: record.TypeA, Data: data}}
+		return []record.Precondition{{Kind: record.PreRRsetEquals, Name: name(owner), Type: record.TypeA, Data: data}}
 	}
 
 	row := func(rule string, p []record.Precondition, cause record.Cause) opsRow {
@@ -745,8 +745,8 @@ func TestPreconditions(t *testing.T) {
 		row("zone exists, but it does not", pre(record.PreZoneExists, "www.example.org", 0), record.CauseNoZone),
 		row("zone absent", pre(record.PreZoneAbsent, "www.example.org", 0), record.CauseNone),
 		row("zone absent, but it exists", pre(record.PreZoneAbsent, "example.org", 0), record.CauseExists),
-		row("serial is", []record.Precondition{{Kind: record.PreSerialIs, Owner: name("example.org"), Serial: 100}}, record.CauseNone),
-		row("another serial", []record.Precondition{{Kind: record.PreSerialIs, Owner: name("example.org"), Serial: 99}},
+		row("serial is", []record.Precondition{{Kind: record.PreSerialIs, Name: name("example.org"), Serial: 100}}, record.CauseNone),
+		row("another serial", []record.Precondition{{Kind: record.PreSerialIs, Name: name("example.org"), Serial: 99}},
 			record.CauseSerial),
 		row("all preconditions must be met",
 			append(pre(record.PreZoneExists, "example.org", 0), pre(record.PreRRsetAbsent, "www.example.org", record.TypeA)...),
@@ -757,7 +757,7 @@ func TestPreconditions(t *testing.T) {
 func TestPreconditionIncludesTheTTL(t *testing.T) {
 	is := func(line string) []record.Precondition {
 		op := storetest.Op(t, record.OpAdd, line)
-		return []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: op.Owner, Type: op.Type, Serial: op.TTL, Data: op.Data}}
+		return []record.Precondition{{Kind: record.PreRRsetAndTTL, Name: op.Name, Type: op.Type, Serial: op.TTL, Data: op.Data}}
 	}
 
 	const soa = "example.org. 300 SOA ns1.example.org. admin.example.org. 1 3600 600 86400 "

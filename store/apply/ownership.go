@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// An ownership is the owner and the lease of one record. Its type is record.Claim: "claim" and
+// An ownership is the owner and the lease of one record. Its type is record.Ownership: "claim" and
 // "ownership" mean the same. The writer is the sender of the change (record.Writer). A record is
 // foreign if it has an owner other than the writer, except for automatic PTR records
 // (Claim.Excludes). A record without a lease is permanent.
@@ -45,7 +45,7 @@ type attributeRules struct {
 func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error {
 	// assignOwnership reads this for the later ops of the change (continuesReplacement).
 	if op.Kind == record.OpReplaceRRset {
-		ar.ch.replacedName = op.Owner
+		ar.ch.replacedName = op.Name
 		ar.ch.replacedType = op.Type
 	}
 
@@ -60,9 +60,9 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 
 	writer := &ar.ch.writer
 	lease := writer.LeaseOf(ref.t)
-	if !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
+	if !record.IsOwnable(ref.t, ref.z.isApex(ref.name)) {
 		if lease != 0 {
-			return refuse(record.ReasonLeaseType, op.Owner, ref.t)
+			return refuse(record.ReasonLeaseType, op.Name, ref.t)
 		}
 		return ar.records.addOrReplace(op)
 	}
@@ -90,11 +90,11 @@ func (ar *attributeRules) writeWithOwnership(op *record.Op, scope opScope) error
 	}
 
 	// An RRset has one TTL, so adding a record with another would modify the records of others.
-	isForeign := func(c record.Claim) bool { return c.Excludes(writer.ID) && record.HasRData(ref.t, served, c.RData) }
+	isForeign := func(c record.Ownership) bool { return c.Excludes(writer.ID) && record.HasRData(ref.t, served, c.RData) }
 	changesTTL := op.Kind == record.OpAdd && !op.HasFlag(record.OpKeepTTL) && op.TTL != ttl
 	mayChangeTTL := ar.ch.overrides(record.OverrideOwners) && ar.level < ownedValueLevel
 	if changesTTL && !mayChangeTTL && slices.ContainsFunc(old, isForeign) {
-		ar.ch.warning = record.NewReason(record.ReasonNoteSharedTTL, op.Owner, ref.t, ttl)
+		ar.ch.warning = record.NewReason(record.ReasonWarnSharedTTL, op.Name, ref.t, ttl)
 		keepingTTL := *op
 		keepingTTL.Flags |= record.OpKeepTTL
 		op = &keepingTTL
@@ -132,21 +132,21 @@ func (ar *attributeRules) mayAssignOwnership(op *record.Op) bool {
 // that violates the guard, since guards do not apply when a lease ends. Below AttributesLevel, it is
 // also refused in an unconfirmed change, whose undo would not revert it. existing are the served
 // records of the RRset, and old are its ownerships, both before the op.
-func (ar *attributeRules) checkNewLeases(ref rrsetRef, op *record.Op, old record.Claims, existing [][]byte) error {
+func (ar *attributeRules) checkNewLeases(ref rrsetRef, op *record.Op, old record.Ownerships, existing [][]byte) error {
 	isPermanent := func(d []byte) bool { return record.HasRData(ref.t, existing, d) && old.Of(ref.t, d).Expires == 0 }
 	switch {
 	case ar.ch.writer.LeaseOf(ref.t) == 0 || !slices.ContainsFunc(op.Data, isPermanent): // no permanent record gets a lease
 	case ar.ch.unconfirmed && ar.level < record.AttributesLevel:
-		return refuse(record.ReasonLeaseUnconfirmed, op.Owner, ref.t)
+		return refuse(record.ReasonLeaseUnconfirmed, op.Name, ref.t)
 	case ar.guards.guardOf(ref.z.apexKey) != nil:
-		return ar.guards.violateLeaseGuard(ref, op.Owner)
+		return ar.guards.violateLeaseGuard(ref, op.Name)
 	}
 	return nil
 }
 
 // assignOwnership gives the records of an applied op the owner and the lease of the writer, and
 // stores the result. old are the ownerships of the RRset before the op. op is an OpAdd, an
-// OpReplaceRRset, or an OpNote whose Data are records that it has disabled.
+// OpReplaceRRset, or an OpAnnotate whose Data are records that it has disabled.
 //
 // Each record passes three steps:
 //
@@ -159,7 +159,7 @@ func (ar *attributeRules) checkNewLeases(ref rrsetRef, op *record.Op, old record
 //
 // Of the state of the change, it reads the writer and the RRset of the last OpReplaceRRset. It may
 // set the warning and record violations.
-func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old record.Claims, scope opScope) error {
+func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old record.Ownerships, scope opScope) error {
 	writer := &ar.ch.writer
 	disabled := ar.attributes.disabledRecords(ref)
 	written := ar.recordsWrittenBy(op, ref, disabled)
@@ -167,7 +167,7 @@ func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old recor
 
 	// Input lines replace an RRset by an OpReplaceRRset for its first record and an OpAdd for each
 	// other one. Like the first, these do not make leased records permanent.
-	continuesReplacement := op.Type == ar.ch.replacedType && op.Owner.Equal(ar.ch.replacedName)
+	continuesReplacement := op.Type == ar.ch.replacedType && op.Name.Equal(ar.ch.replacedName)
 	keepsLeases := writer.Reassign || op.Kind != record.OpAdd || continuesReplacement
 
 	addsToEnable := scope == servedAndDisabled && op.Kind == record.OpAdd
@@ -183,7 +183,7 @@ func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old recor
 			if lease == 0 && !writer.Reassign {
 				continue
 			}
-			if err := ar.ch.violateOwner(ref, op.Owner, c.Owner); err != nil {
+			if err := ar.ch.violateOwner(ref, op.Name, c.Owner); err != nil {
 				return err
 			}
 		}
@@ -203,7 +203,7 @@ func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old recor
 		case !wasDisabled: // adding a record without a lease makes it permanent
 			c.Expires = 0
 		case c.Expires != 0 && scope == servedOnly && ar.ch.warning == nil: // a disabled record keeps its lease
-			ar.ch.warning = record.NewReason(record.ReasonNoteEnabledLease, op.Owner, ref.t)
+			ar.ch.warning = record.NewReason(record.ReasonWarnEnabledLease, op.Name, ref.t)
 		}
 		list = list.With(ref.t, c)
 	}
@@ -212,11 +212,11 @@ func (ar *attributeRules) assignOwnership(ref rrsetRef, op *record.Op, old recor
 }
 
 // recordsWrittenBy returns the records of an applied op as they are stored. disabled are the disabled
-// records of its RRset. For an OpNote, the result is filtered in place from disabled, which overwrites
+// records of its RRset. For an OpAnnotate, the result is filtered in place from disabled, which overwrites
 // the caller's slice.
 func (ar *attributeRules) recordsWrittenBy(op *record.Op, ref rrsetRef, disabled [][]byte) [][]byte {
 	stored, _ := ar.rrsets.recordsIn(ref.z.id, ref)
-	if op.Kind == record.OpNote {
+	if op.Kind == record.OpAnnotate {
 		stored = disabled
 	} else if ref.t.IsAddressSource() {
 		return stored // a POOL or ALIAS is the only record of its RRset
@@ -227,15 +227,15 @@ func (ar *attributeRules) recordsWrittenBy(op *record.Op, ref rrsetRef, disabled
 }
 
 // warnIfAllForeign sets the warning of the change if all records that an op has written are foreign.
-// An earlier warning stays, and there is none for an OpNote or a change that overrides owners.
-func (ar *attributeRules) warnIfAllForeign(ref rrsetRef, op *record.Op, old record.Claims, written [][]byte) {
+// An earlier warning stays, and there is none for an OpAnnotate or a change that overrides owners.
+func (ar *attributeRules) warnIfAllForeign(ref rrsetRef, op *record.Op, old record.Ownerships, written [][]byte) {
 	isAvailable := func(d []byte) bool { return !old.Of(ref.t, d).Excludes(ar.ch.writer.ID) }
 	if len(written) == 0 || slices.ContainsFunc(written, isAvailable) {
 		return
 	}
 
-	if !ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpNote {
-		ar.ch.warning = record.NewReason(record.ReasonNoteOtherOwner, op.Owner, ref.t, old.Of(ref.t, written[0]).Owner)
+	if !ar.ch.overrides(record.OverrideOwners) && ar.ch.warning == nil && op.Kind != record.OpAnnotate {
+		ar.ch.warning = record.NewReason(record.ReasonWarnOtherOwner, op.Name, ref.t, old.Of(ref.t, written[0]).Owner)
 	}
 }
 
@@ -301,7 +301,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 					return err
 				}
 			}
-			if !p.Has || !record.Claimable(t, z.isApex(name)) || ar.rrsets.isGenerated(ref) {
+			if !p.Has || !record.IsOwnable(t, z.isApex(name)) || ar.rrsets.isGenerated(ref) {
 				continue
 			}
 
@@ -314,7 +314,7 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 
 			count++
 			if count > maxLoadedOwnerships {
-				return refuse(record.ReasonLoadedClaims, z.apex, maxLoadedOwnerships)
+				return refuse(record.ReasonLoadedOwnerships, z.apex, maxLoadedOwnerships)
 			}
 			if err := ar.ownAdded(ref, added); err != nil {
 				return err
@@ -327,11 +327,11 @@ func (ar *attributeRules) ownLoaded(z *zoneState) error {
 // ownAdded makes the writer the owner of served records of an RRset, as an OpReplaceRRset would.
 func (ar *attributeRules) ownAdded(ref rrsetRef, data [][]byte) error {
 	current := ar.attributes.readOwnership(ref)
-	if ar.level >= record.NewClaimLevel { // an owner that the load itself has set needs no warning
+	if ar.level >= record.OwnershipIfNewLevel { // an owner that the load itself has set needs no warning
 		data = slices.DeleteFunc(slices.Clone(data), func(d []byte) bool { return current.Of(ref.t, d).Excludes(ar.ch.writer.ID) })
 	}
 
-	op := record.Op{Kind: record.OpReplaceRRset, Owner: ref.ownerName(), Data: data}
+	op := record.Op{Kind: record.OpReplaceRRset, Name: ref.ownerName(), Data: data}
 	return ar.assignOwnership(ref, &op, current, servedOnly)
 }
 
@@ -365,7 +365,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 	// The op has the agreed time. Leases that were renewed since it was proposed stay.
 	now := int64(binary.BigEndian.Uint64(op.Data[0]))
 	old := ar.attributes.readOwnership(ref)
-	var remaining record.Claims
+	var remaining record.Ownerships
 	var ended [][]byte
 	for _, c := range old {
 		if c.Expires != 0 && c.Expires <= now {
@@ -383,7 +383,7 @@ func (ar *attributeRules) expireLeases(op *record.Op) error {
 		return nil
 	}
 
-	removal := record.RemoveOp(op.Zone, op.Owner, op.Type, ended...)
+	removal := record.RemoveOp(op.Zone, op.Name, op.Type, ended...)
 
 	if ar.level >= ownedValueLevel {
 		if err := ar.updateDisabled(&removal); err != nil { // leases of disabled records end, too

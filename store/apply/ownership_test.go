@@ -37,7 +37,7 @@ func ownedRecords(t *testing.T, s *storetest.Store) map[string]ownedRecord {
 	defer v.Close()
 
 	key := func(owner record.Name, typ record.Type, rdata []byte) string {
-		f := strings.Fields(string(zonefile.AppendRRset(nil, record.RRset{Owner: owner.Lower(), Type: typ, Data: [][]byte{rdata}})))
+		f := strings.Fields(string(zonefile.AppendRRset(nil, record.RRset{Name: owner.Lower(), Type: typ, Data: [][]byte{rdata}})))
 		return strings.ToLower(strings.TrimSuffix(f[0], "."+ownedApex)) + " " + f[3] + " " + strings.ToLower(strings.Join(f[4:], " "))
 	}
 
@@ -46,22 +46,22 @@ func ownedRecords(t *testing.T, s *storetest.Store) map[string]ownedRecord {
 		for set := range v.RRsets(z.ID, "") {
 			for _, d := range set.Data {
 				if set.Type != record.TypeSOA && set.Type != record.TypeNSEC {
-					records[key(set.Owner, set.Type, d)] = ownedRecord{ttl: set.TTL}
+					records[key(set.Name, set.Type, d)] = ownedRecord{ttl: set.TTL}
 				}
 			}
 		}
 	}
 
 	leases := map[string]int64{}
-	for set := range v.Claims(name(ownedApex), "") {
-		for _, c := range set.Claims {
+	for set := range v.Ownerships(name(ownedApex), "") {
+		for _, c := range set.Ownerships {
 			k := key(set.Name, set.Type, c.RData)
 			r, exists := records[k]
 			require.True(t, exists, "claim without a record: %s", k)
 			records[k] = ownedRecord{ttl: r.ttl, owner: c.Owner, expires: c.Expires}
 		}
 
-		if first := set.Claims.FirstExpiry(); first != 0 {
+		if first := set.Ownerships.FirstExpiry(); first != 0 {
 			leases[fmt.Sprint(set.Name, set.Type)] = first
 		}
 	}
@@ -459,7 +459,7 @@ func TestOwnershipSurvivesLoadsAndDeletion(t *testing.T) {
 func testOwnershipSurvivesLoadsAndDeletion(t *testing.T, level uint16) {
 	s := storetest.NewAt(t, level)
 	s.LoadText(exampleZone)
-	s.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{Age: 86400, Octets: 1 << 20}.Append(nil)))
+	s.Must(record.SetSettingOp(record.SettingRetention, record.RetentionBounds{Age: 86400, Octets: 1 << 20}.Append(nil)))
 
 	applyAs(s, record.Writer{ID: "dhcp", Lease: 100, Start: 1000}, ownerOps(t, "add l 60 A 192.0.2.3"))
 	applyAs(s, record.Writer{ID: "git"}, loadOps(t, 1, "l 60 A 192.0.2.3", "www 300 A 192.0.2.10", "n 60 A 192.0.2.9"))
@@ -470,7 +470,7 @@ func testOwnershipSurvivesLoadsAndDeletion(t *testing.T, level uint16) {
 
 	assert.Equal(t, want, ownedRecords(t, s), "after a load")
 
-	s.Must(record.Op{Kind: record.OpNote, Owner: name(ownedApex)})
+	s.Must(record.Op{Kind: record.OpAnnotate, Name: name(ownedApex)})
 	assert.Equal(t, want, ownedRecords(t, s), "after removing all comments")
 
 	s.Must(record.DeleteZoneOp(name(ownedApex)))
@@ -582,14 +582,14 @@ func testLimitedWritersRespectDisabledRecords(t *testing.T, level uint16) {
 	k8s := record.Writer{ID: "key:k8s", Limited: true}
 	disable := func(line string) record.Op {
 		op := ownerOps(t, "add "+line)[0]
-		op.Kind = record.OpNote
+		op.Kind = record.OpAnnotate
 		op.Data = [][]byte{nil, op.Data[0]}
 		return op
 	}
 
 	s.Must(disable("off 60 A 192.0.2.1"))
 	replace := ownerOps(t, "replace off 60 A 192.0.2.2")
-	replace[0].Flags = record.OpNoted
+	replace[0].Flags = record.OpAnnotated
 
 	res := applyAs(s, k8s, replace)
 	assert.Equal(t, record.Refused, res.Status, "a name with a disabled record")
@@ -627,10 +627,10 @@ func TestUnconfirmedLeaseOfPermanentRecordNeedsAttributesLevel(t *testing.T) {
 func TestTheFirstOwnerRaisesTheFileFormat(t *testing.T) {
 	s := storetest.NewAt(t, record.OwnerLevel-1)
 	s.LoadText(exampleZone)
-	assert.Less(t, s.Current().Format, byte(dbfile.FormatClaims), "format without claims")
+	assert.Less(t, s.Current().Format, byte(dbfile.FormatOwnerships), "format without claims")
 
 	applyAs(s, record.Writer{ID: "git"}, ownerOps(t, "add g 60 A 192.0.2.1"))
-	assert.EqualValues(t, dbfile.FormatClaims, s.Current().Format, "format with a claim")
+	assert.EqualValues(t, dbfile.FormatOwnerships, s.Current().Format, "format with a claim")
 }
 
 // Nodes apply the same entries in different batches.
@@ -641,8 +641,8 @@ func TestResultsDoNotDependOnRemovedOwnership(t *testing.T) {
 func testResultsDoNotDependOnRemovedOwnership(t *testing.T, level uint16) {
 	release := record.Change{Ops: ownerOps(t, "clear g; force")}
 	invalid := record.Change{
-		Each: true,
-		Ops:  []record.Op{record.AddOp("", name("n."+ownedApex), record.TypeA, 0, []byte{1})},
+		Independent: true,
+		Ops:         []record.Op{record.AddOp("", name("n."+ownedApex), record.TypeA, 0, []byte{1})},
 	}
 
 	newStore := func() *storetest.Store {
@@ -712,7 +712,7 @@ func testOwnershipAgainstModel(t *testing.T, level uint16) {
 
 			case n < 9:
 				w = record.Writer{}
-				c.Each = true
+				c.Independent = true
 
 			case n == 9:
 				for j := range c.Ops {

@@ -35,11 +35,11 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 		return pr.checkSetting(p)
 	}
 
-	if !p.Owner.Valid() {
+	if !p.Name.Valid() {
 		return refuse(record.ReasonPreWithoutOwner)
 	}
 
-	pr.name = p.Owner.AppendKey(pr.name[:0])
+	pr.name = p.Name.AppendKey(pr.name[:0])
 	name := pr.name
 	switch p.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs:
@@ -50,7 +50,7 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 		return pr.checkZoneSettingIs(p, pr.ch.zoneAt(name))
 	}
 
-	z, err := pr.ch.zoneFor(p.Zone, p.Owner, name, p.Type)
+	z, err := pr.ch.zoneFor(p.Zone, p.Name, name, p.Type)
 	if err != nil {
 		return err
 	}
@@ -58,25 +58,25 @@ func (pr *preconditionRules) checkPrecondition(p *record.Precondition) error {
 	switch p.Kind {
 	case record.PreRRsetExists:
 		if !pr.hasRRset(z, name, p.Type) {
-			return refuse(record.ReasonNoRRset, p.Owner, p.Type)
+			return refuse(record.ReasonNoRRset, p.Name, p.Type)
 		}
 	case record.PreRRsetAbsent:
 		if pr.hasRRset(z, name, p.Type) {
-			return refuse(record.ReasonRRsetExists, p.Owner, p.Type)
+			return refuse(record.ReasonRRsetExists, p.Name, p.Type)
 		}
 	case record.PreRRsetEquals, record.PreRRsetAndTTL:
 		return pr.checkRRsetEquals(p, z, name)
 	case record.PreRRsetDigest:
-		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], pr.rrsetDigest(rrsetRef{z, p.Owner.Key(), p.Type})) {
-			return refuse(record.ReasonOtherRData, p.Owner, p.Type)
+		if len(p.Data) != 1 || !bytes.Equal(p.Data[0], pr.rrsetDigest(rrsetRef{z, p.Name.Key(), p.Type})) {
+			return refuse(record.ReasonOtherRData, p.Name, p.Type)
 		}
 	case record.PreNameExists:
 		if !pr.hasRecords(z, name) {
-			return refuse(record.ReasonNoName, p.Owner)
+			return refuse(record.ReasonNoName, p.Name)
 		}
 	case record.PreNameAbsent:
 		if pr.hasRecords(z, name) {
-			return refuse(record.ReasonNameExists, p.Owner)
+			return refuse(record.ReasonNameExists, p.Name)
 		}
 	default:
 		return refuse(record.ReasonUnknownPre, p.Kind)
@@ -100,7 +100,7 @@ func (pr *preconditionRules) checkRRsetEquals(p *record.Precondition, z *zoneSta
 
 	data, ttl := pr.readRRset(z, name, p.Type)
 	if !sameRData(p.Type, data, want) || (withTTL && ttl != p.Serial) {
-		return refuse(record.ReasonOtherRData, p.Owner, p.Type)
+		return refuse(record.ReasonOtherRData, p.Name, p.Type)
 	}
 	return nil
 }
@@ -110,14 +110,14 @@ func (pr *preconditionRules) checkZone(p *record.Precondition, z *zoneState) err
 	switch {
 	case p.Kind == record.PreZoneAbsent:
 		if z != nil {
-			return refuse(record.ReasonPreZoneExists, p.Owner)
+			return refuse(record.ReasonPreZoneExists, p.Name)
 		}
 	case z == nil:
-		return refuse(record.ReasonNoSuchZone, p.Owner)
+		return refuse(record.ReasonNoSuchZone, p.Name)
 	case p.Kind == record.PreSerialIs && z.serial != p.Serial:
 		// Signatures are made for one serial, so a signing change needs exactly that.
 		if pr.ch.signing || !pr.unchangedSince(z, p.Serial) {
-			return refuse(record.ReasonOtherSerial, p.Owner, z.serial, p.Serial)
+			return refuse(record.ReasonOtherSerial, p.Name, z.serial, p.Serial)
 		}
 	}
 	return nil
@@ -265,10 +265,10 @@ func (pr *preconditionRules) checkZoneSettingIs(p *record.Precondition, z *zoneS
 	}
 
 	if z == nil {
-		return refuse(record.ReasonNoSuchZone, p.Owner)
+		return refuse(record.ReasonNoSuchZone, p.Name)
 	}
 	if !bytes.Equal(pr.zoneSettingValue(z.apexKey, p.Type), want) { // values are never empty
-		return refuse(record.ReasonZoneSettingChanged, uint16(p.Type), p.Owner)
+		return refuse(record.ReasonZoneSettingChanged, uint16(p.Type), p.Name)
 	}
 	return nil
 }

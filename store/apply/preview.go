@@ -58,7 +58,7 @@ func PreviewChange(pv *Preview, c record.Change) (Previewed, error) {
 	if err != nil {
 		return Previewed{}, err
 	}
-	return Previewed{Result: results[0], Zones: pv.Different()}, nil
+	return Previewed{Result: results[0], Zones: pv.Differences()}, nil
 }
 
 // RRsets iterates over the content of a zone after the changes so far, like View.RRsets. Apply no
@@ -137,10 +137,10 @@ type ZoneDiff struct {
 // that answers queries.
 const maxPreviewDiff = 1 << 20
 
-// Different returns the effects of the changes so far on the zones that they have used.
-func (pv *Preview) Different() []ZoneDiff { return slices.Collect(pv.ZoneDiffs()) }
+// Differences returns the effects of the changes so far on the zones that they have used.
+func (pv *Preview) Differences() []ZoneDiff { return slices.Collect(pv.ZoneDiffs()) }
 
-// ZoneDiffs is Different for a caller that may stop early. Apply no changes during the iteration.
+// ZoneDiffs is Differences for a caller that may stop early. Apply no changes during the iteration.
 func (pv *Preview) ZoneDiffs() iter.Seq[ZoneDiff] {
 	return func(yield func(ZoneDiff) bool) {
 		left := maxPreviewDiff

@@ -71,14 +71,14 @@ func (z *PreviewedZone) Digest(ops []record.Op) ([]byte, error) {
 	root := b.tree.Freeze()
 	entries := b.tree.Entries
 	defer func() {
-		b.tree.Back(root, entries)
+		b.tree.Revert(root, entries)
 		b.zoneSettings.valid = false
 	}()
 
 	c := record.Change{
 		By:  record.SignedBy,
 		Ops: ops,
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial}},
 	}
 	b.ch.reset()
 	if res := b.applySigning(&c); res.Status == record.Refused {
@@ -108,7 +108,7 @@ func (m *Machine) PreviewEntry(changes [][]byte, time int64, at *dbfile.Meta, in
 // MayStartSigning reports whether an encoded change may affect a signed zone although there is none
 // yet. It does not decode the change.
 func MayStartSigning(change []byte) bool {
-	if record.Level(change) < signingLevel || record.IsEach(change) {
+	if record.Level(change) < signingLevel || record.IsIndependent(change) {
 		return false
 	}
 	return record.HasOp(change, mayStartSigning)
@@ -215,7 +215,7 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *nameindex.Indexer) boo
 
 	switch op.Kind {
 	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort,
-		record.OpNote, record.OpZoneImport, record.OpLoadSets, record.OpOverride, record.OpConfirm, record.OpWriter, record.OpObserve:
+		record.OpAnnotate, record.OpZoneImport, record.OpLoadSets, record.OpOverride, record.OpConfirm, record.OpWriter, record.OpObserve:
 		return false
 	case record.OpAttributes, record.OpRestoring, record.OpContext, record.OpReencrypt:
 		return false
@@ -227,7 +227,7 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *nameindex.Indexer) boo
 		}
 	}
 
-	name := op.Owner
+	name := op.Name
 	if op.Zone != "" {
 		name = op.Zone
 	}

@@ -23,7 +23,7 @@ func TestCaseOfRData(t *testing.T) {
 
 	pre := func(line string) []record.Precondition {
 		o := storetest.Op(t, record.OpAdd, line)
-		return []record.Precondition{{Kind: record.PreRRsetEquals, Owner: o.Owner, Type: o.Type, Data: o.Data}}
+		return []record.Precondition{{Kind: record.PreRRsetEquals, Name: o.Name, Type: o.Type, Data: o.Data}}
 	}
 
 	const mx, otherCase = "example.org. 300 IN MX 5 Mail.example.org.", "example.org. 300 IN MX 5 MAIL.example.org."

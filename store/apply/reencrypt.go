@@ -41,9 +41,9 @@ func (co *ciphertextOps) reencrypt(op *record.Op) error {
 			copy(value, bytes.ReplaceAll(value, sealedMember(old), sealedMember(next)))
 		})
 	case record.SealedInZone:
-		co.modifyPrivateKeys(op.Owner.Key(), swap)
+		co.modifyPrivateKeys(op.Name.Key(), swap)
 	case record.SealedInContext:
-		co.modify(keyformat.ContextKey(op.Owner), func(value []byte) {
+		co.modify(keyformat.ContextKey(op.Name), func(value []byte) {
 			context, _ := record.DecodeSecurityContext(value)
 			swap(context.Sealed)
 		})

@@ -13,8 +13,8 @@ func TestReencryptionComparesAndFollowsTheKey(t *testing.T) {
 	swap := func(old, next string) record.Op {
 		return (&settinglist.Sealed{Zone: apex, Ciphertext: []byte(old)}).ReplaceOp([]byte(next))
 	}
-	remove := record.Op{Kind: record.OpZoneDelete, Owner: apex}
-	undelete := record.Op{Kind: record.OpZoneUndelete, Owner: apex}
+	remove := record.Op{Kind: record.OpZoneDelete, Name: apex}
+	undelete := record.Op{Kind: record.OpZoneUndelete, Name: apex}
 	type changes [][]record.Op
 	for _, tt := range []struct {
 		rule    string
@@ -31,7 +31,7 @@ func TestReencryptionComparesAndFollowsTheKey(t *testing.T) {
 		s := storetest.New(t)
 		s.LoadText("a.test. 60 IN SOA ns.test. h.test. 1 60 60 60 60\na.test. 60 IN NS ns.test.")
 		value := record.AppendZoneKey(nil, []byte("old"), []byte("old"))
-		s.Must(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Owner: apex, Type: record.ZoneKey, Data: [][]byte{value}})
+		s.Must(record.Op{Kind: record.OpZoneSetting, Flags: record.OpSigner, Name: apex, Type: record.ZoneKey, Data: [][]byte{value}})
 		for _, ops := range tt.changes {
 			s.Apply(record.Change{Ops: ops})
 		}

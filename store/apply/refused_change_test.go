@@ -58,18 +58,18 @@ func TestMalformedOpRefusesItsWholeChange(t *testing.T) {
 
 	tests := map[string][]record.Op{
 		"a writer before an ordinary op": {record.Writer{ID: "git"}.Op(), add},
-		"a marker with a name":           {{Kind: record.OpOverride, Owner: add.Owner}},
-		"a marker with a zone":           {{Kind: record.OpOverride, Owner: root, Zone: name("example.org.")}},
-		"a marker with a type":           {{Kind: record.OpOverride, Owner: root, Type: record.TypeA}},
-		"a marker with flags":            {{Kind: record.OpOverride, Owner: root, Flags: record.OpKeepTTL}},
-		"a marker with data":             {{Kind: record.OpOverride, Owner: root, Data: add.Data}},
-		"an unknown override":            {{Kind: record.OpOverride, Owner: root, TTL: 255}},
-		"a confirmation without a time":  {{Kind: record.OpConfirm, Owner: root}},
-		"an observation with a name":     {{Kind: record.OpObserve, Owner: add.Owner, Data: observation}},
-		"an observation with a TTL":      {{Kind: record.OpObserve, Owner: root, TTL: 1, Data: observation}},
-		"an observation without a value": {{Kind: record.OpObserve, Owner: root, Data: observation[:2]}},
-		"an invalid subject":             {{Kind: record.OpObserve, Owner: root, Data: [][]byte{{255}, {}, {}}}},
-		"invalid attributes":             {{Kind: record.OpAttributes, Owner: add.Owner, Type: add.Type, Data: [][]byte{{}, {255}}}},
+		"a marker with a name":           {{Kind: record.OpOverride, Name: add.Name}},
+		"a marker with a zone":           {{Kind: record.OpOverride, Name: root, Zone: name("example.org.")}},
+		"a marker with a type":           {{Kind: record.OpOverride, Name: root, Type: record.TypeA}},
+		"a marker with flags":            {{Kind: record.OpOverride, Name: root, Flags: record.OpKeepTTL}},
+		"a marker with data":             {{Kind: record.OpOverride, Name: root, Data: add.Data}},
+		"an unknown override":            {{Kind: record.OpOverride, Name: root, TTL: 255}},
+		"a confirmation without a time":  {{Kind: record.OpConfirm, Name: root}},
+		"an observation with a name":     {{Kind: record.OpObserve, Name: add.Name, Data: observation}},
+		"an observation with a TTL":      {{Kind: record.OpObserve, Name: root, TTL: 1, Data: observation}},
+		"an observation without a value": {{Kind: record.OpObserve, Name: root, Data: observation[:2]}},
+		"an invalid subject":             {{Kind: record.OpObserve, Name: root, Data: [][]byte{{255}, {}, {}}}},
+		"invalid attributes":             {{Kind: record.OpAttributes, Name: add.Name, Type: add.Type, Data: [][]byte{{}, {255}}}},
 	}
 
 	var rows []opsRow

@@ -44,17 +44,17 @@ func (lw *releasedLimitedWriter) applyOps(ops []record.Op) error {
 func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	switch op.Kind {
 	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
-	case record.OpNote:
+	case record.OpAnnotate:
 		if op.Type == 0 {
-			return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
+			return refuse(record.ReasonLimitedOp, op.Kind, op.Name)
 		}
 	case record.OpZoneDelete, record.OpZoneReturn, record.OpZoneUndelete, record.OpLoadCommit, record.OpExpire:
-		return refuse(record.ReasonLimitedOp, op.Kind, op.Owner)
+		return refuse(record.ReasonLimitedOp, op.Kind, op.Name)
 	default:
 		return lw.next.applyOp(op)
 	}
 
-	if !op.Owner.Valid() {
+	if !op.Name.Valid() {
 		return lw.next.applyOp(op) // reports the error
 	}
 
@@ -62,16 +62,16 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 	if err != nil {
 		return err
 	}
-	if op.Kind != record.OpNote {
+	if op.Kind != record.OpAnnotate {
 		if _, err := lw.rrsets.checkRData(op.Type, op.Data); err != nil {
 			return err
 		}
 	}
 
 	ops, conflict := lw.narrow(ref, op)
-	if op.Kind == record.OpNote && len(op.Data) > 1 && !conflict {
+	if op.Kind == record.OpAnnotate && len(op.Data) > 1 && !conflict {
 		if data, _ := lw.rrsets.recordsIn(ref.z.id, ref); len(data) == 0 { // the name would then count as one of others
-			return refuse(record.ReasonLimitedDisable, op.Owner, ref.t, lw.ch.writer.ID)
+			return refuse(record.ReasonLimitedDisable, op.Name, ref.t, lw.ch.writer.ID)
 		}
 	}
 
@@ -99,7 +99,7 @@ func (lw *releasedLimitedWriter) applyLimited(op *record.Op) error {
 // narrow returns the ops that have the effect of op on the writer's own records. conflict reports
 // whether op also addresses records or names of others.
 func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	if op.Kind != record.OpRemoveName && !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
+	if op.Kind != record.OpRemoveName && !record.IsOwnable(ref.t, ref.z.isApex(ref.name)) {
 		return nil, true
 	}
 
@@ -118,7 +118,7 @@ func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []reco
 	own := lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID)
 	foreign := lw.foreignRecords(ref)
 
-	if op.Kind == record.OpNote {
+	if op.Kind == record.OpAnnotate {
 		if len(own) == 0 || len(foreign) > 0 {
 			return nil, true
 		}
@@ -137,8 +137,8 @@ func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []reco
 
 	part := func(kind record.OpKind, data [][]byte) {
 		if len(data) > 0 {
-			flags := op.Flags&^record.OpNoted | record.OpKeepTTL
-			ops = append(ops, record.Op{Kind: kind, Flags: flags, Zone: op.Zone, Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: data})
+			flags := op.Flags&^record.OpAnnotated | record.OpKeepTTL
+			ops = append(ops, record.Op{Kind: kind, Flags: flags, Zone: op.Zone, Name: op.Name, Type: op.Type, TTL: op.TTL, Data: data})
 		}
 	}
 
@@ -157,11 +157,11 @@ func (lw *releasedLimitedWriter) narrow(ref rrsetRef, op *record.Op) (ops []reco
 
 // removalsOfOwn narrows OpRemoveName at a name that has records of others.
 func (lw *releasedLimitedWriter) removalsOfOwn(ref rrsetRef, op *record.Op) (ops []record.Op, conflict bool) {
-	prefix := append(append(keyformat.AppendID(nil, keyformat.Claim, lw.attributes.idOf(ref.z)), ref.name...), 0)
+	prefix := append(append(keyformat.AppendID(nil, keyformat.Ownership, lw.attributes.idOf(ref.z)), ref.name...), 0)
 	for key := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 		_, _, ref.t, _ = keyformat.SplitSet(key)
 		if own := lw.attributes.readOwnership(ref).OwnedBy(lw.ch.writer.ID); len(own) > 0 {
-			ops = append(ops, record.RemoveOp(ref.z.apex, op.Owner, ref.t, own...).WithFlags(op.Flags&^record.OpNoted))
+			ops = append(ops, record.RemoveOp(ref.z.apex, op.Name, ref.t, own...).WithFlags(op.Flags&^record.OpAnnotated))
 		}
 	}
 	return ops, len(ops) == 0
@@ -184,9 +184,9 @@ func (lw *releasedLimitedWriter) foreignRecords(ref rrsetRef) [][]byte {
 // records count unless it owns a part of their RRset. With below, it includes the names below it.
 // With exceptApex, it ignores the SOA, NS and DNSSEC records of the apex.
 func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApex bool) bool {
-	for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Note} {
+	for _, space := range [...]byte{keyformat.RRset, keyformat.Source, keyformat.Annotation} {
 		id := at.z.id
-		if space == keyformat.Note {
+		if space == keyformat.Annotation {
 			id = lw.attributes.idOf(at.z)
 		}
 
@@ -198,7 +198,7 @@ func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApe
 		for key, val := range (scan.Reader{Root: lw.tree.Root}).Prefix(prefix) {
 			_, name, t, _ := keyformat.SplitSet(key)
 			switch s := (rrsetRef{at.z, name, t}); {
-			case space == keyformat.Note:
+			case space == keyformat.Annotation:
 				if record.DisabledIn(val) > 0 && len(lw.attributes.readOwnership(s).OwnedBy(lw.ch.writer.ID)) == 0 {
 					return true
 				}
@@ -214,7 +214,7 @@ func (lw *releasedLimitedWriter) hasForeignRecords(at rrsetRef, below, exceptApe
 // checkConflicts refuses a change of which every op was skipped.
 func (lw *releasedLimitedWriter) checkConflicts() error {
 	if c := &lw.ch.conflicts; c.skipped > 0 && c.applied == 0 {
-		return refuse(record.ReasonConflict, c.first.Owner, lw.ch.writer.ID)
+		return refuse(record.ReasonConflict, c.first.Name, lw.ch.writer.ID)
 	}
 	return nil
 }
@@ -223,6 +223,6 @@ func (lw *releasedLimitedWriter) checkConflicts() error {
 func (lw *releasedLimitedWriter) reportConflicts(res *record.Result) {
 	if c := &lw.ch.conflicts; c.skipped > 0 {
 		res.Cause = record.CauseOwner
-		res.Reason, res.Coded = lw.reason(record.NewReason(record.ReasonNoteConflict, c.first.Owner, lw.ch.writer.ID, c.skipped))
+		res.Reason, res.Coded = lw.reason(record.NewReason(record.ReasonWarnConflict, c.first.Name, lw.ch.writer.ID, c.skipped))
 	}
 }

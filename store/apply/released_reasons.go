@@ -30,15 +30,15 @@ var releasedTexts = [...]string{
 	record.ReasonNoCatalog:       "%[1]v is no catalog of this cluster's; `eider zone set %[1]v catalog=producer` makes it one",
 	record.ReasonCatalogMove: "%v is moving from the catalog %v to %v; " +
 		"try again after the secondaries have transferred both catalogs",
-	record.ReasonNoZone:         "the cluster has no zone %[1]v; create it first: eider zone create %[1]v",
-	record.ReasonNotInZone:      "%v is not inside the zone %v",
-	record.ReasonNoZoneOf:       "no zone of the cluster holds %v; create its zone first: eider zone create %v",
-	record.ReasonBadEach:        "a change of so many ops that are each on their own, or with preconditions",
-	record.ReasonNotIndependent: "%v of %v stands in a change of its own",
-	record.ReasonLastNS:         "%v would be left without a name server; add another NS before removing the last",
-	record.ReasonGuardSize:      "the rules take %d octets, at most %d are kept",
-	record.ReasonGuardName:      "the name of the rule %q is too long below %v",
-	record.ReasonGuardUnmet:     "the rule %q cannot be kept: %v has no such record; add one first",
+	record.ReasonNoZone:            "the cluster has no zone %[1]v; create it first: eider zone create %[1]v",
+	record.ReasonNotInZone:         "%v is not inside the zone %v",
+	record.ReasonNoZoneOf:          "no zone of the cluster holds %v; create its zone first: eider zone create %v",
+	record.ReasonBadIndependentOps: "a change of so many ops that are each on their own, or with preconditions",
+	record.ReasonNotIndependent:    "%v of %v stands in a change of its own",
+	record.ReasonLastNS:            "%v would be left without a name server; add another NS before removing the last",
+	record.ReasonGuardSize:         "the rules take %d octets, at most %d are kept",
+	record.ReasonGuardName:         "the name of the rule %q is too long below %v",
+	record.ReasonGuardUnmet:        "the rule %q cannot be kept: %v has no such record; add one first",
 	record.ReasonGuardKeeps: "%v keeps the rule %q%s, and %v would have no such record left: " +
 		"bring another in the same change. People may go over the rule with --force",
 	record.ReasonGuardRemovals: "%[1]v keeps the rule %[2]q%[3]s, and %[4]d of its %[5]d RRsets would have gone within an hour. " +
@@ -89,9 +89,9 @@ var releasedTexts = [...]string{
 		"`eider dnssec enable %[1]v` has the cluster sign it",
 	record.ReasonSourceAndCNAME:     "%v has a %v and a CNAME, which must stand alone",
 	record.ReasonBadRemake:          "%v has a name and nothing else",
-	record.ReasonBadNote:            "%v has a type of data, comments and no flags",
+	record.ReasonBadAnnotation:      "%v has a type of data, comments and no flags",
 	record.ReasonBadComments:        "comments of %v %v: %v",
-	record.ReasonNoteSize:           "the comments and disabled records of %v %v would take %d octets, at most %d are kept",
+	record.ReasonAnnotationSize:     "the comments and disabled records of %v %v would take %d octets, at most %d are kept",
 	record.ReasonBadDisabled:        "%v %v: %v",
 	record.ReasonNoSuchZone:         "the cluster has no zone %v",
 	record.ReasonBadObserve:         "%v has a subject and two observations, and nothing else",
@@ -151,7 +151,7 @@ var releasedTexts = [...]string{
 	record.ReasonSetUnconfirmed:     "which changes are on trial cannot be set",
 	record.ReasonSettingChanged:     "setting %d has another value by now",
 	record.ReasonBadZoneSetting:     "%v has a number, and no zone beside its owner, no TTL and no flags",
-	record.ReasonSetNotes:           "which notes a zone has cannot be set",
+	record.ReasonSetAttributesID:    "which notes a zone has cannot be set",
 	record.ReasonSetRemovals:        "what went of a zone lately cannot be set",
 	record.ReasonSignerSetting:      "setting %d of a zone belongs to who signs it",
 	record.ReasonSerialSize:         "a serial has 4 octets, not %d",
@@ -213,27 +213,27 @@ var releasedTexts = [...]string{
 	record.ReasonObservationAddress:   "bad encoding: an observation with an address that is none",
 	record.ReasonObservationOrder:     "bad encoding: an observation with addresses out of order, or too many",
 	record.ReasonObservationEmpty:     "bad encoding: an observation with neither a state nor addresses, or with both",
-	record.ReasonNoteOtherDS: "%[1]v has DS records for it that are not the cluster's: %[2]s; " +
+	record.ReasonWarnOtherDS: "%[1]v has DS records for it that are not the cluster's: %[2]s; " +
 		"with them resolvers refuse whatever answers for its names next: eider record remove %[3]v DS",
-	record.ReasonNoteDS: "no DS of %[1]v leads to a key that it shows, " +
+	record.ReasonWarnDS: "no DS of %[1]v leads to a key that it shows, " +
 		"so resolvers that validate refuse the zone until one does: eider record remove %[1]v DS",
-	record.ReasonNoteNotStored:     "the content that went is larger than all that is kept of such, so it cannot be brought back",
-	record.ReasonNoteZoneExisted:   "the zone exists, or was there and was deleted",
-	record.ReasonNoteDNSSECRecords: "records of DNSSEC in what was loaded were left out: the cluster signs the zone",
-	record.ReasonNoteUnsigned: "%v is now unsigned: " +
+	record.ReasonWarnNotStored:     "the content that went is larger than all that is kept of such, so it cannot be brought back",
+	record.ReasonWarnZoneExisted:   "the zone exists, or was there and was deleted",
+	record.ReasonWarnDNSSECRecords: "records of DNSSEC in what was loaded were left out: the cluster signs the zone",
+	record.ReasonWarnUnsigned: "%v is now unsigned: " +
 		"the loaded signatures come from another signer and do not match addresses that a POOL, an ALIAS or a view changes here. " +
 		"Before clients query the zone, remove its DS from the parent zone, or let the cluster sign it with the same keys",
-	record.ReasonNotePoolTTL: "clients keep the addresses of %v for %d seconds, also when they are down; " +
+	record.ReasonWarnPoolTTL: "clients keep the addresses of %v for %d seconds, also when they are down; " +
 		"a TTL of 60 lets them go sooner",
-	record.ReasonNoteSerial:       "the serial given is not after the zone's, which was counted up instead",
-	record.ReasonNoteMember:       "it was a member of %v, which is no catalog of this cluster's any more",
-	record.ReasonNoteUnconfirmed:  "it is undone at %s unless confirmed: eider confirm %s",
-	record.ReasonNoteSignedDigest: "the zone is signed, so no ZONEMD was made; who signs it makes one",
-	record.ReasonNoteOldDigest: "the ZONEMD the zone came with was for another serial, and went; " +
+	record.ReasonWarnSerial:       "the serial given is not after the zone's, which was counted up instead",
+	record.ReasonWarnMember:       "it was a member of %v, which is no catalog of this cluster's any more",
+	record.ReasonWarnUnconfirmed:  "it is undone at %s unless confirmed: eider confirm %s",
+	record.ReasonWarnSignedDigest: "the zone is signed, so no ZONEMD was made; who signs it makes one",
+	record.ReasonWarnOldDigest: "the ZONEMD the zone came with was for another serial, and went; " +
 		"`eider zone set %v zonemd=sha384` has one made with each change",
-	record.ReasonNoteLargeDigest: "the zone is too large for a ZONEMD with each change, so it has none",
-	record.ReasonNoteExists:      "the zone exists",
-	record.ReasonNoteDeleted:     "the zone was there and was deleted",
+	record.ReasonWarnLargeDigest: "the zone is too large for a ZONEMD with each change, so it has none",
+	record.ReasonWarnExists:      "the zone exists",
+	record.ReasonWarnDeleted:     "the zone was there and was deleted",
 	record.ReasonNameEmpty:       "not a domain name: it is empty; the root is written \".\"",
 	record.ReasonNameLabelEmpty:  "not a domain name: %q has an empty label",
 	record.ReasonNameLabelLong:   "not a domain name: a label of %q has %d octets, at most %d are allowed",
@@ -309,7 +309,7 @@ var releasedTexts = [...]string{
 	record.ReasonJournalAge:      "an age of %d seconds, at most %d are kept",
 	record.ReasonJournalBytes:    "%d octets, at most %d are kept of a zone",
 	record.ReasonJournalSize:     "bad encoding: bounds of a journal of %d octets",
-	record.ReasonNoteLong:        "bad encoding: a note of %d octets, at most %d are allowed",
+	record.ReasonAnnotationLong:  "bad encoding: a note of %d octets, at most %d are allowed",
 	record.ReasonCommentsLong:    "the comments take %d octets, at most %d are kept with an RRset",
 	record.ReasonSubjectKind:     "%.80q is neither an address nor a name",
 	record.ReasonSubjectText:     "%.80q is written as %.80q",

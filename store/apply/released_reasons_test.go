@@ -104,7 +104,7 @@ func checkArguments(t *testing.T, name string, number record.ReasonNumber, count
 
 // Clients hide this note, and recognize it only by its text.
 func TestReleasedNoteAboutTheSerialIsRecognized(t *testing.T) {
-	result := record.Result{Reason: apply.ReleasedTexts[record.ReasonNoteSerial]}
+	result := record.Result{Reason: apply.ReleasedTexts[record.ReasonWarnSerial]}
 
-	assert.True(t, result.HasSerialNote())
+	assert.True(t, result.HasSerialWarning())
 }

@@ -174,13 +174,13 @@ func (ch *changeState) warnIfIrreversible() {
 		return
 	}
 
-	lost := record.NewReason(record.ReasonNoteIrreversible)
+	lost := record.NewReason(record.ReasonWarnIrreversible)
 	if ch.displaces {
-		lost = record.NewReason(record.ReasonNoteDisplacesHistory)
+		lost = record.NewReason(record.ReasonWarnDisplacesHistory)
 	}
 
-	if ch.hasWarning(record.ReasonNoteSerial) {
-		lost = record.NewReason(record.ReasonNotes, lost, ch.warning)
+	if ch.hasWarning(record.ReasonWarnSerial) {
+		lost = record.NewReason(record.ReasonWarnings, lost, ch.warning)
 	}
 	ch.warning = lost
 }

@@ -16,14 +16,14 @@ import (
 // setAttributes applies OpAttributes.
 func (ar *attributeRules) setAttributes(op *record.Op) error {
 	// Only an undo or a rollback may replace all attributes. Other changes may set owners and leases
-	// (record.SetClaim): the op names an RRset, and Data[0], its comments and disabled records, is empty.
+	// (record.SetOwnership): the op names an RRset, and Data[0], its comments and disabled records, is empty.
 	// A limited writer may not, since it could take over the records of others.
 	hasOnlyOwnership := op.Type != 0 && len(op.Data) > 0 && len(op.Data[0]) == 0
 	isAllowed := ar.ch.restoring || (hasOnlyOwnership && !ar.ch.writer.Limited)
 	hasValidType := op.Type == 0 || !op.Type.Meta() || op.Type.Local() // 0 selects a retained version
-	isForNewRecords := op.Flags == record.OpIfAbsent && !ar.ch.restoring && ar.level >= record.NewClaimLevel
+	isForNewRecords := op.Flags == record.OpIfAbsent && !ar.ch.restoring && ar.level >= record.OwnershipIfNewLevel
 	if !isAllowed || (op.Flags != 0 && !isForNewRecords) || !hasValidType {
-		return refuse(record.ReasonBadNote, op.Kind)
+		return refuse(record.ReasonBadAnnotation, op.Kind)
 	}
 
 	ref, err := ar.ch.resolveSet(op)
@@ -44,29 +44,29 @@ func (ar *attributeRules) setAttributes(op *record.Op) error {
 		return refuseError(record.CauseFormat, err)
 	}
 
-	if _, err := ar.rrsets.checkRData(ref.t, a.Note.Disabled); err != nil {
+	if _, err := ar.rrsets.checkRData(ref.t, a.Annotation.Disabled); err != nil {
 		return err
 	}
-	for _, c := range a.Claims {
-		if err := record.CheckRData(ref.t, c.RData); err != nil || !c.Owner.Valid() || !record.Claimable(ref.t, ref.z.isApex(ref.name)) {
-			return refuse(record.ReasonBadNote, op.Kind)
+	for _, c := range a.Ownerships {
+		if err := record.CheckRData(ref.t, c.RData); err != nil || !c.Owner.Valid() || !record.IsOwnable(ref.t, ref.z.isApex(ref.name)) {
+			return refuse(record.ReasonBadAnnotation, op.Kind)
 		}
 	}
 
 	if isForNewRecords {
-		return ar.claimNewRecords(ref, a.Claims)
+		return ar.ownNewRecords(ref, a.Ownerships)
 	}
 	if !ar.ch.restoring {
-		return ar.setOwnership(ref, a.Claims)
+		return ar.setOwnership(ref, a.Ownerships)
 	}
 
-	a.Note.Disabled = record.SortRData(ref.t, a.Note.Disabled)
+	a.Annotation.Disabled = record.SortRData(ref.t, a.Annotation.Disabled)
 	return ar.restoreAttributes(ref, &a, nil)
 }
 
-// setOwnership gives records their ownerships (record.SetClaim), and leaves the rest of the RRset
+// setOwnership gives records their ownerships (record.SetOwnership), and leaves the rest of the RRset
 // as it is. The end of the change checks their previous owners.
-func (ar *attributeRules) setOwnership(ref rrsetRef, ownerships record.Claims) error {
+func (ar *attributeRules) setOwnership(ref rrsetRef, ownerships record.Ownerships) error {
 	current := ar.attributes.readOwnership(ref)
 	served, _ := ar.rrsets.recordsIn(ref.z.id, ref)
 	disabled := ar.attributes.disabledRecords(ref)
@@ -105,17 +105,17 @@ func (ar *attributeRules) wasPermanent(ref rrsetRef, rdata []byte) bool {
 	}
 
 	served, _ := recordsOf(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Of(ref.t), ref.z.id, ref.name, ref.t)))
-	ownerships, _ := record.DecodeClaims(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Claim, ar.attributes.idOf(ref.z), ref.name, ref.t)))
+	ownerships, _ := record.DecodeOwnerships(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Ownership, ar.attributes.idOf(ref.z), ref.name, ref.t)))
 	return record.HasRData(ref.t, served, rdata) && ownerships.Of(ref.t, rdata).Expires == 0
 }
 
 // restoreAttributes replaces the attributes of an RRset, except for the ownerships in kept.
-func (ar *attributeRules) restoreAttributes(ref rrsetRef, a *record.Attributes, kept record.Claims) error {
+func (ar *attributeRules) restoreAttributes(ref rrsetRef, a *record.Attributes, kept record.Ownerships) error {
 	current := ar.attributes.readOwnership(ref)
-	for _, c := range a.Claims {
+	for _, c := range a.Ownerships {
 		kept = kept.With(ref.t, c.Restored(current.Of(ref.t, c.RData)))
 	}
-	if err := ar.attributes.writeOwnership(ref, current, kept); err != nil || (a.Note.Empty() && ar.attributes.idOf(ref.z) == 0) {
+	if err := ar.attributes.writeOwnership(ref, current, kept); err != nil || (a.Annotation.Empty() && ar.attributes.idOf(ref.z) == 0) {
 		return err
 	}
 
@@ -123,7 +123,7 @@ func (ar *attributeRules) restoreAttributes(ref rrsetRef, a *record.Attributes, 
 	if err != nil {
 		return err
 	}
-	return ar.attributes.writeCommentsAndDisabled(id, ref.ownerName(), ref.name, ref.t, &a.Note)
+	return ar.attributes.writeCommentsAndDisabled(id, ref.ownerName(), ref.name, ref.t, &a.Annotation)
 }
 
 // returnAttributes gives the records of a retained version their attributes. Other records keep
@@ -138,12 +138,12 @@ func (ar *attributeRules) returnAttributes(z *zoneState, serial uint32) error {
 
 	root := ar.tree.Freeze()
 	current := journal.AttributeSource{Root: root, ID: ar.attributes.idOf(z)}
-	retained := journal.AttributeSource{Root: root, ID: version.NotesID()}
+	retained := journal.AttributeSource{Root: root, ID: version.AttributesID()}
 	for _, key := range journal.DifferingAttributes(current, retained) {
 		_, name, t, _ := keyformat.SplitSet(key)
 		ref := rrsetRef{z, name, t}
 		past := storedIn(root, version.ID, retained.ID, name, t).decode()
-		kept := slices.DeleteFunc(ar.attributes.readOwnership(ref), func(c record.Claim) bool { return past.has(c.RData) })
+		kept := slices.DeleteFunc(ar.attributes.readOwnership(ref), func(c record.Ownership) bool { return past.has(c.RData) })
 		if err := ar.restoreAttributes(ref, &past.Attributes, kept); err != nil {
 			return err
 		}

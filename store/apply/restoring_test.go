@@ -16,20 +16,20 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 		writer    record.Writer
 		guarded   bool
 		address   byte
-		ownership record.Claim
+		ownership record.Ownership
 		status    record.Status
 	}{
-		{"an unowned record gets owner and lease", git, false, unowned, record.Claim{Owner: "git", Expires: 500}, record.OK},
-		{"a lease is not shortened", git, false, leased, record.Claim{Owner: "git", Expires: 500}, record.Unchanged},
-		{"a missing record gets no claim", git, false, missing, record.Claim{Owner: "git"}, record.Unchanged},
-		{"the owner is the writer", git, false, unowned, record.Claim{Owner: "key:k8s"}, record.Refused},
-		{"records of others stay theirs", git, false, foreign, record.Claim{Owner: "git"}, record.Refused},
-		{"a guard prevents new leases", git, true, unowned, record.Claim{Expires: 500}, record.Refused},
+		{"an unowned record gets owner and lease", git, false, unowned, record.Ownership{Owner: "git", Expires: 500}, record.OK},
+		{"a lease is not shortened", git, false, leased, record.Ownership{Owner: "git", Expires: 500}, record.Unchanged},
+		{"a missing record gets no claim", git, false, missing, record.Ownership{Owner: "git"}, record.Unchanged},
+		{"the owner is the writer", git, false, unowned, record.Ownership{Owner: "key:k8s"}, record.Refused},
+		{"records of others stay theirs", git, false, foreign, record.Ownership{Owner: "git"}, record.Refused},
+		{"a guard prevents new leases", git, true, unowned, record.Ownership{Expires: 500}, record.Refused},
 		{
 			"limited writers are refused",
 			record.Writer{ID: "git", Limited: true},
 			false, unowned,
-			record.Claim{Owner: "git"},
+			record.Ownership{Owner: "git"},
 			record.Refused,
 		},
 	} {
@@ -44,10 +44,10 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 					Keeps: []record.RequiredRRset{{Text: "www A", Name: name("www."), Types: []record.Type{record.TypeA}}},
 				}
 				s.Must(record.Op{
-					Kind:  record.OpZoneSetting,
-					Owner: name(ownedApex),
-					Type:  record.ZoneGuard,
-					Data:  [][]byte{guard.Encode()},
+					Kind: record.OpZoneSetting,
+					Name: name(ownedApex),
+					Type: record.ZoneGuard,
+					Data: [][]byte{guard.Encode()},
 				})
 			}
 			want := ownedRecords(t, s)
@@ -55,7 +55,7 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 				want["h A 192.0.2.1"] = ownedRecord{60, tt.ownership.Owner, tt.ownership.Expires}
 			}
 			tt.ownership.RData = []byte{192, 0, 2, tt.address}
-			res := applyAs(s, tt.writer, []record.Op{record.SetClaim(name(ownedApex), name("h."+ownedApex), record.TypeA, tt.ownership)})
+			res := applyAs(s, tt.writer, []record.Op{record.SetOwnership(name(ownedApex), name("h."+ownedApex), record.TypeA, tt.ownership)})
 			if got := ownedRecords(t, s); res.Status != tt.status || !maps.Equal(got, want) {
 				t.Errorf("got %v (%s), want %v\nrecords: %v\nwant: %v", res.Status, res.Reason, tt.status, got, want)
 			}

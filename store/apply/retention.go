@@ -36,23 +36,23 @@ type retainedVersions struct {
 
 // total returns the number and size of all retained versions.
 func (rv *retainedVersions) total() codec.RetainedTotal {
-	val, _ := rv.tree.Get([]byte{keyformat.KeptAge})
+	val, _ := rv.tree.Get([]byte{keyformat.RetainedAge})
 	total, _ := codec.DecodeRetainedTotal(val)
 	return total
 }
 
 func (rv *retainedVersions) setTotal(total codec.RetainedTotal) {
 	if total.Count == 0 {
-		rv.tree.Delete([]byte{keyformat.KeptAge})
+		rv.tree.Delete([]byte{keyformat.RetainedAge})
 		return
 	}
-	rv.tree.Put([]byte{keyformat.KeptAge}, total.Append(nil))
+	rv.tree.Put([]byte{keyformat.RetainedAge}, total.Append(nil))
 }
 
-func (rv *retainedVersions) bounds() record.KeptBounds {
-	rv.key = codec.AppendSettingKey(rv.key[:0], record.SettingKept)
+func (rv *retainedVersions) bounds() record.RetentionBounds {
+	rv.key = codec.AppendSettingKey(rv.key[:0], record.SettingRetention)
 	val, _ := rv.tree.Get(rv.key)
-	bounds, _ := record.DecodeKeptBounds(val)
+	bounds, _ := record.DecodeRetentionBounds(val)
 	return bounds
 }
 
@@ -68,7 +68,7 @@ func (rv *retainedVersions) capacity() uint64 {
 func (rv *retainedVersions) reportLoss() {
 	rv.ch.contentLost = true
 	if rv.bounds().Age > 0 && rv.ch.warning == nil {
-		rv.ch.warning = record.NewReason(record.ReasonNoteNotStored)
+		rv.ch.warning = record.NewReason(record.ReasonWarnNotStored)
 	}
 }
 
@@ -88,9 +88,9 @@ func (rv *retainedVersions) retain(apexKey []byte, version codec.Retained) (fits
 		maxBytes -= min(maxBytes, uint64(versionOverhead+len(version.Settings)))
 	}
 	version.Records, version.Bytes, fits = rv.measureContent(rv.tree.Root, version.ID, maxBytes)
-	if fits && version.NotesID() != 0 {
+	if fits && version.AttributesID() != 0 {
 		var commentBytes uint64
-		_, commentBytes, fits = rv.measureContent(rv.tree.Root, version.NotesID(), maxBytes-version.Bytes)
+		_, commentBytes, fits = rv.measureContent(rv.tree.Root, version.AttributesID(), maxBytes-version.Bytes)
 		version.Bytes += commentBytes
 	}
 
@@ -171,7 +171,7 @@ func (rv *retainedVersions) drop(apexKey []byte, version *codec.Retained) {
 // dropContents removes the content of a version and the comments deleted with it.
 func (rv *retainedVersions) dropContents(version *codec.Retained) {
 	rv.dropContent(version.ID)
-	if id := version.NotesID(); id != 0 {
+	if id := version.AttributesID(); id != 0 {
 		rv.dropContent(id)
 	}
 }
@@ -179,7 +179,7 @@ func (rv *retainedVersions) dropContents(version *codec.Retained) {
 // oldest returns the oldest version.
 func (rv *retainedVersions) oldest() (apexKey []byte, version codec.Retained, ok bool) {
 	var c btree.Cursor
-	if !c.Seek(rv.tree.Root, keyformat.AppendSeq(nil, keyformat.KeptAge, 0)) || !c.HasPrefix([]byte{keyformat.KeptAge}) {
+	if !c.Seek(rv.tree.Root, keyformat.AppendSeq(nil, keyformat.RetainedAge, 0)) || !c.HasPrefix([]byte{keyformat.RetainedAge}) {
 		return nil, version, false
 	}
 
@@ -201,7 +201,7 @@ func (rv *retainedVersions) dropOldest() {
 
 // expire removes versions that have expired, and those that exceed new limits.
 func (rv *retainedVersions) expire() {
-	if _, kept := rv.tree.Get([]byte{keyformat.KeptAge}); !kept {
+	if _, kept := rv.tree.Get([]byte{keyformat.RetainedAge}); !kept {
 		return
 	}
 

@@ -40,14 +40,14 @@ func (ar *automaticRecords) withoutRetiredDS(op *record.Op) (_ *record.Op, ok bo
 		return op, true
 	}
 
-	retired, _ := ar.retiredDS(op.Owner)
+	retired, _ := ar.retiredDS(op.Name)
 	rest := *op
 	rest.Data = slices.DeleteFunc(slices.Clone(op.Data), func(ds []byte) bool { return contains(record.TypeDS, retired, ds) })
 	if len(rest.Data) == len(op.Data) {
 		return op, true
 	}
 
-	ar.ch.warning = record.NewReason(record.ReasonNoteRetiredDS, op.Owner)
+	ar.ch.warning = record.NewReason(record.ReasonWarnRetiredDS, op.Name)
 	return &rest, len(rest.Data) > 0
 }
 
@@ -74,6 +74,6 @@ func (ar *automaticRecords) removeRetiredDS(z *zoneState) {
 		}
 
 		ar.rrsets.removeFrom(target{z: z, owner: child, name: key, t: record.TypeDS}, record.TypeDS, retired, nil)
-		ar.ch.warning = record.NewReason(record.ReasonNoteRetiredDS, child)
+		ar.ch.warning = record.NewReason(record.ReasonWarnRetiredDS, child)
 	}
 }

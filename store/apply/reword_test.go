@@ -78,7 +78,7 @@ func TestStoredTextIsReturned(t *testing.T) {
 	for i, level := range []uint16{record.CorrectedLevel - 1, record.CorrectedLevel} {
 		s := storetest.Reopen(t, path)
 		results = append(results, s.Apply([]store.Entry{{Index: uint64(i + 1), Term: 1, Level: level, Changes: [][]byte{encoded}}})[0][0])
-		require.NoError(t, errors.Join(s.Fold(store.LogPosition{}), s.Close()))
+		require.NoError(t, errors.Join(s.Checkpoint(store.LogPosition{}), s.Close()))
 	}
 
 	assert.NotEmpty(t, results[0].Reason)

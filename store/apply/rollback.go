@@ -72,7 +72,7 @@ func (tx *transaction) revertWrites(writes []undoEntry) {
 	for i := len(writes) - 1; i >= 0; i-- {
 		switch u := &writes[i]; {
 		case u.isSavepoint():
-			tx.tree.Back(u.root, u.entries)
+			tx.tree.Revert(u.root, u.entries)
 		case u.had:
 			tx.tree.Put(u.key, u.old)
 		default:

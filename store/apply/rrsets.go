@@ -206,10 +206,10 @@ func mergeIf(keep bool) writeMode {
 // It builds the new lists in rs.setData and rs.setSigs.
 func (rs *rrsetStore) write(tg target, data, sigs [][]byte, mode writeMode) error {
 	old, had, orphan := rs.findForWrite(&tg)
-	set := record.RRset{Owner: tg.owner, Type: tg.t, TTL: tg.ttl}
+	set := record.RRset{Name: tg.owner, Type: tg.t, TTL: tg.ttl}
 	if old != nil {
 		rs.unpack(old)
-		set.Owner = old.Owner(tg.owner.Lower())
+		set.Name = old.Name(tg.owner.Lower())
 	}
 	oldCount := len(rs.setData) + len(rs.setSigs)
 
@@ -382,7 +382,7 @@ func (rs *rrsetStore) removeFrom(tg target, t record.Type, data, sigs [][]byte) 
 		return
 	}
 
-	r := record.RRset{Owner: set.Owner(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
+	r := record.RRset{Name: set.Name(tg.owner.Lower()), Type: t, TTL: set.TTL(), Data: rs.setData, Sigs: rs.setSigs}
 	rs.val = r.Append(rs.val[:0])
 	rs.put(keyformat.AppendSet(rs.key[:0], space, tg.z.id, tg.name, t), rs.val)
 }

@@ -45,7 +45,7 @@ func (ct *contextTable) store(op *record.Op) error {
 		return refuse(record.ReasonTokenTime)
 	}
 
-	key := keyformat.ContextKey(op.Owner)
+	key := keyformat.ContextKey(op.Name)
 	byPrincipal, byTime := keyformat.ContextIndexKeys(&c)
 	if _, isReplay := ct.tree.Get(byTime); isReplay {
 		return refuse(record.ReasonTokenReplayed)
@@ -57,7 +57,7 @@ func (ct *contextTable) store(op *record.Op) error {
 
 	if previous, exists := ct.contextAt(key); exists {
 		if now.Unix() < previous.Expires || !ct.hasOldToken(&previous, 0) {
-			return refuse(record.ReasonContextExists, op.Owner)
+			return refuse(record.ReasonContextExists, op.Name)
 		}
 		ct.dropContext(&previous)
 	}

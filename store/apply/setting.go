@@ -32,7 +32,7 @@ func (so *settingOps) bindCluster(cluster [16]byte) {
 
 // setForCluster applies OpSetting.
 func (so *settingOps) setForCluster(op *record.Op) error {
-	namesRRset := op.Zone != "" || op.Owner != ""
+	namesRRset := op.Zone != "" || op.Name != ""
 	if namesRRset || op.TTL != 0 || op.Flags != 0 {
 		return refuse(record.ReasonBadSetting, op.Kind)
 	}

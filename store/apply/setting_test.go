@@ -74,7 +74,7 @@ func TestSettings(t *testing.T) {
 		},
 		{
 			rule:   "an owner",
-			ops:    []record.Op{{Kind: record.OpSetting, Owner: record.Root, Type: testSetting, Data: [][]byte{a}}},
+			ops:    []record.Op{{Kind: record.OpSetting, Name: record.Root, Type: testSetting, Data: [][]byte{a}}},
 			status: record.Refused,
 			cause:  record.CauseFormat,
 		},
@@ -104,7 +104,7 @@ func TestSettingsAreDurable(t *testing.T) {
 
 	assertSettings(s.View(), "memory")
 
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	path := t.TempDir() + "/copy"
 	snapshotTo(t, s.Store, path)
 	reopened, err := store.Open(path, store.Options{NoSync: true})

@@ -24,9 +24,9 @@ func (ss *signatureStore) sign(op *record.Op) error {
 		return refuse(record.ReasonNotSigning, op.Kind)
 	}
 
-	ss.name = op.Owner.AppendKey(ss.name[:0])
+	ss.name = op.Name.AppendKey(ss.name[:0])
 	if op.Type == record.TypeView {
-		z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
+		z, err := ss.ch.zoneFor(op.Zone, op.Name, ss.name, op.Type)
 		if err != nil {
 			return err
 		}
@@ -38,11 +38,11 @@ func (ss *signatureStore) sign(op *record.Op) error {
 		return err
 	}
 
-	z, err := ss.ch.zoneFor(op.Zone, op.Owner, ss.name, op.Type)
+	z, err := ss.ch.zoneFor(op.Zone, op.Name, ss.name, op.Type)
 	if err != nil {
 		return err
 	}
-	return ss.setSignatures(rrsetRef{z, ss.name, op.Type}, op.Owner, sigs)
+	return ss.setSignatures(rrsetRef{z, ss.name, op.Type}, op.Name, sigs)
 }
 
 // setSignatures replaces all signatures of an RRset with sigs, which were checked. owner is its name
@@ -57,7 +57,7 @@ func (ss *signatureStore) setSignatures(ref rrsetRef, owner record.Name, sigs []
 	}
 
 	ss.rrsets.unpack(set)
-	signed := record.RRset{Owner: set.Owner(owner.Lower()), Type: ref.t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
+	signed := record.RRset{Name: set.Name(owner.Lower()), Type: ref.t, TTL: set.TTL(), Data: ss.rrsets.setData, Sigs: sigs}
 	if err := checkSize(owner, ref.t, signed.Data, signed.Sigs, true); err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (ss *signatureStore) setSignatures(ref rrsetRef, owner record.Name, sigs []
 func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte) error {
 	rrset, sigs, ok := validator.SplitInView(op.Data)
 	if !ok {
-		return refuse(record.ReasonViewSignature, op.Owner)
+		return refuse(record.ReasonViewSignature, op.Name)
 	}
 
 	sigs, err := ss.rrsets.checkRData(record.TypeRRSIG, sigs)
@@ -79,13 +79,13 @@ func (ss *signatureStore) signViewRRset(z *zoneState, op *record.Op, name []byte
 		return err
 	}
 	if len(sigs) > 0 && !allCover(sigs, rrset.Type) {
-		return refuse(record.ReasonOtherSignatures, op.Owner, rrset.Type)
+		return refuse(record.ReasonOtherSignatures, op.Name, rrset.Type)
 	}
 
 	key := record.AppendTypeKey(bytes.TrimSuffix(keyformat.AppendInView(nil, z.id, name, rrset.View), []byte{0}), rrset.Type)
 	set, had := ss.tree.Get(key)
 	if !had {
-		return refuse(record.ReasonNoViewRRset, op.Owner, rrset.Type, rrset.View)
+		return refuse(record.ReasonNoViewRRset, op.Name, rrset.Type, rrset.View)
 	}
 
 	signed := record.Set(set).RRset(record.Root, rrset.Type)

@@ -135,7 +135,7 @@ func TestHistoryWhenSigningEnds(t *testing.T) {
 			defer v.Close()
 			for d := range v.History(name(apex)) {
 				for _, set := range slices.Concat(d.Removed, d.Added) {
-					where := fmt.Sprintf("%v %v in the diff from %d", set.Owner, set.Type, d.From)
+					where := fmt.Sprintf("%v %v in the diff from %d", set.Name, set.Type, d.From)
 					assert.Empty(t, set.Sigs, where)
 					assert.False(t, set.Type.IsSignerOutput(), where)
 				}
@@ -213,7 +213,7 @@ func patchDiff(records map[string]bool, d *store.Diff) {
 func patchRecords(records map[string]bool, set record.RRset, add bool) {
 	for what, list := range map[string][][]byte{"record": set.Data, "signature": set.Sigs} {
 		for _, d := range list {
-			r := fmt.Sprintf("%v %d %v %s %x", set.Owner.Lower(), set.TTL, set.Type, what, d)
+			r := fmt.Sprintf("%v %d %v %s %x", set.Name.Lower(), set.TTL, set.Type, what, d)
 			if add {
 				records[r] = true
 			} else {

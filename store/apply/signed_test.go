@@ -101,7 +101,7 @@ func TestSerialOfSignedZone(t *testing.T) {
 	apex := name("example.org.")
 	z, _ := viewZone(s, "example.org.")
 	edit := record.Change{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: z.Serial}},
 		Ops: storetest.Add(t, "new.example.org. 60 A 192.0.2.7"),
 	}
 
@@ -126,7 +126,7 @@ func TestOpsOnSignedZone(t *testing.T) {
 	s.Must(key)
 
 	op := func(kind record.OpKind, owner string, rt record.Type, data ...[]byte) record.Op {
-		return record.Op{Kind: kind, Owner: name(owner), Type: rt, TTL: 60, Data: data}
+		return record.Op{Kind: kind, Name: name(owner), Type: rt, TTL: 60, Data: data}
 	}
 	s.Must(op(record.OpAdd, "example.org.", record.TypeDNSKEY, ownKey))
 
@@ -153,7 +153,7 @@ func TestOpsOnSignedZone(t *testing.T) {
 		{
 			rule: "a signature outside a signing change",
 			want: "SIGN outside a signing change",
-			op:   record.Op{Kind: record.OpSign, Owner: name("www.example.org."), Type: record.TypeA},
+			op:   record.Op{Kind: record.OpSign, Name: name("www.example.org."), Type: record.TypeA},
 		},
 		{
 			rule: "the same by the flag",
@@ -246,9 +246,9 @@ func TestLoadOfSignedZone(t *testing.T) {
 	load := record.LoadID{9}
 	ops := []record.Op{record.BeginLoadOp(load, apex)}
 	for _, set := range sets {
-		ops = append(ops, record.LoadAddOp(load, set.Owner, set.Type, set.TTL, set.Data...))
+		ops = append(ops, record.LoadAddOp(load, set.Name, set.Type, set.TTL, set.Data...))
 		if len(set.Sigs) > 0 {
-			ops = append(ops, record.LoadAddOp(load, set.Owner, record.TypeRRSIG, set.TTL, set.Sigs...))
+			ops = append(ops, record.LoadAddOp(load, set.Name, record.TypeRRSIG, set.TTL, set.Sigs...))
 		}
 	}
 
@@ -362,7 +362,7 @@ func TestRetainedViewsKeepTheirSignatures(t *testing.T) {
 			retainedSignatures := func() int {
 				v := s.View()
 				defer v.Close()
-				versions := v.KeptOf(apex)
+				versions := v.RetainedOf(apex)
 				require.Len(t, versions, 1)
 
 				sets, _ := v.InView(versions[0].ID, www.Key(), "office", nil)
@@ -487,10 +487,10 @@ func TestLoadOfSignedZoneWithPool(t *testing.T) {
 		ops := []record.Op{record.BeginLoadOp(load, name("z.test."))}
 		for _, set := range sets {
 			if len(set.Data) > 0 {
-				ops = append(ops, record.LoadAddOp(load, set.Owner, set.Type, set.TTL, set.Data...))
+				ops = append(ops, record.LoadAddOp(load, set.Name, set.Type, set.TTL, set.Data...))
 			}
 			if len(set.Sigs) > 0 {
-				ops = append(ops, record.LoadAddOp(load, set.Owner, record.TypeRRSIG, set.TTL, set.Sigs...))
+				ops = append(ops, record.LoadAddOp(load, set.Name, record.TypeRRSIG, set.TTL, set.Sigs...))
 			}
 		}
 
@@ -504,8 +504,8 @@ func TestLoadOfSignedZoneWithPool(t *testing.T) {
 
 		w := to.View()
 		for set := range w.RRsets(zoneID(w, name("z.test.")), "") {
-			assert.Empty(t, set.Sigs, "%v %v comes from the old signer", set.Owner, set.Type)
-			assert.False(t, record.MadeBySigning(set.Type, set.Owner.Equal(name("z.test."))), "%v %v comes from the old signer", set.Owner,
+			assert.Empty(t, set.Sigs, "%v %v comes from the old signer", set.Name, set.Type)
+			assert.False(t, record.MadeBySigning(set.Type, set.Name.Equal(name("z.test."))), "%v %v comes from the old signer", set.Name,
 				set.Type)
 		}
 
@@ -537,7 +537,7 @@ func TestOpenLoadReusesOnlySignaturesOfUnchangedRRsets(t *testing.T) {
 
 		v := s.View()
 		content := v.Content(slices.Collect(v.OpenLoads())[0].ID)
-		assert.Equal(t, tt.signatures, content.Get(add.Owner.Key(), add.Type).SigCount(), tt.rule)
+		assert.Equal(t, tt.signatures, content.Get(add.Name.Key(), add.Type).SigCount(), tt.rule)
 
 		v.Close()
 	}

@@ -11,14 +11,14 @@ import (
 // applySigning applies a change that signs the results of previous changes in the same entry. Its
 // first precondition names the zone and the serial for which the signatures were made.
 func (b *batchState) applySigning(c *record.Change) record.Result {
-	if len(c.Pre) == 0 || c.Pre[0].Kind != record.PreSerialIs || !c.Pre[0].Owner.Valid() {
+	if len(c.Pre) == 0 || c.Pre[0].Kind != record.PreSerialIs || !c.Pre[0].Name.Valid() {
 		return b.result(refuse(record.ReasonSigningNoSerial))
 	}
 
-	b.name = c.Pre[0].Owner.AppendKey(b.name[:0])
+	b.name = c.Pre[0].Name.AppendKey(b.name[:0])
 	zone := b.signed.find(b.name)
 	if zone == nil {
-		return b.result(refuse(record.ReasonSigningNotMoved, c.Pre[0].Owner))
+		return b.result(refuse(record.ReasonSigningNotMoved, c.Pre[0].Name))
 	}
 
 	b.ch.signing = true
@@ -95,7 +95,7 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 	switch {
 	case op.HasFlag(record.OpSigner):
 		if !ro.ch.signing {
-			return refuse(record.ReasonSignerOp, op.Kind, op.Owner, op.Type)
+			return refuse(record.ReasonSignerOp, op.Kind, op.Name, op.Type)
 		}
 		return nil
 	case op.Kind == record.OpRemoveName || tg.z.isLoad() || !ro.clusterSigns(tg.z.apexKey):
@@ -114,7 +114,7 @@ func (ro *recordOps) checkSignerRecords(tg *target, op *record.Op) error {
 	set := nameindex.SetIn(ro.tree.Root, tg.z.id, tg.name, tg.t)
 	setsTTL := op.Kind == record.OpAdd && !tg.keepTTL && ro.level >= keyTTLWarningLevel
 	if setsTTL && set != nil && set.TTL() != tg.ttl {
-		ro.ch.warning = record.NewReason(record.ReasonNoteKeyTTL, tg.t, tg.z.apex)
+		ro.ch.warning = record.NewReason(record.ReasonWarnKeyTTL, tg.t, tg.z.apex)
 	}
 
 	if op.Kind == record.OpAdd || op.Kind == record.OpRemove {

@@ -137,7 +137,7 @@ func (tx *transaction) stateBefore() *btree.Node {
 	before := tx.tree.Fork()
 	// Writes after the first savepoint may be missing from the log, so start from its root.
 	if i := slices.IndexFunc(writes, func(u undoEntry) bool { return u.isSavepoint() }); i >= 0 {
-		before.Back(writes[i].root, writes[i].entries)
+		before.Revert(writes[i].root, writes[i].entries)
 		writes = writes[:i]
 	}
 	for _, u := range slices.Backward(writes) {

@@ -32,7 +32,7 @@ type confirmationStore struct {
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneNotes, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared,
+	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneAttributesID, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared,
 		record.ZoneGeneration:
 		return true
 	}
@@ -85,7 +85,7 @@ func (cs *confirmationStore) store(unconfirmed *record.Unconfirmed) error {
 		cs.put(cs.key, value)
 
 		deadline := time.Unix(0, unconfirmed.Until).UTC().Format(time.RFC3339)
-		cs.ch.warning = record.NewReason(record.ReasonNoteUnconfirmed, deadline, unconfirmed.ID)
+		cs.ch.warning = record.NewReason(record.ReasonWarnUnconfirmed, deadline, unconfirmed.ID)
 		cs.ch.warnIfIrreversible()
 		return nil
 	}
@@ -96,7 +96,7 @@ func (cs *confirmationStore) store(unconfirmed *record.Unconfirmed) error {
 func (cs *confirmationStore) unconfirmedZones(c *record.Change, before *btree.Node) (zones []record.UnconfirmedZone, err error) {
 	var handled [][]byte // apex keys; several zoneStates may have the same one
 	catalog, _ := cs.allZonesCatalog()
-	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner.Valid() && op.Owner.In(catalog) }) {
+	if catalog != "" && !slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Name.Valid() && op.Name.In(catalog) }) {
 		handled = append(handled, catalog.Key()) // it only follows its members, also in the undo
 	}
 
@@ -160,12 +160,12 @@ func (cs *confirmationStore) unconfirmedZone(
 	}
 
 	if had && has && cs.level == undoneCommentsLevel {
-		out.Notes = cs.commentsSince(z, before)
+		out.Annotations = cs.commentsSince(z, before)
 	}
 	out.Attributes = z.effect.attributeDiff
 
 	hasOtherRecords := !had || !has || out.From != out.To
-	hasOtherAttributes := len(out.Notes) > 0 || out.Attributes
+	hasOtherAttributes := len(out.Annotations) > 0 || out.Attributes
 	return out, hasOtherRecords || hasOtherAttributes || len(out.Settings) > 0, nil
 }
 

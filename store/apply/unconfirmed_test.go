@@ -81,7 +81,7 @@ func TestUnconfirmedChanges(t *testing.T) {
 		},
 		{
 			rule:       "a setting without a zone",
-			ops:        []record.Op{record.SetSettingOp(record.SettingKept, record.KeptBounds{Age: 5}.Append(nil))},
+			ops:        []record.Op{record.SetSettingOp(record.SettingRetention, record.RetentionBounds{Age: 5}.Append(nil))},
 			want:       record.UnconfirmedZone{},
 			wantReason: "it affects no zone",
 		},

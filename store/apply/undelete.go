@@ -83,7 +83,7 @@ func (zo *zoneOps) restoreContent(id uint32) {
 
 // undelete applies OpZoneUndelete.
 func (zo *zoneOps) undelete(op *record.Op) error {
-	apexKey := zo.undo.save(op.Owner.AppendKey(zo.name[:0]))
+	apexKey := zo.undo.save(op.Name.AppendKey(zo.name[:0]))
 	deleted := zo.deletedVersionsOf(apexKey)
 	at, err := zo.chooseDeleted(op, apexKey, deleted)
 	if err != nil {
@@ -157,14 +157,14 @@ func (zo *zoneOps) chooseDeleted(op *record.Op, apexKey []byte, deleted []codec.
 	case existing != nil:
 		return 0, refuse(record.ReasonUndeleteExists, existing.apex, deleted[newest].Serial)
 	case len(deleted) == 0:
-		return 0, refuse(record.ReasonNoDeleted, op.Owner)
+		return 0, refuse(record.ReasonNoDeleted, op.Name)
 	case op.Serial() == 0:
 		return newest, nil
 	}
 
 	at := slices.IndexFunc(deleted, func(version codec.Retained) bool { return version.Serial == op.Serial() })
 	if at < 0 {
-		return 0, refuse(record.ReasonNoDeletedSerial, op.Owner, op.Serial())
+		return 0, refuse(record.ReasonNoDeletedSerial, op.Name, op.Serial())
 	}
 	return at, nil
 }
@@ -210,7 +210,7 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 
 	m, err := record.DecodeMember(member)
 	if err != nil || zo.catalogs.produced(m.Catalog) == nil {
-		zo.ch.warning = record.NewReason(record.ReasonNoteMember, m.Catalog)
+		zo.ch.warning = record.NewReason(record.ReasonWarnMember, m.Catalog)
 		return nil
 	}
 
@@ -218,7 +218,7 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 		allZones, _ := zo.allZonesCatalog()
 		rules := feedRulesIn(zo.tree.Root)
 		if rules.Closed[apex.Lower()] && (rules.Fed[m.Catalog] || m.Catalog == allZones) {
-			zo.ch.warning = record.NewReason(record.ReasonNoteLeftOut, apex, m.Catalog, string(record.ExcludedClosed))
+			zo.ch.warning = record.NewReason(record.ReasonWarnLeftOut, apex, m.Catalog, string(record.ExcludedClosed))
 			return nil
 		}
 	}
@@ -233,22 +233,22 @@ func (zo *zoneOps) rejoinCatalog(apex record.Name, apexKey, member []byte) error
 
 // returnToVersion applies OpZoneReturn.
 func (zo *zoneOps) returnToVersion(op *record.Op) error {
-	apexKey := zo.undo.save(op.Owner.AppendKey(zo.name[:0]))
+	apexKey := zo.undo.save(op.Name.AppendKey(zo.name[:0]))
 	old := zo.ch.zoneAt(apexKey)
 	if old == nil {
-		return refuse(record.ReasonRollbackNoZone, op.Owner)
+		return refuse(record.ReasonRollbackNoZone, op.Name)
 	}
 	if old.isNew() {
-		return refuse(record.ReasonRollbackNew, op.Owner)
+		return refuse(record.ReasonRollbackNew, op.Name)
 	}
 	if zo.catalogs.produced(old.apex) != nil {
-		return refuse(record.ReasonRollbackCatalog, op.Owner)
+		return refuse(record.ReasonRollbackCatalog, op.Name)
 	}
 
 	list := zo.retained.versionsOf(apexKey)
 	at := slices.IndexFunc(list, func(version codec.Retained) bool { return version.Serial == op.Serial() })
 	if at < 0 {
-		return refuse(record.ReasonNoVersion, op.Owner, op.Serial())
+		return refuse(record.ReasonNoVersion, op.Name, op.Serial())
 	}
 
 	version := list[at]
@@ -284,12 +284,12 @@ func (zo *zoneOps) returnToVersion(op *record.Op) error {
 // it has comments and disabled records of its own or the change restores attributes by
 // record.OpAttributes.
 func (zo *zoneOps) restoreAttributesID(apexKey []byte, version *codec.Retained) {
-	switch id := version.NotesID(); {
+	switch id := version.AttributesID(); {
 	case id == 0:
-	case !version.Deleted, zo.ch.restoring, zo.zoneSettingValue(apexKey, record.ZoneNotes) != nil:
+	case !version.Deleted, zo.ch.restoring, zo.zoneSettingValue(apexKey, record.ZoneAttributesID) != nil:
 		zo.retained.dropContent(id)
 	default:
-		zo.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneNotes), binary.BigEndian.AppendUint32(nil, id))
+		zo.put(codec.AppendZoneSettingKey(nil, apexKey, record.ZoneAttributesID), binary.BigEndian.AppendUint32(nil, id))
 	}
 }
 

@@ -20,10 +20,10 @@ func TestUpdateOps(t *testing.T) {
 	add := func(lines ...string) []record.Op { return up(storetest.Add(t, lines...)) }
 	remove := func(lines ...string) []record.Op { return up(storetest.Remove(t, lines...)) }
 	rrset := func(owner string, rt record.Type) []record.Op {
-		return up([]record.Op{{Kind: record.OpRemoveRRset, Owner: name(owner), Type: rt}})
+		return up([]record.Op{{Kind: record.OpRemoveRRset, Name: name(owner), Type: rt}})
 	}
 	all := func(owner string) []record.Op {
-		return up([]record.Op{{Kind: record.OpRemoveName, Owner: name(owner)}})
+		return up([]record.Op{{Kind: record.OpRemoveName, Name: name(owner)}})
 	}
 	join := func(lists ...[]record.Op) (out []record.Op) {
 		for _, l := range lists {

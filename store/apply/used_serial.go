@@ -94,7 +94,7 @@ func sameData(t record.Type, a, b record.Set) bool {
 	// Both have the same key, and so the same name. Only a name with capitals is also in the value.
 	first := a.RRset(record.Root, t)
 	second := b.RRset(record.Root, t)
-	second.Owner = first.Owner
+	second.Name = first.Name
 	return record.SameData(first, second)
 }
 

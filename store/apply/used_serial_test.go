@@ -46,13 +46,13 @@ func (z followedZone) set(n record.ZoneSetting, value ...string) {
 // transfer replaces the zone, like an AXFR.
 func (z followedZone) transfer(serial int, line string) {
 	id := record.LoadID{7}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: name(followedApex), Load: id}}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Name: name(followedApex), Load: id}}
 	for _, line := range []string{followedSOA(serial), "z.test. 60 NS a.", line} {
 		op := storetest.Op(z.t, record.OpLoadAdd, line)
 		op.Load = id
 		ops = append(ops, op)
 	}
-	z.Must(pulled(append(ops, record.Op{Kind: record.OpLoadCommit, Owner: name(followedApex), Load: id})...)...)
+	z.Must(pulled(append(ops, record.Op{Kind: record.OpLoadCommit, Name: name(followedApex), Load: id})...)...)
 }
 
 // advance only changes the serial, like an IXFR.

@@ -28,7 +28,7 @@ func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 			rule:   "independent edits",
 			policy: "enforce",
 			signed: true,
-			change: record.Change{Ops: storetest.Add(t, www), Each: true},
+			change: record.Change{Ops: storetest.Add(t, www), Independent: true},
 			want:   record.Refused,
 		},
 		{
@@ -82,12 +82,12 @@ func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 			change: record.Change{Ops: storetest.Add(t, "new.kid.example.org. 60 A 192.0.2.1")},
 			want:   record.OK,
 		},
-		{rule: "an unsigned zone", policy: "enforce", change: record.Change{Ops: storetest.Add(t, www), Each: true}, want: record.OK},
+		{rule: "an unsigned zone", policy: "enforce", change: record.Change{Ops: storetest.Add(t, www), Independent: true}, want: record.OK},
 		{
 			rule:   "a zone whose errors are only logged",
 			policy: "log",
 			signed: true,
-			change: record.Change{Ops: storetest.Add(t, www), Each: true},
+			change: record.Change{Ops: storetest.Add(t, www), Independent: true},
 			want:   record.OK,
 		},
 	}

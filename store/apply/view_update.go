@@ -28,14 +28,14 @@ type viewUpdate struct {
 
 // convertUpdate evaluates the prerequisites of an update of a view, and returns the ops that have its effect.
 func (vr *viewRules) convertUpdate(inView *record.Precondition, prerequisites []record.Precondition, ops []record.Op) ([]record.Op, error) {
-	if len(inView.Data) != 1 || !inView.Owner.Valid() {
+	if len(inView.Data) != 1 || !inView.Name.Valid() {
 		return nil, refuse(record.ReasonUnknownPre, inView.Kind)
 	}
 
-	u := viewUpdate{vr, vr.ch.zoneAt(inView.Owner.Key()), string(inView.Data[0])}
+	u := viewUpdate{vr, vr.ch.zoneAt(inView.Name.Key()), string(inView.Data[0])}
 	switch {
 	case u.z == nil:
-		return nil, refuse(record.ReasonNoSuchZone, inView.Owner)
+		return nil, refuse(record.ReasonNoSuchZone, inView.Name)
 	case !vr.generator.hasView(u.view):
 		return nil, refuse(record.ReasonNoView, u.view)
 	case vr.clusterSigns(u.z.apexKey) || vr.isExternallySigned(u.z):
@@ -69,7 +69,7 @@ func (u viewUpdate) inheritedSets(name []byte) map[record.Type]record.Set {
 
 // checkPrerequisite evaluates a prerequisite of RFC 2136 against what the clients of the view see.
 func (u viewUpdate) checkPrerequisite(p *record.Precondition) error {
-	if !p.Owner.Valid() || !p.Owner.In(u.z.apex) {
+	if !p.Name.Valid() || !p.Name.In(u.z.apex) {
 		return refuse(record.ReasonPreWithoutOwner)
 	}
 	want, err := u.rrsets.checkRData(p.Type, p.Data)
@@ -77,7 +77,7 @@ func (u viewUpdate) checkPrerequisite(p *record.Precondition) error {
 		return err
 	}
 
-	name := p.Owner.Key()
+	name := p.Name.Key()
 	sets := u.inheritedSets(name)
 	for _, own := range u.setsInView(u.z, name, u.view) {
 		if own.Set.Count() > 0 {
@@ -90,15 +90,15 @@ func (u viewUpdate) checkPrerequisite(p *record.Precondition) error {
 	case p.Kind > record.PreNameAbsent:
 		return refuse(record.ReasonUnknownPre, p.Kind)
 	case p.Kind == record.PreNameExists && len(sets) == 0:
-		return refuse(record.ReasonNoName, p.Owner)
+		return refuse(record.ReasonNoName, p.Name)
 	case p.Kind == record.PreNameAbsent && len(sets) > 0:
-		return refuse(record.ReasonNameExists, p.Owner)
+		return refuse(record.ReasonNameExists, p.Name)
 	case p.Kind == record.PreRRsetExists && len(data) == 0:
-		return refuse(record.ReasonNoRRset, p.Owner, p.Type)
+		return refuse(record.ReasonNoRRset, p.Name, p.Type)
 	case p.Kind == record.PreRRsetAbsent && len(data) > 0:
-		return refuse(record.ReasonRRsetExists, p.Owner, p.Type)
+		return refuse(record.ReasonRRsetExists, p.Name, p.Type)
 	case p.Kind == record.PreRRsetEquals && !sameRData(p.Type, data, want):
-		return refuse(record.ReasonOtherRData, p.Owner, p.Type)
+		return refuse(record.ReasonOtherRData, p.Name, p.Type)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (u viewUpdate) convertOps(ops []record.Op) (converted []record.Op, err erro
 			return nil, err
 		}
 
-		name := op.Owner.Lower()
+		name := op.Name.Lower()
 		if _, ok := updated[name]; !ok {
 			updated[name] = u.ownRecords(name)
 		}
@@ -123,7 +123,7 @@ func (u viewUpdate) convertOps(ops []record.Op) (converted []record.Op, err erro
 		}
 
 		// Under an access rule with types, the deletion of a name has one op for each of them.
-		continuesDeletion := i+1 < len(ops) && deletesName(&ops[i+1]) && ops[i+1].Owner.Equal(name)
+		continuesDeletion := i+1 < len(ops) && deletesName(&ops[i+1]) && ops[i+1].Name.Equal(name)
 		if deletesName(op) && !continuesDeletion && len(updated[name]) > 0 {
 			return nil, refuse(record.ReasonViewUpdateTypes, name, u.view)
 		}
@@ -153,32 +153,32 @@ func (u viewUpdate) checkOp(op *record.Op) error {
 	v, ok := record.SplitInView(slices.Concat(op.Data...))
 	addsOrRemoves := (op.Kind == record.OpAdd && len(v.RData) > 0) || op.Kind == record.OpRemove
 	isOfView := ok && op.Type == record.TypeView && len(op.Data) == 1 && v.View == u.view
-	if !addsOrRemoves || !isOfView || !op.Owner.Valid() || !op.Owner.In(u.z.apex) {
+	if !addsOrRemoves || !isOfView || !op.Name.Valid() || !op.Name.In(u.z.apex) {
 		return refuse(record.ReasonUnknownOp, op.Kind)
 	}
 
-	name := op.Owner.Key()
+	name := op.Name.Key()
 	addsCNAME := op.Kind == record.OpAdd && v.Type == record.TypeCNAME
 	addsCut := op.Kind == record.OpAdd && (v.Type == record.TypeNS || v.Type == record.TypeDNAME)
 	isApexNS := v.Type == record.TypeNS && u.z.isApex(name)
 	isFixed := isApexNS || v.Type.Meta() || record.CheckViewType(v.Type) != nil
 
 	inherited := u.inheritedSets(name)
-	switch source := u.sourceOf(op.Owner); {
+	switch source := u.sourceOf(op.Name); {
 	case source != 0:
-		return refuse(record.ReasonViewUpdateFixed, op.Owner, u.view, source)
+		return refuse(record.ReasonViewUpdateFixed, op.Name, u.view, source)
 	case (deletesName(op) || addsCNAME) && len(u.rrsets.keysAt(u.z, name)) > 0:
-		return refuse(record.ReasonViewUpdateDefaults, op.Owner, u.view)
+		return refuse(record.ReasonViewUpdateDefaults, op.Name, u.view)
 	case deletesName(op) && len(v.RData) == 0:
 		return nil
 	case isFixed:
-		return refuse(record.ReasonViewUpdateFixed, op.Owner, u.view, v.Type)
+		return refuse(record.ReasonViewUpdateFixed, op.Name, u.view, v.Type)
 	case addsCut && u.rrsets.hasRecordsAtOrBelow(u.z, name):
-		return refuse(record.ReasonViewUpdateCut, op.Owner, u.view, v.Type)
+		return refuse(record.ReasonViewUpdateCut, op.Name, u.view, v.Type)
 	case inherited[record.TypeCNAME] != nil:
-		return refuse(record.ReasonViewUpdateInherited, op.Owner, u.view, record.TypeCNAME)
+		return refuse(record.ReasonViewUpdateInherited, op.Name, u.view, record.TypeCNAME)
 	case inherited[v.Type] != nil:
-		return refuse(record.ReasonViewUpdateInherited, op.Owner, u.view, v.Type)
+		return refuse(record.ReasonViewUpdateInherited, op.Name, u.view, v.Type)
 	}
 
 	_, err := u.rrsets.checkRData(op.Type, op.Data)

@@ -25,14 +25,14 @@ type zoneOps struct {
 }
 
 // create applies OpZoneCreate.
-func (zo *zoneOps) create(op *record.Op) error { return zo.createZone(op, op.Owner) }
+func (zo *zoneOps) create(op *record.Op) error { return zo.createZone(op, op.Name) }
 
 // ensure applies OpZoneEnsure.
 func (zo *zoneOps) ensure(op *record.Op) error {
-	if !op.Zone.Valid() || !op.Owner.In(op.Zone) {
-		return refuse(record.ReasonNotInZone, op.Owner, op.Zone)
+	if !op.Zone.Valid() || !op.Name.In(op.Zone) {
+		return refuse(record.ReasonNotInZone, op.Name, op.Zone)
 	}
-	if _, ok := nameindex.ZoneIn(zo.tree.Root, op.Owner.Key()); ok {
+	if _, ok := nameindex.ZoneIn(zo.tree.Root, op.Name.Key()); ok {
 		return nil
 	}
 	return zo.createZone(op, op.Zone)
@@ -81,8 +81,8 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 	}
 
 	for _, set := range [2]record.RRset{
-		{Owner: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{soaRData}},
-		{Owner: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
+		{Name: apex, Type: record.TypeSOA, TTL: op.TTL, Data: [][]byte{soaRData}},
+		{Name: apex, Type: record.TypeNS, TTL: op.TTL, Data: ns},
 	} {
 		zo.val = set.Append(zo.val[:0])
 		zo.put(keyformat.AppendSet(zo.key[:0], keyformat.RRset, id, apexKey, set.Type), zo.val)
@@ -102,7 +102,7 @@ func (zo *zoneOps) createZone(op *record.Op, apex record.Name) error {
 
 // deleteZone applies OpZoneDelete.
 func (zo *zoneOps) deleteZone(op *record.Op) error {
-	z := zo.ch.zoneAt(op.Owner.AppendKey(zo.name[:0]))
+	z := zo.ch.zoneAt(op.Name.AppendKey(zo.name[:0]))
 	if z == nil {
 		zo.ch.absentTargets++
 		return nil
@@ -155,9 +155,9 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 // zoneNotAbsent returns the error that ends a change with OpIfAbsent if the zone exists or was
 // deleted.
 func zoneNotAbsent(apex record.Name, serial uint32, exists bool) error {
-	reason := record.ReasonNoteExists
+	reason := record.ReasonWarnExists
 	if !exists {
-		reason = record.ReasonNoteDeleted
+		reason = record.ReasonWarnDeleted
 	}
 	return &refusal{status: record.Unchanged, zone: apex, serial: serial, reason: record.NewReason(reason)}
 }
@@ -168,10 +168,10 @@ func (zo *zoneOps) touch(op *record.Op) error {
 		return refuse(record.ReasonBadTouch, op.Kind)
 	}
 
-	zo.name = op.Owner.AppendKey(zo.name[:0])
+	zo.name = op.Name.AppendKey(zo.name[:0])
 	z := zo.ch.zoneAt(zo.name)
 	if z == nil {
-		return refuse(record.ReasonNoSuchZone, op.Owner)
+		return refuse(record.ReasonNoSuchZone, op.Name)
 	}
 
 	if !zo.serials.hasOwnSerials(z.apexKey) { // otherwise this would count as a change of a secondary zone

@@ -54,10 +54,10 @@ func (so *settingOps) setForZone(op *record.Op) error {
 		return err
 	}
 
-	so.name = op.Owner.AppendKey(so.name[:0])
+	so.name = op.Name.AppendKey(so.name[:0])
 	z := so.ch.zoneAt(so.name)
 	if z == nil {
-		return refuse(record.ReasonNoZone, op.Owner)
+		return refuse(record.ReasonNoZone, op.Name)
 	}
 
 	switch op.Type {
@@ -105,8 +105,8 @@ func (so *settingOps) setForZone(op *record.Op) error {
 // checkWritable refuses an op on a setting that its sender may not write.
 func (so *settingOps) checkWritable(op *record.Op) error {
 	switch {
-	case op.Type == record.ZoneNotes && so.level >= record.CommentsLevel:
-		return refuse(record.ReasonSetNotes)
+	case op.Type == record.ZoneAttributesID && so.level >= record.CommentsLevel:
+		return refuse(record.ReasonSetAttributesID)
 	case op.Type == record.ZoneRemovals:
 		return refuse(record.ReasonSetRemovals)
 	case isSignerSetting(op.Type) != op.HasFlag(record.OpSigner) && so.level >= signingLevel:

@@ -26,7 +26,7 @@ func TestZoneSettings(t *testing.T) {
 	const apex = "example.org."
 	is := func(value ...string) []record.Precondition {
 		op := zoneSet(apex, record.ZoneNotify, value...)
-		return []record.Precondition{{Kind: record.PreZoneSettingIs, Owner: op.Owner, Type: op.Type, Data: op.Data}}
+		return []record.Precondition{{Kind: record.PreZoneSettingIs, Name: op.Name, Type: op.Type, Data: op.Data}}
 	}
 
 	a := zoneSet(apex, record.ZoneNotify, "a")
@@ -38,9 +38,9 @@ func TestZoneSettings(t *testing.T) {
 	withoutNumber := a
 	withoutNumber.Type = 0
 	withoutOwner := a
-	withoutOwner.Owner = ""
+	withoutOwner.Name = ""
 	noZone := is()
-	noZone[0].Owner = name("example.net.")
+	noZone[0].Name = name("example.net.")
 
 	runOps(t, []opsRow{
 		{rule: "a first value", ops: []record.Op{a}, status: record.OK},
@@ -172,7 +172,7 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 	want := map[string]string{}
 	for _, z := range zones {
 		create := newZone(t, record.OpZoneCreate, "z.test.", 5)
-		create.Owner = name(z)
+		create.Name = name(z)
 		s.Must(create, zoneSet(z, record.ZoneNotify, z), zoneSet(z, record.ZoneRefresh, "s"))
 		want[z] = z
 	}
@@ -201,7 +201,7 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 	refused := s.Apply(record.Change{Ops: []record.Op{
 		record.DeleteZoneOp(name("z.test.")),
 		record.RemoveNameOp("", name("else.where.")),
-		{Kind: record.OpZoneCreate, Owner: name("q.")},
+		{Kind: record.OpZoneCreate, Name: name("q.")},
 	}})[0]
 	assert.Equal(t, record.Refused, refused.Status, "a refused delete")
 	assert.Equal(t, before, digest(s.Store))
@@ -213,7 +213,7 @@ func TestZoneSettingsFollowZone(t *testing.T) {
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
 	assertSettings(s.View(), "after the zone was created again")
 
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	path := t.TempDir() + "/copy"
 	snapshotTo(t, s.Store, path)
 	reopened, err := store.Open(path, store.Options{NoSync: true})

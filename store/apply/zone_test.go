@@ -50,7 +50,7 @@ func TestZones(t *testing.T) {
 	ensure := func(owner string) record.Op {
 		op := newZone(t, record.OpZoneEnsure, "z.test.", 1)
 		op.Zone = name("z.test.")
-		op.Owner = name(owner)
+		op.Name = name(owner)
 		return op
 	}
 

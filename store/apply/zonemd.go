@@ -68,7 +68,7 @@ func (dw *digestWriter) algorithm(z *zoneState) (a zonemd.Algorithm, generated b
 	// The cluster does not sign the zone, so these keys are those of an external signer.
 	if nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeDNSKEY) != nil {
 		if err == nil && dw.ch.warning == nil {
-			dw.ch.warning = record.NewReason(record.ReasonNoteSignedDigest)
+			dw.ch.warning = record.NewReason(record.ReasonWarnSignedDigest)
 		}
 		return 0, false
 	}
@@ -99,7 +99,7 @@ func (dw *digestWriter) hasOutdatedDigest(z *zoneState, serial uint32) bool {
 	for it := set.Data(); it.Next(); {
 		if d := it.RData(); len(d) < 4 || binary.BigEndian.Uint32(d) != serial {
 			if dw.ch.warning == nil {
-				dw.ch.warning = record.NewReason(record.ReasonNoteOldDigest, z.apex)
+				dw.ch.warning = record.NewReason(record.ReasonWarnOldDigest, z.apex)
 			}
 			return true
 		}
@@ -136,7 +136,7 @@ func (dw *digestWriter) write(z *zoneState, serial uint32, a zonemd.Algorithm) {
 	}
 
 	soa := nameindex.SetIn(dw.tree.Root, z.id, z.apexKey, record.TypeSOA)
-	set := record.RRset{Owner: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
+	set := record.RRset{Name: z.apex.Lower(), Type: record.TypeZONEMD, TTL: soa.TTL(), Data: [][]byte{data}}
 	dw.val = set.Append(dw.val[:0])
 	dw.tree.Put(key, dw.val)
 }
@@ -162,7 +162,7 @@ func (dw *digestWriter) compute(z *zoneState, serial uint32, a zonemd.Algorithm)
 		}
 		if large || h.Count() > MaxZONEMDRecords {
 			if dw.ch.warning == nil {
-				dw.ch.warning = record.NewReason(record.ReasonNoteLargeDigest)
+				dw.ch.warning = record.NewReason(record.ReasonWarnLargeDigest)
 			}
 			return nil
 		}

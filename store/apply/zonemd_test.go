@@ -192,7 +192,7 @@ func TestZONEMDOverRandomChanges(t *testing.T) {
 		op := storetest.Op(t, record.OpAdd, fmt.Sprintf("N%d.z.test. %d TXT \"%d\"", r.IntN(9), 60+r.IntN(2), r.IntN(4)))
 		switch r.IntN(4) {
 		case 0:
-			op = record.RemoveNameOp("", op.Owner)
+			op = record.RemoveNameOp("", op.Name)
 		case 1:
 			op = storetest.Op(t, record.OpAdd,
 				fmt.Sprintf("n%d.z.test. 60 RRSIG TXT 13 3 300 20300101000000 20200101000000 %d z.test. AAAA", r.IntN(9), r.IntN(3)))
@@ -221,7 +221,7 @@ func TestZONEMDIsBounded(t *testing.T) {
 
 	var removes []record.Op
 	for i := range 10 {
-		removes = append(removes, record.RemoveNameOp("", ops[i].Owner))
+		removes = append(removes, record.RemoveNameOp("", ops[i].Name))
 	}
 	s.Must(removes...)
 	outcome, _ = verify(t, s, "z.test.")

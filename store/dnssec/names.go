@@ -129,7 +129,7 @@ func denialTTL(soa record.Set) uint32 {
 
 // rdataSet encodes an RRset that is not stored yet.
 func rdataSet(t record.Type, ttl uint32, data ...[]byte) record.Set {
-	r := record.RRset{Owner: record.Root, Type: t, TTL: ttl, Data: data}
+	r := record.RRset{Name: record.Root, Type: t, TTL: ttl, Data: data}
 	return r.Append(nil)
 }
 

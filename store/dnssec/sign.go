@@ -328,7 +328,7 @@ func (s *signing) owner(key []byte) record.Name {
 }
 
 func (s *signing) op(kind record.OpKind, owner record.Name, t record.Type, ttl uint32, data [][]byte) record.Op {
-	return record.Op{Kind: kind, Flags: record.OpSigner, Zone: s.zone.Apex, Owner: owner, Type: t, TTL: ttl, Data: data}
+	return record.Op{Kind: kind, Flags: record.OpSigner, Zone: s.zone.Apex, Name: owner, Type: t, TTL: ttl, Data: data}
 }
 
 // strip removes the signatures of an RRset.

@@ -217,7 +217,7 @@ const listBatch = 256
 // use up to that many elements of space.
 func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset, n int) {
 	first := &entries[0]
-	set = record.RRset{Owner: c.owner(first), Type: first.t, TTL: first.ttl}
+	set = record.RRset{Name: c.owner(first), Type: first.t, TTL: first.ttl}
 	seq := first.seq
 	list := space[:0]
 	records := 0
@@ -285,7 +285,7 @@ func IsSkipped(view rrsetView, zone record.Zone) bool {
 
 // isInitial reports whether a secondary zone has an RRset before its first transfer.
 func isInitial(apex record.Name, set *record.RRset) bool {
-	if len(set.Data) != 1 || !set.Owner.Equal(apex) {
+	if len(set.Data) != 1 || !set.Name.Equal(apex) {
 		return false
 	}
 	if set.Type == record.TypeSOA {
@@ -302,7 +302,7 @@ func (c *Content) Remove(records *RecordSet) {
 // AtApex returns an RRset at the apex, which is empty if there is none.
 func (c *Content) AtApex(t record.Type) record.RRset {
 	for set := range c.RRsets() {
-		if !set.Owner.Equal(c.apex) {
+		if !set.Name.Equal(c.apex) {
 			break // the apex sorts first
 		}
 		if set.Type == t {
@@ -316,7 +316,7 @@ func (c *Content) AtApex(t record.Type) record.RRset {
 // its records.
 func (c *Content) IsSealed(generated Generated) bool {
 	for set := range generated.Without(c.apex, c.RRsets()) {
-		if !set.Owner.Equal(c.apex) {
+		if !set.Name.Equal(c.apex) {
 			break
 		}
 		if set.Type == record.TypeZONEMD || (set.Type == record.TypeSOA && len(set.Sigs) > 0) {

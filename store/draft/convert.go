@@ -44,7 +44,7 @@ func (d *Draft) Load(ctx context.Context, loader *Loader, done func(record.Resul
 func (d *Draft) records(fn func(Record) error) error {
 	inStoredCase := func(r Record) error {
 		if d.StoredName != nil {
-			r.Owner = cmp.Or(d.StoredName(r), r.Owner)
+			r.Name = cmp.Or(d.StoredName(r), r.Name)
 		}
 		return fn(r)
 	}
@@ -68,7 +68,7 @@ func (d *Draft) zone() *Zone {
 
 // loadAlone is Load with a loader of its own.
 func (d *Draft) loadAlone(ctx context.Context, p Proposer) (res record.Result, err error) {
-	loader := Loader{Sender: Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}}
+	loader := Loader{Sender: Sender{Proposer: p, RetryFor: DefaultTimeout, Signing: d.Signing}}
 	done := func(result record.Result, failure error) {
 		res = result
 		err = failure
@@ -83,7 +83,7 @@ func (d *Draft) loadAlone(ctx context.Context, p Proposer) (res record.Result, e
 type attributeView interface {
 	View
 	ownershipView
-	NoteOf(apex, name record.Name, t record.Type) record.Note
+	AnnotationOf(apex, name record.Name, t record.Type) record.Annotation
 }
 
 // OfChange returns a draft whose load has the effect of a change. before and after are the states
@@ -95,7 +95,7 @@ func OfChange(c *record.Change, apex record.Name, before, after attributeView) (
 	v.next, _ = record.ZoneAt(after, apex)
 
 	content := New(apex, Bounds{})
-	err := EachRecord(v.rrsets(), func(r Record) error { return content.Add(r.Owner, r.Type, r.TTL, r.Data) })
+	err := EachRecord(v.rrsets(), func(r Record) error { return content.Add(r.Name, r.Type, r.TTL, r.Data) })
 	if err != nil {
 		return nil, fmt.Errorf("content after the change: %w", err)
 	}
@@ -103,7 +103,7 @@ func OfChange(c *record.Change, apex record.Name, before, after attributeView) (
 	return &Draft{
 		Whole:    content,
 		Flags:    record.OpLenient, // the preview has checked the ops, and other records must stay as they are
-		Pre:      append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: v.previous.Serial}),
+		Pre:      append(slices.Clip(c.Pre), record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: v.previous.Serial}),
 		More:     slices.Concat(v.generatedRemovals(), v.remainingOps()),
 		By:       c.By,
 		ID:       c.ID,
@@ -133,7 +133,7 @@ type stillGenerated struct{ before, after GeneratedRecords }
 
 // GeneratedOf implements GeneratedRecords.
 func (g stillGenerated) GeneratedOf(set *record.RRset) [][]byte {
-	return g.after.GeneratedOf(&record.RRset{Owner: set.Owner, Type: set.Type, Data: g.before.GeneratedOf(set)})
+	return g.after.GeneratedOf(&record.RRset{Name: set.Name, Type: set.Type, Data: g.before.GeneratedOf(set)})
 }
 
 // generatedRemovals returns ops for the automatic PTR records and maintained DS records that the
@@ -142,7 +142,7 @@ func (c *conversion) generatedRemovals() (ops []record.Op) {
 	classes := ClassesIn(c.before, c.apex)
 	compared := map[record.Name]bool{}
 	for _, op := range c.change.Ops {
-		name := op.Owner.Lower()
+		name := op.Name.Lower()
 		if !op.Kind.ChangesRecords() || compared[name] || !c.isInZone(&op) {
 			continue
 		}
@@ -174,7 +174,7 @@ func (c *conversion) remainingOps() []record.Op {
 
 	var ownerships, repeated []record.Op
 	for _, op := range c.change.Ops {
-		id := rrsetID{op.Owner.Lower(), op.Type}
+		id := rrsetID{op.Name.Lower(), op.Type}
 		switch {
 		case op.Kind == record.OpZoneReturn:
 		case !op.Kind.ChangesRecords() || !c.isInZone(&op) || annotated[id.name]:
@@ -192,11 +192,11 @@ func (c *conversion) remainingOps() []record.Op {
 func (c *conversion) annotatedNames() map[record.Name]bool {
 	names := map[record.Name]bool{}
 	for _, op := range c.change.Ops {
-		if op.Kind != record.OpNote && !op.HasFlag(record.OpNoted) {
+		if op.Kind != record.OpAnnotate && !op.HasFlag(record.OpAnnotated) {
 			continue
 		}
-		if note := c.before.NoteOf(c.apex, op.Owner, op.Type); op.Kind == record.OpNote || !note.Empty() {
-			names[op.Owner.Lower()] = true
+		if annotation := c.before.AnnotationOf(c.apex, op.Name, op.Type); op.Kind == record.OpAnnotate || !annotation.Empty() {
+			names[op.Name.Lower()] = true
 		}
 	}
 	return names
@@ -207,21 +207,21 @@ func (c *conversion) isInZone(op *record.Op) bool {
 	if op.Zone != "" {
 		return op.Zone.Equal(c.apex)
 	}
-	zone, ok := record.ZoneFor(c.before, op.Owner, op.Type)
+	zone, ok := record.ZoneFor(c.before, op.Name, op.Type)
 	return ok && zone.Apex.Equal(c.apex)
 }
 
 // ownershipOps returns the ops for those records in the RRset of op that stay, but get an owner or
 // become permanent.
 func (c *conversion) ownershipOps(op *record.Op) (ops []record.Op) {
-	was := c.before.ClaimsOf(c.apex, op.Owner, op.Type)
-	is := c.after.ClaimsOf(c.apex, op.Owner, op.Type)
+	was := c.before.OwnershipsOf(c.apex, op.Name, op.Type)
+	is := c.after.OwnershipsOf(c.apex, op.Name, op.Type)
 	if len(was)+len(is) == 0 {
 		return nil
 	}
 
-	previous := RRsetIn(c.before, c.previous.ID, op.Owner, op.Type)
-	next := RRsetIn(c.after, c.next.ID, op.Owner, op.Type)
+	previous := RRsetIn(c.before, c.previous.ID, op.Name, op.Type)
+	next := RRsetIn(c.after, c.next.ID, op.Name, op.Type)
 	var permanent [][]byte
 	for _, data := range next.Data {
 		ownership := is.Of(op.Type, data)
@@ -230,12 +230,12 @@ func (c *conversion) ownershipOps(op *record.Op) (ops []record.Op) {
 		case ownership.Expires == 0:
 			permanent = append(permanent, data)
 		default:
-			ops = append(ops, record.SetClaim(op.Zone, op.Owner, op.Type, ownership))
+			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
 		}
 	}
 
 	if len(permanent) > 0 {
-		ops = append(ops, record.AddOp(op.Zone, op.Owner, op.Type, next.TTL, permanent...).WithFlags(record.OpKeepTTL|record.OpLenient))
+		ops = append(ops, record.AddOp(op.Zone, op.Name, op.Type, next.TTL, permanent...).WithFlags(record.OpKeepTTL|record.OpLenient))
 	}
 	return ops
 }

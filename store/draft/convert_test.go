@@ -53,13 +53,13 @@ func withAttributes(v *store.View) string {
 		zone, _ := record.ZoneAt(v, name)
 		b.WriteString(dump(v.RRsets(zone.ID, "")))
 		for set := range v.RRsets(zone.ID, "") {
-			for _, c := range v.ClaimsOf(name, set.Owner, set.Type) {
-				fmt.Fprintf(&b, "%v %x: owner %q, leased %v\n", set.Owner, c.RData, c.Owner, c.Expires != 0)
+			for _, c := range v.OwnershipsOf(name, set.Name, set.Type) {
+				fmt.Fprintf(&b, "%v %x: owner %q, leased %v\n", set.Name, c.RData, c.Owner, c.Expires != 0)
 			}
 		}
 
-		for set := range v.Notes(name, "") {
-			fmt.Fprintf(&b, "%v: disabled %x\n", set.Owner, set.Note.Disabled)
+		for set := range v.Annotations(name, "") {
+			fmt.Fprintf(&b, "%v: disabled %x\n", set.Name, set.Annotation.Disabled)
 		}
 	}
 
@@ -69,7 +69,7 @@ func withAttributes(v *store.View) string {
 func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 	git := record.Writer{ID: "git"}.Op()
 	removal := storetest.Op(t, record.OpRemove, automaticPTR)
-	disable, err := record.NoteOp(reverseApex, removal.Owner, record.TypePTR, 60, nil, removal.Data)
+	disable, err := record.AnnotateOp(reverseApex, removal.Name, record.TypePTR, 60, nil, removal.Data)
 	require.NoError(t, err)
 
 	tests := []struct {
@@ -98,7 +98,7 @@ func TestLoadHasTheEffectOfItsChange(t *testing.T) {
 		{
 			name: "the name of an automatic PTR record is removed",
 			zone: reverseApex,
-			ops:  []record.Op{record.RemoveNameOp("", removal.Owner)},
+			ops:  []record.Op{record.RemoveNameOp("", removal.Name)},
 		},
 	}
 

@@ -21,7 +21,7 @@ type Diff struct {
 
 // storedName implements Draft.StoredName.
 func (d *Diff) storedName(r Record) record.Name {
-	return d.storedNames[rrsetID{r.Owner.Lower(), r.Type}]
+	return d.storedNames[rrsetID{r.Name.Lower(), r.Type}]
 }
 
 // Empty reports whether the versions are equal.
@@ -57,8 +57,8 @@ func compare(apex record.Name, from, to iter.Seq[record.RRset], generated Genera
 			order = 1
 		case !okB:
 			order = -1
-		case a[0].Owner != b[0].Owner:
-			order = bytes.Compare(a[0].Owner.Key(), b[0].Owner.Key())
+		case a[0].Name != b[0].Name:
+			order = bytes.Compare(a[0].Name.Key(), b[0].Name.Key())
 		}
 		switch {
 		case order < 0:
@@ -95,8 +95,8 @@ func (d *Diff) compareOwner(prev, next []record.RRset, generated Generated, flag
 			if prev[0].Type == record.TypeSOA && !exact {
 				ignoreEarlierSerial(&prev[0], &next[0])
 			}
-			if d.storedNames != nil && prev[0].Owner != next[0].Owner {
-				d.storedNames[rrsetID{prev[0].Owner.Lower(), prev[0].Type}] = prev[0].Owner
+			if d.storedNames != nil && prev[0].Name != next[0].Name {
+				d.storedNames[rrsetID{prev[0].Name.Lower(), prev[0].Type}] = prev[0].Name
 			}
 			d.compareRRset(&prev[0], &next[0], flags)
 			prev = prev[1:]
@@ -126,7 +126,7 @@ func ignoreEarlierSerial(a, b *record.RRset) {
 // versa.
 func (d *Diff) compareRRset(prev, next *record.RRset, flags uint8) {
 	op := func(kind record.OpKind, r *record.RRset, t record.Type, removedData [][]byte) record.Op {
-		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Owner: r.Owner, Type: t, Data: removedData}
+		o := record.Op{Kind: kind, Flags: flags, Zone: d.Apex, Name: r.Name, Type: t, Data: removedData}
 		if kind == record.OpAdd || kind == record.OpReplaceRRset {
 			o.TTL = r.TTL
 		}

@@ -65,7 +65,7 @@ func Of(current iter.Seq[record.RRset], serial uint32, generated Generated, next
 	diff := compare(next.apex, current, next.RRsets(), generated, flags, false, math.MaxInt)
 	return &Draft{
 		Diff: diff, Whole: next, Flags: flags, IsStored: storedBefore(diff), StoredName: diff.storedName,
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: next.apex, Serial: serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: next.apex, Serial: serial}},
 	}
 }
 
@@ -90,7 +90,7 @@ func (d *Draft) Commit(ctx context.Context, p Proposer) (res record.Result, whol
 				change.ID = newID()
 			}
 
-			sender := Sender{Proposer: p, Patience: DefaultTimeout, Signing: d.Signing}
+			sender := Sender{Proposer: p, RetryFor: DefaultTimeout, Signing: d.Signing}
 			res, err := sender.proposeOne(ctx, change)
 			if err != nil || !res.TooLarge() {
 				return res, false, err

@@ -27,7 +27,7 @@ func content(t *testing.T, text string) *draft.Content {
 	t.Helper()
 	c := draft.New(apex, draft.Bounds{})
 	_, err := zonefile.Read(strings.NewReader(text), zonefile.Options{Origin: apex, Form: zonefile.RFC1035}, func(r zonefile.RR) error {
-		return c.Add(r.Owner, r.Type, r.TTL, r.Data)
+		return c.Add(r.Name, r.Type, r.TTL, r.Data)
 	})
 	require.NoError(t, err)
 	return c
@@ -40,7 +40,7 @@ func dump(sets iter.Seq[record.RRset]) string {
 		if set.Type == record.TypeSOA {
 			set.Data = [][]byte{record.WithSerial(set.Data[0], 0)}
 		}
-		set.Owner = set.Owner.Lower()
+		set.Name = set.Name.Lower()
 		for line := range strings.Lines(string(zonefile.AppendRRset(nil, set))) {
 			lines = append(lines, line)
 		}
@@ -103,10 +103,10 @@ func storedContent(t *testing.T, v *store.View, zone uint32) *draft.Content {
 	c := draft.New(apex, draft.Bounds{})
 	for set := range v.RRsets(zone, "") {
 		for _, d := range set.Data {
-			require.NoError(t, c.Add(set.Owner, set.Type, set.TTL, d))
+			require.NoError(t, c.Add(set.Name, set.Type, set.TTL, d))
 		}
 		for _, d := range set.Sigs {
-			require.NoError(t, c.Add(set.Owner, record.TypeRRSIG, set.TTL, d))
+			require.NoError(t, c.Add(set.Name, record.TypeRRSIG, set.TTL, d))
 		}
 	}
 
@@ -128,7 +128,7 @@ func TestDiffYieldsNewContent(t *testing.T) {
 		d := draft.Compare(apex, storedContent(t, v, z.ID).RRsets(), next.RRsets(), 0, false)
 		v.Close()
 
-		change, ok := d.Change([]record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial}})
+		change, ok := d.Change([]record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: z.Serial}})
 		require.True(t, ok, "too large")
 		res := s.Apply(change)[0]
 
@@ -171,7 +171,7 @@ func TestLoad(t *testing.T) {
 func TestLoadWithAStaleSerialIsRefused(t *testing.T) {
 	s := storetest.New(t)
 	s.LoadText(fmt.Sprintf(head, 1))
-	stale := draft.Load{Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: 77777}}}
+	stale := draft.Load{Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: 77777}}}
 
 	res, err := stale.Run(t.Context(), proposer{s}, content(t, fmt.Sprintf(head, 5)))
 
@@ -182,7 +182,7 @@ func TestLoadWithAStaleSerialIsRefused(t *testing.T) {
 func TestOnlyOneChangeMayIgnoreTheSerial(t *testing.T) {
 	const added = "new.zone.test. 300 A 192.0.2.1\n"
 	many := strings.TrimPrefix(hosts(8000), fmt.Sprintf(head, 1))
-	isAbsent := record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Owner: record.MustName("new.zone.test"), Type: record.TypeA}
+	isAbsent := record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Name: record.MustName("new.zone.test"), Type: record.TypeA}
 	tests := []struct {
 		rule              string
 		text              string

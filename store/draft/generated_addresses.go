@@ -15,7 +15,7 @@ func byOwner(sets iter.Seq[record.RRset]) iter.Seq[[]record.RRset] {
 	return func(yield func([]record.RRset) bool) {
 		var group []record.RRset
 		for set := range sets {
-			if len(group) > 0 && !set.Owner.Equal(group[0].Owner) {
+			if len(group) > 0 && !set.Name.Equal(group[0].Name) {
 				if !yield(group) {
 					return
 				}
@@ -36,7 +36,7 @@ func hasAddressSource(sets []record.RRset) bool {
 // withSource classifies the records of a name that has a POOL or an ALIAS.
 var withSource = record.Classifier{HasAddressSource: func(record.Name) bool { return true }}
 
-func isGenerated(r record.RRset) bool { return withSource.GeneratesRRset(r.Owner, r.Type) }
+func isGenerated(r record.RRset) bool { return withSource.GeneratesRRset(r.Name, r.Type) }
 
 // withoutGeneratedAddresses removes the generated addresses from the old and new RRsets of an
 // owner. A new POOL or ALIAS replaces the existing addresses, so these need no removal, and the

@@ -35,10 +35,10 @@ func (g Generated) Without(apex record.Name, sets iter.Seq[record.RRset]) iter.S
 	classifier := record.Classifier{Apex: apex, Signed: g.Signatures, Digest: g.Digest}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if classifier.GeneratesRRset(set.Owner, record.TypeRRSIG) {
+			if classifier.GeneratesRRset(set.Name, record.TypeRRSIG) {
 				set.Sigs = nil
 			}
-			if len(set.Data)+len(set.Sigs) == 0 || classifier.GeneratesRRset(set.Owner, set.Type) {
+			if len(set.Data)+len(set.Sigs) == 0 || classifier.GeneratesRRset(set.Name, set.Type) {
 				continue
 			}
 			if !yield(set) {
@@ -57,7 +57,7 @@ type Classes struct {
 
 // ownershipView is a View that has the owners of records.
 type ownershipView interface {
-	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
+	OwnershipsOf(apex, name record.Name, t record.Type) record.Ownerships
 }
 
 // sourceView is a View that finds a POOL or an ALIAS without reading the other RRsets of its name.
@@ -75,7 +75,7 @@ func ClassesIn(view View, apex record.Name) *Classes {
 				return v.HasAddressSource(zone, name)
 			}
 			for set := range view.RRsets(zone.ID, name) {
-				if isOwn := set.Owner.Equal(name); !isOwn || set.Type.IsAddressSource() {
+				if isOwn := set.Name.Equal(name); !isOwn || set.Type.IsAddressSource() {
 					return isOwn
 				}
 			}
@@ -87,15 +87,15 @@ func ClassesIn(view View, apex record.Name) *Classes {
 
 // GeneratedOf implements GeneratedRecords.
 func (c *Classes) GeneratedOf(set *record.RRset) (generated [][]byte) {
-	if c.GeneratesRRset(set.Owner, set.Type) {
+	if c.GeneratesRRset(set.Name, set.Type) {
 		return set.Data
 	}
-	var ownerships record.Claims
+	var ownerships record.Ownerships
 	if v, ok := c.view.(ownershipView); ok && c.Reverse { // only then does the owner matter
-		ownerships = v.ClaimsOf(c.Apex, set.Owner, set.Type)
+		ownerships = v.OwnershipsOf(c.Apex, set.Name, set.Type)
 	}
 	for _, data := range set.Data {
-		if c.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated {
+		if c.ClassOf(set.Name, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated {
 			generated = append(generated, data)
 		}
 	}
@@ -140,7 +140,7 @@ func (s *RecordSet) Has(name record.Name, t record.Type, data []byte) bool {
 // GeneratedOf implements GeneratedRecords for a set of generated records.
 func (s *RecordSet) GeneratedOf(set *record.RRset) (generated [][]byte) {
 	for _, data := range set.Data {
-		if s.Has(set.Owner, set.Type, data) {
+		if s.Has(set.Name, set.Type, data) {
 			generated = append(generated, data)
 		}
 	}
@@ -193,7 +193,7 @@ func (d *Diff) keepGenerated(g Generated, prev, next []record.RRset, flags uint8
 	}
 	for i := 0; i < len(prev); i++ {
 		var generated [][]byte
-		isCatalogContent := classifier.GeneratesRRset(prev[i].Owner, prev[i].Type)
+		isCatalogContent := classifier.GeneratesRRset(prev[i].Name, prev[i].Type)
 		switch set := &prev[i]; {
 		case isCatalogContent:
 			generated = set.Data
@@ -203,10 +203,10 @@ func (d *Diff) keepGenerated(g Generated, prev, next []record.RRset, flags uint8
 		if len(generated) == 0 {
 			continue
 		}
-		set := record.RRset{Owner: prev[i].Owner, Type: prev[i].Type, TTL: prev[i].TTL, Data: generated}
+		set := record.RRset{Name: prev[i].Name, Type: prev[i].Type, TTL: prev[i].TTL, Data: generated}
 		switch at := indexOf(set.Type); {
 		case !isCatalogContent && !record.SurvivesReplacement(set.Type, func(t record.Type) bool { return indexOf(t) >= 0 }):
-			remove := record.RemoveOp(d.Apex, set.Owner, set.Type, generated...).WithFlags(flags)
+			remove := record.RemoveOp(d.Apex, set.Name, set.Type, generated...).WithFlags(flags)
 			d.Removed = append(d.Removed, set)
 			d.removes = append(d.removes, remove)
 			prev[i].Data = record.WithoutRData(set.Type, prev[i].Data, generated)

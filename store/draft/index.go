@@ -107,7 +107,7 @@ func (idx *index) appendKey(buf []byte, i int32) []byte {
 func (d *Diff) Touched() (list []validator.Touched) {
 	for _, sets := range [][]record.RRset{d.Removed, d.Added} {
 		for i := range sets {
-			list = append(list, validator.Touched{Key: sets[i].Owner.Key(), Type: sets[i].Type})
+			list = append(list, validator.Touched{Key: sets[i].Name.Key(), Type: sets[i].Type})
 		}
 	}
 	return list

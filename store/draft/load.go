@@ -61,12 +61,12 @@ var errTooMany = errors.New("too many records for one change")
 func EachRecord(sets iter.Seq[record.RRset], fn func(Record) error) error {
 	for set := range sets {
 		for _, data := range set.Data {
-			if err := fn(Record{set.Owner, set.Type, set.TTL, data}); err != nil {
+			if err := fn(Record{set.Name, set.Type, set.TTL, data}); err != nil {
 				return err
 			}
 		}
 		for _, data := range set.Sigs {
-			if err := fn(Record{set.Owner, record.TypeRRSIG, set.TTL, data}); err != nil {
+			if err := fn(Record{set.Name, record.TypeRRSIG, set.TTL, data}); err != nil {
 				return err
 			}
 		}

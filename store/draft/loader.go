@@ -143,9 +143,9 @@ func (l *Loader) importZones(ctx context.Context, zones []*Zone) error {
 		for _, d := range op.Data {
 			n += 2 + len(d)
 		}
-		size += n + opOverhead + len(op.Owner)
+		size += n + opOverhead + len(op.Name)
 		if size > importSize {
-			changes = append(changes, record.Change{ID: newID(), By: by, Each: true})
+			changes = append(changes, record.Change{ID: newID(), By: by, Independent: true})
 			zonesOf = append(zonesOf, nil)
 			size = n
 		}
@@ -181,7 +181,7 @@ func (z *Zone) importOp(prefixLen int) (op record.Op, ok bool) {
 		return op, false
 	}
 	for _, pre := range z.Pre {
-		if pre.Kind != record.PreZoneAbsent || !pre.Owner.Equal(z.Apex) { // OpZoneImport implies this precondition
+		if pre.Kind != record.PreZoneAbsent || !pre.Name.Equal(z.Apex) { // OpZoneImport implies this precondition
 			return op, false
 		}
 	}
@@ -278,7 +278,7 @@ func (z *Zone) commitChange(load record.LoadID, records int) record.Change {
 	c.ID = z.ID
 	c.By = z.By
 	c.Pre = z.Pre
-	c.Each = false // a load is atomic
+	c.Independent = false // a load is atomic
 
 	if c.ID == (record.RequestID{}) {
 		c.ID = newID()

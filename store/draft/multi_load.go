@@ -140,7 +140,7 @@ func (l *multiLoad) add(ctx context.Context, z *zoneLoad, r Record) error {
 		return nil
 	}
 
-	if z.pack.isFull(r.Owner) {
+	if z.pack.isFull(r.Name) {
 		if err := l.push(ctx, z); err != nil {
 			return err
 		}

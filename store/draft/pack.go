@@ -23,10 +23,10 @@ type Pack struct {
 
 // Record is a resource record to load.
 type Record struct {
-	Owner record.Name
-	Type  record.Type
-	TTL   uint32
-	Data  []byte
+	Name record.Name
+	Type record.Type
+	TTL  uint32
+	Data []byte
 }
 
 // Add adds a record and retains r.Data.
@@ -34,14 +34,14 @@ func (p *Pack) Add(r Record) {
 	p.records++
 	if n := len(p.ops); n > 0 {
 		last := &p.ops[n-1]
-		if last.Type == r.Type && last.TTL == r.TTL && last.Owner == r.Owner {
+		if last.Type == r.Type && last.TTL == r.TTL && last.Name == r.Name {
 			last.Data = append(last.Data, r.Data)
 			p.size += len(r.Data) + 2
 			return
 		}
 	}
-	p.ops = append(p.ops, record.LoadAddOp(p.load, r.Owner, r.Type, r.TTL, r.Data).WithFlags(p.flags|record.OpKeepTTL))
-	p.size += len(r.Owner) + len(r.Data) + opOverhead
+	p.ops = append(p.ops, record.LoadAddOp(p.load, r.Name, r.Type, r.TTL, r.Data).WithFlags(p.flags|record.OpKeepTTL))
+	p.size += len(r.Name) + len(r.Data) + opOverhead
 }
 
 // Fits reports whether all records fit in one change.
@@ -55,7 +55,7 @@ func (p *Pack) Each(fn func(Record) error) error {
 	for i := range p.ops {
 		op := &p.ops[i]
 		for _, data := range op.Data {
-			if err := fn(Record{op.Owner, op.Type, op.TTL, data}); err != nil {
+			if err := fn(Record{op.Name, op.Type, op.TTL, data}); err != nil {
 				return err
 			}
 		}
@@ -69,7 +69,7 @@ func (p *Pack) isFull(next record.Name) bool {
 	if len(p.ops) > 0 && p.ops[0].Flags != p.flags|record.OpKeepTTL {
 		return true // flush merges ops regardless of their flags
 	}
-	return p.size >= loadChunk && (p.size >= 2*loadChunk || p.ops[len(p.ops)-1].Owner != next)
+	return p.size >= loadChunk && (p.size >= 2*loadChunk || p.ops[len(p.ops)-1].Name != next)
 }
 
 // flush returns a change with the collected ops, merged into OpLoadSets, and empties p.

@@ -32,9 +32,9 @@ type Proposer interface {
 type Sender struct {
 	Proposer Proposer
 
-	// Timeout limits one attempt; 0 means DefaultTimeout. Patience limits the retries while there
+	// Timeout limits one attempt; 0 means DefaultTimeout. RetryFor limits the retries while there
 	// is no leader; 0 means until ctx is done.
-	Timeout, Patience time.Duration
+	Timeout, RetryFor time.Duration
 
 	Ready   func(ctx context.Context) error // waits until the cluster accepts changes; may be nil
 	Signing func(progress string)           // called periodically with a progress message while the cluster signs a load; may be nil
@@ -42,7 +42,7 @@ type Sender struct {
 
 // Propose proposes changes, and retries while there is no leader. Retries use the same IDs, so no
 // change is applied twice. Time spent waiting for a load to be signed does not count towards
-// Patience. If Patience expires, ctx is done or the error is permanent, Propose returns the results
+// RetryFor. If RetryFor expires, ctx is done or the error is permanent, Propose returns the results
 // so far and an error.
 func (s *Sender) Propose(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
 	for {
@@ -63,9 +63,9 @@ func (s *Sender) Propose(ctx context.Context, changes []record.Change) (results 
 
 // proposeAll proposes changes until each has a result.
 func (s *Sender) proposeAll(ctx context.Context, changes []record.Change) (results []record.Result, err error) {
-	if s.Patience > 0 {
+	if s.RetryFor > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Patience)
+		ctx, cancel = context.WithTimeout(ctx, s.RetryFor)
 		defer cancel()
 	}
 	timeout := s.Timeout

@@ -18,16 +18,16 @@ func signedDelegations(tb testing.TB, n int) []draft.Record {
 	tb.Helper()
 	var names, chain []draft.Record
 	for _, set := range storetest.RRsets(tb, fmt.Sprintf(head, 1)) {
-		names = append(names, draft.Record{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data[0]})
+		names = append(names, draft.Record{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: set.Data[0]})
 	}
 	signed := func(owner record.Name, t record.Type, data []byte) []draft.Record {
 		sig := slices.Concat([]byte{0, byte(t), 13, 3}, make([]byte, 14), []byte(apex), make([]byte, 64))
-		return []draft.Record{{Owner: owner, Type: t, TTL: 60, Data: data}, {Owner: owner, Type: record.TypeRRSIG, TTL: 60, Data: sig}}
+		return []draft.Record{{Name: owner, Type: t, TTL: 60, Data: data}, {Name: owner, Type: record.TypeRRSIG, TTL: 60, Data: sig}}
 	}
 	for i := range n {
 		owner := record.MustName(fmt.Sprintf("d%07d.zone.test.", i))
 		for _, server := range []string{"a.example.", "b.example."} {
-			names = append(names, draft.Record{Owner: owner, Type: record.TypeNS, TTL: 60, Data: []byte(record.MustName(server))})
+			names = append(names, draft.Record{Name: owner, Type: record.TypeNS, TTL: 60, Data: []byte(record.MustName(server))})
 		}
 		if i%4 == 0 {
 			digest := sha256.Sum256([]byte(owner))
@@ -43,7 +43,7 @@ func contentOf(tb testing.TB, records []draft.Record) *draft.Content {
 	tb.Helper()
 	c := draft.New(apex, draft.Bounds{})
 	for _, r := range records {
-		if err := c.Add(r.Owner, r.Type, r.TTL, r.Data); err != nil {
+		if err := c.Add(r.Name, r.Type, r.TTL, r.Data); err != nil {
 			tb.Fatal(err)
 		}
 	}

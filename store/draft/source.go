@@ -19,13 +19,13 @@ func OnSource(view View, apex record.Name, next Source, flags uint8) (*Draft, er
 	d := &Draft{Source: next, apex: apex.Lower(), Flags: flags}
 	zone, ok := record.ZoneAt(view, d.apex)
 	if !ok {
-		d.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Owner: d.apex}}
+		d.Pre = []record.Precondition{{Kind: record.PreZoneAbsent, Name: d.apex}}
 		return d, nil
 	}
 	generated := GeneratedIn(view, zone.Apex)
 	var failed error
 	d.Diff = compare(d.apex, view.RRsets(zone.ID, zone.Apex), next.rrsets(d.apex, &failed), generated, flags, false, record.MaxOps)
-	d.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: d.apex, Serial: zone.Serial}}
+	d.Pre = []record.Precondition{{Kind: record.PreSerialIs, Name: d.apex, Serial: zone.Serial}}
 	return d, failed
 }
 
@@ -60,12 +60,12 @@ func (s Source) rrsets(apex record.Name, failed *error) iter.Seq[record.RRset] {
 		}
 
 		err := s(func(r Record) error {
-			if n := len(c.entries); n > 0 && !c.owner(&c.entries[n-1]).Equal(r.Owner) {
+			if n := len(c.entries); n > 0 && !c.owner(&c.entries[n-1]).Equal(r.Name) {
 				if err := flush(); err != nil {
 					return err
 				}
 			}
-			return c.Add(r.Owner, r.Type, r.TTL, r.Data)
+			return c.Add(r.Name, r.Type, r.TTL, r.Data)
 		})
 		if err == nil {
 			err = flush()

@@ -51,7 +51,7 @@ func storedBefore(d *Diff) func(Record) bool {
 	added := sync.OnceValue(func() *RecordSet { return recordSetOf(d.Added) })
 	removed := sync.OnceValue(func() *RecordSet { return recordSetOf(d.Removed) })
 	return func(r Record) bool { // a record with a new TTL is in both
-		return !added().Has(r.Owner, r.Type, r.Data) || removed().Has(r.Owner, r.Type, r.Data)
+		return !added().Has(r.Name, r.Type, r.Data) || removed().Has(r.Name, r.Type, r.Data)
 	}
 }
 
@@ -59,7 +59,7 @@ func storedBefore(d *Diff) func(Record) bool {
 func recordSetOf(sets []record.RRset) *RecordSet {
 	s := new(RecordSet)
 	_ = EachRecord(slices.Values(sets), func(r Record) error { // the function never fails
-		s.Add(r.Owner, r.Type, r.Data)
+		s.Add(r.Name, r.Type, r.Data)
 		return nil
 	})
 	return s

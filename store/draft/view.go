@@ -48,12 +48,12 @@ func RRsetIn(view View, content uint32, owner record.Name, t record.Type) record
 		sets = v.RRsetsAt
 	}
 	for set := range sets(content, owner) {
-		if !set.Owner.Equal(owner) {
+		if !set.Name.Equal(owner) {
 			break
 		}
 		if set.Type == t {
 			return set
 		}
 	}
-	return record.RRset{Owner: owner, Type: t}
+	return record.RRset{Name: owner, Type: t}
 }

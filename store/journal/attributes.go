@@ -16,7 +16,7 @@ import (
 // AttributeDiff is the effect of a change on the attributes of one RRset. Removed and Added contain
 // only the ownerships whose terms differ, and all comments and disabled records if these differ.
 type AttributeDiff struct {
-	Owner          record.Name // in lower case
+	Name           record.Name // in lower case
 	Type           record.Type
 	Removed, Added record.Attributes
 }
@@ -29,27 +29,27 @@ func (d AttributeDiff) Reversed() AttributeDiff {
 
 // Apply returns the attributes after d. It does not modify a.
 func (d *AttributeDiff) Apply(a record.Attributes) record.Attributes {
-	a.Claims = slices.DeleteFunc(slices.Clone(a.Claims), func(c record.Claim) bool {
-		_, removed := d.Removed.Claims.Search(d.Type, c.RData)
+	a.Ownerships = slices.DeleteFunc(slices.Clone(a.Ownerships), func(c record.Ownership) bool {
+		_, removed := d.Removed.Ownerships.Search(d.Type, c.RData)
 		return removed
 	})
-	for _, c := range d.Added.Claims {
-		a.Claims = a.Claims.With(d.Type, c)
+	for _, c := range d.Added.Ownerships {
+		a.Ownerships = a.Ownerships.With(d.Type, c)
 	}
-	if !d.Removed.Note.Equal(&d.Added.Note) {
-		a.Note = d.Added.Note
+	if !d.Removed.Annotation.Equal(&d.Added.Annotation) {
+		a.Annotation = d.Added.Annotation
 	}
 	return a
 }
 
-// StoredAttributes are the values of an RRset in keyformat.Claim and keyformat.Note. Either may be nil.
-type StoredAttributes struct{ Claims, Note []byte }
+// StoredAttributes are the values of an RRset in keyformat.Ownership and keyformat.Annotation. Either may be nil.
+type StoredAttributes struct{ Ownerships, Note []byte }
 
 // AttributesIn returns the attributes of an RRset under an attributes ID.
 func AttributesIn(root *btree.Node, id uint32, name []byte, t record.Type) (a StoredAttributes) {
-	key := keyformat.AppendSet(nil, keyformat.Claim, id, name, t)
-	a.Claims, _ = root.Get(key)
-	key[0] = keyformat.Note
+	key := keyformat.AppendSet(nil, keyformat.Ownership, id, name, t)
+	a.Ownerships, _ = root.Get(key)
+	key[0] = keyformat.Annotation
 	a.Note, _ = root.Get(key)
 	return a
 }
@@ -57,8 +57,8 @@ func AttributesIn(root *btree.Node, id uint32, name []byte, t record.Type) (a St
 // AddAttributes adds the change of the attributes of an RRset, unless it only renews leases. It does
 // add a shorter lease, and a longer one that an undo restores (isRestored). name is a record key.
 func (w *Writer) AddAttributes(name []byte, t record.Type, old, val StoredAttributes, isRestored bool) {
-	was, _ := record.DecodeClaims(old.Claims)
-	is, _ := record.DecodeClaims(val.Claims)
+	was, _ := record.DecodeOwnerships(old.Ownerships)
+	is, _ := record.DecodeOwnerships(val.Ownerships)
 	removed := was.Without(t, is)
 	added := is.Without(t, was)
 	for _, c := range was {
@@ -145,7 +145,7 @@ var errEndOfSpace = errors.New("end of the key space")
 // keyformat.SplitSet. If the IDs are equal, the cost depends on the size of the difference.
 func DifferingAttributes(from, to AttributeSource) (keys [][]byte) {
 	differing := map[string]struct{}{}
-	for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
+	for _, space := range [...]byte{keyformat.Ownership, keyformat.Annotation} {
 		if from.ID != to.ID {
 			for p := range scan.Pairs(from.Root, from.ID, to.Root, to.ID, space) {
 				if !bytes.Equal(p.Old, p.New) {

@@ -52,13 +52,13 @@ type netChange struct {
 func countRecords(net map[netRecord]netChange, sets []record.RRset, delta int) {
 	for i := range sets {
 		rset := &sets[i]
-		r := netRecord{owner: string(rset.Owner.Key()), t: rset.Type, ttl: rset.TTL}
+		r := netRecord{owner: string(rset.Name.Key()), t: rset.Type, ttl: rset.TTL}
 		for _, list := range [2][][]byte{rset.Data, rset.Sigs} {
 			for _, d := range list {
 				r.data = string(d)
 				c, known := net[r]
 				if !known || (delta > 0 && c.delta == 0) {
-					c.owner = rset.Owner
+					c.owner = rset.Name
 				}
 				c.delta += delta
 				net[r] = c
@@ -80,8 +80,8 @@ func collectRRsets(net map[netRecord]netChange, delta int) (sets []record.RRset)
 	slices.SortFunc(list, compareNet)
 	for _, r := range list {
 		n := len(sets) - 1
-		if n < 0 || sets[n].Type != r.t || !sets[n].Owner.Equal(net[r].owner) {
-			sets = append(sets, record.RRset{Owner: net[r].owner, Type: r.t, TTL: r.ttl})
+		if n < 0 || sets[n].Type != r.t || !sets[n].Name.Equal(net[r].owner) {
+			sets = append(sets, record.RRset{Name: net[r].owner, Type: r.t, TTL: r.ttl})
 			n++
 		}
 		if r.sig {

@@ -175,7 +175,7 @@ func appendDiffWhole(dst, name []byte, t record.Type, s record.Set) []byte {
 
 	at := len(dst)
 	dst = append(dst, 0) // the length of the owner, which is set below
-	if owner := s.Owner(""); owner != "" {
+	if owner := s.Name(""); owner != "" {
 		dst = append(dst, owner...)
 	} else {
 		dst, _ = record.AppendKeyName(dst, name)
@@ -192,7 +192,7 @@ func appendDiffSet(dst []byte, r *record.RRset) []byte {
 		return dst
 	}
 
-	dst = append(append(dst, byte(len(r.Owner))), r.Owner...)
+	dst = append(append(dst, byte(len(r.Name))), r.Name...)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(r.Type))
 	at := len(dst)
 	dst = r.Append(append(dst, 0, 0, 0, 0)) // after room for the length of the Set

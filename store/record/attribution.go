@@ -20,12 +20,12 @@ const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + M
 
 // Attribution is what the history knows about a change, apart from its effect.
 type Attribution struct {
-	Author string  // the user, token, key or part of the cluster that made the change
-	Reason string  // text from the client, which is only displayed
-	Owner  OwnerID // as which the change was made (Writer)
-	Trial  string  // ID of the change, if it needed confirmation
-	Undoes string  // the change that this one undoes: a UnconfirmedID or a ChangeRef
-	Partly bool    // with Undoes: some of its effects remain
+	Author        string  // the user, token, key or part of the cluster that made the change
+	Reason        string  // text from the client, which is only displayed
+	Owner         OwnerID // as which the change was made (Writer)
+	UnconfirmedID string  // ID of the change, if it needed confirmation
+	Undoes        string  // the change that this one undoes: a UnconfirmedID or a ChangeRef
+	Partly        bool    // with Undoes: some of its effects remain
 
 	// Details describes an undo, as encoded by cluster/zones/history, from UndoLevel on. It names other changes
 	// and zones, so String omits it.
@@ -72,7 +72,7 @@ func Shorten(text string, size int) string {
 
 // fields returns the encoded fields in their order.
 func (a *Attribution) fields() [len(fieldBits)]*string {
-	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.Trial, &a.Undoes, &a.Details}
+	return [...]*string{&a.Author, &a.Reason, (*string)(&a.Owner), &a.UnconfirmedID, &a.Undoes, &a.Details}
 }
 
 // The bits for Attribution.Partly and for the last field.
@@ -140,7 +140,7 @@ func splitAttribution(b []byte) (texts [len(fieldBits)][]byte, rest []byte, ok b
 // isValidInChange reports whether a proposer may state a. The state machine adds the owner and the
 // ID of an unconfirmed change.
 func (a *Attribution) isValidInChange() bool {
-	if a.Owner != "" || a.Trial != "" {
+	if a.Owner != "" || a.UnconfirmedID != "" {
 		return false
 	}
 

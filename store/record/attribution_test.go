@@ -51,8 +51,8 @@ func TestReleasedText(t *testing.T) {
 func TestParseAttribution(t *testing.T) {
 	tests := map[string]Attribution{
 		"key ddns.": {Author: "key ddns."},
-		"ann: a: b [owner: git] [on trial: 0123abcd]":   {Author: "ann", Reason: "a: b", Owner: "git", Trial: "0123abcd"},
-		"ann: x [on trial: 1] [on trial: 0123abcd]":     {Author: "ann", Reason: "x [on trial: 1]", Trial: "0123abcd"},
+		"ann: a: b [owner: git] [on trial: 0123abcd]":   {Author: "ann", Reason: "a: b", Owner: "git", UnconfirmedID: "0123abcd"},
+		"ann: x [on trial: 1] [on trial: 0123abcd]":     {Author: "ann", Reason: "x [on trial: 1]", UnconfirmedID: "0123abcd"},
 		"ann: [on trial: 0123abcd] [really]":            {Author: "ann", Reason: "[on trial: 0123abcd] [really]"},
 		"ann: undo 0123abcd of bob":                     {Author: "ann", Reason: "undo 0123abcd of bob", Undoes: "0123abcd"},
 		"ann: please undo 0123abcd of bob":              {Author: "ann", Reason: "please undo 0123abcd of bob"},
@@ -75,14 +75,14 @@ func FuzzReleasedText(f *testing.F) {
 		want := Attribution{Author: "token ci", FromText: true}
 		if marked {
 			want.Owner = "git"
-			want.Trial = UnconfirmedID(c.ID)
+			want.UnconfirmedID = UnconfirmedID(c.ID)
 			c.Ops = []Op{Confirm(time.Minute), Writer{ID: want.Owner}.Op()}
 		}
 
 		text := c.ReleasedText()
 		stored := text
 		if marked {
-			stored = MarkUnconfirmed(OwnerBy(text, want.Owner), want.Trial)
+			stored = MarkUnconfirmed(OwnerBy(text, want.Owner), want.UnconfirmedID)
 		}
 
 		got := ParseAttribution(stored)
@@ -94,7 +94,7 @@ func FuzzReleasedText(f *testing.F) {
 }
 
 func FuzzCutAttribution(f *testing.F) {
-	f.Add((&Attribution{Author: "ann", Reason: strings.Repeat("ü", 100), Owner: "git", Trial: "0123abcd", Undoes: "89abcdef"}).Append(nil))
+	f.Add((&Attribution{Author: "ann", Reason: strings.Repeat("ü", 100), Owner: "git", UnconfirmedID: "0123abcd", Undoes: "89abcdef"}).Append(nil))
 	f.Add([]byte{1, 0x81, 0, 'a'})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		a, rest, ok := CutAttribution(data)

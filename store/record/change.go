@@ -1,7 +1,7 @@
 package record
 
 // A write travels as a Change: preconditions, and ops (op.go) that are applied together. The leader
-// packs encoded changes into an Entry of the Raft log. Each node applies the entry, and computes the
+// packs encoded changes into an Entry of the Raft log. Independent node applies the entry, and computes the
 // same Result (result.go) for each change.
 
 // PreKind is the kind of a Precondition.
@@ -9,21 +9,21 @@ type PreKind uint8
 
 // The kinds of preconditions: the five of RFC 2136 section 2.4, followed by those of Eider.
 const (
-	PreRRsetExists    PreKind = iota + 1 // Owner/Type exists with any data
-	PreRRsetEquals                       // Owner/Type holds exactly Data
-	PreRRsetAbsent                       // Owner/Type does not exist
-	PreNameExists                        // Owner owns some data
-	PreNameAbsent                        // Owner owns no data
-	PreZoneExists                        // Owner is the apex of a zone
-	PreZoneAbsent                        // Owner is not the apex of a zone
-	PreSerialIs                          // the zone with apex Owner has serial Serial, or has only been re-signed since
+	PreRRsetExists    PreKind = iota + 1 // Name/Type exists with any data
+	PreRRsetEquals                       // Name/Type holds exactly Data
+	PreRRsetAbsent                       // Name/Type does not exist
+	PreNameExists                        // Name owns some data
+	PreNameAbsent                        // Name owns no data
+	PreZoneExists                        // Name is the apex of a zone
+	PreZoneAbsent                        // Name is not the apex of a zone
+	PreSerialIs                          // the zone with apex Name has serial Serial, or has only been re-signed since
 	PreSettingIs                         // the setting Type has the single value in Data, or is unset if Data is empty
-	PreZoneSettingIs                     // the same for a setting of the zone with apex Owner
+	PreZoneSettingIs                     // the same for a setting of the zone with apex Name
 	PreRRsetAndTTL                       // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
 	PreNamesUnchanged                    // see NamesUnchanged
-	PreRRsetDigest                       // Data holds the RRsetDigest of Owner/Type, without generated addresses
-	// PreInView makes the change a DNS UPDATE of the view in Data, in the unsigned zone with apex Owner.
-	// The later preconditions see what its clients see. Each op adds or removes one VIEW record.
+	PreRRsetDigest                       // Data holds the RRsetDigest of Name/Type, without generated addresses
+	// PreInView makes the change a DNS UPDATE of the view in Data, in the unsigned zone with apex Name.
+	// The later preconditions see what its clients see. Independent op adds or removes one VIEW record.
 	PreInView
 	preKinds
 )
@@ -32,7 +32,7 @@ const (
 type Precondition struct {
 	Kind   PreKind
 	Zone   Name
-	Owner  Name
+	Name   Name
 	Type   Type
 	Serial uint32
 	Data   [][]byte
@@ -40,11 +40,11 @@ type Precondition struct {
 
 // Change is a list of ops that are applied in order and atomically, if all preconditions hold.
 type Change struct {
-	ID   RequestID
-	By   string // the author, as returned by Author; stored with the diffs
-	Pre  []Precondition
-	Ops  []Op
-	Each bool // the ops succeed or fail independently (independent_ops.go)
+	ID          RequestID
+	By          string // the author, as returned by Author; stored with the diffs
+	Pre         []Precondition
+	Ops         []Op
+	Independent bool // the ops succeed or fail independently (independent_ops.go)
 
 	Reason string // text about the change in UTF-8, for the history
 	Undoes string // the change that this one undoes: a UnconfirmedID (UndoReason) or a ChangeRef

@@ -55,7 +55,7 @@ func NewClassifier(zones ZoneSettings, apex Name) Classifier {
 
 // ClassOf returns the class of the record of type t with the data and the owner of ownership. The
 // record need not exist. Signatures have the type RRSIG.
-func (c *Classifier) ClassOf(name Name, t Type, ownership Claim) Class {
+func (c *Classifier) ClassOf(name Name, t Type, ownership Ownership) Class {
 	switch {
 	case c.GeneratesRRset(name, t):
 		return ClassGenerated

@@ -28,33 +28,35 @@ func TestEachRecordHasOneClass(t *testing.T) {
 		MustName("reverse."):        {ZoneReverse: on},
 		MustName("catalog."):        {ZoneCatalog: []byte(CatalogProducer)},
 	}
-	ds := func(child string) Claim { return Claim{RData: DSOf(MustName(child), key, DigestSHA384), Owner: "git"} }
+	ds := func(child string) Ownership {
+		return Ownership{RData: DSOf(MustName(child), key, DigestSHA384), Owner: "git"}
+	}
 	for _, tt := range []struct {
 		zone, name string
 		t          Type
-		ownership  Claim
+		ownership  Ownership
 		want       Class
 	}{
-		{"plain.", "www.plain.", TypeA, Claim{Expires: 1}, ClassUnowned},
-		{"plain.", "www.plain.", TypeA, Claim{Owner: "git"}, ClassOwned},
-		{"plain.", "pool.plain.", TypeA, Claim{}, ClassGenerated},
-		{"plain.", "pool.plain.", TypeTXT, Claim{}, ClassUnowned},
-		{"plain.", "plain.", TypeRRSIG, Claim{}, ClassUnowned},
-		{"plain.", "plain.", TypeZONEMD, Claim{}, ClassUnowned},
+		{"plain.", "www.plain.", TypeA, Ownership{Expires: 1}, ClassUnowned},
+		{"plain.", "www.plain.", TypeA, Ownership{Owner: "git"}, ClassOwned},
+		{"plain.", "pool.plain.", TypeA, Ownership{}, ClassGenerated},
+		{"plain.", "pool.plain.", TypeTXT, Ownership{}, ClassUnowned},
+		{"plain.", "plain.", TypeRRSIG, Ownership{}, ClassUnowned},
+		{"plain.", "plain.", TypeZONEMD, Ownership{}, ClassUnowned},
 		{"plain.", "SIGNED.plain.", TypeDS, ds("signed.plain."), ClassGenerated},
 		{"plain.", "signed.plain.", TypeDS, ds("other.plain."), ClassOwned},
 		{"plain.", "manual.plain.", TypeDS, ds("manual.plain."), ClassOwned},
 		{"plain.", "imported.plain.", TypeDS, ds("imported.plain."), ClassOwned},
-		{"plain.", "1.plain.", TypePTR, Claim{Owner: OwnerReverse}, ClassOwned},
-		{"plain.", "version.plain.", TypeTXT, Claim{}, ClassUnowned},
-		{"signed.plain.", "signed.plain.", TypeDNSKEY, Claim{}, ClassGenerated},
-		{"signed.plain.", "a.signed.plain.", TypeDNSKEY, Claim{}, ClassUnowned},
-		{"signed.plain.", "a.signed.plain.", TypeNSEC, Claim{}, ClassGenerated},
-		{"digest.", "digest.", TypeZONEMD, Claim{}, ClassGenerated},
-		{"reverse.", "1.reverse.", TypePTR, Claim{Owner: OwnerReverse}, ClassGenerated},
-		{"reverse.", "1.reverse.", TypePTR, Claim{}, ClassUnowned},
-		{"catalog.", "a.zones.catalog.", TypePTR, Claim{}, ClassGenerated},
-		{"catalog.", "catalog.", TypeNS, Claim{}, ClassUnowned},
+		{"plain.", "1.plain.", TypePTR, Ownership{Owner: OwnerReverse}, ClassOwned},
+		{"plain.", "version.plain.", TypeTXT, Ownership{}, ClassUnowned},
+		{"signed.plain.", "signed.plain.", TypeDNSKEY, Ownership{}, ClassGenerated},
+		{"signed.plain.", "a.signed.plain.", TypeDNSKEY, Ownership{}, ClassUnowned},
+		{"signed.plain.", "a.signed.plain.", TypeNSEC, Ownership{}, ClassGenerated},
+		{"digest.", "digest.", TypeZONEMD, Ownership{}, ClassGenerated},
+		{"reverse.", "1.reverse.", TypePTR, Ownership{Owner: OwnerReverse}, ClassGenerated},
+		{"reverse.", "1.reverse.", TypePTR, Ownership{}, ClassUnowned},
+		{"catalog.", "a.zones.catalog.", TypePTR, Ownership{}, ClassGenerated},
+		{"catalog.", "catalog.", TypeNS, Ownership{}, ClassUnowned},
 	} {
 		c := NewClassifier(zones, MustName(tt.zone))
 		c.HasAddressSource = MustName("pool.plain.").Equal

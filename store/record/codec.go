@@ -19,7 +19,7 @@ import (
 //	result:       version (1), status (1), cause (1), index (8), change number (8, optional), zones, reason, outcomes
 //
 // The attribution of a change is absent in version 1, only the author in versions 2 to 6, and an
-// Attribution from version 7 on. The count of preconditions also holds Change.Each (eachMark).
+// Attribution from version 7 on. The count of preconditions also holds Change.Independent (eachMark).
 
 // ErrEncoding is wrapped by all errors about an invalid encoding of a Change, Entry or Result.
 var ErrEncoding = errors.New("bad encoding")
@@ -48,8 +48,8 @@ func (c *Change) checkLimits() error {
 	if len(c.Ops) > MaxOps || len(c.Pre) > MaxOps {
 		return fmt.Errorf("a change has %d ops and %d preconditions, at most %d are allowed", len(c.Ops), len(c.Pre), MaxOps)
 	}
-	if c.Each && len(c.Ops) > MaxEach {
-		return fmt.Errorf("a change has %d independent ops, at most %d are allowed", len(c.Ops), MaxEach)
+	if c.Independent && len(c.Ops) > MaxIndependentOps {
+		return fmt.Errorf("a change has %d independent ops, at most %d are allowed", len(c.Ops), MaxIndependentOps)
 	}
 	if !c.hasValidPreconditions() {
 		return fmt.Errorf("a change has more than %d preconditions, or independent ops and preconditions on zones", eachMark-1)
@@ -116,7 +116,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	for i := range c.Pre {
 		p := &c.Pre[i]
 		dst = append(dst, byte(p.Kind))
-		dst = appendName(appendName(dst, p.Zone), p.Owner)
+		dst = appendName(appendName(dst, p.Zone), p.Name)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(p.Type))
 		dst = binary.BigEndian.AppendUint32(dst, p.Serial)
 		dst = appendData(dst, p.Data)
@@ -126,7 +126,7 @@ func (c *Change) AppendBinary(dst []byte) ([]byte, error) {
 	for i := range c.Ops {
 		o := &c.Ops[i]
 		dst = append(dst, byte(o.Kind), o.Flags)
-		dst = appendName(appendName(dst, o.Zone), o.Owner)
+		dst = appendName(appendName(dst, o.Zone), o.Name)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(o.Type))
 		dst = binary.BigEndian.AppendUint32(dst, o.TTL)
 		if o.Kind.IsLoad() {
@@ -143,12 +143,12 @@ func (c *Change) Size() int {
 	size := 1 + len(c.ID) + 2 + 2 // the version, the ID and both counts
 	for i := range c.Pre {
 		p := &c.Pre[i]
-		size += preconditionHeader + len(p.Zone) + len(p.Owner) + dataSize(p.Data)
+		size += preconditionHeader + len(p.Zone) + len(p.Name) + dataSize(p.Data)
 	}
 
 	for i := range c.Ops {
 		o := &c.Ops[i]
-		size += opHeader + len(o.Zone) + len(o.Owner) + dataSize(o.Data)
+		size += opHeader + len(o.Zone) + len(o.Name) + dataSize(o.Data)
 		if o.Kind.IsLoad() {
 			size += len(o.Load)
 		}
@@ -319,7 +319,7 @@ func (r *reader) attribution(c *Change, version byte) {
 }
 
 func (r *reader) precondition() Precondition {
-	p := Precondition{Kind: PreKind(r.u8()), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), Serial: r.u32(), Data: r.data()}
+	p := Precondition{Kind: PreKind(r.u8()), Zone: r.name(), Name: r.name(), Type: Type(r.u16()), Serial: r.u32(), Data: r.data()}
 	if p.Kind == 0 || p.Kind >= preKinds {
 		r.fail(fmt.Sprintf("unknown precondition %d", p.Kind))
 	}
@@ -346,7 +346,7 @@ func DecodeChange(b []byte) (Change, error) {
 	size := 1 + len(c.ID) + len(r.b) // as in Change.Size
 
 	var preconditions uint16
-	preconditions, c.Each = cutEachMark(r.u16(), version)
+	preconditions, c.Independent = cutEachMark(r.u16(), version)
 	for ; preconditions > 0 && r.err == nil; preconditions-- {
 		c.Pre = append(c.Pre, r.precondition())
 	}
@@ -354,7 +354,7 @@ func DecodeChange(b []byte) (Change, error) {
 		r.fail("independent ops with preconditions on zones")
 	}
 
-	c.Ops = r.ops(c.Each)
+	c.Ops = r.ops(c.Independent)
 
 	// The remaining checks need the complete change.
 	switch {
@@ -383,18 +383,18 @@ func isOversized(encoded []byte) bool {
 	return version < ValidationLevel || len(encoded) > MaxValidatedChange+maxAttribution
 }
 
-// ops reads the count and the ops of a change. each is Change.Each.
+// ops reads the count and the ops of a change. each is Change.Independent.
 func (r *reader) ops(each bool) (ops []Op) {
 	count := int(r.u16())
-	if each && count > MaxEach {
-		r.fail(fmt.Sprintf("%d ops that are each on their own, at most %d are allowed", count, MaxEach))
+	if each && count > MaxIndependentOps {
+		r.fail(fmt.Sprintf("%d ops that are each on their own, at most %d are allowed", count, MaxIndependentOps))
 	}
 	if capacity := min(count, len(r.b)/minOpSize); capacity > 0 { // the count is untrusted
 		ops = make([]Op, 0, capacity)
 	}
 
 	for ; count > 0 && r.err == nil; count-- {
-		o := Op{Kind: OpKind(r.u8()), Flags: r.u8(), Zone: r.name(), Owner: r.name(), Type: Type(r.u16()), TTL: r.u32()}
+		o := Op{Kind: OpKind(r.u8()), Flags: r.u8(), Zone: r.name(), Name: r.name(), Type: Type(r.u16()), TTL: r.u32()}
 		if o.Kind == 0 || o.Kind >= opKinds || o.Flags&^opFlags != 0 {
 			r.fail(fmt.Sprintf("unknown %v with flags %#x", o.Kind, o.Flags))
 		}
@@ -483,7 +483,7 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 	switch {
 	case coded:
 		version = resultCoded
-	case len(res.Each) > 0:
+	case len(res.Outcomes) > 0:
 		version = resultEach
 	}
 	if res.Change != 0 {
@@ -504,12 +504,12 @@ func (res *Result) AppendBinary(dst []byte) ([]byte, error) {
 	}
 
 	dst = appendReason(dst, res.Reason, res.Coded, coded)
-	return appendOutcomes(dst, res.Each, coded), nil
+	return appendOutcomes(dst, res.Outcomes, coded), nil
 }
 
 // isCoded reports whether res has a coded reason.
 func (res *Result) isCoded() bool {
-	return res.Coded != "" || slices.ContainsFunc(res.Each, func(o OpOutcome) bool { return o.Coded != "" })
+	return res.Coded != "" || slices.ContainsFunc(res.Outcomes, func(o OpOutcome) bool { return o.Coded != "" })
 }
 
 // appendReason appends a reason, as text or coded.
@@ -566,7 +566,7 @@ func DecodeResult(b []byte) (Result, error) {
 	coded := version == resultCoded
 	res.Reason, res.Coded = r.reason(coded)
 	if version == resultEach || (coded && len(r.b) > 0) {
-		res.Each = r.outcomes(coded)
+		res.Outcomes = r.outcomes(coded)
 	}
 	if r.err == nil && coded != res.isCoded() {
 		r.fail("a coded result without any code")
@@ -607,7 +607,7 @@ func IDOf(encoded []byte) (id RequestID) {
 	return id
 }
 
-// skipToOps reads a change up to its first op. It returns the number of ops, and Change.Each.
+// skipToOps reads a change up to its first op. It returns the number of ops, and Change.Independent.
 func (r *reader) skipToOps() (ops int, each bool) {
 	version := r.u8()
 	r.next(len(RequestID{}))

@@ -13,8 +13,8 @@ import (
 var fullChange = Change{
 	ID: RequestID{1, 2, 3},
 	Pre: []Precondition{
-		{Kind: PreRRsetEquals, Owner: MustName("www.example.org"), Type: TypeA, Data: [][]byte{{192, 0, 2, 1}, {}}},
-		{Kind: PreSerialIs, Zone: MustName("example.org"), Owner: MustName("example.org"), Serial: 7},
+		{Kind: PreRRsetEquals, Name: MustName("www.example.org"), Type: TypeA, Data: [][]byte{{192, 0, 2, 1}, {}}},
+		{Kind: PreSerialIs, Zone: MustName("example.org"), Name: MustName("example.org"), Serial: 7},
 		{Kind: PreSettingIs, Type: SettingCookies, Data: [][]byte{{1}}},
 	},
 	Ops: []Op{
@@ -22,7 +22,7 @@ var fullChange = Change{
 			Kind:  OpAdd,
 			Flags: OpKeepTTL,
 			Zone:  MustName("Example.org"),
-			Owner: MustName("WWW.example.org"),
+			Name:  MustName("WWW.example.org"),
 			Type:  TypeA,
 			TTL:   300,
 			Data:  [][]byte{{192, 0, 2, 1}},
@@ -56,12 +56,12 @@ func TestChangeOfAnotherLengthIsRefused(t *testing.T) {
 }
 
 func primaries(value string) Op {
-	return Op{Kind: OpZoneSetting, Owner: MustName("example.org"), Type: ZoneSecondary, Data: [][]byte{[]byte(value)}}
+	return Op{Kind: OpZoneSetting, Name: MustName("example.org"), Type: ZoneSecondary, Data: [][]byte{[]byte(value)}}
 }
 
 // Each change has one version, and encodings of older releases remain readable.
 func TestChangeVersions(t *testing.T) {
-	setting := Op{Kind: OpZoneSetting, Owner: MustName("example.org"), Type: ZoneSerialPolicy, Data: [][]byte{[]byte("unixtime")}}
+	setting := Op{Kind: OpZoneSetting, Name: MustName("example.org"), Type: ZoneSerialPolicy, Data: [][]byte{[]byte("unixtime")}}
 	tests := []struct {
 		rule   string
 		change Change
@@ -72,7 +72,7 @@ func TestChangeVersions(t *testing.T) {
 		{rule: "a zone setting", change: Change{Ops: []Op{setting}}, level: 2},
 		{
 			rule:   "a precondition on a zone setting",
-			change: Change{Pre: []Precondition{{Kind: PreZoneSettingIs, Owner: Root, Type: ZoneNotify}}},
+			change: Change{Pre: []Precondition{{Kind: PreZoneSettingIs, Name: Root, Type: ZoneNotify}}},
 			level:  2,
 		},
 		{rule: "level 2", change: Change{Ops: []Op{SetSettingOp(SettingLevel, []byte{0, 2})}}, level: 1},
@@ -88,24 +88,24 @@ func TestChangeVersions(t *testing.T) {
 		},
 		{
 			rule:   "Each with a reason",
-			change: Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Each: true, Ops: fullChange.Ops},
+			change: Change{Level: 7, Reason: strings.Repeat("x", MaxChangeReason), Independent: true, Ops: fullChange.Ops},
 			level:  7,
 		},
 		{
 			rule:   "independent ops with a precondition",
-			change: Change{Level: 7, Each: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops},
+			change: Change{Level: 7, Independent: true, Pre: fullChange.Pre[2:], Ops: fullChange.Ops},
 			level:  7,
 		},
 		{rule: "a guard", change: Change{Ops: []Op{{Kind: OpZoneSetting, Type: ZoneGuard}}}, level: 5},
-		{rule: "overriding a guard", change: Change{Ops: []Op{{Kind: OpTouch, Owner: Root}, OverrideAllOp()}}, level: 5},
+		{rule: "overriding a guard", change: Change{Ops: []Op{{Kind: OpTouch, Name: Root}, OverrideAllOp()}}, level: 5},
 		{
 			rule:   "a POOL",
-			change: Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}},
+			change: Change{Ops: []Op{{Kind: OpAdd, Name: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1")}}}},
 			level:  5,
 		},
 		{
 			rule:   "an ALIAS in independent ops",
-			change: Change{Each: true, Ops: []Op{{Kind: OpRemoveRRset, Owner: Root, Type: TypeAlias}}},
+			change: Change{Independent: true, Ops: []Op{{Kind: OpRemoveRRset, Name: Root, Type: TypeAlias}}},
 			level:  5,
 		},
 		{rule: "an observation", change: Change{Ops: []Op{Observe("192.0.2.1", nil, &Observation{State: Down})}}, level: 5},
@@ -140,10 +140,10 @@ func TestChangeVersions(t *testing.T) {
 		},
 		{
 			rule:   "many RRsets in a load op",
-			change: Change{Ops: []Op{{Kind: OpLoadSets, Owner: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}},
+			change: Change{Ops: []Op{{Kind: OpLoadSets, Name: MustName("example.org"), Load: LoadID{9}, Data: [][]byte{{1, 2}}}}},
 			level:  4,
 		},
-		{rule: "independent ops", change: Change{Each: true, Ops: fullChange.Ops}, level: 4},
+		{rule: "independent ops", change: Change{Independent: true, Ops: fullChange.Ops}, level: 4},
 		{rule: "the longest author", change: Change{By: strings.Repeat("x", MaxBy)}, level: 2},
 	}
 
@@ -152,8 +152,8 @@ func TestChangeVersions(t *testing.T) {
 			b, err := tt.change.AppendBinary(nil)
 			require.NoError(t, err)
 			assert.Equal(t, tt.level, Level(b))
-			assert.Equal(t, tt.change.Each, IsEach(b))
-			if tt.change.Each {
+			assert.Equal(t, tt.change.Independent, IsIndependent(b))
+			if tt.change.Independent {
 				assert.Equal(t, len(tt.change.Ops), Outcomes(b))
 			}
 
@@ -201,8 +201,8 @@ func TestChangeLimits(t *testing.T) {
 		{rule: "an invalid ID of an undone change", change: Change{Undoes: "yesterday"}},
 		{rule: "a future level", change: Change{Level: latestLevel + 1}},
 		{rule: "over MaxOps", change: Change{Ops: make([]Op, MaxOps+1)}},
-		{rule: "over MaxEach", change: Change{Each: true, Ops: make([]Op, MaxEach+1)}},
-		{rule: "independent ops with a precondition on a zone", change: Change{Each: true, Pre: fullChange.Pre}},
+		{rule: "over MaxEach", change: Change{Independent: true, Ops: make([]Op, MaxIndependentOps+1)}},
+		{rule: "independent ops with a precondition on a zone", change: Change{Independent: true, Pre: fullChange.Pre}},
 		{rule: "over MaxRecords", change: Change{Ops: []Op{{Kind: OpAdd, Data: make([][]byte, MaxRecords+1)}}}},
 		{rule: "over MaxRData", change: Change{Ops: []Op{{Kind: OpAdd, Data: [][]byte{make([]byte, MaxRData+1)}}}}},
 	}
@@ -293,12 +293,12 @@ func FuzzDecodeChange(f *testing.F) {
 	b, _ = attributed.AppendBinary(nil)
 	f.Add(b)
 
-	b, _ = (&Change{By: "console", Each: true, Ops: fullChange.Ops}).AppendBinary(nil)
+	b, _ = (&Change{By: "console", Independent: true, Ops: fullChange.Ops}).AppendBinary(nil)
 	f.Add(b)
 
 	attributed.Reason = "Büro"
 	attributed.Undoes = "0123abcd"
-	attributed.Each = true
+	attributed.Independent = true
 	attributed.Pre = fullChange.Pre[2:]
 	b, _ = attributed.AppendBinary(nil)
 	f.Add(b)
@@ -315,7 +315,7 @@ func FuzzDecodeChange(f *testing.F) {
 		if !bytes.Equal(again, data) && !IsDisputed(data) {
 			require.True(t, raisesLevel, "%x was encoded again as %x", data, again)
 		}
-		require.Equal(t, c.Each, IsEach(data))
+		require.Equal(t, c.Independent, IsIndependent(data))
 
 		seen := 0
 		HasOp(data, func(o Op) bool {
@@ -358,11 +358,11 @@ func FuzzDecodeResult(f *testing.F) {
 	f.Add(b)
 
 	outcomes := []OpOutcome{{First: 0, Count: 2, Status: Unchanged}, {First: 7, Count: 1, Status: Refused, Cause: CauseRule, Reason: "why"}}
-	b, _ = (&Result{Status: OK, Each: outcomes}).AppendBinary(nil)
+	b, _ = (&Result{Status: OK, Outcomes: outcomes}).AppendBinary(nil)
 	f.Add(b)
 
 	outcomes = []OpOutcome{{Count: 2, Status: Refused, Cause: CauseRule, Coded: EncodeReason(NewReason(ReasonNoZone, Root))}}
-	b, _ = (&Result{Status: OK, Each: outcomes}).AppendBinary(nil)
+	b, _ = (&Result{Status: OK, Outcomes: outcomes}).AppendBinary(nil)
 	f.Add(b)
 
 	b, _ = (&Result{Status: Refused, Coded: EncodeReason(NewReason(ReasonNoZone, Root))}).AppendBinary(nil)
@@ -379,11 +379,11 @@ func FuzzDecodeResult(f *testing.F) {
 	})
 }
 
-func FuzzDecodeNote(f *testing.F) {
-	b, _ := (&Note{TTL: 60, Comments: []Comment{{Time: 5, Account: "ann", Text: "x"}}, Disabled: [][]byte{{192, 0, 2, 1}}}).Append(nil)
+func FuzzDecodeAnnotation(f *testing.F) {
+	b, _ := (&Annotation{TTL: 60, Comments: []Comment{{Time: 5, Account: "ann", Text: "x"}}, Disabled: [][]byte{{192, 0, 2, 1}}}).Append(nil)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		n, err := DecodeNote(data)
+		n, err := DecodeAnnotation(data)
 		if err != nil {
 			return
 		}

@@ -9,7 +9,7 @@ import (
 // BenchmarkChange measures encoding and decoding a change of one record.
 func BenchmarkChange(b *testing.B) {
 	c := record.Change{ID: record.RequestID{1}, By: "line from uid 1000", Ops: []record.Op{{
-		Kind: record.OpAdd, Owner: record.MustName("www.example.org."), Type: record.TypeA, TTL: 300, Data: [][]byte{{192, 0, 2, 1}},
+		Kind: record.OpAdd, Name: record.MustName("www.example.org."), Type: record.TypeA, TTL: 300, Data: [][]byte{{192, 0, 2, 1}},
 	}}}
 	encoded, err := c.AppendBinary(nil)
 	if err != nil {

@@ -2,13 +2,13 @@ package record
 
 import "encoding/binary"
 
-// MaxNote is the maximum size of an encoded Note in bytes. They are part of the log, of every
+// MaxAnnotation is the maximum size of an encoded Annotation in bytes. They are part of the log, of every
 // snapshot and of the memory of each node.
-const MaxNote = 16 << 10
+const MaxAnnotation = 16 << 10
 
-// Note holds the comments and disabled records of an RRset, which are never served. The RRset need
+// Annotation holds the comments and disabled records of an RRset, which are never served. The RRset need
 // not exist.
-type Note struct {
+type Annotation struct {
 	TTL      uint32 // of the disabled records, seconds
 	Comments []Comment
 	Disabled [][]byte // rdata, sorted
@@ -16,17 +16,17 @@ type Note struct {
 
 // Comment is a remark about an RRset.
 type Comment struct {
-	Time    uint64 // last modification, Unix seconds; in an OpNote, 0 means the time of the entry
+	Time    uint64 // last modification, Unix seconds; in an OpAnnotate, 0 means the time of the entry
 	Account string // the author
 	Text    string
 }
 
 // Empty reports whether n has neither comments nor disabled records.
-func (n *Note) Empty() bool { return len(n.Comments) == 0 && len(n.Disabled) == 0 }
+func (n *Annotation) Empty() bool { return len(n.Comments) == 0 && len(n.Disabled) == 0 }
 
 // UserComments returns the comments of users and programs. It omits accounts that start with a zero
 // byte, under which APIs store internal data.
-func (n *Note) UserComments() []Comment {
+func (n *Annotation) UserComments() []Comment {
 	var out []Comment
 	for _, c := range n.Comments {
 		if len(c.Account) == 0 || c.Account[0] != 0 {
@@ -37,29 +37,29 @@ func (n *Note) UserComments() []Comment {
 }
 
 // Append appends the encoding of n, or returns an error if n exceeds a limit.
-func (n *Note) Append(dst []byte) ([]byte, error) {
+func (n *Annotation) Append(dst []byte) ([]byte, error) {
 	if err := checkDataLimits(n.Disabled); err != nil {
 		return dst, err
 	}
 	return AppendComments(appendData(binary.BigEndian.AppendUint32(dst, n.TTL), n.Disabled), n.Comments)
 }
 
-// DecodeNote is the inverse of Append, and only accepts canonical encodings. The rdata shares
+// DecodeAnnotation is the inverse of Append, and only accepts canonical encodings. The rdata shares
 // memory with b.
-func DecodeNote(b []byte) (Note, error) {
-	if len(b) > MaxNote {
-		return Note{}, NewReason(ReasonNoteLong, len(b), MaxNote)
+func DecodeAnnotation(b []byte) (Annotation, error) {
+	if len(b) > MaxAnnotation {
+		return Annotation{}, NewReason(ReasonAnnotationLong, len(b), MaxAnnotation)
 	}
 	r := reader{b: b}
-	n := Note{TTL: r.u32(), Disabled: r.data()}
+	n := Annotation{TTL: r.u32(), Disabled: r.data()}
 	n.Comments = r.comments()
 	if r.finish() != nil {
-		return Note{}, r.err
+		return Annotation{}, r.err
 	}
 	return n, nil
 }
 
-// DisabledIn returns the number of disabled records in an encoded Note without decoding it.
+// DisabledIn returns the number of disabled records in an encoded Annotation without decoding it.
 func DisabledIn(b []byte) int {
 	r := reader{b: b}
 	r.u32() // the TTL
@@ -70,14 +70,14 @@ func DisabledIn(b []byte) int {
 const commentHeader = 8 + 2 + 2
 
 // AppendComments appends the encoding of a list of comments, or returns an error if it exceeds
-// MaxNote.
+// MaxAnnotation.
 func AppendComments(dst []byte, list []Comment) ([]byte, error) {
 	size := 2
 	for _, c := range list {
 		size += commentHeader + len(c.Account) + len(c.Text)
 	}
-	if size > MaxNote {
-		return dst, NewReason(ReasonCommentsLong, size, MaxNote)
+	if size > MaxAnnotation {
+		return dst, NewReason(ReasonCommentsLong, size, MaxAnnotation)
 	}
 
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(list)))
@@ -118,10 +118,10 @@ func (r *reader) comments() (list []Comment) {
 	return list
 }
 
-// NoteOp returns an OpNote for the RRset owner/t. It adds the disabled records, and replaces the
+// AnnotateOp returns an OpAnnotate for the RRset owner/t. It adds the disabled records, and replaces the
 // comments unless comments is nil.
-func NoteOp(zone, owner Name, t Type, ttl uint32, comments []Comment, disabled [][]byte) (Op, error) {
-	op := Op{Kind: OpNote, Zone: zone, Owner: owner, Type: t, TTL: ttl, Data: [][]byte{{}}}
+func AnnotateOp(zone, owner Name, t Type, ttl uint32, comments []Comment, disabled [][]byte) (Op, error) {
+	op := Op{Kind: OpAnnotate, Zone: zone, Name: owner, Type: t, TTL: ttl, Data: [][]byte{{}}}
 	if comments != nil {
 		b, err := AppendComments(nil, comments)
 		if err != nil {

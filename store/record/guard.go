@@ -122,7 +122,7 @@ func (c *Change) marker(kind OpKind) *Op {
 }
 
 // OverrideAllOp returns the marker that overrides guards and owners.
-func OverrideAllOp() Op { return Op{Kind: OpOverride, Owner: Root} }
+func OverrideAllOp() Op { return Op{Kind: OpOverride, Name: Root} }
 
 // Override is a set of the protections that a change overrides.
 type Override uint8

@@ -9,8 +9,8 @@ import (
 // serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
 // Its preconditions can only be PreSettingIs, and apply to all ops.
 
-// MaxEach is the maximum number of ops in a change with Each.
-const MaxEach = 1024
+// MaxIndependentOps is the maximum number of ops in a change with Each.
+const MaxIndependentOps = 1024
 
 // eachMark is added to the number of preconditions in a change with Each. No other change has that
 // many.
@@ -18,7 +18,7 @@ const eachMark = 1 << 15
 
 // preconditionCount returns the encoded number of preconditions.
 func (c *Change) preconditionCount() uint16 {
-	if c.Each {
+	if c.Independent {
 		return eachMark | uint16(len(c.Pre))
 	}
 	return uint16(len(c.Pre))
@@ -30,7 +30,7 @@ func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
 	case count == eachMark: // no preconditions
 		each = version >= Level4
 	case count > eachMark:
-		each = version >= ConditionalEachLevel
+		each = version >= ConditionalIndependentOpsLevel
 	}
 
 	if each {
@@ -43,7 +43,7 @@ func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
 // change with Each has only PreSettingIs.
 func (c *Change) hasValidPreconditions() bool {
 	isOtherKind := func(p Precondition) bool { return p.Kind != PreSettingIs }
-	return len(c.Pre) < eachMark && (!c.Each || !slices.ContainsFunc(c.Pre, isOtherKind))
+	return len(c.Pre) < eachMark && (!c.Independent || !slices.ContainsFunc(c.Pre, isOtherKind))
 }
 
 // OpOutcome is the common outcome of consecutive ops in a change with Each.
@@ -71,8 +71,8 @@ func (res *Result) AddOutcome(i int, o OpOutcome) {
 		return // ForOp assumes this for ops that are not listed
 	}
 
-	if n := len(res.Each); n > 0 {
-		last := &res.Each[n-1]
+	if n := len(res.Outcomes); n > 0 {
+		last := &res.Outcomes[n-1]
 		if last.First+last.Count == i && last.isSameAs(&o) {
 			last.Count++
 			return
@@ -81,7 +81,7 @@ func (res *Result) AddOutcome(i int, o OpOutcome) {
 
 	o.First = i
 	o.Count = 1
-	res.Each = append(res.Each, o)
+	res.Outcomes = append(res.Outcomes, o)
 }
 
 // ForOp returns the result of op i of a change with Each, as if it had been a separate change.
@@ -111,7 +111,7 @@ func (res *Result) ForOp(i int, op *Op) Result {
 
 // outcomeOf returns the element of res.Each that includes op i, or nil.
 func (res *Result) outcomeOf(i int) *OpOutcome {
-	at, found := slices.BinarySearchFunc(res.Each, i, func(o OpOutcome, i int) int {
+	at, found := slices.BinarySearchFunc(res.Outcomes, i, func(o OpOutcome, i int) int {
 		if i >= o.First && i < o.First+o.Count {
 			return 0
 		}
@@ -120,7 +120,7 @@ func (res *Result) outcomeOf(i int) *OpOutcome {
 	if !found {
 		return nil
 	}
-	return &res.Each[at]
+	return &res.Outcomes[at]
 }
 
 // zoneOf returns the element of res.Zones that op applied to.
@@ -128,7 +128,7 @@ func (res *Result) zoneOf(op *Op) []ZoneSerial {
 	if len(res.Zones) < 2 {
 		return res.Zones
 	}
-	z, ok := ZoneFor(zonesOfOp{op, res.Zones}, op.Owner, op.Type)
+	z, ok := ZoneFor(zonesOfOp{op, res.Zones}, op.Name, op.Type)
 	if !ok {
 		return nil
 	}
@@ -164,14 +164,14 @@ const outcomeSize = 2 + 2 + 1 + 1 + 2
 // use no more memory than separate changes.
 func (res *Result) Slots() uint64 {
 	size := 0
-	for i := range res.Each {
-		size += outcomeSize + len(res.Each[i].Reason) + len(res.Each[i].Coded)
+	for i := range res.Outcomes {
+		size += outcomeSize + len(res.Outcomes[i].Reason) + len(res.Outcomes[i].Coded)
 	}
 	return 1 + uint64(size/MaxReason)
 }
 
-// IsEach reports whether an encoded change has Each. The result is arbitrary for invalid input.
-func IsEach(encoded []byte) bool {
+// IsIndependent reports whether an encoded change has Each. The result is arbitrary for invalid input.
+func IsIndependent(encoded []byte) bool {
 	_, each := countIndependentOps(encoded)
 	return each
 }
@@ -185,7 +185,7 @@ func Outcomes(encoded []byte) int {
 }
 
 func countIndependentOps(encoded []byte) (n int, each bool) {
-	if Level(encoded) < EachLevel {
+	if Level(encoded) < IndependentOpsLevel {
 		return 0, false
 	}
 	r := reader{b: encoded}
@@ -202,8 +202,8 @@ func MaxResultSize(encoded []byte) int {
 	)
 
 	size := headerSize + zonesSize + reasonSize
-	if IsEach(encoded) {
-		size += 2 + min(len(encoded)/minOpSize, MaxEach)*(outcomeSize+MaxReason)
+	if IsIndependent(encoded) {
+		size += 2 + min(len(encoded)/minOpSize, MaxIndependentOps)*(outcomeSize+MaxReason)
 	}
 	return size
 }
@@ -226,7 +226,7 @@ func appendOutcomes(dst []byte, list []OpOutcome, coded bool) []byte {
 // outcomes reads a nonempty list written by appendOutcomes.
 func (r *reader) outcomes(coded bool) []OpOutcome {
 	n := int(r.u16())
-	if n == 0 || n > min(MaxEach, len(r.b)/outcomeSize) {
+	if n == 0 || n > min(MaxIndependentOps, len(r.b)/outcomeSize) {
 		r.fail("invalid number of op outcomes")
 		return nil
 	}
@@ -236,7 +236,7 @@ func (r *reader) outcomes(coded bool) []OpOutcome {
 	for ; n > 0 && r.err == nil; n-- {
 		o := OpOutcome{First: int(r.u16()), Count: int(r.u16()), Status: Status(r.u8()), Cause: Cause(r.u8())}
 		end := o.First + o.Count
-		hasValidRange := o.First >= previousEnd && o.Count > 0 && end <= MaxEach
+		hasValidRange := o.First >= previousEnd && o.Count > 0 && end <= MaxIndependentOps
 		if !hasValidRange || !isKnownOutcome(o.Status, o.Cause) {
 			r.fail("invalid op outcome")
 		}

@@ -25,8 +25,8 @@ func TestResultForOp(t *testing.T) {
 	}
 
 	t.Run("equal outcomes are merged, and plain successes omitted", func(t *testing.T) {
-		require.Len(t, res.Each, 3)
-		assert.Equal(t, 2, res.Each[0].Count)
+		require.Len(t, res.Outcomes, 3)
+		assert.Equal(t, 2, res.Outcomes[0].Count)
 	})
 
 	t.Run("the outcomes survive encoding", func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestResultForOp(t *testing.T) {
 	})
 
 	t.Run("each op gets its own result", func(t *testing.T) {
-		op := func(owner string, typ Type) *Op { return &Op{Kind: OpAdd, Owner: MustName(owner), Type: typ} }
+		op := func(owner string, typ Type) *Op { return &Op{Kind: OpAdd, Name: MustName(owner), Type: typ} }
 		tests := []struct {
 			op   *Op
 			want Result
@@ -65,10 +65,10 @@ func TestRefusalOfAChangeAppliesToEachOp(t *testing.T) {
 
 // The size of a result stays within MaxResultSize and Slots.
 func TestResultSizeIsBounded(t *testing.T) {
-	c := Change{By: "x", Each: true}
+	c := Change{By: "x", Independent: true}
 	res := Result{Status: OK}
-	for i := range MaxEach {
-		c.Ops = append(c.Ops, Op{Kind: OpRemoveName, Owner: Root})
+	for i := range MaxIndependentOps {
+		c.Ops = append(c.Ops, Op{Kind: OpRemoveName, Name: Root})
 		res.AddOutcome(i, OpOutcome{Status: Refused, Cause: CauseRule, Reason: strings.Repeat(string(rune('a'+i%2)), MaxReason)})
 	}
 
@@ -80,9 +80,9 @@ func TestResultSizeIsBounded(t *testing.T) {
 	assert.LessOrEqual(t, limit, 2*len(b))
 
 	slots := int(res.Slots())
-	assert.GreaterOrEqual(t, slots, MaxEach)
-	assert.LessOrEqual(t, slots, MaxEach*11/10)
-	assert.Equal(t, MaxEach, Outcomes(encoded))
+	assert.GreaterOrEqual(t, slots, MaxIndependentOps)
+	assert.LessOrEqual(t, slots, MaxIndependentOps*11/10)
+	assert.Equal(t, MaxIndependentOps, Outcomes(encoded))
 
 	plain, _ := (&Change{By: "x", Ops: c.Ops}).AppendBinary(nil)
 	assert.LessOrEqual(t, MaxResultSize(plain), 6000)

@@ -12,7 +12,7 @@ const (
 	// be deleted, an outdated ZONEMD record is removed, and none is generated for a zone with many
 	// bytes.
 	Level3 = 3
-	// Level4 (0.2.0) adds comments, signing and Change.Each. Names in rdata keep their case,
+	// Level4 (0.2.0) adds comments, signing and Change.Independent. Names in rdata keep their case,
 	// deleted zones are retained, and their DS records are removed.
 	Level4 = 4
 	// Level5 (0.3.0) adds guards, unconfirmed changes, POOL, ALIAS and views. A serial jump also
@@ -24,7 +24,7 @@ const (
 	// Level6 (0.4.0) adds owners, leases and validation. Results hold numbers of reasons instead of
 	// texts, and the bugs of earlier releases are corrected.
 	Level6 = 6
-	// Level7 (0.5.0) replaces Change.By with an Attribution, and adds preconditions to Change.Each.
+	// Level7 (0.5.0) replaces Change.By with an Attribution, and adds preconditions to Change.Independent.
 	// A record is one value with its attributes.
 	Level7 = 7
 	// Level8 (1.0.0) adds Attribution.Details and events. dnssec=off leaves an unsigned zone unchanged.
@@ -59,8 +59,8 @@ const (
 
 // Features of level 4.
 const (
-	// EachLevel is the feature level that Each requires.
-	EachLevel = Level4
+	// IndependentOpsLevel is the feature level that Each requires.
+	IndependentOpsLevel = Level4
 	// CommentsLevel is the feature level that comments and disabled records require.
 	CommentsLevel = Level4
 	// UndeleteLevel is the feature level from which deleted zones are retained.
@@ -92,8 +92,8 @@ const (
 
 // Features of level 7.
 const (
-	// ConditionalEachLevel is the feature level that Each with preconditions requires.
-	ConditionalEachLevel = Level7
+	// ConditionalIndependentOpsLevel is the feature level that Each with preconditions requires.
+	ConditionalIndependentOpsLevel = Level7
 	// AttributesLevel is the feature level from which on the history stores the attributes of records.
 	AttributesLevel = Level7
 	// AttributionLevel is the feature level from which on an Attribution is stored in fields. Below it,
@@ -190,8 +190,8 @@ const (
 	// DormantGrantsLevel is the feature level from which the access rules of a deleted zone grant
 	// nothing until that zone returns.
 	DormantGrantsLevel = Level15
-	// NewClaimLevel is the feature level that ClaimIfNew and RestoringFor require.
-	NewClaimLevel = Level15
+	// OwnershipIfNewLevel is the feature level that OwnershipIfNew and RestoringFor require.
+	OwnershipIfNewLevel = Level15
 	// ViewKeysLevel is the feature level of views that TSIG keys select.
 	ViewKeysLevel = Level15
 )

@@ -29,7 +29,7 @@ func (c *Change) AppendProposal(dst []byte) ([]byte, error) {
 // its op. The change removes its placeholders again. A change with Each has no signatures.
 func (c *Change) proposal() Change {
 	p := *c
-	if c.Each || !slices.ContainsFunc(c.Ops, func(o Op) bool { return o.beginsWithNSSignature() }) {
+	if c.Independent || !slices.ContainsFunc(c.Ops, func(o Op) bool { return o.beginsWithNSSignature() }) {
 		return p
 	}
 
@@ -60,12 +60,12 @@ func appendWithPlaceholder(ops []Op, op Op) []Op {
 
 	add := op
 	add.Kind = OpAdd
-	add.Flags &^= OpNoted
+	add.Flags &^= OpAnnotated
 	add.Data = [][]byte{placeholder}
 
 	remove := op
 	remove.Kind = OpRemove
-	remove.Flags &^= OpNoted
+	remove.Flags &^= OpAnnotated
 	remove.Data = [][]byte{placeholder}
 	remove.TTL = 0
 

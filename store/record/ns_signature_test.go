@@ -20,7 +20,7 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 	soa := signatureFor(TypeSOA)
 	owner := MustName("example.org")
 	op := func(kind OpKind, flags uint8, data ...[]byte) Op {
-		return Op{Kind: kind, Flags: flags, Zone: owner, Owner: owner, Type: TypeRRSIG, TTL: 60, Data: data}
+		return Op{Kind: kind, Flags: flags, Zone: owner, Name: owner, Type: TypeRRSIG, TTL: 60, Data: data}
 	}
 
 	tests := []struct {
@@ -36,13 +36,13 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 		{rule: "after another", op: op(OpAdd, 0, soa, ns), want: ""},
 		{rule: "by the signer", op: op(OpAdd, OpSigner, ns), want: ""},
 		{rule: "all signatures of a name", op: op(OpRemoveRRset, 0), want: ""},
-		{rule: "records of NS", op: Op{Kind: OpAdd, Owner: owner, Type: TypeNS, Data: [][]byte{[]byte(owner)}}, want: ""},
+		{rule: "records of NS", op: Op{Kind: OpAdd, Name: owner, Type: TypeNS, Data: [][]byte{[]byte(owner)}}, want: ""},
 	}
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			last := Op{Kind: OpRemoveName, Owner: owner}
-			c := Change{Ops: []Op{{Kind: OpTouch, Owner: owner}, tt.op, last}}
+			last := Op{Kind: OpRemoveName, Name: owner}
+			c := Change{Ops: []Op{{Kind: OpTouch, Name: owner}, tt.op, last}}
 
 			encoded, err := c.AppendProposal(nil)
 			require.NoError(t, err)
@@ -67,11 +67,11 @@ func TestNoProposedOpBeginsWithSignatureCoveringNS(t *testing.T) {
 
 // A change that passes Fits can be encoded when it is proposed.
 func TestFitsMatchesAppendProposal(t *testing.T) {
-	c := Change{Ops: []Op{{Kind: OpAdd, Owner: MustName("example.org"), Type: TypeRRSIG, Data: [][]byte{signatureFor(TypeNS)}}}}
+	c := Change{Ops: []Op{{Kind: OpAdd, Name: MustName("example.org"), Type: TypeRRSIG, Data: [][]byte{signatureFor(TypeNS)}}}}
 	rest := MaxChange - c.Size() - 20
 	for rest > 0 {
 		n := min(rest, MaxRData)
-		c.Ops = append(c.Ops, Op{Kind: OpAdd, Owner: MustName("example.org"), Type: TypeTXT, Data: [][]byte{make([]byte, n)}})
+		c.Ops = append(c.Ops, Op{Kind: OpAdd, Name: MustName("example.org"), Type: TypeTXT, Data: [][]byte{make([]byte, n)}})
 		rest = MaxChange - c.Size() - 20
 	}
 

@@ -6,19 +6,19 @@ package record
 // meaning than its name suggests. Use the constructors and readers, which say what is meant.
 //
 //	field  usual meaning  other meanings, with their readers
-//	Owner  record name    the apex, in ops on zones, zone settings and whole loads
+//	Name  record name    the apex, in ops on zones, zone settings and whole loads
 //	Type   record type    the number of a setting (IsSetting, IsZoneSetting)
 //	TTL    seconds        Serial, Count, Override, SealedPlace, Change.ConfirmWithin
 //	Data   rdata          the value of a setting (SettingValue), and others: see the OpKind
 //
 // The constructors do not validate or copy their arguments. An empty zone selects the closest zone
-// that encloses the name. Ops with a payload of their own are built next to its type: NoteOp,
+// that encloses the name. Ops with a payload of their own are built next to its type: AnnotateOp,
 // Observe, Writer.Op, Confirm, SetAttributes, ImportZone and others.
 type Op struct {
 	Kind  OpKind
 	Flags uint8
-	Zone  Name // empty: the closest zone that encloses Owner
-	Owner Name
+	Zone  Name // empty: the closest zone that encloses Name
+	Name  Name
 	Type  Type
 	TTL   uint32   // seconds; some kinds store Serial, Count, Override, SealedPlace or Change.ConfirmWithin here
 	Data  [][]byte // uncompressed rdata in its original case; some kinds store other values here
@@ -27,65 +27,65 @@ type Op struct {
 
 // AddOp returns an op that adds records to an RRset (OpAdd).
 func AddOp(zone, name Name, t Type, ttl uint32, rdata ...[]byte) Op {
-	return Op{Kind: OpAdd, Zone: zone, Owner: name, Type: t, TTL: ttl, Data: rdata}
+	return Op{Kind: OpAdd, Zone: zone, Name: name, Type: t, TTL: ttl, Data: rdata}
 }
 
 // ReplaceOp returns an op that replaces all records of an RRset (OpReplaceRRset).
 func ReplaceOp(zone, name Name, t Type, ttl uint32, rdata ...[]byte) Op {
-	return Op{Kind: OpReplaceRRset, Zone: zone, Owner: name, Type: t, TTL: ttl, Data: rdata}
+	return Op{Kind: OpReplaceRRset, Zone: zone, Name: name, Type: t, TTL: ttl, Data: rdata}
 }
 
 // RemoveOp returns an op that removes the given records from an RRset (OpRemove).
 func RemoveOp(zone, name Name, t Type, rdata ...[]byte) Op {
-	return Op{Kind: OpRemove, Zone: zone, Owner: name, Type: t, Data: rdata}
+	return Op{Kind: OpRemove, Zone: zone, Name: name, Type: t, Data: rdata}
 }
 
 // RemoveRRsetOp returns an op that removes an RRset and its signatures (OpRemoveRRset).
 func RemoveRRsetOp(zone, name Name, t Type) Op {
-	return Op{Kind: OpRemoveRRset, Zone: zone, Owner: name, Type: t}
+	return Op{Kind: OpRemoveRRset, Zone: zone, Name: name, Type: t}
 }
 
 // RemoveNameOp returns an op that removes the RRsets of a name (OpRemoveName).
 func RemoveNameOp(zone, name Name) Op {
-	return Op{Kind: OpRemoveName, Zone: zone, Owner: name}
+	return Op{Kind: OpRemoveName, Zone: zone, Name: name}
 }
 
 // SignOp returns an op that replaces the signatures of an RRset (OpSign).
 func SignOp(zone, name Name, covered Type, rrsigs ...[]byte) Op {
-	return Op{Kind: OpSign, Zone: zone, Owner: name, Type: covered, Data: rrsigs}
+	return Op{Kind: OpSign, Zone: zone, Name: name, Type: covered, Data: rrsigs}
 }
 
 // CreateZoneOp returns an op that creates a zone (OpZoneCreate). soaAndNS holds the rdata of the SOA
 // record, followed by that of the NS records.
 func CreateZoneOp(apex Name, ttl uint32, soaAndNS [][]byte) Op {
-	return Op{Kind: OpZoneCreate, Owner: apex, TTL: ttl, Data: soaAndNS}
+	return Op{Kind: OpZoneCreate, Name: apex, TTL: ttl, Data: soaAndNS}
 }
 
 // EnsureZoneOp is like CreateZoneOp, but the op does nothing if a zone encloses name (OpZoneEnsure).
 func EnsureZoneOp(apex, name Name, ttl uint32, soaAndNS [][]byte) Op {
-	return Op{Kind: OpZoneEnsure, Zone: apex, Owner: name, TTL: ttl, Data: soaAndNS}
+	return Op{Kind: OpZoneEnsure, Zone: apex, Name: name, TTL: ttl, Data: soaAndNS}
 }
 
 // DeleteZoneOp returns an op that deletes a zone (OpZoneDelete).
 func DeleteZoneOp(apex Name) Op {
-	return Op{Kind: OpZoneDelete, Owner: apex}
+	return Op{Kind: OpZoneDelete, Name: apex}
 }
 
 // UndeleteZoneOp returns an op that restores the deleted zone that had the given serial
 // (OpZoneUndelete). Serial 0 selects the version that was deleted last.
 func UndeleteZoneOp(apex Name, serial uint32) Op {
-	return Op{Kind: OpZoneUndelete, Owner: apex, TTL: serial}
+	return Op{Kind: OpZoneUndelete, Name: apex, TTL: serial}
 }
 
 // ReturnZoneOp returns an op that replaces the content of a zone with the retained version that had
 // the given serial (OpZoneReturn).
 func ReturnZoneOp(apex Name, serial uint32) Op {
-	return Op{Kind: OpZoneReturn, Owner: apex, TTL: serial}
+	return Op{Kind: OpZoneReturn, Name: apex, TTL: serial}
 }
 
 // TouchOp returns an op that only advances the serial of a zone (OpTouch).
 func TouchOp(apex Name) Op {
-	return Op{Kind: OpTouch, Owner: apex}
+	return Op{Kind: OpTouch, Name: apex}
 }
 
 // SetSettingOp returns an op that sets a setting of the cluster (OpSetting).
@@ -100,45 +100,45 @@ func DeleteSettingOp(setting Setting) Op {
 
 // SetZoneSettingOp returns an op that sets a setting of a zone (OpZoneSetting).
 func SetZoneSettingOp(apex Name, setting ZoneSetting, value []byte) Op {
-	return Op{Kind: OpZoneSetting, Owner: apex, Type: setting, Data: [][]byte{value}}
+	return Op{Kind: OpZoneSetting, Name: apex, Type: setting, Data: [][]byte{value}}
 }
 
 // DeleteZoneSettingOp returns an op that deletes a setting of a zone (OpZoneSetting).
 func DeleteZoneSettingOp(apex Name, setting ZoneSetting) Op {
-	return Op{Kind: OpZoneSetting, Owner: apex, Type: setting}
+	return Op{Kind: OpZoneSetting, Name: apex, Type: setting}
 }
 
 // BeginLoadOp returns an op that opens a load for a zone (OpLoadBegin).
 func BeginLoadOp(load LoadID, apex Name) Op {
-	return Op{Kind: OpLoadBegin, Owner: apex, Load: load}
+	return Op{Kind: OpLoadBegin, Name: apex, Load: load}
 }
 
 // LoadAddOp returns an op that adds records to a load (OpLoadAdd).
 func LoadAddOp(load LoadID, name Name, t Type, ttl uint32, rdata ...[]byte) Op {
-	return Op{Kind: OpLoadAdd, Owner: name, Type: t, TTL: ttl, Data: rdata, Load: load}
+	return Op{Kind: OpLoadAdd, Name: name, Type: t, TTL: ttl, Data: rdata, Load: load}
 }
 
 // LoadSetsOp returns an op that adds RRsets to a load (OpLoadSets). Each of sets is an encoded
 // ImportedSet.
 func LoadSetsOp(load LoadID, apex Name, sets ...[]byte) Op {
-	return Op{Kind: OpLoadSets, Owner: apex, Data: sets, Load: load}
+	return Op{Kind: OpLoadSets, Name: apex, Data: sets, Load: load}
 }
 
 // CommitLoadOp returns an op that replaces a zone with a load (OpLoadCommit). records is the number
 // of records that were sent, or 0 to skip the comparison with the number that arrived.
 func CommitLoadOp(load LoadID, apex Name, records uint32) Op {
-	return Op{Kind: OpLoadCommit, Owner: apex, TTL: records, Load: load}
+	return Op{Kind: OpLoadCommit, Name: apex, TTL: records, Load: load}
 }
 
 // AbortLoadOp returns an op that discards a load (OpLoadAbort).
 func AbortLoadOp(load LoadID, apex Name) Op {
-	return Op{Kind: OpLoadAbort, Owner: apex, Load: load}
+	return Op{Kind: OpLoadAbort, Name: apex, Load: load}
 }
 
 // ReencryptOp returns an op that replaces a ciphertext in the given place (OpReencrypt). owner and
 // setting locate it within that place: see SealedPlace.
 func ReencryptOp(place SealedPlace, owner Name, setting Setting, old, next []byte) Op {
-	return Op{Kind: OpReencrypt, Owner: owner, Type: setting, TTL: uint32(place), Data: [][]byte{old, next}}
+	return Op{Kind: OpReencrypt, Name: owner, Type: setting, TTL: uint32(place), Data: [][]byte{old, next}}
 }
 
 // WithFlags returns the op with the given flags in addition to its own.
@@ -170,7 +170,7 @@ func (o *Op) WritesRecords() bool {
 // IsSetting reports whether the op sets or deletes the given setting of the cluster.
 func (o *Op) IsSetting(setting Setting) bool { return o.Kind == OpSetting && o.Type == setting }
 
-// IsZoneSetting reports whether the op sets or deletes the given setting of the zone Owner.
+// IsZoneSetting reports whether the op sets or deletes the given setting of the zone Name.
 func (o *Op) IsZoneSetting(setting ZoneSetting) bool {
 	return o.Kind == OpZoneSetting && o.Type == setting
 }

@@ -25,7 +25,7 @@ const (
 	// OpZoneEnsure creates the zone with apex Zone like OpZoneCreate, unless a zone encloses Owner.
 	OpZoneEnsure
 	// OpZoneDelete deletes the zone with apex Owner. Its serial remains as a tombstone, and its
-	// content is retained for a while (SettingKept).
+	// content is retained for a while (SettingRetention).
 	OpZoneDelete
 	// OpLoadBegin opens the load Load for the zone with apex Owner. A load is invisible until
 	// OpLoadCommit.
@@ -55,12 +55,12 @@ const (
 	// OpZoneReturn replaces the content of the zone with apex Owner with a retained version. Serial
 	// is the last serial of that version.
 	OpZoneReturn
-	// OpNote stores comments and disabled records for the RRset Owner/Type, which need not exist
-	// (see Note and NoteOp). It does not change the serial. Data[0], unless empty, replaces the
+	// OpAnnotate stores comments and disabled records for the RRset Owner/Type, which need not exist
+	// (see Note and AnnotateOp). It does not change the serial. Data[0], unless empty, replaces the
 	// comments. The other elements are the rdata of records to disable, and TTL applies to them.
 	// Without Type and Data, the op deletes all comments and disabled records of the zone with apex
 	// Owner.
-	OpNote
+	OpAnnotate
 	// OpSign replaces all signatures of the RRset Owner/Type with the RRSIGs in Data, which may be
 	// empty. It is only valid in signing changes (SignedBy).
 	OpSign
@@ -95,7 +95,7 @@ const (
 	OpExpire
 	// OpAttributes replaces the Attributes of the RRset Owner/Type (SetAttributes). Without a Type,
 	// it restores those of a retained version (ReturnAttributes). Both need OpRestoring; without
-	// it, the op only sets the ownerships that it lists (SetClaim).
+	// it, the op only sets the ownerships that it lists (SetOwnership).
 	OpAttributes
 	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
 	// owners and leases from OpAttributes, not from the Writer.
@@ -172,10 +172,10 @@ const (
 	// them. The serial is that of the primary: a change must increase it, a load may have any.
 	// Records removed by OpRemove must exist.
 	OpTransferred
-	// OpNoted, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Note of
+	// OpAnnotated, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Note of
 	// the RRset. The given records are removed from the disabled ones. OpReplaceRRset removes all
 	// disabled records, and OpRemoveRRset also the comments.
-	OpNoted
+	OpAnnotated
 	// OpSigner marks an op of the signer (ZoneDNSSEC). In a zone that the cluster signs, only the
 	// signer writes NSEC, NSEC3, NSEC3PARAM, ZONEMD, the cluster's DNSKEY, CDS and CDNSKEY records,
 	// and the settings ZoneSigning and ZoneKey.
@@ -186,5 +186,5 @@ const (
 	// change with PreInView, it marks a part of the deletion of a name.
 	OpWhole
 
-	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpTransferred | OpNoted | OpSigner | OpWhole
+	opFlags = OpKeepTTL | OpLenient | OpIfAbsent | OpUpdate | OpTransferred | OpAnnotated | OpSigner | OpWhole
 )

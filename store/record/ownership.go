@@ -43,9 +43,9 @@ func (id OwnerID) Valid() bool {
 	return len(id) <= MaxOwnerID && !strings.ContainsFunc(string(id), func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// Claim holds the owner and the lease of one record. They are stored beside the zone like
+// Ownership holds the owner and the lease of one record. They are stored beside the zone like
 // comments and disabled records: they are never served, and changing them changes no serial.
-type Claim struct {
+type Ownership struct {
 	RData   []byte
 	Owner   OwnerID
 	Expires int64 // end of the lease in Unix seconds; 0: the record is permanent
@@ -55,38 +55,38 @@ type Claim struct {
 	Shared bool
 }
 
-// sharedBit is the bit for Claim.Shared in the encoded end of a lease.
+// sharedBit is the bit for Ownership.Shared in the encoded end of a lease.
 const sharedBit = 1 << 63
 
 // IsAvailableTo reports whether a limited writer may change the record: it is its own or an
 // automatic one.
-func (c Claim) IsAvailableTo(id OwnerID) bool { return c.Owner == id || c.Owner == OwnerReverse }
+func (c Ownership) IsAvailableTo(id OwnerID) bool { return c.Owner == id || c.Owner == OwnerReverse }
 
 // Excludes reports whether the record belongs to another owner than the writer id, who therefore
 // needs an override to change it.
-func (c Claim) Excludes(id OwnerID) bool {
+func (c Ownership) Excludes(id OwnerID) bool {
 	return c.Owner != "" && c.Owner != id && c.Owner != OwnerReverse
 }
 
-// Claims lists the ownerships of an RRset in the order of their rdata. Records with neither an owner
+// Ownerships lists the ownerships of an RRset in the order of their rdata. Records with neither an owner
 // nor a lease have no entry.
-type Claims []Claim
+type Ownerships []Ownership
 
 // Search returns the position of the ownership of a record of type t, or where it would be inserted.
-func (cs Claims) Search(t Type, rdata []byte) (at int, found bool) {
-	return slices.BinarySearchFunc(cs, rdata, func(c Claim, d []byte) int { return CompareRData(t, c.RData, d) })
+func (cs Ownerships) Search(t Type, rdata []byte) (at int, found bool) {
+	return slices.BinarySearchFunc(cs, rdata, func(c Ownership, d []byte) int { return CompareRData(t, c.RData, d) })
 }
 
 // Of returns the ownership of a record of type t. It has no owner and no lease if there is none.
-func (cs Claims) Of(t Type, rdata []byte) Claim {
+func (cs Ownerships) Of(t Type, rdata []byte) Ownership {
 	if at, found := cs.Search(t, rdata); found {
 		return cs[at]
 	}
-	return Claim{RData: rdata}
+	return Ownership{RData: rdata}
 }
 
 // OwnedBy returns the rdata of the records of one owner.
-func (cs Claims) OwnedBy(id OwnerID) (data [][]byte) {
+func (cs Ownerships) OwnedBy(id OwnerID) (data [][]byte) {
 	for _, c := range cs {
 		if c.Owner == id {
 			data = append(data, c.RData)
@@ -96,7 +96,7 @@ func (cs Claims) OwnedBy(id OwnerID) (data [][]byte) {
 }
 
 // FirstExpiry returns the end of the lease that ends first, or 0 if there is no lease.
-func (cs Claims) FirstExpiry() (first int64) {
+func (cs Ownerships) FirstExpiry() (first int64) {
 	for _, c := range cs {
 		if c.Expires != 0 && (first == 0 || c.Expires < first) {
 			first = c.Expires
@@ -106,7 +106,7 @@ func (cs Claims) FirstExpiry() (first int64) {
 }
 
 // Append appends the encoding of the list.
-func (cs Claims) Append(dst []byte) []byte {
+func (cs Ownerships) Append(dst []byte) []byte {
 	for _, c := range cs {
 		expires := uint64(c.Expires)
 		if c.Shared {
@@ -119,12 +119,12 @@ func (cs Claims) Append(dst []byte) []byte {
 	return dst
 }
 
-// DecodeClaims is the inverse of Claims.Append. The rdata shares memory with b.
-func DecodeClaims(b []byte) (list Claims, err error) {
+// DecodeOwnerships is the inverse of Ownerships.Append. The rdata shares memory with b.
+func DecodeOwnerships(b []byte) (list Ownerships, err error) {
 	r := reader{b: b}
 	for len(r.b) > 0 && r.err == nil {
 		expires := r.u64()
-		c := Claim{Expires: int64(expires &^ sharedBit), Shared: expires&sharedBit != 0}
+		c := Ownership{Expires: int64(expires &^ sharedBit), Shared: expires&sharedBit != 0}
 		c.Owner = OwnerID(r.next(int(r.u8())))
 		c.RData = r.next(int(r.u16()))
 		list = append(list, c)
@@ -135,10 +135,10 @@ func DecodeClaims(b []byte) (list Claims, err error) {
 	return list, nil
 }
 
-// Claimable reports whether records of type t can have an owner or a lease. The SOA, the NS records
+// IsOwnable reports whether records of type t can have an owner or a lease. The SOA, the NS records
 // at an apex and generated DNSSEC records belong to the zone. VIEW records are merged when they are
 // written, so their rdata does not identify them.
-func Claimable(t Type, atApex bool) bool {
+func IsOwnable(t Type, atApex bool) bool {
 	switch t {
 	case TypeSOA, TypeRRSIG, TypeNSEC, TypeNSEC3, TypeNSEC3PARAM, TypeZONEMD, TypeView, TypeNoAddress:
 		return false

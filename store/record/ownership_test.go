@@ -59,13 +59,13 @@ func TestAuthorKeepsOwnerAndUnconfirmedID(t *testing.T) {
 	assert.LessOrEqual(t, len(by), record.MaxBy)
 }
 
-func FuzzClaims(f *testing.F) {
-	f.Add(record.Claims{{RData: []byte{192, 0, 2, 1}, Owner: "git", Expires: 9}}.Append(nil))
+func FuzzOwnerships(f *testing.F) {
+	f.Add(record.Ownerships{{RData: []byte{192, 0, 2, 1}, Owner: "git", Expires: 9}}.Append(nil))
 	f.Add(record.Writer{ID: "git", Lease: 9}.Op().Data[0])
 
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if claims, err := record.DecodeClaims(b); err == nil {
-			assert.Equal(t, string(b), string(claims.Append(nil)))
+		if ownerships, err := record.DecodeOwnerships(b); err == nil {
+			assert.Equal(t, string(b), string(ownerships.Append(nil)))
 		}
 
 		c := record.Change{Ops: []record.Op{{Kind: record.OpWriter, Data: [][]byte{b}}}}

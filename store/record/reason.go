@@ -216,8 +216,8 @@ func (res *Result) formatReasons() {
 		res.Reason = CutUndoDetails(res.Reason)
 	}
 
-	for i := range res.Each {
-		if o := &res.Each[i]; o.Coded != "" {
+	for i := range res.Outcomes {
+		if o := &res.Outcomes[i]; o.Coded != "" {
 			o.Reason = formatCoded(o.Cause, o.Coded)
 			o.Coded = ""
 		} else if o.Cause == CauseGuard {

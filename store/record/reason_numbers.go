@@ -22,7 +22,7 @@ const (
 	ReasonNoZone
 	ReasonNotInZone
 	ReasonNoZoneOf
-	ReasonBadEach
+	ReasonBadIndependentOps
 	ReasonNotIndependent
 	ReasonLastNS
 	ReasonGuardSize
@@ -70,9 +70,9 @@ const (
 	ReasonSourceUnsigned
 	ReasonSourceAndCNAME
 	ReasonBadRemake
-	ReasonBadNote
+	ReasonBadAnnotation
 	ReasonBadComments
-	ReasonNoteSize
+	ReasonAnnotationSize
 	ReasonBadDisabled
 	ReasonNoSuchZone
 	ReasonBadObserve
@@ -125,7 +125,7 @@ const (
 	ReasonSetUnconfirmed
 	ReasonSettingChanged
 	ReasonBadZoneSetting
-	ReasonSetNotes
+	ReasonSetAttributesID
 	ReasonSetRemovals
 	ReasonSignerSetting
 	ReasonSerialSize
@@ -182,21 +182,21 @@ const (
 	ReasonObservationAddress
 	ReasonObservationOrder
 	ReasonObservationEmpty
-	ReasonNoteOtherDS
-	ReasonNoteDS
-	ReasonNoteNotStored
-	ReasonNoteZoneExisted
-	ReasonNoteDNSSECRecords
-	ReasonNoteUnsigned
-	ReasonNotePoolTTL
-	ReasonNoteSerial
-	ReasonNoteMember
-	ReasonNoteUnconfirmed
-	ReasonNoteSignedDigest
-	ReasonNoteOldDigest
-	ReasonNoteLargeDigest
-	ReasonNoteExists
-	ReasonNoteDeleted
+	ReasonWarnOtherDS
+	ReasonWarnDS
+	ReasonWarnNotStored
+	ReasonWarnZoneExisted
+	ReasonWarnDNSSECRecords
+	ReasonWarnUnsigned
+	ReasonWarnPoolTTL
+	ReasonWarnSerial
+	ReasonWarnMember
+	ReasonWarnUnconfirmed
+	ReasonWarnSignedDigest
+	ReasonWarnOldDigest
+	ReasonWarnLargeDigest
+	ReasonWarnExists
+	ReasonWarnDeleted
 	ReasonNameEmpty
 	ReasonNameLabelEmpty
 	ReasonNameLabelLong
@@ -267,7 +267,7 @@ const (
 	ReasonJournalAge
 	ReasonJournalBytes
 	ReasonJournalSize
-	ReasonNoteLong
+	ReasonAnnotationLong
 	ReasonCommentsLong
 	ReasonSubjectKind
 	ReasonSubjectText
@@ -284,39 +284,39 @@ const (
 	ReasonLeaseType
 	ReasonLeaseGuard
 	ReasonLeaseLoad
-	ReasonLoadedClaims
+	ReasonLoadedOwnerships
 	ReasonOtherOwner
 	ReasonLimitedOp
 	ReasonConflict
-	ReasonNoteConflict
-	ReasonNoteSharedTTL
+	ReasonWarnConflict
+	ReasonWarnSharedTTL
 	ReasonNotValidated
 	ReasonLeasesOnly
 	ReasonLeaseUnconfirmed
 	ReasonLimitedDisable
-	ReasonNoteOtherOwner
+	ReasonWarnOtherOwner
 	ReasonTypeDenied
 	ReasonSignedSerial
 	ReasonSignedReverse
 	ReasonNamesChanged
 	ReasonConflictComment
 	ReasonConflictRecord
-	ReasonNoteEnabledLease
+	ReasonWarnEnabledLease
 	ReasonTokenTime
 	ReasonTokenReplayed
 	ReasonContextExists
 	ReasonContexts
-	ReasonNoteIrreversible
-	ReasonNotes
-	ReasonNoteDisplacesHistory
+	ReasonWarnIrreversible
+	ReasonWarnings
+	ReasonWarnDisplacesHistory
 	ReasonGuardHidden
 	ReasonGuardChild
 	ReasonFeedRole
 	ReasonFeedTaken
 	ReasonFeedPrivate
-	ReasonNoteLeftOut
-	ReasonNoteRetiredDS
-	ReasonNoteKeyTTL
+	ReasonWarnLeftOut
+	ReasonWarnRetiredDS
+	ReasonWarnKeyTTL
 	ReasonConflictShared
 	ReasonViewUpdateSigned
 	ReasonViewUpdateFixed

@@ -8,11 +8,11 @@ import "strings"
 //
 // The answers affect only what is displayed. Decide everything else by Status and Cause.
 
-// HasSerialNote reports whether Reason is ReasonNoteSerial. Callers that write an SOA record without
+// HasSerialWarning reports whether Reason is ReasonWarnSerial. Callers that write an SOA record without
 // choosing its serial expect this note, and hide it.
-func (r Result) HasSerialNote() bool {
+func (r Result) HasSerialWarning() bool {
 	const belowCorrectedLevel = "the serial given is not after the zone's, which was counted up instead"
-	return r.Reason == belowCorrectedLevel || r.Reason == NewReason(ReasonNoteSerial).Error()
+	return r.Reason == belowCorrectedLevel || r.Reason == NewReason(ReasonWarnSerial).Error()
 }
 
 // IsRefusedByOwner reports whether a change was refused because a record has another owner

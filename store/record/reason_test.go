@@ -38,11 +38,11 @@ func TestReasonRoundTrip(t *testing.T) {
 // Reasons of newer releases are shown by their cause and arguments.
 func TestUnknownReasonIsShown(t *testing.T) {
 	code := EncodeReason(NewReason(60000, MustName("example.org"), 5))
-	res := FormatReasons([]Result{{Status: Refused, Cause: CauseGuard, Coded: code, Each: []OpOutcome{{Coded: code}}}})[0]
+	res := FormatReasons([]Result{{Status: Refused, Cause: CauseGuard, Coded: code, Outcomes: []OpOutcome{{Coded: code}}}})[0]
 	if want := "refused because of a guard of the zone: reason 60000 of a newer release, about [example.org. 5]"; res.Reason != want {
 		t.Errorf("%s, want %s", res.Reason, want)
 	}
-	if want := "reason 60000 of a newer release, about [example.org. 5]"; res.Each[0].Reason != want || res.isCoded() {
+	if want := "reason 60000 of a newer release, about [example.org. 5]"; res.Outcomes[0].Reason != want || res.isCoded() {
 		t.Errorf("%+v, want %s", res, want)
 	}
 }

@@ -10,12 +10,12 @@ var dnssecTexts = map[ReasonNumber]reasonText{
 	ReasonClusterKey: {
 		CauseRule, nil, "cannot change the %v record: the cluster signs %v with its key; to replace the key: eider dnssec roll",
 	},
-	ReasonNoteRetiredDS: {
+	ReasonWarnRetiredDS: {
 		CauseNone, nil,
 		"a DS record of %[1]v was skipped: the cluster had generated it for a key that this zone no longer publishes; " +
 			"to manage its DS records yourself: eider zone set %[1]v parent=off",
 	},
-	ReasonNoteKeyTTL: {CauseNone, nil, "the %v records of %v keep their TTL: it is that of the SOA record, but at most an hour"},
+	ReasonWarnKeyTTL: {CauseNone, nil, "the %v records of %v keep their TTL: it is that of the SOA record, but at most an hour"},
 	ReasonClusterKeys: {
 		CauseRule, nil,
 		"cannot replace the %[2]v records of %[1]v: some are of keys that the cluster signs it with; add and remove the others one by one",

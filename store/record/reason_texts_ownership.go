@@ -2,17 +2,17 @@ package record
 
 // ownershipTexts has the reasons about owners, leases, comments and disabled records.
 var ownershipTexts = map[ReasonNumber]reasonText{
-	ReasonBadNote:     {CauseFormat, nil, "cannot apply %v: it needs a type and comments, and allows no flags"},
-	ReasonBadComments: {CauseFormat, nil, "cannot store the comments of %v %v: %v"},
-	ReasonNoteSize: {
+	ReasonBadAnnotation: {CauseFormat, nil, "cannot apply %v: it needs a type and comments, and allows no flags"},
+	ReasonBadComments:   {CauseFormat, nil, "cannot store the comments of %v %v: %v"},
+	ReasonAnnotationSize: {
 		CauseRule, nil, "cannot store the comments and disabled records of %v %v: they have %v bytes, at most %v are allowed",
 	},
-	ReasonBadDisabled:  {CauseRule, nil, "cannot disable records of %v %v: %v"},
-	ReasonCommentCount: {CauseNone, ErrEncoding, "invalid encoding: the number of comments is wrong"},
-	ReasonNoteLong:     {CauseNone, ErrEncoding, "invalid comments and disabled records: they have %v bytes, at most %v are allowed"},
-	ReasonCommentsLong: {CauseNone, nil, "the comments have %v bytes, at most %v are allowed for an RRset"},
-	ReasonOwnerID:      {CauseFormat, nil, "invalid owner %q: use at most %v printable ASCII characters without spaces"},
-	ReasonLeaseLong:    {CauseRule, nil, "invalid lease of %v seconds: at most %v are allowed"},
+	ReasonBadDisabled:    {CauseRule, nil, "cannot disable records of %v %v: %v"},
+	ReasonCommentCount:   {CauseNone, ErrEncoding, "invalid encoding: the number of comments is wrong"},
+	ReasonAnnotationLong: {CauseNone, ErrEncoding, "invalid comments and disabled records: they have %v bytes, at most %v are allowed"},
+	ReasonCommentsLong:   {CauseNone, nil, "the comments have %v bytes, at most %v are allowed for an RRset"},
+	ReasonOwnerID:        {CauseFormat, nil, "invalid owner %q: use at most %v printable ASCII characters without spaces"},
+	ReasonLeaseLong:      {CauseRule, nil, "invalid lease of %v seconds: at most %v are allowed"},
 	ReasonLeaseType: {
 		CauseRule, nil, "cannot give %v %v a lease: the SOA, the NS records of the apex, DNSSEC records and records of views are permanent",
 	},
@@ -20,7 +20,7 @@ var ownershipTexts = map[ReasonNumber]reasonText{
 		CauseGuard, nil, "cannot give %v %v a lease: the record is permanent, and zone %v has a guard; to override the guard, use --force",
 	},
 	ReasonLeaseLoad: {CauseRule, nil, "cannot load %v with a lease: add leased records in smaller changes"},
-	ReasonLoadedClaims: {
+	ReasonLoadedOwnerships: {
 		CauseRule, nil, "cannot load %v with an owner: it adds more than %v RRsets; load it without an owner, or in several steps",
 	},
 	ReasonOtherOwner: {

@@ -70,7 +70,7 @@ var transferTexts = map[ReasonNumber]reasonText{
 		"cannot restrict the queries of %[1]v: the secondaries of the catalog %[2]v serve it to all clients; " +
 			"remove it from them first: eider zone set %[1]v member=; if you restrict them, too, use --force",
 	},
-	ReasonNoteLeftOut: {
+	ReasonWarnLeftOut: {
 		CauseNone, nil, "%[1]v is left out of the catalog %[2]v (%[3]v); to publish it anyway: eider zone set %[1]v member=%[2]v",
 	},
 	ReasonMemberJSON:  {CauseNone, nil, "cannot decode the catalog of a zone"},

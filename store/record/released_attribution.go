@@ -46,7 +46,7 @@ func ParseAttribution(by string) Attribution {
 	}
 
 	a := Attribution{FromText: true}
-	by, a.Trial = CutUnconfirmed(by)
+	by, a.UnconfirmedID = CutUnconfirmed(by)
 	by, a.Owner = CutOwner(by)
 	a.Author, a.Reason, _ = strings.Cut(by, ": ")
 

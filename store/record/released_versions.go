@@ -64,11 +64,11 @@ func (c *Change) hasKindAfter(op OpKind, pre PreKind) bool {
 
 // versionAt6 returns the version of c according to 0.4.0.
 func (c *Change) versionAt6() byte {
-	if !c.Each && (c.requiresValidationPolicy() || c.hasKindAfter(lastOp5, lastPre5)) {
+	if !c.Independent && (c.requiresValidationPolicy() || c.hasKindAfter(lastOp5, lastPre5)) {
 		return Level6
 	}
 	for i := range c.Ops {
-		if o := &c.Ops[i]; (!c.Each || o.hasLocalType()) && o.needsVersion6() {
+		if o := &c.Ops[i]; (!c.Independent || o.hasLocalType()) && o.needsVersion6() {
 			return Level6
 		}
 	}
@@ -81,7 +81,7 @@ func (o *Op) needsVersion6() bool {
 	case o.Kind == OpZoneSetting:
 		return len(o.Data) > 0 && (o.Type == ZoneReverse || o.Type == ZoneValidation || o.Type == ZoneValidated)
 	case o.Kind == OpSetting && o.Type == SettingLevel:
-		return o.raisedLevel() >= Level6 && o.Flags&(OpNoted|OpSigner) == 0
+		return o.raisedLevel() >= Level6 && o.Flags&(OpAnnotated|OpSigner) == 0
 	case o.Kind == OpSetting:
 		return isRuleSetting(o.Type) && o.valueContains(`,"own":true`)
 	case o.hasLocalType(): // meant for the check of a POOL, but it matches any record of a view
@@ -92,7 +92,7 @@ func (o *Op) needsVersion6() bool {
 
 // versionAt5 returns the version of c according to 0.3.0.
 func (c *Change) versionAt5() byte {
-	if c.Each {
+	if c.Independent {
 		if slices.ContainsFunc(c.Ops, func(o Op) bool { return o.hasLocalType() }) {
 			return Level5
 		}
@@ -116,7 +116,7 @@ func (o *Op) versionAt5() byte {
 		return Level5
 	case isSetting && (IsUnconfirmedSetting(o.Type) || isViewSetting(o.Type) || o.setsRestrictedUser()):
 		return Level5
-	case o.Kind >= OpZoneUndelete, o.Flags&(OpNoted|OpSigner) != 0:
+	case o.Kind >= OpZoneUndelete, o.Flags&(OpAnnotated|OpSigner) != 0:
 		return Level4
 	case isZoneSetting && (o.Type == ZoneDNSSEC || o.Type == ZonePrimarySerial):
 		return Level4
@@ -148,7 +148,7 @@ func (o *Op) raisedLevel() uint16 {
 
 // hasLocalType reports whether o affects POOL, ALIAS or VIEW records.
 func (o *Op) hasLocalType() bool {
-	return o.Type.Local() && (o.Kind <= OpReplaceRRset || o.Kind == OpLoadAdd || o.Kind == OpNote)
+	return o.Type.Local() && (o.Kind <= OpReplaceRRset || o.Kind == OpLoadAdd || o.Kind == OpAnnotate)
 }
 
 func isRuleSetting(t Setting) bool { return t >= SettingRules && t < SettingRules+MaxAccess }

@@ -60,14 +60,14 @@ type ZoneSerial struct {
 // Result is the outcome of a change. It is replicated state for as long as its request ID is
 // stored.
 type Result struct {
-	Status Status
-	Cause  Cause
-	Index  uint64 // index of the log entry that contains the change
-	Zones  []ZoneSerial
-	Reason string      // the reason for a refusal, or a warning; empty if Coded is set
-	Coded  string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
-	Each   []OpOutcome // for a change with Each: the ops with a status other than OK, or with a warning
-	Change uint64      // number of the change in the history, from ChangeNumberLevel on; 0: it has none, or several
+	Status   Status
+	Cause    Cause
+	Index    uint64 // index of the log entry that contains the change
+	Zones    []ZoneSerial
+	Reason   string      // the reason for a refusal, or a warning; empty if Coded is set
+	Coded    string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
+	Outcomes []OpOutcome // for a change with Outcomes: the ops with a status other than OK, or with a warning
+	Change   uint64      // number of the change in the history, from ChangeNumberLevel on; 0: it has none, or several
 }
 
 // Refusal is an error that refuses a change before it is proposed. The change gets a Result with

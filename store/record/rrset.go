@@ -25,11 +25,11 @@ var ErrSet = errors.New("not an encoded RRset")
 // uncompressed rdata in its original case, in canonical order (RFC 4034 section 6.3) and without
 // duplicates (CompareRData).
 type RRset struct {
-	Owner Name
-	Type  Type
-	TTL   uint32   // seconds; also that of the RRSIGs (RFC 4034 section 3)
-	Data  [][]byte // empty if there are only signatures
-	Sigs  [][]byte
+	Name Name
+	Type Type
+	TTL  uint32   // seconds; also that of the RRSIGs (RFC 4034 section 3)
+	Data [][]byte // empty if there are only signatures
+	Sigs [][]byte
 }
 
 // Set is an encoded RRset without its key, as it is stored and read by queries: flags, TTL, counts,
@@ -49,7 +49,7 @@ func (r *RRset) Append(dst []byte) Set {
 	r.Sigs = SortRData(TypeRRSIG, r.Sigs)
 
 	flags := byte(0)
-	if r.Owner.Lower() != r.Owner {
+	if r.Name.Lower() != r.Name {
 		flags |= setFlagOwner
 	}
 	if dst == nil {
@@ -61,8 +61,8 @@ func (r *RRset) Append(dst []byte) Set {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.Data)))
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(r.Sigs)))
 	if flags&setFlagOwner != 0 {
-		dst = append(dst, byte(len(r.Owner)))
-		dst = append(dst, r.Owner...)
+		dst = append(dst, byte(len(r.Name)))
+		dst = append(dst, r.Name...)
 	}
 
 	for _, list := range [2][][]byte{r.Data, r.Sigs} {
@@ -84,15 +84,15 @@ func (s Set) Count() int { return int(binary.BigEndian.Uint16(s[5:])) }
 // SigCount returns the number of RRSIGs.
 func (s Set) SigCount() int { return int(binary.BigEndian.Uint16(s[7:])) }
 
-// Owner returns the owner in its original case. lower must be the owner in lower case.
-func (s Set) Owner(lower Name) Name {
+// Name returns the owner in its original case. lower must be the owner in lower case.
+func (s Set) Name(lower Name) Name {
 	if s[0]&setFlagOwner == 0 {
 		return lower
 	}
 	return Name(s[setHeader+1 : setHeader+1+int(s[setHeader])])
 }
 
-// WireOwner is like Owner, but does not copy: it returns lower or a part of s.
+// WireOwner is like Name, but does not copy: it returns lower or a part of s.
 func (s Set) WireOwner(lower []byte) []byte {
 	if s[0]&setFlagOwner == 0 {
 		return lower
@@ -199,7 +199,7 @@ func (s Set) Check() error {
 
 // RRset decodes s. The rdata shares memory with s.
 func (s Set) RRset(lower Name, t Type) RRset {
-	return RRset{Owner: s.Owner(lower), Type: t, TTL: s.TTL(), Data: listOf(s.Data()), Sigs: listOf(s.Sigs())}
+	return RRset{Name: s.Name(lower), Type: t, TTL: s.TTL(), Data: listOf(s.Data()), Sigs: listOf(s.Sigs())}
 }
 
 // listOf returns the remaining rdata of an iterator, or nil if there is none.
@@ -222,7 +222,7 @@ func RRsetDigest(t Type, ttl uint32, data [][]byte, a *Attributes) []byte {
 	addRecords := func(ttl uint32, records [][]byte) {
 		addNumber(len(records))
 		for _, rdata := range records {
-			ownership := a.Claims.Of(t, rdata)
+			ownership := a.Ownerships.Of(t, rdata)
 			if t == TypeSOA {
 				rdata = WithSerial(rdata, 0)
 			}
@@ -234,8 +234,8 @@ func RRsetDigest(t Type, ttl uint32, data [][]byte, a *Attributes) []byte {
 	}
 
 	addRecords(ttl, data)
-	addRecords(a.Note.TTL, a.Note.Disabled)
-	for _, c := range a.Note.UserComments() {
+	addRecords(a.Annotation.TTL, a.Annotation.Disabled)
+	for _, c := range a.Annotation.UserComments() {
 		addText(c.Text)
 	}
 
@@ -266,7 +266,7 @@ const (
 // SameData reports whether two RRsets with sorted records differ at most in their TTL and in the case of
 // names. In these, servers may disagree about the same zone file.
 func SameData(a, b RRset) bool {
-	if !a.Owner.Equal(b.Owner) || a.Type != b.Type {
+	if !a.Name.Equal(b.Name) || a.Type != b.Type {
 		return false
 	}
 	sameRData := func(x, y []byte) bool { return EqualRData(a.Type, x, y) }

@@ -15,18 +15,18 @@ func TestSetRoundTrip(t *testing.T) {
 	}{
 		{
 			rule: "lower case owner",
-			set:  RRset{Owner: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}},
+			set:  RRset{Name: MustName("www.example.org"), Type: TypeA, TTL: 300, Data: [][]byte{{1, 2, 3, 4}, {2, 2, 3, 4}}},
 		},
 		{
 			rule: "the owner's case is kept",
-			set:  RRset{Owner: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}},
+			set:  RRset{Name: MustName("WWW.Example.org"), Type: TypeA, TTL: MaxTTL, Data: [][]byte{{1, 2, 3, 4}}},
 		},
 		{
 			rule: "records and signatures",
-			set:  RRset{Owner: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}},
+			set:  RRset{Name: MustName("x"), Type: TypeTXT, Data: [][]byte{{1, 'a'}}, Sigs: [][]byte{{0, 16}, {0, 16, 1}}},
 		},
-		{rule: "only signatures", set: RRset{Owner: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
-		{rule: "empty rdata (RFC 3597 5)", set: RRset{Owner: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
+		{rule: "only signatures", set: RRset{Name: MustName("x"), Type: TypeTXT, TTL: 1, Sigs: [][]byte{{0, 16}}}},
+		{rule: "empty rdata (RFC 3597 5)", set: RRset{Name: Root, Type: 65400, TTL: 1, Data: [][]byte{{}}}},
 	}
 
 	for _, tt := range tests {
@@ -34,7 +34,7 @@ func TestSetRoundTrip(t *testing.T) {
 			set := tt.set.Append(nil)
 
 			require.NoError(t, set.Check())
-			assert.Equal(t, tt.set, set.RRset(tt.set.Owner.Lower(), tt.set.Type))
+			assert.Equal(t, tt.set, set.RRset(tt.set.Name.Lower(), tt.set.Type))
 			assert.Equal(t, tt.set.TTL, set.TTL())
 			assert.Equal(t, len(tt.set.Data), set.Count())
 			assert.Equal(t, len(tt.set.Sigs), set.SigCount())
@@ -50,11 +50,11 @@ func TestSetRoundTrip(t *testing.T) {
 func TestSetIsCanonical(t *testing.T) {
 	// RFC 4034 6.3: sorted and without duplicates. The caller's slice is not modified.
 	data := [][]byte{{2}, {1}, {2}, {1, 0}}
-	r := RRset{Owner: MustName("x"), Data: data}
+	r := RRset{Name: MustName("x"), Data: data}
 
 	set := r.Append(nil)
 
-	want := (&RRset{Owner: MustName("x"), Data: [][]byte{{1}, {1, 0}, {2}}}).Append(nil)
+	want := (&RRset{Name: MustName("x"), Data: [][]byte{{1}, {1, 0}, {2}}}).Append(nil)
 	assert.Equal(t, want, set)
 	assert.Equal(t, [][]byte{{2}, {1}, {2}, {1, 0}}, data, "the caller's records were modified")
 }
@@ -62,13 +62,13 @@ func TestSetIsCanonical(t *testing.T) {
 func TestSetLeavesSortedDuplicatesOfTheCaller(t *testing.T) {
 	duplicates := [][]byte{{1}, {1}, {2}}
 
-	(&RRset{Owner: MustName("x"), Data: duplicates}).Append(nil)
+	(&RRset{Name: MustName("x"), Data: duplicates}).Append(nil)
 
 	assert.Equal(t, [][]byte{{1}, {1}, {2}}, duplicates, "the caller's records were modified")
 }
 
 func TestSetIterationDoesNotAllocate(t *testing.T) {
-	set := (&RRset{Owner: MustName("X.org"), Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)
+	set := (&RRset{Name: MustName("X.org"), Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)
 	n := 0
 
 	allocs := testing.AllocsPerRun(100, func() {
@@ -85,7 +85,7 @@ func TestSetIterationDoesNotAllocate(t *testing.T) {
 }
 
 func FuzzSet(f *testing.F) {
-	f.Add([]byte((&RRset{Owner: MustName("X.org"), TTL: 5, Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)))
+	f.Add([]byte((&RRset{Name: MustName("X.org"), TTL: 5, Data: [][]byte{{1}, {2}}, Sigs: [][]byte{{3}}}).Append(nil)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		set := Set(b)
 		if set.Check() != nil {

@@ -36,7 +36,7 @@ func (c *SecurityContext) Op(name Name) Op {
 	b := append(append([]byte(nil), c.Principal[:]...), c.Token[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(c.TokenTime))
 	b = binary.BigEndian.AppendUint64(b, uint64(c.Expires))
-	return Op{Kind: OpContext, Owner: name, Data: [][]byte{append(b, c.Sealed...)}}
+	return Op{Kind: OpContext, Name: name, Data: [][]byte{append(b, c.Sealed...)}}
 }
 
 // DecodeSecurityContext decodes the data of an OpContext. Sealed shares memory with b.

@@ -58,23 +58,23 @@ func TestRedirectsNeedLevelSix(t *testing.T) {
 		c    Change
 		want uint16
 	}{
-		{"a pool", Change{Ops: []Op{{Kind: OpReplaceRRset, Owner: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},
+		{"a pool", Change{Ops: []Op{{Kind: OpReplaceRRset, Name: Root, Type: TypePool, Data: [][]byte{pool}}}}, 6},
 		{
 			"one of several independent ops",
 			Change{
-				Each: true,
-				Ops:  []Op{{Kind: OpAdd, Owner: Root, Type: TypeA}, {Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{pool}}},
+				Independent: true,
+				Ops:         []Op{{Kind: OpAdd, Name: Root, Type: TypeA}, {Kind: OpAdd, Name: Root, Type: TypePool, Data: [][]byte{pool}}},
 			},
 			6,
 		},
-		{"a pool in a view", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeView, Data: [][]byte{v.RDataOf()}}}}, 6},
+		{"a pool in a view", Change{Ops: []Op{{Kind: OpAdd, Name: Root, Type: TypeView, Data: [][]byte{v.RDataOf()}}}}, 6},
 		{
 			"a pool without redirects",
-			Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1 check=http:/redirects")}}}},
+			Change{Ops: []Op{{Kind: OpAdd, Name: Root, Type: TypePool, Data: [][]byte{[]byte("192.0.2.1 check=http:/redirects")}}}},
 			5,
 		},
-		{"independent ops without any", Change{Each: true, Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypePool}}}, 5},
-		{"a text", Change{Ops: []Op{{Kind: OpAdd, Owner: Root, Type: TypeTXT, Data: [][]byte{pool}}}}, 1},
+		{"independent ops without any", Change{Independent: true, Ops: []Op{{Kind: OpAdd, Name: Root, Type: TypePool}}}, 5},
+		{"a text", Change{Ops: []Op{{Kind: OpAdd, Name: Root, Type: TypeTXT, Data: [][]byte{pool}}}}, 1},
 	} {
 		if got := tt.c.version(); got != tt.want {
 			t.Errorf("%s: version %d, want %d", tt.rule, got, tt.want)

@@ -31,8 +31,8 @@ const (
 	// each zone then skips those that may have been served, so that no serial identifies two
 	// versions.
 	SettingSerialJump Setting = 5
-	// SettingKept holds the KeptBounds for deleted and replaced content.
-	SettingKept Setting = 6
+	// SettingRetention holds the RetentionBounds for deleted and replaced content.
+	SettingRetention Setting = 6
 	// SettingUsers is the version counter of users (cluster/auth/tokens).
 	SettingUsers Setting = 7
 	// SettingUpgrade describes an unfinished upgrade, as encoded by package cluster.
@@ -198,7 +198,7 @@ func SettingIs(setting Setting, value []byte) Precondition {
 
 // ZoneSettingIs is SettingIs for a setting of a zone.
 func ZoneSettingIs(apex Name, setting ZoneSetting, value []byte) Precondition {
-	return Precondition{Kind: PreZoneSettingIs, Owner: apex, Type: setting, Data: expectedValue(value)}
+	return Precondition{Kind: PreZoneSettingIs, Name: apex, Type: setting, Data: expectedValue(value)}
 }
 
 // expectedValue copies the value of a setting, since a change outlives the view that it was read from.

@@ -74,7 +74,7 @@ func (c *Change) maxSize() int {
 	}
 
 	// The owners of a dump must arrive with its records, or one undo would not reverse the load.
-	if c.HasClaimsIfNew() {
+	if c.HasOwnershipsIfNew() {
 		return MaxValidatedChange
 	}
 	return MaxChange

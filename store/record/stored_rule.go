@@ -39,7 +39,10 @@ type ruleMembers struct {
 }
 
 // ruleIdentity has at most one field. It is zero for a rule with only prefixes.
-type ruleIdentity struct{ Key, Token, Person, Group, Principal, Realm string }
+type ruleIdentity struct {
+	Key, Token, Group, Principal, Realm string
+	User                                string `json:"person"`
+}
 
 // DecodeStoredRule decodes the value of a setting for which IsRuleSetting is true.
 func DecodeStoredRule(id Setting, value []byte) (rule StoredRule, ok bool) {
@@ -141,7 +144,7 @@ func (r *StoredRule) mayInclude(other *StoredRule) bool {
 	case r.Token == "*":
 		return other.Token != ""
 	case r.Group != "":
-		return other.Person != "" || other.Group != ""
+		return other.User != "" || other.Group != ""
 	case r.Realm != "":
 		return other.Principal != ""
 	}

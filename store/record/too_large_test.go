@@ -16,7 +16,7 @@ func TestChangeIsTooLargeWithoutRoom(t *testing.T) {
 			t.Errorf("%s: the limit is not %d bytes", tt.rule, tt.limit)
 		}
 	}
-	if c := (Change{Each: true, Ops: make([]Op, MaxEach+1)}); !c.TooLarge(0) {
+	if c := (Change{Independent: true, Ops: make([]Op, MaxIndependentOps+1)}); !c.TooLarge(0) {
 		t.Error("the number of ops is not limited")
 	}
 }

@@ -45,20 +45,20 @@ type Unconfirmed struct {
 
 // UnconfirmedZone holds the effects of an unconfirmed change on one zone.
 type UnconfirmedZone struct {
-	Zone     string               `json:"zone"`
-	From     uint32               `json:"from"` // the previous serial
-	To       uint32               `json:"to"`
-	Made     bool                 `json:"made,omitempty"`    // the change created the zone
-	Deleted  bool                 `json:"deleted,omitempty"` // the change deleted the zone
-	Settings []UnconfirmedSetting `json:"settings,omitempty"`
-	Notes    []UnconfirmedNote    `json:"notes,omitempty"` // below AttributesLevel; then the history has them
+	Zone        string                  `json:"zone"`
+	From        uint32                  `json:"from"` // the previous serial
+	To          uint32                  `json:"to"`
+	Made        bool                    `json:"made,omitempty"`    // the change created the zone
+	Deleted     bool                    `json:"deleted,omitempty"` // the change deleted the zone
+	Settings    []UnconfirmedSetting    `json:"settings,omitempty"`
+	Annotations []UnconfirmedAnnotation `json:"notes,omitempty"` // below AttributesLevel; then the history has them
 
 	Attributes bool `json:"attributes,omitempty"` // the change altered attributes, but not the serial
 }
 
-// UnconfirmedNote holds the comments and disabled records of an RRset before and after an unconfirmed
+// UnconfirmedAnnotation holds the comments and disabled records of an RRset before and after an unconfirmed
 // change. Each value is an encoded Note, or nil.
-type UnconfirmedNote struct {
+type UnconfirmedAnnotation struct {
 	Owner string `json:"owner"`
 	Type  Type   `json:"type"`
 	Was   []byte `json:"was,omitempty"`
@@ -97,7 +97,7 @@ func isUnconfirmedID(s string) bool {
 
 // Confirm returns the marker that undoes a change unless it is confirmed in time.
 func Confirm(within time.Duration) Op {
-	return Op{Kind: OpConfirm, Owner: Root, TTL: uint32(within / time.Second)}
+	return Op{Kind: OpConfirm, Name: Root, TTL: uint32(within / time.Second)}
 }
 
 // ConfirmWithin returns the number of seconds within which c must be confirmed, or 0 if it needs no

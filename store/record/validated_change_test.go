@@ -24,7 +24,7 @@ func TestOnlyValidatedChangesExceedMaxChange(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			c := Change{Pre: []Precondition{ValidatedWith(apex, []byte(tt.policy))}}
 			for c.Size() <= tt.size {
-				c.Ops = append(c.Ops, Op{Kind: OpAdd, Owner: apex, Type: TypeTXT, Data: [][]byte{make([]byte, 60_000)}})
+				c.Ops = append(c.Ops, Op{Kind: OpAdd, Name: apex, Type: TypeTXT, Data: [][]byte{make([]byte, 60_000)}})
 			}
 
 			encoded, err := c.AppendBinary(nil)

@@ -38,7 +38,7 @@ func (c *Change) AtLevel(level uint16) (adapted Change, required uint16) {
 func (c *Change) version() uint16 {
 	required := c.Level
 	hasLevel7Fields := c.Reason != "" || c.Undoes != ""
-	isConditionalEach := c.Each && len(c.Pre) > 0
+	isConditionalEach := c.Independent && len(c.Pre) > 0
 	if hasLevel7Fields || isConditionalEach || c.hasKindAfter(lastOp6, lastPre6) {
 		required = max(required, Level7)
 	}
@@ -56,8 +56,8 @@ func (c *Change) version() uint16 {
 		if op.Kind == OpReencrypt {
 			required = max(required, ReencryptLevel)
 		}
-		if op.IsClaimIfNew() || (op.Kind == OpRestoring && len(op.Data) > 0) {
-			required = max(required, NewClaimLevel)
+		if op.IsOwnershipIfNew() || (op.Kind == OpRestoring && len(op.Data) > 0) {
+			required = max(required, OwnershipIfNewLevel)
 		}
 		if op.isPartialOverride() {
 			required = max(required, Level7)

@@ -11,7 +11,7 @@ import (
 // textInView adds a TXT record to a view.
 func textInView(text string) Op {
 	v := InView{View: "office", Type: TypeTXT, TTL: 60, RData: append([]byte{byte(len(text))}, text...)}
-	return Op{Kind: OpAdd, Owner: MustName("cfg.example.test"), Type: TypeView, Data: [][]byte{v.RDataOf()}}
+	return Op{Kind: OpAdd, Name: MustName("cfg.example.test"), Type: TypeView, Data: [][]byte{v.RDataOf()}}
 }
 
 // Releases encode this change in different versions. Both decode, and only that of 0.4.0 may be

@@ -70,7 +70,7 @@ func (w Writer) Op() Op {
 	b = binary.BigEndian.AppendUint32(b, w.KeyLease)
 	b = binary.BigEndian.AppendUint64(b, uint64(w.Start))
 
-	op := Op{Kind: OpWriter, Owner: Root, Data: [][]byte{append(b, w.ID...)}}
+	op := Op{Kind: OpWriter, Name: Root, Data: [][]byte{append(b, w.ID...)}}
 	if w.Grants != "" {
 		op.Data = append(op.Data, []byte(w.Grants))
 	}
@@ -151,7 +151,7 @@ func (c *Change) StartLeases(now time.Time) {
 // Expire returns the op that removes those records of an RRset whose lease has ended at the time
 // now. It has no effect on a lease that was renewed in the meantime.
 func Expire(zone, name Name, t Type, now time.Time) Op {
-	return Op{Kind: OpExpire, Zone: zone, Owner: name, Type: t, Data: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))}}
+	return Op{Kind: OpExpire, Zone: zone, Name: name, Type: t, Data: [][]byte{binary.BigEndian.AppendUint64(nil, uint64(now.Unix()))}}
 }
 
 // HasConflict reports whether ops of a limited writer were skipped; Reason describes them. If the

@@ -41,9 +41,9 @@ const (
 	// ZoneSerialJump is set while the next serial of the zone must skip ahead (SettingSerialJump). Only the
 	// state machine sets it.
 	ZoneSerialJump ZoneSetting = 12
-	// ZoneNotes is the content ID of the attributes of the zone. Only the state machine sets
+	// ZoneAttributesID is the content ID of the attributes of the zone. Only the state machine sets
 	// it.
-	ZoneNotes ZoneSetting = 13
+	ZoneAttributesID ZoneSetting = 13
 	// ZoneDNSSEC enables and configures signing. Changing it advances the serial.
 	ZoneDNSSEC ZoneSetting = 14
 	// ZoneSigning holds the state of the signer, which writes it with OpSigner.

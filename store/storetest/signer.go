@@ -24,7 +24,7 @@ func Sign(p *store.PreviewedEntry) (changes []record.Change) {
 		}
 		changes = append(changes, record.Change{
 			By: record.SignedBy, Ops: s.ops,
-			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial}},
 		})
 	}
 	return changes
@@ -135,10 +135,10 @@ func CheckSigned(v *store.View, z record.Zone) error {
 	signed := v.ZoneSetting(z.Apex, record.ZoneDNSSEC) != nil
 	c := v.Content(z.ID)
 	for set := range v.RRsets(z.ID, "") {
-		key := set.Owner.Key()
+		key := set.Name.Key()
 		if set.Type.Local() {
 			if len(set.Sigs) > 0 {
-				return fmt.Errorf("%v %v is signed, but is never served", set.Owner, set.Type)
+				return fmt.Errorf("%v %v is signed, but is never served", set.Name, set.Type)
 			}
 			continue
 		}
@@ -147,14 +147,14 @@ func CheckSigned(v *store.View, z record.Zone) error {
 		encoded := data.Append(nil)
 		switch {
 		case !signed && (len(set.Sigs) > 0 || set.Type == record.TypeNSEC):
-			return fmt.Errorf("%v %v is signed, but the zone is not", set.Owner, set.Type)
+			return fmt.Errorf("%v %v is signed, but the zone is not", set.Name, set.Type)
 		case !signed:
 		case len(set.Sigs) != 1 || !bytes.Equal(set.Sigs[0], signature(set.Type, encoded)):
-			return fmt.Errorf("%v %v has no valid signature at serial %d", set.Owner, set.Type, z.Serial)
+			return fmt.Errorf("%v %v has no valid signature at serial %d", set.Name, set.Type, z.Serial)
 		case set.Type == record.TypeNSEC && len(c.Node(key, nil)) == 0:
-			return fmt.Errorf("%v has an NSEC and no data at serial %d", set.Owner, z.Serial)
+			return fmt.Errorf("%v has an NSEC and no data at serial %d", set.Name, z.Serial)
 		case c.Get(key, record.TypeNSEC) == nil:
-			return fmt.Errorf("%v has no NSEC at serial %d", set.Owner, z.Serial)
+			return fmt.Errorf("%v has no NSEC at serial %d", set.Name, z.Serial)
 		}
 	}
 	return nil

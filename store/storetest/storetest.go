@@ -38,7 +38,7 @@ func NewAt(tb testing.TB, level uint16) *Store {
 	path := filepath.Join(tb.TempDir(), "store.db")
 	s := &Store{Store: Reopen(tb, path), tb: tb, Path: path}
 	tb.Cleanup(func() {
-		if err := s.Fold(store.LogPosition{}); err != nil {
+		if err := s.Checkpoint(store.LogPosition{}); err != nil {
 			tb.Errorf("fold at the end: %v", err)
 		}
 		if err := s.Close(); err != nil {
@@ -79,9 +79,9 @@ func Reopen(tb testing.TB, path string) *store.Store {
 	return s
 }
 
-// Rot flips a bit in every occurrence of text in the file at path, including freed pages. It fails
+// FlipBits flips a bit in every occurrence of text in the file at path, including freed pages. It fails
 // the test if there is none.
-func Rot(tb testing.TB, path string, text []byte) {
+func FlipBits(tb testing.TB, path string, text []byte) {
 	tb.Helper()
 	b, err := os.ReadFile(path)
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Store) LoadZones(sets []record.RRset) {
 	var apexes []record.Name
 	for _, set := range sets {
 		if set.Type == record.TypeSOA {
-			apexes = append(apexes, set.Owner)
+			apexes = append(apexes, set.Name)
 		}
 	}
 
@@ -179,8 +179,8 @@ func (s *Store) LoadZones(sets []record.RRset) {
 				continue
 			}
 			for _, part := range [2]record.Op{
-				record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...),
-				record.LoadAddOp(id, set.Owner, record.TypeRRSIG, set.TTL, set.Sigs...),
+				record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...),
+				record.LoadAddOp(id, set.Name, record.TypeRRSIG, set.TTL, set.Sigs...),
 			} {
 				if len(part.Data) == 0 {
 					continue
@@ -205,8 +205,8 @@ func (s *Store) LoadZones(sets []record.RRset) {
 func belongsTo(apex record.Name, apexes []record.Name, set record.RRset) bool {
 	best := record.Name("")
 	for _, a := range apexes {
-		belongsToParent := set.Type == record.TypeDS && set.Owner.Equal(a)
-		if set.Owner.In(a) && len(a) > len(best) && !belongsToParent {
+		belongsToParent := set.Type == record.TypeDS && set.Name.Equal(a)
+		if set.Name.In(a) && len(a) > len(best) && !belongsToParent {
 			best = a
 		}
 	}

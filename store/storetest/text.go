@@ -52,12 +52,12 @@ func RRsets(tb testing.TB, text string) []record.RRset {
 				t = record.Covered(rr.Data)
 			}
 
-			k := key{rr.Owner.Lower(), t}
+			k := key{rr.Name.Lower(), t}
 			i, ok := at[k]
 			if !ok {
 				i = len(sets)
 				at[k] = i
-				sets = append(sets, record.RRset{Owner: rr.Owner, Type: t, TTL: rr.TTL})
+				sets = append(sets, record.RRset{Name: rr.Name, Type: t, TTL: rr.TTL})
 			}
 
 			if rr.Type == record.TypeRRSIG {
@@ -80,7 +80,7 @@ func Op(tb testing.TB, kind record.OpKind, line string) record.Op {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return record.Op{Kind: kind, Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
+	return record.Op{Kind: kind, Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}
 }
 
 // RData returns the data of a record in wire format. Its text is format with args, as for

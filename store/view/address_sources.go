@@ -17,7 +17,7 @@ import (
 // AddressSource is a POOL or an ALIAS record, from which the cluster generates A and AAAA records.
 type AddressSource struct {
 	Zone  record.Zone
-	Owner record.Name
+	Name  record.Name
 	Type  record.Type // record.TypePool or record.TypeAlias
 	TTL   uint32      // seconds
 	RData []byte      // valid until View.Close
@@ -38,7 +38,7 @@ func (v *View) AddressSourcesOf(zone record.Zone) iter.Seq[AddressSource] {
 func (v *View) sources(prefix []byte) iter.Seq[AddressSource] {
 	return func(yield func(AddressSource) bool) {
 		for zone, set := range v.localSets(prefix) {
-			src := AddressSource{Zone: zone, Owner: set.Owner, Type: set.Type, TTL: set.TTL}
+			src := AddressSource{Zone: zone, Name: set.Name, Type: set.Type, TTL: set.TTL}
 			if set.Type == record.TypeView {
 				if !src.yieldViewSources(set.Data, yield) {
 					return
@@ -83,7 +83,7 @@ func (v *View) AddressSourcesAt(zone record.Zone, owner record.Name) iter.Seq[Ad
 // HasCurrentAddresses reports whether the name of a source has the addresses that follow from the
 // current observations. Otherwise, record.Remake generates them.
 func (v *View) HasCurrentAddresses(src *AddressSource) bool {
-	key := src.Owner.Key()
+	key := src.Name.Key()
 	if src.View == "" && !v.nameExists(src, key) {
 		return false
 	}

@@ -14,7 +14,7 @@ func TestSameAddressSources(t *testing.T) {
 	zone := record.MustName("example.org.")
 	www := record.MustName("www.example.org.")
 	pool := func(kind record.OpKind, text string) record.Op {
-		return record.Op{Kind: kind, Zone: zone, Owner: www, Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte(text)}}
+		return record.Op{Kind: kind, Zone: zone, Name: www, Type: record.TypePool, TTL: 60, Data: [][]byte{[]byte(text)}}
 	}
 	down := &record.Observation{State: record.Down, Since: 1, By: "3 of 3 nodes"}
 	for _, tt := range []struct {
@@ -26,7 +26,7 @@ func TestSameAddressSources(t *testing.T) {
 		{
 			"another record",
 			record.Op{
-				Kind: record.OpAdd, Zone: zone, Owner: record.MustName("a.example.org."), Type: record.TypeA,
+				Kind: record.OpAdd, Zone: zone, Name: record.MustName("a.example.org."), Type: record.TypeA,
 				TTL: 60, Data: [][]byte{{192, 0, 2, 3}},
 			},
 			true, true,
@@ -34,7 +34,7 @@ func TestSameAddressSources(t *testing.T) {
 		{"an observation", record.Observe("192.0.2.1 tcp:443", nil, down), true, false},
 		{"the addresses that follow from it", record.Remake(zone, www), true, true},
 		{"another pool replaces it", pool(record.OpReplaceRRset, "192.0.2.1 check=tcp:443"), false, true},
-		{"the pool is removed", record.Op{Kind: record.OpRemoveRRset, Zone: zone, Owner: www, Type: record.TypePool}, false, true},
+		{"the pool is removed", record.Op{Kind: record.OpRemoveRRset, Zone: zone, Name: www, Type: record.TypePool}, false, true},
 	} {
 		before := s.View()
 		s.Must(tt.op)
@@ -55,7 +55,7 @@ func TestAddressSourcesDifferWhenALoadIsCommitted(t *testing.T) {
 		s := storetest.New(t)
 		apex := record.MustName("example.org.")
 		id := record.LoadID{1}
-		ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: id}}
+		ops := []record.Op{{Kind: record.OpLoadBegin, Name: apex, Load: id}}
 		for _, op := range storetest.Add(t, "example.org. 60 SOA ns. h. 1 1 1 1 1", "example.org. 60 NS ns.", "www.example.org. 60 "+line) {
 			op.Kind = record.OpLoadAdd
 			op.Load = id
@@ -63,7 +63,7 @@ func TestAddressSourcesDifferWhenALoadIsCommitted(t *testing.T) {
 		}
 		s.Must(ops...)
 		before := s.View()
-		s.Must(record.Op{Kind: record.OpLoadCommit, Owner: apex, Load: id})
+		s.Must(record.Op{Kind: record.OpLoadCommit, Name: apex, Load: id})
 		after := s.View()
 		if same := after.SameAddressSources(before); same != wantSame {
 			t.Errorf("%s: the same sources: %t, want %t", line, same, wantSame)

@@ -25,7 +25,7 @@ func (v *View) AttributesOf(apex record.Name, content uint32) (a VersionAttribut
 	}
 	val, _ := v.data.Get(codec.AppendRetainedKey(nil, apex.Key(), content))
 	r, _ := codec.DecodeRetained(val)
-	return VersionAttributes{v, r.NotesID()}, r.Deleted || len(r.Settings) > 0
+	return VersionAttributes{v, r.AttributesID()}, r.Deleted || len(r.Settings) > 0
 }
 
 // At returns the attributes of the RRsets of a name by their type.
@@ -34,14 +34,14 @@ func (a VersionAttributes) At(name record.Name) map[record.Type]record.Attribute
 	if a.id == 0 {
 		return sets
 	}
-	for _, space := range [...]byte{keyformat.Claim, keyformat.Note} {
+	for _, space := range [...]byte{keyformat.Ownership, keyformat.Annotation} {
 		for key, val := range a.view.data.Prefix(append(append(keyformat.AppendID(nil, space, a.id), name.Key()...), 0)) {
 			_, _, t, _ := keyformat.SplitSet(key)
 			set := sets[t]
-			if space == keyformat.Claim {
-				set.Claims, _ = record.DecodeClaims(val)
+			if space == keyformat.Ownership {
+				set.Ownerships, _ = record.DecodeOwnerships(val)
 			} else {
-				set.Note, _ = record.DecodeNote(val)
+				set.Annotation, _ = record.DecodeAnnotation(val)
 			}
 			sets[t] = set
 		}
@@ -49,10 +49,10 @@ func (a VersionAttributes) At(name record.Name) map[record.Type]record.Attribute
 	return sets
 }
 
-// Claims iterates over the RRsets that have owners or leases, in canonical order.
-func (a VersionAttributes) Claims() iter.Seq[ClaimedSet] {
+// Ownerships iterates over the RRsets that have owners or leases, in canonical order.
+func (a VersionAttributes) Ownerships() iter.Seq[OwnedSet] {
 	if a.id == 0 {
-		return func(func(ClaimedSet) bool) {}
+		return func(func(OwnedSet) bool) {}
 	}
 	return a.view.ownershipFrom(a.id, "")
 }
@@ -82,42 +82,42 @@ func (v *View) AttributesCompleteFrom(z record.Zone) uint64 {
 	return h.CompleteFrom + 1
 }
 
-// NoteOf returns the comments and disabled records of an RRset
+// AnnotationOf returns the comments and disabled records of an RRset
 // in the zone with that apex. It may be empty. It is valid while the View is open.
-func (v *View) NoteOf(apex, owner record.Name, t record.Type) record.Note {
+func (v *View) AnnotationOf(apex, owner record.Name, t record.Type) record.Annotation {
 	id := v.attributesID(apex)
 	if id == 0 {
-		return record.Note{}
+		return record.Annotation{}
 	}
-	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Note, id, owner.Key(), t))
-	n, _ := record.DecodeNote(val) // empty if there is none
+	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Annotation, id, owner.Key(), t))
+	n, _ := record.DecodeAnnotation(val) // empty if there is none
 	return n
 }
 
-// NotedSet is an RRset with its comments and disabled records.
-type NotedSet struct {
+// AnnotatedSet is an RRset with its comments and disabled records.
+type AnnotatedSet struct {
 	record.RRset // without Data and Sigs
-	Note         record.Note
+	Annotation   record.Annotation
 }
 
-// KeptNotes returns the comments and disabled records of a deleted zone.
-func (v *View) KeptNotes(zv *ZoneVersion) iter.Seq[NotedSet] {
-	return v.commentsFrom(codec.NotesID(zv.Setting(record.ZoneNotes)), "")
+// RetainedAnnotations returns the comments and disabled records of a deleted zone.
+func (v *View) RetainedAnnotations(zv *ZoneVersion) iter.Seq[AnnotatedSet] {
+	return v.commentsFrom(codec.AttributesID(zv.Setting(record.ZoneAttributesID)), "")
 }
 
-// Notes iterates over the comments and disabled records of a zone in canonical order, starting at
+// Annotations iterates over the comments and disabled records of a zone in canonical order, starting at
 // the owner from. An RRset may have them without having data.
-func (v *View) Notes(apex, from record.Name) iter.Seq[NotedSet] {
+func (v *View) Annotations(apex, from record.Name) iter.Seq[AnnotatedSet] {
 	return v.commentsFrom(v.attributesID(apex), from)
 }
 
 // commentsFrom iterates over the comments and disabled records of a zone id, starting at a name.
-func (v *View) commentsFrom(id uint32, from record.Name) iter.Seq[NotedSet] {
-	return func(yield func(NotedSet) bool) {
+func (v *View) commentsFrom(id uint32, from record.Name) iter.Seq[AnnotatedSet] {
+	return func(yield func(AnnotatedSet) bool) {
 		if id == 0 {
 			return
 		}
-		prefix := keyformat.AppendID(nil, keyformat.Note, id)
+		prefix := keyformat.AppendID(nil, keyformat.Annotation, id)
 		start := prefix
 		if from != "" {
 			start = append(bytes.Clone(prefix), from.Key()...)
@@ -125,8 +125,8 @@ func (v *View) commentsFrom(id uint32, from record.Name) iter.Seq[NotedSet] {
 		for key, val := range v.data.From(start, prefix) {
 			_, name, t, _ := keyformat.SplitSet(key)
 			owner, err := record.NameFromKey(name)
-			n, bad := record.DecodeNote(val)
-			if err == nil && bad == nil && !yield(NotedSet{record.RRset{Owner: owner, Type: t}, n}) {
+			n, bad := record.DecodeAnnotation(val)
+			if err == nil && bad == nil && !yield(AnnotatedSet{record.RRset{Name: owner, Type: t}, n}) {
 				return
 			}
 		}

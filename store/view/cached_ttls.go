@@ -38,7 +38,7 @@ func (v *View) CachedTTLs(apex record.Name, since, now int64) (out CachedTTLs) {
 	}
 
 	key := apex.Key()
-	for _, version := range v.KeptOf(apex) {
+	for _, version := range v.RetainedOf(apex) {
 		at := version.Time / 1e9
 		if at < since {
 			continue
@@ -68,7 +68,7 @@ func (v *View) SetsInViews(zone uint32) iter.Seq[record.Set] {
 
 // addRemoved adds an RRset of the journal that was removed some seconds ago.
 func (c *CachedTTLs) addRemoved(set *record.RRset, apex record.Name, ago int64) {
-	atApex := set.Owner.Equal(apex)
+	atApex := set.Name.Equal(apex)
 	if set.Type == record.TypeView { // each record has its own type and TTL
 		for _, data := range set.Data {
 			inView, _ := record.SplitInView(data)

@@ -122,7 +122,7 @@ func (v *View) inViews(prefix []byte) iter.Seq2[record.Name, []byte] {
 				continue
 			}
 			for _, d := range set.Data {
-				if !yield(set.Owner, d) {
+				if !yield(set.Name, d) {
 					return
 				}
 			}

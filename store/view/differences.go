@@ -53,7 +53,7 @@ func (v *View) ChangedSets(before *View, oldID, newID uint32) iter.Seq[SetChange
 func (v *View) ChangedAnnotations(before *View, t record.Type) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		more := true
-		for _, space := range [...]byte{keyformat.Note, keyformat.Claim} {
+		for _, space := range [...]byte{keyformat.Annotation, keyformat.Ownership} {
 			v.diffPrefix(before, []byte{space}, func(key, _, _ []byte) bool {
 				_, name, changed, _ := keyformat.SplitSet(key)
 				more = more && (changed != t || yield(name))

@@ -12,7 +12,7 @@ import (
 )
 
 func deleteZone(apex string) record.Op {
-	return record.Op{Kind: record.OpZoneDelete, Owner: name(apex)}
+	return record.Op{Kind: record.OpZoneDelete, Name: name(apex)}
 }
 
 func name(s string) record.Name { return record.MustName(s) }
@@ -28,7 +28,7 @@ func newZone(t testing.TB, k record.OpKind, apex string, serial uint32) record.O
 }
 
 func zoneSet(apex string, n record.ZoneSetting, value ...string) record.Op {
-	op := record.Op{Kind: record.OpZoneSetting, Owner: name(apex), Type: n}
+	op := record.Op{Kind: record.OpZoneSetting, Name: name(apex), Type: n}
 	for _, v := range value {
 		op.Data = append(op.Data, []byte(v))
 	}

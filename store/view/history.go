@@ -171,7 +171,7 @@ func (v *View) HistorySince(apex record.Name, index uint64, signatures bool) ite
 				continue
 			case !signatures && isRecreatedUnsigned:
 				d.Removed = slices.DeleteFunc(d.Removed, func(r record.RRset) bool {
-					return len(r.Data) == 0 || record.MadeBySigning(r.Type, r.Owner.Equal(z.Apex))
+					return len(r.Data) == 0 || record.MadeBySigning(r.Type, r.Name.Equal(z.Apex))
 				})
 				for i := range d.Removed {
 					d.Removed[i].Sigs = nil
@@ -293,7 +293,7 @@ func (v *View) DiffAt(apex record.Name, index uint64, serial uint32) (journal.Di
 	id := uint32(0)
 	if z, ok := v.FindZone(apex); ok {
 		id = z.ID
-	} else if list := v.KeptOf(apex); len(list) > 0 {
+	} else if list := v.RetainedOf(apex); len(list) > 0 {
 		id = list[len(list)-1].ID
 	}
 

@@ -14,46 +14,46 @@ import (
 )
 
 func (v *View) attributesID(apex record.Name) uint32 {
-	return codec.NotesID(v.ZoneSetting(apex, record.ZoneNotes))
+	return codec.AttributesID(v.ZoneSetting(apex, record.ZoneAttributesID))
 }
 
-// ClaimsOf returns the owners and leases of the records of an RRset in the zone with that apex. They
+// OwnershipsOf returns the owners and leases of the records of an RRset in the zone with that apex. They
 // are valid while the View is open.
-func (v *View) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
+func (v *View) OwnershipsOf(apex, name record.Name, t record.Type) record.Ownerships {
 	return v.ownershipIn(v.attributesID(apex), name, t)
 }
 
-// KeptClaimsOf is ClaimsOf for a deleted zone.
-func (v *View) KeptClaimsOf(zv *ZoneVersion, name record.Name, t record.Type) record.Claims {
-	return v.ownershipIn(codec.NotesID(zv.Setting(record.ZoneNotes)), name, t)
+// RetainedOwnershipsOf is OwnershipsOf for a deleted zone.
+func (v *View) RetainedOwnershipsOf(zv *ZoneVersion, name record.Name, t record.Type) record.Ownerships {
+	return v.ownershipIn(codec.AttributesID(zv.Setting(record.ZoneAttributesID)), name, t)
 }
 
-func (v *View) ownershipIn(id uint32, name record.Name, t record.Type) record.Claims {
+func (v *View) ownershipIn(id uint32, name record.Name, t record.Type) record.Ownerships {
 	if id == 0 {
 		return nil
 	}
-	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Claim, id, name.Key(), t))
-	list, _ := record.DecodeClaims(val)
+	val, _ := v.data.Get(keyformat.AppendSet(nil, keyformat.Ownership, id, name.Key(), t))
+	list, _ := record.DecodeOwnerships(val)
 	return list
 }
 
-// ClaimedSet is an RRset with the ownerships of its records.
-type ClaimedSet struct {
-	Name   record.Name // in lower case
-	Type   record.Type
-	Claims record.Claims
+// OwnedSet is an RRset with the ownerships of its records.
+type OwnedSet struct {
+	Name       record.Name // in lower case
+	Type       record.Type
+	Ownerships record.Ownerships
 }
 
-// Claims iterates over the RRsets of a zone that have owners or leases, in canonical order,
+// Ownerships iterates over the RRsets of a zone that have owners or leases, in canonical order,
 // starting at the name from, which may be empty.
-func (v *View) Claims(apex, from record.Name) iter.Seq[ClaimedSet] {
+func (v *View) Ownerships(apex, from record.Name) iter.Seq[OwnedSet] {
 	return v.ownershipFrom(v.attributesID(apex), from)
 }
 
-// ownershipFrom is Claims for an attributes ID.
-func (v *View) ownershipFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
-	return func(yield func(ClaimedSet) bool) {
-		prefix := keyformat.AppendID(nil, keyformat.Claim, id) // id 0 has no content
+// ownershipFrom is Ownerships for an attributes ID.
+func (v *View) ownershipFrom(id uint32, from record.Name) iter.Seq[OwnedSet] {
+	return func(yield func(OwnedSet) bool) {
+		prefix := keyformat.AppendID(nil, keyformat.Ownership, id) // id 0 has no content
 		start := prefix
 		if from != "" {
 			start = append(bytes.Clone(prefix), from.Key()...)
@@ -61,17 +61,17 @@ func (v *View) ownershipFrom(id uint32, from record.Name) iter.Seq[ClaimedSet] {
 		for key, val := range v.data.From(start, prefix) {
 			_, nameKey, t, _ := keyformat.SplitSet(key)
 			name, err := record.NameFromKey(nameKey)
-			list, bad := record.DecodeClaims(val)
-			if err == nil && bad == nil && !yield(ClaimedSet{name, t, list}) {
+			list, bad := record.DecodeOwnerships(val)
+			if err == nil && bad == nil && !yield(OwnedSet{name, t, list}) {
 				return
 			}
 		}
 	}
 }
 
-// HasClaims reports whether any record of a zone has an owner or a lease.
-func (v *View) HasClaims(apex record.Name) bool {
-	for range v.Claims(apex, "") {
+// HasOwnerships reports whether any record of a zone has an owner or a lease.
+func (v *View) HasOwnerships(apex record.Name) bool {
+	for range v.Ownerships(apex, "") {
 		return true
 	}
 	return false
@@ -135,10 +135,10 @@ func (v *View) hasObstacle(c *record.Conflict) bool {
 	}
 	name := c.OtherName
 	t := c.OtherType
-	data := v.NoteOf(c.Zone, name, t).Disabled
+	data := v.AnnotationOf(c.Zone, name, t).Disabled
 	if val, ok := v.data.Get(keyformat.AppendSet(nil, keyformat.Of(t), zone.ID, name.Key(), t)); ok {
 		data = append(data, record.Set(val).RRset(name, t).Data...)
 	}
-	ownerships := v.ClaimsOf(c.Zone, name, t)
+	ownerships := v.OwnershipsOf(c.Zone, name, t)
 	return slices.ContainsFunc(data, func(d []byte) bool { return !ownerships.Of(t, d).IsAvailableTo(c.Writer) })
 }

@@ -39,10 +39,10 @@ type Reader interface {
 	ServedAddresses(p *record.Pool) []netip.Addr
 	Observation(s record.Subject) (record.Observation, bool)
 
-	NoteOf(apex, owner record.Name, t record.Type) record.Note
-	Notes(apex, from record.Name) iter.Seq[NotedSet]
-	ClaimsOf(apex, name record.Name, t record.Type) record.Claims
-	Claims(apex, from record.Name) iter.Seq[ClaimedSet]
+	AnnotationOf(apex, owner record.Name, t record.Type) record.Annotation
+	Annotations(apex, from record.Name) iter.Seq[AnnotatedSet]
+	OwnershipsOf(apex, name record.Name, t record.Type) record.Ownerships
+	Ownerships(apex, from record.Name) iter.Seq[OwnedSet]
 	Conflicts(now time.Time) iter.Seq[record.Conflict]
 	AttributesOf(apex record.Name, content uint32) (VersionAttributes, bool)
 	AttributesCompleteFrom(z record.Zone) uint64
@@ -58,9 +58,9 @@ type Reader interface {
 	LastChange(z record.Zone) (index uint64, when int64, ok bool)
 	ChangeBefore(seq uint64) (zone record.Zone, at, index uint64, when int64, ok bool)
 
-	Kept() iter.Seq[ZoneVersion]
-	KeptOf(apex record.Name) []ZoneVersion
-	KeptUntil(k *ZoneVersion) time.Time
+	Retained() iter.Seq[ZoneVersion]
+	RetainedOf(apex record.Name) []ZoneVersion
+	RetainedUntil(k *ZoneVersion) time.Time
 	Difference(apex record.Name, from, to uint32) (journal.Diff, bool)
 
 	Preview(now int64) (*apply.Preview, error)

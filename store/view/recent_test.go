@@ -143,7 +143,7 @@ func TestSinceReportsDiffsThatLeftTheJournal(t *testing.T) {
 // deletion, but reports that changes may be missing.
 func TestSinceWithoutDeletedZone(t *testing.T) {
 	s := storeWithTwoZones(t)
-	s.Must(record.SetSettingOp(record.SettingKept, record.KeptBounds{}.Append(nil)))
+	s.Must(record.SetSettingOp(record.SettingRetention, record.RetentionBounds{}.Append(nil)))
 	before := setAddress(s, "a.test.", 1)
 
 	s.Must(record.DeleteZoneOp(name("b.test.")))

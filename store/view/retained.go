@@ -48,10 +48,10 @@ func zoneVersion(r *codec.Retained) ZoneVersion {
 	}
 }
 
-// Kept iterates over all retained versions, in the canonical order of their zones.
-func (v *View) Kept() iter.Seq[ZoneVersion] {
+// Retained iterates over all retained versions, in the canonical order of their zones.
+func (v *View) Retained() iter.Seq[ZoneVersion] {
 	return func(yield func(ZoneVersion) bool) {
-		for _, val := range v.data.Prefix([]byte{keyformat.Kept}) {
+		for _, val := range v.data.Prefix([]byte{keyformat.Retained}) {
 			if r, ok := codec.DecodeRetained(val); ok && !yield(zoneVersion(&r)) {
 				return
 			}
@@ -59,8 +59,8 @@ func (v *View) Kept() iter.Seq[ZoneVersion] {
 	}
 }
 
-// KeptOf returns the retained versions of a zone, oldest first.
-func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
+// RetainedOf returns the retained versions of a zone, oldest first.
+func (v *View) RetainedOf(apex record.Name) (out []ZoneVersion) {
 	var list []codec.Retained
 	for _, val := range v.data.Prefix(codec.AppendRetainedPrefix(nil, apex.Key())) {
 		if r, ok := codec.DecodeRetained(bytes.Clone(val)); ok {
@@ -74,17 +74,17 @@ func (v *View) KeptOf(apex record.Name) (out []ZoneVersion) {
 	return out
 }
 
-// KeptTotal returns the number of retained versions and their size in bytes.
-func (v *View) KeptTotal() (count int, size uint64) {
-	val, _ := v.data.Get([]byte{keyformat.KeptAge})
+// RetainedTotal returns the number of retained versions and their size in bytes.
+func (v *View) RetainedTotal() (count int, size uint64) {
+	val, _ := v.data.Get([]byte{keyformat.RetainedAge})
 	total, _ := codec.DecodeRetainedTotal(val)
 	return int(total.Count), total.Bytes
 }
 
-// KeptUntil returns the time when a version expires. It may be dropped earlier if newer ones need
+// RetainedUntil returns the time when a version expires. It may be dropped earlier if newer ones need
 // the space.
-func (v *View) KeptUntil(zv *ZoneVersion) time.Time {
-	bounds, _ := record.DecodeKeptBounds(v.Setting(record.SettingKept))
+func (v *View) RetainedUntil(zv *ZoneVersion) time.Time {
+	bounds, _ := record.DecodeRetentionBounds(v.Setting(record.SettingRetention))
 	return time.Unix(0, zv.Time).Add(time.Duration(bounds.Age) * time.Second)
 }
 
@@ -115,7 +115,7 @@ func (v *View) Difference(apex record.Name, from, to uint32) (d journal.Diff, ok
 	if v.isSignedVersion(apex, from) || v.isSignedVersion(apex, to) {
 		d.Signed = true
 		d.DropSignatures()
-		ofKeys := func(r record.RRset) bool { return r.Type.IsKey() && r.Owner.Equal(apex) }
+		ofKeys := func(r record.RRset) bool { return r.Type.IsKey() && r.Name.Equal(apex) }
 		d.Removed = slices.DeleteFunc(d.Removed, ofKeys)
 		d.Added = slices.DeleteFunc(d.Added, ofKeys)
 	}
@@ -133,10 +133,10 @@ func (v *View) isSignedVersion(apex record.Name, id uint32) bool {
 	return r.Signed
 }
 
-// KeptDue returns the time when the oldest retained version expires. It returns false if there is
+// RetentionDue returns the time when the oldest retained version expires. It returns false if there is
 // none.
-func (v *View) KeptDue() (time.Time, bool) {
-	for key, apexKey := range v.data.Prefix([]byte{keyformat.KeptAge}) {
+func (v *View) RetentionDue() (time.Time, bool) {
+	for key, apexKey := range v.data.Prefix([]byte{keyformat.RetainedAge}) {
 		if len(key) == 1 {
 			continue
 		}
@@ -146,7 +146,7 @@ func (v *View) KeptDue() (time.Time, bool) {
 			break
 		}
 		out := zoneVersion(&r)
-		return v.KeptUntil(&out), true
+		return v.RetainedUntil(&out), true
 	}
 	return time.Time{}, false
 }

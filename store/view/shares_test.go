@@ -169,7 +169,7 @@ func remake(t *testing.T, s *storetest.Store) {
 	v := s.View()
 	var ops []record.Op
 	for m := range v.OutdatedSources() {
-		ops = append(ops, record.Remake(m.Zone.Apex, m.Owner))
+		ops = append(ops, record.Remake(m.Zone.Apex, m.Name))
 	}
 	v.Close()
 	if len(ops) > 0 {

@@ -13,9 +13,9 @@ import (
 // Totals contains statistics of a view. They are updated with each change, so reading them is
 // cheap.
 type Totals struct {
-	Zones   int
-	Deleted int    // number of deleted zones that can be restored
-	Kept    uint64 // size of these and of replaced content in bytes
+	Zones    int
+	Deleted  int    // number of deleted zones that can be restored
+	Retained uint64 // size of these and of replaced content in bytes
 }
 
 // Totals returns the statistics, or false while the view reads from the file.
@@ -23,8 +23,8 @@ func (v *View) Totals() (t Totals, ok bool) {
 	if v.data.File != nil {
 		return t, false
 	}
-	_, size := v.KeptTotal()
-	t = Totals{Zones: v.names.Zones(), Deleted: v.deletedZones, Kept: size}
+	_, size := v.RetainedTotal()
+	t = Totals{Zones: v.names.Zones(), Deleted: v.deletedZones, Retained: size}
 	if v.names.None() {
 		t.Zones = nameindex.CountZones(v.data.Root)
 	}
@@ -38,7 +38,7 @@ var errStop = errors.New("comparison stopped")
 // given, the cost depends on the changes since.
 func countDeletedZones(v, before *View) (n int) {
 	if before == nil {
-		for zv := range v.Kept() {
+		for zv := range v.Retained() {
 			if zv.Deleted {
 				n++
 			}
@@ -49,8 +49,8 @@ func countDeletedZones(v, before *View) (n int) {
 	if v.sameRetained(before) {
 		return n
 	}
-	_ = btree.DiffFrom(before.data.Root, v.data.Root, []byte{keyformat.Kept}, func(key, old, val []byte, had, has bool) error {
-		if key[0] != keyformat.Kept {
+	_ = btree.DiffFrom(before.data.Root, v.data.Root, []byte{keyformat.Retained}, func(key, old, val []byte, had, has bool) error {
+		if key[0] != keyformat.Retained {
 			return errStop
 		}
 		if r, ok := codec.DecodeRetained(old); had && ok && r.Deleted {
@@ -68,10 +68,10 @@ func countDeletedZones(v, before *View) (n int) {
 // it is sufficient to compare the last key and the number.
 func (v *View) sameRetained(before *View) bool {
 	last := func(v *View) []byte {
-		key, _ := v.data.Floor(nil, []byte{keyformat.KeptAge + 1}, nil)
+		key, _ := v.data.Floor(nil, []byte{keyformat.RetainedAge + 1}, nil)
 		return key
 	}
-	n, _ := v.KeptTotal()
-	was, _ := before.KeptTotal()
+	n, _ := v.RetainedTotal()
+	was, _ := before.RetainedTotal()
 	return n == was && (n == 0 || bytes.Equal(last(v), last(before)))
 }

@@ -42,7 +42,7 @@ func memoryView(t *testing.T, s *storetest.Store) *store.View {
 // fileView returns a view of the state of s that reads from a file, as right after a start.
 func fileView(t *testing.T, s *storetest.Store) *store.View {
 	t.Helper()
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	copied := filepath.Join(t.TempDir(), "copy.db")
 	snapshotTo(t, s.Store, copied)
 
@@ -280,7 +280,7 @@ func TestRRsetsOrder(t *testing.T) {
 	z, _ := v.FindZone(name("signed.test."))
 	listFrom := func(from record.Name) (got []string) {
 		for set := range v.RRsets(z.ID, from) {
-			got = append(got, fmt.Sprintf("%v %v", set.Owner, set.Type))
+			got = append(got, fmt.Sprintf("%v %v", set.Name, set.Type))
 		}
 		return got
 	}

@@ -20,13 +20,13 @@ func viewWithHosts(t *testing.T, hosts ...int) *store.View {
 	for i, n := range hosts {
 		apex := fmt.Sprintf("z%d.test.", i)
 		sets := []record.RRset{
-			{Owner: name(apex), Type: record.TypeSOA, TTL: 60, Data: apexData(apex, 1)[:1]},
-			{Owner: name(apex), Type: record.TypeNS, TTL: 60, Data: apexData(apex, 1)[1:]},
+			{Name: name(apex), Type: record.TypeSOA, TTL: 60, Data: apexData(apex, 1)[:1]},
+			{Name: name(apex), Type: record.TypeNS, TTL: 60, Data: apexData(apex, 1)[1:]},
 		}
 
 		for j := range n {
 			sets = append(sets,
-				record.RRset{Owner: name(fmt.Sprintf("h%d.%s", j, apex)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+				record.RRset{Name: name(fmt.Sprintf("h%d.%s", j, apex)), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
 		}
 
 		s.LoadZones(sets)

@@ -13,7 +13,7 @@ func TestSearchExaminesOnlyChangedZones(t *testing.T) {
 	t.Parallel()
 	s := storetest.New(t)
 	set := func(apex string, values ...[]byte) {
-		s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: record.ZoneParent, Data: values})
+		s.Must(record.Op{Kind: record.OpZoneSetting, Name: record.MustName(apex), Type: record.ZoneParent, Data: values})
 	}
 	create := func(apex string) {
 		s.LoadText("$ORIGIN " + apex + "\n@ 60 SOA ns. h. 1 2 3 4 5\n@ 60 NS ns.\n")
@@ -37,7 +37,7 @@ func TestSearchExaminesOnlyChangedZones(t *testing.T) {
 		{"it gets the setting", func() { set("aa.org.", []byte("off")) }, "z.net. a.org. aa.org. b.org.", 1},
 		{"another value", func() { set("a.org.", []byte("auto")) }, "z.net. aa.org. b.org.", 1},
 		{"a change before Follow", func() { set("b.org."); index.Follow(s.View()) }, "z.net. aa.org.", 0},
-		{"a deleted zone", func() { s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("z.net.")}) }, "aa.org.", 0},
+		{"a deleted zone", func() { s.Must(record.Op{Kind: record.OpZoneDelete, Name: record.MustName("z.net.")}) }, "aa.org.", 0},
 		{"another basis", func() { basis = "next" }, "aa.org.", 2},
 	} {
 		step.change()

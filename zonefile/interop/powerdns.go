@@ -29,14 +29,14 @@ func CheckPowerDNS(owner record.Name, t record.Type, rdata []byte) *Error {
 // leading $ starts a directive and a dot at the end of a label is read as a separator.
 func checkPowerDNSOwner(owner record.Name) *Error {
 	if len(owner) > 1 && owner[1] == '$' {
-		return &Error{Type: "the owner", Wants: "a name that does not begin with $, got " + owner.String(), Rule: "RFC 1035 section 5.1"}
+		return &Error{Type: "the owner", Expected: "a name that does not begin with $, got " + owner.String(), Rule: "RFC 1035 section 5.1"}
 	}
 	for rest := owner; len(rest) > 0 && rest[0] > 0; rest = rest[1+int(rest[0]):] {
 		if rest[rest[0]] == '.' {
 			return &Error{
-				Type:  "the owner",
-				Wants: "labels that do not end with a dot, got " + owner.String(),
-				Rule:  "RFC 1035 section 5.1",
+				Type:     "the owner",
+				Expected: "labels that do not end with a dot, got " + owner.String(),
+				Rule:     "RFC 1035 section 5.1",
 			}
 		}
 	}

@@ -66,10 +66,10 @@ func svcParams(b []byte) ([]byte, *Error) {
 			return nil, expected("parameters in ascending order without duplicates, got key%d after key%d", key, keys[n-1])
 		}
 		if r, ok := paramRules[key]; ok && !r.valid(value) {
-			return nil, &Error{Wants: r.name + " to have " + r.value, Rule: r.section}
+			return nil, &Error{Expected: r.name + " to have " + r.value, Rule: r.section}
 		}
 		if key == keyInvalid {
-			return nil, &Error{Wants: "a key other than 65535, which is reserved", Rule: "RFC 9460 section 14.3.2"}
+			return nil, &Error{Expected: "a key other than 65535, which is reserved", Rule: "RFC 9460 section 14.3.2"}
 		}
 
 		if key == keyMandatory {
@@ -82,15 +82,15 @@ func svcParams(b []byte) ([]byte, *Error) {
 	for ; len(mandatory) > 0; mandatory = mandatory[2:] {
 		if !slices.Contains(keys, u16(mandatory)) {
 			return nil, &Error{
-				Wants: "all parameters listed in mandatory, got no key" + strconv.Itoa(int(u16(mandatory))),
-				Rule:  "RFC 9460 section 8",
+				Expected: "all parameters listed in mandatory, got no key" + strconv.Itoa(int(u16(mandatory))),
+				Rule:     "RFC 9460 section 8",
 			}
 		}
 	}
 
 	switch {
 	case slices.Contains(keys, keyNoDefaultALPN) && !slices.Contains(keys, keyALPN):
-		return nil, &Error{Wants: "alpn together with no-default-alpn", Rule: "RFC 9460 section 7.1.1"}
+		return nil, &Error{Expected: "alpn together with no-default-alpn", Rule: "RFC 9460 section 7.1.1"}
 	case len(keys) > maxParams:
 		return nil, expected("at most %d parameters, got %d", maxParams, len(keys))
 	}

@@ -18,9 +18,9 @@ import (
 
 // Error describes why secondaries would reject a record.
 type Error struct {
-	Type  string // mnemonic
-	Wants string // what was expected, and what was found
-	Rule  string // RFC section
+	Type     string // mnemonic
+	Expected string // what was expected, and what was found
+	Rule     string // RFC section
 
 	Broken       bool // the rdata is too short or too long to be parsed
 	onlyPowerDNS bool // only PowerDNS rejects the record
@@ -29,9 +29,9 @@ type Error struct {
 func (e *Error) Error() string {
 	if e.onlyPowerDNS {
 		return fmt.Sprintf("a PowerDNS secondary would reject the whole zone because of this record: it expects %s (%s, %s)",
-			e.Wants, e.Type, e.Rule)
+			e.Expected, e.Type, e.Rule)
 	}
-	return fmt.Sprintf("expected %s (%s, %s); other servers would reject the whole zone because of this record", e.Wants, e.Type, e.Rule)
+	return fmt.Sprintf("expected %s (%s, %s); other servers would reject the whole zone because of this record", e.Expected, e.Type, e.Rule)
 }
 
 // Unwrap returns record.ErrRData.
@@ -48,11 +48,13 @@ type rule struct {
 // Type and the default Rule of the error.
 type step func(b []byte) (rest []byte, f *Error)
 
-func expected(format string, args ...any) *Error { return &Error{Wants: fmt.Sprintf(format, args...)} }
+func expected(format string, args ...any) *Error {
+	return &Error{Expected: fmt.Sprintf(format, args...)}
+}
 
 // malformed is like expected, for rdata that cannot be parsed.
 func malformed(format string, args ...any) *Error {
-	return &Error{Wants: fmt.Sprintf(format, args...), Broken: true}
+	return &Error{Expected: fmt.Sprintf(format, args...), Broken: true}
 }
 
 // Check returns an *Error if NSD, Knot DNS or BIND would reject the record. rdata must be
@@ -108,12 +110,12 @@ func CheckOwner(owner record.Name, t record.Type) error {
 	first := owner[1 : 1+int(owner[0])]
 	switch {
 	case t == record.TypeNS && first == "*":
-		return &Error{Type: "NS", Wants: "an owner that is not a wildcard, got " + owner.String(), Rule: "RFC 4592 section 4.2"}
+		return &Error{Type: "NS", Expected: "an owner that is not a wildcard, got " + owner.String(), Rule: "RFC 4592 section 4.2"}
 	case t == record.TypeNSEC3 && !isHashLabel(string(first)):
 		return &Error{
-			Type:  "NSEC3",
-			Wants: "an owner that begins with a hash in base32hex, got " + owner.String(),
-			Rule:  "RFC 5155 section 3",
+			Type:     "NSEC3",
+			Expected: "an owner that begins with a hash in base32hex, got " + owner.String(),
+			Rule:     "RFC 5155 section 3",
 		}
 	}
 	return nil

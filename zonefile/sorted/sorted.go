@@ -74,7 +74,7 @@ func appendSortKey(dst []byte, rr *zonefile.RR) []byte {
 		t = record.Covered(rr.Data)
 		signature = 1
 	}
-	return append(record.AppendTypeKey(rr.Owner.AppendKey(dst), t), signature)
+	return append(record.AppendTypeKey(rr.Name.AppendKey(dst), t), signature)
 }
 
 func appendRecord(dst []byte, rr *zonefile.RR) []byte {
@@ -84,11 +84,11 @@ func appendRecord(dst []byte, rr *zonefile.RR) []byte {
 	binary.LittleEndian.PutUint16(h[4:], uint16(len(h)-headerSize))
 	binary.LittleEndian.PutUint16(h[6:], uint16(rr.Type))
 	binary.LittleEndian.PutUint32(h[8:], rr.TTL)
-	h[12] = byte(len(rr.Owner))
+	h[12] = byte(len(rr.Name))
 	if rr.HasTTL {
 		h[13] = 1
 	}
-	dst = append(append(dst, rr.Owner...), rr.Data...)
+	dst = append(append(dst, rr.Name...), rr.Data...)
 	binary.LittleEndian.PutUint32(dst[start:], uint32(len(dst)-start))
 	return dst
 }
@@ -148,7 +148,7 @@ func headOf(key []byte) uint64 {
 
 // maxEncodedSize returns an upper bound for the encoded size of rr. The sort key has up to two
 // bytes per byte of the owner, plus the type and the signature flag.
-func maxEncodedSize(rr *zonefile.RR) int { return headerSize + 3*len(rr.Owner) + 8 + len(rr.Data) }
+func maxEncodedSize(rr *zonefile.RR) int { return headerSize + 3*len(rr.Name) + 8 + len(rr.Data) }
 
 func commonPrefixLen(a, b []byte) int {
 	n := 0
@@ -361,7 +361,7 @@ func (d *decoder) decode(b []byte) zonefile.RR {
 	at := len(d.data)
 	d.data = append(d.data, data...)
 	return zonefile.RR{
-		Owner: d.owner, Type: record.Type(binary.LittleEndian.Uint16(b[6:])),
+		Name: d.owner, Type: record.Type(binary.LittleEndian.Uint16(b[6:])),
 		TTL: binary.LittleEndian.Uint32(b[8:]), HasTTL: b[13] != 0, Data: d.data[at:len(d.data):len(d.data)],
 	}
 }

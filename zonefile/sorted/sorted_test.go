@@ -18,7 +18,7 @@ import (
 // randomRecord returns record number i, with one of few owners. Some records are very large.
 func randomRecord(rnd *rand.Rand, i, owners int) zonefile.RR {
 	rr := zonefile.RR{
-		Owner:  record.MustName(fmt.Sprintf("%c%d.Example.org.", "aB*"[rnd.IntN(3)], rnd.IntN(owners))),
+		Name:   record.MustName(fmt.Sprintf("%c%d.Example.org.", "aB*"[rnd.IntN(3)], rnd.IntN(owners))),
 		Type:   record.TypeA,
 		TTL:    uint32(i),
 		HasTTL: i%3 == 0,
@@ -69,7 +69,7 @@ func TestEachReturnsSortedRecords(t *testing.T) {
 				at := 0
 				err := r.Each(func(rr zonefile.RR) error {
 					w := want[at]
-					require.Equal(t, w.Owner, rr.Owner)
+					require.Equal(t, w.Name, rr.Name)
 					require.Equal(t, w.Type, rr.Type)
 					require.Equal(t, w.TTL, rr.TTL)
 					require.Equal(t, w.HasTTL, rr.HasTTL)
@@ -107,7 +107,7 @@ A 1 A 192.0.2.1
 
 	var got []string
 	err = r.Each(func(rr zonefile.RR) error {
-		got = append(got, fmt.Sprintf("%v %v %x", rr.Owner, rr.Type, rr.Data[:2]))
+		got = append(got, fmt.Sprintf("%v %v %x", rr.Name, rr.Type, rr.Data[:2]))
 		return nil
 	})
 	require.NoError(t, err)

@@ -30,7 +30,7 @@ func (c *Console) withAutoZone(op record.Op, view store.Reader) ([]record.Op, er
 	if err != nil {
 		return nil, err
 	}
-	ensure := record.EnsureZoneOp(apex, op.Owner, zoneconfig.DefaultTTL, data)
+	ensure := record.EnsureZoneOp(apex, op.Name, zoneconfig.DefaultTTL, data)
 	return []record.Op{ensure, op}, nil
 }
 
@@ -40,12 +40,12 @@ func missingZone(op *record.Op, view store.Reader) (apex record.Name, ok bool) {
 		return "", false
 	}
 	if view != nil { // without a view, only the state machine can tell
-		if _, ok := view.ZoneOf(op.Owner); ok {
+		if _, ok := view.ZoneOf(op.Name); ok {
 			return "", false
 		}
 	}
 
-	apex = registrableDomain(op.Owner)
+	apex = registrableDomain(op.Name)
 	if apex == record.Root || (apex.Labels() == 1 && diagnose.LacksKnownTLD(apex)) {
 		return "", false // the root and unknown top-level domains are created explicitly only
 	}
@@ -83,10 +83,10 @@ func (c *Console) explainNoZone(res record.Result, ops []record.Op) record.Resul
 			continue
 		}
 
-		apex := suggestedZone(ops[i].Owner)
+		apex := suggestedZone(ops[i].Name)
 		if apex != "" && ops[i].Zone == "" { // otherwise the reason names the zone of the op
 			res.Reason = fmt.Sprintf("%v: %s",
-				record.NewReason(record.ReasonNoZoneOf, ops[i].Owner), suggest.Command("eider zone create %v", apex))
+				record.NewReason(record.ReasonNoZoneOf, ops[i].Name), suggest.Command("eider zone create %v", apex))
 		}
 		if apex == automatic {
 			res.Reason += `; or create zones automatically: eider config set auto_zone=true`

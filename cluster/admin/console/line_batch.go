@@ -5,7 +5,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Many simultaneous lines are proposed as a few changes with record.Change.Each set, since most of
+// Many simultaneous lines are proposed as a few changes with record.Change.Independent set, since most of
 // the cost is per change. Each line still succeeds or fails independently.
 
 const (
@@ -65,7 +65,7 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 		if kind == unbatchedZone || signed != (kind == signedZone) {
 			break
 		}
-		if n == record.MaxEach || (signed && n == maxSignedLines) {
+		if n == record.MaxIndependentOps || (signed && n == maxSignedLines) {
 			break
 		}
 
@@ -92,7 +92,7 @@ func (b *lineBatcher) nextBatch(list []*pendingChange) (n int, signed bool) {
 func estimatedSize(op *record.Op) int {
 	const fixedFields, lengthPrefix = 16, 2
 
-	size := fixedFields + len(op.Owner)
+	size := fixedFields + len(op.Name)
 	for _, rdata := range op.Data {
 		size += lengthPrefix + len(rdata)
 	}
@@ -108,7 +108,7 @@ func (b *lineBatcher) classify(change *pendingChange) (id uint32, kind zoneKind)
 		return 0, unbatchedZone
 	}
 
-	b.key = op.Owner.AppendKey(b.key[:0])
+	b.key = op.Name.AppendKey(b.key[:0])
 	zone, ok := b.view.Zone(b.key)
 	switch {
 	case !ok:

@@ -43,13 +43,13 @@ func newBatchConsole(t *testing.T) (*Console, *countingProposer) {
 	for _, apex := range []string{"a.example.", "sub.a.example.", "b.example.", "secondary.example."} {
 		data, err := zoneconfig.DefaultZoneData(record.MustName(apex))
 		require.NoError(t, err)
-		ops = append(ops, record.Op{Kind: record.OpZoneCreate, Owner: record.MustName(apex), TTL: 60, Data: data})
+		ops = append(ops, record.Op{Kind: record.OpZoneCreate, Name: record.MustName(apex), TTL: 60, Data: data})
 	}
 	ops = append(ops, record.Op{
-		Kind:  record.OpZoneSetting,
-		Owner: record.MustName("secondary.example."),
-		Type:  record.ZoneSecondary,
-		Data:  [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
+		Kind: record.OpZoneSetting,
+		Name: record.MustName("secondary.example."),
+		Type: record.ZoneSecondary,
+		Data: [][]byte{[]byte(`{"primaries":["192.0.2.1"]}`)},
 	})
 	res, err := p.Propose(t.Context(), []record.Change{{Ops: ops}})
 	require.NoError(t, err)
@@ -125,7 +125,7 @@ func zoneData(c *countingProposer) string {
 	for z := range v.Zones() {
 		for set := range v.RRsets(z.ID, "") {
 			if set.Type != record.TypeSOA {
-				fmt.Fprintln(&b, set.Owner.Lower(), set.Type, set.TTL, set.Data)
+				fmt.Fprintln(&b, set.Name.Lower(), set.Type, set.TTL, set.Data)
 			}
 		}
 	}
@@ -172,7 +172,7 @@ func (p *selectiveProposer) Propose(ctx context.Context, changes []record.Change
 	}
 	var out []record.Result
 	for i := range changes {
-		if slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Owner.String() == p.refusedOwner }) {
+		if slices.ContainsFunc(changes[i].Ops, func(op record.Op) bool { return op.Name.String() == p.refusedOwner }) {
 			out = append(out, record.Result{Status: record.Refused, Cause: record.CauseRule, Reason: "not this one"})
 			continue
 		}

@@ -177,9 +177,9 @@ func parseAdd(s string, note func(string)) (record.Op, error) {
 	}
 
 	if !rr.HasTTL {
-		return record.AddOp("", rr.Owner, rr.Type, zoneconfig.DefaultTTL, rr.Data).WithFlags(record.OpKeepTTL), nil
+		return record.AddOp("", rr.Name, rr.Type, zoneconfig.DefaultTTL, rr.Data).WithFlags(record.OpKeepTTL), nil
 	}
-	return record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data), nil
+	return record.AddOp("", rr.Name, rr.Type, rr.TTL, rr.Data), nil
 }
 
 // parseRemove parses the name, RRset or record of a REMOVE line. A TTL is ignored.
@@ -198,12 +198,12 @@ func parseRemove(s string, note func(string)) (record.Op, error) {
 
 	switch {
 	case target.HasData:
-		forms := record.StoredForms(target.Owner, target.Type, target.Data)
-		return record.RemoveOp("", target.Owner, target.Type, forms...), nil
+		forms := record.StoredForms(target.Name, target.Type, target.Data)
+		return record.RemoveOp("", target.Name, target.Type, forms...), nil
 	case target.HasType:
-		return record.RemoveRRsetOp("", target.Owner, target.Type), nil
+		return record.RemoveRRsetOp("", target.Name, target.Type), nil
 	}
-	return record.RemoveNameOp("", target.Owner), nil
+	return record.RemoveNameOp("", target.Name), nil
 }
 
 // parseTTL parses the owner, type and TTL of a TTL line. Class and TTL may precede the type, as in
@@ -234,7 +234,7 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
 	}
 
-	op := record.AddOp("", rr.Owner, t, rr.TTL) // without records, which setTTL adds
+	op := record.AddOp("", rr.Name, t, rr.TTL) // without records, which setTTL adds
 
 	// The records of a view are stored inside VIEW records, each with its own TTL. One without data sets only
 	// the TTL (record.MergeInViews), so this op is complete.

@@ -12,7 +12,7 @@ import (
 // formatOp returns the text form of an op for comparisons.
 func formatOp(op record.Op) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %s", op.Kind, op.Owner)
+	fmt.Fprintf(&b, "%s %s", op.Kind, op.Name)
 	if op.Type != 0 {
 		b.WriteString(" " + zonefile.TypeString(op.Type))
 	}

@@ -35,7 +35,7 @@ func newPendingChange(author string, ops []record.Op, notes []string) *pendingCh
 
 // rrsetKey returns the key of the first op's RRset.
 func (p *pendingChange) rrsetKey() string {
-	return string(record.AppendTypeKey(p.ops[0].Owner.Key(), p.ops[0].Type))
+	return string(record.AppendTypeKey(p.ops[0].Name.Key(), p.ops[0].Type))
 }
 
 // newChange returns a change with a new request ID.
@@ -97,7 +97,7 @@ func (g changeGroup) change() *record.Change {
 		ops[i] = pending.ops[0]
 	}
 	c := newChange(g[0].author, ops)
-	c.Each = true // each op succeeds or fails on its own
+	c.Independent = true // each op succeeds or fails on its own
 	return c
 }
 
@@ -114,7 +114,7 @@ func (c *Console) proposeGroups(ctx context.Context, groups []changeGroup) (err 
 	for _, group := range lost {
 		for _, pending := range group {
 			pending.response = fmt.Sprintf("REFUSED: %s %s is changed too often by others; nothing was done, try again",
-				pending.ops[0].Owner, pending.ops[0].Type)
+				pending.ops[0].Name, pending.ops[0].Type)
 		}
 	}
 	return err
@@ -153,7 +153,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 				retry = append(retry, group[j:j+1])
 			}
 		default:
-			if setsTTL && result.HasSerialNote() {
+			if setsTTL && result.HasSerialWarning() {
 				result.Reason = "" // a new TTL of the SOA record comes without a new serial
 			}
 			c.setResponses(group, result, &created)

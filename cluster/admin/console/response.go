@@ -37,7 +37,7 @@ func OmitAutomaticCatalog(res record.Result, ops []record.Op, open func() store.
 
 	catalog, _ := record.AllZonesCatalog(view, view.Setting(record.SettingAllZones))
 	namesCatalog := func(op record.Op) bool {
-		return op.Owner.Equal(catalog) || op.IsZoneSetting(record.ZoneMember)
+		return op.Name.Equal(catalog) || op.IsZoneSetting(record.ZoneMember)
 	}
 	if catalog != "" && !slices.ContainsFunc(ops, namesCatalog) {
 		res.Zones = slices.DeleteFunc(slices.Clone(res.Zones), func(z record.ZoneSerial) bool { return z.Zone.Equal(catalog) })

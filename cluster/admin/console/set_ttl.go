@@ -32,13 +32,13 @@ func setTTL(c *record.Change, view store.Reader) (response string) {
 	for i := range ops {
 		ops[i] = c.Ops[i]
 		op := &ops[i]
-		name := op.Owner.Lower()
+		name := op.Name.Lower()
 		if isTTLChange(op) && !completeTTLChange(c, op, earlier[name], view) {
 			if len(ops) == 1 {
 				return fmt.Sprintf("NOT-FOUND index=%d", view.Index())
 			}
 			reason := fmt.Sprintf("%s %s does not exist, so its TTL cannot be changed; nothing of the transaction was done",
-				op.Owner, op.Type)
+				op.Name, op.Type)
 			return "REFUSED: " + operator.Sanitize(reason)
 		}
 		earlier[name] = append(earlier[name], op)
@@ -51,7 +51,7 @@ func setTTL(c *record.Change, view store.Reader) (response string) {
 // completeTTLChange gives op its data, and adds its precondition to c. earlier are the preceding ops
 // of c for the same name. It returns false if the RRset does not exist after these.
 func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, view store.Reader) bool {
-	name := op.Owner.Lower()
+	name := op.Name.Lower()
 	stored, zone, _ := operator.LookupRRset(view, name, op.Type)
 	if op.Zone != "" { // the name may also be in a child zone
 		zone, _ = record.ZoneAt(view, op.Zone)
@@ -67,17 +67,17 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 		return false
 	}
 
-	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Owner: name, Type: op.Type, Data: stored.Data}
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: op.Zone, Name: name, Type: op.Type, Data: stored.Data}
 	if len(stored.Data) == 0 {
 		pre.Kind = record.PreRRsetAbsent
 	}
 	c.Pre = append(c.Pre, pre)
 	op.Data = data[:1] // any one record sets the TTL of the whole RRset
 
-	if !record.Claimable(op.Type, atApex) {
+	if !record.IsOwnable(op.Type, atApex) {
 		return true
 	}
-	involvesOwners := c.Marked(record.OpWriter) || len(view.ClaimsOf(zone.Apex, name, op.Type)) > 0
+	involvesOwners := c.Marked(record.OpWriter) || len(view.OwnershipsOf(zone.Apex, name, op.Type)) > 0
 	if involvesOwners {
 		keepAttributes(op, data, view, zone.Apex)
 	}
@@ -86,7 +86,7 @@ func completeTTLChange(c *record.Change, op *record.Op, earlier []*record.Op, vi
 
 // keepAttributes makes a TTL change keep the owners and leases of the records of its RRset.
 func keepAttributes(op *record.Op, data [][]byte, view store.Reader, apex record.Name) {
-	isAutomatic := len(view.ClaimsOf(apex, op.Owner, op.Type).OwnedBy(record.OwnerReverse)) > 0
+	isAutomatic := len(view.OwnershipsOf(apex, op.Name, op.Type).OwnedBy(record.OwnerReverse)) > 0
 	if isAutomatic {
 		op.Kind = record.OpReplaceRRset // it keeps leases, and makes an automatic record manual
 		op.Data = data

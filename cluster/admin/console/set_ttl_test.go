@@ -104,7 +104,7 @@ func (p *interferingProposer) Propose(ctx context.Context, changes []record.Chan
 		op := record.Op{
 			Kind:  record.OpAdd,
 			Flags: record.OpKeepTTL,
-			Owner: record.MustName("www.example.org"),
+			Name:  record.MustName("www.example.org"),
 			Type:  record.TypeA,
 			TTL:   60,
 			Data:  [][]byte{{192, 0, 2, byte(100 + p.remaining)}},

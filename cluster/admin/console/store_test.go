@@ -51,7 +51,7 @@ func (p *recordingProposer) recordsAt(owner string) string {
 	zone, _ := v.ZoneOf(name)
 	var b strings.Builder
 	for set := range v.RRsets(zone.ID, name) {
-		for r := range history.RecordsOf(set, func(record.Type) bool { return set.Owner.Equal(name) }) {
+		for r := range history.RecordsOf(set, func(record.Type) bool { return set.Name.Equal(name) }) {
 			b.WriteString(strings.TrimPrefix(history.DiffLine{Record: r}.String(), " ") + "\n")
 		}
 	}

@@ -28,7 +28,7 @@ func canSuggest(line string) bool {
 func suggestAddition(line string, rr *zonefile.RR) string {
 	line = strings.Join(strings.FieldsFunc(line, func(r rune) bool { return r == '\t' }), " ")
 	spaced, err := zonefile.ParseRR(line, zonefile.LineOptions{})
-	isSame := err == nil && spaced.Owner == rr.Owner && bytes.Equal(spaced.Data, rr.Data)
+	isSame := err == nil && spaced.Name == rr.Name && bytes.Equal(spaced.Data, rr.Data)
 	if !isSame || !canSuggest(line) {
 		return "; to add this record, write ADD: before it"
 	}
@@ -98,21 +98,21 @@ func hostNumberNote(op *record.Op, view store.Reader) string {
 	}
 
 	switch isRound := op.TTL < 10 || op.TTL%10 == 0 || op.TTL%15 == 0; {
-	case op.Type == record.TypePTR && isReverseNameOfNetwork(op.Owner):
+	case op.Type == record.TypePTR && isReverseNameOfNetwork(op.Name):
 	case op.Type.Address() && !isRound:
-		if _, isApex := record.ZoneAt(view, op.Owner); !isApex {
+		if _, isApex := record.ZoneAt(view, op.Name); !isApex {
 			return ""
 		}
 	default:
 		return ""
 	}
 	return fmt.Sprintf("%d is the TTL of a record at %s; for the host %[1]d, undo this change and write the name %[1]d.%[2]s",
-		op.TTL, op.Owner)
+		op.TTL, op.Name)
 }
 
 // removedHostNote is hostNumberNote for the text of a REMOVE line, whose op has no TTL.
 func removedHostNote(fields string, target *zonefile.Target) string {
-	if target.Type != record.TypePTR || !isReverseNameOfNetwork(target.Owner) {
+	if target.Type != record.TypePTR || !isReverseNameOfNetwork(target.Name) {
 		return ""
 	}
 
@@ -121,7 +121,7 @@ func removedHostNote(fields string, target *zonefile.Target) string {
 	if err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%d is read as a TTL, and ignored; for the host %[1]d, write the name %[1]d.%[2]s", number, target.Owner)
+	return fmt.Sprintf("%d is read as a TTL, and ignored; for the host %[1]d, write the name %[1]d.%[2]s", number, target.Name)
 }
 
 // networkName matches the reverse names of networks, including classless ones (RFC 2317).

@@ -60,7 +60,7 @@ func (tx *transaction) add(ops []record.Op, line int) string {
 	}
 
 	for i := range ops {
-		tx.size += len(ops[i].Owner)
+		tx.size += len(ops[i].Name)
 		for _, rdata := range ops[i].Data {
 			tx.size += len(rdata)
 		}
@@ -141,11 +141,11 @@ func (s *lineSession) inputEnded() {
 // the owner is in a child zone on the same cluster. Delegations need this, since their NS records
 // are in the parent zone. The note warns if the record can only be glue.
 func setTargetZone(op *record.Op, apex record.Name, view store.Reader) (note string) {
-	if apex == "" || view == nil || !op.Owner.In(apex) {
+	if apex == "" || view == nil || !op.Name.In(apex) {
 		return ""
 	}
 
-	closest, ok := view.ZoneOf(op.Owner)
+	closest, ok := view.ZoneOf(op.Name)
 	if !ok || closest.Apex.Equal(apex) {
 		return ""
 	}
@@ -154,9 +154,9 @@ func setTargetZone(op *record.Op, apex record.Name, view store.Reader) (note str
 	}
 
 	op.Zone = apex
-	delegates := op.Owner.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
+	delegates := op.Name.Equal(closest.Apex) && (op.Type == record.TypeNS || op.Type == record.TypeDS)
 	if op.WritesRecords() && !isTTLChange(op) && !delegates {
-		note = fmt.Sprintf("in %s this record can only be glue: %s belongs to the child zone %s", apex, op.Owner, closest.Apex)
+		note = fmt.Sprintf("in %s this record can only be glue: %s belongs to the child zone %s", apex, op.Name, closest.Apex)
 	}
 	return note
 }

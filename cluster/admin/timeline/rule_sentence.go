@@ -32,8 +32,8 @@ func joinAs[T any](items []T, format func(T) string) string {
 func ruleClient(r *access.Rule) string {
 	who := "any client"
 	switch {
-	case r.Person != "":
-		who = r.Person
+	case r.User != "":
+		who = r.User
 	case r.Group != "":
 		who = "the group " + r.Group
 	case r.Key != "":
@@ -96,13 +96,13 @@ func ruleRecords(r *access.Rule, zones string) string {
 	names := zones
 	switch r.Match {
 	case access.MatchExact:
-		names = "the name " + r.Owner.WithoutDot()
+		names = "the name " + r.Name.WithoutDot()
 	case access.MatchSubtree:
-		names = r.Owner.WithoutDot() + " and the names below it"
+		names = r.Name.WithoutDot() + " and the names below it"
 	case access.MatchWildcard:
-		names = "the names below " + r.Owner.WithoutDot()
+		names = "the names below " + r.Name.WithoutDot()
 	case access.MatchLabel:
-		names = "the names with the first label " + r.Owner.WithoutDot() + " in " + zones
+		names = "the names with the first label " + r.Name.WithoutDot() + " in " + zones
 	case access.MatchSelf:
 		names = "its own name in " + zones
 	}

@@ -84,7 +84,7 @@ func (v *restrictedView) withoutClosedAddresses(apex record.Name, set record.RRs
 	}
 
 	zone, _ := v.all.FindZone(apex)
-	isClosed := func(address []byte) bool { return v.isClosedAddressAt(zone, set.Owner, set.Type, address) }
+	isClosed := func(address []byte) bool { return v.isClosedAddressAt(zone, set.Name, set.Type, address) }
 	if slices.ContainsFunc(set.Data, isClosed) {
 		set.Data = slices.DeleteFunc(slices.Clone(set.Data), isClosed)
 		set.Sigs = nil // they would confirm a guess
@@ -133,7 +133,7 @@ func (v *restrictedView) formerTargetsOf(apex record.Name) aliasTargets {
 	for diff := range v.all.History(apex) {
 		for _, set := range slices.Concat(diff.Removed, diff.Added) {
 			if set.Type == record.TypeAlias && len(set.Data) > 0 {
-				targets[set.Owner.Lower()] = append(targets[set.Owner.Lower()], record.Name(set.Data[0]))
+				targets[set.Name.Lower()] = append(targets[set.Name.Lower()], record.Name(set.Data[0]))
 			}
 		}
 	}
@@ -157,7 +157,7 @@ func (v *restrictedView) hideClosedAddresses(e *history.ChangeEntry, isCurrent b
 			continue
 		}
 
-		name, _ := record.ParseName(l.Owner)
+		name, _ := record.ParseName(l.Name)
 		targets := inChange[name.Lower()]
 		if !isCurrent {
 			targets = slices.Concat(targets, v.formerTargetsOf(apex)[name.Lower()])
@@ -181,7 +181,7 @@ func targetsIn(e *history.ChangeEntry) aliasTargets {
 	targets := aliasTargets{}
 	for i := range e.Changes {
 		if l := &e.Changes[i]; l.Type == record.TypeAlias.String() {
-			name, _ := record.ParseName(l.Owner) // both were formatted from names
+			name, _ := record.ParseName(l.Name) // both were formatted from names
 			target, _ := record.ParseName(l.RData)
 			targets[name.Lower()] = append(targets[name.Lower()], target)
 		}

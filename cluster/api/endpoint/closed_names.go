@@ -27,7 +27,7 @@ func (v *restrictedView) isClosedName(name record.Name) bool {
 
 // isClosedOwnership reports whether c belongs to an automatic PTR record that points to a name in a
 // closed zone that the caller may not read.
-func (v *restrictedView) isClosedOwnership(t record.Type, c record.Claim) bool {
+func (v *restrictedView) isClosedOwnership(t record.Type, c record.Ownership) bool {
 	return t == record.TypePTR && c.Owner == record.OwnerReverse && v.isClosedName(record.Name(c.RData))
 }
 
@@ -35,7 +35,7 @@ func (v *restrictedView) isClosedOwnership(t record.Type, c record.Claim) bool {
 func HasClosedNames(view store.Reader, apex, name record.Name, t record.Type) bool {
 	v, restricted := view.(*restrictedView)
 	return restricted && t == record.TypePTR &&
-		slices.ContainsFunc(v.all.ClaimsOf(apex, name, t), func(c record.Claim) bool { return v.isClosedOwnership(t, c) })
+		slices.ContainsFunc(v.all.OwnershipsOf(apex, name, t), func(c record.Ownership) bool { return v.isClosedOwnership(t, c) })
 }
 
 // WithoutClosedNames returns the RRsets of a zone without the automatic PTR records and the addresses of
@@ -48,13 +48,13 @@ func WithoutClosedNames(view store.Reader, apex record.Name, sets iter.Seq[recor
 
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if v.isPastEnd(set.Owner) {
+			if v.isPastEnd(set.Name) {
 				return
 			}
 
 			hasRecords := len(set.Data) > 0
-			if HasClosedNames(v, apex, set.Owner, set.Type) {
-				ownerships := v.all.ClaimsOf(apex, set.Owner, set.Type)
+			if HasClosedNames(v, apex, set.Name, set.Type) {
+				ownerships := v.all.OwnershipsOf(apex, set.Name, set.Type)
 				isClosed := func(d []byte) bool { return v.isClosedOwnership(set.Type, ownerships.Of(set.Type, d)) }
 				set.Data = slices.DeleteFunc(slices.Clone(set.Data), isClosed)
 				set.Sigs = nil
@@ -96,7 +96,7 @@ func (v *restrictedView) hideClosedPTRs(e *history.ChangeEntry, isSummary bool) 
 	removed := map[[2]string]bool{} // by name and data; a change of the TTL adds them again, without their owners
 	for i := range e.Changes {
 		l := &e.Changes[i]
-		key := [2]string{strings.ToLower(l.Owner), l.RData}
+		key := [2]string{strings.ToLower(l.Name), l.RData}
 		if l.Sign == "-" && l.Type == "PTR" {
 			removed[key] = true
 		}

@@ -35,7 +35,7 @@ func findFormerZone(all store.Reader, apex record.Name) (former formerZone) {
 	}
 
 	// An undelete removes the retained version, so one that remains belongs to another zone.
-	for _, version := range all.KeptOf(apex) {
+	for _, version := range all.RetainedOf(apex) {
 		if version.Deleted {
 			former = formerZone{exists: true, index: version.Index, serial: version.Serial}
 		}

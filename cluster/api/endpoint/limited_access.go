@@ -104,7 +104,7 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 // apexOf returns the apex of a zone, or "" if it does not exist.
 func (v *restrictedView) apexOf(zone uint32) record.Name {
 	for soa := range v.all.RRsets(zone, "") { // without a start name, the SOA comes first
-		return soa.Owner
+		return soa.Name
 	}
 	return ""
 }
@@ -121,13 +121,13 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 	return func(yield func(record.RRset) bool) {
 		id := v.writerIn(apex).ID
 		for set := range sets {
-			if v.isPastEnd(set.Owner) {
+			if v.isPastEnd(set.Name) {
 				return
 			}
 
 			set.Sigs = nil
-			if !isZoneData(apex, set.Owner, set.Type) && !v.isGeneratedFor(id, apex, &set) {
-				set.Data = ownedBy(id, v.all.ClaimsOf(apex, set.Owner, set.Type), set.Type, set.Data)
+			if !isZoneData(apex, set.Name, set.Type) && !v.isGeneratedFor(id, apex, &set) {
+				set.Data = ownedBy(id, v.all.OwnershipsOf(apex, set.Name, set.Type), set.Type, set.Data)
 			}
 			if len(set.Data) > 0 && !yield(set) {
 				return
@@ -137,7 +137,7 @@ func (v *restrictedView) RRsets(zone uint32, from record.Name) iter.Seq[record.R
 }
 
 // ownedBy returns the records in data that belong to an owner.
-func ownedBy(id record.OwnerID, ownerships record.Claims, t record.Type, data [][]byte) (own [][]byte) {
+func ownedBy(id record.OwnerID, ownerships record.Ownerships, t record.Type, data [][]byte) (own [][]byte) {
 	for _, d := range data {
 		if ownerships.Of(t, d).Owner == id {
 			own = append(own, d)
@@ -148,20 +148,20 @@ func ownedBy(id record.OwnerID, ownerships record.Claims, t record.Type, data []
 
 // isGeneratedFor reports whether a POOL or ALIAS of an owner generates an RRset.
 func (v *restrictedView) isGeneratedFor(id record.OwnerID, apex record.Name, set *record.RRset) bool {
-	return set.Type.Address() && (v.ownsAny(id, apex, set.Owner, record.TypePool) || v.ownsAny(id, apex, set.Owner, record.TypeAlias))
+	return set.Type.Address() && (v.ownsAny(id, apex, set.Name, record.TypePool) || v.ownsAny(id, apex, set.Name, record.TypeAlias))
 }
 
 // ownsAny reports whether at least one record of an RRset belongs to the owner id.
 func (v *restrictedView) ownsAny(id record.OwnerID, apex, name record.Name, t record.Type) bool {
-	return len(v.all.ClaimsOf(apex, name, t).OwnedBy(id)) > 0
+	return len(v.all.OwnershipsOf(apex, name, t).OwnedBy(id)) > 0
 }
 
 // visibleComments returns the comments and disabled records of an RRset that the caller sees. A
 // limited caller sees its own disabled records. It sees the comments only if it owns all records of
 // the RRset, including the disabled ones.
-func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, comments record.Note) record.Note {
+func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, comments record.Annotation) record.Annotation {
 	if !comments.Empty() && !isNameReadable(v, apex, name) {
-		return record.Note{}
+		return record.Annotation{}
 	}
 	comments.Comments = v.visibleAuthors(apex, comments.Comments)
 
@@ -171,11 +171,11 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	}
 
 	if isZoneData(apex, name, t) {
-		return record.Note{}
+		return record.Annotation{}
 	}
-	ownerships := v.all.ClaimsOf(apex, name, t)
+	ownerships := v.all.OwnershipsOf(apex, name, t)
 	if len(ownerships.OwnedBy(w.ID)) == 0 {
-		return record.Note{}
+		return record.Annotation{}
 	}
 
 	zone, _ := record.ZoneAt(v, apex)
@@ -187,45 +187,45 @@ func (v *restrictedView) visibleComments(apex, name record.Name, t record.Type, 
 	return comments
 }
 
-// NoteOf returns the visible comments and disabled records of an RRset.
-func (v *restrictedView) NoteOf(apex, name record.Name, t record.Type) record.Note {
-	return v.visibleComments(apex, name, t, v.all.NoteOf(apex, name, t))
+// AnnotationOf returns the visible comments and disabled records of an RRset.
+func (v *restrictedView) AnnotationOf(apex, name record.Name, t record.Type) record.Annotation {
+	return v.visibleComments(apex, name, t, v.all.AnnotationOf(apex, name, t))
 }
 
-// Notes iterates over the visible comments and disabled records of a zone.
-func (v *restrictedView) Notes(apex, from record.Name) iter.Seq[store.NotedSet] {
-	return func(yield func(store.NotedSet) bool) {
-		read := func(from record.Name) iter.Seq[store.NotedSet] { return v.all.Notes(apex, from) }
-		for set := range atNames(v.narrowNames(apex), from, read, func(set store.NotedSet) record.Name { return set.Owner }) {
-			if v.isPastEnd(set.Owner) {
+// Annotations iterates over the visible comments and disabled records of a zone.
+func (v *restrictedView) Annotations(apex, from record.Name) iter.Seq[store.AnnotatedSet] {
+	return func(yield func(store.AnnotatedSet) bool) {
+		read := func(from record.Name) iter.Seq[store.AnnotatedSet] { return v.all.Annotations(apex, from) }
+		for set := range atNames(v.narrowNames(apex), from, read, func(set store.AnnotatedSet) record.Name { return set.Name }) {
+			if v.isPastEnd(set.Name) {
 				return
 			}
 
-			set.Note = v.visibleComments(apex, set.Owner, set.Type, set.Note)
-			if !set.Note.Empty() && !yield(set) {
+			set.Annotation = v.visibleComments(apex, set.Name, set.Type, set.Annotation)
+			if !set.Annotation.Empty() && !yield(set) {
 				return
 			}
 		}
 	}
 }
 
-// ClaimsOf returns the owners and leases of the visible records of an RRset.
-func (v *restrictedView) ClaimsOf(apex, name record.Name, t record.Type) record.Claims {
-	ownerships := v.all.ClaimsOf(apex, name, t)
+// OwnershipsOf returns the owners and leases of the visible records of an RRset.
+func (v *restrictedView) OwnershipsOf(apex, name record.Name, t record.Type) record.Ownerships {
+	ownerships := v.all.OwnershipsOf(apex, name, t)
 	if len(ownerships) > 0 && !isNameReadable(v, apex, name) {
 		return nil
 	}
 	return v.visibleOwnerships(apex, v.writerIn(apex), t, ownerships)
 }
 
-// Claims iterates over the owners and leases of the visible records of a zone.
-func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSet] {
-	return func(yield func(store.ClaimedSet) bool) {
+// Ownerships iterates over the owners and leases of the visible records of a zone.
+func (v *restrictedView) Ownerships(apex, from record.Name) iter.Seq[store.OwnedSet] {
+	return func(yield func(store.OwnedSet) bool) {
 		w := v.writerIn(apex)
-		read := func(from record.Name) iter.Seq[store.ClaimedSet] { return v.all.Claims(apex, from) }
-		for set := range atNames(v.narrowNames(apex), from, read, func(set store.ClaimedSet) record.Name { return set.Name }) {
-			set.Claims = v.visibleOwnerships(apex, w, set.Type, set.Claims)
-			if len(set.Claims) > 0 && !yield(set) {
+		read := func(from record.Name) iter.Seq[store.OwnedSet] { return v.all.Ownerships(apex, from) }
+		for set := range atNames(v.narrowNames(apex), from, read, func(set store.OwnedSet) record.Name { return set.Name }) {
+			set.Ownerships = v.visibleOwnerships(apex, w, set.Type, set.Ownerships)
+			if len(set.Ownerships) > 0 && !yield(set) {
 				return
 			}
 		}
@@ -234,8 +234,8 @@ func (v *restrictedView) Claims(apex, from record.Name) iter.Seq[store.ClaimedSe
 
 // visibleOwnerships removes the ownerships of hidden records from list, and replaces the owners that
 // narrow rules hide. It modifies list in place. w is the caller's writer in the zone.
-func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t record.Type, list record.Claims) record.Claims {
-	list = slices.DeleteFunc(list, func(c record.Claim) bool { return (w.Limited && c.Owner != w.ID) || v.isClosedOwnership(t, c) })
+func (v *restrictedView) visibleOwnerships(apex record.Name, w record.Writer, t record.Type, list record.Ownerships) record.Ownerships {
+	list = slices.DeleteFunc(list, func(c record.Ownership) bool { return (w.Limited && c.Owner != w.ID) || v.isClosedOwnership(t, c) })
 	for i := range list {
 		list[i].Owner = v.visibleOwner(apex, list[i].Owner)
 	}
@@ -280,7 +280,7 @@ func (c *Call) ZoneLine(view store.Reader, z record.Zone) admin.ZoneLine {
 	} else if IsLimited(view, z.Apex) {
 		line.By = ""
 		line.RRsets = 2 // SOA and NS
-		for range view.Claims(z.Apex, "") {
+		for range view.Ownerships(z.Apex, "") {
 			line.RRsets++
 		}
 	}
@@ -311,8 +311,8 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 		default:
 			limit = w
 			limitedZone = op.Zone
-			grant := view.rules.Grant(identity, op.Zone, op.Owner, op.Type)
-			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Owner, op.Type)
+			grant := view.rules.Grant(identity, op.Zone, op.Name, op.Type)
+			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Name, op.Type)
 			grants = append(grants, grant)
 		}
 	}
@@ -347,7 +347,7 @@ func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 		return false
 	}
 
-	return view.writerIn(op.Zone).Limited && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Owner)
+	return view.writerIn(op.Zone).Limited && view.rules.AllowsName(c.AccessIdentity(), op.Zone, op.Name)
 }
 
 // widenPrecondition replaces a precondition that holds for the visible records of an RRset with one
@@ -355,17 +355,17 @@ func (c *Call) isSkippedAlias(view *restrictedView, op *record.Op) bool {
 // match the visible records stays as it is.
 func (v *restrictedView) widenPrecondition(pre *record.Precondition) {
 	comparesRRset := pre.Kind == record.PreRRsetEquals || pre.Kind == record.PreRRsetAndTTL || pre.Kind == record.PreRRsetAbsent
-	if !comparesRRset || (!v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Owner, pre.Type)) {
+	if !comparesRRset || (!v.writerIn(pre.Zone).Limited && !HasClosedNames(v, pre.Zone, pre.Name, pre.Type)) {
 		return
 	}
 
 	zone, _ := record.ZoneAt(v, pre.Zone)
-	all := draft.RRsetIn(v.all, zone.ID, pre.Owner, pre.Type).Data
-	visible := ownedBy(v.writerIn(zone.Apex).ID, v.ClaimsOf(zone.Apex, pre.Owner, pre.Type), pre.Type, all)
+	all := draft.RRsetIn(v.all, zone.ID, pre.Name, pre.Type).Data
+	visible := ownedBy(v.writerIn(zone.Apex).ID, v.OwnershipsOf(zone.Apex, pre.Name, pre.Type), pre.Type, all)
 	if !v.writerIn(zone.Apex).Limited { // only automatic PTR records are hidden
-		visible = draft.RRsetIn(v, zone.ID, pre.Owner, pre.Type).Data
+		visible = draft.RRsetIn(v, zone.ID, pre.Name, pre.Type).Data
 	}
-	if len(all) == 0 || isZoneData(zone.Apex, pre.Owner, pre.Type) || !sameRecords(pre.Type, visible, pre.Data) {
+	if len(all) == 0 || isZoneData(zone.Apex, pre.Name, pre.Type) || !sameRecords(pre.Type, visible, pre.Data) {
 		return
 	}
 

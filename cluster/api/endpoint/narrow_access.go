@@ -67,7 +67,7 @@ func WithWriters(view store.Reader) store.Reader {
 
 // visibleOwner returns the owner of a record in a zone as the caller may see it.
 func (v *restrictedView) visibleOwner(apex record.Name, id record.OwnerID) record.OwnerID {
-	if v.hasWriters || !(record.Claim{Owner: id}).Excludes(v.identity.OwnerID()) || !IsNarrow(v, apex) {
+	if v.hasWriters || !(record.Ownership{Owner: id}).Excludes(v.identity.OwnerID()) || !IsNarrow(v, apex) {
 		return id
 	}
 	return hiddenOwner
@@ -81,7 +81,7 @@ func (v *restrictedView) visibleAuthors(apex record.Name, list []record.Comment)
 
 	list = slices.Clone(list)
 	for i, c := range list {
-		isInternal := strings.HasPrefix(c.Account, "\x00") // see record.Note.UserComments
+		isInternal := strings.HasPrefix(c.Account, "\x00") // see record.Annotation.UserComments
 		if !isInternal && c.Account != operator.TokenCaller.Author(v.identity.Token) {
 			list[i].Account = ""
 		}
@@ -104,10 +104,10 @@ func (c *Call) checkConditionReadable(view store.Reader, pre *record.Preconditio
 		record.PreSettingIs, record.PreZoneSettingIs:
 		return nil
 	}
-	if isZoneData(pre.Zone, pre.Owner, pre.Type) {
+	if isZoneData(pre.Zone, pre.Name, pre.Type) {
 		return nil
 	}
-	return c.CheckReadable(view, pre.Zone, pre.Owner)
+	return c.CheckReadable(view, pre.Zone, pre.Name)
 }
 
 // atNames iterates over the items that belong to one of names, in canonical order. It skips names
@@ -153,8 +153,8 @@ func (v *restrictedView) readableRRsets(zone uint32, apex, from record.Name) ite
 	}
 
 	return func(yield func(record.RRset) bool) {
-		for set := range atNames(append(names, apex), from, read, func(set record.RRset) record.Name { return set.Owner }) {
-			if IsRRsetReadable(v, apex, set.Owner, set.Type) && !yield(set) {
+		for set := range atNames(append(names, apex), from, read, func(set record.RRset) record.Name { return set.Name }) {
+			if IsRRsetReadable(v, apex, set.Name, set.Type) && !yield(set) {
 				return
 			}
 		}
@@ -189,7 +189,7 @@ func hideOtherNames(view store.Reader, e *history.ChangeEntry) {
 		return err != nil || !IsRRsetReadable(view, apex, name, t)
 	}
 	e.Warnings = nil // they name the records that refer to a changed one
-	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Owner, l.Type) })
+	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Name, l.Type) })
 	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Owner, l.Type) })
 
 	v := view.(*restrictedView)

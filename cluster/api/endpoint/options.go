@@ -22,13 +22,13 @@ import (
 
 // Options configures the HTTP interface of a node.
 type Options struct {
-	Admin     *admin.Server                                     // executes the requests
-	Notify    func(ctx context.Context, apex record.Name) error // makes the leader notify the secondaries of a zone
-	Settings  func() map[string]string                          // returns the settings of this node for the PowerDNS API; may be nil
-	Rules     func(access.Reader) *access.Snapshot              // returns the access rules of a view
-	Figures   func() map[string]uint64                          // returns query counters by their PowerDNS names; may be nil
-	Plaintext bool                                              // accept plain HTTP from other hosts: a reverse proxy terminates TLS
-	Version   string
+	Admin         *admin.Server                                     // executes the requests
+	Notify        func(ctx context.Context, apex record.Name) error // makes the leader notify the secondaries of a zone
+	Settings      func() map[string]string                          // returns the settings of this node for the PowerDNS API; may be nil
+	Rules         func(access.Reader) *access.Snapshot              // returns the access rules of a view
+	QueryCounters func() map[string]uint64                          // returns query counters by their PowerDNS names; may be nil
+	Plaintext     bool                                              // accept plain HTTP from other hosts: a reverse proxy terminates TLS
+	Version       string
 
 	Inspector *inspect.Inspector // provides statistics, lookups and the verification of delegations; may be nil
 

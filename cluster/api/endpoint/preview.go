@@ -60,7 +60,7 @@ func (c *Call) WriteResult(res record.Result) error {
 
 // appliedEntries returns the differences of the caller's change, also if it has no serial.
 func (c *Call) appliedEntries(res record.Result) []history.ChangeEntry {
-	entries := c.Admin.Different(res)
+	entries := c.Admin.ChangesOf(res)
 	if res.Status != record.OK || len(res.Zones) > 0 {
 		return entries
 	}

@@ -30,7 +30,7 @@ func (c *Call) IsRestricted() bool { return c.Caller.Role == callers.Rules }
 // AccessIdentity returns the caller in the form that access rules match.
 func (c *Call) AccessIdentity() access.Client {
 	return access.Client{
-		Token: c.Caller.Token, Person: c.Caller.Person, Groups: c.Caller.Groups, TLS: c.R.TLS != nil,
+		Token: c.Caller.Token, User: c.Caller.User, Groups: c.Caller.Groups, TLS: c.R.TLS != nil,
 		From: fairshare.OriginOf(c.R.Context()).RuleAddr,
 	}
 }
@@ -106,10 +106,10 @@ func (v *restrictedView) visibleZones(zones iter.Seq[record.Zone]) iter.Seq[reco
 	}
 }
 
-// Kept iterates over the retained versions of zones that the caller may see.
-func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
+// Retained iterates over the retained versions of zones that the caller may see.
+func (v *restrictedView) Retained() iter.Seq[store.ZoneVersion] {
 	return func(yield func(store.ZoneVersion) bool) {
-		for zv := range v.all.Kept() {
+		for zv := range v.all.Retained() {
 			zv.By = VisibilityOf(v).Text(zv.By)
 			isReadable := v.isVisible(zv.Apex) && !IsNarrow(v, zv.Apex) && !IsOfFormerZone(v, zv.Apex, zv.Index)
 			if isReadable && !yield(zv) {
@@ -119,12 +119,12 @@ func (v *restrictedView) Kept() iter.Seq[store.ZoneVersion] {
 	}
 }
 
-// KeptOf returns the retained versions of a zone that the caller may see, oldest first.
-func (v *restrictedView) KeptOf(apex record.Name) []store.ZoneVersion {
+// RetainedOf returns the retained versions of a zone that the caller may see, oldest first.
+func (v *restrictedView) RetainedOf(apex record.Name) []store.ZoneVersion {
 	if !v.isVisible(apex) || IsNarrow(v, apex) {
 		return nil
 	}
-	versions := slices.DeleteFunc(v.all.KeptOf(apex), func(zv store.ZoneVersion) bool { return IsOfFormerZone(v, apex, zv.Index) })
+	versions := slices.DeleteFunc(v.all.RetainedOf(apex), func(zv store.ZoneVersion) bool { return IsOfFormerZone(v, apex, zv.Index) })
 	for i := range versions {
 		versions[i].By = VisibilityOf(v).Text(versions[i].By)
 	}
@@ -226,7 +226,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 		}
 
 		if op.Zone == "" {
-			if op.Zone, err = ZoneContaining(view, op.Owner, op.Type); err != nil {
+			if op.Zone, err = ZoneContaining(view, op.Name, op.Type); err != nil {
 				return err
 			}
 		} else if _, ok := record.ZoneAt(view, op.Zone); !ok {
@@ -252,8 +252,8 @@ func (c *Call) checkPermission(change *record.Change) error {
 // on a name has no zone, it sets the zone.
 func checkPrecondition(view store.Reader, pre *record.Precondition) error {
 	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged { // Owner is the apex
-		if _, ok := record.ZoneAt(view, pre.Owner); !ok {
-			return ZoneNotFound(pre.Owner)
+		if _, ok := record.ZoneAt(view, pre.Name); !ok {
+			return ZoneNotFound(pre.Name)
 		}
 		return nil
 	}
@@ -266,7 +266,7 @@ func checkPrecondition(view store.Reader, pre *record.Precondition) error {
 	}
 
 	var err error
-	pre.Zone, err = ZoneContaining(view, pre.Owner, pre.Type)
+	pre.Zone, err = ZoneContaining(view, pre.Name, pre.Type)
 	return err
 }
 

@@ -112,9 +112,9 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 	name := record.MustName("a.z.test.")
 	zone := access.Rule{}
 	own := access.Rule{Own: true}
-	subtree := access.Rule{Match: access.MatchSubtree, Owner: name}
+	subtree := access.Rule{Match: access.MatchSubtree, Name: name}
 	conditional := add(one)
-	conditional.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: record.MustName("hidden.test.")}}
+	conditional.Pre = []record.Precondition{{Kind: record.PreSerialIs, Name: record.MustName("hidden.test.")}}
 	st := zonetest.New(t, "")
 	st.LoadText(strings.Replace(zonetest.Header, "z.test.", "hidden.test.", 1))
 	for _, tt := range []struct {
@@ -127,8 +127,8 @@ func TestAccessRulesMustAllowTheWholeChange(t *testing.T) {
 		{"a second op outside the rule", subtree, add(one, zonetest.Op(t, record.OpAdd, "b 60 TXT t")), 403},
 		{"another type", access.Rule{Types: []record.Type{record.TypeTXT}}, add(one), 403},
 		{"a pool needs its own rule", zone, add("a 60 POOL 192.0.2.1"), 403},
-		{"all types of a name", zone, add(one, record.Op{Kind: record.OpRemoveName, Owner: name}), 403},
-		{"the zone itself", zone, add(one, record.Op{Kind: record.OpZoneDelete, Owner: zonetest.Apex}), 403},
+		{"all types of a name", zone, add(one, record.Op{Kind: record.OpRemoveName, Name: name}), 403},
+		{"the zone itself", zone, add(one, record.Op{Kind: record.OpZoneDelete, Name: zonetest.Apex}), 403},
 		{"an override", zone, add(one, operator.ChangeOptions{Force: true}.Ops()...), 403},
 		{"a hidden zone does not exist", zone, add(one, storetest.Add(t, "hidden.test. 60 TXT t")...), 404},
 		{"a precondition on a hidden zone", zone, conditional, 404},
@@ -159,8 +159,8 @@ func TestLimitedCallerComparesAndRemovesOnlyItsRecords(t *testing.T) {
 		st := zonetest.New(t, both)
 		op := zonetest.Op(t, record.OpAdd, expected)
 		change := record.Change{
-			Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Owner: op.Owner, Type: op.Type, Data: op.Data}},
-			Ops: []record.Op{{Kind: record.OpRemoveRRset, Owner: op.Owner, Type: op.Type}},
+			Pre: []record.Precondition{{Kind: record.PreRRsetEquals, Name: op.Name, Type: op.Type, Data: op.Data}},
+			Ops: []record.Op{{Kind: record.OpRemoveRRset, Name: op.Name, Type: op.Type}},
 		}
 		if err := restrictedCall(t, st, access.Rule{Own: true}).checkPermission(&change); err != nil {
 			t.Fatal(err)

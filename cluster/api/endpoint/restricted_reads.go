@@ -16,13 +16,15 @@ var _ store.Reader = (*restrictedView)(nil)
 // These methods are not filtered. Handlers pass only zones that they have found in the view, and
 // call CheckUnlimited before they reveal records from the history.
 
-func (v *restrictedView) Index() uint64                             { return v.all.Index() }
-func (v *restrictedView) Resident() bool                            { return v.all.Resident() }
-func (v *restrictedView) Digest() [32]byte                          { return v.all.Digest() }
-func (v *restrictedView) Setting(id record.Setting) []byte          { return v.all.Setting(id) }
-func (v *restrictedView) Close()                                    { v.all.Close() }
-func (v *restrictedView) Zone(key []byte) (record.ZoneRef, bool)    { return v.all.Zone(key) }
-func (v *restrictedView) KeptUntil(zv *store.ZoneVersion) time.Time { return v.all.KeptUntil(zv) }
+func (v *restrictedView) Index() uint64                          { return v.all.Index() }
+func (v *restrictedView) Resident() bool                         { return v.all.Resident() }
+func (v *restrictedView) Digest() [32]byte                       { return v.all.Digest() }
+func (v *restrictedView) Setting(id record.Setting) []byte       { return v.all.Setting(id) }
+func (v *restrictedView) Close()                                 { v.all.Close() }
+func (v *restrictedView) Zone(key []byte) (record.ZoneRef, bool) { return v.all.Zone(key) }
+func (v *restrictedView) RetainedUntil(zv *store.ZoneVersion) time.Time {
+	return v.all.RetainedUntil(zv)
+}
 
 func (v *restrictedView) History(apex record.Name) iter.Seq[store.Diff] { return v.all.History(apex) }
 

@@ -51,7 +51,7 @@ type Parameter = route.Parameter
 func NewRoute(
 	method, path string, role callers.Role, summary string, query []Parameter, in, out any, status int, handle func(*Call) error,
 ) *Route {
-	r := route.Route{Method: method, Path: path, Role: role, Sum: summary, Query: query, In: in, Out: out, Status: status}
+	r := route.Route{Method: method, Path: path, Role: role, Summary: summary, Query: query, In: in, Out: out, Status: status}
 	return Handle(&r, handle)
 }
 

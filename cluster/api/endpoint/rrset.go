@@ -15,9 +15,9 @@ import (
 
 // The parts of an RRset in the Eider API.
 type (
-	RRset   = operator.RRset
-	Comment = operator.Comment
-	Claim   = operator.Claim
+	RRset     = operator.RRset
+	Comment   = operator.Comment
+	Ownership = operator.Ownership
 )
 
 // NewRRset formats an RRset without its comments.
@@ -46,14 +46,14 @@ func findCurrentState(view store.Reader, pre []record.Precondition) *currentStat
 		p := &pre[i]
 		switch p.Kind {
 		case record.PreSerialIs:
-			if z, ok := record.ZoneAt(view, p.Owner); ok && z.Serial != p.Serial {
+			if z, ok := record.ZoneAt(view, p.Name); ok && z.Serial != p.Serial {
 				out.Zones = append(out.Zones, client.ZoneSerial{Zone: z.Apex.String(), Serial: z.Serial})
 			}
 		case record.PreRRsetEquals, record.PreRRsetAndTTL, record.PreRRsetAbsent:
-			set := record.RRset{Owner: p.Owner, Type: p.Type}
-			zone := operator.ZoneOfRRset(view, p.Zone, p.Owner, p.Type)
+			set := record.RRset{Name: p.Name, Type: p.Type}
+			zone := operator.ZoneOfRRset(view, p.Zone, p.Name, p.Type)
 			if zone.Apex != "" {
-				set = draft.RRsetIn(view, zone.ID, p.Owner, p.Type)
+				set = draft.RRsetIn(view, zone.ID, p.Name, p.Type)
 			}
 			if sameRecords(p.Type, set.Data, p.Data) && (p.Kind != record.PreRRsetAndTTL || set.TTL == p.Serial) {
 				continue
@@ -64,7 +64,7 @@ func findCurrentState(view store.Reader, pre []record.Precondition) *currentStat
 				current.Zone = p.Zone.String()
 			}
 			if len(out.RRsets) < maxErrors { // each lookup reads the journal
-				current.By, current.Time = history.LastChangeIn(view, zone.Apex, p.Owner, p.Type)
+				current.By, current.Time = history.LastChangeIn(view, zone.Apex, p.Name, p.Type)
 			}
 			out.RRsets = append(out.RRsets, current)
 		}

@@ -20,7 +20,7 @@ type rrsetRef struct {
 // isRecordOp reports whether an op changes a single RRset, which an access rule can allow.
 func isRecordOp(op *record.Op) bool {
 	switch op.Kind {
-	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpNote:
+	case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpAnnotate:
 		return true
 	case record.OpAttributes:
 		return op.Type != 0
@@ -31,15 +31,15 @@ func isRecordOp(op *record.Op) bool {
 // rrsetsToAuthorize returns the RRsets for which an op needs access rules. A new POOL or ALIAS in a
 // view needs a rule for its type, too, since it makes the nodes contact other hosts.
 func rrsetsToAuthorize(view store.Reader, op *record.Op) []rrsetRef {
-	sets := []rrsetRef{{op.Zone, op.Owner, op.Type}}
+	sets := []rrsetRef{{op.Zone, op.Name, op.Type}}
 	if op.Type != record.TypeView {
 		return sets
 	}
 	zone, _ := record.ZoneAt(view, op.Zone)
-	current := record.AddOp("", "", op.Type, 0, draft.RRsetIn(view, zone.ID, op.Owner, op.Type).Data...)
+	current := record.AddOp("", "", op.Type, 0, draft.RRsetIn(view, zone.ID, op.Name, op.Type).Data...)
 	for t, data := range op.AddressSources() {
 		if !hasAddressSource(&current, t, data) { // an op may repeat the records of other views
-			sets = append(sets, rrsetRef{op.Zone, op.Owner, t})
+			sets = append(sets, rrsetRef{op.Zone, op.Name, t})
 		}
 	}
 	return sets
@@ -77,5 +77,5 @@ func IsReadOnly(view store.Reader, apex, name record.Name, t record.Type) bool {
 	if !v.rules.Allows(v.identity, access.Update, apex, name, t) {
 		return true
 	}
-	return v.writerIn(apex).Limited && !record.Claimable(t, name.Equal(apex))
+	return v.writerIn(apex).Limited && !record.IsOwnable(t, name.Equal(apex))
 }

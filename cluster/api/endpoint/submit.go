@@ -39,7 +39,7 @@ func (c *Call) SubmitForZone(apex record.Name, change record.Change) (record.Res
 	if serial, ok, err := ParseIfMatch(c.R.Header.Get("If-Match")); err != nil {
 		return record.Result{}, err
 	} else if ok {
-		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: serial})
+		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: serial})
 	}
 	return c.Submit(change)
 }
@@ -110,7 +110,7 @@ func (c *Call) warnAboutRecords(ops []record.Op) {
 	visible := c.Restrict(view)
 	for i := range ops {
 		op := &ops[i]
-		set := record.RRset{Owner: op.Owner, Type: op.Type, Data: op.Data}
+		set := record.RRset{Name: op.Name, Type: op.Type, Data: op.Data}
 		switch op.Kind {
 		case record.OpAdd, record.OpReplaceRRset:
 		case record.OpZoneCreate:

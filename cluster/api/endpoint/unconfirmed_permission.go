@@ -99,7 +99,7 @@ func (c *Call) unconfirmedRRsets(view store.Reader, change *history.UnconfirmedC
 		case isRecordOp(op):
 			sets = append(sets, rrsetsToAuthorize(view, op)...)
 			if op.Type.IsAddressSource() {
-				hasSource[op.Owner.Lower()] = true
+				hasSource[op.Name.Lower()] = true
 			}
 		default:
 			return nil,

@@ -23,7 +23,7 @@ func (c *Call) ExpectVersion(view store.Reader, apex, owner record.Name, t recor
 	zone := operator.ZoneOfRRset(view, apex, owner, t)
 	seen := operator.ReadRRset(view, zone, owner, t)
 
-	pre := record.Precondition{Zone: apex, Owner: owner, Type: t}
+	pre := record.Precondition{Zone: apex, Name: owner, Type: t}
 	if seen.Version() != version {
 		// These contradict each other. The change is still proposed: it may be a repeated request,
 		// which has changed the version itself and gets its earlier result.

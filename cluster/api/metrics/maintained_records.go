@@ -49,7 +49,7 @@ func (s sink) checks(stats poolcheck.Stats) {
 	for answer, n := range stats.Pools {
 		s.gauge(poolsDesc, float64(n), answer)
 	}
-	for outcome, n := range stats.Looks {
+	for outcome, n := range stats.Probes {
 		s.counter(checksDesc, float64(n), outcome)
 	}
 	s.gauge(checksDisputeDesc, float64(stats.Disputed))

@@ -45,7 +45,7 @@ type Sources struct {
 	Kerberos   func() map[string]uint64 // negotiations by outcome
 	Notifies   func() notify.Stats
 	Behind     func() notify.LagSummary
-	Pulls      func() secondary.Stats
+	Refreshes  func() secondary.Stats
 	Catalogs   func() catalog.Stats
 	DNSSEC     func() signer.Stats
 	Validation func() validation.Stats
@@ -69,10 +69,10 @@ type Sources struct {
 
 // PortStats contains counters of the cluster port and its certificates.
 type PortStats struct {
-	Strangers     map[string]uint64 // refused connections by reason
-	FailedReloads uint64            // of certificate files
-	Operators     uint64            // requests to operator_loc without valid credentials
-	FailedSignIns uint64            // at the web interface
+	RejectedConnections map[string]uint64 // refused connections by reason
+	FailedReloads       uint64            // of certificate files
+	Operators           uint64            // requests to operator_loc without valid credentials
+	FailedSignIns       uint64            // at the web interface
 }
 
 // collector reads the Sources for each scrape.
@@ -224,8 +224,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		metrics.negotiations(c.sources.Kerberos())
 	}
 
-	if c.sources.Pulls != nil {
-		metrics.secondaries(c.sources.Pulls())
+	if c.sources.Refreshes != nil {
+		metrics.secondaries(c.sources.Refreshes())
 	}
 	if c.sources.Catalogs != nil {
 		metrics.catalogs(c.sources.Catalogs())
@@ -292,7 +292,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 
 	if c.sources.Port != nil {
 		if st, ok := c.sources.Port(); ok {
-			for reason, n := range st.Strangers {
+			for reason, n := range st.RejectedConnections {
 				metrics.counter(refusedConnsDesc, float64(n), reason)
 			}
 			metrics.counter(operatorsDesc, float64(st.Operators))
@@ -410,12 +410,12 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(divergedDesc, boolValue(st.Diverged > 0))
 	s.gauge(excludedDesc, boolValue(st.LeftBehind > 0))
 	s.gauge(configDesc, boolValue(st.ConfigDiffers != ""))
-	s.gauge(diskErrorsDesc, float64(len(st.Troubles)))
-	s.gauge(incompatibleZonesDesc, float64(st.UnfitZones))
+	s.gauge(diskErrorsDesc, float64(len(st.DiskErrors)))
+	s.gauge(incompatibleZonesDesc, float64(st.IncompatibleZones))
 	for writer, count := range st.ConflictCounts {
 		s.gauge(conflictsDesc, float64(count), string(writer))
 	}
-	s.gauge(renamedFilesDesc, float64(len(st.SetAside)))
+	s.gauge(renamedFilesDesc, float64(len(st.Quarantined)))
 
 	s.gauge(appliedDesc, float64(st.Applied))
 	s.gauge(checkpointedDesc, float64(st.Checkpointed))
@@ -425,7 +425,7 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(staleDesc, boolValue(st.Stale))
 	s.gauge(zonesDesc, float64(st.Zones))
 	s.gauge(deletedDesc, float64(st.DeletedZones))
-	s.gauge(retainedBytesDesc, float64(st.KeptBytes))
+	s.gauge(retainedBytesDesc, float64(st.RetainedBytes))
 
 	if !st.CertificateExpires.IsZero() {
 		s.gauge(certExpiryDesc, float64(st.CertificateExpires.Unix()), "node")
@@ -471,10 +471,10 @@ func (s sink) stateMachine(st checkpoint.Stats) {
 	s.counter(applyPanicsDesc, float64(st.Panics))
 	s.counter(applyTimeDesc, st.ApplyTime.Seconds())
 	s.counter(rewritesDesc, float64(st.Rewrites))
-	s.counter(checkpointsDesc, float64(st.Folds), "ok")
-	s.counter(checkpointsDesc, float64(st.FoldErrors), "error")
-	s.counter(checkpointTimeDesc, st.FoldTime.Seconds())
-	s.gauge(uncheckpointedDesc, float64(st.Unfolded))
+	s.counter(checkpointsDesc, float64(st.Checkpoints), "ok")
+	s.counter(checkpointsDesc, float64(st.CheckpointErrors), "error")
+	s.counter(checkpointTimeDesc, st.CheckpointTime.Seconds())
+	s.gauge(uncheckpointedDesc, float64(st.Dirty))
 	s.counter(snapshotsDesc, float64(st.SnapshotsOut), "out")
 	s.counter(snapshotsDesc, float64(st.SnapshotsIn), "in")
 	s.gauge(haltedDesc, boolValue(st.Halted != ""))

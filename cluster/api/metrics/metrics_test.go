@@ -57,7 +57,7 @@ func sources() Sources {
 		},
 		State: func() (checkpoint.Stats, bool) {
 			return checkpoint.Stats{
-				Entries: 11, Changes: 12, Refused: 1, Folds: 6, FoldTime: 1500 * time.Millisecond, Unfolded: 4, SnapshotsIn: 1,
+				Entries: 11, Changes: 12, Refused: 1, Checkpoints: 6, CheckpointTime: 1500 * time.Millisecond, Dirty: 4, SnapshotsIn: 1,
 			}, true
 		},
 		Writes: func() (l consensus.Latencies) {

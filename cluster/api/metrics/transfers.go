@@ -30,8 +30,8 @@ var (
 )
 
 func (s sink) slowQueries(stats *server.Stats) {
-	s.counter(slowQueriesDesc, float64(stats.Asides), "answered")
-	s.counter(slowQueriesDesc, float64(stats.AsidesDropped), "dropped")
+	s.counter(slowQueriesDesc, float64(stats.SlowPath), "answered")
+	s.counter(slowQueriesDesc, float64(stats.SlowPathDropped), "dropped")
 }
 
 func (s sink) notifies(stats notify.Stats) {

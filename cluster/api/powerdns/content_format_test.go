@@ -77,10 +77,10 @@ func FuzzFormatContent(f *testing.F) {
 }
 
 func TestTypeMatchesTheFormatThatWasSent(t *testing.T) {
-	set := record.RRset{Owner: record.MustName("a.test."), Type: 262, Data: [][]byte{[]byte("\x03BTC\x01x")}}
+	set := record.RRset{Name: record.MustName("a.test."), Type: 262, Data: [][]byte{[]byte("\x03BTC\x01x")}}
 	for sent, want := range map[string]string{`"BTC" "x"`: "WALLET", `\# 6 034254430178`: "TYPE262"} {
 		original, _ := originalText(set.Type, set.Data[0], sent)
-		got := formatRRset(&set, &record.Note{Comments: []record.Comment{original}}, false)
+		got := formatRRset(&set, &record.Annotation{Comments: []record.Comment{original}}, false)
 		if got.Type != want || got.Records[0].Content != sent {
 			t.Errorf("got %+v, want the type %s", got, want)
 		}

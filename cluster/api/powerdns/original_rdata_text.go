@@ -145,7 +145,7 @@ func newAnnotationReader(state store.Reader, apex record.Name) *annotationReader
 // superseded comments from the op of an earlier entry, since a change with many entries for one
 // RRset would otherwise grow quadratically.
 //
-// In an OpNote, Data[0] holds the encoded comments. If it is empty, the op keeps the current ones.
+// In an OpAnnotate, Data[0] holds the encoded comments. If it is empty, the op keeps the current ones.
 func (r *annotationReader) track(key rrsetKey, ops []record.Op) {
 	if r == nil {
 		return
@@ -156,7 +156,7 @@ func (r *annotationReader) track(key rrsetKey, ops []record.Op) {
 		if op.Kind == record.OpRemoveRRset {
 			r.planned[key] = plannedComments{}
 		}
-		if op.Kind != record.OpNote || len(op.Data[0]) == 0 || len(op.Data[0]) > record.MaxNote {
+		if op.Kind != record.OpAnnotate || len(op.Data[0]) == 0 || len(op.Data[0]) > record.MaxAnnotation {
 			continue // it keeps the comments, or will be refused
 		}
 
@@ -170,7 +170,7 @@ func (r *annotationReader) track(key rrsetKey, ops []record.Op) {
 
 // commentsAfter returns all comments of an RRset after a change: those in the request, or the
 // existing ones if comments is nil, followed by the original texts of its records. The original
-// texts are omitted if the encoded comments would exceed record.MaxNote.
+// texts are omitted if the encoded comments would exceed record.MaxAnnotation.
 func (r *annotationReader) commentsAfter(
 	op *record.Op, changeType string, set *rrset, comments, originals []record.Comment, disabled [][]byte,
 ) []record.Comment {
@@ -179,8 +179,8 @@ func (r *annotationReader) commentsAfter(
 		return comments
 	}
 
-	annotation := r.state.NoteOf(r.apex, op.Owner, op.Type)
-	if planned, ok := r.planned[rrsetKey{op.Owner.Lower(), op.Type}]; ok {
+	annotation := r.state.AnnotationOf(r.apex, op.Name, op.Type)
+	if planned, ok := r.planned[rrsetKey{op.Name.Lower(), op.Type}]; ok {
 		annotation.Comments = planned.list
 	}
 
@@ -199,11 +199,11 @@ func (r *annotationReader) commentsAfter(
 	}
 	r.copiedExisting = r.copiedExisting || comments == nil || keepsRecords
 
-	updated := record.Note{
+	updated := record.Annotation{
 		Comments: append(slices.Clone(result), originals...),
 		Disabled: append(slices.Clone(annotation.Disabled), disabled...),
 	}
-	if b, err := updated.Append(nil); err != nil || len(b) > record.MaxNote {
+	if b, err := updated.Append(nil); err != nil || len(b) > record.MaxAnnotation {
 		return result
 	}
 	return updated.Comments
@@ -218,11 +218,11 @@ func (r *annotationReader) ttlOf(op *record.Op) uint32 {
 
 	// At a delegation, the closest zone is the child, whose RRset has a TTL of its own.
 	if zone, exists := record.ZoneAt(r.state, r.apex); exists {
-		if set := operator.ReadRRset(r.state, zone, op.Owner, op.Type); len(set.Data) > 0 {
+		if set := operator.ReadRRset(r.state, zone, op.Name, op.Type); len(set.Data) > 0 {
 			return set.TTL
 		}
 	}
-	if annotation := r.state.NoteOf(r.apex, op.Owner, op.Type); len(annotation.Disabled) > 0 {
+	if annotation := r.state.AnnotationOf(r.apex, op.Name, op.Type); len(annotation.Disabled) > 0 {
 		return annotation.TTL
 	}
 	return op.TTL
@@ -245,7 +245,7 @@ func parseComments(set *rrset) (list []record.Comment, err error) {
 }
 
 // hasNoVisibleAnnotation reports whether an RRset has neither visible comments nor disabled records.
-func hasNoVisibleAnnotation(n *record.Note) bool {
+func hasNoVisibleAnnotation(n *record.Annotation) bool {
 	visible, _ := SplitComments(n.Comments)
 	return len(visible) == 0 && len(n.Disabled) == 0
 }

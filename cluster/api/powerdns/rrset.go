@@ -60,11 +60,11 @@ type comment struct {
 
 // formatRRset returns an RRset with its comments and disabled records. A record that is both served
 // and disabled is shown as served.
-func formatRRset(set *record.RRset, annotation *record.Note, includeDisabled bool) rrset {
+func formatRRset(set *record.RRset, annotation *record.Annotation, includeDisabled bool) rrset {
 	visible, originals := SplitComments(annotation.Comments)
-	format := newContentFormatter(set.Owner, set.Type, originals)
+	format := newContentFormatter(set.Name, set.Type, originals)
 	out := rrset{
-		Name: formatName(set.Owner), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
+		Name: formatName(set.Name), Type: zonefile.TypeString(set.Type), TTL: numberOf(set.TTL),
 		Records: make([]recordContent, 0, len(set.Data)+len(annotation.Disabled)), Comments: make([]comment, 0, len(visible)),
 	}
 
@@ -99,7 +99,7 @@ func formatRRset(set *record.RRset, annotation *record.Note, includeDisabled boo
 // annotatedRRset is an RRset with its comments and disabled records. Either part may be empty.
 type annotatedRRset struct {
 	record.RRset // without data if no record is served
-	annotation   record.Note
+	annotation   record.Annotation
 	generated    []string // current addresses of a POOL or ALIAS
 }
 
@@ -108,19 +108,19 @@ type annotatedRRset struct {
 // records that they do not know.
 func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
-		next, stop := iter.Pull(state.Notes(z.Apex, from))
+		next, stop := iter.Pull(state.Annotations(z.Apex, from))
 		defer stop()
 		annotation, hasAnnotation := next()
 
 		// The RRsets and the annotations are merged by their order. An annotation may have no RRset.
 		isSOA := func(r *record.RRset) bool {
-			return from == "" && r.Type == record.TypeSOA && r.Owner.Equal(z.Apex)
+			return from == "" && r.Type == record.TypeSOA && r.Name.Equal(z.Apex)
 		}
 		yieldAnnotationAlone := func() (shouldContinue bool) {
-			if isSOA(&annotation.RRset) || hasNoVisibleAnnotation(&annotation.Note) {
+			if isSOA(&annotation.RRset) || hasNoVisibleAnnotation(&annotation.Annotation) {
 				return true
 			}
-			return yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Note})
+			return yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Annotation})
 		}
 
 		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
@@ -128,7 +128,7 @@ func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.S
 				continue // only signatures
 			}
 			if isSOA(&set) {
-				if !yield(annotatedRRset{RRset: set, annotation: state.NoteOf(z.Apex, set.Owner, set.Type)}) {
+				if !yield(annotatedRRset{RRset: set, annotation: state.AnnotationOf(z.Apex, set.Name, set.Type)}) {
 					return
 				}
 				continue
@@ -141,7 +141,7 @@ func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.S
 					break
 				}
 				if order == 0 {
-					current.annotation = annotation.Note
+					current.annotation = annotation.Annotation
 				} else if !yieldAnnotationAlone() {
 					return
 				}
@@ -171,8 +171,8 @@ func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.S
 // their served records.
 func annotationsOnly(state store.Reader, z record.Zone) iter.Seq[annotatedRRset] {
 	return func(yield func(annotatedRRset) bool) {
-		for set := range state.Notes(z.Apex, "") {
-			if !hasNoVisibleAnnotation(&set.Note) && !yield(annotatedRRset{RRset: set.RRset, annotation: set.Note}) {
+		for set := range state.Annotations(z.Apex, "") {
+			if !hasNoVisibleAnnotation(&set.Annotation) && !yield(annotatedRRset{RRset: set.RRset, annotation: set.Annotation}) {
 				return
 			}
 		}
@@ -181,5 +181,5 @@ func annotationsOnly(state store.Reader, z record.Zone) iter.Seq[annotatedRRset]
 
 // compareRRsets orders RRsets by owner, then type.
 func compareRRsets(a, b *record.RRset) int {
-	return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
+	return cmp.Or(bytes.Compare(a.Name.Key(), b.Name.Key()), cmp.Compare(a.Type, b.Type))
 }

@@ -21,7 +21,7 @@ import (
 //
 // PowerDNS sends served records, disabled records and comments together. Eider stores the last two
 // apart, as the "annotations" of the RRset. So one RRset becomes up to two ops: one for the served
-// records, followed by a record.OpNote. An *annotationReader is nil if not all nodes support
+// records, followed by a record.OpAnnotate. An *annotationReader is nil if not all nodes support
 // annotations, and for variants, which have none.
 
 // patchBody is a list of changes of RRsets.
@@ -48,7 +48,7 @@ func patchZone(c *endpoint.Call) error {
 			after = changed.Serial
 		}
 	}
-	for _, diff := range c.Admin.Different(res) {
+	for _, diff := range c.Admin.ChangesOf(res) {
 		before = diff.From
 	}
 	h := c.W.Header()
@@ -114,7 +114,7 @@ func rrsetOps(apex record.Name, sets []rrset, annotations *annotationReader) ([]
 			return nil, err
 		}
 
-		k := rrsetKey{target.Owner.Lower(), target.Type}
+		k := rrsetKey{target.Name.Lower(), target.Type}
 		if changeType == "DELETE" || changeType == "REPLACE" {
 			if strings.Contains(changeTypes[k], changeType) {
 				return nil, endpoint.Invalidf("Duplicate RRset %s IN %s with changetype %s", set.Name, set.Type, changeType)
@@ -174,7 +174,7 @@ func parseTarget(apex record.Name, set *rrset) (op record.Op, changeType string,
 		return op, changeType, endpoint.Invalidf("RRset %s IN %s: the ttl is %d, the maximum is %d seconds (RFC 2181 section 8)",
 			set.Name, set.Type, set.TTL.n, maxTTL)
 	}
-	return record.Op{Zone: apex, Owner: owner, Type: t, TTL: uint32(set.TTL.n)}, changeType, nil
+	return record.Op{Zone: apex, Name: owner, Type: t, TTL: uint32(set.TTL.n)}, changeType, nil
 }
 
 // maxTTL is the maximum TTL in seconds (RFC 2181 section 8).
@@ -199,7 +199,7 @@ func (r *rrset) checkComplete(op *record.Op, changeType string) error {
 // opsForRRset returns the ops for one RRset of a request.
 func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annotationReader) ([]record.Op, error) {
 	if annotations != nil {
-		op.Flags = record.OpNoted
+		op.Flags = record.OpAnnotated
 	}
 	if changeType == "DELETE" {
 		op.Kind = record.OpRemoveRRset
@@ -225,7 +225,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 		op.Kind = record.OpRemove
 		op.Data = nil
 		for _, data := range slices.Concat(served, disabled) {
-			op.Data = append(op.Data, record.StoredForms(op.Owner, op.Type, data)...)
+			op.Data = append(op.Data, record.StoredForms(op.Name, op.Type, data)...)
 		}
 		disabled = nil
 	case changeType == "EXTEND" && len(disabled) > 0: // the record may currently be served
@@ -267,7 +267,7 @@ func opsForRRset(op record.Op, changeType string, set *rrset, annotations *annot
 	if !set.TTL.present {
 		op.TTL = annotations.ttlOf(&op)
 	}
-	commentOp, err := record.NoteOp(op.Zone, op.Owner, op.Type, op.TTL, comments, disabled)
+	commentOp, err := record.AnnotateOp(op.Zone, op.Name, op.Type, op.TTL, comments, disabled)
 	if err != nil {
 		return nil, endpoint.Invalidf("RRset %s IN %s: %v", set.Name, set.Type, err)
 	}
@@ -288,8 +288,8 @@ func parseRecordData(op *record.Op, changeType string, set *rrset) (served, disa
 
 		data, err := parseContent(op.Type, rec.Content)
 		if err == nil && changeType != "PRUNE" { // invalid records can still be removed
-			data = record.WithServerName(op.Owner, op.Type, data)
-			err = interop.Check(op.Owner, op.Type, data)
+			data = record.WithServerName(op.Name, op.Type, data)
+			err = interop.Check(op.Name, op.Type, data)
 		}
 		if err != nil {
 			return nil, nil, nil, endpoint.Invalidf("Record %s/%s '%s': %v", set.Name, set.Type, rec.Content, err)

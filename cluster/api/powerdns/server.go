@@ -104,8 +104,8 @@ func (s *server) getStatistics(c *endpoint.Call) error {
 		"uptime": uint64(time.Since(s.started) / time.Second), "queries": st.Queries, "queries-per-second": uint64(st.QueriesPerSecond),
 		"zones": uint64(st.Zones), "raft-applied": st.Applied, "raft-lag": st.Lag, "raft-leader": uint64(isLeader),
 	}
-	if c.Figures != nil {
-		maps.Copy(counters, c.Figures())
+	if c.QueryCounters != nil {
+		maps.Copy(counters, c.QueryCounters())
 	}
 	only := c.R.URL.Query().Get("statistic")
 	out := []statistic{}

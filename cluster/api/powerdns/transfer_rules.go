@@ -25,7 +25,7 @@ func isTransferRule(r *access.Rule, apex record.Name, byKey bool) bool {
 	if byKey {
 		return r.Key != "" && len(r.Prefixes) == 0
 	}
-	return cmp.Or(string(r.Key), r.Token, r.Person, r.Group, string(r.Principal), r.Realm) == ""
+	return cmp.Or(string(r.Key), r.Token, r.User, r.Group, string(r.Principal), r.Realm) == ""
 }
 
 // transferEntries returns the list entries that correspond to a rule.

@@ -47,14 +47,14 @@ func unchangedRRsets(state store.Reader, z record.Zone, sets []rrset) map[rrsetK
 	for _, set := range sets {
 		set.ChangeType = "REPLACE"
 		if op, _, err := parseTarget(z.Apex, &set); err == nil { // contentOps reports the error
-			key := rrsetKey{op.Owner.Lower(), op.Type}
+			key := rrsetKey{op.Name.Lower(), op.Type}
 			sent[key] = append(sent[key], set)
 		}
 	}
 
 	unchanged := map[rrsetKey]bool{}
 	for set := range annotatedRRsets(state, z, "") {
-		key := rrsetKey{set.Owner.Lower(), set.Type}
+		key := rrsetKey{set.Name.Lower(), set.Type}
 		if len(sent[key]) != 1 {
 			continue
 		}

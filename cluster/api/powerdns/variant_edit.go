@@ -43,7 +43,7 @@ func (e *variantEdit) patch(sets []rrset) (ops []record.Op, err error) {
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
-		n := nameDataAt(e.state, e.zone, requested[key][0].Owner)
+		n := nameDataAt(e.state, e.zone, requested[key][0].Name)
 		wanted := slices.Clone(record.RRsetsInView(e.viewName, n.sets, n.viewData))
 		for i := range requested[key] {
 			wanted = applyOp(wanted, &requested[key][i])
@@ -78,7 +78,7 @@ func checkDeletedAddresses(wanted []record.RRset, requested []record.Op) error {
 		remains := slices.ContainsFunc(wanted, func(r record.RRset) bool { return r.Type == op.Type })
 		if op.Type.Address() && !remains && mayGenerate(source, op.Type) {
 			return endpoint.Invalidf("RRset %s IN %s: clients of the view would still get the addresses of the %s record; "+
-				"in the same request, delete that record to hide them, or send it again to serve them", op.Owner, op.Type, source.Type)
+				"in the same request, delete that record to hide them, or send it again to serve them", op.Name, op.Type, source.Type)
 		}
 	}
 	return nil
@@ -138,7 +138,7 @@ func (e *variantEdit) checkCopies(n *nameData, viewData [][]byte, requested []re
 			continue
 		}
 
-		if len(e.state.ClaimsOf(e.zone.Apex, n.owner, t)) > 0 {
+		if len(e.state.OwnershipsOf(e.zone.Apex, n.owner, t)) > 0 {
 			return endpoint.Invalidf("%s: the view would need a permanent copy of the %s records, which have an owner or a lease; "+
 				"replace or delete these in the same request", n.owner, t)
 		}
@@ -178,7 +178,7 @@ func (e *variantEdit) replace(sets []rrset) (ops []record.Op, err error) {
 
 	// The remaining names are new to the zone.
 	for _, key := range slices.Sorted(maps.Keys(requested)) {
-		if err := replaceName(&nameData{owner: requested[key][0].Owner}); err != nil {
+		if err := replaceName(&nameData{owner: requested[key][0].Name}); err != nil {
 			return nil, err
 		}
 	}
@@ -196,18 +196,18 @@ func (e *variantEdit) opsByOwner(sets []rrset) (map[record.Name][]record.Op, err
 	out := make(map[record.Name][]record.Op, len(ops))
 	for _, op := range ops {
 		switch {
-		case op.Kind == record.OpNote:
+		case op.Kind == record.OpAnnotate:
 			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot have comments or disabled records; send them to the zone %s",
-				op.Owner, op.Type, e.zone.Apex)
+				op.Name, op.Type, e.zone.Apex)
 		case op.Type == record.TypeSOA && !e.sameSOA(&op):
 			return nil, endpoint.Invalidf("the SOA is the same in all views; change it in the zone %s", e.zone.Apex)
 		case op.Type == record.TypeSOA:
 			// The unchanged SOA needs no op.
 		case op.Type == record.TypeView:
 			return nil, endpoint.Invalidf("RRset %s IN %s: a variant cannot contain VIEW records; send them to the zone %s",
-				op.Owner, op.Type, e.zone.Apex)
+				op.Name, op.Type, e.zone.Apex)
 		default:
-			out[op.Owner.Lower()] = append(out[op.Owner.Lower()], op)
+			out[op.Name.Lower()] = append(out[op.Name.Lower()], op)
 		}
 	}
 	return out, nil
@@ -283,7 +283,7 @@ func (e *variantEdit) appendOps(ops []record.Op, n *nameData, wanted []record.RR
 		return nil, endpoint.Invalidf("too many names for one change; send some of them first")
 	}
 
-	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Owner: n.owner, Type: record.TypeView}
+	pre := record.Precondition{Kind: record.PreRRsetAbsent, Zone: e.zone.Apex, Name: n.owner, Type: record.TypeView}
 	for _, d := range n.viewData {
 		pre.Kind = record.PreRRsetEquals
 		pre.Data = append(pre.Data, bytes.Clone(d))

@@ -67,7 +67,7 @@ func (b *zoneBody) variantChange(state store.Reader, z record.Zone, viewName str
 // the serial for which they were computed.
 func addContentOps(change record.Change, z record.Zone, ops []record.Op) record.Change {
 	change.Ops = append(ops, change.Ops...)
-	change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
+	change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial})
 	return change
 }
 
@@ -204,10 +204,10 @@ func repetitionProbe(state store.Reader, z record.Zone) record.Change {
 		Pre: []record.Precondition{
 			// If the variant was deleted in the meantime, the request is built again, and creates it.
 			settingUnchanged(state, z.Apex, record.ZoneClient),
-			{Kind: record.PreZoneAbsent, Owner: z.Apex},
+			{Kind: record.PreZoneAbsent, Name: z.Apex},
 			// This is never evaluated, so that a busy zone does not cause 412. It makes the same ID
 			// follow a stored lost race as for the change of createVariant (admin.LostRace).
-			{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial},
+			{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial},
 		},
 		Ops: []record.Op{record.TouchOp(z.Apex)}, // editOpenedZone does not submit a change without ops
 	}

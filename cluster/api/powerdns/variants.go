@@ -119,11 +119,11 @@ func eachName(state store.Reader, z record.Zone, from record.Name) iter.Seq[*nam
 				continue // only signatures
 			}
 
-			if !n.owner.Equal(set.Owner) {
+			if !n.owner.Equal(set.Name) {
 				if n.owner != "" && !yield(n) {
 					return
 				}
-				n = &nameData{owner: set.Owner}
+				n = &nameData{owner: set.Name}
 			}
 
 			if set.Type == record.TypeView {
@@ -158,10 +158,10 @@ func rrsetsInView(state store.Reader, z record.Zone, from record.Name, viewName 
 		for n := range eachName(state, z, from) {
 			for _, set := range record.RRsetsInView(viewName, n.sets, n.viewData) {
 				annotated := annotatedRRset{RRset: set}
-				if set.Owner == "" { // from a VIEW record, not a default RRset
-					annotated.Owner = n.owner
+				if set.Name == "" { // from a VIEW record, not a default RRset
+					annotated.Name = n.owner
 				} else {
-					annotation := state.NoteOf(z.Apex, set.Owner, set.Type)
+					annotation := state.AnnotationOf(z.Apex, set.Name, set.Type)
 					annotated.annotation = annotation
 					if annotated.isPlaceholderNS(z.Apex) {
 						continue
@@ -170,10 +170,10 @@ func rrsetsInView(state store.Reader, z record.Zone, from record.Name, viewName 
 					annotated.annotation.Disabled = nil
 				}
 
-				if set.Type.IsAddressSource() && set.Owner != "" {
+				if set.Type.IsAddressSource() && set.Name != "" {
 					annotated.generated = endpoint.GeneratedAddresses(state, &set,
 						slices.DeleteFunc(record.RRsetsInView(viewName, n.addresses, n.viewData), func(r record.RRset) bool {
-							return r.Owner == ""
+							return r.Name == ""
 						}))
 				}
 

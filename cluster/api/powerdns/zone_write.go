@@ -250,7 +250,7 @@ func putZone(c *endpoint.Call) error {
 		}
 
 		content, err := body.contentOps(state, z, unchanged)
-		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial})
+		change.Pre = append(change.Pre, record.Precondition{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial})
 		change.Ops = append(content, change.Ops...)
 		return change, err
 	})
@@ -362,7 +362,7 @@ func (b *zoneBody) createChange(c *endpoint.Call, state store.Reader, apex recor
 	// Without name servers in the request, a primary zone has got the placeholder (see below). Mark it
 	// as such, if all nodes support comments.
 	hasServers := len(servers) > 0 ||
-		slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Owner.Equal(apex) })
+		slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNS && op.Name.Equal(apex) })
 	isSecondary := b.Masters != nil && len(*b.Masters) > 0
 	if hasServers || isSecondary || annotations == nil {
 		return change, nil
@@ -388,7 +388,7 @@ func (b *zoneBody) applyMarks(c *endpoint.Call, state store.Reader, apex record.
 	var kept []record.Op
 	for _, op := range ops {
 		wroteRecords := op.WritesRecords()
-		op.Data = slices.DeleteFunc(op.Data, func(data []byte) bool { return wroteRecords && b.marks.Ended.Has(op.Owner, op.Type, data) })
+		op.Data = slices.DeleteFunc(op.Data, func(data []byte) bool { return wroteRecords && b.marks.Ended.Has(op.Name, op.Type, data) })
 		if op.WritesRecords() == wroteRecords {
 			kept = append(kept, op)
 		}
@@ -439,13 +439,13 @@ func parseZoneText(c *endpoint.Call, apex record.Name, text string) ([]rrset, zo
 	reader.Warn = func(w zonefile.Warning) { warnings = append(warnings, w) }
 	traits, err := reader.ReadZone(zoneload.UploadSource("zone", apex, strings.NewReader(text)),
 		func(rr zonefile.RR) error {
-			k := key{rr.Owner.Lower().String(), rr.Type}
+			k := key{rr.Name.Lower().String(), rr.Type}
 			i, ok := indexOf[k]
 			if !ok {
 				i = len(out)
 				indexOf[k] = i
 				out = append(out, rrset{
-					Name:       rr.Owner.String(),
+					Name:       rr.Name.String(),
 					Type:       zonefile.TypeString(rr.Type),
 					TTL:        numberOf(rr.TTL),
 					ChangeType: "REPLACE",
@@ -501,7 +501,7 @@ var placeholderMark = record.Comment{Time: 1, Account: originalTextAccount}
 
 // isPlaceholderNS reports whether the RRset is the placeholder.
 func (r *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
-	isSingleApexNS := r.Type == record.TypeNS && len(r.Data) == 1 && r.Owner.Equal(apex)
+	isSingleApexNS := r.Type == record.TypeNS && len(r.Data) == 1 && r.Name.Equal(apex)
 	if !isSingleApexNS || !slices.Contains(r.annotation.Comments, placeholderMark) {
 		return false
 	}
@@ -516,7 +516,7 @@ func (r *annotatedRRset) isPlaceholderNS(apex record.Name) bool {
 func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationReader) ([]record.Op, error) {
 	lastNS := -1
 	for i := range ops {
-		if ops[i].Type == record.TypeNS && ops[i].Kind.ChangesRecords() && ops[i].Owner.Equal(apex) {
+		if ops[i].Type == record.TypeNS && ops[i].Kind.ChangesRecords() && ops[i].Name.Equal(apex) {
 			lastNS = i
 		}
 	}
@@ -539,7 +539,7 @@ func keepNameServer(apex record.Name, ops []record.Op, annotations *annotationRe
 
 // markPlaceholder returns the op that marks the NS RRset of a zone as a placeholder.
 func markPlaceholder(apex record.Name) (record.Op, error) {
-	return record.NoteOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, []record.Comment{placeholderMark}, nil)
+	return record.AnnotateOp(apex, apex, record.TypeNS, zoneconfig.DefaultTTL, []record.Comment{placeholderMark}, nil)
 }
 
 // editZone submits the change that build returns for the zone in the path. The preconditions of the

@@ -235,7 +235,7 @@ func writeZone(c *endpoint.Call, status int, state store.Reader, z record.Zone) 
 	}
 
 	for set := range sets {
-		if onlyName && !set.Owner.Equal(from) {
+		if onlyName && !set.Name.Equal(from) {
 			break
 		}
 		wrongType := set.Type != t
@@ -363,13 +363,13 @@ func (b *zoneBody) contentOps(state store.Reader, z record.Zone, unchanged map[r
 			return nil, err
 		}
 		targets[i] = op
-		name := op.Owner.Lower()
+		name := op.Name.Lower()
 		sent[name] = append(sent[name], op.Type)
 	}
 
 	var changed []rrset
 	for i, set := range b.RRsets {
-		if unchanged[rrsetKey{targets[i].Owner.Lower(), targets[i].Type}] {
+		if unchanged[rrsetKey{targets[i].Name.Lower(), targets[i].Type}] {
 			continue
 		}
 
@@ -377,7 +377,7 @@ func (b *zoneBody) contentOps(state store.Reader, z record.Zone, unchanged map[r
 		if isEmpty && set.Comments == nil && annotations != nil {
 			set.Comments = endpoint.BoundedList[comment]{}
 		}
-		if isEmpty && sent.keepsAddresses(targets[i].Owner, targets[i].Type) { // only their comments are listed
+		if isEmpty && sent.keepsAddresses(targets[i].Name, targets[i].Type) { // only their comments are listed
 			set.Records = nil
 		}
 		changed = append(changed, set)
@@ -392,12 +392,12 @@ func (b *zoneBody) contentOps(state store.Reader, z record.Zone, unchanged map[r
 	var ops []record.Op
 	classes := record.NewClassifier(state, z.Apex)
 	for set := range annotatedRRsets(state, z, "") {
-		has := func(t record.Type) bool { return slices.Contains(sent[set.Owner.Lower()], t) }
+		has := func(t record.Type) bool { return slices.Contains(sent[set.Name.Lower()], t) }
 		if set.Type == record.TypeSOA || set.Type == record.TypeView || has(set.Type) {
 			continue
 		}
 		hasOnlyComments := len(set.Data) == 0 && len(set.annotation.Disabled) == 0
-		if hasOnlyComments && sent.keepsAddresses(set.Owner, set.Type) {
+		if hasOnlyComments && sent.keepsAddresses(set.Name, set.Type) {
 			continue
 		}
 
@@ -407,14 +407,14 @@ func (b *zoneBody) contentOps(state store.Reader, z record.Zone, unchanged map[r
 				endpoint.EiderPath+"/zones", formatZoneID(z.Apex))
 		}
 
-		op := record.RemoveRRsetOp(z.Apex, set.Owner, set.Type)
+		op := record.RemoveRRsetOp(z.Apex, set.Name, set.Type)
 		if annotations != nil {
-			op.Flags = record.OpNoted
+			op.Flags = record.OpAnnotated
 		}
 
-		ownerships := state.ClaimsOf(z.Apex, set.Owner, set.Type)
+		ownerships := state.OwnershipsOf(z.Apex, set.Name, set.Type)
 		written := slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
-			return classes.ClassOf(set.Owner, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
+			return classes.ClassOf(set.Name, set.Type, ownerships.Of(set.Type, data)) == record.ClassGenerated
 		})
 		if len(written) < len(set.Data) && record.SurvivesReplacement(set.Type, has) {
 			op.Kind = record.OpRemove

@@ -38,7 +38,7 @@ func newEnv(t *testing.T) (env *endpoint.Env, adminToken, readToken, session str
 		return token.Token
 	}
 
-	user, err := server.AddPerson(t.Context(), "alice", callers.Admin)
+	user, err := server.AddUser(t.Context(), "alice", callers.Admin)
 	require.NoError(t, err)
 	_, invite, _ := strings.Cut(user.Link, "#invite=")
 	signedIn, err := server.SignIn(t.Context(), accounts.SignIn{Invite: invite, Password: "correct horse battery"}, "")

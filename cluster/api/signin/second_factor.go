@@ -74,7 +74,7 @@ func postFactor(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(passwordContext(c, c.Caller.Person), factorTimeout)
+	ctx, cancel := context.WithTimeout(passwordContext(c, c.Caller.User), factorTimeout)
 	defer cancel()
 	codes, session, err := c.Admin.SetFactor(ctx, c.Caller, in)
 	if err != nil {
@@ -92,7 +92,7 @@ func removeFactor(c *endpoint.Call) error {
 	if err := c.ReadJSON(&in); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(passwordContext(c, c.Caller.Person), factorTimeout)
+	ctx, cancel := context.WithTimeout(passwordContext(c, c.Caller.User), factorTimeout)
 	defer cancel()
 	session, err := c.Admin.DisableFactor(ctx, c.Caller, in)
 	if err != nil {

@@ -122,7 +122,7 @@ func writeSession(c *endpoint.Call, session accounts.SignedIn) error {
 	if user, ok := c.Admin.UserOf(session.Caller); ok {
 		out.Password = true
 		out.Factor = user.Factor
-		out.RecoveryCodes = user.Paper
+		out.RecoveryCodes = user.RecoveryCodes
 	}
 	if session.Role == callers.Admin && c.Groups != nil {
 		out.Groups = c.Groups()
@@ -158,7 +158,7 @@ func getSession(c *endpoint.Call) error {
 		session = accounts.SignedIn{Caller: c.Caller}
 	} else {
 		c.Admin.RegisterSession(session, c.R.UserAgent()) // the session may have started without a quorum
-		if c.Admin.KnownBrowser(browserCookie(c).Value, session.Person) == "" {
+		if c.Admin.KnownBrowser(browserCookie(c).Value, session.User) == "" {
 			rememberBrowser(c, session)
 		}
 	}

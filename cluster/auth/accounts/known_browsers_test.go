@@ -15,15 +15,15 @@ func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {
 	cookie := "damaged"
 	for i := range maxBrowserUsers + 1 {
 		name := fmt.Sprint("user", i)
-		if _, err := m.AddPerson(t.Context(), name, callers.Read); err != nil {
+		if _, err := m.AddUser(t.Context(), name, callers.Read); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			cookie, _ = m.RememberBrowser(cookie, SignedIn{Caller: operator.Caller{Person: name}})
+			cookie, _ = m.RememberBrowser(cookie, SignedIn{Caller: operator.Caller{User: name}})
 		}
 	}
-	m.RemovePerson(t.Context(), "user2")
-	m.ResetPerson(t.Context(), "user3")
+	m.RemoveUser(t.Context(), "user2")
+	m.ResetUser(t.Context(), "user3")
 	for name, want := range map[string]bool{"user0": false, "user1": true, "user2": false, "user3": true, "user8": true, "": false} {
 		if got := m.KnownBrowser(cookie, name) != ""; got != want {
 			t.Errorf("%q: known: %t", name, got)

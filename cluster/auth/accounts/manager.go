@@ -197,17 +197,17 @@ func (m *Manager) CheckRuleSubject(ctx context.Context, rule access.Rule) error 
 			return fmt.Errorf("token %s has the role %s; access rules apply only to the role %s", t.Name, t.Role, callers.Rules)
 		}
 	}
-	if rule.Person != "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix) && m.users != nil {
-		user, ok := m.users.Named(rule.Person)
+	if rule.User != "" && !strings.HasPrefix(rule.User, tokens.SSOPrefix) && m.users != nil {
+		user, ok := m.users.Named(rule.User)
 		if !ok && m.opts.Tokens.CatchUp != nil {
 			m.opts.Tokens.CatchUp(ctx)
-			user, ok = m.users.Named(rule.Person)
+			user, ok = m.users.Named(rule.User)
 		}
 		switch {
 		case !ok:
 			return &access.NotFoundError{
 				What: fmt.Sprintf("user %s; add the user first: %s",
-					rule.Person, suggest.Command("eider user add %v --role rules", rule.Person)),
+					rule.User, suggest.Command("eider user add %v --role rules", rule.User)),
 			}
 		case user.Role != callers.Rules:
 			return fmt.Errorf("user %s has the role %s; access rules apply only to the role %s", user.Name, user.Role, callers.Rules)
@@ -230,8 +230,8 @@ func (m *Manager) credential(caller operator.Caller, sessionID string, authentic
 			pre = append(pre, m.opts.Tokens.Unchanged(caller.Token))
 		case caller.Certificate != nil:
 			pre = append(pre, m.opts.Tokens.RevocationsUnchanged())
-		case caller.Person != "" && !strings.HasPrefix(caller.Person, tokens.SSOPrefix):
-			pre = append(pre, m.users.Unchanged(caller.Person))
+		case caller.User != "" && !strings.HasPrefix(caller.User, tokens.SSOPrefix):
+			pre = append(pre, m.users.Unchanged(caller.User))
 		}
 		if sessionID != "" {
 			pre = append(pre, m.sessionList.Unchanged(sessionID))

@@ -115,8 +115,8 @@ func TestRuleSubjectsNeedTheRoleRules(t *testing.T) {
 		{access.Rule{Token: "acme"}, "<nil>"},
 		{access.Rule{Token: "dash"}, "has the role read"},
 		{access.Rule{Token: "other"}, "create it first"},
-		{access.Rule{Person: "ann"}, "add the user first"},
-		{access.Rule{Person: tokens.SSOPrefix + "ann"}, "<nil>"},
+		{access.Rule{User: "ann"}, "add the user first"},
+		{access.Rule{User: tokens.SSOPrefix + "ann"}, "<nil>"},
 	} {
 		err := m.CheckRuleSubject(t.Context(), tt.rule)
 		assert.Contains(t, fmt.Sprint(err), tt.want, "%+v", tt.rule)

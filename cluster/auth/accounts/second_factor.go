@@ -24,15 +24,15 @@ func (m *Manager) NewFactor(caller operator.Caller) (tokens.Enrolment, error) {
 	if _, ok := m.UserOf(caller); !ok {
 		return tokens.Enrolment{}, errNotUser
 	}
-	return tokens.NewFactor(caller.Person, "Eider "+m.opts.Cluster), nil
+	return tokens.NewFactor(caller.User, "Eider "+m.opts.Cluster), nil
 }
 
 // UserOf returns the user account of a caller, if the cluster manages its password.
 func (m *Manager) UserOf(caller operator.Caller) (tokens.User, bool) {
-	if caller.Person == "" || m.users == nil {
+	if caller.User == "" || m.users == nil {
 		return tokens.User{}, false
 	}
-	return m.users.Named(caller.Person)
+	return m.users.Named(caller.User)
 }
 
 // SetFactor enables a second factor. It returns the recovery codes and a new session. All other
@@ -43,9 +43,9 @@ func (m *Manager) SetFactor(
 	if _, ok := m.UserOf(caller); !ok {
 		return nil, session, errNotUser
 	}
-	user, recoveryCodes, err := m.users.SetFactor(ctx, caller.Person, in.Password, in.Secret, in.Code)
+	user, recoveryCodes, err := m.users.SetFactor(ctx, caller.User, in.Password, in.Secret, in.Code)
 	if err != nil {
-		m.reportFailure(ctx, caller.Person, err)
+		m.reportFailure(ctx, caller.User, err)
 		return nil, session, err
 	}
 	newSession, _ := userSession(user, nil)
@@ -58,9 +58,9 @@ func (m *Manager) DisableFactor(ctx context.Context, caller operator.Caller, in 
 	if _, ok := m.UserOf(caller); !ok {
 		return session, errNotUser
 	}
-	newSession, err := userSession(m.users.DisableFactor(ctx, caller.Person, in.Password, in.Code))
+	newSession, err := userSession(m.users.DisableFactor(ctx, caller.User, in.Password, in.Code))
 	if err != nil {
-		m.reportFailure(ctx, caller.Person, err)
+		m.reportFailure(ctx, caller.User, err)
 		return session, err
 	}
 	return m.startSession(newSession, caller.From)

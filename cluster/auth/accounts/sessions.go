@@ -29,13 +29,13 @@ var errSessionEnded = errors.New("this session was ended; sign in again")
 
 // BrowserSession is a session of a user of the web interface.
 type BrowserSession struct {
-	ID      string    `json:"id"`
-	Who     string    `json:"who"`   // the user, as in the zone history
-	Begun   time.Time `json:"begun"` // time of the sign-in
-	Until   time.Time `json:"until"`
-	From    string    `json:"from,omitempty"`    // address of the client, or of a proxy in front of the node
-	Browser string    `json:"browser,omitempty"` // User-Agent header
-	Current bool      `json:"current,omitempty"` // the session that sent this request
+	ID         string    `json:"id"`
+	Who        string    `json:"who"`   // the user, as in the zone history
+	SignedInAt time.Time `json:"begun"` // time of the sign-in
+	Until      time.Time `json:"until"`
+	From       string    `json:"from,omitempty"`    // address of the client, or of a proxy in front of the node
+	Browser    string    `json:"browser,omitempty"` // User-Agent header
+	Current    bool      `json:"current,omitempty"` // the session that sent this request
 }
 
 // RegisterSession adds a session to the cluster's list, unless it is listed already. It does not
@@ -48,7 +48,7 @@ func (m *Manager) RegisterSession(signedIn SignedIn, userAgent string) {
 	}
 	from, _, _ := net.SplitHostPort(signedIn.From)
 	entry := tokens.ListedSession{
-		ID: id, Until: session.Until, Session: &session, Begun: m.now().UTC().Truncate(time.Second), From: from,
+		ID: id, Until: session.Until, Session: &session, SignedInAt: m.now().UTC().Truncate(time.Second), From: from,
 		Browser: userAgent[:min(len(userAgent), maxUserAgentSize)],
 	}
 	go func() {
@@ -112,7 +112,7 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 		if err != nil || (owner.Who != caller.Who && caller.Role != callers.Admin) {
 			continue // its token, user or group was removed, or it belongs to another user
 		}
-		out = append(out, BrowserSession{ID: e.ID, Who: owner.Who, Begun: e.Begun, Until: e.Until, From: e.From, Browser: e.Browser})
+		out = append(out, BrowserSession{ID: e.ID, Who: owner.Who, SignedInAt: e.SignedInAt, Until: e.Until, From: e.From, Browser: e.Browser})
 	}
 	return out, err
 }

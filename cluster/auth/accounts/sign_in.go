@@ -187,7 +187,7 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		}
 		out.Who = operator.UserCaller.Author(user.Name)
 		out.Role = user.Role
-		out.Person = user.Name
+		out.User = user.Name
 		if !user.Factor && m.opts.NeedsFactor != nil && m.opts.NeedsFactor(user.Role) {
 			out.Role = callers.FactorRequired
 		}
@@ -195,8 +195,8 @@ func (m *Manager) ownerOf(session *tokens.Session) (out operator.Caller, err err
 		if m.opts.SSORole == nil {
 			return operator.Caller{}, ErrNoGroup
 		}
-		out.Person = tokens.SSOPrefix + session.Name
-		out.Who = operator.UserCaller.Author(out.Person)
+		out.User = tokens.SSOPrefix + session.Name
+		out.Who = operator.UserCaller.Author(out.User)
 		out.Role, out.Groups, _ = m.opts.SSORole(session.Groups)
 		if out.Role == "" {
 			return operator.Caller{}, ErrNoGroup

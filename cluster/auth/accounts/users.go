@@ -25,8 +25,8 @@ type NewUser struct {
 
 var errNoWebInterface = errors.New("the web interface is disabled on this node: set \"http_loc\" in the configuration, or use another node")
 
-// AddPerson adds a user and returns an invitation link to set the password.
-func (m *Manager) AddPerson(ctx context.Context, name string, role callers.Role) (NewUser, error) {
+// AddUser adds a user and returns an invitation link to set the password.
+func (m *Manager) AddUser(ctx context.Context, name string, role callers.Role) (NewUser, error) {
 	if m.WebURL() == "" {
 		return NewUser{}, errNoWebInterface
 	}
@@ -34,8 +34,8 @@ func (m *Manager) AddPerson(ctx context.Context, name string, role callers.Role)
 	return NewUser{user.Name, user.Role, m.WebURL() + invitePath + secret.Text(), user.Invited, res.Index}, err
 }
 
-// ResetPerson removes the password of a user and returns a link to set a new one.
-func (m *Manager) ResetPerson(ctx context.Context, name string) (NewUser, error) {
+// ResetUser removes the password of a user and returns a link to set a new one.
+func (m *Manager) ResetUser(ctx context.Context, name string) (NewUser, error) {
 	if m.WebURL() == "" {
 		return NewUser{}, errNoWebInterface
 	}
@@ -48,8 +48,8 @@ func (m *Manager) SetUserRole(ctx context.Context, name string, role, expected c
 	return m.users.SetRoleIf(ctx, name, role, expected)
 }
 
-// People lists the users.
-func (m *Manager) People() ([]tokens.User, error) { return m.users.List() }
+// Users lists the users.
+func (m *Manager) Users() ([]tokens.User, error) { return m.users.List() }
 
 // Administrators returns the names of up to limit users of the role admin who have a password.
 func (m *Manager) Administrators(limit int) []string {
@@ -59,7 +59,7 @@ func (m *Manager) Administrators(limit int) []string {
 	return m.users.Administrators(limit)
 }
 
-// RemovePerson removes a user.
-func (m *Manager) RemovePerson(ctx context.Context, name string) (record.Result, error) {
+// RemoveUser removes a user.
+func (m *Manager) RemoveUser(ctx context.Context, name string) (record.Result, error) {
 	return m.users.Remove(ctx, name)
 }

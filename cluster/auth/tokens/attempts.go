@@ -13,9 +13,9 @@ import (
 
 // The numbers of wrong passwords per name and failureWindow, on each node.
 const (
-	maxFailures         = 5  // from one network, and from each known browser
-	maxStrangerFailures = 20 // from all networks together
-	failureWindow       = time.Minute
+	maxFailures            = 5  // from one network, and from each known browser
+	maxUnknownPeerFailures = 20 // from all networks together
+	failureWindow          = time.Minute
 )
 
 const (
@@ -130,9 +130,9 @@ func (l *attemptLimiter) countAttempt(name string, origin fairshare.Origin, now 
 		switch isTotal := key == (failureKey{name: name}); {
 		case counts[i] == nil || isOver(counts[i].since):
 			counts[i] = &failureCount{since: now}
-		case isTotal && counts[i].n >= maxStrangerFailures:
+		case isTotal && counts[i].n >= maxUnknownPeerFailures:
 			return nil, limitError(fmt.Sprintf("too many wrong passwords for this name (%d within a minute); wait a minute, %s",
-				maxStrangerFailures, otherSignIn))
+				maxUnknownPeerFailures, otherSignIn))
 		case !isTotal && counts[i].n >= maxFailures:
 			return nil, ErrTooManyAttempts
 		}

@@ -134,7 +134,7 @@ func TestSecondFactor(t *testing.T) {
 	try("the same recovery code again", paper[3], ErrWrongCode)
 	try("a recovery code in upper case without dashes", strings.ToUpper(strings.ReplaceAll(paper[4], "-", "")), nil)
 	user, _ := p.Named("alice")
-	assert.Equal(t, recoveryCodeCount-2, user.Paper)
+	assert.Equal(t, recoveryCodeCount-2, user.RecoveryCodes)
 
 	_, err := p.ChangePasswordWithCode(t.Context(), "alice", longEnough, longEnough+" 2", "")
 	assert.ErrorIs(t, err, ErrCodeRequired, "a change of the password")

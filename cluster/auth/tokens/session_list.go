@@ -17,13 +17,13 @@ import (
 
 // ListedSession describes a session in the replicated state. It does not grant access.
 type ListedSession struct {
-	ID      string    `json:"id"` // SessionID
-	Until   time.Time `json:"until"`
-	Ended   bool      `json:"ended,omitempty"` // signed out; the entry stays until the session would have expired
-	Session *Session  `json:"session,omitempty"`
-	Begun   time.Time `json:"begun,omitzero"`
-	From    string    `json:"from,omitempty"`    // address of the client
-	Browser string    `json:"browser,omitempty"` // User-Agent
+	ID         string    `json:"id"` // SessionID
+	Until      time.Time `json:"until"`
+	Ended      bool      `json:"ended,omitempty"` // signed out; the entry stays until the session would have expired
+	Session    *Session  `json:"session,omitempty"`
+	SignedInAt time.Time `json:"begun,omitzero"`
+	From       string    `json:"from,omitempty"`    // address of the client
+	Browser    string    `json:"browser,omitempty"` // User-Agent
 
 	// NotBefore is set in an entry without an ID that replaces others of the identity in Session. The
 	// sessions of that identity with a lower Session.Started are ended, unless they are listed.
@@ -203,7 +203,7 @@ func (l *SessionList) Active() ([]ListedSession, error) {
 		hasExpired := !l.store.now().Before(s.Until)
 		return hasExpired || l.HasEnded(s.ID)
 	})
-	slices.SortStableFunc(all, func(a, b ListedSession) int { return b.Begun.Compare(a.Begun) })
+	slices.SortStableFunc(all, func(a, b ListedSession) int { return b.SignedInAt.Compare(a.SignedInAt) })
 	return all, err
 }
 

@@ -12,7 +12,7 @@ func TestSessionList(t *testing.T) {
 	ctx := t.Context()
 	until := now.Add(time.Hour)
 	entry := func(id string) ListedSession {
-		return ListedSession{ID: id, Until: until, Session: &Session{Kind: ByPassword, Name: "alice"}, Begun: *now}
+		return ListedSession{ID: id, Until: until, Session: &Session{Kind: ByPassword, Name: "alice"}, SignedInAt: *now}
 	}
 	must := func(err error) {
 		t.Helper()

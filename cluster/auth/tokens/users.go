@@ -56,8 +56,8 @@ type User struct {
 	Invited  time.Time `json:"invited,omitzero"` // the invitation link is valid until then
 	Password bool      `json:"password"`         // has a password
 
-	Factor bool `json:"factor,omitempty"`      // has a second factor
-	Paper  int  `json:"paper_codes,omitempty"` // number of unused recovery codes
+	Factor        bool `json:"factor,omitempty"`      // has a second factor
+	RecoveryCodes int  `json:"paper_codes,omitempty"` // number of unused recovery codes
 
 	Mark callers.Mark `json:"-"` // changes with the password and the second factor
 }
@@ -106,7 +106,7 @@ func (u *storedUser) user() User {
 	out.Mark = computeMark(u)
 	if u.Factor != nil {
 		out.Factor = true
-		out.Paper = len(u.Factor.RecoveryHashes)
+		out.RecoveryCodes = len(u.Factor.RecoveryHashes)
 	}
 	return out
 }
@@ -234,7 +234,7 @@ func (s *UserStore) update(ctx context.Context, missing error, matches userFilte
 // Remove removes a user with their access rules, and ends their sessions.
 func (s *UserStore) Remove(ctx context.Context, name string) (record.Result, error) {
 	return userList.Update(ctx, s.store.cluster(), func(e *settinglist.Edit) error {
-		return cmp.Or(userList.RemoveIndexed(&s.index, e, name, &NoUserError{name}), removeRules(e, access.Client{Person: name}))
+		return cmp.Or(userList.RemoveIndexed(&s.index, e, name, &NoUserError{name}), removeRules(e, access.Client{User: name}))
 	})
 }
 

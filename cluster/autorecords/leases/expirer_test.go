@@ -48,7 +48,7 @@ func (f *fixture) grace() gracePeriod { return f.readGrace(Bounds{time.Now(), ti
 func (f *fixture) propose(_ context.Context, changes []record.Change) (results []record.Result, err error) {
 	f.proposals++
 	for _, c := range changes {
-		if slices.ContainsFunc(c.Ops, func(op record.Op) bool { return f.refuse != "" && op.Owner == f.refuse }) {
+		if slices.ContainsFunc(c.Ops, func(op record.Op) bool { return f.refuse != "" && op.Name == f.refuse }) {
 			results = append(results, record.Result{Status: record.Refused})
 		} else {
 			results = append(results, f.store.Apply(c)...)
@@ -66,7 +66,7 @@ func (f *fixture) lease(prefix string, n int, d time.Duration) record.Name {
 	c.SetWriter(record.Writer{Lease: 1, Start: time.Now().Add(d).Unix() - 1})
 	res := f.store.Apply(c)[0]
 	require.Equal(f.t, record.OK, res.Status, "adding the leased records returned %+v, want OK", res)
-	return c.Ops[0].Owner
+	return c.Ops[0].Name
 }
 
 // drain proposes removals until the Expirer would wait.

@@ -16,9 +16,9 @@ type storeView struct{ *store.View }
 func (v storeView) Applied() uint64                       { return v.Index() }
 func (v storeView) Made(_, _ record.Name) bool            { return true }
 func (v storeView) Same(View) (makers, observations bool) { return false, false }
-func (v storeView) Makers(yield func(AddressSource) bool) {
+func (v storeView) EachAddressSource(yield func(AddressSource) bool) {
 	for m := range v.View.AddressSources() {
-		if !yield(AddressSource{Zone: m.Zone.Apex, Owner: m.Owner, Type: m.Type, RData: m.RData}) {
+		if !yield(AddressSource{Zone: m.Zone.Apex, Name: m.Name, Type: m.Type, RData: m.RData}) {
 			return
 		}
 	}

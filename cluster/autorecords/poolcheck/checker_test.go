@@ -72,7 +72,7 @@ func (tc *testCluster) start(ids ...string) {
 	for _, id := range ids {
 		c := Open(Options{
 			ID: id, Labels: func() map[string]string { return nil },
-			Eyes: &Prober{
+			Prober: &Prober{
 				Guard: &Guard{},
 				Dial:  func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return tc.dial(id, to.Addr()) },
 			},
@@ -80,7 +80,7 @@ func (tc *testCluster) start(ids ...string) {
 			Leading: func() bool { tc.mu.Lock(); defer tc.mu.Unlock(); return tc.leader == id },
 			Nodes:   func() []string { return ids },
 			Voters:  func() int { return len(ids) },
-			Ask:     func(_ context.Context, to string, q []byte) ([]byte, error) { return tc.request(to, q) },
+			Request: func(_ context.Context, to string, q []byte) ([]byte, error) { return tc.request(to, q) },
 			Propose: func(_ context.Context, changes []record.Change) ([]record.Result, error) {
 				return tc.propose(id, changes)
 			},
@@ -134,7 +134,7 @@ func (tc *testCluster) propose(node string, changes []record.Change) ([]record.R
 	var out []record.Result
 	for _, c := range changes {
 		tc.index++
-		if tc.refused != "" && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Owner == record.MustName(tc.refused) }) {
+		if tc.refused != "" && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Name == record.MustName(tc.refused) }) {
 			out = append(out, record.Result{Status: record.Refused, Reason: "too large", Index: tc.index})
 			continue
 		}
@@ -154,7 +154,7 @@ func (tc *testCluster) propose(node string, changes []record.Change) ([]record.R
 					tc.observed[s] = o
 				}
 			case record.OpRemake:
-				at := poolName{op.Zone, op.Owner}
+				at := poolName{op.Zone, op.Name}
 				if want := tc.expectedAnswer(at); tc.answers[at] != want {
 					tc.answers[at] = want
 					moved = true
@@ -199,11 +199,11 @@ type testView struct{ *testCluster }
 func (v testView) Applied() uint64                       { v.mu.Lock(); defer v.mu.Unlock(); return v.index + 1 }
 func (v testView) Same(View) (makers, observations bool) { return true, false }
 func (v testView) Close()                                {}
-func (v testView) Makers(yield func(AddressSource) bool) {
+func (v testView) EachAddressSource(yield func(AddressSource) bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for at, text := range v.pools {
-		if !yield(AddressSource{Zone: at.zone, Owner: at.owner, Type: record.TypePool, RData: []byte(text)}) {
+		if !yield(AddressSource{Zone: at.zone, Name: at.owner, Type: record.TypePool, RData: []byte(text)}) {
 			return
 		}
 	}

@@ -63,14 +63,14 @@ const (
 type Options struct {
 	ID      string                   // ID of this node
 	Labels  func() map[string]string // labels of this node
-	Eyes    *Prober                  // performs the probes
+	Prober  *Prober                  // performs the probes
 	View    func() View              // returns the newest state
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading func() bool // reports whether this node is the leader
 	// Returns the IDs of all nodes, or nil while they are unknown.
-	Nodes  func() []string
-	Voters func() int                                                            // returns the number of voters
-	Ask    func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to HandleRequest of another node
+	Nodes   func() []string
+	Voters  func() int                                                            // returns the number of voters
+	Request func(ctx context.Context, id string, question []byte) ([]byte, error) // sends a request to HandleRequest of another node
 
 	Now func() time.Time // time.Now if nil
 	Log *slog.Logger     // may be nil
@@ -136,7 +136,7 @@ func New(o Options) *Checker {
 	c.updates.zones = map[record.Name]bool{}
 	c.updates.refused = map[poolName]refusedUpdate{}
 	c.updates.completed.L = &c.updates.mu
-	c.local = newLocalProbes(o.ID, o.Eyes, o.Now, func(out Outcome) { c.probes[out].Add(1) })
+	c.local = newLocalProbes(o.ID, o.Prober, o.Now, func(out Outcome) { c.probes[out].Add(1) })
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -321,7 +321,7 @@ func (c *Checker) refreshState() *poolState {
 	return next
 }
 
-// HandleRequest handles a request that a Checker sent with Options.Ask.
+// HandleRequest handles a request that a Checker sent with Options.Request.
 func (c *Checker) HandleRequest(b []byte) ([]byte, error) {
 	var request reportRequest
 	if err := json.Unmarshal(b, &request); err != nil {

@@ -82,7 +82,7 @@ func (c *Checker) requestReports() {
 			ctx, cancel := context.WithTimeout(c.ctx, reportTimeout)
 			defer cancel()
 
-			b, err := c.o.Ask(ctx, id, request)
+			b, err := c.o.Request(ctx, id, request)
 			var r report
 			if err == nil {
 				err = json.Unmarshal(b, &r)

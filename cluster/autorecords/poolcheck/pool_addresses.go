@@ -34,12 +34,12 @@ type Address struct {
 
 // NodeResult is the last result of a node for an address.
 type NodeResult struct {
-	Node  string    `json:"node"`
-	Up    bool      `json:"up"`
-	Saw   string    `json:"saw"`   // outcome of the last probe
-	Looks int       `json:"looks"` // number of consecutive probes with this result
-	Since time.Time `json:"since"` // time of the first of them
-	At    time.Time `json:"at"`    // time of the last of them
+	Node        string    `json:"node"`
+	Up          bool      `json:"up"`
+	LastOutcome string    `json:"saw"`   // outcome of the last probe
+	Probes      int       `json:"looks"` // number of consecutive probes with this result
+	Since       time.Time `json:"since"` // time of the first of them
+	At          time.Time `json:"at"`    // time of the last of them
 
 	IsInconclusive bool `json:"inconclusive,omitempty"` // the node could not probe the address
 }
@@ -108,12 +108,12 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 	for _, n := range results {
 		if !n.Up && n.At.After(lastFailure) {
 			lastFailure = n.At
-			out.Error = n.Saw
+			out.Error = n.LastOutcome
 		}
 	}
 
 	if a, k, _, err := s.Split(); err == nil && k.Kind != "" {
-		if shouldProbe, err := c.o.Eyes.Guard.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
+		if shouldProbe, err := c.o.Prober.Guard.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
 			out.Note = err.Error()
 		} else if !shouldProbe {
 			out.Note = "documentation addresses are considered healthy"
@@ -136,7 +136,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 	out := map[string][]NodeResult{}
 	for _, id := range c.o.Nodes() {
 		requests.Go(func() {
-			b, err := c.o.Ask(ctx, id, request)
+			b, err := c.o.Request(ctx, id, request)
 			var r report
 			if err != nil || json.Unmarshal(b, &r) != nil {
 				return // unavailable, or running an earlier release
@@ -148,7 +148,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 				up, conclusive := s.Outcome.health()
 				out[s.Subject] = append(out[s.Subject], NodeResult{
 					Node: id, Up: up, IsInconclusive: !conclusive,
-					Saw: s.Outcome.String(), Looks: s.Runs, Since: s.Since.UTC(), At: s.At.UTC(),
+					LastOutcome: s.Outcome.String(), Probes: s.Runs, Since: s.Since.UTC(), At: s.At.UTC(),
 				})
 			}
 		})

@@ -13,11 +13,11 @@ import (
 // viewWithAlias is a testView with an additional ALIAS record.
 type viewWithAlias struct{ testView }
 
-func (v viewWithAlias) Makers(yield func(AddressSource) bool) {
-	v.testView.Makers(yield)
+func (v viewWithAlias) EachAddressSource(yield func(AddressSource) bool) {
+	v.testView.EachAddressSource(yield)
 	yield(AddressSource{
 		Zone:  record.MustName("example.org."),
-		Owner: record.MustName("alias.example.org."),
+		Name:  record.MustName("alias.example.org."),
 		Type:  record.TypeAlias,
 		RData: []byte(record.MustName("lb.example.net.")),
 	})
@@ -28,10 +28,10 @@ func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
 	prober := &Prober{Guard: &Guard{}}
 	c := &Checker{
 		o: Options{
-			View:  func() View { return viewWithAlias{testView{tc}} },
-			Eyes:  prober,
-			Now:   time.Now,
-			Nodes: func() []string { return nil },
+			View:   func() View { return viewWithAlias{testView{tc}} },
+			Prober: prober,
+			Now:    time.Now,
+			Nodes:  func() []string { return nil },
 		},
 		local: newLocalProbes("0", prober, time.Now, nil),
 	}

@@ -16,8 +16,8 @@ import (
 type View interface {
 	// Applied returns the log index of the view.
 	Applied() uint64
-	// Makers calls yield for each POOL and ALIAS record until it returns false.
-	Makers(yield func(m AddressSource) bool)
+	// EachAddressSource calls yield for each POOL and ALIAS record until it returns false.
+	EachAddressSource(yield func(m AddressSource) bool)
 	// Observations calls yield for each decided state until it returns false.
 	Observations(yield func(record.Subject, record.Observation) bool)
 	// Made reports whether the A and AAAA records of a name match its POOL or ALIAS record and the
@@ -37,10 +37,10 @@ type zoneComparer interface {
 
 // AddressSource is a POOL or ALIAS record.
 type AddressSource struct {
-	Zone, Owner record.Name
-	Type        record.Type
-	RData       []byte // valid until the view is closed
-	View        string // the DNS view that has the record; empty: none
+	Zone, Name record.Name
+	Type       record.Type
+	RData      []byte // valid until the view is closed
+	View       string // the DNS view that has the record; empty: none
 }
 
 // poolName is a name with a POOL or ALIAS record.
@@ -160,11 +160,11 @@ func (p poolCache) buildIndex(v View) *poolIndex {
 	for _, pool := range p {
 		pool.used = false
 	}
-	v.Makers(func(source AddressSource) bool {
-		name := poolName{source.Zone, source.Owner}
+	v.EachAddressSource(func(source AddressSource) bool {
+		name := poolName{source.Zone, source.Name}
 		if source.Type != record.TypePool {
 			inView := nameInView{record.Name(source.RData).Lower(), source.View}
-			out.aliases[inView] = append(out.aliases[inView], source.Owner)
+			out.aliases[inView] = append(out.aliases[inView], source.Name)
 
 			target := record.SubjectOfTarget(record.Name(source.RData))
 			out.namesByAliasTarget[target] = appendName(out.namesByAliasTarget[target], name)

@@ -20,7 +20,7 @@ const (
 type Stats struct {
 	Members  map[string]int    // number of addresses by state
 	Pools    map[string]int    // number of names by active group
-	Looks    map[string]uint64 // number of probes of this node since its start: up, down, or blind (inconclusive)
+	Probes   map[string]uint64 // number of probes of this node since its start: up, down, or blind (inconclusive)
 	Disputed int               // on the leader: number of addresses for which the nodes have different results
 	Outdated int               // on the leader: number of names whose address updates are refused
 	Paused   bool
@@ -31,7 +31,7 @@ func (c *Checker) Stats() Stats {
 	out := Stats{
 		Members: map[string]int{record.Up.String(): 0, record.Down.String(): 0, record.Drained.String(): 0},
 		Pools:   map[string]int{firstGroup: 0, laterGroup: 0, lastGroup: 0, noGroup: 0},
-		Looks:   map[string]uint64{"up": 0, "down": 0, "blind": 0}, Disputed: len(c.disputedSubjects()),
+		Probes:  map[string]uint64{"up": 0, "down": 0, "blind": 0}, Disputed: len(c.disputedSubjects()),
 	}
 	_, out.Paused = c.Paused()
 	_, out.Outdated = c.Outdated(0)
@@ -44,7 +44,7 @@ func (c *Checker) Stats() Stats {
 		case conclusive:
 			outcome = "down"
 		}
-		out.Looks[outcome] += n
+		out.Probes[outcome] += n
 	}
 	state := c.state.Load()
 	if state == nil {

@@ -41,7 +41,7 @@ type modelZone struct {
 }
 
 func (z *modelZone) has(name record.Name, t record.Type) bool {
-	return slices.ContainsFunc(z.sets, func(r record.RRset) bool { return r.Type == t && r.Owner.Equal(name) })
+	return slices.ContainsFunc(z.sets, func(r record.RRset) bool { return r.Type == t && r.Name.Equal(name) })
 }
 
 // serves reports whether the zone is authoritative for a name.
@@ -50,9 +50,9 @@ func (z *modelZone) serves(all []modelZone, name record.Name) bool {
 		return name.In(child.apex) && len(child.apex) > len(z.apex)
 	})
 	isOccluded := slices.ContainsFunc(z.sets, func(r record.RRset) bool {
-		delegates := r.Type == record.TypeNS && !r.Owner.Equal(z.apex)
-		redirects := r.Type == record.TypeDNAME && !r.Owner.Equal(name)
-		return name.In(r.Owner) && (delegates || redirects)
+		delegates := r.Type == record.TypeNS && !r.Name.Equal(z.apex)
+		redirects := r.Type == record.TypeDNAME && !r.Name.Equal(name)
+		return name.In(r.Name) && (delegates || redirects)
 	})
 	return name.In(z.apex) && !isInChild && !isOccluded
 }
@@ -70,8 +70,8 @@ func ptrRecords(v *store.View) (automatic map[ptrRecord]uint32, manual map[ptrRe
 				if set.Type != record.TypePTR {
 					break
 				}
-				r := ptrRecord{zone: z.Apex.String(), name: set.Owner.String(), target: record.Name(d).Lower().String()}
-				if v.ClaimsOf(z.Apex, set.Owner, set.Type).Of(set.Type, d).Owner == record.OwnerReverse {
+				r := ptrRecord{zone: z.Apex.String(), name: set.Name.String(), target: record.Name(d).Lower().String()}
+				if v.OwnershipsOf(z.Apex, set.Name, set.Type).Of(set.Type, d).Owner == record.OwnerReverse {
 					automatic[r] = set.TTL
 				} else {
 					manual[r] = true
@@ -93,11 +93,11 @@ func modelHostsOf(zones []modelZone, addr string) []record.RRset {
 			if !s.Type.Address() || !slices.ContainsFunc(s.Data, isAddr) {
 				continue
 			}
-			if s.Owner.Wildcard() || z.has(s.Owner, record.TypePool) || !z.serves(zones, s.Owner) {
+			if s.Name.Wildcard() || z.has(s.Name, record.TypePool) || !z.serves(zones, s.Name) {
 				continue
 			}
 
-			if s.Owner.Equal(z.apex) {
+			if s.Name.Equal(z.apex) {
 				apexes = append(apexes, s)
 			} else {
 				below = append(below, s)
@@ -105,11 +105,11 @@ func modelHostsOf(zones []modelZone, addr string) []record.RRset {
 		}
 	}
 
-	canonical := func(a, b record.RRset) int { return slices.Compare(a.Owner.Key(), b.Owner.Key()) }
+	canonical := func(a, b record.RRset) int { return slices.Compare(a.Name.Key(), b.Name.Key()) }
 	slices.SortFunc(below, canonical)
 	slices.SortFunc(apexes, canonical)
 	hosts := append(below, apexes...)
-	slices.SortStableFunc(hosts, func(a, b record.RRset) int { return modelRank(zones, b.Owner) - modelRank(zones, a.Owner) })
+	slices.SortStableFunc(hosts, func(a, b record.RRset) int { return modelRank(zones, b.Name) - modelRank(zones, a.Name) })
 	return hosts
 }
 
@@ -130,9 +130,9 @@ func modelRank(zones []modelZone, name record.Name) int {
 
 // modelChoice returns the host that replaces current, or current itself.
 func modelChoice(zones []modelZone, hosts []record.RRset, current record.RRset) record.RRset {
-	home := zones[slices.IndexFunc(zones, func(z modelZone) bool { return z.serves(zones, current.Owner) })]
+	home := zones[slices.IndexFunc(zones, func(z modelZone) bool { return z.serves(zones, current.Name) })]
 	for _, r := range hosts {
-		if home.serves(zones, r.Owner) && modelRank(zones, r.Owner) > modelRank(zones, current.Owner) {
+		if home.serves(zones, r.Name) && modelRank(zones, r.Name) > modelRank(zones, current.Name) {
 			return r
 		}
 	}
@@ -159,7 +159,7 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 			for _, text := range names {
 				name := record.MustName(text)
 				hosts := modelHostsOf(zones, addr)
-				isManual := z.has(name, record.TypeCNAME) || len(v.NoteOf(z.apex, name, record.TypePTR).Disabled) > 0
+				isManual := z.has(name, record.TypeCNAME) || len(v.AnnotationOf(z.apex, name, record.TypePTR).Disabled) > 0
 				for r := range manual {
 					isManual = isManual || (r.zone == apex && r.name == text)
 				}
@@ -169,7 +169,7 @@ func expectedRecords(v *store.View) map[ptrRecord]uint32 {
 				}
 
 				recordOf := func(rset record.RRset) ptrRecord {
-					return ptrRecord{zone: apex, name: text, target: rset.Owner.Lower().String()}
+					return ptrRecord{zone: apex, name: text, target: rset.Name.Lower().String()}
 				}
 				chosen := hosts[max(0, slices.IndexFunc(hosts, func(rset record.RRset) bool { return current[recordOf(rset)] != 0 }))]
 				chosen = modelChoice(zones, hosts, chosen)
@@ -221,15 +221,15 @@ func randomStep(f *fixture, r *rand.Rand) string {
 	case n < 17:
 		op = storetest.Op(f.t, kind, "0.192.in-addr.arpa. 60 NS ns.other.")
 	case n < 18:
-		op = record.Op{Kind: record.OpRemoveRRset, Flags: record.OpNoted, Owner: record.MustName(reverseName), Type: record.TypePTR}
+		op = record.Op{Kind: record.OpRemoveRRset, Flags: record.OpAnnotated, Name: record.MustName(reverseName), Type: record.TypePTR}
 		if kind == record.OpAdd {
-			op, _ = record.NoteOp("", op.Owner, op.Type, 60, nil, [][]byte{[]byte(record.MustName("disabled."))})
+			op, _ = record.AnnotateOp("", op.Name, op.Type, 60, nil, [][]byte{[]byte(record.MustName("disabled."))})
 		}
 
 	case n < 19:
 		op = record.DeleteZoneOp(record.MustName(apex))
 	case n < 21:
-		op = record.Op{Kind: record.OpZoneUndelete, Owner: record.MustName(apex)}
+		op = record.Op{Kind: record.OpZoneUndelete, Name: record.MustName(apex)}
 	case n < 23:
 		op = settingOp(pick(modelReverse...), record.ZoneReverse, pick(Auto, Auto, Auto, ""))
 
@@ -249,7 +249,7 @@ func randomStep(f *fixture, r *rand.Rand) string {
 		op.TTL = 0
 	}
 	res := f.Apply(record.Change{Ops: []record.Op{op}})[0]
-	return fmt.Sprintf("%v %v %v %q: %v %s", op.Kind, op.Owner, op.Type, op.Data, res.Status, res.Reason)
+	return fmt.Sprintf("%v %v %v %q: %v %s", op.Kind, op.Name, op.Type, op.Data, res.Status, res.Reason)
 }
 
 func TestRecordsMatchModel(t *testing.T) {

@@ -28,8 +28,8 @@ func (t *tracker) plan(z *zone, addr netip.Addr) (edit, bool) {
 	name := z.nameOf(addr)
 	key := name.Key()
 	current := v.Get(stored.ID, key, record.TypePTR)
-	own := v.ClaimsOf(z.apex, name, record.TypePTR).OwnedBy(record.OwnerReverse)
-	disabled := v.NoteOf(z.apex, name, record.TypePTR).Disabled
+	own := v.OwnershipsOf(z.apex, name, record.TypePTR).OwnedBy(record.OwnerReverse)
+	disabled := v.AnnotationOf(z.apex, name, record.TypePTR).Disabled
 	if len(disabled) > 0 { // a disabled record keeps its owner
 		own = slices.DeleteFunc(own, func(d []byte) bool {
 			return current == nil || !record.HasRData(record.TypePTR, current.RRset(name, record.TypePTR).Data, d)

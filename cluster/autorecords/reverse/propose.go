@@ -46,7 +46,7 @@ func newChange(apex record.Name, edits []edit) record.Change {
 		op := edits[i].op
 		c.Ops = append(c.Ops, op)
 		if adds {
-			c.Pre = append(c.Pre, record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Owner: op.Owner, Type: op.Type})
+			c.Pre = append(c.Pre, record.Precondition{Kind: record.PreRRsetAbsent, Zone: apex, Name: op.Name, Type: op.Type})
 		}
 	}
 	c.SetWriter(record.Writer{ID: record.OwnerReverse, Limited: !adds})

@@ -120,7 +120,7 @@ func zoneText(apex string, lines ...string) string {
 }
 
 func settingOp(apex string, n record.ZoneSetting, value string) record.Op {
-	op := record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: n}
+	op := record.Op{Kind: record.OpZoneSetting, Name: record.MustName(apex), Type: n}
 	if value != "" {
 		op.Data = [][]byte{[]byte(value)}
 	}
@@ -223,18 +223,18 @@ func TestDisabledRecordWinsRace(t *testing.T) {
 			f := newFixture(t, "test.", testZone)
 			prepare(f)
 			apex := record.MustName(testZone)
-			disable, _ := record.NoteOp(apex, name, record.TypePTR, 60, nil, [][]byte{[]byte(record.MustName("m.test."))})
+			disable, _ := record.AnnotateOp(apex, name, record.TypePTR, 60, nil, [][]byte{[]byte(record.MustName("m.test."))})
 
 			f.before = func() error {
 				f.before = nil
-				f.Must(record.Op{Kind: record.OpRemoveRRset, Owner: name, Type: record.TypePTR}, disable)
+				f.Must(record.Op{Kind: record.OpRemoveRRset, Name: name, Type: record.TypePTR}, disable)
 				return nil
 			}
 
 			f.wantPTR(name.String(), "")
 			assert.Zero(t, f.wait(time.Minute), "further proposals")
 			assert.Empty(t, f.log.String())
-			assert.Len(t, f.View().NoteOf(apex, name, record.TypePTR).Disabled, 1, "the disabled record is gone")
+			assert.Len(t, f.View().AnnotationOf(apex, name, record.TypePTR).Disabled, 1, "the disabled record is gone")
 		})
 	}
 }

@@ -31,32 +31,32 @@ func CheckChange(view func() *store.View, c *record.Change) error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		isRelevant := op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZoneSecondary)
-		if !isRelevant || op.DeletesSetting() || !op.Owner.Valid() {
+		if !isRelevant || op.DeletesSetting() || !op.Name.Valid() {
 			continue
 		}
 		if op.Type == record.ZoneReverse && string(op.SettingValue()) == Exclude {
-			if op.Owner.IsReverse() {
+			if op.Name.IsReverse() {
 				return fmt.Errorf("cannot set reverse=exclude: %s is a reverse zone; set it on a forward zone, or use reverse=off",
-					op.Owner)
+					op.Name)
 			}
 			continue
 		}
-		if _, ok := rangeOf(op.Owner); !ok {
+		if _, ok := rangeOf(op.Name); !ok {
 			if op.Type == record.ZoneReverse {
 				return fmt.Errorf("cannot set reverse=auto: %s is not the reverse zone of a network; "+
 					"set it on a zone such as 2.0.192.in-addr.arpa, 0/25.2.0.192.in-addr.arpa or 8.b.d.0.1.0.0.2.ip6.arpa",
-					op.Owner)
+					op.Name)
 			}
 			continue
 		}
 		switch {
-		case !hasSettingAfter(view, c, op.Owner, record.ZoneReverse) || !hasSettingAfter(view, c, op.Owner, record.ZoneSecondary):
+		case !hasSettingAfter(view, c, op.Name, record.ZoneReverse) || !hasSettingAfter(view, c, op.Name, record.ZoneSecondary):
 		case op.Type == record.ZoneReverse:
 			return fmt.Errorf("cannot set reverse=auto: %s is a secondary zone; "+
 				"maintain its PTR records at the primary, or also set primaries= to make it a primary zone",
-				op.Owner)
+				op.Name)
 		default:
-			return fmt.Errorf("cannot make %s a secondary zone: it has reverse=auto; also set reverse=off", op.Owner)
+			return fmt.Errorf("cannot make %s a secondary zone: it has reverse=auto; also set reverse=off", op.Name)
 		}
 	}
 	return nil
@@ -69,7 +69,7 @@ func hasSettingAfter(view func() *store.View, c *record.Change, apex record.Name
 	has := v.ZoneSetting(apex, n) != nil
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
-		case !op.Owner.Equal(apex):
+		case !op.Name.Equal(apex):
 		case op.Kind == record.OpZoneDelete:
 			has = false
 		case op.Kind == record.OpZoneSetting && op.Type == n:

@@ -220,11 +220,11 @@ func (t *tracker) queueHiddenBy(apex record.Name) {
 // queueBelow queues the addresses at and below a name in the zone with that ID.
 func (t *tracker) queueBelow(id uint32, name record.Name) {
 	for set := range t.view.RRsets(id, name) {
-		if !set.Owner.In(name) {
+		if !set.Name.In(name) {
 			return
 		}
 		if set.Type.Address() {
-			t.queueAddresses(t.view.Get(id, set.Owner.Key(), set.Type))
+			t.queueAddresses(t.view.Get(id, set.Name.Key(), set.Type))
 		}
 	}
 }
@@ -244,7 +244,7 @@ func (t *tracker) queueZones(zones map[*zone]bool) {
 	}
 
 	for z := range zones {
-		for set := range t.view.Claims(z.apex, "") {
+		for set := range t.view.Ownerships(z.apex, "") {
 			if addr, ok := z.addressOf(set.Name); ok && t.index[addr] == nil {
 				t.tasks = append(t.tasks, task{z, addr})
 			}

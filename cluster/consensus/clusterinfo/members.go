@@ -35,15 +35,15 @@ const (
 
 // Members describes the members of the cluster, as far as a node knows them.
 type Members struct {
-	Cluster   string        `json:"cluster"`
-	ClusterID string        `json:"cluster_id"`
-	Epoch     uint64        `json:"epoch"`
-	Founding  string        `json:"founding,omitempty"` // random ID drawn at the first start; "" if not set yet
-	Index     uint64        `json:"index"`              // index of the configuration
-	Nodes     []Member      `json:"nodes"`              // sorted by ID
-	Asking    []Asking      `json:"asking,omitempty"`
-	Fenced    int           `json:"fenced"`  // number of permanently removed disks
-	Cleanup   time.Duration `json:"cleanup"` // nanoseconds; 0: disabled
+	Cluster      string        `json:"cluster"`
+	ClusterID    string        `json:"cluster_id"`
+	Epoch        uint64        `json:"epoch"`
+	Founding     string        `json:"founding,omitempty"` // random ID drawn at the first start; "" if not set yet
+	Index        uint64        `json:"index"`              // index of the configuration
+	Nodes        []Member      `json:"nodes"`              // sorted by ID
+	JoinRequests []JoinRequest `json:"asking,omitempty"`
+	Fenced       int           `json:"fenced"`  // number of permanently removed disks
+	Cleanup      time.Duration `json:"cleanup"` // nanoseconds; 0: disabled
 
 	// Refusal describes, at a node that is not admitted, a failed handshake with a node that may be a member.
 	Refusal string `json:"refusal,omitempty"`
@@ -65,8 +65,8 @@ type Member struct {
 	Rejoining bool `json:"rejoining,omitempty"`
 }
 
-// Asking is a node that asked to join without being expected.
-type Asking struct {
+// JoinRequest is a node that asked to join without being expected.
+type JoinRequest struct {
 	ID      string    `json:"id"`
 	Address string    `json:"address"`
 	At      time.Time `json:"at"`

@@ -94,16 +94,16 @@ func (f Failure) ConcernsValidity() bool {
 	return false
 }
 
-// Back describes the release to which nodes can still be downgraded.
-func (u *Upgrade) Back() string {
+// DowngradeTarget describes the release to which nodes can still be downgraded.
+func (u *Upgrade) DowngradeTarget() string {
 	if version := record.ReleaseAt(u.From).Version; version != "" {
 		return "release " + version
 	}
 	return fmt.Sprintf("a release with feature level %d", u.From)
 }
 
-// Aside describes a file that was moved to quarantine.
-type Aside struct {
+// Quarantined describes a file that was moved to quarantine.
+type Quarantined struct {
 	File string    `json:"file"` // original name in the data directory
 	To   string    `json:"to"`   // current path
 	Why  string    `json:"why"`
@@ -118,7 +118,7 @@ type Aside struct {
 // Disk describes the cluster state in one data directory.
 type Disk struct {
 	ID        string `json:"id"`
-	Where     string `json:"where"` // directory, or address of the cluster port
+	Location  string `json:"where"` // directory, or address of the cluster port
 	Error     string `json:"error,omitempty"`
 	Cluster   string `json:"cluster"`
 	ClusterID string `json:"cluster_id"`

@@ -198,8 +198,8 @@ func (l *Ledger) Chain() record.Chain {
 	return c
 }
 
-// Spoil changes the state as if a different entry had been applied.
-func (l *Ledger) Spoil() {
+// Corrupt changes the state as if a different entry had been applied.
+func (l *Ledger) Corrupt() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c, _ := record.DecodeChain(l.state.Hashes)

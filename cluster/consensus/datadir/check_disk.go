@@ -16,10 +16,10 @@ import (
 
 // Finding is the result of checking one file of a data directory.
 type Finding struct {
-	File string `json:"file"`
-	OK   bool   `json:"ok"`
-	Says string `json:"says"`
-	Then string `json:"then,omitempty"` // what the next start does about it
+	File      string `json:"file"`
+	OK        bool   `json:"ok"`
+	Text      string `json:"says"`
+	NextStart string `json:"then,omitempty"` // what the next start does about it
 }
 
 // ErrInUse is returned when a node is running on the data directory, since its files change while
@@ -63,7 +63,7 @@ func CheckDisk(dir, raftDir string, store StoreCheck) (ofStore Finding, findings
 
 	ofStore = plan.explain(Finding{File: StoreFile, OK: true}, plan.store, "the node refuses queries until it has its data again")
 	if store.Checkpoint.Applied < f.identity.CatchUpTo && ofStore.OK {
-		ofStore.Then = "the node has not caught up yet; it refuses queries until it has"
+		ofStore.NextStart = "the node has not caught up yet; it refuses queries until it has"
 	}
 
 	rejoin := "the node answers from its checkpoint, and rejoins as a non-voter until it has caught up"
@@ -72,18 +72,18 @@ func CheckDisk(dir, raftDir string, store StoreCheck) (ofStore Finding, findings
 	}
 	log = plan.explain(log, plan.log, rejoin)
 	if f.isOnlyNode && f.logGap != nil && plan.refusal == nil {
-		log.Then = "the only node of a cluster answers queries, but accepts no changes"
+		log.NextStart = "the only node of a cluster answers queries, but accepts no changes"
 	}
 
 	findings = []Finding{
 		plan.explain(f.describeIdentity(), plan.identity, rejoin), log,
 		plan.explain(f.describeHint(), plan.hint, "without a leader, the node answers from its checkpoint"),
 	}
-	logIsInFile := f.log.There && f.logDamage == nil && !f.log.InSegments
+	logIsInFile := f.log.Exists && f.logDamage == nil && !f.log.InSegments
 	if f.hasSegments && logIsInFile {
 		findings = append(findings, Finding{
-			File: raftlog.SegmentsDir, OK: true, Says: "segments that " + raftlog.File + " does not list",
-			Then: "the next start removes them: a migration of the log was interrupted",
+			File: raftlog.SegmentsDir, OK: true, Text: "segments that " + raftlog.File + " does not list",
+			NextStart: "the next start removes them: a migration of the log was interrupted",
 		})
 	}
 
@@ -102,18 +102,18 @@ func (p *startPlan) explain(f Finding, v verdict, effect string) Finding {
 	}
 
 	f.OK = false
-	f.Says = v.problem.Error()
+	f.Text = v.problem.Error()
 
 	isAbsent := errors.Is(v.problem, errLogMissing) || errors.Is(v.problem, errNoIdentity)
 	switch {
 	case p.refusal != nil:
-		f.Then = "the node does not start: " + p.refusal.Error()
+		f.NextStart = "the node does not start: " + p.refusal.Error()
 	case v.action == moveAfterAdmission:
-		f.Then = "is a volume late or swapped? The next start changes nothing until a leader admits the node; " + effect
+		f.NextStart = "is a volume late or swapped? The next start changes nothing until a leader admits the node; " + effect
 	case v.action == moveNow && !isAbsent:
-		f.Then = "the next start moves it to quarantine; " + effect
+		f.NextStart = "the next start moves it to quarantine; " + effect
 	default:
-		f.Then = effect
+		f.NextStart = effect
 	}
 	return f
 }
@@ -121,39 +121,39 @@ func (p *startPlan) explain(f Finding, v verdict, effect string) Finding {
 func (f *diskFacts) describeIdentity() Finding {
 	id := &f.identity
 	found := Finding{File: IdentityFile, OK: true}
-	found.Says = fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
+	found.Text = fmt.Sprintf("node %s of cluster %q (%v), epoch %d, incarnation %v, knows %d other nodes",
 		id.ID, id.Name, id.Cluster, id.Epoch, id.Incarnation, len(id.Nodes))
 
 	switch {
 	case f.identityErr != nil && f.storeCluster == (Token{}):
-		found.Says = "missing: the directory is empty"
+		found.Text = "missing: the directory is empty"
 
-		found.Then = "the next start creates it and looks for the other nodes"
+		found.NextStart = "the next start creates it and looks for the other nodes"
 	case f.identityErr != nil:
 		found.OK = false
-		found.Says = errNoIdentity.Error()
-		found.Then = "the next start creates it, and answers from the checkpoint"
+		found.Text = errNoIdentity.Error()
+		found.NextStart = "the next start creates it, and answers from the checkpoint"
 	case id.Removed:
 		found.OK = false
-		found.Says = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
-		found.Then = "Raft never starts on this disk again; with an empty directory, the node can join"
+		found.Text = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
+		found.NextStart = "Raft never starts on this disk again; with an empty directory, the node can join"
 	case !id.Admitted:
-		found.Then = "not a member of a cluster yet: the next start looks for the other nodes"
+		found.NextStart = "not a member of a cluster yet: the next start looks for the other nodes"
 	}
 
 	if f.identityErr != nil && f.raftDir == f.dir {
-		found.Then += ", unless a raft_dir has a log; name that with --raft-dir"
+		found.NextStart += ", unless a raft_dir has a log; name that with --raft-dir"
 	}
 	return found
 }
 
 // describeLog reads all entries of the log. It adds their damage or a gap to f.
 func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
-	found := Finding{File: raftlog.File, OK: true, Says: "no log has been created yet", Then: "the next start creates it"}
+	found := Finding{File: raftlog.File, OK: true, Text: "no log has been created yet", NextStart: "the next start creates it"}
 	if SeparateLogDir(f.dir, f.raftDir) != "" {
 		found.File = filepath.Join(f.raftDir, raftlog.File)
 	}
-	if !f.log.There || f.logDamage != nil {
+	if !f.log.Exists || f.logDamage != nil {
 		return found
 	}
 
@@ -169,19 +169,19 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 	first := f.log.First
 	last := f.log.Last
 	term := f.log.Term
-	found.Then = ""
+	found.NextStart = ""
 	switch {
 	case last == 0:
-		found.Says = fmt.Sprintf("no entries, term %d", term)
+		found.Text = fmt.Sprintf("no entries, term %d", term)
 	case last < checkpoint.Index:
-		found.Says = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", first, last, term)
-		found.Then = "the next start removes them, since the checkpoint includes them"
+		found.Text = fmt.Sprintf("entries %d to %d, term %d; the checkpoint is newer", first, last, term)
+		found.NextStart = "the next start removes them, since the checkpoint includes them"
 	default:
-		found.Says = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint", first, last, term, last-checkpoint.Index)
+		found.Text = fmt.Sprintf("entries %d to %d, term %d, %d of them after the checkpoint", first, last, term, last-checkpoint.Index)
 	}
 
 	if f.log.InSegments {
-		found.Says += ", in segments"
+		found.Text += ", in segments"
 	}
 
 	for i := max(first, 1); i <= min(checkpoint.Index, last); i++ {
@@ -192,8 +192,8 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 		}
 		if err != nil {
 			found.OK = false
-			found.Says = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err)
-			found.Then = "the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
+			found.Text = fmt.Sprintf("entry %d, which the checkpoint includes: %v", i, err)
+			found.NextStart = "the next start removes the log up to it: no change is lost, and nodes that lag behind receive a snapshot"
 			break
 		}
 	}
@@ -202,9 +202,9 @@ func (f *diskFacts) describeLog(checkpoint Checkpoint) Finding {
 
 func (f *diskFacts) describeHint() Finding {
 	if f.hintLog == (Token{}) {
-		return Finding{File: raftlog.HintFile, OK: true, Says: "missing"}
+		return Finding{File: raftlog.HintFile, OK: true, Text: "missing"}
 	}
-	return Finding{File: raftlog.HintFile, OK: true, Says: fmt.Sprintf("applied up to index %d", f.hintIndex)}
+	return Finding{File: raftlog.HintFile, OK: true, Text: fmt.Sprintf("applied up to index %d", f.hintIndex)}
 }
 
 // checkQuarantine lists quarantined files. They are not a problem of the current files.
@@ -217,13 +217,13 @@ func checkQuarantine(dir string) (out []Finding) {
 				text = "superseded by a repair or a recovery; it may contain the only copy of some changes, so only you can remove it"
 			}
 			size := sizeOf(filepath.Join(dir, QuarantineDir, e.Name()), info)
-			out = append(out, Finding{File: QuarantineDir + "/" + e.Name(), OK: true, Says: fmt.Sprintf("%s, %d bytes", text, size)})
+			out = append(out, Finding{File: QuarantineDir + "/" + e.Name(), OK: true, Text: fmt.Sprintf("%s, %d bytes", text, size)})
 		}
 	}
 	list, _ = os.ReadDir(dir)
 	for _, e := range list {
 		if strings.HasSuffix(e.Name(), damagedSuffix) {
-			out = append(out, Finding{File: e.Name(), OK: true, Says: "quarantined earlier, when the disk had no space for a directory"})
+			out = append(out, Finding{File: e.Name(), OK: true, Text: "quarantined earlier, when the disk had no space for a directory"})
 		}
 	}
 	return out

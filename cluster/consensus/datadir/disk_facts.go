@@ -127,7 +127,7 @@ func (f *diskFacts) hasUsualFiles() bool {
 	}
 
 	isOwnLog := f.log.ID == f.identity.LogID && f.log.Follows(f.identity.StartMark)
-	isIntactLog := f.log.There && f.logDamage == nil && !f.log.OneMeta
+	isIntactLog := f.log.Exists && f.logDamage == nil && !f.log.OneMeta
 	return isOwnLog && isIntactLog
 }
 

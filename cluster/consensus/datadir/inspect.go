@@ -24,9 +24,9 @@ var (
 
 // Inspection is the result of Inspect.
 type Inspection struct {
-	Cluster [16]byte // the cluster to which the state must belong; zero: unknown, or not admitted yet
-	Aside   []Aside  // files moved to quarantine
-	Discard string   // why the checkpoint must be discarded as well; "" if it can be kept
+	Cluster     [16]byte // the cluster to which the state must belong; zero: unknown, or not admitted yet
+	Quarantined []Aside  // files moved to quarantine
+	Discard     string   // why the checkpoint must be discarded as well; "" if it can be kept
 	// ReadOnly is the result of ReadOnlyDir. If it is set, only the identity was checked.
 	ReadOnly  string
 	IsAlone   bool   // no other node could replace the store
@@ -90,7 +90,7 @@ func Inspect(dir, id string, c *config.Config, clean bool, log *slog.Logger, sto
 	}
 
 	var err error
-	if in.Aside, err = f.moveFiles(&plan, moveNow, cmp.Or(log, slog.New(slog.DiscardHandler))); err != nil {
+	if in.Quarantined, err = f.moveFiles(&plan, moveNow, cmp.Or(log, slog.New(slog.DiscardHandler))); err != nil {
 		return nil, err
 	}
 	if plan.waitsForAdmission() {

@@ -151,7 +151,7 @@ func TestInspectQuarantinesUnusableSegments(t *testing.T) {
 
 			again, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
-			assert.Empty(t, again.Aside, "second inspection")
+			assert.Empty(t, again.Quarantined, "second inspection")
 		})
 	}
 }
@@ -172,7 +172,7 @@ func TestRaftDir(t *testing.T) {
 		require.NoError(t, os.Rename(filepath.Join(dir, raftlog.File), filepath.Join(logDir, raftlog.File)))
 		found, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 		require.NoError(t, err)
-		require.Empty(t, found.Aside, "after moving it")
+		require.Empty(t, found.Quarantined, "after moving it")
 	})
 
 	t.Run("CheckDisk finds the log", func(t *testing.T) {
@@ -232,5 +232,5 @@ func TestPartlyMovedLogIsRejected(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(dir, raftlog.SegmentsDir), filepath.Join(to, raftlog.SegmentsDir)))
 	found, err = Inspect(dir, "0", c, false, nil, StoreFacts{})
 	require.NoError(t, err, "both were moved")
-	assert.Empty(t, found.Aside, "both were moved")
+	assert.Empty(t, found.Quarantined, "both were moved")
 }

@@ -84,11 +84,11 @@ func testConfig(n int) *config.Config {
 func movedUntilAdmission(t *testing.T, found *Inspection) []Aside {
 	t.Helper()
 	if found.Held() == nil {
-		return found.Aside
+		return found.Quarantined
 	}
 	later, err := found.LeaveBehind(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	return append(found.Aside, later...)
+	return append(found.Quarantined, later...)
 }
 
 func TestInspectQuarantinesUnusableFiles(t *testing.T) {
@@ -210,7 +210,7 @@ func TestInspectQuarantinesUnusableFiles(t *testing.T) {
 
 			again, err := Inspect(dir, "0", c, false, nil, StoreFacts{})
 			require.NoError(t, err)
-			assert.Empty(t, again.Aside, "second inspection")
+			assert.Empty(t, again.Quarantined, "second inspection")
 		})
 	}
 }

@@ -39,7 +39,7 @@ const (
 )
 
 // Aside describes a file that was moved to quarantine.
-type Aside = clusterinfo.Aside
+type Aside = clusterinfo.Quarantined
 
 // Quarantine moves a file of a data directory to quarantine/NAME-TIME and logs it. It needs no disk
 // space.
@@ -71,7 +71,7 @@ func isLogDamage(reason error) bool {
 // moveToQuarantine moves the file name of the data directory dir into its subdirectory to, and
 // trims the quarantine. If the move fails, the file stays in dir and gets damagedSuffix.
 func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {
-	a := newAside(dir, to, name, reason)
+	a := newQuarantined(dir, to, name, reason)
 	a.IsIntact = to != QuarantineDir
 
 	err := os.MkdirAll(filepath.Dir(a.To), 0o700)
@@ -98,8 +98,8 @@ func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Asi
 	return a, nil
 }
 
-// newAside returns the description of a file that is about to be moved to quarantine.
-func newAside(dir, to, name string, reason error) Aside {
+// newQuarantined returns the description of a file that is about to be moved to quarantine.
+func newQuarantined(dir, to, name string, reason error) Aside {
 	at := time.Now().UTC()
 	return Aside{File: name, To: filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)), Why: reason.Error(), At: at}
 }
@@ -167,7 +167,7 @@ func listQuarantine(quarantineDir string) ([]quarantinedFile, error) {
 // original in place. The caller is about to replace it by a rename, so that the file exists at all
 // times.
 func QuarantineLink(dir, name string, reason error, log *slog.Logger) (Aside, error) {
-	a := newAside(dir, QuarantineDir, name, reason)
+	a := newQuarantined(dir, QuarantineDir, name, reason)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(a.To), 0o700), os.Link(filepath.Join(dir, name), a.To)); err != nil {
 		return a, fmt.Errorf("keep a copy of %s: %w", name, err)
 	}

@@ -68,16 +68,16 @@ func TestFileIsRenamedWithoutAQuarantineDirectory(t *testing.T) {
 // full disk removes them.
 func TestSupersededFilesAreKept(t *testing.T) {
 	dir := t.TempDir()
-	aside := func(set QuarantineFunc) Aside {
+	quarantined := func(set QuarantineFunc) Aside {
 		t.Helper()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
 		a, err := set(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		return a
 	}
-	left := aside(QuarantineLeftBehind)
+	left := quarantined(QuarantineLeftBehind)
 	for range 2 * quarantineFiles {
-		aside(Quarantine)
+		quarantined(Quarantine)
 		FreeQuarantineSpace(dir, syscall.ENOSPC, slog.New(slog.DiscardHandler))
 	}
 	list, err := os.ReadDir(filepath.Join(dir, QuarantineDir))

@@ -59,7 +59,7 @@ func planRecovery(f diskFacts) (hasLog bool, err error) {
 
 	switch {
 	case problem == nil:
-		return f.log.There, nil
+		return f.log.Exists, nil
 	case errors.Is(problem, errLogForeign), errors.Is(problem, errLogOutlived):
 		return false, fmt.Errorf("the log %s does not match %s of this disk; mount the right volume; "+
 			"if you move the log away instead, the disk still has its checkpoint", path, IdentityFile)

@@ -113,7 +113,7 @@ func planStart(f *diskFacts) (p startPlan) {
 		}
 	}
 
-	hasOrphanedSegments := f.hasSegments && !f.isLogUnread && !f.log.There
+	hasOrphanedSegments := f.hasSegments && !f.isLogUnread && !f.log.Exists
 	if hasOrphanedSegments && p.log.action == useFile {
 		p.log = verdict{cmp.Or(p.log.problem, errors.New("the "+raftlog.File+" that lists them is missing")), moveNow}
 	}
@@ -124,15 +124,15 @@ func planStart(f *diskFacts) (p startPlan) {
 // its log unusable, too.
 func judgeIdentityAndLog(f *diskFacts) (identity, log error) {
 	id := &f.identity
-	hasLogID := f.log.There && (f.logDamage == nil || f.log.ID != (Token{})) // segments look damaged next to a foreign raft.db
+	hasLogID := f.log.Exists && (f.logDamage == nil || f.log.ID != (Token{})) // segments look damaged next to a foreign raft.db
 	// A first start stores the ID of its log in the log before it stores it in the identity.
 	isBeingCreated := id.LogID == (Token{}) && f.log.Last == 0 && f.log.Term == 0
 	switch {
-	case errors.Is(f.identityErr, fs.ErrNotExist) && !f.log.There:
+	case errors.Is(f.identityErr, fs.ErrNotExist) && !f.log.Exists:
 		return nil, nil
 	case errors.Is(f.identityErr, fs.ErrNotExist):
 		return errNoIdentity, cmp.Or(f.logDamage, errLogUnowned)
-	case f.identityErr != nil && !f.log.There:
+	case f.identityErr != nil && !f.log.Exists:
 		return f.identityErr, nil
 	case f.identityErr != nil:
 		return f.identityErr, cmp.Or(f.logDamage, errLogUnowned)
@@ -144,9 +144,9 @@ func judgeIdentityAndLog(f *diskFacts) (identity, log error) {
 		log = f.logDamage
 	case f.log.OneMeta && !f.isOnlyNode:
 		log = errLostMetaPage
-	case !f.log.There && id.LogID != (Token{}):
+	case !f.log.Exists && id.LogID != (Token{}):
 		log = errLogMissing
-	case f.log.There && f.log.ID == id.LogID && !f.log.Follows(id.StartMark):
+	case f.log.Exists && f.log.ID == id.LogID && !f.log.Follows(id.StartMark):
 		return errOlderCopy, errOlderCopy // an older log lacks votes, and an older identity trusts former incarnations
 	default:
 		return nil, f.logGap
@@ -161,7 +161,7 @@ func judgeIdentityAndLog(f *diskFacts) (identity, log error) {
 // isForeignDirectory reports whether the data directory is that of another node, and was probably
 // specified or mounted by mistake.
 func isForeignDirectory(f *diskFacts, p *startPlan) bool {
-	hasItsLog := f.log.There && f.logDamage == nil && f.log.ID == f.identity.LogID
+	hasItsLog := f.log.Exists && f.logDamage == nil && f.log.ID == f.identity.LogID
 	hasItsStore := p.store.problem != nil && f.storeCluster == f.identity.Cluster
 	return errors.Is(f.identityErr, ErrForeign) && (hasItsLog || hasItsStore)
 }
@@ -171,7 +171,7 @@ func planRejoin(f *diskFacts, p *startPlan) {
 	if p.identity.problem == nil && p.log.problem == nil {
 		return
 	}
-	hasIntactLog := f.log.There && !isLogDamage(p.log.problem)
+	hasIntactLog := f.log.Exists && !isLogDamage(p.log.problem)
 	hasForeignIdentity := p.identity.problem != nil && f.identity.ID != ""
 	mayBeLate := errors.Is(p.log.problem, errLogMissing) && f.identity.Admitted
 	action := moveNow

@@ -64,7 +64,7 @@ func (c startCase) facts() *diskFacts {
 		dir: "data", raftDir: "data", isOnlyNode: !c.hasPeers, isAlone: !c.hasPeers, presumedCluster: ownCluster,
 		mayLackChanges: !c.hasStoppedCleanly,
 		identity:       Identity{ID: "0", Cluster: ownCluster, Admitted: true, LogID: ownLog, StartMark: mark},
-		log:            raftlog.Facts{There: true, ID: ownLog, Boot: mark, Prior: mark, First: 1, Last: 9, Term: 2},
+		log:            raftlog.Facts{Exists: true, ID: ownLog, Boot: mark, Prior: mark, First: 1, Last: 9, Term: 2},
 		hintLog:        ownLog, storeCluster: ownCluster,
 	}
 	switch c.identity {
@@ -88,7 +88,7 @@ func (c startCase) facts() *diskFacts {
 	case absent:
 		f.log = raftlog.Facts{}
 	case damaged:
-		f.log = raftlog.Facts{There: true}
+		f.log = raftlog.Facts{Exists: true}
 		f.logDamage = boltfile.ErrDamaged
 	case foreign:
 		f.log.ID = otherLog

@@ -131,19 +131,19 @@ func (h *Hint) Begin(log [16]byte) {
 	h.lastErr.Store(nil)
 }
 
-// Said returns the index in the file.
-func (h *Hint) Said() uint64 {
+// StoredIndex returns the index in the file.
+func (h *Hint) StoredIndex() uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.written
 }
 
-// Again retries a failed write. In a cluster without changes, no other write would do so.
-func (h *Hint) Again() {
+// Retry retries a failed write. In a cluster without changes, no other write would do so.
+func (h *Hint) Retry() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.written < h.wanted {
-		_ = h.write(h.wanted) // Trouble reports it
+		_ = h.write(h.wanted) // WriteError reports it
 	}
 }
 
@@ -162,12 +162,12 @@ func (h *Hint) Repair() {
 	_ = h.file.Close() // nothing reads it anymore
 	h.file = f
 	h.written = 0
-	_ = h.write(h.wanted) // Trouble reports it
+	_ = h.write(h.wanted) // WriteError reports it
 }
 
-// Trouble returns the error of the last write if the hint is outdated, otherwise nil. It does not
+// WriteError returns the error of the last write if the hint is outdated, otherwise nil. It does not
 // wait for the disk.
-func (h *Hint) Trouble() error {
+func (h *Hint) WriteError() error {
 	if err := h.lastErr.Load(); err != nil {
 		return *err
 	}

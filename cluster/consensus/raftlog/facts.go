@@ -21,7 +21,7 @@ func Files(dir string) []string {
 
 // Facts describes a log without opening it.
 type Facts struct {
-	There       bool
+	Exists      bool
 	ID          [16]byte // zero: new log
 	Boot, Prior [16]byte // start marks: the latest one, and the one that the node's identity contained at that time
 	First, Last uint64
@@ -75,7 +75,7 @@ func readFileFacts(dir string) (f Facts, err error) {
 		return f, nil // the creation of the log was interrupted
 	}
 
-	f.There = true
+	f.Exists = true
 	deadline := time.Now().Add(lockTimeout)
 	for {
 		f.First = 0

@@ -65,7 +65,7 @@ func (ro *ReadOnly) Close() error {
 var ErrEntryDamaged = errors.New("damaged entry in the log")
 
 // ReadEntry is like GetLog, but verifies what it reads from disk. The error is raft.ErrLogNotFound
-// for an index outside the log. Any other wraps ErrEntryDamaged. LookAtEnds must have been called.
+// for an index outside the log. Any other wraps ErrEntryDamaged. ReadEnds must have been called.
 func (st *Store) ReadEntry(index uint64, e *raft.Log) error {
 	if cache, ok := st.LogStore.(*cachedLog); ok && cache.get(index, e) {
 		return nil

@@ -203,8 +203,8 @@ func (st *Store) deleteEntries(low, high uint64) error {
 	return st.LogStore.DeleteRange(low, high)
 }
 
-// KeptIn returns the storage of the entries as in log_store.
-func (st *Store) KeptIn() string {
+// Engine returns the storage of the entries as in log_store.
+func (st *Store) Engine() string {
 	if st.segments != nil {
 		return config.LogWAL
 	}

@@ -263,8 +263,8 @@ func Span(logs raft.LogStore) (first, last uint64, err error) {
 	return first, last, err
 }
 
-// LookAtEnds reads the values that Ends and ToApply return. They are 0 for an empty log.
-func (st *Store) LookAtEnds() error {
+// ReadEnds reads the values that Ends and ToApply return. They are 0 for an empty log.
+func (st *Store) ReadEnds() error {
 	first, last, err := Span(st)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func (st *Store) DeleteRange(low, high uint64) error {
 		}
 		err := st.timeWrite(func() error { return st.deleteEntries(low, high) })
 		if err == nil {
-			err = st.LookAtEnds()
+			err = st.ReadEnds()
 		}
 		if err != nil {
 			st.reportFailure(fmt.Errorf("delete the end of the log: %w", err))

@@ -19,10 +19,10 @@ const (
 )
 
 // delivery is the state of one target at this node. There is no queue: each message is the difference
-// between the open problems and Told. The exported fields outlast a restart.
+// between the open problems and Reported. The exported fields outlast a restart.
 type delivery struct {
-	// Told has the problems, by key, that the target has received or may have received as open.
-	Told map[string]monitor.Problem `json:"told"`
+	// Reported has the problems, by key, that the target has received or may have received as open.
+	Reported map[string]monitor.Problem `json:"told"`
 	// IsUnconfirmed means that the last message has failed, or is under way.
 	IsUnconfirmed bool      `json:"unconfirmed,omitempty"`
 	LastSent      time.Time `json:"last_sent,omitzero"`
@@ -39,11 +39,11 @@ func (d *delivery) isReady(now time.Time) bool { return !d.isBusy && !now.Before
 // nextMessage returns the message that is due, if any. A node that is not responsible only completes
 // its earlier messages: it retries them, and reports the end of their problems.
 func (d *delivery) nextMessage(open []monitor.Problem, isResponsible bool, now time.Time) (m message, isDue bool) {
-	ended := maps.Clone(d.Told)
+	ended := maps.Clone(d.Reported)
 	for _, p := range open {
 		key := p.Key()
 		delete(ended, key)
-		if d.Told[key].Severity.ExitStatus() < p.Severity.ExitStatus() {
+		if d.Reported[key].Severity.ExitStatus() < p.Severity.ExitStatus() {
 			m.begun = append(m.begun, p)
 		} else {
 			m.ongoing = append(m.ongoing, p)
@@ -77,7 +77,7 @@ func (d *delivery) begin(m *message) {
 	d.IsUnconfirmed = true
 	for _, p := range slices.Concat(m.begun, m.ongoing) {
 		// The texts would multiply the size of the state file.
-		d.Told[p.Key()] = monitor.Problem{Code: p.Code, Severity: p.Severity, Node: p.Node, Zone: p.Zone, Subject: p.Subject}
+		d.Reported[p.Key()] = monitor.Problem{Code: p.Code, Severity: p.Severity, Node: p.Node, Zone: p.Zone, Subject: p.Subject}
 	}
 }
 
@@ -97,6 +97,6 @@ func (d *delivery) finish(m *message, err error, now time.Time) {
 	d.IsUnconfirmed = false
 	d.LastSent = now
 	for _, p := range m.ended {
-		delete(d.Told, p.Key())
+		delete(d.Reported, p.Key())
 	}
 }

@@ -82,7 +82,7 @@ func (p zoneProblem) statusWith(t *testing.T, zones []string) monitor.NodeStatus
 }
 
 func polledStatus(complete monitor.NodeStatus) monitor.ClusterStatus {
-	return monitor.ClusterStatus{Asked: complete.ID, Nodes: []monitor.NodeStatus{monitor.Shorten(complete)}}
+	return monitor.ClusterStatus{Responder: complete.ID, Nodes: []monitor.NodeStatus{monitor.Shorten(complete)}}
 }
 
 // observer passes the status of a node through a tracker and a delivery.
@@ -120,7 +120,7 @@ func TestOneZoneAmongManyHasOneBeginningAndOneEnd(t *testing.T) {
 
 	for _, p := range zoneProblems {
 		t.Run(p.code, func(t *testing.T) {
-			o := observer{delivery: delivery{Told: map[string]monitor.Problem{}}}
+			o := observer{delivery: delivery{Reported: map[string]monitor.Problem{}}}
 			hundred := p.statusWith(t, numberedZones(100))
 			begun, _ := o.watch(hundred, nil)
 			begun = slices.DeleteFunc(begun, func(problem monitor.Problem) bool { return problem.Code != p.code })

@@ -174,7 +174,7 @@ func (s *Service) updateDeliveries(targets []target) (owesEnd bool) {
 
 	for id, d := range s.deliveries {
 		i := slices.IndexFunc(targets, func(t target) bool { return t.ID == id })
-		hasSentMessages := len(d.Told) > 0 || d.repeatsTest
+		hasSentMessages := len(d.Reported) > 0 || d.repeatsTest
 		if i < 0 || (targets[i].isHeartbeat() && hasSentMessages) {
 			delete(s.deliveries, id)
 			s.noteChange()
@@ -182,7 +182,7 @@ func (s *Service) updateDeliveries(targets []target) (owesEnd bool) {
 	}
 
 	for _, t := range targets {
-		if len(s.deliveryOf(t).Told) > 0 {
+		if len(s.deliveryOf(t).Reported) > 0 {
 			owesEnd = true
 		}
 	}
@@ -193,7 +193,7 @@ func (s *Service) updateDeliveries(targets []target) (owesEnd bool) {
 func (s *Service) deliveryOf(t target) *delivery {
 	d := s.deliveries[t.ID]
 	if d == nil {
-		d = &delivery{Told: map[string]monitor.Problem{}}
+		d = &delivery{Reported: map[string]monitor.Problem{}}
 		s.deliveries[t.ID] = d
 	}
 	d.host = t.Host
@@ -332,8 +332,8 @@ func (s *Service) openDeliveries() map[string]delivery {
 
 	open := map[string]delivery{}
 	for id, d := range s.deliveries {
-		if len(d.Told) > 0 {
-			open[id] = delivery{Told: maps.Clone(d.Told), IsUnconfirmed: d.IsUnconfirmed, LastSent: d.LastSent}
+		if len(d.Reported) > 0 {
+			open[id] = delivery{Reported: maps.Clone(d.Reported), IsUnconfirmed: d.IsUnconfirmed, LastSent: d.LastSent}
 		}
 	}
 	return open

@@ -509,7 +509,7 @@ func TestNoProblemEndsUntilTheLeaderHasExaminedTheZones(t *testing.T) {
 		leader.Voter = true
 		leader.Voters = 1
 		leader.Findings.IsIncomplete = isIncomplete
-		return HealthOf(monitor.ClusterStatus{Asked: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions", nil)
+		return HealthOf(monitor.ClusterStatus{Responder: "ns1", Nodes: []monitor.NodeStatus{leader}}, "conditions", nil)
 	}
 	expired := monitor.Problem{Code: "signatures_expiring", Severity: monitor.Critical, Zone: "a.test.", Subject: "a.test."}
 	isExpired := func(p monitor.Problem) bool { return p.Code == expired.Code }

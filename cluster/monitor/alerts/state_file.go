@@ -57,7 +57,7 @@ func (s *Service) load(t *tracker) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	for id, d := range saved {
-		if len(d.Told) == 0 {
+		if len(d.Reported) == 0 {
 			continue
 		}
 		if d.LastSent.After(now) { // a wrong clock must not postpone the reminder
@@ -68,10 +68,10 @@ func (s *Service) load(t *tracker) {
 		s.deliveries[id] = &d
 
 		// Release 1.3.0 had other keys for some problems.
-		told := d.Told
-		d.Told = map[string]monitor.Problem{}
-		for _, p := range told {
-			d.Told[p.Key()] = p
+		reported := d.Reported
+		d.Reported = map[string]monitor.Problem{}
+		for _, p := range reported {
+			d.Reported[p.Key()] = p
 			t.restore(p)
 		}
 	}

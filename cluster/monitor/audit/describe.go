@@ -42,19 +42,19 @@ func formatOps(ops []record.Op) string {
 		case record.OpSetting:
 			text.WriteString(" " + formatSetting(&op))
 		case record.OpZoneSetting:
-			fmt.Fprintf(&text, " %s %s", op.Owner, zoneconfig.SettingKey(op.Type))
-		case record.OpNote, record.OpAttributes:
-			fmt.Fprintf(&text, " %s", op.Owner)
+			fmt.Fprintf(&text, " %s %s", op.Name, zoneconfig.SettingKey(op.Type))
+		case record.OpAnnotate, record.OpAttributes:
+			fmt.Fprintf(&text, " %s", op.Name)
 			if op.Type != 0 {
 				fmt.Fprintf(&text, " %s", zonefile.TypeString(op.Type))
 			}
 		case record.OpAdd, record.OpRemove, record.OpRemoveRRset, record.OpReplaceRRset, record.OpLoadAdd:
-			fmt.Fprintf(&text, " %s %s", op.Owner, zonefile.TypeString(op.Type))
+			fmt.Fprintf(&text, " %s %s", op.Name, zonefile.TypeString(op.Type))
 		case record.OpWriter:
 			text.WriteString(formatWriter(op))
 		default:
-			if op.Owner != "" {
-				fmt.Fprintf(&text, " %s", op.Owner)
+			if op.Name != "" {
+				fmt.Fprintf(&text, " %s", op.Name)
 			}
 		}
 	}
@@ -126,7 +126,7 @@ var settingNames = map[record.Setting]string{
 	record.SettingCookies:    "cookie secrets",
 	record.SettingLevel:      "feature level",
 	record.SettingSerialJump: "serial jump",
-	record.SettingKept:       "retention of deleted zones",
+	record.SettingRetention:  "retention of deleted zones",
 	record.SettingUpgrade:    "end of the upgrade",
 	record.SettingGrace:      "grace period for leases",
 	record.SettingMap:        "GeoIP database",
@@ -183,8 +183,8 @@ func clientFlags(r *access.Rule, nameFlag func(flag, name string) string) (flags
 	if r.Token != "" {
 		flags = append(flags, quotedFlag("--token", r.Token))
 	}
-	if r.Person != "" {
-		flags = append(flags, quotedFlag("--user", r.Person))
+	if r.User != "" {
+		flags = append(flags, quotedFlag("--user", r.User))
 	}
 	if r.Group != "" {
 		flags = append(flags, quotedFlag("--group", r.Group))

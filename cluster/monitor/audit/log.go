@@ -230,7 +230,7 @@ func (l *Log) LogChanges(ctx context.Context, changes []record.Change, results [
 		if i < len(results) && results[i].Status != 0 {
 			res = &results[i]
 		}
-		if !c.Each {
+		if !c.Independent {
 			l.logChange(ctx, c.Attribution().String(), c.Ops, res, err)
 			continue
 		}

@@ -31,11 +31,11 @@ func TestAuditFile(t *testing.T) {
 	owner := record.MustName("a.test.")
 	manyOps := make([]record.Op, maxNamedOps+3)
 	for i := range manyOps {
-		manyOps[i] = record.Op{Kind: record.OpRemoveName, Owner: owner}
+		manyOps[i] = record.Op{Kind: record.OpRemoveName, Name: owner}
 	}
 
 	l.LogChanges(ctx, []record.Change{
-		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Owner: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
+		{By: "operator alice", Ops: []record.Op{{Kind: record.OpAdd, Name: owner, Type: 16, Data: [][]byte{[]byte("\x06hidden")}}}},
 		{Ops: []record.Op{{Kind: record.OpSetting, Type: record.SettingKeys, Data: [][]byte{[]byte("hidden")}}}},
 		{By: "evil\nname", Ops: manyOps},
 	}, []record.Result{{Status: record.OK, Index: 7}, {Status: record.Refused, Index: 8, Reason: "a rule"}},
@@ -80,7 +80,7 @@ func TestAuditLogLevels(t *testing.T) {
 	require.NoError(t, err)
 	ok := []record.Result{{Status: record.OK, Index: 1}}
 	l.LogChanges(t.Context(),
-		[]record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Owner: record.MustName("a.test."), Type: 1}}}}, ok, nil)
+		[]record.Change{{Ops: []record.Op{{Kind: record.OpAdd, Name: record.MustName("a.test."), Type: 1}}}}, ok, nil)
 	assert.Zero(t, out.Len(), "a record at the info level: %s", &out)
 	l.LogChanges(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpSetting, Type: 3}}}}, ok, nil)
 	assert.Contains(t, out.String(), `msg=audit who="node 0" what="SETTING tokens" index=1 outcome=OK`, "got %s", &out)
@@ -127,7 +127,7 @@ func TestAuditNamesZoneSettings(t *testing.T) {
 		record.ZoneKey + 2:   "signing key 3",
 		0xff:                 "setting 255",
 	} {
-		got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Owner: zone, Type: n}})
+		got := formatOps([]record.Op{{Kind: record.OpZoneSetting, Name: zone, Type: n}})
 		assert.Equal(t, "ZONE-SETTING a.test. "+want, got, "zone setting %d", n)
 	}
 }

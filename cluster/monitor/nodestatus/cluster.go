@@ -9,9 +9,9 @@ import (
 
 // ClusterStatus is the status of all nodes as seen by one node.
 type ClusterStatus struct {
-	Asked    string       `json:"asked"`              // ID of the node that responded
-	Nodes    []NodeStatus `json:"nodes"`              // sorted by ID
-	Warnings []string     `json:"warnings,omitempty"` // about the number of voters
+	Responder string       `json:"asked"`              // ID of the node that responded
+	Nodes     []NodeStatus `json:"nodes"`              // sorted by ID
+	Warnings  []string     `json:"warnings,omitempty"` // about the number of voters
 }
 
 // HostsOf maps the hosts that only the node id uses to that ID.
@@ -53,7 +53,7 @@ func (c ClusterStatus) Leader() string {
 // AwaitsAdmissionBy reports whether n responds, but has no status, since the node that was asked is not
 // admitted yet. Only members get the status of a node.
 func (c ClusterStatus) AwaitsAdmissionBy(n *NodeStatus) bool {
-	isJoining := func(asked NodeStatus) bool { return asked.ID == c.Asked && asked.Role == "joining" }
+	isJoining := func(asked NodeStatus) bool { return asked.ID == c.Responder && asked.Role == "joining" }
 	return n.Failure == clusterinfo.FailureHandshake && slices.ContainsFunc(c.Nodes, isJoining)
 }
 

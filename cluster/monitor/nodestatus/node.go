@@ -84,7 +84,7 @@ type NodeStatus struct {
 	LatencyP99 float64            `json:"latency_p99_seconds,omitempty"`
 
 	DeletedZones   int       `json:"deleted_zones,omitempty"`  // that can be restored
-	KeptBytes      uint64    `json:"kept_bytes,omitempty"`     // memory used by deleted zones and replaced content
+	RetainedBytes  uint64    `json:"kept_bytes,omitempty"`     // memory used by deleted zones and replaced content
 	Clock          time.Time `json:"clock,omitzero"`           // the node's clock when it responded
 	ClusterClock   time.Time `json:"cluster_clock,omitzero"`   // estimated time of most nodes; zero: not compared since the start
 	AnsweringSince time.Time `json:"answering_since,omitzero"` // zero: not answering queries yet
@@ -128,8 +128,8 @@ type NodeStatus struct {
 	// Links contains the connections of a voter to the other voters, only in the status of the whole cluster.
 	Links map[string]clusterinfo.Link `json:"links,omitempty"`
 
-	Failure clusterinfo.Failure  `json:"failure,omitempty"`       // kind of Error if the node is unreachable
-	Asking  []clusterinfo.Asking `json:"join_requests,omitempty"` // reported by the leader: nodes that wait for approval
+	Failure      clusterinfo.Failure       `json:"failure,omitempty"`       // kind of Error if the node is unreachable
+	JoinRequests []clusterinfo.JoinRequest `json:"join_requests,omitempty"` // reported by the leader: nodes that wait for approval
 
 	// NeedsAdmission means that an unreachable node cannot vote until a leader admits it. If its
 	// handshake fails, it is running, and that is the reason.
@@ -140,8 +140,8 @@ type NodeStatus struct {
 	Conditions Conditions `json:"conditions,omitzero"` // only in the status of the whole cluster
 
 	// Number of secondary zones whose last refresh failed; reported by the leader.
-	NotPulled  int                 `json:"zones_not_pulled,omitempty"`
-	PullErrors []secondary.Failure `json:"pull_errors,omitempty"` // the first of them
+	NotRefreshed  int                 `json:"zones_not_pulled,omitempty"`
+	RefreshErrors []secondary.Failure `json:"pull_errors,omitempty"` // the first of them
 
 	// Number of signed secondary zones whose primary has other keys; reported by the leader.
 	OtherKeys      int                       `json:"zones_with_other_keys,omitempty"`
@@ -165,9 +165,9 @@ type NodeStatus struct {
 	ZoneFaults []signer.Finding `json:"zone_faults,omitempty"`
 
 	// Number of zones that secondaries may refuse due to their content; reported by the leader.
-	UnfitZones    int               `json:"zones_unfit,omitempty"`
-	Left          map[string]string `json:"left,omitempty"`           // see cluster.Status
-	FormerServers []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
+	IncompatibleZones int               `json:"zones_unfit,omitempty"`
+	Left              map[string]string `json:"left,omitempty"`           // see cluster.Status
+	FormerServers     []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
 
 	Moved        map[string]string `json:"moved,omitempty"`         // reported by the leader: IDs of members, by former public address
 	MovedServers []MovedServer     `json:"moved_servers,omitempty"` // reported by the leader: name servers at these addresses
@@ -178,7 +178,7 @@ type NodeStatus struct {
 
 	Findings ZoneFindings `json:"zone_findings,omitzero"` // reported by the leader
 
-	Unfit []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
+	Incompatible []IncompatibleRRset `json:"unfit,omitempty"` // one record of each of the first such zones
 
 	AliasErrors   []alias.UnresolvedTarget `json:"alias_errors,omitempty"`   // ALIAS targets without addresses; reported by the leader
 	AliasesFailed int                      `json:"aliases_failed,omitempty"` // total number
@@ -210,8 +210,8 @@ type NodeStatus struct {
 
 	ConfigDiffers string `json:"config_differs,omitempty"` // how the configuration file differs from the active configuration
 
-	Troubles []string            `json:"troubles,omitempty"`  // write errors of its disk, while it continues to answer queries
-	SetAside []clusterinfo.Aside `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
+	DiskErrors  []string                  `json:"troubles,omitempty"`  // write errors of its disk, while it continues to answer queries
+	Quarantined []clusterinfo.Quarantined `json:"set_aside,omitempty"` // damaged or foreign files renamed since the start
 }
 
 // RaftHost returns the host of the node's cluster port: an address or a name.

@@ -22,8 +22,8 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s State) {
 	queryRules := func(apex record.Name) int { return len(s.Access.At(s.View).RulesNaming(apex, access.Query)) }
 	var closed []record.Name
 	for i := range c.ops {
-		if op := &c.ops[i]; op.IsZoneSetting(record.ZoneMember) && queryRules(op.Owner) > 0 {
-			closed = append(closed, op.Owner)
+		if op := &c.ops[i]; op.IsZoneSetting(record.ZoneMember) && queryRules(op.Name) > 0 {
+			closed = append(closed, op.Name)
 		}
 	}
 	for _, r := range c.rules {

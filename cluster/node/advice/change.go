@@ -62,10 +62,10 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 				out.removedViews = append(out.removedViews, removed.Name)
 			}
 		case op.IsZoneSetting(record.ZoneNotify):
-			out.notified = append(out.notified, notifyList{op.Owner, State{View: view}.notifyTargets(op.Owner)})
+			out.notified = append(out.notified, notifyList{op.Name, State{View: view}.notifyTargets(op.Name)})
 		case op.Kind == record.OpZoneDelete, op.IsZoneSetting(record.ZoneMember):
-			if member, err := record.DecodeMember(view.ZoneSetting(op.Owner, record.ZoneMember)); err == nil {
-				out.members = append(out.members, membership{op.Owner, member.Catalog})
+			if member, err := record.DecodeMember(view.ZoneSetting(op.Name, record.ZoneMember)); err == nil {
+				out.members = append(out.members, membership{op.Name, member.Catalog})
 			}
 		}
 		out.noteOrigin(view, &c.Ops[i])
@@ -202,7 +202,7 @@ func warnAliasesInto(ctx context.Context, s State, closed []string) {
 			continue
 		}
 		if zone, ok := s.View.ZoneOf(record.Name(source.RData)); ok && isClosed(zone) {
-			names = append(names, source.Owner.String())
+			names = append(names, source.Name.String())
 		}
 	}
 

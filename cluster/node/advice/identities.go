@@ -43,7 +43,7 @@ func warnRemovedIdentity(ctx context.Context, s State, who access.Client) {
 
 // warnChangedRole warns if the new role of a user ignores the user's access rules, or lacks them.
 func warnChangedRole(ctx context.Context, s State, user string, role callers.Role) {
-	who := access.Client{Person: user}
+	who := access.Client{User: user}
 	if role != callers.Rules {
 		warnRulesOf(ctx, s, who,
 			"will have no effect with the role "+string(role)+"; `eider acl list` shows them, `eider acl remove NUMBER` removes one")
@@ -56,7 +56,7 @@ func warnChangedRole(ctx context.Context, s State, user string, role callers.Rol
 // rulesOf returns the IDs of the access rules that name a token or user.
 func rulesOf(s State, who access.Client) (ids []string) {
 	for _, r := range s.Rules() {
-		if r.Token == who.Token && r.Person == who.Person {
+		if r.Token == who.Token && r.User == who.User {
 			ids = append(ids, strconv.Itoa(r.ID))
 		}
 	}
@@ -66,7 +66,7 @@ func rulesOf(s State, who access.Client) (ids []string) {
 func warnRulesOf(ctx context.Context, s State, who access.Client, outcome string) {
 	if ids := rulesOf(s, who); len(ids) > 0 {
 		code("existing_rules").warnf(ctx,
-			"%s for %s %s: %s", operator.Count(len(ids), "access rule"), who.Token+who.Person, outcome, listSome(ids))
+			"%s for %s %s: %s", operator.Count(len(ids), "access rule"), who.Token+who.User, outcome, listSome(ids))
 	}
 }
 
@@ -112,7 +112,7 @@ func (c identityChange) client(name string) access.Client {
 	case record.SettingToken:
 		return access.Client{Token: name}
 	case record.SettingUser:
-		return access.Client{Person: name}
+		return access.Client{User: name}
 	default:
 		key, _ := record.ParseName(name) // validated when the key was added
 		return access.Client{Key: key}

@@ -97,7 +97,7 @@ func warnLimitedRules(ctx context.Context, s State, added *access.Rule) {
 		if !own.Own || other.Own || other.Allow&(access.Update|access.Transfer) == 0 {
 			continue
 		}
-		identity := access.Client{Key: other.Key, Token: other.Token, Person: other.Person, Groups: []string{other.Group}}
+		identity := access.Client{Key: other.Key, Token: other.Token, User: other.User, Groups: []string{other.Group}}
 		identity.Principal = other.Principal
 		zones := other.Apexes()
 		if other.Zone == access.EveryZone {
@@ -129,7 +129,7 @@ func Unmatchable(s State, r *access.Rule) string {
 			return fmt.Sprintf("rule %d (%s) names a zone that it cannot match: %s", r.ID, strings.Join(r.Allow.Names(), ","), mistake)
 		}
 	}
-	if mistake := unconverted(r.Owner); mistake != "" && !s.hasRecords(r.Owner) {
+	if mistake := unconverted(r.Name); mistake != "" && !s.hasRecords(r.Name) {
 		return fmt.Sprintf("rule %d is limited to a name that it cannot match: %s", r.ID, mistake)
 	}
 	return ""

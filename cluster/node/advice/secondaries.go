@@ -22,7 +22,7 @@ func (c *Change) mayRemoveParts(before *store.View) bool {
 	allowedTransfers := func(r ruleChange) bool { return r.was != nil && r.was.Allow&access.Transfer != 0 }
 	changesFeed := func(op record.Op) bool {
 		return op.IsZoneSetting(record.ZoneFeed) &&
-			record.Feed(before.ZoneSetting(op.Owner, record.ZoneFeed)).Notifies()
+			record.Feed(before.ZoneSetting(op.Name, record.ZoneFeed)).Notifies()
 	}
 	return slices.ContainsFunc(c.notified, hadKey) ||
 		slices.ContainsFunc(c.rules, allowedTransfers) ||
@@ -67,8 +67,8 @@ func (c *Change) noteOrigin(before *store.View, op *record.Op) {
 	if op.Kind != record.OpZoneDelete && !op.IsZoneSetting(record.ZoneOrigin) && !op.IsZoneSetting(record.ZoneSecondary) {
 		return
 	}
-	if origin, err := record.DecodeOrigin(before.ZoneSetting(op.Owner, record.ZoneOrigin)); err == nil {
-		c.followed = append(c.followed, membership{op.Owner, origin.Catalog})
+	if origin, err := record.DecodeOrigin(before.ZoneSetting(op.Name, record.ZoneOrigin)); err == nil {
+		c.followed = append(c.followed, membership{op.Name, origin.Catalog})
 	}
 }
 

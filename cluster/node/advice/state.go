@@ -69,7 +69,7 @@ func (s State) hasZone(apex record.Name) bool {
 func (s State) hasRecords(name record.Name) bool {
 	if zone, ok := s.View.ZoneOf(name); ok {
 		for set := range s.View.RRsets(zone.ID, name) {
-			return set.Owner.In(name)
+			return set.Name.In(name)
 		}
 	}
 	return false

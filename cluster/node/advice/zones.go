@@ -49,21 +49,21 @@ func warnChangedZones(ctx context.Context, s State, ops []record.Op, status reco
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
 			if status == record.OK {
-				warnZoneRules(ctx, earlier(), op.Owner, "already existed and will apply to it")
+				warnZoneRules(ctx, earlier(), op.Name, "already existed and will apply to it")
 			}
 			warnNewZone(ctx, s, op)
 		case op.Kind == record.OpZoneDelete:
 			if s.level() < record.DormantGrantsLevel {
-				warnZoneRules(ctx, s.Rules(), op.Owner, "will remain and would apply to a new zone of that name")
+				warnZoneRules(ctx, s.Rules(), op.Name, "will remain and would apply to a new zone of that name")
 			}
 		case op.IsZoneSetting(record.ZoneNotify):
-			warnLimitedTargets(ctx, s, op.Owner)
+			warnLimitedTargets(ctx, s, op.Name)
 		}
 	}
 }
 
 func warnNewZone(ctx context.Context, s State, create *record.Op) {
-	apex := create.Owner
+	apex := create.Name
 	if mistake := zoneMistake(apex); mistake != "" {
 		code("zone_name").in(apex).warnf(ctx, "check the name of the new zone: %s", mistake)
 	}
@@ -109,7 +109,7 @@ func (c *Change) hintJournalLimits(ctx context.Context, s State) {
 			continue
 		}
 
-		zone, _ := s.View.FindZone(c.ops[i].Owner)
+		zone, _ := s.View.FindZone(c.ops[i].Name)
 		if limits := zoneconfig.JournalOf(s.View, zone); limits.DefaultsComeFirst() {
 			code("journal_limits").in(zone.Apex).hintf(ctx, "%s may drop changes earlier: %v", zone.Apex, limits)
 		}

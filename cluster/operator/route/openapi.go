@@ -94,7 +94,7 @@ func (s schemas) operation(r *Route) Object {
 			"content":     Object{typeJSON: Object{"schema": preview}},
 		}
 	}
-	op := Object{"summary": r.Sum, "operationId": operationID(r), "parameters": parameters(r), "responses": responses}
+	op := Object{"summary": r.Summary, "operationId": operationID(r), "parameters": parameters(r), "responses": responses}
 	if r.In != nil {
 		body := Object{"required": true, "content": s.content(r.In, Requests)}
 		if limit := r.BodyLimit(0); limit > 0 {

@@ -26,7 +26,7 @@ type Route struct {
 	Method, Path string       // in the syntax of http.ServeMux
 	Role         callers.Role // required role; callers.Admin is always sufficient
 	Ruled        bool         // also open to the role callers.Rules, which access rules restrict
-	Sum          string       // summary in one line
+	Summary      string       // summary in one line
 	Query        []Parameter
 	In, Out      any         // values of the body types, or a Body; nil: no body, or not JSON
 	Status       int         // HTTP status of success

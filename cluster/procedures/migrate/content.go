@@ -83,7 +83,7 @@ func readOptions(z *plan.Zone, content io.ReaderAt, lenient bool) zonefile.Optio
 func stripDNSSEC(src zoneload.Source, z *plan.Zone, content io.ReaderAt, lenient bool) (zoneload.Source, error) {
 	var b []byte
 	_, err := zonefile.ReadFile(src.Path, readOptions(z, content, lenient), func(rr zonefile.RR) error {
-		if !record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning {
+		if !record.MadeBySigning(rr.Type, rr.Name.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning {
 			b = append(zonefile.AppendRR(b, rr), '\n')
 		}
 		return nil
@@ -124,24 +124,24 @@ func (c *Content) summarize(z *plan.Zone, path string, content io.ReaderAt, leni
 		c.Records++
 		c.hasLocal = c.hasLocal || rr.Type.Local()
 
-		isServer := rr.Type == record.TypeNS && rr.Owner.Equal(z.Apex)
+		isServer := rr.Type == record.TypeNS && rr.Name.Equal(z.Apex)
 		if isServer {
 			c.servers = append(c.servers, record.Name(rr.Data).Lower())
 		}
-		if isServer || (rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Owner.Equal)) {
+		if isServer || (rr.Type.Address() && slices.ContainsFunc(c.servers, rr.Name.Equal)) {
 			c.serverText = append(zonefile.AppendRR(c.serverText, rr), '\n')
 		}
 
-		if rr.Owner.Equal(z.Apex) {
+		if rr.Name.Equal(z.Apex) {
 			c.keyUse.add(rr.Type, rr.Data)
 		}
 		switch rr.Type {
 		case record.TypeSOA:
 			numbers, ok := record.ParseSOA(rr.Data)
 			c.Serial = numbers.Serial
-			hasSOA = hasSOA || (ok && rr.Owner.Equal(z.Apex))
+			hasSOA = hasSOA || (ok && rr.Name.Equal(z.Apex))
 		case record.TypeNSEC3PARAM:
-			if rr.Owner.Equal(z.Apex) {
+			if rr.Name.Equal(z.Apex) {
 				c.nsec3Params = append(c.nsec3Params, rr.Data)
 			}
 		case record.TypeBINDSigning:

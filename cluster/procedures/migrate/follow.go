@@ -155,12 +155,12 @@ func lacksRecords(zone, other *draft.Content) bool {
 	var present draft.RecordSet
 	for set := range zone.RRsets() {
 		for _, data := range set.Data {
-			present.Add(set.Owner, set.Type, data)
+			present.Add(set.Name, set.Type, data)
 		}
 	}
 
 	for set := range other.RRsets() {
-		isMissing := func(data []byte) bool { return !present.Has(set.Owner, set.Type, data) }
+		isMissing := func(data []byte) bool { return !present.Has(set.Name, set.Type, data) }
 		if set.Type != record.TypeSOA && slices.ContainsFunc(set.Data, isMissing) {
 			return true
 		}
@@ -172,13 +172,13 @@ func lacksRecords(zone, other *draft.Content) bool {
 func readUnsigned(src zoneload.Source) (*draft.Content, error) {
 	content := draft.New(src.Zone, draft.Bounds{})
 	err := zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
-		if record.MadeBySigning(rr.Type, rr.Owner.Equal(apex)) || rr.Type == record.TypeBINDSigning || rr.Type == record.TypeZONEMD {
+		if record.MadeBySigning(rr.Type, rr.Name.Equal(apex)) || rr.Type == record.TypeBINDSigning || rr.Type == record.TypeZONEMD {
 			return nil
 		}
 		if rr.Type == record.TypeSOA {
 			rr.Data = record.WithSerial(rr.Data, 0)
 		}
-		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+		return content.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 	})
 	return content, err
 }
@@ -191,7 +191,7 @@ func sumRecords(content *draft.Content, generated draft.GeneratedRecords) (sum u
 	for set := range content.RRsets() {
 		for _, data := range set.Data {
 			if set.Type != record.TypeDS || !record.HasRData(set.Type, generated.GeneratedOf(&set), data) {
-				sum += maphash.Bytes(sumSeed, fmt.Appendf(nil, "%v %d %d %x", set.Owner.Lower(), set.Type, set.TTL, data))
+				sum += maphash.Bytes(sumSeed, fmt.Appendf(nil, "%v %d %d %x", set.Name.Lower(), set.Type, set.TTL, data))
 			}
 		}
 	}
@@ -213,7 +213,7 @@ func (im *Importer) follow(ctx context.Context) error {
 		}
 		change := newChange(ops...)
 		if task.exists && !task.completesSigning { // signing has raised the serial
-			change.Pre = []record.Precondition{{Kind: record.PreSerialIs, Owner: task.zone.Apex, Serial: task.serial}}
+			change.Pre = []record.Precondition{{Kind: record.PreSerialIs, Name: task.zone.Apex, Serial: task.serial}}
 		}
 		if task.keys != nil && (task.isLoaded || task.completesSigning) { // the old server may have newer records under a lower serial
 			change.Ops = append(change.Ops, secondary.OwnSerials(task.zone.Apex))
@@ -227,7 +227,7 @@ func (im *Importer) follow(ctx context.Context) error {
 		results, err := im.proposeAll(ctx, batch)
 		for i, res := range results {
 			if res.Status == record.Refused {
-				im.fail("zone "+batch[i].Ops[0].Owner.String(), errors.New("cannot follow: "+res.Reason))
+				im.fail("zone "+batch[i].Ops[0].Name.String(), errors.New("cannot follow: "+res.Reason))
 			} else {
 				im.result.Following++
 			}

@@ -31,7 +31,7 @@ type Importer struct {
 	Lenient  bool             // see zoneload.Loader
 	Without  access.Operation // operations whose access rules are not imported
 	Open     bool             // import zones even if existing access rules allow clients that the old server denies
-	Patience time.Duration
+	RetryFor time.Duration
 	// Progress, if not nil, is called after each batch of zones.
 	Progress func(done, of int)
 	Options  operator.ChangeOptions // for the changes that create zones

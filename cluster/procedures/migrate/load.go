@@ -72,12 +72,12 @@ func (im *Importer) loadWith(
 		}
 
 		taskOf[apex] = task
-		settings[apex] = append(ops, task.zone.Notes[:CountFitting(task.zone.Notes)]...)
+		settings[apex] = append(ops, task.zone.Annotations[:CountFitting(task.zone.Annotations)]...)
 		sources = append(sources, src)
 	}
 
 	loader := zoneload.Loader{
-		Proposer: importer, Lenient: lenient, Patience: im.Patience,
+		Proposer: importer, Lenient: lenient, RetryFor: im.RetryFor,
 		// Keep a zone that was created in the meantime.
 		Held:     func(context.Context, record.Name) (zoneload.ZoneVersion, error) { return zoneload.ZoneVersion{}, nil },
 		Settings: func(apex record.Name) []record.Op { return settings[apex.Lower()] },

@@ -440,9 +440,9 @@ type ruleKey struct {
 func (im *Importer) ruleID(r *access.Rule) int {
 	key := ruleKey{
 		key:         r.Key,
-		owner:       r.Owner,
+		owner:       r.Name,
 		token:       r.Token,
-		user:        r.Person,
+		user:        r.User,
 		group:       r.Group,
 		view:        r.View,
 		principal:   r.Principal,

@@ -20,16 +20,16 @@ import (
 
 // Result summarizes a completed or interrupted import.
 type Result struct {
-	Keys     int      `json:"keys"`
-	Keytab   int      `json:"keytab_entries,omitempty"`
-	Rules    int      `json:"rules"`
-	Views    int      `json:"views,omitempty"`
-	Zones    int      `json:"zones"`
-	Records  int      `json:"records"`
-	Signed   int      `json:"signed,omitempty"` // zones signed with their existing keys
-	Here     int      `json:"unchanged"`        // zones that existed already
-	Failures []string `json:"failures,omitempty"`
-	Left     int      `json:"left,omitempty"` // zones that were not attempted
+	Keys         int      `json:"keys"`
+	Keytab       int      `json:"keytab_entries,omitempty"`
+	Rules        int      `json:"rules"`
+	Views        int      `json:"views,omitempty"`
+	Zones        int      `json:"zones"`
+	Records      int      `json:"records"`
+	Signed       int      `json:"signed,omitempty"` // zones signed with their existing keys
+	Unchanged    int      `json:"unchanged"`        // zones that existed already
+	Failures     []string `json:"failures,omitempty"`
+	NotAttempted int      `json:"left,omitempty"` // zones that were not attempted
 
 	Following int `json:"following,omitempty"` // zones that became secondaries of the old server
 
@@ -53,9 +53,9 @@ const (
 func (im *Importer) Run(ctx context.Context) (Result, error) {
 	for i := range im.tasks {
 		if im.tasks[i].exists {
-			im.result.Here++
+			im.result.Unchanged++
 		} else {
-			im.result.Left++
+			im.result.NotAttempted++
 		}
 	}
 
@@ -85,7 +85,7 @@ func (im *Importer) countZone(note string) {
 
 // retry calls do until the cluster has a leader, for up to Patience.
 func (im *Importer) retry(ctx context.Context, do func(context.Context) error) error {
-	return sleep.Retry(ctx, retryPause, im.Patience, operator.LacksLeader, func() error { return do(ctx) })
+	return sleep.Retry(ctx, retryPause, im.RetryFor, operator.LacksLeader, func() error { return do(ctx) })
 }
 
 func (im *Importer) addKeys(ctx context.Context) error {
@@ -172,7 +172,7 @@ func (im *Importer) createSecondary(task *task) (c record.Change, err error) {
 	}
 	c = newChange(ops...)
 	c.By = record.EscapeAuthor("file " + task.zone.At.File)
-	c.Pre = zoneload.ZoneVersion{}.Still(task.zone.Apex) // the zone must not exist
+	c.Pre = zoneload.ZoneVersion{}.Precondition(task.zone.Apex) // the zone must not exist
 	return c, nil
 }
 
@@ -183,9 +183,9 @@ func (im *Importer) addSecondaries(ctx context.Context) error {
 	flush := func() error {
 		results, err := im.proposeAll(ctx, changes)
 		for i, res := range results {
-			im.result.Left--
+			im.result.NotAttempted--
 			if res.Status == record.Refused {
-				im.fail("zone "+changes[i].Pre[0].Owner.String(), errors.New(res.Reason))
+				im.fail("zone "+changes[i].Pre[0].Name.String(), errors.New(res.Reason))
 				continue
 			}
 			im.countZone(res.Reason)
@@ -211,7 +211,7 @@ func (im *Importer) addSecondaries(ctx context.Context) error {
 			err = task.err
 		}
 		if err != nil {
-			im.result.Left--
+			im.result.NotAttempted--
 			im.fail("zone "+task.zone.Apex.String(), err)
 			continue
 		}
@@ -233,7 +233,7 @@ func (im *Importer) addSecondaries(ctx context.Context) error {
 
 func (im *Importer) progress() {
 	if im.Progress != nil {
-		im.Progress(im.result.Zones, im.result.Zones+im.result.Left)
+		im.Progress(im.result.Zones, im.result.Zones+im.result.NotAttempted)
 	}
 }
 
@@ -244,7 +244,7 @@ func (im *Importer) addPrimaries(ctx context.Context) error {
 	flush := func() error {
 		var created []*task
 		err := im.loadIntoCluster(ctx, batch, func(task *task, l zoneload.Loaded) {
-			im.result.Left--
+			im.result.NotAttempted--
 			if l.Err != nil {
 				im.fail("zone "+task.zone.Apex.String(), l.Err)
 				return
@@ -259,7 +259,7 @@ func (im *Importer) addPrimaries(ctx context.Context) error {
 
 		for _, task := range created {
 			if err == nil {
-				err = im.addAnnotations(ctx, task.zone.Apex, task.zone.Notes[CountFitting(task.zone.Notes):])
+				err = im.addAnnotations(ctx, task.zone.Apex, task.zone.Annotations[CountFitting(task.zone.Annotations):])
 			}
 			if err == nil {
 				err = im.sign(ctx, task)
@@ -278,7 +278,7 @@ func (im *Importer) addPrimaries(ctx context.Context) error {
 		case task.exists || task.zone.Secondary():
 			continue
 		case task.err != nil:
-			im.result.Left--
+			im.result.NotAttempted--
 			im.fail("zone "+task.zone.Apex.String(), task.err)
 			continue
 		}

@@ -233,7 +233,7 @@ func (t *task) describe(without access.Operation) string {
 	if len(t.zone.Settings) > 0 {
 		text += ", " + strings.Join(t.zone.Settings, " ")
 	}
-	if n := len(t.zone.Notes); n > 0 {
+	if n := len(t.zone.Annotations); n > 0 {
 		text += fmt.Sprintf(", %s with comments or disabled records", operator.Count(n, "RRset"))
 	}
 	switch {

@@ -146,11 +146,11 @@ func (im *Importer) raiseSerial(ctx context.Context, soa zonefile.RR) error {
 		return nil
 	}
 
-	zone, err := im.Node.Zone(ctx, soa.Owner)
+	zone, err := im.Node.Zone(ctx, soa.Name)
 	if err != nil || int32(zone.Serial-latest.Serial) > 0 { // RFC 1982
 		return err
 	}
-	return cmp.Or(im.propose(ctx, record.ReplaceOp(soa.Owner, soa.Owner, soa.Type, soa.TTL, record.WithSerial(soa.Data, latest.Serial+1))))
+	return cmp.Or(im.propose(ctx, record.ReplaceOp(soa.Name, soa.Name, soa.Type, soa.TTL, record.WithSerial(soa.Data, latest.Serial+1))))
 }
 
 // withdraw reports a zone that the cluster has refused to sign, and deletes it if this run has created
@@ -164,7 +164,7 @@ func (im *Importer) withdraw(ctx context.Context, task *task, cause error) {
 		deletion := newChange(record.DeleteZoneOp(apex))
 		deletion.Pre = []record.Precondition{record.ZoneSettingIs(apex, record.ZoneDNSSEC, nil)}
 		if task.isLoaded { // a client may have changed it since
-			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: task.loadedSerial})
+			deletion.Pre = append(deletion.Pre, record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: task.loadedSerial})
 		}
 
 		results, err := im.proposeAll(ctx, []record.Change{deletion})

@@ -57,11 +57,11 @@ func (im *Importer) skipInvalid(ctx context.Context, r *dryRun, item *task) {
 	for i := range records {
 		rr := &records[i]
 		signed = signed || rr.Type == record.TypeRRSIG
-		if altered && rr.Type == record.TypeZONEMD && rr.Owner.Equal(item.zone.Apex) {
+		if altered && rr.Type == record.TypeZONEMD && rr.Name.Equal(item.zone.Apex) {
 			refused[i] = "the digest is invalid without the skipped records; `eider zone set ZONE zonemd=sha384` generates a new one"
 		}
 		if refused[i] != "" {
-			out = append(out, skippedRecord{at(rr.File, rr.Line), rr.Owner.String() + " " + zonefile.TypeString(rr.Type), refused[i]})
+			out = append(out, skippedRecord{at(rr.File, rr.Line), rr.Name.String() + " " + zonefile.TypeString(rr.Type), refused[i]})
 			continue
 		}
 		text = append(zonefile.AppendRR(text, *rr), '\n')
@@ -110,11 +110,11 @@ func readRecords(ctx context.Context, task *task, lenient bool) (records []zonef
 	}
 	o := readOptions(z, content, lenient)
 	o.Unread = func(u zonefile.Unread) error {
-		out = append(out, skippedRecord{plan.Location{File: u.File, Line: u.Line}, u.Name(), u.What})
+		out = append(out, skippedRecord{plan.Location{File: u.File, Line: u.Line}, u.Describe(), u.What})
 		return nil
 	}
 	_, err = zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if !z.Unsigned || (!record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning) {
+		if !z.Unsigned || (!record.MadeBySigning(rr.Type, rr.Name.Equal(z.Apex)) && rr.Type != record.TypeBINDSigning) {
 			records = append(records, rr)
 		}
 		return nil
@@ -129,7 +129,7 @@ func (im *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, re
 	var order [3][]int // delegations, then POOL and ALIAS, then the records that may conflict with these
 	for i := range records {
 		rr := &records[i]
-		atApex := rr.Owner.Equal(z.Apex)
+		atApex := rr.Name.Equal(z.Apex)
 		switch {
 		case rr.Type == record.TypeSOA, rr.Type == record.TypeNS && atApex:
 			apex = append(zonefile.AppendRR(apex, *rr), '\n')
@@ -159,10 +159,10 @@ func (im *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, re
 	var add func(part []int) error
 	add = func(part []int) error {
 		c := newChange()
-		c.Each = true
+		c.Independent = true
 		for _, i := range part {
 			rr := &records[i]
-			c.Ops = append(c.Ops, record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data))
+			c.Ops = append(c.Ops, record.AddOp("", rr.Name, rr.Type, rr.TTL, rr.Data))
 		}
 
 		results, err := cluster.Propose(ctx, []record.Change{c})
@@ -184,7 +184,7 @@ func (im *Importer) findRefused(ctx context.Context, r *dryRun, z *plan.Zone, re
 	for _, part := range order {
 		for len(part) > 0 {
 			n := 0
-			for size := 0; n < len(part) && n < record.MaxEach && size < maxAnnotationsSize; n++ {
+			for size := 0; n < len(part) && n < record.MaxIndependentOps && size < maxAnnotationsSize; n++ {
 				size += 2*record.MaxName + len(records[part[n]].Data)
 			}
 			if err := add(part[:n]); err != nil {

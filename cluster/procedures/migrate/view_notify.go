@@ -53,7 +53,7 @@ func (r *viewResolver) read(ctx context.Context, z *plan.Zone) *serverData {
 
 	for _, rr := range content.records {
 		if addr, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.Address() {
-			data.addresses[rr.Owner.Lower()] = append(data.addresses[rr.Owner.Lower()], addr.Unmap())
+			data.addresses[rr.Name.Lower()] = append(data.addresses[rr.Name.Lower()], addr.Unmap())
 		}
 	}
 	return data

@@ -99,7 +99,7 @@ func (z *mergedZone) text(ctx context.Context) ([]byte, error) {
 			d.records++
 			switch {
 			case signed:
-				z.deferred = append(z.deferred, record.AddOp("", rr.Owner, rr.Type, 0, rr.Data))
+				z.deferred = append(z.deferred, record.AddOp("", rr.Name, rr.Type, 0, rr.Data))
 			case !presigned:
 				viewText = append(zonefile.AppendRR(viewText, rr), '\n')
 			}
@@ -162,11 +162,11 @@ func parseZoneData(z *plan.Zone, path string, text []byte, lenient bool) (*zoneD
 			zd.serial = soa.Serial
 		}
 
-		if rr.Type == record.TypeSOA || rr.Type == record.TypeBINDSigning || record.MadeBySigning(rr.Type, rr.Owner.Equal(z.Apex)) {
+		if rr.Type == record.TypeSOA || rr.Type == record.TypeBINDSigning || record.MadeBySigning(rr.Type, rr.Name.Equal(z.Apex)) {
 			return nil
 		}
 
-		owner := rr.Owner.Lower()
+		owner := rr.Name.Lower()
 		sets := zd.names[owner]
 		at, found := slices.BinarySearchFunc(sets, rr.Type, func(r record.RRset, t record.Type) int { return cmp.Compare(r.Type, t) })
 		if !found {
@@ -208,7 +208,7 @@ func (zd *zoneData) keepNameServers(apex record.Name, versions []*zoneData) {
 		return !t.Address() || !isServer[owner] || !isShared(owner, t)
 	}
 
-	zd.records = slices.DeleteFunc(zd.records, func(rr zonefile.RR) bool { return isRemoved(rr.Owner.Lower(), rr.Type) })
+	zd.records = slices.DeleteFunc(zd.records, func(rr zonefile.RR) bool { return isRemoved(rr.Name.Lower(), rr.Type) })
 	for owner, sets := range zd.names {
 		zd.names[owner] = slices.DeleteFunc(slices.Clone(sets), func(set record.RRset) bool { return isRemoved(owner, set.Type) })
 	}
@@ -253,7 +253,7 @@ func (zd *zoneData) viewRecords(other *zoneData, d *viewDiff, signed bool) (out 
 			d.unsupported = append(d.unsupported, owner.String()+" "+zonefile.TypeString(set.Type))
 		}
 		for _, data := range own {
-			out = append(out, zonefile.RR{Owner: owner, Type: record.TypeView, Data: data})
+			out = append(out, zonefile.RR{Name: owner, Type: record.TypeView, Data: data})
 		}
 	}
 	return out

@@ -48,7 +48,7 @@ func Finish(ctx context.Context, host Host, opts Options, out Output) (Finished,
 	// The state alone does not show that the rekey is finished: the secret must also have been used.
 	switch isConfirmed := !slices.Contains(r.self.NewSecrets, cmp.Or(r.bundle.NextSecret, state.Secret)); {
 	case state.Finished && isConfirmed:
-		r.out.Sayf("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
+		r.out.Noticef("the rekey of %s is already finished", state.Started.Format(time.RFC3339))
 		err = r.recordRetirement(ctx)
 	case !hasFiles:
 		return Finished{}, fmt.Errorf("this host lacks the files of the rekey that node %s has started; run the command on its host, "+
@@ -184,7 +184,7 @@ func (r *rekey) absent(state *client.Rekey) []string {
 // if members are absent, or if the user does not confirm that a copy exists.
 func (r *rekey) switchSecret(ctx context.Context, state *client.Rekey) error {
 	file := r.secretFile + "." + state.Secret
-	r.out.Sayf("keep a copy of %s off-site: all later backups need it, and earlier ones the old secret", file)
+	r.out.Noticef("keep a copy of %s off-site: all later backups need it, and earlier ones the old secret", file)
 	if !r.await(ctx, statusTimeout, func() bool { return r.absent(state) == nil }) {
 		ids := r.absent(state)
 		return fmt.Errorf("the secret waits for members that do not respond with the new files: %s\n"+

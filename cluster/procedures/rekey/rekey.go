@@ -50,7 +50,7 @@ func (o Options) WithTimeout(ctx context.Context) (context.Context, context.Canc
 
 // Output receives the progress of a rekey, and answers its question.
 type Output struct {
-	Sayf      func(format string, a ...any) // a step, or advice
+	Noticef   func(format string, a ...any) // a step, or advice
 	Warnf     func(format string, a ...any)
 	Removed   func(client.MemberResult)
 	Canceling func(invitation.List)
@@ -190,13 +190,13 @@ func (r *rekey) request(ctx context.Context, send func(context.Context) error) e
 // do performs a step, or only names it in a dry run.
 func (r *rekey) do(ctx context.Context, step string, perform func(context.Context) error) error {
 	if r.opts.DryRun {
-		r.out.Sayf("would %s", step)
+		r.out.Noticef("would %s", step)
 		return nil
 	}
 	if err := r.request(ctx, perform); err != nil {
 		return fmt.Errorf("%s: %w\nsee `eider cluster health`, and repeat this command", step, err)
 	}
-	r.out.Sayf("done: %s", step)
+	r.out.Noticef("done: %s", step)
 	return nil
 }
 

@@ -23,8 +23,8 @@ import (
 
 // Started is the result of Start.
 type Started struct {
-	Guests       []string // the members that need an invitation
-	OrderMatters bool     // only the first guests get the CA key
+	NeedInvitation []string // the members that need an invitation
+	OrderMatters   bool     // only the first guests get the CA key
 }
 
 // Start is the first step. It resumes an unfinished rekey if this host has its files and no stolen node
@@ -107,7 +107,7 @@ func (r *rekey) lockOut(ctx context.Context, stolen []string, isCovered bool) er
 	}
 
 	if len(stolen) > 0 {
-		r.out.Sayf("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
+		r.out.Noticef("first close the cluster port and the operator port (by default 4321 and 8053) of all hosts to %s:\n"+
 			"until `eider cluster rekey finish`, the thief can act as any node or operator; remove the host from all contexts, too",
 			r.describeHosts(stolen))
 	}
@@ -195,7 +195,7 @@ func (r *rekey) warnOperators() {
 	if len(names) > 0 {
 		known = "known here: " + strings.Join(slices.Compact(names), ", ")
 	}
-	r.out.Sayf("all operator certificates of the old CA stop working at `eider cluster rekey finish` (%s),\n"+
+	r.out.Noticef("all operator certificates of the old CA stop working at `eider cluster rekey finish` (%s),\n"+
 		"and contexts may fail from now on, so work on the hosts;\n"+
 		"then run `eider certificate operator NAME --force`, and give %s to all operators and programs", known, r.host.CAFile)
 }
@@ -295,5 +295,5 @@ func (r *rekey) prepareInvitations(ctx context.Context, state *client.Rekey, rem
 
 	ids := r.guests(state, removed)
 	orderMatters := len(ids) > 0 && r.getsCAKey(ids[0]) && !r.getsCAKey(ids[len(ids)-1])
-	return Started{Guests: ids, OrderMatters: orderMatters}, nil
+	return Started{NeedInvitation: ids, OrderMatters: orderMatters}, nil
 }

@@ -72,7 +72,7 @@ func (s *zoneSteps) checkMemberships(ctx context.Context) error {
 		case mayNotJoin && endsClosed:
 			s.keptMembers[apex] = true
 			s.out.Noticef("restore: warning: %v",
-				record.NewReason(record.ReasonNoteLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
+				record.NewReason(record.ReasonWarnLeftOut, apex, saved.Catalog, string(record.ExcludedClosed)))
 		case mayNotJoin && wasWithdrawn:
 			s.keptMembers[apex] = true
 			zone.staysOutOfCatalogs = true

@@ -34,7 +34,7 @@ func (s *attributeSteps) restoreComments(ctx context.Context) error {
 // reports whether the zone may already have some.
 func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
 	for set := range s.annotatedRRsets(zone) {
-		op, err := record.NoteOp(zone.Apex, set.Owner, set.Type, set.Note.TTL, set.Note.Comments, set.Note.Disabled)
+		op, err := record.AnnotateOp(zone.Apex, set.Name, set.Type, set.Annotation.TTL, set.Annotation.Comments, set.Annotation.Disabled)
 		if err != nil {
 			return nil, err
 		}
@@ -48,7 +48,7 @@ func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 	}
 
 	// Removing all is safe only if the same change adds those of the backup.
-	if all := slices.Concat([]record.Op{{Kind: record.OpNote, Owner: zone.Apex}}, ops); chunkLen(all) == len(all) {
+	if all := slices.Concat([]record.Op{{Kind: record.OpAnnotate, Name: zone.Apex}}, ops); chunkLen(all) == len(all) {
 		return all, nil
 	}
 
@@ -58,13 +58,13 @@ func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 	}
 	var removals []record.Op
 	saved := s.savedAnnotations(zone)
-	for set := range current.Notes(zone.Apex, "") {
-		wanted := saved[rrsetID{set.Owner.Lower(), set.Type}]
-		if len(set.Note.Comments) > 0 && len(wanted.Comments) == 0 {
-			op, _ := record.NoteOp(zone.Apex, set.Owner, set.Type, 0, []record.Comment{}, nil) // only long comments fail
+	for set := range current.Annotations(zone.Apex, "") {
+		wanted := saved[rrsetID{set.Name.Lower(), set.Type}]
+		if len(set.Annotation.Comments) > 0 && len(wanted.Comments) == 0 {
+			op, _ := record.AnnotateOp(zone.Apex, set.Name, set.Type, 0, []record.Comment{}, nil) // only long comments fail
 			removals = append(removals, op)
 		}
-		for _, d := range record.WithoutRDataFold(set.Type, set.Note.Disabled, wanted.Disabled) {
+		for _, d := range record.WithoutRDataFold(set.Type, set.Annotation.Disabled, wanted.Disabled) {
 			removals = append(removals, s.removeDisabledOp(zone, &set, d))
 		}
 	}
@@ -73,17 +73,17 @@ func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of
 // a saved RRset, if any. reverse=auto may have added them, and they would displace the disabled ones.
-func (s *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.NotedSet) []record.Op {
+func (s *attributeSteps) automaticPTRRemovals(zone *savedZone, set *store.AnnotatedSet) []record.Op {
 	isReversePTR := set.Type == record.TypePTR && zonefile.IsReverse(zone.Apex)
 	if !isReversePTR || !s.restoresOwnership(zone) {
 		return nil
 	}
 
-	data := record.WithoutRDataFold(set.Type, set.Note.Disabled, draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type).Data)
+	data := record.WithoutRDataFold(set.Type, set.Annotation.Disabled, draft.RRsetIn(s.view, zone.ID, set.Name, set.Type).Data)
 	if len(data) == 0 {
 		return nil
 	}
-	return []record.Op{record.RemoveOp(zone.Apex, set.Owner, set.Type, data...)}
+	return []record.Op{record.RemoveOp(zone.Apex, set.Name, set.Type, data...)}
 }
 
 // rrsetID identifies an RRset by its name in lower case and its type.
@@ -93,22 +93,22 @@ type rrsetID struct {
 }
 
 // savedAnnotations returns the result of annotatedRRsets by RRset.
-func (s *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.Note {
-	annotations := map[rrsetID]record.Note{}
+func (s *attributeSteps) savedAnnotations(zone *savedZone) map[rrsetID]record.Annotation {
+	annotations := map[rrsetID]record.Annotation{}
 	for set := range s.annotatedRRsets(zone) {
-		annotations[rrsetID{set.Owner.Lower(), set.Type}] = set.Note
+		annotations[rrsetID{set.Name.Lower(), set.Type}] = set.Annotation
 	}
 	return annotations
 }
 
 // removeDisabledOp returns the op that removes a disabled record of an RRset, and leaves the
 // restored records as they are.
-func (s *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, data []byte) record.Op {
-	op := record.RemoveOp(zone.Apex, set.Owner, set.Type, data).WithFlags(record.OpNoted)
-	restored := draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type) // a renamed zone is new, so it has nothing to remove
+func (s *attributeSteps) removeDisabledOp(zone *savedZone, set *store.AnnotatedSet, data []byte) record.Op {
+	op := record.RemoveOp(zone.Apex, set.Name, set.Type, data).WithFlags(record.OpAnnotated)
+	restored := draft.RRsetIn(s.view, zone.ID, set.Name, set.Type) // a renamed zone is new, so it has nothing to remove
 	if record.HasRData(set.Type, restored.Data, data) {
 		op.Kind = record.OpAdd
-		op.Flags = record.OpNoted | record.OpKeepTTL | record.OpLenient
+		op.Flags = record.OpAnnotated | record.OpKeepTTL | record.OpLenient
 		op.TTL = restored.TTL
 	}
 	return op
@@ -116,24 +116,24 @@ func (s *attributeSteps) removeDisabledOp(zone *savedZone, set *store.NotedSet, 
 
 // annotatedRRsets returns the RRsets of a zone in the backup that have comments or disabled
 // records, under the new name of the zone.
-func (s *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSet] {
+func (s *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.AnnotatedSet] {
 	sets := s.savedNotes(zone)
 	if zone.Apex.Equal(zone.originalName) {
 		return sets
 	}
-	return func(yield func(store.NotedSet) bool) {
+	return func(yield func(store.AnnotatedSet) bool) {
 		for set := range sets {
 			var disabled [][]byte
-			for _, d := range set.Note.Disabled {
+			for _, d := range set.Annotation.Disabled {
 				d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex)
 				if d != nil {
 					disabled = append(disabled, d)
 				}
 			}
 			slices.SortFunc(disabled, func(a, b []byte) int { return record.CompareRData(set.Type, a, b) })
-			set.Note.Disabled = disabled
-			set.Owner = set.Owner.Under(zone.originalName, zone.Apex)
-			if set.Owner != "" && !yield(set) {
+			set.Annotation.Disabled = disabled
+			set.Name = set.Name.Under(zone.originalName, zone.Apex)
+			if set.Name != "" && !yield(set) {
 				return
 			}
 		}
@@ -141,9 +141,9 @@ func (s *attributeSteps) annotatedRRsets(zone *savedZone) iter.Seq[store.NotedSe
 }
 
 // savedNotes is annotatedRRsets under the original name of the zone.
-func (s *source) savedNotes(zone *savedZone) iter.Seq[store.NotedSet] {
+func (s *source) savedNotes(zone *savedZone) iter.Seq[store.AnnotatedSet] {
 	if zone.deletedVersion != nil {
-		return s.view.KeptNotes(zone.deletedVersion)
+		return s.view.RetainedAnnotations(zone.deletedVersion)
 	}
-	return s.view.Notes(zone.originalName, "")
+	return s.view.Annotations(zone.originalName, "")
 }

@@ -47,11 +47,11 @@ func (s *accessSteps) warnOfLongNames(zone *savedZone) {
 	}
 
 	for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, s.view.RRsets(zone.ID, "")) {
-		check(set.Owner, set.Type, set.Data)
+		check(set.Name, set.Type, set.Data)
 	}
 	for set := range s.savedNotes(zone) {
-		if len(set.Note.Disabled) > 0 {
-			check(set.Owner, set.Type, set.Note.Disabled)
+		if len(set.Annotation.Disabled) > 0 {
+			check(set.Name, set.Type, set.Annotation.Disabled)
 		}
 	}
 
@@ -107,7 +107,7 @@ func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
 // permissions. Clients that may transfer a catalog may also query it.
 func queryRules(rules []access.Rule, apex record.Name, isCatalog bool) (out []access.Rule) {
 	for _, r := range rules {
-		coversZone := r.NamesZone(apex) || (r.Zone == access.EveryZone && r.Owner == "")
+		coversZone := r.NamesZone(apex) || (r.Zone == access.EveryZone && r.Name == "")
 		transfersCatalog := isCatalog && r.Allow&access.Transfer != 0 && !r.Own
 		if coversZone && (r.Allow&access.Query != 0 || transfersCatalog) {
 			out = append(out, r.QueryPart())

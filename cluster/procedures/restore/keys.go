@@ -116,7 +116,7 @@ func (c *keyChecks) batchKeyTestOps(zones []*savedZone) (ops []record.Op, count 
 		zoneOps := c.keyTestOps(zones[count])
 		for i := range zoneOps {
 			for _, data := range zoneOps[i].Data {
-				size += len(data) + len(zoneOps[i].Owner)
+				size += len(data) + len(zoneOps[i].Name)
 			}
 		}
 		ops = append(ops, zoneOps...)
@@ -164,7 +164,7 @@ func (c *keyChecks) checkSameSecret(ctx context.Context) error {
 	}
 	mine := ""
 	for _, n := range st.Nodes {
-		if n.ID == st.Asked {
+		if n.ID == st.Responder {
 			mine = n.SecretID
 		}
 	}
@@ -179,7 +179,7 @@ func (c *keyChecks) checkSameSecret(ctx context.Context) error {
 	}
 	return fmt.Errorf("nothing was changed: node %s has the secret_file of the backup, but node %s does not; "+
 		"copy the file there, since any node may become the leader and sign zones",
-		st.Asked, strings.Join(others, ", node "))
+		st.Responder, strings.Join(others, ", node "))
 }
 
 // inspectTSIGKeys records the keys that those of the backup must not replace.

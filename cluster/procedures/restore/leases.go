@@ -42,14 +42,14 @@ func (s *attributeSteps) hasLeases(zone *savedZone) bool {
 	}
 	if zone.deletedVersion != nil {
 		for set := range s.ownableRRsets(zone) {
-			if s.savedOwnerships(zone, set.Owner, set.Type).FirstExpiry() != 0 {
+			if s.savedOwnerships(zone, set.Name, set.Type).FirstExpiry() != 0 {
 				return true
 			}
 		}
 		return false
 	}
-	for set := range s.view.Claims(zone.Apex, "") {
-		if set.Claims.FirstExpiry() != 0 {
+	for set := range s.view.Ownerships(zone.Apex, "") {
+		if set.Ownerships.FirstExpiry() != 0 {
 			return true
 		}
 	}
@@ -63,11 +63,11 @@ const LeaseAdvice = "`eider zone rollback` keeps the records of other owners, an
 // gives another owner, another TTL or no lease.
 func (s *attributeSteps) countAffectedLeases(current *store.View, zone *savedZone) (count int) {
 	existing, _ := current.FindZone(zone.Apex)
-	for set := range current.Claims(zone.Apex, "") {
+	for set := range current.Ownerships(zone.Apex, "") {
 		served := draft.RRsetIn(current, existing.ID, set.Name, set.Type)
 		hasSavedTTL := served.TTL == draft.RRsetIn(s.view, zone.ID, set.Name, set.Type).TTL
 		for _, data := range served.Data {
-			ownership := set.Claims.Of(set.Type, data)
+			ownership := set.Ownerships.Of(set.Type, data)
 			saved, isSaved := s.savedOwnership(zone, set.Name, set.Type, data)
 			keepsOwnership := saved.Owner == ownership.Owner && saved.Expires != 0
 			stays := isSaved && hasSavedTTL && keepsOwnership
@@ -101,9 +101,9 @@ func (s *attributeSteps) countLeasesAtRisk(current *store.View) (count int) {
 
 // countLeases returns the number of leased records that a zone serves.
 func countLeases(view *store.View, zone record.Zone) (count int) {
-	for set := range view.Claims(zone.Apex, "") {
+	for set := range view.Ownerships(zone.Apex, "") {
 		for _, data := range draft.RRsetIn(view, zone.ID, set.Name, set.Type).Data {
-			if set.Claims.Of(set.Type, data).Expires != 0 {
+			if set.Ownerships.Of(set.Type, data).Expires != 0 {
 				count++
 			}
 		}
@@ -148,7 +148,7 @@ type recordID struct {
 
 // recordIDOf returns the ID of a record with the data of its saved ownership, whose case a load
 // restores.
-func recordIDOf(rec *ownedRecord, saved record.Claim) recordID {
+func recordIDOf(rec *ownedRecord, saved record.Ownership) recordID {
 	return recordID{rec.Zone.Lower(), rrsetID{rec.Name.Lower(), rec.Type}, string(saved.RData)}
 }
 
@@ -167,7 +167,7 @@ func (s *attributeSteps) findLeaseEnds(ctx context.Context) error {
 			return err
 		}
 		permanent := 0
-		err = s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Claim) {
+		err = s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Ownership) {
 			switch {
 			case saved.Expires == 0:
 			case rec.Expires == 0 && saved.Owner == rec.Owner && !isUnfinished:
@@ -214,7 +214,7 @@ const deferredLeasesPerChange = 128
 
 // servedRecordID returns the ID of a record of a zone in the backup.
 func servedRecordID(zone *savedZone, set *record.RRset, data []byte) recordID {
-	return recordID{zone.Apex.Lower(), rrsetID{set.Owner.Lower(), set.Type}, string(data)}
+	return recordID{zone.Apex.Lower(), rrsetID{set.Name.Lower(), set.Type}, string(data)}
 }
 
 // leasesForContent returns the ops that give the unowned records which the load adds their leases in
@@ -231,7 +231,7 @@ func (s *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 	size := 0
 	mayDefer := s.mayOmitRecords(zone)
 	for set := range s.ownableRRsets(zone) {
-		ownerships := s.savedOwnerships(zone, set.Owner, set.Type)
+		ownerships := s.savedOwnerships(zone, set.Name, set.Type)
 		for _, data := range set.Data {
 			saved := ownerships.Of(set.Type, data)
 			_, exists := s.leaseEnds[servedRecordID(zone, &set, saved.RData)]
@@ -239,11 +239,11 @@ func (s *attributeSteps) leasesForContent(zone *savedZone) (ops []record.Op) {
 				continue
 			}
 
-			op := record.SetClaim(zone.Apex, set.Owner, set.Type, saved)
+			op := record.SetOwnership(zone.Apex, set.Name, set.Type, saved)
 			size += opSize(&op)
 			if size <= maxLoadedLeaseData {
 				ops = append(ops, op)
-			} else if mayDefer && record.HasRData(set.Type, draft.RRsetIn(s.view, zone.ID, set.Owner, set.Type).Data, data) {
+			} else if mayDefer && record.HasRData(set.Type, draft.RRsetIn(s.view, zone.ID, set.Name, set.Type).Data, data) {
 				s.deferredLeases[servedRecordID(zone, &set, data)] = true
 			}
 		}
@@ -287,9 +287,9 @@ func (s *attributeSteps) addDeferredLeases(ctx context.Context) error {
 				if !s.deferredLeases[servedRecordID(zone, &set, data)] {
 					continue
 				}
-				add := record.AddOp(zone.Apex, set.Owner, set.Type, set.TTL, data).WithFlags(record.OpLenient)
-				ownership := s.savedOwnerships(zone, set.Owner, set.Type).Of(set.Type, data)
-				ops = append(ops, add, record.SetClaim(zone.Apex, set.Owner, set.Type, ownership))
+				add := record.AddOp(zone.Apex, set.Name, set.Type, set.TTL, data).WithFlags(record.OpLenient)
+				ownership := s.savedOwnerships(zone, set.Name, set.Type).Of(set.Type, data)
+				ops = append(ops, add, record.SetOwnership(zone.Apex, set.Name, set.Type, ownership))
 			}
 		}
 		for len(ops) > 0 {

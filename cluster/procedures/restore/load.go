@@ -16,7 +16,7 @@ import (
 // loadZones restores the content of the early zones, or of the others.
 func (s *zoneSteps) loadZones(ctx context.Context, early bool) error {
 	loader := draft.Loader{
-		Sender: draft.Sender{Proposer: s.forceProposer(), Patience: s.opts.Patience},
+		Sender: draft.Sender{Proposer: s.forceProposer(), RetryFor: s.opts.RetryFor},
 	}
 	if !s.isTest {
 		loader.Signing = s.out.Signing
@@ -144,7 +144,7 @@ func (s *zoneSteps) removeExtraZones(ctx context.Context, early bool) error {
 	// Members must leave a catalog before it can be deleted.
 	leaveCatalogOp := func(apex record.Name) record.Op { return record.DeleteZoneSettingOp(apex, record.ZoneMember) }
 	queue := s.newQueue()
-	queue.refused = func(c *record.Change) { s.failedZones[c.Ops[0].Owner.Lower()] = true }
+	queue.refused = func(c *record.Change) { s.failedZones[c.Ops[0].Name.Lower()] = true }
 	for _, newOp := range []func(record.Name) record.Op{leaveCatalogOp, record.DeleteZoneOp} {
 		for _, apex := range extra {
 			if err := queue.add(ctx, "removal of zone "+apex.String(), record.Change{Ops: []record.Op{newOp(apex)}}); err != nil {

@@ -28,7 +28,7 @@ func (insp *inspection) inspectDeletedZones(current *store.View) {
 			continue
 		}
 
-		for i, deleted := range slices.Backward(slices.DeleteFunc(current.KeptOf(zone.Apex), isEarlier)) {
+		for i, deleted := range slices.Backward(slices.DeleteFunc(current.RetainedOf(zone.Apex), isEarlier)) {
 			if len(draft.RRsetIn(current, deleted.ID, zone.Apex, record.TypeDNSKEY).Data) > 0 {
 				isSameZone := insp.isSameCluster && zone.deletedVersion == nil && i == 0
 				insp.inspectDeletedKeys(current, zone, &deleted, isSameZone)
@@ -96,17 +96,17 @@ func (insp *inspection) inspectPlaceholders(current *store.View) {
 func (insp *inspection) keepDSOfPlaceholders(zone *savedZone, newer iter.Seq[record.RRset]) {
 	zone.newerDS = map[record.Name][][]byte{}
 	for set := range newer {
-		if (set.Type != record.TypeNS && set.Type != record.TypeDS) || !insp.placeholders[set.Owner.Lower()] {
+		if (set.Type != record.TypeNS && set.Type != record.TypeDS) || !insp.placeholders[set.Name.Lower()] {
 			continue
 		}
 
-		ds := zone.newerDS[set.Owner.Lower()]
+		ds := zone.newerDS[set.Name.Lower()]
 		if set.Type == record.TypeDS {
 			for _, data := range set.Data {
 				ds = append(ds, slices.Clone(data))
 			}
 		}
-		zone.newerDS[set.Owner.Lower()] = ds
+		zone.newerDS[set.Name.Lower()] = ds
 	}
 }
 
@@ -166,17 +166,17 @@ func (insp *inspection) withNewerSigning(zone *savedZone, sets iter.Seq[record.R
 // withNewerDS returns a DS RRset that matches the keys with which its child zone is served after the restore.
 // It is empty if secondaries continue to serve that zone unsigned.
 func (insp *inspection) withNewerDS(zone *savedZone, set record.RRset) record.RRset {
-	if ds, ok := zone.newerDS[set.Owner.Lower()]; ok {
-		return record.RRset{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: ds}
+	if ds, ok := zone.newerDS[set.Name.Lower()]; ok {
+		return record.RRset{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: ds}
 	}
 
-	child := cmp.Or(insp.savedZones[set.Owner.Lower()], &savedZone{})
+	child := cmp.Or(insp.savedZones[set.Name.Lower()], &savedZone{})
 	if child.hasEndedSigning && (insp.isSkipped(child) || child.plan.signing == keepsSignatures) {
 		return record.RRset{}
 	}
 
-	matches := func(ds []byte) bool { return record.IsDSOf(set.Owner, ds, child.newerKeys...) }
-	if ds := dsRecords(set.Owner, child.newerKeys); len(ds) > 0 && !slices.ContainsFunc(set.Data, matches) {
+	matches := func(ds []byte) bool { return record.IsDSOf(set.Name, ds, child.newerKeys...) }
+	if ds := dsRecords(set.Name, child.newerKeys); len(ds) > 0 && !slices.ContainsFunc(set.Data, matches) {
 		if child.plan.signing == keepsSignatures { // the cluster serves it with the saved keys
 			ds = record.SortRData(record.TypeDS, append(ds, set.Data...))
 		}

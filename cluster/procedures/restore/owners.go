@@ -44,13 +44,13 @@ func (s *attributeSteps) restoreOwners(ctx context.Context) error {
 
 	queue := s.newQueue()
 	for _, zone := range s.zones {
-		if zone.isCopy() && s.view.HasClaims(zone.originalName) {
+		if zone.isCopy() && s.view.HasOwnerships(zone.originalName) {
 			s.out.Noticef("the copy %s has no owners or leases: all its records are permanent", zone.Apex)
 		}
 		if !s.restoresOwnership(zone) {
 			continue
 		}
-		mayHaveOwners := hasOwnerships[zone.Apex.Lower()] || s.view.HasClaims(zone.Apex) || zone.deletedVersion != nil
+		mayHaveOwners := hasOwnerships[zone.Apex.Lower()] || s.view.HasOwnerships(zone.Apex) || zone.deletedVersion != nil
 		if !mayHaveOwners {
 			continue
 		}
@@ -65,16 +65,16 @@ func (s *attributeSteps) restoreOwners(ctx context.Context) error {
 }
 
 // savedOwnerships returns the owners and leases of an RRset in the backup.
-func (s *attributeSteps) savedOwnerships(zone *savedZone, name record.Name, t record.Type) record.Claims {
+func (s *attributeSteps) savedOwnerships(zone *savedZone, name record.Name, t record.Type) record.Ownerships {
 	if zone.deletedVersion != nil {
-		return s.view.KeptClaimsOf(zone.deletedVersion, name, t)
+		return s.view.RetainedOwnershipsOf(zone.deletedVersion, name, t)
 	}
-	return s.view.ClaimsOf(zone.Apex, name, t)
+	return s.view.OwnershipsOf(zone.Apex, name, t)
 }
 
 // savedOwnership returns the ownership of a served record in the backup. ok is false if the backup
 // does not have the record.
-func (s *attributeSteps) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Claim, ok bool) {
+func (s *attributeSteps) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Ownership, ok bool) {
 	return s.savedOwnerships(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(s.view, zone.ID, name, t).Data, rdata)
 }
 
@@ -83,7 +83,7 @@ func (s *attributeSteps) savedOwnership(zone *savedZone, name record.Name, t rec
 func (s *attributeSteps) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		visit := func(set record.RRset) bool {
-			return !record.Claimable(set.Type, set.Owner.Equal(zone.Apex)) || yield(set)
+			return !record.IsOwnable(set.Type, set.Name.Equal(zone.Apex)) || yield(set)
 		}
 		for set := range s.view.RRsets(zone.ID, "") {
 			if !visit(set) {
@@ -91,7 +91,7 @@ func (s *attributeSteps) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 			}
 		}
 		for set := range s.annotatedRRsets(zone) {
-			if !visit(record.RRset{Owner: set.Owner, Type: set.Type, Data: set.Note.Disabled}) {
+			if !visit(record.RRset{Name: set.Name, Type: set.Type, Data: set.Annotation.Disabled}) {
 				return
 			}
 		}
@@ -100,27 +100,27 @@ func (s *attributeSteps) ownableRRsets(zone *savedZone) iter.Seq[record.RRset] {
 
 // eachSavedRecord calls fn for each current record of a zone that the backup has, with its
 // ownership in the backup. Others were added since, for example by reverse=auto or a DHCP server.
-func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *ownedRecord, saved record.Claim)) error {
+func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, fn func(rec *ownedRecord, saved record.Ownership)) error {
 	current, err := s.currentState(ctx)
 	if err != nil {
 		return err
 	}
 	existing, _ := current.FindZone(zone.Apex)
 	for set := range s.ownableRRsets(zone) {
-		saved := s.savedOwnerships(zone, set.Owner, set.Type)
-		ownerships := current.ClaimsOf(zone.Apex, set.Owner, set.Type)
+		saved := s.savedOwnerships(zone, set.Name, set.Type)
+		ownerships := current.OwnershipsOf(zone.Apex, set.Name, set.Type)
 		if len(saved)+len(ownerships) == 0 {
 			continue
 		}
 
-		served := draft.RRsetIn(current, existing.ID, set.Owner, set.Type).Data
-		if len(served) > 0 && set.Type.Address() && operator.HasAddressSource(current, existing, set.Owner) {
+		served := draft.RRsetIn(current, existing.ID, set.Name, set.Type).Data
+		if len(served) > 0 && set.Type.Address() && operator.HasAddressSource(current, existing, set.Name) {
 			served = nil // equal addresses that a POOL or an ALIAS generates are other records
 		}
-		disabled := current.NoteOf(zone.Apex, set.Owner, set.Type).Disabled
+		disabled := current.AnnotationOf(zone.Apex, set.Name, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
-				fn(&ownedRecord{Zone: zone.Apex, Name: set.Owner, Type: set.Type, Claim: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
+				fn(&ownedRecord{Zone: zone.Apex, Name: set.Name, Type: set.Type, Ownership: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
 			}
 		}
 	}
@@ -132,7 +132,7 @@ func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 func (s *attributeSteps) restoreZoneOwners(ctx context.Context, zone *savedZone, queue *changeQueue) error {
 	what := "owners and leases of zone " + zone.Apex.String()
 	changes := ownershipChanges{}
-	err := s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Claim) {
+	err := s.eachSavedRecord(ctx, zone, func(rec *ownedRecord, saved record.Ownership) {
 		if end, ok := s.leaseEnds[recordIDOf(rec, saved)]; ok {
 			saved.Expires = max(end, rec.Expires)
 		}

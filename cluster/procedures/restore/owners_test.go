@@ -18,8 +18,8 @@ func TestRecordsAddedAfterTheBackupHaveNoSavedOwner(t *testing.T) {
 		"new.example.org. 300 A 192.0.2.1": false,
 	} {
 		op := storetest.Op(t, record.OpAdd, line)
-		zone, _ := steps.view.ZoneOf(op.Owner)
-		if _, ok := steps.savedOwnership(&savedZone{Zone: zone}, op.Owner, op.Type, op.Data[0]); ok != want {
+		zone, _ := steps.view.ZoneOf(op.Name)
+		if _, ok := steps.savedOwnership(&savedZone{Zone: zone}, op.Name, op.Type, op.Data[0]); ok != want {
 			t.Errorf("%s: in the backup: %t, want %t", line, ok, want)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 type ownedRecord struct {
 	Zone, Name record.Name
 	Type       record.Type
-	record.Claim
+	record.Ownership
 }
 
 // ownershipChanges collects the ops that give existing records the owners and leases of a backup, by
@@ -16,10 +16,10 @@ type ownedRecord struct {
 type ownershipChanges map[record.OwnerID][]record.Op
 
 // add plans to give a record the wanted owner and lease. It shortens no lease.
-func (c ownershipChanges) add(rec *ownedRecord, wanted record.Claim) {
-	wanted = wanted.Restored(rec.Claim)
-	if !wanted.SameTerms(rec.Claim) || wanted.Expires != rec.Expires {
-		c[wanted.Owner] = append(c[wanted.Owner], record.SetClaim(rec.Zone, rec.Name, rec.Type, wanted))
+func (c ownershipChanges) add(rec *ownedRecord, wanted record.Ownership) {
+	wanted = wanted.Restored(rec.Ownership)
+	if !wanted.SameTerms(rec.Ownership) || wanted.Expires != rec.Expires {
+		c[wanted.Owner] = append(c[wanted.Owner], record.SetOwnership(rec.Zone, rec.Name, rec.Type, wanted))
 	}
 }
 

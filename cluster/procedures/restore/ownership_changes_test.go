@@ -13,13 +13,13 @@ import (
 
 func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 	const now = 1000
-	owned := func(owner record.OwnerID, expires int64) record.Claim {
-		return record.Claim{Owner: owner, Expires: expires}
+	owned := func(owner record.OwnerID, expires int64) record.Ownership {
+		return record.Ownership{Owner: owner, Expires: expires}
 	}
 
 	tests := []struct {
 		rule                 string
-		current, saved, want record.Claim
+		current, saved, want record.Ownership
 	}{
 		{rule: "a lost owner", current: owned("", 0), saved: owned("a", 0), want: owned("a", 0)},
 		{rule: "a newer owner", current: owned("b", 0), saved: owned("", 0), want: owned("", 0)},
@@ -56,13 +56,13 @@ func TestOwnershipIsRestoredWithoutShorteningLeases(t *testing.T) {
 			tt.current.RData = op.Data[0]
 			tt.saved.RData = op.Data[0]
 			changes := ownershipChanges{}
-			changes.add(&ownedRecord{Zone: apex, Name: op.Owner, Type: op.Type, Claim: tt.current}, tt.saved)
+			changes.add(&ownedRecord{Zone: apex, Name: op.Name, Type: op.Type, Ownership: tt.current}, tt.saved)
 
 			propose(changes.list())
 
 			view := st.View()
 			defer view.Close()
-			got := view.ClaimsOf(apex, op.Owner, op.Type).Of(op.Type, op.Data[0])
+			got := view.OwnershipsOf(apex, op.Name, op.Type).Of(op.Type, op.Data[0])
 			assert.Equal(t, tt.want.Owner, got.Owner)
 			assert.Equal(t, tt.want.Expires, got.Expires)
 		})

@@ -67,7 +67,7 @@ func (t *target) proposeChanges(ctx context.Context, changes []record.Change) (r
 
 // retryWithoutLeader calls do, and repeats it for up to --retry-for while there is no leader.
 func (t *target) retryWithoutLeader(ctx context.Context, do func() error) error {
-	err := sleep.Retry(ctx, leaderRetryInterval, t.opts.Patience, operator.LacksLeader, do)
+	err := sleep.Retry(ctx, leaderRetryInterval, t.opts.RetryFor, operator.LacksLeader, do)
 	if operator.LacksLeader(err) && ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -119,7 +119,7 @@ func chunkOps(ops []record.Op) iter.Seq[[]record.Op] {
 // chunkLen returns the number of ops in the first part of chunkOps. It keeps the two ops that
 // disable a served record together.
 func chunkLen(ops []record.Op) (n int) {
-	disables := func(n int) bool { return ops[n-1].Kind == record.OpRemove && ops[n].Kind == record.OpNote }
+	disables := func(n int) bool { return ops[n-1].Kind == record.OpRemove && ops[n].Kind == record.OpAnnotate }
 	for size := 0; n < len(ops) && (size < maxSettingsData || disables(n)); n++ {
 		size += opSize(&ops[n])
 	}
@@ -129,7 +129,7 @@ func chunkLen(ops []record.Op) (n int) {
 // opSize returns an upper estimate of the encoded size of an op in bytes.
 func opSize(op *record.Op) int {
 	const fixedFields = 16
-	size := fixedFields + len(op.Zone) + len(op.Owner)
+	size := fixedFields + len(op.Zone) + len(op.Name)
 	for _, d := range op.Data {
 		size += len(d)
 	}
@@ -184,5 +184,5 @@ func downloadBackup(ctx context.Context, node *client.Client) (*backup.File, err
 // upToDateNode returns the client for a read after which the node has all acknowledged changes,
 // even if it lagged behind.
 func (t *target) upToDateNode() *client.Client {
-	return t.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: t.opts.Patience})
+	return t.node.WithLevel(client.Level{Consistency: client.Linearizable, Wait: t.opts.RetryFor})
 }

@@ -287,8 +287,8 @@ func unusedRules(view *store.View) []UnusedRule {
 			missing = "key " + rule.Key.String()
 		case rule.Token != "" && rule.Token != access.AnyToken && tokenNames[rule.Token] == "":
 			missing = "token " + rule.Token
-		case rule.Person != "" && users[rule.Person] == "" && !strings.HasPrefix(rule.Person, tokens.SSOPrefix):
-			missing = "user " + rule.Person
+		case rule.User != "" && users[rule.User] == "" && !strings.HasPrefix(rule.User, tokens.SSOPrefix):
+			missing = "user " + rule.User
 		default:
 			continue
 		}

@@ -26,7 +26,7 @@ type Options struct {
 	OverwriteNewer  bool          // restore a zone although a newer copy cannot be saved, and with the keys of the backup
 	Force           bool          // override the checks at the end of inspectCluster
 	DryRun          bool          // the node is a sandbox
-	Patience        time.Duration // maximum wait for a leader, for each request
+	RetryFor        time.Duration // maximum wait for a leader, for each request
 
 	// FetchKey returns a TSIG key of the cluster with its secret. Only Run needs it.
 	FetchKey func(context.Context, *client.Client, record.Name) (*tsig.Key, error)

@@ -52,7 +52,7 @@ func settingOps(t *testing.T, text string) []record.Op {
 }
 
 func TestDeletedZoneIsSelectedOnlyByName(t *testing.T) {
-	r := openBackup(t, record.Op{Kind: record.OpZoneDelete, Owner: apex})
+	r := openBackup(t, record.Op{Kind: record.OpZoneDelete, Name: apex})
 	r.SelectAll()
 	assert.Empty(t, r.zones)
 	err := errors.Join(r.Select(apex), r.Select(record.MustName("EXAMPLE.org.")))
@@ -185,7 +185,7 @@ func TestRecordIsDisabledWithinOneChange(t *testing.T) {
 		return record.Op{Kind: kind, Data: [][]byte{make([]byte, maxSettingsData)}}
 	}
 	var sizes []int
-	for part := range chunkOps([]record.Op{large(record.OpNote), large(record.OpRemove), large(record.OpNote), {}, {}, {}}) {
+	for part := range chunkOps([]record.Op{large(record.OpAnnotate), large(record.OpRemove), large(record.OpAnnotate), {}, {}, {}}) {
 		sizes = append(sizes, len(part))
 	}
 	assert.Equal(t, []int{1, 2, 3}, sizes)

@@ -69,7 +69,7 @@ func (insp *inspection) inspectSecondaries(current *store.View) {
 func wasPromoted(current *store.View, apex record.Name, savedPrimaries []byte) bool {
 	setting := func(n record.ZoneSetting) []byte { return current.ZoneSetting(apex, n) }
 	if _, exists := current.FindZone(apex); !exists {
-		for _, version := range current.KeptOf(apex) { // the last one is the newest
+		for _, version := range current.RetainedOf(apex) { // the last one is the newest
 			if version.Deleted {
 				setting = version.Setting
 			}

@@ -24,7 +24,7 @@ func (c *keyChecks) checkSecrets(ctx context.Context) error {
 	}
 
 	st, err := c.node.Cluster(ctx)
-	at := slices.IndexFunc(st.Nodes, func(n monitor.NodeStatus) bool { return n.ID == st.Asked })
+	at := slices.IndexFunc(st.Nodes, func(n monitor.NodeStatus) bool { return n.ID == st.Responder })
 	if err != nil || at < 0 {
 		return err
 	}

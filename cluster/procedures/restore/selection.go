@@ -72,7 +72,7 @@ func findSavedZone(view *store.View, apex record.Name) (savedZone, bool) {
 	if zone, ok := view.FindZone(apex); ok {
 		return savedZone{Zone: zone, originalName: zone.Apex}, true
 	}
-	for _, zv := range slices.Backward(view.KeptOf(apex)) {
+	for _, zv := range slices.Backward(view.RetainedOf(apex)) {
 		if zv.Deleted {
 			return savedZone{Zone: zv.Zone, originalName: zv.Apex, deletedVersion: &zv}, true
 		}

@@ -97,7 +97,7 @@ func (s *zoneSteps) replaceSerial(zone *savedZone, sets iter.Seq[record.RRset]) 
 
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if set.Owner.Equal(zone.Apex) {
+			if set.Name.Equal(zone.Apex) {
 				switch set.Type {
 				case record.TypeZONEMD:
 					continue

@@ -29,11 +29,11 @@ func (insp *inspection) hiddenViewRRsets(zone *savedZone) (hidden []string) {
 		}
 		for _, data := range set.Data {
 			inView, _ := record.SplitInView(data) // the store has validated it
-			served, _ := insp.view.InView(zone.ID, set.Owner.Key(), inView.View, nil)
+			served, _ := insp.view.InView(zone.ID, set.Name.Key(), inView.View, nil)
 			for _, rrset := range served {
-				hasDefault := len(draft.RRsetIn(insp.view, zone.ID, set.Owner, rrset.Type).Data) > 0
+				hasDefault := len(draft.RRsetIn(insp.view, zone.ID, set.Name, rrset.Type).Data) > 0
 				if rrset.Type != record.Nothing && rrset.Set.Count() > 0 && !hasDefault {
-					hidden = append(hidden, fmt.Sprintf("%s@%s %s", set.Owner, inView.View, zonefile.TypeString(rrset.Type)))
+					hidden = append(hidden, fmt.Sprintf("%s@%s %s", set.Name, inView.View, zonefile.TypeString(rrset.Type)))
 				}
 			}
 		}

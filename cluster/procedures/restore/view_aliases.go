@@ -42,7 +42,7 @@ func (s *zoneSteps) restoreAliasesOfViews(ctx context.Context) error {
 // observation exists only within their change, so no other name gets these addresses.
 func (s *zoneSteps) keptAddressOps(zone *savedZone, alias store.AddressSource) []record.Op {
 	var saved record.Observation
-	sets, _ := s.view.InView(zone.ID, alias.Owner.Key(), alias.View, nil)
+	sets, _ := s.view.InView(zone.ID, alias.Name.Key(), alias.View, nil)
 	for _, set := range sets {
 		for it := set.Set.Data(); set.Type.Address() && it.Next(); {
 			address, _ := netip.AddrFromSlice(it.RData())
@@ -50,7 +50,7 @@ func (s *zoneSteps) keptAddressOps(zone *savedZone, alias store.AddressSource) [
 		}
 	}
 
-	name := alias.Owner.Under(zone.originalName, zone.Apex)
+	name := alias.Name.Under(zone.originalName, zone.Apex)
 	target := record.Name(alias.RData).Under(zone.originalName, zone.Apex)
 	if len(saved.Addresses) == 0 || name == "" || target == "" {
 		return nil

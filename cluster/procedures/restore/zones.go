@@ -69,7 +69,7 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range (draft.Generated{Signatures: true}).Without(zone.originalName, sets) {
-			set.Owner = set.Owner.Under(zone.originalName, zone.Apex)
+			set.Name = set.Name.Under(zone.originalName, zone.Apex)
 			data := make([][]byte, 0, len(set.Data))
 			for _, d := range set.Data {
 				d = record.RDataUnder(set.Type, d, zone.originalName, zone.Apex)
@@ -78,7 +78,7 @@ func renameRRsets(zone *savedZone, sets iter.Seq[record.RRset]) iter.Seq[record.
 				}
 			}
 			set.Data = data
-			if set.Owner != "" && len(data) > 0 && !yield(set) {
+			if set.Name != "" && len(data) > 0 && !yield(set) {
 				return
 			}
 		}
@@ -105,7 +105,7 @@ func (s *zoneSteps) zoneContent(zone *savedZone) iter.Seq[record.RRset] {
 	catalog := record.Classifier{Apex: zone.Apex, Catalog: true}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if !catalog.GeneratesRRset(set.Owner, set.Type) && !yield(set) {
+			if !catalog.GeneratesRRset(set.Name, set.Type) && !yield(set) {
 				return
 			}
 		}

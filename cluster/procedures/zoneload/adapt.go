@@ -41,7 +41,7 @@ func (r *loadRun) completeTransfer(ctx context.Context, f *readFile, apex record
 
 	transfer := draft.New(apex, draft.Bounds{})
 	err = f.records.each(f.source.Path, r.reader.options(f.source), func(rr draft.Record) error {
-		return transfer.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+		return transfer.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 	})
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func EachRecord(src Source, emit func(apex record.Name, rr zonefile.RR) error) e
 		return err
 	}
 	_, err = zonefile.ReadFile(src.Path, reader.options(src), func(rr zonefile.RR) error {
-		apex, ok := file.summary.ApexOf(rr.Owner)
+		apex, ok := file.summary.ApexOf(rr.Name)
 		if !ok {
 			return nil // loading skips it, too
 		}
@@ -70,7 +70,7 @@ func GuardViolations(src Source, g *record.Guard) (violations []string, err erro
 			apexes = append(apexes, apex)
 		}
 		for i := range g.Keeps {
-			if r := &g.Keeps[i]; slices.Contains(r.Types, rr.Type) && rr.Owner.Equal(r.Under(apex)) {
+			if r := &g.Keeps[i]; slices.Contains(r.Types, rr.Type) && rr.Name.Equal(r.Under(apex)) {
 				satisfied[place{apex, i}] = true
 			}
 		}

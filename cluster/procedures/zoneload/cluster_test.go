@@ -98,8 +98,8 @@ func unpackLoadSets(ops []record.Op) (unpacked []record.Op) {
 
 		for _, encoded := range op.Data {
 			relative, t, stored, _ := record.ImportedSet(encoded).Split()
-			set := stored.RRset(record.Name(relative)+op.Owner, t)
-			unpacked = append(unpacked, record.LoadAddOp(op.Load, set.Owner, t, set.TTL, set.Data...))
+			set := stored.RRset(record.Name(relative)+op.Name, t)
+			unpacked = append(unpacked, record.LoadAddOp(op.Load, set.Name, t, set.TTL, set.Data...))
 		}
 	}
 	return unpacked
@@ -110,10 +110,10 @@ func (f *fakeCluster) change(c record.Change) record.Result {
 	for _, op := range unpackLoadSets(c.Ops) {
 		l := f.loads[op.Load]
 		switch {
-		case op.Kind == record.OpLoadBegin && op.Flags&record.OpIfAbsent != 0 && f.zones[op.Owner.Lower()] != nil:
+		case op.Kind == record.OpLoadBegin && op.Flags&record.OpIfAbsent != 0 && f.zones[op.Name.Lower()] != nil:
 			return record.Result{Status: record.Unchanged, Index: f.index, Reason: "the zone exists"}
 		case op.Kind == record.OpLoadBegin:
-			f.loads[op.Load] = &fakeLoad{apex: op.Owner, byOwner: map[string]int{}}
+			f.loads[op.Load] = &fakeLoad{apex: op.Name, byOwner: map[string]int{}}
 			f.open = max(f.open, len(f.loads))
 		case op.Kind == record.OpLoadAbort:
 			delete(f.loads, op.Load)
@@ -131,7 +131,7 @@ func (f *fakeCluster) change(c record.Change) record.Result {
 			f.zones[l.apex.Lower()] = l
 			res.Zones = append(res.Zones, record.ZoneSerial{Zone: l.apex, Serial: 2})
 		default:
-			l.byOwner[op.Owner.String()] += len(op.Data)
+			l.byOwner[op.Name.String()] += len(op.Data)
 			l.records += len(op.Data)
 		}
 	}

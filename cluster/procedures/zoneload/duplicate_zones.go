@@ -39,7 +39,7 @@ func apexOf(src Source) record.Name {
 	if form != zonefile.RFC1035 { // other formats may contain several zones, and parts of zones
 		return ""
 	}
-	return soa.Owner
+	return soa.Name
 }
 
 // firstSOA returns the SOA record at the start of a file, if any, and the format of the file.

@@ -73,7 +73,7 @@ func ZoneOfUpload(fileName, head string) record.Name {
 		if rr.Type != record.TypeSOA {
 			return nil
 		}
-		apex = rr.Owner
+		apex = rr.Name
 		return errFoundApex
 	})
 	return apex

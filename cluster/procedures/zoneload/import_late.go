@@ -56,7 +56,7 @@ func (im *importer) loadBeforeTypedRecords(ctx context.Context, src Source, apex
 			return record.Result{}, err
 		}
 
-		zone = &draft.Zone{Apex: apex, Flags: run.flags(), By: sourceAuthor(src), Pre: version.Still(apex)}
+		zone = &draft.Zone{Apex: apex, Flags: run.flags(), By: sourceAuthor(src), Pre: version.Precondition(apex)}
 		zone.More = slices.Concat(marks.Ops, typed)
 		if err := run.sendZones(ctx, src, f.summary, f.records, zone); err != nil {
 			return record.Result{}, err
@@ -93,13 +93,13 @@ func (im *importer) collectMixed(loaded *Loaded, typed []record.Op) func(draft.R
 	rrsetKey := func(name record.Name, t record.Type) string { return string(record.AppendTypeKey(name.Key(), t)) }
 	typedData := map[string][][]byte{}
 	for _, op := range typed {
-		typedData[rrsetKey(op.Owner, op.Type)] = op.Data
+		typedData[rrsetKey(op.Name, op.Type)] = op.Data
 	}
 
 	return func(rr draft.Record) error {
-		data, isTyped := typedData[rrsetKey(rr.Owner, rr.Type)]
+		data, isTyped := typedData[rrsetKey(rr.Name, rr.Type)]
 		if isTyped && !containsRData(data, &rr) && im.hasRecord(loaded.Zone, &rr) { // a typed CNAME replaces that of the file
-			loaded.Mixed = append(loaded.Mixed, zonefile.RR{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: bytes.Clone(rr.Data)})
+			loaded.Mixed = append(loaded.Mixed, zonefile.RR{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: bytes.Clone(rr.Data)})
 		}
 		return nil
 	}
@@ -110,7 +110,7 @@ func (im *importer) hasRecord(apex record.Name, rr *draft.Record) bool {
 	defer view.Close()
 
 	zone, exists := view.FindZone(apex)
-	return exists && containsRData(draft.RRsetIn(view, zone.ID, rr.Owner, rr.Type).Data, rr)
+	return exists && containsRData(draft.RRsetIn(view, zone.ID, rr.Name, rr.Type).Data, rr)
 }
 
 func containsRData(list [][]byte, rr *draft.Record) bool {
@@ -142,7 +142,7 @@ func (im *importer) typedRecords(apex record.Name) ([]record.Op, ZoneVersion, er
 			continue
 		}
 
-		if set.Type == record.TypeNS && set.Owner.Equal(apex) {
+		if set.Type == record.TypeNS && set.Name.Equal(apex) {
 			set.Data = record.WithoutRData(set.Type, set.Data, [][]byte{zonefile.DefaultNS(apex)})
 		}
 		if len(set.Data) > 0 {
@@ -159,7 +159,7 @@ func addAsTyped(apex record.Name, set record.RRset) record.Op {
 		data[i] = bytes.Clone(set.Data[i])
 	}
 
-	op := record.AddOp(apex, set.Owner, set.Type, set.TTL, data...)
+	op := record.AddOp(apex, set.Name, set.Type, set.TTL, data...)
 	if set.TTL == zoneconfig.DefaultTTL { // a line without a TTL keeps that of the file's RRset
 		return op.WithFlags(record.OpKeepTTL)
 	}

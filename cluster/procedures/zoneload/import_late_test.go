@@ -33,7 +33,7 @@ func TestLateFileReportsItsRecordsBesideTypedOnes(t *testing.T) {
 
 			var mixed []string
 			for _, rr := range result.Mixed {
-				mixed = append(mixed, rr.Owner.String()+" "+zonefile.FormatRData(rr.Type, rr.Data))
+				mixed = append(mixed, rr.Name.String()+" "+zonefile.FormatRData(rr.Type, rr.Data))
 			}
 			assert.False(t, result.Unchanged)
 			assert.Equal(t, tt.want, mixed)

@@ -88,9 +88,9 @@ func (im *importer) warnAboutHiddenRecords(loaded *Loaded) {
 	}
 
 	for set := range view.RRsets(parent.ID, loaded.Zone) {
-		if set.Owner.In(loaded.Zone) {
+		if set.Name.In(loaded.Zone) {
 			what := fmt.Sprintf("the zone %s hides records that were added to %s, such as %s %s; add them again. To list them: %s",
-				loaded.Zone, parent.Apex, set.Owner, zonefile.TypeString(set.Type), suggest.Command("eider zone dump %v", parent.Apex))
+				loaded.Zone, parent.Apex, set.Name, zonefile.TypeString(set.Type), suggest.Command("eider zone dump %v", parent.Apex))
 			im.loader.Warn(zonefile.Warning{File: loaded.Source.Path, What: what})
 		}
 		return // the names below an apex follow it directly
@@ -216,7 +216,7 @@ func (im *importer) inspect(apex record.Name) (soa []byte, isAutoZone bool) {
 func addRecords(records *draft.RecordSet, sets []record.RRset) {
 	for _, set := range sets {
 		for _, data := range set.Data {
-			records.Add(set.Owner, set.Type, bytes.Clone(data))
+			records.Add(set.Name, set.Type, bytes.Clone(data))
 		}
 	}
 }
@@ -224,7 +224,7 @@ func addRecords(records *draft.RecordSet, sets []record.RRset) {
 // hasRecords reports whether records contains those of sets, apart from the SOA record.
 func hasRecords(records *draft.RecordSet, sets []record.RRset) bool {
 	for _, set := range sets {
-		isMissing := func(data []byte) bool { return !records.Has(set.Owner, set.Type, data) }
+		isMissing := func(data []byte) bool { return !records.Has(set.Name, set.Type, data) }
 		if set.Type != record.TypeSOA && slices.ContainsFunc(set.Data, isMissing) {
 			return false
 		}

@@ -50,7 +50,7 @@ func (it *importTest) add(lines ...string) {
 		if op.TTL == zoneconfig.DefaultTTL {
 			op = op.WithFlags(record.OpKeepTTL)
 		}
-		it.apply(record.EnsureZoneOp(importedApex, op.Owner, zoneconfig.DefaultTTL, invented), op)
+		it.apply(record.EnsureZoneOp(importedApex, op.Name, zoneconfig.DefaultTTL, invented), op)
 	}
 }
 

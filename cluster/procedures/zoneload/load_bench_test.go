@@ -22,7 +22,7 @@ func BenchmarkLoad(b *testing.B) {
 	large := writeFile(b, b.TempDir(), "big.test.zone", text)
 	content := draft.New(record.MustName("big.test"), draft.Bounds{})
 	if _, err := zonefile.Read(strings.NewReader(text), zonefile.Options{}, func(rr zonefile.RR) error {
-		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+		return content.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 	}); err != nil {
 		b.Fatal(err)
 	}

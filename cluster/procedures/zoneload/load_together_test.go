@@ -59,7 +59,7 @@ func storeContent(p *zonetest.Proposer) string {
 	for z := range v.Zones() {
 		fmt.Fprintf(&b, "%v %d\n", z.Apex, z.Serial)
 		for set := range v.RRsets(z.ID, "") {
-			fmt.Fprintf(&b, "  %v %v %d %x %x\n", set.Owner, set.Type, set.TTL, set.Data, set.Sigs)
+			fmt.Fprintf(&b, "  %v %v %d %x %x\n", set.Name, set.Type, set.TTL, set.Data, set.Sigs)
 		}
 		for h := range v.History(z.Apex) {
 			fmt.Fprintf(&b, "  %d to %d by %s: %t, %d and %d\n", h.From, h.To, h.By, h.Start, len(h.Removed), len(h.Added))
@@ -76,7 +76,7 @@ type batchCounter struct {
 
 func (c *batchCounter) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	for i := range changes {
-		if changes[i].Each {
+		if changes[i].Independent {
 			c.batches++
 		}
 	}
@@ -102,7 +102,7 @@ func TestLoadingTogetherEqualsSeparateLoads(t *testing.T) {
 				require.NoError(t, err)
 				for n := range 10 {
 					apex := record.MustName(fmt.Sprintf("z%d.test", n))
-					_, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}})
+					_, err := d.Propose(t.Context(), []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Name: apex}}}})
 					require.NoError(t, err)
 				}
 
@@ -171,7 +171,7 @@ type plainCluster struct{ operator.Proposer }
 func (p plainCluster) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
 	changes = slices.Clone(changes)
 	for i := range changes {
-		if changes[i].Each {
+		if changes[i].Independent {
 			return nil, errors.New("the change has several zones")
 		}
 		changes[i].Ops = unpackLoadSets(changes[i].Ops)

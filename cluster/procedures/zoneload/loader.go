@@ -32,9 +32,9 @@ type Loader struct {
 	Lenient  bool // accept data that the state machine would refuse, and warn
 	Strict   bool // stop at the first invalid file and return its error
 
-	// Timeout applies to each proposal; 0: DefaultLoadTimeout. Patience limits the retries while
+	// Timeout applies to each proposal; 0: DefaultLoadTimeout. RetryFor limits the retries while
 	// there is no leader; 0: until ctx is done.
-	Timeout, Patience time.Duration
+	Timeout, RetryFor time.Duration
 
 	// Held returns the current version of a zone when its load starts. If the zone has changed when
 	// the new content would replace it, the load is refused. If Held is nil, such changes are
@@ -135,7 +135,7 @@ type loadRun struct {
 func (l *Loader) newRun(each func(Loaded)) *loadRun {
 	run := &loadRun{Loader: l, each: each, versions: make(map[record.Name]ZoneVersion), synthesizedSOA: make(map[record.Name]bool)}
 	run.reader = Reader{Lenient: l.Lenient, Warn: l.Warn, Check: l.Check}
-	run.zones.Sender = draft.Sender{Proposer: l.Proposer, Timeout: l.Timeout, Patience: l.Patience, Ready: l.Ready, Signing: l.Signing}
+	run.zones.Sender = draft.Sender{Proposer: l.Proposer, Timeout: l.Timeout, RetryFor: l.RetryFor, Ready: l.Ready, Signing: l.Signing}
 	return run
 }
 
@@ -238,10 +238,10 @@ func (r *loadRun) sendRecords(src Source, file *recordBuffer, zones fileZones, a
 	var sendErr error
 	var zone *draft.Zone
 	err := file.each(src.Path, r.reader.options(src), func(rr draft.Record) error {
-		if zone == nil || len(zones) > 1 || !rr.Owner.In(zone.Apex) { // most files have one zone
+		if zone == nil || len(zones) > 1 || !rr.Name.In(zone.Apex) { // most files have one zone
 			var ok bool
-			if zone, ok = zones.zoneOf(rr.Owner); !ok {
-				return fmt.Errorf("%s: %s is outside the zones of this file", src.Path, rr.Owner)
+			if zone, ok = zones.zoneOf(rr.Name); !ok {
+				return fmt.Errorf("%s: %s is outside the zones of this file", src.Path, rr.Name)
 			}
 		}
 		if zone != nil {

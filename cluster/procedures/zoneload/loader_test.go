@@ -148,7 +148,7 @@ func TestLoadContent(t *testing.T) {
 	_, err := loadFiles(t, Loader{Proposer: f}, path)
 	require.NoError(t, err)
 	want := map[string]int{}
-	_, err = zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Owner.String()]++; return nil })
+	_, err = zonefile.ReadFile(path, zonefile.Options{}, func(rr zonefile.RR) error { want[rr.Name.String()]++; return nil })
 	require.NoError(t, err)
 	got := f.zones[record.MustName("big.test")].byOwner
 	require.Len(t, got, len(want))
@@ -617,7 +617,7 @@ func TestLoadOverChanges(t *testing.T) {
 					require.NoError(t, err)
 				}
 				res, err := d.Propose(t.Context(), []record.Change{
-					{Ops: []record.Op{{Kind: record.OpAdd, Owner: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}},
+					{Ops: []record.Op{{Kind: record.OpAdd, Name: edit, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}}},
 				})
 				require.NoError(t, err)
 				require.Equal(t, record.OK, res[0].Status)

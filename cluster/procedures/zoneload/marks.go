@@ -19,8 +19,8 @@ import (
 // change, so that one undo reverses it all. Records that the zone has keep theirs: these are newer than
 // the dump.
 
-// maxClaimBytes is the room for owners and leases in the last change of a load.
-const maxClaimBytes = record.MaxValidatedChange - record.MaxChange
+// maxOwnershipBytes is the room for owners and leases in the last change of a load.
+const maxOwnershipBytes = record.MaxValidatedChange - record.MaxChange
 
 // MarkOptions are the choices of the user about the marks of a dump.
 type MarkOptions struct {
@@ -45,7 +45,7 @@ type MarkPlan struct {
 type markedRecord struct {
 	name record.Name
 	t    record.Type
-	record.Claim
+	record.Ownership
 
 	needsLease bool // it is new, and its mark has a lease
 }
@@ -69,28 +69,28 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 
 		// Where the cluster does not maintain PTR records, those of a dump become manual ones by default.
 		ignoresMark := rr.IsAutomatic() && (zone.Generated.Reverse || !options.Adopt)
-		if ignoresMark || !record.Claimable(rr.Type, rr.Owner.Equal(zone.Apex)) {
+		if ignoresMark || !record.IsOwnable(rr.Type, rr.Name.Equal(zone.Apex)) {
 			continue
 		}
 
-		marked := markedRecord{name: rr.Owner, t: rr.Type}
-		marked.Claim = record.Claim{RData: rr.Data, Owner: rr.Mark.Owner, Shared: rr.Mark.Shared}
-		current := zone.Records(rr.Owner, rr.Type)
-		if at := slices.IndexFunc(current, func(c record.Claim) bool { return record.EqualRData(rr.Type, c.RData, rr.Data) }); at >= 0 {
+		marked := markedRecord{name: rr.Name, t: rr.Type}
+		marked.Ownership = record.Ownership{RData: rr.Data, Owner: rr.Mark.Owner, Shared: rr.Mark.Shared}
+		current := zone.Records(rr.Name, rr.Type)
+		if at := slices.IndexFunc(current, func(c record.Ownership) bool { return record.EqualRData(rr.Type, c.RData, rr.Data) }); at >= 0 {
 			if options.Adopt {
 				plan.adopt(marked, current[at])
 			}
 			continue
 		}
 
-		text := fmt.Sprintf("%s %s in line %d", rr.Owner, zonefile.TypeString(rr.Type), rr.Line)
+		text := fmt.Sprintf("%s %s in line %d", rr.Name, zonefile.TypeString(rr.Type), rr.Line)
 		isLeased := rr.Mark.Expires != 0
 		switch {
 		case seemsMisplaced(rr.Mark, current):
 			misplaced = append(misplaced, text)
 			continue
 		case isLeased && rr.Mark.Expires <= now && !isSealed:
-			plan.Ended.Add(rr.Owner, rr.Type, rr.Data)
+			plan.Ended.Add(rr.Name, rr.Type, rr.Data)
 			skipped = append(skipped, text)
 			continue
 		case isLeased && dropsLeases:
@@ -112,11 +112,11 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 
 // seemsMisplaced reports whether a mark that names neither its RRset nor its record, as in the dumps of
 // earlier releases, resembles none of the current records of the RRset that it precedes.
-func seemsMisplaced(mark *zonefile.Mark, current []record.Claim) bool {
+func seemsMisplaced(mark *zonefile.Mark, current []record.Ownership) bool {
 	if mark.HasHeading || !mark.WholeRRset || len(current) == 0 {
 		return false
 	}
-	return !slices.ContainsFunc(current, func(c record.Claim) bool {
+	return !slices.ContainsFunc(current, func(c record.Ownership) bool {
 		if mark.Expires != 0 {
 			return c.Expires != 0
 		}
@@ -131,7 +131,7 @@ func (p *MarkPlan) warnOf(format string, records []string) {
 }
 
 // adopt plans to give an existing record its marked owner. It keeps its lease, or stays permanent.
-func (p *MarkPlan) adopt(marked markedRecord, current record.Claim) {
+func (p *MarkPlan) adopt(marked markedRecord, current record.Ownership) {
 	mayTake := current.Owner == "" || p.options.Overrides()&record.OverrideOwners != 0
 	if marked.Owner != "" && !marked.SameTerms(current) && mayTake {
 		marked.Expires = current.Expires
@@ -143,9 +143,9 @@ func (p *MarkPlan) adopt(marked markedRecord, current record.Claim) {
 func (p *MarkPlan) claim(added []markedRecord, level uint16) {
 	size := 0
 	for i, r := range added {
-		op := record.ClaimIfNew(p.apex, r.name, r.t, r.Claim)
+		op := record.OwnershipIfNew(p.apex, r.name, r.t, r.Ownership)
 		size += opSize(&op)
-		if size > maxClaimBytes || level < record.NewClaimLevel {
+		if size > maxOwnershipBytes || level < record.OwnershipIfNewLevel {
 			p.later = append(p.later, added[i:]...)
 			break
 		}
@@ -184,11 +184,11 @@ func (p *MarkPlan) avoidFurtherChanges() {
 
 // leaseOp returns the op that gives a record its lease, with an owner that the caller may certainly set.
 func (p *MarkPlan) leaseOp(r *markedRecord) record.Op {
-	lease := record.Claim{RData: r.RData, Expires: r.Expires}
+	lease := record.Ownership{RData: r.RData, Expires: r.Expires}
 	if p.options.Owner != operator.OwnerSelf {
 		lease.Owner = p.options.Owner
 	}
-	return record.SetClaim(p.apex, r.name, r.t, lease)
+	return record.SetOwnership(p.apex, r.name, r.t, lease)
 }
 
 func opSize(op *record.Op) int {
@@ -212,7 +212,7 @@ func (p *MarkPlan) Finish(ctx context.Context, to operator.Proposer) error {
 	byOwner := map[record.OwnerID][]record.Op{}
 	for _, r := range p.later {
 		if r.Owner != "" {
-			byOwner[r.Owner] = append(byOwner[r.Owner], record.SetClaim(p.apex, r.name, r.t, r.Claim))
+			byOwner[r.Owner] = append(byOwner[r.Owner], record.SetOwnership(p.apex, r.name, r.t, r.Ownership))
 		}
 		if r.needsLease {
 			leases = append(leases, p.leaseOp(&r))
@@ -238,7 +238,7 @@ func (p *MarkPlan) Finish(ctx context.Context, to operator.Proposer) error {
 
 // proposeInParts proposes ops in as many changes as they need. A refusal is an error.
 func proposeInParts(ctx context.Context, to operator.Proposer, ops []record.Op) error {
-	sender := draft.Sender{Proposer: to, Patience: draft.DefaultTimeout}
+	sender := draft.Sender{Proposer: to, RetryFor: draft.DefaultTimeout}
 	for len(ops) > 0 {
 		n := 0
 		for size := 0; n < len(ops) && size < record.MaxEntry; n++ {

@@ -72,12 +72,12 @@ func (r *loadRun) zonesOf(f *readFile) ([]FileZone, error) {
 	}
 
 	err := f.records.each(src.Path, r.reader.options(src), func(rr draft.Record) error {
-		for name := rr.Owner.Lower(); ; name = name.Parent() {
+		for name := rr.Name.Lower(); ; name = name.Parent() {
 			if content, ok := contents[name]; ok {
-				return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+				return content.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 			}
 			if name == record.Root {
-				return fmt.Errorf("%s is outside the zones of this file", rr.Owner)
+				return fmt.Errorf("%s is outside the zones of this file", rr.Name)
 			}
 		}
 	})

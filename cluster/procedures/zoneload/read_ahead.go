@@ -74,7 +74,7 @@ func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zon
 	keepsAutomatic := sync.OnceValues(func() (bool, error) { return r.KeepsAutomatic(apex) })
 	return r.recordVersions(ctx, func(rr zonefile.RR) error {
 		if rr.Type == record.TypeSOA {
-			apex = rr.Owner
+			apex = rr.Name
 			f.soa[apex.Lower()] = rr.Data
 		}
 		if rr.IsAutomatic() && r.KeepsAutomatic != nil && apex != "" {

@@ -232,7 +232,7 @@ func (r *Reader) checkApexes(f *parsedFile) error {
 	src := f.source
 	for _, rr := range f.summary.Synthesized {
 		if r.NeedsSOA && rr.Type == record.TypeSOA {
-			return NoSOA(src.name(), rr.Owner)
+			return NoSOA(src.name(), rr.Name)
 		}
 	}
 

@@ -40,7 +40,7 @@ func (b *recordBuffer) add(rr zonefile.RR) error {
 		if !b.packed.Fits() {
 			b.sorted = new(sorted.Records)
 			b.discardOnError(b.packed.Each(func(r draft.Record) error {
-				return b.sorted.Add(zonefile.RR{Owner: r.Owner, Type: r.Type, TTL: r.TTL, Data: r.Data})
+				return b.sorted.Add(zonefile.RR{Name: r.Name, Type: r.Type, TTL: r.TTL, Data: r.Data})
 			}))
 			b.packed = draft.Pack{}
 		}
@@ -49,7 +49,7 @@ func (b *recordBuffer) add(rr zonefile.RR) error {
 }
 
 func recordOf(rr zonefile.RR) draft.Record {
-	return draft.Record{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: rr.Data}
+	return draft.Record{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: rr.Data}
 }
 
 // discardOnError discards the records if storing them failed.
@@ -67,7 +67,7 @@ func (b *recordBuffer) each(path string, o zonefile.Options, fn func(draft.Recor
 		return b.eachStored(path, o, fn)
 	}
 	return b.eachStored(path, o, func(r draft.Record) error {
-		if b.skipped.Has(r.Owner, r.Type, r.Data) {
+		if b.skipped.Has(r.Name, r.Type, r.Data) {
 			return nil
 		}
 		return fn(r)

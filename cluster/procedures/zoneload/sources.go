@@ -230,7 +230,7 @@ func isZoneFile(path string) bool {
 
 	isApexRecord := func(rr zonefile.RR) bool {
 		if rr.Type == record.TypeNS && hasNS {
-			return origin != "" && rr.Owner.Equal(origin)
+			return origin != "" && rr.Name.Equal(origin)
 		}
 		return rr.Type == record.TypeSOA
 	}

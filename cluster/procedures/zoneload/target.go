@@ -24,16 +24,16 @@ type Target struct {
 
 	// Records returns the records that the zone has in an RRset, each with its owner and lease, if any.
 	// Generated addresses do not count.
-	Records func(name record.Name, t record.Type) []record.Claim
+	Records func(name record.Name, t record.Type) []record.Ownership
 }
 
 // TargetIn returns a zone of a view. It is valid while the view is open.
 func TargetIn(view store.Reader, apex record.Name) *Target {
 	zone, _ := record.ZoneAt(view, apex)
-	records := func(name record.Name, t record.Type) (list []record.Claim) {
+	records := func(name record.Name, t record.Type) (list []record.Ownership) {
 		stored := operator.ReadRRset(view, zone, name, t)
-		for _, data := range slices.Concat(stored.Data, stored.Note.Disabled) {
-			ownership := stored.Claims.Of(t, data)
+		for _, data := range slices.Concat(stored.Data, stored.Annotation.Disabled) {
+			ownership := stored.Ownerships.Of(t, data)
 			ownership.RData = data
 			list = append(list, ownership)
 		}
@@ -50,11 +50,11 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 	}
 	isMarked := map[rrsetKey]bool{}
 	for i := range file.marked {
-		isMarked[keyOf(file.marked[i].Owner, file.marked[i].Type)] = true
+		isMarked[keyOf(file.marked[i].Name, file.marked[i].Type)] = true
 	}
 
-	existing := map[rrsetKey][]record.Claim{}
-	target := &Target{Apex: apex, Records: func(name record.Name, t record.Type) []record.Claim { return existing[keyOf(name, t)] }}
+	existing := map[rrsetKey][]record.Ownership{}
+	target := &Target{Apex: apex, Records: func(name record.Name, t record.Type) []record.Ownership { return existing[keyOf(name, t)] }}
 
 	var err error
 	if target.Level, err = node.FeatureLevel(ctx); err != nil {
@@ -65,7 +65,7 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 	}
 
 	_, err = node.Records(ctx, client.Filter{Zone: apex}, func(rec history.Record) error {
-		key := rrsetKey{name: strings.ToLower(rec.Owner), t: rec.Type}
+		key := rrsetKey{name: strings.ToLower(rec.Name), t: rec.Type}
 		if !isMarked[key] || rec.Generated {
 			return nil
 		}

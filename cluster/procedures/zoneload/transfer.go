@@ -59,14 +59,14 @@ func missingLocalRRsets(current, next *draft.Content) localRRsets {
 	missing := localRRsets{}
 	for set := range current.RRsets() {
 		if IsLocalType(set.Type) {
-			missing[set.Owner.Lower()] = append(missing[set.Owner.Lower()], set)
+			missing[set.Name.Lower()] = append(missing[set.Name.Lower()], set)
 		}
 	}
 	for set := range next.RRsets() {
 		if set.Type.IsAddressSource() {
-			missing.removeSource(set.Owner)
+			missing.removeSource(set.Name)
 		} else if set.Type == record.TypeView {
-			missing.remove(set.Owner, func(r record.RRset) bool { return r.Type == record.TypeView })
+			missing.remove(set.Name, func(r record.RRset) bool { return r.Type == record.TypeView })
 		}
 	}
 	return missing
@@ -96,7 +96,7 @@ func removedLocalNames(current, next *draft.Content) map[record.Type][]string {
 	names := map[record.Type][]string{}
 	for _, sets := range missingLocalRRsets(current, next) {
 		for _, set := range sets {
-			names[set.Type] = append(names[set.Type], set.Owner.String())
+			names[set.Type] = append(names[set.Type], set.Name.String())
 		}
 	}
 	return names
@@ -121,23 +121,23 @@ func (c *transferCompleter) complete(current, transfer *draft.Content, generated
 	kept := missingLocalRRsets(current, transfer)
 	for set := range transfer.RRsets() {
 		if set.Type == record.TypeCNAME && len(set.Data) > 0 { // it has replaced the addresses
-			kept.removeSource(set.Owner)
+			kept.removeSource(set.Name)
 		}
 	}
 	c.removeDisplaced(kept, current, transfer, generated.Signatures)
 
 	var served draft.RecordSet
 	for set := range current.RRsets() {
-		if _, ok := kept.source(set.Owner); ok && set.Type.Address() {
+		if _, ok := kept.source(set.Name); ok && set.Type.Address() {
 			for _, data := range set.Data {
-				served.Add(set.Owner, set.Type, data)
+				served.Add(set.Name, set.Type, data)
 			}
 		}
 	}
 
 	next := draft.New(transfer.Apex(), draft.Bounds{})
 	for set := range generated.WithoutAutomaticPTRs(transfer.RRsets()) {
-		if source, ok := kept.source(set.Owner); ok && set.Type.Address() {
+		if source, ok := kept.source(set.Name); ok && set.Type.Address() {
 			c.warnOtherAddresses(source, set, &served)
 		} else if err := addRRset(next, set); err != nil {
 			return nil, err
@@ -160,7 +160,7 @@ func (c *transferCompleter) removeDisplaced(l localRRsets, current, transfer *dr
 	newDNAMEs := map[record.Name]bool{}
 	types := map[record.Name][]record.Type{}
 	for set := range transfer.RRsets() {
-		name := set.Owner.Lower()
+		name := set.Name.Lower()
 		if _, ok := l[name]; ok {
 			types[name] = append(types[name], set.Type)
 		}
@@ -170,7 +170,7 @@ func (c *transferCompleter) removeDisplaced(l localRRsets, current, transfer *dr
 	}
 	for set := range current.RRsets() {
 		if set.Type == record.TypeDNAME {
-			delete(newDNAMEs, set.Owner.Lower())
+			delete(newDNAMEs, set.Name.Lower())
 		}
 	}
 
@@ -222,10 +222,10 @@ func joinNames(names []string) string {
 
 func addRRset(to *draft.Content, set record.RRset) (err error) {
 	for _, data := range set.Data {
-		err = cmp.Or(err, to.Add(set.Owner, set.Type, set.TTL, data))
+		err = cmp.Or(err, to.Add(set.Name, set.Type, set.TTL, data))
 	}
 	for _, data := range set.Sigs {
-		err = cmp.Or(err, to.Add(set.Owner, record.TypeRRSIG, set.TTL, data))
+		err = cmp.Or(err, to.Add(set.Name, record.TypeRRSIG, set.TTL, data))
 	}
 	return err
 }
@@ -240,14 +240,14 @@ func (c *transferCompleter) warnOtherAddresses(source, addresses record.RRset, s
 	}
 	var others []string
 	for _, data := range addresses.Data {
-		if address, _ := netip.AddrFromSlice(data); !slices.Contains(listed, address) && !served.Has(source.Owner, addresses.Type, data) {
+		if address, _ := netip.AddrFromSlice(data); !slices.Contains(listed, address) && !served.Has(source.Name, addresses.Type, data) {
 			others = append(others, address.String())
 		}
 	}
 	if len(others) > 0 {
 		c.warnf("%s keeps its %s record, which lacks these addresses of the transfer: %s; `%s` shows it",
-			source.Owner, zonefile.TypeString(source.Type), strings.Join(others, ", "),
-			suggest.Command("eider record show %v", source.Owner))
+			source.Name, zonefile.TypeString(source.Type), strings.Join(others, ", "),
+			suggest.Command("eider record show %v", source.Name))
 	}
 }
 
@@ -319,7 +319,7 @@ func firstExpiration(zone *draft.Content, now time.Time) time.Time {
 func signatureObstacle(current, next *draft.Content, generated draft.Generated) string {
 	for set := range next.RRsets() {
 		if IsLocalType(set.Type) {
-			return "they do not cover the POOL, ALIAS or view records at " + set.Owner.String()
+			return "they do not cover the POOL, ALIAS or view records at " + set.Name.String()
 		}
 	}
 	switch {

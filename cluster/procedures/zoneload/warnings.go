@@ -64,7 +64,7 @@ func (r *Reader) reportFindings(f *parsedFile) {
 }
 
 func (r *Reader) reportFinding(f zonefile.Finding) {
-	isReportedForChange := f.Fatal || f.IsInZoneShow || f.Owner != ""
+	isReportedForChange := f.Fatal || f.IsInZoneShow || f.Name != ""
 	if !r.ForDifference || !isReportedForChange {
 		r.warn(zonefile.Warning{File: f.File, Line: f.Line, Column: f.Column, What: f.What, Code: f.Code})
 	}
@@ -102,9 +102,9 @@ func (r *loadRun) checkSOA(src Source, sum zonefile.Summary) error {
 		if rr.Type != record.TypeSOA {
 			continue
 		}
-		apex := rr.Owner.Lower()
+		apex := rr.Name.Lower()
 		if r.versionOf(apex).Exists {
-			return NoSOA(src.Path, rr.Owner)
+			return NoSOA(src.Path, rr.Name)
 		}
 		r.synthesizedSOA[apex] = true
 	}
@@ -145,8 +145,8 @@ type nameWarning struct {
 const maxNameWarnings = 100
 
 func (c *nameChecker) add(rr zonefile.RR) {
-	if !rr.Owner.Equal(c.owner) {
-		c.owner = rr.Owner
+	if !rr.Name.Equal(c.owner) {
+		c.owner = rr.Name
 		c.cname = false
 		c.otherData = false
 		c.cnameReported = false
@@ -159,21 +159,21 @@ func (c *nameChecker) add(rr zonefile.RR) {
 	}
 	c.count++
 	if c.count == zonefile.MaxRecordsPerType+1 && rr.Type != record.TypeRRSIG {
-		c.warn(rr, zonefile.TooManyRecords(rr.Owner, rr.Type))
+		c.warn(rr, zonefile.TooManyRecords(rr.Name, rr.Type))
 	}
 
-	if f := interop.CheckPowerDNS(rr.Owner, rr.Type, rr.Data); f != nil {
+	if f := interop.CheckPowerDNS(rr.Name, rr.Type, rr.Data); f != nil {
 		c.warn(rr, f.Error())
 	}
 
 	if rr.Type == record.TypeSOA {
-		c.apex = rr.Owner
+		c.apex = rr.Name
 	}
 	if c.apex != "" {
-		if mistake := zonefile.LikelyMistake(c.apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
+		if mistake := zonefile.LikelyMistake(c.apex, rr.Name, rr.Type, rr.Data, nil); mistake != "" {
 			finding := findingAt(rr, mistake)
 			finding.Code = zonefile.CodeLikelyMistake
-			finding.Owner = rr.Owner
+			finding.Name = rr.Name
 			c.collect(nameWarning{Finding: finding})
 		}
 	}
@@ -196,7 +196,7 @@ func (c *nameChecker) warn(rr zonefile.RR, message string) {
 }
 
 func (c *nameChecker) warnAboutCNAME(rr zonefile.RR) {
-	message := fmt.Sprintf("%s has a CNAME and other data; both are stored", rr.Owner)
+	message := fmt.Sprintf("%s has a CNAME and other data; both are stored", rr.Name)
 	c.collect(nameWarning{Finding: findingAt(rr, message), isAboutCNAME: true})
 }
 

@@ -21,15 +21,15 @@ type ZoneVersion struct {
 	Serial uint32
 }
 
-// Still returns the precondition that the zone still has this version.
-func (v ZoneVersion) Still(apex record.Name) []record.Precondition {
+// Precondition returns the precondition that the zone still has this version.
+func (v ZoneVersion) Precondition(apex record.Name) []record.Precondition {
 	if !v.Exists {
-		return []record.Precondition{{Kind: record.PreZoneAbsent, Owner: apex}}
+		return []record.Precondition{{Kind: record.PreZoneAbsent, Name: apex}}
 	}
-	return []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: v.Serial}}
+	return []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: v.Serial}}
 }
 
-// ChangedMeanwhile explains a refusal caused by a precondition of Still. It returns "" for other
+// ChangedMeanwhile explains a refusal caused by a precondition of Precondition. It returns "" for other
 // refusals.
 func ChangedMeanwhile(res record.Result) string {
 	switch res.Cause {
@@ -110,7 +110,7 @@ func (r *loadRun) recordVersions(ctx context.Context, next func(zonefile.RR) err
 	}
 	return func(rr zonefile.RR) error {
 		if rr.Type == record.TypeSOA {
-			if err := r.recordVersion(ctx, rr.Owner.Lower()); err != nil {
+			if err := r.recordVersion(ctx, rr.Name.Lower()); err != nil {
 				return err
 			}
 		}
@@ -143,12 +143,12 @@ func (r *loadRun) versionOf(apex record.Name) ZoneVersion {
 // preconditions returns the preconditions for replacing a zone.
 func (r *loadRun) preconditions(apex record.Name) []record.Precondition {
 	if r.synthesizedSOA[apex.Lower()] {
-		return ZoneVersion{}.Still(apex)
+		return ZoneVersion{}.Precondition(apex)
 	}
 	if r.Held == nil {
 		return nil
 	}
-	return r.versionOf(apex).Still(apex)
+	return r.versionOf(apex).Precondition(apex)
 }
 
 // recordResult records the version of a loaded zone.

@@ -21,7 +21,7 @@ type digestFinding struct {
 // these zones again and holds them in memory.
 func (r *Reader) verifyDigests(f *parsedFile) (out []digestFinding, err error) {
 	for _, apex := range f.summary.Apexes {
-		i := slices.IndexFunc(f.digests, func(rr zonefile.RR) bool { return rr.Owner.Equal(apex) })
+		i := slices.IndexFunc(f.digests, func(rr zonefile.RR) bool { return rr.Name.Equal(apex) })
 		if i < 0 {
 			continue
 		}
@@ -51,9 +51,9 @@ func readZone(path string, o zonefile.Options, sum zonefile.Summary, apex record
 	}
 	var keyed []keyedSet
 	_, err := zonefile.ReadFile(path, o, func(rr zonefile.RR) error {
-		if zone, ok := sum.ApexOf(rr.Owner); ok && zone.Equal(apex) {
+		if zone, ok := sum.ApexOf(rr.Name); ok && zone.Equal(apex) {
 			keyed = append(keyed,
-				keyedSet{rr.Owner.Key(), record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}})
+				keyedSet{rr.Name.Key(), record.RRset{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}}})
 		}
 		return nil
 	})

@@ -26,7 +26,7 @@ func rrsetConditions(d *draft.Diff, current *draft.Content) (conditions []record
 			return nil
 		}
 
-		name := op.Owner.Lower()
+		name := op.Name.Lower()
 		written = append(written, rrsetID{name, op.Type})
 		if op.Type.IsAddressSource() { // it replaces the addresses without an op
 			written = append(written, rrsetID{name, record.TypeA}, rrsetID{name, record.TypeAAAA})
@@ -36,9 +36,9 @@ func rrsetConditions(d *draft.Diff, current *draft.Content) (conditions []record
 	stored := map[rrsetID]record.RRset{}
 	hasSource := map[record.Name]bool{}
 	for set := range current.RRsets() {
-		stored[rrsetID{set.Owner.Lower(), set.Type}] = set
+		stored[rrsetID{set.Name.Lower(), set.Type}] = set
 		if set.Type.IsAddressSource() {
-			hasSource[set.Owner.Lower()] = true
+			hasSource[set.Name.Lower()] = true
 		}
 	}
 
@@ -50,7 +50,7 @@ func rrsetConditions(d *draft.Diff, current *draft.Content) (conditions []record
 		}
 		isCovered[id] = true
 
-		condition := record.Precondition{Kind: record.PreRRsetAbsent, Zone: d.Apex, Owner: id.name, Type: id.t}
+		condition := record.Precondition{Kind: record.PreRRsetAbsent, Zone: d.Apex, Name: id.name, Type: id.t}
 		if set := stored[id]; len(set.Data) > 0 {
 			condition.Kind = record.PreRRsetAndTTL
 			condition.Serial = set.TTL

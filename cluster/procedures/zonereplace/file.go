@@ -55,9 +55,9 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
 		if rr.IsAutomatic() {
-			file.Content.MarkAutomatic(rr.Owner, rr.Data)
+			file.Content.MarkAutomatic(rr.Name, rr.Data)
 		}
-		if err := file.Content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
+		if err := file.Content.Add(rr.Name, rr.Type, rr.TTL, rr.Data); err != nil {
 			return fmt.Errorf("%s:%d: %w", rr.File, rr.Line, err)
 		}
 		return nil
@@ -98,13 +98,13 @@ func (r *Replacer) planMarks(ctx context.Context, node *client.Client, current *
 	}
 	known := map[rrsetKey][][]byte{}
 	for set := range draft.Written(current.RRsets()) {
-		known[rrsetKey{set.Owner.Lower(), set.Type}] = slices.Clone(set.Data)
+		known[rrsetKey{set.Name.Lower(), set.Type}] = slices.Clone(set.Data)
 	}
 	stored := target.Records
-	target.Records = func(name record.Name, t record.Type) []record.Claim {
+	target.Records = func(name record.Name, t record.Type) []record.Ownership {
 		records := slices.Clone(stored(name, t))
 		for _, data := range known[rrsetKey{name.Lower(), t}] {
-			records = append(records, record.Claim{RData: data}) // the stored record comes first, if there is one
+			records = append(records, record.Ownership{RData: data}) // the stored record comes first, if there is one
 		}
 		return records
 	}
@@ -123,7 +123,7 @@ func WarnTooMany(warnf zoneload.Warnf, content *draft.Content, printed []string)
 		if len(set.Data) <= zonefile.MaxRecordsPerType {
 			continue
 		}
-		if text := zonefile.TooManyRecords(set.Owner, set.Type); !slices.Contains(printed, text) {
+		if text := zonefile.TooManyRecords(set.Name, set.Type); !slices.Contains(printed, text) {
 			warnf("%s", text)
 		}
 	}

@@ -24,12 +24,12 @@ type rrsetKey struct {
 type replacedRecords struct {
 	set        record.RRset // has the added records
 	removed    [][]byte
-	ownerships []record.Claim // of the removed records
+	ownerships []record.Ownership // of the removed records
 }
 
 // replacementsIn returns the RRsets in which a difference both removes and adds records.
 func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
-	keyOf := func(set *record.RRset) rrsetKey { return rrsetKey{set.Owner.Lower(), zonefile.TypeString(set.Type)} }
+	keyOf := func(set *record.RRset) rrsetKey { return rrsetKey{set.Name.Lower(), zonefile.TypeString(set.Type)} }
 	previous := map[rrsetKey][][]byte{}
 	replaced := map[rrsetKey]*replacedRecords{}
 	for i := range d.Removed {
@@ -39,7 +39,7 @@ func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
 		old := previous[keyOf(&set)] // both lists have the unchanged records if the TTL changes
 		removed := record.WithoutRDataFold(set.Type, old, set.Data)
 		set.Data = record.WithoutRDataFold(set.Type, set.Data, old)
-		if len(removed) > 0 && len(set.Data) > 0 && record.Claimable(set.Type, set.Owner.Equal(d.Apex)) {
+		if len(removed) > 0 && len(set.Data) > 0 && record.IsOwnable(set.Type, set.Name.Equal(d.Apex)) {
 			replaced[keyOf(&set)] = &replacedRecords{set: set, removed: removed}
 		}
 	}
@@ -48,7 +48,7 @@ func replacementsIn(d *draft.Diff) map[rrsetKey]*replacedRecords {
 
 // inheritedOwnership returns the owner and the latest lease end of the removed records. ok is false
 // if they have none, or different owners.
-func (r *replacedRecords) inheritedOwnership() (ownership record.Claim, ok bool) {
+func (r *replacedRecords) inheritedOwnership() (ownership record.Ownership, ok bool) {
 	for i, c := range r.ownerships {
 		if i == 0 {
 			ownership = c
@@ -74,10 +74,10 @@ func (r *Replacer) inheritOwnership(ctx context.Context, node *client.Client, d 
 		if ownership, ok := replaced.inheritedOwnership(); ok {
 			for _, data := range replaced.set.Data {
 				ownership.RData = data
-				ops = append(ops, record.SetClaim(d.Apex, replaced.set.Owner, replaced.set.Type, ownership))
+				ops = append(ops, record.SetOwnership(d.Apex, replaced.set.Name, replaced.set.Type, ownership))
 			}
-		} else if slices.ContainsFunc(replaced.ownerships, func(c record.Claim) bool { return !c.SameTerms(ownership) }) {
-			ambiguous = append(ambiguous, replaced.set.Owner.String()+" "+zonefile.TypeString(replaced.set.Type))
+		} else if slices.ContainsFunc(replaced.ownerships, func(c record.Ownership) bool { return !c.SameTerms(ownership) }) {
+			ambiguous = append(ambiguous, replaced.set.Name.String()+" "+zonefile.TypeString(replaced.set.Type))
 		}
 	}
 
@@ -97,7 +97,7 @@ func replacementsWithOwners(ctx context.Context, node *client.Client, d *draft.D
 	}
 
 	_, err = node.Records(ctx, client.Filter{Zone: d.Apex}, func(rec history.Record) error {
-		name, _ := record.ParseName(rec.Owner) // was formatted from a name
+		name, _ := record.ParseName(rec.Name) // was formatted from a name
 		r := replaced[rrsetKey{name.Lower(), rec.Type}]
 		isRecord := func(data []byte) bool { return zonefile.FormatRData(r.set.Type, data) == rec.RData }
 		if r == nil || !slices.ContainsFunc(r.removed, isRecord) {
@@ -131,7 +131,7 @@ func (r *Replacer) commitBeforeOwners(ctx context.Context, node *client.Client, 
 	d.More = nil
 	res, whole, err := r.commitReplacement(ctx, node, &d)
 	res.Change = 0 // no single undo reverses all changes
-	sender := draft.Sender{Proposer: options.WrapProposer(node), Patience: draft.DefaultTimeout}
+	sender := draft.Sender{Proposer: options.WrapProposer(node), RetryFor: draft.DefaultTimeout}
 	for n := len(ops); err == nil && len(ops) > 0; ops = ops[n:] {
 		n = min(n, len(ops))
 		for exceedsChange(ops[:n]) {

@@ -114,7 +114,7 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 func (s *Syncer) applyUpdates(ctx context.Context, updates []*update) []Result {
 	unconfirmed := &unconfirmedTracker{Proposer: s.Node, ids: map[record.Name][]string{}}
 	proposer := operator.ChangeOptions{Force: s.Options.Force, ForceOnly: s.Options.ForceOnly}.WrapProposer(unconfirmed)
-	sender := draft.Sender{Proposer: proposer, Patience: max(s.Patience, draft.DefaultTimeout), Signing: s.Signing}
+	sender := draft.Sender{Proposer: proposer, RetryFor: max(s.RetryFor, draft.DefaultTimeout), Signing: s.Signing}
 	record.RetryEach(slices.Clone(updates), func(earlier int, pending []*update) []*update {
 		if earlier > 0 {
 			pending = s.prepareRetry(ctx, pending)
@@ -244,7 +244,7 @@ func (u *update) outcome() Result {
 		out.Index = res.Index
 		out.Change = res.Change
 		out.Serial = u.zone.Serial
-		if !res.HasSerialNote() { // the serial of the file is never used
+		if !res.HasSerialWarning() { // the serial of the file is never used
 			out.Reason = res.Reason
 		}
 		for _, z := range res.Zones {

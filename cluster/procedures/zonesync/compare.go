@@ -57,7 +57,7 @@ func (c *comparison) notef(format string, args ...any) {
 
 // manages reports whether an existing record is removed unless the file has it.
 func (c *comparison) manages(set *ownedSet, data []byte) bool {
-	if !record.Claimable(set.Type, set.Owner.Equal(c.plan.Apex)) {
+	if !record.IsOwnable(set.Type, set.Name.Equal(c.plan.Apex)) {
 		return true
 	}
 	ownership := set.ownerships.Of(set.Type, data)
@@ -100,7 +100,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 	for name, sets := range wanted {
 		for _, set := range c.zone.names[name] {
 			if !sets.has(set.Type) {
-				sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: set.Type}})
+				sets = append(sets, ownedSet{RRset: record.RRset{Name: set.Name, Type: set.Type}})
 			}
 		}
 
@@ -232,7 +232,7 @@ func (c *comparison) endsDelegation(current, wanted nameSets) bool {
 func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged func(*ownedSet, []byte) bool) RRsetChange {
 	t := want.Type
 	change := RRsetChange{
-		Name:   want.Owner,
+		Name:   want.Name,
 		Type:   t,
 		OldTTL: want.TTL,
 		TTL:    want.TTL,
@@ -262,7 +262,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 			// The record is not managed only because it lacks the owner or has a lease.
 			change.Adopt = append(change.Adopt, data)
 			if ownership.Expires != 0 {
-				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Owner, t, data))
+				c.notef("%s loses its lease and becomes permanent", describeRecord(want.Name, t, data))
 			}
 		default:
 			// The sync may neither remove nor adopt the record.
@@ -297,7 +297,7 @@ func excludeEachOther(a, b record.Type) bool {
 }
 
 // describeOwnership completes "a record" for a record that is not managed.
-func describeOwnership(ownership record.Claim) string {
+func describeOwnership(ownership record.Ownership) string {
 	var owner string
 	if ownership.Owner != "" {
 		owner = fmt.Sprintf("of the owner %q", ownership.Owner)
@@ -386,7 +386,7 @@ func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content,
 				if !c.manages(&set, data) {
 					continue
 				}
-				if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
+				if err := content.Add(set.Name, set.Type, set.TTL, data); err != nil {
 					return nil, err
 				}
 			}

@@ -65,7 +65,7 @@ func (t *unconfirmedTracker) Propose(ctx context.Context, changes []record.Chang
 		if res.Status != record.OK || c.ConfirmWithin() == 0 {
 			continue
 		}
-		apex := cmp.Or(c.Ops[0].Zone, c.Ops[0].Owner).Lower()
+		apex := cmp.Or(c.Ops[0].Zone, c.Ops[0].Name).Lower()
 		if id := record.UnconfirmedID(c.ID); !slices.Contains(t.ids[apex], id) { // a sender may repeat a change
 			t.ids[apex] = append(t.ids[apex], id)
 		}

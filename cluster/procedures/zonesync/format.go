@@ -136,7 +136,7 @@ func describeStale(planned *RRsetChange, current ownedSet) string {
 // maxDescribedRecords is the maximum number of records of an RRset in an error.
 const maxDescribedRecords = 5
 
-func describeRecords(t record.Type, ttl uint32, list [][]byte, ownerships record.Claims) string {
+func describeRecords(t record.Type, ttl uint32, list [][]byte, ownerships record.Ownerships) string {
 	if len(list) == 0 {
 		return "no records"
 	}

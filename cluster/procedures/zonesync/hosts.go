@@ -12,7 +12,7 @@ import (
 func staticRecords(rules access.HostRules, set *record.RRset) [][]byte {
 	return slices.DeleteFunc(slices.Clone(set.Data), func(data []byte) bool {
 		v, _ := record.SplitInView(data)
-		return rules.Covers(set.Owner, v.View, v.Type)
+		return rules.Covers(set.Name, v.View, v.Type)
 	})
 }
 

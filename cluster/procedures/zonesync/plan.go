@@ -53,7 +53,7 @@ type RRsetChange struct {
 	Adopt       [][]byte // records that get the owner of the plan, or become permanent
 	Keep        [][]byte // managed records that stay
 
-	Others record.Claims // records that are not managed and stay; only for display
+	Others record.Ownerships // records that are not managed and stay; only for display
 
 	// The cluster may change these at any time, so they are not part of the plan.
 	generated [][]byte // generated records that stay
@@ -67,7 +67,7 @@ func (c *RRsetChange) isEmpty() bool { return !c.changesContent() && len(c.Adopt
 
 // wanted returns the managed records after the change.
 func (c *RRsetChange) wanted() record.RRset {
-	return record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: record.SortRData(c.Type, slices.Concat(c.Keep, c.Adopt, c.Add))}
+	return record.RRset{Name: c.Name, Type: c.Type, TTL: c.TTL, Data: record.SortRData(c.Type, slices.Concat(c.Keep, c.Adopt, c.Add))}
 }
 
 // equal reports whether two changes of an RRset start from the same managed records and have the
@@ -97,7 +97,7 @@ func (c *RRsetChange) showsApplied(done *RRsetChange) bool {
 		return false
 	}
 
-	wasToBeRemoved := func(other record.Claim) bool {
+	wasToBeRemoved := func(other record.Ownership) bool {
 		_, found := record.SearchRData(c.Type, done.Remove, other.RData)
 		return found
 	}

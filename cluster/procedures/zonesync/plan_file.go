@@ -228,7 +228,7 @@ func decodeChange(apex record.Name, in *changeJSON) (c RRsetChange, err error) {
 	c.Keep = decode(in.Keep...)
 	for _, other := range in.Others {
 		for _, data := range decode(other.Data) {
-			c.Others = append(c.Others, record.Claim{RData: data, Owner: other.Owner, Expires: other.Expires})
+			c.Others = append(c.Others, record.Ownership{RData: data, Owner: other.Owner, Expires: other.Expires})
 		}
 	}
 	return c, err

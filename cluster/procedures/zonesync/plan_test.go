@@ -29,7 +29,7 @@ func TestSavedPlanKeepsAllBytes(t *testing.T) {
 			{Name: name, Type: record.TypeCNAME, OldTTL: 0, TTL: 5, Add: [][]byte{[]byte(record.MustName("UPPER.test."))}},
 			{
 				Name: name, Type: record.TypeTXT, Remove: [][]byte{{3, '"', 0, 0xff}}, Adopt: [][]byte{{0}},
-				Others: record.Claims{{RData: []byte{1, ';'}, Owner: "k8s", Expires: 9}},
+				Others: record.Ownerships{{RData: []byte{1, ';'}, Owner: "k8s", Expires: 9}},
 			},
 			{Name: name, Type: 65000, Keep: [][]byte{{1, 2}}},
 		}}},

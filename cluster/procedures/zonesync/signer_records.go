@@ -26,7 +26,7 @@ func ignoredSets(view store.Reader, zone record.Zone) (sets []record.RRset) {
 			break
 		}
 		published := draft.RRsetIn(view, child.ID, child.Apex, record.TypeDNSKEY).Data
-		sets = append(sets, record.RRset{Owner: child.Apex, Type: record.TypeDS, Data: classes.RetiredDS(child.Apex, published)})
+		sets = append(sets, record.RRset{Name: child.Apex, Type: record.TypeDS, Data: classes.RetiredDS(child.Apex, published)})
 	}
 	return slices.DeleteFunc(sets, func(set record.RRset) bool { return len(set.Data) == 0 })
 }
@@ -37,12 +37,12 @@ func (c *comparison) withoutRetiredDS(set record.RRset) record.RRset {
 		return set
 	}
 
-	retired := c.zone.ignored[set.Owner.Lower()].find(record.TypeDS).Data
+	retired := c.zone.ignored[set.Name.Lower()].find(record.TypeDS).Data
 	set.Data = slices.DeleteFunc(slices.Clone(set.Data), func(ds []byte) bool {
 		isRetired := slices.ContainsFunc(retired, func(other []byte) bool { return slices.Equal(other, ds) })
 		if isRetired {
 			c.skipf("skipped: %s, which the cluster had generated for a former key; remove it from the file",
-				describeRecord(set.Owner, set.Type, ds))
+				describeRecord(set.Name, set.Type, ds))
 		}
 		return isRetired
 	})
@@ -57,7 +57,7 @@ func (c *comparison) noteSkippedKeys(file *draft.Content) {
 	}
 
 	for set := range file.RRsets() {
-		if !set.Owner.Equal(c.plan.Apex) {
+		if !set.Name.Equal(c.plan.Apex) {
 			break
 		}
 		if !set.Type.IsKey() {

@@ -21,21 +21,21 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 	byHolder := map[string][]*zonefile.RR{}
 	for i := range marked {
 		rr := &marked[i]
-		ownership := record.Claim{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
+		ownership := record.Ownership{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
 		isOwn := ownership.Owner == c.owner && ownership.Expires == 0
-		isComment := rr.Mark.WholeRRset && c.replacesManaged(rr.Owner, rr.Type) // a user may have written "; owner=alice"
-		if isOwn || isComment || !record.Claimable(rr.Type, rr.Owner.Equal(c.plan.Apex)) {
+		isComment := rr.Mark.WholeRRset && c.replacesManaged(rr.Name, rr.Type) // a user may have written "; owner=alice"
+		if isOwn || isComment || !record.IsOwnable(rr.Type, rr.Name.Equal(c.plan.Apex)) {
 			continue
 		}
-		c.skipped.Add(rr.Owner, rr.Type, rr.Data)
+		c.skipped.Add(rr.Name, rr.Type, rr.Data)
 		if rr.Mark.WholeRRset {
-			c.skippedSets.add(ownedSet{RRset: record.RRset{Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}}})
+			c.skippedSets.add(ownedSet{RRset: record.RRset{Name: rr.Name, Type: rr.Type, Data: [][]byte{rr.Data}}})
 		}
 		byHolder[describeOwnership(ownership)] = append(byHolder[describeOwnership(ownership)], rr)
 	}
 	for holder, list := range byHolder { // compareFile sorts the notes
 		c.skipf("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
-			operator.Count(len(list), "line"), holder, list[0].Line, list[0].Owner, zonefile.TypeString(list[0].Type))
+			operator.Count(len(list), "line"), holder, list[0].Line, list[0].Name, zonefile.TypeString(list[0].Type))
 	}
 }
 
@@ -70,11 +70,11 @@ func (c *comparison) skipf(format string, args ...any) {
 // withoutMarked returns an RRset of the file without the skipped lines. Managed records that such a
 // line or its mark covers stay wanted, so that a misplaced mark removes nothing.
 func (c *comparison) withoutMarked(set record.RRset) record.RRset {
-	isSkipped := func(data []byte) bool { return c.skipped.Has(set.Owner, set.Type, data) }
+	isSkipped := func(data []byte) bool { return c.skipped.Has(set.Name, set.Type, data) }
 	if !slices.ContainsFunc(set.Data, isSkipped) {
 		return set
 	}
-	name := set.Owner.Lower()
+	name := set.Name.Lower()
 	current := c.zone.names[name].find(set.Type)
 	set.Data = slices.DeleteFunc(slices.Clone(set.Data), isSkipped)
 	if len(set.Data) == 0 {
@@ -93,7 +93,7 @@ func (c *comparison) withoutMarked(set record.RRset) record.RRset {
 // withoutDisabled returns the data of a wanted RRset without disabled records, and adds notes for
 // them.
 func (c *comparison) withoutDisabled(want *record.RRset) [][]byte {
-	name := want.Owner.Lower()
+	name := want.Name.Lower()
 	disabled := c.zone.disabled[name].find(want.Type).Data
 	if len(disabled) == 0 {
 		return want.Data
@@ -102,7 +102,7 @@ func (c *comparison) withoutDisabled(want *record.RRset) [][]byte {
 	return slices.DeleteFunc(slices.Clone(want.Data), func(data []byte) bool {
 		isDisabled := record.HasRData(want.Type, disabled, data)
 		if isDisabled {
-			c.skipf("%s is disabled, and stays so", describeRecord(want.Owner, want.Type, data))
+			c.skipf("%s is disabled, and stays so", describeRecord(want.Name, want.Type, data))
 		}
 		return isDisabled
 	})

@@ -21,7 +21,7 @@ type zoneState struct {
 // ownedSet is an RRset with the owners and leases of its records.
 type ownedSet struct {
 	record.RRset
-	ownerships record.Claims
+	ownerships record.Ownerships
 	generated  [][]byte // the records with record.ClassGenerated
 	static     [][]byte // see WireRRset.Static
 }
@@ -48,7 +48,7 @@ type nameIndex map[record.Name]nameSets
 
 // add adds an RRset. Its signatures join the RRSIG RRset of the name.
 func (idx nameIndex) add(set ownedSet) {
-	name := set.Owner.Lower()
+	name := set.Name.Lower()
 	sets := idx[name]
 	sigs := set.Sigs
 	set.Sigs = nil
@@ -59,7 +59,7 @@ func (idx nameIndex) add(set ownedSet) {
 		at := slices.IndexFunc(sets, func(s ownedSet) bool { return s.Type == record.TypeRRSIG })
 		if at < 0 {
 			at = len(sets)
-			sets = append(sets, ownedSet{RRset: record.RRset{Owner: set.Owner, Type: record.TypeRRSIG, TTL: set.TTL}})
+			sets = append(sets, ownedSet{RRset: record.RRset{Name: set.Name, Type: record.TypeRRSIG, TTL: set.TTL}})
 		}
 		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
 	}

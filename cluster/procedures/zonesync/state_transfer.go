@@ -57,8 +57,8 @@ func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes [
 
 		zoneRules := hostRules.Of(apex)
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
-			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
-			wire.Claims = view.ClaimsOf(apex, set.Owner, set.Type).Append(nil)
+			wire := WireRRset{Name: []byte(set.Name), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
+			wire.Ownerships = view.OwnershipsOf(apex, set.Name, set.Type).Append(nil)
 			if !set.Type.IsGenerated() { // generated addresses were omitted
 				wire.Generated = generated.Records.GeneratedOf(&set)
 			}
@@ -71,17 +71,17 @@ func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes [
 		}
 
 		for _, set := range ignoredSets(view, z) {
-			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), Data: set.Data}
+			wire := WireRRset{Name: []byte(set.Name), Type: uint16(set.Type), Data: set.Data}
 			if err := enc.Encode(StateLine{Ignored: &wire}); err != nil {
 				return err
 			}
 		}
 
-		for set := range view.Notes(apex, "") {
-			if len(set.Note.Disabled) == 0 {
+		for set := range view.Annotations(apex, "") {
+			if len(set.Annotation.Disabled) == 0 {
 				continue
 			}
-			wire := WireRRset{Name: []byte(set.Owner), Type: uint16(set.Type), TTL: set.Note.TTL, Data: set.Note.Disabled}
+			wire := WireRRset{Name: []byte(set.Name), Type: uint16(set.Type), TTL: set.Annotation.TTL, Data: set.Annotation.Disabled}
 			if err := enc.Encode(StateLine{Disabled: &wire}); err != nil {
 				return err
 			}
@@ -151,7 +151,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 		case line.Zone != nil:
 			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}, nameIndex{}})
 		case set != nil:
-			ownerships, err := record.DecodeClaims(set.Claims)
+			ownerships, err := record.DecodeOwnerships(set.Ownerships)
 			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
 				return nil, "", errors.New("the node's response contains an invalid RRset")
 			}
@@ -162,7 +162,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 			case line.Ignored:
 				index = zones[len(zones)-1].ignored
 			}
-			rrset := record.RRset{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
+			rrset := record.RRset{Name: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
 			index.add(ownedSet{rrset, ownerships, set.Generated, set.Static})
 		}
 	}
@@ -171,5 +171,5 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 // retry repeats a request without side effects while the cluster is unavailable, up to s.Patience.
 func (s *Syncer) retry(ctx context.Context, request func() error) error {
 	isTemporary := func(err error) bool { return operator.OutcomeOf(err) != operator.Failed }
-	return sleep.Retry(ctx, retryPause, s.Patience, isTemporary, request)
+	return sleep.Retry(ctx, retryPause, s.RetryFor, isTemporary, request)
 }

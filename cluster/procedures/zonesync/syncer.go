@@ -19,7 +19,7 @@ type Syncer struct {
 	Node     *client.Client
 	Options  operator.ChangeOptions // Apply uses the owner of the plan instead of Options.Owner
 	Lenient  bool                   // accept data that violates DNS rules
-	Patience time.Duration          // limits the retries of a request while there is no leader
+	RetryFor time.Duration          // limits the retries of a request while there is no leader
 
 	Warn    func(zonefile.Warning) // may be nil
 	Signing func(progress string)  // see draft.Sender

@@ -22,10 +22,10 @@ func (c *comparison) completeTransfer(transfer *draft.Content) (*draft.Content, 
 
 	// The state lacks the addresses that an ALIAS serves, so those of the transfer are not reported as others.
 	err = draft.EachRecord(transfer.RRsets(), func(r draft.Record) error {
-		if !r.Type.Address() || !c.zone.names[r.Owner.Lower()].has(record.TypeAlias) {
+		if !r.Type.Address() || !c.zone.names[r.Name.Lower()].has(record.TypeAlias) {
 			return nil
 		}
-		return current.Add(r.Owner, r.Type, r.TTL, r.Data)
+		return current.Add(r.Name, r.Type, r.TTL, r.Data)
 	})
 	if err != nil {
 		return nil, err
@@ -39,10 +39,10 @@ func (c *comparison) completeTransfer(transfer *draft.Content) (*draft.Content, 
 
 	wanted := draft.New(c.plan.Apex, draft.Bounds{})
 	err = draft.EachRecord(completed.RRsets(), func(r draft.Record) error {
-		if r.Type.IsAddressSource() && !c.manages(new(c.zone.names[r.Owner.Lower()].find(r.Type)), r.Data) {
+		if r.Type.IsAddressSource() && !c.manages(new(c.zone.names[r.Name.Lower()].find(r.Type)), r.Data) {
 			return nil
 		}
-		return wanted.Add(r.Owner, r.Type, r.TTL, r.Data)
+		return wanted.Add(r.Name, r.Type, r.TTL, r.Data)
 	})
 	return wanted, err
 }
@@ -64,7 +64,7 @@ func (z *zoneState) content(apex record.Name) (*draft.Content, error) {
 		for _, sets := range index {
 			for _, set := range sets {
 				for _, data := range set.Data {
-					if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
+					if err := content.Add(set.Name, set.Type, set.TTL, data); err != nil {
 						return nil, err
 					}
 				}

@@ -39,7 +39,7 @@ func (u *update) changesContent() bool {
 func (u *update) markers() []record.Op { return u.options.WithoutForce().Ops() }
 
 func (u *update) serialPrecondition() record.Precondition {
-	return record.Precondition{Kind: record.PreSerialIs, Owner: u.plan.Apex, Serial: u.zone.Serial}
+	return record.Precondition{Kind: record.PreSerialIs, Name: u.plan.Apex, Serial: u.zone.Serial}
 }
 
 // needsFileSerial reports whether the changes include signatures or a digest of the file, which
@@ -150,7 +150,7 @@ func (u *update) changeFor(changes []RRsetChange) (change record.Change, ok bool
 const reservedBytes = 1 << 10
 
 func (u *update) precondition(c *RRsetChange, data [][]byte) record.Precondition {
-	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: u.plan.Apex, Owner: c.Name, Type: c.Type, Data: data}
+	pre := record.Precondition{Kind: record.PreRRsetEquals, Zone: u.plan.Apex, Name: c.Name, Type: c.Type, Data: data}
 	if len(data) == 0 {
 		pre.Kind = record.PreRRsetAbsent
 	}
@@ -205,7 +205,7 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 
 	pre := u.serialPrecondition()
 	if u.plan.Create {
-		pre = record.Precondition{Kind: record.PreZoneAbsent, Owner: u.plan.Apex}
+		pre = record.Precondition{Kind: record.PreZoneAbsent, Name: u.plan.Apex}
 	}
 	adoptions, _ := u.adoptionsOfLoad()
 	d := &draft.Draft{
@@ -219,9 +219,9 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 	}
 	if !u.plan.Create {
 		d.IsStored = func(r draft.Record) bool {
-			return record.HasRData(r.Type, u.zone.names[r.Owner.Lower()].find(r.Type).Data, r.Data)
+			return record.HasRData(r.Type, u.zone.names[r.Name.Lower()].find(r.Type).Data, r.Data)
 		}
-		d.StoredName = func(r draft.Record) record.Name { return u.zone.names[r.Owner.Lower()].find(r.Type).Owner }
+		d.StoredName = func(r draft.Record) record.Name { return u.zone.names[r.Name.Lower()].find(r.Type).Name }
 	}
 	return d, nil
 }
@@ -237,7 +237,7 @@ func (u *update) contentAfter() (*draft.Content, error) {
 	for i := range u.changes {
 		c := &u.changes[i]
 		name := c.Name.Lower()
-		after := ownedSet{RRset: record.RRset{Owner: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
+		after := ownedSet{RRset: record.RRset{Name: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
 		others, _ := withoutReplacedPTRs(names[name], nameSets{{RRset: c.wanted()}})
 		others = slices.DeleteFunc(slices.Clone(others), func(s ownedSet) bool { return s.Type == c.Type })
 		names[name] = append(others, after)
@@ -253,7 +253,7 @@ func (u *update) contentAfter() (*draft.Content, error) {
 				if set.Type == record.TypeSOA {
 					data = record.WithSerial(data, serial)
 				}
-				if err := content.Add(set.Owner, set.Type, set.TTL, data); err != nil {
+				if err := content.Add(set.Name, set.Type, set.TTL, data); err != nil {
 					return nil, err
 				}
 			}

@@ -19,7 +19,7 @@ func addsAliasOrWeights(_ *examination, op *record.Op) (record.Name, bool) {
 	if op.Type == record.TypePool {
 		return "", slices.ContainsFunc(op.Data, hasWeights)
 	}
-	return op.Owner, true
+	return op.Name, true
 }
 
 // hasWeights reports whether the rdata of a POOL record has weights.
@@ -43,8 +43,8 @@ func findIgnoredWeights(e *examination) {
 		if pool := weightedPoolBehind(e.view, record.Name(source.RData), source.View); pool != "" && count < maxRecordFindings {
 			count++
 			cause := fmt.Sprintf("the ALIAS of %s ignores the weights of the POOL of %s, so all clients get the same address",
-				source.Owner, pool)
-			e.report(source.Owner, cause, "give the name a POOL of its own, or use a CNAME")
+				source.Name, pool)
+			e.report(source.Name, cause, "give the name a POOL of its own, or use a CNAME")
 		}
 	}
 }

@@ -35,7 +35,7 @@ func sets(n record.ZoneSetting) trigger {
 func addsZone(e *examination, op *record.Op) (record.Name, bool) {
 	switch op.Kind {
 	case record.OpZoneCreate, record.OpZoneUndelete, record.OpZoneImport, record.OpLoadCommit:
-		return "", !e.start(op.Owner, "")
+		return "", !e.start(op.Name, "")
 	}
 	return "", false
 }
@@ -57,7 +57,7 @@ func addsLocalRecords(_ *examination, op *record.Op) (record.Name, bool) {
 const minLostRRsets = 5
 
 func removesMany(e *examination, op *record.Op) (record.Name, bool) {
-	isBulk := e.removals == minLostRRsets && removes(op) && !e.change.Each
+	isBulk := e.removals == minLostRRsets && removes(op) && !e.change.Independent
 	return "", (isBulk || op.Kind == record.OpLoadCommit) && !e.change.Marked(record.OpRestoring)
 }
 
@@ -68,11 +68,11 @@ func changesServers(e *examination, op *record.Op) (record.Name, bool) {
 
 	switch {
 	case replacesZone(op), op.WritesRecords() && op.Type == record.TypeNS:
-		return "", op.Owner.Equal(e.opZone) && e.start(e.opZone, "")
-	case removes(op) && mayBeAddress && op.Owner.Wildcard():
+		return "", op.Name.Equal(e.opZone) && e.start(e.opZone, "")
+	case removes(op) && mayBeAddress && op.Name.Wildcard():
 		return "", true
 	case removes(op) && mayBeAddress && e.start(e.opZone, ""):
-		return op.Owner, slices.ContainsFunc(e.servers(e.zone.Apex), op.Owner.Equal)
+		return op.Name, slices.ContainsFunc(e.servers(e.zone.Apex), op.Name.Equal)
 	}
 	return "", false
 }
@@ -84,8 +84,8 @@ func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 			return "", false
 		}
 		var key [record.MaxKey]byte
-		_, exists := e.stored.Node(e.zone.ID, op.Owner.AppendKey(key[:0]), nil)
-		return op.Owner, exists && e.get(op.Owner, op.Type) == nil
+		_, exists := e.stored.Node(e.zone.ID, op.Name.AppendKey(key[:0]), nil)
+		return op.Name, exists && e.get(op.Name, op.Type) == nil
 	}
 	return "", replacesZone(op)
 }
@@ -93,9 +93,9 @@ func addsCut(e *examination, op *record.Op) (record.Name, bool) {
 func hidesGuards(e *examination, op *record.Op) (record.Name, bool) {
 	switch {
 	case op.IsZoneSetting(record.ZoneGuard):
-		return op.Owner, true
+		return op.Name, true
 	case op.WritesRecords() && op.Type == record.TypeView, len(e.cutsOfDroppedGlue(op)) > 0:
-		return op.Owner, e.start(e.opZone, "") && e.hasSetting(record.ZoneGuard)
+		return op.Name, e.start(e.opZone, "") && e.hasSetting(record.ZoneGuard)
 	}
 	return addsCut(e, op)
 }
@@ -138,7 +138,7 @@ func (e *examination) cutAboveAddition(op *record.Op) record.Name {
 	}
 
 	cut := e.cutAboveOwner(op)
-	if cut == "" || e.get(op.Owner, op.Type) != nil || e.belongsToCut(op, cut) {
+	if cut == "" || e.get(op.Name, op.Type) != nil || e.belongsToCut(op, cut) {
 		return ""
 	}
 	return cut
@@ -146,8 +146,8 @@ func (e *examination) cutAboveAddition(op *record.Op) record.Name {
 
 // belongsToCut reports whether an op concerns the delegation at a cut, or its glue.
 func (e *examination) belongsToCut(op *record.Op, cut record.Name) bool {
-	isDelegation := (op.Type == record.TypeNS || op.Type == record.TypeDS) && len(cut) == len(op.Owner)
-	isGlue := isAddress(op.Type) && slices.ContainsFunc(e.servers(cut), op.Owner.Equal)
+	isDelegation := (op.Type == record.TypeNS || op.Type == record.TypeDS) && len(cut) == len(op.Name)
+	isGlue := isAddress(op.Type) && slices.ContainsFunc(e.servers(cut), op.Name.Equal)
 	return isDelegation || isGlue
 }
 
@@ -159,7 +159,7 @@ func writesBehindCut(e *examination, op *record.Op) (record.Name, bool) {
 	}
 
 	cut := e.cutAboveOwner(op)
-	return op.Owner, cut != "" && !e.belongsToCut(op, cut)
+	return op.Name, cut != "" && !e.belongsToCut(op, cut)
 }
 
 // findHiddenWrite names only what the caller has written, since it may not read the rest of the zone.
@@ -169,10 +169,10 @@ func findHiddenWrite(e *examination) {
 	}
 
 	op := e.probe.source
-	if cut := e.cutAbove(op.Owner); cut != "" && !e.belongsToCut(op, cut) {
+	if cut := e.cutAbove(op.Name); cut != "" && !e.belongsToCut(op, cut) {
 		cause := fmt.Sprintf("%s %s is stored in the zone %s, but hidden by a delegation, a child zone or a DNAME record",
-			op.Owner, zonefile.TypeString(op.Type), e.zone.Apex)
-		e.report(op.Owner, cause, "to change the response, you need access to the zone that serves the name")
+			op.Name, zonefile.TypeString(op.Type), e.zone.Apex)
+		e.report(op.Name, cause, "to change the response, you need access to the zone that serves the name")
 	}
 }
 
@@ -184,7 +184,7 @@ func (e *examination) cutsOfDroppedGlue(op *record.Op) (cuts []record.Name) {
 		return nil
 	}
 
-	for _, server := range e.servers(op.Owner) {
+	for _, server := range e.servers(op.Name) {
 		isDropped := isNameServer(op.Data, server) == (op.Kind == record.OpRemove)
 		if !isDropped || !server.In(e.zone.Apex) {
 			continue
@@ -200,14 +200,14 @@ func (e *examination) cutsOfDroppedGlue(op *record.Op) (cuts []record.Name) {
 // addsSignatures ignores single signatures outside the apex: each version of a zone has a new one of its SOA record.
 func addsSignatures(e *examination, op *record.Op) (record.Name, bool) {
 	if op.WritesRecords() && op.Type == record.TypeRRSIG {
-		return op.Owner, e.start(op.Owner, "")
+		return op.Name, e.start(op.Name, "")
 	}
 	return "", replacesZone(op)
 }
 
 func addsDS(_ *examination, op *record.Op) (record.Name, bool) {
 	if op.WritesRecords() && op.Type == record.TypeDS {
-		return op.Owner, slices.ContainsFunc(op.Data, isWeakDS)
+		return op.Name, slices.ContainsFunc(op.Data, isWeakDS)
 	}
 	return "", replacesZone(op)
 }
@@ -371,7 +371,7 @@ func findRemovedView(e *examination) {
 func findCatalogEdit(e *examination) {
 	apex := e.zone.Apex
 	isEdit := func(op record.Op) bool {
-		isRequired := op.Owner.Equal(apex) && (op.Type == record.TypeSOA || op.Type == record.TypeNS)
+		isRequired := op.Name.Equal(apex) && (op.Type == record.TypeSOA || op.Type == record.TypeNS)
 		changesRecords := op.Kind.ChangesRecords() || op.Kind == record.OpLoadCommit
 		return changesRecords && !isRequired && e.zoneOf(&op).Equal(apex)
 	}

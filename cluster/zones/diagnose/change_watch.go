@@ -107,7 +107,7 @@ func WatchChanges(ctx context.Context, view *store.View, changes []record.Change
 			}
 
 			isPartOfLoad := op.Kind == record.OpLoadAdd || op.Kind == record.OpLoadSets
-			if isPartOfLoad || op.HasFlag(record.OpTransferred) || !op.Owner.Valid() {
+			if isPartOfLoad || op.HasFlag(record.OpTransferred) || !op.Name.Valid() {
 				continue
 			}
 
@@ -176,8 +176,8 @@ func (e *examination) examineFirst(p *probe) {
 		return
 	}
 
-	was := operator.ReadRRset(e.view, e.zone, op.Owner, op.Type).Data
-	p.added = addition{owner: op.Owner, t: op.Type, records: record.WithoutRDataFold(op.Type, op.Data, was), countBefore: len(was)}
+	was := operator.ReadRRset(e.view, e.zone, op.Name, op.Type).Data
+	p.added = addition{owner: op.Name, t: op.Type, records: record.WithoutRDataFold(op.Type, op.Data, was), countBefore: len(was)}
 	if p.check.places&beforeOp != 0 {
 		e.added = p.added
 		p.foreseen = slices.Clone(e.examine(p))
@@ -195,7 +195,7 @@ func (e *examination) examineAdded(p *probe) []Finding {
 		return p.foreseen
 	}
 
-	is := operator.ReadRRset(e.view, e.zone, op.Owner, op.Type).Data
+	is := operator.ReadRRset(e.view, e.zone, op.Name, op.Type).Data
 	e.added = p.added
 	e.added.countAfter = len(is)
 
@@ -317,7 +317,7 @@ func (e *examination) examineResult(res *record.Result, add func(op int, f *Find
 func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int, f *Finding)) {
 	op := wholeChange
 	status := res.Status
-	if e.change.Each {
+	if e.change.Independent {
 		op = p.op
 		status = res.ForOp(p.op, &e.change.Ops[p.op]).Status
 	}
@@ -375,12 +375,12 @@ func addNotes(res *record.Result, c *record.Change, notes map[int]*noteList) {
 		}
 		outcomes.AddOutcome(i, record.OpOutcome{Status: one.Status, Cause: one.Cause, Reason: one.Reason, Coded: one.Coded})
 	}
-	res.Each = outcomes.Each
+	res.Outcomes = outcomes.Outcomes
 }
 
 // AddNote adds a note to a result. The note about the serial is replaced, since clients that expect it hide it.
 func AddNote(res *record.Result, note string) {
-	if res.Reason != "" && !res.HasSerialNote() {
+	if res.Reason != "" && !res.HasSerialWarning() {
 		note = res.Reason + "; " + note
 	}
 	res.Reason = note

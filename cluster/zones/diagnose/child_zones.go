@@ -55,8 +55,8 @@ func changesCut(e *examination, op *record.Op) (record.Name, bool) {
 		return "", false
 	}
 
-	_, isChildZone := e.stored.FindZone(op.Owner)
-	return op.Owner, isChildZone && !op.Owner.Equal(e.opZone)
+	_, isChildZone := e.stored.FindZone(op.Name)
+	return op.Name, isChildZone && !op.Name.Equal(e.opZone)
 }
 
 // replacesChild reports whether an op adds a zone or replaces its keys.

@@ -162,7 +162,7 @@ func hasAddress(view store.Reader, zone record.Zone, name record.Name) bool {
 // hasDataBelow reports whether a zone has records at or below a name.
 func hasDataBelow(view store.Reader, zone record.Zone, name record.Name) bool {
 	for set := range view.RRsets(zone.ID, name) {
-		return set.Owner.In(name)
+		return set.Name.In(name)
 	}
 	return false
 }

@@ -237,7 +237,7 @@ func answerReason(visible clientAccess, owner record.Name, t record.Type, data [
 	for generator := range state.AddressSourcesOf(zone) {
 		inView := generator.View != ""
 		otherView := inView != strings.HasPrefix(source, "view") || (inView && generator.View != viewName)
-		if !generator.Owner.Equal(sourceName) || !t.IsGenerated() || otherView {
+		if !generator.Name.Equal(sourceName) || !t.IsGenerated() || otherView {
 			continue
 		}
 		if generator.Type == record.TypeAlias {

@@ -56,7 +56,7 @@ func (s site) remove(lines ...string) []record.Op { return storetest.Remove(s.t,
 func (s site) create(apex string) []record.Op {
 	soa := s.add("test. 60 SOA ns. h. 1 60 60 600 60")[0].Data[0]
 	servers := [][]byte{[]byte(record.MustName("ns.example.net.")), []byte(record.MustName("ns.example.org."))}
-	return []record.Op{{Kind: record.OpZoneCreate, Owner: record.MustName(apex), Data: append([][]byte{soa}, servers...)}}
+	return []record.Op{{Kind: record.OpZoneCreate, Name: record.MustName(apex), Data: append([][]byte{soa}, servers...)}}
 }
 
 // sign gives z.test a key with a signature, as another signer would.
@@ -76,11 +76,11 @@ func (s site) signWithSingleKey() {
 const month = 30 * 24 * time.Hour
 
 func onZone(kind record.OpKind, apex string) []record.Op {
-	return []record.Op{{Kind: kind, Owner: record.MustName(apex)}}
+	return []record.Op{{Kind: kind, Name: record.MustName(apex)}}
 }
 
 func zoneSetting(apex string, n record.ZoneSetting, value string) []record.Op {
-	return []record.Op{{Kind: record.OpZoneSetting, Owner: record.MustName(apex), Type: n, Data: [][]byte{[]byte(value)}}}
+	return []record.Op{{Kind: record.OpZoneSetting, Name: record.MustName(apex), Type: n, Data: [][]byte{[]byte(value)}}}
 }
 
 func clusterSetting(n record.Type, value string) []record.Op {
@@ -90,14 +90,14 @@ func clusterSetting(n record.Type, value string) []record.Op {
 // upload applies a load of z.test that has only the records of lines, and returns its commit.
 func (s site) upload(lines ...string) []record.Op {
 	apex := record.MustName("z.test.")
-	ops := []record.Op{{Kind: record.OpLoadBegin, Owner: apex, Load: record.LoadID{1}}}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Name: apex, Load: record.LoadID{1}}}
 	for _, op := range s.add(lines...) {
 		op.Kind = record.OpLoadAdd
 		op.Load = record.LoadID{1}
 		ops = append(ops, op)
 	}
 	s.Must(ops...)
-	return []record.Op{{Kind: record.OpLoadCommit, Owner: apex, Load: record.LoadID{1}}}
+	return []record.Op{{Kind: record.OpLoadCommit, Name: apex, Load: record.LoadID{1}}}
 }
 
 // change applies ops, and returns the findings that they cause.
@@ -296,9 +296,9 @@ var signatureCases = []findingCase{
 
 // deleteZone deletes z.test so that it can be undeleted.
 func (s site) deleteZone() {
-	bounds := record.KeptBounds{Age: 3600, Octets: 1 << 20}
-	s.Must(clusterSetting(record.SettingKept, string(bounds.Append(nil)))...)
-	s.Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("z.test."), Flags: record.OpLenient})
+	bounds := record.RetentionBounds{Age: 3600, Octets: 1 << 20}
+	s.Must(clusterSetting(record.SettingRetention, string(bounds.Append(nil)))...)
+	s.Must(record.Op{Kind: record.OpZoneDelete, Name: record.MustName("z.test."), Flags: record.OpLenient})
 }
 
 // addCatalog adds the catalog cat.test and the view v.
@@ -557,8 +557,8 @@ func TestTriggersRejectOrdinaryRecordsWithoutAllocating(t *testing.T) {
 
 			var isTriggered bool
 			allocations := testing.AllocsPerRun(5, func() { _, isTriggered = c.trigger(e, &op) })
-			require.False(t, isTriggered, "%s, %s %s", c.code, op.Owner, op.Type)
-			assert.LessOrEqual(t, allocations, float64(0), "%s, %s %s", c.code, op.Owner, op.Type)
+			require.False(t, isTriggered, "%s, %s %s", c.code, op.Name, op.Type)
+			assert.LessOrEqual(t, allocations, float64(0), "%s, %s %s", c.code, op.Name, op.Type)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const maxLoadedRecords = 100_000
 
 // reloadsZone reports whether an op completes the load of a zone that exists.
 func reloadsZone(e *examination, op *record.Op) (record.Name, bool) {
-	return "", op.Kind == record.OpLoadCommit && e.start(op.Owner, "")
+	return "", op.Kind == record.OpLoadCommit && e.start(op.Name, "")
 }
 
 // isTooLargeForChange reports whether a change is examined, and must not read the whole zone.
@@ -29,7 +29,7 @@ func (e *examination) isTooLargeForChange() bool {
 func findSlowPools(e *examination) {
 	for source := range e.stored.AddressSourcesOf(e.zone) {
 		if source.Type == record.TypePool && source.View == "" && source.TTL > store.PoolWarningTTL {
-			e.report(source.Owner, record.NewReason(record.ReasonNotePoolTTL, source.Owner, source.TTL).Error(), "")
+			e.report(source.Name, record.NewReason(record.ReasonWarnPoolTTL, source.Name, source.TTL).Error(), "")
 		}
 	}
 }
@@ -49,11 +49,11 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 	var op record.Op
 	for set := range e.loadedRRsets(load.Load) {
 		// These records differ in each version.
-		if set.Type == record.TypeSOA || record.MadeBySigning(set.Type, set.Owner.Equal(load.Owner)) {
+		if set.Type == record.TypeSOA || record.MadeBySigning(set.Type, set.Name.Equal(load.Name)) {
 			continue
 		}
 
-		op = record.ReplaceOp(load.Owner, set.Owner, set.Type, set.TTL, set.Data...)
+		op = record.ReplaceOp(load.Name, set.Name, set.Type, set.TTL, set.Data...)
 		e.locate(&op)
 		e.additions = additionCounts{} // the op has the whole RRset
 		for k := range checks {
@@ -88,8 +88,8 @@ func (e *examination) loadedRRsets(id record.LoadID) iter.Seq[*record.RRset] {
 
 	return func(yield func(*record.RRset) bool) {
 		for _, op := range e.change.Ops {
-			isPart := op.Kind == record.OpLoadAdd && op.Load == id && op.Owner.Valid()
-			if isPart && !yield(&record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data}) {
+			isPart := op.Kind == record.OpLoadAdd && op.Load == id && op.Name.Valid()
+			if isPart && !yield(&record.RRset{Name: op.Name, Type: op.Type, TTL: op.TTL, Data: op.Data}) {
 				return
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // NameServers returns a copy of the NS records at the apex of a zone. It has no data if the zone does
 // not exist, or was never transferred.
 func NameServers(view store.Reader, apex record.Name) record.RRset {
-	out := record.RRset{Owner: apex, Type: record.TypeNS}
+	out := record.RRset{Name: apex, Type: record.TypeNS}
 	if zone, ok := record.ZoneAt(view, apex); ok {
 		set := draft.RRsetIn(view, zone.ID, apex, record.TypeNS)
 		out.TTL = set.TTL
@@ -34,7 +34,7 @@ func ReplacedNameServers(was record.RRset, next [][]byte) string {
 		return ""
 	}
 	return fmt.Sprintf("all name servers of %s (%s) are replaced by %s; if these belong to the previous provider, keep your own NS records",
-		was.Owner, serverNames(was.Data), serverNames(next))
+		was.Name, serverNames(was.Data), serverNames(next))
 }
 
 func findReplacedServers(e *examination) {

@@ -55,7 +55,7 @@ func ExplainNoZone(reader func() store.Reader, res record.Result, ops []record.O
 	defer view.Close()
 
 	for i := range ops {
-		owner := ops[i].Owner
+		owner := ops[i].Name
 		if _, ok := view.ZoneOf(owner); ok || owner == record.Root {
 			continue
 		}
@@ -211,8 +211,8 @@ func UnqualifiedNames(text string) (names []record.Name) {
 	if err != nil { // a name close to the maximum length is not relative
 		return nil
 	}
-	relativeNames := append([]record.Name{relative.Owner}, zonefile.Targets(relative.Type, relative.Data)...)
-	for i, name := range append([]record.Name{absolute.Owner}, zonefile.Targets(absolute.Type, absolute.Data)...) {
+	relativeNames := append([]record.Name{relative.Name}, zonefile.Targets(relative.Type, relative.Data)...)
+	for i, name := range append([]record.Name{absolute.Name}, zonefile.Targets(absolute.Type, absolute.Data)...) {
 		if i < len(relativeNames) && name != relativeNames[i] {
 			names = append(names, name)
 		}

@@ -22,20 +22,20 @@ func (e *examination) locate(op *record.Op) {
 // zoneOf returns the apex of the zone that an op changes, or "".
 func (e *examination) zoneOf(op *record.Op) record.Name {
 	if !op.Kind.ChangesRecords() {
-		return op.Owner
+		return op.Name
 	}
 
 	// Most ops are in the zone of the previous one. This lookup does not allocate, unlike that of the apex.
 	if op.Zone == "" && e.lastZone.Apex != "" {
-		e.buf = op.Owner.AppendKey(e.buf[:0])
+		e.buf = op.Name.AppendKey(e.buf[:0])
 		ref, ok := record.ZoneForKey(e.view, e.buf, op.Type)
 		isLastZone := ok && ref.ID == e.lastZone.ID && ref.KeyLen == len(e.lastZone.Apex)-1
-		if isLastZone && op.Owner.In(e.lastZone.Apex) {
+		if isLastZone && op.Name.In(e.lastZone.Apex) {
 			return e.lastZone.Apex
 		}
 	}
 
-	e.lastZone = operator.ZoneOfRRset(e.view, op.Zone, op.Owner, op.Type)
+	e.lastZone = operator.ZoneOfRRset(e.view, op.Zone, op.Name, op.Type)
 	return e.lastZone.Apex
 }
 
@@ -50,7 +50,7 @@ func (e *examination) storedAtOwner(op *record.Op, t record.Type) record.Set {
 		return nil
 	}
 
-	e.buf = op.Owner.AppendKey(e.buf[:0])
+	e.buf = op.Name.AppendKey(e.buf[:0])
 	if isInNode && !e.isLookedUp && e.stored != nil {
 		e.sets, e.hasRecords = e.stored.Node(e.lastZone.ID, e.buf, e.sets[:0])
 		e.isLookedUp = true
@@ -65,16 +65,16 @@ func (e *examination) storedAtOwner(op *record.Op, t record.Type) record.Set {
 // the same parent as the previous one, and then only the owner itself can be a cut.
 func (e *examination) cutAboveOwner(op *record.Op) record.Name {
 	isInClosestZone := op.Zone == "" && op.Type != record.TypeDS
-	if !isInClosestZone || len(op.Owner) <= len(e.zone.Apex) {
-		return e.cutAbove(op.Owner)
+	if !isInClosestZone || len(op.Name) <= len(e.zone.Apex) {
+		return e.cutAbove(op.Name)
 	}
 
-	parent := op.Owner.Parent()
+	parent := op.Name.Parent()
 	if parent == e.uncutParent && e.storedAtOwner(op, record.TypeNS) == nil {
 		return ""
 	}
 
-	cut := e.cutAbove(op.Owner)
+	cut := e.cutAbove(op.Name)
 	if cut == "" {
 		e.uncutParent = parent
 	}

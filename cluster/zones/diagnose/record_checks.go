@@ -29,7 +29,7 @@ func fromContent(code string, causedBy trigger) check {
 		for _, f := range e.contentFindings() {
 			if f.Code == code && count < maxRecordFindings {
 				count++
-				e.report(f.Owner, f.What, "")
+				e.report(f.Name, f.What, "")
 			}
 		}
 	}
@@ -47,7 +47,7 @@ func (e *examination) contentFindings() []zonefile.Finding {
 	if e.focus != "" {
 		found := zonefile.ContentFindings(e.zone.Apex, slices.Values(e.focusWithTargets()))
 		// The targets of the other names are missing, which would seem to be mistakes.
-		*e.content = slices.DeleteFunc(found, func(f zonefile.Finding) bool { return !f.Owner.Equal(e.focus) })
+		*e.content = slices.DeleteFunc(found, func(f zonefile.Finding) bool { return !f.Name.Equal(e.focus) })
 		return *e.content
 	}
 
@@ -101,14 +101,14 @@ func addsAliasTarget(e *examination, op *record.Op) (record.Name, bool) {
 		return reloadsZone(e, op)
 	}
 	if op.Type == record.TypeCNAME {
-		return e.opZone, e.start(e.opZone, "") && e.isTargetOfApex(op.Owner)
+		return e.opZone, e.start(e.opZone, "") && e.isTargetOfApex(op.Name)
 	}
 	if !slices.Contains(hostTypes, op.Type) || e.opZone == "" {
 		return "", false
 	}
 
 	isInZone := func(target record.Name) bool { return target.In(e.opZone) }
-	return op.Owner, slices.ContainsFunc(op.Data, func(data []byte) bool {
+	return op.Name, slices.ContainsFunc(op.Data, func(data []byte) bool {
 		return slices.ContainsFunc(zonefile.Targets(op.Type, data), isInZone)
 	})
 }
@@ -135,11 +135,11 @@ func addsMailRecord(e *examination, op *record.Op) (record.Name, bool) {
 		return addsText(e, op)
 	}
 	if slices.ContainsFunc(op.Data, zonefile.IsNullMX) {
-		return op.Owner, true
+		return op.Name, true
 	}
 
 	stored := e.storedAtOwner(op, record.TypeMX)
-	return op.Owner, stored != nil && stored.Count() == 1 && zonefile.IsNullMX(stored.RRset(op.Owner, record.TypeMX).Data[0])
+	return op.Name, stored != nil && stored.Count() == 1 && zonefile.IsNullMX(stored.RRset(op.Name, record.TypeMX).Data[0])
 }
 
 // addsText reports whether an op may add TXT records that mail servers use.
@@ -149,16 +149,16 @@ func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 		return "", replacesZone(op)
 	}
 
-	return op.Owner, slices.ContainsFunc(op.Data, func(data []byte) bool {
+	return op.Name, slices.ContainsFunc(op.Data, func(data []byte) bool {
 		t := op.Type
 		if inView, ok := record.SplitInView(data); ok && t == record.TypeView {
 			t = inView.Type
 			data = inView.RData
 		}
-		if !mayConcernMail(op.Owner, data) {
+		if !mayConcernMail(op.Name, data) {
 			return false
 		}
-		return zonefile.MailMeaning(op.Owner, t, data) != "" || zonefile.MailWarning(op.Owner, t, data) != ""
+		return zonefile.MailMeaning(op.Name, t, data) != "" || zonefile.MailWarning(op.Name, t, data) != ""
 	})
 }
 
@@ -224,11 +224,11 @@ func (e *examination) namesWithText(yield func(record.Name) bool) {
 
 	last := listed[len(listed)-1]
 	for set := range e.view.RRsets(e.zone.ID, last) {
-		if !hasText(&set) || set.Owner.Equal(last) {
+		if !hasText(&set) || set.Name.Equal(last) {
 			continue
 		}
 
-		last = set.Owner.Lower()
+		last = set.Name.Lower()
 		if !yield(last) {
 			return
 		}

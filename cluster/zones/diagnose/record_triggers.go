@@ -18,7 +18,7 @@ import (
 // addsRecordWith returns the trigger for a function that allocates only for its warning.
 func addsRecordWith(warning func(record.Name, record.Type, []byte) string) trigger {
 	return func(_ *examination, op *record.Op) (record.Name, bool) {
-		return op.Owner, addsAny(op, func(t record.Type, data []byte) bool { return warning(op.Owner, t, data) != "" })
+		return op.Name, addsAny(op, func(t record.Type, data []byte) bool { return warning(op.Name, t, data) != "" })
 	}
 }
 
@@ -28,15 +28,15 @@ func addsAny(op *record.Op, matches func(record.Type, []byte) bool) bool {
 
 // addsNumericName reports whether the owner may be an address: its last label starts with a digit, or has a colon.
 func addsNumericName(_ *examination, op *record.Op) (record.Name, bool) {
-	if !op.WritesRecords() || op.Owner.Labels() == 0 {
+	if !op.WritesRecords() || op.Name.Labels() == 0 {
 		return "", false
 	}
 
-	last := op.Owner
+	last := op.Name
 	for last.Parent() != record.Root {
 		last = last.Parent()
 	}
-	return op.Owner, isDigit(last[1]) || strings.Contains(string(op.Owner), ":")
+	return op.Name, isDigit(last[1]) || strings.Contains(string(op.Name), ":")
 }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
@@ -46,14 +46,14 @@ func addsUnusualName(e *examination, op *record.Op) (record.Name, bool) {
 	if !op.WritesRecords() {
 		return "", false
 	}
-	if zonefile.LikelyMistake(cmp.Or(e.opZone, record.Root), op.Owner, record.TypeA, nil, nil) != "" {
-		return op.Owner, true
+	if zonefile.LikelyMistake(cmp.Or(e.opZone, record.Root), op.Name, record.TypeA, nil, nil) != "" {
+		return op.Name, true
 	}
 
-	return op.Owner, addsAny(op, func(t record.Type, data []byte) bool {
+	return op.Name, addsAny(op, func(t record.Type, data []byte) bool {
 		target, hasMore := firstTarget(t, data)
 		if target == nil { // then it allocates only for its warning
-			return zonefile.LikelyMistake(record.Root, op.Owner, t, data, nil) != ""
+			return zonefile.LikelyMistake(record.Root, op.Name, t, data, nil) != ""
 		}
 		return hasMore || isUnusualTarget(target, t, e.opZone)
 	})
@@ -92,7 +92,7 @@ func mayEndWith(name []byte, suffix record.Name) bool {
 }
 
 func addsShortTarget(_ *examination, op *record.Op) (record.Name, bool) {
-	return op.Owner, addsAny(op, func(t record.Type, data []byte) bool {
+	return op.Name, addsAny(op, func(t record.Type, data []byte) bool {
 		target, hasMore := firstTarget(t, data)
 		return hasMore || countLabels(target) == 1
 	})
@@ -132,8 +132,8 @@ func (c *additionCounts) add(op *record.Op) int {
 	const caseBit, multiplier = 'a' - 'A', 31
 
 	hash := uint(op.Type)
-	for i := range len(op.Owner) {
-		hash = hash*multiplier + uint(op.Owner[i]|caseBit)
+	for i := range len(op.Name) {
+		hash = hash*multiplier + uint(op.Name[i]|caseBit)
 	}
 
 	counter := &c[hash%uint(len(c))]
@@ -143,11 +143,11 @@ func (c *additionCounts) add(op *record.Op) int {
 
 // mayExceedRecordLimit includes the preceding ops, which the view lacks.
 func mayExceedRecordLimit(e *examination, op *record.Op) (record.Name, bool) {
-	return op.Owner, op.WritesRecords() && e.keptRecords(op)+e.additions.add(op) > zonefile.MaxRecordsPerType
+	return op.Name, op.WritesRecords() && e.keptRecords(op)+e.additions.add(op) > zonefile.MaxRecordsPerType
 }
 
 func addsAddressSource(_ *examination, op *record.Op) (record.Name, bool) {
-	return op.Owner, op.WritesRecords() && op.Type.IsAddressSource()
+	return op.Name, op.WritesRecords() && op.Type.IsAddressSource()
 }
 
 // MayOutlastDHCPClient reports whether an op writes records other than addresses. That includes all records
@@ -161,5 +161,5 @@ func addsBesideDHCID(e *examination, op *record.Op) (record.Name, bool) {
 	if !MayOutlastDHCPClient(op) {
 		return "", false
 	}
-	return op.Owner, e.storedAtOwner(op, TypeDHCID) != nil
+	return op.Name, e.storedAtOwner(op, TypeDHCID) != nil
 }

@@ -54,23 +54,23 @@ func RecordWarnings(op *record.Op, view store.Reader) (warnings []string) {
 	}
 
 	return examineAddition(view, op, byParser, func(e *examination) addition {
-		return addition{owner: op.Owner, t: op.Type, records: op.Data, countAfter: e.keptRecords(op) + len(op.Data)}
+		return addition{owner: op.Name, t: op.Type, records: op.Data, countAfter: e.keptRecords(op) + len(op.Data)}
 	})
 }
 
 // RRsetWarnings returns the warnings about the new records of an RRset, which had the records was. The
 // view includes the change.
 func RRsetWarnings(view store.Reader, is record.RRset, was [][]byte) (warnings []string) {
-	added := addition{is.Owner, is.Type, record.WithoutRDataFold(is.Type, is.Data, was), len(was), len(is.Data)}
+	added := addition{is.Name, is.Type, record.WithoutRDataFold(is.Type, is.Data, was), len(was), len(is.Data)}
 	if len(added.records) == 0 {
 		return nil
 	}
 
-	op := record.ReplaceOp("", is.Owner, is.Type, 0, is.Data...)
+	op := record.ReplaceOp("", is.Name, is.Type, 0, is.Data...)
 	warnings = examineAddition(view, &op, beforeOp, func(*examination) addition { return added })
 
-	known := appendMailMistakes(nil, is.Owner, is.Type, was)
-	mail := appendMailMistakes(known, is.Owner, is.Type, is.Data)[len(known):]
+	known := appendMailMistakes(nil, is.Name, is.Type, was)
+	mail := appendMailMistakes(known, is.Name, is.Type, is.Data)[len(known):]
 	return append(mail, warnings...)
 }
 
@@ -99,7 +99,7 @@ func examineAddition(view store.Reader, op *record.Op, omitted placeSet, describ
 		}
 
 		e.added = describe(e)
-		e.start(e.opZone, op.Owner)
+		e.start(e.opZone, op.Name)
 		e.run(c)
 		texts = append(texts, Texts(e.found)...)
 	}
@@ -212,8 +212,8 @@ func findRecordAtDHCPName(e *examination) {
 		return
 	}
 
-	ownerships := e.view.ClaimsOf(e.zone.Apex, name, e.added.t)
-	for _, dhcid := range e.view.ClaimsOf(e.zone.Apex, name, TypeDHCID) {
+	ownerships := e.view.OwnershipsOf(e.zone.Apex, name, e.added.t)
+	for _, dhcid := range e.view.OwnershipsOf(e.zone.Apex, name, TypeDHCID) {
 		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
 		if slices.ContainsFunc(e.added.records, isForeign) {
 			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+
@@ -234,7 +234,7 @@ func findReplacedAddresses(e *examination) {
 		return
 	}
 
-	op := record.Op{Owner: e.added.owner, Type: e.added.t, Data: e.added.records}
+	op := record.Op{Name: e.added.owner, Type: e.added.t, Data: e.added.records}
 	for _, text := range replacedAddressWarnings(&op, e.view) {
 		e.reportAdded(text)
 	}
@@ -296,9 +296,9 @@ func replacedAddressWarnings(op *record.Op, view store.Reader) (warnings []strin
 		}
 	}
 	addresses := slices.Concat(pool.Groups...)
-	generated := hasAddressSource(view, op.Owner)
+	generated := hasAddressSource(view, op.Name)
 	for _, t := range []record.Type{record.TypeA, record.TypeAAAA} {
-		previous := addressesAt(view, op.Owner, t)
+		previous := addressesAt(view, op.Name, t)
 		switch {
 		case len(previous) == 0:
 		case op.Type == record.TypeAlias:
@@ -306,20 +306,20 @@ func replacedAddressWarnings(op *record.Op, view store.Reader) (warnings []strin
 			if _, isLocal := view.ZoneOf(target); !isLocal {
 				if !generated {
 					warnings = append(warnings,
-						fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Owner, target))
+						fmt.Sprintf("the %s records of %s are replaced by those of %s, if it has any", t, op.Name, target))
 				}
 			} else if len(addressesAt(view, target, t)) == 0 {
 				warnings = append(warnings,
 					fmt.Sprintf("%s loses its %s records unless %s has some: an ALIAS provides all addresses of its name",
-						op.Owner, t, target))
+						op.Name, t, target))
 			}
 		case !slices.ContainsFunc(addresses, func(a netip.Addr) bool { return a.Is4() == (t == record.TypeA) }):
-			warnings = append(warnings, fmt.Sprintf("%s loses its %s records: a POOL provides all addresses of its name", op.Owner, t))
+			warnings = append(warnings, fmt.Sprintf("%s loses its %s records: a POOL provides all addresses of its name", op.Name, t))
 		case !generated:
 			removed := slices.DeleteFunc(previous, func(a netip.Addr) bool { return slices.Contains(addresses, a) })
 			if len(removed) > 0 {
 				warnings = append(warnings, fmt.Sprintf("%s loses %s: a POOL provides all addresses of its name",
-					op.Owner, strings.Trim(fmt.Sprint(removed), "[]")))
+					op.Name, strings.Trim(fmt.Sprint(removed), "[]")))
 			}
 		}
 	}

@@ -18,7 +18,7 @@ func StalePTRWarnings(view store.Reader, replaced record.RRset) (warnings []stri
 		return nil
 	}
 
-	host := replaced.Owner
+	host := replaced.Name
 	for _, data := range replaced.Data {
 		addr, ok := netip.AddrFromSlice(data)
 		if !ok {
@@ -62,6 +62,6 @@ func hasManualPTR(view store.Reader, name, host record.Name) bool {
 	zone, _ := view.ZoneOf(name)
 	set := operator.ReadRRset(view, zone, name, record.TypePTR)
 	return slices.ContainsFunc(set.Data, func(target []byte) bool {
-		return host.Equal(record.Name(target)) && set.Claims.Of(record.TypePTR, target).Owner != record.OwnerReverse
+		return host.Equal(record.Name(target)) && set.Ownerships.Of(record.TypePTR, target).Owner != record.OwnerReverse
 	})
 }

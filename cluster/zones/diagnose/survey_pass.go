@@ -101,7 +101,7 @@ func (e *examination) focusedRRsets() iter.Seq[*record.RRset] {
 	return func(yield func(*record.RRset) bool) {
 		var set record.RRset
 		for set = range e.view.RRsets(e.zone.ID, e.focus) {
-			if !isInFocus(set.Owner) || !yield(&set) {
+			if !isInFocus(set.Name) || !yield(&set) {
 				return
 			}
 		}
@@ -116,7 +116,7 @@ func storedRRsets(view *store.View, zone uint32) iter.Seq[*record.RRset] {
 		var names nameDecoder
 
 		view.EachStoredSet(zone, func(key []byte, t record.Type, stored record.Set) bool {
-			set.Owner = stored.Owner(names.decode(key))
+			set.Name = stored.Name(names.decode(key))
 			set.Type = t
 			set.TTL = stored.TTL()
 			set.Data = appendRecords(set.Data[:0], stored.Data())
@@ -175,13 +175,13 @@ func hasChildZones(view *store.View, apex record.Name) bool {
 // add processes the next RRset.
 func (p *surveyPass) add(set *record.RRset) {
 	p.rrsets++
-	if !set.Owner.Equal(p.name) {
+	if !set.Name.Equal(p.name) {
 		p.releaseHeld()
-		p.enterName(set.Owner)
+		p.enterName(set.Name)
 	}
 
 	if set.Type == record.TypeA {
-		p.held.Owner = set.Owner
+		p.held.Name = set.Name
 		p.held.Type = set.Type
 		p.held.Data = append(p.held.Data[:0], set.Data...)
 		p.held.Sigs = append(p.held.Sigs[:0], set.Sigs...)
@@ -190,7 +190,7 @@ func (p *surveyPass) add(set *record.RRset) {
 
 	isDelegation := set.Type == record.TypeNS && len(set.Data) > 0 && !p.isAtApex()
 	if isDelegation && p.cut == "" {
-		p.enterCut(set.Owner, true)
+		p.enterCut(set.Name, true)
 	}
 
 	p.releaseHeld()
@@ -201,9 +201,9 @@ func (p *surveyPass) add(set *record.RRset) {
 func (p *surveyPass) isAtApex() bool { return len(p.name) == len(p.e.zone.Apex) }
 
 func (p *surveyPass) releaseHeld() {
-	if p.held.Owner != "" {
+	if p.held.Name != "" {
 		p.classify(&p.held)
-		p.held.Owner = ""
+		p.held.Name = ""
 	}
 }
 
@@ -227,29 +227,29 @@ func (p *surveyPass) enterCut(cut record.Name, cutsOwnName bool) {
 
 // classify decides whether the current cut hides an RRset, and checks the signatures of the others.
 func (p *surveyPass) classify(set *record.RRset) {
-	isBelowCut := p.cut != "" && len(set.Owner) > len(p.cut)
+	isBelowCut := p.cut != "" && len(set.Name) > len(p.cut)
 	isBehindCut := isBelowCut || (p.cut != "" && p.cutsOwnName)
 
 	switch t := set.Type; {
 	case t == record.TypeNSEC, t == record.TypeNSEC3, t == record.TypeRRSIG: // they only accompany other records
 	case isBelowCut && (t == record.TypeNS || t == record.TypeDS):
-		p.addHidden(hiddenSet{p.cut, set.Owner, t})
+		p.addHidden(hiddenSet{p.cut, set.Name, t})
 	case t == record.TypeNS:
 		p.addServers(set)
 	case t == record.TypeDS:
 	case p.cut == "" && t == record.TypeDNAME:
-		p.enterCut(set.Owner, false)
+		p.enterCut(set.Name, false)
 	case !isBehindCut:
 	case t == record.TypeView:
 		for _, t := range typesInViews(set, p.viewsReplacingCut()) {
 			isDelegation := !isBelowCut && (t == record.TypeNS || t == record.TypeDS)
 			if !isDelegation {
-				p.addBehindCut(set.Owner, t)
+				p.addBehindCut(set.Name, t)
 			}
 		}
 		return
 	default:
-		p.addBehindCut(set.Owner, t)
+		p.addBehindCut(set.Name, t)
 		return
 	}
 
@@ -298,9 +298,9 @@ func (p *surveyPass) noteText(set *record.RRset) {
 		return
 	}
 
-	isListed := len(p.textNames) > 0 && p.textNames[len(p.textNames)-1].Equal(set.Owner)
+	isListed := len(p.textNames) > 0 && p.textNames[len(p.textNames)-1].Equal(set.Name)
 	if !isListed {
-		p.textNames = append(p.textNames, record.Name(strings.Clone(string(set.Owner.Lower()))))
+		p.textNames = append(p.textNames, record.Name(strings.Clone(string(set.Name.Lower()))))
 	}
 }
 

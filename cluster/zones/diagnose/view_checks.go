@@ -36,7 +36,7 @@ func (e *examination) addressSources() iter.Seq[store.AddressSource] {
 
 func writesViews(_ *examination, op *record.Op) (record.Name, bool) {
 	if op.Type == record.TypeView {
-		return op.Owner, op.WritesRecords()
+		return op.Name, op.WritesRecords()
 	}
 	return "", op.Kind == record.OpLoadCommit
 }
@@ -63,12 +63,12 @@ func findDefaultsInViews(e *examination) {
 
 		cause := fmt.Sprintf("since %s is signed, clients of view %s get the default", e.zone.Apex, source.View)
 		for _, t := range addresses.Types {
-			if e.get(source.Owner, t) != nil && !addresses.MayGenerate(source.Type, source.RData, t) {
-				e.report(source.Owner, fmt.Sprintf("%s %s records of %s", cause, t, source.Owner), "add such an address to their POOL")
+			if e.get(source.Name, t) != nil && !addresses.MayGenerate(source.Type, source.RData, t) {
+				e.report(source.Name, fmt.Sprintf("%s %s records of %s", cause, t, source.Name), "add such an address to their POOL")
 			}
 		}
 		if pool.Nothing {
-			e.report(source.Owner, fmt.Sprintf("%s addresses of %s while their POOL is down", cause, source.Owner),
+			e.report(source.Name, fmt.Sprintf("%s addresses of %s while their POOL is down", cause, source.Name),
 				"replace `else nothing` by a standby address")
 		}
 	}
@@ -79,10 +79,10 @@ func findDefaultsInViews(e *examination) {
 func findServersInViews(e *examination) {
 	servers := operator.ReadRRset(e.view, e.zone, e.zone.Apex, record.TypeNS).Data
 	for source := range e.sourcesInViews() {
-		if record.HasRData(record.TypeNS, servers, []byte(source.Owner)) {
+		if record.HasRData(record.TypeNS, servers, []byte(source.Name)) {
 			cause := fmt.Sprintf("the name server %s gets its addresses in view %s from its %s, and may lose them",
-				source.Owner, source.View, source.Type)
-			e.report(source.Owner, cause, "give it A or AAAA records there")
+				source.Name, source.View, source.Type)
+			e.report(source.Name, cause, "give it A or AAAA records there")
 		}
 	}
 }
@@ -91,14 +91,14 @@ func findServersInViews(e *examination) {
 func findSlowPoolsInViews(e *examination) {
 	for source := range e.sourcesInViews() {
 		if source.Type == record.TypePool && source.TTL > store.PoolWarningTTL {
-			e.report(source.Owner, record.NewReason(record.ReasonNotePoolTTL, source.Owner, source.TTL).Error(), "")
+			e.report(source.Name, record.NewReason(record.ReasonWarnPoolTTL, source.Name, source.TTL).Error(), "")
 		}
 	}
 }
 
 func changesCNAMEOrViews(_ *examination, op *record.Op) (record.Name, bool) {
 	hasType := op.Type == record.TypeCNAME || op.Type == record.TypeView
-	return op.Owner, hasType && (op.WritesRecords() || removes(op))
+	return op.Name, hasType && (op.WritesRecords() || removes(op))
 }
 
 // findCNAMEsHiddenInViews reports the views whose records replace a default CNAME record, although they

@@ -21,7 +21,7 @@ var typesWithAddresses = []record.Type{record.TypeA, record.TypeAAAA, record.Typ
 func MatchingWildcard(view store.Reader, zone record.Zone, name record.Name) record.Name {
 	exists := func(name record.Name, inAnyView bool) bool {
 		for set := range view.RRsets(zone.ID, name) {
-			if !set.Owner.In(name) {
+			if !set.Name.In(name) {
 				break
 			}
 			if inAnyView || set.Type != record.TypeView {
@@ -57,7 +57,7 @@ func addsBelowWildcard(e *examination, op *record.Op) (record.Name, bool) {
 		return "", false
 	}
 
-	host := hostOf(op.Owner, e.zone.Apex)
+	host := hostOf(op.Name, e.zone.Apex)
 	for at := host; len(at) > len(e.zone.Apex); at = at.Parent() {
 		e.buf = record.AppendWireKey(at.Parent().AppendKey(e.buf[:0]), []byte(wildcardLabel))
 		var exists bool

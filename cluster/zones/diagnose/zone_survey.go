@@ -123,10 +123,10 @@ func (e *examination) cutAbove(name record.Name) (cut record.Name) {
 // viewCutAbove returns NAME@VIEW for a cut of a view that hides a name, above its default cut if it has one, or "".
 func (e *examination) viewCutAbove(name, defaultCut record.Name) string {
 	for at := name; len(at) > len(e.zone.Apex); at = at.Parent() {
-		for _, cut := range []record.RRset{{Owner: at, Type: record.TypeNS}, {Owner: at.Parent(), Type: record.TypeDNAME}} {
-			for _, data := range draft.RRsetIn(e.view, e.zone.ID, cut.Owner, record.TypeView).Data {
-				if r, _ := record.SplitInView(data); r.Type == cut.Type && (defaultCut == "" || len(cut.Owner) < len(defaultCut)) {
-					return cut.Owner.WithoutDot() + "@" + r.View
+		for _, cut := range []record.RRset{{Name: at, Type: record.TypeNS}, {Name: at.Parent(), Type: record.TypeDNAME}} {
+			for _, data := range draft.RRsetIn(e.view, e.zone.ID, cut.Name, record.TypeView).Data {
+				if r, _ := record.SplitInView(data); r.Type == cut.Type && (defaultCut == "" || len(cut.Name) < len(defaultCut)) {
+					return cut.Name.WithoutDot() + "@" + r.View
 				}
 			}
 		}
@@ -232,9 +232,9 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 	now := p.e.now
 	if set.Type == record.TypeDS && slices.ContainsFunc(set.Data, isWeakDS) {
 		if s.weakDS.total == 0 {
-			s.firstWeakDS = set.Owner
+			s.firstWeakDS = set.Name
 		}
-		s.weakDS.addLazily(func() string { return set.Owner.WithoutDot() })
+		s.weakDS.addLazily(func() string { return set.Name.WithoutDot() })
 	}
 
 	var expires time.Time // of the last signature, since resolvers need only one
@@ -245,7 +245,7 @@ func (p *surveyPass) surveyDNSSEC(set *record.RRset) {
 			continue
 		}
 		if weakAlgorithms[sig.Algorithm] != "" && s.weakSigned == "" {
-			s.weakSigned = set.Owner
+			s.weakSigned = set.Name
 			s.weakName = weakAlgorithms[sig.Algorithm]
 		}
 
@@ -270,7 +270,7 @@ func (p *surveyPass) noteExpiration(set *record.RRset, expires time.Time, validi
 	if !next.After(now) {
 		next = expires
 		if s.expires.IsZero() || expires.Before(s.expires) {
-			s.expiring = record.RRset{Owner: set.Owner, Type: set.Type}
+			s.expiring = record.RRset{Name: set.Name, Type: set.Type}
 			s.expires = expires
 		}
 	}
@@ -293,8 +293,8 @@ func findExpiringSignatures(e *examination) {
 	if e.hasSetting(record.ZoneSecondary) {
 		fix = "check its signer and its primaries, and transfer it with " + suggest.Command("eider zone refresh %v", e.zone.Apex)
 	}
-	e.report(s.expiring.Owner, fmt.Sprintf("signatures of zone %s, which another server signs, %s %s, first that of %s %s",
-		e.zone.Apex, verb, s.expires.UTC().Format(time.RFC3339), s.expiring.Owner.WithoutDot(), zonefile.TypeString(s.expiring.Type)), fix)
+	e.report(s.expiring.Name, fmt.Sprintf("signatures of zone %s, which another server signs, %s %s, first that of %s %s",
+		e.zone.Apex, verb, s.expires.UTC().Format(time.RFC3339), s.expiring.Name.WithoutDot(), zonefile.TypeString(s.expiring.Type)), fix)
 }
 
 func findWeakSignatures(e *examination) {

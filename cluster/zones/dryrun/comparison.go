@@ -54,8 +54,8 @@ func staysInView(t record.Type, removed []byte, added [][]byte) bool {
 
 func (c *comparison) findSideEffects() {
 	t := c.is.Type
-	removed := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.was.Data, c.is.Data), c.is.Note.Disabled)
-	added := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.is.Data, c.was.Data), c.was.Note.Disabled)
+	removed := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.was.Data, c.is.Data), c.is.Annotation.Disabled)
+	added := record.WithoutRDataFold(t, record.WithoutRDataFold(t, c.is.Data, c.was.Data), c.was.Annotation.Disabled)
 
 	for _, data := range removed {
 		if c.request&removesRecords == 0 && t != record.TypeSOA && !staysInView(t, data, added) {
@@ -68,13 +68,13 @@ func (c *comparison) findSideEffects() {
 		c.addEffect("ttl", nil, "changes its TTL from %d to %d, also for the existing records", c.was.TTL, c.is.TTL)
 	}
 
-	dropsComments := len(c.is.Note.UserComments()) == 0 && c.request&(setsComments|setsOwnership) == 0
-	if dropsComments && slices.ContainsFunc(c.was.Note.UserComments(), c.isLost) {
+	dropsComments := len(c.is.Annotation.UserComments()) == 0 && c.request&(setsComments|setsOwnership) == 0
+	if dropsComments && slices.ContainsFunc(c.was.Annotation.UserComments(), c.isLost) {
 		c.addEffect("comments_lost", nil, "loses its comments")
 	}
 
-	for _, own := range c.is.Claims {
-		if own.Expires != 0 && own.Expires < c.was.Claims.Of(t, own.RData).Expires { // the differences omit renewals
+	for _, own := range c.is.Ownerships {
+		if own.Expires != 0 && own.Expires < c.was.Ownerships.Of(t, own.RData).Expires { // the differences omit renewals
 			c.addEffect("lease_shortened", own.RData, "expires earlier, at %s", time.Unix(own.Expires, 0).UTC().Format(time.RFC3339))
 		}
 	}
@@ -82,22 +82,22 @@ func (c *comparison) findSideEffects() {
 	if c.request&setsOwnership != 0 {
 		return
 	}
-	for _, own := range c.was.Claims {
+	for _, own := range c.was.Ownerships {
 		switch {
 		case !record.HasRData(t, removed, own.RData):
 			if record.HasRData(t, c.is.Data, own.RData) {
-				c.compareOwnership(own, c.is.Claims.Of(t, own.RData))
+				c.compareOwnership(own, c.is.Ownerships.Of(t, own.RData))
 			}
 		case len(added) > 0: // the record is edited
-			c.compareOwnership(own, c.is.Claims.Of(t, added[0]))
+			c.compareOwnership(own, c.is.Ownerships.Of(t, added[0]))
 		case c.request&removesRecords == 0:
-			c.compareOwnership(own, record.Claim{})
+			c.compareOwnership(own, record.Ownership{})
 		}
 	}
 }
 
 // compareOwnership describes what a record, or the one in its place, loses.
-func (c *comparison) compareOwnership(was, is record.Claim) {
+func (c *comparison) compareOwnership(was, is record.Ownership) {
 	switch {
 	case was.Owner == record.OwnerReverse && is.Owner != was.Owner:
 		c.addEffect("owner_lost", was.RData, "is no longer maintained automatically")
@@ -111,7 +111,7 @@ func (c *comparison) compareOwnership(was, is record.Claim) {
 
 // findWarnings checks the new records and those that they replace, in the context of the resulting zone.
 func (c *comparison) findWarnings() {
-	is := record.RRset{Owner: c.is.Owner, Type: c.is.Type, Data: c.is.Data}
+	is := record.RRset{Name: c.is.Name, Type: c.is.Type, Data: c.is.Data}
 	for _, text := range diagnose.RRsetWarnings(c.After, is, c.was.Data) {
 		c.warn(c.subject, text)
 	}
@@ -119,7 +119,7 @@ func (c *comparison) findWarnings() {
 	if len(record.WithoutRDataFold(is.Type, is.Data, c.was.Data)) == 0 {
 		return
 	}
-	replaced := record.RRset{Owner: is.Owner, Type: is.Type, Data: record.WithoutRDataFold(is.Type, c.was.Data, is.Data)}
+	replaced := record.RRset{Name: is.Name, Type: is.Type, Data: record.WithoutRDataFold(is.Type, c.was.Data, is.Data)}
 	for _, text := range diagnose.StalePTRWarnings(c.After, replaced) {
 		c.warn(c.subject, text)
 	}

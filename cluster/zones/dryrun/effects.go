@@ -126,7 +126,7 @@ func (d *DryRun) Report() Report {
 	}
 	for _, text := range d.Notes {
 		var subject Subject
-		if (record.Result{Reason: text}).HasSerialNote() { // lets clients that expect this note recognize it
+		if (record.Result{Reason: text}).HasSerialWarning() { // lets clients that expect this note recognize it
 			subject.Type = zonefile.TypeString(record.TypeSOA)
 		}
 		r.warn(subject, r.withoutWarnings(text))
@@ -168,7 +168,7 @@ func (r *reporter) isLost(removed record.Comment) bool {
 				continue
 			}
 			set := operator.ReadRRset(r.After, operator.ZoneOfRRset(r.After, id.zone, id.name, id.t), id.name, id.t)
-			for _, comment := range set.Note.UserComments() {
+			for _, comment := range set.Annotation.UserComments() {
 				r.comments[comment.Text] = true
 			}
 		}
@@ -185,11 +185,11 @@ func (r *reporter) describeDiff(d *store.ZoneDiff) {
 	signer := draft.Generated{Digest: generated.Digest, Signatures: generated.Signatures}
 	for _, sets := range [...][]record.RRset{d.Added, d.Removed} {
 		for set := range signer.Without(d.Zone, slices.Values(sets)) {
-			r.describeRRset(zone, set.Owner, set.Type)
+			r.describeRRset(zone, set.Name, set.Type)
 		}
 	}
 	for i := range d.Attributes {
-		r.describeRRset(zone, d.Attributes[i].Owner, d.Attributes[i].Type)
+		r.describeRRset(zone, d.Attributes[i].Name, d.Attributes[i].Type)
 	}
 }
 
@@ -208,10 +208,10 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 	if t.Address() {
 		c.compareGenerated(generatedAddresses(r.Before, previous, name, t), generatedAddresses(r.After, zone, name, t))
 	}
-	isRenewed := func(ownership record.Claim) bool {
-		return ownership.Expires != c.was.Claims.Of(t, ownership.RData).Expires
+	isRenewed := func(ownership record.Ownership) bool {
+		return ownership.Expires != c.was.Ownerships.Of(t, ownership.RData).Expires
 	}
-	if c.was.Version() == c.is.Version() && !slices.ContainsFunc(c.is.Claims, isRenewed) {
+	if c.was.Version() == c.is.Version() && !slices.ContainsFunc(c.is.Ownerships, isRenewed) {
 		return
 	}
 	r.out.RRsets = append(r.out.RRsets, ResultingRRset{zone.Apex.String(), c.is.FormatWithDetails(), c.was.Version()})
@@ -223,9 +223,9 @@ func (r *reporter) describeRRset(zone record.Zone, name record.Name, t record.Ty
 func (r *reporter) describeRetention(deletion *history.ChangeEntry) {
 	var retention time.Duration
 	apex, _ := record.ParseName(deletion.Zone)
-	for _, version := range r.After.KeptOf(apex) {
+	for _, version := range r.After.RetainedOf(apex) {
 		if version.Deleted && version.Index > r.Before.Index() {
-			retention = r.After.KeptUntil(&version).Sub(time.Unix(0, version.Time))
+			retention = r.After.RetainedUntil(&version).Sub(time.Unix(0, version.Time))
 		}
 	}
 
@@ -240,7 +240,7 @@ func (r *reporter) describeAutomaticPTR(op *record.Op) {
 	if _, ok := record.ZoneAt(r.After, op.Zone); !ok {
 		return
 	}
-	c := comparison{reporter: r, subject: subjectOf(op.Zone, op.Owner, op.Type)}
+	c := comparison{reporter: r, subject: subjectOf(op.Zone, op.Name, op.Type)}
 	c.is.Type = op.Type
 	for _, data := range op.Data {
 		switch host := record.Name(data); {

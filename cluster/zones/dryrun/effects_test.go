@@ -39,7 +39,7 @@ func reportOf(t *testing.T, records string, changes ...record.Change) Report {
 	}
 
 	d.After = store.ViewOfPreview(preview)
-	d.Diffs = preview.Different()
+	d.Diffs = preview.Differences()
 	d.Violations = preview.Violations()
 	return d.Report()
 }

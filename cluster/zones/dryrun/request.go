@@ -37,7 +37,7 @@ func (r *Request) Add(c *record.Change) {
 	writer, _ := c.Writer()
 	for i := range c.Ops {
 		op := &c.Ops[i]
-		id := rrsetID{op.Zone.Lower(), op.Owner.Lower(), op.Type}
+		id := rrsetID{op.Zone.Lower(), op.Name.Lower(), op.Type}
 		stated := intent(0)
 		switch op.Kind {
 		case record.OpAdd:
@@ -46,7 +46,7 @@ func (r *Request) Add(c *record.Change) {
 			stated = removesRecords
 		case record.OpRemoveRRset, record.OpRemoveName, record.OpReplaceRRset:
 			stated = setsContent
-		case record.OpNote:
+		case record.OpAnnotate:
 			stated = setsComments
 		case record.OpAttributes:
 			stated = setsOwnership

@@ -24,14 +24,14 @@ type AttributeLine struct {
 	Comment  string         `json:"comment,omitempty"`
 }
 
-func (r *Record) setOwnership(c record.Claim) {
+func (r *Record) setOwnership(c record.Ownership) {
 	r.OwnerID = c.Owner
 	if c.Expires != 0 {
 		r.Expires = time.Unix(c.Expires, 0).UTC()
 	}
 }
 
-func ownershipKey(r Record) string { return strings.ToLower(r.Owner) + " " + r.Type + " " + r.RData }
+func ownershipKey(r Record) string { return strings.ToLower(r.Name) + " " + r.Type + " " + r.RData }
 
 // signedAttributes returns the attributes before and after a change, each with its sign.
 func signedAttributes(a *store.AttributeDiff) map[string]*record.Attributes {
@@ -40,13 +40,13 @@ func signedAttributes(a *store.AttributeDiff) map[string]*record.Attributes {
 
 // ownershipByRecord returns the owners and leases that a change removed and added, by sign and
 // ownershipKey.
-func ownershipByRecord(d *store.Diff) map[string]record.Claim {
-	ownerships := map[string]record.Claim{}
+func ownershipByRecord(d *store.Diff) map[string]record.Ownership {
+	ownerships := map[string]record.Ownership{}
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
 		for sign, side := range signedAttributes(a) {
-			for _, c := range side.Claims {
-				ownerships[sign+ownershipKey(recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, c.RData))] = c
+			for _, c := range side.Ownerships {
+				ownerships[sign+ownershipKey(recordOf(record.RRset{Name: a.Name, Type: a.Type}, c.RData))] = c
 			}
 		}
 	}
@@ -61,12 +61,12 @@ func attributeLines(d *store.Diff) (lines []AttributeLine) {
 	served := map[string][][]byte{} // by sign and rrsetKey
 	for sign, sets := range map[string][]record.RRset{"-": d.Removed, "+": d.Added} {
 		for _, set := range sets {
-			served[sign+rrsetKey(set.Owner, set.Type)] = set.Data
+			served[sign+rrsetKey(set.Name, set.Type)] = set.Data
 		}
 	}
 	for i := range d.Attributes {
 		a := &d.Attributes[i]
-		key := rrsetKey(a.Owner, a.Type)
+		key := rrsetKey(a.Name, a.Type)
 		lines = appendAttributeLines(lines, "-", a, served["-"+key], served["+"+key])
 		reversed := a.Reversed()
 		lines = appendAttributeLines(lines, "+", &reversed, served["+"+key], served["-"+key])
@@ -80,37 +80,37 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 	this := &a.Removed
 	other := &a.Added
 
-	disabledHere := record.WithoutRData(a.Type, this.Note.Disabled, other.Note.Disabled)
-	changedTTL := this.Note.TTL != other.Note.TTL && len(other.Note.Disabled) > 0
+	disabledHere := record.WithoutRData(a.Type, this.Annotation.Disabled, other.Annotation.Disabled)
+	changedTTL := this.Annotation.TTL != other.Annotation.TTL && len(other.Annotation.Disabled) > 0
 	if changedTTL {
-		disabledHere = this.Note.Disabled
+		disabledHere = this.Annotation.Disabled
 	}
 
 	data := slices.Clone(disabledHere)
-	for _, c := range this.Claims {
+	for _, c := range this.Ownerships {
 		data = append(data, c.RData)
 	}
-	for _, c := range other.Claims { // a record that exists on both sides, here without owner or lease
-		if !record.HasRData(a.Type, opposite, c.RData) && !record.HasRData(a.Type, other.Note.Disabled, c.RData) {
+	for _, c := range other.Ownerships { // a record that exists on both sides, here without owner or lease
+		if !record.HasRData(a.Type, opposite, c.RData) && !record.HasRData(a.Type, other.Annotation.Disabled, c.RData) {
 			data = append(data, c.RData)
 		}
 	}
 
 	for _, rdata := range record.WithoutRDataFold(a.Type, record.SortRData(a.Type, data), shown) {
-		r := recordOf(record.RRset{Owner: a.Owner, Type: a.Type}, rdata)
-		r.setOwnership(this.Claims.Of(a.Type, rdata))
+		r := recordOf(record.RRset{Name: a.Name, Type: a.Type}, rdata)
+		r.setOwnership(this.Ownerships.Of(a.Type, rdata))
 
-		line := AttributeLine{Sign: sign, Owner: r.Owner, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires}
-		line.Disabled = record.HasRData(a.Type, this.Note.Disabled, rdata)
+		line := AttributeLine{Sign: sign, Owner: r.Name, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires}
+		line.Disabled = record.HasRData(a.Type, this.Annotation.Disabled, rdata)
 		if line.Disabled && changedTTL {
-			line.TTL = &this.Note.TTL
+			line.TTL = &this.Annotation.TTL
 		}
 		lines = append(lines, line)
 	}
 
-	for _, c := range this.Note.UserComments() {
-		if !slices.Contains(other.Note.Comments, c) {
-			lines = append(lines, AttributeLine{Sign: sign, Owner: a.Owner.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})
+	for _, c := range this.Annotation.UserComments() {
+		if !slices.Contains(other.Annotation.Comments, c) {
+			lines = append(lines, AttributeLine{Sign: sign, Owner: a.Name.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})
 		}
 	}
 	return lines

@@ -43,7 +43,7 @@ func (vs *versions) disabledAmong(serial uint32, sets []record.RRset) map[string
 	}
 	disabled := map[string]bool{}
 	for _, set := range sets {
-		was := past.at(set.Owner)[rrsetID{t: set.Type}]
+		was := past.at(set.Name)[rrsetID{t: set.Type}]
 		for _, data := range set.Data {
 			if was.written(set.Type, data).disabled {
 				disabled[ownershipKey(recordOf(set, data))] = true

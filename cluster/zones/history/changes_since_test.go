@@ -52,8 +52,8 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	v := s.View()
 	before, _ := v.FindZone(apex)
 	v.Close()
-	s.Must(record.Op{Kind: record.OpRemoveRRset, Owner: mixed, Type: record.TypeA})
-	s.Must(record.Op{Kind: record.OpAdd, Owner: apex.Below("new"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 2}}})
+	s.Must(record.Op{Kind: record.OpRemoveRRset, Name: mixed, Type: record.TypeA})
+	s.Must(record.Op{Kind: record.OpAdd, Name: apex.Below("new"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 2}}})
 	v = s.View()
 	after, _ := v.FindZone(apex)
 	rollback, err := (&history.Restorer{View: v, Now: time.Now()}).Rollback(after, before.Serial, "", true)
@@ -64,7 +64,7 @@ func TestRollbackKeepsLetterCase(t *testing.T) {
 	v = s.View()
 	defer v.Close()
 	for set := range v.RRsets(after.ID, mixed) {
-		assert.Equal(t, record.MustName("MiXed.letters.test"), set.Owner)
+		assert.Equal(t, record.MustName("MiXed.letters.test"), set.Name)
 		assert.Len(t, set.Data, 2)
 		break
 	}

@@ -26,10 +26,10 @@ type DeletedZone struct {
 // DeletedZones returns the deleted zones that can be restored.
 func DeletedZones(view store.Reader) iter.Seq[DeletedZone] {
 	return func(yield func(DeletedZone) bool) {
-		for version := range view.Kept() {
+		for version := range view.Retained() {
 			if version.Deleted && !yield(DeletedZone{
 				Zone: version.Apex.String(), Serial: version.Serial, Records: version.Records, Octets: version.Octets, Index: version.Index,
-				By: version.By, Deleted: time.Unix(0, version.Time).UTC(), Until: view.KeptUntil(&version).UTC(),
+				By: version.By, Deleted: time.Unix(0, version.Time).UTC(), Until: view.RetainedUntil(&version).UTC(),
 			}) {
 				return
 			}
@@ -39,7 +39,7 @@ func DeletedZones(view store.Reader) iter.Seq[DeletedZone] {
 
 // LastDeleted returns the version of a deleted zone that an undelete restores first.
 func LastDeleted(view store.Reader, apex record.Name) (store.ZoneVersion, bool) {
-	for _, version := range slices.Backward(view.KeptOf(apex)) {
+	for _, version := range slices.Backward(view.RetainedOf(apex)) {
 		if version.Deleted {
 			return version, true
 		}

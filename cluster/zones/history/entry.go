@@ -14,25 +14,25 @@ import (
 
 // ChangeEntry describes the effect of one change on one zone, as shown by `eider changes`.
 type ChangeEntry struct {
-	Zone    string     `json:"zone"`
-	Change  uint64     `json:"change,omitempty"` // number of the change, for `eider undo`
-	Index   uint64     `json:"index"`            // index of the log entry
-	Time    time.Time  `json:"time"`             // when the leader proposed it
-	By      string     `json:"by,omitempty"`     // the author, followed by the reason
-	Reason  string     `json:"reason,omitempty"`
-	From    uint32     `json:"from"` // previous serial
-	To      uint32     `json:"to"`
-	Start   bool       `json:"start,omitempty"` // the zone was created or loaded
-	Deleted bool       `json:"deleted,omitempty"`
-	Again   bool       `json:"again,omitempty"` // this change restored or recreated a deleted zone
-	Removed int        `json:"removed"`         // number of records, without those that change with each serial
-	Added   int        `json:"added"`
-	RRsets  []string   `json:"rrsets,omitempty"`  // first affected RRsets
-	More    int        `json:"more,omitempty"`    // number of further RRsets
-	Changes []DiffLine `json:"changes,omitempty"` // all records, if requested
-	Trial   string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed, undone or partly undone
-	Undone  string     `json:"undone,omitempty"`  // undone or partly undone, for any change
-	Partial bool       `json:"partial,omitempty"` // there are more differences than counted and listed here
+	Zone         string     `json:"zone"`
+	Change       uint64     `json:"change,omitempty"` // number of the change, for `eider undo`
+	Index        uint64     `json:"index"`            // index of the log entry
+	Time         time.Time  `json:"time"`             // when the leader proposed it
+	By           string     `json:"by,omitempty"`     // the author, followed by the reason
+	Reason       string     `json:"reason,omitempty"`
+	From         uint32     `json:"from"` // previous serial
+	To           uint32     `json:"to"`
+	Start        bool       `json:"start,omitempty"` // the zone was created or loaded
+	Deleted      bool       `json:"deleted,omitempty"`
+	Again        bool       `json:"again,omitempty"` // this change restored or recreated a deleted zone
+	Removed      int        `json:"removed"`         // number of records, without those that change with each serial
+	Added        int        `json:"added"`
+	RRsets       []string   `json:"rrsets,omitempty"`  // first affected RRsets
+	More         int        `json:"more,omitempty"`    // number of further RRsets
+	Changes      []DiffLine `json:"changes,omitempty"` // all records, if requested
+	Confirmation string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed, undone or partly undone
+	Undone       string     `json:"undone,omitempty"`  // undone or partly undone, for any change
+	Partial      bool       `json:"partial,omitempty"` // there are more differences than counted and listed here
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner as which the change was made
 
@@ -80,8 +80,8 @@ func newChangeEntry(apex record.Name, d *store.Diff, withRecords bool) ChangeEnt
 		Change: d.Change,
 	}
 	e.setAttribution(*a)
-	if a.Trial != "" {
-		e.Trial = statusPending
+	if a.UnconfirmedID != "" {
+		e.Confirmation = statusPending
 	}
 	e.Changes = diffLines(d)
 	e.Attributes = attributeLines(d)
@@ -105,7 +105,7 @@ func (e *ChangeEntry) Summarize() {
 		} else {
 			e.Added++
 		}
-		if name := l.Owner + " " + l.Type; len(sets) == 0 || sets[len(sets)-1] != name {
+		if name := l.Name + " " + l.Type; len(sets) == 0 || sets[len(sets)-1] != name {
 			sets = append(sets, name)
 		}
 	}
@@ -128,7 +128,7 @@ func (e *ChangeEntry) Summarize() {
 func countNewTTLs(lines []DiffLine) (count int) {
 	ttls := map[[3]string]uint32{}
 	for _, l := range lines {
-		key := [3]string{l.Owner, l.Type, l.RData}
+		key := [3]string{l.Name, l.Type, l.RData}
 		if l.Sign == "-" {
 			ttls[key] = l.TTL
 		} else if previous, wasRemoved := ttls[key]; wasRemoved && previous != l.TTL && !ChangesWithSerial(l.Type) {
@@ -140,21 +140,21 @@ func countNewTTLs(lines []DiffLine) (count int) {
 
 // Record is a record in presentation format, as shown by `record list`.
 type Record struct {
-	Owner string `json:"owner"`
+	Name  string `json:"owner"`
 	TTL   uint32 `json:"ttl"` // seconds
 	Type  string `json:"type"`
 	RData string `json:"rdata"`
 
 	OwnerID record.OwnerID `json:"owned_by,omitempty"` // owner of the record; not in the difference between two serials
 	Expires time.Time      `json:"expires,omitzero"`   // end of its lease; not there either
-	Shared  bool           `json:"shared,omitempty"`   // see record.Claim; only in lists of records
+	Shared  bool           `json:"shared,omitempty"`   // see record.Ownership; only in lists of records
 
 	Generated bool `json:"generated,omitempty"` // the cluster maintains it (record.ClassGenerated); only in lists of records
 }
 
 // Ownership returns the owner and the lease of a listed record, whose rdata in wire format is given.
-func (r *Record) Ownership(rdata []byte) record.Claim {
-	ownership := record.Claim{RData: rdata, Owner: r.OwnerID, Shared: r.Shared}
+func (r *Record) Ownership(rdata []byte) record.Ownership {
+	ownership := record.Ownership{RData: rdata, Owner: r.OwnerID, Shared: r.Shared}
 	if !r.Expires.IsZero() {
 		ownership.Expires = r.Expires.Unix()
 	}
@@ -170,7 +170,7 @@ func RecordsOf(set record.RRset, wants func(record.Type) bool) iter.Seq[Record] 
 			data [][]byte
 		}{{set.Type, set.Data}, {record.TypeRRSIG, set.Sigs}} {
 			for _, data := range part.data {
-				if wants(part.t) && !yield(recordOf(record.RRset{Owner: set.Owner, Type: part.t, TTL: set.TTL}, data)) {
+				if wants(part.t) && !yield(recordOf(record.RRset{Name: set.Name, Type: part.t, TTL: set.TTL}, data)) {
 					return
 				}
 			}
@@ -186,7 +186,7 @@ type DiffLine struct {
 }
 
 func (l DiffLine) String() string {
-	return fmt.Sprintf("%s %s %d IN %s %s", l.Sign, l.Owner, l.TTL, l.Type, l.RData)
+	return fmt.Sprintf("%s %s %d IN %s %s", l.Sign, l.Name, l.TTL, l.Type, l.RData)
 }
 
 func diffLines(d *store.Diff) (out []DiffLine) {
@@ -210,14 +210,14 @@ func diffLines(d *store.Diff) (out []DiffLine) {
 // recordOf returns a record in the notation of users: for a record of a view, the owner is followed
 // by the view.
 func recordOf(set record.RRset, data []byte) Record {
-	owner := set.Owner.String()
+	owner := set.Name.String()
 	if v, ok := record.SplitInView(data); ok && set.Type == record.TypeView {
 		owner = owner + "@" + v.View
 		set.TTL = v.TTL
 		set.Type = v.Type
 		data = v.RData
 	}
-	out := Record{Owner: owner, TTL: set.TTL, Type: zonefile.TypeString(set.Type), RData: zonefile.FormatRData(set.Type, data)}
+	out := Record{Name: owner, TTL: set.TTL, Type: zonefile.TypeString(set.Type), RData: zonefile.FormatRData(set.Type, data)}
 	if set.Type == record.Nothing {
 		out.Type = record.NothingText
 		out.RData = ""

@@ -26,7 +26,7 @@ func TestRestoredGuardDoesNotDescribeItsUndo(t *testing.T) {
 		undo, _ = undo.AtLevel(level)
 		require.Equal(t, record.OK, z.Apply(undo)[0].Status, "level %d", level)
 
-		for _, op := range append(z.ops("-www.z.test. 60 A 192.0.2.1"), record.Op{Kind: record.OpZoneDelete, Owner: z.apex}) {
+		for _, op := range append(z.ops("-www.z.test. 60 A 192.0.2.1"), record.Op{Kind: record.OpZoneDelete, Name: z.apex}) {
 			res := z.apply(record.Change{Ops: []record.Op{op}})
 			assert.Equal(t, record.CauseGuard, res.Cause, "level %d, %v", level, op.Kind)
 			assert.Contains(t, res.Reason, "0123abcd", "level %d, %v", level, op.Kind)

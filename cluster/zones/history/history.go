@@ -46,7 +46,7 @@ func visibleChange(view store.Reader, apex record.Name, d *store.Diff, withRecor
 func (e *ChangeEntry) setAgain(view store.Reader, apex record.Name, again bool) {
 	isDeleted := func(zv store.ZoneVersion) bool { return zv.Deleted && zv.Serial == e.From }
 	e.Again = again
-	e.Recreated = again && slices.ContainsFunc(view.KeptOf(apex), isDeleted)
+	e.Recreated = again && slices.ContainsFunc(view.RetainedOf(apex), isDeleted)
 }
 
 // PreviewEntries describes the differences of a preview in the same form as AppliedEntries, without

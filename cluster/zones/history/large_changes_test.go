@@ -20,8 +20,8 @@ func (z *sharedZone) addTexts(count int) (removals []record.Op) {
 	data := [][]byte{[]byte(strings.Repeat("\xfa"+strings.Repeat("x", 250), 100))}
 	for i := range count {
 		name := z.apex.Below(fmt.Sprint("t", i))
-		z.mustApply(record.Op{Kind: record.OpAdd, Owner: name, Type: record.TypeTXT, TTL: 60, Data: data})
-		removals = append(removals, record.Op{Kind: record.OpRemoveRRset, Owner: name, Type: record.TypeTXT})
+		z.mustApply(record.Op{Kind: record.OpAdd, Name: name, Type: record.TypeTXT, TTL: 60, Data: data})
+		removals = append(removals, record.Op{Kind: record.OpRemoveRRset, Name: name, Type: record.TypeTXT})
 	}
 	return removals
 }
@@ -77,19 +77,19 @@ func TestRemovalThatCannotBeReversedWarns(t *testing.T) {
 	tests := []struct {
 		rule  string
 		level uint16
-		kept  record.KeptBounds
+		kept  record.RetentionBounds
 		warns bool
 	}{
-		{rule: "too little memory", level: record.Level9, kept: record.KeptBounds{Age: 3600, Octets: 50 << 10}, warns: true},
-		{rule: "no retention", level: record.Level9, kept: record.KeptBounds{Octets: 1 << 30}, warns: true},
-		{rule: "earlier levels empty the journal silently", level: record.Level8, kept: record.DefaultKept},
+		{rule: "too little memory", level: record.Level9, kept: record.RetentionBounds{Age: 3600, Octets: 50 << 10}, warns: true},
+		{rule: "no retention", level: record.Level9, kept: record.RetentionBounds{Octets: 1 << 30}, warns: true},
+		{rule: "earlier levels empty the journal silently", level: record.Level8, kept: record.DefaultRetention},
 	}
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
 			z := newSharedZoneAt(t, tt.level)
 			z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
-			z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{tt.kept.Append(nil)}})
+			z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingRetention, Data: [][]byte{tt.kept.Append(nil)}})
 
 			res := z.apply(record.Change{Ops: append(z.addTexts(4), z.ops("+app.z.test. 3600 POOL 192.0.2.7 check=tcp:80")...)})
 
@@ -107,7 +107,7 @@ func TestConfirmedLargeRemovalKeepsTheHistory(t *testing.T) {
 	removals := z.addTexts(4)
 	before := z.content()
 	entries := len(z.history())
-	confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
+	confirm := record.Op{Kind: record.OpConfirm, Name: record.Root, TTL: 600}
 	res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(removals, confirm)})
 	z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingUnconfirmed}) // confirms it
 	z.run("add zz 60 A 192.0.2.9")
@@ -132,11 +132,11 @@ func TestUnconfirmedChangeCanBeUndoneAfterOneThatExceedsTheJournal(t *testing.T)
 }
 
 func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
-	for kept, want := range map[record.KeptBounds]bool{record.DefaultKept: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true} {
+	for kept, want := range map[record.RetentionBounds]bool{record.DefaultRetention: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true} {
 		z := newSharedZone(t)
 		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
-		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingKept, Data: [][]byte{kept.Append(nil)}})
-		confirm := record.Op{Kind: record.OpConfirm, Owner: record.Root, TTL: 600}
+		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingRetention, Data: [][]byte{kept.Append(nil)}})
+		confirm := record.Op{Kind: record.OpConfirm, Name: record.Root, TTL: 600}
 		res := z.apply(record.Change{ID: record.RequestID{1}, Ops: append(z.addTexts(4), confirm)})
 		assert.Equal(t, record.OK, res.Status, "retention %+v", kept)
 		assert.Equal(t, want, strings.Contains(res.Reason, "erases the history"), "retention %+v", kept)

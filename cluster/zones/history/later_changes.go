@@ -52,7 +52,7 @@ func (l *laterChanges) addAuthorsOfRecords(d *store.Diff) {
 			continue
 		}
 
-		key := rrsetKey(set.Owner, set.Type)
+		key := rrsetKey(set.Name, set.Type)
 		l.authors[key] = append(l.authors[key], &d.Attribution)
 	}
 }
@@ -61,10 +61,10 @@ func (l *laterChanges) addAuthorsOfRecords(d *store.Diff) {
 // which of their leases had ended by then.
 func (l *laterChanges) addAttributes(d *store.Diff) {
 	for _, a := range d.Attributes {
-		key := rrsetKey(a.Owner, a.Type)
+		key := rrsetKey(a.Name, a.Type)
 		l.authors[key] = append(l.authors[key], &d.Attribution)
 
-		for _, c := range a.Removed.Claims {
+		for _, c := range a.Removed.Ownerships {
 			if _, known := l.expired[key+string(c.RData)]; !known {
 				l.expired[key+string(c.RData)] = hasEnded(c, d)
 			}
@@ -93,7 +93,7 @@ func recordsOf(sets []record.RRset, serial uint32) map[recordID]bool {
 				id = rrsetID{v.View, v.Type}
 				data = v.RData
 			}
-			records[recordID{set.Owner.Lower(), id, string(data)}] = true
+			records[recordID{set.Name.Lower(), id, string(data)}] = true
 		}
 	}
 	return records
@@ -110,21 +110,23 @@ func (l *laterChanges) addRecords(d *store.Diff, serial uint32) {
 	}
 }
 
-func hasEnded(c record.Claim, d *store.Diff) bool { return c.Expires != 0 && c.Expires <= d.Time/1e9 }
+func hasEnded(c record.Ownership, d *store.Diff) bool {
+	return c.Expires != 0 && c.Expires <= d.Time/1e9
+}
 
 // addComments remembers the comments that a change has altered. Those of generated addresses go with
 // the lease of their source, which has another type.
 func (l *laterChanges) addComments(d *store.Diff) {
 	expiredAt := map[record.Name]bool{}
 	for _, a := range d.Attributes {
-		if slices.ContainsFunc(a.Removed.Claims, func(c record.Claim) bool { return hasEnded(c, d) }) {
-			expiredAt[a.Owner] = true
+		if slices.ContainsFunc(a.Removed.Ownerships, func(c record.Ownership) bool { return hasEnded(c, d) }) {
+			expiredAt[a.Name] = true
 		}
 	}
 	for _, a := range d.Attributes {
-		key := rrsetKey(a.Owner, a.Type)
-		if _, known := l.expiredComments[key]; !known && !slices.Equal(a.Removed.Note.Comments, a.Added.Note.Comments) {
-			l.expiredComments[key] = expiredAt[a.Owner]
+		key := rrsetKey(a.Name, a.Type)
+		if _, known := l.expiredComments[key]; !known && !slices.Equal(a.Removed.Annotation.Comments, a.Added.Annotation.Comments) {
+			l.expiredComments[key] = expiredAt[a.Name]
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (f *Filter) matchesAuthor(a *record.Attribution) bool {
 	}
 
 	contains := func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(f.By)) }
-	if contains(withDetails(*a).String()) || contains(string(a.Owner)) || contains(a.Trial) {
+	if contains(withDetails(*a).String()) || contains(string(a.Owner)) || contains(a.UnconfirmedID) {
 		return true
 	}
 
@@ -84,12 +84,12 @@ func (f *Filter) matches(d *store.Diff) bool {
 	}
 
 	isMatch := func(set record.RRset) bool {
-		hasName := f.Name == "" || set.Owner.Equal(f.Name)
+		hasName := f.Name == "" || set.Name.Equal(f.Name)
 		hasType := f.Type == 0 || set.Type == f.Type || hasTypeInView(&set, f.Type)
 		return hasName && hasType
 	}
 	return slices.ContainsFunc(d.Removed, isMatch) || slices.ContainsFunc(d.Added, isMatch) ||
-		slices.ContainsFunc(d.Attributes, func(a store.AttributeDiff) bool { return isMatch(record.RRset{Owner: a.Owner, Type: a.Type}) })
+		slices.ContainsFunc(d.Attributes, func(a store.AttributeDiff) bool { return isMatch(record.RRset{Name: a.Name, Type: a.Type}) })
 }
 
 // hasTypeInView reports whether an RRset contains records of a type for the clients of a view.
@@ -189,13 +189,13 @@ func LastChangeIn(view store.Reader, apex, owner record.Name, t record.Type) (by
 		d, _ := entry.Diff()
 		for _, sets := range [2][]record.RRset{d.Removed, d.Added} {
 			for i := range sets {
-				if sets[i].Type == t && sets[i].Owner.Equal(owner) {
+				if sets[i].Type == t && sets[i].Name.Equal(owner) {
 					return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 				}
 			}
 		}
 		for i := range d.Attributes {
-			if a := &d.Attributes[i]; a.Type == t && a.Owner.Equal(owner) {
+			if a := &d.Attributes[i]; a.Type == t && a.Name.Equal(owner) {
 				return entry.Attribution.String(), time.Unix(0, entry.Time).UTC()
 			}
 		}

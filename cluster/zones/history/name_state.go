@@ -43,7 +43,7 @@ type rrsetState struct {
 
 // recordState is a record with its attributes. The zero value is a record that does not exist.
 type recordState struct {
-	record.Claim
+	record.Ownership
 	exists, disabled bool
 	generated        bool // in an RRset that can also have records of users
 }
@@ -51,7 +51,7 @@ type recordState struct {
 // same reports whether two states of a record are equal, apart from the renewal of a lease.
 func (r recordState) same(other recordState) bool {
 	hasSameStatus := r.exists == other.exists && r.disabled == other.disabled
-	return hasSameStatus && r.SameTerms(other.Claim) && bytes.Equal(r.RData, other.RData)
+	return hasSameStatus && r.SameTerms(other.Ownership) && bytes.Equal(r.RData, other.RData)
 }
 
 func (r recordState) isServed() bool { return r.exists && !r.disabled }
@@ -118,14 +118,14 @@ func (s *rrsetState) hasChosenTTL(t record.Type) bool {
 
 // attributes returns the owners, leases and comments of the RRset as the store has them.
 func (s *rrsetState) attributes() record.Attributes {
-	a := record.Attributes{Note: record.Note{Comments: s.comments}}
+	a := record.Attributes{Annotation: record.Annotation{Comments: s.comments}}
 	for _, r := range s.records {
 		if r.Owner != "" || r.Expires != 0 {
-			a.Claims = append(a.Claims, r.Claim)
+			a.Ownerships = append(a.Ownerships, r.Ownership)
 		}
 		if r.disabled {
-			a.Note.TTL = s.ttl
-			a.Note.Disabled = append(a.Note.Disabled, r.RData)
+			a.Annotation.TTL = s.ttl
+			a.Annotation.Disabled = append(a.Annotation.Disabled, r.RData)
 		}
 	}
 	return a
@@ -191,7 +191,7 @@ func (n nameState) hasViews() bool {
 
 // servedRRsets returns the RRsets as the store has them, sorted by type.
 func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
-	views := record.RRset{Owner: name, Type: record.TypeView}
+	views := record.RRset{Name: name, Type: record.TypeView}
 	for _, id := range rrsetsOf(n) {
 		set := n[id]
 		data := set.served()
@@ -199,10 +199,10 @@ func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
 			set.ttl = set.servedTTL
 		}
 		if id.view == "" && len(data)+len(set.sigs) > 0 {
-			sets = append(sets, record.RRset{Owner: cmp.Or(set.owner, name), Type: id.t, TTL: set.ttl, Data: data, Sigs: set.sigs})
+			sets = append(sets, record.RRset{Name: cmp.Or(set.owner, name), Type: id.t, TTL: set.ttl, Data: data, Sigs: set.sigs})
 		}
 		for i := 0; id.view != "" && i < len(data); i++ {
-			views.Owner = cmp.Or(set.owner, name)
+			views.Name = cmp.Or(set.owner, name)
 			views.Data = append(views.Data, (&record.InView{View: id.view, Type: id.t, TTL: set.ttl, RData: data[i]}).RDataOf())
 		}
 	}
@@ -217,9 +217,9 @@ func (n nameState) servedRRsets(name record.Name) (sets []record.RRset) {
 // addServed adds the records of a stored RRset.
 func (n nameState) addServed(set *record.RRset) {
 	if set.Type != record.TypeView {
-		s := rrsetState{owner: set.Owner, ttl: set.TTL, servedTTL: set.TTL, sigs: set.Sigs}
+		s := rrsetState{owner: set.Name, ttl: set.TTL, servedTTL: set.TTL, sigs: set.Sigs}
 		for _, data := range set.Data {
-			s.records = append(s.records, recordState{Claim: record.Claim{RData: data}, exists: true})
+			s.records = append(s.records, recordState{Ownership: record.Ownership{RData: data}, exists: true})
 		}
 		n[rrsetID{t: set.Type}] = s
 		return
@@ -228,10 +228,10 @@ func (n nameState) addServed(set *record.RRset) {
 		v, _ := record.SplitInView(data)
 		id := rrsetID{v.View, v.Type}
 		s := n[id]
-		s.owner = set.Owner
+		s.owner = set.Name
 		s.ttl = v.TTL
 		s.servedTTL = v.TTL
-		s.put(v.Type, v.RData, recordState{Claim: record.Claim{RData: v.RData}, exists: true})
+		s.put(v.Type, v.RData, recordState{Ownership: record.Ownership{RData: v.RData}, exists: true})
 		n[id] = s
 	}
 }
@@ -239,20 +239,20 @@ func (n nameState) addServed(set *record.RRset) {
 // addAttributes adds the attributes of a stored RRset. Claims without a record are ignored.
 func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	s := n[rrsetID{t: t}]
-	s.comments = a.Note.Comments
-	if len(a.Note.Disabled) > 0 {
-		s.ttl = a.Note.TTL // unless markGenerated finds served records of users
+	s.comments = a.Annotation.Comments
+	if len(a.Annotation.Disabled) > 0 {
+		s.ttl = a.Annotation.TTL // unless markGenerated finds served records of users
 	}
-	for _, data := range a.Note.Disabled {
+	for _, data := range a.Annotation.Disabled {
 		if _, served := s.search(t, data); !served || (t.Address() && n.hasAddressSource()) { // an equal address may be generated
-			s.put(t, data, recordState{Claim: record.Claim{RData: data}, exists: true, disabled: true})
+			s.put(t, data, recordState{Ownership: record.Ownership{RData: data}, exists: true, disabled: true})
 		}
 	}
 	for i := range s.records {
 		r := &s.records[i]
-		ownership := a.Claims.Of(t, r.RData)
+		ownership := a.Ownerships.Of(t, r.RData)
 		ownership.RData = r.RData // in its letter case
-		r.Claim = ownership
+		r.Ownership = ownership
 	}
 	n[rrsetID{t: t}] = s
 }
@@ -277,7 +277,7 @@ func (n nameState) markGenerated(name record.Name, classes record.Classifier) {
 		}
 		for i := range set.records {
 			r := &set.records[i]
-			r.generated = !r.disabled && classes.ClassOf(name, id.t, r.Claim) == record.ClassGenerated
+			r.generated = !r.disabled && classes.ClassOf(name, id.t, r.Ownership) == record.ClassGenerated
 		}
 		if set.servesWritten() {
 			set.ttl = set.servedTTL

@@ -82,7 +82,7 @@ func (om *Omissions) clipped() Omissions {
 
 // Annotate returns the result of the change with a note about the omissions.
 func (om *Omissions) Annotate(res record.Result) record.Result {
-	if res.HasSerialNote() { // an earlier serial is never restored
+	if res.HasSerialWarning() { // an earlier serial is never restored
 		res.Reason = ""
 	}
 	if note := om.note(); note != "" && res.Status != record.Refused {

@@ -67,7 +67,7 @@ type nameAndType struct {
 	t    record.Type
 }
 
-func nameAndTypeOf(set *record.RRset) nameAndType { return nameAndType{set.Owner.Lower(), set.Type} }
+func nameAndTypeOf(set *record.RRset) nameAndType { return nameAndType{set.Name.Lower(), set.Type} }
 
 // all iterates over the RRsets that have records.
 func (c *zoneContent) all() iter.Seq[record.RRset] {

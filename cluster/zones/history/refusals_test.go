@@ -24,19 +24,19 @@ func (z *sharedZone) mustApply(ops ...record.Op) {
 // loadText replaces the content of the zone leniently. text follows the name of the apex.
 func (z *sharedZone) loadText(text string) {
 	id := record.LoadID{0xfe, byte(z.Current().Index)}
-	ops := []record.Op{{Kind: record.OpLoadBegin, Flags: record.OpLenient, Owner: z.apex, Load: id}}
+	ops := []record.Op{{Kind: record.OpLoadBegin, Flags: record.OpLenient, Name: z.apex, Load: id}}
 	for _, set := range storetest.RRsets(z.t, "$ORIGIN z.test.\n@"+text) {
-		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+		ops = append(ops, record.Op{Kind: record.OpLoadAdd, Load: id, Name: set.Name, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
-	z.mustApply(append(ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.OverrideAllOp())...)
+	z.mustApply(append(ops, record.Op{Kind: record.OpLoadCommit, Name: z.apex, Load: id}, record.OverrideAllOp())...)
 }
 
 // ops parses steps that are separated by "; ". A step is +RECORD, -RECORD, !RECORD for a lenient
 // addition, or the name of a setting.
 func (z *sharedZone) ops(text string) (ops []record.Op) {
 	settings := map[string]record.Op{
-		"sign":        {Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("{}")}},
-		"secondary":   {Kind: record.OpZoneSetting, Owner: z.apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte("{}")}},
+		"sign":        {Kind: record.OpZoneSetting, Name: z.apex, Type: record.ZoneDNSSEC, Data: [][]byte{[]byte("{}")}},
+		"secondary":   {Kind: record.OpZoneSetting, Name: z.apex, Type: record.ZoneSecondary, Data: [][]byte{[]byte("{}")}},
 		"view":        {Kind: record.OpSetting, Type: record.SettingView, Data: [][]byte{[]byte(`{"name":"office"}`)}},
 		"remove view": {Kind: record.OpSetting, Type: record.SettingView},
 	}
@@ -184,7 +184,7 @@ func TestUndoKeepsTheLimitOfAnRRset(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("add "+a1, "remove "+a1+"; add x 60 TXT x")
 	change := z.history()[0].Change
-	full := record.Op{Kind: record.OpAdd, Owner: z.apex.Below("www"), Type: record.TypeA, TTL: 60}
+	full := record.Op{Kind: record.OpAdd, Name: z.apex.Below("www"), Type: record.TypeA, TTL: 60}
 	for i := range record.MaxSetRecords {
 		full.Data = append(full.Data, []byte{10, 0, byte(i >> 8), byte(i)})
 	}
@@ -213,7 +213,7 @@ func TestUndoEndsUnconfirmedChangeOfAZoneThatAcceptsNoChanges(t *testing.T) {
 
 	require.NoError(t, err)
 	assert.Equal(t, "the records of z.test.", subjects(&plan))
-	assert.Equal(t, "partly undone", z.history()[0].Trial)
+	assert.Equal(t, "partly undone", z.history()[0].Confirmation)
 }
 
 // After a large load, the zone returns to a retained version, of which only some names are compared.

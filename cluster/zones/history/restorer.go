@@ -79,7 +79,7 @@ func (r *Restorer) finish(p *Plan) {
 	}
 
 	p.Change.Ops = append(p.Change.Ops, record.Restoring())
-	if len(p.addedFor) == 0 || featureLevel(r.View) < record.NewClaimLevel {
+	if len(p.addedFor) == 0 || featureLevel(r.View) < record.OwnershipIfNewLevel {
 		return
 	}
 
@@ -93,7 +93,7 @@ func (r *Restorer) finish(p *Plan) {
 // restoredRecord returns the state in which a record is restored. A renewed lease stays, and a
 // lease that has ended is not revived.
 func (r *Restorer) restoredRecord(past, current recordState) (restored recordState, leaseEnded bool) {
-	past.Claim = past.Restored(current.Claim)
+	past.Ownership = past.Restored(current.Ownership)
 	if past.Expires != 0 && past.Expires <= r.Now.Unix() && current.Expires == 0 {
 		return recordState{}, true
 	}
@@ -139,8 +139,8 @@ func (r *Restorer) newZoneRestore(plan *Plan, vs *versions, at int, past *zoneSt
 func (z *zoneRestore) returnTo(names nameSet) {
 	past := z.past
 	z.start = past.atBase()
-	names.addByOwnership(past, func(c record.Claim) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
-	names.addByOwnership(z.current, func(c record.Claim) bool { return c.Owner == record.OwnerReverse })
+	names.addByOwnership(past, func(c record.Ownership) bool { return c.Expires != 0 || c.Owner == record.OwnerReverse })
+	names.addByOwnership(z.current, func(c record.Ownership) bool { return c.Owner == record.OwnerReverse })
 	for child := range z.View.ZonesAfter(past.zone.Apex) { // for their DS records
 		if !child.Apex.In(past.zone.Apex) {
 			return
@@ -229,7 +229,7 @@ func (z *zoneRestore) compare(out *restoreOps, name record.Name, from, wanted, r
 		want := wanted[id]
 		was := from[id]
 		is := replaced[id]
-		staleOwnership := len(is.attributes().Claims) > 0 && len(want.records) > 0
+		staleOwnership := len(is.attributes().Ownerships) > 0 && len(want.records) > 0
 		staleTTL := was.servesWritten() && !want.servesWritten() && want.hasWritten() // releases did not update that of disabled records
 		if err := z.writeAttributes(out, name, id.t, &want, &was, staleOwnership || staleTTL); err != nil {
 			return err
@@ -258,14 +258,14 @@ func withoutAdoptedPTR(from, wanted nameState) nameState {
 func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t record.Type, wanted, from *rrsetState, always bool) error {
 	want := wanted.attributes()
 	left := from.attributes() // what would remain without an operation
-	left.Claims = slices.DeleteFunc(left.Claims, func(c record.Claim) bool {
+	left.Ownerships = slices.DeleteFunc(left.Ownerships, func(c record.Ownership) bool {
 		_, stays := wanted.search(t, c.RData)
 		return !stays
 	})
 
-	sameOwnership := len(want.Claims.Without(t, left.Claims))+len(left.Claims.Without(t, want.Claims)) == 0
-	extendsLease := slices.ContainsFunc(want.Claims, func(c record.Claim) bool { return c.Expires > left.Claims.Of(t, c.RData).Expires })
-	isDifferent := !sameOwnership || extendsLease || !want.Note.Equal(&left.Note)
+	sameOwnership := len(want.Ownerships.Without(t, left.Ownerships))+len(left.Ownerships.Without(t, want.Ownerships)) == 0
+	extendsLease := slices.ContainsFunc(want.Ownerships, func(c record.Ownership) bool { return c.Expires > left.Ownerships.Of(t, c.RData).Expires })
+	isDifferent := !sameOwnership || extendsLease || !want.Annotation.Equal(&left.Annotation)
 
 	if !always && !isDifferent {
 		return nil

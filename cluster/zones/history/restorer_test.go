@@ -67,15 +67,15 @@ func (z *sharedZone) change(text string) (c record.Change) {
 			c.Ops = append(c.Ops, op(record.OpRemove))
 		case "prune":
 			removal := op(record.OpRemove)
-			removal.Flags = record.OpNoted
+			removal.Flags = record.OpAnnotated
 			c.Ops = append(c.Ops, removal)
 		case "disable":
 			removal := op(record.OpRemove)
-			commentOp, _ := record.NoteOp(z.apex, removal.Owner, removal.Type,
+			commentOp, _ := record.AnnotateOp(z.apex, removal.Name, removal.Type,
 				storetest.Op(z.t, record.OpAdd, name+".z.test. "+rest).TTL, nil, removal.Data)
 			c.Ops = append(c.Ops, removal, commentOp)
 		case "comment":
-			commentOp, _ := record.NoteOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)
+			commentOp, _ := record.AnnotateOp(z.apex, z.apex.Below(name), record.TypeA, 0, []record.Comment{{Text: rest}}, nil)
 			c.Ops = append(c.Ops, commentOp)
 		case "expire":
 			c.Ops = append(c.Ops, record.Expire(z.apex, z.apex.Below(name), record.TypeA, z.now()))
@@ -121,8 +121,8 @@ func (z *sharedZone) content() string {
 
 	add := func(set record.RRset, ttl uint32, data [][]byte, state string) {
 		for _, d := range data {
-			c := v.ClaimsOf(z.apex, set.Owner, set.Type).Of(set.Type, d)
-			line := fmt.Sprint(strings.TrimSuffix(set.Owner.String(), ".z.test."), " ", ttl, " ",
+			c := v.OwnershipsOf(z.apex, set.Name, set.Type).Of(set.Type, d)
+			line := fmt.Sprint(strings.TrimSuffix(set.Name.String(), ".z.test."), " ", ttl, " ",
 				zonefile.FormatRData(set.Type, d), " ", c.Owner, state)
 			if c.Expires != 0 {
 				line += " leased"
@@ -132,14 +132,14 @@ func (z *sharedZone) content() string {
 	}
 
 	for set := range v.RRsets(zone.ID, "") {
-		if !set.Owner.Equal(z.apex) {
+		if !set.Name.Equal(z.apex) {
 			add(set, set.TTL, set.Data, "")
 		}
 	}
 
-	for set := range v.Notes(z.apex, "") {
-		add(set.RRset, set.Note.TTL, set.Note.Disabled, " disabled")
-		for _, c := range set.Note.Comments {
+	for set := range v.Annotations(z.apex, "") {
+		add(set.RRset, set.Annotation.TTL, set.Annotation.Disabled, " disabled")
+		for _, c := range set.Annotation.Comments {
 			lines = append(lines, "#"+c.Text)
 		}
 	}
@@ -149,7 +149,7 @@ func (z *sharedZone) content() string {
 }
 
 func (z *sharedZone) limitJournal(apex record.Name, bounds record.JournalBounds) {
-	z.Must(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}})
+	z.Must(record.Op{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneJournal, Data: [][]byte{bounds.Append(nil)}})
 }
 
 func (z *sharedZone) history() []history.ChangeEntry {
@@ -361,7 +361,7 @@ func TestUndoKeepsLaterChanges(t *testing.T) {
 			entries := z.history()
 			v := z.View()
 			defer v.Close()
-			status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Trial
+			status := entries[slices.IndexFunc(entries, func(e history.ChangeEntry) bool { return e.Change == number })].Confirmation
 			assert.Equal(t, want, status)
 			assert.Len(t, history.PartlyUndoneChanges(v), reported)
 			assert.Empty(t, history.UnconfirmedChanges(v))
@@ -461,11 +461,11 @@ func (z *sharedZone) load(count int) {
 	for i := range count {
 		text += fmt.Sprintf("h%d 60 A 192.0.2.1\n", i)
 	}
-	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Owner: z.apex, Load: id}}}
+	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Name: z.apex, Load: id}}}
 	for _, set := range storetest.RRsets(z.t, text) {
-		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Name: set.Name, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
-	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id}, record.OverrideAllOp())
+	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Name: z.apex, Load: id}, record.OverrideAllOp())
 	res := z.apply(c)
 	require.Equal(z.t, record.OK, res.Status, "the load failed: %s", res.Reason)
 }
@@ -534,7 +534,7 @@ func TestRollbackAcrossDeletionRestoresAttributes(t *testing.T) {
 	z.run("add "+a1+"; owner=git", "comment www rack 7")
 	before := z.content()
 	serial := z.history()[0].To
-	z.Must(record.Op{Kind: record.OpZoneDelete, Owner: z.apex})
+	z.Must(record.Op{Kind: record.OpZoneDelete, Name: z.apex})
 	z.load(1)
 	z.run("add " + a2 + "; owner=dhcp")
 	_, err := z.rollback(serial, "force")
@@ -581,7 +581,7 @@ func TestUndoRestoresTheCommentThatWentWithTheLastRecordOfAView(t *testing.T) {
 		return z.history()[0].Change
 	}
 	change(record.OpAdd, "10.0.0.1")
-	comment, _ := record.NoteOp(z.apex, www, record.TypeView, 0, []record.Comment{{Text: "rack 7"}}, nil)
+	comment, _ := record.AnnotateOp(z.apex, www, record.TypeView, 0, []record.Comment{{Text: "rack 7"}}, nil)
 	z.apply(record.Change{Ops: []record.Op{comment}})
 	want := z.content()
 	for _, number := range []uint64{change(record.OpAdd, "10.0.0.2"), change(record.OpRemove, "10.0.0.1")} {
@@ -609,11 +609,11 @@ func TestLoadOwnsAddressThatReplacesAPool(t *testing.T) {
 	z := newSharedZone(t)
 	z.run("set www 60 POOL 192.0.2.1")
 	id := record.LoadID{1}
-	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Owner: z.apex, Load: id}}}
+	c := record.Change{Ops: []record.Op{{Kind: record.OpLoadBegin, Name: z.apex, Load: id}}}
 	for _, set := range storetest.RRsets(t, "$ORIGIN z.test.\n@"+apexData+a1+"\n") {
-		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: set.Data})
+		c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadAdd, Load: id, Name: set.Name, Type: set.Type, TTL: set.TTL, Data: set.Data})
 	}
-	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Owner: z.apex, Load: id})
+	c.Ops = append(c.Ops, record.Op{Kind: record.OpLoadCommit, Name: z.apex, Load: id})
 	c.SetWriter(record.Writer{ID: "git"})
 	res := z.apply(c)
 	assert.Equal(t, www1+" git", z.content(), "%v %s", res.Status, res.Reason)

@@ -96,7 +96,7 @@ type rollback struct {
 	hostRules access.HostRules
 }
 
-func (rb *rollback) isForeign(c record.Claim) bool { return !rb.force && c.Excludes(rb.owner) }
+func (rb *rollback) isForeign(c record.Ownership) bool { return !rb.force && c.Excludes(rb.owner) }
 
 func (rb *rollback) restoreName(name record.Name) error {
 	past := rb.past.at(name)
@@ -140,7 +140,7 @@ func (rb *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrset
 		was := past.written(t, data)
 		is := current.written(t, data)
 		restored, leaseEnded := rb.restoredRecord(was, is)
-		foreign := rb.isForeign(was.Claim) || rb.isForeign(is.Claim)
+		foreign := rb.isForeign(was.Ownership) || rb.isForeign(is.Ownership)
 		wouldChange := !was.same(is) || (holdsTTL(is) && past.ttl != current.ttl)
 
 		switch {
@@ -157,7 +157,7 @@ func (rb *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrset
 	}
 
 	// All records of an RRset share the TTL, so restoring it would change those of other owners.
-	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && rb.isForeign(r.Claim) })
+	servesForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return r.isServed() && rb.isForeign(r.Ownership) })
 	if (!past.servesWritten() && len(past.sigs) == 0) || servesForeign {
 		wanted.owner = current.owner
 		wanted.servedTTL = current.servedTTL
@@ -167,7 +167,7 @@ func (rb *rollback) restoreRRset(t record.Type, past, current *rrsetState) rrset
 	}
 
 	staysDisabled := !current.servesWritten() && !wanted.servesWritten()
-	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return rb.isForeign(r.Claim) })
+	hasForeign := slices.ContainsFunc(wanted.records, func(r recordState) bool { return rb.isForeign(r.Ownership) })
 	disabledForeignHoldsTTL := staysDisabled && hasForeign
 	if !past.hasWritten() || servesForeign || disabledForeignHoldsTTL {
 		wanted.ttl = current.ttl

@@ -44,7 +44,7 @@ func (s *SecuredHistory) HasUndo(current store.Reader, c *Change) bool {
 	s.readUntil = max(s.readUntil, current.Index())
 
 	remains := func(number uint64) bool { return !s.undone[record.ChangeRef(number)] }
-	return s.undone[c.Attribution.Trial] || !slices.ContainsFunc(c.Numbers(), remains)
+	return s.undone[c.Attribution.UnconfirmedID] || !slices.ContainsFunc(c.Numbers(), remains)
 }
 
 // securedDiffs is historySince for the secured view.

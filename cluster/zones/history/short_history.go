@@ -140,7 +140,7 @@ func zoneWithJournal(view store.Reader, apex record.Name) record.Zone {
 // zonesWithJournal returns the result of zoneWithJournal for all names.
 func zonesWithJournal(view store.Reader) []record.Zone {
 	zones := slices.Collect(view.Zones())
-	for version := range view.Kept() {
+	for version := range view.Retained() {
 		if zoneWithJournal(view, version.Apex).ID == version.ID {
 			zones = append(zones, version.Zone)
 		}

@@ -122,7 +122,7 @@ func TestListHasArchivedChanges(t *testing.T) {
 
 	for i := range 150 { // 18 MB
 		data := append(make([]byte, 60_000), byte(i))
-		large := record.Op{Kind: record.OpReplaceRRset, Owner: z.apex.Below("large"), Type: 65280, TTL: 60, Data: [][]byte{data}}
+		large := record.Op{Kind: record.OpReplaceRRset, Name: z.apex.Below("large"), Type: 65280, TTL: 60, Data: [][]byte{data}}
 		z.apply(record.Change{By: "key dhcp.", Ops: []record.Op{large}})
 	}
 	list := func(view store.Reader, f history.Filter) []history.ChangeEntry {

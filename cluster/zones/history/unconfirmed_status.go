@@ -57,7 +57,7 @@ func (s undoStatus) addLater(zone record.Name, number uint64, a *record.Attribut
 // isUndoneIn reports whether a change is undone completely, or has an undo in a zone.
 func (s undoStatus) isUndoneIn(zone record.Name, number uint64, a *record.Attribution) bool {
 	_, byNumber := s.partly[record.ChangeRef(number)][zone]
-	_, byID := s.partly[a.Trial][zone]
+	_, byID := s.partly[a.UnconfirmedID][zone]
 	return byNumber || byID || s.undone(number, a) == statusUndone
 }
 
@@ -68,7 +68,7 @@ func (s undoStatus) undone(number uint64, a *record.Attribution) string {
 	}
 	zones := s.partly[record.ChangeRef(number)] // an undo by number follows that by ID
 	if zones == nil {
-		zones = s.partly[a.Trial]
+		zones = s.partly[a.UnconfirmedID]
 	}
 	switch {
 	case zones == nil:
@@ -83,13 +83,13 @@ func (s undoStatus) undone(number uint64, a *record.Attribution) string {
 func (s undoStatus) setStatus(e *ChangeEntry, a *record.Attribution) {
 	e.Undone = s.undone(e.Change, a)
 	switch {
-	case a.Trial == "":
-	case s.unconfirmed[a.Trial] == statusPending:
-		e.Trial = statusPending
+	case a.UnconfirmedID == "":
+	case s.unconfirmed[a.UnconfirmedID] == statusPending:
+		e.Confirmation = statusPending
 		e.Undone = ""
 	default:
-		e.Undone = cmp.Or(e.Undone, s.unconfirmed[a.Trial])
-		e.Trial = cmp.Or(e.Undone, statusConfirmed)
+		e.Undone = cmp.Or(e.Undone, s.unconfirmed[a.UnconfirmedID])
+		e.Confirmation = cmp.Or(e.Undone, statusConfirmed)
 	}
 }
 

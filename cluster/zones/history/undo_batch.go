@@ -81,7 +81,7 @@ func (sel *Selected) Batches() (batches []*Change) {
 
 // mayJoinBatch reports whether a change is complete in one zone, and does not wait for confirmation.
 func (sel *Selected) mayJoinBatch(c *Change) bool {
-	return len(c.Parts) == 1 && !c.isPartial && sel.status.unconfirmed[c.Attribution.Trial] == ""
+	return len(c.Parts) == 1 && !c.isPartial && sel.status.unconfirmed[c.Attribution.UnconfirmedID] == ""
 }
 
 // joinBatch adds a change to the first batch that can take it, and returns that batch or nil.
@@ -126,19 +126,19 @@ func footprintOf(entry *store.JournalEntry) (f footprint, isSimple bool) {
 
 	f = newFootprint()
 	for _, set := range slices.Concat(d.Removed, d.Added) {
-		isCut := set.Type == record.TypeNS && !set.Owner.Equal(entry.Zone)
+		isCut := set.Type == record.TypeNS && !set.Name.Equal(entry.Zone)
 		if isCut || set.Type == record.TypeDNAME {
-			f.cuts[set.Owner.Lower()] = true
+			f.cuts[set.Name.Lower()] = true
 		}
 
 		isNewSerial := set.Type == record.TypeSOA && !d.ChangesSOA()
-		isDigest := set.Type == record.TypeZONEMD && set.Owner.Equal(entry.Zone)
+		isDigest := set.Type == record.TypeZONEMD && set.Name.Equal(entry.Zone)
 		if !isNewSerial && !isDigest {
-			f.names[set.Owner.Lower()] = true
+			f.names[set.Name.Lower()] = true
 		}
 	}
 	for i := range d.Attributes {
-		f.names[d.Attributes[i].Owner] = true
+		f.names[d.Attributes[i].Name] = true
 	}
 
 	for name := range f.names {

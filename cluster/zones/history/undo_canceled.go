@@ -137,7 +137,7 @@ func restoredEntries(view store.Reader, entries []*scannedEntry) map[*scannedEnt
 // isRetained reports whether the cluster still has the version of a zone that an entry has deleted. A
 // zone that follows a lost version counts as undeleted, since no undo could replace it.
 func isRetained(view store.Reader, deletion *scannedEntry) bool {
-	return slices.ContainsFunc(view.KeptOf(deletion.Zone), func(version store.ZoneVersion) bool {
+	return slices.ContainsFunc(view.RetainedOf(deletion.Zone), func(version store.ZoneVersion) bool {
 		return version.Deleted && version.Index == deletion.Index
 	})
 }
@@ -145,6 +145,6 @@ func isRetained(view store.Reader, deletion *scannedEntry) bool {
 // startsZone reports whether a zone did not exist before an entry.
 func startsZone(view store.Reader, entry *store.JournalEntry, d *store.Diff) bool {
 	isReplaced := func(zv store.ZoneVersion) bool { return !zv.Deleted && zv.Serial == 0 && zv.Index == entry.Index }
-	isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.KeptOf(entry.Zone), isReplaced) // 0 is also a serial
+	isFirst := d.Start && d.From == 0 && !slices.ContainsFunc(view.RetainedOf(entry.Zone), isReplaced) // 0 is also a serial
 	return entry.Again || isFirst
 }

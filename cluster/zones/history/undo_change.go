@@ -59,7 +59,7 @@ func UnknownChangeError(number uint64) error {
 // Unconfirmed returns the change as an unconfirmed change, if it is waiting for confirmation.
 func (c *Change) Unconfirmed(view store.Reader) (UnconfirmedChange, bool) {
 	for _, change := range UnconfirmedChanges(view) {
-		if change.ID == c.Attribution.Trial && change.Index == c.Parts[0].Index {
+		if change.ID == c.Attribution.UnconfirmedID && change.Index == c.Parts[0].Index {
 			return change, true
 		}
 	}
@@ -72,7 +72,7 @@ func (c *Change) Entries(view store.Reader) (entries []ChangeEntry) {
 		if d, ok := part.Diff(); ok {
 			e := visibleChange(view, part.Zone, &d, false)
 			e.setAgain(view, part.Zone, part.Again)
-			e.Trial = ""
+			e.Confirmation = ""
 			entries = append(entries, e)
 		}
 	}

@@ -21,7 +21,7 @@ func TestUndoRestoresComments(t *testing.T) {
 		for _, last := range disabled {
 			data = append(data, []byte{192, 0, 2, last})
 		}
-		op, err := record.NoteOp(apex, www, record.TypeA, 60, []record.Comment{{Time: 1, Text: comment}}, data)
+		op, err := record.AnnotateOp(apex, www, record.TypeA, 60, []record.Comment{{Time: 1, Text: comment}}, data)
 		require.NoError(t, err)
 		return op
 	}
@@ -37,7 +37,7 @@ func TestUndoRestoresComments(t *testing.T) {
 			v := s.View()
 			defer v.Close()
 			zone, _ := v.FindZone(apex)
-			return fmt.Sprint(v.NoteOf(apex, www, record.TypeA), v.Get(zone.ID, www.Key(), record.TypeA).RRset(www, record.TypeA))
+			return fmt.Sprint(v.AnnotationOf(apex, www, record.TypeA), v.Get(zone.ID, www.Key(), record.TypeA).RRset(www, record.TypeA))
 		}
 
 		was := state()

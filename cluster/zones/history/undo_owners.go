@@ -26,7 +26,7 @@ func (c *contentUndo) addOwners(before, after nameState) {
 // addLoadedOwners is addOwners for a large load, whose names the undo does not visit.
 func (c *contentUndo) addLoadedOwners() {
 	names := nameSet{}
-	names.addByOwnership(c.after, func(ownership record.Claim) bool { return ownership.Excludes(c.owner) })
+	names.addByOwnership(c.after, func(ownership record.Ownership) bool { return ownership.Excludes(c.owner) })
 	for name := range names {
 		c.addOwners(c.before.at(name), c.after.at(name))
 	}

@@ -278,10 +278,10 @@ func (vs *versions) undoneBefore(first int, status undoStatus) *undoneChanges {
 			add("")
 		}
 		for _, set := range slices.Concat(d.Removed, d.Added) {
-			add(rrsetKey(set.Owner, set.Type))
+			add(rrsetKey(set.Name, set.Type))
 		}
 		for _, a := range d.Attributes {
-			add(rrsetKey(a.Owner, a.Type))
+			add(rrsetKey(a.Name, a.Type))
 		}
 	}
 	return u

@@ -168,7 +168,7 @@ func (sel *Selected) addUndos(parts []scannedEntry) {
 
 // hasOmissionsIn reports whether the undo of a part of a change had to leave records of its zone alone.
 func (sel *Selected) hasOmissionsIn(part *store.JournalEntry) bool {
-	zones := slices.Concat(sel.omissions[record.ChangeRef(part.Change())], sel.omissions[part.Attribution.Trial])
+	zones := slices.Concat(sel.omissions[record.ChangeRef(part.Change())], sel.omissions[part.Attribution.UnconfirmedID])
 	return slices.Contains(zones, part.Zone.String()) || slices.Contains(zones, unknownZone)
 }
 
@@ -297,7 +297,7 @@ func isOnlyGenerated(view store.Reader, part *store.JournalEntry) bool {
 
 	classes := record.NewClassifier(view, part.Zone)
 	isWritten := func(set record.RRset) bool {
-		return set.Type != record.TypeSOA && !classes.GeneratesRRset(set.Owner, set.Type)
+		return set.Type != record.TypeSOA && !classes.GeneratesRRset(set.Name, set.Type)
 	}
 	return !slices.ContainsFunc(d.Removed, isWritten) && !slices.ContainsFunc(d.Added, isWritten)
 }

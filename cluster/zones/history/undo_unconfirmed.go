@@ -176,7 +176,7 @@ func (r *Restorer) undoUnconfirmedZone(
 	}
 	u := zoneUndo{Restorer: r, plan: plan, effects: effects, owner: c.Owner, limited: c.Limited, unconfirmed: true, laterUnconfirmed: later}
 	u.nameServers = nameServers
-	u.isPart = func(d *store.Diff) bool { return d.Index == c.Index && d.Attribution.Trial == c.ID }
+	u.isPart = func(d *store.Diff) bool { return d.Index == c.Index && d.Attribution.UnconfirmedID == c.ID }
 	u.index = c.Index
 	step, hasStep := undoSince(r.View, apex, c.ID, c.Index)
 	u.contentDone = hasStep || (c.contentDone && hasOwnStep(effects))

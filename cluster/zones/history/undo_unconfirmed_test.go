@@ -18,11 +18,11 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 	apex := record.MustName("trial.test")
 	www := apex.Below("www")
 	set := func(last byte) record.Op {
-		return record.Op{Kind: record.OpReplaceRRset, Owner: www, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
+		return record.Op{Kind: record.OpReplaceRRset, Name: www, Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, last}}}
 	}
-	other := record.Op{Kind: record.OpAdd, Owner: apex.Below("x"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}
+	other := record.Op{Kind: record.OpAdd, Name: apex.Below("x"), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 9}}}
 	policy := func(text string) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSerialPolicy, Data: [][]byte{[]byte(text)}}
+		return record.Op{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneSerialPolicy, Data: [][]byte{[]byte(text)}}
 	}
 
 	tests := []struct {
@@ -38,7 +38,7 @@ func TestUndoWaitsForLaterUnconfirmedChanges(t *testing.T) {
 		{
 			rule:        "deleted zone",
 			first:       set(2),
-			second:      record.Op{Kind: record.OpZoneDelete, Owner: apex},
+			second:      record.Op{Kind: record.OpZoneDelete, Name: apex},
 			unconfirmed: true,
 			waits:       "the zone trial.test., which was deleted",
 		},

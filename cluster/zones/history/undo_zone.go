@@ -92,7 +92,7 @@ func (u *zoneUndo) run() error {
 		return u.undoDeletion(apex)
 	case !exists:
 		err := u.skip("the zone %s, which was deleted", apex)
-		if err == nil && u.unconfirmed && len(u.View.KeptOf(apex)) > 0 {
+		if err == nil && u.unconfirmed && len(u.View.RetainedOf(apex)) > 0 {
 			err = fmt.Errorf("%s was deleted: %w", apex, ErrZoneDeleted)
 		}
 		return err
@@ -157,7 +157,7 @@ func (u *zoneUndo) undoSettings(apex record.Name, at int) error {
 	first := at
 	for _, s := range u.effects.Settings {
 		left := omission{Zone: u.effects.Zone, Subject: fmt.Sprintf("%s= of %s", u.SettingName(s.Number), apex)}
-		ops := slices.Insert(slices.Clone(c.Ops), at, record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: s.Number, Data: data(s.Was)})
+		ops := slices.Insert(slices.Clone(c.Ops), at, record.Op{Kind: record.OpZoneSetting, Name: apex, Type: s.Number, Data: data(s.Was)})
 
 		isUnchanged := string(u.View.ZoneSetting(apex, s.Number)) == string(s.Is)
 		if isUnchanged {
@@ -352,19 +352,19 @@ type contentUndo struct {
 // change of a release before 0.5.0 stores them itself, since the history lacks them.
 func (c *contentUndo) addReleasedComments() nameSet {
 	names := nameSet{}
-	for _, n := range c.effects.Notes {
+	for _, n := range c.effects.Annotations {
 		name, err := record.ParseName(n.Owner)
 		if err != nil {
 			continue
 		}
 		names[name.Lower()] = true
 
-		current := c.after.baseAttributes.At(name)[n.Type].Note
+		current := c.after.baseAttributes.At(name)[n.Type].Annotation
 		for state, stored := range map[*zoneState][]byte{c.before: n.Was, c.after: n.Is} {
 			past, _ := record.DecodeAttributes(nil, stored)
 			d := state.diffOf(name)
 			d.attributes = slices.Insert(d.attributes, 0,
-				store.AttributeDiff{Type: n.Type, Removed: past, Added: record.Attributes{Note: current}})
+				store.AttributeDiff{Type: n.Type, Removed: past, Added: record.Attributes{Annotation: current}})
 		}
 	}
 	return names
@@ -483,8 +483,8 @@ func (c *contentUndo) undoRRset(name record.Name, id rrsetID, before, after, cur
 // checkLaterUnconfirmed returns an error if an unconfirmed change has modified an RRset since.
 func (c *contentUndo) checkLaterUnconfirmed(name record.Name, id rrsetID) error {
 	for _, a := range c.later.authors[rrsetKey(name, id.storedType())] {
-		if slices.ContainsFunc(c.laterUnconfirmed, func(change UnconfirmedChange) bool { return change.ID == a.Trial }) {
-			return c.laterUnconfirmedError(c.describe("", name, id), a.Trial)
+		if slices.ContainsFunc(c.laterUnconfirmed, func(change UnconfirmedChange) bool { return change.ID == a.UnconfirmedID }) {
+			return c.laterUnconfirmedError(c.describe("", name, id), a.UnconfirmedID)
 		}
 	}
 	return nil
@@ -515,7 +515,7 @@ func (u *zoneUndo) undoDeletion(apex record.Name) error {
 	undelete := record.UndeleteZoneOp(apex, u.effects.From)
 	c := &u.plan.Change
 	first := len(c.Ops)
-	if err := u.addZoneOp(record.Precondition{Kind: record.PreZoneAbsent, Owner: apex}, undelete); err != nil || len(c.Ops) == first {
+	if err := u.addZoneOp(record.Precondition{Kind: record.PreZoneAbsent, Name: apex}, undelete); err != nil || len(c.Ops) == first {
 		return err
 	}
 
@@ -532,7 +532,7 @@ func (u *zoneUndo) undoDeletion(apex record.Name) error {
 // the omissions that describe them.
 func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []omission) {
 	state, hasViews := withoutSecuredHistory(u.View).(interface{ ClientViews() []record.ClientView })
-	versions := u.View.KeptOf(apex)
+	versions := u.View.RetainedOf(apex)
 	at := slices.IndexFunc(versions, func(zv store.ZoneVersion) bool { return zv.Deleted && zv.Serial == u.effects.From })
 	if !hasViews || at < 0 {
 		return nil, nil
@@ -556,11 +556,11 @@ func (u *zoneUndo) removedViews(apex record.Name) (removals []record.Op, left []
 				continue
 			}
 			refusal := record.NewReason(record.ReasonNoView, id.view).Error()
-			left = append(left, omission{Zone: u.effects.Zone, Subject: id.describe(set.Owner), refusal: refusal})
+			left = append(left, omission{Zone: u.effects.Zone, Subject: id.describe(set.Name), refusal: refusal})
 		}
 
-		for _, lost := range name.servedRRsets(set.Owner) {
-			removals = append(removals, record.RemoveOp(apex, lost.Owner, lost.Type, lost.Data...))
+		for _, lost := range name.servedRRsets(set.Name) {
+			removals = append(removals, record.RemoveOp(apex, lost.Name, lost.Type, lost.Data...))
 		}
 	}
 	return removals, left

@@ -20,9 +20,9 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 	apex := record.MustName("trial.test")
 	www := apex.Below("www")
 	data := func(lines ...string) (ops []record.Op) { return storetest.Add(t, lines...) }
-	deleted := record.Op{Kind: record.OpZoneDelete, Owner: apex}
+	deleted := record.Op{Kind: record.OpZoneDelete, Name: apex}
 	made := storetest.RRsets(t, "$ORIGIN trial.test.\n@"+apexData)
-	create := record.Op{Kind: record.OpZoneCreate, Owner: apex, TTL: 60}
+	create := record.Op{Kind: record.OpZoneCreate, Name: apex, TTL: 60}
 	for _, set := range made {
 		create.Data = append(create.Data, set.Data...)
 	}
@@ -67,7 +67,7 @@ func TestUndoAfterZoneChanges(t *testing.T) {
 			rule:   "and undeleted",
 			exists: true,
 			first:  data("new.trial.test. 60 A 192.0.2.1"),
-			then:   [][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Owner: apex}}},
+			then:   [][]record.Op{{deleted}, {{Kind: record.OpZoneUndelete, Name: apex}}},
 			waits:  false,
 			op:     record.OpRemoveRRset,
 		},

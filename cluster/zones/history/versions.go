@@ -81,7 +81,7 @@ func versionsForUndo(view store.Reader, zone record.Zone, index uint64) *version
 
 		index = min(index, entry.Index)
 		delete(missing, record.ChangeRef(entry.Change()))
-		delete(missing, entry.Attribution.Trial)
+		delete(missing, entry.Attribution.UnconfirmedID)
 		for _, ref := range undoneRefs(&entry.Attribution) {
 			missing[ref] = true
 		}
@@ -94,7 +94,7 @@ func readVersions(view store.Reader, zone record.Zone, index uint64) *versions {
 	vs := &versions{view: view, zone: zone}
 	vs.addJournal(index)
 
-	retained := view.KeptOf(zone.Apex)
+	retained := view.RetainedOf(zone.Apex)
 	vs.prependOlder(retained)
 	if !vs.endsWith(zone.Serial) {
 		vs.list = append(vs.list, version{serial: zone.Serial, restoredFrom: -1})

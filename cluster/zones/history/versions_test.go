@@ -52,7 +52,7 @@ func (z *sharedZone) tryLoad(line string) {
 	id := record.LoadID{1, byte(z.Current().Index)}
 	ops := []record.Op{record.BeginLoadOp(id, z.apex)}
 	for _, set := range storetest.RRsets(z.t, "$ORIGIN z.test.\n@"+apexData+line+"\n") {
-		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+		ops = append(ops, record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 	}
 	z.apply(record.Change{Ops: append(ops, record.CommitLoadOp(id, z.apex, 0), record.OverrideAllOp())})
 }
@@ -163,7 +163,7 @@ func TestSerialThatOccursTwiceIsRefusedHoweverFarBack(t *testing.T) {
 		ops := []record.Op{record.BeginLoadOp(id, z.apex).WithFlags(record.OpTransferred)}
 		text := fmt.Sprintf("$ORIGIN z.test.\n@ 300 SOA ns h %d 3600 600 86400 60\n@ 300 NS ns\nh%d 60 A 192.0.2.1\n", serial, id[1])
 		for _, set := range storetest.RRsets(t, text) {
-			ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+			ops = append(ops, record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 		}
 		z.Must(append(ops, record.CommitLoadOp(id, z.apex, 0).WithFlags(record.OpTransferred))...)
 	}

@@ -48,15 +48,15 @@ func (vs *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, er
 	path := vs.path(previous, base)
 	net := path.condense()
 	for _, set := range net.Removed {
-		state.diffOf(set.Owner).removed[set.Type] = set
+		state.diffOf(set.Name).removed[set.Type] = set
 	}
 	for _, set := range net.Added {
-		state.diffOf(set.Owner).added[set.Type] = set
+		state.diffOf(set.Name).added[set.Type] = set
 	}
 
 	for i := range path {
 		for _, a := range path[i].Attributes {
-			d := state.diffOf(a.Owner)
+			d := state.diffOf(a.Name)
 			d.attributes = append(d.attributes, a)
 		}
 		if path[i].Attribution.FromText && len(path[i].Attributes) == 0 {
@@ -70,15 +70,15 @@ func (vs *versions) stateAt(i int, releasedOwner record.OwnerID) (*zoneState, er
 func (z *zoneState) addUnknown(diff *store.Diff) {
 	added := map[string][][]byte{} // a new TTL removes and adds all records
 	for _, set := range diff.Added {
-		added[rrsetKey(set.Owner, set.Type)] = set.Data
+		added[rrsetKey(set.Name, set.Type)] = set.Data
 	}
 	for _, set := range diff.Removed {
-		d := z.diffOf(set.Owner)
+		d := z.diffOf(set.Name)
 		if d.unknown == nil {
 			d.unknown = map[record.Type][][]byte{}
 		}
 		d.unknown[set.Type] = append(d.unknown[set.Type],
-			record.WithoutRDataFold(set.Type, set.Data, added[rrsetKey(set.Owner, set.Type)])...)
+			record.WithoutRDataFold(set.Type, set.Data, added[rrsetKey(set.Name, set.Type)])...)
 	}
 }
 
@@ -114,7 +114,7 @@ func (z *zoneState) diffOf(name record.Name) *nameDiff {
 func (z *zoneState) at(name record.Name) nameState {
 	stored := map[record.Type]record.RRset{}
 	for set := range z.view.RRsets(z.base.ID, name) {
-		if !set.Owner.Equal(name) {
+		if !set.Name.Equal(name) {
 			break
 		}
 		stored[set.Type] = set
@@ -158,11 +158,11 @@ func (d *nameDiff) revertRecords(apex record.Name, stored map[record.Type]record
 			set := stored[t]
 			removed := d.removed[t]
 			added := d.added[t]
-			if t == record.TypeZONEMD && changed.Owner.Equal(apex) {
+			if t == record.TypeZONEMD && changed.Name.Equal(apex) {
 				removed = record.RRset{} // a digest is only valid for its serial, which is not restored
 			}
-			if removed.Owner != "" {
-				set.Owner = removed.Owner
+			if removed.Name != "" {
+				set.Name = removed.Name
 				set.TTL = removed.TTL
 			}
 			set.Type = t
@@ -183,9 +183,9 @@ func (d *nameDiff) assumeLaterOwnership(attributes, base map[record.Type]record.
 	for t, list := range d.unknown {
 		a := attributes[t]
 		for _, data := range list {
-			at, hasOwnership := base[t].Claims.Search(t, data)
-			if _, hadOwnership := a.Claims.Search(t, data); hasOwnership && !hadOwnership {
-				a.Claims = a.Claims.With(t, base[t].Claims[at])
+			at, hasOwnership := base[t].Ownerships.Search(t, data)
+			if _, hadOwnership := a.Ownerships.Search(t, data); hasOwnership && !hadOwnership {
+				a.Ownerships = a.Ownerships.With(t, base[t].Ownerships[at])
 			}
 		}
 		attributes[t] = a
@@ -197,8 +197,8 @@ func (z *zoneState) assumeOwner(attributes map[record.Type]record.Attributes, d 
 	for t, set := range d.removed {
 		a := attributes[t]
 		for _, data := range record.WithoutRDataFold(t, set.Data, stored[t].Data) {
-			if _, hasOwnership := a.Claims.Search(t, data); !hasOwnership && record.Claimable(t, set.Owner.Equal(z.zone.Apex)) {
-				a.Claims = a.Claims.With(t, record.Claim{RData: data, Owner: z.releasedOwner})
+			if _, hasOwnership := a.Ownerships.Search(t, data); !hasOwnership && record.IsOwnable(t, set.Name.Equal(z.zone.Apex)) {
+				a.Ownerships = a.Ownerships.With(t, record.Ownership{RData: data, Owner: z.releasedOwner})
 			}
 		}
 		attributes[t] = a
@@ -218,17 +218,17 @@ func (names nameSet) addChanged(z *zoneState) {
 // addDiff adds the names in a diff.
 func (names nameSet) addDiff(d *store.Diff) {
 	for _, set := range slices.Concat(d.Removed, d.Added) {
-		names[set.Owner.Lower()] = true
+		names[set.Name.Lower()] = true
 	}
 	for i := range d.Attributes {
-		names[d.Attributes[i].Owner] = true
+		names[d.Attributes[i].Name] = true
 	}
 }
 
 // addByOwnership adds the names at which the base of a version has a matching owner or lease.
-func (names nameSet) addByOwnership(z *zoneState, match func(record.Claim) bool) {
-	for set := range z.baseAttributes.Claims() {
-		if slices.ContainsFunc(set.Claims, match) {
+func (names nameSet) addByOwnership(z *zoneState, match func(record.Ownership) bool) {
+	for set := range z.baseAttributes.Ownerships() {
+		if slices.ContainsFunc(set.Ownerships, match) {
 			names[set.Name] = true
 		}
 	}
@@ -245,10 +245,10 @@ func (names nameSet) addAbove(name, apex record.Name) {
 // addBelow adds the names at and below a name in the base of a version.
 func (names nameSet) addBelow(name record.Name, z *zoneState) {
 	for set := range z.view.RRsets(z.base.ID, name) {
-		if !set.Owner.In(name) {
+		if !set.Name.In(name) {
 			return
 		}
-		names[set.Owner.Lower()] = true
+		names[set.Name.Lower()] = true
 	}
 }
 

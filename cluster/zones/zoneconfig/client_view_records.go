@@ -23,7 +23,7 @@ func ListViewRecords(view store.Reader, name string, limit int) []string {
 	lines := []string{}
 	for owner, v := range viewRecords(view) {
 		if v.View == name {
-			lines = append(lines, zonefile.FormatRR(zonefile.RR{Owner: owner, Type: record.TypeView, Data: v.RDataOf()}))
+			lines = append(lines, zonefile.FormatRR(zonefile.RR{Name: owner, Type: record.TypeView, Data: v.RDataOf()}))
 			if len(lines) == limit {
 				break
 			}

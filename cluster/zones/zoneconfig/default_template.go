@@ -48,7 +48,7 @@ func (t *Template) AddDefaults(ops []record.Op, rname record.Name) ([]record.Op,
 		return nil, err
 	}
 
-	settings, err := t.DefaultSettings(ops[0].Owner)
+	settings, err := t.DefaultSettings(ops[0].Name)
 	if err != nil || slices.ContainsFunc(ops, func(op record.Op) bool { return op.IsZoneSetting(record.ZoneNotify) }) {
 		return ops, err
 	}
@@ -75,8 +75,8 @@ func (t *Template) setDefaultSOA(create *record.Op, rname record.Name) error {
 	generated, _ := record.ParseSOA(create.Data[0])
 	hasSOA := false
 
-	_, err := t.readRecords(create.Owner, nil, func(rr zonefile.RR) error {
-		if hasSOA || rr.Type != record.TypeSOA || !rr.Owner.Equal(create.Owner) {
+	_, err := t.readRecords(create.Name, nil, func(rr zonefile.RR) error {
+		if hasSOA || rr.Type != record.TypeSOA || !rr.Name.Equal(create.Name) {
 			return fmt.Errorf("line %d: the template * can only have one SOA record, with the name @; "+
 				"use a template with another name for other records", rr.Line)
 		}

@@ -73,7 +73,7 @@ func CreateZone(op record.Op, settings []record.Op) []record.Op {
 	ops := []record.Op{op}
 	for _, s := range settings {
 		if s.Type == record.ZoneSecondary && len(s.Data) == 1 {
-			create := secondary.Create(op.Owner, s.Data[0])
+			create := secondary.Create(op.Name, s.Data[0])
 			create[0].Flags = op.Flags
 			ops = append(create, ops[1:]...)
 			continue

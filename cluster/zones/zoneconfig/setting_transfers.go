@@ -127,7 +127,7 @@ func UnnotifiedSecondaries(view record.ZoneSettingReader, apex record.Name) (not
 // number of zones.
 func ConfirmRemovals(apex record.Name, serial uint32) record.Change {
 	return record.Change{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: serial}},
 		Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneConfirmed, strconv.AppendUint(nil, uint64(serial), 10))},
 	}
 }

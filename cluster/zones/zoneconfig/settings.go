@@ -132,7 +132,7 @@ var internalSettings = []zoneSetting{
 	{key: "hold of the catalog", number: record.ZoneHeld, restore: notRestored},
 	{key: "pending comparison with secondaries", number: record.ZoneUncompared, restore: notRestored},
 	{key: "serial jump", number: record.ZoneSerialJump, restore: notRestored},
-	{key: "comments", number: record.ZoneNotes, restore: notRestored},
+	{key: "comments", number: record.ZoneAttributesID, restore: notRestored},
 	{key: "signing state", number: record.ZoneSigning, restore: withSigning},
 	{key: "serial of the primary", number: record.ZonePrimarySerial, restore: restored},
 	{key: "metadata of API clients", number: record.ZoneClient, restore: restored},

@@ -123,9 +123,9 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 		switch {
 		case rr.Type == record.TypeSOA:
 			return fmt.Errorf("line %d: remove the SOA record, which is generated for new zones; only the template * can have one", rr.Line)
-		case !rr.Owner.In(apex):
-			return fmt.Errorf("line %d: %s is outside the new zone; use {zone} for its name", rr.Line, rr.Owner)
-		case rr.Type == record.TypeNS && rr.Owner.Equal(apex):
+		case !rr.Name.In(apex):
+			return fmt.Errorf("line %d: %s is outside the new zone; use {zone} for its name", rr.Line, rr.Name)
+		case rr.Type == record.TypeNS && rr.Name.Equal(apex):
 			if !hasServers {
 				hasServers = true
 				serverTTL = rr.TTL
@@ -135,7 +135,7 @@ func (t *Template) Zone(apex record.Name, servers []record.Name, rname record.Na
 			}
 			return nil
 		}
-		records = append(records, record.AddOp("", rr.Owner, rr.Type, rr.TTL, rr.Data))
+		records = append(records, record.AddOp("", rr.Name, rr.Type, rr.TTL, rr.Data))
 		return nil
 	})
 	if err != nil {
@@ -181,7 +181,7 @@ func (t *Template) Warnings() (found []zonefile.Warning) {
 	add := func(w zonefile.Warning) { found = append(found, w) }
 	apex := record.MustName("example.org.")
 	_, _ = t.readRecords(apex, add, func(rr zonefile.RR) error { // SetTemplate reports errors
-		if mistake := zonefile.LikelyMistake(apex, rr.Owner, rr.Type, rr.Data, nil); mistake != "" {
+		if mistake := zonefile.LikelyMistake(apex, rr.Name, rr.Type, rr.Data, nil); mistake != "" {
 			add(zonefile.Warning{File: rr.File, Line: rr.Line, Column: rr.Column, What: mistake})
 		}
 		return nil

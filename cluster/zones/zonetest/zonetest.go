@@ -72,7 +72,7 @@ func Change(tb testing.TB, kind record.OpKind, text string) record.Change {
 		}
 	}
 	if comments != nil || disabled != nil {
-		annotation, err := record.NoteOp(Apex, op.Owner, op.Type, op.TTL, comments, disabled)
+		annotation, err := record.AnnotateOp(Apex, op.Name, op.Type, op.TTL, comments, disabled)
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -121,19 +121,19 @@ func (s *Store) State() *store.View {
 func Records(view store.Reader) string {
 	var texts []string
 	list := func(set record.RRset, suffix string) {
-		if set.Owner.Equal(Apex) {
+		if set.Name.Equal(Apex) {
 			return
 		}
 
-		annotations := view.NoteOf(Apex, set.Owner, set.Type)
+		annotations := view.AnnotationOf(Apex, set.Name, set.Type)
 		for _, comment := range annotations.UserComments() {
 			suffix += " +comment=" + comment.Text
 		}
 
-		name := strings.TrimSuffix(set.Owner.String(), ".z.test.")
+		name := strings.TrimSuffix(set.Name.String(), ".z.test.")
 		for _, data := range set.Data {
 			text := fmt.Sprintf("%s %d %s %s", name, set.TTL, zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, data))
-			ownership := view.ClaimsOf(Apex, set.Owner, set.Type).Of(set.Type, data)
+			ownership := view.OwnershipsOf(Apex, set.Name, set.Type).Of(set.Type, data)
 			if ownership.Owner != "" {
 				text += " +owner=" + string(ownership.Owner)
 			}
@@ -151,8 +151,8 @@ func Records(view store.Reader) string {
 	for set := range view.RRsets(zone.ID, "") {
 		list(set, "")
 	}
-	for set := range view.Notes(Apex, "") {
-		list(record.RRset{Owner: set.Owner, Type: set.Type, TTL: set.Note.TTL, Data: set.Note.Disabled}, " +disabled")
+	for set := range view.Annotations(Apex, "") {
+		list(record.RRset{Name: set.Name, Type: set.Type, TTL: set.Annotation.TTL, Data: set.Annotation.Disabled}, " +disabled")
 	}
 	return strings.Join(texts, "; ")
 }

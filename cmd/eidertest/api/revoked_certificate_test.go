@@ -100,7 +100,7 @@ func TestRevokedCertificateOnLaggingFollower(t *testing.T) {
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(httptrace.WroteRequestInfo) { heal() }})
 	apex, err := record.ParseName("zone.test.")
 	require.NoError(t, err)
-	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Owner: apex}}}}
+	deletion := []record.Change{{Ops: []record.Op{{Kind: record.OpZoneDelete, Name: apex}}}}
 
 	testenv.Until(t, "the follower has a leader", func() bool {
 		_, err = alice.Propose(ctx, deletion)

@@ -60,24 +60,24 @@ func (s *sharedZone) checkHistory(initial []string, systems []*zoneSystem) {
 
 		counts[writer]++
 		for _, line := range change.Changes {
-			key := recordKey(line.Owner, line.Type, line.RData)
-			previous := names[line.Owner][key]
+			key := recordKey(line.Name, line.Type, line.RData)
+			previous := names[line.Name][key]
 			switch {
 			case line.Type == "SOA":
 			case line.Sign == "-":
 				if writer == leases.Author {
-					s.checkLeaseEnd(line.Owner, change.Time)
+					s.checkLeaseEnd(line.Name, change.Time)
 				} else {
 					assert.Equal(t, previous, writer, "index %d: another system removed %s", change.Index, key)
 				}
-				delete(names[line.Owner], key)
+				delete(names[line.Name], key)
 
 			default:
 				if line.Type == "A" {
 					isOwnAddress := strings.HasPrefix(line.RData, fmt.Sprintf("10.%d.", network))
 					assert.True(t, isOwnAddress, "index %d: %s added %s of another system", change.Index, writer, key)
 				}
-				for other, otherWriter := range names[line.Owner] {
+				for other, otherWriter := range names[line.Name] {
 					assert.Equal(t, writer, otherWriter, "index %d: %s was added next to %s", change.Index, key, other)
 				}
 				add(key, writer)

@@ -32,7 +32,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	v := s.View()
 	z, _ := v.FindZone(apex)
 	v.Close()
-	signed := record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: z.Serial + 1}}}
+	signed := record.Change{By: record.SignedBy, Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: z.Serial + 1}}}
 
 	for _, sig := range sigs {
 		sig.Signature = "AAAA" + sig.Signature[4:]
@@ -43,16 +43,16 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 		require.NoError(t, err)
 
 		signed.Ops = append(signed.Ops, record.Op{
-			Kind:  record.OpSign,
-			Zone:  apex,
-			Owner: record.MustName(sig.Hdr.Name),
-			Type:  record.Type(sig.TypeCovered),
-			Data:  [][]byte{wire[head+10 : end]},
+			Kind: record.OpSign,
+			Zone: apex,
+			Name: record.MustName(sig.Hdr.Name),
+			Type: record.Type(sig.TypeCovered),
+			Data: [][]byte{wire[head+10 : end]},
 		})
 	}
 
 	var changes [][]byte
-	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Owner: apex}}}, signed} {
+	for _, c := range []record.Change{{Ops: []record.Op{{Kind: record.OpTouch, Name: apex}}}, signed} {
 		b, err := c.AppendBinary(nil)
 		require.NoError(t, err)
 		changes = append(changes, b)
@@ -62,7 +62,7 @@ func corruptSignatures(t *testing.T, path, zone string, sigs ...*dns.RRSIG) {
 	for _, res := range s.Apply([]store.Entry{{Index: at.Index + 1, Term: at.Term, Cluster: s.Cluster(), Changes: changes}})[0] {
 		require.Equal(t, record.OK, res.Status, "corrupting the signatures returned %+v, want OK", res)
 	}
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 }
 
 // Each symptom is provoked, and then fixed with the commands from its row in docs/dnssec.md or from

@@ -63,12 +63,12 @@ func TestEnforceValidatesChangesWithSettings(t *testing.T) {
 	node := client.New(c.Nodes[0].Socket)
 	apex := record.MustName(s.apex)
 	edit := record.Op{
-		Kind: record.OpAdd, Owner: record.MustName(s.name("www")), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
+		Kind: record.OpAdd, Name: record.MustName(s.name("www")), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 1}},
 	}
 	requireRefusal := func(setting record.ZoneSetting, value ...[]byte) {
 		t.Helper()
 		results, err := node.Propose(t.Context(),
-			[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Owner: apex, Type: setting, Data: value}, edit}}})
+			[]record.Change{{Ops: []record.Op{{Kind: record.OpZoneSetting, Name: apex, Type: setting, Data: value}, edit}}})
 		require.NoError(t, err)
 		assert.Contains(t, results[0].Reason, "failed DNSSEC validation", "an edit with setting %d: %+v", setting, results[0])
 	}

@@ -52,7 +52,7 @@ func TestLongRolloverWithLeadersOfTwoReleases(t *testing.T) {
 	run("zone", "set", "roll.test", "dnssec=on", "parent=off")
 	run("dnssec", "roll", "roll.test", "--algorithm", "ed25519")
 	run("zone", "set", "roll.test", "dnssec=on,propagation=1s")
-	alternateUntil("the new DS is requested", func() bool { return status().Keys[1].Asked && status().Waits == "parent" })
+	alternateUntil("the new DS is requested", func() bool { return status().Keys[1].IsDSRequested && status().Waits == "parent" })
 	assert.Equal(t, 2, publishedKeys())
 
 	run("dnssec", "ds-seen", "--ttl", "1s", "roll.test", fmt.Sprint(status().Keys[1].Tag))
@@ -60,7 +60,7 @@ func TestLongRolloverWithLeadersOfTwoReleases(t *testing.T) {
 	run("dnssec", "check", "roll.test")
 
 	run("zone", "set", "roll.test", "dnssec=off")
-	alternateUntil("the removal is requested", func() bool { return !status().Keys[1].Asked })
+	alternateUntil("the removal is requested", func() bool { return !status().Keys[1].IsDSRequested })
 	assert.Equal(t, 1, publishedKeys())
 
 	run("dnssec", "ds-seen", "--ttl", "1s", "roll.test", "none")

@@ -35,7 +35,7 @@ func TestStoreCorruptionIsRepaired(t *testing.T) {
 		require.NoError(t, err)
 
 		// The running node replaces the damaged file.
-		storetest.Rot(t, storeFile(n), []byte(rotText))
+		storetest.FlipBits(t, storeFile(n), []byte(rotText))
 		testenv.Until(t, "store.db is rewritten", func() bool { return MetricValue(t, n, "eider_store_rewrites_total") >= 1 })
 		assert.Equal(t, 1, MetricValue(t, n, "eider_files_set_aside"))
 		assert.Equal(t, 1, countQuarantined(t, n, "store.db"))
@@ -83,7 +83,7 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	require.NoError(t, os.RemoveAll(wiped.DataDir))
 	for _, n := range others {
 		waitRotTextOnDisk(t, n)
-		storetest.Rot(t, storeFile(n), []byte(rotText))
+		storetest.FlipBits(t, storeFile(n), []byte(rotText))
 	}
 
 	require.NoError(t, wiped.Start())
@@ -93,7 +93,7 @@ func TestLeaderRepairsStoreBeforeSnapshot(t *testing.T) {
 	assert.NotContains(t, wiped.Log(), "removed a damaged snapshot", "a corrupt snapshot was sent")
 }
 
-// rotText is the record data that storetest.Rot corrupts in the file.
+// rotText is the record data that storetest.FlipBits corrupts in the file.
 const rotText = "this text is looked for in the file"
 
 func storeFile(n *eidertest.Node) string { return filepath.Join(n.DataDir, "store.db") }

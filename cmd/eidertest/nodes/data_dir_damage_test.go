@@ -185,10 +185,10 @@ func (f *damageFixture) round(n int) bool {
 
 	default:
 		var st struct {
-			SetAside []struct{ File string } `json:"set_aside"`
+			Quarantined []struct{ File string } `json:"set_aside"`
 		}
 		assert.NoError(t, victim.Get("/v1/status", &st), "round %d", n)
-		for _, a := range st.SetAside {
+		for _, a := range st.Quarantined {
 			f.quarantined[a.File]++
 		}
 		return !t.Failed()

@@ -26,13 +26,13 @@ func makeStoreDiverge(t *testing.T, path string) {
 	defer s.Close()
 	require.NoError(t, s.Load(context.Background()))
 	b, err := (&record.Change{Ops: []record.Op{{
-		Kind: record.OpAdd, Owner: record.MustName("planted.zone.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 66}},
+		Kind: record.OpAdd, Name: record.MustName("planted.zone.test."), Type: record.TypeA, TTL: 60, Data: [][]byte{{192, 0, 2, 66}},
 	}}}).AppendBinary(nil)
 	require.NoError(t, err)
 	durable := s.Durable()
 	res := s.Apply([]store.Entry{{Index: durable.Index + 1, Term: durable.Term, Cluster: s.Cluster(), Changes: [][]byte{b}}})[0][0]
 	require.Equal(t, record.OK, res.Status, "the diverging change returned %+v, want OK", res)
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 }
 
 // A node whose state diverges reports it in the cluster status, its metrics and its log. Emptying

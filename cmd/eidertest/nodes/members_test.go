@@ -43,7 +43,7 @@ func TestGrowAndShrink(t *testing.T) {
 		if i%2 == 0 {
 			testenv.Until(t, "node "+id+" requests to join", func() bool {
 				var m MemberList
-				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.Asking) == 1 && m.Asking[0].ID == id
+				return c.Nodes[i-1].Get("/v1/members", &m) == nil && len(m.JoinRequests) == 1 && m.JoinRequests[0].ID == id
 			})
 			RunEider(t, c, "cluster", "admit", id, "--wait", SocketOption(c.Nodes[i-1]))
 		}

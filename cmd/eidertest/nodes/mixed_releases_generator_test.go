@@ -234,7 +234,7 @@ func (g *changeGenerator) rrset() (owner record.Name, t record.Type, data [][]by
 		for range 1 + g.IntN(3) {
 			rr, err := zonefile.ParseRR(fmt.Sprintf("%s 60 %s %s", g.owner(), text, rdata), zonefile.LineOptions{})
 			if err == nil {
-				owner = rr.Owner
+				owner = rr.Name
 				t = rr.Type
 				data = append(data, rr.Data)
 			}
@@ -251,9 +251,9 @@ func (g *changeGenerator) repairChanges() (changes []record.Change) {
 	text := pickRandom(g, generatedApexes...)
 	apex := record.MustName(text)
 	for _, op := range []record.Op{
-		{Kind: record.OpZoneCreate, Owner: apex, TTL: 60, Data: g.apexData(text)},
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneSecondary},
-		{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneCatalog},
+		{Kind: record.OpZoneCreate, Name: apex, TTL: 60, Data: g.apexData(text)},
+		{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneSecondary},
+		{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneCatalog},
 	} {
 		changes = append(changes, record.Change{Ops: []record.Op{op}})
 	}
@@ -274,7 +274,7 @@ func (g *changeGenerator) change() record.Change {
 		c.Ops = g.loadOps(c.ID)
 		return c
 	case g.level >= 4 && g.chance(15):
-		c.Each = true
+		c.Independent = true
 		for range 1 + g.IntN(30) {
 			c.Ops = append(c.Ops, g.rrsetOp())
 		}
@@ -310,7 +310,7 @@ func (g *changeGenerator) flags() (f uint8) {
 		{record.OpIfAbsent, 3, 0},
 		{record.OpUpdate, 15, 0},
 		{record.OpTransferred, 2, 0},
-		{record.OpNoted, 5, 4},
+		{record.OpAnnotated, 5, 4},
 	} {
 		if g.level >= option.level && g.chance(option.percent) {
 			f |= option.flag
@@ -322,7 +322,7 @@ func (g *changeGenerator) flags() (f uint8) {
 // rrsetOp returns an operation on an RRset or a name.
 func (g *changeGenerator) rrsetOp() record.Op {
 	op := record.Op{Flags: g.flags(), TTL: g.ttl()}
-	op.Owner, op.Type, op.Data = g.rrset()
+	op.Name, op.Type, op.Data = g.rrset()
 	if g.chance(10) {
 		op.Zone = record.MustName(pickRandom(g, generatedApexes...))
 	}
@@ -349,7 +349,7 @@ func (g *changeGenerator) zoneOp() record.Op {
 	text := pickRandom(g, generatedApexes...)
 	apex := record.MustName(g.randomCase(text))
 	setting := func(n record.ZoneSetting, values ...string) record.Op {
-		op := record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: n}
+		op := record.Op{Kind: record.OpZoneSetting, Name: apex, Type: n}
 		if !g.chance(20) {
 			op.Data = [][]byte{[]byte(pickRandom(g, values...))}
 		}
@@ -357,10 +357,10 @@ func (g *changeGenerator) zoneOp() record.Op {
 	}
 	bounds := record.JournalBounds{Count: uint32(g.IntN(50)), Bytes: uint32(g.IntN(20000))}
 	choices := []record.Op{
-		{Kind: record.OpZoneCreate, Owner: apex, TTL: g.ttl(), Flags: pickRandom(g, 0, record.OpIfAbsent), Data: g.apexData(text)},
-		{Kind: record.OpZoneCreate, Owner: apex, TTL: g.ttl(), Data: g.apexData(text)},
-		{Kind: record.OpZoneEnsure, Owner: record.MustName(g.nameIn(text)), Zone: apex, TTL: g.ttl(), Data: g.apexData(text)},
-		{Kind: record.OpZoneDelete, Owner: apex, Flags: pickRandom(g, 0, record.OpLenient)},
+		{Kind: record.OpZoneCreate, Name: apex, TTL: g.ttl(), Flags: pickRandom(g, 0, record.OpIfAbsent), Data: g.apexData(text)},
+		{Kind: record.OpZoneCreate, Name: apex, TTL: g.ttl(), Data: g.apexData(text)},
+		{Kind: record.OpZoneEnsure, Name: record.MustName(g.nameIn(text)), Zone: apex, TTL: g.ttl(), Data: g.apexData(text)},
+		{Kind: record.OpZoneDelete, Name: apex, Flags: pickRandom(g, 0, record.OpLenient)},
 		setting(record.ZoneSerialPolicy, "increment", "unixtime", "dateserial", "wrong"),
 		setting(record.ZoneJournal, string(bounds.Append(nil)), "wrong"),
 		setting(record.ZoneZONEMD, "sha384", "sha512", "wrong"),
@@ -372,16 +372,16 @@ func (g *changeGenerator) zoneOp() record.Op {
 	}
 	if g.level >= 4 {
 		owner, t, data := g.rrset()
-		note, _ := record.NoteOp("", owner, t, g.ttl(), pickRandom(g, nil, []record.Comment{{Text: "x"}}), data)
+		note, _ := record.AnnotateOp("", owner, t, g.ttl(), pickRandom(g, nil, []record.Comment{{Text: "x"}}), data)
 		choices = append(choices, note, note,
-			record.Op{Kind: record.OpZoneUndelete, Owner: apex, TTL: pickRandom(g, 0, g.serial(text))},
-			record.Op{Kind: record.OpZoneReturn, Owner: apex, TTL: g.serial(text)},
-			record.Op{Kind: record.OpZoneReturn, Owner: apex, TTL: g.serial(text)},
-			record.Op{Kind: record.OpTouch, Owner: apex},
+			record.Op{Kind: record.OpZoneUndelete, Name: apex, TTL: pickRandom(g, 0, g.serial(text))},
+			record.Op{Kind: record.OpZoneReturn, Name: apex, TTL: g.serial(text)},
+			record.Op{Kind: record.OpZoneReturn, Name: apex, TTL: g.serial(text)},
+			record.Op{Kind: record.OpTouch, Name: apex},
 			record.Op{
 				Kind: record.OpSetting,
-				Type: record.SettingKept,
-				Data: [][]byte{record.KeptBounds{Age: 3600, Octets: uint64(g.IntN(1 << 20))}.Append(nil)},
+				Type: record.SettingRetention,
+				Data: [][]byte{record.RetentionBounds{Age: 3600, Octets: uint64(g.IntN(1 << 20))}.Append(nil)},
 			},
 		)
 	}
@@ -407,16 +407,16 @@ func (g *changeGenerator) loadOps(id record.LoadID) (ops []record.Op) {
 		g.load = id
 		g.apex = record.MustName(apex)
 		data := g.apexData(apex)
-		ops = append(ops, record.Op{Kind: record.OpLoadBegin, Owner: g.apex, Load: id, Flags: g.flags()},
-			record.Op{Kind: record.OpLoadAdd, Owner: g.apex, Load: id, Type: record.TypeSOA, TTL: 60, Data: data[:1]},
-			record.Op{Kind: record.OpLoadAdd, Owner: g.apex, Load: id, Type: record.TypeNS, TTL: 60, Data: data[1:]})
+		ops = append(ops, record.Op{Kind: record.OpLoadBegin, Name: g.apex, Load: id, Flags: g.flags()},
+			record.Op{Kind: record.OpLoadAdd, Name: g.apex, Load: id, Type: record.TypeSOA, TTL: 60, Data: data[:1]},
+			record.Op{Kind: record.OpLoadAdd, Name: g.apex, Load: id, Type: record.TypeNS, TTL: 60, Data: data[1:]})
 	}
 
 	for range g.IntN(20) {
 		op := record.Op{Kind: record.OpLoadAdd, Load: g.load, TTL: g.ttl()}
-		op.Owner, op.Type, op.Data = g.rrset()
-		if !op.Owner.In(g.apex) || g.chance(50) {
-			op.Owner = record.MustName(fmt.Sprintf("l%d.%s", g.IntN(50), g.apex))
+		op.Name, op.Type, op.Data = g.rrset()
+		if !op.Name.In(g.apex) || g.chance(50) {
+			op.Name = record.MustName(fmt.Sprintf("l%d.%s", g.IntN(50), g.apex))
 		}
 		ops = append(ops, op)
 	}
@@ -434,17 +434,17 @@ func (g *changeGenerator) loadOps(id record.LoadID) (ops []record.Op) {
 func (g *changeGenerator) precondition() record.Precondition {
 	apex := pickRandom(g, generatedApexes...)
 	p := record.Precondition{Kind: record.PreKind(1 + g.IntN(int(record.PreZoneSettingIs))), Serial: g.serial(apex)}
-	p.Owner, p.Type, p.Data = g.rrset()
+	p.Name, p.Type, p.Data = g.rrset()
 	switch p.Kind {
 	case record.PreZoneExists, record.PreZoneAbsent, record.PreSerialIs:
-		p.Owner = record.MustName(apex)
+		p.Name = record.MustName(apex)
 		p.Type = 0
 		p.Data = nil
 
 	case record.PreZoneSettingIs:
-		p.Owner, p.Type, p.Data = record.MustName(apex), record.ZoneSerialPolicy, pickRandom(g, nil, [][]byte{[]byte("dateserial")})
+		p.Name, p.Type, p.Data = record.MustName(apex), record.ZoneSerialPolicy, pickRandom(g, nil, [][]byte{[]byte("dateserial")})
 	case record.PreSettingIs:
-		p.Owner = ""
+		p.Name = ""
 		p.Type = 0x900
 		p.Data = nil
 	}

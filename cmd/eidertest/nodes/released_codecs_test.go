@@ -144,11 +144,11 @@ func (g *changeGenerator) keywords() string {
 // changeOfAnyKind returns a change that combines kinds, types and values at random. Most of these
 // changes make no sense to the state machine.
 func (g *changeGenerator) changeOfAnyKind() record.Change {
-	c := record.Change{Each: g.chance(15)}
+	c := record.Change{Independent: g.chance(15)}
 	if g.chance(50) {
 		c.By = strings.TrimSpace(g.keywords())
 	}
-	for !c.Each && g.chance(20) {
+	for !c.Independent && g.chance(20) {
 		p := record.Precondition{Kind: record.PreKind(1 + g.IntN(int(record.PreRRsetAndTTL)))}
 		p.Type, p.Data = g.anyTypeAndData()
 		c.Pre = append(c.Pre, p)

@@ -248,7 +248,7 @@ func checkReleasedDeletedZone(t *testing.T, commit string) {
 	defer func() { require.NoError(t, s.Close()) }()
 
 	apex := record.MustName("deleted.test.")
-	undelete := record.Change{Level: record.AttributionLevel, Ops: []record.Op{{Kind: record.OpZoneUndelete, Owner: apex}}}
+	undelete := record.Change{Level: record.AttributionLevel, Ops: []record.Op{{Kind: record.OpZoneUndelete, Name: apex}}}
 	encoded, err := undelete.AppendBinary(nil)
 	require.NoError(t, err)
 	entry := store.Entry{Index: s.Current().Index + 1, Term: s.Current().Term, Level: record.Level(encoded), Changes: [][]byte{encoded}}

@@ -177,11 +177,11 @@ func TestZoneSyncLeavesDisabledRecordsDisabled(t *testing.T) {
 	RunEider(t, c, "zone", "sync", "--yes", file)
 	name := record.MustName("www.off.test.")
 	address := [][]byte{{192, 0, 2, 1}}
-	disable, err := record.NoteOp("", name, record.TypeA, 1, nil, address)
+	disable, err := record.AnnotateOp("", name, record.TypeA, 1, nil, address)
 	require.NoError(t, err)
 	node := client.New(c.Nodes[0].Socket)
 	defer node.Close()
-	remove := record.Op{Kind: record.OpRemove, Owner: name, Type: record.TypeA, Data: address}
+	remove := record.Op{Kind: record.OpRemove, Name: name, Type: record.TypeA, Data: address}
 	_, err = node.Propose(t.Context(), []record.Change{{Ops: []record.Op{remove, disable}}})
 	require.NoError(t, err)
 	assert.Contains(t, RunEider(t, c, "zone", "sync", "--yes", file), "192.0.2.1 is disabled", "no note")

@@ -61,11 +61,11 @@ func TestReasonIsNoInstruction(t *testing.T) {
 	}
 	for i, reason := range reasons {
 		e := changesOfName(t, c, fmt.Sprint("note", i))[0]
-		assert.Empty(t, e.Trial, reason)
+		assert.Empty(t, e.Confirmation, reason)
 		assert.Empty(t, e.OwnerID, reason)
 	}
-	assert.Equal(t, "undone", changesOfName(t, c, "www")[1].Trial)
-	got := changesOfName(t, c, "right")[0].Trial
+	assert.Equal(t, "undone", changesOfName(t, c, "www")[1].Confirmation)
+	got := changesOfName(t, c, "right")[0].Confirmation
 	assert.Equal(t, "confirmed", got, "the confirmed change is %q", got)
 }
 
@@ -108,7 +108,7 @@ func TestReasonIsKept(t *testing.T) {
 	api.Do("POST", "/eider/v1/trials/"+id+"/undo", "", "Eider-Reason", "störte")
 	list := changesOfName(t, c, "tried")
 	assert.Regexp(t, ": störte$", list[0].Reason)
-	assert.Equal(t, "undone", list[1].Trial)
+	assert.Equal(t, "undone", list[1].Confirmation)
 
 	// The reasons survive a restart.
 	_, err := c.Nodes[0].Stop()

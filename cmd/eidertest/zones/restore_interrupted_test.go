@@ -172,7 +172,7 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 	require.NoError(t, err)
 	apex := record.MustName("zone.test.")
 	annotate := func(label, comment string, disabled ...[]byte) {
-		op, err := record.NoteOp(apex, apex.Below(label), record.TypeA, 60, []record.Comment{{Text: comment}}, disabled)
+		op, err := record.AnnotateOp(apex, apex.Below(label), record.TypeA, 60, []record.Comment{{Text: comment}}, disabled)
 		require.NoError(t, err)
 		results, err := node.Propose(t.Context(), []record.Change{{Ops: []record.Op{op}}})
 		require.NoError(t, err)
@@ -194,8 +194,8 @@ func TestInterruptedRestoreKeepsComments(t *testing.T) {
 
 		view := f.Store.View()
 		defer view.Close()
-		for set := range view.Notes(apex, "") {
-			text += fmt.Sprintln(set.Owner, set.Note)
+		for set := range view.Annotations(apex, "") {
+			text += fmt.Sprintln(set.Name, set.Annotation)
 		}
 		return text + fmt.Sprint(c.Nodes[0].Data("h1.zone.test.", dns.TypeA))
 	}

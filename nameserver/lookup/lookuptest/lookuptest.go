@@ -73,7 +73,7 @@ func (z *Zones) Add(origin, text string) error {
 	apex := record.MustName(origin).Lower()
 	n := &zone{nodes: make(map[string]*node)}
 	for i := range sets {
-		key := sets[i].Owner.Key()
+		key := sets[i].Name.Key()
 		if t := sets[i].Type; t != record.TypeNSEC && t != record.TypeNSEC3 {
 			for k := key; n.nodes[string(k)] == nil; k = record.ParentKey(k) { // all ancestors exist, too
 				n.nodes[string(k)] = new(node)
@@ -130,7 +130,7 @@ func add(sets map[record.Name]map[record.Type]*record.RRset, rr dns.RR) error {
 	}
 	r := types[covered]
 	if r == nil {
-		r = &record.RRset{Owner: name, Type: covered, TTL: h.Ttl}
+		r = &record.RRset{Name: name, Type: covered, TTL: h.Ttl}
 		types[covered] = r
 	}
 

@@ -22,20 +22,20 @@ var nameServer = []byte(record.MustName("ns.signed.test."))
 
 func createZone(name record.Name) record.Op {
 	soa := storetest.RData(record.TypeSOA, "ns.signed.test. ns.signed.test. 1 3600 900 604800 60")
-	return record.Op{Kind: record.OpZoneCreate, Owner: name, TTL: 60, Data: [][]byte{soa, nameServer}}
+	return record.Op{Kind: record.OpZoneCreate, Name: name, TTL: 60, Data: [][]byte{soa, nameServer}}
 }
 
 func addDelegation(zone, cut record.Name) record.Op {
-	return record.Op{Kind: record.OpAdd, Zone: zone, Owner: cut, Type: record.TypeNS, TTL: 60, Data: [][]byte{nameServer}}
+	return record.Op{Kind: record.OpAdd, Zone: zone, Name: cut, Type: record.TypeNS, TTL: 60, Data: [][]byte{nameServer}}
 }
 
 func removeRRset(zone, owner record.Name, t record.Type) record.Op {
-	return record.Op{Kind: record.OpRemoveRRset, Zone: zone, Owner: owner, Type: t}
+	return record.Op{Kind: record.OpRemoveRRset, Zone: zone, Name: owner, Type: t}
 }
 
 func (n *node) policyOpFor(zone record.Name, policy string) record.Op {
 	op := n.policyOp(policy)
-	op.Owner = zone
+	op.Name = zone
 	return op
 }
 
@@ -45,7 +45,7 @@ func TestDSFollowsChangesOfOtherZones(t *testing.T) {
 	between := record.MustName("b.test.")
 	child := record.MustName("A.b.test.")
 	setting := func(zone record.Name, n record.ZoneSetting, values ...[]byte) record.Op {
-		return record.Op{Kind: record.OpZoneSetting, Owner: zone, Type: n, Data: values}
+		return record.Op{Kind: record.OpZoneSetting, Name: zone, Type: n, Data: values}
 	}
 	delegated := []record.Op{createZone(above), addDelegation(above, child)}
 
@@ -59,7 +59,7 @@ func TestDSFollowsChangesOfOtherZones(t *testing.T) {
 		{
 			"a zone in between is deleted",
 			append(slices.Clone(delegated), createZone(between)),
-			[]record.Op{{Kind: record.OpZoneDelete, Owner: between}},
+			[]record.Op{{Kind: record.OpZoneDelete, Name: between}},
 		},
 		{
 			"a delegation in between is removed",
@@ -111,7 +111,7 @@ func TestScanOfParentFollowsItsChildren(t *testing.T) {
 
 		child := record.MustName("kid.signed.test.")
 		ds := append([]byte{0, 1, 13, 2}, make([]byte, 32)...)
-		addDS := record.Op{Kind: record.OpAdd, Zone: apex, Owner: child, Type: record.TypeDS, TTL: 60, Data: [][]byte{ds}}
+		addDS := record.Op{Kind: record.OpAdd, Zone: apex, Name: child, Type: record.TypeDS, TTL: 60, Data: [][]byte{ds}}
 		for _, step := range []struct {
 			name          string
 			op            record.Op
@@ -119,7 +119,7 @@ func TestScanOfParentFollowsItsChildren(t *testing.T) {
 		}{
 			{"a record is added", add("www", 1), false},
 			{"a child is created", createZone(child), true},
-			{"it is deleted", record.Op{Kind: record.OpZoneDelete, Owner: child}, false},
+			{"it is deleted", record.Op{Kind: record.OpZoneDelete, Name: child}, false},
 			{"it is created again", createZone(child), true},
 			{"it is delegated", addDelegation(apex, child), false},
 			{"it gets a DS without having keys", addDS, true},
@@ -158,7 +158,7 @@ func TestSkippedChecksDelayNoRolloverStep(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: apex, Type: record.ZoneDNSSEC, Data: [][]byte{value}})
+		n.do(record.Op{Kind: record.OpZoneSetting, Name: apex, Type: record.ZoneDNSSEC, Data: [][]byte{value}})
 
 		time.Sleep(lifetime + checkInterval + reactionTime)
 		if keys := n.status().Keys; len(keys) != 3 {
@@ -185,7 +185,7 @@ func TestZonesAreScannedBeforeTheStoreIsLoaded(t *testing.T) {
 		n := open(t, true, 60)
 		n.do(n.policyOp("on,validity=1m"))
 		n.signer.Close()
-		if err := n.store.Fold(store.LogPosition{}); err != nil {
+		if err := n.store.Checkpoint(store.LogPosition{}); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.store.Close(); err != nil {

@@ -15,11 +15,11 @@ import (
 func soaOp(ttl, minimum uint32) record.Op {
 	soa := storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 %d", minimum)
 	return record.Op{
-		Kind:  record.OpReplaceRRset,
-		Owner: apex,
-		Type:  record.TypeSOA,
-		TTL:   ttl,
-		Data:  [][]byte{soa},
+		Kind: record.OpReplaceRRset,
+		Name: apex,
+		Type: record.TypeSOA,
+		TTL:  ttl,
+		Data: [][]byte{soa},
 	}
 }
 
@@ -49,7 +49,7 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 		}, "ask", 3 * time.Hour},
 		{"a record that was removed before signing", func(n *node) {
 			n.do(hostWithTTL("www", 10800))
-			n.do(record.Op{Kind: record.OpRemoveName, Owner: record.MustName("www.signed.test.")})
+			n.do(record.Op{Kind: record.OpRemoveName, Name: record.MustName("www.signed.test.")})
 			n.do(n.policyOp(on))
 		}, "ask", 3 * time.Hour},
 		{"RFC 2308 section 5: the absence of a DNSKEY RRset", func(n *node) {
@@ -85,11 +85,11 @@ func TestRolloverWaitsForCachedTTLs(t *testing.T) {
 		},
 		{"the NS records that lead to the previous server", func(n *node) {
 			n.do(record.Op{
-				Kind:  record.OpReplaceRRset,
-				Owner: apex,
-				Type:  record.TypeNS,
-				TTL:   7200,
-				Data:  [][]byte{nameServer},
+				Kind: record.OpReplaceRRset,
+				Name: apex,
+				Type: record.TypeNS,
+				TTL:  7200,
+				Data: [][]byte{nameServer},
 			})
 			n.importSignedZone(3600)
 			n.roll(signer.RolloverRequest{ZSK: true})

@@ -474,7 +474,7 @@ func toLoadOps(ops []record.Op, id record.LoadID) []record.Op {
 		if op.Kind == record.OpSign && len(op.Data) > 0 && t != record.TypeView {
 			t = record.TypeRRSIG
 		}
-		out = append(out, record.LoadAddOp(id, op.Owner, t, op.TTL, op.Data...).WithFlags(record.OpSigner))
+		out = append(out, record.LoadAddOp(id, op.Name, t, op.TTL, op.Data...).WithFlags(record.OpSigner))
 	}
 	return out
 }

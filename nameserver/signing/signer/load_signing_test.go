@@ -146,7 +146,7 @@ func TestKeptAddressesOfLargeLoadAreSignedInSteps(t *testing.T) {
 		defer view.Close()
 		zone, _ := view.FindZone(apex)
 		for set := range plain.RRsets() {
-			require.NotNil(t, view.Get(zone.ID, set.Owner.Key(), set.Type), "%v has lost its %v record", set.Owner, set.Type)
+			require.NotNil(t, view.Get(zone.ID, set.Name.Key(), set.Type), "%v has lost its %v record", set.Name, set.Type)
 		}
 	})
 }

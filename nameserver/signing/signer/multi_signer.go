@@ -216,8 +216,8 @@ func (cfg *signingConfig) awaitsOtherSigners() bool {
 
 // MultiSignerStatus is the status of a zone's other signers (RFC 8901).
 type MultiSignerStatus struct {
-	Missing []uint16 `json:"missing,omitempty"` // key tags of this cluster that they do not publish
-	Strange bool     `json:"strange,omitempty"` // they publish keys that the zone does not have here
+	Missing        []uint16 `json:"missing,omitempty"` // key tags of this cluster that they do not publish
+	HasUnknownKeys bool     `json:"strange,omitempty"` // they publish keys that the zone does not have here
 	// Trusted reports whether resolvers accept every response, whichever signer sent it.
 	Trusted bool      `json:"trusted"`
 	From    time.Time `json:"from,omitzero"` // when Trusted will be true, if only time is missing
@@ -231,7 +231,7 @@ func (cfg *signingConfig) multiSignerStatus(f rollover.Facts) *MultiSignerStatus
 	}
 
 	missing, hasUnknown := roll.MissingKeys()
-	out := &MultiSignerStatus{Strange: hasUnknown, Trusted: roll.Trusted(f)}
+	out := &MultiSignerStatus{HasUnknownKeys: hasUnknown, Trusted: roll.Trusted(f)}
 	for id, dnskey := range publicKeys(&cfg.state, cfg.setting) {
 		if missing&(1<<id) != 0 {
 			out.Missing = append(out.Missing, dnssec.KeyTag(dnskey))

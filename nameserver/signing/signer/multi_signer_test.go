@@ -14,7 +14,7 @@ import (
 )
 
 func keysOp(kind record.OpKind, keys ...dnssec.Key) record.Op {
-	op := record.Op{Kind: kind, Owner: apex, Type: record.TypeDNSKEY, TTL: 60}
+	op := record.Op{Kind: kind, Name: apex, Type: record.TypeDNSKEY, TTL: 60}
 	for _, k := range keys {
 		op.Data = append(op.Data, k.DNSKEY)
 	}
@@ -67,9 +67,9 @@ func TestMultiSigner(t *testing.T) {
 	require.Len(t, st.Keys, 2)
 	assert.True(t, st.Keys[1].Other)
 	assert.EqualValues(t, dnssec.ECDSAP256SHA256, st.Keys[0].Algorithm)
-	require.NotNil(t, st.Elsewhere)
-	assert.Len(t, st.Elsewhere.Missing, 1)
-	assert.False(t, st.Elsewhere.Trusted)
+	require.NotNil(t, st.MultiSigner)
+	assert.Len(t, st.MultiSigner.Missing, 1)
+	assert.False(t, st.MultiSigner.Trusted)
 
 	// Its keys can change.
 	n.do(keysOp(record.OpAdd, secondKey))
@@ -88,7 +88,7 @@ func TestMultiSigner(t *testing.T) {
 	st = n.status()
 	assert.False(t, st.Keys[0].Leaves)
 	assert.False(t, st.Keys[1].Leaves)
-	assert.NotNil(t, st.Elsewhere)
+	assert.NotNil(t, st.MultiSigner)
 
 	n.do(n.policyOp("off,force"))
 }

@@ -97,7 +97,7 @@ func (s *Status) Steps(now time.Time) []Step {
 		l.add("then", StepKeys, "%s", text)
 	}
 	l.addStepWithoutDS()
-	if s.Elsewhere != nil {
+	if s.MultiSigner != nil {
 		l.addMultiSignerSteps()
 	}
 	if s.State == StateLeaving {
@@ -144,7 +144,7 @@ func (l *stepList) addProblems(now time.Time) {
 	if l.SOAExpire != 0 {
 		l.addOperatorStep(StepSOAExpire, "reduce the EXPIRE value in the SOA of %s from %d to %d or less (%s): "+
 			"secondaries that cannot reach any node answer for that long, even with expired signatures",
-			l.Zone, l.SOAExpire, l.LeastLeft, suggest.Command("eider zone edit %v", l.Zone))
+			l.Zone, l.SOAExpire, l.MinRemainingValidity, suggest.Command("eider zone edit %v", l.Zone))
 	}
 	if l.Iterations != 0 {
 		l.addOperatorStep(StepIterations, "use NSEC3 without iterations (%s; "+
@@ -156,7 +156,7 @@ func (l *stepList) addProblems(now time.Time) {
 // addWrongDSStep adds the step that removes DS records which match no key of the zone.
 func (l *stepList) addWrongDSStep() {
 	if l.HasLocalParent() {
-		local := l.Above
+		local := l.LocalParent
 		if len(local.Others) == 0 {
 			return
 		}
@@ -201,7 +201,7 @@ func (l *stepList) addParentDSSteps() {
 	leaving := l.State == StateLeaving
 	switch {
 	case l.HasLocalParent():
-		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", l.Above.Zone)
+		l.addWait(StepParent, "for the DS in %s, which the cluster updates automatically", l.LocalParent.Zone)
 	case leaving && l.SeesParent():
 		l.addOperatorStep(StepNoDS, "ask the parent zone to remove its DS; the cluster detects this automatically%s", l.bogusNote())
 	case leaving:
@@ -229,7 +229,7 @@ func (l *stepList) addReasonToConfirm() {
 	if l.Request.PollError != "" {
 		l.add("or", StepPoll, "correct the zone setting parent, since the leader cannot query the parent zone: %s", l.Request.PollError)
 	}
-	if a := l.Above; a != nil && a.Lacks {
+	if a := l.LocalParent; a != nil && a.Lacks {
 		l.add("or", StepParentNS, "if %s on this cluster is the parent zone, add NS records for %s there (%s); "+
 			"the cluster then updates the DS automatically", a.Zone, l.Zone, suggest.Command("eider zone edit %v", a.Zone))
 	}
@@ -237,7 +237,7 @@ func (l *stepList) addReasonToConfirm() {
 
 // isRequestFulfilled reports whether the cluster has seen a DS for exactly the requested keys.
 func (s *Status) isRequestFulfilled() bool {
-	return s.requestsOwnDS() && !slices.ContainsFunc(s.Keys, func(k Key) bool { return k.Asked != k.AtParent })
+	return s.requestsOwnDS() && !slices.ContainsFunc(s.Keys, func(k Key) bool { return k.IsDSRequested != k.AtParent })
 }
 
 // addStepWithoutDS adds how to end the rollover of a zone that is not known to have a DS.
@@ -248,7 +248,7 @@ func (l *stepList) addStepWithoutDS() {
 
 	confirm := suggest.Command("eider dnssec ds-seen %v none", l.Zone)
 	mayHaveNoDS := l.ParentDS == "" || l.ParentDS == parent.DSMissing
-	requestsOldDS := slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Asked && k.Leaves })
+	requestsOldDS := slices.ContainsFunc(l.Keys, func(k Key) bool { return k.IsDSRequested && k.Leaves })
 	switch {
 	case l.HasLocalParent():
 	case l.ParentDS == parent.DSMatches && l.Next == "retire":
@@ -265,13 +265,13 @@ func (l *stepList) addStepWithoutDS() {
 // addMultiSignerSteps adds when resolvers may query this cluster, and when the other signers can be
 // removed.
 func (l *stepList) addMultiSignerSteps() {
-	e := l.Elsewhere
+	e := l.MultiSigner
 	if len(e.Missing) > 0 {
 		l.addOperatorStep(StepOthers,
 			"ask the other signers to publish the keys of this cluster, too: `%s` lists their DNSKEY records",
 			suggest.Command("eider dnssec ds %v", l.Zone))
 	}
-	if e.Strange {
+	if e.HasUnknownKeys {
 		l.addOperatorStep(StepOthers,
 			"add the DNSKEY records that only the other signers publish: dig +noall +answer DNSKEY %s @ADDR | eider record add -f -",
 			suggest.Word(l.Zone))
@@ -292,7 +292,7 @@ func (l *stepList) addMultiSignerSteps() {
 
 // addStepToLeaveOtherSigners adds how to end signing only on this cluster.
 func (l *stepList) addStepToLeaveOtherSigners() {
-	if slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Other && k.Shown }) {
+	if slices.ContainsFunc(l.Keys, func(k Key) bool { return k.Other && k.IsPublished }) {
 		l.add("or", StepOthers, "if the other signers are to continue, keep their DS: once no resolver queries this cluster, run: %s",
 			suggest.Command("eider zone set %v dnssec=off,force", l.Zone))
 	}
@@ -322,7 +322,7 @@ func (s *Status) describeNextStep() string {
 func (s *Status) requestedTags() string {
 	var tags []string
 	for _, k := range s.Keys {
-		if k.Asked {
+		if k.IsDSRequested {
 			tags = append(tags, fmt.Sprint(k.Tag))
 		}
 	}
@@ -343,10 +343,10 @@ func withoutMultiSigner(policy string) string {
 func (s *Status) KeysForParent() (keys []Key, early bool) {
 	early = !s.requestsOwnDS()
 	for _, k := range s.Keys {
-		isNeeded := k.Asked
+		isNeeded := k.IsDSRequested
 		if early {
 			isOwnKSK := k.KSK && !k.Other
-			isNeeded = isOwnKSK && k.Shown && !k.Leaves
+			isNeeded = isOwnKSK && k.IsPublished && !k.Leaves
 		}
 		if isNeeded {
 			keys = append(keys, k)
@@ -357,7 +357,7 @@ func (s *Status) KeysForParent() (keys []Key, early bool) {
 
 // requestsOwnDS reports whether a DS for a key of this cluster is requested from the parent zone.
 func (s *Status) requestsOwnDS() bool {
-	return slices.ContainsFunc(s.Keys, func(k Key) bool { return k.Asked && !k.Other })
+	return slices.ContainsFunc(s.Keys, func(k Key) bool { return k.IsDSRequested && !k.Other })
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -105,8 +105,8 @@ func TestDailyPollIsRepeatedWhileDSIsWrong(t *testing.T) {
 
 	assert.True(t, isDueAnHourLater(ObservedDS{Keys: 1}), "the first poll")
 	assert.False(t, isDueAnHourLater(ObservedDS{Keys: 1}), "the DS is right")
-	assert.True(t, isDueAnHourLater(ObservedDS{Strange: true}), "the DS is wrong")
-	assert.True(t, isDueAnHourLater(ObservedDS{Strange: true}), "the DS is still wrong")
+	assert.True(t, isDueAnHourLater(ObservedDS{HasUnknownKeys: true}), "the DS is wrong")
+	assert.True(t, isDueAnHourLater(ObservedDS{HasUnknownKeys: true}), "the DS is still wrong")
 }
 
 // A user can confirm a DS before the leader knows that all nodes serve the request for it.

@@ -151,7 +151,7 @@ func (cfg *signingConfig) dsOps(d *delegation, stolen rollover.Set) (ops []recor
 	}
 
 	op := func(kind record.OpKind, ds []byte) {
-		o := record.Op{Kind: kind, Zone: d.zone.Apex, Owner: cfg.zone.Apex, Type: record.TypeDS, Data: [][]byte{ds}}
+		o := record.Op{Kind: kind, Zone: d.zone.Apex, Name: cfg.zone.Apex, Type: record.TypeDS, Data: [][]byte{ds}}
 		if kind == record.OpAdd {
 			o.TTL = d.nsTTL // RFC 4034 section 5: the DS has the TTL of the NS records
 			o.Flags = record.OpKeepTTL
@@ -247,7 +247,7 @@ func (k *delegationKeeper) readOutdatedDS(view *store.View, apex record.Name) (c
 	}
 
 	keys, hasUnknown := cfg.keysOfDS(d.ds)
-	return cfg, d, recorded.Keys != keys || recorded.Strange != hasUnknown || recorded.TTL != d.dsTTL
+	return cfg, d, recorded.Keys != keys || recorded.HasUnknownKeys != hasUnknown || recorded.TTL != d.dsTTL
 }
 
 // updateParentDS takes one step: it updates the DS of a signed zone in its parent zone, or records that DS
@@ -270,7 +270,7 @@ func (k *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 		if err := k.validateDS(view, apex, &d, ops); err != nil { //chaos:validate-ds
 			return err
 		}
-		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Owner: apex, Type: record.TypeNS}
+		delegated := record.Precondition{Kind: record.PreRRsetExists, Zone: d.zone.Apex, Name: apex, Type: record.TypeNS}
 		change := record.Change{By: record.Author("DS of " + apex.String()), Ops: ops, Pre: append(cfg.stateUnchanged(), delegated)}
 		err := k.propose(ctx, change)
 		if errors.Is(err, errConcurrentChange) {
@@ -288,7 +288,7 @@ func (k *delegationKeeper) updateParentDS(ctx context.Context, apex record.Name)
 		return nil
 	}
 	seen := ObservedDS{TTL: d.dsTTL, At: max(k.clock.now().Unix(), cfg.state.Roll.AskedAt)}
-	seen.Keys, seen.Strange = cfg.keysOfDS(d.ds)
+	seen.Keys, seen.HasUnknownKeys = cfg.keysOfDS(d.ds)
 	k.clock.recordParentDS(&cfg, seen)
 	return k.storeState(ctx, &cfg)
 }

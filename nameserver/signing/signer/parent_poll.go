@@ -274,7 +274,7 @@ func (s *State) latestDS() rollover.Version { return s.Roll.DS[len(s.Roll.DS)-1]
 // hasWrongDS reports whether the last poll has found DS records of which none matches a published key.
 func (cfg *signingConfig) hasWrongDS() bool {
 	d := cfg.state.Parent
-	return d != nil && cfg.compareDS(d.Keys, d.Strange) == parent.DSWrong
+	return d != nil && cfg.compareDS(d.Keys, d.HasUnknownKeys) == parent.DSWrong
 }
 
 // pollParent queries the DS RRset of a zone, and stores what is new about it in the signing state.
@@ -306,7 +306,7 @@ func (k *delegationKeeper) pollParent(ctx context.Context, apex record.Name) err
 	var confirmation record.Change
 	err = k.editState(ctx, apex, func(cfg *signingConfig) ([]record.Op, error) {
 		seen := ObservedDS{TTL: answer.TTL, At: queriedAt.Unix(), Queried: true}
-		seen.Keys, seen.Strange = cfg.keysOfDS(answer.DS)
+		seen.Keys, seen.HasUnknownKeys = cfg.keysOfDS(answer.DS)
 
 		hadFailed := cfg.state.FailedPoll != FailedPoll{}
 		cfg.state.FailedPoll = FailedPoll{}
@@ -361,7 +361,7 @@ const (
 func (k *delegationKeeper) mergeDS(cfg *signingConfig, seen ObservedDS) dsOutcome {
 	previous := cfg.state.Parent // the last observation, or nil
 	latest := cfg.state.latestDS()
-	sameKeys := previous != nil && previous.Keys == seen.Keys && previous.Strange == seen.Strange
+	sameKeys := previous != nil && previous.Keys == seen.Keys && previous.HasUnknownKeys == seen.HasUnknownKeys
 
 	if sameKeys && seen.TTL <= latest.TTL && !cfg.awaitsParent() {
 		if previous.Queried {

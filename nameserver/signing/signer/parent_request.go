@@ -29,11 +29,11 @@ func (s *Status) AwaitsParent() bool {
 }
 
 // HasLocalParent reports whether the cluster updates the DS records itself.
-func (s *Status) HasLocalParent() bool { return s.Above != nil && !s.Above.Lacks }
+func (s *Status) HasLocalParent() bool { return s.LocalParent != nil && !s.LocalParent.Lacks }
 
 // SeesParent reports whether the cluster notices a change of the DS records without `ds-seen`.
 func (s *Status) SeesParent() bool {
-	return s.HasLocalParent() || (s.Looks && s.Request.PollError == "")
+	return s.HasLocalParent() || (s.PollsParent && s.Request.PollError == "")
 }
 
 // parentRequest returns Status.Request. verdict is Status.ParentDS.

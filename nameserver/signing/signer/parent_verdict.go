@@ -93,7 +93,7 @@ func (cfg *signingConfig) judgeParent(view *store.View) ParentVerdict {
 	case cfg.prefersVerification(verified, recorded):
 		v.isVerified = true
 	case recorded.Queried:
-		v.DS = cfg.compareDS(recorded.Keys, recorded.Strange)
+		v.DS = cfg.compareDS(recorded.Keys, recorded.HasUnknownKeys)
 		v.Checked = time.Unix(recorded.At, 0).UTC()
 	default:
 		v.DS = ""
@@ -154,7 +154,7 @@ func (s *Status) addVerdict(v ParentVerdict) {
 	}
 
 	// With other signers, "missing" allows for their DS records.
-	hasNoDS := v.isVerified && v.DS == parent.DSMissing && s.Elsewhere == nil
+	hasNoDS := v.isVerified && v.DS == parent.DSMissing && s.MultiSigner == nil
 	switch {
 	case v.hasLeft, hasNoDS:
 		s.Secure = false
@@ -188,5 +188,5 @@ func (s *Status) ExplainWithheld(zone string) string {
 
 // replacesKSK reports whether a rollover has yet to remove a key-signing key.
 func (s *Status) replacesKSK() bool {
-	return s.State == StateSigned && slices.ContainsFunc(s.Keys, func(k Key) bool { return k.KSK && k.Shown && k.Leaves })
+	return s.State == StateSigned && slices.ContainsFunc(s.Keys, func(k Key) bool { return k.KSK && k.IsPublished && k.Leaves })
 }

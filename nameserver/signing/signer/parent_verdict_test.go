@@ -40,7 +40,7 @@ func TestRolloverEndsWithoutDSOnlyAfterAConfirmationAndItsTTL(t *testing.T) {
 		}
 		expect := func(rule string, after time.Duration, want int) {
 			time.Sleep(after)
-			if keys := slices.DeleteFunc(n.status().Keys, func(k signer.Key) bool { return !k.Shown }); len(keys) != want {
+			if keys := slices.DeleteFunc(n.status().Keys, func(k signer.Key) bool { return !k.IsPublished }); len(keys) != want {
 				t.Fatalf("%s: %d keys are published, want %d", rule, len(keys), want)
 			}
 		}

@@ -257,9 +257,9 @@ func MergePolicy(next []byte, setting func(record.ZoneSetting) []byte) []byte {
 	var previous Policy
 	if value := setting(record.ZoneDNSSEC); value != nil {
 		previous, err = DecodePolicy(value)
-	} else if state, _ := decodeState(setting(record.ZoneSigning)); state.Words != nil {
+	} else if state, _ := decodeState(setting(record.ZoneSigning)); state.FormerPolicy != nil {
 		// Signing has ended, and removePolicy has stored the options.
-		previous = *state.Words
+		previous = *state.FormerPolicy
 		previous.Off = true
 	}
 	if err != nil || previous == (Policy{}) {

@@ -39,7 +39,7 @@ func TestPolicyOptionsSurviveOff(t *testing.T) {
 				return encoded(tt.has)
 			case had != nil:
 				words, _ := DecodePolicy(had)
-				return State{Words: &words}.encode()
+				return State{FormerPolicy: &words}.encode()
 			}
 			return nil
 		}))

@@ -65,7 +65,7 @@ func (s State) withObservedDS() State {
 		if seen.Keys&s.Roll.Published()&^s.Roll.Want != 0 {
 			s.assumeDS(seen.Keys)
 		}
-		s.Roll.DS = s.Roll.ObserveDS(rollover.Facts{}, s.observedAt(), seen.Keys, seen.Strange, s.observedTTL()).DS
+		s.Roll.DS = s.Roll.ObserveDS(rollover.Facts{}, s.observedAt(), seen.Keys, seen.HasUnknownKeys, s.observedTTL()).DS
 	}
 
 	// The current request is possible anyway, and need not be ruled out.
@@ -162,7 +162,7 @@ func (s *State) replaceAssumedTTL(seen ObservedDS) {
 
 	s.Roll.DS = slices.Clone(s.Roll.DS)
 	for i := range s.Roll.DS {
-		if v := &s.Roll.DS[i]; !v.Strange { // History lacks the TTL of records that match no key
+		if v := &s.Roll.DS[i]; !v.HasUnknownKeys { // History lacks the TTL of records that match no key
 			v.TTL = s.History.TTL
 		}
 	}
@@ -408,7 +408,7 @@ func (cfg *signingConfig) judgeDS(view *store.View, f rollover.Facts) dsOutlook 
 
 	var outlook dsOutlook
 	for _, v := range versions {
-		if until := v.CachedUntil(f); (v.Keys != 0 || v.Strange) && until >= f.Now {
+		if until := v.CachedUntil(f); (v.Keys != 0 || v.HasUnknownKeys) && until >= f.Now {
 			outlook.cachedUntil = max(outlook.cachedUntil, until)
 		}
 	}

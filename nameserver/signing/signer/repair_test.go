@@ -98,7 +98,7 @@ func TestPlannedSigningIsNoRepair(t *testing.T) {
 					n.verify("during the rollover")
 				}
 				for _, key := range n.status().Keys {
-					if key.Shown || key.Signs {
+					if key.IsPublished || key.Signs {
 						require.EqualValues(t, dnssec.ED25519, key.Algorithm, "the old algorithm is still in use")
 					}
 				}

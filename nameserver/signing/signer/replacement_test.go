@@ -89,7 +89,7 @@ func openReplacedZone(t *testing.T, z *replacedZone) *replacedZone {
 	soa := z.parse()[0]
 	ns := z.line("child NS ns")
 	policy := z.policyOp(z.policy)
-	policy.Owner = child
+	policy.Name = child
 	z.do(record.CreateZoneOp(child, 1, slices.Concat(soa.Data, ns.Data)), policy)
 
 	testenv.Until(z.t, "the DS of the child zone is added", func() bool {
@@ -124,13 +124,13 @@ func (z *replacedZone) parse(lines ...string) []record.RRset {
 func (z *replacedZone) line(text string) record.Op {
 	z.t.Helper()
 	set := z.parse(text)[1]
-	return record.AddOp("", set.Owner, set.Type, set.TTL, set.Data...)
+	return record.AddOp("", set.Name, set.Type, set.TTL, set.Data...)
 }
 
 func (z *replacedZone) contentOf(sets []record.RRset) *draft.Content {
 	z.t.Helper()
 	c := draft.New(apex, draft.Bounds{})
-	put := func(r draft.Record) error { return c.Add(r.Owner, r.Type, r.TTL, r.Data) }
+	put := func(r draft.Record) error { return c.Add(r.Name, r.Type, r.TTL, r.Data) }
 	require.NoError(z.t, draft.EachRecord(slices.Values(sets), put))
 	return c
 }
@@ -204,7 +204,7 @@ func (z *replacedZone) rollBack() {
 	z.verifyAsFromScratch("after a change and a load that arrived together", z.denial)
 
 	view := z.store.View()
-	versions := slices.DeleteFunc(view.KeptOf(apex), func(v store.ZoneVersion) bool { return v.Deleted })
+	versions := slices.DeleteFunc(view.RetainedOf(apex), func(v store.ZoneVersion) bool { return v.Deleted })
 	view.Close()
 	if len(versions) == 0 {
 		z.load(draft.Load{Steps: true}, z.nextContent())
@@ -223,7 +223,7 @@ func loadChange(c *draft.Content, r *rand.Rand) record.Change {
 	id := record.LoadID{1, byte(r.IntN(256))}
 	ops := []record.Op{record.BeginLoadOp(id, apex)}
 	for set := range c.RRsets() {
-		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+		ops = append(ops, record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 	}
 	return record.Change{Ops: append(ops, record.CommitLoadOp(id, apex, 0))}
 }

@@ -173,7 +173,7 @@ func (rv *revalidator) reportProblems(apex record.Name, r *revalidation) {
 	text := fmt.Sprintf("resolvers reject responses for %v, or will soon: %s. ", apex, summary)
 	switch first := r.firstProblem; {
 	case first.IsUnmatchedDS():
-		text += fmt.Sprintf("To fix it, run `%s`", suggest.Command("eider record remove %v DS", first.Owner))
+		text += fmt.Sprintf("To fix it, run `%s`", suggest.Command("eider record remove %v DS", first.Name))
 	case first.Kind == validator.KindTime: // the data is intact
 		text += clockAdvice(rv.clock.nowOrLocal())
 	default:

@@ -58,7 +58,7 @@ func TestRevalidationFindsDSWithoutKey(t *testing.T) {
 		parentZone := record.MustName("test.")
 		n.do(record.CreateZoneOp(parentZone, 60, [][]byte{soa, nameServer}))
 		n.do(record.AddOp(parentZone, apex, record.TypeNS, 60, nameServer))
-		n.do(record.Op{Kind: record.OpZoneSetting, Owner: parentZone, Type: record.ZoneDNSSEC, Data: n.policyOp("on").Data})
+		n.do(record.Op{Kind: record.OpZoneSetting, Name: parentZone, Type: record.ZoneDNSSEC, Data: n.policyOp("on").Data})
 
 		ds := append([]byte{1, 2, dnssec.ECDSAP256SHA256, dnssec.DigestSHA256}, make([]byte, 32)...)
 		n.do(record.AddOp(parentZone, apex, record.TypeDS, 60, ds))
@@ -99,14 +99,14 @@ func TestRevalidationFindsInvalidSignatures(t *testing.T) {
 			rule: "a gap in the chain",
 			want: "www.signed.test. has no NSEC",
 			edit: func(ops []record.Op) []record.Op {
-				return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNSEC && op.Owner.Equal(www) })
+				return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == record.TypeNSEC && op.Name.Equal(www) })
 			},
 		},
 		{
 			rule: "a DNSKEY set without its signature",
 			want: "signed.test. DNSKEY has no valid signature",
 			edit: func(ops []record.Op) []record.Op {
-				return append(ops, record.Op{Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Owner: apex, Type: record.TypeDNSKEY})
+				return append(ops, record.Op{Kind: record.OpSign, Flags: record.OpSigner, Zone: apex, Name: apex, Type: record.TypeDNSKEY})
 			},
 		},
 	}

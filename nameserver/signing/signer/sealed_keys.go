@@ -33,7 +33,7 @@ func EachSealedOfZone(view *store.View, apex record.Name, yield func(settinglist
 
 // EachSealedOfDeletedZones is EachSealed without the existing zones.
 func EachSealedOfDeletedZones(view *store.View, yield func(settinglist.Sealed) bool) bool {
-	for version := range view.Kept() { // the retained versions, from which a deleted zone can be restored
+	for version := range view.Retained() { // the retained versions, from which a deleted zone can be restored
 		if version.Deleted && !eachSealedKey(version.Apex, version.Setting, true, yield) {
 			return false
 		}

@@ -181,7 +181,7 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 		n := 0
 		size := 0
 		for ; n < len(ops) && n < record.MaxOps; n++ {
-			opSize := len(ops[n].Owner) + len(ops[n].Zone) + 32
+			opSize := len(ops[n].Name) + len(ops[n].Zone) + 32
 			for _, d := range ops[n].Data {
 				opSize += len(d) + 4
 			}
@@ -193,7 +193,7 @@ func appendChanges(to [][]byte, z *store.PreviewedZone, ops []record.Op) ([][]by
 
 		c := record.Change{
 			By:  record.SignedBy,
-			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial}},
 			Ops: ops[:n],
 		}
 		encoded, err := c.AppendBinary(make([]byte, 0, size))

@@ -335,8 +335,8 @@ func TestDisableSigning(t *testing.T) {
 
 		zone, _ := view.FindZone(apex)
 		for set := range view.RRsets(zone.ID, "") {
-			assert.Empty(t, set.Sigs, "remaining: %v", set.Owner)
-			assert.NotContains(t, []record.Type{record.TypeNSEC, record.TypeDNSKEY, record.TypeCDS}, set.Type, "remaining: %v", set.Owner)
+			assert.Empty(t, set.Sigs, "remaining: %v", set.Name)
+			assert.NotContains(t, []record.Type{record.TypeNSEC, record.TypeDNSKEY, record.TypeCDS}, set.Type, "remaining: %v", set.Name)
 		}
 
 		n.do(n.policyOp("on"))
@@ -372,11 +372,11 @@ func TestKeyRollover(t *testing.T) {
 
 		publishRequestedDS(n.status().Keys[1].Tag)
 		n.verify("with both keys")
-		testenv.Until(n.t, "done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].Shown && !st.Keys[0].Signs })
+		testenv.Until(n.t, "done", func() bool { st := n.status(); return st.Waits == "" && !st.Keys[0].IsPublished && !st.Keys[0].Signs })
 		n.verify("with the new key")
 
 		st := n.status()
-		assert.True(t, st.Keys[1].Shown)
+		assert.True(t, st.Keys[1].IsPublished)
 		assert.EqualValues(t, dnssec.ED25519, st.Keys[1].Algorithm)
 	})
 }
@@ -489,7 +489,7 @@ func TestStatusReportsBogusZone(t *testing.T) {
 		})
 		fresh := requestedTag(n.status())
 		n.sawDS(time.Second, fresh)
-		testenv.Until(n.t, "the old key is removed", func() bool { return !n.status().Keys[0].Shown })
+		testenv.Until(n.t, "the old key is removed", func() bool { return !n.status().Keys[0].IsPublished })
 
 		n.sawDS(time.Second, old)
 		waitBogus(true)
@@ -518,13 +518,13 @@ func TestZSKLifetime(t *testing.T) {
 		testenv.Until(n.t, "another ZSK signs the zone", func() bool { // possibly already the next but one
 			keys := n.status().Keys
 			return slices.ContainsFunc(keys, func(k signer.Key) bool { return k.ZSK && k.Signs && k.Tag != zsk.Tag }) &&
-				!slices.ContainsFunc(keys, func(k signer.Key) bool { return k.Tag == zsk.Tag && k.Shown })
+				!slices.ContainsFunc(keys, func(k signer.Key) bool { return k.Tag == zsk.Tag && k.IsPublished })
 		})
 
 		n.verify("with another ZSK")
 		now := n.status().Keys[0]
 		assert.Equal(t, ksk.Tag, now.Tag, "the KSK")
-		assert.True(t, now.Shown)
+		assert.True(t, now.IsPublished)
 		assert.False(t, now.Leaves)
 	})
 }
@@ -632,7 +632,7 @@ func TestNSEC3RejectsLongApex(t *testing.T) {
 	n := open(t, true, 60)
 	long := record.MustName(strings.Repeat(strings.Repeat("x", 60)+".", 3) + strings.Repeat("y", 50) + ".")
 	on := n.policyOp("on,nsec3")
-	on.Owner = long
+	on.Name = long
 	n.do(record.CreateZoneOp(long, 60, [][]byte{
 		storetest.RData(record.TypeSOA, "ns. host. 0 0 0 0 0"), storetest.RData(record.TypeNS, "ns."),
 	}))
@@ -692,7 +692,7 @@ func TestSignaturesAreRenewedDuringRollover(t *testing.T) {
 			defer v.Close()
 			z, _ := v.FindZone(apex)
 			for _, op := range ops {
-				for it := v.Get(z.ID, op.Owner.Key(), record.TypeA).Sigs(); it.Next(); {
+				for it := v.Get(z.ID, op.Name.Key(), record.TypeA).Sigs(); it.Next(); {
 					all += string(it.RData())
 				}
 			}
@@ -707,7 +707,7 @@ func TestSignaturesAreRenewedDuringRollover(t *testing.T) {
 
 func requestedTag(st signer.Status) (tag uint16) {
 	for _, k := range st.Keys {
-		if k.Asked {
+		if k.IsDSRequested {
 			tag = k.Tag
 		}
 	}

@@ -114,7 +114,7 @@ func (s *simulation) finalDS() (ds [][]byte) {
 	}
 
 	for _, key := range status.Keys {
-		if key.KSK && key.Shown && !key.Leaves {
+		if key.KSK && key.IsPublished && !key.Leaves {
 			ds = append(ds, key.DS)
 		}
 	}
@@ -320,7 +320,7 @@ func (s *simulation) restoreDeleted() {
 func (s *simulation) lastDeletedVersion() store.ZoneVersion {
 	view := s.store.View()
 	defer view.Close()
-	versions := view.KeptOf(apex)
+	versions := view.RetainedOf(apex)
 	return versions[len(versions)-1]
 }
 
@@ -334,8 +334,8 @@ func (s *simulation) recreationOps() []record.Op {
 	ops := []record.Op{record.CreateZoneOp(apex, soa.TTL(), [][]byte{slices.Clone(soa.First()), nameServer})}
 	for set := range view.RRsets(zone.ID, "") {
 		if set.Type == record.TypeA || set.Type == record.TypeView {
-			data := rdataOf(view.Get(zone.ID, set.Owner.Key(), set.Type))
-			ops = append(ops, record.ReplaceOp(apex, set.Owner, set.Type, set.TTL, data...))
+			data := rdataOf(view.Get(zone.ID, set.Name.Key(), set.Type))
+			ops = append(ops, record.ReplaceOp(apex, set.Name, set.Type, set.TTL, data...))
 		}
 	}
 
@@ -388,7 +388,7 @@ func (s *simulation) handOverDS(status *signer.Status) {
 
 	s.hasConfirmedNone = false
 	s.publishDS(ds)
-	if status.Looks && status.SeesParent() {
+	if status.PollsParent && status.SeesParent() {
 		s.changeLeader(0) // saves the wait for the next poll
 	} else {
 		s.confirm(ds)

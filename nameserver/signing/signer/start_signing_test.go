@@ -182,7 +182,7 @@ func TestOtherSignerWithoutSEPFlagMayHaveADS(t *testing.T) {
 
 		n.setPolicyAndSettle("on,multi-signer=" + address)
 
-		assert.False(t, n.status().Elsewhere.Trusted)
+		assert.False(t, n.status().MultiSigner.Trusted)
 	})
 }
 

@@ -33,17 +33,17 @@ type State struct {
 	// Repaired is when the leader last repaired signatures or the chain, in Unix seconds. Releases
 	// without this field drop it, which does no harm.
 	Repaired int64 `json:"repaired,omitempty"`
-	// Words are the policy options of a zone that is no longer signed, for the case that signing is
+	// FormerPolicy are the policy options of a zone that is no longer signed, for the case that signing is
 	// enabled again. All other fields except GeneratedDS are zero then.
-	Words *Policy `json:"words,omitempty"`
+	FormerPolicy *Policy `json:"words,omitempty"`
 }
 
 // ObservedDS is a DS RRset found in the parent zone.
 type ObservedDS struct {
-	Keys    rollover.Set `json:"keys"`              // keys that match a DS record
-	Strange bool         `json:"strange,omitempty"` // some DS record matches no key of the zone
-	TTL     uint32       `json:"ttl"`               // in seconds
-	At      int64        `json:"at"`                // Unix seconds
+	Keys           rollover.Set `json:"keys"`              // keys that match a DS record
+	HasUnknownKeys bool         `json:"strange,omitempty"` // some DS record matches no key of the zone
+	TTL            uint32       `json:"ttl"`               // in seconds
+	At             int64        `json:"at"`                // Unix seconds
 	// Early reports that a user entered it before all nodes published the CDS records that request
 	// it. It counts from the time when they do.
 	Early bool `json:"early,omitempty"`
@@ -85,7 +85,7 @@ type FailedPoll struct {
 }
 
 // isEmpty reports whether the RRset was empty.
-func (d *ObservedDS) isEmpty() bool { return d.Keys == 0 && !d.Strange }
+func (d *ObservedDS) isEmpty() bool { return d.Keys == 0 && !d.HasUnknownKeys }
 
 // confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
 // once all nodes serve the request.
@@ -130,7 +130,7 @@ func decodeState(b []byte) (s State, err error) {
 	if s.Needs > stateVersion {
 		return s, errors.New("the signing state was written by a newer release; upgrade this node")
 	}
-	if s.Words != nil {
+	if s.FormerPolicy != nil {
 		return s, errNoKeys
 	}
 

@@ -52,23 +52,23 @@ type Status struct {
 	Waits string    `json:"waits,omitempty"` // what it waits for (rollover.Reason)
 	Until time.Time `json:"until,omitzero"`  // when cached data has expired, if it waits for that
 	Error string    `json:"error,omitempty"` // why this node cannot sign the zone
-	// Elsewhere is the status of the other signers; nil if there are none.
-	Elsewhere *MultiSignerStatus `json:"elsewhere,omitempty"`
+	// MultiSigner is the status of the other signers; nil if there are none.
+	MultiSigner *MultiSignerStatus `json:"elsewhere,omitempty"`
 	// Undelegated are up to 10 direct child zones on this cluster for which the zone has no NS
 	// records.
 	Undelegated []string `json:"undelegated,omitempty"`
 	// Keyless are up to 10 direct child zones that are unsigned although the zone has a DS for
 	// them.
 	Keyless []string `json:"keyless,omitempty"`
-	// Above is the enclosing zone, if the cluster updates the DS there once it has the delegation.
-	Above *LocalParent `json:"above,omitempty"`
-	// Looks reports whether the leader queries the parent zone for its DS.
-	Looks bool `json:"looks,omitempty"`
-	// SOAExpire is the EXPIRE value of the SOA in seconds, if it exceeds LeastLeft, the shortest
+	// LocalParent is the enclosing zone, if the cluster updates the DS there once it has the delegation.
+	LocalParent *LocalParent `json:"above,omitempty"`
+	// PollsParent reports whether the leader queries the parent zone for its DS.
+	PollsParent bool `json:"looks,omitempty"`
+	// SOAExpire is the EXPIRE value of the SOA in seconds, if it exceeds MinRemainingValidity, the shortest
 	// remaining validity of signatures at any time: secondaries that cannot reach their primary
 	// then serve expired signatures.
-	SOAExpire uint32 `json:"soa_expire,omitempty"`
-	LeastLeft uint32 `json:"least_left,omitempty"`
+	SOAExpire            uint32 `json:"soa_expire,omitempty"`
+	MinRemainingValidity uint32 `json:"least_left,omitempty"`
 	// Iterations is the number of NSEC3 iterations, if some resolvers do not accept that many.
 	Iterations int `json:"nsec3_iterations,omitempty"`
 	// Repaired is when the leader last added missing signatures or corrected the NSEC chain.
@@ -97,19 +97,19 @@ type Status struct {
 
 // Key is the public part of a zone's key.
 type Key struct {
-	Tag       uint16    `json:"tag"`
-	Algorithm uint8     `json:"algorithm"`
-	KSK       bool      `json:"ksk,omitempty"`
-	ZSK       bool      `json:"zsk,omitempty"`
-	Other     bool      `json:"other,omitempty"`  // it belongs to another signer
-	Shown     bool      `json:"shown,omitempty"`  // it is in the DNSKEY RRset
-	Signs     bool      `json:"signs,omitempty"`  // new signatures are created with it
-	Asked     bool      `json:"asked,omitempty"`  // a DS for it is requested from the parent zone
-	Leaves    bool      `json:"leaves,omitempty"` // it is being retired
-	Kept      bool      `json:"kept,omitempty"`   // it is part of an unfinished rollover of the old server, and stays until the next one
-	Made      time.Time `json:"made,omitzero"`    // zero if unknown
-	DNSKEY    []byte    `json:"dnskey"`           // rdata
-	DS        []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs that are not stolen
+	Tag           uint16    `json:"tag"`
+	Algorithm     uint8     `json:"algorithm"`
+	KSK           bool      `json:"ksk,omitempty"`
+	ZSK           bool      `json:"zsk,omitempty"`
+	Other         bool      `json:"other,omitempty"`  // it belongs to another signer
+	IsPublished   bool      `json:"shown,omitempty"`  // it is in the DNSKEY RRset
+	Signs         bool      `json:"signs,omitempty"`  // new signatures are created with it
+	IsDSRequested bool      `json:"asked,omitempty"`  // a DS for it is requested from the parent zone
+	Leaves        bool      `json:"leaves,omitempty"` // it is being retired
+	Kept          bool      `json:"kept,omitempty"`   // it is part of an unfinished rollover of the old server, and stays until the next one
+	Made          time.Time `json:"made,omitzero"`    // zero if unknown
+	DNSKEY        []byte    `json:"dnskey"`           // rdata
+	DS            []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs that are not stolen
 
 	Stolen   bool `json:"stolen,omitempty"`    // a thief has the private key
 	AtParent bool `json:"at_parent,omitempty"` // the last poll or verification has found its DS
@@ -206,11 +206,11 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	}
 
 	out.Options = judgeOptions(cfg.zone.Apex, cfg.policy, &cfg.state, cfg.setting)
-	out.Above = parentStatus(view, cfg)
+	out.LocalParent = parentStatus(view, cfg)
 	if at := cfg.state.Repaired; at != 0 {
 		out.Repaired = time.Unix(at, 0).UTC()
 	}
-	out.Looks = needsParentPoll(view, cfg.zone.Apex)
+	out.PollsParent = needsParentPoll(view, cfg.zone.Apex)
 	out.addWarnings(view.Content(cfg.zone.ID), cfg)
 	out.Expires = scan.expires
 
@@ -220,7 +220,7 @@ func (s *zoneScanner) statusAfterScan(view *store.View, cfg *signingConfig, err 
 	out.Keys = keyStatus(cfg, f.Withheld)
 	state := cfg.stateWithParent(view, f)
 	out.WrongDS = state.wrongDS()
-	out.Elsewhere = cfg.multiSignerStatus(f)
+	out.MultiSigner = cfg.multiSignerStatus(f)
 	out.Secure, out.Bogus = state.securityStatus(now, out.Expires)
 	out.addVerdict(cfg.judgeParent(view))
 	out.withholdStolenKeys()
@@ -251,7 +251,7 @@ func (s *Status) addWarnings(c dnssec.Content, cfg *signingConfig) {
 	if set := c.Get(apexKey, record.TypeSOA); set != nil {
 		if soa, _ := record.ParseSOA(set.First()); soa.Expire > left {
 			s.SOAExpire = soa.Expire
-			s.LeastLeft = left
+			s.MinRemainingValidity = left
 		}
 	}
 	if set := c.Get(apexKey, record.TypeNSEC3PARAM); set != nil && cfg.policy.Denial == "" { // otherwise the signer replaces the chain
@@ -348,7 +348,7 @@ func keyStatus(cfg *signingConfig, stolen rollover.Set) (list []Key) {
 		k := Key{
 			Tag: dnssec.KeyTag(dnskey), Algorithm: dnssec.KeyAlgorithm(dnskey), DNSKEY: bytes.Clone(dnskey),
 			KSK: roll.KSKs(bit) != 0, Other: roll.ExternalKeys()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
-			Shown: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, Asked: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
+			IsPublished: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, IsDSRequested: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
 			Stolen: stolen&bit != 0, AtParent: atParent&bit != 0,
 		}
 		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 {

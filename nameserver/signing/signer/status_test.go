@@ -42,6 +42,6 @@ func TestStatusWarnings(t *testing.T) {
 		st = n.status()
 		assert.Zero(t, st.Iterations)
 		assert.Equal(t, week, st.SOAExpire)
-		assert.Less(t, st.LeastLeft, week)
+		assert.Less(t, st.MinRemainingValidity, week)
 	})
 }

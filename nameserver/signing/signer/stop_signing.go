@@ -66,7 +66,7 @@ func (s *State) remainder(options Policy) []byte {
 	if options == (Policy{Needs: options.Needs}) && len(s.GeneratedDS) == 0 {
 		return nil
 	}
-	return State{Words: &options, GeneratedDS: s.GeneratedDS}.encode()
+	return State{FormerPolicy: &options, GeneratedDS: s.GeneratedDS}.encode()
 }
 
 // advanceEnding proposes a step that removes signatures, or skips a part of the zone that has none.

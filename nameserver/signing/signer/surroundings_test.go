@@ -70,13 +70,13 @@ func (r *registry) publish(ds [][]byte, ttl uint32) { r.ds.Store(&record.RRset{T
 // addParentZone creates the unsigned parent zone with the delegation.
 func (n *node) addParentZone(ttl uint32) {
 	soa := storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 1")
-	n.do(record.Op{Kind: record.OpZoneCreate, Owner: parentApex, TTL: 1, Data: [][]byte{soa, nameServer}})
+	n.do(record.Op{Kind: record.OpZoneCreate, Name: parentApex, TTL: 1, Data: [][]byte{soa, nameServer}})
 	n.do(record.ReplaceOp(parentApex, apex, record.TypeNS, ttl, nameServer))
 }
 
 func (n *node) signParentZone() {
 	enable := n.policyOp("on")
-	enable.Owner = parentApex
+	enable.Name = parentApex
 	n.do(enable)
 }
 
@@ -191,7 +191,7 @@ func (n *node) signedRRsets() (list []string) {
 	zone, _ := view.FindZone(apex)
 	for set := range view.RRsets(zone.ID, "") {
 		if len(set.Sigs) > 0 || record.MadeBySigning(set.Type, true) {
-			list = append(list, fmt.Sprint(set.Owner, " ", set.Type))
+			list = append(list, fmt.Sprint(set.Name, " ", set.Type))
 		}
 	}
 	return list

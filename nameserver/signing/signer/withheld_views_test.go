@@ -34,14 +34,14 @@ func TestLeaseEndsDespiteViewRecord(t *testing.T) {
 				address := z.line("pc A 192.0.2.1")
 				inView := z.line("pc@office A 10.0.0.1")
 				lease := record.Writer{Lease: 60}.Op()
-				expire := record.Expire(apex, address.Owner, record.TypeA, time.Now().Add(time.Hour))
-				remove := record.RemoveRRsetOp("", address.Owner, record.TypeA)
+				expire := record.Expire(apex, address.Name, record.TypeA, time.Now().Add(time.Hour))
+				remove := record.RemoveRRsetOp("", address.Name, record.TypeA)
 
 				isServed := func() (served bool) {
 					view := z.store.View()
 					defer view.Close()
 					zone, _ := view.FindZone(apex)
-					validator.InViews(view.Content(zone.ID), address.Owner.Key(), func(string, record.Type, record.Set) { served = true })
+					validator.InViews(view.Content(zone.ID), address.Name.Key(), func(string, record.Type, record.Set) { served = true })
 					return served
 				}
 

@@ -105,7 +105,7 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 		}, nil
 	}
 
-	if !c.Each { // it cannot have these preconditions, so the state machine refuses it for a signed zone
+	if !c.Independent { // it cannot have these preconditions, so the state machine refuses it for a signed zone
 		c.Pre = append(slices.Clip(c.Pre), j.pre...)
 	}
 	results, err := next(ctx, []record.Change{c})
@@ -142,7 +142,7 @@ func hasVersion(c *record.Change) bool {
 // storeVerdict stores a verdict. If that fails, the next version is validated completely.
 func storeVerdict(ctx context.Context, v *Verdict, next ProposeFunc) {
 	c := record.Change{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: v.apex, Serial: v.state.Serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: v.apex, Serial: v.state.Serial}},
 		Ops: []record.Op{v.Op()},
 	}
 	_, _ = rand.Read(c.ID[:]) // never fails
@@ -239,15 +239,15 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 		switch {
 		case policy == Log: // the change is not refused for its verdict, so it needs no precondition
 		case !exists: // reverting it deletes the zone
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: apex})
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Name: apex})
 		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
 			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
 				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout",
 				apex)}}
 		case becomesSigned || view.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil:
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Owner: apex, Serial: zone.Serial}, declaration)
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: zone.Serial}, declaration)
 		default: // edits of an unsigned zone may overtake each other, but not a signed version
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Owner: apex, Type: record.TypeDNSKEY}, declaration)
+			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Name: apex, Type: record.TypeDNSKEY}, declaration)
 		}
 	}
 	return nil

@@ -37,23 +37,23 @@ func (f *zoneFinder) addChange(c *record.Change) {
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
 		case op.Kind == record.OpZoneUndelete: // it restores the policy, too
-			f.addApex(op.Owner)
+			f.addApex(op.Name)
 		case op.IsZoneSetting(record.ZoneValidation):
 			if !op.DeletesSetting() && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return changesContent(&op) }) {
-				f.addApex(op.Owner)
+				f.addApex(op.Name)
 			}
 		case f.noPolicies || op.HasFlag(record.OpTransferred) || !changesContent(op):
 		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
-			if _, exists := f.view.FindZone(op.Owner); exists {
-				f.addName(op.Owner)
+			if _, exists := f.view.FindZone(op.Name); exists {
+				f.addName(op.Name)
 			}
 		case op.Zone != "":
 			f.addName(op.Zone)
 		case belongsToParent(op):
-			f.addName(op.Owner.Parent())
+			f.addName(op.Name.Parent())
 			fallthrough
 		default:
-			f.addName(op.Owner)
+			f.addName(op.Name)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (f *zoneFinder) addChange(c *record.Change) {
 func belongsToParent(op *record.Op) bool {
 	signsDS := op.Type == record.TypeRRSIG && len(op.Data) > 0 && record.Covered(op.Data[0]) == record.TypeDS
 	isDS := op.Type == record.TypeDS || signsDS
-	return isDS && op.Owner.Valid() && op.Owner != record.Root
+	return isDS && op.Name.Valid() && op.Name != record.Root
 }
 
 // changesContent reports whether an op may change the served records of an existing zone.

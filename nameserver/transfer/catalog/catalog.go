@@ -58,7 +58,7 @@ func Read(apex record.Name, sets iter.Seq[record.RRset]) ([]Member, error) {
 
 	hasVersion := false
 	for set := range sets {
-		labels, ok := labelsBelow(set.Owner, apex)
+		labels, ok := labelsBelow(set.Name, apex)
 		if !ok || len(set.Data) == 0 {
 			continue
 		}
@@ -73,12 +73,12 @@ func Read(apex record.Name, sets iter.Seq[record.RRset]) ([]Member, error) {
 			}
 		case n == 2 && labels[1] == "zones" && set.Type == record.TypePTR:
 			if len(set.Data) != 1 {
-				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Owner, len(set.Data))
+				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Name, len(set.Data))
 			}
 			at(labels[0]).zone = record.Name(set.Data[0])
 		case isMemberProperty && labels[0] == "coo" && set.Type == record.TypePTR:
 			if len(set.Data) != 1 {
-				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Owner, len(set.Data))
+				return nil, brokenf("%v has %d PTR records, only one is allowed", set.Name, len(set.Data))
 			}
 			at(labels[1]).coo = record.Name(set.Data[0])
 		case isMemberProperty && labels[0] == "group" && set.Type == record.TypeTXT:

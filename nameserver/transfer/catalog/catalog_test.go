@@ -72,7 +72,7 @@ func (f *fixture) settle() {
 func (f *fixture) list(apex string, serial int, lines ...string) {
 	f.t.Helper()
 	name := record.MustName(apex)
-	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: name, Type: record.ZoneSecondary})
+	f.Must(record.Op{Kind: record.OpZoneSetting, Name: name, Type: record.ZoneSecondary})
 	f.LoadText(strings.ReplaceAll(fmt.Sprintf(head, serial)+strings.Join(lines, "\n")+"\n", "cat.", apex))
 	f.Must(record.SetZoneSettingOp(name, record.ZoneSecondary, primaries),
 		record.SetZoneSettingOp(name, record.ZoneRefresh, []byte(`{"checked":1,"expires":9999999999}`)))
@@ -287,7 +287,7 @@ func TestMembersFollowTheTemplate(t *testing.T) {
 
 func TestMemberThatBecamePrimaryIsNotDeleted(t *testing.T) {
 	f := following(t, memberA)
-	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("a.test."), Type: record.ZoneSecondary})
+	f.Must(record.Op{Kind: record.OpZoneSetting, Name: record.MustName("a.test."), Type: record.ZoneSecondary})
 
 	f.publish(2)
 
@@ -298,7 +298,7 @@ func TestMemberThatBecamePrimaryIsNotDeleted(t *testing.T) {
 
 func TestFormerCatalogIsNoLongerFollowed(t *testing.T) {
 	f := following(t, memberA)
-	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName("cat."), Type: record.ZoneCatalog})
+	f.Must(record.Op{Kind: record.OpZoneSetting, Name: record.MustName("cat."), Type: record.ZoneCatalog})
 
 	f.publish(2)
 
@@ -494,7 +494,7 @@ func TestOnlyAMemberThatHidesAGuardedRecordIsSkipped(t *testing.T) {
 	assert.Zero(t, s.Create)
 	assert.Equal(t, []string{"kid.p.test."}, s.Guarded)
 
-	f.Must(record.Op{Kind: record.OpZoneSetting, Owner: parent, Type: record.ZoneGuard})
+	f.Must(record.Op{Kind: record.OpZoneSetting, Name: parent, Type: record.ZoneGuard})
 	f.follower.compareAll(t.Context(), f.follower.nextComparison)
 	s = f.status()
 	assert.Equal(t, 3, s.Zones, "without it")

@@ -65,10 +65,10 @@ func (p *plan) newChange(c *zoneChange, exists bool, ops ...record.Op) record.Ch
 	if exists {
 		pre = append(pre, record.ZoneSettingIs(c.apex, record.ZoneOrigin, c.origin))
 	} else {
-		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Owner: c.apex})
+		pre = append(pre, record.Precondition{Kind: record.PreZoneAbsent, Name: c.apex})
 	}
 	if c.oldOwner != nil {
-		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Owner: c.oldOwner.apex, Serial: c.oldOwner.serial})
+		pre = append(pre, record.Precondition{Kind: record.PreSerialIs, Name: c.oldOwner.apex, Serial: c.oldOwner.serial})
 	}
 	return p.authoredChange(pre, ops...)
 }
@@ -83,7 +83,7 @@ func (p *plan) authoredChange(pre []record.Precondition, ops ...record.Op) recor
 // preconditions returns the preconditions that the catalog is unchanged.
 func (s *catalogState) preconditions() []record.Precondition {
 	return []record.Precondition{
-		{Kind: record.PreSerialIs, Owner: s.apex, Serial: s.serial},
+		{Kind: record.PreSerialIs, Name: s.apex, Serial: s.serial},
 		record.ZoneSettingIs(s.apex, record.ZoneCatalog, []byte(record.CatalogConsumer)),
 		record.ZoneSettingIs(s.apex, record.ZoneSecondary, s.primaries),
 		record.ZoneSettingIs(s.apex, record.ZoneTemplate, s.template),

@@ -304,7 +304,7 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 			case res.Status != record.Refused:
 				f.countChange(&batch[i])
 			case res.Cause == record.CauseRule || res.Cause == record.CauseFormat || res.Cause == record.CauseGuard:
-				refusal = fmt.Errorf("%v: %w: %s", batch[i].Ops[0].Owner, errRefused, res.Reason)
+				refusal = fmt.Errorf("%v: %w: %s", batch[i].Ops[0].Name, errRefused, res.Reason)
 			default: // failed precondition
 				return errConcurrentChange
 			}
@@ -320,12 +320,12 @@ func (f *Follower) propose(term context.Context, changes []record.Change) (refus
 func (f *Follower) rememberRefusal(op *record.Op, res *record.Result) {
 	switch {
 	case op.Kind == record.OpZoneCreate && res.Cause == record.CauseGuard:
-		f.guarded.Store(op.Owner, true)
+		f.guarded.Store(op.Name, true)
 	case op.Kind == record.OpZoneDelete && (res.Cause == record.CauseGuard || res.Cause == record.CauseRule):
-		f.undeletable.Store(op.Owner, res.Reason)
+		f.undeletable.Store(op.Name, res.Reason)
 	default:
-		f.guarded.Delete(op.Owner)
-		f.undeletable.Delete(op.Owner)
+		f.guarded.Delete(op.Name)
+		f.undeletable.Delete(op.Name)
 	}
 }
 
@@ -336,7 +336,7 @@ func (f *Follower) awaitTransfer(term context.Context, first, c *record.Change) 
 	isWaiting := func(c *record.Change) bool {
 		view := f.options.View()
 		defer view.Close()
-		refreshed, _ := secondary.DecodeRefreshed(view.ZoneSetting(c.Ops[0].Owner, record.ZoneRefresh))
+		refreshed, _ := secondary.DecodeRefreshed(view.ZoneSetting(c.Ops[0].Name, record.ZoneRefresh))
 		return c.Ops[0].Kind == record.OpZoneCreate && refreshed.Expires == 0
 	}
 	if _, state := f.listCatalogs(); state != f.lastState || isWaiting(first) {

@@ -41,7 +41,7 @@ func FuzzCatalog(f *testing.F) {
 		var octets []byte
 		for _, set := range storetest.RRsets(f, fmt.Sprintf(head, 1)+text+"\n") {
 			for _, d := range set.Data {
-				octets = append(append(octets, byte(set.Type), byte(len(set.Owner))), set.Owner...)
+				octets = append(append(octets, byte(set.Type), byte(len(set.Name))), set.Name...)
 				octets = append(append(octets, byte(len(d))), d...)
 			}
 		}
@@ -73,9 +73,9 @@ func FuzzCatalog(f *testing.F) {
 
 		for _, c := range p.changes() {
 			b, err := c.AppendBinary(nil)
-			require.NoError(t, err, "invalid change for %v", c.Ops[0].Owner)
+			require.NoError(t, err, "invalid change for %v", c.Ops[0].Name)
 			entry := store.Entry{Index: x.Applied() + 1, Term: 1, Time: 1, Changes: [][]byte{b}}
-			require.Equal(t, record.OK, x.Store.Store.Apply([]store.Entry{entry})[0][0].Status, "the change %v", c.Ops[0].Owner)
+			require.Equal(t, record.OK, x.Store.Store.Apply([]store.Entry{entry})[0][0].Status, "the change %v", c.Ops[0].Name)
 		}
 
 		v = x.View()
@@ -108,10 +108,10 @@ func setsOf(octets []byte) (sets []record.RRset) {
 		if !owner.Valid() || (rrtype == record.TypePTR && !record.Name(data).Valid()) {
 			continue
 		}
-		i := slices.IndexFunc(sets, func(r record.RRset) bool { return r.Type == rrtype && r.Owner.Equal(owner) })
+		i := slices.IndexFunc(sets, func(r record.RRset) bool { return r.Type == rrtype && r.Name.Equal(owner) })
 		if i < 0 {
 			i = len(sets)
-			sets = append(sets, record.RRset{Owner: owner, Type: rrtype})
+			sets = append(sets, record.RRset{Name: owner, Type: rrtype})
 		}
 
 		sets[i].Data = append(sets[i].Data, data)

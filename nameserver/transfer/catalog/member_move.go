@@ -156,7 +156,7 @@ func listedGroup(view View, catalog record.Name, label string) string {
 
 	owner := catalog.Below("group", label, "zones")
 	for set := range view.RRsets(zone.ID, owner) {
-		if set.Owner.Equal(owner) && set.Type == record.TypeTXT && len(set.Data) > 0 {
+		if set.Name.Equal(owner) && set.Type == record.TypeTXT && len(set.Data) > 0 {
 			return string(set.Data[0][1:]) // one string, after its length
 		}
 		break

@@ -12,20 +12,20 @@ const maxListedZones = 10
 
 // Status is the state of a catalog, and the pending changes.
 type Status struct {
-	Serial  uint32   `json:"serial"`
-	Problem string   `json:"problem,omitempty"` // reason why no changes are made
-	Members int      `json:"members"`           // members of the catalog
-	Zones   int      `json:"zones"`             // existing zones of the catalog
-	Create  int      `json:"to_create"`
-	Change  int      `json:"to_change"` // zones whose settings change
-	Reset   int      `json:"to_reset"`
-	Remove  int      `json:"to_remove"`
-	Held    bool     `json:"held"`              // resets and removals need confirmation
-	Going   []string `json:"going,omitempty"`   // the first zones to remove or reset
-	Clashes int      `json:"clashes"`           // members ignored because zones with their names exist
-	Clash   []string `json:"clash,omitempty"`   // the first of these members
-	Guarded []string `json:"guarded,omitempty"` // on the leader: members that would hide a guarded record; not in Create
-	Refusal string   `json:"refusal,omitempty"` // on the leader: why a removal or reset is refused
+	Serial   uint32   `json:"serial"`
+	Problem  string   `json:"problem,omitempty"` // reason why no changes are made
+	Members  int      `json:"members"`           // members of the catalog
+	Zones    int      `json:"zones"`             // existing zones of the catalog
+	Create   int      `json:"to_create"`
+	Change   int      `json:"to_change"` // zones whose settings change
+	Reset    int      `json:"to_reset"`
+	Remove   int      `json:"to_remove"`
+	Held     bool     `json:"held"`              // resets and removals need confirmation
+	Removals []string `json:"going,omitempty"`   // the first zones to remove or reset
+	Clashes  int      `json:"clashes"`           // members ignored because zones with their names exist
+	Clash    []string `json:"clash,omitempty"`   // the first of these members
+	Guarded  []string `json:"guarded,omitempty"` // on the leader: members that would hide a guarded record; not in Create
+	Refusal  string   `json:"refusal,omitempty"` // on the leader: why a removal or reset is refused
 }
 
 // Status compares the catalog with the zones on this node; ok is false if the cluster doesn't
@@ -52,8 +52,8 @@ func (f *Follower) Status(apex record.Name) (s Status, ok bool) {
 	}
 
 	for _, list := range [][]zoneChange{p.remove, p.reset} {
-		for i := range list[:min(len(list), maxListedZones-len(s.Going))] {
-			s.Going = append(s.Going, list[i].apex.String())
+		for i := range list[:min(len(list), maxListedZones-len(s.Removals))] {
+			s.Removals = append(s.Removals, list[i].apex.String())
 		}
 	}
 	for _, apex := range p.clashes[:min(len(p.clashes), maxListedZones)] {

@@ -177,10 +177,10 @@ func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
 	ts := newTestSender(t)
 	s := ts.simulate(t, newSecondary(t))
 	view := ts.store.View()
-	told := view.Index() + 2
+	reported := view.Index() + 2
 	view.Close()
 
-	s.previousLag = &lag{All: told, Unsent: told}
+	s.previousLag = &lag{All: reported, Unsent: reported}
 	ts.leading.Store(true)
 	s.poll(s.now)
 	require.False(t, s.leading, "started before all changes were applied")
@@ -192,7 +192,7 @@ func TestNewLeaderWaitsForAppliedIndex(t *testing.T) {
 	require.False(t, s.scan.Speculative)
 
 	s.leading = false
-	s.previousLag = &lag{All: told + 100, Unsent: told + 100}
+	s.previousLag = &lag{All: reported + 100, Unsent: reported + 100}
 	s.poll(s.now.Add(2 * time.Second))
 	require.False(t, s.leading, "started from an index that was not applied")
 

@@ -391,20 +391,20 @@ func TestNewLeaderNotifiesRecentChanges(t *testing.T) {
 	require.Nil(t, m, "a follower has sent a NOTIFY")
 
 	ts.startLeading("third.test.")
-	told := []string{}
-	for len(told) < 2 {
+	reported := []string{}
+	for len(reported) < 2 {
 		m, _ := s.receive(testTimeout, dns.RcodeSuccess)
 		require.NotNil(t, m, "no NOTIFY was sent")
-		if !slices.Contains(told, m.Question[0].Name) { // not a repeated one
-			told = append(told, m.Question[0].Name)
+		if !slices.Contains(reported, m.Question[0].Name) { // not a repeated one
+			reported = append(reported, m.Question[0].Name)
 		}
 		if m.Question[0].Name == "other.test." {
 			assert.Equal(t, serial, m.Answer[0].(*dns.SOA).Serial)
 		}
 	}
 
-	slices.Sort(told)
-	assert.Equal(t, []string{"other.test.", "third.test."}, told)
+	slices.Sort(reported)
+	assert.Equal(t, []string{"other.test.", "third.test."}, reported)
 
 	ts.leading.Store(false)
 	testenv.Until(t, "all jobs are removed", func() bool { return ts.Stats().Waiting == 0 })

@@ -30,13 +30,13 @@ const (
 	statusTimeout = time.Second
 	// validReplyWait is how long a valid response may take after an invalid one.
 	validReplyWait = 200 * time.Millisecond
-	// maxStatusQueries limits the concurrent calls of Where.
+	// maxStatusQueries limits the concurrent calls of QuerySecondaries.
 	maxStatusQueries = 4
 )
 
-// Where queries all secondaries of a zone for their serial. If the leader can be reached, the
+// QuerySecondaries queries all secondaries of a zone for their serial. If the leader can be reached, the
 // result includes what it knows, such as since when a secondary has been behind.
-func (s *Sender) Where(ctx context.Context, apex record.Name) ([]SecondaryStatus, error) {
+func (s *Sender) QuerySecondaries(ctx context.Context, apex record.Name) ([]SecondaryStatus, error) {
 	select {
 	case s.statusSlots <- struct{}{}:
 		defer func() { <-s.statusSlots }()
@@ -272,10 +272,10 @@ const (
 var errZoneDeleted = errors.New("the zone was deleted, so its secondaries are no longer queried; " +
 	"unless a catalog zone lists it, remove it there manually")
 
-// Arrived waits until all secondaries of these zones have the given serials or later ones, or until
+// WaitForSecondaries waits until all secondaries of these zones have the given serials or later ones, or until
 // ctx is done. It returns the secondaries that do not, or an error if their status is unknown. They
 // include connected secondaries that are no longer notified, and those whose serial proves nothing.
-func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
+func (s *Sender) WaitForSecondaries(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
 	lacking, err = s.awaitTargets(ctx, zones)
 	if err != nil || s.options.Access == nil {
 		return lacking, err
@@ -294,7 +294,7 @@ func (s *Sender) Arrived(ctx context.Context, zones []record.ZoneSerial) (lackin
 	return lacking, err
 }
 
-// HasSecondaries reports whether Arrived has anybody to wait for.
+// HasSecondaries reports whether WaitForSecondaries has anybody to wait for.
 func (s *Sender) HasSecondaries(zones []record.ZoneSerial) bool {
 	view := s.options.View()
 	defer view.Close()
@@ -323,7 +323,7 @@ func (s *Sender) appendReusedSerials(lacking []SecondaryStatus, view store.Reade
 	return lacking
 }
 
-// awaitTargets is Arrived for the NOTIFY targets.
+// awaitTargets is WaitForSecondaries for the NOTIFY targets.
 func (s *Sender) awaitTargets(ctx context.Context, zones []record.ZoneSerial) (lacking []SecondaryStatus, err error) {
 	q := leaderQuery{}
 	view := s.options.View()

@@ -54,7 +54,7 @@ type LaggingSecondary struct {
 
 // BehindPage is one page of the list of secondaries that are behind.
 type BehindPage struct {
-	Places []SecondaryStatus `json:"places"`
+	Secondaries []SecondaryStatus `json:"places"`
 	// Complete reports that no other zone can be behind: all secondaries have been checked, which
 	// takes a while after an election, and all jobs are tracked.
 	Complete bool `json:"complete"`

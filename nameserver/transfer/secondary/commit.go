@@ -57,7 +57,7 @@ func (zs *zoneState) mustKeepRecords(serial uint32) bool {
 // preconditions requires that the zone still has the primary's version with this serial, and the
 // same primaries.
 func (zs *zoneState) preconditions(serial uint32) []record.Precondition {
-	same := record.Precondition{Kind: record.PreSerialIs, Owner: zs.zone.Apex, Serial: serial}
+	same := record.Precondition{Kind: record.PreSerialIs, Name: zs.zone.Apex, Serial: serial}
 	if zs.ownSerials {
 		same = record.ZoneSettingIs(zs.zone.Apex, record.ZonePrimarySerial, encodeSerial(serial))
 	}
@@ -109,14 +109,14 @@ func (s *Step) ops(kind record.OpKind, apex record.Name, list []rr, sigs bool) (
 
 		if len(ops) > 0 {
 			last := &ops[len(ops)-1]
-			isSameRRset := last.Type == r.t && last.Owner == r.owner
+			isSameRRset := last.Type == r.t && last.Name == r.owner
 			if isSameRRset && (kind == record.OpRemove || last.TTL == r.ttl) {
 				last.Data = append(last.Data, r.data)
 				continue
 			}
 		}
 
-		op := record.Op{Kind: kind, Flags: transferFlags, Zone: apex, Owner: r.owner, Type: r.t, Data: [][]byte{r.data}}
+		op := record.Op{Kind: kind, Flags: transferFlags, Zone: apex, Name: r.owner, Type: r.t, Data: [][]byte{r.data}}
 		if kind == record.OpAdd {
 			op.TTL = r.ttl
 		}

@@ -57,7 +57,7 @@ func TestExpireOptionLimitsZone(t *testing.T) {
 		for range 2 { // the first refresh transfers the zone, the second one finds the same serial
 			testenv.Until(ts.t, "the zone is refreshed", func() bool {
 				st, _ := rf.Status(zoneName)
-				return st.Checked > 0 && !st.Pulling && time.Until(st.Next) > time.Second
+				return st.Checked > 0 && !st.Refreshing && time.Until(st.Next) > time.Second
 			})
 			st, _ := rf.Status(zoneName)
 			left := time.Until(time.Unix(st.Expires, 0))

@@ -216,10 +216,10 @@ func (rf *Refresher) setFormerExpiry(ctx context.Context, z *task) error {
 	return rf.proposeOne(ctx, record.Change{ID: newID(), Pre: zs.preconditions(zs.primarySerial), Ops: zs.refreshOps(r, zs.primarySerial)})
 }
 
-// Left returns the remaining lifetime of a secondary zone's content in seconds, accurate to a
+// SecondsUntilExpiry returns the remaining lifetime of a secondary zone's content in seconds, accurate to a
 // second. The zone's own secondaries receive it (RFC 7314 section 4). ok is false for other zones
 // and for very recent contents. It uses neither locks nor the clock.
-func (rf *Refresher) Left(zone uint32) (seconds uint32, ok bool) {
+func (rf *Refresher) SecondsUntilExpiry(zone uint32) (seconds uint32, ok bool) {
 	value, _ := rf.expiresAt.Load(zone)
 	expires, ok := value.(int64)
 	return uint32(min(max(expires-rf.clock.Load(), 0), math.MaxUint32)), ok

@@ -37,7 +37,7 @@ func TestStartSearchesZonesOnce(t *testing.T) {
 	before.LoadText("full.test. 60 SOA ns.test. h.test. 1 60 60 60 60\nfull.test. 60 NS ns.test.\n")
 	before.Must(Create(emptySecondary, setting)...)
 	before.Must(Create(emptyPrimary, setting)[0]) // without the settings of a secondary zone
-	require.NoError(t, before.Fold(store.LogPosition{}))
+	require.NoError(t, before.Checkpoint(store.LogPosition{}))
 
 	content, err := os.ReadFile(before.Path)
 	require.NoError(t, err)

@@ -94,7 +94,7 @@ func TestFormerPrimaryZoneWithSecondariesKeepsItsRecordsUnderOneSerial(t *testin
 
 func TestCaseIsNoChangeOfData(t *testing.T) {
 	alias := func(owner, target record.Name) []record.RRset {
-		return []record.RRset{{Owner: owner, Type: record.TypeCNAME, TTL: 60, Data: [][]byte{[]byte(target)}}}
+		return []record.RRset{{Name: owner, Type: record.TypeCNAME, TTL: 60, Data: [][]byte{[]byte(target)}}}
 	}
 	tests := []struct {
 		name  string
@@ -122,5 +122,5 @@ func (ts *testSecondary) change(ops ...record.Op) {
 
 // primariesOp returns the op that sets the primaries of the zone; without a value, it removes them.
 func primariesOp(value ...[]byte) record.Op {
-	return record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: value}
+	return record.Op{Kind: record.OpZoneSetting, Name: zoneName, Type: record.ZoneSecondary, Data: value}
 }

@@ -90,8 +90,8 @@ func FuzzTransferIn(f *testing.F) {
 
 		if tr.content != nil {
 			for set := range tr.content.RRsets() {
-				require.True(t, set.Owner.In(zoneName), "%v %v was accepted", set.Owner, set.Type)
-				require.False(t, set.Type.Meta(), "%v %v was accepted", set.Owner, set.Type)
+				require.True(t, set.Name.In(zoneName), "%v %v was accepted", set.Name, set.Type)
+				require.False(t, set.Type.Meta(), "%v %v was accepted", set.Name, set.Type)
 			}
 			return
 		}

@@ -244,7 +244,7 @@ func TestSharedMemory(t *testing.T) {
 	testenv.Until(g.t, "transfers are canceled", func() bool {
 		s := g.secondary.Stats()
 		require.LessOrEqual(t, s.Memory, bound)
-		return s.Crowded > 8
+		return s.CanceledForMemory > 8
 	})
 
 	for range 3 {
@@ -258,7 +258,7 @@ func TestSharedMemory(t *testing.T) {
 	})
 
 	g.leading.Store(false)
-	testenv.Until(g.t, "all memory is released", func() bool { s := g.secondary.Stats(); return s.Memory == 0 && s.Pulling == 0 })
+	testenv.Until(g.t, "all memory is released", func() bool { s := g.secondary.Stats(); return s.Memory == 0 && s.Refreshing == 0 })
 }
 
 // The reserved memory covers the allocated one for records of any size.

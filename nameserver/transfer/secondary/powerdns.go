@@ -47,7 +47,7 @@ func (rf *Refresher) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset
 			continue
 		}
 		for _, data := range set.Data {
-			if why := Uncomputed(set.Owner, set.Type, data); why != "" {
+			if why := Uncomputed(set.Name, set.Type, data); why != "" {
 				rf.options.Log.LogAttrs(rf.ctx, slog.LevelWarn, "name without address in a transferred zone",
 					slog.String("zone", apex.String()), slog.String("why", why))
 				return
@@ -60,7 +60,7 @@ func (rf *Refresher) warnUncomputed(apex record.Name, sets iter.Seq[record.RRset
 func recordsOf(list []rr) iter.Seq[record.RRset] {
 	return func(yield func(record.RRset) bool) {
 		for _, r := range list {
-			if !yield(record.RRset{Owner: r.owner, Type: r.t, TTL: r.ttl, Data: [][]byte{r.data}}) {
+			if !yield(record.RRset{Name: r.owner, Type: r.t, TTL: r.ttl, Data: [][]byte{r.data}}) {
 				return
 			}
 		}

@@ -79,7 +79,7 @@ func (rf *Refresher) ownKeys(apex record.Name) (published [][]byte, signers []ui
 	}
 
 	for set := range view.RRsets(zone.ID, "") {
-		if !set.Owner.Equal(apex) {
+		if !set.Name.Equal(apex) {
 			break
 		}
 

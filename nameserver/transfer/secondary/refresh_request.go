@@ -48,8 +48,8 @@ func (rf *Refresher) Refresh(ctx context.Context, apex record.Name, force bool) 
 	return rf.requestWithMode(ctx, apex, refreshNormal)
 }
 
-// Overrule is Refresh with force that also ignores the zone's guard.
-func (rf *Refresher) Overrule(ctx context.Context, apex record.Name) error {
+// RefreshIgnoringGuard is Refresh with force that also ignores the zone's guard.
+func (rf *Refresher) RefreshIgnoringGuard(ctx context.Context, apex record.Name) error {
 	return rf.requestWithMode(ctx, apex, refreshOverride)
 }
 
@@ -65,17 +65,17 @@ func (rf *Refresher) requestWithMode(ctx context.Context, apex record.Name, mode
 	case rf.options.Leading():
 		rf.scheduleNow(apex, mode, netip.Addr{})
 		return nil
-	case rf.options.Tell == nil:
+	case rf.options.SendToLeader == nil:
 		return errors.New("no leader is available")
 	}
 	message := [...]byte{refreshNormal: requestRefresh, refreshForced: requestForce, refreshOverride: requestOverride}[mode]
 	ctx, cancel := context.WithTimeout(ctx, leaderRequestTimeout)
 	defer cancel()
-	return rf.options.Tell(ctx, append([]byte{message}, apex...))
+	return rf.options.SendToLeader(ctx, append([]byte{message}, apex...))
 }
 
-// Told processes a request that another node has passed to Options.Tell.
-func (rf *Refresher) Told(message []byte) error {
+// OnMessage processes a request that another node has passed to Options.SendToLeader.
+func (rf *Refresher) OnMessage(message []byte) error {
 	if len(message) < 2 {
 		return errors.New("invalid refresh request: no zone")
 	}
@@ -180,13 +180,13 @@ func (rf *Refresher) passToLeader(n notification) error {
 	case rf.options.Leading():
 		rf.scheduleNow(n.apex, refreshNormal, n.from)
 		return nil
-	case rf.options.Tell == nil:
+	case rf.options.SendToLeader == nil:
 		return rf.Refresh(rf.ctx, n.apex, false)
 	}
 	ctx, cancel := context.WithTimeout(rf.ctx, leaderRequestTimeout)
 	defer cancel()
 	from := n.from.As16()
-	return rf.options.Tell(ctx, slices.Concat([]byte{requestNotified}, from[:], []byte(n.apex)))
+	return rf.options.SendToLeader(ctx, slices.Concat([]byte{requestNotified}, from[:], []byte(n.apex)))
 }
 
 // sendPendingRequests sends requests for NOTIFYs that arrived soon after a previous one: the leader
@@ -228,12 +228,12 @@ func (rf *Refresher) sendPendingRequests() {
 // Status is the status of a secondary zone.
 type Status struct {
 	Refreshed
-	Expired  bool      `json:"expired"`            // it is not served
-	Leading  bool      `json:"pulled_here"`        // this node is the leader, so the following fields are known
-	Next     time.Time `json:"next,omitzero"`      // time of the next refresh
-	Pulling  bool      `json:"pulling,omitempty"`  // a refresh is running
-	Failures int       `json:"failures,omitempty"` // in a row
-	Error    string    `json:"error,omitempty"`    // of the last refresh
+	Expired    bool      `json:"expired"`            // it is not served
+	Leading    bool      `json:"pulled_here"`        // this node is the leader, so the following fields are known
+	Next       time.Time `json:"next,omitzero"`      // time of the next refresh
+	Refreshing bool      `json:"pulling,omitempty"`  // a refresh is running
+	Failures   int       `json:"failures,omitempty"` // in a row
+	Error      string    `json:"error,omitempty"`    // of the last refresh
 	// Unproved are the primaries that use TLS without authentication.
 	Unproved []string `json:"unproved,omitempty"`
 	// Serial is the serial of the primary, if the zone has its own because the cluster signs it.
@@ -268,7 +268,7 @@ func (rf *Refresher) Status(apex record.Name) (s Status, ok bool) {
 	if z := rf.tasks[apex]; z != nil {
 		s.Leading = true
 		s.Next = z.next
-		s.Pulling = z.refreshing
+		s.Refreshing = z.refreshing
 		if z.isFailing(view) {
 			s.Failures = z.failures
 			s.Error = z.lastErr.Error()
@@ -321,19 +321,19 @@ func (rf *Refresher) count(n *atomic.Uint64) { n.Add(1) }
 
 // Stats are statistics since the start of this node.
 type Stats struct {
-	Current  uint64 // refreshes without a newer version
-	AXFR     uint64 // whole zones transferred
-	IXFR     uint64 // incremental transfers
-	Fallback uint64 // incremental transfers that failed and were replaced by AXFR
-	Failed   uint64 // failed attempts with a primary
-	Notifies uint64 // accepted NOTIFYs
-	Refused  uint64 // refused NOTIFYs
-	Zones    int    // secondary zones, on the leader
-	Failing  int    // those whose last refresh failed
-	Expired  int    // expired secondary zones
-	Pulling  int    // running refreshes
-	Memory   int    // bytes reserved by all transfers
-	Crowded  uint64 // transfers canceled to free memory for others
+	Current           uint64 // refreshes without a newer version
+	AXFR              uint64 // whole zones transferred
+	IXFR              uint64 // incremental transfers
+	Fallback          uint64 // incremental transfers that failed and were replaced by AXFR
+	Failed            uint64 // failed attempts with a primary
+	Notifies          uint64 // accepted NOTIFYs
+	Refused           uint64 // refused NOTIFYs
+	Zones             int    // secondary zones, on the leader
+	Failing           int    // those whose last refresh failed
+	Expired           int    // expired secondary zones
+	Refreshing        int    // running refreshes
+	Memory            int    // bytes reserved by all transfers
+	CanceledForMemory uint64 // transfers canceled to free memory for others
 }
 
 // Stats returns the current statistics.
@@ -344,7 +344,7 @@ func (rf *Refresher) Stats() Stats {
 	s := &rf.stats
 	used, crowded := rf.memory.stats()
 	return Stats{
-		Pulling: rf.slots.used + rf.slots.yielded, Memory: used, Crowded: crowded,
+		Refreshing: rf.slots.used + rf.slots.yielded, Memory: used, CanceledForMemory: crowded,
 		Current: s.current.Load(), AXFR: s.axfr.Load(), IXFR: s.ixfr.Load(), Fallback: s.fallback.Load(), Failed: s.failed.Load(),
 		Notifies: s.notifies.Load(), Refused: s.refused.Load(), Zones: len(rf.tasks), Failing: failing, Expired: rf.expired.Len(),
 	}

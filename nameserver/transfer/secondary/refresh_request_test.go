@@ -26,12 +26,12 @@ func TestNotifyFromReturnedPrimary(t *testing.T) {
 	setting, err := EncodePrimaries([]Primary{returned, ts.primary.addr()})
 	require.NoError(t, err)
 	_, err = ts.Propose(t.Context(), []record.Change{{Ops: []record.Op{
-		{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}},
+		{Kind: record.OpZoneSetting, Name: zoneName, Type: record.ZoneSecondary, Data: [][]byte{setting}},
 	}}})
 	require.NoError(t, err)
 	testenv.Until(ts.t, "the first primary has failed", func() bool { return ts.secondary.isUnreachable(returned) })
 	// A NOTIFY during a refresh is followed after a pause, which never ends with the frozen clock.
-	testenv.Until(ts.t, "the refresh has ended", func() bool { return ts.secondary.Stats().Pulling == 0 })
+	testenv.Until(ts.t, "the refresh has ended", func() bool { return ts.secondary.Stats().Refreshing == 0 })
 	l, err = net.Listen("tcp", returned.Addr.String())
 	require.NoError(t, err)
 	servePrimary(t, l, func(q *dns.Msg) []*dns.Msg {

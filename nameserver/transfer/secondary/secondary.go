@@ -62,14 +62,14 @@ type View interface {
 	Close()
 }
 
-// Options are the dependencies of a Refresher. Tell and the fields after Expired are optional. The
+// Options are the dependencies of a Refresher. SendToLeader and the fields after Expired are optional. The
 // functions are called from several goroutines; View, Leading and Expired must not block.
 type Options struct {
-	View    func() View
-	Access  *access.Cache // TSIG keys, and access rules for NOTIFY
-	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
-	Leading func() bool                                     // reports whether this node is the leader, which transfers the zones
-	Tell    func(ctx context.Context, message []byte) error // calls Refresher.Told on the leader; nil if there is no other node
+	View         func() View
+	Access       *access.Cache // TSIG keys, and access rules for NOTIFY
+	Propose      func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+	Leading      func() bool                                     // reports whether this node is the leader, which transfers the zones
+	SendToLeader func(ctx context.Context, message []byte) error // calls Refresher.OnMessage on the leader; nil if there is no other node
 	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
 	// Each call copies all of them, unlike one of ExpiredSet. Either function may be nil.
 	Expired    func(zones map[uint32]struct{})

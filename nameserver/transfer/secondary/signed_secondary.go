@@ -113,7 +113,7 @@ func (zs *zoneState) primaryRRsets(sets iter.Seq[record.RRset]) iter.Seq[record.
 	}
 	return func(yield func(record.RRset) bool) {
 		for set := range sets {
-			if len(set.Data) == 0 || zs.isGenerated(set.Owner, set.Type) {
+			if len(set.Data) == 0 || zs.isGenerated(set.Name, set.Type) {
 				continue
 			}
 			if set.Type == record.TypeSOA {
@@ -143,7 +143,7 @@ func (zs *zoneState) localSOA(data []byte, isSigned bool) []byte {
 func dnskeys(apex record.Name, sets iter.Seq[record.RRset]) [][]byte {
 	for set := range sets {
 		switch {
-		case !set.Owner.Equal(apex):
+		case !set.Name.Equal(apex):
 			return nil
 		case set.Type == record.TypeDNSKEY:
 			return set.Data

@@ -94,7 +94,7 @@ func TestWaitingZonesShareConnectionsAndDoNotWaitForCommits(t *testing.T) {
 	assert.LessOrEqual(t, int(connections.Load()), generations*maxTransfersPerPrimary)
 
 	unblock()
-	testenv.Until(t, "all refreshes end", func() bool { return rf.Stats().Pulling == 0 })
+	testenv.Until(t, "all refreshes end", func() bool { return rf.Stats().Refreshing == 0 })
 }
 
 func TestFailureOnAnInheritedConnectionIsRepeatedOnANewOne(t *testing.T) {

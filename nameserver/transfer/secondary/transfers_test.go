@@ -87,16 +87,16 @@ func newTestSecondary(t *testing.T, ixfr func(ts *testSecondary, q *dns.Msg) []*
 	}
 
 	ts.secondary = Open(Options{
-		View:       func() View { return ts.store.View() },
-		Access:     access.NewCache(access.NewSecret("")),
-		Propose:    ts.Propose,
-		Leading:    ts.leading.Load,
-		Tell:       func(_ context.Context, message []byte) error { ts.leaderRequest.Store(string(message)); return nil },
-		Expired:    func(zones map[uint32]struct{}) { ts.expiredZones.Store(int64(len(zones))) },
-		Limits:     Limits{Stall: testTimeout},
-		Now:        localTime,
-		Rand:       func() float64 { return 0 },
-		AgreedTime: func() time.Time { return localTime().Add(time.Duration(ts.agreedOffset.Load()) * time.Second) },
+		View:         func() View { return ts.store.View() },
+		Access:       access.NewCache(access.NewSecret("")),
+		Propose:      ts.Propose,
+		Leading:      ts.leading.Load,
+		SendToLeader: func(_ context.Context, message []byte) error { ts.leaderRequest.Store(string(message)); return nil },
+		Expired:      func(zones map[uint32]struct{}) { ts.expiredZones.Store(int64(len(zones))) },
+		Limits:       Limits{Stall: testTimeout},
+		Now:          localTime,
+		Rand:         func() float64 { return 0 },
+		AgreedTime:   func() time.Time { return localTime().Add(time.Duration(ts.agreedOffset.Load()) * time.Second) },
 
 		HasSecondaries: func(View, record.Name) bool { return ts.isPublished.Load() },
 	})
@@ -357,7 +357,7 @@ func TestFormerPrimaryZoneKeepsHigherSerial(t *testing.T) {
 	setPrimaries := func(data ...[]byte) {
 		ts.mu.Lock()
 		defer ts.mu.Unlock()
-		ts.store.Must(record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: data})
+		ts.store.Must(record.Op{Kind: record.OpZoneSetting, Name: zoneName, Type: record.ZoneSecondary, Data: data})
 	}
 
 	setPrimaries()
@@ -410,7 +410,7 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	ts.waitForSerial(1)
 	testenv.Until(ts.t, "the transfer has finished", func() bool {
 		s, _ := ts.secondary.Status(zoneName)
-		return s.Checked > 0 && !s.Pulling
+		return s.Checked > 0 && !s.Refreshing
 	})
 	ts.clockOffset.Store(-3600) // so that the next refresh is an hour away
 	silent := record.MustName("silent.test")
@@ -423,7 +423,7 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	}
 
 	propose(Create(silent, nobody)...)
-	testenv.Until(ts.t, "the refresh has failed", func() bool { s, _ := ts.secondary.Status(silent); return s.Failures > 0 && !s.Pulling })
+	testenv.Until(ts.t, "the refresh has failed", func() bool { s, _ := ts.secondary.Status(silent); return s.Failures > 0 && !s.Refreshing })
 	ts.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
 
 	ts.secondary.mu.Lock() // prevents a poll in between
@@ -477,11 +477,14 @@ func TestExpiry(t *testing.T) {
 	ts := newTestSecondary(t, nil)
 	ts.waitForSerial(1)
 	ts.waitUntilServed()
-	_, ok := ts.secondary.Left(ts.currentZone().ID + 1)
+	_, ok := ts.secondary.SecondsUntilExpiry(ts.currentZone().ID + 1)
 	assert.False(t, ok, "unknown content has a lifetime")
 
 	testenv.Until(ts.t, "the zone's secondaries receive an EXPIRE of 60 s",
-		func() bool { left, ok := ts.secondary.Left(ts.currentZone().ID); return ok && left > 55 && left <= 60 })
+		func() bool {
+			left, ok := ts.secondary.SecondsUntilExpiry(ts.currentZone().ID)
+			return ok && left > 55 && left <= 60
+		})
 
 	ts.frozenClock.Store(time.Now().UnixNano())
 	ts.leading.Store(false)
@@ -495,11 +498,14 @@ func TestExpiry(t *testing.T) {
 	assert.False(t, s.Expired, "expired too early")
 
 	testenv.Until(ts.t, "RFC 7314 4: they receive the remaining lifetime",
-		func() bool { left, ok := ts.secondary.Left(ts.currentZone().ID); return ok && left > 20 && left <= 30 })
+		func() bool {
+			left, ok := ts.secondary.SecondsUntilExpiry(ts.currentZone().ID)
+			return ok && left > 20 && left <= 30
+		})
 
 	ts.clockOffset.Store(70)
 	testenv.Until(ts.t, "the zone has expired", func() bool { return ts.expiredZones.Load() == 1 })
-	assert.Error(t, ts.secondary.Told([]byte("r"+string(zoneName))), "accepted a request although this node is not the leader")
+	assert.Error(t, ts.secondary.OnMessage([]byte("r"+string(zoneName))), "accepted a request although this node is not the leader")
 
 	ts.leading.Store(true)
 	ts.waitUntilServed()
@@ -510,9 +516,9 @@ func TestToldRejectsInvalidRequests(t *testing.T) {
 	ts := newTestSecondary(t, nil)
 
 	for _, message := range []string{"", "r", "x\x00", "r\x01", "r\x00\x00"} {
-		assert.Error(t, ts.secondary.Told([]byte(message)), "%q was accepted", message)
+		assert.Error(t, ts.secondary.OnMessage([]byte(message)), "%q was accepted", message)
 	}
-	require.NoError(t, ts.secondary.Told([]byte("r\x05other\x00")))
+	require.NoError(t, ts.secondary.OnMessage([]byte("r\x05other\x00")))
 }
 
 // addZONEMD adds a ZONEMD record (RFC 8976) to the lines of a zone.

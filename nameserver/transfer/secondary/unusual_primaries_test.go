@@ -155,7 +155,7 @@ func TestStalePrimaryDoesNotHideFailingTransfers(t *testing.T) {
 
 	both, err := EncodePrimaries([]Primary{ts.primary.addr(), refusing.addr()})
 	require.NoError(t, err)
-	setPrimaries := record.Op{Kind: record.OpZoneSetting, Owner: zoneName, Type: record.ZoneSecondary, Data: [][]byte{both}}
+	setPrimaries := record.Op{Kind: record.OpZoneSetting, Name: zoneName, Type: record.ZoneSecondary, Data: [][]byte{both}}
 	_, err = ts.Propose(t.Context(), []record.Change{{Ops: []record.Op{setPrimaries}}})
 	require.NoError(t, err)
 

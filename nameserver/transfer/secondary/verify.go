@@ -75,7 +75,7 @@ func hasZONEMD(view View, zs *zoneState, steps []Step) bool {
 		}
 	}
 	for set := range view.RRsets(zs.zone.ID, zs.zone.Apex) {
-		if !set.Owner.Equal(zs.zone.Apex) || set.Type > record.TypeZONEMD {
+		if !set.Name.Equal(zs.zone.Apex) || set.Type > record.TypeZONEMD {
 			return false
 		}
 		if set.Type == record.TypeZONEMD {
@@ -92,15 +92,15 @@ func (rf *Refresher) contentAfter(
 	c := draft.New(zs.zone.Apex, rf.options.Limits.Bounds)
 	keep := func(set *record.RRset, t record.Type, data [][]byte) error {
 		for _, d := range data {
-			_, isChanged := changed[recordKey{set.Owner.Lower(), t, string(record.Canonical(t, d))}]
+			_, isChanged := changed[recordKey{set.Name.Lower(), t, string(record.Canonical(t, d))}]
 			if isChanged || t == record.TypeSOA {
 				continue
 			}
 
-			if err := c.Add(set.Owner, t, set.TTL, d); err != nil {
+			if err := c.Add(set.Name, t, set.TTL, d); err != nil {
 				return err
 			}
-			if err := memory.acquire(ctx, memoryCost(set.Owner, d)); err != nil {
+			if err := memory.acquire(ctx, memoryCost(set.Name, d)); err != nil {
 				return err
 			}
 		}

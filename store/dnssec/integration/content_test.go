@@ -90,7 +90,7 @@ func (c content) put(owner record.Name, set record.RRset) {
 	if c[key] == nil {
 		c[key] = map[record.Type]record.Set{}
 	}
-	set.Owner = owner
+	set.Name = owner
 	c[key][set.Type] = set.Append(nil)
 }
 
@@ -98,31 +98,31 @@ func (c content) rrset(owner record.Name, t record.Type) record.RRset {
 	if set := c[string(owner.Key())][t]; set != nil {
 		return set.RRset(owner, t)
 	}
-	return record.RRset{Owner: owner, Type: t}
+	return record.RRset{Name: owner, Type: t}
 }
 
 // apply applies ops like the state machine.
 func (c content) apply(t testing.TB, ops []record.Op) {
 	t.Helper()
 	for _, op := range ops {
-		set := c.rrset(op.Owner, op.Type)
-		require.NotZero(t, op.Flags&record.OpSigner, "%v %v %v is not marked as the signer's", op.Kind, op.Owner, op.Type)
+		set := c.rrset(op.Name, op.Type)
+		require.NotZero(t, op.Flags&record.OpSigner, "%v %v %v is not marked as the signer's", op.Kind, op.Name, op.Type)
 
 		switch op.Kind {
 		case record.OpReplaceRRset:
 			set = record.RRset{Type: op.Type, TTL: op.TTL, Data: op.Data}
 		case record.OpRemoveRRset:
-			require.NotEmpty(t, set.Data, "%v %v is removed but does not exist", op.Owner, op.Type)
+			require.NotEmpty(t, set.Data, "%v %v is removed but does not exist", op.Name, op.Type)
 			set.Data = nil
 		case record.OpSign:
-			require.NotEmpty(t, set.Data, "%v %v is signed but does not exist", op.Owner, op.Type)
+			require.NotEmpty(t, set.Data, "%v %v is signed but does not exist", op.Name, op.Type)
 			set.Sigs = op.Data
 
 		default:
 			require.FailNow(t, "unexpected kind of op", op.Kind)
 		}
 
-		c.put(op.Owner, set)
+		c.put(op.Name, set)
 	}
 }
 
@@ -164,7 +164,7 @@ func zoneOf(t testing.TB, text string) content {
 	t.Helper()
 	c := content{}
 	for _, set := range storetest.RRsets(t, text) {
-		c.put(set.Owner, set)
+		c.put(set.Name, set)
 	}
 	return c
 }

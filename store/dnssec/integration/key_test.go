@@ -76,7 +76,7 @@ func TestRFCExampleKeys(t *testing.T) {
 			signed, err := zonefile.ParseRR(line, zonefile.LineOptions{})
 			require.NoError(t, err)
 			for _, p := range problems {
-				assert.False(t, strings.HasPrefix(p, fmt.Sprintf("%v %v ", signed.Owner, signed.Type)), p)
+				assert.False(t, strings.HasPrefix(p, fmt.Sprintf("%v %v ", signed.Name, signed.Type)), p)
 			}
 		})
 	}

@@ -141,7 +141,7 @@ func TestPassRepairsAnyDamage(t *testing.T) {
 			case damage == 14, set.Type == record.TypeSOA: // edit has changed the serial
 				set.Sigs = nil
 			}
-			c.put(set.Owner, set)
+			c.put(set.Name, set)
 		}
 		limit := rapid.IntRange(1, 8).Draw(rt, "limit")
 		var p dnssec.Pass

@@ -46,9 +46,9 @@ func outline(c content) string {
 	var b strings.Builder
 	last := record.Name("")
 	for set := range c.sets {
-		if set.Owner != last {
-			last = set.Owner
-			b.WriteString("\n" + strings.ToLower(set.Owner.String()))
+		if set.Name != last {
+			last = set.Name
+			b.WriteString("\n" + strings.ToLower(set.Name.String()))
 		}
 		b.WriteString(" " + zonefile.TypeString(set.Type) + strings.Repeat("+", len(set.Sigs)))
 		if set.Type == record.TypeNSEC || set.Type == record.TypeNSEC3 {

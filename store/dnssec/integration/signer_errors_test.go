@@ -19,14 +19,14 @@ func TestValidatorFindsSignerErrors(t *testing.T) {
 	name := record.MustName
 	without := func(owner string, kind record.Type) func([]record.Op) []record.Op {
 		return func(ops []record.Op) []record.Op {
-			return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == kind && op.Owner.Equal(name(owner)) })
+			return slices.DeleteFunc(ops, func(op record.Op) bool { return op.Type == kind && op.Name.Equal(name(owner)) })
 		}
 	}
 
 	signature := func(owner string, kind record.Type, edit func(rrsig []byte)) func([]record.Op) []record.Op {
 		return func(ops []record.Op) []record.Op {
 			for i := range ops {
-				if op := &ops[i]; op.Kind == record.OpSign && op.Type == kind && op.Owner.Equal(name(owner)) {
+				if op := &ops[i]; op.Kind == record.OpSign && op.Type == kind && op.Name.Equal(name(owner)) {
 					edit(op.Data[0])
 				}
 			}

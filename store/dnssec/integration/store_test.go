@@ -56,7 +56,7 @@ func (l *leader) apply(changes ...record.Change) []record.Result {
 
 		add(record.Change{
 			By:  record.SignedBy,
-			Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: z.Apex, Serial: z.Serial}},
+			Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: z.Apex, Serial: z.Serial}},
 			Ops: ops,
 		})
 	}
@@ -125,7 +125,7 @@ func TestSignsStorePreview(t *testing.T) {
 				var c record.Change
 				for range rapid.IntRange(1, 3).Draw(rt, "ops") {
 					op := drawOp(rt)
-					description += fmt.Sprintf("%v %v %v %x\n", op.Kind, op.Owner, op.Type, op.Data)
+					description += fmt.Sprintf("%v %v %v %x\n", op.Kind, op.Name, op.Type, op.Data)
 					c.Ops = append(c.Ops, op)
 				}
 
@@ -153,8 +153,8 @@ func drawOp(t *rapid.T) record.Op {
 	}
 
 	op := record.Op{
-		Owner: name,
-		TTL:   60,
+		Name: name,
+		TTL:  60,
 		Type: rapid.SampledFrom([]record.Type{
 			record.TypeA, record.TypeNS, record.TypeDS, record.TypeDNAME, record.TypeCNAME, record.TypePool,
 		}).Draw(t, "type"),
@@ -214,7 +214,7 @@ func TestSignsALoadInSteps(t *testing.T) {
 	ops := []record.Op{record.BeginLoadOp(id, apex)}
 	for _, set := range storetest.RRsets(t,
 		minimalZone+"www.example. 60 POOL 192.0.2.1*9 192.0.2.2*1\nwww.example.@office 60 POOL 10.0.0.1*9 10.0.0.2*1\n") {
-		ops = append(ops, record.LoadAddOp(id, set.Owner, set.Type, set.TTL, set.Data...))
+		ops = append(ops, record.LoadAddOp(id, set.Name, set.Type, set.TTL, set.Data...))
 	}
 	l.mustApply(ops...)
 

@@ -109,7 +109,7 @@ func summarize(c content) map[string]string {
 		for i := range set.Data {
 			set.Data[i] = record.Canonical(set.Type, set.Data[i])
 		}
-		out[set.Owner.Lower().String()+" "+set.Type.String()] = fmt.Sprintf("%d %x signed=%v", set.TTL, set.Data, len(set.Sigs) > 0)
+		out[set.Name.Lower().String()+" "+set.Type.String()] = fmt.Sprintf("%d %x signed=%v", set.TTL, set.Data, len(set.Sigs) > 0)
 	}
 
 	return out

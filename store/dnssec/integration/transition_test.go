@@ -141,7 +141,7 @@ func TestKeyTransitionStaysValid(t *testing.T) {
 		}
 
 		for _, sig := range set.Sigs {
-			assert.Equal(t, wantTag, binary.BigEndian.Uint16(sig[16:]), "%s %s", set.Owner, set.Type)
+			assert.Equal(t, wantTag, binary.BigEndian.Uint16(sig[16:]), "%s %s", set.Name, set.Type)
 		}
 	}
 }
@@ -162,8 +162,8 @@ func TestRenewalsAreSpreadEvenly(t *testing.T) {
 		for set := range c.sets {
 			for _, sig := range set.Sigs {
 				expiration := int64(binary.BigEndian.Uint32(sig[8:])) * 1e9
-				require.GreaterOrEqual(t, expiration-now, 15*day, "%s %s", set.Owner, set.Type)
-				require.LessOrEqual(t, expiration-now, 31*day, "%s %s", set.Owner, set.Type)
+				require.GreaterOrEqual(t, expiration-now, 15*day, "%s %s", set.Name, set.Type)
+				require.LessOrEqual(t, expiration-now, 31*day, "%s %s", set.Name, set.Type)
 			}
 		}
 	}

@@ -100,7 +100,7 @@ func (s *State) cachedSigners(f Facts) (out []Set) {
 		if !v.mayBeCached(f) {
 			continue
 		}
-		if v.Strange {
+		if v.HasUnknownKeys {
 			out = append(out, 0) // an unknown key
 		}
 		for _, k := range s.Keys {
@@ -150,5 +150,5 @@ func (s *State) MissingKeys() (ours Set, theirs bool) {
 		return 0, false
 	}
 	observed := last(s.Others)
-	return s.ZSKs(s.Want) &^ observed.Keys, observed.Strange || observed.Keys&s.ExternalKeys()&^s.Published() != 0
+	return s.ZSKs(s.Want) &^ observed.Keys, observed.HasUnknownKeys || observed.Keys&s.ExternalKeys()&^s.Published() != 0
 }

@@ -42,13 +42,13 @@ type Key struct {
 // Version is a set of keys that was published, or used for signing, during some period. Times are
 // in Unix seconds.
 type Version struct {
-	Keys    Set    `json:"keys"`
-	Strange bool   `json:"strange,omitempty"` // the RRset also has records for unknown keys
-	Since   int64  `json:"since"`
-	Stopped int64  `json:"stopped,omitempty"` // when it was replaced or its last signature removed; 0 if not yet
-	Ended   int64  `json:"ended,omitempty"`   // when all nodes had applied that; 0 if not yet
-	TTL     uint32 `json:"ttl"`               // the largest TTL it was served with, in seconds
-	Delay   int64  `json:"delay,omitempty"`   // seconds by which Ended was ahead when it was set
+	Keys           Set    `json:"keys"`
+	HasUnknownKeys bool   `json:"strange,omitempty"` // the RRset also has records for unknown keys
+	Since          int64  `json:"since"`
+	Stopped        int64  `json:"stopped,omitempty"` // when it was replaced or its last signature removed; 0 if not yet
+	Ended          int64  `json:"ended,omitempty"`   // when all nodes had applied that; 0 if not yet
+	TTL            uint32 `json:"ttl"`               // the largest TTL it was served with, in seconds
+	Delay          int64  `json:"delay,omitempty"`   // seconds by which Ended was ahead when it was set
 }
 
 // State is the current and the wanted state of a zone's keys.
@@ -177,7 +177,7 @@ func (s *State) SecurityStatus() (secure, bogus bool) {
 	current := last(s.DS)
 	for i := range s.Signing {
 		v := &s.Signing[i]
-		if v.Stopped == 0 && !s.valid(dsSet{current.Keys, current.Strange}, keySet{s.Published(), ^s.ExternalKeys()}, v.Keys) {
+		if v.Stopped == 0 && !s.valid(dsSet{current.Keys, current.HasUnknownKeys}, keySet{s.Published(), ^s.ExternalKeys()}, v.Keys) {
 			return false, true
 		}
 	}
@@ -185,12 +185,12 @@ func (s *State) SecurityStatus() (secure, bogus bool) {
 }
 
 // HasDS reports whether the parent zone had a DS at the last observation.
-func (s *State) HasDS() bool { return last(s.DS).Keys != 0 || last(s.DS).Strange }
+func (s *State) HasDS() bool { return last(s.DS).Keys != 0 || last(s.DS).HasUnknownKeys }
 
 // WrongDS reports whether the last observed DS RRset has a record that matches no published key.
 func (s *State) WrongDS() bool {
 	current := last(s.DS)
-	return current.Strange || current.Keys&^s.Published() != 0
+	return current.HasUnknownKeys || current.Keys&^s.Published() != 0
 }
 
 // ObserveDS records the DS RRset of the parent zone at the time at: the keys that it matches,
@@ -234,10 +234,10 @@ func observe(list []Version, at int64, keys Set, hasUnknown bool, ttl uint32) []
 	list = slices.Clone(list)
 	current := &list[len(list)-1]
 	current.TTL = max(current.TTL, ttl)
-	if current.Keys != keys || current.Strange != hasUnknown {
+	if current.Keys != keys || current.HasUnknownKeys != hasUnknown {
 		current.Stopped = at
 		current.Ended = at
-		list = append(list, Version{Keys: keys, Strange: hasUnknown, Since: at, TTL: ttl})
+		list = append(list, Version{Keys: keys, HasUnknownKeys: hasUnknown, Since: at, TTL: ttl})
 	}
 	return list
 }

@@ -56,7 +56,7 @@ func (v *Version) CachedUntil(f Facts) int64 {
 func (s *State) possibleDS(f Facts) (out []dsSet) {
 	for i := range s.DS {
 		if v := &s.DS[i]; v.mayBeCached(f) {
-			out = append(out, dsSet{v.Keys, v.Strange})
+			out = append(out, dsSet{v.Keys, v.HasUnknownKeys})
 		}
 	}
 	out = append(out, dsSet{keys: s.Ask})

@@ -90,7 +90,7 @@ func (c *checker) scopeOf(s *Signing) (scope changeScope) {
 
 	for i := range s.Ops {
 		if op := &s.Ops[i]; op.Kind == record.OpSign || op.Kind.ChangesRecords() { // not a setting
-			add(op.Owner.Key(), op.Type)
+			add(op.Name.Key(), op.Type)
 			c.checkDenialTTL(op)
 		}
 	}
@@ -111,7 +111,7 @@ func (c *checker) checkDenialTTL(op *record.Op) {
 	soa := c.Get(c.apexKey, record.TypeSOA)
 	numbers, _ := record.ParseSOA(soa.First())
 	if limit := min(soa.TTL(), numbers.Minimum); op.TTL > limit {
-		c.report(op.Owner, op.Type, " has a TTL of %d, which exceeds the negative TTL of %d", op.TTL, limit)
+		c.report(op.Name, op.Type, " has a TTL of %d, which exceeds the negative TTL of %d", op.TTL, limit)
 	}
 }
 

@@ -61,7 +61,7 @@ func (e *External) Validate(ctx context.Context) (Report, error) {
 	run := &externalRun{External: e}
 	c := e.newChecker(run)
 	if c == nil {
-		return Report{Errors: 1, Problems: []Problem{{Owner: e.Apex, Text: msgUnsigned, Kind: KindUnsigned}}}, nil
+		return Report{Errors: 1, Problems: []Problem{{Name: e.Apex, Text: msgUnsigned, Kind: KindUnsigned}}}, nil
 	}
 
 	c.checkExternalKeys()
@@ -183,7 +183,7 @@ func (c *checker) checkExternalKeys() {
 func (c *checker) checkEntryPoint(keys record.Set) {
 	s := signedSet{owner: c.Apex, t: record.TypeDNSKEY, set: keys}
 	w := worker{apex: c.Apex}
-	signers := record.RRset{Owner: c.Apex, Type: record.TypeDNSKEY}
+	signers := record.RRset{Name: c.Apex, Type: record.TypeDNSKEY}
 	signedByKSK := false
 	for it := keys.Sigs(); it.Next() && s.external.failures < maxFailures; {
 		if k, _ := c.verifyExternal(&s, it.RData(), &w); k != nil && !k.hasFlag(revokeFlag) {

@@ -135,7 +135,7 @@ func (c *checker) collectExternal(s *signedSet) {
 	r := &s.external
 	report := &c.external.report
 	if r.problem.Text != "" {
-		r.problem.Owner = s.owner
+		r.problem.Name = s.owner
 		r.problem.Type = s.t
 		c.problems = append(c.problems, r.problem)
 	}

@@ -22,13 +22,13 @@ func After(c Content, ops []record.Op) Content {
 	for i := range ops {
 		op := &ops[i]
 		var set record.RRset
-		key := op.Owner.Key()
+		key := op.Name.Key()
 		switch op.Kind {
 		case record.OpRemoveRRset:
 			o.put(key, op.Type, nil)
 			continue
 		case record.OpReplaceRRset:
-			set = record.RRset{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: op.Data}
+			set = record.RRset{Name: op.Name, Type: op.Type, TTL: op.TTL, Data: op.Data}
 		case record.OpSign:
 			if of, sigs, ok := SplitInView(op.Data); op.Type == record.TypeView && ok {
 				if o.views == nil {
@@ -41,7 +41,7 @@ func After(c Content, ops []record.Op) Content {
 			if existing == nil {
 				continue
 			}
-			set = existing.RRset(op.Owner, op.Type)
+			set = existing.RRset(op.Name, op.Type)
 			set.Sigs = op.Data
 		default: // a setting
 			continue

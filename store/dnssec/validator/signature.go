@@ -42,7 +42,7 @@ type signedSet struct {
 }
 
 func (s *signedSet) report(format string, args ...any) {
-	s.problems = append(s.problems, Problem{Owner: s.owner, Type: s.t, Text: fmt.Sprintf(format, args...)})
+	s.problems = append(s.problems, Problem{Name: s.owner, Type: s.t, Text: fmt.Sprintf(format, args...)})
 }
 
 // reportTime adds a problem that depends on the current time.

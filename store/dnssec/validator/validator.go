@@ -70,9 +70,9 @@ type ApexState struct {
 
 // Problem is a defect that makes responses bogus, now or soon.
 type Problem struct {
-	Owner record.Name
-	Type  record.Type // 0 if it concerns the name
-	Text  string      // the message after owner and type, including the leading space or colon
+	Name record.Name
+	Type record.Type // 0 if it concerns the name
+	Text string      // the message after owner and type, including the leading space or colon
 
 	// Only External sets the following fields.
 	Kind    Kind
@@ -82,9 +82,9 @@ type Problem struct {
 // String returns a sentence without a final period.
 func (p Problem) String() string {
 	if p.Type == 0 {
-		return displayName(p.Owner) + p.Text
+		return displayName(p.Name) + p.Text
 	}
-	return displayName(p.Owner) + " " + p.Type.String() + p.Text
+	return displayName(p.Name) + " " + p.Type.String() + p.Text
 }
 
 // msgUnmatchedDS describes a DS RRset that matches no key of a child zone in the same cluster.
@@ -182,7 +182,7 @@ func (z *Zone) key(dnskey []byte) *Key {
 
 // report records a problem. format continues the owner and the type, as Problem.Text does.
 func (c *checker) report(owner record.Name, t record.Type, format string, args ...any) {
-	c.problems = append(c.problems, Problem{Owner: owner, Type: t, Text: fmt.Sprintf(format, args...)})
+	c.problems = append(c.problems, Problem{Name: owner, Type: t, Text: fmt.Sprintf(format, args...)})
 }
 
 // warn reports a defect that resolvers tolerate. It is an error only in a zone that the cluster

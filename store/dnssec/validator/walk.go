@@ -34,7 +34,7 @@ func (w *Walk) Step(z *Zone, version any, limit int) (valid int, problems []Prob
 	c := z.newChecker()
 	if c == nil {
 		*w = Walk{}
-		return 0, []Problem{{Owner: z.Apex, Text: msgUnsigned}}, true
+		return 0, []Problem{{Name: z.Apex, Text: msgUnsigned}}, true
 	}
 
 	if w.hashes && (c.param == nil || c.skip) { // the chain has changed
@@ -215,7 +215,7 @@ func (z *Zone) verifyWhole(limit int) (signatures int, problems []string) {
 	for _, dnskey := range z.apexState(apex.Key()).Keys {
 		if k := NewKey(dnskey); k.isUnverifiable() {
 			problems = append(problems,
-				Problem{Owner: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
+				Problem{Name: apex, Type: record.TypeDNSKEY, Text: fmt.Sprintf(msgUnverifiable, k.tag, k.algorithm)}.String())
 		}
 	}
 

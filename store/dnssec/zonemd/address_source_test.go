@@ -13,7 +13,7 @@ func TestAddressSourcesAreNotDigested(t *testing.T) {
 	sum := func(types ...record.Type) []byte {
 		h := zonemd.NewHasher(zonemd.SHA384, record.MustName("z.test"))
 		for _, kind := range types {
-			h.Add(record.RRset{Owner: record.MustName("www.z.test"), Type: kind, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
+			h.Add(record.RRset{Name: record.MustName("www.z.test"), Type: kind, TTL: 60, Data: [][]byte{{192, 0, 2, 1}}})
 		}
 		return h.Sum()
 	}

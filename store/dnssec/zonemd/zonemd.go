@@ -83,7 +83,7 @@ func (h *Hasher) Add(set record.RRset) {
 	if set.Type.Local() {
 		return
 	}
-	if owner := set.Owner.Lower(); owner != h.owner {
+	if owner := set.Name.Lower(); owner != h.owner {
 		h.flush()
 		h.owner = owner
 	}
@@ -165,7 +165,7 @@ var ErrMismatch = errors.New("the zone does not match its ZONEMD record")
 func Verify(apex record.Name, sets iter.Seq[record.RRset]) (Outcome, error) {
 	var soas, digests [][]byte
 	for set := range sets {
-		if !set.Owner.Equal(apex) {
+		if !set.Name.Equal(apex) {
 			break
 		}
 		switch set.Type {

@@ -30,12 +30,12 @@ func sets(t *testing.T, text string) []record.RRset {
 	var out []record.RRset
 	_, err := zonefile.Read(strings.NewReader(text),
 		zonefile.Options{Origin: record.MustName("example."), Lenient: true}, func(rr zonefile.RR) error {
-			out = append(out, record.RRset{Owner: rr.Owner, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
+			out = append(out, record.RRset{Name: rr.Name, Type: rr.Type, TTL: rr.TTL, Data: [][]byte{rr.Data}})
 			return nil
 		})
 	require.NoError(t, err)
 
-	slices.SortStableFunc(out, func(a, b record.RRset) int { return bytes.Compare(a.Owner.Key(), b.Owner.Key()) })
+	slices.SortStableFunc(out, func(a, b record.RRset) int { return bytes.Compare(a.Name.Key(), b.Name.Key()) })
 	return out
 }
 
@@ -126,10 +126,10 @@ func TestGeneratedDigestsVerify(t *testing.T) {
 				h.Add(set)
 			}
 			digest := record.RRset{
-				Owner: apex,
-				Type:  record.TypeZONEMD,
-				TTL:   60,
-				Data:  [][]byte{zonemd.RData(2018031900, algorithm, h.Sum())},
+				Name: apex,
+				Type: record.TypeZONEMD,
+				TTL:  60,
+				Data: [][]byte{zonemd.RData(2018031900, algorithm, h.Sum())},
 			}
 			assert.Equal(t, 5, h.Count())
 

@@ -156,8 +156,8 @@ func (p page) find(key []byte) (int, bool) {
 // cacheLine is the size of a cache line in bytes.
 const cacheLine = 64
 
-// Lined rounds n up to whole cache lines. Go aligns allocations of such sizes to a cache line.
-func Lined(n int) int { return (n + cacheLine - 1) &^ (cacheLine - 1) }
+// RoundToCacheLines rounds n up to whole cache lines. Go aligns allocations of such sizes to a cache line.
+func RoundToCacheLines(n int) int { return (n + cacheLine - 1) &^ (cacheLine - 1) }
 
 // allocPage returns a page of at least size bytes that fills its allocator size class.
 func allocPage(size int) page {

@@ -21,7 +21,7 @@ import (
 //
 // Any number of goroutines may read frozen roots, but only one may write.
 type Tree struct {
-	Root       *Node // the current state; callers set Root and Entries only through Back
+	Root       *Node // the current state; callers set Root and Entries only through Revert
 	Entries    int   // number of keys
 	generation uint64
 	items      []Item         // scratch of the writer
@@ -89,8 +89,8 @@ func (t *Tree) Freeze() *Node {
 	return t.Root
 }
 
-// Back reverts to an earlier frozen root with the given number of entries.
-func (t *Tree) Back(root *Node, entries int) {
+// Revert reverts to an earlier frozen root with the given number of entries.
+func (t *Tree) Revert(root *Node, entries int) {
 	t.Root = root
 	t.Entries = entries
 	t.generation++

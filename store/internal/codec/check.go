@@ -27,14 +27,14 @@ func Check(key, val []byte) error {
 	case space == keyformat.Observation:
 		_, err := record.DecodeObservation(val)
 		ok = err == nil
-	case space == keyformat.Note:
+	case space == keyformat.Annotation:
 		_, _, _, ok = keyformat.SplitSet(key)
-		if _, err := record.DecodeNote(val); err != nil {
+		if _, err := record.DecodeAnnotation(val); err != nil {
 			return fmt.Errorf("%w: key %x: %w", dbfile.ErrDamaged, key, err)
 		}
-	case space == keyformat.Claim:
+	case space == keyformat.Ownership:
 		_, _, _, ok = keyformat.SplitSet(key)
-		list, _ := record.DecodeClaims(val)
+		list, _ := record.DecodeOwnerships(val)
 		ok = ok && len(list) > 0
 	case space == keyformat.Conflict:
 		_, ok = record.DecodeConflict(val)
@@ -85,10 +85,10 @@ func Check(key, val []byte) error {
 		ok = isValidZoneSetting(key, val)
 	case space == keyformat.Order:
 		ok = len(key) == 1+8 && len(val) == 4
-	case space == keyformat.Kept:
+	case space == keyformat.Retained:
 		_, ok = DecodeRetained(val)
 		ok = ok && len(key) >= 1+1+4
-	case space == keyformat.KeptAge:
+	case space == keyformat.RetainedAge:
 		_, ok = DecodeRetainedTotal(val)
 		if len(key) != 1 {
 			ok = len(key) == 1+8+4
@@ -116,18 +116,18 @@ func isValidZoneSetting(key, val []byte) bool {
 func ContentInUse(root *btree.Node) map[uint32]bool {
 	r := scan.Reader{Root: root}
 	used := map[uint32]bool{}
-	for _, space := range [3]byte{keyformat.Zone, keyformat.Load, keyformat.Kept} {
+	for _, space := range [3]byte{keyformat.Zone, keyformat.Load, keyformat.Retained} {
 		for _, val := range r.Prefix([]byte{space}) {
 			used[keyformat.ZoneID(val)] = true // all values start with the id
-			if space == keyformat.Kept {
+			if space == keyformat.Retained {
 				retained, _ := DecodeRetained(val)
-				used[retained.NotesID()] = true
+				used[retained.AttributesID()] = true
 			}
 		}
 	}
 	for key, val := range r.Prefix([]byte{keyformat.ZoneSetting}) {
-		if _, n, _ := SplitZoneSettingKey(key); n == record.ZoneNotes {
-			used[NotesID(val)] = true
+		if _, n, _ := SplitZoneSettingKey(key); n == record.ZoneAttributesID {
+			used[AttributesID(val)] = true
 		}
 	}
 	return used

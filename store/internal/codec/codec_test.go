@@ -30,7 +30,7 @@ func TestValuesRoundTrip(t *testing.T) {
 		{AppendLoadKey(nil, record.LoadID{1}), load.Append(nil), load, decoder(DecodeLoad)},
 		{CountersKey, counters.Append(nil), counters, decoder(DecodeCounters)},
 		{AppendRetainedKey(nil, apex.Key(), 1), version.Append(nil), version, decoder(DecodeRetained)},
-		{[]byte{keyformat.KeptAge}, total.Append(nil), total, decoder(DecodeRetainedTotal)},
+		{[]byte{keyformat.RetainedAge}, total.Append(nil), total, decoder(DecodeRetainedTotal)},
 	} {
 		got, ok := tt.decode(tt.val)
 		require.True(t, ok)

@@ -51,7 +51,7 @@ func SplitZoneSettingKey(key []byte) (apexKey []byte, n record.ZoneSetting, ok b
 // AppendRetainedPrefix appends the prefix of the keys of all versions of a zone. No label of a name
 // below it begins with 0.
 func AppendRetainedPrefix(dst, apexKey []byte) []byte {
-	return append(append(append(dst, keyformat.Kept), apexKey...), 0)
+	return append(append(append(dst, keyformat.Retained), apexKey...), 0)
 }
 
 // AppendRetainedKey appends the key of a retained version.
@@ -61,5 +61,5 @@ func AppendRetainedKey(dst, apexKey []byte, id uint32) []byte {
 
 // AppendAgeKey appends the key that sorts versions by age.
 func AppendAgeKey(dst []byte, index uint64, id uint32) []byte {
-	return binary.BigEndian.AppendUint32(keyformat.AppendSeq(dst, keyformat.KeptAge, index), id)
+	return binary.BigEndian.AppendUint32(keyformat.AppendSeq(dst, keyformat.RetainedAge, index), id)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // Retained describes a deleted or replaced version of a zone that can be restored. It is the value
-// of a key in keyformat.Kept.
+// of a key in keyformat.Retained.
 type Retained struct {
 	ID       uint32
 	Serial   uint32 // the last serial
@@ -21,7 +21,7 @@ type Retained struct {
 	Signed   bool   // by the cluster
 	By       string // the attribution of a change below record.AttributionLevel
 	Apex     record.Name
-	Settings []byte // number, length and value of each: all of a deleted zone; else ZoneNotes, from record.AttributesLevel on
+	Settings []byte // number, length and value of each: all of a deleted zone; else ZoneAttributesID, from record.AttributesLevel on
 
 	Attribution record.Attribution // replaces By from that level on
 }
@@ -114,11 +114,11 @@ func EachRetainedSetting(v []byte, fn func(n record.ZoneSetting, value []byte)) 
 	return true
 }
 
-// NotesID returns the ID under which the attributes of the version are stored, or 0.
-func (r *Retained) NotesID() (id uint32) {
+// AttributesID returns the ID under which the attributes of the version are stored, or 0.
+func (r *Retained) AttributesID() (id uint32) {
 	EachRetainedSetting(r.Settings, func(n record.ZoneSetting, value []byte) {
-		if n == record.ZoneNotes {
-			id = NotesID(value)
+		if n == record.ZoneAttributesID {
+			id = AttributesID(value)
 		}
 	})
 	return id
@@ -130,7 +130,7 @@ func SortRetained(list []Retained) {
 }
 
 // RetainedTotal contains the size of all retained versions. It is the value of the key
-// keyformat.KeptAge, which only exists while there are any.
+// keyformat.RetainedAge, which only exists while there are any.
 type RetainedTotal struct {
 	Count uint32
 	Bytes uint64
@@ -151,11 +151,11 @@ func DecodeRetainedTotal(v []byte) (total RetainedTotal, ok bool) {
 	return RetainedTotal{binary.BigEndian.Uint32(v), binary.BigEndian.Uint64(v[4:])}, true
 }
 
-// attributesIDLen is the length of the value of ZoneNotes in bytes.
+// attributesIDLen is the length of the value of ZoneAttributesID in bytes.
 const attributesIDLen = 4
 
-// NotesID decodes the value of ZoneNotes; 0 means none.
-func NotesID(value []byte) uint32 {
+// AttributesID decodes the value of ZoneAttributesID; 0 means none.
+func AttributesID(value []byte) uint32 {
 	if len(value) != attributesIDLen {
 		return 0
 	}

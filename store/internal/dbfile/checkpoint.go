@@ -32,12 +32,12 @@ const (
 
 var errOtherState = fmt.Errorf("%w: its state differs from the last one written", ErrDamaged)
 
-// Fold updates the file to a state and its log position in one synced transaction, and returns the
+// Checkpoint updates the file to a state and its log position in one synced transaction, and returns the
 // number of changed keys. If many have changed, it rewrites the file instead.
 //
-// If the commit fails, the file keeps the previous state. Fold then reopens it, since a bbolt
+// If the commit fails, the file keeps the previous state. Checkpoint then reopens it, since a bbolt
 // handle is unreliable after a failed sync, and returns the error.
-func (f *File) Fold(to State) (written int, err error) {
+func (f *File) Checkpoint(to State) (written int, err error) {
 	if err := f.checkPath(); err != nil {
 		return 0, err
 	}
@@ -103,7 +103,7 @@ func (f *File) commit(write func(*bbolt.Tx) error) (err error) {
 	return tx.Commit()
 }
 
-// checkpointRun holds the state of one Fold.
+// checkpointRun holds the state of one Checkpoint.
 type checkpointRun struct {
 	meta        fileMeta
 	from        *btree.Node

@@ -39,7 +39,7 @@ func (f *testFile) state() State {
 }
 
 func (f *testFile) checkpoint() error {
-	_, err := f.Fold(f.state())
+	_, err := f.Checkpoint(f.state())
 	return err
 }
 

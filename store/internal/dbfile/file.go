@@ -202,8 +202,8 @@ func (f *File) Load(ctx context.Context, each func(key, val []byte)) (btree.Tree
 	return t, m, nil
 }
 
-// Folded returns the root of the state in the file.
-func (f *File) Folded() *btree.Node { return f.checkpointed }
+// CheckpointRoot returns the root of the state in the file.
+func (f *File) CheckpointRoot() *btree.Node { return f.checkpointed }
 
 // Moved records that the state at root before was copied unchanged to root after.
 func (f *File) Moved(before, after *btree.Node) {

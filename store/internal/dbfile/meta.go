@@ -26,9 +26,9 @@ var (
 const (
 	FormatFirst      = 1
 	FormatSettings   = 2 // adds zone settings, and authors in the journal
-	FormatKept       = 3 // adds retained versions
+	FormatRetained   = 3 // adds retained versions
 	FormatMade       = 4 // adds POOL, ALIAS and observations
-	FormatClaims     = 5 // adds owners and leases
+	FormatOwnerships = 5 // adds owners and leases
 	FormatAttributed = 6 // adds attributions in fields to journals and retained versions
 	FormatEvents     = 7 // adds the history of settings
 	FormatArchive    = 8 // adds the archive of changes by people

@@ -31,7 +31,7 @@ func TestParallelReadIsComplete(t *testing.T) {
 		{rule: "few contents", spaces: []byte{keyformat.Journal, keyformat.RRset, keyformat.Zone}, ids: 5},
 		{
 			rule:   "many contents",
-			spaces: []byte{keyformat.Setting, keyformat.Journal, keyformat.Order, keyformat.Note, keyformat.RRset, keyformat.NSEC, keyformat.Zone},
+			spaces: []byte{keyformat.Setting, keyformat.Journal, keyformat.Order, keyformat.Annotation, keyformat.RRset, keyformat.NSEC, keyformat.Zone},
 			ids:    3000,
 		},
 	}

@@ -26,7 +26,7 @@ const (
 	Order       = 'k' // sequence -> zone id: the diffs of all zones, oldest first
 	Load        = 'l' // load id -> codec.Load
 	Meta        = 'm' // the counters
-	Note        = 'n' // attributes ID, owner, 0x00, type -> record.Note (comments.go)
+	Annotation  = 'n' // attributes ID, owner, 0x00, type -> record.Annotation (comments.go)
 	Orphan      = 'o' // like RRset: signatures without their RRset (Count()==0)
 	Source      = 'p' // like RRset: POOL, ALIAS and VIEW, hidden from queries, transfers and signing
 	Request     = 'q' // sequence -> request id, result
@@ -35,12 +35,12 @@ const (
 	NSEC3       = 't' // like RRset: only NSEC3
 	// Zone id, owner, 0x00, view, 0x00, type -> record.Set: RRsets of views (client_views.go) and
 	// weighted addresses (generated_addresses.go).
-	InView  = 'u'
-	Kept    = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
-	KeptAge = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
-	Claim   = 'x' // attributes ID, owner, 0x00, type -> record.Claims (ownership.go)
-	Lease   = 'y' // attributes ID, end of the first lease, owner, 0x00, type -> apex: an index of Claim
-	Zone    = 'z' // apex -> codec.Zone
+	InView      = 'u'
+	Retained    = 'v' // apex, 0x00, zone id -> codec.Retained (retention.go)
+	RetainedAge = 'w' // log index, zone id -> apex: retained versions, oldest first; no suffix -> their total size
+	Ownership   = 'x' // attributes ID, owner, 0x00, type -> record.Ownerships (ownership.go)
+	Lease       = 'y' // attributes ID, end of the first lease, owner, 0x00, type -> apex: an index of Ownership
+	Zone        = 'z' // apex -> codec.Zone
 
 	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
 	Archive          = 'b' // like Journal: diffs by people that it has dropped; zone id alone -> their size (journal_archive.go)
@@ -48,12 +48,12 @@ const (
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data, comments
 // and ownerships.
-var OfContent = [...]byte{Archive, AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease}
+var OfContent = [...]byte{Archive, AttributeJournal, Journal, Annotation, Orphan, Source, RRset, NSEC, NSEC3, InView, Ownership, Lease}
 
 // IsContent reports whether space is in OfContent.
 func IsContent(space byte) bool {
 	switch space {
-	case Archive, AttributeJournal, Journal, Note, Orphan, Source, RRset, NSEC, NSEC3, InView, Claim, Lease:
+	case Archive, AttributeJournal, Journal, Annotation, Orphan, Source, RRset, NSEC, NSEC3, InView, Ownership, Lease:
 		return true
 	}
 	return false

@@ -151,5 +151,5 @@ func (idx *Index) EachBucket(fn func(bucket []byte)) {
 	}
 }
 
-// ToCome returns the number of contents whose names are not indexed yet.
-func (idx *Index) ToCome() int { return len(idx.pending) }
+// Unindexed returns the number of contents whose names are not indexed yet.
+func (idx *Index) Unindexed() int { return len(idx.pending) }

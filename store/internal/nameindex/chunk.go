@@ -65,7 +65,7 @@ func (c *chunk) allocate(sizes *[chunkSize]int) {
 			end += (size + bucketAlignment - 1) &^ (bucketAlignment - 1)
 		}
 	}
-	c.block = make([]byte, btree.Lined(end))
+	c.block = make([]byte, btree.RoundToCacheLines(end))
 	c.loose = nil
 }
 

@@ -529,7 +529,7 @@ func newBucket(count, size int) bucket {
 	if size > maxBucket {
 		panic("store: a bucket of the names index overflowed")
 	}
-	b := make(bucket, size, btree.Lined(size)) // Go aligns allocations of whole cache lines
+	b := make(bucket, size, btree.RoundToCacheLines(size)) // Go aligns allocations of whole cache lines
 	b.setHeader(count)
 	return b
 }

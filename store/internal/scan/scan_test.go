@@ -25,7 +25,7 @@ func readers(t *testing.T) (list map[string]scan.Reader, zone uint32) {
 	s := storetest.New(t)
 	s.LoadText("z.test. 60 SOA ns.z.test. admin.z.test. 1 1 1 1 1\nz.test. 60 NS ns.z.test.\n" +
 		"a.z.test. 60 A 192.0.2.1\na.z.test. 60 TXT a\nc.z.test. 60 A 192.0.2.3\n")
-	require.NoError(t, s.Fold(store.LogPosition{}))
+	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 	v := s.View()
 	z, _ := v.FindZone(record.MustName("z.test."))
 

@@ -16,7 +16,7 @@ func TestZoneThatIsMovingAwayIsNamedAsLeftOut(t *testing.T) {
 	}
 
 	set := func(zone string, n record.ZoneSetting, value []byte) {
-		s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: n, Data: [][]byte{value}})
+		s.Must(record.Op{Kind: record.OpZoneSetting, Name: record.MustName(zone), Type: n, Data: [][]byte{value}})
 	}
 	join := func(zone, catalog string) {
 		set(zone, record.ZoneMember, record.Member{Catalog: record.MustName(catalog)}.Encode())

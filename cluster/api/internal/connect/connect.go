@@ -192,7 +192,7 @@ func (a *attempt) findUser() error {
 		return nil
 	}
 
-	users, err := a.sandbox.People()
+	users, err := a.sandbox.Users()
 	if err != nil {
 		return err
 	}
@@ -229,7 +229,7 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 		key, err := a.sandbox.AddKey(ctx, caller, client.Key{Name: a.credential, Algorithm: algorithm})
 		return key.Secret, err
 	case a.kind == kindUser:
-		user, err := a.sandbox.AddPerson(ctx, a.credential, callers.Rules)
+		user, err := a.sandbox.AddUser(ctx, a.credential, callers.Rules)
 		return user.Link, err
 	}
 
@@ -281,11 +281,11 @@ func (a *attempt) warnUsedName(view store.Reader, name record.Name) {
 	}
 
 	for set := range view.RRsets(zone.ID, name) {
-		if a.Purpose != forServices || !set.Owner.Equal(name) {
+		if a.Purpose != forServices || !set.Name.Equal(name) {
 			return
 		}
 
-		ownerships := view.ClaimsOf(zone.Apex, name, set.Type)
+		ownerships := view.OwnershipsOf(zone.Apex, name, set.Type)
 		owner := access.Client{Key: a.key}.OwnerID()
 		isForeign := func(data []byte) bool { return ownerships.Of(set.Type, data).Owner != owner }
 		isApex := name.Equal(zone.Apex)

@@ -67,7 +67,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	}
 
 	for _, r := range access.RulesIn(view) {
-		if map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.Person == name}[out.Kind] {
+		if map[string]bool{kindKey: r.Key == key, kindToken: r.Token == name, kindUser: r.User == name}[out.Kind] {
 			out.Rules = append(out.Rules, r.ID)
 		}
 	}
@@ -76,7 +76,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 	case kindToken:
 		_, err = s.RemoveToken(ctx, name)
 	case kindUser:
-		_, err = s.RemovePerson(ctx, name)
+		_, err = s.RemoveUser(ctx, name)
 	default:
 		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil && (hasKey || len(out.Rules) > 0) {
 			err = s.RemoveKeyWithRules(ctx, key)
@@ -94,7 +94,7 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 // secondary has its name. It returns an error unless exactly one credential matches, and has the role rules.
 func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (kind string, err error) {
 	allTokens, tokenErr := s.Tokens()
-	users, userErr := s.People()
+	users, userErr := s.Users()
 	if err := cmp.Or(tokenErr, userErr); err != nil {
 		return "", err
 	}

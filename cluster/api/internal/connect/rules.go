@@ -21,7 +21,7 @@ func (r *request) rule(view store.Reader, name record.Name) (rule access.Rule, e
 		rule.Token = r.credential
 		rule.Narrow = true
 	case kindUser:
-		rule.Person = r.credential
+		rule.User = r.credential
 	}
 
 	owner := name
@@ -45,7 +45,7 @@ func (r *request) rule(view store.Reader, name record.Name) (rule access.Rule, e
 	case rule.Match == access.MatchSubtree && owner == rule.Zone:
 		rule.Match = access.MatchAny
 	default:
-		rule.Owner = owner
+		rule.Name = owner
 	}
 
 	if err := checkWritable(view, zone, &rule); err != nil || r.Purpose != forAddress {
@@ -57,17 +57,17 @@ func (r *request) rule(view store.Reader, name record.Name) (rule access.Rule, e
 // checkAddresses returns an error if a router could not replace the addresses of its name.
 func checkAddresses(view store.Reader, zone record.Zone, rule *access.Rule) error {
 	for _, t := range []record.Type{record.TypePool, record.TypeAlias} {
-		if len(operator.ReadRRset(view, zone, rule.Owner, t).Data) > 0 {
+		if len(operator.ReadRRset(view, zone, rule.Name, t).Data) > 0 {
 			return invalid("names", "the addresses of %v come from its %v record; remove it first: `%s`",
-				rule.Owner, t, suggest.Command("eider record remove %v %v", rule.Owner, t))
+				rule.Name, t, suggest.Command("eider record remove %v %v", rule.Name, t))
 		}
 	}
 
 	for _, t := range rule.Types {
-		for _, ownership := range view.ClaimsOf(zone.Apex, rule.Owner, t) {
+		for _, ownership := range view.OwnershipsOf(zone.Apex, rule.Name, t) {
 			if ownership.Excludes(record.OwnerID(record.OwnerToken + rule.Token)) {
 				return invalid("names", "%v %v belongs to %q, so a router cannot change it; release it first: `%s`",
-					rule.Owner, t, ownership.Owner, suggest.Command("eider owner release --force %v %v", rule.Owner, t))
+					rule.Name, t, ownership.Owner, suggest.Command("eider owner release --force %v %v", rule.Name, t))
 			}
 		}
 	}
@@ -80,23 +80,23 @@ func checkWritable(view store.Reader, zone record.Zone, rule *access.Rule) error
 		return invalid("names", "%v is a secondary zone; connect the client to its primary", zone.Apex)
 	}
 
-	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
+	for name := rule.Name; len(name) > len(zone.Apex); name = name.Parent() {
 		if view.Get(zone.ID, name.Key(), record.TypeNS) != nil {
 			return invalid("names", "%v is delegated to other servers; connect the client to those", name)
 		}
 	}
 
-	for name := rule.Owner; len(name) > len(zone.Apex); name = name.Parent() {
+	for name := rule.Name; len(name) > len(zone.Apex); name = name.Parent() {
 		if above := name.Parent(); view.Get(zone.ID, above.Key(), record.TypeDNAME) != nil {
 			return invalid("names",
 				"the DNAME record of %v redirects all names below it; connect the client to a name at its target", above)
 		}
 	}
 
-	if rule.Match == access.MatchExact && view.Get(zone.ID, rule.Owner.Key(), record.TypeCNAME) != nil {
+	if rule.Match == access.MatchExact && view.Get(zone.ID, rule.Name.Key(), record.TypeCNAME) != nil {
 		return invalid("names", "%v is an alias, and can have no other records; if no other client needs it, remove it: `%s`; "+
 			"otherwise configure the client by hand, with a rule for the target of the alias: see `eider acl add --help`",
-			rule.Owner, suggest.Command("eider record remove %v CNAME", rule.Owner))
+			rule.Name, suggest.Command("eider record remove %v CNAME", rule.Name))
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func checkWritable(view store.Reader, zone record.Zone, rule *access.Rule) error
 func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
 	r.wideRules = nil
 	for _, stored := range access.RulesIn(view) {
-		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.Person != wanted[0].Person {
+		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.User != wanted[0].User {
 			continue
 		}
 

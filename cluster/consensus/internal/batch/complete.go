@@ -27,8 +27,8 @@ type Completer interface {
 // although pending entries contain others. A Completer without this method is called when no entry
 // is pending.
 type IndependenceChecker interface {
-	// Apart reports whether two lists of added changes are independent.
-	Apart(added, others [][]byte) bool
+	// AreIndependent reports whether two lists of added changes are independent.
+	AreIndependent(added, others [][]byte) bool
 }
 
 // ErrUnsigned means that the change was not made because the zone could not be signed.
@@ -90,7 +90,7 @@ func (b *Batcher) isIndependent(added [][]byte, inFlight *pendingEntries) bool {
 		return true
 	}
 	s, ok := b.machine.(IndependenceChecker)
-	return ok && s.Apart(added, others)
+	return ok && s.AreIndependent(added, others)
 }
 
 // requeue returns all changes except for the first n to the front of the queue. It returns the

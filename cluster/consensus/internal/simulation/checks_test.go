@@ -46,7 +46,7 @@ func (s *simulation) observeAll() {
 // observe checks what must hold in spite of the faults, and restarts a node that asks for it.
 func (s *simulation) observe(i int, n *consensus.Node) {
 	select {
-	case <-n.Anew():
+	case <-n.RestartRequired():
 		s.history.add("  node %d asks for a restart", i)
 		s.cluster.Stop(i)
 		s.start(i)

@@ -115,11 +115,11 @@ func (c *clients) proposeAt(ctx context.Context, n *consensus.Node, change recor
 	op := change.Ops[0]
 	term := n.Status().Term
 	if results[0].Status != record.OK {
-		c.t.Errorf("change of %s: %+v", op.Owner, record.FormatReasons(results)[0])
+		c.t.Errorf("change of %s: %+v", op.Name, record.FormatReasons(results)[0])
 	} else if op.Kind == record.OpAdd && term > 0 { // a node that has stopped reports no term
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.acknowledged = append(c.acknowledged, acknowledgement{op.Owner, results[0].Index, term})
+		c.acknowledged = append(c.acknowledged, acknowledgement{op.Name, results[0].Index, term})
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (c *clients) remember(ops []record.Op, outcome error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, op := range ops {
-		c.exists[op.Owner] = outcome == nil
+		c.exists[op.Name] = outcome == nil
 	}
 }
 
@@ -158,7 +158,7 @@ func (c *clients) newNames(op record.Op, zone string, count int) (ops []record.O
 	op.TTL = 60
 	op.Data = [][]byte{{192, 0, 2, 1}}
 	for range count {
-		op.Owner = record.MustName(fmt.Sprintf("h%d.%s", c.counter.Add(1), zone))
+		op.Name = record.MustName(fmt.Sprintf("h%d.%s", c.counter.Add(1), zone))
 		ops = append(ops, op)
 	}
 	return ops
@@ -177,12 +177,12 @@ func (c *clients) apexRecords(kind record.OpKind, zone string) []record.Op {
 // creation returns the op that creates a zone.
 func (c *clients) creation(zone string) record.Op {
 	apex := c.apexRecords(record.OpZoneCreate, zone)
-	return record.Op{Kind: record.OpZoneCreate, Owner: apex[0].Owner, TTL: 60, Data: append(apex[0].Data, apex[1].Data...)}
+	return record.Op{Kind: record.OpZoneCreate, Name: apex[0].Name, TTL: 60, Data: append(apex[0].Data, apex[1].Data...)}
 }
 
 // beginLoad returns the ops that open a load, and the op that commits it.
 func (c *clients) beginLoad(zone string) (begin []record.Op, commit record.Op) {
-	begin = append([]record.Op{{Kind: record.OpLoadBegin, Owner: record.MustName(zone)}}, c.apexRecords(record.OpLoadAdd, zone)...)
+	begin = append([]record.Op{{Kind: record.OpLoadBegin, Name: record.MustName(zone)}}, c.apexRecords(record.OpLoadAdd, zone)...)
 	id := c.newID()
 	for i := range begin {
 		begin[i].Load = id

@@ -215,7 +215,7 @@ func openMachine(dir string, beforeApply func(applied uint64, entries []*raft.Lo
 	if err := st.Load(context.Background()); err != nil {
 		return clustertest.Machine{}, errors.Join(err, st.Close())
 	}
-	fsm, err := checkpoint.New(st, checkpoint.Options{Dir: dir, FoldChanges: 500, VerifyEvery: verifyEvery})
+	fsm, err := checkpoint.New(st, checkpoint.Options{Dir: dir, CheckpointChanges: 500, VerifyEvery: verifyEvery})
 	if err != nil {
 		return clustertest.Machine{}, errors.Join(err, st.Close())
 	}

@@ -48,7 +48,7 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 	at := Addresses{Name: name, Zone: zone, owner: owner}
 	for _, t := range [...]record.Type{record.TypeA, record.TypeAAAA} {
 		stored := draft.RRsetIn(v, zone.ID, name, t)
-		ownerships := v.ClaimsOf(zone.Apex, name, t)
+		ownerships := v.OwnershipsOf(zone.Apex, name, t)
 		set := addressRRset{t: t, ttl: stored.TTL}
 		for _, data := range stored.Data {
 			addr, _ := netip.AddrFromSlice(data)
@@ -70,7 +70,7 @@ func ReadAddresses(v view.Reader, name record.Name, owner record.OwnerID) (Addre
 		}
 		at.rrsets = append(at.rrsets, set)
 
-		for _, data := range v.NoteOf(zone.Apex, name, t).Disabled {
+		for _, data := range v.AnnotationOf(zone.Apex, name, t).Disabled {
 			addr, _ := netip.AddrFromSlice(data)
 			at.others = append(at.others, addr)
 		}
@@ -155,7 +155,7 @@ func rdataOf(t record.Type, addrs, omitted []netip.Addr) (data [][]byte) {
 // unchanged returns the preconditions that the name still has the records that were read.
 func (a *Addresses) unchanged() (all []record.Precondition) {
 	for _, set := range a.rrsets {
-		pre := record.Precondition{Kind: record.PreRRsetEquals, Owner: a.Name, Type: set.t, Data: set.data}
+		pre := record.Precondition{Kind: record.PreRRsetEquals, Name: a.Name, Type: set.t, Data: set.data}
 		if len(set.data) == 0 {
 			pre.Kind = record.PreRRsetAbsent
 		}

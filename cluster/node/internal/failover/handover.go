@@ -82,8 +82,8 @@ type HandOver struct {
 	Members    func() []string
 	CanLead    func() bool // reports whether this node is a working full voter that can sign
 	IsRekeying func() bool
-	// Ask passes a request to HandleRequest of a member.
-	Ask func(ctx context.Context, id string, request []byte) ([]byte, error)
+	// Request passes a request to HandleRequest of a member.
+	Request func(ctx context.Context, id string, request []byte) ([]byte, error)
 	// TransferTo returns nil if this node is no longer the leader.
 	TransferTo func(ctx context.Context, id string) error
 
@@ -272,7 +272,7 @@ func (h *HandOver) askAll(ctx context.Context, ids []string, request probeReques
 	for i, id := range ids {
 		calls.Go(func() {
 			var response probeResponse
-			if b, err := h.Ask(ctx, id, encoded); err == nil && json.Unmarshal(b, &response) == nil {
+			if b, err := h.Request(ctx, id, encoded); err == nil && json.Unmarshal(b, &response) == nil {
 				responses[i] = response
 			}
 		})

@@ -31,7 +31,7 @@ func newVoters(primaries string, unreachable map[string]string) map[string]*Hand
 			Members:    func() []string { return []string{"a", "b", "c"} },
 			CanLead:    func() bool { return true },
 			IsRekeying: func() bool { return false },
-			Ask: func(_ context.Context, id string, request []byte) ([]byte, error) {
+			Request: func(_ context.Context, id string, request []byte) ([]byte, error) {
 				return nodes[id].HandleRequest(request)
 			},
 			TransferTo: func(context.Context, string) error { return nil },
@@ -67,7 +67,7 @@ func TestLeaderHandsOverOnlyToAVoterThatFailsLess(t *testing.T) {
 		{
 			rule: "voters with an earlier release", primaries: "P", unreachable: reach{"a": "P"},
 			prepare: func(v voters) {
-				v["a"].Ask = func(context.Context, string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
+				v["a"].Request = func(context.Context, string, []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
 			},
 		},
 		{

@@ -140,7 +140,7 @@ func (s *keeperState) searchNames(now time.Time) {
 		s.names = append(s.names, followingName{s.httpsName, record.OwnerHTTPS})
 	}
 	for zone := range v.Zones() {
-		for set := range v.Claims(zone.Apex, "") {
+		for set := range v.Ownerships(zone.Apex, "") {
 			if hasNodeAddresses(set) {
 				s.names = append(s.names, followingName{set.Name, record.OwnerNodes})
 			}
@@ -152,8 +152,8 @@ func (s *keeperState) searchNames(now time.Time) {
 	s.nextSearch = now.Add(searchPauseFactor * watch.Cost())
 }
 
-func hasNodeAddresses(set view.ClaimedSet) bool {
-	return set.Type.Address() && len(set.Claims.OwnedBy(record.OwnerNodes)) > 0
+func hasNodeAddresses(set view.OwnedSet) bool {
+	return set.Type.Address() && len(set.Ownerships.OwnedBy(record.OwnerNodes)) > 0
 }
 
 // mayAffectNames reports whether a search may find other names in one view than in the other. Its cost
@@ -178,7 +178,7 @@ func (s *keeperState) mayAffectNames(before, after *view.View) bool {
 	var settings view.ZoneWatcher
 	settings.Changed(before, nil) // the first call reports no zones
 	settings.Changed(after, func(apex record.Name) {
-		if !isAffected && !bytes.Equal(before.ZoneSetting(apex, record.ZoneNotes), after.ZoneSetting(apex, record.ZoneNotes)) {
+		if !isAffected && !bytes.Equal(before.ZoneSetting(apex, record.ZoneAttributesID), after.ZoneSetting(apex, record.ZoneAttributesID)) {
 			isAffected = hasNodeNames(before, apex) || hasNodeNames(after, apex)
 		}
 	})
@@ -188,7 +188,7 @@ func (s *keeperState) mayAffectNames(before, after *view.View) bool {
 // isOwnedByNodes reports whether any zone at or above a name has records of the nodes in that RRset.
 func isOwnedByNodes(v *view.View, name record.Name, t record.Type) bool {
 	for apex := name; ; apex = apex.Parent() {
-		if len(v.ClaimsOf(apex, name, t).OwnedBy(record.OwnerNodes)) > 0 {
+		if len(v.OwnershipsOf(apex, name, t).OwnedBy(record.OwnerNodes)) > 0 {
 			return true
 		}
 		if apex == record.Root {
@@ -198,7 +198,7 @@ func isOwnedByNodes(v *view.View, name record.Name, t record.Type) bool {
 }
 
 func hasNodeNames(v *view.View, apex record.Name) bool {
-	for set := range v.Claims(apex, "") {
+	for set := range v.Ownerships(apex, "") {
 		if hasNodeAddresses(set) {
 			return true
 		}

@@ -110,7 +110,7 @@ func (c *challenges) removals() (ops []record.Op) {
 			continue
 		}
 		if zone, ok := v.ZoneOf(at); ok {
-			for _, data := range v.ClaimsOf(zone.Apex, at, record.TypeTXT).OwnedBy(c.owner()) {
+			for _, data := range v.OwnershipsOf(zone.Apex, at, record.TypeTXT).OwnedBy(c.owner()) {
 				ops = append(ops, record.RemoveOp("", at, record.TypeTXT, bytes.Clone(data)))
 			}
 		}

@@ -439,7 +439,7 @@ type version struct {
 }
 
 func isMemberRecord(apex record.Name, set *record.RRset) bool {
-	return set.Type == record.TypePTR && len(set.Data) > 0 && set.Owner.Parent().Equal(apex.Below("zones"))
+	return set.Type == record.TypePTR && len(set.Data) > 0 && set.Name.Parent().Equal(apex.Below("zones"))
 }
 
 func readVersion(apex record.Name, sets iter.Seq[record.RRset]) version {
@@ -447,7 +447,7 @@ func readVersion(apex record.Name, sets iter.Seq[record.RRset]) version {
 	for set := range sets {
 		switch {
 		case isMemberRecord(apex, &set):
-			v.members[set.Owner.Lower()] = record.Name(set.Data[0]).Lower()
+			v.members[set.Name.Lower()] = record.Name(set.Data[0]).Lower()
 		case set.Type == record.TypeSOA && len(set.Data) > 0:
 			soa, _ := record.ParseSOA(set.Data[0]) // transfers and the store have validated it
 			v.serial = soa.Serial
@@ -489,7 +489,7 @@ func isForeign(view *store.View, zone record.Zone, theirs, ours version) bool {
 	for diff := range diffs {
 		for _, set := range diff.Removed {
 			if isMemberRecord(zone.Apex, &set) {
-				delete(members, set.Owner.Lower())
+				delete(members, set.Name.Lower())
 			}
 		}
 		maps.Copy(members, readVersion(zone.Apex, slices.Values(diff.Added)).members)

@@ -47,7 +47,7 @@ func (s testStore) create(zones ...string) testStore {
 }
 
 func (s testStore) set(zone string, n record.ZoneSetting, value ...[]byte) {
-	s.Must(record.Op{Kind: record.OpZoneSetting, Owner: record.MustName(zone), Type: n, Data: value})
+	s.Must(record.Op{Kind: record.OpZoneSetting, Name: record.MustName(zone), Type: n, Data: value})
 }
 
 // catalogVersion returns the catalog and its records.
@@ -87,7 +87,7 @@ func TestCatalogReplacesOnlyItsOwnVersions(t *testing.T) {
 		if tt.trial != nil {
 			copied, sets = newTestStore(t).create(tt.trial...).catalogVersion()
 		}
-		s.create("b.test.").Must(record.Op{Kind: record.OpZoneDelete, Owner: record.MustName("a.test.")})
+		s.create("b.test.").Must(record.Op{Kind: record.OpZoneDelete, Name: record.MustName("a.test.")})
 		zone, _ := s.catalogVersion()
 		if tt.setting != 0 {
 			s.set(catalog.String(), tt.setting, fmt.Append(nil, zone.Serial))

@@ -255,7 +255,7 @@ func (c ZoneComparer) store(ctx context.Context, compared *store.View, zone reco
 	}
 
 	sameSetting := record.ZoneSettingIs(zone.Apex, record.ZoneUsedSerial, compared.ZoneSetting(zone.Apex, record.ZoneUsedSerial))
-	sameSerial := record.Precondition{Kind: record.PreSerialIs, Owner: zone.Apex, Serial: zone.Serial}
+	sameSerial := record.Precondition{Kind: record.PreSerialIs, Name: zone.Apex, Serial: zone.Serial}
 	change := record.Change{By: "comparison with secondaries", Pre: []record.Precondition{sameSerial, sameSetting}, Ops: ops}
 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)

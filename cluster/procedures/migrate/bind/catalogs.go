@@ -103,11 +103,11 @@ func plainMembers(catalog *plan.Zone) (members []catalogs.Member, ok bool) {
 	content := draft.New(catalog.Apex, draft.Bounds{})
 	hasProperties := false
 	_, err := zonefile.ReadFile(catalog.File, options, func(rr zonefile.RR) error {
-		labels := strings.Split(rr.Owner.Lower().Under(catalog.Apex, record.Root).WithoutDot(), ".")
+		labels := strings.Split(rr.Name.Lower().Under(catalog.Apex, record.Root).WithoutDot(), ".")
 		for _, property := range []string{"primaries", "masters", "allow-query", "allow-transfer"} {
 			hasProperties = hasProperties || slices.Contains(labels, property)
 		}
-		return content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+		return content.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 	})
 	if err != nil || hasProperties {
 		return nil, false

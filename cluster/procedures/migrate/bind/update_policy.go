@@ -191,13 +191,13 @@ func (p *policyRule) complete(rule access.Rule, ownerText string) (_ access.Rule
 	rule.Zone = p.apex
 	rule.Allow = access.Update
 	rule.Types = p.types
-	if rule.Match, rule.Owner, err = access.ParseOwner(ownerText); err != nil {
+	if rule.Match, rule.Name, err = access.ParseOwner(ownerText); err != nil {
 		return rule, err
 	}
-	coversApex := rule.Match == access.MatchSubtree || (rule.Match == access.MatchWildcard && !p.apex.Equal(rule.Owner))
-	if coversApex && p.apex.In(rule.Owner) {
+	coversApex := rule.Match == access.MatchSubtree || (rule.Match == access.MatchWildcard && !p.apex.Equal(rule.Name))
+	if coversApex && p.apex.In(rule.Name) {
 		rule.Match = access.MatchAny
-		rule.Owner = ""
+		rule.Name = ""
 	}
 	err = rule.Check()
 	rule.Zone = ""
@@ -266,7 +266,7 @@ func firstOverlap(rules []access.Rule, rule access.Rule) int {
 func ownerRoot(r *access.Rule) record.Name {
 	switch {
 	case r.Match != access.MatchSelf:
-		return r.Owner
+		return r.Name
 	case r.UsesKerberos():
 		return ""
 	}

@@ -77,7 +77,7 @@ func IsNode(ctx context.Context, node *client.Client, address string) bool {
 	network, _ := client.SplitAddr(node.Addr())
 	for i := range status.Nodes {
 		n := &status.Nodes[i]
-		isOnThisHost := network == "unix" && n.ID == status.Asked
+		isOnThisHost := network == "unix" && n.ID == status.Responder
 		if slices.ContainsFunc(n.QueryAddrs, func(listener string) bool { return receives(listener, target, isOnThisHost) }) {
 			return true
 		}
@@ -174,7 +174,7 @@ func ClusterQuestions(node *client.Client, zones []record.Name) compare.Source {
 
 // putListed generates the queries for a record that a node has listed.
 func putListed(zone *questions.Zone, apex record.Name, r history.Record) error {
-	withoutView := r.Owner[:strings.LastIndexByte(r.Owner, '.')+1] // as in www.example.org.@office
+	withoutView := r.Name[:strings.LastIndexByte(r.Name, '.')+1] // as in www.example.org.@office
 	owner, err := record.ParseName(withoutView)
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func PutContent(content *draft.Content, put func(compare.Question) error) error 
 	zone := questions.Zone{Put: put}
 	for set := range content.RRsets() {
 		for _, data := range set.Data {
-			if err := zone.Record(content.Apex(), set.Owner, QueryType(set.Type, data)); err != nil {
+			if err := zone.Record(content.Apex(), set.Name, QueryType(set.Type, data)); err != nil {
 				return err
 			}
 		}

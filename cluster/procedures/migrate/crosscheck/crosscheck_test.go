@@ -38,15 +38,15 @@ func TestQueriesAskForTheTypesThatClientsGet(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			rr, err := zonefile.ParseRR("z.test. 60 "+tt.line, zonefile.LineOptions{})
 			require.NoError(t, err)
-			set := record.RRset{Owner: rr.Owner, Type: rr.Type, Data: [][]byte{rr.Data}}
+			set := record.RRset{Name: rr.Name, Type: rr.Type, Data: [][]byte{rr.Data}}
 			var fromFile, fromNode []compare.Question
 
-			require.NoError(t, zoneInto(&fromFile).Record(rr.Owner, rr.Owner, QueryType(rr.Type, rr.Data)))
+			require.NoError(t, zoneInto(&fromFile).Record(rr.Name, rr.Name, QueryType(rr.Type, rr.Data)))
 			for listed := range history.RecordsOf(set, func(record.Type) bool { return true }) {
-				require.NoError(t, putListed(zoneInto(&fromNode), rr.Owner, listed))
+				require.NoError(t, putListed(zoneInto(&fromNode), rr.Name, listed))
 			}
 
-			assert.Contains(t, fromFile, compare.DNSSECQuestion(rr.Owner, tt.want))
+			assert.Contains(t, fromFile, compare.DNSSECQuestion(rr.Name, tt.want))
 			assert.Equal(t, fromFile, fromNode)
 		})
 	}

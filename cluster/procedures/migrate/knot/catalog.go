@@ -58,7 +58,7 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 	for _, rr := range members {
 		member := zonefile.FormatRData(rr.Type, rr.Data)
 		template := templates[0]
-		if group := groups[strings.ToLower(rr.Owner.String())]; slices.Contains(templates, group) {
+		if group := groups[strings.ToLower(rr.Name.String())]; slices.Contains(templates, group) {
 			template = group
 		}
 		if name, err := record.ParseName(member); err != nil || r.configured[name.Lower()] {
@@ -91,7 +91,7 @@ func readCatalog(z *plan.Zone) (members []zonefile.RR, groups map[string]string,
 
 	groups = map[string]string{}
 	collect := func(rr zonefile.RR) error {
-		switch owner := strings.ToLower(rr.Owner.String()); {
+		switch owner := strings.ToLower(rr.Name.String()); {
 		case rr.Type == record.TypePTR && strings.HasSuffix(owner, ".zones."+strings.ToLower(z.Apex.String())):
 			members = append(members, rr)
 		case rr.Type == record.TypeTXT && strings.HasPrefix(owner, "group."):

@@ -126,7 +126,7 @@ func (j *journal) read() error {
 
 // recordKey identifies a record, regardless of its TTL.
 func recordKey(rr zonefile.RR) string {
-	return string(rr.Owner.Lower()) + string(rune(rr.Type)) + string(record.Canonical(rr.Type, rr.Data))
+	return string(rr.Name.Lower()) + string(rune(rr.Type)) + string(record.Canonical(rr.Type, rr.Data))
 }
 
 // add adds a record, or replaces the same record with another TTL. An SOA record also sets j.serial.

@@ -18,7 +18,7 @@ func TestOnlyEnumerationsIgnoreCase(t *testing.T) {
 
 func TestJournalMatchesATargetInAnyCase(t *testing.T) {
 	alias := func(target string) zonefile.RR {
-		return zonefile.RR{Owner: record.MustName("www.test"), Type: record.TypeCNAME, Data: []byte(record.MustName(target))}
+		return zonefile.RR{Name: record.MustName("www.test"), Type: record.TypeCNAME, Data: []byte(record.MustName(target))}
 	}
 
 	assert.Equal(t, recordKey(alias("old.test")), recordKey(alias("Old.Test")))

@@ -37,7 +37,7 @@ func (r *reader) updateRules(apex record.Name, in zoneItem, it *item, before, cl
 		for _, owner := range c.owners {
 			scoped := rule
 			var err error
-			if scoped.Match, scoped.Owner, err = access.ParseOwner(owner); err == nil {
+			if scoped.Match, scoped.Name, err = access.ParseOwner(owner); err == nil {
 				scoped.Zone = apex
 				scoped.Types = c.types
 				err = scoped.Check()

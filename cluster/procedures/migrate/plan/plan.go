@@ -114,9 +114,9 @@ type Zone struct {
 	// including file.
 	Include func(name string) string
 
-	Settings []string      // KEY=VALUE, as for `eider zone set`
-	Rules    []access.Rule // their Zone field is empty
-	Notes    []record.Op   // OpNotes: comments and disabled records
+	Settings    []string      // KEY=VALUE, as for `eider zone set`
+	Rules       []access.Rule // their Zone field is empty
+	Annotations []record.Op   // OpNotes: comments and disabled records
 	// Closed is the set of operations denied to all clients, regardless of Rules, because the old
 	// server restricts them in a way that access rules cannot express.
 	Closed access.Operation
@@ -159,7 +159,7 @@ type Zone struct {
 	IsNative bool
 	// ClientData is the value of record.ZoneClient, or nil.
 	ClientData []byte
-	// HasDatabase means that the old server can store ClientData and Notes with the zone. No transfer has them.
+	// HasDatabase means that the old server can store ClientData and Annotations with the zone. No transfer has them.
 	HasDatabase bool
 }
 

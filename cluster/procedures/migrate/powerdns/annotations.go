@@ -74,7 +74,7 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 			continue
 		}
 
-		annotation := record.Note{Comments: set.comments}
+		annotation := record.Annotation{Comments: set.comments}
 		for _, line := range set.disabled {
 			_, err := zonefile.Read(strings.NewReader("$ORIGIN .\n"+line),
 				zonefile.Options{Name: "record", Form: zonefile.RFC1035, Origin: record.Root, Part: true}, func(rr zonefile.RR) error {
@@ -90,12 +90,12 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 			continue
 		}
 
-		if size, err := annotation.Append(nil); err != nil || len(size) > record.MaxNote {
+		if size, err := annotation.Append(nil); err != nil || len(size) > record.MaxAnnotation {
 			r.plan.NotImported(d.at, "", "comments and disabled records of %s %s: longer than %d bytes in total",
-				set.name, set.kind, record.MaxNote)
+				set.name, set.kind, record.MaxAnnotation)
 			continue
 		}
-		op, err := record.NoteOp(apex, owner, t, annotation.TTL, annotation.Comments, annotation.Disabled)
+		op, err := record.AnnotateOp(apex, owner, t, annotation.TTL, annotation.Comments, annotation.Disabled)
 		if err != nil {
 			r.plan.NotImported(d.at, "", "comments of %s %s: %v", set.name, set.kind, err)
 			continue
@@ -104,7 +104,7 @@ func (r *reader) annotationOps(d *domain, apex record.Name) (ops []record.Op) {
 	}
 
 	slices.SortFunc(ops, func(a, b record.Op) int {
-		return cmp.Or(bytes.Compare(a.Owner.Key(), b.Owner.Key()), cmp.Compare(a.Type, b.Type))
+		return cmp.Or(bytes.Compare(a.Name.Key(), b.Name.Key()), cmp.Compare(a.Type, b.Type))
 	})
 	return ops
 }

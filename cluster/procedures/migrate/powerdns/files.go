@@ -28,28 +28,28 @@ func (r *reader) convertFile(d *domain, z *plan.Zone) {
 		content := strings.Join(u.Words[min(1, len(u.Words)):], " ")
 		switch {
 		case !isPowerDNSOnly(u):
-			r.plan.NotImported(plan.Location{File: u.File, Line: u.Line}, "", "record %s: %s", u.Name(), u.What)
+			r.plan.NotImported(plan.Location{File: u.File, Line: u.Line}, "", "record %s: %s", u.Describe(), u.What)
 		case strings.EqualFold(u.Words[0], "LUA"):
 			at := d.at
 			d.at = plan.Location{File: u.File, Line: u.Line}
-			if r.convertLUA(d, row{name: u.Owner.String(), kind: "LUA", content: content, ttl: u.TTL}) &&
+			if r.convertLUA(d, row{name: u.Name.String(), kind: "LUA", content: content, ttl: u.TTL}) &&
 				!r.mayServe("enable-lua-records") && d.meta.first("ENABLE-LUA-RECORDS") != "1" {
 				// Unlike a database, a zone file is written for one server, so the record is
 				// intentional.
 				r.plan.Difference(d.at, "`eider record remove`, to keep it disabled",
-					"the LUA record of %s is enabled by the import; in PowerDNS it is disabled, as `enable-lua-records` is off", u.Owner)
+					"the LUA record of %s is enabled by the import; in PowerDNS it is disabled, as `enable-lua-records` is off", u.Name)
 			}
 			d.at = at
 		default:
 			d.autoHintRecords = append(d.autoHintRecords,
-				autoHintRecord{row{name: u.Owner.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
+				autoHintRecord{row{name: u.Name.String(), kind: strings.ToUpper(u.Words[0]), content: content, ttl: u.TTL}, u.Origin})
 		}
 		return nil
 	}
 
 	if _, err := zonefile.ReadFile(z.File, o, func(rr zonefile.RR) error {
 		if r.ignoresDNAME(d, rr) {
-			r.addRecord(d, row{name: rr.Owner.String(), kind: "DNAME", content: zonefile.FormatRData(rr.Type, rr.Data), ttl: rr.TTL})
+			r.addRecord(d, row{name: rr.Name.String(), kind: "DNAME", content: zonefile.FormatRData(rr.Type, rr.Data), ttl: rr.TTL})
 			return nil
 		}
 
@@ -100,7 +100,7 @@ func (r *reader) ignoresDNAME(d *domain, rr zonefile.RR) bool {
 
 // isPowerDNSOnly reports whether only PowerDNS supports a record.
 func isPowerDNSOnly(u zonefile.Unread) bool {
-	if u.Owner == "" || len(u.Words) < 2 {
+	if u.Name == "" || len(u.Words) < 2 {
 		return false
 	}
 	return strings.EqualFold(u.Words[0], "LUA") || hasAutoHint(u.Words[0], strings.Join(u.Words[1:], " "))

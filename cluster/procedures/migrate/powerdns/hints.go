@@ -38,7 +38,7 @@ func (r *reader) addAutoHints(d *domain, start int64) {
 			Unread: func(zonefile.Unread) error { return nil },
 		}, func(rr zonefile.RR) error {
 			if a, ok := netip.AddrFromSlice(rr.Data); ok && rr.Type.IsGenerated() {
-				addresses[rr.Owner.Lower()] = append(addresses[rr.Owner.Lower()], a)
+				addresses[rr.Name.Lower()] = append(addresses[rr.Name.Lower()], a)
 			}
 			return nil
 		})

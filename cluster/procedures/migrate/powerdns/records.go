@@ -120,7 +120,7 @@ func (r *reader) writeRecord(d *domain, row row) {
 	case err != nil && !validIfLenient(line):
 		r.reportInvalid(d, row.name, err)
 		return
-	case err == nil && nameErr == nil && !rr.Owner.In(apex):
+	case err == nil && nameErr == nil && !rr.Name.In(apex):
 		r.plan.Difference(d.at, "", "record %s is outside zone %s and is skipped; PowerDNS does not serve it either", row.name, d.name)
 		return
 	case err == nil:

@@ -149,6 +149,6 @@ func TestIgnoredDNAMEOfAFileIsDisabled(t *testing.T) {
 
 	require.NoError(t, err)
 	require.Len(t, p.Zones, 1)
-	assert.Len(t, p.Zones[0].Notes, 1)
+	assert.Len(t, p.Zones[0].Annotations, 1)
 	assert.NotContains(t, zoneTexts(t, p), "DNAME")
 }

@@ -135,7 +135,7 @@ func (r *reader) addZone(d *domain, file *plan.Zone) error {
 			"the zone is presigned, and PowerDNS does not store the NSEC records that its signatures cover")
 		return nil
 	default:
-		z.Notes = r.annotationOps(d, apex)
+		z.Annotations = r.annotationOps(d, apex)
 		z.Unsigned = d.presigned() && r.Unsigned
 	}
 

@@ -32,25 +32,25 @@ func (p *promotion) attributeOps(ctx context.Context, z *Zone) ([]record.Op, err
 
 	var wanted draft.RecordSet
 	for _, rr := range z.oldDisabled() {
-		wanted.Add(rr.Owner, rr.Type, rr.Data)
+		wanted.Add(rr.Name, rr.Type, rr.Data)
 	}
 
 	ops := []record.Op{migrate.ClientDataOp(z.old)}
 	for _, rr := range stored.allDisabled {
 		// Removing a disabled record would also remove the same record from the responses.
-		isGone := !wanted.Has(rr.Owner, rr.Type, rr.Data) && !stored.served.Has(rr.Owner, rr.Type, rr.Data)
+		isGone := !wanted.Has(rr.Name, rr.Type, rr.Data) && !stored.served.Has(rr.Name, rr.Type, rr.Data)
 		if isGone {
-			ops = append(ops, record.RemoveOp(z.apex, rr.Owner, rr.Type, rr.Data).WithFlags(record.OpNoted))
+			ops = append(ops, record.RemoveOp(z.apex, rr.Name, rr.Type, rr.Data).WithFlags(record.OpAnnotated))
 		}
 	}
-	return append(ops, z.old.Notes...), nil
+	return append(ops, z.old.Annotations...), nil
 }
 
 // oldDisabled returns the records that are disabled at the old server.
 func (z *Zone) oldDisabled() (records []zonefile.RR) {
-	for _, op := range z.old.Notes {
+	for _, op := range z.old.Annotations {
 		for _, data := range op.Data[1:] { // the first element has the comments
-			records = append(records, zonefile.RR{Owner: op.Owner, Type: op.Type, TTL: op.TTL, Data: data})
+			records = append(records, zonefile.RR{Name: op.Name, Type: op.Type, TTL: op.TTL, Data: data})
 		}
 	}
 	return records
@@ -103,10 +103,10 @@ func (p *promotion) compareDisabled(ctx context.Context, z *Zone) error {
 
 	known := &stored.served // PowerDNS may have the same record twice, once disabled
 	for _, rr := range stored.allDisabled {
-		known.Add(rr.Owner, rr.Type, rr.Data)
+		known.Add(rr.Name, rr.Type, rr.Data)
 	}
 	for _, rr := range old {
-		if !known.Has(rr.Owner, rr.Type, rr.Data) {
+		if !known.Has(rr.Name, rr.Type, rr.Data) {
 			z.set(Differs, "the cluster lacks the disabled record `%s`", formatRecord(rr))
 			break
 		}

@@ -157,7 +157,7 @@ func (p *promotion) compareKeys(ctx context.Context, apex record.Name) string {
 	var ours [][]byte
 	var signers []uint16
 	for _, key := range status[0].Keys {
-		if key.Shown {
+		if key.IsPublished {
 			ours = append(ours, key.DNSKEY)
 		}
 		if key.Signs {

@@ -36,11 +36,11 @@ import (
 
 // Options are the choices of the user. Messages refer to them by the flags of `eider zone promote`.
 type Options struct {
-	Zones     []record.Name     // empty: all that follow From
-	From      secondary.Primary // the old server; zero: the primary of Zones
-	OldConfig *plan.Plan        // the configuration of the old server, or nil
-	DryRun    bool              // only compare
-	Patience  time.Duration     // maximum wait for the end of the next transfer
+	Zones           []record.Name     // empty: all that follow From
+	From            secondary.Primary // the old server; zero: the primary of Zones
+	OldConfig       *plan.Plan        // the configuration of the old server, or nil
+	DryRun          bool              // only compare
+	TransferTimeout time.Duration     // maximum wait for the end of the next transfer
 
 	// RereadConfig, if not nil, returns OldConfig again after the confirmation, which may have taken long.
 	RereadConfig func() (*plan.Plan, error)
@@ -313,7 +313,7 @@ func (p *promotion) skipUnlessNamed(ctx context.Context, z *Zone) (err error) {
 	case z.settings["catalog"] != "" || z.settings["from"] != "":
 		z.Reason = "it is a catalog, or a member of one"
 	case z.settings["dnssec"] == "":
-		_, err = p.node.Records(ctx, client.Filter{Zone: z.apex, Owner: z.apex, Type: record.TypeDNSKEY}, func(history.Record) error {
+		_, err = p.node.Records(ctx, client.Filter{Zone: z.apex, Name: z.apex, Type: record.TypeDNSKEY}, func(history.Record) error {
 			z.Reason = "its signing keys are not here; as a primary zone it turns bogus, unless you import them and set dnssec=on"
 			return nil
 		})
@@ -396,7 +396,7 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 				return err
 			}
 
-			isTransferring := current.Pulling && current.Error == ""
+			isTransferring := current.Refreshing && current.Error == ""
 			hasProgress = hasProgress || hasEnded || isTransferring
 		}
 
@@ -404,7 +404,7 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 			next = time.Now().Add(repeat)
 		}
 		if hasProgress {
-			deadline = time.Now().Add(p.opts.Patience)
+			deadline = time.Now().Add(p.opts.TransferTimeout)
 		}
 		pending = waiting
 		progress(total-len(pending), total)
@@ -418,8 +418,8 @@ func (p *promotion) awaitRefreshes(ctx context.Context, pending []pendingRefresh
 	for _, r := range pending {
 		r.set(Failed, "the refresh has not succeeded in time; see `eider cluster health`, or raise --retry-for")
 		for i := range status.Nodes {
-			if at := slices.IndexFunc(status.Nodes[i].PullErrors, func(f secondary.Failure) bool { return f.Zone == r.Name }); at >= 0 {
-				p.failRefresh(r.Zone, status.Nodes[i].PullErrors[at].Error)
+			if at := slices.IndexFunc(status.Nodes[i].RefreshErrors, func(f secondary.Failure) bool { return f.Zone == r.Name }); at >= 0 {
+				p.failRefresh(r.Zone, status.Nodes[i].RefreshErrors[at].Error)
 			}
 		}
 	}
@@ -612,7 +612,7 @@ func (p *promotion) makePrimary(ctx context.Context, z *Zone) error {
 
 	results, err := p.node.Propose(ctx, []record.Change{{
 		Pre: []record.Precondition{
-			{Kind: record.PreSerialIs, Owner: z.apex, Serial: z.serial},
+			{Kind: record.PreSerialIs, Name: z.apex, Serial: z.serial},
 			record.ZoneSettingIs(z.apex, record.ZoneSecondary, value),
 		},
 		Ops: append(ops, attributes[:fitting]...),

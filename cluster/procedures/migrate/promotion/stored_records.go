@@ -38,11 +38,11 @@ func (p *promotion) compareStored(ctx context.Context, z *Zone, old *draft.Conte
 	hasDNAME := false
 	for set := range old.RRsets() {
 		hasDNAME = hasDNAME || set.Type == record.TypeDNAME
-		if !p.isHidden(z, set.Owner, set.Type) {
+		if !p.isHidden(z, set.Name, set.Type) {
 			continue
 		}
 		for _, data := range set.Data {
-			hidden = append(hidden, zonefile.RR{Owner: set.Owner, Type: set.Type, TTL: set.TTL, Data: data})
+			hidden = append(hidden, zonefile.RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: data})
 		}
 	}
 	if hidden == nil && !hasDNAME {
@@ -54,7 +54,7 @@ func (p *promotion) compareStored(ctx context.Context, z *Zone, old *draft.Conte
 		return err
 	}
 
-	if at := slices.IndexFunc(hidden, func(rr zonefile.RR) bool { return !stored.served.Has(rr.Owner, rr.Type, rr.Data) }); at >= 0 {
+	if at := slices.IndexFunc(hidden, func(rr zonefile.RR) bool { return !stored.served.Has(rr.Name, rr.Type, rr.Data) }); at >= 0 {
 		z.lacksHidden = formatRecord(hidden[at])
 	}
 	old.Remove(&stored.disabledDNAMEs)
@@ -80,12 +80,12 @@ func (p *promotion) readStored(ctx context.Context, z *Zone) (*storedRecords, er
 		}
 
 		for _, rr := range recordsOf(line.RRset) {
-			stored.served.Add(rr.Owner, rr.Type, rr.Data)
+			stored.served.Add(rr.Name, rr.Type, rr.Data)
 		}
 		for _, rr := range recordsOf(line.Disabled) {
 			stored.allDisabled = append(stored.allDisabled, rr)
 			if rr.Type == record.TypeDNAME {
-				stored.disabledDNAMEs.Add(rr.Owner, rr.Type, rr.Data)
+				stored.disabledDNAMEs.Add(rr.Name, rr.Type, rr.Data)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func recordsOf(set *client.WireRRset) (records []zonefile.RR) {
 		return nil
 	}
 	for _, data := range set.Data {
-		records = append(records, zonefile.RR{Owner: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: data})
+		records = append(records, zonefile.RR{Name: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: data})
 	}
 	return records
 }

@@ -45,9 +45,9 @@ func TestRecordsThatNoResponseShowsAreComparedAsStored(t *testing.T) {
 			rr, err := zonefile.ParseRR(tt.old, zonefile.LineOptions{})
 			require.NoError(t, err)
 			old := draft.New(zone.apex, draft.Bounds{})
-			require.NoError(t, old.Add(rr.Owner, rr.Type, rr.TTL, rr.Data))
+			require.NoError(t, old.Add(rr.Name, rr.Type, rr.TTL, rr.Data))
 
-			here := &client.WireRRset{Name: []byte(rr.Owner), Type: uint16(rr.Type), Data: [][]byte{[]byte(record.MustName(tt.targetHere))}}
+			here := &client.WireRRset{Name: []byte(rr.Name), Type: uint16(rr.Type), Data: [][]byte{[]byte(record.MustName(tt.targetHere))}}
 			line := client.StateLine{RRset: here}
 			if rr.Type == record.TypeDNAME {
 				line = client.StateLine{Disabled: here}

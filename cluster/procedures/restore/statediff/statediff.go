@@ -227,7 +227,7 @@ func memberItems(s State) items {
 
 func deletedZoneItems(s State) items {
 	list := items{}
-	for version := range s.Kept() {
+	for version := range s.Retained() {
 		if version.Deleted {
 			list[version.Apex.String()] = fmt.Sprint(version.Time)
 		}

@@ -62,7 +62,7 @@ func (c *comparison) compareRecords(from, to record.Zone) {
 	add := func(change Change, sets []record.RRset) {
 		for _, set := range sets {
 			kind := Records
-			if set.Type == record.TypeZONEMD && set.Owner.Equal(from.Apex) {
+			if set.Type == record.TypeZONEMD && set.Name.Equal(from.Apex) {
 				kind = Digests
 			}
 			if set.Type == record.TypeSOA && len(set.Data) == 1 {
@@ -112,10 +112,10 @@ func writtenRRsets(sets iter.Seq[record.RRset], own, other *draft.Classes) iter.
 // is the same lease.
 func (c *comparison) ownershipItems(s State, apex record.Name) items {
 	list := items{}
-	for set := range s.Claims(apex, "") {
-		before := c.from.ClaimsOf(apex, set.Name, set.Type)
-		after := c.to.ClaimsOf(apex, set.Name, set.Type)
-		for _, ownership := range set.Claims {
+	for set := range s.Ownerships(apex, "") {
+		before := c.from.OwnershipsOf(apex, set.Name, set.Type)
+		after := c.to.OwnershipsOf(apex, set.Name, set.Type)
+		for _, ownership := range set.Ownerships {
 			from := before.Of(set.Type, ownership.RData)
 			to := after.Of(set.Type, ownership.RData)
 			if ownership.Owner == record.OwnerReverse || (from.SameTerms(to) && from.Expires <= to.Expires) {
@@ -126,7 +126,7 @@ func (c *comparison) ownershipItems(s State, apex record.Name) items {
 				end = time.Unix(ownership.Expires, 0).UTC()
 			}
 			text := fmt.Sprintf("%s %s %s ; %s", set.Name, zonefile.TypeString(set.Type), zonefile.FormatRData(set.Type, ownership.RData),
-				operator.DescribeClaim(ownership.Owner, end))
+				operator.DescribeOwnership(ownership.Owner, end))
 			list[text] = fmt.Sprint(ownership.Shared)
 		}
 	}
@@ -135,9 +135,9 @@ func (c *comparison) ownershipItems(s State, apex record.Name) items {
 
 func commentItems(s State, apex record.Name) items {
 	list := items{}
-	for set := range s.Notes(apex, "") {
-		for _, comment := range set.Note.Comments {
-			list[fmt.Sprintf("%s %s ; %q", set.Owner.Lower(), zonefile.TypeString(set.Type), comment.Text)] += comment.Account + "\n"
+	for set := range s.Annotations(apex, "") {
+		for _, comment := range set.Annotation.Comments {
+			list[fmt.Sprintf("%s %s ; %q", set.Name.Lower(), zonefile.TypeString(set.Type), comment.Text)] += comment.Account + "\n"
 		}
 	}
 	return list
@@ -145,9 +145,9 @@ func commentItems(s State, apex record.Name) items {
 
 func disabledItems(s State, apex record.Name) items {
 	list := items{}
-	for set := range s.Notes(apex, "") {
-		for _, data := range set.Note.Disabled {
-			list[withSpaces(zonefile.FormatRR(zonefile.RR{Owner: set.Owner.Lower(), Type: set.Type, TTL: set.Note.TTL, Data: data}))] = ""
+	for set := range s.Annotations(apex, "") {
+		for _, data := range set.Annotation.Disabled {
+			list[withSpaces(zonefile.FormatRR(zonefile.RR{Name: set.Name.Lower(), Type: set.Type, TTL: set.Annotation.TTL, Data: data}))] = ""
 		}
 	}
 	return list

@@ -99,7 +99,7 @@ type MemberList struct {
 		In    bool   `json:"in"`
 		Voter bool   `json:"voter"`
 	} `json:"nodes"`
-	Asking []struct {
+	JoinRequests []struct {
 		ID string `json:"id"`
 	} `json:"asking"`
 }

@@ -36,7 +36,7 @@ const (
 	morningStep     = 15
 	workingSteps    = 18
 
-	changesByPeople = 4 // each day
+	changesByUsers = 4 // each day
 )
 
 // FullSize is the Options.Clients that gives about 5,000 changes of DHCP each day.
@@ -244,7 +244,7 @@ func (m *Month) planDay() (plan [stepsPerDay][]func() error) {
 
 	plan[certificateStep] = append(plan[certificateStep], m.renewCertificates)
 
-	zones := slices.Repeat([]string{BusyZone}, changesByPeople)
+	zones := slices.Repeat([]string{BusyZone}, changesByUsers)
 	zones[0] = PublicZone
 	if m.Day%7 == 0 {
 		zones = append(zones, QuietZone)

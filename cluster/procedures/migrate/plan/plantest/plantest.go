@@ -49,8 +49,8 @@ func Text(p *plan.Plan, err error, dir string) string {
 		}
 		fmt.Fprintln(&b, strings.Join(words, " "))
 
-		for _, op := range z.Notes {
-			fmt.Fprintf(&b, "  note %s %s", op.Owner, zonefile.TypeString(op.Type))
+		for _, op := range z.Annotations {
+			fmt.Fprintf(&b, "  note %s %s", op.Name, zonefile.TypeString(op.Type))
 			comments, _ := record.DecodeComments(op.Data[0])
 			for _, c := range comments {
 				fmt.Fprintf(&b, " %q by %q at %d", c.Text, c.Account, c.Time)

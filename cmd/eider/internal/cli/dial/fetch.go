@@ -53,7 +53,7 @@ func ParseZone(r io.Reader, apex record.Name) (*draft.Content, error) {
 	held := draft.New(apex, draft.Bounds{})
 	_, err := zonefile.Read(r, zonefile.Options{Name: "the node's zone", Form: zonefile.RFC1035, Origin: apex, Lenient: true},
 		func(rr zonefile.RR) error {
-			return held.Add(rr.Owner, rr.Type, rr.TTL, rr.Data)
+			return held.Add(rr.Name, rr.Type, rr.TTL, rr.Data)
 		})
 	if err == nil {
 		err = held.Check()

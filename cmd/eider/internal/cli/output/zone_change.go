@@ -55,7 +55,7 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 	}
 
 	for _, l := range e.Changes {
-		lines = append(lines, withComment(l.String(), operator.DescribeClaim(l.OwnerID, l.Expires)))
+		lines = append(lines, withComment(l.String(), operator.DescribeOwnership(l.OwnerID, l.Expires)))
 	}
 
 	for _, l := range e.Attributes {
@@ -71,7 +71,7 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 		if l.Disabled {
 			state = "disabled"
 		}
-		lines = append(lines, withComment(text+" "+l.RData, state, operator.DescribeClaim(l.OwnerID, l.Expires)))
+		lines = append(lines, withComment(text+" "+l.RData, state, operator.DescribeOwnership(l.OwnerID, l.Expires)))
 	}
 	return lines
 }
@@ -104,7 +104,7 @@ func FormatZoneChange(e history.ChangeEntry, withZone bool) string {
 	if e.OwnerID != "" {
 		what = "owner=" + string(e.OwnerID) + " " + what
 	}
-	switch status := cmp.Or(e.Trial, e.Undone); status {
+	switch status := cmp.Or(e.Confirmation, e.Undone); status {
 	case "": // neither a trial nor undone
 	case "pending":
 		what += " (to be confirmed)"

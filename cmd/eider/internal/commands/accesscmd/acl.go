@@ -129,7 +129,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 	}
 
 	r.Token = c.String("token")
-	r.Person = c.String("user")
+	r.User = c.String("user")
 	r.Group = c.String("group")
 	r.Principal = access.Principal(c.String("principal")).Canonical()
 	r.Realm = c.String("realm")
@@ -162,7 +162,7 @@ func parseRule(c *cli.Context) (r access.Rule, err error) {
 		r.Allow |= op
 	}
 
-	if r.Match, r.Owner, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
+	if r.Match, r.Name, err = zoneconfig.ParseRuleOwner(c.String("name")); err != nil {
 		return r, fmt.Errorf("--name: %w", err)
 	}
 

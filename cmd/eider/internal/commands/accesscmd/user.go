@@ -70,7 +70,7 @@ func formatUser(u *tokens.User) string {
 	}
 	second := "none"
 	if u.Factor {
-		second = "yes, " + operator.Count(u.Paper, "recovery code")
+		second = "yes, " + operator.Count(u.RecoveryCodes, "recovery code")
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", u.Name, u.Role, u.Made.Format(time.RFC3339), state, second)
 }

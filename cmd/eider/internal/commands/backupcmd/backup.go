@@ -85,7 +85,7 @@ func summarizeBackup(f *backup.File) backupSummary {
 			out.skipped = append(out.skipped, zone.Apex.String())
 		}
 	}
-	for zv := range view.Kept() {
+	for zv := range view.Retained() {
 		if zv.Deleted {
 			out.Deleted++
 		}

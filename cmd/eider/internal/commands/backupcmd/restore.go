@@ -92,7 +92,7 @@ func restoreBackup(c *cli.Context) error {
 	}
 	opts := restore.Options{
 		Exact: c.Bool("exact"), WithCredentials: c.Bool(flagWithCredentials), WithoutKeys: c.Bool(withoutKeys),
-		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, Patience: c.Duration(option.RetryFor),
+		WithSettings: c.Bool(flagWithSettings), DryRun: dry != nil, RetryFor: c.Duration(option.RetryFor),
 		OverwriteNewer: c.Bool(flagOverwriteNewer), Force: c.Bool("force"), FetchKey: dial.FetchKey,
 	}
 

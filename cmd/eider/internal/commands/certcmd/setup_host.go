@@ -146,7 +146,7 @@ func (s *Store) checkNoRekey(c *cli.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot check whether the rekey is finished: %w; start the node", err)
 	}
-	if slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked && n.Rekey.IsUnfinished() }) {
+	if slices.ContainsFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Responder && n.Rekey.IsUnfinished() }) {
 		return errors.New("a rekey is replacing the CA; continue with `eider cluster rekey finish`")
 	}
 	return nil
@@ -241,7 +241,7 @@ func (s *Store) checkMembers(c *cli.Context, ca *x509.Certificate) (trustingOthe
 			"run `%s` on the host of rotate-ca, or disconnect them with --force",
 			strings.Join(outdated, ", "), suggest.Command("eider cluster invite %v", outdated))
 	}
-	return memberIDs(status, func(n *monitor.NodeStatus) bool { return n.TrustedCAs > 1 && n.ID != status.Asked }), nil
+	return memberIDs(status, func(n *monitor.NodeStatus) bool { return n.TrustedCAs > 1 && n.ID != status.Responder }), nil
 }
 
 // retireOnHost is retire-ca for a host of `eider setup`, which has the files of only one node, and

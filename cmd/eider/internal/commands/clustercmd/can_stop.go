@@ -54,7 +54,7 @@ func waitUntilStoppable(ctx context.Context, node *client.Client) (monitor.Clust
 // of the cluster: the node has keys that its secret_file does not decrypt but a secret in its memory
 // does, and no node reports that its own file decrypts all keys.
 func checkSecretSurvives(status monitor.ClusterStatus) error {
-	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked })
+	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Responder })
 	if at < 0 || status.Nodes[at].Conditions.Secret.Remembered == 0 {
 		return nil
 	}
@@ -65,14 +65,14 @@ func checkSecretSurvives(status monitor.ClusterStatus) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("node %s would forget a secret that no usable secret_file has; see `eider cluster health`", status.Asked)
+	return fmt.Errorf("node %s would forget a secret that no usable secret_file has; see `eider cluster health`", status.Responder)
 }
 
 // checkStoppable returns an error if the quorum depends on the node that reported the status. Other
 // voters count if they follow the leader, have the entries up to commit, and reach each other. A
 // non-voter and the only node of a cluster may stop, and so may a voter after the quorum is lost.
 func checkStoppable(status monitor.ClusterStatus, commit uint64, linkAge time.Duration) error {
-	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Asked })
+	at := slices.IndexFunc(status.Nodes, func(n monitor.NodeStatus) bool { return n.ID == status.Responder })
 	if at < 0 || !status.Nodes[at].Voter || len(status.Nodes) == 1 {
 		return nil
 	}

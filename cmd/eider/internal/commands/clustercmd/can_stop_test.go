@@ -23,7 +23,7 @@ func TestNodeCanStopIfAnotherFileHasItsSecret(t *testing.T) {
 		{monitor.NodeStatus{SecretID: "b", Conditions: replaced.Conditions}, false},
 		{monitor.NodeStatus{Role: monitor.RoleUnreachable}, false},
 	} {
-		err := checkSecretSurvives(monitor.ClusterStatus{Asked: "0", Nodes: []monitor.NodeStatus{replaced, tt.other}})
+		err := checkSecretSurvives(monitor.ClusterStatus{Responder: "0", Nodes: []monitor.NodeStatus{replaced, tt.other}})
 		assert.Equal(t, tt.canStop, err == nil, "beside secret %q", tt.other.SecretID)
 	}
 }
@@ -91,7 +91,7 @@ func TestNodeCanStopUnlessQuorumNeedsIt(t *testing.T) {
 				}
 			}
 
-			err := checkStoppable(monitor.ClusterStatus{Asked: "0", Nodes: tt.nodes}, commit, time.Second)
+			err := checkStoppable(monitor.ClusterStatus{Responder: "0", Nodes: tt.nodes}, commit, time.Second)
 
 			if tt.canStop {
 				assert.NoError(t, err)

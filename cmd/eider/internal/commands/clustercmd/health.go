@@ -36,9 +36,9 @@ func clusterHealthCommand() *cli.Command {
 
 // healthReport is the output of --json.
 type healthReport struct {
-	Status   string            `json:"status"`          // ok, warning or critical
-	Asked    string            `json:"asked,omitempty"` // ID of the node that responded
-	Problems []monitor.Problem `json:"problems"`
+	Status    string            `json:"status"`          // ok, warning or critical
+	Responder string            `json:"asked,omitempty"` // ID of the node that responded
+	Problems  []monitor.Problem `json:"problems"`
 }
 
 func checkClusterHealth(c *cli.Context) error {
@@ -47,7 +47,7 @@ func checkClusterHealth(c *cli.Context) error {
 	}
 
 	st, err := fetchClusterStatus(c)
-	report := healthReport{Status: "ok", Asked: st.Asked}
+	report := healthReport{Status: "ok", Responder: st.Responder}
 	var misuse *cmdline.Error
 	switch {
 	case errors.As(err, &misuse):

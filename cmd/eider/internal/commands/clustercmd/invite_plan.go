@@ -64,7 +64,7 @@ func planInvitations(
 		return nil, err
 	}
 
-	self, status := p.find(p.status.Asked)
+	self, status := p.find(p.status.Responder)
 	secret := status.Conditions.Secret
 	if issuer.Config.NoBootstrap && secret.Remembered > 0 {
 		return nil, fmt.Errorf("the secret_file of node %s is wrong, and must not spread; see `eider cluster health`", self.ID)
@@ -379,7 +379,7 @@ func (p *invitationPlan) open(ctx context.Context, node *client.Client, in invit
 	offer.Lifetime = p.lifetime()
 	offer.Config = files.ConfigText
 	offer.Certificate = files.Certificate().Raw
-	_, inviter := p.find(p.status.Asked)
+	_, inviter := p.find(p.status.Responder)
 	offer.Secrets = append(files.FurtherSecrets(), inviter.SecretID)
 	for _, ca := range p.issuer.Bundle.All() {
 		offer.CAs = append(offer.CAs, pki.CAID(ca))

@@ -45,7 +45,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 		return err
 	}
 
-	for _, a := range m.Asking {
+	for _, a := range m.JoinRequests {
 		output.Message(c, "node %s at %s requests to join (%v ago); to admit it: %s",
 			a.ID, a.Address, time.Since(a.At).Round(time.Second), suggest.Command("eider cluster admit %v", a.ID))
 	}
@@ -160,7 +160,7 @@ func missingToJoin(m consensus.Member, id string, vote bool) string {
 // printJoinHint prints how to continue if the admitted node has not requested to join: it may not
 // be running, or may have another ID.
 func printJoinHint(c *cli.Context, id string, m consensus.Members) {
-	if slices.ContainsFunc(m.Asking, func(a consensus.Asking) bool { return a.ID == id }) {
+	if slices.ContainsFunc(m.JoinRequests, func(a consensus.JoinRequest) bool { return a.ID == id }) {
 		return
 	}
 
@@ -171,7 +171,7 @@ func printJoinHint(c *cli.Context, id string, m consensus.Members) {
 	output.Notice(c, "node %s has not requested to join yet; start it with --join %s. To undo the admission: %s",
 		id, address, suggest.Command("eider cluster remove %v", id))
 
-	for _, a := range m.Asking {
+	for _, a := range m.JoinRequests {
 		output.Notice(c, "node %s at %s requests to join; to admit it: %s",
 			a.ID, a.Address, suggest.Command("eider cluster admit %v", a.ID))
 	}
@@ -302,10 +302,10 @@ func leaveCluster(ctx context.Context, c *cli.Context, node *client.Client, id s
 	if id != "" {
 		if st, err := node.Cluster(ctx); err != nil {
 			return err
-		} else if st.Asked != id {
+		} else if st.Responder != id {
 			return fmt.Errorf("connected to node %s, but only the connected node can leave; "+
 				"run the command on the host of %s, or select it with -n or --socket",
-				st.Asked, id)
+				st.Responder, id)
 		}
 	}
 
@@ -388,7 +388,7 @@ func isHealthy(ctx context.Context, node *client.Client, id string) bool {
 	st, err := node.Cluster(ctx)
 	return err == nil && slices.ContainsFunc(st.Nodes, func(n monitor.NodeStatus) bool {
 		responds := n.Role != monitor.RoleUnreachable && n.Error == ""
-		isHealthy := len(n.Troubles) == 0 && n.Diverged == 0 && n.LeftBehind == 0
+		isHealthy := len(n.DiskErrors) == 0 && n.Diverged == 0 && n.LeftBehind == 0
 		return n.ID == id && responds && isHealthy
 	})
 }

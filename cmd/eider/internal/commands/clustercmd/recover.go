@@ -146,7 +146,7 @@ func recoverFromDirs(c *cli.Context, dirs []string) error {
 		if points[i], err = node.CheckpointIn(dir); err == nil {
 			disks[i], err = consensus.InspectDisk(dir, logDirs[i], points[i])
 		}
-		disks[i].Where = dir
+		disks[i].Location = dir
 		if err != nil {
 			disks[i].Error = err.Error()
 		}
@@ -239,7 +239,7 @@ func printDisks(c *cli.Context, disks []consensus.Disk) (int, error) {
 			note = "most recent"
 		}
 		if d.Error != "" {
-			fmt.Fprintf(w, "%s\t-\t-\t-\t-\t-\t-\t-\t%s\t%s\n", output.OrDash(d.ID), d.Where, d.Error)
+			fmt.Fprintf(w, "%s\t-\t-\t-\t-\t-\t-\t-\t%s\t%s\n", output.OrDash(d.ID), d.Location, d.Error)
 			continue
 		}
 
@@ -248,7 +248,7 @@ func printDisks(c *cli.Context, disks []consensus.Disk) (int, error) {
 			sum = fmt.Sprintf("%016x", d.StateSum)
 		}
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\n",
-			d.ID, d.Epoch, d.LastTerm, d.LastIndex, d.Applied, d.Checkpoint, sum, output.YesNo(d.Voter), d.Where, note)
+			d.ID, d.Epoch, d.LastTerm, d.LastIndex, d.Applied, d.Checkpoint, sum, output.YesNo(d.Voter), d.Location, note)
 	}
 	if err := errors.Join(w.Flush(), err); err != nil {
 		return best, err

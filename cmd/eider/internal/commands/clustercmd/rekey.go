@@ -74,7 +74,7 @@ func parseRekey(c *cli.Context) (host rekey.Host, opts rekey.Options, err error)
 
 func rekeyOutput(c *cli.Context) rekey.Output {
 	return rekey.Output{
-		Sayf:      func(format string, a ...any) { say(c, format, a...) },
+		Noticef:   func(format string, a ...any) { say(c, format, a...) },
 		Warnf:     output.Warner(c),
 		Removed:   func(done client.MemberResult) { noteFormerServers(c, done) },
 		Canceling: func(list invitation.List) { warnUnreachable(c, list) },
@@ -102,7 +102,7 @@ func startRekey(c *cli.Context) error {
 		return err
 	}
 	if opts.DryRun {
-		say(c, "would print a command for each of: %s", output.OrDash(strings.Join(started.Guests, ", ")))
+		say(c, "would print a command for each of: %s", output.OrDash(strings.Join(started.NeedInvitation, ", ")))
 		return endRekeyDryRun(c)
 	}
 
@@ -118,7 +118,7 @@ func startRekey(c *cli.Context) error {
 // inviteGuests runs `cluster invite` for the members that lack the new files.
 func inviteGuests(ctx context.Context, c *cli.Context, host rekey.Host, started rekey.Started) error {
 	issuer, err := nodefiles.OpenIssuer(host.ConfigPath, "")
-	if err != nil || len(started.Guests) == 0 {
+	if err != nil || len(started.NeedInvitation) == 0 {
 		return err
 	}
 
@@ -131,7 +131,7 @@ func inviteGuests(ctx context.Context, c *cli.Context, host rekey.Host, started 
 	if started.OrderMatters {
 		say(c, "run the commands in this order: if this host fails, only a host with the new CA key can continue")
 	}
-	return invite(ctx, c, node, issuer, started.Guests)
+	return invite(ctx, c, node, issuer, started.NeedInvitation)
 }
 
 func finishRekey(c *cli.Context) error {

@@ -72,7 +72,7 @@ func (r statusReport) overview(c *cli.Context, width int) string {
 			row[2] = fmt.Sprint(n.Zones)
 			row[3] = fmt.Sprintf("%.0f", n.QueriesPerSecond)
 		}
-		if n.ID == r.Asked {
+		if n.ID == r.Responder {
 			zones = n.Zones
 			alerts = n.Alerts
 		}
@@ -198,7 +198,7 @@ func printClusterStatus(ctx context.Context, c *cli.Context, node *client.Client
 	}
 
 	width := output.Width(c.App.Writer)
-	output.Line(c, "%s", output.Wrap(fmt.Sprintf("%s (connected to node %s)", describeLeader(leader), st.Asked), width))
+	output.Line(c, "%s", output.Wrap(fmt.Sprintf("%s (connected to node %s)", describeLeader(leader), st.Responder), width))
 	rows := [][]string{strings.Fields("NODE ROLE VOTE TERM APPLIED CHECKPOINT LAG STALE QPS ZONES QUERY LABELS VERSION")}
 	for _, n := range st.Nodes {
 		row := fmt.Sprintf("%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\t%.0f\t%d\t%s\t%s\t%s",

@@ -12,7 +12,7 @@ import (
 func TestOverviewSumsUpNodesAndShowsEachCauseOnce(t *testing.T) {
 	now := time.Date(2026, 3, 4, 5, 6, 0, 0, time.Local)
 	st := statusReport{
-		monitor.ClusterStatus{Asked: "b", Nodes: []monitor.NodeStatus{
+		monitor.ClusterStatus{Responder: "b", Nodes: []monitor.NodeStatus{
 			{ID: "a", Role: "leader", Leader: "a", Voter: true, Zones: 3, QueriesPerSecond: 10, LastBackup: now.Add(-72 * time.Hour)},
 			{ID: "b", Leader: "a", Lag: 1, Zones: 2, QueriesPerSecond: 5, LastBackup: now, QueryAddrs: []string{":53"}},
 			{ID: "c", Role: monitor.RoleUnreachable, PublicAddrs: []string{"192.0.2.3:53"}},

@@ -82,7 +82,7 @@ type dnssecFinding struct {
 const maxDNSSECFindings = 100
 
 func (r *dnssecReport) add(p validator.Problem) {
-	f := dnssecFinding{Severity: "warning", Kind: p.Kind, Name: p.Owner.String(), Text: p.String(), Explanation: p.Kind.Explanation()}
+	f := dnssecFinding{Severity: "warning", Kind: p.Kind, Name: p.Name.String(), Text: p.String(), Explanation: p.Kind.Explanation()}
 	if p.Type != 0 {
 		f.Type = p.Type.String()
 	}
@@ -207,7 +207,7 @@ func checkListedZones(c *cli.Context) error {
 
 // addDigest verifies the ZONEMD record of a zone, if it has one.
 func (r *dnssecReport) addDigest(content *draft.Content) {
-	p := validator.Problem{Owner: content.Apex(), Kind: validator.KindZONEMD}
+	p := validator.Problem{Name: content.Apex(), Kind: validator.KindZONEMD}
 	switch outcome, err := zonemd.Verify(content.Apex(), content.RRsets()); {
 	case err != nil:
 		p.Text = fmt.Sprintf(": %v", err)
@@ -244,7 +244,7 @@ func validateContent(c *cli.Context, content *draft.Content, onlyKeys bool) (val
 	if c.IsSet("ds") && len(ds) == 0 {
 		report.Warnings++
 		report.Problems = append(report.Problems, validator.Problem{
-			Owner:   content.Apex(),
+			Name:    content.Apex(),
 			Kind:    validator.KindInsecure,
 			Warning: true,
 			Text:    " has no usable DS in the parent zone",
@@ -340,7 +340,7 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 	add := func(rr zonefile.RR) error {
 		switch isSOA := rr.Type == record.TypeSOA; {
 		case content == nil && isSOA:
-			content = draft.New(cmp.Or(apex, rr.Owner), draft.Bounds{})
+			content = draft.New(cmp.Or(apex, rr.Name), draft.Bounds{})
 		case isSOA && record.EqualRData(rr.Type, rr.Data, content.SOA()):
 			return nil
 		}
@@ -350,7 +350,7 @@ func readSignedZone(c *cli.Context, apex record.Name) (*draft.Content, error) {
 			return nil
 		}
 		for _, rr := range pending {
-			if err := content.Add(rr.Owner, rr.Type, rr.TTL, rr.Data); err != nil {
+			if err := content.Add(rr.Name, rr.Type, rr.TTL, rr.Data); err != nil {
 				return fmt.Errorf("%s:%d: %w", rr.File, rr.Line, err)
 			}
 		}
@@ -465,7 +465,7 @@ func readDS(c *cli.Context, apex record.Name) (ds [][]byte, err error) {
 	_, err = zonefile.ReadFile(source,
 		zonefile.Options{Form: zonefile.RFC1035, Origin: record.Root, Part: true, Lenient: true, IncludeAny: true},
 		func(rr zonefile.RR) error {
-			if rr.Type == record.TypeDS && rr.Owner.Equal(apex) {
+			if rr.Type == record.TypeDS && rr.Name.Equal(apex) {
 				ds = append(ds, rr.Data)
 			}
 			return nil

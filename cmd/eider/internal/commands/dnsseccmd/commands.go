@@ -149,7 +149,7 @@ func formatSigningState(s *signer.Status) string {
 	}
 
 	for _, k := range s.Keys {
-		if (k.Shown || !k.Leaves) && !k.Other {
+		if (k.IsPublished || !k.Leaves) && !k.Other {
 			text += fmt.Sprintf("  %s %d", keyRole(k), k.Tag)
 		}
 	}
@@ -194,7 +194,7 @@ func keyRole(k signer.Key) string {
 // hasEarlyDS reports whether the parent zone has a DS before the zone has asked for its first one.
 func hasEarlyDS(s *signer.Status) bool {
 	// With other signers, the DS is theirs, and no resolver queries this cluster yet.
-	if !s.Secure || s.Elsewhere != nil {
+	if !s.Secure || s.MultiSigner != nil {
 		return false
 	}
 

@@ -33,7 +33,7 @@ func printDS(c *cli.Context, s *signer.Status) error {
 		return output.JSON(c, registrarKeys(s))
 	}
 
-	if s.Elsewhere != nil {
+	if s.MultiSigner != nil {
 		printKeysForOtherSigners(c, s)
 	}
 	if warning := publicationWarning(s); warning != "" {
@@ -176,7 +176,7 @@ func printSafeDS(c *cli.Context, s *signer.Status) error {
 
 // explainSeenDS returns what remains to be done for a zone whose DS records were seen in the parent zone.
 func explainSeenDS(s *signer.Status) error {
-	hasOldDS := slices.ContainsFunc(s.Keys, func(k signer.Key) bool { return k.AtParent && !k.Asked })
+	hasOldDS := slices.ContainsFunc(s.Keys, func(k signer.Key) bool { return k.AtParent && !k.IsDSRequested })
 	switch {
 	case hasOldDS && s.SeesParent():
 		return command.Skipped("the parent zone has the new DS record; have the old one removed")
@@ -312,8 +312,8 @@ func isRolling(ctx context.Context, node *client.Client, apex record.Name, algor
 	}
 
 	return slices.ContainsFunc(list[0].Keys, func(key signer.Key) bool {
-		isArriving := !key.Shown && !key.Leaves
-		isLeaving := key.Shown && key.Leaves
+		isArriving := !key.IsPublished && !key.Leaves
+		isLeaving := key.IsPublished && key.Leaves
 		return isArriving || isLeaving
 	})
 }
@@ -323,7 +323,7 @@ func isRolling(ctx context.Context, node *client.Client, apex record.Name, algor
 func printKeysForOtherSigners(c *cli.Context, s *signer.Status) {
 	output.Line(c, "; to be published by the other signers of the zone, next to their own keys:")
 	for _, k := range s.Keys {
-		if !k.Other && k.Shown && !k.Leaves {
+		if !k.Other && k.IsPublished && !k.Leaves {
 			output.Line(c, "%s IN DNSKEY %s", s.Zone, zonefile.FormatRData(record.TypeDNSKEY, k.DNSKEY))
 		}
 	}

@@ -17,7 +17,7 @@ func TestPendingDSNamesZoneThatWaitsForNodes(t *testing.T) {
 	c := cli.NewContext(cli.NewApp(), flags, nil)
 
 	for reason, want := range map[string]bool{"nodes": true, "caches": false, "": false} {
-		zone := signer.Status{State: signer.StateSigned, Secure: true, Waits: reason, Keys: []signer.Key{{KSK: true, Asked: true}}}
+		zone := signer.Status{State: signer.StateSigned, Secure: true, Waits: reason, Keys: []signer.Key{{KSK: true, IsDSRequested: true}}}
 		err := printSafeDS(c, &zone)
 		if _, isSkipped := errors.AsType[command.Skipped](err); isSkipped != want {
 			t.Errorf("waiting for %q: got %v, want skipped = %t", reason, err, want)

@@ -29,7 +29,7 @@ import (
 
 // apexRData returns the RDATA of the records of a type at the apex of a zone.
 func apexRData(ctx context.Context, node *client.Client, apex record.Name, t record.Type) (list [][]byte, err error) {
-	_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: apex, Type: t}, func(r history.Record) error {
+	_, err = node.Records(ctx, client.Filter{Zone: apex, Name: apex, Type: t}, func(r history.Record) error {
 		rdata, err := zonefile.ParseRData(t, r.RData)
 		list = append(list, rdata)
 		return err
@@ -240,7 +240,7 @@ func writeKeyFiles(path string, apex record.Name, k *dnssec.Key, use signer.Key)
 	}
 
 	// Without this file, BIND's dnssec-policy takes a single key for a KSK, and replaces it.
-	if use.KSK && use.ZSK && use.Shown {
+	if use.KSK && use.ZSK && use.IsPublished {
 		state := fmt.Appendf(nil, singleKeyState, k.Algorithm(), dnssec.KeyBits(k.DNSKEY), use.Made.UTC().Format(bindTimeLayout))
 		if err := atomicfile.Create(path+".state", state, 0o644); !errors.Is(err, fs.ErrExist) {
 			return err
@@ -274,7 +274,7 @@ func formatBINDTimes(use signer.Key) string {
 
 	made := use.Made.UTC().Format(bindTimeLayout)
 	lines := fmt.Sprintf("Created: %s\n", made)
-	if !use.Shown {
+	if !use.IsPublished {
 		return lines
 	}
 

@@ -96,7 +96,7 @@ func parseChangeFilter(c *cli.Context) (f history.Filter, err error) {
 		return f, err
 	}
 	if target, err := zonefile.ParseTarget(c.String("name")); err == nil && target.Type == record.TypeView {
-		f.Name = target.Owner // the records of NAME@VIEW are stored at NAME
+		f.Name = target.Name // the records of NAME@VIEW are stored at NAME
 	}
 	if text := c.String("type"); text != "" {
 		if f.Type, err = cmdline.ParseType(c, text); err != nil {

@@ -126,7 +126,7 @@ func zoneFileQuestions(src zoneload.Source) compare.Source {
 	return func(_ context.Context, put func(compare.Question) error) error {
 		zone := questions.Zone{Put: put}
 		return zoneload.EachRecord(src, func(apex record.Name, rr zonefile.RR) error {
-			return zone.Record(apex, rr.Owner, crosscheck.QueryType(rr.Type, rr.Data))
+			return zone.Record(apex, rr.Name, crosscheck.QueryType(rr.Type, rr.Data))
 		})
 	}
 }

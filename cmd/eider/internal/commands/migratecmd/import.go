@@ -227,7 +227,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 	}
 
 	im := migrate.Importer{
-		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), Patience: c.Duration(option.RetryFor),
+		Plan: p, Node: node, Lenient: c.Bool("lenient"), Without: without, Open: c.Bool("open"), RetryFor: c.Duration(option.RetryFor),
 		Options: option.OfChange(c), Follow: follow, Progress: progressNotices(c, ""),
 	}
 	im.OldServer, im.Unasked = serverToAsk(ctx, c, node, p, follow)
@@ -299,7 +299,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.Left, "zone"))
+		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.NotAttempted, "zone"))
 	case len(done.Failures) > 0:
 		return exit.QuietError{}
 	}
@@ -309,8 +309,8 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 // printImportResult prints the numbers of imported keys, access rules, zones and records.
 func printImportResult(c *cli.Context, done *migrate.Result) {
 	existing := ""
-	if done.Here > 0 {
-		existing = "; skipped " + operator.Count(done.Here, "existing zone")
+	if done.Unchanged > 0 {
+		existing = "; skipped " + operator.Count(done.Unchanged, "existing zone")
 	}
 	keys := operator.Count(done.Keys, "key")
 	if done.Keytab > 0 {

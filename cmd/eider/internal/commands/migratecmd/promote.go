@@ -47,7 +47,7 @@ func Promote() *cli.Command {
 }
 
 func parsePromotion(c *cli.Context) (opts promotion.Options, err error) {
-	opts = promotion.Options{DryRun: c.Bool(option.DryRun), Patience: c.Duration(option.RetryFor), FetchKey: dial.FetchKey}
+	opts = promotion.Options{DryRun: c.Bool(option.DryRun), TransferTimeout: c.Duration(option.RetryFor), FetchKey: dial.FetchKey}
 	if c.NArg() == 0 && !c.IsSet("from") {
 		return opts, cmdline.Errorf(c, "ZONE or --from is missing")
 	}

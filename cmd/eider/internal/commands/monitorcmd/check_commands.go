@@ -62,7 +62,7 @@ func checkDataDir(c *cli.Context) error {
 		return cmdline.Errorf(c, "%s is a file; name the directory of data_dir in the configuration", dir)
 	}
 
-	files, err := node.CheckFolder(dir, c.String(option.RaftDir))
+	files, err := node.CheckDataDir(dir, c.String(option.RaftDir))
 	if err != nil {
 		return err
 	}
@@ -92,9 +92,9 @@ func printDataDirReport(c *cli.Context, r dataDirReport) error {
 		if !f.OK {
 			what = "BAD"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", what, f.File, f.Says)
-		if f.Then != "" {
-			fmt.Fprintf(w, "\t\t-> %s\n", f.Then)
+		fmt.Fprintf(w, "%s\t%s\t%s\n", what, f.File, f.Text)
+		if f.NextStart != "" {
+			fmt.Fprintf(w, "\t\t-> %s\n", f.NextStart)
 		}
 	}
 	return w.Flush()

@@ -153,7 +153,7 @@ func listRoutes(c *cli.Context, word string) error {
 	rows := api.Routes()
 	if word != "" {
 		word = strings.ToLower(word)
-		rows = slices.DeleteFunc(rows, func(r *route.Route) bool { return !strings.Contains(strings.ToLower(r.Pattern()+" "+r.Sum), word) })
+		rows = slices.DeleteFunc(rows, func(r *route.Route) bool { return !strings.Contains(strings.ToLower(r.Pattern()+" "+r.Summary), word) })
 		if len(rows) == 0 {
 			return fmt.Errorf("no API route matches %q; `eider api` lists all routes", word)
 		}
@@ -166,7 +166,7 @@ func listRoutes(c *cli.Context, word string) error {
 
 	w := output.Columns(c.App.Writer)
 	for _, r := range rows {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", r.Method, r.Path, r.Sum)
+		fmt.Fprintf(w, "%s\t%s\t%s\n", r.Method, r.Path, r.Summary)
 		if word == "" {
 			continue
 		}
@@ -196,7 +196,7 @@ type routeSummary struct {
 
 func describeRoutes(routes []*route.Route) (list []routeSummary) {
 	for _, r := range routes {
-		s := routeSummary{Method: r.Method, Path: r.Path, Summary: r.Sum, Parameters: map[string]string{}, MaxBody: r.BodyLimit(0)}
+		s := routeSummary{Method: r.Method, Path: r.Path, Summary: r.Summary, Parameters: map[string]string{}, MaxBody: r.BodyLimit(0)}
 		if r.Role != route.NoAuth {
 			s.Role = string(r.Role)
 		}

@@ -92,7 +92,7 @@ func runNode(c *cli.Context) error {
 
 	// From here on, a signal must end the process. A restart would forget it, and printing may block.
 	exit.ReleaseSignals(c.Context)
-	if errors.Is(err, node.ErrAnew) {
+	if errors.Is(err, node.ErrRestartRequired) {
 		if c.Err() != nil {
 			return nil
 		}
@@ -105,7 +105,7 @@ func runNode(c *cli.Context) error {
 	return err
 }
 
-// serveNode runs a node until a signal arrives or it has to restart (node.ErrAnew), and stops it.
+// serveNode runs a node until a signal arrives or it has to restart (node.ErrRestartRequired), and stops it.
 func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 	if c.Args().Present() {
 		return cmdline.NewError("node", fmt.Errorf("unexpected arguments %q; the command takes only flags", c.Args().Slice()))
@@ -147,7 +147,7 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 		}
 	}
 
-	restart := errors.Is(err, node.ErrAnew)
+	restart := errors.Is(err, node.ErrRestartRequired)
 	if restart {
 		err = nil
 	}
@@ -155,7 +155,7 @@ func serveNode(c *cli.Context, queue *logqueue.Queue) error {
 		return errors.Join(err, cmdline.PrefixError("stop", stopping))
 	}
 	if restart {
-		return node.ErrAnew
+		return node.ErrRestartRequired
 	}
 	if err == nil && settings.Narrator != nil {
 		settings.Narrator.ReportStop(settings.Node.ID)

@@ -56,7 +56,7 @@ func (a arguments) records(c *cli.Context, purpose zonefile.ArgPurpose) (zonefil
 func (a arguments) nameAndView(c *cli.Context) (name record.Name, view string, err error) {
 	parsed, errParsed := arguments{words: a.words[:1], zone: a.zone}.records(c, zonefile.ToSelect)
 	if errParsed == nil && parsed.View != "" {
-		return parsed.Owner, parsed.View, nil
+		return parsed.Name, parsed.View, nil
 	}
 
 	// A full name needs no escapes here, since the argument has no other fields.
@@ -69,7 +69,7 @@ func (a arguments) nameAndView(c *cli.Context) (name record.Name, view string, e
 		return "", "", cmdline.Errorf(c, "expected only a name, got %q", a.words[0])
 	}
 
-	return parsed.Owner, "", errParsed
+	return parsed.Name, "", errParsed
 }
 
 // name parses the first argument of a command that takes no view.

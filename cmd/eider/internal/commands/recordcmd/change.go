@@ -155,7 +155,7 @@ func submitChange(ctx context.Context, c *cli.Context, node *client.Client, chan
 
 	answer := output.ParseAnswer(reply)
 	if c.Command.Name == "set" && isForTerminal(c) && output.DryRunOf(c) == nil { // a dry run prints its differences
-		printRemoved(ctx, c, node, change.Owner, answer)
+		printRemoved(ctx, c, node, change.Name, answer)
 	}
 	return command.WaitForSecondaries(c, node, answer.Zones...)
 }
@@ -196,7 +196,7 @@ func printRemoved(ctx context.Context, c *cli.Context, node *client.Client, name
 				return other.Sign == "+" && other.Type == line.Type && other.RData == line.RData
 			})
 			if !isKept && !history.ChangesWithSerial(line.Type) {
-				output.Line(c, "removed: %s %d IN %s %s", line.Owner, line.TTL, line.Type, line.RData)
+				output.Line(c, "removed: %s %d IN %s %s", line.Name, line.TTL, line.Type, line.RData)
 			}
 		}
 		return nil

@@ -21,13 +21,13 @@ import (
 
 // commentedRRset is the output of `eider record show --json`.
 type commentedRRset struct {
-	Zone     string             `json:"zone"`
-	Name     string             `json:"name"`
-	Type     string             `json:"type"`
-	TTL      uint32             `json:"ttl"`
-	Records  []string           `json:"records"`
-	Comments []operator.Comment `json:"comments"`
-	Claims   []operator.Claim   `json:"claims,omitempty"`
+	Zone       string               `json:"zone"`
+	Name       string               `json:"name"`
+	Type       string               `json:"type"`
+	TTL        uint32               `json:"ttl"`
+	Records    []string             `json:"records"`
+	Comments   []operator.Comment   `json:"comments"`
+	Ownerships []operator.Ownership `json:"claims,omitempty"`
 }
 
 // viewType is the type of records that replace others for the clients of a view.
@@ -100,7 +100,7 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 			if set.Comments == nil {
 				set.Comments = []operator.Comment{}
 			}
-			shown := commentedRRset{set.Zone, set.Name, set.Type, set.TTL, set.Records, set.Comments, set.Claims}
+			shown := commentedRRset{set.Zone, set.Name, set.Type, set.TTL, set.Records, set.Comments, set.Ownerships}
 			if err := output.JSON(c, shown); err != nil {
 				return err
 			}
@@ -119,8 +119,8 @@ func showRecords(ctx context.Context, c *cli.Context, node *client.Client, a rrs
 			}
 
 			ownership := ""
-			if i := slices.IndexFunc(set.Claims, func(claim operator.Claim) bool { return claim.Record == data }); i >= 0 {
-				ownership = ownershipComment(set.Claims[i].OwnerID, set.Claims[i].Expires)
+			if i := slices.IndexFunc(set.Ownerships, func(claim operator.Ownership) bool { return claim.Record == data }); i >= 0 {
+				ownership = ownershipComment(set.Ownerships[i].OwnerID, set.Ownerships[i].Expires)
 			}
 			output.Line(c, "%s\t%d\tIN\t%s\t%s%s", set.Name, set.TTL, set.Type, data, ownership)
 		}

@@ -150,7 +150,7 @@ type additionList struct {
 // add checks a record, and appends its input line.
 func (l *additionList) add(rr zonefile.RR) error {
 	at := fmt.Sprintf("%s:%d", rr.File, rr.Line)
-	repeated, hasOriginTwice := diagnose.RepeatedOrigin(rr.Owner, rr.Type, rr.Data)
+	repeated, hasOriginTwice := diagnose.RepeatedOrigin(rr.Name, rr.Type, rr.Data)
 	l.records++
 	switch {
 	case rr.Type == record.TypeSOA:
@@ -168,7 +168,7 @@ func (l *additionList) add(rr zonefile.RR) error {
 		rr.HasTTL = true
 	}
 
-	set := string(record.AppendTypeKey(rr.Owner.Key(), rr.Type))
+	set := string(record.AppendTypeKey(rr.Name.Key(), rr.Type))
 	if v, ok := record.SplitInView(rr.Data); ok && rr.Type == record.TypeView { // each view and type has its own TTL
 		set += v.View + " " + zonefile.TypeString(v.Type)
 		if !hasOwnTTL {
@@ -188,14 +188,14 @@ func (l *additionList) add(rr zonefile.RR) error {
 	l.seen[set] = true
 
 	// One operation is reserved for a zone that auto_zone creates.
-	size := opOverhead + len(rr.Owner) + len(rr.Data)
+	size := opOverhead + len(rr.Name) + len(rr.Data)
 	if last := len(l.parts) - 1; last < 0 || l.room < size || len(l.parts[last]) == console.MaxTransaction-1 {
 		l.parts = append(l.parts, nil)
 		l.room = maxChangeData
 	}
 
 	last := len(l.parts) - 1
-	l.parts[last] = append(l.parts[last], addition{text: "ADD: " + text, line: rr.Line, name: rr.Owner, rrType: rr.Type})
+	l.parts[last] = append(l.parts[last], addition{text: "ADD: " + text, line: rr.Line, name: rr.Name, rrType: rr.Type})
 	l.room -= size
 	return nil
 }

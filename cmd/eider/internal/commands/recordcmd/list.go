@@ -41,14 +41,14 @@ func parseRecordFilter(c *cli.Context, args arguments) (f client.Filter, err err
 		}
 	}
 	if args.word(0) != "" {
-		if f.Owner, err = parseFilterName(c, args); err != nil {
+		if f.Name, err = parseFilterName(c, args); err != nil {
 			return f, err
 		}
 	}
 
 	f.Zone = args.zone
 	f.Below = c.Bool("below")
-	if f.Below && f.Owner == "" {
+	if f.Below && f.Name == "" {
 		return f, cmdline.Errorf(c, "--below requires the argument NAME")
 	}
 	return f, nil
@@ -71,27 +71,27 @@ func parseFilterName(c *cli.Context, args arguments) (record.Name, error) {
 
 func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) error {
 	n, err := printRecords(ctx, c, node, f)
-	isOneName := f.Owner != "" && f.Zone == "" && !f.Below
+	isOneName := f.Name != "" && f.Zone == "" && !f.Below
 
 	// With --json, an empty list is a success, unless the name may have been meant as one of another zone.
 	typed, _ := zonefile.ParseName(c.Args().First())
-	wasCompleted := f.Zone != "" && f.Owner != "" && !typed.Equal(f.Owner)
+	wasCompleted := f.Zone != "" && f.Name != "" && !typed.Equal(f.Name)
 	needsMatch := !c.Bool("json") || (wasCompleted && strings.Contains(c.Args().First(), "."))
 	isEmpty := err == nil && n == 0 && needsMatch
 	if isOneName && (isEmpty || output.IsTerminal(output.Unescaped(c.App.ErrWriter))) {
-		if _, err := node.Zone(ctx, f.Owner); err == nil {
+		if _, err := node.Zone(ctx, f.Name); err == nil {
 			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`",
-				suggest.Command("eider record list --zone=%v", f.Owner))
+				suggest.Command("eider record list --zone=%v", f.Name))
 		}
 	}
 
-	if isEmpty && f.Zone != "" && f.Owner != "" { // the name may have been completed
-		return fmt.Errorf("%w at %s", errNoRecord, f.Owner)
+	if isEmpty && f.Zone != "" && f.Name != "" { // the name may have been completed
+		return fmt.Errorf("%w at %s", errNoRecord, f.Name)
 	}
 	if isEmpty {
 		return errNoRecord
 	}
-	if err != nil && isOneName && diagnose.LooksUnqualified(f.Owner) {
+	if err != nil && isOneName && diagnose.LooksUnqualified(f.Name) {
 		return fmt.Errorf("%w; names are absolute unless you add --zone ZONE", err)
 	}
 	return explainViewInName(c, err, "`eider record show NAME@VIEW` prints the records of a view")
@@ -113,7 +113,7 @@ var errNoRecord = errors.New("no such record")
 // printRecords prints the records that match a filter, and returns their number. On a terminal, the list of
 // a zone omits signatures and the denial of existence, which would outnumber the other records.
 func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f client.Filter) (n int, err error) {
-	omitsSigning := f.Zone != "" && f.Owner == "" && f.Type == 0 && isForTerminal(c)
+	omitsSigning := f.Zone != "" && f.Name == "" && f.Type == 0 && isForTerminal(c)
 	omitted := 0
 	err = output.Stream(c, func(each func(history.Record) error) (uint64, error) {
 		return node.Records(ctx, f, func(r history.Record) error {
@@ -134,13 +134,13 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 }
 
 func printRecord(w io.Writer, r history.Record) error {
-	_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Owner, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
+	_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Name, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
 	return err
 }
 
 // ownershipComment returns the comment that follows a record with an owner or a lease.
 func ownershipComment(id record.OwnerID, expires time.Time) string {
-	if text := operator.DescribeClaim(id, expires); text != "" {
+	if text := operator.DescribeOwnership(id, expires); text != "" {
 		return "\t; " + text
 	}
 	return ""

@@ -120,22 +120,22 @@ func parseOwnerSelection(c *cli.Context, first int) (change client.OwnerChange, 
 	switch {
 	case err != nil:
 		return change, err
-	case len(args.words) > 0 && f.Owner == "", len(args.words) > 1 && f.Type == 0: // probably an unset shell variable
+	case len(args.words) > 0 && f.Name == "", len(args.words) > 1 && f.Type == 0: // probably an unset shell variable
 		return change, cmdline.Errorf(c, "NAME and TYPE must not be empty")
-	case f.Zone == "" && f.Owner == "" && !c.IsSet("from"):
+	case f.Zone == "" && f.Name == "" && !c.IsSet("from"):
 		return change, cmdline.Errorf(c, "no records are selected; give a NAME, --zone or --from")
 	}
 
-	if f.Below && len(f.Owner) < len(f.Zone) && f.Zone.In(f.Owner) {
-		output.Notice(c, "%s is above the zone %s, so all its names are selected", f.Owner, f.Zone)
+	if f.Below && len(f.Name) < len(f.Zone) && f.Zone.In(f.Name) {
+		output.Notice(c, "%s is above the zone %s, so all its names are selected", f.Name, f.Zone)
 	}
 
 	change = client.OwnerChange{Below: f.Below, From: c.String("from")}
 	if f.Zone != "" {
 		change.Zone = f.Zone.String()
 	}
-	if f.Owner != "" {
-		change.Name = f.Owner.String()
+	if f.Name != "" {
+		change.Name = f.Name.String()
 	}
 	if f.Type != 0 {
 		change.Type = zonefile.TypeString(f.Type)

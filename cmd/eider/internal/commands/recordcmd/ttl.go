@@ -23,7 +23,7 @@ func parseTTLChange(c *cli.Context, args arguments) (change recordChange, err er
 		if args.zone == "" {
 			return change, cmdline.Errorf(c, "--all requires --zone")
 		}
-		change.Owner = args.zone
+		change.Name = args.zone
 		err = cmdline.CheckCount(c, args.words, 1, 1, "TTL")
 	} else {
 		change.ArgRecords, err = parseRRsetOfTTL(c, args)
@@ -59,12 +59,12 @@ func parseRRsetOfTTL(c *cli.Context, args arguments) (set zonefile.ArgRecords, e
 }
 
 func ttlLine(set *zonefile.ArgRecords, ttl uint32) string {
-	return fmt.Sprintf("TTL: %s %s %d", set.Name(), zonefile.TypeString(set.Type), ttl)
+	return fmt.Sprintf("TTL: %s %s %d", set.NameWord(), zonefile.TypeString(set.Type), ttl)
 }
 
 func changeTTL(ctx context.Context, c *cli.Context, node *client.Client, change recordChange) error {
 	if c.Bool("all") {
-		return changeAllTTLs(ctx, c, node, change.Owner, change.TTL)
+		return changeAllTTLs(ctx, c, node, change.Name, change.TTL)
 	}
 	change.lines = []string{ttlLine(&change.ArgRecords, change.TTL)}
 	return submitChange(ctx, c, node, change)
@@ -117,13 +117,13 @@ func (p *ttlPlan) add(r history.Record) error {
 	case r.Type == zonefile.TypeString(record.TypeRRSIG):
 		return errors.New("another server signs this zone; change the TTLs there")
 	case r.Type == zonefile.TypeString(record.TypePool):
-		p.pools = append(p.pools, r.Owner)
+		p.pools = append(p.pools, r.Name)
 		return nil
 	}
 
-	set, err := zonefile.ParseArgs([]string{r.Owner, r.Type}, "", zonefile.ToSelect)
+	set, err := zonefile.ParseArgs([]string{r.Name, r.Type}, "", zonefile.ToSelect)
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", r.Owner, r.Type, err)
+		return fmt.Errorf("%s %s: %w", r.Name, r.Type, err)
 	}
 
 	if line := ttlLine(&set, p.ttl); !p.isListed[line] {

@@ -248,7 +248,7 @@ func parseListLine(line string) (filter client.Filter, err error) {
 
 	if len(args) > 0 {
 		filter.Below = true
-		if filter.Owner, err = cmdline.ParseZone(args[0]); err != nil {
+		if filter.Name, err = cmdline.ParseZone(args[0]); err != nil {
 			return filter, err
 		}
 	}

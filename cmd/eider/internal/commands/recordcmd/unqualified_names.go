@@ -20,7 +20,7 @@ import (
 func checkShortNames(ctx context.Context, node *client.Client, changed *zonefile.ArgRecords) (string, error) {
 	var short []record.Name
 	for _, name := range changed.Unqualified {
-		isTargetInView := changed.View != "" && name != changed.Owner // the node adds a note
+		isTargetInView := changed.View != "" && name != changed.Name // the node adds a note
 		if diagnose.LooksUnqualified(name) && !isTargetInView && !slices.Contains(short, name) {
 			short = append(short, name)
 		}
@@ -44,7 +44,7 @@ func otherZoneNotes(ctx context.Context, node *client.Client, changed *zonefile.
 	if !slices.ContainsFunc(zones, func(apex record.Name) bool { return apex.Labels() > 1 && name.In(apex) }) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s is in another zone, but with --zone the name becomes %s", name.WithoutDot(), changed.Owner)}
+	return []string{fmt.Sprintf("%s is in another zone, but with --zone the name becomes %s", name.WithoutDot(), changed.Name)}
 }
 
 func listApexes(ctx context.Context, node *client.Client) (zones []record.Name, err error) {
@@ -62,12 +62,12 @@ func suggestFullNames(short []record.Name, changed *zonefile.ArgRecords, zones [
 	short = slices.DeleteFunc(short, func(name record.Name) bool { return slices.ContainsFunc(zones, name.In) })
 
 	isForward := func(apex record.Name) bool { return !apex.IsReverse() }
-	mayBeRelative := slices.ContainsFunc(zones, isForward) || slices.ContainsFunc(zones, changed.Owner.In)
+	mayBeRelative := slices.ContainsFunc(zones, isForward) || slices.ContainsFunc(zones, changed.Name.In)
 	if len(short) == 0 || !mayBeRelative {
 		return ""
 	}
 
-	zone := intendedZone(changed.Owner, zones)
+	zone := intendedZone(changed.Name, zones)
 	var whole, meant []string
 	for _, name := range short {
 		whole = append(whole, name.String())
@@ -91,7 +91,7 @@ func suggestFullNames(short []record.Name, changed *zonefile.ArgRecords, zones [
 	advice := "did you mean " + strings.Join(meant, " and ") + "?"
 	switch {
 	case !slices.Contains(meant, ""):
-	case changed.Owner.IsReverse():
+	case changed.Name.IsReverse():
 		advice = "write the name in full"
 	default:
 		advice = "write names in full, or add --zone ZONE"

@@ -116,7 +116,7 @@ func TestRepeatedTakeoverFailsOnlyAfterAChangeOfAUser(t *testing.T) {
 			}
 
 			original := takeover{dir: t.TempDir()}
-			require.NoError(t, s.Fold(store.LogPosition{}))
+			require.NoError(t, s.Checkpoint(store.LogPosition{}))
 			require.NoError(t, os.CopyFS(original.dir, os.DirFS(filepath.Dir(s.Path))))
 
 			err := original.checkUnchanged(h)

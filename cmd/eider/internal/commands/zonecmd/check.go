@@ -151,7 +151,7 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (war
 	for i := range d.Added {
 		set := &d.Added[i]
 		for _, data := range set.Data {
-			if mistake := zonefile.LikelyMistake(next.Apex(), set.Owner, set.Type, data, exists); mistake != "" {
+			if mistake := zonefile.LikelyMistake(next.Apex(), set.Name, set.Type, data, exists); mistake != "" {
 				output.Warning(c, "%s", mistake)
 				warnings = append(warnings, mistake)
 			}
@@ -166,7 +166,7 @@ func existenceCheck(zone *draft.Content) func(record.Name) bool {
 	apex := zone.Apex()
 	isDelegated := map[record.Name]bool{} // has an entry for each name with records, in lower case
 	for set := range zone.RRsets() {
-		name := set.Owner.Lower()
+		name := set.Name.Lower()
 		isDelegated[name] = isDelegated[name] || (set.Type == record.TypeNS && !name.Equal(apex))
 	}
 

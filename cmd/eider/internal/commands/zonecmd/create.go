@@ -152,7 +152,7 @@ func createZones(ctx context.Context, c *cli.Context, node *client.Client, zones
 
 // createsManualReverseZone reports whether ops create a reverse zone, and leave the source of its records open.
 func createsManualReverseZone(ops []record.Op) bool {
-	createsReverseZone := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && zonefile.IsReverse(op.Owner) }
+	createsReverseZone := func(op record.Op) bool { return op.Kind == record.OpZoneCreate && zonefile.IsReverse(op.Name) }
 	setsSource := func(op record.Op) bool {
 		return op.Kind == record.OpZoneSetting && (op.Type == record.ZoneReverse || op.Type == record.ZoneSecondary)
 	}
@@ -164,10 +164,10 @@ func createsManualReverseZone(ops []record.Op) bool {
 // servers that belong in it. If settings contains reverse=auto, the leader adds these records
 // instead.
 func reverseZoneOps(apex record.Name, create record.Op, addresses, settings []record.Op) []record.Op {
-	create.Owner = apex
+	create.Name = apex
 	ops := []record.Op{create}
 	for _, op := range settings {
-		op.Owner = create.Owner
+		op.Name = create.Name
 		if len(op.Data) > 0 {
 			return append(ops, op)
 		}
@@ -175,7 +175,7 @@ func reverseZoneOps(apex record.Name, create record.Op, addresses, settings []re
 	for _, op := range addresses {
 		addr, _ := netip.AddrFromSlice(op.Data[0])
 		if owner, ok := reverse.NameIn(apex, addr); ok {
-			ops = append(ops, record.AddOp("", owner, record.TypePTR, op.TTL, []byte(op.Owner)))
+			ops = append(ops, record.AddOp("", owner, record.TypePTR, op.TTL, []byte(op.Name)))
 		}
 	}
 	return ops

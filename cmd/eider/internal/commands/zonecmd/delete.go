@@ -47,7 +47,7 @@ func deleteZone(ctx context.Context, c *cli.Context, node *client.Client, apex r
 // parseUndelete returns the operation that restores a deleted zone.
 func parseUndelete(c *cli.Context) (op record.Op, err error) {
 	op.Kind = record.OpZoneUndelete
-	if op.Owner, err = cmdline.ZoneArg(c); err == nil && c.String("serial") != "" {
+	if op.Name, err = cmdline.ZoneArg(c); err == nil && c.String("serial") != "" {
 		serial, err := parseSerial(c, c.String("serial"))
 		return op.WithSerial(serial), err
 	}

@@ -78,7 +78,7 @@ func releaseCatalog(ctx context.Context, c *cli.Context, node *client.Client, ap
 
 	raise := record.ReplaceOp(apex, apex, record.TypeSOA, soa.TTL, record.WithSerial(soa.Data[0], serial))
 	results, err := node.Propose(ctx, []record.Change{{
-		Pre: []record.Precondition{{Kind: record.PreSerialIs, Owner: apex, Serial: found.Serial}},
+		Pre: []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: found.Serial}},
 		Ops: append(zoneconfig.ReleaseCatalog(apex, serial), raise),
 	}})
 	if err != nil {

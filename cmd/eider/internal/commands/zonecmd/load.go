@@ -99,7 +99,7 @@ func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zo
 		IfAbsent:       c.Bool("if-absent"),
 		Lenient:        c.Bool("lenient"),
 		Strict:         c.Bool("strict"),
-		Patience:       c.Duration(option.RetryFor),
+		RetryFor:       c.Duration(option.RetryFor),
 		Warn:           output.WarningPrinter(c),
 		Check:          true,
 		Progress:       printProgress,

@@ -62,7 +62,7 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 		if err != nil {
 			return err
 		}
-		zone.Pre = version.Still(apex)
+		zone.Pre = version.Precondition(apex)
 	}
 
 	content, err := transfer.AXFR(ctx, apex)
@@ -82,7 +82,7 @@ func transferAndLoad(ctx context.Context, c *cli.Context, node *client.Client, a
 
 	loader := draft.Loader{Sender: draft.Sender{
 		Proposer: option.OfChange(c).WrapProposer(node),
-		Patience: c.Duration(option.RetryFor),
+		RetryFor: c.Duration(option.RetryFor),
 		Signing:  output.SigningProgress(c),
 	}}
 	if err := loader.Load(ctx, zone, sets); err != nil {
@@ -122,7 +122,7 @@ func completeTransfer(
 	}
 
 	transfer := draft.New(apex, draft.Bounds{})
-	if err := draft.EachRecord(sets, func(r draft.Record) error { return transfer.Add(r.Owner, r.Type, r.TTL, r.Data) }); err != nil {
+	if err := draft.EachRecord(sets, func(r draft.Record) error { return transfer.Add(r.Name, r.Type, r.TTL, r.Data) }); err != nil {
 		return nil, err
 	}
 	return zoneload.CompleteTransfer(current, transfer, generated, output.Warner(c))
@@ -148,13 +148,13 @@ func convertAliases(content *draft.Content, warn func(why string)) iter.Seq[reco
 	for set := range content.RRsets() {
 		signed = signed || len(set.Sigs) > 0
 		if set.Type.Address() || set.Type == record.TypeCNAME {
-			addresses[set.Owner.Lower()] = true
+			addresses[set.Name.Lower()] = true
 		}
 	}
 
 	return func(yield func(record.RRset) bool) {
 		for set := range content.RRsets() {
-			if len(set.Data) == 1 && !signed && !addresses[set.Owner.Lower()] {
+			if len(set.Data) == 1 && !signed && !addresses[set.Name.Lower()] {
 				if target, ok := secondary.AliasOf(set.Type, set.Data[0]); ok {
 					set.Type = record.TypeAlias
 					set.Data = [][]byte{[]byte(target)}
@@ -162,7 +162,7 @@ func convertAliases(content *draft.Content, warn func(why string)) iter.Seq[reco
 			}
 
 			for _, data := range set.Data {
-				if why := secondary.Uncomputed(set.Owner, set.Type, data); why != "" {
+				if why := secondary.Uncomputed(set.Name, set.Type, data); why != "" {
 					warn(why)
 				}
 			}

@@ -185,7 +185,7 @@ func changeMNAME(ctx context.Context, c *cli.Context, node *client.Client, p soa
 		changed = record.WithSerial(changed, numbers.Serial+1)
 	}
 	change := record.Change{
-		Pre: []record.Precondition{{Kind: record.PreRRsetAndTTL, Owner: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}},
+		Pre: []record.Precondition{{Kind: record.PreRRsetAndTTL, Name: p.apex, Type: record.TypeSOA, Serial: soa.TTL, Data: soa.Data}},
 		Ops: []record.Op{record.AddOp("", p.apex, record.TypeSOA, soa.TTL, changed)},
 	}
 
@@ -259,7 +259,7 @@ func zoneReader(ctx context.Context, node *client.Client, apex record.Name) rrse
 		if !name.In(apex) {
 			return set, nil
 		}
-		_, err = node.Records(ctx, client.Filter{Zone: apex, Owner: name, Type: t}, func(r history.Record) error {
+		_, err = node.Records(ctx, client.Filter{Zone: apex, Name: name, Type: t}, func(r history.Record) error {
 			data, err := zonefile.ParseRData(t, r.RData)
 			set.TTL = r.TTL
 			set.Data = append(set.Data, data)
@@ -272,11 +272,11 @@ func zoneReader(ctx context.Context, node *client.Client, apex record.Name) rrse
 // newZoneReader returns the reader of the zone that ops create.
 func newZoneReader(ops []record.Op) rrsetReader {
 	return func(name record.Name, t record.Type) (set record.RRset, _ error) {
-		if t == record.TypeNS && name.Equal(ops[0].Owner) {
+		if t == record.TypeNS && name.Equal(ops[0].Name) {
 			return record.RRset{Data: ops[0].Data[1:]}, nil
 		}
 		for _, op := range ops {
-			if op.Kind == record.OpAdd && op.Type == t && op.Owner.Equal(name) {
+			if op.Kind == record.OpAdd && op.Type == t && op.Name.Equal(name) {
 				set.Data = append(set.Data, op.Data...)
 			}
 		}

@@ -25,7 +25,7 @@ func (p soaPrimary) followingOwner(ctx context.Context, node *client.Client) (re
 	}
 
 	owners := map[record.OwnerID]bool{}
-	_, err := node.Records(ctx, client.Filter{Owner: p.name}, func(r history.Record) error {
+	_, err := node.Records(ctx, client.Filter{Name: p.name}, func(r history.Record) error {
 		if r.Type == "A" || r.Type == "AAAA" {
 			owners[r.OwnerID] = true
 		}

@@ -27,7 +27,7 @@ func changedZones(change *record.Change, changed []output.ZoneSerial) []output.Z
 	for _, op := range change.Ops {
 		// A result names a limited number of zones, and a large network has more.
 		isAwaited := op.Kind == record.OpZoneCreate || (op.Kind == record.OpZoneSetting && hasNoSerial)
-		if zone := op.Owner.Lower().String(); isAwaited && !isListed[zone] {
+		if zone := op.Name.Lower().String(); isAwaited && !isListed[zone] {
 			isListed[zone] = true
 			changed = append(changed, output.ZoneSerial{Zone: zone})
 		}
@@ -44,11 +44,11 @@ func withMemberships(c *cli.Context, node *client.Client, ops []record.Op, zones
 		if !mayJoin || !c.IsSet("wait") {
 			continue
 		}
-		catalog, _, _ := strings.Cut(command.ZoneSetting(c, node, op.Owner.String(), "member"), ",")
+		catalog, _, _ := strings.Cut(command.ZoneSetting(c, node, op.Name.String(), "member"), ",")
 		if catalog == "" || !record.Feed(command.ZoneSetting(c, node, catalog, "feed")).Notifies() {
 			continue
 		}
-		for _, zone := range []string{catalog, op.Owner.String()} {
+		for _, zone := range []string{catalog, op.Name.String()} {
 			if !slices.ContainsFunc(zones, func(z output.ZoneSerial) bool { return strings.EqualFold(z.Zone, zone) }) {
 				zones = append(zones, output.ZoneSerial{Zone: zone})
 			}

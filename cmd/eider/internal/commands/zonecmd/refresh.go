@@ -71,8 +71,8 @@ func printCatalogStatus(c *cli.Context, zone string, s *catalog.Status) {
 			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"),
 			suggest.Command("eider zone refresh --confirm-removals %v", zone))
 	}
-	if len(s.Going) > 0 {
-		output.Line(c, "to be removed or reset: %s", joinFirst(s.Going, s.Remove+s.Reset))
+	if len(s.Removals) > 0 {
+		output.Line(c, "to be removed or reset: %s", joinFirst(s.Removals, s.Remove+s.Reset))
 	}
 	if s.Refusal != "" {
 		output.Message(c, "NOT REMOVED: %s", s.Refusal)
@@ -115,7 +115,7 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 	switch {
 	case !s.Leading:
 		output.Message(c, "transferred by the leader; `eider cluster status` shows errors")
-	case s.Pulling:
+	case s.Refreshing:
 		output.Line(c, "transfer in progress")
 	default:
 		output.Line(c, "next refresh at %s", at(s.Next))

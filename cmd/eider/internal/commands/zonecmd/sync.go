@@ -97,7 +97,7 @@ func parseSyncInput(c *cli.Context) (in syncInput, err error) {
 
 func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in syncInput) (err error) {
 	syncer := zonesync.Syncer{
-		Node: node, Options: option.OfChange(c), Lenient: c.Bool("lenient"), Patience: c.Duration(option.RetryFor),
+		Node: node, Options: option.OfChange(c), Lenient: c.Bool("lenient"), RetryFor: c.Duration(option.RetryFor),
 		Warn: output.WarningPrinter(c), Signing: output.SigningProgress(c),
 	}
 	plan := in.plan

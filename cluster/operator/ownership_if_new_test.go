@@ -18,16 +18,16 @@ func TestNewRecordKeepsItsLeaseIfTheCallerMayNotSetItsOwner(t *testing.T) {
 		caller               Caller
 		writer, marked, want record.OwnerID
 	}{
-		{name: "an administrator acts as a key", caller: Caller{Person: "bob", Role: callers.Admin}, marked: "key:dhcp", want: "key:dhcp"},
+		{name: "an administrator acts as a key", caller: Caller{User: "bob", Role: callers.Admin}, marked: "key:dhcp", want: "key:dhcp"},
 		{name: "a token does not", caller: token, marked: "key:dhcp"},
-		{name: "nor does a user with rules", caller: Caller{Person: "eve", Role: callers.Rules}, marked: "key:dhcp"},
+		{name: "nor does a user with rules", caller: Caller{User: "eve", Role: callers.Rules}, marked: "key:dhcp"},
 		{name: "a token acts as itself", caller: token, marked: "token:ci", want: "token:ci"},
 		{name: "a token uses a plain name", caller: token, marked: "git", want: "git"},
 		{name: "the writer gets the rest", caller: token, writer: OwnerSelf, marked: "key:dhcp", want: "token:ci"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			claim := record.Claim{RData: []byte{192, 0, 2, 1}, Owner: tt.marked, Expires: 100}
-			change := record.Change{Ops: []record.Op{record.ClaimIfNew(record.Root, record.Root, record.TypeA, claim)}}
+			ownership := record.Ownership{RData: []byte{192, 0, 2, 1}, Owner: tt.marked, Expires: 100}
+			change := record.Change{Ops: []record.Op{record.OwnershipIfNew(record.Root, record.Root, record.TypeA, ownership)}}
 			change.SetWriter(record.Writer{ID: tt.writer})
 
 			authorized, err := Authorize(WithCaller(t.Context(), tt.caller), []record.Change{change})
@@ -35,7 +35,7 @@ func TestNewRecordKeepsItsLeaseIfTheCallerMayNotSetItsOwner(t *testing.T) {
 			require.NoError(t, err)
 			got, err := authorized[0].Ops[0].Attributes()
 			require.NoError(t, err)
-			assert.Equal(t, record.Claims{{RData: claim.RData, Owner: tt.want, Expires: 100}}, got.Claims)
+			assert.Equal(t, record.Ownerships{{RData: ownership.RData, Owner: tt.want, Expires: 100}}, got.Ownerships)
 		})
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// authorizeClaims returns the changes with only such owners in record.ClaimIfNew as the caller of ctx
+// authorizeOwnerships returns the changes with only such owners in record.OwnershipIfNew as the caller of ctx
 // may act as. A record keeps its lease if it cannot get its owner, so that it still expires.
 // A record without another owner belongs to the writer of the change.
-func authorizeClaims(ctx context.Context, changes []record.Change) []record.Change {
-	if !slices.ContainsFunc(changes, func(c record.Change) bool { return c.HasClaimsIfNew() }) {
+func authorizeOwnerships(ctx context.Context, changes []record.Change) []record.Change {
+	if !slices.ContainsFunc(changes, func(c record.Change) bool { return c.HasOwnershipsIfNew() }) {
 		return changes
 	}
 
@@ -25,29 +25,29 @@ func authorizeClaims(ctx context.Context, changes []record.Change) []record.Chan
 		writer, _ := c.Writer() // the state machine refuses an invalid marker
 		c.Ops = slices.Clone(c.Ops)
 		for j := range c.Ops {
-			if c.Ops[j].IsClaimIfNew() {
-				authorizeClaim(ctx, &c.Ops[j], writer.ID)
+			if c.Ops[j].IsOwnershipIfNew() {
+				authorizeOwnership(ctx, &c.Ops[j], writer.ID)
 			}
 		}
 	}
 	return changes
 }
 
-func authorizeClaim(ctx context.Context, op *record.Op, writer record.OwnerID) {
+func authorizeOwnership(ctx context.Context, op *record.Op, writer record.OwnerID) {
 	attributes, err := op.Attributes()
 	if err != nil { // the state machine refuses the op
 		return
 	}
 
 	op.Data = [][]byte{op.Data[0]}
-	for _, c := range attributes.Claims {
+	for _, c := range attributes.Ownerships {
 		if !CallerOf(ctx).mayActAs(c.Owner) {
 			Warn(ctx, fmt.Sprintf("new records get their leases, but not the owner %q: that needs a user with the role admin", c.Owner))
 			c.Owner = ""
 			c.Shared = false
 		}
 		c.Owner = cmp.Or(c.Owner, writer)
-		op.Data = append(op.Data, record.Claims{c}.Append(nil))
+		op.Data = append(op.Data, record.Ownerships{c}.Append(nil))
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// claimNewRecords applies record.ClaimIfNew: it gives their ownerships to those records of an RRset
+// ownNewRecords applies record.OwnershipIfNew: it gives their ownerships to those records of an RRset
 // that the change has added.
-func (ar *attributeRules) claimNewRecords(ref rrsetRef, ownerships record.Claims) error {
+func (ar *attributeRules) ownNewRecords(ref rrsetRef, ownerships record.Ownerships) error {
 	current := ar.attributes.readOwnership(ref)
 	served, _ := ar.rrsets.recordsIn(ref.z.id, ref)
 	list := slices.Clone(current)
