@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // include processes an $INCLUDE directive. Afterwards, origin and owner are restored (RFC 1035
@@ -41,7 +41,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	}
 	defer f.Close()
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
-	sub.scanner.lines.br = bufio.NewReaderSize(text.NewReader(f), includeBuffer)
+	sub.scanner.lines.br = bufio.NewReaderSize(usertext.NewReader(f), includeBuffer)
 
 	savedOrigin := r.origin
 	savedOwner := r.owner

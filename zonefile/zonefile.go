@@ -20,7 +20,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // There are four parsers for records. All of them leave the rdata to an rdataParser:
@@ -215,7 +215,7 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 	}
 
 	br := readerPool.Get().(*bufio.Reader)
-	br.Reset(text.NewReader(r))
+	br.Reset(usertext.NewReader(r))
 	defer func() {
 		br.Reset(nil)
 		readerPool.Put(br)

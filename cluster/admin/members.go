@@ -13,7 +13,8 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Membership manages the members of the cluster, as *cluster.Node does.
@@ -87,7 +88,7 @@ func (o *memberOps) ActOnMembers(
 		op := consensus.MemberOp{Kind: consensus.MemberMoved, ID: id}
 		if op.Addr, err = netip.ParseAddr(q.Get("address")); err != nil {
 			return result, &StatusError{
-				http.StatusBadRequest, fmt.Sprintf("address: invalid IP address %q", operator.Truncate(q.Get("address"))),
+				http.StatusBadRequest, fmt.Sprintf("address: invalid IP address %q", phrase.Truncate(q.Get("address"))),
 			}
 		}
 		result.Index, err = o.members.ChangeMembers(ctx, op)
@@ -95,15 +96,15 @@ func (o *memberOps) ActOnMembers(
 		votes := !parameters.IsFalse(q.Get("vote"))
 		op := consensus.MemberOp{Kind: consensus.MemberKind(operation), ID: id, By: q.Get("replaces"), Vote: votes}
 		if text := q.Get("after"); text != "" {
-			if op.For, err = zonetext.ParseDuration(text); err != nil {
+			if op.For, err = usertext.ParseDuration(text); err != nil {
 				return result, &StatusError{
-					http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", operator.Truncate(text)),
+					http.StatusBadRequest, fmt.Sprintf("after: invalid duration %q; for example \"24h\"", phrase.Truncate(text)),
 				}
 			}
 		}
 		result.Index, err = o.members.ChangeMembers(ctx, op)
 	default:
-		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", operator.Truncate(operation))}
+		return result, &StatusError{http.StatusNotFound, fmt.Sprintf("unknown membership operation %q", phrase.Truncate(operation))}
 	}
 	return result, err
 }
@@ -114,7 +115,7 @@ func (o *memberOps) ActOnMembers(
 func predictRemoval(members []consensus.Member, nodes []monitor.NodeStatus, id string) error {
 	at := slices.IndexFunc(members, func(m consensus.Member) bool { return m.ID == id })
 	if at < 0 {
-		return fmt.Errorf("there is no node %q in the cluster", operator.Truncate(id))
+		return fmt.Errorf("there is no node %q in the cluster", phrase.Truncate(id))
 	}
 
 	responds := map[string]bool{}

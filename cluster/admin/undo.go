@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // AgreedTime returns the time on which the nodes agree.
@@ -139,7 +140,7 @@ func PlanRollback(
 func ParseChangeNumber(text string) (uint64, error) {
 	number, err := strconv.ParseUint(text, 10, 63)
 	if err != nil || number == 0 {
-		return 0, fmt.Errorf("invalid change %q; give the number that `eider changes` shows as change=", operator.Truncate(text))
+		return 0, fmt.Errorf("invalid change %q; give the number that `eider changes` shows as change=", phrase.Truncate(text))
 	}
 	return number, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -173,7 +174,7 @@ func (r *request) timeout(fallback time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d > client.MaxTimeout {
 		return 0, fmt.Errorf("timeout: invalid duration %q; the maximum is %v; for example \"5s\"",
-			operator.Truncate(text), client.MaxTimeout)
+			phrase.Truncate(text), client.MaxTimeout)
 	}
 	return d, nil
 }
@@ -186,7 +187,7 @@ func (r *request) number(key string, fallback uint32) (uint32, error) {
 	}
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil {
-		return 0, fmt.Errorf("%s: invalid number %q; it must be from 0 to 4294967295", key, operator.Truncate(text))
+		return 0, fmt.Errorf("%s: invalid number %q; it must be from 0 to 4294967295", key, phrase.Truncate(text))
 	}
 	return uint32(n), nil
 }
@@ -196,7 +197,7 @@ func (r *request) index() (uint64, error) {
 	text := r.query.Get("index")
 	index, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("index: invalid number %q", operator.Truncate(text))
+		return 0, fmt.Errorf("index: invalid number %q", phrase.Truncate(text))
 	}
 	return index, nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // configNodeWait limits each wait for the other nodes, so that one that hangs fails no request.
@@ -210,7 +211,7 @@ func warnOfOverrides(ctx context.Context, all client.ClusterConfig, keys []strin
 		}
 		for _, id := range slices.Sorted(maps.Keys(s.Files)) {
 			operator.Warn(ctx, fmt.Sprintf("node %s overrides %s with %q in its file; remove the key there, and run `eider config reload`",
-				id, s.Key, operator.Truncate(s.Files[id])))
+				id, s.Key, phrase.Truncate(s.Files[id])))
 		}
 		for _, id := range slices.Sorted(maps.Keys(s.Ignored)) {
 			operator.Warn(ctx, fmt.Sprintf("node %s ignores %s: %s", id, s.Key, s.Ignored[id]))

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -91,7 +92,7 @@ func saveTemplate(ctx context.Context, c *endpoint.Call, in templateBody) (zonec
 	}
 	return template, c.EditVersioned(ctx, "templates", func(view store.Reader) (record.Change, error) {
 		current, _ := zoneconfig.TemplateNamed(zoneconfig.Templates(view), template.Name) // the zero value if there is none
-		if err := checkExpected("template "+operator.Truncate(template.Name), in.Expect, current); err != nil {
+		if err := checkExpected("template "+phrase.Truncate(template.Name), in.Expect, current); err != nil {
 			return record.Change{}, err
 		}
 		return zoneconfig.SetTemplate(view, template)

@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/dryrun"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 func getChecks(c *endpoint.Call) error {
@@ -48,7 +48,7 @@ func putCheck(c *endpoint.Call) error {
 	}
 	if in.For != "" {
 		var err error
-		if override.For, err = zonetext.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
+		if override.For, err = usertext.ParseDuration(in.For); err != nil || override.For < time.Second || override.For > maxOverrideTime {
 			return endpoint.Invalidf("invalid duration %.40q; expected 1s to %v, for example 10m or 2h", in.For, maxOverrideTime)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -133,7 +134,7 @@ func (l *replacementList) add(z record.Zone, row *endpoint.RRset) error {
 
 		next, err := parseReplaced(z.Apex, &set, data, text)
 		if err != nil {
-			return endpoint.Invalidf("%s %s: the new data %q is invalid: %v", row.Name, row.Type, operator.Truncate(text), err)
+			return endpoint.Invalidf("%s %s: the new data %q is invalid: %v", row.Name, row.Type, phrase.Truncate(text), err)
 		}
 		if !bytes.Equal(next, data) {
 			replaced = append(replaced, replacedRecord{data, next, ownership})

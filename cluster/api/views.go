@@ -7,12 +7,12 @@ import (
 	"net/netip"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -58,7 +58,7 @@ func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.Client
 
 	return in.ClientView, c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 		current, _ := findView(state, in.Name)
-		if err := checkExpected("view "+operator.Truncate(in.Name), expected, current); err != nil {
+		if err := checkExpected("view "+phrase.Truncate(in.Name), expected, current); err != nil {
 			return record.Change{}, err
 		}
 		return zoneconfig.SetClientView(state, in.ClientView)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -51,5 +51,5 @@ func (c CatalogCopy) Advice(limit int) string {
 		names += " and others"
 	}
 	return fmt.Sprintf("secondary %s has %s that the catalog lacks: %s; save each that the cluster lacks, as with `%s`",
-		c.Secondary, operator.Count(len(c.Extra), "zone"), names, fetch(c.Extra[0]))
+		c.Secondary, phrase.Count(len(c.Extra), "zone"), names, fetch(c.Extra[0]))
 }

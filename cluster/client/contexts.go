@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/util/suggest"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // ContextsFileVariable is the environment variable for the path of the file with the contexts.
@@ -57,7 +57,7 @@ func LoadContexts() (*ContextFile, error) {
 		return nil, err
 	}
 
-	decoder := json.NewDecoder(text.NewReader(bytes.NewReader(content)))
+	decoder := json.NewDecoder(usertext.NewReader(bytes.NewReader(content)))
 	decoder.DisallowUnknownFields() // saving the file would drop them
 	if err := decoder.Decode(f); err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("invalid contexts in %s: %w; repair or remove the file", f.Path, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -57,7 +58,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	for name, dst := range map[string]*time.Time{"since": &f.Since, "until": &f.Until} {
 		if text := q.Get(name); text != "" {
 			if *dst, err = time.Parse(time.RFC3339, text); err != nil {
-				return f, fmt.Errorf("%s: invalid time %q; for example 2026-12-20T03:00:00Z", name, operator.Truncate(text))
+				return f, fmt.Errorf("%s: invalid time %q; for example 2026-12-20T03:00:00Z", name, phrase.Truncate(text))
 			}
 		}
 	}
@@ -73,7 +74,7 @@ func ParseChangesFilter(q url.Values) (f history.Filter, err error) {
 	if text := q.Get("type"); text != "" {
 		ok := false
 		if f.Type, ok = zonefile.ParseType(text); !ok {
-			return f, fmt.Errorf("type: unknown record type %q; for example MX", operator.Truncate(text))
+			return f, fmt.Errorf("type: unknown record type %q; for example MX", phrase.Truncate(text))
 		}
 	}
 

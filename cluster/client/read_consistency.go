@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // Consistency is the required recency of read data.
@@ -45,7 +45,7 @@ func ParseLevel(consistency string, index uint64, wait time.Duration) (Level, er
 			return l, fmt.Errorf("level %s requires an index, which is part of each response", Session)
 		}
 	default:
-		return l, fmt.Errorf("invalid level %q; valid levels: %s, %s, %s", operator.Truncate(consistency), Local, Session, Linearizable)
+		return l, fmt.Errorf("invalid level %q; valid levels: %s, %s, %s", phrase.Truncate(consistency), Local, Session, Linearizable)
 	}
 	return l, nil
 }

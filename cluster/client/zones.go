@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -281,7 +282,7 @@ func ParseFilter(q url.Values) (f Filter, err error) {
 	if s := q.Get("type"); s != "" {
 		t, ok := zonefile.ParseType(s)
 		if !ok {
-			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\" or \"TYPE65280\"", operator.Truncate(s))
+			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\" or \"TYPE65280\"", phrase.Truncate(s))
 		}
 		f.Type = t
 	}

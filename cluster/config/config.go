@@ -4,7 +4,7 @@
 // It defines the format, the defaults and the validation rules. All problems in a file are reported
 // at once, each with its path, its value and an example.
 //
-// The package opens no sockets and must not import any Eider package except store/util/text.
+// The package opens no sockets and must not import any Eider package except store/util/usertext.
 package config
 
 import (

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Parse parses the content of a configuration file. file is its name, for messages.
@@ -23,12 +23,12 @@ func Parse(data []byte, file string) (*Config, error) {
 }
 
 func parse(data []byte, file string) (*Config, error) {
-	data, err := text.Decode(data)
+	data, err := usertext.Decode(data)
 	if err != nil {
 		return nil, &Error{File: file, Problems: []string{err.Error()}}
 	}
 	data = strictJSON(data)
-	if err := text.CheckUTF8(data); err != nil {
+	if err := usertext.CheckUTF8(data); err != nil {
 		return nil, &Error{File: file, Problems: []string{err.Error()}}
 	}
 

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // commonKeys are the keys that the files of all hosts should share, since the cluster cannot store them.
@@ -33,7 +33,7 @@ type HostFile struct {
 func (h HostFile) Encode() ([]byte, *Config, error) {
 	keys := map[string]json.RawMessage{"tls": encode(map[string]string{"ca_file": InitialCAFile})}
 	if h.Base != nil {
-		base, err := text.Decode(h.Base)
+		base, err := usertext.Decode(h.Base)
 		if err != nil {
 			return nil, nil, err
 		}

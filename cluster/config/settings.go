@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // setting is a key whose value the cluster can store for all nodes. Its type and its checks are those
@@ -106,7 +106,7 @@ func NormalizeSetting(key, text string) (string, error) {
 	s, err := findSetting(key)
 	text = formatText(s.parseText(text))
 	if s.traits&isDuration != 0 {
-		text = zonetext.WithoutDays(text) // release 1.1.0 does not read days
+		text = usertext.WithoutDays(text) // release 1.1.0 does not read days
 	}
 	return text, err
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // value binds a JSON value to a variable.
@@ -176,7 +176,7 @@ func durationUpTo(to *time.Duration, maximum time.Duration, example string) valu
 func durationIn(to *time.Duration, minimum, maximum time.Duration, complaint string) value {
 	val := parsedValue(to, complaint, func(v any) (time.Duration, bool) {
 		s, _ := v.(string)
-		t, err := zonetext.ParseDuration(s)
+		t, err := usertext.ParseDuration(s)
 		return t, err == nil && t >= minimum && t <= maximum
 	})
 	val.encoded = to.String()

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -30,7 +30,7 @@ func (l *problemList) addAlerts(st ClusterStatus) {
 
 	if n := mostCurrent(st); n != nil && n.Alerts.Paused > 0 {
 		l.add(codeAlertsPaused, Problem{
-			Cause: fmt.Sprintf("a restore from another cluster has paused %s", operator.Count(n.Alerts.Paused, "alert target")),
+			Cause: fmt.Sprintf("a restore from another cluster has paused %s", phrase.Count(n.Alerts.Paused, "alert target")),
 			Next:  "if this cluster replaces the other one, run `eider alert resume`; in a rehearsal, keep them paused",
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -137,10 +137,10 @@ func (l *problemList) addRuntimeFailures(n *NodeStatus) {
 	}
 
 	if n.ApplyPanics > 0 {
-		l.addAtNode(codeChangePanicked, n, operator.Count(n.ApplyPanics, "change")+" refused because of a bug in Eider", nextReportBug)
+		l.addAtNode(codeChangePanicked, n, phrase.Count(n.ApplyPanics, "change")+" refused because of a bug in Eider", nextReportBug)
 	}
 	if panics := n.Conditions.QueryPanics; panics > 0 {
-		l.addAtNode(codeQueryPanicked, n, operator.Count(panics, "DNS message")+" not answered because of a bug in Eider", nextReportBug)
+		l.addAtNode(codeQueryPanicked, n, phrase.Count(panics, "DNS message")+" not answered because of a bug in Eider", nextReportBug)
 	}
 }
 

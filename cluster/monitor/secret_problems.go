@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -96,7 +96,7 @@ func unusableKeysCause(state *access.SecretState) string {
 	if state.Unusable > len(state.Labels) {
 		labels += ", ..."
 	}
-	keys := fmt.Sprintf("%s (%s)", operator.Count(state.Unusable, "key"), labels)
+	keys := fmt.Sprintf("%s (%s)", phrase.Count(state.Unusable, "key"), labels)
 	if state.FileError != "" {
 		return "no secret_file that it can use for " + keys + strings.TrimPrefix(state.FileError, access.ErrNoSecret.Error())
 	}
@@ -203,7 +203,7 @@ func (l *problemList) addStolenKeys(st ClusterStatus) {
 		labels += ", ..."
 	}
 	l.add(codeKeysStolen, Problem{
-		Cause: fmt.Sprintf("the cluster still uses %s from a stolen host (%s)", operator.Count(c.StolenKeys, "key"), labels),
+		Cause: fmt.Sprintf("the cluster still uses %s from a stolen host (%s)", phrase.Count(c.StolenKeys, "key"), labels),
 		Next:  "`eider key list-stolen` prints the commands that replace them; to keep one, run `eider key accept-stolen ID`",
 	})
 }

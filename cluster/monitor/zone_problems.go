@@ -10,9 +10,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/consensus/divergence"
 	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -37,7 +37,7 @@ func (l *problemList) addZones(n *NodeStatus) {
 		l.add(codePTROutdated, Problem{
 			Zone: f.Zone,
 			Cause: fmt.Sprintf("zone %s has %s since %s, because updates by reverse=auto fail: %s",
-				f.Zone, operator.Count(f.Addresses, "outdated PTR record"), formatTime(f.Since), f.Error),
+				f.Zone, phrase.Count(f.Addresses, "outdated PTR record"), formatTime(f.Since), f.Error),
 			Next: fmt.Sprintf("remove the cause; `%s` shows the settings of the zone", suggest.Command("eider zone show %v", f.Zone)),
 		})
 	}
@@ -126,7 +126,7 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 	for _, f := range n.RefreshErrors {
 		l.add(codeTransferFailed, Problem{
 			Kind: kindTransfer, Zone: f.Zone,
-			Cause: fmt.Sprintf("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, operator.Count(f.Failures, "time"), f.Error),
+			Cause: fmt.Sprintf("node %s: transfer of zone %s failed %s: %s", n.ID, f.Zone, phrase.Count(f.Failures, "time"), f.Error),
 			Next: fmt.Sprintf("check the primaries that `%s` lists, then run `%s`",
 				suggest.Command("eider zone show %v", f.Zone), suggest.Command("eider zone refresh %v", f.Zone)),
 		})
@@ -196,7 +196,7 @@ func (l *problemList) addUnauditedSecondaries(list []notify.UnauditedSecondary) 
 // addLaggingSecondaries adds each secondary that lacks changes.
 func (l *problemList) addLaggingSecondaries(lagging []notify.LaggingSecondary) {
 	for _, secondary := range lagging {
-		zones := operator.Count(secondary.Zones, "zone")
+		zones := phrase.Count(secondary.Zones, "zone")
 		others := ""
 		example := "ZONE"
 		if secondary.More {

@@ -15,10 +15,10 @@ import (
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/monitor/statistics"
 	"github.com/eider-dns/eider/cluster/node/internal/https"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // CheckDataDir verifies all files in the data directory of a stopped node. For each it returns
@@ -110,7 +110,7 @@ func checkStore(dir string) (found datadir.StoreCheck, f datadir.Finding, err er
 	default:
 		f.OK = true
 		f.Text = fmt.Sprintf("checkpoint at index %d of term %d: %s, %s, sum %016x",
-			facts.Index, facts.Term, operator.Count(facts.Zones, "zone"), operator.Count(facts.Entries, "entry"), facts.Sum)
+			facts.Index, facts.Term, phrase.Count(facts.Zones, "zone"), phrase.Count(facts.Entries, "entry"), facts.Sum)
 		found.Cluster = facts.Cluster
 		found.Checkpoint = datadir.Checkpoint{
 			Index: facts.Index, Applied: facts.Applied(), Term: facts.Term, Configuration: facts.Config, Sum: facts.Sum,

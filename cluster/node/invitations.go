@@ -6,7 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/consensus/invitation"
-	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // Invite opens an invitation.
@@ -16,7 +16,7 @@ func (m *membership) Invite(ctx context.Context, o invitation.Offer, verify func
 		return invitation.Receipt{}, err
 	}
 	receipt, err := n.Invite(ctx, o, verify)
-	m.audit.LogAction(ctx, "member invite "+operator.Truncate(o.ID)+" as "+operator.Truncate(o.RoleText()), n.Applied(), err)
+	m.audit.LogAction(ctx, "member invite "+phrase.Truncate(o.ID)+" as "+phrase.Truncate(o.RoleText()), n.Applied(), err)
 	return receipt, err
 }
 
@@ -49,10 +49,10 @@ func (m *membership) SetRekey(ctx context.Context, r consensus.Rekey) error {
 		return err
 	}
 
-	action := "rekey to CA " + operator.Truncate(r.CA)
+	action := "rekey to CA " + phrase.Truncate(r.CA)
 	switch {
 	case r.MustStartOver():
-		action = "rekey: record the theft of " + operator.Truncate(strings.Join(r.NewlyStolen, ", "))
+		action = "rekey: record the theft of " + phrase.Truncate(strings.Join(r.NewlyStolen, ", "))
 	case r.Finished:
 		action += ": finish"
 	case r.TrustEnded:

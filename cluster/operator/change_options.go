@@ -13,7 +13,8 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -58,7 +59,7 @@ func (o *ChangeOptions) SetForce(text string) error {
 		// Both are overridden.
 	default:
 		o.Force = false
-		return fmt.Errorf("%s: invalid value %q; use owner, guard, or 1 for both", forceKey, Truncate(text))
+		return fmt.Errorf("%s: invalid value %q; use owner, guard, or 1 for both", forceKey, phrase.Truncate(text))
 	}
 	return nil
 }
@@ -98,7 +99,7 @@ const (
 
 // parseConfirm parses the confirmation time.
 func parseConfirm(text string) (time.Duration, error) {
-	d, err := zonetext.ParseDuration(text)
+	d, err := usertext.ParseDuration(text)
 	if err != nil {
 		return 0, invalidConfirm(text)
 	}
@@ -115,7 +116,7 @@ func CheckConfirm(d time.Duration) error {
 
 func invalidConfirm(text string) error {
 	return fmt.Errorf("%s: invalid time %q; it must be from 1s to %.0fh, for example 10m",
-		confirmKey, Truncate(text), record.MaxConfirmTime.Hours())
+		confirmKey, phrase.Truncate(text), record.MaxConfirmTime.Hours())
 }
 
 // Words returns the options as they follow BEGIN in the line protocol, such as "force confirm=10m0s".
@@ -168,7 +169,7 @@ func ParseOptionWords(text string) (o ChangeOptions, err error) {
 			}
 		default:
 			return o, fmt.Errorf("the options of BEGIN are %s, %s=10m, %s=NAME, %s=24h and %s=example.com, not %q",
-				forceKey, confirmKey, ownerKey, expiresKey, zoneKey, Truncate(word))
+				forceKey, confirmKey, ownerKey, expiresKey, zoneKey, phrase.Truncate(word))
 		}
 	}
 	return o, nil

@@ -12,13 +12,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-const (
-	// maxSanitizedBytes is the maximum length in bytes of text that Sanitize does not truncate.
-	maxSanitizedBytes = 2048
-
-	// maxQuotedBytes is the maximum number of input bytes that an error message quotes.
-	maxQuotedBytes = 60
-)
+// maxSanitizedBytes is the maximum length in bytes of text that Sanitize does not truncate.
+const maxSanitizedBytes = 2048
 
 // Sanitize makes text safe for a response line or a log: it escapes control and unprintable characters as
 // \DDD, and truncates it to maxSanitizedBytes. Data from the network can neither end the line nor
@@ -59,14 +54,6 @@ func AppendEscaped(dst, text []byte, except string) []byte {
 	return dst
 }
 
-// Truncate shortens an input for an error message.
-func Truncate(s string) string {
-	if len(s) <= maxQuotedBytes {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxQuotedBytes], "") + "..."
-}
-
 // obsoleteCommand matches a nonexistent command that the state machine suggests when it refuses a
 // change.
 var obsoleteCommand = regexp.MustCompile("eider dnssec enable ([^`]+)")
@@ -92,53 +79,6 @@ func CorrectedReasons(results []record.Result) []record.Result {
 		}
 	}
 	return results
-}
-
-type integer interface {
-	~int | ~int64 | ~uint32 | ~uint64
-}
-
-// Count formats a number and a noun for a message: "1 zone", "2 zones".
-func Count[N integer](n N, noun string) string { return fmt.Sprintf("%d %s", n, Plural(n, noun)) }
-
-// Plural returns noun if n is 1, and otherwise its regular plural: "keys", "queries".
-func Plural[N integer](n N, noun string) string {
-	if n == 1 {
-		return noun
-	}
-	if stem, ok := strings.CutSuffix(noun, "ry"); ok {
-		return stem + "ries"
-	}
-	return noun + "s"
-}
-
-// EditDistance returns the number of insertions, deletions, substitutions and transpositions of
-// adjacent letters between two short words (optimal string alignment).
-func EditDistance(a, b string) int {
-	beforeLast := make([]int, len(b)+1)
-	last := make([]int, len(b)+1)
-	row := make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
-	}
-
-	for i := 1; i <= len(a); i++ {
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
-
-			hasTwoLetters := i > 1 && j > 1
-			if hasTwoLetters && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				row[j] = min(row[j], beforeLast[j-2]+1)
-			}
-		}
-		beforeLast, last, row = last, row, beforeLast
-	}
-	return last[len(b)]
 }
 
 // FieldError is an error about one parameter or member of a request. Forms show it at that field.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -26,7 +27,7 @@ func ParseOwner(text string) (record.OwnerID, error) {
 	}
 	if id == "" || !id.Valid() {
 		return "", fmt.Errorf("%s: invalid name %q; use 1 to %d printable ASCII characters without spaces",
-			ownerKey, Truncate(text), record.MaxOwnerID)
+			ownerKey, phrase.Truncate(text), record.MaxOwnerID)
 	}
 	kind, name, isIdentity := strings.Cut(text, ":")
 	switch prefix := kind + ":"; {
@@ -36,7 +37,7 @@ func ParseOwner(text string) (record.OwnerID, error) {
 		return record.OwnerID(strings.TrimSuffix(strings.ToLower(text), ".")), nil
 	}
 	return "", fmt.Errorf("%s: invalid name %q; use a name without a colon, %s, key:NAME, token:NAME, user:NAME or principal:NAME@REALM",
-		ownerKey, Truncate(text), OwnerSelf)
+		ownerKey, phrase.Truncate(text), OwnerSelf)
 }
 
 // parsePrincipalOwner accepts the name of a principal as it is, or encoded as in an OwnerID.
@@ -50,7 +51,7 @@ func parsePrincipalOwner(name string) (record.OwnerID, error) {
 	principal := access.Principal(name).Canonical()
 	if principal.Realm() == "" || strings.Contains(name, "*") {
 		return "", fmt.Errorf("%s: invalid principal %q; name one client with its realm, for example 'principal:PC1$@EXAMPLE.COM'",
-			ownerKey, Truncate(name))
+			ownerKey, phrase.Truncate(name))
 	}
 	return access.Client{Principal: principal}.OwnerID(), nil
 }
@@ -68,7 +69,7 @@ func ParseExpires(text string) (time.Duration, error) {
 	seconds, ok := zonefile.ParseSeconds(text)
 	if !ok || seconds == 0 || seconds > int64(record.MaxLease/time.Second) {
 		return 0, fmt.Errorf("%s: invalid duration %q; it must be from 1s to %.0fd, for example 90s, 24h or 7d",
-			expiresKey, Truncate(text), record.MaxLease.Hours()/24)
+			expiresKey, phrase.Truncate(text), record.MaxLease.Hours()/24)
 	}
 	return time.Duration(seconds) * time.Second, nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // MaxAttempts is the maximum number of times that a client sends a Request.
@@ -37,7 +38,7 @@ func ParseRequest(text string) (Request, error) {
 	isValidAttempt := err == nil && attempt < MaxAttempts
 	if !isValidID || !isValidAttempt {
 		return Request{}, fmt.Errorf("invalid request ID %q; expected 32 hexadecimal digits, a slash, and an attempt from 0 to %d",
-			Truncate(text), MaxAttempts-1)
+			phrase.Truncate(text), MaxAttempts-1)
 	}
 	return Request{record.RequestID(id), int(attempt)}, nil
 }

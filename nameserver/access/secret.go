@@ -25,7 +25,7 @@ import (
 	"github.com/eider-dns/eider/store/settinglist"
 	"github.com/eider-dns/eider/store/util/atomicfile"
 	"github.com/eider-dns/eider/store/util/suggest"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // ErrNoSecret is wrapped by all errors of a node without a usable secret file.
@@ -139,7 +139,7 @@ func CheckSecret(path string) error {
 // parseSecret reads a secret file.
 func parseSecret(path string) ([]byte, error) {
 	const maxFile = 64 << 10
-	text, err := zonetext.ReadFile(path, maxFile)
+	text, err := usertext.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/atomicfile"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // The files of retired secrets stay on a host, since old backups need them. Only the SecretChoice of
@@ -31,7 +31,7 @@ func SecretRecordPath(path string) string { return filepath.Join(filepath.Dir(pa
 // ReadSecretRecord returns the record for the secret_file at path. It is zero if the file is missing or invalid.
 func ReadSecretRecord(path string) SecretChoice {
 	var choice SecretChoice
-	text, err := zonetext.ReadFile(SecretRecordPath(path), maxSecretRecord)
+	text, err := usertext.ReadFile(SecretRecordPath(path), maxSecretRecord)
 	if err != nil || json.Unmarshal(text, &choice) != nil {
 		return SecretChoice{}
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // A line passes through these steps:
@@ -66,7 +66,7 @@ type Console struct {
 //
 // Serve does not notice the end of ctx while r.Read blocks; close r to interrupt it.
 func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Writer) error {
-	in := bufio.NewReaderSize(text.NewReader(r), lineBufferSize)
+	in := bufio.NewReaderSize(usertext.NewReader(r), lineBufferSize)
 	out := bufio.NewWriter(w)
 	session := &lineSession{console: c, author: author, isTyped: isTerminal(ctx)}
 	defer session.inputEnded()
@@ -135,7 +135,7 @@ func ReadLine(in *bufio.Reader) (Line, error) {
 	if len(b) > MaxLine {
 		return Line{TooLong: true}, err
 	}
-	line.Text = string(text.TrimBOM(b))
+	line.Text = string(usertext.TrimBOM(b))
 	return line, err
 }
 

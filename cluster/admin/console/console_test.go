@@ -17,7 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // sendLines returns the response lines to input.
@@ -272,7 +272,7 @@ func TestAutoZone(t *testing.T) {
 // countRequests returns the number of lines up to QUIT that are neither blank nor comments.
 func countRequests(input string) (want int) {
 	for line := range strings.SplitSeq(input, "\n") {
-		line = strings.TrimSuffix(string(text.TrimBOM([]byte(line))), "\r")
+		line = strings.TrimSuffix(string(usertext.TrimBOM([]byte(line))), "\r")
 		if len(line) > MaxLine {
 			want++
 			continue
@@ -315,7 +315,7 @@ func FuzzServeLines(f *testing.F) {
 		err = s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out)
 
 		require.NoError(t, err)
-		decoded, err := text.Decode([]byte(input))
+		decoded, err := usertext.Decode([]byte(input))
 		require.NoError(t, err)
 
 		require.Equal(t, countRequests(string(decoded)), strings.Count(out.String(), "\n"), "%q", decoded)

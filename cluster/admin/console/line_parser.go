@@ -11,7 +11,8 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -73,7 +74,7 @@ var (
 // LineVerb returns the first word of a line in upper case, whether it is a verb or not. It returns
 // "" for blank lines and comments, which get no response.
 func LineVerb(line string) string {
-	line = strings.TrimSpace(string(text.TrimBOM([]byte(line))))
+	line = strings.TrimSpace(string(usertext.TrimBOM([]byte(line))))
 	if line == "" || line[0] == '#' || line[0] == ';' {
 		return ""
 	}
@@ -95,7 +96,7 @@ func parseLine(line string) (_ command, err error) {
 	} else if !ok {
 		verb, suggestion := suggestVerb(line, word)
 		return command{verb: verb}, fmt.Errorf("unknown verb %q; use ADD:, REMOVE: or another verb listed by HELP%s",
-			operator.Truncate(word), suggestion)
+			phrase.Truncate(word), suggestion)
 	}
 
 	cmd := command{verb: verb}
@@ -115,7 +116,7 @@ func parseLine(line string) (_ command, err error) {
 	}
 
 	if rest != "" && rest[0] != '#' && rest[0] != ';' {
-		return command{verb: verb}, fmt.Errorf("unexpected text after %s: %q", strings.ToUpper(word), operator.Truncate(rest))
+		return command{verb: verb}, fmt.Errorf("unexpected text after %s: %q", strings.ToUpper(word), phrase.Truncate(rest))
 	}
 	return command{verb: verb}, nil
 }
@@ -225,13 +226,13 @@ func parseTTL(s string, note func(string)) (record.Op, error) {
 		ttl = words[1]
 	}
 	if !ok {
-		return record.Op{}, fmt.Errorf("unknown type %q; %w", operator.Truncate(words[1]), errNoTTL)
+		return record.Op{}, fmt.Errorf("unknown type %q; %w", phrase.Truncate(words[1]), errNoTTL)
 	}
 
 	// With a placeholder for type and data, the parser of records validates the owner and the TTL.
 	rr, err := zonefile.ParseRR(words[0]+" "+ttl+" TXT x", zonefile.LineOptions{Warn: note})
 	if err != nil || !rr.HasTTL {
-		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", operator.Truncate(ttl), errNoTTL))
+		return record.Op{}, cmp.Or(err, fmt.Errorf("invalid TTL %q; %w", phrase.Truncate(ttl), errNoTTL))
 	}
 
 	op := record.AddOp("", rr.Name, t, rr.TTL) // without records, which setTTL adds

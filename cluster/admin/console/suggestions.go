@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -171,7 +172,7 @@ func suggestVerb(line, word string) (v verb, suggestion string) {
 		if len(letters) > len(name)+maxVerbDistance {
 			continue
 		}
-		if d := operator.EditDistance(letters, name); d < distance {
+		if d := phrase.EditDistance(letters, name); d < distance {
 			best = name
 			distance = d
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -125,6 +126,6 @@ func (c *Call) WarnOwnedRecords(removed access.Client) {
 	id := removed.OwnerID()
 	if records := operator.CountOwned(view, id); records > 0 {
 		c.SetWarning(fmt.Sprintf("%s still owns %s; to release them: %s",
-			id, operator.Count(records, "record"), suggest.Command("eider owner release --from=%v", id)))
+			id, phrase.Count(records, "record"), suggest.Command("eider owner release --from=%v", id)))
 	}
 }

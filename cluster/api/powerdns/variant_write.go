@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // This file creates, changes and deletes variants: zones as the clients of one view see them
@@ -47,7 +47,7 @@ func patchVariant(c *endpoint.Call, body *patchBody, viewName string) (z record.
 
 	if err == nil && len(copied) > 0 {
 		c.SetWarning(fmt.Sprintf("at %s, such as %s, the view now has copies of the other RRsets, which do not follow later changes in %s",
-			operator.Count(len(copied), "name"), copied[0], z.Apex))
+			phrase.Count(len(copied), "name"), copied[0], z.Apex))
 	}
 	return z, res, err
 }

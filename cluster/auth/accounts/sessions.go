@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
+	"github.com/eider-dns/eider/store/util/phrase"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
@@ -120,7 +121,7 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 // NoSessionError reports a session that does not exist or that the caller may not end.
 type NoSessionError struct{ ID string }
 
-func (e *NoSessionError) Error() string { return "no such session: " + operator.Truncate(e.ID) }
+func (e *NoSessionError) Error() string { return "no such session: " + phrase.Truncate(e.ID) }
 
 // EndSession ends a session on every node, if the caller may end it.
 func (m *Manager) EndSession(ctx context.Context, caller operator.Caller, id string) error {

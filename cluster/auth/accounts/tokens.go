@@ -11,7 +11,8 @@ import (
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // NewToken is the request to create a token, and the response that contains it.
@@ -34,10 +35,10 @@ func (m *Manager) Tokens() ([]tokens.Token, error) { return m.opts.Tokens.List()
 func (m *Manager) AddToken(ctx context.Context, in NewToken) (NewToken, error) {
 	lifetime, err := ParseLifetime(cmp.Or(in.Life, "never"))
 	if err != nil {
-		unusual, invalid := text.ParseDuration(in.Life)
+		unusual, invalid := usertext.ParseDuration(in.Life)
 		if invalid != nil || unusual <= 0 {
 			return NewToken{}, fmt.Errorf("life: invalid duration %q; it must be positive, for example \"2160h\"",
-				operator.Truncate(in.Life))
+				phrase.Truncate(in.Life))
 		}
 		lifetime = unusual // the API accepts any positive duration
 		operator.Warn(ctx, "life: "+err.Error())

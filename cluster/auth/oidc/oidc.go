@@ -25,7 +25,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/eider-dns/eider/store/util/httpclient"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 const (
@@ -118,7 +118,7 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 
 func (c *Client) oauthConfig(p *oidc.Provider, callback string) (*oauth2.Config, error) {
 	const maxFile = 64 << 10
-	secret, err := text.ReadFile(c.SecretFile, maxFile)
+	secret, err := usertext.ReadFile(c.SecretFile, maxFile)
 	if err != nil {
 		return nil, fmt.Errorf("%w: client secret: %w", ErrInvalidResponse, err)
 	}

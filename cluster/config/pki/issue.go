@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/store/util/atomicfile"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Default lifetimes of certificates.
@@ -231,7 +231,7 @@ func readKey(path string, cert *x509.Certificate) (crypto.Signer, error) {
 	return first, nil
 }
 
-func readFile(path string) ([]byte, error) { return text.ReadFile(path, maxFileSize) }
+func readFile(path string) ([]byte, error) { return usertext.ReadFile(path, maxFileSize) }
 
 // Permissions of new files.
 const (

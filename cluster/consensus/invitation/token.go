@@ -18,7 +18,7 @@ import (
 	"slices"
 	"strings"
 
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // tokenPrefix names the version of the format, and keeps a token from looking like an option.
@@ -56,7 +56,7 @@ func (t Token) Encode() string {
 
 // ParseToken parses the result of Encode. Errors contain no part of text.
 func ParseToken(text string) (t Token, err error) {
-	text = string(zonetext.TrimBOM([]byte(text))) // the shell may have read it from a file
+	text = string(usertext.TrimBOM([]byte(text))) // the shell may have read it from a file
 	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
 	if !ok {
 		return t, errors.New("not the token of an invitation, which starts with " + tokenPrefix + "; `eider cluster invite` prints one")

@@ -12,8 +12,8 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 const (
@@ -63,13 +63,13 @@ func (m *message) title(clean func(string) string) string {
 		parts = append(parts, "test message")
 	}
 	if n := counts[monitor.Critical]; n > 0 {
-		parts = append(parts, operator.Count(n, "critical problem"))
+		parts = append(parts, phrase.Count(n, "critical problem"))
 	}
 	if n := counts[monitor.Warning]; n > 0 {
-		parts = append(parts, operator.Count(n, "warning"))
+		parts = append(parts, phrase.Count(n, "warning"))
 	}
 	if len(m.ended) > 0 {
-		parts = append(parts, operator.Count(len(m.ended), "problem")+" ended")
+		parts = append(parts, phrase.Count(len(m.ended), "problem")+" ended")
 	}
 
 	title := fmt.Sprintf("Eider cluster %s: %s", record.Shorten(clean(m.cluster), maxName), strings.Join(parts, ", "))
@@ -94,13 +94,13 @@ func (m *message) details(clean func(string) string) string {
 
 	lines, omitted := shortList(open, describeOpen, maxOpenBytes)
 	if omitted > 0 {
-		lines = append(lines, clean("`eider cluster health` reports "+operator.Count(omitted, "further problem")))
+		lines = append(lines, clean("`eider cluster health` reports "+phrase.Count(omitted, "further problem")))
 	}
 
 	endedLines, omitted := shortList(m.ended, describeEnded, maxEndedBytes)
 	lines = append(lines, endedLines...)
 	if omitted > 0 {
-		lines = append(lines, "ENDED "+operator.Count(omitted, "further problem"))
+		lines = append(lines, "ENDED "+phrase.Count(omitted, "further problem"))
 	}
 
 	return strings.Join(append(lines, "sent by node "+record.Shorten(clean(m.node), maxName)), "\n")

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -91,7 +91,7 @@ func Parse(q url.Values) (f Filter, err error) {
 			s = zonefile.TypeString(kind)
 		} else if s != opcodeNames[message.OpcodeUpdate] && s != opcodeNames[message.OpcodeNotify] {
 			return f, fmt.Errorf("type: unknown type %q; for example \"AAAA\", \"TYPE65280\" or \"UPDATE\"",
-				operator.Truncate(q.Get("type")))
+				phrase.Truncate(q.Get("type")))
 		}
 		f.Type = s
 	}
@@ -101,7 +101,7 @@ func Parse(q url.Values) (f Filter, err error) {
 			s = message.RcodeName(code)
 		} else if s != Dropped {
 			return f, fmt.Errorf("rcode: unknown rcode %q; for example \"NXDOMAIN\", or \"dropped\" for queries without a response",
-				operator.Truncate(q.Get("rcode")))
+				phrase.Truncate(q.Get("rcode")))
 		}
 		f.Rcode = s
 	}
@@ -110,7 +110,7 @@ func Parse(q url.Values) (f Filter, err error) {
 		if addr, err := netip.ParseAddr(s); err == nil {
 			f.From = netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
 		} else if f.From, err = netip.ParsePrefix(s); err != nil {
-			return f, fmt.Errorf("from: invalid address or prefix %q; for example \"192.0.2.0/24\"", operator.Truncate(s))
+			return f, fmt.Errorf("from: invalid address or prefix %q; for example \"192.0.2.0/24\"", phrase.Truncate(s))
 		}
 		f.From = f.From.Masked()
 	}
@@ -118,14 +118,14 @@ func Parse(q url.Values) (f Filter, err error) {
 	if s := q.Get("sample"); s != "" {
 		if f.Sample, err = strconv.Atoi(s); err != nil || f.Sample < 1 || f.Sample > maxSample {
 			return f, fmt.Errorf("sample: invalid number %q; it must be from 1 to %d, for example 100 to show one of 100 queries",
-				operator.Truncate(s), maxSample)
+				phrase.Truncate(s), maxSample)
 		}
 	}
 
 	f.For = DefaultDuration
 	if s := q.Get("for"); s != "" {
 		if f.For, err = time.ParseDuration(s); err != nil || f.For <= 0 || f.For > MaxDuration {
-			return f, fmt.Errorf("for: invalid duration %q; the maximum is %v; for example \"30s\"", operator.Truncate(s), MaxDuration)
+			return f, fmt.Errorf("for: invalid duration %q; the maximum is %v; for example \"30s\"", phrase.Truncate(s), MaxDuration)
 		}
 	}
 

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -36,7 +37,7 @@ func warnRemovedIdentity(ctx context.Context, s State, who access.Client) {
 	if records := s.ownedRecords(id); records > 0 {
 		code("owned_records").warnf(ctx, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
 			"unless you are replacing the %s, release them with `%s`",
-			id, operator.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
+			id, phrase.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
 			suggest.Command("eider owner release --from=%v", id))
 	}
 }
@@ -66,7 +67,7 @@ func rulesOf(s State, who access.Client) (ids []string) {
 func warnRulesOf(ctx context.Context, s State, who access.Client, outcome string) {
 	if ids := rulesOf(s, who); len(ids) > 0 {
 		code("existing_rules").warnf(ctx,
-			"%s for %s %s: %s", operator.Count(len(ids), "access rule"), who.Token+who.User, outcome, listSome(ids))
+			"%s for %s %s: %s", phrase.Count(len(ids), "access rule"), who.Token+who.User, outcome, listSome(ids))
 	}
 }
 

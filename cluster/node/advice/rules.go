@@ -9,9 +9,9 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -82,7 +82,7 @@ func warnMatchingTokens(ctx context.Context, s State, added *access.Rule) {
 	}
 	if len(names) > 0 {
 		code("rule_matches_tokens").warnf(ctx,
-			"rule %d also applies to %s: %s", added.ID, operator.Count(len(names), "existing token"), listSome(names))
+			"rule %d also applies to %s: %s", added.ID, phrase.Count(len(names), "existing token"), listSome(names))
 	}
 }
 

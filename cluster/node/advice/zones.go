@@ -9,12 +9,12 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/autorecords/reverse"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -98,7 +98,7 @@ func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, 
 	}
 	if len(ids) > 0 {
 		code("existing_rules").warnf(ctx, "%s for %s %s; `eider acl list` shows them, `%s` removes an unwanted one: %s",
-			operator.Count(len(ids), "access rule"), apex, outcome, remove, listSome(ids))
+			phrase.Count(len(ids), "access rule"), apex, outcome, remove, listSome(ids))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // BodyError is the error about a JSON body that encoding/json would silently misread. Of the body,
@@ -82,7 +82,7 @@ func (j *jsonReader) scanByte(c byte) error {
 			return j.scanString(c)
 		}
 		if r, size := utf8.DecodeRune(j.partial); r == utf8.RuneError && size <= 1 {
-			return &BodyError{(&text.NotUTF8Error{Line: j.line, Column: max(1, j.col-len(j.partial)+1), Byte: j.partial[0]}).Error()}
+			return &BodyError{(&usertext.NotUTF8Error{Line: j.line, Column: max(1, j.col-len(j.partial)+1), Byte: j.partial[0]}).Error()}
 		}
 		j.partial = j.partial[:0]
 	}

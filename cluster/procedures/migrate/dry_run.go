@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/apply"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -187,7 +188,7 @@ func (im *Importer) checkNameServers(ctx context.Context) {
 
 	if count > 0 {
 		im.Plan.Difference(plan.Location{File: "name_servers_elsewhere"}, "",
-			"%s; this applies to %s", example, operator.Count(count, "zone"))
+			"%s; this applies to %s", example, phrase.Count(count, "zone"))
 	}
 }
 
@@ -209,7 +210,7 @@ func findError(l zoneload.Loaded, lenient bool) error {
 	}
 	text := strings.Replace(bad[0].String(), "error: ", "", 1)
 	if more := len(bad) - 1; more > 0 {
-		text += fmt.Sprintf(" (and %s; see `eider zone check`)", operator.Count(more, "more error"))
+		text += fmt.Sprintf(" (and %s; see `eider zone check`)", phrase.Count(more, "more error"))
 	}
 	return errors.New(text)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
@@ -94,7 +95,7 @@ func (im *Importer) addKeys(ctx context.Context) error {
 			text := "the cluster has a key of this name with a different secret, which is unchanged"
 			if len(k.skippedRules) > 0 {
 				text += fmt.Sprintf("; after replacing it, add its %s: %s",
-					operator.Count(len(k.skippedRules), "access rule"),
+					phrase.Count(len(k.skippedRules), "access rule"),
 					strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; "))
 			}
 			im.fail("key "+k.key.Name.String(), errors.New(text))

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor/audit"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/util/phrase"
@@ -61,7 +60,7 @@ func (im *Importer) showZones(w io.Writer) {
 		switch {
 		case task.completesSigning:
 			signed = append(signed, fmt.Sprintf("%s with %s%s",
-				task.zone.Apex, operator.Count(len(task.keys), "existing key"), task.describeKeptKeys()))
+				task.zone.Apex, phrase.Count(len(task.keys), "existing key"), task.describeKeptKeys()))
 		case task.exists && task.follows: // it is listed as following
 		case task.exists:
 			existing = append(existing, fmt.Sprintf("%s serial %d", task.zone.Apex, task.serial))
@@ -73,7 +72,7 @@ func (im *Importer) showZones(w io.Writer) {
 		}
 	}
 
-	fmt.Fprintf(w, "From %s: %s, %s.\n", im.Plan.Server, operator.Count(len(created), "zone"), operator.Count(records, "record"))
+	fmt.Fprintf(w, "From %s: %s, %s.\n", im.Plan.Server, phrase.Count(len(created), "zone"), phrase.Count(records, "record"))
 	showList(w, "Zones to create", created)
 	showList(w, "Existing zones (unchanged)", existing)
 	showList(w, "Existing zones to sign", signed)
@@ -112,7 +111,7 @@ func (im *Importer) showRules(w io.Writer) {
 
 		text := audit.RuleText(&r)
 		if others > 0 {
-			text += " (and " + operator.Count(others, "other zone") + ")"
+			text += " (and " + phrase.Count(others, "other zone") + ")"
 		}
 		if deniesQueries(im.rules[i]) {
 			text += "  # denies all queries"
@@ -182,7 +181,7 @@ func (im *Importer) showOldServer(w io.Writer) {
 		zones := unconfirmed[reason]
 		text := strings.Join(zones[:min(len(zones), maxShownZones)], ", ")
 		if others := len(zones) - maxShownZones; others > 0 {
-			text += " and " + operator.Count(others, "other zone")
+			text += " and " + phrase.Count(others, "other zone")
 		}
 		fmt.Fprintf(w, "   %s\n", sanitize(text+": "+reason))
 	}
@@ -210,7 +209,7 @@ func deniesQueries(r access.Rule) bool {
 func (t *task) describe(without access.Operation) string {
 	suffix := ""
 	if n := len(t.keys); n > 0 {
-		suffix = fmt.Sprintf(", signed with %s", operator.Count(n, "existing key")) + t.describeKeptKeys()
+		suffix = fmt.Sprintf(", signed with %s", phrase.Count(n, "existing key")) + t.describeKeptKeys()
 	}
 
 	closed := t.zone.Closed
@@ -226,7 +225,7 @@ func (t *task) describe(without access.Operation) string {
 		return fmt.Sprintf("%s secondary %s", t.zone.Apex, strings.Join(t.zone.Settings, " ")) + suffix
 	}
 
-	text := fmt.Sprintf("%s serial %d, %s from %s", t.zone.Apex, t.Serial, operator.Count(t.Records, "record"), t.zone.Source())
+	text := fmt.Sprintf("%s serial %d, %s from %s", t.zone.Apex, t.Serial, phrase.Count(t.Records, "record"), t.zone.Source())
 	if t.merged != nil {
 		text += t.merged.summary()
 	}
@@ -234,7 +233,7 @@ func (t *task) describe(without access.Operation) string {
 		text += ", " + strings.Join(t.zone.Settings, " ")
 	}
 	if n := len(t.zone.Annotations); n > 0 {
-		text += fmt.Sprintf(", %s with comments or disabled records", operator.Count(n, "RRset"))
+		text += fmt.Sprintf(", %s with comments or disabled records", phrase.Count(n, "RRset"))
 	}
 	switch {
 	case t.zone.Unsigned:
@@ -322,7 +321,7 @@ func (im *Importer) showRemarks(w io.Writer) {
 			n++
 			text := fmt.Sprintf("%s: %s", g.At, g.What)
 			if more := len(g.places) - 1; more > 0 {
-				text = fmt.Sprintf("%s and %s: %s", g.At, operator.Count(more, "more place"), g.What)
+				text = fmt.Sprintf("%s and %s: %s", g.At, phrase.Count(more, "more place"), g.What)
 			}
 			if lines[g.Instead] == nil {
 				order = append(order, g.Instead)

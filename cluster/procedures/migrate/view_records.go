@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -281,10 +281,10 @@ func (im *Importer) reportViews(task *task) {
 			im.Plan.NotImported(at, "a separate zone with `eider acl add --zone ZONE --prefix PREFIX --allow query --hidden`; "+
 				"or remove the DS record from the parent zone and use --unsigned",
 				"in a signed zone, a name must have the same types in all views: clients of view %s get the default records for %s",
-				d.view, operator.Count(d.typesDiffer, "name"))
+				d.view, phrase.Count(d.typesDiffer, "name"))
 		case len(d.unsupported) > 0:
 			im.Plan.NotImported(at, "`eider record add` without a view, if all views may see the records and their delegation",
-				"%s of zone %s in view %s, whose type cannot differ by view: %s", operator.Count(len(d.unsupported), "RRset"),
+				"%s of zone %s in view %s, whose type cannot differ by view: %s", phrase.Count(len(d.unsupported), "RRset"),
 				task.zone.Apex, d.view, strings.Join(d.unsupported[:min(len(d.unsupported), maxShown)], ", "))
 		}
 		if d.losesSignatures {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // maxQueuedChanges is the number of changes that are proposed together. They share one timeout.
@@ -67,6 +67,6 @@ func (q *changeQueue) flush(ctx context.Context) error {
 	case 1:
 		return fmt.Errorf("%s: %w", remaining[0], err)
 	default:
-		return fmt.Errorf("%s and %s: %w", remaining[0], operator.Count(len(remaining)-1, "further change"), err)
+		return fmt.Errorf("%s and %s: %w", remaining[0], phrase.Count(len(remaining)-1, "further change"), err)
 	}
 }

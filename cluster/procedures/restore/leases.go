@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/autorecords/leases"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // readClocks compares the clocks of the nodes: that of the host of the command may be wrong.
@@ -123,7 +123,7 @@ func (s *attributeSteps) checkLeases(current *store.View) error {
 	}
 
 	problem := fmt.Sprintf("the restore would remove or change %s, which their clients may still use; add --force to do that. %s",
-		operator.Count(count, "leased record"), LeaseAdvice)
+		phrase.Count(count, "leased record"), LeaseAdvice)
 	if s.opts.DryRun {
 		s.out.Noticef("restore: %s", problem)
 		return nil
@@ -182,7 +182,7 @@ func (s *attributeSteps) findLeaseEnds(ctx context.Context) error {
 		}
 		if permanent > 0 {
 			s.out.Noticef("restore: warning: zone %s has %s without the lease of the backup; a restore does not end permanent records",
-				zone.Apex, operator.Count(permanent, "record"))
+				zone.Apex, phrase.Count(permanent, "record"))
 		}
 	}
 	return nil

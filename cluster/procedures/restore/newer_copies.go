@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/consensus"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/nameserver/transfer/zonecopy"
@@ -66,7 +65,7 @@ func (r *rescueSteps) saveNewerCopies(ctx context.Context, early bool) error {
 	}
 	if r.opts.DryRun {
 		r.out.Noticef("restore: the secondaries of %s may have newer copies, which will be saved first; a dry run does not ask them",
-			operator.Count(len(byZone), "zone"))
+			phrase.Count(len(byZone), "zone"))
 		return nil
 	}
 

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/atomicfile"
@@ -133,7 +132,7 @@ func (r *rescueSteps) finishRescue() error {
 
 	r.newer.Script = path
 	r.out.Noticef("restore: warning: secondaries have newer copies of %s than the backup (%s); saved them in %s",
-		operator.Count(len(r.newer.Saved), "zone"), phrase.ListFirst(r.newer.Saved, maxNamedZones, " "), r.rescueDir)
+		phrase.Count(len(r.newer.Saved), "zone"), phrase.ListFirst(r.newer.Saved, maxNamedZones, " "), r.rescueDir)
 	return nil
 }
 
@@ -148,7 +147,7 @@ func (r *rescueSteps) printRescueAdvice() {
 		r.out.Noticef("restore: skipped %s (%s), so that secondaries keep their newer copies; remove the cause and run `%s`, "+
 			"or copy the zone files from the secondaries and add --overwrite-newer; "+
 			"see reference/faults.md#newer-zones-that-a-restore-cannot-save",
-			operator.Count(len(skipped), "zone"), phrase.ListFirst(skipped, maxNamedZones, " "), r.commandFor(r.unfinishedZones()))
+			phrase.Count(len(skipped), "zone"), phrase.ListFirst(skipped, maxNamedZones, " "), r.commandFor(r.unfinishedZones()))
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // SelectAll selects the whole backup: its zones, and also keys, access rules and other lists.
@@ -96,7 +96,7 @@ func suggestZones(view *store.View, apex record.Name) string {
 	for zone := range view.Zones() {
 		zoneCount++
 		name := zone.Apex.Lower().String()
-		distance := operator.EditDistance(want, name)
+		distance := phrase.EditDistance(want, name)
 		if zone.Apex.In(apex) || (apex.In(zone.Apex) && zone.Apex != record.Root) {
 			distance = 0
 		}
@@ -105,7 +105,7 @@ func suggestZones(view *store.View, apex record.Name) string {
 		}
 	}
 	if len(similar) == 0 {
-		return fmt.Sprintf(", and no similar name among its %s", operator.Count(zoneCount, "zone"))
+		return fmt.Sprintf(", and no similar name among its %s", phrase.Count(zoneCount, "zone"))
 	}
 
 	slices.SortFunc(similar, func(a, b candidate) int {

@@ -5,10 +5,10 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -135,7 +135,7 @@ func (s *zoneSteps) publishCatalogs(ctx context.Context) error {
 			s.out.Noticef("restore: catalog %s lacks %s, which consumers would delete; "+
 				"the catalog keeps a serial that consumers ignore. "+
 				"To complete it, restore it with these members: %s",
-				zone.Apex, operator.Count(len(missing), "member zone"), s.commandFor(append(missing, zone.Apex)))
+				zone.Apex, phrase.Count(len(missing), "member zone"), s.commandFor(append(missing, zone.Apex)))
 			s.printCatalog(ctx, zone)
 			continue
 		}

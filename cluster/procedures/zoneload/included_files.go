@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // includePattern matches an $INCLUDE directive and its file name, with or without quotes.
@@ -97,7 +97,7 @@ func includedNames(path string) (names []string) {
 		return nil
 	}
 	defer file.Close()
-	lines := bufio.NewScanner(text.NewReader(file))
+	lines := bufio.NewScanner(usertext.NewReader(file))
 	lines.Buffer(make([]byte, min(info.Size()+1, bufio.MaxScanTokenSize)), maxScannedLine) // most files are small
 	for lines.Scan() {
 		if !bytes.HasPrefix(lines.Bytes(), []byte("$")) {

@@ -178,7 +178,7 @@ func (p *MarkPlan) avoidFurtherChanges() {
 		lost = "owners and leases"
 	}
 	p.Warnings = append(p.Warnings, fmt.Sprintf("%s may not get their marked %s: that needs further changes, which --confirm cannot undo",
-		operator.Count(len(p.later), "record"), lost))
+		phrase.Count(len(p.later), "record"), lost))
 	p.later = nil
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -321,5 +321,5 @@ func readHead(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	return io.ReadAll(io.LimitReader(text.NewReader(file), zonefile.DetectWindow))
+	return io.ReadAll(io.LimitReader(usertext.NewReader(file), zonefile.DetectWindow))
 }

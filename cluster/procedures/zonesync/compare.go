@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -126,7 +127,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 	plan.Notes = slices.Sorted(slices.Values(c.notes))
 	for _, holder := range slices.Sorted(maps.Keys(c.heldByOthers)) {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("not managed: %s of the file, already in the zone as records %s",
-			operator.Count(c.heldByOthers[holder], "record"), holder))
+			phrase.Count(c.heldByOthers[holder], "record"), holder))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -43,7 +44,7 @@ func undoable(updates []*update, waiting int) error {
 	if waiting+needed > record.MaxUnconfirmed {
 		return fmt.Errorf("the plan needs %s, and the cluster has room for %d of at most %d; "+
 			"sync fewer zones or adopt fewer records at a time, confirm other changes (eider confirm --list), or omit --confirm",
-			operator.Count(needed, "unconfirmed change"), record.MaxUnconfirmed-waiting, record.MaxUnconfirmed)
+			phrase.Count(needed, "unconfirmed change"), record.MaxUnconfirmed-waiting, record.MaxUnconfirmed)
 	}
 	return nil
 }
@@ -77,7 +78,7 @@ func (t *unconfirmedTracker) Propose(ctx context.Context, changes []record.Chang
 func (t *unconfirmedTracker) withUnconfirmed(u *update, out Result) Result {
 	ids := t.ids[u.plan.Apex.Lower()]
 	note := fmt.Sprintf("%s will be undone after %s without a confirmation: %s",
-		operator.Count(len(ids), "change"), u.options.Confirm, suggest.Command("eider confirm %v", ids))
+		phrase.Count(len(ids), "change"), u.options.Confirm, suggest.Command("eider confirm %v", ids))
 	switch {
 	case len(ids) == 0:
 	case out.Status == StatusError:

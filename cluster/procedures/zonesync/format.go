@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -92,7 +93,7 @@ func (p *Plan) summary() string {
 	var zones, records []string
 	count := func(list *[]string, n int, noun, rest string) {
 		if n > 0 {
-			*list = append(*list, operator.Count(n, noun)+rest)
+			*list = append(*list, phrase.Count(n, noun)+rest)
 		}
 	}
 

@@ -3,9 +3,9 @@ package zonesync
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // staticRecords returns the VIEW records of a name that no rule for updates covers.
@@ -36,7 +36,7 @@ func (c *comparison) keepHosts(wanted nameIndex) {
 		}
 	}
 	if count > 0 {
-		c.notef("kept: %s of hosts in views, at names that the file lacks", operator.Count(count, "record"))
+		c.notef("kept: %s of hosts in views, at names that the file lacks", phrase.Count(count, "record"))
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -162,7 +162,7 @@ func (s *Syncer) addZonesWithoutFile(ctx context.Context, plan *Plan, paths map[
 				continue
 			}
 			note := fmt.Sprintf("the zone has %s of the owner %q; restore its file, delete the zone, or run: %s",
-				operator.Count(permanent, "record"), plan.Owner,
+				phrase.Count(permanent, "record"), plan.Owner,
 				suggest.Command("eider owner release --zone=%v --from=%v", apex, plan.Owner))
 			plan.Zones = append(plan.Zones, &ZonePlan{Apex: apex, Notes: []string{note}})
 			plan.Unresolved++

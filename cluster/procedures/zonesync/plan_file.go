@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -138,7 +138,7 @@ func decodeRData(t record.Type, formatted string) ([]byte, error) {
 // on Windows write.
 func ReadPlan(r io.Reader) (*Plan, error) {
 	var in planJSON
-	dec := json.NewDecoder(text.NewReader(r))
+	dec := json.NewDecoder(usertext.NewReader(r))
 	dec.DisallowUnknownFields()
 	switch err := dec.Decode(&in); {
 	case in.Version > planVersion:

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // Preview returns an error if the cluster would refuse a plan. It ignores guards, which the user may
@@ -107,7 +108,7 @@ func refusalError(refusals []string) error {
 	if len(refusals) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the cluster refuses %s:%s", operator.Count(len(refusals), "zone"), formatList(refusals))
+	return fmt.Errorf("the cluster refuses %s:%s", phrase.Count(len(refusals), "zone"), formatList(refusals))
 }
 
 // recorder is a Proposer that collects changes and reports success.

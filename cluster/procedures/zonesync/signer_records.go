@@ -3,10 +3,10 @@ package zonesync
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // A file changes neither the keys of a zone that the cluster signs, nor does it bring back a DS record that
@@ -66,7 +66,7 @@ func (c *comparison) noteSkippedKeys(file *draft.Content) {
 
 		if skipped := record.WithoutRData(set.Type, set.Data, published.find(set.Type).Data); len(skipped) > 0 {
 			c.skipf("skipped: %s of the file, since the cluster signs the zone; add those of another signer with `eider record add`",
-				operator.Count(len(skipped), set.Type.String()+" record"))
+				phrase.Count(len(skipped), set.Type.String()+" record"))
 		}
 	}
 }

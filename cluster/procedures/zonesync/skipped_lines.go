@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -35,7 +35,7 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 	}
 	for holder, list := range byHolder { // compareFile sorts the notes
 		c.skipf("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
-			operator.Count(len(list), "line"), holder, list[0].Line, list[0].Name, zonefile.TypeString(list[0].Type))
+			phrase.Count(len(list), "line"), holder, list[0].Line, list[0].Name, zonefile.TypeString(list[0].Type))
 	}
 }
 

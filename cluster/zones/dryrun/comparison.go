@@ -9,6 +9,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -26,7 +27,7 @@ func (c *comparison) addEffect(kind string, data []byte, format string, args ...
 	subject := c.subject.Name + " " + c.subject.Type
 	if data != nil {
 		effect.Record = zonefile.FormatRData(c.is.Type, data)
-		subject += " " + operator.Truncate(effect.Record)
+		subject += " " + phrase.Truncate(effect.Record)
 	}
 	effect.Text = subject + " " + fmt.Sprintf(format, args...)
 	c.out.Effects = append(c.out.Effects, effect)

@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -175,7 +176,7 @@ func without[T comparable](list, others []T) []T {
 func normalizePrefixes(v *record.ClientView) error {
 	if !record.ValidViewName(v.Name) {
 		return fmt.Errorf("invalid view name %q: use up to %d lower-case letters, digits, - and _, with a letter or digit at both ends",
-			operator.Truncate(v.Name), record.MaxViewName)
+			phrase.Truncate(v.Name), record.MaxViewName)
 	}
 	if len(v.Prefixes) > record.MaxViewPrefixes {
 		err := fmt.Errorf("%d prefixes; the maximum per view is %d", len(v.Prefixes), record.MaxViewPrefixes)
@@ -206,7 +207,7 @@ func normalizeLocations(view store.Reader, v *record.ClientView) error {
 
 	for _, s := range v.Continents {
 		if !slices.Contains(record.Continents, s) {
-			err := fmt.Errorf("unknown continent %q; valid continents: %s", operator.Truncate(s), strings.Join(record.Continents, ", "))
+			err := fmt.Errorf("unknown continent %q; valid continents: %s", phrase.Truncate(s), strings.Join(record.Continents, ", "))
 			return operator.InField("continents", err)
 		}
 	}
@@ -216,7 +217,7 @@ func normalizeLocations(view store.Reader, v *record.ClientView) error {
 	}
 	for _, s := range v.Countries {
 		if !geoip.ValidCode(s) {
-			err := fmt.Errorf("invalid country code %q; use two letters, for example DE (ISO 3166-1)", operator.Truncate(s))
+			err := fmt.Errorf("invalid country code %q; use two letters, for example DE (ISO 3166-1)", phrase.Truncate(s))
 			return operator.InField("countries", err)
 		}
 	}
@@ -263,7 +264,7 @@ func SetPrefixView(view store.Reader, p netip.Prefix, name string) (record.Chang
 // fails if there are records for the view.
 func RemoveClientView(view store.Reader, name string) (record.Change, error) {
 	edit := viewList.Edit(view)
-	if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + operator.Truncate(name)}); err != nil {
+	if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + phrase.Truncate(name)}); err != nil {
 		return record.Change{}, err
 	}
 	if len(ListViewRecords(view, name, 2)) > 0 {

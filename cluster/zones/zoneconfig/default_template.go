@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -64,7 +64,7 @@ func (t *Template) DefaultSettings(apex record.Name) ([]record.Op, error) {
 	for key := range t.Settings {
 		if key != SettingKey(record.ZoneNotify) {
 			return nil, fmt.Errorf("the template * cannot have the setting %q, only notify; use a template with another name",
-				operator.Truncate(key))
+				phrase.Truncate(key))
 		}
 	}
 	return SettingOps(apex, t.Settings)

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -58,7 +58,7 @@ func parseRemovals(text string) (int, error) {
 	n, err := strconv.Atoi(digits)
 	isPercentage := err == nil && n >= 1 && n <= 100
 	if !hasPrefix || !hasSuffix || !isPercentage {
-		return 0, fmt.Errorf("invalid removal limit %q; for example removals<30%%, from 1 to 100", operator.Truncate("removals"+text))
+		return 0, fmt.Errorf("invalid removal limit %q; for example removals<30%%, from 1 to 100", phrase.Truncate("removals"+text))
 	}
 	return n, nil
 }
@@ -67,14 +67,14 @@ func parseRemovals(text string) (int, error) {
 func parseKeep(rule string) (r record.RequiredRRset, err error) {
 	owner, types, ok := strings.Cut(rule, " ")
 	if !ok || strings.Contains(types, " ") {
-		return r, fmt.Errorf("invalid guard condition %q; %w", operator.Truncate(rule), errGuardFormat)
+		return r, fmt.Errorf("invalid guard condition %q; %w", phrase.Truncate(rule), errGuardFormat)
 	}
 
 	r.Name = record.Root
 	if owner != "@" {
 		if strings.HasSuffix(owner, ".") {
 			return r, fmt.Errorf("%q: names in guards are relative to the zone and have no final dot; use @ for the apex",
-				operator.Truncate(rule))
+				phrase.Truncate(rule))
 		}
 		if r.Name, err = zonefile.ParseName(owner); err != nil {
 			return r, err
@@ -85,7 +85,7 @@ func parseKeep(rule string) (r record.RequiredRRset, err error) {
 	for _, typeName := range strings.Split(types, "|") {
 		t, ok := zonefile.ParseType(typeName)
 		if !ok || t.Meta() || record.MadeBySigning(t, true) {
-			return r, fmt.Errorf("%q: unsupported record type %q", operator.Truncate(rule), operator.Truncate(typeName))
+			return r, fmt.Errorf("%q: unsupported record type %q", phrase.Truncate(rule), phrase.Truncate(typeName))
 		}
 		r.Types = append(r.Types, t)
 		names = append(names, zonefile.TypeString(t))

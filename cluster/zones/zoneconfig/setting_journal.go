@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // journalHelp describes the journal limits.
@@ -93,11 +93,11 @@ func parseJournal(text string) ([]byte, error) {
 			bound = &b.Bytes
 			n, err = parseBytes(value)
 		default:
-			return nil, fmt.Errorf("unknown journal limit %q; expected %s", operator.Truncate(part), journalHelp)
+			return nil, fmt.Errorf("unknown journal limit %q; expected %s", phrase.Truncate(part), journalHelp)
 		}
 		switch {
 		case err != nil || n == 0 || n > 1<<32-1:
-			return nil, fmt.Errorf("%s: invalid journal limit %q; for example count:500,age:30d,bytes:4M", key, operator.Truncate(value))
+			return nil, fmt.Errorf("%s: invalid journal limit %q; for example count:500,age:30d,bytes:4M", key, phrase.Truncate(value))
 		case *bound != 0:
 			return nil, fmt.Errorf("%s is given twice", key)
 		}
@@ -112,7 +112,7 @@ func parseJournal(text string) ([]byte, error) {
 const day = 24 * time.Hour
 
 func parseAge(text string) (uint64, error) {
-	d, err := zonetext.ParseDuration(text)
+	d, err := usertext.ParseDuration(text)
 	return uint64(max(d, 0) / time.Second), err
 }
 

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -37,7 +37,7 @@ var (
 		parse: func(text string) ([]byte, error) {
 			if text != record.CatalogProducer && text != record.CatalogConsumer {
 				return nil, fmt.Errorf("unknown catalog role %q; valid roles: %s, %s",
-					operator.Truncate(text), record.CatalogProducer, record.CatalogConsumer)
+					phrase.Truncate(text), record.CatalogProducer, record.CatalogConsumer)
 			}
 			return []byte(text), nil
 		},

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/autorecords/reverse"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access/tsig"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/nameserver/signing/validation"
@@ -20,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec/zonemd"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // zoneSetting defines a setting of a zone.
@@ -182,7 +182,7 @@ func ParseSettings(apex record.Name, args []string) ([]record.Op, error) {
 	for _, arg := range args {
 		key, text, ok := strings.Cut(arg, "=")
 		if !ok {
-			return nil, fmt.Errorf("invalid setting %q: expected KEY=VALUE, for example serial=unixtime", operator.Truncate(arg))
+			return nil, fmt.Errorf("invalid setting %q: expected KEY=VALUE, for example serial=unixtime", phrase.Truncate(arg))
 		}
 		setting, err := findZoneSetting(key)
 		if err != nil {
@@ -239,7 +239,7 @@ func findZoneSetting(key string) (zoneSetting, error) {
 		}
 		keys = append(keys, s.key)
 	}
-	return zoneSetting{}, fmt.Errorf("unknown zone setting %q; valid settings: %s", operator.Truncate(key), strings.Join(keys, ", "))
+	return zoneSetting{}, fmt.Errorf("unknown zone setting %q; valid settings: %s", phrase.Truncate(key), strings.Join(keys, ", "))
 }
 
 // ZoneSettingInfo is one setting of a zone.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -56,7 +56,7 @@ func TemplateNamed(list []Template, name string) (Template, error) {
 	if len(names) == 0 {
 		hint = "there are no templates; create one with `eider template set`"
 	}
-	return Template{}, &access.NotFoundError{What: fmt.Sprintf("template %s; %s", operator.Truncate(name), hint)}
+	return Template{}, &access.NotFoundError{What: fmt.Sprintf("template %s; %s", phrase.Truncate(name), hint)}
 }
 
 // maxTemplateName is the maximum length of a template name in characters.
@@ -83,7 +83,7 @@ func isTemplateName(name string) bool {
 func SetTemplate(view store.Reader, t Template) (record.Change, error) {
 	if t.Name != DefaultTemplate && !isTemplateName(t.Name) {
 		return record.Change{}, fmt.Errorf("invalid template name %q: use up to 40 letters, digits, spaces and . _ -",
-			operator.Truncate(t.Name))
+			phrase.Truncate(t.Name))
 	}
 	if _, err := t.Zone(record.MustName("example.org."), nil, ""); err != nil {
 		return record.Change{}, err
@@ -96,7 +96,7 @@ func SetTemplate(view store.Reader, t Template) (record.Change, error) {
 // RemoveTemplate returns the change that removes a template, with the same precondition.
 func RemoveTemplate(view store.Reader, name string) (record.Change, error) {
 	edit := templateList.Edit(view)
-	if err := templateList.Remove(edit, name, &access.NotFoundError{What: "template " + operator.Truncate(name)}); err != nil {
+	if err := templateList.Remove(edit, name, &access.NotFoundError{What: "template " + phrase.Truncate(name)}); err != nil {
 		return record.Change{}, err
 	}
 	return edit.Change()

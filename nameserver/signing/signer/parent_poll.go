@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/scheduling"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Resolvers trust a signed zone because its parent zone has a DS record for one of its keys. A key
@@ -48,7 +48,7 @@ func ParseParent(text string) (servers []netip.AddrPort, err error) {
 	}
 
 	for word := range strings.SplitSeq(text, ",") {
-		server, err := zonetext.ParseServer(strings.TrimSpace(word), 53)
+		server, err := usertext.ParseServer(strings.TrimSpace(word), 53)
 		if err != nil {
 			return nil,
 				fmt.Errorf("invalid address %.60q: expected ADDR[@PORT], for example 192.0.2.53,2001:db8::53, or auto, or off", word)

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/dnssec/rollover"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Policy is the value of the zone setting ZoneDNSSEC: how the user wants the zone to be signed. A
@@ -116,14 +116,14 @@ func ParsePolicy(text string) (Policy, error) {
 			}
 			p.Denial = key
 		case key == "validity" && hasValue:
-			d, err := zonetext.ParseDuration(value)
+			d, err := usertext.ParseDuration(value)
 			if err != nil || d < minValidity || d > maxValidity {
 				return Policy{}, fmt.Errorf("invalid validity %.40q: expected for example validity=31d, from %s to %s",
 					option, formatDuration(minValidity), formatDuration(maxValidity))
 			}
 			p.Validity = int64(d / time.Second)
 		case key == "zsk" && hasValue:
-			d, err := zonetext.ParseDuration(value)
+			d, err := usertext.ParseDuration(value)
 			if err != nil || d < minZSKLifetime || d > 3650*day {
 				return Policy{}, fmt.Errorf("invalid key lifetime %.40q: expected for example zsk=90d, from 3d to 3650d", option)
 			}
@@ -137,7 +137,7 @@ func ParsePolicy(text string) (Policy, error) {
 			}
 			p.Others = strings.Trim(p.Others+","+value, ",")
 		case key == "propagation" && hasValue:
-			d, err := zonetext.ParseDuration(value)
+			d, err := usertext.ParseDuration(value)
 			if err != nil || d < time.Second || d > 30*day {
 				return Policy{}, fmt.Errorf("invalid propagation time %.40q: expected for example propagation=1h, from 1s to 30d", option)
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 const (
@@ -74,7 +74,7 @@ func Parse(text string) (s Setting, err error) {
 
 func parseTarget(word string) (t Target, err error) {
 	rest, key, signed := strings.Cut(word, "%")
-	if t.Addr, err = zonetext.ParseServer(rest, dnsPort); err != nil {
+	if t.Addr, err = usertext.ParseServer(rest, dnsPort); err != nil {
 		return t,
 			fmt.Errorf("invalid target %q: expected ADDR[@PORT][%%KEY], for example 192.0.2.53@5353%%xfr-key, only:192.0.2.53, or off",
 				word)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // MaxPrimaries limits the primaries of a zone.
@@ -74,7 +74,7 @@ func ParsePrimary(s string) (p Primary, err error) {
 			s, what)
 	}
 
-	if p.Addr, err = zonetext.ParseServer(text, p.port()); err != nil {
+	if p.Addr, err = usertext.ParseServer(text, p.port()); err != nil {
 		return invalid(err.Error())
 	}
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // extraCAEnv names the variable with a file of additional CAs. SSL_CERT_FILE cannot add any in the
@@ -34,7 +34,7 @@ func trustedCAs() (*x509.CertPool, error) {
 // AddCAs adds the certificates of a PEM file to a pool.
 func AddCAs(pool *x509.CertPool, file string) error {
 	const maxFile = 64 << 20 // it may include the CAs of the system
-	content, err := text.ReadFile(file, maxFile)
+	content, err := usertext.ReadFile(file, maxFile)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@
 package phrase
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 )
@@ -19,4 +20,33 @@ func AndMore(separator string, omitted int) string {
 func ListFirst(items []string, limit int, separator string) string {
 	listed := items[:min(len(items), limit)]
 	return strings.Join(listed, separator) + AndMore(" ", len(items)-len(listed))
+}
+
+type integer interface {
+	~int | ~int64 | ~uint32 | ~uint64
+}
+
+// Count formats a number and a noun for a message: "1 zone", "2 zones".
+func Count[N integer](n N, noun string) string { return fmt.Sprintf("%d %s", n, Plural(n, noun)) }
+
+// Plural returns noun if n is 1, and otherwise its regular plural: "keys", "queries".
+func Plural[N integer](n N, noun string) string {
+	if n == 1 {
+		return noun
+	}
+	if stem, ok := strings.CutSuffix(noun, "ry"); ok {
+		return stem + "ries"
+	}
+	return noun + "s"
+}
+
+// maxQuotedBytes is the maximum number of input bytes that an error message quotes.
+const maxQuotedBytes = 60
+
+// Truncate shortens an input for an error message.
+func Truncate(s string) string {
+	if len(s) <= maxQuotedBytes {
+		return s
+	}
+	return strings.ToValidUTF8(s[:maxQuotedBytes], "") + "..."
 }

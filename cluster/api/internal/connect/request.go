@@ -16,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -105,7 +106,7 @@ func (r *request) parseNames(texts []string) error {
 	case len(texts) == 0 || slices.Contains(texts, ""):
 		return invalid("names", "a name is missing; for example www.example.org")
 	case len(texts) > limit:
-		return invalid("names", "%s takes at most %s; connect it again for the others", r.ID, operator.Count(limit, "name"))
+		return invalid("names", "%s takes at most %s; connect it again for the others", r.ID, phrase.Count(limit, "name"))
 	}
 
 	for _, text := range texts {

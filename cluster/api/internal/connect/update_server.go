@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/suggest"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // This file selects the server to which ACME clients and external-dns send their updates: the one that
@@ -90,7 +90,7 @@ func (r *request) parseServer(in client.ConnectRequest) error {
 func (e *endpoint) parse(text string) bool {
 	const maxNameLength = 254 // in text, with the final dot
 
-	host, port, err := zonetext.SplitServer(strings.ToLower(text), e.Port)
+	host, port, err := usertext.SplitServer(strings.ToLower(text), e.Port)
 	if err != nil {
 		return false
 	}

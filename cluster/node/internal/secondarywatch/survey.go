@@ -8,12 +8,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/nameserver/transfer/zonecopy"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/store/zoneindex"
 )
@@ -123,7 +123,7 @@ func (h heldCatalog) describe() monitor.SecondaryFinding {
 func describeCopy(copied client.CatalogCopy) string {
 	text := fmt.Sprintf("%s has serial %d", copied.Secondary, *copied.Serial) // a foreign copy has one
 	if len(copied.Extra) > 0 {
-		text += fmt.Sprintf(" with %s that the catalog lacks, such as %s", operator.Count(len(copied.Extra), "zone"), copied.Extra[0])
+		text += fmt.Sprintf(" with %s that the catalog lacks, such as %s", phrase.Count(len(copied.Extra), "zone"), copied.Extra[0])
 	}
 	return text
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
-	catalogs "github.com/eider-dns/eider/nameserver/transfer/catalog"
+	"github.com/eider-dns/eider/nameserver/transfer/catalog"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
@@ -56,26 +56,26 @@ func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
 		}
 	}
 
-	for _, catalog := range r.plan.Zones {
-		entry, isCatalog := r.catalogZones[catalog.Apex.Lower()]
-		if !isCatalog || catalog.Secondary() {
+	for _, zone := range r.plan.Zones {
+		entry, isCatalog := r.catalogZones[zone.Apex.Lower()]
+		if !isCatalog || zone.Secondary() {
 			continue
 		}
 
 		primaries := defaultPrimaries(entry)
-		members, ok := plainMembers(&catalog)
+		members, ok := plainMembers(&zone)
 		if !ok || primaries == nil {
-			r.plan.NotImported(catalog.At, plan.LocalCatalogInstead, plan.LocalCatalog, catalog.Apex)
+			r.plan.NotImported(zone.At, plan.LocalCatalogInstead, plan.LocalCatalog, zone.Apex)
 			continue
 		}
 
-		r.plan.Difference(catalog.At, "`eider zone create` and `eider zone delete`, for later members",
-			"the members of catalog %s become independent secondary zones", catalog.Apex)
+		r.plan.Difference(zone.At, "`eider zone create` and `eider zone delete`, for later members",
+			"the members of catalog %s become independent secondary zones", zone.Apex)
 		options := word{braces: true, block: []statement{{words: []word{{text: "type"}, {text: "secondary"}}}, *primaries}}
 		for _, member := range members {
 			if isConfigured[member.Zone] {
-				r.plan.Difference(catalog.At, "", "member %s of catalog %s is skipped, since a zone statement has its name",
-					member.Zone, catalog.Apex)
+				r.plan.Difference(zone.At, "", "member %s of catalog %s is skipped, since a zone statement has its name",
+					member.Zone, zone.Apex)
 				continue
 			}
 
@@ -90,20 +90,20 @@ func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
 
 // plainMembers returns the members of a catalog. ok is false if it is unreadable or broken, or has records that
 // give members their own primaries or access lists.
-func plainMembers(catalog *plan.Zone) (members []catalogs.Member, ok bool) {
-	options := zonefile.Options{Name: catalog.Source(), Form: zonefile.RFC1035, Origin: catalog.Apex, Include: catalog.Include}
-	if catalog.File == "" {
-		text, err := catalog.Text(context.Background())
+func plainMembers(zone *plan.Zone) (members []catalog.Member, ok bool) {
+	options := zonefile.Options{Name: zone.Source(), Form: zonefile.RFC1035, Origin: zone.Apex, Include: zone.Include}
+	if zone.File == "" {
+		text, err := zone.Text(context.Background())
 		if err != nil {
 			return nil, false
 		}
 		options.Content = bytes.NewReader(text)
 	}
 
-	content := draft.New(catalog.Apex, draft.Bounds{})
+	content := draft.New(zone.Apex, draft.Bounds{})
 	hasProperties := false
-	_, err := zonefile.ReadFile(catalog.File, options, func(rr zonefile.RR) error {
-		labels := strings.Split(rr.Name.Lower().Under(catalog.Apex, record.Root).WithoutDot(), ".")
+	_, err := zonefile.ReadFile(zone.File, options, func(rr zonefile.RR) error {
+		labels := strings.Split(rr.Name.Lower().Under(zone.Apex, record.Root).WithoutDot(), ".")
 		for _, property := range []string{"primaries", "masters", "allow-query", "allow-transfer"} {
 			hasProperties = hasProperties || slices.Contains(labels, property)
 		}
@@ -113,6 +113,6 @@ func plainMembers(catalog *plan.Zone) (members []catalogs.Member, ok bool) {
 		return nil, false
 	}
 
-	members, err = catalogs.Read(catalog.Apex, content.RRsets())
+	members, err = catalog.Read(zone.Apex, content.RRsets())
 	return members, err == nil
 }

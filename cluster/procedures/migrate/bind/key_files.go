@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // A key directory collects the files of all keys that a zone ever had. Those of retired keys may be
@@ -127,7 +127,7 @@ func readKeyState(path string, now time.Time) keyState {
 // readKeyFields returns the first word of each line NAME: VALUE of a key file. It returns none for an
 // unreadable file; the key then counts as published, and parsing it reports the error.
 func readKeyFields(path string) map[string]string {
-	content, _ := text.ReadFile(path, dnssec.MaxKeyFile)
+	content, _ := usertext.ReadFile(path, dnssec.MaxKeyFile)
 
 	fields := make(map[string]string)
 	for line := range strings.Lines(string(content)) {

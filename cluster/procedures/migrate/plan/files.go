@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 const (
@@ -96,7 +96,7 @@ func (f *Files) Read(path string) ([]byte, error) {
 	if f.size > maxText {
 		return nil, fmt.Errorf("%s: the configuration and its includes exceed %d MiB", path, maxText>>20)
 	}
-	if b, err = text.Decode(b); err != nil {
+	if b, err = usertext.Decode(b); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return b, nil

@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access/gss"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // ReadZoneKey reads a DNSSEC key of the zone apex from BIND's K*.private and K*.key files, or from
@@ -52,7 +52,7 @@ func IsPublished(published [][]byte, algorithm uint8, tag uint16) bool {
 	})
 }
 
-func readKeyFile(path string) ([]byte, error) { return text.ReadFile(path, dnssec.MaxKeyFile) }
+func readKeyFile(path string) ([]byte, error) { return usertext.ReadFile(path, dnssec.MaxKeyFile) }
 
 // HintKeytab is the remedy for a keytab that is not imported.
 const HintKeytab = "`eider keytab import FILE`, with a keytab of the DNS service"

@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/crosscheck"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/nameserver/signing/parent"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -112,7 +112,7 @@ func (p *promotion) explainSilence() error {
 			command = `printf '%s\n' ` + strings.Join(quoteWords(following), " ") + " | eider zone set - primaries="
 		}
 		fmt.Fprintf(&advice, " If it is dead, promote the cluster's copy of %s without a comparison, before it expires. "+
-			"Changes since the last transfer are then lost:\n   %s", operator.Count(len(following), "zone"), command)
+			"Changes since the last transfer are then lost:\n   %s", phrase.Count(len(following), "zone"), command)
 	}
 
 	if len(doubtful) > 0 {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/procedures/migrate/compare"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -22,7 +22,7 @@ const maxLine = 1 << 16
 // `eider tail` with or without --json, or a query log of BIND. Other lines are skipped in a log,
 // but are an error in a list of queries.
 func readText(r io.Reader, skipped *Skipped, put Put) error {
-	lines := bufio.NewScanner(text.NewReader(r))
+	lines := bufio.NewScanner(usertext.NewReader(r))
 	lines.Buffer(nil, maxLine)
 
 	// The format is unknown until the first query. Only then does it turn out whether the invalid

@@ -13,7 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -126,7 +126,7 @@ func FileExists(path string) bool {
 
 // ServerAddress returns HOST, HOST@PORT or HOST:PORT as an address to dial.
 func ServerAddress(s string) string {
-	host, port, err := zonetext.SplitServer(s, 53)
+	host, port, err := usertext.SplitServer(s, 53)
 	if err != nil {
 		return s // dialing resolves a named port, or reports the error
 	}

@@ -20,7 +20,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/sleep"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -50,7 +50,7 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 
 	isListed := map[record.Name]bool{}
 	hasWarned := false
-	lines := bufio.NewScanner(text.NewReader(c.App.Reader))
+	lines := bufio.NewScanner(usertext.NewReader(c.App.Reader))
 	for number := 1; lines.Scan(); number++ {
 		words := strings.Fields(lines.Text())
 		if len(words) == 0 || words[0][0] == '#' || words[0][0] == ';' {

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // zoneSummary collects what a command for many zones prints at its end.
@@ -68,7 +69,7 @@ func (s *zoneSummary) print(c *cli.Context) {
 		output.Notice(c, "%s", group.describe())
 	}
 	for _, group := range s.skipped.list {
-		output.Notice(c, "skipped %s (%s): %s", operator.Count(len(group.zones), "zone"), group.text, strings.Join(group.zones, " "))
+		output.Notice(c, "skipped %s (%s): %s", phrase.Count(len(group.zones), "zone"), group.text, strings.Join(group.zones, " "))
 	}
 }
 
@@ -77,12 +78,12 @@ func (s *zoneSummary) failure(total int) error {
 	if len(s.failed) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %s failed: %s", len(s.failed), operator.Count(total, "zone"), output.ListSome(s.failed))
+	return fmt.Errorf("%d of %s failed: %s", len(s.failed), phrase.Count(total, "zone"), output.ListSome(s.failed))
 }
 
 // stopped returns the error of a command that ends before the zone at the position next.
 func (s *zoneSummary) stopped(zones []record.Name, next int) error {
-	rest := fmt.Errorf("%s not attempted, starting with %v", operator.Count(len(zones)-next, "further zone"), zones[next])
+	rest := fmt.Errorf("%s not attempted, starting with %v", phrase.Count(len(zones)-next, "further zone"), zones[next])
 	if err := s.failure(len(zones)); err != nil {
 		return fmt.Errorf("%w; %w", err, rest)
 	}

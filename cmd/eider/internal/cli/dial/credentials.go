@@ -21,7 +21,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/util/suggest"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // Credentials authenticate the client to a node on another host.
@@ -82,7 +82,7 @@ func ParseCredentials(c *cli.Context) (Credentials, error) {
 	case cert != "" && key == "":
 		cr.Key = strings.TrimSuffix(cert, ".pem") + ".key"
 	case cert == "" && hasTokenVariable(c):
-		token := text.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
+		token := usertext.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
 		cr.Token = strings.TrimSpace(string(token))
 		cr.isTokenOfVariable = true
 	case file != "":
@@ -123,7 +123,7 @@ func readToken(c *cli.Context, file string) (string, error) {
 		in = f
 	}
 
-	b, err := io.ReadAll(text.NewReader(io.LimitReader(in, maxTokenFile)))
+	b, err := io.ReadAll(usertext.NewReader(io.LimitReader(in, maxTokenFile)))
 	token := strings.TrimSpace(string(b))
 	if err == nil {
 		_, err = tokens.Parse(token)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // givenFlag is a flag as it occurs in a command line.
@@ -32,8 +32,8 @@ func parseFlags(known []cli.Flag, flags []string) (given []givenFlag) {
 			g.value = flags[1]
 		}
 		flags = flags[len(g.words):]
-		if _, isDuration := g.flag.(*cli.DurationFlag); isDuration && text.WithoutDays(g.value) != g.value {
-			g.words = []string{word + "=" + text.WithoutDays(g.value)} // package flag does not know days
+		if _, isDuration := g.flag.(*cli.DurationFlag); isDuration && usertext.WithoutDays(g.value) != g.value {
+			g.words = []string{word + "=" + usertext.WithoutDays(g.value)} // package flag does not know days
 		}
 		given = append(given, g)
 	}

@@ -10,10 +10,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // UnknownCommand reports a missing or unknown subcommand.
@@ -101,7 +101,7 @@ func nearest(word string, names []string) (best []string) {
 	word = strings.ToLower(word)
 	least := max(1, len(word)/3)
 	for _, name := range names {
-		distance := operator.EditDistance(word, name)
+		distance := phrase.EditDistance(word, name)
 		if strings.HasPrefix(name, word) {
 			distance = 0
 		}

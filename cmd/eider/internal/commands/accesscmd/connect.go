@@ -11,13 +11,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // Connect returns the command `eider connect`.
@@ -123,7 +123,7 @@ func addRemainingZones(ctx context.Context, c *cli.Context, node *client.Client,
 		batch, err := client.RouteConnect.Call(limited, node, nil, in)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("stopped after adding %s; repeat the command to add the others: %w", operator.Count(out.Added, "zone"), err)
+			return fmt.Errorf("stopped after adding %s; repeat the command to add the others: %w", phrase.Count(out.Added, "zone"), err)
 		}
 		out.Added = out.Added + batch.Added
 		out.LeftOut = append(out.LeftOut, batch.LeftOut...)
@@ -141,7 +141,7 @@ func printMembers(c *cli.Context, out *client.Connection) {
 	if output.DryRunOf(c) != nil {
 		verb = "would add"
 	}
-	output.Notice(c, "%s %s to the catalog %s, which new zones join, too", verb, operator.Count(out.Added, "zone"), out.Catalog)
+	output.Notice(c, "%s %s to the catalog %s, which new zones join, too", verb, phrase.Count(out.Added, "zone"), out.Catalog)
 	byReason := map[string][]string{}
 	for _, z := range out.LeftOut {
 		byReason[z.Reason] = append(byReason[z.Reason], z.Zone)
@@ -173,9 +173,9 @@ func disconnectClient(ctx context.Context, c *cli.Context, node *client.Client, 
 	if err := output.Changed(c, client.Changed{Index: out.Index}, err); err != nil || output.DryRunOf(c) != nil {
 		return err
 	}
-	output.Notice(c, "removed the %s %s and %s", out.Kind, name, operator.Count(len(out.Rules), "access rule"))
+	output.Notice(c, "removed the %s %s and %s", out.Kind, name, phrase.Count(len(out.Rules), "access rule"))
 	if out.Targets > 0 {
-		output.Notice(c, "removed its NOTIFY target from %s", operator.Count(out.Targets, "zone"))
+		output.Notice(c, "removed its NOTIFY target from %s", phrase.Count(out.Targets, "zone"))
 	}
 	return nil
 }

@@ -15,13 +15,13 @@ import (
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/installed"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // secretConfig returns the local configuration, with the path of its secret_file.
@@ -118,7 +118,7 @@ func checkNoKeys(c *cli.Context, path string) error {
 			return fmt.Errorf("the cluster already has %s encrypted with another secret; "+
 				"copy the original secret_file to %s; a node that has run since its loss prints it with `eider key export-secret`. "+
 				"If that file is lost, add --force, and then run `eider key adopt-secret`",
-				operator.Count(len(keys), "TSIG key"), path)
+				phrase.Count(len(keys), "TSIG key"), path)
 		}
 		return nil
 	}

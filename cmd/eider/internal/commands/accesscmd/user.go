@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
+	"github.com/eider-dns/eider/store/util/phrase"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
@@ -70,7 +70,7 @@ func formatUser(u *tokens.User) string {
 	}
 	second := "none"
 	if u.Factor {
-		second = "yes, " + operator.Count(u.RecoveryCodes, "recovery code")
+		second = "yes, " + phrase.Count(u.RecoveryCodes, "recovery code")
 	}
 	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", u.Name, u.Role, u.Made.Format(time.RFC3339), state, second)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/restore"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
@@ -23,6 +22,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // restorePatience is the default of --retry-for.
@@ -200,10 +200,10 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 
 	var actions []string
 	if len(replaced) > 0 {
-		actions = append(actions, "replace "+operator.Count(len(replaced), "existing zone")+" ("+output.ListSome(replaced)+")")
+		actions = append(actions, "replace "+phrase.Count(len(replaced), "existing zone")+" ("+output.ListSome(replaced)+")")
 	}
 	if len(deleted) > 0 {
-		actions = append(actions, "delete "+operator.Count(len(deleted), "zone")+" ("+output.ListSome(deleted)+")")
+		actions = append(actions, "delete "+phrase.Count(len(deleted), "zone")+" ("+output.ListSome(deleted)+")")
 	}
 	if len(actions) == 0 {
 		return nil
@@ -214,12 +214,12 @@ func confirmRestore(ctx context.Context, c *cli.Context, r *restore.Restorer, no
 		return err
 	}
 	if len(withdrawn) > 0 {
-		actions = append(actions, "take "+operator.Count(len(withdrawn), "zone")+" from secondaries ("+output.ListSome(withdrawn)+")")
+		actions = append(actions, "take "+phrase.Count(len(withdrawn), "zone")+" from secondaries ("+output.ListSome(withdrawn)+")")
 	}
 
 	advice := "--dry-run shows the differences"
 	if leased > 0 {
-		actions = append(actions, "remove or change "+operator.Count(leased, "leased record"))
+		actions = append(actions, "remove or change "+phrase.Count(leased, "leased record"))
 		advice += "; " + restore.LeaseAdvice
 	}
 

@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 const (
@@ -90,7 +90,7 @@ func readFlagFile(c *cli.Context, flag string) (string, error) {
 		defer f.Close()
 		in = f
 	}
-	data, err := text.ReadAll(in, path, maxFile)
+	data, err := usertext.ReadAll(in, path, maxFile)
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flag, err)
 	}

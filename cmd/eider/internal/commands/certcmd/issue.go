@@ -15,10 +15,10 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/pki"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/nodefiles"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -179,13 +179,13 @@ func rotateCA(c *cli.Context, s *Store, validity time.Duration) error {
 	}
 
 	if s.isSetupHost {
-		output.Written(c, s.CAFile, "ca", "", "created a new CA; %s contains it and %s", s.CAFile, operator.Count(len(old), "older CA"))
+		output.Written(c, s.CAFile, "ca", "", "created a new CA; %s contains it and %s", s.CAFile, phrase.Count(len(old), "older CA"))
 		output.Advice(c, s.printRotationSteps)
 		return nil
 	}
 	output.Written(c, s.CAFile, "ca", "",
 		"created a new CA; %s contains it and %s: copy the file to every node, then issue new certificates for all nodes and operators",
-		s.CAFile, operator.Count(len(old), "older CA"))
+		s.CAFile, phrase.Count(len(old), "older CA"))
 	s.nameRecipients(c)
 	return nil
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ struct{}) error {
@@ -50,7 +50,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 			a.ID, a.Address, time.Since(a.At).Round(time.Second), suggest.Command("eider cluster admit %v", a.ID))
 	}
 	if m.Fenced > 0 {
-		output.Line(c, "%s can never join again", operator.Count(m.Fenced, "removed data directory"))
+		output.Line(c, "%s can never join again", phrase.Count(m.Fenced, "removed data directory"))
 	}
 	if m.Cleanup > 0 {
 		output.Line(c, "nodes that are unreachable for %v are removed automatically while there are more than %d voters",
@@ -331,7 +331,7 @@ func parseCleanupDelay(c *cli.Context) (delay time.Duration, err error) {
 		return 0, err
 	}
 	if text := c.Args().First(); text != "off" {
-		if delay, err = zonetext.ParseDuration(text); err != nil || delay <= 0 {
+		if delay, err = usertext.ParseDuration(text); err != nil || delay <= 0 {
 			return 0, cmdline.Errorf(c, "invalid duration %q; for example 24h, or off", text)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // clearScreen moves the cursor of a terminal to the top and clears the screen.
@@ -103,7 +103,7 @@ func (r statusReport) describeCauses() string {
 	}
 
 	if effects := len(r.Problems) - len(causes); effects > 0 {
-		causes = append(causes, "`eider cluster health` also lists "+operator.Count(effects, "related problem"))
+		causes = append(causes, "`eider cluster health` also lists "+phrase.Count(effects, "related problem"))
 	}
 	return cmp.Or(strings.Join(causes, "\n"), "OK: no problems")
 }
@@ -114,7 +114,7 @@ func describeAlerts(st monitor.AlertStatus) string {
 		return "not set up; see `eider alert add --help`"
 	}
 
-	text := operator.Count(st.Targets, "webhook") + ", " + operator.Count(st.Heartbeats, "heartbeat")
+	text := phrase.Count(st.Targets, "webhook") + ", " + phrase.Count(st.Heartbeats, "heartbeat")
 	if st.Paused > 0 {
 		text += fmt.Sprintf(", %d paused", st.Paused)
 	}
@@ -127,7 +127,7 @@ func describeNode(n *monitor.NodeStatus) string {
 	case n.Leader == "":
 		return "without a leader"
 	case n.Lag > 0:
-		return operator.Count(int(n.Lag), "change") + " behind"
+		return phrase.Count(int(n.Lag), "change") + " behind"
 	case !n.Voter:
 		return formatRole(*n) + ",non-voter"
 	}

@@ -30,7 +30,7 @@ import (
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/suggest"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -413,7 +413,7 @@ func transferSignedZone(c *cli.Context, apex record.Name) (content *draft.Conten
 // contains a secret.
 func readTSIGKeyFile(path string) (*tsig.Key, error) {
 	const maxFile = 64 << 10
-	content, err := text.ReadFile(path, maxFile)
+	content, err := usertext.ReadFile(path, maxFile)
 	if err != nil {
 		return nil, err
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func Confirm() *cli.Command {
@@ -55,7 +55,7 @@ func confirmChanges(ctx context.Context, c *cli.Context, node *client.Client, id
 	if len(ids) == 0 {
 		others := ""
 		if len(pending) > 0 {
-			others = fmt.Sprintf("; other users have %s, see `eider confirm --list`", operator.Count(len(pending), "unconfirmed change"))
+			others = fmt.Sprintf("; other users have %s, see `eider confirm --list`", phrase.Count(len(pending), "unconfirmed change"))
 		}
 		return fmt.Errorf("you have no unconfirmed changes%s", others)
 	}

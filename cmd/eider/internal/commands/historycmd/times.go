@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 var (
@@ -47,7 +47,7 @@ func parseTime(text string, now time.Time) (t time.Time, isLocal bool, err error
 			return t, false, nil
 		}
 	}
-	if age, err := zonetext.ParseDuration(text); err == nil && age >= 0 {
+	if age, err := usertext.ParseDuration(text); err == nil && age >= 0 {
 		return now.Add(-age), false, nil
 	}
 

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func Undo() *cli.Command {
@@ -112,7 +113,7 @@ func confirmUndo(c *cli.Context, number uint64) error {
 
 	printReversed(c, "this reverses", number, done.Reversed)
 	command.PrintBeforeQuestion(c, warnings)
-	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", operator.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
+	question := fmt.Sprintf("Delete %s (%s)? [y]es or [n]o?", phrase.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
 	if output.PromptChoice(c.Context, c, question, "yn") != 'y' {
 		return errors.New("nothing was changed, since the undo was not confirmed")
 	}

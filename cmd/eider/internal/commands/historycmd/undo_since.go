@@ -13,7 +13,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
@@ -22,6 +21,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // periodResult is the output of `eider undo --since --json`.
@@ -151,7 +151,7 @@ func warnShortHistory(c *cli.Context, zones []string) {
 		return
 	}
 	output.Warning(c, "the history does not reach back far enough in %s (%s): earlier changes of the period may be missing, "+
-		"and cannot be undone; if you need them, restore a backup", operator.Count(len(zones), "zone"), output.ListSome(zones))
+		"and cannot be undone; if you need them, restore a backup", phrase.Count(len(zones), "zone"), output.ListSome(zones))
 }
 
 // listTimeout is the minimum time limit for the list. It covers the time that a node waits for a leader.
@@ -160,19 +160,19 @@ const listTimeout = 30 * time.Second
 func describeLeftOut(left history.LeftOut) string {
 	var parts []string
 	if left.Automatic > 0 {
-		parts = append(parts, operator.Count(left.Automatic, "automatic change"))
+		parts = append(parts, phrase.Count(left.Automatic, "automatic change"))
 	}
 	if left.Undone > 0 {
-		parts = append(parts, operator.Count(left.Undone, "undone change"))
+		parts = append(parts, phrase.Count(left.Undone, "undone change"))
 	}
 	if left.PartlyUndone > 0 {
-		parts = append(parts, operator.Count(left.PartlyUndone, "partly undone change"))
+		parts = append(parts, phrase.Count(left.PartlyUndone, "partly undone change"))
 	}
 	if left.Canceled > 0 {
-		parts = append(parts, operator.Count(left.Canceled, "change")+" canceled by others")
+		parts = append(parts, phrase.Count(left.Canceled, "change")+" canceled by others")
 	}
 	if left.Undos > 0 {
-		parts = append(parts, operator.Count(left.Undos, "undo"))
+		parts = append(parts, phrase.Count(left.Undos, "undo"))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -197,9 +197,9 @@ func describeUndo(entries []history.ChangeEntry) (request client.UndoRequest, qu
 		}
 	}
 
-	question = fmt.Sprintf("Undo %s in %s", operator.Count(len(request.Changes), "change"), operator.Count(len(zones), "zone"))
+	question = fmt.Sprintf("Undo %s in %s", phrase.Count(len(request.Changes), "change"), phrase.Count(len(zones), "zone"))
 	if len(deleted) > 0 {
-		question += fmt.Sprintf(", and delete %s (%s)", operator.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
+		question += fmt.Sprintf(", and delete %s (%s)", phrase.Count(len(deleted), "zone"), strings.Join(deleted, ", "))
 	}
 	return request, question + "?"
 }
@@ -269,7 +269,7 @@ func printRemaining(c *cli.Context, result *periodResult) {
 		if r.Partly {
 			outcome = "partly undone"
 		}
-		output.Notice(c, "%s: %s %s: %s", outcome, operator.Plural(len(numbers), "change"), output.ListSome(numbers), r.Reason)
+		output.Notice(c, "%s: %s %s: %s", outcome, phrase.Plural(len(numbers), "change"), output.ListSome(numbers), r.Reason)
 	}
 }
 

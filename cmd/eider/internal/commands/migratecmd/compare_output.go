@@ -8,11 +8,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/compare"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/questions"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/compare/reply"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // maxDifferenceLines is the number of lines printed for a difference; --json prints all.
@@ -88,7 +88,7 @@ func printDifference(w io.Writer, d compare.Difference, indent string) error {
 	lines := d.Lines()
 	for i, l := range lines {
 		if i == maxDifferenceLines {
-			text += fmt.Sprintf("\n%s    and %s", indent, operator.Count(len(lines)-i, "more line"))
+			text += fmt.Sprintf("\n%s    and %s", indent, phrase.Count(len(lines)-i, "more line"))
 			break
 		}
 		text += "\n" + indent + "  " + l
@@ -148,9 +148,9 @@ func summaryJSON(s compare.Summary, left *questions.Skipped) any {
 	}{s.Questions, s.Again, s.Differences, s.Moved, groups, left.Counts(), server(s.Old), server(s.New)}
 }
 
-// formatCountOf is [operator.Count] with thousands separators.
+// formatCountOf is [phrase.Count] with thousands separators.
 func formatCountOf(n uint64, noun string) string {
-	return formatCount(n) + " " + operator.Plural(n, noun)
+	return formatCount(n) + " " + phrase.Plural(n, noun)
 }
 
 // formatCount formats a number with thousands separators.

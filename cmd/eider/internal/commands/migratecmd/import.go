@@ -16,7 +16,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/detect"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
@@ -30,8 +29,9 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -148,7 +148,7 @@ func readOldConfig(c *cli.Context, config, server string) (*plan.Plan, error) {
 
 	if path := c.String("api-key-file"); path != "" {
 		const maxFile = 64 << 10
-		key, err := text.ReadFile(path, maxFile)
+		key, err := usertext.ReadFile(path, maxFile)
 		if err != nil {
 			return nil, err
 		}
@@ -255,9 +255,9 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 		return fmt.Errorf("nothing was imported: %w", im.CheckPrerequisites())
 	case isConnected && im.IsEmpty() && im.InvalidZones() > 0:
 		return fmt.Errorf("nothing was imported: %s cannot be imported, and there is nothing else to do",
-			operator.Count(im.InvalidZones(), "zone"))
+			phrase.Count(im.InvalidZones(), "zone"))
 	case c.Bool("dry-run") && im.Guarded > 0:
-		return fmt.Errorf("nothing was changed: guards refuse %s", operator.Count(im.Guarded, "zone"))
+		return fmt.Errorf("nothing was changed: guards refuse %s", phrase.Count(im.Guarded, "zone"))
 	case c.Bool("dry-run"):
 		printText(c, "\nNothing was changed.")
 		return nil
@@ -299,7 +299,7 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, operator.Count(done.NotAttempted, "zone"))
+		return fmt.Errorf("%w\n%s remaining; repeat the command to continue", err, phrase.Count(done.NotAttempted, "zone"))
 	case len(done.Failures) > 0:
 		return exit.QuietError{}
 	}
@@ -310,15 +310,15 @@ func runImport(ctx context.Context, c *cli.Context, node *client.Client, p *plan
 func printImportResult(c *cli.Context, done *migrate.Result) {
 	existing := ""
 	if done.Unchanged > 0 {
-		existing = "; skipped " + operator.Count(done.Unchanged, "existing zone")
+		existing = "; skipped " + phrase.Count(done.Unchanged, "existing zone")
 	}
-	keys := operator.Count(done.Keys, "key")
+	keys := phrase.Count(done.Keys, "key")
 	if done.Keytab > 0 {
 		keys += ", 1 keytab"
 	}
 
-	output.Line(c, "\nImported %s, %s and %s with %s%s.", keys, operator.Count(done.Rules, "access rule"),
-		operator.Count(done.Zones, "zone"), operator.Count(done.Records, "record"), existing)
+	output.Line(c, "\nImported %s, %s and %s with %s%s.", keys, phrase.Count(done.Rules, "access rule"),
+		phrase.Count(done.Zones, "zone"), phrase.Count(done.Records, "record"), existing)
 }
 
 // promoteCommand returns the command that ends the migration, with the options that read the same

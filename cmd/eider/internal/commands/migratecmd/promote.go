@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/detect"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/cluster/procedures/migrate/promotion"
@@ -19,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -110,7 +110,7 @@ func promoteZones(ctx context.Context, c *cli.Context, node *client.Client, opts
 
 func confirmPromotion(c *cli.Context, zones promotion.Zones) error {
 	if n := len(zones.With(promotion.Missing)); n > 0 {
-		printText(c, fmt.Sprintf("The cluster lacks %s of the old server; --dry-run lists them.", operator.Count(n, "zone")))
+		printText(c, fmt.Sprintf("The cluster lacks %s of the old server; --dry-run lists them.", phrase.Count(n, "zone")))
 	}
 	printZones(c, zones.With(promotion.Ready), "Zones to promote")
 	printText(c, "\nStop changes at the old server first, since later ones will not arrive here\n"+
@@ -137,11 +137,11 @@ func printPromotion(c *cli.Context, result promotion.Result) {
 		printText(c, fmt.Sprintf("\nPromoted: %d; primary before: %d.", result.Promoted, len(zones.With(promotion.Primary))))
 	}
 	if unchanged > 0 {
-		printText(c, fmt.Sprintf("In %s, no later change has arrived at the old server.", operator.Count(unchanged, "zone")))
+		printText(c, fmt.Sprintf("In %s, no later change has arrived at the old server.", phrase.Count(unchanged, "zone")))
 	}
 	if n := len(result.Unserved); n > 0 {
 		printText(c, fmt.Sprintf("\nNot compared: %s that the old server does not serve to this host, such as %s",
-			operator.Count(n, "primary zone"), result.Unserved[0]))
+			phrase.Count(n, "primary zone"), result.Unserved[0]))
 	}
 
 	if !c.IsSet("old-config") {

@@ -10,12 +10,12 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/node"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func Check() *cli.Command {
@@ -77,7 +77,7 @@ func checkDataDir(c *cli.Context) error {
 		return err
 	}
 	if damaged > 0 {
-		return fmt.Errorf("%s: %s", dir, operator.Count(damaged, "damaged or unusable file"))
+		return fmt.Errorf("%s: %s", dir, phrase.Count(damaged, "damaged or unusable file"))
 	}
 	return nil
 }

@@ -12,12 +12,12 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor/tail"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func Tail() *cli.Command {
@@ -132,7 +132,7 @@ func printTailSummary(out io.Writer, f tail.Filter, sum *tail.Summary) error {
 		return err
 	}
 
-	text := "; " + operator.Count(sum.Queries, "query")
+	text := "; " + phrase.Count(sum.Queries, "query")
 	if f.Sample > 1 {
 		text += fmt.Sprintf(", sampled 1 in %d", f.Sample)
 	}

@@ -14,13 +14,13 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func Config() *cli.Command {
@@ -115,7 +115,7 @@ func checkConfig(c *cli.Context) error {
 		output.Warning(c, "%s: %s", path, w)
 	}
 	output.Line(c, "OK %s: cluster %q; this file lists %s, %s",
-		path, conf.Cluster, operator.Count(len(conf.Nodes), "node"), operator.Count(conf.Voters(), "voter"))
+		path, conf.Cluster, phrase.Count(len(conf.Nodes), "node"), phrase.Count(conf.Voters(), "voter"))
 	return nil
 }
 
@@ -194,6 +194,6 @@ func reloadNodeConfig(ctx context.Context, c *cli.Context, node *client.Client, 
 	for _, d := range done.Waits {
 		output.Line(c, "%s (requires a restart)", formatKeyChange(d))
 	}
-	output.Line(c, "OK %s: %s applied, %d pending a restart", done.File, operator.Count(len(done.Changed), "change"), len(done.Waits))
+	output.Line(c, "OK %s: %s applied, %d pending a restart", done.File, phrase.Count(len(done.Changed), "change"), len(done.Waits))
 	return nil
 }

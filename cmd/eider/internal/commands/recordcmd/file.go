@@ -15,7 +15,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
@@ -25,7 +24,8 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/store/record"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/phrase"
+	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -131,7 +131,7 @@ var updateLine = regexp.MustCompile(`(?im)^\s*(update\s+(add|del|delete)\s|send\
 func adviceForScript(path string, text []byte) string {
 	if cmdline.IsFile(path) {
 		const maxScript = 1 << 20
-		text, _ = zonetext.ReadFile(path, maxScript) // the advice is optional
+		text, _ = usertext.ReadFile(path, maxScript) // the advice is optional
 	}
 	return console.NsupdateAdvice(string(updateLine.Find(text)))
 }
@@ -358,7 +358,7 @@ func withPartialCount(err error, done int) error {
 		return err
 	}
 	return fmt.Errorf("%w; %s already added, and you can repeat the command",
-		cmp.Or(err, errors.New("failed")), operator.Count(done, "record"))
+		cmp.Or(err, errors.New("failed")), phrase.Count(done, "record"))
 }
 
 // checkPasted returns an error if standard input is a terminal, which has cut a line of text.

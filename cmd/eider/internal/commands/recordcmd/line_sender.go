@@ -9,7 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // lineSender sends the lines of an input to a node, and assigns the answers to them.
@@ -44,7 +44,7 @@ func (s *lineSender) answered(a output.Answer) {
 
 // run sends all lines of in, then a QUIT. Its answer proves that the node has read everything.
 func (s *lineSender) run(in io.Reader) {
-	quit, err := s.send(bufio.NewReaderSize(text.NewReader(in), console.MaxLine))
+	quit, err := s.send(bufio.NewReaderSize(usertext.NewReader(in), console.MaxLine))
 	if err == nil && !quit {
 		s.sentQuit.Store(true)
 		_, err = s.out.WriteString("\nQUIT\n")
@@ -59,7 +59,7 @@ func (s *lineSender) run(in io.Reader) {
 func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 	for n := 1; ; n++ {
 		part, err := in.ReadSlice('\n')
-		part = text.TrimBOM(part)
+		part = usertext.TrimBOM(part)
 		verb := console.LineVerb(string(part))
 		if verb != "" {
 			s.last.Store(int64(n))

@@ -18,6 +18,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -128,7 +129,7 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 
 	if err == nil && omitted > 0 {
 		output.Notice(c, "this list omits %s of the types RRSIG, NSEC and NSEC3; select these with --type",
-			operator.Count(omitted, "record"))
+			phrase.Count(omitted, "record"))
 	}
 	return n, err
 }

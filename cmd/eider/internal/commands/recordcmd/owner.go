@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -72,7 +73,7 @@ func listOwnedRecords(ctx context.Context, c *cli.Context, node *client.Client, 
 	}
 	switch disabled := ownedRecords(counts, id) - listed; {
 	case disabled > 0:
-		output.Notice(c, "not shown: %s, which only the web interface and the HTTP API list", operator.Count(disabled, "disabled record"))
+		output.Notice(c, "not shown: %s, which only the web interface and the HTTP API list", phrase.Count(disabled, "disabled record"))
 	case listed == 0 && !c.Bool("json"):
 		return errNoRecord
 	}
@@ -148,7 +149,7 @@ func changeOwner(ctx context.Context, c *cli.Context, node *client.Client, chang
 	for total.More {
 		res, err := node.ChangeOwner(ctx, change, c.Bool("force") || change.From != "")
 		if err != nil && total.Records > 0 {
-			err = fmt.Errorf("%w; %s already changed, and you can repeat the command", err, operator.Count(total.Records, "record"))
+			err = fmt.Errorf("%w; %s already changed, and you can repeat the command", err, phrase.Count(total.Records, "record"))
 		}
 		if err != nil {
 			return err

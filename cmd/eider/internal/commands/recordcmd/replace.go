@@ -15,7 +15,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
@@ -24,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 const (
@@ -222,7 +222,7 @@ func (run *replaceRun) show(found replacements) {
 		output.Notice(c, "skipped (%s): %s", reason, output.ListSome(byReason[reason]))
 	}
 	if found.disabled > 0 {
-		output.Notice(c, "%s stays in %s", run.search.Get("old"), operator.Count(found.disabled, "disabled record"))
+		output.Notice(c, "%s stays in %s", run.search.Get("old"), phrase.Count(found.disabled, "disabled record"))
 	}
 	warnAboutLostOwners(c, planned)
 	if output.DryRunOf(c) == nil { // the result of a dry run has the same warnings
@@ -260,7 +260,7 @@ func describeReplacements(list []client.Replacement) string {
 		records += len(removedRecords(list[i : i+1]))
 		zones[list[i].Zone] = true
 	}
-	return operator.Count(records, "record") + " in " + operator.Count(len(zones), "zone")
+	return phrase.Count(records, "record") + " in " + phrase.Count(len(zones), "zone")
 }
 
 // removedRecords returns the records that replacements remove, as text.

@@ -26,7 +26,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/util/atomicfile"
 	"github.com/eider-dns/eider/store/util/suggest"
-	zonetext "github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // progressFile lets the command continue after an interruption. It is useless without the token.
@@ -79,7 +79,7 @@ func replaceFile(path string, text []byte) error {
 func join(c *cli.Context) error {
 	text := c.String(option.Join)
 	if text == "-" {
-		line := bufio.NewScanner(zonetext.NewReader(c.App.Reader))
+		line := bufio.NewScanner(usertext.NewReader(c.App.Reader))
 		line.Scan()
 		text = line.Text()
 	}

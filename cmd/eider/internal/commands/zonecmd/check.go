@@ -96,7 +96,7 @@ func examineFile(c *cli.Context, src zoneload.Source, guard *record.Guard) error
 		output.Notice(c, "%s: %s: %s", src.Path, kind, cmp.Or(dryrun.NewWarning("", dryrun.Subject{}, f.String()).Message, f.String()))
 	}
 	if warnings > 0 && c.Bool("strict") {
-		return fmt.Errorf("%s: %s", src.Path, operator.Count(warnings, "warning"))
+		return fmt.Errorf("%s: %s", src.Path, phrase.Count(warnings, "warning"))
 	}
 	return err
 }
@@ -135,9 +135,9 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 	case only != nil:
 		return only
 	case bad > 0:
-		return fmt.Errorf("%s: %s", path, operator.Count(bad, "error"))
+		return fmt.Errorf("%s: %s", path, phrase.Count(bad, "error"))
 	case odd > 0 && c.Bool("strict"):
-		return fmt.Errorf("%s: %s", path, operator.Count(odd, "warning"))
+		return fmt.Errorf("%s: %s", path, phrase.Count(odd, "warning"))
 	}
 	return nil
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/nameserver/views/geoip"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // uploadTimeout limits the time to copy a database to all nodes.
@@ -47,7 +47,7 @@ func updateGeoIP(ctx context.Context, c *cli.Context, node *client.Client, path 
 	if c.Bool("json") {
 		return output.JSON(c, m)
 	}
-	output.Line(c, "%s of %s, %s", m.Kind, m.Built.Format(time.DateOnly), operator.Count(m.Networks, "network"))
+	output.Line(c, "%s of %s, %s", m.Kind, m.Built.Format(time.DateOnly), phrase.Count(m.Networks, "network"))
 	output.Line(c, "continents: %s", strings.Join(m.Continents, " "))
 	output.Line(c, "countries: %s", strings.Join(m.Countries, " "))
 	return nil

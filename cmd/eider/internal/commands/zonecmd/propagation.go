@@ -11,9 +11,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 func printZonePropagation(ctx context.Context, c *cli.Context, node *client.Client, zone string) error {
@@ -57,7 +57,7 @@ func formatPropagation(has bool, changes int, cause string) string {
 	case has:
 		return "up to date"
 	case changes > 0:
-		return operator.Count(changes, "change") + " behind"
+		return phrase.Count(changes, "change") + " behind"
 	case cause == "old":
 		return "behind"
 	case cause == "ahead", cause == "expired":

@@ -9,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
@@ -61,14 +60,14 @@ func confirmRemovals(ctx context.Context, c *cli.Context, node *client.Client, a
 // printCatalogStatus prints the state of a catalog consumer.
 func printCatalogStatus(c *cli.Context, zone string, s *catalog.Status) {
 	if s.Problem != "" {
-		output.Message(c, "NOT APPLIED, %s unchanged: %s", operator.Count(s.Zones, "zone"), s.Problem)
+		output.Message(c, "NOT APPLIED, %s unchanged: %s", phrase.Count(s.Zones, "zone"), s.Problem)
 		return
 	}
 	output.Line(c, "catalog consumer: %s, %s created from it; pending: create %d, change %d, reset %d, remove %d",
-		operator.Count(s.Members, "member"), operator.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
+		phrase.Count(s.Members, "member"), phrase.Count(s.Zones, "zone"), s.Create, s.Change, s.Reset, s.Remove)
 	if s.Held {
 		output.Message(c, "HELD: %s and %s wait for `%s`",
-			operator.Count(s.Remove, "removal"), operator.Count(s.Reset, "reset"),
+			phrase.Count(s.Remove, "removal"), phrase.Count(s.Reset, "reset"),
 			suggest.Command("eider zone refresh --confirm-removals %v", zone))
 	}
 	if len(s.Removals) > 0 {
@@ -121,7 +120,7 @@ func printTransferStatus(c *cli.Context, s *secondary.Status) {
 		output.Line(c, "next refresh at %s", at(s.Next))
 	}
 	if s.Error != "" {
-		output.Message(c, "failed %s: %s", operator.Count(s.Failures, "time"), s.Error)
+		output.Message(c, "failed %s: %s", phrase.Count(s.Failures, "time"), s.Error)
 	}
 }
 

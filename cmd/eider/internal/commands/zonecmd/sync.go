@@ -19,6 +19,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // exitWouldChange is the exit status of `zone sync --check` if there are changes.
@@ -141,10 +142,10 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 		err = waitForSyncedZones(c, node, plan)
 	}
 	if n := plan.Count().Conflicts; n > 0 {
-		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", operator.Count(n, "conflict")))
+		err = errors.Join(err, fmt.Errorf("the files cannot be applied completely: the plan lists %s", phrase.Count(n, "conflict")))
 	}
 	if c.Bool("strict") && plan.Unresolved > 0 {
-		output.Notice(c, "--strict: the notes name %s that a sync does not resolve", operator.Count(plan.Unresolved, "difference"))
+		output.Notice(c, "--strict: the notes name %s that a sync does not resolve", phrase.Count(plan.Unresolved, "difference"))
 		pending = true
 	}
 	if err == nil && pending && c.Bool("check") {
@@ -219,7 +220,7 @@ func reportSyncResults(c *cli.Context, results []zonesync.Result) error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d of %s failed; run the command again to apply what remains", failed, operator.Count(len(results), "zone"))
+		return fmt.Errorf("%d of %s failed; run the command again to apply what remains", failed, phrase.Count(len(results), "zone"))
 	}
 	return nil
 }

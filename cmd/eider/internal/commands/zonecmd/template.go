@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
-	"github.com/eider-dns/eider/store/util/text"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 func Template() *cli.Command {
@@ -67,12 +67,12 @@ func readTemplate(c *cli.Context) ([]byte, error) {
 		name = path
 		in = f
 	}
-	records, err := io.ReadAll(io.LimitReader(text.NewReader(in), maxTemplateFile+1))
+	records, err := io.ReadAll(io.LimitReader(usertext.NewReader(in), maxTemplateFile+1))
 	if len(records) > maxTemplateFile {
 		return nil, fmt.Errorf("%s is too large for a template; load it with `eider zone load`", name)
 	}
 	if err == nil {
-		err = text.CheckUTF8(records)
+		err = usertext.CheckUTF8(records)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)

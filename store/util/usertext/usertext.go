@@ -1,11 +1,11 @@
-// Package text decodes text files as editors save them: UTF-8 with or without a byte order mark, or
+// Package usertext decodes text files as editors save them: UTF-8 with or without a byte order mark, or
 // UTF-16 with one (Notepad's "Unicode" and PowerShell redirection), with LF, CR LF or CR line endings. It is
 // used for zone files, input lines, the cluster configuration, tokens and PEM files. It also parses
 // durations with days, and the addresses of servers.
 //
 // UTF-16 is converted to UTF-8, and its damaged characters become U+FFFD, which package zonefile refuses in
 // a record. Other encodings are passed through, since comments may use any code page.
-package text
+package usertext
 
 import (
 	"bufio"
