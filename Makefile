@@ -25,8 +25,8 @@ demo: build ## show in 30 s what happens when nodes fail
 # make test has DNS, the store, zone files, Raft, input lines and the core end-to-end tests. Compiling tests takes as long as
 # running them, so it omits those of the commands, the HTTP API and the administration. The slowest packages start first.
 CORE := ./nameserver/transfer/secondary ./nameserver/signing/signer ./cluster/consensus ./store/... ./nameserver/... ./zonefile/... \
-	./checkpoint $(addprefix ./cluster/,batch config console datadir internal/simulation port raftlog/... replication zoneload) \
-	./cmd/eidertest/core
+	./checkpoint $(addprefix ./cluster/consensus/,datadir peerconn raftlog/... internal/batch internal/replication internal/simulation) \
+	./cluster/config ./cluster/admin/console ./cluster/procedures/zoneload ./cmd/eidertest/core
 
 # GO_TEST is go test with a summary at its end. GOGC saves CPU time in tests with small heaps.
 # Without -run, most packages of end-to-end tests run nothing.

@@ -33,8 +33,9 @@ tests         = -run '^Test$1' $(call packages_with,^func Test$1)
 # run at a time, and the slowest start first.
 E2E       := $(addprefix ./cmd/eidertest/,protocol nodes deployment api dnssec migration zones)
 BROWSER   := ./cmd/eidertest/browser
-PROCESSES := $(E2E) ./cmd/eidertest/... ./cmd/eider-chaos/... ./cmd/eider-bench/... ./cmd/eider-conformance ./cmd/eidertest/modeltest
-UNITS      = $(call except,./cmd/eider ./nameserver/signing/signer ./nameserver/transfer/secondary ./cluster/api ./nameserver $(SOURCE:=/...),$(PROCESSES))
+PROCESSES := $(E2E) ./cmd/eidertest/... ./cmd/eider-chaos/... ./cmd/eider-bench/... ./cmd/eider-conformance
+SLOWEST   := ./cmd/eider ./nameserver/signing/signer ./nameserver/transfer/secondary ./cluster/api ./nameserver/server
+UNITS      = $(call except,$(SLOWEST) $(SOURCE:=/...),$(PROCESSES))
 
 # With make -k, a failure in one of these does not hide those in the others.
 test-rest: test-units test-shortened test-processes simulate

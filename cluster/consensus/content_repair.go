@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/consensus/divergence"
 	"github.com/eider-dns/eider/cluster/consensus/peerconn"
@@ -118,7 +119,7 @@ type replacedStore struct {
 	// These are set once save has succeeded.
 	path  string
 	file  os.FileInfo // that was at path
-	saved datadir.Aside
+	saved clusterinfo.Quarantined
 }
 
 func (s *replacedStore) save(path string) error {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
-	"github.com/eider-dns/eider/cluster/consensus/datadir"
 )
 
 // States of a node while Raft is not running.
@@ -34,12 +33,12 @@ type nodeState struct {
 	haltRequests    chan error    // reasons for the supervisor to stop Raft; has room for one
 	restartRequired chan struct{} // closed when the node must be opened again
 
-	mu            sync.Mutex      // not held while logging or waiting, since Status needs it
-	name          string          // of the state: stateJoining, stateFailed, ...; "" once Raft has started
-	reason        string          // explains name, or why the state machine stopped
-	quarantined   []datadir.Aside // files moved to quarantine since the start
-	currentLeader leader          // follows Raft with a delay (trackLeader)
-	leaderChanged chan struct{}   // closed and replaced whenever currentLeader changes
+	mu            sync.Mutex                // not held while logging or waiting, since Status needs it
+	name          string                    // of the state: stateJoining, stateFailed, ...; "" once Raft has started
+	reason        string                    // explains name, or why the state machine stopped
+	quarantined   []clusterinfo.Quarantined // files moved to quarantine since the start
+	currentLeader leader                    // follows Raft with a delay (trackLeader)
+	leaderChanged chan struct{}             // closed and replaced whenever currentLeader changes
 
 	foundMember atomic.Pointer[peerInfo] // the running member that answered the last attempt to join, or nil
 	// replaced is the text with which a leader has refused this node, because it counts another host with this
@@ -112,7 +111,7 @@ func (s *nodeState) requestHalt(reason error) {
 	trySend(s.haltRequests, reason) // one reason is sufficient
 }
 
-func (s *nodeState) addQuarantined(files ...datadir.Aside) {
+func (s *nodeState) addQuarantined(files ...clusterinfo.Quarantined) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.quarantined = append(s.quarantined, files...)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/nodecerts"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/consensus/peerconn"
 )
@@ -98,7 +99,7 @@ type Status struct {
 
 	DiskErrors []string `json:"troubles,omitempty"` // current disk errors; each disappears when its cause is resolved
 
-	Quarantined []datadir.Aside `json:"aside,omitempty"` // files moved to quarantine since the start
+	Quarantined []clusterinfo.Quarantined `json:"aside,omitempty"` // files moved to quarantine since the start
 
 	JoinRequests []JoinRequest `json:"asking,omitempty"` // on the leader: nodes that wait for approval to join
 }
@@ -374,4 +375,4 @@ func (n *Node) addRemoteStatus(ctx context.Context, s *NodeStatus) {
 }
 
 // RecordQuarantined adds a quarantined file to the status.
-func (n *Node) RecordQuarantined(a datadir.Aside) { n.state.addQuarantined(a) }
+func (n *Node) RecordQuarantined(a clusterinfo.Quarantined) { n.state.addQuarantined(a) }

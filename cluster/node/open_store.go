@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/checkpoint/backup"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/server"
@@ -35,7 +36,7 @@ type dataFiles struct {
 	access   *access.Cache
 
 	// The results of openFiles.
-	inspection *datadir.Inspection // its field Aside lists each quarantined file
+	inspection *datadir.Inspection // its field Quarantined lists each quarantined file
 	store      *store.Store
 }
 
@@ -146,7 +147,7 @@ func (d *dataFiles) quarantineStore(reason error) (isMoved bool, err error) {
 
 // backUpDiscarded writes a backup next to a discarded store, so that `eider restore` can read the
 // changes that only this node had. It returns its path, or "".
-func (d *dataFiles) backUpDiscarded(a datadir.Aside) string {
+func (d *dataFiles) backUpDiscarded(a clusterinfo.Quarantined) string {
 	path, _ := filepath.Abs(filepath.Join(filepath.Dir(a.To), "discarded-"+a.At.Format(backupTimeLayout)+backupSuffix))
 	header := backup.Header{Cluster: d.settings.Config.Cluster, Node: d.settings.Node.ID, Version: d.settings.Version}
 	err := atomicfile.Replace(path, 0o600, func(w io.Writer) error {

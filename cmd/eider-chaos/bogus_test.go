@@ -23,7 +23,7 @@ var spoilSource string
 
 // spoiling builds a faulty signer. The first label of a zone selects the signing error.
 var spoiling = []edit{
-	addFile(ourModule, "nameserver/signer/spoil.go", spoilSource),
+	addFile(ourModule, "nameserver/signing/signer/spoil.go", spoilSource),
 	replaceLine("nameserver/signing/signer/sign_entry.go", "validate",
 		"ops = spoil(s, z, ops, now); if err := unproved(s.validate(z, ops, now, workers)); err != nil {"),
 	replaceLine("nameserver/signing/signer/load_signing.go", "validate-load",

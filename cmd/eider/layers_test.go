@@ -16,54 +16,61 @@ const module = "github.com/eider-dns/eider/"
 // syntax of path.Match, and also selects the packages below.
 type patterns []string
 
-// match returns the number of elements in the most specific pattern for a package, or 0 if there is none.
-func (p patterns) match(name string) int {
+func (p patterns) has(name string) bool {
 	for ; name != "."; name = path.Dir(name) {
 		for _, pattern := range p {
 			if ok, _ := path.Match(pattern, name); ok {
-				return strings.Count(name, "/") + 1
+				return true
 			}
 		}
 	}
-	return 0
+	return false
 }
 
-func (p patterns) has(name string) bool { return p.match(name) > 0 }
-
-// layers lists the layers from the bottom. A package belongs to the layer with the most specific
-// pattern, and imports none of a higher layer.
-var layers = []struct {
-	name     string
-	packages patterns
-}{
-	{"embedded files", patterns{"docs", "examples"}},
-	{"state", patterns{"store"}},
-	{"zone files", patterns{"zonefile"}},
-	{"DNS", patterns{"nameserver"}},
-	{"Raft and administration", patterns{"checkpoint", "cluster"}},
-	{"admin socket", patterns{"cluster/admin"}},
-	{"HTTP API", patterns{"cluster/api"}},
-	{"shared parts of the program", patterns{"cmd/eider/internal"}},
-	{"node", patterns{"cluster/node"}},
-	{"commands", patterns{"cmd/eider", "cmd/eider/internal/*cmd"}},
-	{"test tools", patterns{"cmd", "cluster/consensus/clustertest", "cluster/consensus/clustertest/virtualtime"}},
+// layers lists the folders from the top. A package belongs to the most specific one, and imports none that
+// is listed before it.
+var layers = []string{
+	"cmd",
+	"cmd/eider",
+	"cmd/eider/internal/commands",
+	"cmd/eider/internal",
+	"cluster/node",
+	"cluster/api",
+	"cluster/admin",
+	"cluster/procedures",
+	"cluster/client",
+	"cluster/monitor",
+	"cluster/zones",
+	"cluster/auth",
+	"cluster/operator",
+	"cluster/autorecords",
+	"cluster/consensus",
+	"cluster/config",
+	"nameserver",
+	"checkpoint",
+	"zonefile",
+	"store",
+	"store/util",
+	"docs",
+	"examples",
 }
 
-// layerOf returns the position of a package in layers, or -1 if it is not one of Eider.
+// servesTests reports whether a package of Eider is only for tests, as store/storetest and all below it are.
+func servesTests(name string) bool {
+	return ownPackages.has(name) && strings.Contains(name+"/", "test/")
+}
+
+// layerOf returns the position of a package in layers, or len(layers) if it is in none of them.
 func layerOf(name string) int {
-	if ownPackages.has(name) && strings.HasSuffix(name, "test") { // such as store/storetest
-		return len(layers) - 1
+	if servesTests(name) {
+		return 0
 	}
-
-	layer := -1
-	best := 0
-	for i := range layers {
-		if elements := layers[i].packages.match(name); elements > best {
-			layer = i
-			best = elements
+	for ; name != "."; name = path.Dir(name) {
+		if layer := slices.Index(layers, name); layer >= 0 {
+			return layer
 		}
 	}
-	return layer
+	return len(layers)
 }
 
 // ownPackages selects all packages of Eider. The customer allows no further top-level directory.
@@ -91,19 +98,19 @@ var prohibitions = []struct {
 		never:    patterns{"github.com/hashicorp"},
 	},
 	{
-		reason:   "consensus knows neither DNS nor its callers",
-		packages: patterns{"checkpoint", "cluster/consensus", "cluster/consensus/raftlog", "cluster/consensus/internal/replication", "cluster/consensus/peerconn"},
-		never:    patterns{"nameserver", "cluster/operator", "cluster/client", "cluster/zones/history"},
-		except:   patterns{"store/util/scheduling"},
+		reason:   "consensus does not know DNS",
+		packages: patterns{"checkpoint", "cluster/consensus"},
+		never:    patterns{"nameserver"},
 	},
 	{
-		reason: "only commands read flags and print",
-		packages: patterns{
-			"checkpoint", "cluster", "nameserver", "store", "zonefile", "cluster/node",
-			"cluster/procedures/restore", "cluster/procedures/rekey", "cluster/procedures/migrate/promotion", "cluster/procedures/zonereplace",
-			"cluster/procedures/migrate/crosscheck", "cluster/client",
-		},
-		never: patterns{"github.com/urfave/cli", "cmd/eider/internal/cli/output"},
+		reason:   "only commands read flags",
+		packages: patterns{"checkpoint", "cluster", "nameserver", "store", "zonefile"},
+		never:    patterns{"github.com/urfave/cli"},
+	},
+	{
+		reason:   "these helpers know nothing of DNS",
+		packages: patterns{"store/util"},
+		never:    patterns{"github.com/miekg/dns"},
 	},
 	{
 		reason:   "the validator would repeat the mistakes of the signer",
@@ -125,8 +132,8 @@ var prohibitions = []struct {
 
 // importError returns the reason why a package must not import another one, or "".
 func importError(name, imported string) string {
-	if from, to := layerOf(name), layerOf(imported); from < to {
-		return "the layer of " + layers[to].name + " is above that of " + layers[from].name
+	if from, to := layerOf(name), layerOf(imported); to < from {
+		return "the layer " + layers[to] + " is above " + layers[from]
 	}
 	if strings.HasSuffix(name, "test") { // it only serves the tests of the package above
 		return ""
@@ -169,8 +176,8 @@ func allPackages(t *testing.T) map[string][]string {
 func TestLintLayers(t *testing.T) {
 	lintOnly(t)
 	for name, imports := range allPackages(t) {
-		if !ownPackages.has(name) {
-			t.Errorf("%s: new top-level directories are not allowed; use one of %v", name, ownPackages)
+		if layerOf(name) == len(layers) {
+			t.Errorf("%s is in no layer; move it into one of %v", name, layers)
 			continue
 		}
 
@@ -178,6 +185,27 @@ func TestLintLayers(t *testing.T) {
 			if why := importError(name, imported); why != "" {
 				t.Errorf("%s must not import %s: %s", name, imported, why)
 			}
+		}
+	}
+}
+
+func TestLintFoldersHaveFewSubfolders(t *testing.T) {
+	lintOnly(t)
+	const maxSubfolders = 12
+
+	subfolders := map[string]map[string]bool{}
+	for name := range allPackages(t) {
+		for ; name != "."; name = path.Dir(name) {
+			parent := path.Dir(name)
+			if subfolders[parent] == nil {
+				subfolders[parent] = map[string]bool{}
+			}
+			subfolders[parent][name] = true
+		}
+	}
+	for folder, below := range subfolders {
+		if len(below) > maxSubfolders {
+			t.Errorf("%s has %d subfolders with packages; group them into at most %d", folder, len(below), maxSubfolders)
 		}
 	}
 }
@@ -204,9 +232,9 @@ func TestImportsFollowLayersAndProhibitions(t *testing.T) {
 		rule, name, imported string
 		isAllowed            bool
 	}{
-		{"a lower layer", "cluster/new", "store/record", true},
-		{"a higher layer", "nameserver/new", "cluster", false},
-		{"the most specific pattern decides", "cluster/client", "cluster/api/endpoint", false},
+		{"a lower layer", "cluster/zones/new", "store/record", true},
+		{"a higher layer", "nameserver/new", "cluster/config", false},
+		{"the most specific folder decides", "store/util/new", "store/record", false},
 		{"shared code knows no command", "cmd/eider/internal/cli/output", "cmd/eider/internal/commands/zonecmd", false},
 		{"the product has no test tool", "cmd/eider", "store/storetest", false},
 		{"a prohibition covers subpackages", "store/apply", "math/rand/v2", false},

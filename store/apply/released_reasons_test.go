@@ -31,7 +31,7 @@ func TestReleasedTextsAreUnchanged(t *testing.T) {
 // parseReasonSources returns the files that create reasons, and the names of the reasons by number.
 func parseReasonSources(t *testing.T) (files []*ast.File, names []string) {
 	t.Helper()
-	for _, dir := range []string{"../record", "../zonemd", "."} {
+	for _, dir := range []string{"../record", "../dnssec/zonemd", "."} {
 		paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 		require.NoError(t, err)
 

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/raftlog"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
@@ -119,7 +120,7 @@ func (i *Identity) renew() {
 
 // GiveUpLog makes a running node with peers replace its closed log, as planStart would: a damaged one
 // is moved to quarantine at once, and any other is held.
-func (i *Inspection) GiveUpLog(s *IdentityStore, reason error, log *slog.Logger) ([]Aside, error) {
+func (i *Inspection) GiveUpLog(s *IdentityStore, reason error, log *slog.Logger) ([]clusterinfo.Quarantined, error) {
 	if err := i.CheckDirectories(); err != nil {
 		return nil, err
 	}
@@ -134,7 +135,7 @@ func (i *Inspection) GiveUpLog(s *IdentityStore, reason error, log *slog.Logger)
 
 // LeaveBehind moves the held files to quarantine. Call it only after a leader has admitted the new
 // incarnation. It may be repeated.
-func (i *Inspection) LeaveBehind(log *slog.Logger) ([]Aside, error) {
+func (i *Inspection) LeaveBehind(log *slog.Logger) ([]clusterinfo.Quarantined, error) {
 	if err := i.CheckDirectories(); err != nil {
 		return nil, err
 	}

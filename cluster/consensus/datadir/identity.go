@@ -23,6 +23,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/raftlog"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
@@ -151,9 +152,9 @@ type IdentityStore struct {
 	lastErr error // error of the last write, whose changes were not made; callers must retry them
 
 	guard      *pathGuard
-	inspection *Inspection  // while it holds the files, changes stay in memory; may be nil
-	log        *slog.Logger // nil without Protect
-	moved      []Aside      // foreign files that Repair has yet to report; protected by writeMu
+	inspection *Inspection               // while it holds the files, changes stay in memory; may be nil
+	log        *slog.Logger              // nil without Protect
+	moved      []clusterinfo.Quarantined // foreign files that Repair has yet to report; protected by writeMu
 }
 
 // NewIdentityStore returns a store for an identity that was read from the data directory dir.

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 )
 
 // Protect makes all further writes respect other files: they fail if the guard does, and first move
@@ -17,7 +19,7 @@ func (s *IdentityStore) Protect(guard *pathGuard, log *slog.Logger) {
 
 // Repair writes the identity again if its file is missing or has another content. It returns the
 // files that were moved to quarantine since the last call. WriteError reports a failed write.
-func (s *IdentityStore) Repair(log *slog.Logger) []Aside {
+func (s *IdentityStore) Repair(log *slog.Logger) []clusterinfo.Quarantined {
 	s.writeMu.Lock()
 	isMissing, err := s.quarantineForeign(log)
 	moved := s.moved
@@ -70,7 +72,7 @@ func (s *IdentityStore) quarantineForeign(log *slog.Logger) (isMissing bool, err
 }
 
 // quarantineIdentity moves the identity to quarantine, or to LeftBehindDir if it is intact.
-func quarantineIdentity(dir string, reason error, log *slog.Logger) (Aside, error) {
+func quarantineIdentity(dir string, reason error, log *slog.Logger) (clusterinfo.Quarantined, error) {
 	if _, err := ReadIdentity(filepath.Join(dir, IdentityFile)); err != nil {
 		return Quarantine(dir, IdentityFile, reason, log)
 	}

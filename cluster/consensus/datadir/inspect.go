@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/raftlog"
 )
 
@@ -24,9 +25,9 @@ var (
 
 // Inspection is the result of Inspect.
 type Inspection struct {
-	Cluster     [16]byte // the cluster to which the state must belong; zero: unknown, or not admitted yet
-	Quarantined []Aside  // files moved to quarantine
-	Discard     string   // why the checkpoint must be discarded as well; "" if it can be kept
+	Cluster     [16]byte                  // the cluster to which the state must belong; zero: unknown, or not admitted yet
+	Quarantined []clusterinfo.Quarantined // files moved to quarantine
+	Discard     string                    // why the checkpoint must be discarded as well; "" if it can be kept
 	// ReadOnly is the result of ReadOnlyDir. If it is set, only the identity was checked.
 	ReadOnly  string
 	IsAlone   bool   // no other node could replace the store
@@ -112,13 +113,13 @@ func (i *Inspection) JudgeStore(damage error, cluster [16]byte) (discard, refusa
 
 // moveFiles moves the files for which a plan has an action to quarantine, except for the store. The
 // identity is first, since the log would otherwise count as late.
-func (f *diskFacts) moveFiles(plan *startPlan, when action, log *slog.Logger) (moved []Aside, err error) {
+func (f *diskFacts) moveFiles(plan *startPlan, when action, log *slog.Logger) (moved []clusterinfo.Quarantined, err error) {
 	for _, file := range []struct {
 		name string
 		verdict
 	}{{IdentityFile, plan.identity}, {raftlog.File, plan.log}, {raftlog.HintFile, plan.hint}} {
 		reason := cmp.Or(file.problem, errLogUnowned)
-		list := make([]Aside, 1)
+		list := make([]clusterinfo.Quarantined, 1)
 		switch {
 		case file.action != when, file.name != raftlog.File && !exists(f.dir, file.name):
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/cluster/consensus/raftlog"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/boltfile"
@@ -81,7 +82,7 @@ func testConfig(n int) *config.Config {
 }
 
 // movedUntilAdmission returns the files that a start moves at once, or after a leader has admitted the node.
-func movedUntilAdmission(t *testing.T, found *Inspection) []Aside {
+func movedUntilAdmission(t *testing.T, found *Inspection) []clusterinfo.Quarantined {
 	t.Helper()
 	if found.Held() == nil {
 		return found.Quarantined

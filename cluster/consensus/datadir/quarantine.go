@@ -38,22 +38,19 @@ const (
 	quarantineTimeFormat = "20060102T150405.000000"
 )
 
-// Aside describes a file that was moved to quarantine.
-type Aside = clusterinfo.Quarantined
-
 // Quarantine moves a file of a data directory to quarantine/NAME-TIME and logs it. It needs no disk
 // space.
-func Quarantine(dir, name string, reason error, log *slog.Logger) (Aside, error) {
+func Quarantine(dir, name string, reason error, log *slog.Logger) (clusterinfo.Quarantined, error) {
 	return moveToQuarantine(dir, QuarantineDir, name, reason, log)
 }
 
 // QuarantineLeftBehind moves a file to LeftBehindDir like Quarantine.
-func QuarantineLeftBehind(dir, name string, reason error, log *slog.Logger) (Aside, error) {
+func QuarantineLeftBehind(dir, name string, reason error, log *slog.Logger) (clusterinfo.Quarantined, error) {
 	return moveToQuarantine(dir, filepath.Join(QuarantineDir, LeftBehindDir), name, reason, log)
 }
 
 // QuarantineFunc is Quarantine or QuarantineLeftBehind.
-type QuarantineFunc func(dir, name string, why error, log *slog.Logger) (Aside, error)
+type QuarantineFunc func(dir, name string, why error, log *slog.Logger) (clusterinfo.Quarantined, error)
 
 // QuarantineFor returns the function for a log that is moved away for a reason. Only a log that is
 // known to be damaged may be removed later.
@@ -70,7 +67,7 @@ func isLogDamage(reason error) bool {
 
 // moveToQuarantine moves the file name of the data directory dir into its subdirectory to, and
 // trims the quarantine. If the move fails, the file stays in dir and gets damagedSuffix.
-func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Aside, error) {
+func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (clusterinfo.Quarantined, error) {
 	a := newQuarantined(dir, to, name, reason)
 	a.IsIntact = to != QuarantineDir
 
@@ -99,9 +96,9 @@ func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (Asi
 }
 
 // newQuarantined returns the description of a file that is about to be moved to quarantine.
-func newQuarantined(dir, to, name string, reason error) Aside {
+func newQuarantined(dir, to, name string, reason error) clusterinfo.Quarantined {
 	at := time.Now().UTC()
-	return Aside{File: name, To: filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)), Why: reason.Error(), At: at}
+	return clusterinfo.Quarantined{File: name, To: filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)), Why: reason.Error(), At: at}
 }
 
 // FreeQuarantineSpace removes the oldest quarantined file if failed means that the disk is full: answering
@@ -166,7 +163,7 @@ func listQuarantine(quarantineDir string) ([]quarantinedFile, error) {
 // QuarantineLink links a file of a data directory into quarantine, like Quarantine, but leaves the
 // original in place. The caller is about to replace it by a rename, so that the file exists at all
 // times.
-func QuarantineLink(dir, name string, reason error, log *slog.Logger) (Aside, error) {
+func QuarantineLink(dir, name string, reason error, log *slog.Logger) (clusterinfo.Quarantined, error) {
 	a := newQuarantined(dir, QuarantineDir, name, reason)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(a.To), 0o700), os.Link(filepath.Join(dir, name), a.To)); err != nil {
 		return a, fmt.Errorf("keep a copy of %s: %w", name, err)
@@ -209,7 +206,7 @@ func sizeOf(path string, info fs.FileInfo) int64 {
 
 // QuarantineLog moves a log and its segments to quarantine. raft.db is first, since segments
 // are not used without it.
-func QuarantineLog(quarantine QuarantineFunc, dir string, reason error, log *slog.Logger) (list []Aside, err error) {
+func QuarantineLog(quarantine QuarantineFunc, dir string, reason error, log *slog.Logger) (list []clusterinfo.Quarantined, err error) {
 	for _, name := range []string{raftlog.File, raftlog.SegmentsDir} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -228,7 +225,7 @@ const repairedMark = "-diverged-"
 
 // SaveBeforeRepair links or copies the store into LeftBehindDir, since the majority whose data replaces it may
 // be wrong. The original stays in place until a rename replaces it.
-func SaveBeforeRepair(path string, reason error) (Aside, error) {
+func SaveBeforeRepair(path string, reason error) (clusterinfo.Quarantined, error) {
 	dir, name := filepath.Split(path)
 	at := time.Now().UTC()
 	to := filepath.Join(dir, QuarantineDir, LeftBehindDir, name+repairedMark+at.Format(quarantineTimeFormat))
@@ -238,9 +235,9 @@ func SaveBeforeRepair(path string, reason error) (Aside, error) {
 		err = copyFile(path, to)
 	}
 	if err != nil {
-		return Aside{}, fmt.Errorf("keep a copy of %s: %w", name, err)
+		return clusterinfo.Quarantined{}, fmt.Errorf("keep a copy of %s: %w", name, err)
 	}
-	return Aside{File: name, To: to, Why: reason.Error(), At: at, HadDiverged: true}, nil
+	return clusterinfo.Quarantined{File: name, To: to, Why: reason.Error(), At: at, HadDiverged: true}, nil
 }
 
 // copyFile durably copies a file to a new one, or leaves none.

@@ -11,10 +11,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 )
 
 // overfillQuarantine quarantines more files than are kept, and returns the last one.
-func overfillQuarantine(t *testing.T, dir string) (last Aside) {
+func overfillQuarantine(t *testing.T, dir string) (last clusterinfo.Quarantined) {
 	for i := range 3 * quarantineFiles {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte{byte(i)}, 0o600))
 		var err error
@@ -68,7 +70,7 @@ func TestFileIsRenamedWithoutAQuarantineDirectory(t *testing.T) {
 // full disk removes them.
 func TestSupersededFilesAreKept(t *testing.T) {
 	dir := t.TempDir()
-	quarantined := func(set QuarantineFunc) Aside {
+	quarantined := func(set QuarantineFunc) clusterinfo.Quarantined {
 		t.Helper()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "f"), []byte("f"), 0o600))
 		a, err := set(dir, "f", errors.New("why"), slog.New(slog.DiscardHandler))
