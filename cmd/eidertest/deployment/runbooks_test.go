@@ -190,8 +190,8 @@ func TestManualRunbooksHaveTests(t *testing.T) {
 	testNames := ""
 	tests := regexp.MustCompile(`(?m)^func (Test\w+)\(t \*testing\.T\)`)
 	for _, dir := range []string{
-		"../*", "../../eider", "../../eider/internal/alerts", "../../eider-chaos",
-		"../../../cluster", "../../../cluster/consensus",
+		"../*", "../../eider", "../../eider-chaos",
+		"../../../cluster/monitor/alerts", "../../../cluster/consensus",
 	} {
 		files, err := filepath.Glob(dir + "/*_test.go")
 		require.NoError(t, err)
