@@ -152,7 +152,8 @@ func (f *importFile) checkConversion() error {
 
 // explain adapts the advice of a refusal. Only a merge can conflict with the records of the zone.
 func (f *importFile) explain(res record.Result) record.Result {
-	if f.merge {
+	if f.merge && res.Status == record.Refused {
+		res.Reason = record.ForAddedFile(res.Reason)
 		return res
 	}
 	return res.ForZoneFile()

@@ -62,5 +62,6 @@ func TestAdviceForZoneFileChangesNoServedRecords(t *testing.T) {
 
 		assert.Contains(t, got, "correct the zone file")
 		assert.NotContains(t, got, "eider record")
+		assert.NotContains(t, ForAddedFile(reason.Error()), "eider record")
 	}
 }

@@ -229,7 +229,7 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 		answer := output.ParseAnswer(reply)
 		if isFailure(answer.Status) {
 			fmt.Fprintln(c.App.ErrWriter, formatFailure(done, changed, answer, parts[i:]))
-			return withPartialCount(printAnswer(c, reply), done)
+			return withPartialCount(printAnswer(c, record.ForAddedFile(reply)), done)
 		}
 		if err := printAnswer(c, reply); err != nil {
 			return err
