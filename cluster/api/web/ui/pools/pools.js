@@ -63,6 +63,7 @@ async function toggleDrain(m) {
   confirmAction({
     title: `${t[action]} ${m.address}`,
     text: t.drainHelp[action],
+    noDifference: t.noDifferenceOutsideViews,
     about: names,
     button: t[action],
     command: ['check', action, m.address],

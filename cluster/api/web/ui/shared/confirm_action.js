@@ -26,10 +26,10 @@ import { isAboutSerial, warningLine } from './warnings.js';
  * string, body?: unknown, headers?: Record<string, string>, about?: string[], back?: () => void, command?: string[],
  *   createPath?: string, preview?: boolean, restores?: boolean, anySerial?: boolean, brief?: boolean, conflict?: string,
  *   fixes?: import('./warnings.js').Fixes, controls?: () => import('./dom.js').Kid, onField?: (e: Failure) => void,
- *   done: (got: Response, stayed: boolean) => void}} Action
+ *   noDifference?: string, done: (got: Response, stayed: boolean) => void}} Action
  * about: the affected zones; back: opens the previous form; preview: the server supports a dry run;
  * brief: the preview has warnings and overrides, but no records; conflict: the error if a condition in the body fails;
- * createPath: replaces path if the preview creates the zone, and fails if it exists;
+ * createPath: replaces path if the preview creates the zone, and fails if it exists; noDifference: the text for an empty preview;
  * restores: an undo or a rollback; anySerial: the action keeps the changes made after its preview;
  * controls: options that do not affect the preview; onField: marks the invalid field in the previous form;
  * command: the arguments of the equivalent command; stayed: the user is still on the same page
@@ -291,7 +291,7 @@ function actionDialog() {
       'div.diff',
       { tabindex: listsRecords ? 0 : null, role: 'group', 'aria-label': act.title },
       changeLines(diff),
-      listsRecords && hasNoLines && h('p.muted', null, t.noDifference),
+      listsRecords && hasNoLines && h('p.muted', null, act.noDifference ?? t.noDifference),
     ),
     act.restores && ready && omissionsNotice(outcome, includeOthers),
     overridesNotice(overrides, forced, override),

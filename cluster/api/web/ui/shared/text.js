@@ -1422,9 +1422,10 @@ export const t = {
   drain: 'Drain',
   undrain: 'Undrain',
   drainHelp: {
-    drain: 'The responses change as shown below. Wait for the TTL before you stop the server. The address is used by:',
+    drain: 'The responses change as shown, and likewise in views. Wait for the TTL before you stop the server. The address is used by:',
     undrain: 'The address returns to responses while it is healthy. It is used by:',
   },
+  noDifferenceOutsideViews: 'No default records would change. Changes in views are not listed.',
 
   refreshNow: 'Refresh now',
   refreshRequested: 'Refresh requested.',

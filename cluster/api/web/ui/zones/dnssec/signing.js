@@ -130,8 +130,11 @@ async function rollKeys() {
   await load(view.zone); // the options may have changed a moment ago
   if (state.route !== route) return;
 
-  const algorithm = view.data?.new_algorithm ?? '';
-  const text = `${t.rollText} ${t.rollAlgorithm(t.signingChoices.algorithm.options[choices.algorithm.indexOf(algorithm)] ?? algorithm)}`;
+  // Another algorithm would replace a running rollover. Without one, the server refuses the request.
+  const isRolling = view.data?.keys?.some((k) => k.leaves && !k.other);
+  const algorithm = isRolling ? '' : (view.data?.new_algorithm ?? '');
+  const algorithmName = t.signingChoices.algorithm.options[choices.algorithm.indexOf(algorithm)] ?? algorithm;
+  const text = isRolling ? t.rollText : `${t.rollText} ${t.rollAlgorithm(algorithmName)}`;
   const words = { title: t.rollTitle(displayName(view.zone)), text, button: t.roll, danger: true };
   changeSigning(words, `${zonePath(view.zone)}/dnssec/roll`, { ksk: true, zsk: true, algorithm });
 }
