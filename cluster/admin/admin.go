@@ -91,11 +91,11 @@ type Options struct {
 	Version  string        // of Eider
 	AutoZone bool          // create a zone when a record is added outside all zones
 	Timeout  time.Duration // of a change; 0: DefaultTimeout
-	// Patience scales a timeout that suits nodes on one site to the latency between the nodes of
+	// ScaleTimeout scales a timeout that suits nodes on one site to the latency between the nodes of
 	// this cluster; nil: timeouts are not scaled.
-	Patience func(near time.Duration) time.Duration
-	Log      *slog.Logger
-	Clock    func() time.Time // returns the time on which the nodes agree; nil: that of this host
+	ScaleTimeout func(near time.Duration) time.Duration
+	Log          *slog.Logger
+	Clock        func() time.Time // returns the time on which the nodes agree; nil: that of this host
 }
 
 // Server serves the operator interfaces of a node. Its methods are safe for concurrent use.
@@ -135,7 +135,7 @@ func New(o Options) (*Server, error) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Server{backend: backend{
-		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, timeout: o.Timeout, scaleTimeout: o.Patience,
+		proposer: o.Proposer, reader: o.Reader, wait: o.Wait, readIndex: o.ReadIndex, timeout: o.Timeout, scaleTimeout: o.ScaleTimeout,
 		clock: o.Clock, log: cmp.Or(o.Log, slog.New(slog.DiscardHandler)), ctx: ctx,
 	}}
 	if o.SandboxServer == nil {

@@ -45,7 +45,7 @@ func (s *sandboxTable) newSandbox(before store.Reader, caller operator.Caller) (
 		Wait:      func(context.Context, uint64) error { return nil },
 		ReadIndex: func(context.Context) (uint64, error) { return sandbox.View().Index(), nil },
 		Local:     s.status.localStatus, Nodes: s.status.nodes, Checks: s.status.checks, Catalogs: s.catalogs, DryRun: s.previews.dryRun,
-		Version: s.status.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, Patience: s.scaleTimeout, Clock: s.clock,
+		Version: s.status.version, AutoZone: s.console.AutoZone.Load(), Timeout: s.timeout, ScaleTimeout: s.scaleTimeout, Clock: s.clock,
 	}
 	sandbox.server, err = s.sandboxServer(sandbox, o)
 	return sandbox, err

@@ -169,14 +169,14 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op
 	}
 
 	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
-	isClaimable := record.IsOwnable(op.Type, op.Name.Equal(zone.Apex))
+	isOwnable := record.IsOwnable(op.Type, op.Name.Equal(zone.Apex))
 	switch {
 	case b.Expires != "":
 		return b.leaseOps(c, view, op, inherited)
-	case !isClaimable && inherited.Expires != 0:
+	case !isOwnable && inherited.Expires != 0:
 		return nil, endpoint.Invalidf("%s %s has a lease, which records of views and the name servers of a zone cannot have; "+
 			"make it permanent first", b.Succeeds.Name, b.Succeeds.Type)
-	case !isClaimable, inherited.Owner == "" && inherited.Expires == 0:
+	case !isOwnable, inherited.Owner == "" && inherited.Expires == 0:
 		return nil, nil
 	case endpoint.IsLimited(view, zone.Apex): // its access rule determines the owner and the lease
 		return nil, nil

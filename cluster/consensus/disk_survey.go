@@ -93,7 +93,7 @@ func (n *Node) surveyPeers(ctx context.Context) []peerInfo {
 		}
 
 		var listed []addressbook.Hint
-		n.peers.sendToAll(ctx, hints, request, n.Patience(peerTimeout), func(_ addressbook.Hint, peer peerInfo) {
+		n.peers.sendToAll(ctx, hints, request, n.ScaleTimeout(peerTimeout), func(_ addressbook.Hint, peer peerInfo) {
 			if peer.Name != local.Name || peer.Process == n.peers.process || peer.IsDuplicate {
 				return
 			}

@@ -28,8 +28,8 @@ import (
 // The log gets only its steps, for the history (recordStep), and the permission to join once a host has
 // used it (admit). With the role invitation.Member, it brings new files to an existing member instead.
 
-// invitationPatience limits the wait for a node or a leader without which an invitation can continue.
-const invitationPatience = 3 * time.Second
+// invitationTimeout limits the wait for a node or a leader without which an invitation can continue.
+const invitationTimeout = 3 * time.Second
 
 // invitations connects the invitations of this node to the members and their history.
 type invitations struct {
@@ -200,7 +200,7 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 // callAll returns the invitations of all members. With a cancelID, it cancels those for that node, and returns only them.
 func (in *invitations) callAll(ctx context.Context, cancelID string) (list invitation.List) {
 	n := in.node
-	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
+	ctx, cancel := context.WithTimeout(ctx, n.ScaleTimeout(invitationTimeout))
 	defer cancel()
 
 	addresses := n.Addresses()
@@ -268,7 +268,7 @@ func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state
 	isOptional := t.Role == invitation.Member || state == invitation.Canceled
 	if isOptional {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, n.Patience(invitationPatience))
+		ctx, cancel = context.WithTimeout(ctx, n.ScaleTimeout(invitationTimeout))
 		defer cancel()
 	} else if !in.awaitLeader(ctx) {
 		return fmt.Errorf("a new node needs a quorum, and node %s knows no leader; bring the other voters back or, "+
@@ -287,7 +287,7 @@ func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state
 // awaitLeader reports whether there is a leader, at the latest after a few elections.
 func (in *invitations) awaitLeader(ctx context.Context) bool {
 	const electionPatience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, in.node.Patience(electionPatience))
+	ctx, cancel := context.WithTimeout(ctx, in.node.ScaleTimeout(electionPatience))
 	defer cancel()
 	_, err := in.node.WaitLeader(ctx)
 	return err == nil

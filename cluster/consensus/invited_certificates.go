@@ -70,7 +70,7 @@ func (ic *invitedCertificates) record(ctx context.Context, certs []nodecerts.Nod
 		return false
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, n.Patience(invitationPatience))
+	ctx, cancel := context.WithTimeout(ctx, n.ScaleTimeout(invitationTimeout))
 	defer cancel()
 	_, err := record.Edit(ctx, "node certificates", n.Propose, nil, func() (record.Change, error) {
 		return nodecerts.Add(n.certificates, certs)

@@ -162,7 +162,7 @@ func (g *historyGuard) run(r *raftInstance) {
 func (g *historyGuard) compare(r *raftInstance) error {
 	n := g.node
 	refused := g.refused.Swap(nil)
-	answers := n.peers.queryAll(n.peers.localInfo(), n.Patience(pollTimeout))
+	answers := n.peers.queryAll(n.peers.localInfo(), n.ScaleTimeout(pollTimeout))
 	if err := g.judgeOnlyVoter(r, answers); err != nil {
 		return err
 	}

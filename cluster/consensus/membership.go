@@ -99,7 +99,7 @@ func (n *Node) ChangeMembers(ctx context.Context, op MemberOp) (uint64, error) {
 // Members returns the members that the leader knows or, without a leader, those that this node
 // knows. An empty node that waits for its admission reports the Founding of the cluster that it has found.
 func (n *Node) Members(ctx context.Context) Members {
-	ctx, cancel := context.WithTimeout(ctx, n.Patience(statusTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.ScaleTimeout(statusTimeout))
 	defer cancel()
 
 	if result, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: memberList}}); err == nil && result.Members != nil {

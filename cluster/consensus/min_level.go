@@ -48,7 +48,7 @@ func (n *Node) WaitFirstLevel(ctx context.Context) error {
 		return nil
 	}
 
-	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	ctx, cancel := withDefaultTimeout(ctx, n.ScaleTimeout(n.config.Timeouts.Propose))
 	defer cancel()
 	if n.waitForState(ctx, n.settings.acceptsChanges) {
 		return nil
@@ -89,7 +89,7 @@ func (n *Node) requestMinLevel(ctx context.Context) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, n.Patience(changeTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.ScaleTimeout(changeTimeout))
 	defer cancel()
 	if n.nodesBelowLevel(ctx, MinLevel) != "" {
 		return

@@ -48,7 +48,7 @@ const (
 // ErrNoLeader, none of the others were made. If it wraps ErrUnknown, some of them may have been
 // made. Any other error means that a change could not be encoded and that nothing was proposed.
 func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	ctx, cancel := withDefaultTimeout(ctx, n.ScaleTimeout(n.config.Timeouts.Propose))
 	defer cancel()
 
 	if len(changes) == 0 {
@@ -63,7 +63,7 @@ func (n *Node) Propose(ctx context.Context, changes []record.Change) ([]record.R
 // proposeAtCurrentLevel is Propose without the wait for MinLevel. The leader writes
 // the table of members with it, since it then holds the lock that it needs to set the level.
 func (n *Node) proposeAtCurrentLevel(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	ctx, cancel := withDefaultTimeout(ctx, n.ScaleTimeout(n.config.Timeouts.Propose))
 	defer cancel()
 
 	encoded := make([][]byte, len(changes))

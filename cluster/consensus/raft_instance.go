@@ -66,7 +66,7 @@ func (n *Node) raftDependencies() raftDependencies {
 		peers: n.peers, validator: n.validator, content: n.content, witnesses: &n.witnesses,
 		progress: &n.progress, links: &n.links, latencies: &n.latencies, roundTrips: &n.roundTrips,
 		members: n.members, search: n.search, guard: &n.guard, secondCluster: &n.secondCluster, catchUp: n.catchUp,
-		measureRequests: n.measureRequests, agreedTime: n.agreedTime, scaleTimeout: n.Patience, divergedAt: n.divergedAt,
+		measureRequests: n.measureRequests, agreedTime: n.agreedTime, scaleTimeout: n.ScaleTimeout, divergedAt: n.divergedAt,
 	}
 }
 

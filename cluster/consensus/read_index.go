@@ -23,7 +23,7 @@ var ErrUnconfirmed = errors.New("read not confirmed")
 // called on any node. If ctx has no deadline, the timeout is timeouts.propose. The error wraps
 // ErrUnconfirmed.
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
-	ctx, cancel := withDefaultTimeout(ctx, n.Patience(n.config.Timeouts.Propose))
+	ctx, cancel := withDefaultTimeout(ctx, n.ScaleTimeout(n.config.Timeouts.Propose))
 	defer cancel()
 
 	index, err := n.reader.confirmIndex(ctx)

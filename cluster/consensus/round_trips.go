@@ -45,9 +45,9 @@ func (r *raftInstance) quorumRoundTrip() time.Duration {
 	return max(r.roundTrips.ToQuorum(servers, self, leader), r.roundTrips.Shortest(leader))
 }
 
-// Patience returns the timeout for an operation that may take the given time on nearby nodes. It
+// ScaleTimeout returns the timeout for an operation that may take the given time on nearby nodes. It
 // adds time for the distance of the nodes. It is safe for concurrent use.
-func (n *Node) Patience(near time.Duration) time.Duration {
+func (n *Node) ScaleTimeout(near time.Duration) time.Duration {
 	r := n.state.running.Load()
 	if r == nil {
 		return near

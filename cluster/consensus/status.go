@@ -330,7 +330,7 @@ func (n *Node) queryStatus(ctx context.Context, id string) (statusAnswer, error)
 // ID. Unreachable nodes are included. The timeout is one second for nearby nodes. If this node is
 // not a member of a cluster, it queries the nodes in its configuration.
 func (n *Node) ClusterStatus(ctx context.Context) []NodeStatus {
-	ctx, cancel := context.WithTimeout(ctx, n.Patience(statusTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.ScaleTimeout(statusTimeout))
 	defer cancel()
 
 	addresses := n.addresses.members()

@@ -150,7 +150,7 @@ func (c directoryCluster) Role() (leader string, isVoter bool) {
 }
 
 func (c directoryCluster) Send(ctx context.Context, id string, request []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.Patience(2*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, c.ScaleTimeout(2*time.Second))
 	defer cancel()
 	return c.Request(ctx, id, append([]byte{c.options.Prefix}, request...))
 }

@@ -55,7 +55,7 @@ func (n *Node) works() bool {
 
 // memberWorks implements failover.NameKeeper.Works.
 func (r *deferredRaft) memberWorks(ctx context.Context, id string) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.Patience(worksTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.ScaleTimeout(worksTimeout))
 	defer cancel()
 
 	response, err := r.askMember(ctx, id, worksRequest, nil)

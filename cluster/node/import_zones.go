@@ -226,7 +226,7 @@ func (l *localInput) waitForImport(ctx context.Context, imported <-chan struct{}
 			return nil
 		case <-ctx.Done():
 			return errChangeDuringStart
-		case <-time.After(l.raft.Patience(l.activeConfig().config.Timeouts.Propose)):
+		case <-time.After(l.raft.ScaleTimeout(l.activeConfig().config.Timeouts.Propose)):
 			if err := l.raft.get().CheckLeader(); err != nil {
 				return err
 			}

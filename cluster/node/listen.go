@@ -178,7 +178,7 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 		WaitForData:   n.waitForData,
 		AutoZone:      n.autoZone(n.activeConfig().config),
 		Timeout:       s.Config.Timeouts.Propose,
-		Patience:      n.raft.Patience,
+		ScaleTimeout:  n.raft.ScaleTimeout,
 		Log:           n.log,
 	})
 }

@@ -78,11 +78,11 @@ func (r *deferredRaft) get() *consensus.Node {
 	}
 }
 
-// Patience implements cluster.Node.Patience. Before the node has started, the state of the others
+// ScaleTimeout implements cluster.Node.ScaleTimeout. Before the node has started, the state of the others
 // is unknown.
-func (r *deferredRaft) Patience(near time.Duration) time.Duration {
+func (r *deferredRaft) ScaleTimeout(near time.Duration) time.Duration {
 	if n := r.get(); n != nil {
-		return n.Patience(near)
+		return n.ScaleTimeout(near)
 	}
 	return near
 }
