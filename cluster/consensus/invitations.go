@@ -286,8 +286,8 @@ func (in *invitations) recordStep(ctx context.Context, t invitation.Terms, state
 
 // awaitLeader reports whether there is a leader, at the latest after a few elections.
 func (in *invitations) awaitLeader(ctx context.Context) bool {
-	const electionPatience = 10 * time.Second
-	ctx, cancel := context.WithTimeout(ctx, in.node.ScaleTimeout(electionPatience))
+	const electionWait = 10 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, in.node.ScaleTimeout(electionWait))
 	defer cancel()
 	_, err := in.node.WaitLeader(ctx)
 	return err == nil

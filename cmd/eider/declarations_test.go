@@ -81,7 +81,7 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		declared = append(declared, kind.First, kind.Counter.Setting)
 	}
 	for name, id := range settingNumbers(t, "Setting") {
-		assert.Contains(t, declared, id, "record.%s belongs to no list, so a restore omits it; use slots.Declare", name)
+		assert.Contains(t, declared, id, "record.%s belongs to no list, so a restore omits it; use settinglist.Declare", name)
 		if kind := settinglist.KindOf(id); kind != nil {
 			assert.Equal(t, id, kind.First, "record.%s is among the slots of %s", name, kind.Plural)
 		}

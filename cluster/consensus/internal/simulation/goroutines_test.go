@@ -11,7 +11,7 @@ import (
 var (
 	sourceLine = regexp.MustCompile(`(?m)^\t\S+`)
 	// servesConnection matches the stacks whose number depends on the pools of connections.
-	servesConnection = regexp.MustCompile(`memnet\.\(\*conn\)|port\.writeFrames`)
+	servesConnection = regexp.MustCompile(`memnet\.\(\*conn\)|peerconn\.writeFrames`)
 )
 
 // checkGoroutines finds goroutines that accumulate while nodes run, even if they exit with the node.

@@ -39,14 +39,14 @@ func ConfirmListed(c *cli.Context, question string) error {
 }
 
 const (
-	// electionPatience is the time for which RepeatDuringElection repeats a request.
-	electionPatience = 30 * time.Second
+	// electionWait is the time for which RepeatDuringElection repeats a request.
+	electionWait = 30 * time.Second
 	electionPause    = 200 * time.Millisecond
 )
 
 // RepeatDuringElection calls send until the cluster has a leader again. The request must be safe to repeat.
 func RepeatDuringElection(ctx context.Context, send func() error) error {
-	return sleep.Retry(ctx, electionPause, electionPatience, IsUnavailable, send)
+	return sleep.Retry(ctx, electionPause, electionWait, IsUnavailable, send)
 }
 
 // IsUnavailable reports whether a request failed for lack of a leader. It may have been applied.
