@@ -1,6 +1,6 @@
 // Package checkpoint implements the state machine of a node. It applies committed log entries to
 // the store, writes checkpoints of the store to its file, and provides that file to Raft as a
-// snapshot.
+// snapshot. *Dirty* changes are those since the last checkpoint, and the *durable* state is the one in it.
 //
 // Each entry is applied once. The log is only trimmed up to the last checkpoint. A received
 // snapshot either replaces the whole content of the store or has no effect. The package does not
@@ -21,10 +21,6 @@ import (
 	"github.com/eider-dns/eider/store/util/disk"
 	"github.com/eider-dns/eider/store/util/scheduling"
 )
-
-// The store and some released names have other words for the terms of this package. To *fold* is to write a
-// checkpoint. *Dirty* or *unfolded* changes are those since the last one, and the *durable* state is the one
-// in it. A *rotten* file is a damaged one.
 
 // Level is the highest feature level of log entries that this release can apply. An entry with a
 // higher level stops this node's state machine, since skipping it would make the node diverge.

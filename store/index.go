@@ -5,7 +5,7 @@ import (
 	"github.com/eider-dns/eider/store/internal/threshold"
 )
 
-// Queries find names through a hash index (package names). Two builds of it may take too long for
+// Queries find names through a hash index (package nameindex). Two builds of it may take too long for
 // Apply to wait, and run in the background: that of all zones after a file was read (nameindex.Whole),
 // and that of one large zone (nameindex.Large). Sweeping frees the entries of zones that are gone.
 

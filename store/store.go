@@ -3,16 +3,13 @@
 //
 // It opens and closes the store, tracks the applied index and connects the other packages. Data
 // enters only by Apply (package apply) and is read only by a View, which never changes (package
-// view). Fold writes a checkpoint to the file on disk (package file).
+// view). Checkpoint writes the state to the file on disk (package dbfile).
 //
 // The package must not depend on Raft or a DNS library. Reading works without a quorum.
 //
-// # Terms
-//
 // The state has three forms. The state machine changes a tree in memory. The current View is a frozen
 // version of that tree, published after each batch of entries. The file lags behind until the next
-// checkpoint; the changes that it lacks are "dirty". In names, Fold means writing a checkpoint, and
-// Durable refers to the last one written.
+// checkpoint; the changes that it lacks are "dirty".
 package store
 
 import (
@@ -71,7 +68,7 @@ type Options struct {
 }
 
 // Store is the state of a node. View may be called from any goroutine. Apply, SetConfiguration,
-// Advance, Load and Replace must be called from one goroutine, that of the state machine. Fold,
+// Advance, Load and Replace must be called from one goroutine, that of the state machine. Checkpoint,
 // Snapshot and the other methods may run concurrently. README.md has the order of the locks.
 type Store struct {
 	path         string

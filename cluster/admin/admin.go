@@ -39,7 +39,7 @@ type Options struct {
 	Proposer  operator.Proposer
 	Reader    func() store.Reader                            // returns a snapshot of the store; never blocks
 	Wait      func(ctx context.Context, index uint64) error  // waits until this node has applied index
-	ReadIndex func(ctx context.Context) (uint64, error)      // see cluster.Node.ReadIndex
+	ReadIndex func(ctx context.Context) (uint64, error)      // see consensus.Node.ReadIndex
 	Local     func() monitor.NodeStatus                      // returns the status of this node, except for what the Server adds
 	Leading   func() bool                                    // a cheaper way to learn whether the role in Local is leader; may be nil
 	Nodes     func(ctx context.Context) []monitor.NodeStatus // returns the status of all nodes, including this one

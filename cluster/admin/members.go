@@ -17,7 +17,7 @@ import (
 	"github.com/eider-dns/eider/store/util/usertext"
 )
 
-// Membership manages the members of the cluster, as *cluster.Node does.
+// Membership manages the members of the cluster, as *consensus.Node does.
 type Membership interface {
 	Members(ctx context.Context) consensus.Members
 	ChangeMembers(ctx context.Context, op consensus.MemberOp) (uint64, error)
@@ -49,7 +49,7 @@ func (o *memberOps) Members(ctx context.Context) (MemberList, error) {
 }
 
 // ActOnMembers runs a membership operation as a caller: join, remove, promote, demote, cleanup,
-// upgrade, moved, transfer, leave, recover or check-remove. MemberQuery describes the parameters.
+// upgrade, moved, transfer, leave, recover or check-remove.
 func (o *memberOps) ActOnMembers(
 	ctx context.Context, caller operator.Caller, operation string, q url.Values,
 ) (result client.MemberResult, err error) {

@@ -14,7 +14,7 @@ import (
 )
 
 // SecondaryTracker reports which secondaries have received the changes of zones, as *notify.Sender
-// does. A notify.Place is the state of one zone on one secondary.
+// does. A notify.SecondaryStatus is the state of one zone on one secondary.
 type SecondaryTracker interface {
 	// QuerySecondaries queries all secondaries of a zone for their serial.
 	QuerySecondaries(ctx context.Context, apex record.Name) ([]notify.SecondaryStatus, error)

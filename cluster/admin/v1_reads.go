@@ -250,7 +250,7 @@ func matchingRRsets(view store.Reader, f client.Filter) (iter.Seq2[record.Name, 
 		return f.Below && name.In(f.Name)
 	}
 
-	// In canonical order, the names below f.Owner follow it directly, so the first other name is the end.
+	// In canonical order, the names below f.Name follow it directly, so the first other name is the end.
 	sets := func(yield func(record.RRset) bool) {
 		for set := range view.RRsets(zone.ID, f.Name) {
 			if !matchesName(set.Name) || !yield(set) {

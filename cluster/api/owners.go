@@ -16,9 +16,6 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// In this file, an owner is the writer to which a record belongs (record.OwnerID), except that the
-// field Owner of an RRset, an op or a precondition is a domain name.
-
 // getOwners lists the owners of all zones, or of the one that the parameter zone names.
 func getOwners(c *endpoint.Call, view store.Reader) error {
 	var apex record.Name

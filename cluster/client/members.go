@@ -25,7 +25,7 @@ func (c *Client) Members(ctx context.Context) (Members, error) {
 	return v1Members.call(ctx, c, nil, NoBody{})
 }
 
-// ChangeMembers runs a membership operation (cluster.Node.ChangeMembers).
+// ChangeMembers runs a membership operation (consensus.Node.ChangeMembers).
 func (c *Client) ChangeMembers(ctx context.Context, op MemberOp) (MemberResult, error) {
 	q := url.Values{"id": {op.ID}, "replaces": {op.By}}
 	if !op.Vote {

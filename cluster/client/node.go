@@ -152,7 +152,7 @@ func (c *Client) RotateCookies(ctx context.Context) (Rotated, error) {
 	return v1RotateCookies.call(ctx, c, nil, NoBody{})
 }
 
-// These are the same types as in the packages cluster and monitor, which depend on Raft.
+// These are the same types as in the packages consensus and monitor, which depend on Raft.
 type (
 	// NodeStatus is the status that a node reports.
 	NodeStatus = nodestatus.NodeStatus

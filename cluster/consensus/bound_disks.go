@@ -16,7 +16,7 @@ import (
 
 // Raft assumes that a server never forgets a vote or an entry. A node does, when its disk is replaced.
 // So the server that Raft counts must be a disk, and not only an ID: a *bound* server has the disk's
-// incarnation in its address (package raftconfig), which Raft replicates with the configuration.
+// incarnation in its address (raftlog/configuration.go), which Raft replicates with the configuration.
 //
 // For example, A, B and C vote, and C moves from disk C1 to C2:
 //  1. A commits the removal of C1, adds C2 as a non-voter, and promotes it.

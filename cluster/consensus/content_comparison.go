@@ -20,7 +20,7 @@ import (
 //  1. stepRecord: each member starts to keep its states, and reports the first index for which it has one.
 //     If the members report 100, 102 and 101, they are compared at 102 (chooseIndex).
 //  2. stepChecksum: each member waits until it has applied that index, and returns the checksum of that state.
-//  3. stepOutcome: the leader sends each member the verdict of package comparison. It may order one of them
+//  3. stepOutcome: the leader sends each member the verdict of package divergence. It may order one of them
 //     to copy its own state (content_repair.go).
 //
 // divergence.go compares hash chains of the entries and their results instead. That is cheap enough for each

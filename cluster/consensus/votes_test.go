@@ -20,7 +20,7 @@ func startThreeOf(t *testing.T, hosts int, level uint16) *clustertest.Cluster {
 	return startAtLevel(t, clustertest.Options{Nodes: hosts}, 3, level)
 }
 
-// startAtLevel starts a cluster at a feature level. Below cluster.MinLevel, it gets a further host, and lists that
+// startAtLevel starts a cluster at a feature level. Below consensus.MinLevel, it gets a further host, and lists that
 // as a non-voter. This member never starts, and keeps the level down until removeAbsentMember.
 func startAtLevel(t *testing.T, o clustertest.Options, voters int, level uint16) *clustertest.Cluster {
 	if level < consensus.MinLevel {

@@ -25,7 +25,7 @@ func DecodeReport(b []byte) (NodeStatus, error) {
 	return st, err
 }
 
-// StatusOf returns the part of a node's status that package cluster provides.
+// StatusOf returns the part of a node's status that package consensus provides.
 func StatusOf(st consensus.Status) NodeStatus {
 	out := NodeStatus{
 		ID:             st.ID,
@@ -80,7 +80,7 @@ func StatusOf(st consensus.Status) NodeStatus {
 	return out
 }
 
-// NodesOf returns the status of all nodes: the one that each node reported, or what package cluster
+// NodesOf returns the status of all nodes: the one that each node reported, or what package consensus
 // knows about it.
 func NodesOf(nodes []consensus.NodeStatus) []NodeStatus {
 	out := make([]NodeStatus, len(nodes))

@@ -82,7 +82,7 @@ func (n *Node) resolveAddresses(ctx context.Context, name string) ([]netip.Addr,
 	return found, nil
 }
 
-// checksView provides a view of the store to package checks.
+// checksView provides a view of the store to package poolcheck.
 type checksView struct{ *store.View }
 
 func (v checksView) Applied() uint64 { return v.Index() }
@@ -95,7 +95,7 @@ func (v checksView) Same(before poolcheck.View) (makers, observations bool) {
 	return false, false
 }
 
-// ComparesZones saves package checks from reading all pools after other changes: SameAddressSources
+// ComparesZones saves package poolcheck from reading all pools after other changes: SameAddressSources
 // notices zones that are created, replaced or deleted.
 func (v checksView) ComparesZones() bool { return true }
 

@@ -78,7 +78,7 @@ func (r *deferredRaft) get() *consensus.Node {
 	}
 }
 
-// ScaleTimeout implements cluster.Node.ScaleTimeout. Before the node has started, the state of the others
+// ScaleTimeout implements consensus.Node.ScaleTimeout. Before the node has started, the state of the others
 // is unknown.
 func (r *deferredRaft) ScaleTimeout(near time.Duration) time.Duration {
 	if n := r.get(); n != nil {

@@ -45,7 +45,7 @@ func NextRequestID(id record.RequestID) record.RequestID {
 	return id
 }
 
-// AppliedProposer is a Proposer on a node, as *cluster.Node is.
+// AppliedProposer is a Proposer on a node, as *consensus.Node is.
 type AppliedProposer interface {
 	Proposer
 	Applied() uint64 // index of the last entry that the node has applied

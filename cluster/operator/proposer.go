@@ -15,7 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Proposer proposes changes to the cluster, as *cluster.Node and *client.Client do.
+// Proposer proposes changes to the cluster, as *consensus.Node and *client.Client do.
 //
 // Propose applies the changes independently and in order. It returns their results after the node
 // has applied them. If it fails, it returns the results of the first changes, possibly none. The
@@ -26,8 +26,8 @@ type Proposer interface {
 	Propose(ctx context.Context, changes []record.Change) ([]record.Result, error)
 }
 
-// Errors of changes without a result. They equal those of package cluster, so that clients and
-// cluster.Node return the same errors.
+// Errors of changes without a result. They equal those of package consensus, so that clients and
+// consensus.Node return the same errors.
 var (
 	// ErrNoLeader: the change was not applied and may be proposed again.
 	ErrNoLeader = record.ErrNotDone

@@ -93,7 +93,7 @@ func (s *session) noteOfficeSizes(m *office.Month, moment string) error {
 	return nil
 }
 
-// noteOfficeHistory reports how far back the changes by people in a zone are listed, and can be undone.
+// noteOfficeHistory reports how far back the changes by users in a zone are listed, and can be undone.
 func (s *session) noteOfficeHistory(m *office.Month, zone string) error {
 	list, err := m.Cluster.Run("changes", "--zone", zone, "--no-routine", "--diff", "--limit", "0", "-c", m.Cluster.Config)
 	if err != nil {

@@ -29,7 +29,7 @@ const noNiceName = "eider-no-nice"
 
 func isEider(name string) bool { return name == "eider" || name == noNiceName || name == baseName }
 
-// ownPrograms lists the program and the Debian package of each server that package others does not know.
+// ownPrograms lists the program and the Debian package of each server that package otherservers does not know.
 var ownPrograms = map[string][2]string{noNiceName: {"setpriv", "util-linux"}, "gdnsd": {"gdnsd", "gdnsd"}, "echo": {"cc", "gcc"}}
 
 //go:embed echo/echo.c

@@ -1,7 +1,7 @@
 // Command eider runs a node of an Eider cluster and administers running ones.
 //
-// The file commands.go lists the commands. Each group of them has a package below internal, such as
-// zonecmd; README.md describes these packages and what they share.
+// The file commands.go lists the commands. Each group of them has a package below internal/commands,
+// such as zonecmd; README.md describes these packages and what they share.
 package main
 
 import (

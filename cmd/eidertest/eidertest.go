@@ -5,7 +5,7 @@
 // treats a node as a black box, reached through DNS, the admin socket and standard input.
 //
 // The tests are in the subdirectories core, api, browser, deployment, dnssec, migration, nodes,
-// protocol, surroundings and zones. They share the helpers in internal/e2e.
+// protocol, surroundings and zones. They share the helpers in helpers/e2e.
 package eidertest
 
 import (

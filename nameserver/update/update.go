@@ -77,7 +77,7 @@ type View interface {
 type Options struct {
 	View   func() View // nil if the node has no data yet
 	Access *access.Cache
-	// Propose applies changes like cluster.Node.Propose: before ctx ends or not at all, and only
+	// Propose applies changes like consensus.Node.Propose: before ctx ends or not at all, and only
 	// once even if several nodes propose a change with the same ID.
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	// WithClient returns the context for proposing the changes of a client. It may be nil.

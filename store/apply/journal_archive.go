@@ -10,7 +10,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A DHCP server fills a journal within days, and displaces the few changes by people. So the archive
+// A DHCP server fills a journal within days, and displaces the few changes by users. So the archive
 // of a zone gets a copy of such a diff when a default limit drops it. The archive has gaps, so it serves
 // only to list changes: never for an undo or an IXFR. All its diffs are older than those of the journal.
 
@@ -34,7 +34,7 @@ func isByUser(val journal.Encoded) bool {
 	return !val.IsSigning() && !slices.Contains(unarchivedAuthors, strings.TrimSuffix(word, ":"))
 }
 
-// archive copies a diff of a zone to its archive if a person has made it, and applies the limits.
+// archive copies a diff of a zone to its archive if a user has made it, and applies the limits.
 func (js *journalStore) archive(zone uint32, d storedDiff) {
 	size := uint64(len(d.val))
 	if js.level < record.JournalArchiveLevel || size > maxZoneArchive || !isByUser(d.val) {

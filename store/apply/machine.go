@@ -8,7 +8,7 @@
 // components.go for the parts that perform them. The code uses these terms:
 //
 //   - The tree is one sorted map with the replicated state, except for what dbfile.Meta holds, such as
-//     the feature level and the hash chain. The first byte of a key is its key space (package layout).
+//     the feature level and the hash chain. The first byte of a key is its key space (package keyformat).
 //   - A content is a set of RRsets whose keys have the same content ID. A zone refers to one content.
 //     A load fills another, and its commit makes the zone refer to that. A retained version is a
 //     content that no zone refers to any more.
@@ -36,8 +36,6 @@
 // The key of an RRset is: key space, content ID, key of the name, 0, type. A prefix that ends with
 // the 0 therefore selects the RRsets of one name. Without the 0, it also selects all names below,
 // which are the keys from the byte 1 on (record.Name.AppendKey).
-//
-// Package record translates the exported names that differ from the manual, such as Claim and Kept.
 package apply
 
 import (
@@ -164,7 +162,7 @@ type SettingsVersion struct {
 }
 
 // formatOf returns the version of the store's file that is needed after an entry with an encoded
-// change. Package file describes the versions.
+// change. Package dbfile describes the versions.
 func formatOf(change []byte) byte { return formatAt(record.Level(change)) }
 
 // formatAt is formatOf for a feature level.

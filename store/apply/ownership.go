@@ -10,10 +10,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// An ownership is the owner and the lease of one record. Its type is record.Ownership: "claim" and
-// "ownership" mean the same. The writer is the sender of the change (record.Writer). A record is
-// foreign if it has an owner other than the writer, except for automatic PTR records
-// (Claim.Excludes). A record without a lease is permanent.
+// An ownership is the owner and the lease of one record (record.Ownership). The writer is the sender
+// of the change (record.Writer). A record is foreign if it has an owner other than the writer, except
+// for automatic PTR records (Ownership.Excludes). A record without a lease is permanent.
 //
 // Ownerships are stored under the content ID of the zone's attributes. Ops write the ownerships of
 // the records that they add. Ownerships of removed records are checked and dropped at the end of the

@@ -21,7 +21,7 @@ const (
 	signingPause = time.Second
 )
 
-// Proposer applies changes to the cluster in order; *cluster.Node implements it. On error, the
+// Proposer applies changes to the cluster in order; *consensus.Node implements it. On error, the
 // results are those of the first changes. The error wraps record.ErrNotDone or record.ErrUnknown if
 // the others may be proposed again.
 type Proposer interface {

@@ -194,7 +194,7 @@ func isPrintableASCII(s string) bool {
 const SignerAuthor = "signer"
 
 // IsRoutineAuthor reports whether the changes of an author are routine: DNS UPDATE messages, also those
-// of a person, the ends of leases, and automatic PTR records. The first word decides, which the node sets.
+// of a user, the ends of leases, and automatic PTR records. The first word decides, which the node sets.
 // A reason may follow the author.
 func IsRoutineAuthor(author string) bool {
 	word, _, _ := strings.Cut(author, " ")

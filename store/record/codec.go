@@ -28,8 +28,8 @@ var ErrEncoding = errors.New("bad encoding")
 const (
 	entryVersion  = 1
 	resultVersion = 1
-	resultEach    = 2 // with Each
-	resultCoded   = 3 // with Coded instead of Reason, and with Each unless that is empty
+	resultEach    = 2 // with Outcomes
+	resultCoded   = 3 // with Coded instead of Reason, and with Outcomes unless that is empty
 
 	resultNumbered = 0x80 // flag in the version of a result: Change follows Index
 )

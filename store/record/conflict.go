@@ -14,7 +14,7 @@ type ConflictKind uint8
 // The kinds of conflicts.
 const (
 	ConflictTaken    ConflictKind = iota + 1 // records of others are in the way
-	ConflictZoneData                         // the records belong to the zone (Claimable)
+	ConflictZoneData                         // the records belong to the zone (IsOwnable)
 	ConflictDenied                           // no access rule allows the type (Grant.Denied)
 )
 

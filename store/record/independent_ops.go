@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// A change with Each combines independent ops on RRsets at the cost of one change: one ID, and one
+// A change with Independent combines independent ops on RRsets at the cost of one change: one ID, and one
 // serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
 // Its preconditions can only be PreSettingIs, and apply to all ops.
 
-// MaxIndependentOps is the maximum number of ops in a change with Each.
+// MaxIndependentOps is the maximum number of ops in a change with Independent.
 const MaxIndependentOps = 1024
 
-// eachMark is added to the number of preconditions in a change with Each. No other change has that
+// eachMark is added to the number of preconditions in a change with Independent. No other change has that
 // many.
 const eachMark = 1 << 15
 
@@ -40,13 +40,13 @@ func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
 }
 
 // hasValidPreconditions reports whether the number of preconditions differs from eachMark, and a
-// change with Each has only PreSettingIs.
+// change with Independent has only PreSettingIs.
 func (c *Change) hasValidPreconditions() bool {
 	isOtherKind := func(p Precondition) bool { return p.Kind != PreSettingIs }
 	return len(c.Pre) < eachMark && (!c.Independent || !slices.ContainsFunc(c.Pre, isOtherKind))
 }
 
-// OpOutcome is the common outcome of consecutive ops in a change with Each.
+// OpOutcome is the common outcome of consecutive ops in a change with Independent.
 type OpOutcome struct {
 	First  int // index of the first op
 	Count  int
@@ -84,7 +84,7 @@ func (res *Result) AddOutcome(i int, o OpOutcome) {
 	res.Outcomes = append(res.Outcomes, o)
 }
 
-// ForOp returns the result of op i of a change with Each, as if it had been a separate change.
+// ForOp returns the result of op i of a change with Independent, as if it had been a separate change.
 func (res *Result) ForOp(i int, op *Op) Result {
 	if res.Status == Refused {
 		return *res // the whole change was refused
@@ -109,7 +109,7 @@ func (res *Result) ForOp(i int, op *Op) Result {
 	return out
 }
 
-// outcomeOf returns the element of res.Each that includes op i, or nil.
+// outcomeOf returns the element of res.Outcomes that includes op i, or nil.
 func (res *Result) outcomeOf(i int) *OpOutcome {
 	at, found := slices.BinarySearchFunc(res.Outcomes, i, func(o OpOutcome, i int) int {
 		if i >= o.First && i < o.First+o.Count {
@@ -176,7 +176,7 @@ func IsIndependent(encoded []byte) bool {
 	return each
 }
 
-// Outcomes returns the number of outcomes of an encoded change: one per op with Each, otherwise 1.
+// Outcomes returns the number of outcomes of an encoded change: one per op with Independent, otherwise 1.
 func Outcomes(encoded []byte) int {
 	if n, each := countIndependentOps(encoded); each {
 		return n

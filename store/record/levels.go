@@ -46,7 +46,7 @@ const (
 	// its TTL, and return to a view with an undo. Guards consider the local target of a new ALIAS.
 	Level13 = 13
 	// Level14 (1.6.0) leaves RRsets with owners and leases out of the guard on removals. Journals
-	// exceed their defaults while there is room, and changes by people are archived when they are dropped.
+	// exceed their defaults while there is room, and changes by users are archived when they are dropped.
 	// The signing state says whether queries to the parent zone fail.
 	Level14 = 14
 	// Level15 (1.7.0) makes the grants of a deleted zone dormant, and tells the zones of one name apart.
@@ -181,7 +181,7 @@ const (
 	// ViewUpdateLevel is the feature level of PreInView, and of access rules for updates into a view.
 	ViewUpdateLevel = Level14
 	// JournalArchiveLevel is the feature level from which journals exceed the limits that their zones have
-	// not set while there is room, and these limits archive the changes by people that they drop.
+	// not set while there is room, and these limits archive the changes by users that they drop.
 	JournalArchiveLevel = Level14
 )
 

@@ -6,7 +6,7 @@ package record
 // meaning than its name suggests. Use the constructors and readers, which say what is meant.
 //
 //	field  usual meaning  other meanings, with their readers
-//	Name  record name    the apex, in ops on zones, zone settings and whole loads
+//	Name   record name    the apex, in ops on zones, zone settings and whole loads
 //	Type   record type    the number of a setting (IsSetting, IsZoneSetting)
 //	TTL    seconds        Serial, Count, Override, SealedPlace, Change.ConfirmWithin
 //	Data   rdata          the value of a setting (SettingValue), and others: see the OpKind

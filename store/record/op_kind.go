@@ -5,36 +5,36 @@ import "fmt"
 // OpKind is the kind of an Op.
 type OpKind uint8
 
-// The kinds of ops. If Op.Zone is empty, an op applies to the closest zone that encloses Owner.
+// The kinds of ops. If Op.Zone is empty, an op applies to the closest zone that encloses Name.
 const (
-	// OpAdd adds the records Data to the RRset Owner/Type. It sets the TTL of the whole RRset,
+	// OpAdd adds the records Data to the RRset Name/Type. It sets the TTL of the whole RRset,
 	// unless OpKeepTTL is set and the RRset exists. RRSIGs join the RRset they cover. An SOA
 	// replaces the SOA.
 	OpAdd OpKind = iota + 1
-	// OpRemove removes the records Data from the RRset Owner/Type.
+	// OpRemove removes the records Data from the RRset Name/Type.
 	OpRemove
-	// OpRemoveRRset removes the RRset Owner/Type and its RRSIGs.
+	// OpRemoveRRset removes the RRset Name/Type and its RRSIGs.
 	OpRemoveRRset
-	// OpRemoveName removes all RRsets of Owner, except SOA and NS at an apex.
+	// OpRemoveName removes all RRsets of Name, except SOA and NS at an apex.
 	OpRemoveName
-	// OpReplaceRRset replaces the records of the RRset Owner/Type with Data.
+	// OpReplaceRRset replaces the records of the RRset Name/Type with Data.
 	OpReplaceRRset
-	// OpZoneCreate creates an empty zone with apex Owner. Data holds the rdata of its SOA, followed
+	// OpZoneCreate creates an empty zone with apex Name. Data holds the rdata of its SOA, followed
 	// by that of its NS records. TTL applies to all of them.
 	OpZoneCreate
-	// OpZoneEnsure creates the zone with apex Zone like OpZoneCreate, unless a zone encloses Owner.
+	// OpZoneEnsure creates the zone with apex Zone like OpZoneCreate, unless a zone encloses Name.
 	OpZoneEnsure
-	// OpZoneDelete deletes the zone with apex Owner. Its serial remains as a tombstone, and its
+	// OpZoneDelete deletes the zone with apex Name. Its serial remains as a tombstone, and its
 	// content is retained for a while (SettingRetention).
 	OpZoneDelete
-	// OpLoadBegin opens the load Load for the zone with apex Owner. A load is invisible until
+	// OpLoadBegin opens the load Load for the zone with apex Name. A load is invisible until
 	// OpLoadCommit.
 	OpLoadBegin
 	// OpLoadAdd adds an RRset, or part of one, to the load Load.
 	//
 	// With OpSigner, Data replaces the RRset in the load, or its signatures if Type is RRSIG. Empty
 	// Data removes the RRset, or only its signatures if the signer did not add it. RRSIG without
-	// Data reuses the current signatures of the zone, for Count names starting at Owner.
+	// Data reuses the current signatures of the zone, for Count names starting at Name.
 	OpLoadAdd
 	// OpLoadCommit replaces the whole zone with the load. OpIfAbsent on the OpLoadBegin is checked
 	// again. A nonzero Count is the number of records sent; the commit is refused if a different
@@ -45,32 +45,31 @@ const (
 	// OpSetting sets the setting Type to the single value in Data, or deletes it if Data is empty.
 	// The op has no zone and no owner.
 	OpSetting
-	// OpZoneSetting is like OpSetting for a setting of the zone with apex Owner. Most settings do not
+	// OpZoneSetting is like OpSetting for a setting of the zone with apex Name. Most settings do not
 	// change the serial; ZoneDNSSEC and ZoneZONEMD may.
 	OpZoneSetting
-	// OpZoneUndelete restores the deleted zone with apex Owner and its settings. A nonzero Serial
+	// OpZoneUndelete restores the deleted zone with apex Name and its settings. A nonzero Serial
 	// selects the version by its last serial; the default is the one deleted last. The zone must
 	// not exist.
 	OpZoneUndelete
-	// OpZoneReturn replaces the content of the zone with apex Owner with a retained version. Serial
+	// OpZoneReturn replaces the content of the zone with apex Name with a retained version. Serial
 	// is the last serial of that version.
 	OpZoneReturn
-	// OpAnnotate stores comments and disabled records for the RRset Owner/Type, which need not exist
-	// (see Note and AnnotateOp). It does not change the serial. Data[0], unless empty, replaces the
+	// OpAnnotate stores comments and disabled records for the RRset Name/Type, which need not exist
+	// (see Annotation and AnnotateOp). It does not change the serial. Data[0], unless empty, replaces the
 	// comments. The other elements are the rdata of records to disable, and TTL applies to them.
-	// Without Type and Data, the op deletes all comments and disabled records of the zone with apex
-	// Owner.
+	// Without Type and Data, the op deletes all comments and disabled records of the zone with apex Name.
 	OpAnnotate
-	// OpSign replaces all signatures of the RRset Owner/Type with the RRSIGs in Data, which may be
+	// OpSign replaces all signatures of the RRset Name/Type with the RRSIGs in Data, which may be
 	// empty. It is only valid in signing changes (SignedBy).
 	OpSign
-	// OpTouch only advances the serial of the zone with apex Owner.
+	// OpTouch only advances the serial of the zone with apex Name.
 	OpTouch
-	// OpZoneImport creates the zone with apex Owner and all its records (ImportZone), if the zone
+	// OpZoneImport creates the zone with apex Name and all its records (ImportZone), if the zone
 	// has never existed. Otherwise it is refused, or ignored with OpIfAbsent. It is only valid in
-	// changes with Each that have no other kind of op.
+	// changes with Independent that have no other kind of op.
 	OpZoneImport
-	// OpLoadSets adds RRsets to the load Load of the zone with apex Owner. It equals one OpLoadAdd
+	// OpLoadSets adds RRsets to the load Load of the zone with apex Name. It equals one OpLoadAdd
 	// per RRset, but is much cheaper if they are in canonical order. Data holds one ImportedSet per
 	// RRset and may be empty.
 	OpLoadSets
@@ -85,22 +84,22 @@ const (
 	// zone. Data holds the Subject, the expected value and the new value. An empty value means no
 	// observation.
 	OpObserve
-	// OpRemake regenerates the addresses of Owner from its POOL or ALIAS and the current
+	// OpRemake regenerates the addresses of Name from its POOL or ALIAS and the current
 	// observations (see Remake).
 	OpRemake
 	// OpWriter is a marker that sets the owner and the lease of the records that the change adds,
 	// and may limit the change to the records of that owner (Writer).
 	OpWriter
-	// OpExpire removes the records of the RRset Owner/Type whose lease has ended (see Expire).
+	// OpExpire removes the records of the RRset Name/Type whose lease has ended (see Expire).
 	OpExpire
-	// OpAttributes replaces the Attributes of the RRset Owner/Type (SetAttributes). Without a Type,
+	// OpAttributes replaces the Attributes of the RRset Name/Type (SetAttributes). Without a Type,
 	// it restores those of a retained version (ReturnAttributes). Both need OpRestoring; without
 	// it, the op only sets the ownerships that it lists (SetOwnership).
 	OpAttributes
 	// OpRestoring is a marker of an undo or a rollback: the records that the change adds get their
 	// owners and leases from OpAttributes, not from the Writer.
 	OpRestoring
-	// OpContext stores a SecurityContext under the key name Owner. It changes no zone.
+	// OpContext stores a SecurityContext under its key name, Name. It changes no zone.
 	OpContext
 	// OpReencrypt replaces the ciphertext Data[0] with Data[1], which has the same length and plaintext.
 	// TTL is a SealedPlace. If the ciphertext is no longer there, the op does nothing. It changes no
@@ -130,7 +129,7 @@ func (k OpKind) ChangesRecords() bool { return k <= OpReplaceRRset }
 // IsLoad reports whether an op of this kind is a step of a load, and has a Load.
 func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) || k == OpLoadSets }
 
-// NeedsOwner reports whether an op of this kind is refused without a valid Owner.
+// NeedsOwner reports whether an op of this kind is refused without a valid Name.
 func (k OpKind) NeedsOwner() bool {
 	switch k {
 	case OpLoadAdd, OpLoadCommit, OpLoadAbort, OpSetting:
@@ -172,7 +171,7 @@ const (
 	// them. The serial is that of the primary: a change must increase it, a load may have any.
 	// Records removed by OpRemove must exist.
 	OpTransferred
-	// OpAnnotated, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Note of
+	// OpAnnotated, on OpAdd, OpRemove, OpRemoveRRset and OpReplaceRRset, extends the op to the Annotation of
 	// the RRset. The given records are removed from the disabled ones. OpReplaceRRset removes all
 	// disabled records, and OpRemoveRRset also the comments.
 	OpAnnotated

@@ -6,19 +6,7 @@
 //
 // The package uses no files, sockets or clocks, and of Eider only package suggest.
 //
-// # Terms
-//
-// Start with change.go and op.go for writes, and with name.go, key.go and rrset.go for data. Exported
-// names cannot change, so some differ from the terms of the manual:
-//
-//	Claim     the owner and the lease of a record (its ownership)
-//	Note      the comments and disabled records of an RRset; in the name of a reason, a warning
-//	Each      independent ops
-//	Kept      a retained version of a zone
-//	Sealed    encrypted
-//
-// A field Owner of type Name is the domain name of a record. One of type OwnerID is the writer that
-// the record belongs to.
+// Start with change.go and op.go for writes, and with name.go, key.go and rrset.go for data.
 package record
 
 // Zone holds the metadata of a stored zone.

@@ -24,7 +24,7 @@ const (
 	SettingAccess Setting = 2
 	// SettingTokens is the version counter of tokens (cluster/auth/tokens).
 	SettingTokens Setting = 3
-	// SettingLevel is the feature level that all nodes support, in two bytes. Package cluster
+	// SettingLevel is the feature level that all nodes support, in two bytes. Package consensus
 	// raises it.
 	SettingLevel Setting = 4
 	// SettingSerialJump is set to any new value after the end of the log was lost. The next serial of
@@ -35,7 +35,7 @@ const (
 	SettingRetention Setting = 6
 	// SettingUsers is the version counter of users (cluster/auth/tokens).
 	SettingUsers Setting = 7
-	// SettingUpgrade describes an unfinished upgrade, as encoded by package cluster.
+	// SettingUpgrade describes an unfinished upgrade, as encoded by package consensus.
 	SettingUpgrade Setting = 8
 	// SettingTemplates is the version counter of templates.
 	SettingTemplates Setting = 9
@@ -69,7 +69,7 @@ const (
 	SettingKeys  Setting = 0x1000
 	SettingRules Setting = 0x2000
 	// SettingMembers is the first of MaxMemberParts settings that together hold the member table,
-	// as encoded by package cluster.
+	// as encoded by package consensus.
 	SettingMembers Setting = 0x3000
 	// SettingToken is the first of MaxCredentials settings with one token each.
 	SettingToken Setting = 0x4000

@@ -57,7 +57,7 @@ type UnconfirmedZone struct {
 }
 
 // UnconfirmedAnnotation holds the comments and disabled records of an RRset before and after an unconfirmed
-// change. Each value is an encoded Note, or nil.
+// change. Each value is an encoded Annotation, or nil.
 type UnconfirmedAnnotation struct {
 	Owner string `json:"owner"`
 	Type  Type   `json:"type"`

@@ -23,7 +23,7 @@ func SplitVariant(id string) (zone, variant string) {
 }
 
 // RRsetsInView returns the RRsets that clients of a view get at a name, given its default RRsets
-// and the rdata of its VIEW records. RRsets of the view have no Owner.
+// and the rdata of its VIEW records. RRsets of the view have no Name.
 func RRsetsInView(view string, defaults []RRset, viewRecords [][]byte) []RRset {
 	var types []Type // of the view, including Nothing
 	var sets []RRset

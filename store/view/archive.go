@@ -12,7 +12,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// RecentAndArchived is Recent with the archived diffs: changes by people that the journals have dropped.
+// RecentAndArchived is Recent with the archived diffs: changes by users that the journals have dropped.
 func (v *View) RecentAndArchived(apex record.Name) iter.Seq[JournalEntry] {
 	return func(yield func(JournalEntry) bool) {
 		archives := v.openArchives(apex)

@@ -128,7 +128,7 @@ func (c *Call) storedResult(id record.RequestID) (record.RequestID, *record.Resu
 	}
 }
 
-// hasEntriesOf reports whether the stored lists (package slots), such as that of the tokens, contain
+// hasEntriesOf reports whether the stored lists (package settinglist), such as that of the tokens, contain
 // the entries that a change writes. They do not if the change got the result of another request,
 // which has generated its own secret or chosen another slot.
 func (c *Call) hasEntriesOf(change *record.Change) bool {

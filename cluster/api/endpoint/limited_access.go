@@ -28,10 +28,6 @@ import (
 //   - Narrow rules hide all names except those of the rules (narrow_access.go).
 //   - Automatic PTR records and the addresses of ALIAS records are hidden if they come from a zone that
 //     is closed to the caller (closed_names.go, closed_addresses.go).
-//
-// In the types of package record, a Claim or ownership is the owner and lease of one record, and a
-// Note holds the comments and disabled records of an RRset. The field Owner is the domain name in
-// an RRset, an op or a precondition, but the owning writer in a Claim.
 
 // IsLimited reports whether the view contains only the caller's own records of a zone.
 func IsLimited(view store.Reader, apex record.Name) bool {

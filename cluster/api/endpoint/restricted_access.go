@@ -251,7 +251,7 @@ func (c *Call) checkPermission(change *record.Change) error {
 // checkPrecondition returns an error if a precondition refers to an invisible zone. If a precondition
 // on a name has no zone, it sets the zone.
 func checkPrecondition(view store.Reader, pre *record.Precondition) error {
-	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged { // Owner is the apex
+	if pre.Kind == record.PreSerialIs || pre.Kind == record.PreNamesUnchanged { // Name is the apex
 		if _, ok := record.ZoneAt(view, pre.Name); !ok {
 			return ZoneNotFound(pre.Name)
 		}

@@ -385,7 +385,7 @@ func deleteUnused(view View, used map[record.Subject]bool, now time.Time) (chang
 		plain, isFormer := strings.CutSuffix(string(subject), record.FormerSuffix)
 		target, audience, ok := record.Subject(plain).Alias()
 		if !ok {
-			continue // belongs to package checks
+			continue // belongs to package poolcheck
 		}
 		if used[subject] || was.Until > now.Unix() {
 			continue

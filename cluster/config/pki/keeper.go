@@ -79,7 +79,7 @@ type certificates struct {
 }
 
 // fileVersion is the hash of a file, or zero if it cannot be read. A renewed certificate usually has
-// the same size, and archives and package stores may give it the isUnchanged_ modification time.
+// the same size, and archives and package stores may give it the same modification time.
 type fileVersion [sha256.Size]byte
 
 // Open loads the files and follows them until Close. For a public certificate, it returns a Keeper

@@ -1,4 +1,4 @@
-// Package clusterinfo contains the types and errors that package cluster shares with its clients, which
+// Package clusterinfo contains the types and errors that package consensus shares with its clients, which
 // must not depend on Raft. The packages that produce the values have aliases.
 package clusterinfo
 

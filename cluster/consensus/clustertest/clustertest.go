@@ -51,7 +51,7 @@ type Options struct {
 	TLS      bool   // use mutual TLS between the nodes; see Keys
 	LogStore string // log_store of all nodes; overrides LogStoreEnv
 
-	AgreedTime func(context.Context) (time.Time, bool) // of all nodes, as in cluster.Options
+	AgreedTime func(context.Context) (time.Time, bool) // of all nodes, as in consensus.Options
 
 	// Network replaces loopback, for tests in virtual time (cluster/consensus/clustertest/virtualtime).
 	Network *memnet.Network

@@ -80,7 +80,7 @@ func (l *Ledger) Applied() uint64 {
 	return l.state.Applied
 }
 
-// Requests implements cluster.StateMachine. All results are remembered.
+// Requests implements consensus.StateMachine. All results are remembered.
 func (l *Ledger) Requests() (decided uint64, remembered int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -56,7 +56,7 @@ func OpenHint(dir string, log [16]byte) (*Hint, error) {
 
 // AppliedBefore returns the index that the node in dir had applied, or had started to apply, when
 // it stopped. It returns 0 without a commit hint. A caller that answers from an older
-// checkpoint can wait for cluster.Open, which applies the remaining entries.
+// checkpoint can wait for consensus.Open, which applies the remaining entries.
 func AppliedBefore(dir string) uint64 {
 	index, _ := readHintFile(dir)
 	return index

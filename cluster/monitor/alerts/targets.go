@@ -1,5 +1,5 @@
-// Package alerts reports the problems of a cluster to webhooks, and calls heartbeats. README.md
-// explains which node sends what.
+// Package alerts reports the problems of a cluster to webhooks, and calls heartbeats.
+// cluster/monitor/README.md explains which node sends what.
 package alerts
 
 import (

@@ -96,7 +96,7 @@ type NodeStatus struct {
 	TrustedCAs     int                  `json:"trusted_cas,omitempty"`
 	TrustsOldCA    bool                 `json:"trusts_old_ca,omitempty"`
 	CADue          time.Time            `json:"ca_due,omitzero"`
-	ExpiringPeers  map[string]time.Time `json:"expiring_peers,omitempty"` // see cluster.Status
+	ExpiringPeers  map[string]time.Time `json:"expiring_peers,omitempty"` // see consensus.Status
 
 	Rekey *clusterinfo.Rekey `json:"rekey,omitempty"` // the latest one, or nil
 
@@ -166,7 +166,7 @@ type NodeStatus struct {
 
 	// Number of zones that secondaries may refuse due to their content; reported by the leader.
 	IncompatibleZones int               `json:"zones_unfit,omitempty"`
-	Left              map[string]string `json:"left,omitempty"`           // see cluster.Status
+	Left              map[string]string `json:"left,omitempty"`           // see consensus.Status
 	FormerServers     []FormerServer    `json:"former_servers,omitempty"` // reported by the leader: name servers at hosts in Left
 
 	Moved        map[string]string `json:"moved,omitempty"`         // reported by the leader: IDs of members, by former public address

@@ -84,7 +84,7 @@ func (im *Importer) countZone(note string) {
 	}
 }
 
-// retry calls do until the cluster has a leader, for up to Patience.
+// retry calls do until the cluster has a leader, for up to RetryFor.
 func (im *Importer) retry(ctx context.Context, do func(context.Context) error) error {
 	return sleep.Retry(ctx, retryPause, im.RetryFor, operator.LacksLeader, func() error { return do(ctx) })
 }

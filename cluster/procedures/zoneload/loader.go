@@ -100,7 +100,7 @@ var ErrRefused = errors.New("refused")
 
 // Load loads sources in order and passes the result for each zone to each, in the same goroutine.
 // Invalid files are reported to each and skipped, unless l.Strict is set. Load returns the error of
-// a strict load, of ctx, or of a cluster that accepts no changes within l.Patience. The results of
+// a strict load, of ctx, or of a cluster that accepts no changes within l.RetryFor. The results of
 // the affected zones wrap that error.
 func (l *Loader) Load(ctx context.Context, sources []Source, each func(Loaded)) error {
 	if l.Ready != nil {

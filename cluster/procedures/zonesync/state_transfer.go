@@ -168,7 +168,7 @@ func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneS
 	}
 }
 
-// retry repeats a request without side effects while the cluster is unavailable, up to s.Patience.
+// retry repeats a request without side effects while the cluster is unavailable, up to s.RetryFor.
 func (s *Syncer) retry(ctx context.Context, request func() error) error {
 	isTemporary := func(err error) bool { return operator.OutcomeOf(err) != operator.Failed }
 	return sleep.Retry(ctx, retryPause, s.RetryFor, isTemporary, request)

@@ -251,7 +251,7 @@ func (w *Watch) Report(ctx context.Context, view *store.View, results []record.R
 	probes := w.probes
 	isShared := true
 	for i := range results {
-		var notes map[int]*noteList // by op, for a change with Each; wholeChange otherwise
+		var notes map[int]*noteList // by op, for a change with Independent; wholeChange otherwise
 		add := func(op int, f *Finding) {
 			if isFromLines && (f.check.places&byParser != 0 || lineNotes[f.String()]) {
 				return

@@ -236,7 +236,7 @@ func (n nameState) addServed(set *record.RRset) {
 	}
 }
 
-// addAttributes adds the attributes of a stored RRset. Claims without a record are ignored.
+// addAttributes adds the attributes of a stored RRset. Ownerships without a record are ignored.
 func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	s := n[rrsetID{t: t}]
 	s.comments = a.Annotation.Comments

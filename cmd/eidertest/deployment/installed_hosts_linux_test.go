@@ -84,7 +84,7 @@ func (h *installedHosts) node(addr string) *eidertest.Node {
 	return &eidertest.Node{ID: addr, Query: addr + ":53", DataDir: data, Socket: filepath.Join(data, "admin.sock")}
 }
 
-// EditConfig replaces the line that starts the nodes in the operator's configuration.
+// editConfig replaces the line that starts the nodes in the operator's configuration.
 func (h *installedHosts) editConfig(lines string) {
 	h.t.Helper()
 	path := filepath.Join(h.dist, "prod", "cluster-config.json")

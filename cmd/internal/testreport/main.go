@@ -1,4 +1,4 @@
-// Command eider-report prints a Markdown page about the tests that `.ci/run all` has passed on the current
+// Command testreport prints a Markdown page about the tests that `.ci/run all` has passed on the current
 // commit. It runs no test. The exit status is 1 if a stage or a named test has not passed.
 //
 // usage: eider-report DIRECTORY STAGE...

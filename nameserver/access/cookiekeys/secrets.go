@@ -69,7 +69,7 @@ func decode(b []byte) (k Keys, at time.Time, err error) {
 	return k, at, nil
 }
 
-// Proposer proposes changes to the cluster. *cluster.Node implements it.
+// Proposer proposes changes to the cluster. *consensus.Node implements it.
 type Proposer interface {
 	Propose(ctx context.Context, changes []record.Change) ([]record.Result, error)
 }

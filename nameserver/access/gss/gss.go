@@ -32,7 +32,7 @@ type Options struct {
 	View   func() View
 	Secret *access.Secret
 	Access *access.Cache
-	// Propose applies changes like cluster.Node.Propose.
+	// Propose applies changes like consensus.Node.Propose.
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	// WithClient returns the context for proposing the changes of a client.
 	WithClient func(ctx context.Context, from netip.AddrPort) context.Context

@@ -15,7 +15,7 @@ import (
 // ParentRequest is what a zone needs from its parent zone.
 type ParentRequest struct {
 	// IsOpen reports that the parent zone has yet to publish the DS records of exactly the keys that
-	// are Asked, or to remove all if signing is disabled.
+	// have IsDSRequested, or to remove all if signing is disabled.
 	IsOpen bool `json:"open,omitempty"`
 	// From is the earliest time of a request that is yet to come; zero if there is none, or if it is unknown.
 	From time.Time `json:"from,omitzero"`

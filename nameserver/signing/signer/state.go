@@ -118,7 +118,7 @@ func (s State) equals(other State) bool { return string(s.encode()) == string(ot
 var errNoKeys = errors.New("the zone has no keys yet")
 
 // decodeState parses the value of ZoneSigning. It returns errNoKeys if there is none, or if it only
-// keeps the options of an earlier policy; in that case s.Words is set.
+// keeps the options of an earlier policy; in that case s.FormerPolicy is set.
 func decodeState(b []byte) (s State, err error) {
 	if b == nil {
 		return s, errNoKeys

@@ -372,7 +372,7 @@ func (s *Sender) Unproven(ctx context.Context, apex record.Name) []UnprovenServe
 	return out
 }
 
-// UnawaitedServer is an address that gets the NOTIFYs of a zone, but for which Arrived does not wait.
+// UnawaitedServer is an address that gets the NOTIFYs of a zone, but for which WaitForSecondaries does not wait.
 type UnawaitedServer struct {
 	Zone    string `json:"zone"`
 	Name    string `json:"name"`

@@ -31,7 +31,7 @@ const (
 	FormatOwnerships = 5 // adds owners and leases
 	FormatAttributed = 6 // adds attributions in fields to journals and retained versions
 	FormatEvents     = 7 // adds the history of settings
-	FormatArchive    = 8 // adds the archive of changes by people
+	FormatArchive    = 8 // adds the archive of changes by users
 	FormatViewKeys   = 9 // adds the keys of views, which an earlier release would drop from a backup
 )
 

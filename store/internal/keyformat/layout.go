@@ -43,7 +43,7 @@ const (
 	Zone        = 'z' // apex -> codec.Zone
 
 	AttributeJournal = 'i' // like Journal: diffs without a serial; zone id alone -> journal.AttributeHead (attribute_journal.go)
-	Archive          = 'b' // like Journal: diffs by people that it has dropped; zone id alone -> their size (journal_archive.go)
+	Archive          = 'b' // like Journal: diffs by users that it has dropped; zone id alone -> their size (journal_archive.go)
 )
 
 // OfContent lists the key spaces whose keys start with a content ID: those of zone data, comments

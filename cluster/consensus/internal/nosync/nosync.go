@@ -1,7 +1,7 @@
 // Package nosync lets tests in virtual time omit the syncs of the log and the identity. They cut no
 // power, and their tens of thousands of syncs would take minutes on a laptop.
 //
-// Only package virtual calls Begin, and the program does not link that package.
+// Only package virtualtime calls Begin, and the program does not link that package.
 package nosync
 
 import (

@@ -1,6 +1,6 @@
 // Package plan describes an import from another nameserver as plain values: zones, TSIG keys,
 // access rules, and remarks about anything without an equivalent. The configuration readers build a
-// Plan; package takeover shows and runs it.
+// Plan; package migrate shows and runs it.
 //
 // The package also contains the code that all readers share: bounded reading of configuration files
 // (Files) and the conversion of address match lists to access rules (Rules). It must not depend on
@@ -116,7 +116,7 @@ type Zone struct {
 
 	Settings    []string      // KEY=VALUE, as for `eider zone set`
 	Rules       []access.Rule // their Zone field is empty
-	Annotations []record.Op   // OpNotes: comments and disabled records
+	Annotations []record.Op   // OpAnnotate ops: comments and disabled records
 	// Closed is the set of operations denied to all clients, regardless of Rules, because the old
 	// server restricts them in a way that access rules cannot express.
 	Closed access.Operation

@@ -1,5 +1,5 @@
 // Package accesscmd implements the commands for credentials and permissions: key, keytab, acl, token,
-// user, session and web.
+// user, session, web, connect, disconnect and context.
 package accesscmd
 
 import (

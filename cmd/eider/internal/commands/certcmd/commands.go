@@ -1,4 +1,5 @@
-// Package certcmd implements `eider certificate`, and issues the certificates of `eider cluster init`.
+// Package certcmd implements `eider certificate` and `eider https`, and issues the certificates
+// of `eider cluster init`.
 package certcmd
 
 import (

@@ -1,4 +1,4 @@
-// Package clustercmd implements `eider cluster`.
+// Package clustercmd implements `eider cluster` and `eider status`.
 package clustercmd
 
 import (

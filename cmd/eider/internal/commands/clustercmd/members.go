@@ -59,7 +59,7 @@ func printMembers(ctx context.Context, c *cli.Context, node *client.Client, _ st
 	return nil
 }
 
-// formatIntendedRole formats [cluster.Member.Vote].
+// formatIntendedRole formats [consensus.Member.Vote].
 func formatIntendedRole(vote string) string {
 	switch vote {
 	case "yes":

@@ -1,4 +1,5 @@
-// Package monitorcmd implements the commands that send and watch DNS queries: query and tail.
+// Package monitorcmd implements the commands that observe a cluster and check its data: query, tail,
+// alert, check and verify.
 package monitorcmd
 
 import (

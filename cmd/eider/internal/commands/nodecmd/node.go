@@ -1,4 +1,4 @@
-// Package nodecmd implements the commands node and config. Package node runs the node.
+// Package nodecmd implements the commands node, config and api. Package node runs the node.
 package nodecmd
 
 import (

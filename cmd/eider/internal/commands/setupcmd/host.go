@@ -157,7 +157,7 @@ func (h *host) checkSameCluster(f *nodefiles.Files, inviting invitation.Cluster)
 		dataDir, h.dir)
 }
 
-// founding returns the cluster.Members.Founding of the data of this host, or "" if it is unknown.
+// founding returns the consensus.Members.Founding of the data of this host, or "" if it is unknown.
 func (h *host) founding(dataDir string) string {
 	if h.current == nil || !h.isRunning() {
 		return node.FoundingIn(dataDir)

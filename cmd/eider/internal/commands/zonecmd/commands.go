@@ -1,4 +1,4 @@
-// Package zonecmd implements the commands zone and template.
+// Package zonecmd implements the commands zone, template and view.
 package zonecmd
 
 import (
