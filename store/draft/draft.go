@@ -1,10 +1,3 @@
-// Package draft replaces the content of a zone: by a diff if that fits in one change, otherwise by
-// loading the whole zone.
-//
-// Content collects a zone in memory, Diff computes the ops between two versions, and Loader sends
-// whole zones to the cluster. All sources of zones, such as files and primaries, use this package,
-// so they follow the same rules, the journal gets a diff, and secondaries get an IXFR. The package
-// uses no files or sockets.
 package draft
 
 import (

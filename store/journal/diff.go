@@ -1,5 +1,3 @@
-// Package journal implements the diffs in the journal of a zone: their encoding, merging them, and
-// computing them from two versions of the zone.
 package journal
 
 import (

@@ -1,6 +1,3 @@
-// Package settinglist stores lists in replicated settings: each entry has a slot, and a version counter
-// serializes the changes. A list is declared once, which also defines how the audit log names its
-// entries and how a restore treats them. The package must not depend on the content of any list.
 package settinglist
 
 import (

@@ -1,4 +1,3 @@
-// Package view reads the state of a store. A View is immutable, so queries need no locks.
 package view
 
 import (

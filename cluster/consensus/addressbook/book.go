@@ -1,6 +1,3 @@
-// Package addressbook knows where the members of a cluster are.
-//
-// An address is only where to try: callers verify who answers.
 package addressbook
 
 import (

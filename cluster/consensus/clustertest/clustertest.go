@@ -1,8 +1,3 @@
-// Package clustertest runs the nodes of a cluster in a test, on loopback or in memory, and simulates
-// failures, wiped disks and network partitions.
-//
-// At the end of a test, all running nodes must have the same index and content; otherwise, the test
-// fails. The package does not depend on the meaning of the content.
 package clustertest
 
 import (

@@ -1,8 +1,3 @@
-// Package datadir manages the files that make a data directory that of a cluster member: it stores
-// the identity of the node, checks that the identity, the log and the commit hint belong together,
-// and moves unusable files to quarantine.
-//
-// It must not depend on a running Raft instance or on the files of the state machine.
 package datadir
 
 import (

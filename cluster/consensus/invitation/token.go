@@ -1,6 +1,3 @@
-// Package invitation passes the files of a node to its host, over the cluster port of another node.
-//
-// It must not depend on Raft, the configuration, or the content of the files.
 package invitation
 
 import (

@@ -1,11 +1,3 @@
-// Package peerconn implements the communication between nodes: the TCP port of a node, the handshake
-// with or without TLS, and calls. Raft uses its connections as well.
-//
-// No data of unauthenticated peers reaches the decoders of Raft or of calls, and the resources that
-// they can use are limited.
-//
-// The package does not depend on cluster membership or the meaning of calls: an Admitter and a
-// Handler provide these.
 package peerconn
 
 import (

@@ -1,9 +1,3 @@
-// Package btree implements an ordered map from byte keys to byte values as a persistent B+tree with
-// flat pages.
-//
-// A frozen root is immutable and safe for any number of readers. The cost of a write does not
-// depend on the number of frozen roots. The package does not interpret keys and values, and uses no
-// store file.
 package btree
 
 import (

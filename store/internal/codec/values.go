@@ -1,5 +1,11 @@
 // Package codec encodes the keys and values of the replicated state that are neither RRsets nor
 // diffs: zones, tombstones, open loads, counters, stored results and retained versions.
+//
+// The encodings are stored in files and compared between nodes, so they may only change with a new feature
+// level. Numbers are big-endian. Values that refer to content start with its id.
+//
+// Check validates each value that is read from a file. Code that reads the tree therefore ignores the errors
+// of decoders.
 package codec
 
 import (

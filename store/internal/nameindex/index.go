@@ -1,8 +1,3 @@
-// Package nameindex finds the zone of a name and the RRsets of that name, for queries.
-//
-// It maintains a hash table of all names in all zones, which is derived from the tree. Reads take
-// no locks and do not allocate, and a published Index is immutable. The package does not depend on
-// the rules for changes or on the store file.
 package nameindex
 
 import (

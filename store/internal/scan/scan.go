@@ -1,4 +1,12 @@
 // Package scan reads the keys of a state in order, from memory or from the file.
+//
+// It reads single keys, keys with a prefix, the RRsets of a zone, and its content for signing.
+//
+// Reader.Prefix and From are iterators, and allocate a buffer for the key. Queries for views and weighted
+// pools therefore read the tree directly (store/view). Even without allocations, the additional call per step
+// of the common cursor would slow them down.
+//
+// Damaged values in the file are skipped; dbfile.View.Damaged reports them.
 package scan
 
 import (

@@ -1,11 +1,3 @@
-// Package batch queues the changes that are proposed at a leader and combines those of several
-// callers into log entries.
-//
-// It determines the order of the changes and limits the size of the queue. If a change fails with
-// an error that does not wrap ErrUnknown, it is in no log entry.
-//
-// The package does not depend on the meaning of changes, cluster membership or leadership: the
-// caller provides a function that reports whether this node may append entries.
 package batch
 
 import (
