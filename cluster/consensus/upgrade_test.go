@@ -52,7 +52,7 @@ func TestUpgradeFinishes(t *testing.T) {
 			return nil
 		})
 
-		_, err := c.Node(1).Propose(t.Context(), []record.Change{setLevel(consensus.FeatureLevel)}) // this change needs the new level itself
+		_, err := c.Node(1).Propose(t.Context(), []record.Change{setLevel(consensus.FeatureLevel)}) // needs the new level itself
 		assert.ErrorIs(t, err, consensus.ErrLevel, "change that needs the new level")
 		assert.ErrorContains(t, err, "eider cluster upgrade finish")
 

@@ -277,7 +277,8 @@ func (rg *rrsetGenerator) generateInViews(z *zoneState, owner record.Name, name 
 			case v.Type == record.Nothing:
 				put(&v, v.Type, nil)
 			case sameTypes && rg.awaitsGeneratedAddress(z, name, v.Type): // treated like the addresses that a POOL generates
-			case sameTypes && rg.level >= withheldViewsLevel && nameindex.SetIn(rg.tree.Root, z.id, name, v.Type) == nil: // see checkWithheld
+			case sameTypes && rg.level >= withheldViewsLevel && nameindex.SetIn(rg.tree.Root, z.id, name, v.Type) == nil:
+				// See checkWithheld.
 			default:
 				put(&v, v.Type, data)
 			}

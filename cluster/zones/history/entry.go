@@ -30,7 +30,7 @@ type ChangeEntry struct {
 	RRsets       []string   `json:"rrsets,omitempty"`  // first affected RRsets
 	More         int        `json:"more,omitempty"`    // number of further RRsets
 	Changes      []DiffLine `json:"changes,omitempty"` // all records, if requested
-	Confirmation string     `json:"trial,omitempty"`   // status of a change that must be confirmed: pending, confirmed, undone or partly undone
+	Confirmation string     `json:"trial,omitempty"`   // of a change that must be confirmed: pending, confirmed, undone or partly undone
 	Undone       string     `json:"undone,omitempty"`  // undone or partly undone, for any change
 	Partial      bool       `json:"partial,omitempty"` // there are more differences than counted and listed here
 

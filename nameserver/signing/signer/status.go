@@ -106,7 +106,7 @@ type Key struct {
 	Signs         bool      `json:"signs,omitempty"`  // new signatures are created with it
 	IsDSRequested bool      `json:"asked,omitempty"`  // a DS for it is requested from the parent zone
 	Leaves        bool      `json:"leaves,omitempty"` // it is being retired
-	Kept          bool      `json:"kept,omitempty"`   // it is part of an unfinished rollover of the old server, and stays until the next one
+	Kept          bool      `json:"kept,omitempty"`   // it is from the old server's unfinished rollover, and stays until the next one
 	Made          time.Time `json:"made,omitzero"`    // zero if unknown
 	DNSKEY        []byte    `json:"dnskey"`           // rdata
 	DS            []byte    `json:"ds,omitempty"`     // rdata with a SHA-256 digest; only for KSKs that are not stolen
