@@ -150,7 +150,7 @@ func predicts(r request, preview, done outcome) bool {
 
 func newPreviewTest(t *testing.T) *previewTest {
 	if _, err := os.Stat("/dev/shm"); err == nil {
-		t.Setenv("callers.DIR", "/dev/shm") // saves the disk syncs
+		t.Setenv("TMPDIR", "/dev/shm") // saves the disk syncs
 	}
 	p := &previewTest{t: t, random: rand.New(rand.NewPCG(*previewSeed, 0)), dir: t.TempDir(), tokens: map[string]string{}}
 

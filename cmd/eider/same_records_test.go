@@ -56,7 +56,7 @@ func testAllWays(t *testing.T, forms []form) {
 		t.Skip("decides itself which zones are signed")
 	}
 	t.Setenv("VISUAL", "cat >")          // the editor replaces the text with standard input
-	t.Setenv("callers.DIR", t.TempDir()) // a refused edit keeps its text there
+	t.Setenv("TMPDIR", t.TempDir()) // a refused edit keeps its text there
 
 	for _, w := range ways {
 		t.Run(w.name, func(t *testing.T) {

@@ -200,7 +200,7 @@ func TestDeepVerification(t *testing.T) {
 			require.NoError(t, err)
 			cmd := exec.CommandContext(t.Context(), c.Bin, strings.Fields("backup verify --deep "+tt.args)...)
 			cmd.Dir = c.Dir
-			cmd.Env = append(os.Environ(), "callers.DIR="+dir)
+			cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 			cmd.Stdin = strings.NewReader(string(secret))
 
 			out, _ := cmd.CombinedOutput()
@@ -216,12 +216,12 @@ func TestDeepVerification(t *testing.T) {
 	t.Run("a missing temporary directory is not the fault of the backup", func(t *testing.T) {
 		cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
 		cmd.Dir = c.Dir
-		cmd.Env = append(os.Environ(), "callers.DIR="+filepath.Join(c.Dir, "missing"))
+		cmd.Env = append(os.Environ(), "TMPDIR="+filepath.Join(c.Dir, "missing"))
 
 		out, _ := cmd.CombinedOutput()
 
 		assert.Equal(t, 3, cmd.ProcessState.ExitCode(), string(out))
-		assert.Contains(t, string(out), "set callers.DIR")
+		assert.Contains(t, string(out), "set TMPDIR")
 	})
 
 	assert.Equal(t, before, contacts.Load(), "the temporary node has contacted another server")

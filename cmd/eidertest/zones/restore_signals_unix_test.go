@@ -35,7 +35,7 @@ func TestRestoreRemovesTemporaryCopies(t *testing.T) {
 
 		cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", socket, "saved")
 		cmd.Dir = c.Dir
-		cmd.Env = append(os.Environ(), "callers.DIR="+dir)
+		cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 		return cmd
 	}
 

@@ -104,7 +104,7 @@ func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), c.Bin, "backup", "verify", "--deep", "--without-keys", "saved")
 	cmd.Dir = c.Dir
-	cmd.Env = append(os.Environ(), "callers.DIR="+dir)
+	cmd.Env = append(os.Environ(), "TMPDIR="+dir)
 	require.NoError(t, cmd.Start())
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
@@ -124,13 +124,13 @@ func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {
 
 func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
 	t.Parallel()
-	const mount = `mount -t tmpfs -o size=$0 none "$callers.DIR" && exec "$@"`
+	const mount = `mount -t tmpfs -o size=$0 none "$TMPDIR" && exec "$@"`
 	dir, err := os.MkdirTemp("", "") // t.TempDir is too long for a socket
 	require.NoError(t, err)
 	defer os.Remove(dir)
 
 	inSmallDir := func(size string, command ...string) (string, error) {
-		return RunProgram(t, []string{"callers.DIR=" + dir}, "", "unshare", append([]string{"-Urm", "sh", "-c", mount, size}, command...)...)
+		return RunProgram(t, []string{"TMPDIR=" + dir}, "", "unshare", append([]string{"-Urm", "sh", "-c", mount, size}, command...)...)
 	}
 	if out, err := inSmallDir("4k", "true"); err != nil {
 		t.Skipf("cannot mount a file system: %v: %s", err, out)
@@ -144,7 +144,7 @@ func TestDeepVerificationDoesNotBlameTheBackupForAFullDisk(t *testing.T) {
 			var exit *exec.ExitError
 			require.ErrorAs(t, err, &exit, "%s: %s", size, out)
 			assert.Equal(t, 3, exit.ExitCode(), "%s: %s", size, out)
-			assert.Contains(t, out, "callers.DIR", size)
+			assert.Contains(t, out, "TMPDIR", size)
 		}
 		assert.NotContains(t, out, "damaged", size)
 	}

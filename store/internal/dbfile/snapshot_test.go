@@ -35,7 +35,7 @@ func TestSnapshotOfFullDiskIsMadeElsewhere(t *testing.T) {
 
 // A copy in shared memory would otherwise stay there until the host restarts.
 func TestStartRemovesOnlyItsOwnCopiesElsewhere(t *testing.T) {
-	t.Setenv("callers.DIR", t.TempDir())
+	t.Setenv("TMPDIR", t.TempDir())
 	path := filepath.Join(t.TempDir(), "store.db")
 	own := foreignSpoolPrefixes(path)[0] + "left"
 	other := foreignSpoolPrefixes(filepath.Join(t.TempDir(), "store.db"))[0] + "left"

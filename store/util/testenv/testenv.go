@@ -54,7 +54,7 @@ func init() {
 		_ = os.Unsetenv(variable)
 	}
 
-	for _, variable := range []string{"GOTMPDIR", "callers.DIR"} { // t.TempDir prefers the former
+	for _, variable := range []string{"GOTMPDIR", "TMPDIR"} { // t.TempDir prefers the former
 		if dir := os.Getenv(variable); len(dir)+socketRoom > maxSocketPath {
 			_ = os.Setenv(variable, "/tmp")
 		}

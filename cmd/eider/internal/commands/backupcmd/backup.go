@@ -51,10 +51,10 @@ func Backup() *cli.Command {
 
 func backupVerifyCommand() *cli.Command {
 	return command.Local(command.Reads, "verify", "verify a backup and print a summary", "FILE",
-		command.Help("With --deep it restores the backup into a temporary node in $callers.DIR, and compares the result with the backup. "+
+		command.Help("With --deep it restores the backup into a temporary node in $TMPDIR, and compares the result with the backup. "+
 			"That node answers no queries and contacts no other server.\n"+
 			"Status 1: the backup is damaged or cannot be restored completely. "+
-			"Status 3: $callers.DIR is unusable or full, the temporary node could not be started, or the test was interrupted.",
+			"Status 3: $TMPDIR is unusable or full, the temporary node could not be started, or the test was interrupted.",
 			"eider backup verify eider.backup",
 			"eider backup verify --deep --secret-file /etc/eider/secret.key eider.backup"),
 		[]cli.Flag{
@@ -218,7 +218,7 @@ func writeVerified(path string, write func(io.Writer) error) (made backupSummary
 		}
 		f, err := backup.Open(file.Name(), "")
 		if errors.Is(err, syscall.ENOSPC) { // temporary files often share a full disk with the node
-			return fmt.Errorf("%w; the backup is verified in $callers.DIR, so set callers.DIR to a directory with free space", err)
+			return fmt.Errorf("%w; the backup is verified in $TMPDIR, so set TMPDIR to a directory with free space", err)
 		}
 		if err != nil {
 			return err

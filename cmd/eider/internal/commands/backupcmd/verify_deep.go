@@ -40,12 +40,12 @@ func verifyDeeply(c *cli.Context) error {
 		err = os.Remove(probe)
 	}
 	if err != nil {
-		return untested(c, "cannot create temporary files: %v; set callers.DIR to a writable directory", err)
+		return untested(c, "cannot create temporary files: %v; set TMPDIR to a writable directory", err)
 	}
 	opts := restore.Options{WithCredentials: true, WithSettings: true, WithoutKeys: c.Bool(withoutKeys), RetryFor: restorePatience}
 	err = withRestorer(c, opts, func(r *restore.Restorer) error { return testBackup(c, r) })
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return untested(c, "%s has too little free space; set callers.DIR to a directory with more", os.TempDir())
+		return untested(c, "%s has too little free space; set TMPDIR to a directory with more", os.TempDir())
 	}
 	return err
 }
