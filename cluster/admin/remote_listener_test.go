@@ -18,8 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -27,6 +25,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/tap"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/testenv"

@@ -8,10 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // The role "read" can neither read secrets nor make changes.

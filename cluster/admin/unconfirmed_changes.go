@@ -8,10 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"

@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/admin/timeline"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
@@ -17,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/nameserver/access"

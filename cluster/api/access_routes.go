@@ -3,11 +3,10 @@ package api
 import (
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // accessRoutes returns the routes for tokens, users, access rules, keytabs and TSIG keys.

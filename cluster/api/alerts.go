@@ -4,10 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )

@@ -8,11 +8,10 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/auth/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // A request needs a slot of a pool while it runs. These are the sizes of the pools. One credential or

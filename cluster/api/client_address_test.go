@@ -7,11 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/storetest"
 )
 

@@ -8,13 +8,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor/inspect"
 	"github.com/eider-dns/eider/cluster/monitor/statistics"
 	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"

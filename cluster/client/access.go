@@ -7,10 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )

@@ -9,7 +9,6 @@ import (
 	"net/url"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/operator/route"
 )
 

@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 

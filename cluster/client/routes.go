@@ -5,12 +5,11 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/consensus/invitation"
 	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/cluster/zones/history"

@@ -8,9 +8,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/cluster/zones/dryrun"

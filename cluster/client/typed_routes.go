@@ -10,9 +10,8 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/monitor/tail"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/route"
 )
 

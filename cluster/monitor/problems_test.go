@@ -5,14 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // Nodes that cannot decrypt keys are reported with a solution.

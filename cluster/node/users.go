@@ -4,10 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/auth/oidc"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // requiresFactor reports whether users with a role need a second factor.

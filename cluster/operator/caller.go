@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/store/record"
 )
 

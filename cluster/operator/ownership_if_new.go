@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/store/record"
 )
 

@@ -9,9 +9,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/record"
 )
 

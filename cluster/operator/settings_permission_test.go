@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/store/record"
 )
 

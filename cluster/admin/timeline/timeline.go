@@ -10,7 +10,6 @@ import (
 	"strconv"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"

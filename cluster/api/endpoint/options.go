@@ -8,12 +8,11 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/auth/oidc"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 	"github.com/eider-dns/eider/cluster/monitor/inspect"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"

@@ -6,10 +6,9 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/admin/timeline"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/zones/dryrun"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/nameserver/access"

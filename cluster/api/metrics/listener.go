@@ -13,13 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/auth/fairshare"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/server"
 	"github.com/eider-dns/eider/nameserver/update"
 	"github.com/eider-dns/eider/store/util/httppanic"

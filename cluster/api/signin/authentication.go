@@ -8,12 +8,11 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/fairshare"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/route"
 )
 

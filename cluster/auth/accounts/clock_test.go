@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // Tokens, sign-in links and sessions start and end by the clock of the store, not by the local one.

@@ -4,11 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/access"
 )
 

@@ -5,9 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {

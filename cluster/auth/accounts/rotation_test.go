@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 // credentialsOf returns a function that reports whether a secret is valid. Its session and that of

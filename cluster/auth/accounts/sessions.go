@@ -7,11 +7,10 @@ import (
 	"net"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-	"github.com/eider-dns/eider/store/util/phrase"
-
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 const (

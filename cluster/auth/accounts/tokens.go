@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/usertext"

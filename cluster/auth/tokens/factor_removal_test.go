@@ -4,11 +4,10 @@ import (
 	"context"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )

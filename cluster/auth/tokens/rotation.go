@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/store/settinglist"
 )
 

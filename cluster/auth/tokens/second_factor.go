@@ -15,10 +15,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/pquerna/otp/hotp"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
 	"github.com/eider-dns/eider/store/util/suggest"

@@ -7,12 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/pquerna/otp/hotp"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/store/settinglist"
 )
 

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
 )

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 )
 
 func TestFailuresRevealNeitherURLNorResponse(t *testing.T) {

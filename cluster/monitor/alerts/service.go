@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/settinglist"
 	"github.com/eider-dns/eider/store/util/scheduling"

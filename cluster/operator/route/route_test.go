@@ -7,9 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
 func TestURL(t *testing.T) {

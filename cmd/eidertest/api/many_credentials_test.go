@@ -9,14 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-
 	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/nameserver/access"

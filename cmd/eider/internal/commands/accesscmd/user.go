@@ -6,18 +6,17 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/operator/callers"
-	"github.com/eider-dns/eider/store/util/phrase"
-
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/phrase"
 )
 
 // invitation describes a user who will receive a link to set a password.

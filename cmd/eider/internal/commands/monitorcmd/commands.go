@@ -10,12 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
-
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor/alerts"
+	"github.com/eider-dns/eider/cluster/monitor/alerts/webhook"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
