@@ -40,7 +40,7 @@ var limitingFlags = map[string][]string{
 	"owner set":     {"type", "from"},
 	"owner release": {"type", "from"},
 	"undo":          {"since", "until", "by"},
-	"zone list":     {"problem"},
+	"zone list":     {"account", "problem"},
 	"zone promote":  {"from"},
 
 	"setup":          {"dir", "from"},

@@ -106,9 +106,6 @@ func parseZoneSelection(c *cli.Context) (s zoneSelection, err error) {
 
 func parseZoneFilter(c *cli.Context) (client.ZoneFilter, error) {
 	f := client.ZoneFilter{Account: c.String("account"), Problem: c.String("problem")}
-	if c.IsSet("account") && f.Account == "" { // an unset variable of a script must not select all zones
-		return f, cmdline.Errorf(c, "--account is empty; omit it to list the zones of all accounts")
-	}
 
 	switch {
 	case c.Bool("primary") && c.Bool("secondary"):
