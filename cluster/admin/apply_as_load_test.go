@@ -137,7 +137,14 @@ func zoneContent(p *zonetest.Proposer, apex record.Name) string {
 // randomAddressOps returns ops on the addresses, comments and disabled records of a few names in a.test.
 func randomAddressOps(t *testing.T, r *rand.Rand, comment string) (ops []record.Op) {
 	apex := record.MustName("a.test.")
-	kinds := []record.OpKind{record.OpAdd, record.OpRemove, record.OpReplaceRRset, record.OpRemoveRRset, record.OpRemoveName, record.OpAnnotate}
+	kinds := []record.OpKind{
+		record.OpAdd,
+		record.OpRemove,
+		record.OpReplaceRRset,
+		record.OpRemoveRRset,
+		record.OpRemoveName,
+		record.OpAnnotate,
+	}
 
 	for range 1 + r.IntN(8) {
 		owner := record.MustName([]string{"x.a.test.", "X.a.test.", "y.x.a.test.", "www.a.test."}[r.IntN(4)])

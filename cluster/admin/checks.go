@@ -42,7 +42,11 @@ func (o *poolOps) CheckedAddresses(ctx context.Context) ([]poolcheck.Address, er
 // OverrideAddress overrides the state of a pool address, regardless of health checks. The result
 // contains all changed zones. Its reason lists the names whose responses still contain a drained
 // address.
-func (o *poolOps) OverrideAddress(ctx context.Context, caller operator.Caller, override poolcheck.Override) (total record.Result, err error) {
+func (o *poolOps) OverrideAddress(
+	ctx context.Context,
+	caller operator.Caller,
+	override poolcheck.Override,
+) (total record.Result, err error) {
 	if o.checks == nil {
 		return total, errNoChecks
 	}

@@ -32,7 +32,10 @@ func TestProposeWarnsOfMalformedRecords(t *testing.T) {
 			{"a lenient load", txt(record.OpLoadAdd, record.OpLenient), false},
 			{"a removal", txt(record.OpRemove, 0), false},
 		} {
-			results, err := c.Propose(t.Context(), []record.Change{{Ops: []record.Op{tt.op}, Independent: tt.op.Kind == record.OpZoneImport}})
+			results, err := c.Propose(
+				t.Context(),
+				[]record.Change{{Ops: []record.Op{tt.op}, Independent: tt.op.Kind == record.OpZoneImport}},
+			)
 			if err != nil || strings.Contains(results[0].Reason, "example.org. TXT is malformed") != (tt.warns && isMalformed) {
 				t.Errorf("%s of %q: %+v, %v", tt.rule, data, results, err)
 			}

@@ -129,7 +129,9 @@ func (r streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Val
 
 // getFile adds a GET route that responds with a file of a content type.
 func getFile(path string, role callers.Role, summary, contentType string, q query) *route.Route {
-	return addRoute(route.Route{Method: http.MethodGet, Path: path, Role: role, Summary: summary, Query: q, Out: route.Body{Type: contentType}})
+	return addRoute(
+		route.Route{Method: http.MethodGet, Path: path, Role: role, Summary: summary, Query: q, Out: route.Body{Type: contentType}},
+	)
 }
 
 // postChanges adds a route that accepts encoded changes and responds with a frame for each

@@ -197,7 +197,8 @@ func TestDemoteRequiresLiveQuorum(t *testing.T) {
 		other := (leader + 2) % 3
 
 		c.Kill(stopped)
-		_, err := c.Node(leader).ChangeMembers(context.Background(), consensus.MemberOp{Kind: consensus.MemberDemote, ID: fmt.Sprint(other)})
+		demote := consensus.MemberOp{Kind: consensus.MemberDemote, ID: fmt.Sprint(other)}
+		_, err := c.Node(leader).ChangeMembers(context.Background(), demote)
 
 		require.Error(t, err, "a voter was demoted while another one was down")
 

@@ -41,9 +41,10 @@ func (l *problemList) addMissingLevel(nodes []NodeStatus) {
 		switch {
 		case n.Role == RoleUnreachable:
 			l.add(codeLevelMissing, Problem{
-				Node:  n.ID,
-				Cause: fmt.Sprintf("changes are refused until node %s responds: feature level %d needs every member", n.ID, consensus.MinLevel),
-				Next:  fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
+				Node: n.ID,
+				Cause: fmt.Sprintf("changes are refused until node %s responds: feature level %d needs every member",
+					n.ID, consensus.MinLevel),
+				Next: fmt.Sprintf("start node %s, or run `%s`", n.ID, suggest.Command("eider cluster remove %v", n.ID)),
 			})
 		case n.Level < consensus.MinLevel:
 			l.add(codeLevelMissing, Problem{

@@ -30,7 +30,10 @@ func TestNodeThatKeepsTheLevelDownIsCritical(t *testing.T) {
 		},
 		{rule: "no node is upgraded yet", first: releasedLeader, next: down},
 		{rule: "the level has risen", first: leaderAt(consensus.MinLevel), next: down},
-		{rule: "only a leader is sure of the level", first: NodeStatus{ID: "a", Role: "follower", Level: consensus.FeatureLevel}, next: down},
+		{
+			rule:  "only a leader is sure of the level",
+			first: NodeStatus{ID: "a", Role: "follower", Level: consensus.FeatureLevel}, next: down,
+		},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			var l problemList

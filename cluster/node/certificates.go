@@ -154,7 +154,11 @@ func (sr *statusReporter) connectionStats() (metrics.PortStats, bool) {
 	}
 
 	server := sr.admin()
-	st := metrics.PortStats{RejectedConnections: c.RejectedConnections(), Operators: server.Refused(), FailedSignIns: server.FailedSignIns()}
+	st := metrics.PortStats{
+		RejectedConnections: c.RejectedConnections(),
+		Operators:           server.Refused(),
+		FailedSignIns:       server.FailedSignIns(),
+	}
 	if sr.certs.keys != nil {
 		st.FailedReloads = sr.certs.keys.FailedReloads()
 	}

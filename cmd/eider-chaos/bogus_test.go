@@ -28,8 +28,16 @@ var spoiling = []edit{
 		"ops = spoil(s, z, ops, now); if err := unproved(s.validate(z, ops, now, workers)); err != nil {"),
 	replaceLine("nameserver/signing/signer/load_signing.go", "validate-load",
 		"ops = spoilLoad(params.Apex, ops); if err := unproved(s.validateLoadStep(content, &params, ops, now)); err != nil {"),
-	replaceLine("nameserver/signing/signer/parent_ds.go", "make-ds", "op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))"),
-	replaceLine("nameserver/signing/signer/parent_ds.go", "validate-ds", "if err := unproved(k.validateDS(view, apex, &d, ops)); err != nil {"),
+	replaceLine(
+		"nameserver/signing/signer/parent_ds.go",
+		"make-ds",
+		"op(record.OpAdd, spoiledDS(cfg.zone.Apex, dnskey, dnssec.DigestSHA256))",
+	),
+	replaceLine(
+		"nameserver/signing/signer/parent_ds.go",
+		"validate-ds",
+		"if err := unproved(k.validateDS(view, apex, &d, ops)); err != nil {",
+	),
 	insertBefore("nameserver/signing/signer/repair.go", "repair", "if err := unrepaired(); err != nil { return err }"),
 }
 

@@ -59,7 +59,12 @@ var (
 
 // hookedPackages are the packages of Eider that call hooks.
 var hookedPackages = []string{
-	"store/internal/dbfile", "checkpoint", "cluster/consensus", "cluster/consensus/datadir", "cluster/consensus/raftlog", "cluster/consensus/raftlog/segments",
+	"store/internal/dbfile",
+	"checkpoint",
+	"cluster/consensus",
+	"cluster/consensus/datadir",
+	"cluster/consensus/raftlog",
+	"cluster/consensus/raftlog/segments",
 	"nameserver/signing/signer",
 }
 

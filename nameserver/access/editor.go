@@ -49,7 +49,12 @@ func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
 // edit proposes the writes of build to keys and rules. Without AllowWidening, they must pass CheckWidening.
 func (e *Editor) edit(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {
-	cluster := settinglist.Cluster{View: func() settinglist.View { return e.View() }, Propose: e.propose, CatchUp: e.CatchUp, Queue: &e.queue}
+	cluster := settinglist.Cluster{
+		View:    func() settinglist.View { return e.View() },
+		Propose: e.propose,
+		CatchUp: e.CatchUp,
+		Queue:   &e.queue,
+	}
 	return keyList.Update(ctx, cluster, func(edit *settinglist.Edit) error {
 		if err := build(edit); err != nil || ctx.Value(wideningKey{}) != nil {
 			return err

@@ -191,7 +191,11 @@ func (t thefts) planRecord(view Reader, ids []fingerprintID) (changes []record.C
 
 // editThefts proposes the writes of build to theftList.
 func (e *Editor) editThefts(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {
-	return theftList.Update(ctx, settinglist.Cluster{View: func() settinglist.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp}, build)
+	return theftList.Update(
+		ctx,
+		settinglist.Cluster{View: func() settinglist.View { return e.View() }, Propose: e.Propose, CatchUp: e.CatchUp},
+		build,
+	)
 }
 
 // RecordStolenSecrets records that a thief has all secrets that the cluster has used, and the unused

@@ -48,7 +48,8 @@ func (r *decodedRRset) has(rdata []byte) bool {
 // servesUserData reports whether the RRset serves records of users: neither generated addresses nor
 // only automatic PTR records.
 func (r *decodedRRset) servesUserData() bool {
-	return !r.generated && slices.ContainsFunc(r.served, func(d []byte) bool { return r.Ownerships.Of(r.t, d).Owner != record.OwnerReverse })
+	return !r.generated &&
+		slices.ContainsFunc(r.served, func(d []byte) bool { return r.Ownerships.Of(r.t, d).Owner != record.OwnerReverse })
 }
 
 func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Annotation.Disabled) > 0 }

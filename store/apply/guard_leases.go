@@ -249,7 +249,8 @@ func (gr *guardRules) checkPermanentRecords(z *zoneState) error {
 // valueOf reads the state before or after the change.
 func (gr *guardRules) hasPermanentRecord(ref rrsetRef, id uint32, valueOf func(key []byte) []byte) bool {
 	ownershipOf := func(t record.Type) record.Ownerships {
-		ownerships, _ := record.DecodeOwnerships(valueOf(keyformat.AppendSet(nil, keyformat.Ownership, gr.attributes.idOf(ref.z), ref.name, t)))
+		key := keyformat.AppendSet(nil, keyformat.Ownership, gr.attributes.idOf(ref.z), ref.name, t)
+		ownerships, _ := record.DecodeOwnerships(valueOf(key))
 		return ownerships
 	}
 	data, _ := recordsOf(valueOf(keyformat.AppendSet(nil, keyformat.Of(ref.t), id, ref.name, ref.t)))

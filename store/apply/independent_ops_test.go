@@ -109,7 +109,11 @@ func TestIndependentOpsEqualSeparateChanges(t *testing.T) {
 			separately := openEach(t)
 
 			for range 25 {
-				c := record.Change{By: "test", Independent: true, ID: record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}}
+				c := record.Change{
+					By:          "test",
+					Independent: true,
+					ID:          record.RequestID{1, byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())},
+				}
 				for range 1 + r.IntN(60) {
 					c.Ops = append(c.Ops, randomOp(r))
 				}

@@ -105,7 +105,8 @@ func (ar *attributeRules) wasPermanent(ref rrsetRef, rdata []byte) bool {
 	}
 
 	served, _ := recordsOf(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Of(ref.t), ref.z.id, ref.name, ref.t)))
-	ownerships, _ := record.DecodeOwnerships(ar.valueBefore(keyformat.AppendSet(nil, keyformat.Ownership, ar.attributes.idOf(ref.z), ref.name, ref.t)))
+	key := keyformat.AppendSet(nil, keyformat.Ownership, ar.attributes.idOf(ref.z), ref.name, ref.t)
+	ownerships, _ := record.DecodeOwnerships(ar.valueBefore(key))
 	return record.HasRData(ref.t, served, rdata) && ownerships.Of(ref.t, rdata).Expires == 0
 }
 

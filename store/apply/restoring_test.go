@@ -55,7 +55,11 @@ func TestSetClaimChangesOneRecordWithinTheRules(t *testing.T) {
 				want["h A 192.0.2.1"] = ownedRecord{60, tt.ownership.Owner, tt.ownership.Expires}
 			}
 			tt.ownership.RData = []byte{192, 0, 2, tt.address}
-			res := applyAs(s, tt.writer, []record.Op{record.SetOwnership(name(ownedApex), name("h."+ownedApex), record.TypeA, tt.ownership)})
+			res := applyAs(
+				s,
+				tt.writer,
+				[]record.Op{record.SetOwnership(name(ownedApex), name("h."+ownedApex), record.TypeA, tt.ownership)},
+			)
 			if got := ownedRecords(t, s); res.Status != tt.status || !maps.Equal(got, want) {
 				t.Errorf("got %v (%s), want %v\nrecords: %v\nwant: %v", res.Status, res.Reason, tt.status, got, want)
 			}

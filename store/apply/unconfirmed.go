@@ -32,7 +32,12 @@ type confirmationStore struct {
 // isInternalSetting reports whether only the cluster writes a setting of a zone.
 func isInternalSetting(n record.ZoneSetting) bool {
 	switch n {
-	case record.ZoneRemovals, record.ZoneSerialJump, record.ZoneAttributesID, record.ZoneRefresh, record.ZonePrimarySerial, record.ZoneUncompared,
+	case record.ZoneRemovals,
+		record.ZoneSerialJump,
+		record.ZoneAttributesID,
+		record.ZoneRefresh,
+		record.ZonePrimarySerial,
+		record.ZoneUncompared,
 		record.ZoneGeneration:
 		return true
 	}

@@ -82,7 +82,12 @@ func TestEnforcedZoneRequiresValidatedChanges(t *testing.T) {
 			change: record.Change{Ops: storetest.Add(t, "new.kid.example.org. 60 A 192.0.2.1")},
 			want:   record.OK,
 		},
-		{rule: "an unsigned zone", policy: "enforce", change: record.Change{Ops: storetest.Add(t, www), Independent: true}, want: record.OK},
+		{
+			rule:   "an unsigned zone",
+			policy: "enforce",
+			change: record.Change{Ops: storetest.Add(t, www), Independent: true},
+			want:   record.OK,
+		},
 		{
 			rule:   "a zone whose errors are only logged",
 			policy: "log",

@@ -143,7 +143,8 @@ func (zo *zoneOps) deleteZone(op *record.Op) error {
 	}
 
 	zo.tree.Delete(append(append(zo.key[:0], keyformat.Zone), z.apexKey...))
-	zo.tree.Put(append(append(zo.key[:0], keyformat.Tombstone), z.apexKey...), codec.AppendTombstone(zo.val[:0], z.serial, z.apex, generation))
+	tombstoneKey := append(append(zo.key[:0], keyformat.Tombstone), z.apexKey...)
+	zo.tree.Put(tombstoneKey, codec.AppendTombstone(zo.val[:0], z.serial, z.apex, generation))
 
 	z.fate = zoneRemoved
 	z.effect.newVersion = true

@@ -94,7 +94,8 @@ func FuzzReleasedText(f *testing.F) {
 }
 
 func FuzzCutAttribution(f *testing.F) {
-	f.Add((&Attribution{Author: "ann", Reason: strings.Repeat("ü", 100), Owner: "git", UnconfirmedID: "0123abcd", Undoes: "89abcdef"}).Append(nil))
+	full := Attribution{Author: "ann", Reason: strings.Repeat("ü", 100), Owner: "git", UnconfirmedID: "0123abcd", Undoes: "89abcdef"}
+	f.Add(full.Append(nil))
 	f.Add([]byte{1, 0x81, 0, 'a'})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		a, rest, ok := CutAttribution(data)

@@ -380,7 +380,8 @@ func FuzzDecodeResult(f *testing.F) {
 }
 
 func FuzzDecodeAnnotation(f *testing.F) {
-	b, _ := (&Annotation{TTL: 60, Comments: []Comment{{Time: 5, Account: "ann", Text: "x"}}, Disabled: [][]byte{{192, 0, 2, 1}}}).Append(nil)
+	seed := Annotation{TTL: 60, Comments: []Comment{{Time: 5, Account: "ann", Text: "x"}}, Disabled: [][]byte{{192, 0, 2, 1}}}
+	b, _ := seed.Append(nil)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		n, err := DecodeAnnotation(data)

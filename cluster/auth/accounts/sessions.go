@@ -112,7 +112,9 @@ func (m *Manager) Sessions(caller operator.Caller) ([]BrowserSession, error) {
 		if err != nil || (owner.Who != caller.Who && caller.Role != callers.Admin) {
 			continue // its token, user or group was removed, or it belongs to another user
 		}
-		out = append(out, BrowserSession{ID: e.ID, Who: owner.Who, SignedInAt: e.SignedInAt, Until: e.Until, From: e.From, Browser: e.Browser})
+		out = append(out, BrowserSession{
+			ID: e.ID, Who: owner.Who, SignedInAt: e.SignedInAt, Until: e.Until, From: e.From, Browser: e.Browser,
+		})
 	}
 	return out, err
 }

@@ -98,7 +98,12 @@ func moveToQuarantine(dir, to, name string, reason error, log *slog.Logger) (clu
 // newQuarantined returns the description of a file that is about to be moved to quarantine.
 func newQuarantined(dir, to, name string, reason error) clusterinfo.Quarantined {
 	at := time.Now().UTC()
-	return clusterinfo.Quarantined{File: name, To: filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)), Why: reason.Error(), At: at}
+	return clusterinfo.Quarantined{
+		File: name,
+		To:   filepath.Join(dir, to, name+"-"+at.Format(quarantineTimeFormat)),
+		Why:  reason.Error(),
+		At:   at,
+	}
 }
 
 // FreeQuarantineSpace removes the oldest quarantined file if failed means that the disk is full: answering

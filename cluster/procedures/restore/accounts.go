@@ -29,7 +29,8 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		return nil
 	}
 
-	problem := fmt.Sprintf("these zones have another account than in the backup, whose access rules would apply to the restored records: %s; "+
+	problem := fmt.Sprintf("these zones have another account than in the backup, "+
+		"whose access rules would apply to the restored records: %s; "+
 		"add --force to restore them anyway, or first delete them, which ends their rules", phrase.ListFirst(resold, maxNamedZones, ", "))
 	if s.opts.DryRun {
 		s.out.Noticef("restore: %s", problem)

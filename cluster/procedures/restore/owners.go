@@ -74,7 +74,12 @@ func (s *attributeSteps) savedOwnerships(zone *savedZone, name record.Name, t re
 
 // savedOwnership returns the ownership of a served record in the backup. ok is false if the backup
 // does not have the record.
-func (s *attributeSteps) savedOwnership(zone *savedZone, name record.Name, t record.Type, rdata []byte) (ownership record.Ownership, ok bool) {
+func (s *attributeSteps) savedOwnership(
+	zone *savedZone,
+	name record.Name,
+	t record.Type,
+	rdata []byte,
+) (ownership record.Ownership, ok bool) {
 	return s.savedOwnerships(zone, name, t).Of(t, rdata), record.HasRData(t, draft.RRsetIn(s.view, zone.ID, name, t).Data, rdata)
 }
 
@@ -120,7 +125,10 @@ func (s *attributeSteps) eachSavedRecord(ctx context.Context, zone *savedZone, f
 		disabled := current.AnnotationOf(zone.Apex, set.Name, set.Type).Disabled
 		for _, d := range set.Data {
 			if record.HasRData(set.Type, served, d) || record.HasRData(set.Type, disabled, d) {
-				fn(&ownedRecord{Zone: zone.Apex, Name: set.Name, Type: set.Type, Ownership: ownerships.Of(set.Type, d)}, saved.Of(set.Type, d))
+				fn(
+					&ownedRecord{Zone: zone.Apex, Name: set.Name, Type: set.Type, Ownership: ownerships.Of(set.Type, d)},
+					saved.Of(set.Type, d),
+				)
 			}
 		}
 	}

@@ -132,7 +132,9 @@ func TestUnconfirmedChangeCanBeUndoneAfterOneThatExceedsTheJournal(t *testing.T)
 }
 
 func TestUnconfirmedRemovalWarnsIfItWillEraseTheHistory(t *testing.T) {
-	for kept, want := range map[record.RetentionBounds]bool{record.DefaultRetention: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true} {
+	for kept, want := range map[record.RetentionBounds]bool{
+		record.DefaultRetention: false, {Age: 3600, Octets: 1 << 30}: true, {Octets: 1}: true,
+	} {
 		z := newSharedZone(t)
 		z.limitJournal(z.apex, record.JournalBounds{Bytes: 64 << 10})
 		z.mustApply(record.Op{Kind: record.OpSetting, Type: record.SettingRetention, Data: [][]byte{kept.Append(nil)}})

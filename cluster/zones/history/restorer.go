@@ -264,7 +264,10 @@ func (z *zoneRestore) writeAttributes(out *restoreOps, name record.Name, t recor
 	})
 
 	sameOwnership := len(want.Ownerships.Without(t, left.Ownerships))+len(left.Ownerships.Without(t, want.Ownerships)) == 0
-	extendsLease := slices.ContainsFunc(want.Ownerships, func(c record.Ownership) bool { return c.Expires > left.Ownerships.Of(t, c.RData).Expires })
+	extendsLease := slices.ContainsFunc(
+		want.Ownerships,
+		func(c record.Ownership) bool { return c.Expires > left.Ownerships.Of(t, c.RData).Expires },
+	)
 	isDifferent := !sameOwnership || extendsLease || !want.Annotation.Equal(&left.Annotation)
 
 	if !always && !isDifferent {

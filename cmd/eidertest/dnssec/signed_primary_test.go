@@ -46,7 +46,11 @@ func TestSecondaryOfSignedZone(t *testing.T) {
 			},
 			ixfr: true,
 		},
-		{signer: otherservers.Knot, config: "", zoneConfig: map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"}},
+		{
+			signer:     otherservers.Knot,
+			config:     "",
+			zoneConfig: map[string]string{"whole.test": "    dnssec-signing: on\n    provide-ixfr: off\n"},
+		},
 	}
 
 	for _, tt := range tests {

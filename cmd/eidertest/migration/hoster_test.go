@@ -153,7 +153,8 @@ func (h *hoster) move(t *testing.T) {
 func (h *hoster) checkRestore(t *testing.T, backup string) {
 	c := h.cluster
 	WantTexts(t, Run(t, c, "restore", backup, "--zone", "shop0.test", "--dry-run"), `account="former"`)
-	MustFail(t, c, `shop0.test. (now "customer0", in the backup "former")`, "restore", backup, "--zone", "shop0.test", "--yes", "-c", c.Config)
+	MustFail(t, c, `shop0.test. (now "customer0", in the backup "former")`,
+		"restore", backup, "--zone", "shop0.test", "--yes", "-c", c.Config)
 
 	for _, isDeleted := range []bool{false, true} {
 		Run(t, c, "record", "add", "later.shop1.test", "A", "192.0.2.2")

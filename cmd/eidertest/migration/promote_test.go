@@ -67,7 +67,10 @@ func TestPromotionLosesNoChange(t *testing.T) {
 			text += "version TXT 2\n" // so that it can become a catalog
 		}
 
-		setup.Zones = append(setup.Zones, otherservers.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access})
+		setup.Zones = append(
+			setup.Zones,
+			otherservers.Zone{Apex: name + ".test", File: WriteFile(t, setup.Dir+"/"+name, text), More: access},
+		)
 	}
 
 	old := otherservers.BIND.StartForTest(t, setup)

@@ -244,7 +244,8 @@ stub-zone:
 `, resolverAddress, w.path("resolver"), parentAddress))
 
 	unbound := RequireProgram(w.t, "unbound", "Debian: unbound")
-	server, err := otherservers.Run("unbound", w.path("resolver"), resolverAddress+":53", unbound, "-d", "-c", w.path("resolver/unbound.conf"))
+	server, err := otherservers.Run("unbound", w.path("resolver"), resolverAddress+":53",
+		unbound, "-d", "-c", w.path("resolver/unbound.conf"))
 	require.NoError(w.t, err)
 	w.t.Cleanup(server.Stop)
 	require.NoError(w.t, server.Await())

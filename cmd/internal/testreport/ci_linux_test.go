@@ -104,7 +104,8 @@ func TestCIContinuesAfterAnInterruption(t *testing.T) {
 
 	assert.True(t, continued.hasPassed)
 	assert.Equal(t, interrupted.seed, continued.seed)
-	assert.Equal(t, "test-browser race test-user fuzz-short chaos-kinds chaos-mutants test-arm64 skips", strings.Join(continued.targets, " "))
+	assert.Equal(t, "test-browser race test-user fuzz-short chaos-kinds chaos-mutants test-arm64 skips",
+		strings.Join(continued.targets, " "))
 	assert.Contains(t, c.shell("cat bin/results.json"), "TestLongDamagedDataDirs", "the check of skips needs all results")
 
 	next := c.run("all")

@@ -165,7 +165,10 @@ type Editor struct {
 
 // NewEditor returns an Editor that uses the same cluster and secret as the editor of TSIG keys.
 func NewEditor(keys *access.Editor) *Editor {
-	return &Editor{keys.Secret, settinglist.Cluster{View: func() settinglist.View { return keys.View() }, Propose: keys.Propose, CatchUp: keys.CatchUp}}
+	return &Editor{
+		keys.Secret,
+		settinglist.Cluster{View: func() settinglist.View { return keys.View() }, Propose: keys.Propose, CatchUp: keys.CatchUp},
+	}
 }
 
 // ImportResult describes the import of a keytab.

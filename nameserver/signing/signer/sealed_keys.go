@@ -54,7 +54,13 @@ func eachSealedKey(apex record.Name, setting settingReader, isDeleted bool, yiel
 		}
 
 		label := fmt.Sprintf("key %d of %s %v", dnssec.KeyTag(dnskey), noun, apex)
-		s := settinglist.Sealed{Label: label, AdditionalData: sealContext(apex, dnskey), Ciphertext: sealed, IsDeleted: isDeleted, Zone: apex}
+		s := settinglist.Sealed{
+			Label:          label,
+			AdditionalData: sealContext(apex, dnskey),
+			Ciphertext:     sealed,
+			IsDeleted:      isDeleted,
+			Zone:           apex,
+		}
 		s.IsUnused = func() bool { return isUnusedKey(setting(record.ZoneSigning), uint8(id)) }
 		if !yield(s) {
 			return false

@@ -346,10 +346,18 @@ func keyStatus(cfg *signingConfig, stolen rollover.Set) (list []Key) {
 
 		bit := rollover.Set(1) << id
 		k := Key{
-			Tag: dnssec.KeyTag(dnskey), Algorithm: dnssec.KeyAlgorithm(dnskey), DNSKEY: bytes.Clone(dnskey),
-			KSK: roll.KSKs(bit) != 0, Other: roll.ExternalKeys()&bit != 0, ZSK: roll.ZSKs(bit) != 0,
-			IsPublished: roll.Published()&bit != 0, Signs: roll.Signers()&bit != 0, IsDSRequested: roll.Ask&bit != 0, Leaves: roll.Want&bit == 0,
-			Stolen: stolen&bit != 0, AtParent: atParent&bit != 0,
+			Tag:           dnssec.KeyTag(dnskey),
+			Algorithm:     dnssec.KeyAlgorithm(dnskey),
+			DNSKEY:        bytes.Clone(dnskey),
+			KSK:           roll.KSKs(bit) != 0,
+			Other:         roll.ExternalKeys()&bit != 0,
+			ZSK:           roll.ZSKs(bit) != 0,
+			IsPublished:   roll.Published()&bit != 0,
+			Signs:         roll.Signers()&bit != 0,
+			IsDSRequested: roll.Ask&bit != 0,
+			Leaves:        roll.Want&bit == 0,
+			Stolen:        stolen&bit != 0,
+			AtParent:      atParent&bit != 0,
 		}
 		if i := slices.IndexFunc(roll.Keys, func(item rollover.Key) bool { return int(item.ID) == id }); i >= 0 {
 			k.SignsKeys = signsKeySet(roll.Keys[i], dnskey, roll.Published())

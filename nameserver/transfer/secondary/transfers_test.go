@@ -423,7 +423,11 @@ func TestFormerPrimaryZoneIsTransferredAgain(t *testing.T) {
 	}
 
 	propose(Create(silent, nobody)...)
-	testenv.Until(ts.t, "the refresh has failed", func() bool { s, _ := ts.secondary.Status(silent); return s.Failures > 0 && !s.Refreshing })
+	testenv.Until(
+		ts.t,
+		"the refresh has failed",
+		func() bool { s, _ := ts.secondary.Status(silent); return s.Failures > 0 && !s.Refreshing },
+	)
 	ts.addVersions([]string{"a.z.test. 60 A 192.0.2.1"}, []string{"a.z.test. 60 A 192.0.2.2"})
 
 	ts.secondary.mu.Lock() // prevents a poll in between

@@ -30,9 +30,17 @@ func TestParallelReadIsComplete(t *testing.T) {
 		{rule: "one content", spaces: []byte{keyformat.Journal, keyformat.RRset, keyformat.Zone}, ids: 1},
 		{rule: "few contents", spaces: []byte{keyformat.Journal, keyformat.RRset, keyformat.Zone}, ids: 5},
 		{
-			rule:   "many contents",
-			spaces: []byte{keyformat.Setting, keyformat.Journal, keyformat.Order, keyformat.Annotation, keyformat.RRset, keyformat.NSEC, keyformat.Zone},
-			ids:    3000,
+			rule: "many contents",
+			spaces: []byte{
+				keyformat.Setting,
+				keyformat.Journal,
+				keyformat.Order,
+				keyformat.Annotation,
+				keyformat.RRset,
+				keyformat.NSEC,
+				keyformat.Zone,
+			},
+			ids: 3000,
 		},
 	}
 

@@ -52,7 +52,9 @@ func locatingTransport(t *testing.T, gate openGate, o Options, locate func(id st
 	t.Helper()
 	l, err := peerconn.Listen("127.0.0.1:0", false)
 	require.NoError(t, err)
-	p := peerconn.New(peerconn.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate})
+	p := peerconn.New(
+		peerconn.Options{Listener: l, Advertise: l.Addr().String(), Log: slog.New(slog.DiscardHandler), Gate: gate, Locate: locate},
+	)
 	p.Start()
 	t.Cleanup(p.Close)
 	s := peerconn.NewStream(p)

@@ -178,7 +178,8 @@ func (s *keeperState) mayAffectNames(before, after *view.View) bool {
 	var settings view.ZoneWatcher
 	settings.Changed(before, nil) // the first call reports no zones
 	settings.Changed(after, func(apex record.Name) {
-		if !isAffected && !bytes.Equal(before.ZoneSetting(apex, record.ZoneAttributesID), after.ZoneSetting(apex, record.ZoneAttributesID)) {
+		if !isAffected &&
+			!bytes.Equal(before.ZoneSetting(apex, record.ZoneAttributesID), after.ZoneSetting(apex, record.ZoneAttributesID)) {
 			isAffected = hasNodeNames(before, apex) || hasNodeNames(after, apex)
 		}
 	})

@@ -55,7 +55,7 @@ func TestRead(t *testing.T) {
 		{
 			"missing include", "\ninclude \"none.conf\";",
 			"ERROR DIR/named.conf:2: included file DIR/none.conf does not exist; " +
-				"for a copy of another host's files, set --root to its directory",
+				"for a chroot or for a copy of another host's files, set --root to its directory",
 		},
 		{
 			"a missing semicolon at the end", "options { }; zone a",

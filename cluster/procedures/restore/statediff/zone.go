@@ -147,7 +147,8 @@ func disabledItems(s State, apex record.Name) items {
 	list := items{}
 	for set := range s.Annotations(apex, "") {
 		for _, data := range set.Annotation.Disabled {
-			list[withSpaces(zonefile.FormatRR(zonefile.RR{Name: set.Name.Lower(), Type: set.Type, TTL: set.Annotation.TTL, Data: data}))] = ""
+			rr := zonefile.RR{Name: set.Name.Lower(), Type: set.Type, TTL: set.Annotation.TTL, Data: data}
+			list[withSpaces(zonefile.FormatRR(rr))] = ""
 		}
 	}
 	return list

@@ -134,10 +134,13 @@ func nodeIDs(c *cli.Context, word string) []string {
 	return conf.IDs()
 }
 
-var memberIDs = listedBy(func(node *client.Client, ctx context.Context) ([]consensus.Member, error) { //nolint:revive // as a method of Client
-	members, err := node.Members(ctx)
-	return members.Nodes, err
-}, func(m consensus.Member) string { return m.ID })
+var memberIDs = listedBy(
+	func(node *client.Client, ctx context.Context) ([]consensus.Member, error) { //nolint:revive // as a method of Client
+		members, err := node.Members(ctx)
+		return members.Nodes, err
+	},
+	func(m consensus.Member) string { return m.ID },
+)
 
 var errEnoughNames = errors.New("enough names")
 

@@ -22,7 +22,8 @@ func openSessions(node *client.Client, ctx context.Context) ([]accounts.BrowserS
 }
 
 func sessionLine(s *accounts.BrowserSession) string {
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s", s.ID, s.Who, s.SignedInAt.Format(time.RFC3339), s.Until.Format(time.RFC3339), s.From, s.Browser)
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%s\t%s",
+		s.ID, s.Who, s.SignedInAt.Format(time.RFC3339), s.Until.Format(time.RFC3339), s.From, s.Browser)
 }
 
 // sessionSelection selects the sessions to end: by ID, or all sessions of a user.

@@ -243,7 +243,8 @@ func revocationAdvice(ctx context.Context, node *client.Client, id string) strin
 }
 
 func promoteNode(ctx context.Context, c *cli.Context, node *client.Client, id string) error {
-	return changeMembers(ctx, c, node, consensus.MemberOp{Kind: consensus.MemberPromote, ID: id}, func(m map[string]consensus.Member) string {
+	promote := consensus.MemberOp{Kind: consensus.MemberPromote, ID: id}
+	return changeMembers(ctx, c, node, promote, func(m map[string]consensus.Member) string {
 		if m[id].Voter {
 			return ""
 		}

@@ -152,7 +152,10 @@ func listRoutes(c *cli.Context, word string) error {
 	rows := api.Routes()
 	if word != "" {
 		word = strings.ToLower(word)
-		rows = slices.DeleteFunc(rows, func(r *route.Route) bool { return !strings.Contains(strings.ToLower(r.Pattern()+" "+r.Summary), word) })
+		rows = slices.DeleteFunc(
+			rows,
+			func(r *route.Route) bool { return !strings.Contains(strings.ToLower(r.Pattern()+" "+r.Summary), word) },
+		)
 		if len(rows) == 0 {
 			return fmt.Errorf("no API route matches %q; `eider api` lists all routes", word)
 		}
