@@ -81,7 +81,7 @@ func Check(path string, o Options) (Report, error) { return CheckEach(path, o, n
 // CheckEach is like Check, but also calls emit for each record. After fatal findings, the records
 // may differ from those of ReadFile. An error from emit stops the check.
 func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
-	c := checker{lenient: o.Lenient, emit: emit, nodes: map[record.Name]*node{}}
+	c := NewChecker(o)
 	o.skipCNAMECheck = true
 	o.onError = func(e *Error) bool {
 		c.addError(e)
@@ -89,7 +89,13 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 	}
 	o.Warn = c.addWarning
 
-	sum, err := ReadFile(path, o, c.addRecord)
+	sum, err := ReadFile(path, o, func(rr RR) error {
+		c.Add(rr)
+		if emit == nil {
+			return nil
+		}
+		return emit(rr)
+	})
 	c.report.Summary = sum
 	c.lenient = c.lenient || sum.Form == Legacy // legacy files are always loaded leniently
 	var e *Error
@@ -104,49 +110,58 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 	return c.finish(), nil
 }
 
-// RecordChecker checks the records that Read emits, so that the file need not be read again.
-type RecordChecker struct{ checker *checker }
+// Checker groups the records of a file by owner and checks them. A caller that reads the file
+// anyway can use it in place of Check.
+type Checker struct {
+	lenient bool
+	report  Report
+	nodes   map[record.Name]*node // by lower-case name
+	order   []*node               // the same nodes, in the order of their first records
+}
 
-// NewRecordChecker returns a RecordChecker for a file that is read with these options.
-func NewRecordChecker(o Options) *RecordChecker {
-	return &RecordChecker{&checker{lenient: o.Lenient, nodes: map[record.Name]*node{}}}
+// NewChecker returns a Checker for a file that is read with these options.
+func NewChecker(o Options) *Checker {
+	return &Checker{lenient: o.Lenient, nodes: map[record.Name]*node{}}
 }
 
 // Add keeps a record in memory.
-func (r *RecordChecker) Add(rr RR) {
-	_ = r.checker.addRecord(rr) // it has no callback that could fail
+func (c *Checker) Add(rr RR) {
+	// A record of a view replaces the other records for that view, so it cannot conflict with them.
+	if rr.Type == record.TypeView {
+		return
+	}
+
+	key := rr.Name.Lower()
+	n := c.nodes[key]
+	if n == nil {
+		n = &node{owner: key}
+		c.nodes[key] = n
+		c.order = append(c.order, n)
+	}
+	n.rrs = append(n.rrs, rr)
 }
 
 // Report returns what Check reports about a file in the form RFC1035 that Read has accepted, given
 // the result and all warnings of that call.
-func (r *RecordChecker) Report(sum Summary, warnings []Warning) Report {
-	r.checker.report.Summary = sum
+func (c *Checker) Report(sum Summary, warnings []Warning) Report {
+	c.report.Summary = sum
 	for _, w := range warnings {
-		r.checker.addWarning(w)
+		c.addWarning(w)
 	}
-	return r.checker.finish()
+	return c.finish()
 }
 
-func (c *checker) addWarning(w Warning) {
+func (c *Checker) addWarning(w Warning) {
 	c.addFinding(Finding{File: w.File, Line: w.Line, Column: w.Column, What: w.What, Code: w.Code})
 }
 
 // finish checks the collected records, and sorts the findings by their position.
-func (c *checker) finish() Report {
+func (c *Checker) finish() Report {
 	c.checkZones()
 	slices.SortStableFunc(c.report.Findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 	return c.report
-}
-
-// checker groups the records of a file by owner and checks them.
-type checker struct {
-	lenient bool
-	emit    func(RR) error // may be nil
-	report  Report
-	nodes   map[record.Name]*node // by lower-case name
-	order   []*node               // the same nodes, in the order of their first records
 }
 
 // node holds the records of one owner.
@@ -178,11 +193,11 @@ func (n *node) hasAddressSource() bool {
 	return n.first(record.TypePool) != nil || n.first(record.TypeAlias) != nil
 }
 
-func (c *checker) addError(e *Error) {
+func (c *Checker) addError(e *Error) {
 	c.addFinding(Finding{Fatal: true, File: e.File, Line: e.Line, Column: e.Column, What: e.What})
 }
 
-func (c *checker) addFinding(f Finding) {
+func (c *Checker) addFinding(f Finding) {
 	if len(c.report.Findings) == MaxFindings {
 		c.report.More++
 		return
@@ -191,12 +206,12 @@ func (c *checker) addFinding(f Finding) {
 }
 
 // reportf adds a finding at the position of rr: an error if fatal is set, and otherwise a warning.
-func (c *checker) reportf(fatal bool, rr *RR, format string, args ...any) {
+func (c *Checker) reportf(fatal bool, rr *RR, format string, args ...any) {
 	c.reportAs(Finding{Fatal: fatal}, rr, format, args...)
 }
 
 // reportAs adds the position and the text to a finding that has only flags and a code.
-func (c *checker) reportAs(f Finding, rr *RR, format string, args ...any) {
+func (c *Checker) reportAs(f Finding, rr *RR, format string, args ...any) {
 	f.File = rr.File
 	f.Line = rr.Line
 	f.Column = rr.Column
@@ -215,27 +230,8 @@ func inLine(line int) string {
 	return fmt.Sprintf(" in line %d", line)
 }
 
-func (c *checker) addRecord(rr RR) error {
-	// A record of a view replaces the other records for that view, so it cannot conflict with them.
-	if rr.Type != record.TypeView {
-		key := rr.Name.Lower()
-		n := c.nodes[key]
-		if n == nil {
-			n = &node{owner: key}
-			c.nodes[key] = n
-			c.order = append(c.order, n)
-		}
-		n.rrs = append(n.rrs, rr)
-	}
-
-	if c.emit == nil {
-		return nil
-	}
-	return c.emit(rr)
-}
-
 // checkZones checks each name in the context of its zone.
-func (c *checker) checkZones() {
+func (c *Checker) checkZones() {
 	for _, n := range c.order {
 		if apex, ok := c.report.Summary.ApexOf(n.owner); ok {
 			n.apex = apex.Lower()
@@ -261,7 +257,7 @@ func (c *checker) checkZones() {
 	}
 }
 
-func (c *checker) checkSOA(n *node, soa *RR) {
+func (c *Checker) checkSOA(n *node, soa *RR) {
 	if n.first(record.TypeNS) == nil {
 		c.reportf(true, soa, "the zone %s has no NS record at its apex", soa.Name)
 	}
@@ -274,7 +270,7 @@ func (c *checker) checkSOA(n *node, soa *RR) {
 
 // checkRRsets reports differing TTLs within an RRset (RFC 2181 section 5.2), duplicates and
 // suspicious records. RRSIGs form one RRset per covered type.
-func (c *checker) checkRRsets(n *node) {
+func (c *Checker) checkRRsets(n *node) {
 	type set struct{ t, covered record.Type }
 	firsts := map[set]*RR{}
 	reported := map[set]bool{} // RRsets whose differing TTLs were reported
@@ -322,7 +318,7 @@ func (c *checker) checkRRsets(n *node) {
 }
 
 // mistake returns a description of a likely mistake in a record, or an empty string.
-func (c *checker) mistake(n *node, rr *RR) string {
+func (c *Checker) mistake(n *node, rr *RR) string {
 	return LikelyMistake(n.apex, rr.Name, rr.Type, rr.Data, func(name record.Name) bool {
 		name = name.Lower()
 		if c.nodes[name] != nil || c.cutOf(name, n.apex) != nil {
@@ -336,7 +332,7 @@ func (c *checker) mistake(n *node, rr *RR) string {
 }
 
 // checkCNAME reports a CNAME with other data, and multiple CNAME or DNAME records.
-func (c *checker) checkCNAME(n *node) {
+func (c *Checker) checkCNAME(n *node) {
 	for _, t := range [2]record.Type{record.TypeCNAME, record.TypeDNAME} {
 		first := n.first(t)
 		for i := range n.rrs {
@@ -366,15 +362,11 @@ func (c *checker) checkCNAME(n *node) {
 	}
 }
 
-// findAncestor returns the first record of type t at the closest ancestor of n that has one, up to
-// the apex. NS records at the apex are ignored.
-func (c *checker) findAncestor(n *node, t record.Type) *RR {
+// dnameAbove returns the DNAME record at the closest ancestor of n that has one, up to the apex.
+func (c *Checker) dnameAbove(n *node) *RR {
 	for name := n.owner; name != n.apex; {
 		name = name.Parent()
-		if name == n.apex && t == record.TypeNS {
-			return nil
-		}
-		if rr := c.nodes[name].first(t); rr != nil {
+		if rr := c.nodes[name].first(record.TypeDNAME); rr != nil {
 			return rr
 		}
 	}
@@ -383,9 +375,9 @@ func (c *checker) findAncestor(n *node, t record.Type) *RR {
 
 // checkOcclusion reports data that is occluded by a zone cut or DNAME, and misplaced NS and DS
 // records.
-func (c *checker) checkOcclusion(n *node) {
+func (c *Checker) checkOcclusion(n *node) {
 	rr := &n.rrs[0]
-	if dname := c.findAncestor(n, record.TypeDNAME); dname != nil {
+	if dname := c.dnameAbove(n); dname != nil {
 		c.reportf(!c.lenient, rr, "%s is below the DNAME of %s%s, so it cannot have records (RFC 6672 section 2.4)",
 			rr.Name, dname.Name, inLine(dname.Line))
 		return
@@ -410,7 +402,7 @@ func (c *checker) checkOcclusion(n *node) {
 	}
 
 	// Report only the first occluded record of the name.
-	cut := c.findAncestor(n, record.TypeNS)
+	cut := c.cutOf(n.owner.Parent(), n.apex)
 	for i := range n.rrs {
 		rr := &n.rrs[i]
 		switch rr.Type {
@@ -437,7 +429,7 @@ func (c *checker) checkOcclusion(n *node) {
 }
 
 // checkTargets checks the in-zone targets of NS, MX and SRV records.
-func (c *checker) checkTargets(n *node) {
+func (c *Checker) checkTargets(n *node) {
 	for i := range n.rrs {
 		rr := &n.rrs[i]
 		switch rr.Type {
@@ -458,7 +450,7 @@ func (c *checker) checkTargets(n *node) {
 }
 
 // checkTarget checks that name, the target of the record rr at n, has an address and is no alias.
-func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
+func (c *Checker) checkTarget(n *node, rr *RR, name record.Name) {
 	isNS := rr.Type == record.TypeNS
 	target := c.nodes[name]
 	if target == nil {
@@ -499,9 +491,9 @@ func (c *checker) checkTarget(n *node, rr *RR, name record.Name) {
 	}
 }
 
-// cutOf returns an NS record of the zone cut at or above name, or nil.
-func (c *checker) cutOf(name, apex record.Name) *RR {
-	for ; name != apex && name != record.Root; name = name.Parent() {
+// cutOf returns an NS record of the closest zone cut at or above name and below apex, or nil.
+func (c *Checker) cutOf(name, apex record.Name) *RR {
+	for ; len(name) > len(apex); name = name.Parent() {
 		if rr := c.nodes[name].first(record.TypeNS); rr != nil {
 			return rr
 		}
@@ -511,7 +503,7 @@ func (c *checker) cutOf(name, apex record.Name) *RR {
 
 // wildcard returns the source of synthesis for name (RFC 4592 section 3.3.1). It ignores empty
 // non-terminals, so it may return a wildcard that does not match.
-func (c *checker) wildcard(name, apex record.Name) *node {
+func (c *Checker) wildcard(name, apex record.Name) *node {
 	for name != apex && name != record.Root {
 		name = name.Parent()
 		if w := c.nodes[child("*", name)]; w != nil {
@@ -524,24 +516,14 @@ func (c *checker) wildcard(name, apex record.Name) *node {
 	return nil
 }
 
-// CheckContent runs the checks of Check on the RRsets of a zone. It returns the messages in the
-// order of sets, without duplicates.
-func CheckContent(apex record.Name, sets iter.Seq[record.RRset]) (messages []string) {
-	for _, f := range ContentFindings(apex, sets) {
-		if !slices.Contains(messages, f.What) {
-			messages = append(messages, f.What)
-		}
-	}
-	return messages
-}
-
-// ContentFindings is like CheckContent, but returns the findings, which may have duplicates.
+// ContentFindings runs the checks of Check on the RRsets of a zone. The findings are in the order of
+// sets, and may have duplicates.
 func ContentFindings(apex record.Name, sets iter.Seq[record.RRset]) []Finding {
-	c := checker{nodes: map[record.Name]*node{}}
+	c := NewChecker(Options{})
 	c.report.Summary.Apexes = []record.Name{apex}
 	for set := range sets {
 		for _, data := range set.Data {
-			_ = c.addRecord(RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: data}) // cannot fail without emit
+			c.Add(RR{Name: set.Name, Type: set.Type, TTL: set.TTL, Data: data})
 		}
 	}
 	c.checkZones()
@@ -550,7 +532,7 @@ func ContentFindings(apex record.Name, sets iter.Seq[record.RRset]) []Finding {
 
 // checkLimits reports a name with more types, and RRsets with more records or bytes, than the state
 // machine accepts. Duplicates do not count, and signatures belong to the RRset that they cover.
-func (c *checker) checkLimits(n *node) {
+func (c *Checker) checkLimits(n *node) {
 	bytes := record.MessageBase
 	for i := range n.rrs {
 		bytes += record.MessageRecord + len(n.rrs[i].Data)

@@ -159,7 +159,7 @@ func (r *Reader) parseForFindings(src Source, emit func(zonefile.RR) error) (*pa
 		return r.parse(src, emit)
 	}
 
-	checker := zonefile.NewRecordChecker(r.options(src))
+	checker := zonefile.NewChecker(r.options(src))
 	records := 0
 	f, err := r.parse(src, func(rr zonefile.RR) error {
 		records++

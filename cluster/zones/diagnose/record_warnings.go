@@ -142,7 +142,12 @@ func (e *examination) likelyMistake(t record.Type, data []byte) string {
 	if e.isRestricted {
 		return zonefile.LikelyMistake(e.zone.Apex, e.added.owner, t, data, nil)
 	}
-	return LikelyMistake(e.view, e.added.owner, t, data)
+
+	zone, ok := e.view.ZoneOf(e.added.owner)
+	if !ok {
+		zone.Apex = record.Root
+	}
+	return zonefile.LikelyMistake(zone.Apex, e.added.owner, t, data, func(name record.Name) bool { return nameExists(e.view, zone, name) })
 }
 
 func powerDNSWarning(owner record.Name, t record.Type, data []byte) string {
@@ -238,15 +243,6 @@ func findReplacedAddresses(e *examination) {
 	for _, text := range replacedAddressWarnings(&op, e.view) {
 		e.reportAdded(text)
 	}
-}
-
-// LikelyMistake calls zonefile.LikelyMistake for a record of a zone in view.
-func LikelyMistake(view store.Reader, owner record.Name, t record.Type, data []byte) string {
-	zone, ok := view.ZoneOf(owner)
-	if !ok {
-		zone.Apex = record.Root
-	}
-	return zonefile.LikelyMistake(zone.Apex, owner, t, data, func(name record.Name) bool { return nameExists(view, zone, name) })
 }
 
 // nameExists reports whether a zone has data at or below a name, or delegates it.

@@ -35,10 +35,15 @@ func newWarnings(view store.Reader, apex record.Name, d *store.Diff) (warnings, 
 		content.order = append(content.order, nameAndTypeOf(&set))
 	}
 
-	before := zonefile.CheckContent(z.Apex, content.all())
+	isKnown := map[string]bool{}
+	for _, f := range zonefile.ContentFindings(z.Apex, content.all()) {
+		isKnown[f.What] = true
+	}
+
 	content.apply(d)
 	for _, f := range zonefile.ContentFindings(z.Apex, content.all()) {
-		if !slices.Contains(before, f.What) && !slices.Contains(warnings, f.What) {
+		if !isKnown[f.What] {
+			isKnown[f.What] = true
 			warnings = append(warnings, f.What)
 		}
 		if f.IsInZoneShow {
