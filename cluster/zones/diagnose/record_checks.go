@@ -194,7 +194,7 @@ func findMailMistakes(e *examination) {
 	}
 
 	count := 0
-	for name := range e.namesWithText {
+	for name := range e.namesWithMailPolicy {
 		for _, text := range e.mailMistakesAt(name) {
 			e.report(name, name.WithoutDot()+" TXT: "+text, "")
 			count++
@@ -209,22 +209,22 @@ func findMailMistakes(e *examination) {
 	}
 }
 
-// namesWithText iterates over the names with TXT records, also in views. For a change of a large zone,
-// the survey covers only the apex.
-func (e *examination) namesWithText(yield func(record.Name) bool) {
-	listed := e.contents().textNames
+// namesWithMailPolicy iterates over the names that may have mail policies, also in views. For a
+// change of a large zone, the survey covers only the apex.
+func (e *examination) namesWithMailPolicy(yield func(record.Name) bool) {
+	listed := e.contents().mailNames
 	for _, name := range listed {
 		if !yield(name) {
 			return
 		}
 	}
-	if len(listed) < maxTextNames {
+	if len(listed) < maxMailNames {
 		return
 	}
 
 	last := listed[len(listed)-1]
 	for set := range e.view.RRsets(e.zone.ID, last) {
-		if !hasText(&set) || set.Name.Equal(last) {
+		if !mayHaveMailPolicy(&set) || set.Name.Equal(last) {
 			continue
 		}
 

@@ -195,7 +195,7 @@ func (p *surveyPass) add(set *record.RRset) {
 
 	p.releaseHeld()
 	p.classify(set)
-	p.noteText(set)
+	p.noteMailPolicy(set)
 }
 
 func (p *surveyPass) isAtApex() bool { return len(p.name) == len(p.e.zone.Apex) }
@@ -292,15 +292,15 @@ func (p *surveyPass) addBehindCut(name record.Name, t record.Type) {
 	}
 }
 
-// noteText lists the name if the RRset has TXT records, also in views, up to maxTextNames names.
-func (p *surveyPass) noteText(set *record.RRset) {
-	if !hasText(set) || len(p.textNames) == maxTextNames {
+// noteMailPolicy lists the name if the RRset may have a mail policy, up to maxMailNames names.
+func (p *surveyPass) noteMailPolicy(set *record.RRset) {
+	if !mayHaveMailPolicy(set) || len(p.mailNames) == maxMailNames {
 		return
 	}
 
-	isListed := len(p.textNames) > 0 && p.textNames[len(p.textNames)-1].Equal(set.Name)
+	isListed := len(p.mailNames) > 0 && p.mailNames[len(p.mailNames)-1].Equal(set.Name)
 	if !isListed {
-		p.textNames = append(p.textNames, record.Name(strings.Clone(string(set.Name.Lower()))))
+		p.mailNames = append(p.mailNames, record.Name(strings.Clone(string(set.Name.Lower()))))
 	}
 }
 

@@ -140,7 +140,7 @@ func (withoutRRsets) RRsets(uint32, record.Name) iter.Seq[record.RRset] {
 }
 
 func TestMailRecordIsFoundBeyondTheListedNames(t *testing.T) {
-	s := newSiteWith(t, maxTextNames, "t%d TXT x\n")
+	s := newSiteWith(t, maxMailNames, "t%d TXT \"v=spf1 -all\"\n")
 	s.Must(s.add(`zz.z.test. 60 TXT "v=spf1 +all"`)...)
 
 	if found := s.shown(InZone); len(found) != 1 || found[0].Subject != "zz.z.test." {

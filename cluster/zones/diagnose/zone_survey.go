@@ -18,8 +18,8 @@ const maxFocusedRRsets = 10_000
 // default. These are the limits of that time, unless it would exceed half of the validity.
 const minExpiryNotice, maxExpiryNotice = 6 * time.Hour, 72 * time.Hour
 
-// maxTextNames is the maximum number of names with TXT records that a survey lists.
-const maxTextNames = 1000
+// maxMailNames is the maximum number of names with mail policies that a survey lists.
+const maxMailNames = 1000
 
 // survey contains the results of one pass over the RRsets of a zone (survey_pass.go), for several checks.
 type survey struct {
@@ -30,7 +30,7 @@ type survey struct {
 	firstCut    record.Name // that hides the first of them
 	mayListGlue bool        // hidden has addresses that a delegation outside the focus may use
 
-	textNames []record.Name // the first names with TXT records
+	mailNames []record.Name // the first names that may have mail policies
 
 	weakDS      itemList
 	firstWeakDS record.Name
@@ -73,14 +73,15 @@ func typesInViews(set *record.RRset, except []string) (types []record.Type) {
 	return types
 }
 
-func hasText(set *record.RRset) bool {
+// mayHaveMailPolicy reports whether findMailMistakes may object to an RRset.
+func mayHaveMailPolicy(set *record.RRset) bool {
 	if set.Type == record.TypeView {
 		return slices.Contains(typesInViews(set, nil), record.TypeTXT)
 	}
 	if set.Type == record.TypeMX { // a null MX is a mail policy, too
 		return slices.ContainsFunc(set.Data, zonefile.IsNullMX)
 	}
-	return set.Type == record.TypeTXT && len(set.Data) > 0
+	return set.Type == record.TypeTXT && slices.ContainsFunc(set.Data, func(data []byte) bool { return mayConcernMail(set.Name, data) })
 }
 
 // childZoneOf returns the apex of the highest zone below the examined one that contains a name, or "".
