@@ -12,23 +12,35 @@ import (
 // cannot be read or contains the wrong zone.
 func CheckFile(src Source, lenient bool) (zonefile.Report, error) {
 	reader := Reader{Lenient: lenient}
-	file, err := reader.parseAndCheck(src, nil)
-	report := *file.report
+	file, err := reader.check(src, nil)
+	return *file.report, err
+}
+
+// check is parse, the full check and the check of digests, for a file that fits into memory. Errors
+// in the text are only in the report.
+func (r *Reader) check(src Source, emit func(zonefile.RR) error) (file *parsedFile, err error) {
+	var report zonefile.Report
+	file = &parsedFile{source: src, report: &report}
+	report, err = zonefile.CheckEach(src.Path, r.options(src), file.observe(emit))
+	file.summary = report.Summary
 	if err != nil || report.Errors() > 0 {
-		return report, err
+		return file, err
+	}
+	if err := r.checkApexes(file); err != nil {
+		return file, err
 	}
 
-	found, err := reader.verifyDigests(file)
+	found, err := r.verifyDigests(file)
 	for _, f := range found {
 		report.Findings = append(report.Findings, zonefile.Finding{
-			Fatal:  f.mismatch && !lenient,
+			Fatal:  f.mismatch && !r.Lenient,
 			File:   f.record.File,
 			Line:   f.record.Line,
 			Column: f.record.Column,
 			What:   f.err.Error(),
 		})
 	}
-	return report, err
+	return file, err
 }
 
 // ReadSource reads a zone file record by record in bounded memory. It returns the error that would

@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 // The preview refuses the files that the state machine refuses, whether they need one change or many.
@@ -27,4 +30,14 @@ func TestPreviewLoadAppliesTheRules(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestExamineFileRefusesAnErrorThatTheReportOmits(t *testing.T) {
+	path := writeFile(t, t.TempDir(), "zone", zoneFileText("bad.test.")+errorAfterManyWarnings)
+
+	examined, err := ExamineFile(t.Context(), Source{Path: path}, false, &record.Guard{})
+
+	require.NoError(t, err)
+	require.Zero(t, examined.Report.Errors())
+	assert.ErrorContains(t, examined.Refusal, "the POOL of q.bad.test.")
 }

@@ -50,15 +50,12 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 	defer func() { f.duration = time.Since(start) }()
 
 	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
-	if checks && ahead {                              // most files are valid, so the check replaces the normal read
-		f.parsedFile, f.err = r.reader.parseAndCheck(src, r.collect(ctx, f, true))
-		if f.err == nil && f.report.Errors() == 0 && f.summary.Form == zonefile.RFC1035 {
-			return f
-		}
-		f.records.close()
+	parse := r.reader.parse
+	if checks && ahead { // a large file may have too many records for the check
+		parse = r.reader.parseForFindings
 	}
 
-	f.parsedFile, f.err = r.reader.parse(src, r.collect(ctx, f, ahead))
+	f.parsedFile, f.err = parse(src, r.collect(ctx, f, ahead))
 	if f.err == nil && checks {
 		r.reader.runFullCheck(f.parsedFile)
 	}
@@ -67,7 +64,6 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 
 // collect returns the callback that stores the records of a file.
 func (r *loadRun) collect(ctx context.Context, f *readFile, ahead bool) func(zonefile.RR) error {
-	// read may call collect twice for one file, so the records of the first pass are discarded.
 	f.records = new(recordBuffer)
 	f.soa = map[record.Name][]byte{}
 	var apex record.Name

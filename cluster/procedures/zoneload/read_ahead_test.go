@@ -3,6 +3,7 @@ package zoneload
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -59,6 +60,24 @@ func TestReadAheadEqualsSeparateReads(t *testing.T) {
 
 	_, err = loadFiles(t, Loader{Proposer: newFakeCluster(), Strict: true}, paths...)
 	assert.ErrorContains(t, err, filepath.Base(paths[3]))
+}
+
+// errorAfterManyWarnings is the end of a small file whose error does not fit into a zonefile.Report.
+var errorAfterManyWarnings = ";$ p POOL 192.0.2.1\n" + strings.Repeat("p A 1.1.1.1\n", zonefile.MaxFindings) +
+	"q POOL 192.0.2.1\nq A 192.0.2.2\n"
+
+func TestReadAheadRefusesAnErrorAfterManyWarnings(t *testing.T) {
+	dir := t.TempDir()
+	paths := []string{writeFile(t, dir, "bad.test.zone", zoneFileText("bad.test.")+errorAfterManyWarnings)}
+	for i := range readBatchSize {
+		apex := fmt.Sprintf("z%03d.test.", i)
+		paths = append(paths, writeFile(t, dir, apex+"zone", zoneFileText(apex)))
+	}
+	loader := Loader{Proposer: newFakeCluster(), Strict: true, Check: true, Warn: func(zonefile.Warning) {}}
+
+	_, err := loadFiles(t, loader, paths...)
+
+	assert.ErrorContains(t, err, "the POOL of q.bad.test.")
 }
 
 func TestReadAheadKeepsTheRecordsOfViews(t *testing.T) {

@@ -182,23 +182,12 @@ func (r *Reader) parseForFindings(src Source, emit func(zonefile.RR) error) (*pa
 	return f, err
 }
 
-// parseAndCheck is parse and the full check in one pass, for a file that fits into memory. Errors in
-// the text are only in the report.
-func (r *Reader) parseAndCheck(src Source, emit func(zonefile.RR) error) (*parsedFile, error) {
-	f := &parsedFile{source: src}
-	report, err := zonefile.CheckEach(src.Path, r.options(src), f.observe(emit))
-	f.report = &report
-	f.summary = report.Summary
-	if err != nil || report.Errors() > 0 {
-		return f, err
-	}
-	return f, r.checkApexes(f)
-}
-
 // observe returns a callback that collects the input of the later checks, and then calls emit.
 func (f *parsedFile) observe(emit func(zonefile.RR) error) func(zonefile.RR) error {
 	return func(rr zonefile.RR) error {
-		f.names.add(rr)
+		if f.report == nil { // the full check finds the same
+			f.names.add(rr)
+		}
 		if rr.Type == record.TypeZONEMD {
 			f.digests = append(f.digests, rr)
 		}

@@ -66,7 +66,8 @@ func checkZoneFiles(c *cli.Context) error {
 
 // checkZoneFile prints the findings about a file. The result describes the file even if it is invalid.
 func checkZoneFile(c *cli.Context, src zoneload.Source, guard *record.Guard) (output.LoadResult, error) {
-	report, err := zoneload.CheckFile(src, c.Bool("lenient"))
+	examined, err := zoneload.ExamineFile(c.Context, src, c.Bool("lenient"), guard)
+	report := examined.Report
 
 	var zones []string
 	for _, apex := range report.Summary.Apexes {
@@ -77,28 +78,27 @@ func checkZoneFile(c *cli.Context, src zoneload.Source, guard *record.Guard) (ou
 	if err := printFindings(c, src.Path, report, err); err != nil {
 		return result, err
 	}
-	if err := examineFile(c, src, guard); err != nil {
+	if err := printZoneFindings(c, src.Path, &examined); err != nil {
 		return result, err
 	}
 	return result, checkGuard(src, guard)
 }
 
-// examineFile loads a file into a private state, and prints the findings about its zones, without the commands for a node.
-func examineFile(c *cli.Context, src zoneload.Source, guard *record.Guard) error {
-	found, err := zoneload.ExamineFile(c.Context, src, c.Bool("lenient"), guard)
+// printZoneFindings prints the findings about the zones of a file, without the commands for a node.
+func printZoneFindings(c *cli.Context, path string, examined *zoneload.Examined) error {
 	warnings := 0
-	for _, f := range found {
+	for _, f := range examined.Findings {
 		kind := "notice"
 		if !f.IsNotice() {
 			kind = "warning"
 			warnings++
 		}
-		output.Notice(c, "%s: %s: %s", src.Path, kind, cmp.Or(dryrun.NewWarning("", dryrun.Subject{}, f.String()).Message, f.String()))
+		output.Notice(c, "%s: %s: %s", path, kind, cmp.Or(dryrun.NewWarning("", dryrun.Subject{}, f.String()).Message, f.String()))
 	}
 	if warnings > 0 && c.Bool("strict") {
-		return fmt.Errorf("%s: %s", src.Path, phrase.Count(warnings, "warning"))
+		return fmt.Errorf("%s: %s", path, phrase.Count(warnings, "warning"))
 	}
-	return err
+	return examined.Refusal
 }
 
 // checkGuard returns an error if a zone file violates a guard.
