@@ -108,7 +108,7 @@ func contentMemory(v *View) (data, nsec, index int) {
 	return data, nsec, index
 }
 
-// README.md and docs/project/performance.md contain the memory size of signed zones.
+// docs/reference/limits.md contains the memory size of signed zones.
 func TestMemoryOfASignedName(t *testing.T) {
 	const names = 20_000
 	s := open(t)

@@ -63,7 +63,7 @@ func benchZone(tb testing.TB, s *Store, hosts int) {
 
 func benchHost(i int) string { return strconv.FormatUint(uint64(uint32(i)*2654435761), 36) }
 
-// docs/project/performance.md contains the memory size per name. It must not increase after a load, after a
+// docs/reference/limits.md contains the memory size per name. It must not increase after a load, after a
 // restart, or after many small changes.
 func TestMemoryOfAName(t *testing.T) {
 	if testing.Short() {
