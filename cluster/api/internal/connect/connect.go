@@ -149,10 +149,6 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.needsTLS {
 		a.warnings = append(a.warnings, "the rule of this key allows only TLS, which the text lacks; keep your settings for it")
 	}
-	if a.kind == kindToken && !a.rules[0].Narrow {
-		a.warnings = append(a.warnings, fmt.Sprintf("the token can read the whole zone %v, since the upgrade is not finished; "+
-			"after `eider cluster upgrade finish`, replace its rule by one with --narrow", a.rules[0].Zone))
-	}
 	for i, rule := range a.rules {
 		if rule.ID != 0 {
 			continue
