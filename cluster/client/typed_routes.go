@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -105,26 +106,33 @@ func (r streamRoute[Item]) callWithEnd(ctx context.Context, c *Client, q url.Val
 	}
 	defer resp.Body.Close()
 
-	dec := json.NewDecoder(resp.Body)
+	lines := bufio.NewReaderSize(resp.Body, streamBufferSize)
 	for {
-		var raw json.RawMessage
-		if err := dec.Decode(&raw); err != nil {
+		line, err := lines.ReadBytes('\n')
+		mayBeLast := lines.Buffered() == 0 // the other lines are parsed only once
+		if mayBeLast && isStreamEnd(line) {
+			return headerIndex(resp), json.Unmarshal(line, last)
+		}
+		if err != nil {
 			return 0, fmt.Errorf("the node's response was interrupted: %w", err)
 		}
 
-		var end StreamEnd
-		if err := json.Unmarshal(raw, &end); err == nil && end.End {
-			return headerIndex(resp), json.Unmarshal(raw, last)
-		}
-
 		var v Item
-		if err := json.Unmarshal(raw, &v); err != nil {
+		if err := json.Unmarshal(line, &v); err != nil {
 			return 0, fmt.Errorf("reading the node's response: %w", err)
 		}
 		if err := emit(v); err != nil {
 			return headerIndex(resp), err
 		}
 	}
+}
+
+// streamBufferSize is the size in bytes of the buffer for reading a stream.
+const streamBufferSize = 64 << 10
+
+func isStreamEnd(line []byte) bool {
+	var end StreamEnd
+	return json.Unmarshal(line, &end) == nil && end.End
 }
 
 // getFile adds a GET route that responds with a file of a content type.
