@@ -2,7 +2,7 @@
 //
 //	"eider-backup 1\n", a line of JSON (Header), the store file (Header.Size bytes), SHA-256 of all preceding bytes
 //
-// Open verifies a backup completely: its checksums, the pages and values of the store file, and
+// Verify checks a backup completely: its checksums, the pages and values of the store file, and
 // that these match the header. Scheduling and restoring backups is left to callers.
 package backup
 
@@ -103,13 +103,25 @@ func WriteCopy(file *store.Copy, h Header, w io.Writer) (_ Header, err error) {
 // File is a verified backup.
 type File struct {
 	Header
-	Store *store.Store // a loaded copy; read-only
+	Store *store.Store // a copy; read-only
 	dir   string
 }
 
-// Open verifies the backup at path and opens a copy of its store in dir, or in the default
-// directory for temporary files if dir is empty. Close removes the copy.
-func Open(path, dir string) (f *File, err error) {
+// Open is Verify, and also loads the store into memory, for callers that read its records.
+func Open(path, dir string) (*File, error) {
+	f, err := Verify(path, dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Store.Load(context.Background()); err != nil {
+		return nil, fmt.Errorf("backup %s: %w", path, errors.Join(err, f.Close()))
+	}
+	return f, nil
+}
+
+// Verify verifies the backup at path and opens a copy of its store in dir, or in the default
+// directory for temporary files if dir is empty. Views read from that copy. Close removes it.
+func Verify(path, dir string) (f *File, err error) {
 	in, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -146,10 +158,8 @@ func Open(path, dir string) (f *File, err error) {
 			ErrDamaged, f.Keys, f.Zones, f.Index, meta.Entries, zones, meta.Index)
 	}
 
-	if f.Store, err = store.Open(copied, store.Options{NoSync: true}); err != nil {
-		return f, err
-	}
-	return f, f.Store.Load(context.Background())
+	f.Store, err = store.Open(copied, store.Options{NoSync: true})
+	return f, err
 }
 
 // Close removes the copy of the store.

@@ -216,7 +216,7 @@ func writeVerified(path string, write func(io.Writer) error) (made backupSummary
 		if !ok {
 			return nil // pipes, devices and standard output cannot be read back
 		}
-		f, err := backup.Open(file.Name(), "")
+		f, err := backup.Verify(file.Name(), "")
 		if errors.Is(err, syscall.ENOSPC) { // temporary files often share a full disk with the node
 			return fmt.Errorf("%w; the backup is verified in $TMPDIR, so set TMPDIR to a directory with free space", err)
 		}
@@ -241,7 +241,7 @@ func verifyBackup(c *cli.Context) error {
 	case hasSecret || c.Bool(withoutKeys):
 		return cmdline.Errorf(c, "--%s and --%s require --deep", flagSecretFile, withoutKeys)
 	}
-	f, err := backup.Open(c.Args().First(), "")
+	f, err := backup.Verify(c.Args().First(), "")
 	if err != nil {
 		return err
 	}
