@@ -129,7 +129,10 @@ func AppendRR(dst []byte, rr RR) []byte {
 
 // FormatRData returns the presentation format of canonical rdata. It uses the generic form of RFC
 // 3597 if the type has no other, or if that would not parse back to the same bytes.
-func FormatRData(t record.Type, data []byte) string { return string(AppendRData(nil, t, data)) }
+func FormatRData(t record.Type, data []byte) string {
+	const usualLength = 64 // of the text, so that most need no second buffer
+	return string(AppendRData(make([]byte, 0, usualLength), t, data))
+}
 
 // AppendRData appends the result of FormatRData to dst.
 func AppendRData(dst []byte, t record.Type, data []byte) []byte {

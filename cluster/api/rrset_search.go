@@ -100,7 +100,7 @@ func (search *rrsetSearch) searchZone(
 	hasComments := view.ZoneSetting(z.Apex, record.ZoneAttributesID) != nil
 	sets := endpoint.AtName(view, search.name).RRsets(z.ID, from)
 	if len(search.types) == 0 { // an explicit type also selects generated records
-		sets = draft.GeneratedIn(view, z.Apex).Without(z.Apex, sets)
+		sets = draft.WithoutSigning(view, z.Apex, sets)
 	}
 	written := draft.Written(sets)
 	if search.details && hasComments {
@@ -156,12 +156,11 @@ func (search *rrsetSearch) searchZone(
 
 // matches reports whether an RRset contains the text, in its canonical or its readable form.
 func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRset) bool {
-	if search.match(row.Name) || search.match(zonefile.ReadableName(set.Name)) {
+	if search.match(row.Name) || (mayHaveReadableForm(row.Name) && search.match(zonefile.ReadableName(set.Name))) {
 		return true
 	}
 	for i, text := range row.Records {
-		mayDiffer := strings.Contains(text, `\`) || strings.Contains(text, "xn--")
-		if search.match(text) || (mayDiffer && search.match(zonefile.ReadableRData(set.Type, set.Data[i]))) {
+		if search.match(text) || (mayHaveReadableForm(text) && search.match(zonefile.ReadableRData(set.Type, set.Data[i]))) {
 			return true
 		}
 	}
@@ -170,6 +169,12 @@ func (search *rrsetSearch) matches(set *operator.StoredRRset, row *endpoint.RRse
 	}
 	return (search.details && slices.ContainsFunc(set.Annotation.Disabled, matchesData)) ||
 		slices.ContainsFunc(row.Comments, func(c endpoint.Comment) bool { return search.match(c.Text) })
+}
+
+// mayHaveReadableForm reports whether the canonical form of a name or of data has escapes or
+// internationalized labels. Otherwise the readable form is the same.
+func mayHaveReadableForm(text string) bool {
+	return strings.Contains(text, `\`) || strings.Contains(text, "xn--")
 }
 
 // isListedWithoutRecords reports whether an RRset has disabled records, or comments on addresses,

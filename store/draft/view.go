@@ -26,6 +26,12 @@ func GeneratedIn(view View, apex record.Name) Generated {
 	}
 }
 
+// WithoutSigning is Generated.Without for a zone in a view. It reads only the settings of the zone.
+func WithoutSigning(view View, apex record.Name, sets iter.Seq[record.RRset]) iter.Seq[record.RRset] {
+	classifier := record.NewClassifier(view, apex)
+	return Generated{Digest: classifier.Digest, Signatures: classifier.Signed}.Without(apex, sets)
+}
+
 // On returns a draft that replaces the content of a zone in view with next. ok is false if the zone
 // does not exist.
 func On(view View, next *Content, flags uint8) (d *Draft, ok bool) {

@@ -123,7 +123,7 @@ func annotatedRRsets(state store.Reader, z record.Zone, from record.Name) iter.S
 			return yield(annotatedRRset{RRset: annotation.RRset, annotation: annotation.Annotation})
 		}
 
-		for set, addresses := range draft.Written(draft.GeneratedIn(state, z.Apex).Without(z.Apex, state.RRsets(z.ID, from))) {
+		for set, addresses := range draft.Written(draft.WithoutSigning(state, z.Apex, state.RRsets(z.ID, from))) {
 			if len(set.Data) == 0 {
 				continue // only signatures
 			}
