@@ -3,13 +3,13 @@ package zonefile
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/miekg/dns"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // caaCritical is the flag with which an unknown tag forbids all certificates (RFC 8659 section 4.1).
@@ -22,9 +22,9 @@ const (
 )
 
 var (
-	caaIssuer     = regexp.MustCompile(`^[ \t]*(` + caaLabel + `(\.` + caaLabel + `)*)?[ \t]*$`)
-	caaParameters = regexp.MustCompile(`^[ \t]*(` + caaParameter + `(;[ \t]*` + caaParameter + `)*)?$`)
-	caaReportURL  = regexp.MustCompile(`(?i)^(mailto:\S+@|https?://)\S+$`)
+	caaIssuer     = lazy.Regexp(`^[ \t]*(` + caaLabel + `(\.` + caaLabel + `)*)?[ \t]*$`)
+	caaParameters = lazy.Regexp(`^[ \t]*(` + caaParameter + `(;[ \t]*` + caaParameter + `)*)?$`)
+	caaReportURL  = lazy.Regexp(`(?i)^(mailto:\S+@|https?://)\S+$`)
 
 	// The tags in the registry of IANA: those that name an issuer, and the others.
 	caaIssuerTags = []string{"issue", "issuewild", "issuemail", "issuevmc"}
@@ -54,7 +54,7 @@ func caaMistake(data []byte) string {
 	switch {
 	case slices.ContainsFunc(caaIssuerTags, isTag):
 		return issuerMistake(value)
-	case isTag("iodef") && !caaReportURL.Match(value):
+	case isTag("iodef") && !caaReportURL().Match(value):
 		return "has no URL, so no reports are sent; for example mailto:security@example.org"
 	case slices.ContainsFunc(caaOtherTags, isTag):
 		return ""
@@ -70,10 +70,10 @@ func issuerMistake(value []byte) string {
 
 	issuer, parameters, _ := bytes.Cut(value, []byte(";"))
 	switch {
-	case !caaIssuer.Match(issuer):
+	case !caaIssuer().Match(issuer):
 		return fmt.Sprintf("has the malformed issuer %.60q, %s; write one domain without a final dot, such as letsencrypt.org",
 			issuer, effect)
-	case !caaParameters.Match(parameters):
+	case !caaParameters().Match(parameters):
 		return fmt.Sprintf("has malformed parameters, %s; write them as in ca.example; a=1; b=2", effect)
 	}
 	return ""

@@ -3,17 +3,17 @@ package zonefile
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // These match messages of dig and kdig. The patterns include the punctuation of these programs,
 // since a user's comment may start with the same words.
 var (
 	// digError ends an attempt.
-	digError = regexp.MustCompile(strings.Join([]string{
+	digError = lazy.Regexp(strings.Join([]string{
 		`^; Transfer failed\.(  Didn't start with SOA answer\.)?\s*$`,
 		`^;; communications error( to \S+)?: `,
 		`^;; [Cc]onnection timed out; `,
@@ -26,36 +26,36 @@ var (
 	}, "|"))
 
 	// kdigError is on standard error, and can overtake the records of the attempt that it ends.
-	kdigError = regexp.MustCompile(strings.Join([]string{
+	kdigError = lazy.Regexp(strings.Join([]string{
 		`^;; ERROR: (failed to query server|malformed reply packet from|reply verification for) \S+\(\w+\)`,
 		`^;; ERROR: server replied with error '`,
 	}, "|"))
 
 	// After damagedMessage, dig continues with the next one. Records may be missing or altered.
-	damagedMessage = regexp.MustCompile(strings.Join([]string{
+	damagedMessage = lazy.Regexp(strings.Join([]string{
 		`^;; Warning: Message parser reports malformed message packet\.`,
 		`^;; Warning: Opcode mismatch: expected `,
 		`^;; Couldn't verify signature: `,
 	}, "|"))
 
 	// digHeader repeats the arguments of dig.
-	digHeader = regexp.MustCompile(`^; <<>> DiG `)
+	digHeader = lazy.Regexp(`^; <<>> DiG `)
 
 	// transferSummary follows a transfer that dig has finished.
-	transferSummary = regexp.MustCompile(`^;; XFR size: `)
+	transferSummary = lazy.Regexp(`^;; XFR size: `)
 
 	// querySummary follows the answer to a query.
-	querySummary = regexp.MustCompile(`^;; (MSG SIZE  rcvd: |Received \d+ B\s*$)`)
+	querySummary = lazy.Regexp(`^;; (MSG SIZE  rcvd: |Received \d+ B\s*$)`)
 
 	// kdigFrame precedes or follows a transfer of kdig, even an incomplete one.
-	kdigFrame = regexp.MustCompile(`^;; ([AI]XFR for \S+\s*$|Received \d+ B \(\d+ messages)`)
+	kdigFrame = lazy.Regexp(`^;; ([AI]XFR for \S+\s*$|Received \d+ B \(\d+ messages)`)
 
 	// An error of kdig can also start in the middle of a record.
-	kdigWithinLine = regexp.MustCompile(`.;; (WARNING|ERROR): `)
+	kdigWithinLine = lazy.Regexp(`.;; (WARNING|ERROR): `)
 )
 
 // dumpHeader is the first line that Format writes. Further comments are those of users.
-var dumpHeader = regexp.MustCompile(`^; zone \S+, serial \d+\s*$`)
+var dumpHeader = lazy.Regexp(`^; zone \S+, serial \d+\s*$`)
 
 // transferProgress detects a file that is the output of an incomplete transfer.
 //
@@ -87,13 +87,13 @@ type transferAttempt struct {
 
 // addComment notes a line that starts with a semicolon.
 func (p *transferProgress) addComment(line []byte, at token) {
-	hasGap := damagedMessage.Match(line)
-	isDigError := digError.Match(line)
+	hasGap := damagedMessage().Match(line)
+	isDigError := digError().Match(line)
 	switch {
 	case p.isDump:
-	case !p.hasStarted && dumpHeader.Match(line):
+	case !p.hasStarted && dumpHeader().Match(line):
 		*p = transferProgress{isDump: true}
-	case hasGap || isDigError || kdigError.Match(line):
+	case hasGap || isDigError || kdigError().Match(line):
 		p.endAttempt()
 		p.failure = at.errorf("the transfer is incomplete: %.100q; "+
 			"transfer the zone again or, if the file is complete, remove its error messages", line)
@@ -101,14 +101,14 @@ func (p *transferProgress) addComment(line []byte, at token) {
 		p.isEarly = isDigError && !p.hasStarted
 		p.hasRecords = false
 		p.isWhole = false
-	case digHeader.Match(line):
+	case digHeader().Match(line):
 		p.needsFinalSOA = !bytes.Contains(line, []byte("+one"))
-	case transferSummary.Match(line):
+	case transferSummary().Match(line):
 		p.isWhole = p.isWhole || p.attempt.hasContent
 		p.endAttempt()
-	case kdigFrame.Match(line):
+	case kdigFrame().Match(line):
 		p.endAttempt()
-	case querySummary.Match(line):
+	case querySummary().Match(line):
 		p.attempt = transferAttempt{}
 	}
 }
@@ -149,7 +149,7 @@ func (p *transferProgress) addHint(err error, entry []byte) {
 	followsFailure := p.failure != nil && !p.hasRecords
 
 	var e *Error
-	if errors.As(err, &e) && (followsFailure || kdigWithinLine.Match(entry)) {
+	if errors.As(err, &e) && (followsFailure || kdigWithinLine().Match(entry)) {
 		e.What += "; if an error message of a transfer has split this record, transfer the zone again"
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // The checks of TXT records for email examine only the text: SPF (RFC 7208), DKIM (RFC 6376),
@@ -21,23 +22,23 @@ import (
 const maxSPFLookups = 10
 
 var (
-	spfVersion = regexp.MustCompile(`(?i)^v=spf1( |$)`)
+	spfVersion = lazy.Regexp(`(?i)^v=spf1( |$)`)
 
 	// The next three match one term in lower case, without its qualifier: a mechanism other than ip4
 	// and ip6, or a modifier; a mistyped mechanism or second version tag that would pass as a
 	// modifier; and a term that counts toward maxSPFLookups.
-	spfTerm   = regexp.MustCompile(`^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(/\d+)?(//\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$`)
-	spfTypo   = regexp.MustCompile(`^(include|ip[46]|v)=`)
-	spfLookup = regexp.MustCompile(`^(include|a|mx|ptr|exists|redirect)([:/=]|$)`)
+	spfTerm   = lazy.Regexp(`^(all|(include|exists):\S+|(a|mx)(:[^/\s]+)?(/\d+)?(//\d+)?|ptr(:\S+)?|[a-z][\w.-]*=\S*)$`)
+	spfTypo   = lazy.Regexp(`^(include|ip[46]|v)=`)
+	spfLookup = lazy.Regexp(`^(include|a|mx|ptr|exists|redirect)([:/=]|$)`)
 
-	dmarcVersion = regexp.MustCompile(`^v\s*=\s*DMARC1\s*(;|$)`)
-	dmarcAddress = regexp.MustCompile(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
-	dkimKey      = regexp.MustCompile(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
+	dmarcVersion = lazy.Regexp(`^v\s*=\s*DMARC1\s*(;|$)`)
+	dmarcAddress = lazy.Regexp(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
+	dkimKey      = lazy.Regexp(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
 
-	stsVersion    = regexp.MustCompile(`^v=STSv1\b`)
-	stsID         = regexp.MustCompile(`^[[:alnum:]]{1,32}$`)
-	tlsrptVersion = regexp.MustCompile(`^v=TLSRPTv1\b`)
-	tlsrptAddress = regexp.MustCompile(`(?i)^(mailto:\S+@|https://)\S`)
+	stsVersion    = lazy.Regexp(`^v=STSv1\b`)
+	stsID         = lazy.Regexp(`^[[:alnum:]]{1,32}$`)
+	tlsrptVersion = lazy.Regexp(`^v=TLSRPTv1\b`)
+	tlsrptAddress = lazy.Regexp(`(?i)^(mailto:\S+@|https://)\S`)
 )
 
 // MailWarning returns the problem of a TXT record for email, or "".
@@ -68,11 +69,11 @@ func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string
 	case t == record.TypeMX && len(records) > 1 && slices.ContainsFunc(records, IsNullMX):
 		return fmt.Sprintf(`the target "." declares that %s accepts no mail, but it has other MX records; remove one or the other`, owner)
 	case t != record.TypeTXT:
-	case count(stsVersion) > 1, count(tlsrptVersion) > 1:
+	case count(stsVersion()) > 1, count(tlsrptVersion()) > 1:
 		return fmt.Sprintf("%s has several MTA-STS or TLSRPT records, so senders ignore them; keep one", owner)
-	case count(spfVersion) > 1:
+	case count(spfVersion()) > 1:
 		return fmt.Sprintf("SPF: %s has several SPF records, so every check fails; list all senders in one record", owner)
-	case count(dmarcVersion) > 1:
+	case count(dmarcVersion()) > 1:
 		return fmt.Sprintf("DMARC: %s has several DMARC records, so receivers ignore them; keep one", owner)
 	}
 	return ""
@@ -103,16 +104,16 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 	switch {
 	case strings.Contains(text, "PRIVATE KEY"):
 		return "", "this is a private key; do not publish it"
-	case spfVersion.MatchString(text):
+	case spfVersion().MatchString(text):
 		return checkSPF(text)
 	case strings.HasPrefix(strings.ToLower(text), "v=spf1"):
 		return "", "SPF: a space must follow v=spf1"
 	case strings.Contains(name, "._report._dmarc."), strings.HasPrefix(text, "heritage=external-dns"): // these are not policies
 	case strings.HasPrefix(name, "_dmarc.") && text != "":
 		return checkDMARC(text)
-	case dmarcVersion.MatchString(text):
+	case dmarcVersion().MatchString(text):
 		return "", "DMARC: the name must start with _dmarc"
-	case isDKIMName && dkimKey.MatchString(text):
+	case isDKIMName && dkimKey().MatchString(text):
 		return checkDKIM(text)
 	case !isDKIMName && strings.HasPrefix(text, "v=DKIM1"):
 		return "", "DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server"
@@ -122,16 +123,16 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 
 // checkTransportPolicy returns a warning about an invalid MTA-STS or TLSRPT record, or "".
 func checkTransportPolicy(name, text string) string {
-	isSTS := stsVersion.MatchString(text)
-	isTLSRPT := tlsrptVersion.MatchString(text)
+	isSTS := stsVersion().MatchString(text)
+	isTLSRPT := tlsrptVersion().MatchString(text)
 	switch {
 	case isSTS && !strings.Contains(name, "_mta-sts."):
 		return "MTA-STS: the name must start with _mta-sts"
-	case isSTS && !stsID.MatchString(parseTags(text)["id"]):
+	case isSTS && !stsID().MatchString(parseTags(text)["id"]):
 		return `MTA-STS: add "; id=" with 1 to 32 letters and digits`
 	case isTLSRPT && !strings.Contains(name, "_smtp._tls."):
 		return "TLSRPT: the name must start with _smtp._tls"
-	case isTLSRPT && !tlsrptAddress.MatchString(parseTags(text)["rua"]):
+	case isTLSRPT && !tlsrptAddress().MatchString(parseTags(text)["rua"]):
 		return `TLSRPT: add "; rua=mailto:ADDRESS"`
 	}
 	return ""
@@ -165,7 +166,7 @@ func checkSPF(text string) (meaning, warning string) {
 			return "", `SPF: receivers ignore the senders after "all"`
 		case term == "all":
 			all = word
-		case spfLookup.MatchString(term):
+		case spfLookup().MatchString(term):
 			lookups++
 			redirects = redirects || strings.HasPrefix(term, "redirect=")
 		}
@@ -188,7 +189,7 @@ func checkSPF(text string) (meaning, warning string) {
 func isSPFTerm(term string) bool {
 	mechanism, value, _ := strings.Cut(term, ":")
 	if mechanism != "ip4" && mechanism != "ip6" {
-		return spfTerm.MatchString(term) && !spfTypo.MatchString(term)
+		return spfTerm().MatchString(term) && !spfTypo().MatchString(term)
 	}
 	address, err := netip.ParseAddr(value)
 	if prefix, prefixErr := netip.ParsePrefix(value); prefixErr == nil {
@@ -220,11 +221,11 @@ func checkDMARC(text string) (meaning, warning string) {
 	meaning = dmarcPolicies[strings.ToLower(tags["p"])]
 	percent, percentErr := strconv.ParseUint(tags["pct"], 10, 8)
 	hasInvalidAddress := func(list string) bool {
-		return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(uri string) bool { return !dmarcAddress.MatchString(uri) })
+		return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(uri string) bool { return !dmarcAddress().MatchString(uri) })
 	}
 
 	switch {
-	case !dmarcVersion.MatchString(text):
+	case !dmarcVersion().MatchString(text):
 		return "", `DMARC: the record must start with "v=DMARC1;"`
 	case meaning == "":
 		return "", "DMARC: add p=none, p=quarantine or p=reject, separated by semicolons"

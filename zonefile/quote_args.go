@@ -1,11 +1,11 @@
 package zonefile
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // QuoteArgs converts command arguments to words for ParseRR and ParseTarget. It restores the quotes
@@ -44,7 +44,7 @@ func quoteData(t record.Type, data []string) (out []string) {
 			w = quote(w)
 		case w == "" && isInnerTextField(t, data, i):
 			w = `""`
-		case isTextField(t, i) && innerParenthesis.MatchString(w):
+		case isTextField(t, i) && innerParenthesis().MatchString(w):
 			w = quote(strings.ReplaceAll(w, `\\`, `\`)) // a zone file has \\1 for the back-reference \1
 		case !startsComment(w):
 			w = strings.ReplaceAll(strings.ReplaceAll(w, `\;`, ";"), ";", `\;`)
@@ -55,7 +55,7 @@ func quoteData(t record.Type, data []string) (out []string) {
 }
 
 // innerParenthesis matches an unescaped parenthesis that opens within a word, as in a regular expression.
-var innerParenthesis = regexp.MustCompile(`[^\\(]\(`)
+var innerParenthesis = lazy.Regexp(`[^\\(]\(`)
 
 // isWholeRecord reports whether an argument has all fields of a type that starts with a number, such as CAA.
 func isWholeRecord(t record.Type, arg string) bool {

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // Other programs take the fields of a record in other orders: pdnsutil has `example.org www A 300
@@ -26,8 +27,8 @@ type Rearrangement struct {
 // Rearrange returns the other meanings of arguments, or of a line as the only argument, that isValid
 // accepts. It splits them at spaces or commas only if that is needed.
 func Rearrange(args []string, isValid func(Rearrangement) bool) (found []Rearrangement) {
-	atSpaces := splitEach(args, spaceSeparated)
-	for _, words := range [][]string{args, atSpaces, splitEach(args, commaSeparated), splitEach(atSpaces, commaSeparated)} {
+	atSpaces := splitEach(args, spaceSeparated())
+	for _, words := range [][]string{args, atSpaces, splitEach(args, commaSeparated()), splitEach(atSpaces, commaSeparated())} {
 		if len(words) < 2 || len(words) > maxRearranged {
 			continue
 		}
@@ -46,10 +47,10 @@ func Rearrange(args []string, isValid func(Rearrangement) bool) (found []Rearran
 }
 
 var (
-	spaceSeparated = regexp.MustCompile(`(?:"(?:[^"\\]|\\.)*"(?:[ \t]+"(?:[^"\\]|\\.)*")*|\\.|\S)+`) // adjacent strings stay together
-	commaSeparated = regexp.MustCompile(`(?:"(?:[^"\\]|\\.)*"|\\.|[^,])+`)
-	fieldLabel     = regexp.MustCompile(`(?i)^(zone|name|ttl|type|data|value|content)=`)
-	hostWord       = regexp.MustCompile(`^[\pL\pN_*@][\pL\pN_*@./-]*$`)
+	spaceSeparated = lazy.Regexp(`(?:"(?:[^"\\]|\\.)*"(?:[ \t]+"(?:[^"\\]|\\.)*")*|\\.|\S)+`) // adjacent strings stay together
+	commaSeparated = lazy.Regexp(`(?:"(?:[^"\\]|\\.)*"|\\.|[^,])+`)
+	fieldLabel     = lazy.Regexp(`(?i)^(zone|name|ttl|type|data|value|content)=`)
+	hostWord       = lazy.Regexp(`^[\pL\pN_*@][\pL\pN_*@./-]*$`)
 )
 
 func splitEach(args []string, word *regexp.Regexp) (words []string) {
@@ -71,7 +72,7 @@ func withoutLabels(words []string) (fields []string) {
 			return append(fields, words[i:]...)
 		}
 		if word != "IN" {
-			fields = append(fields, fieldLabel.ReplaceAllString(word, ""))
+			fields = append(fields, fieldLabel().ReplaceAllString(word, ""))
 		}
 	}
 	return fields
@@ -121,7 +122,7 @@ func assignNames(before, middle, after []string, t record.Type) (all []Rearrange
 	words := slices.Concat(before, after)
 	add := func(zone, name string, data []string) {
 		surroundsType := len(after) > 0 && len(data) > len(after)
-		if !hostWord.MatchString(name) || isHeadField(name) || surroundsType {
+		if !hostWord().MatchString(name) || isHeadField(name) || surroundsType {
 			return
 		}
 		for _, arranged := range arrangeData(t, data) {
@@ -160,7 +161,7 @@ func joinNames(zone, host string) (_, name string) {
 	apex, err := ParseName(zone)
 	_, isAddress := parseIPv4([]byte(host))
 	isLikeType := host == strings.ToUpper(host) && host != strings.ToLower(host)
-	isHost := hostWord.MatchString(host) && !isAddress && !isLikeType
+	isHost := hostWord().MatchString(host) && !isAddress && !isLikeType
 	if err != nil || !isHost || !strings.Contains(zone, ".") {
 		return "", ""
 	}
@@ -171,7 +172,7 @@ func joinNames(zone, host string) (_, name string) {
 
 	var rr Typed
 	form := TypedParser{Zone: apex}
-	if form.parseOwner(&rr, token{text: []byte(host)}) != nil || len(form.Warnings) > 0 || !hostWord.MatchString(zone) {
+	if form.parseOwner(&rr, token{text: []byte(host)}) != nil || len(form.Warnings) > 0 || !hostWord().MatchString(zone) {
 		return "", ""
 	}
 	return zone, strings.TrimSuffix(rr.Name.WithoutDot()+"@"+rr.View, "@")

@@ -1,11 +1,11 @@
 package api
 
 import (
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 const (
@@ -64,27 +64,27 @@ func (r *replacement) apply(original string) (replaced string, hasMatch bool) {
 }
 
 var (
-	quotedString = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"`)
+	quotedString = lazy.Regexp(`"((?:[^"\\]|\\.)*)"`)
 	// onlyStrings matches several quoted strings, and nothing else.
-	onlyStrings = regexp.MustCompile(`^(?:` + quotedString.String() + `\s*){2,}$`)
+	onlyStrings = lazy.Regexp(`^(?:` + quotedString().String() + `\s*){2,}$`)
 	// policyStart matches the texts whose receivers concatenate the strings (RFC 7208 section 3.3,
 	// RFC 6376 section 3.6.2.2). A DKIM key may lack its version.
-	policyStart = regexp.MustCompile(`(?i)^(v=(spf1|DKIM1|DMARC1|STSv1|TLSRPTv1|BIMI1)|spf2\.0/|k=(rsa|ed25519) *;)`)
+	policyStart = lazy.Regexp(`(?i)^(v=(spf1|DKIM1|DMARC1|STSv1|TLSRPTv1|BIMI1)|spf2\.0/|k=(rsa|ed25519) *;)`)
 )
 
 // searchedText joins the strings of a policy, since a long one is split at any place, even within an
 // address. The parser splits it again. In other records, the boundaries have a meaning.
 func (r *replacement) searchedText(text string) string {
 	start := strings.IndexByte(text, '"') // a view may precede the data
-	if !r.joinsPolicies || start < 0 || !onlyStrings.MatchString(text[start:]) {
+	if !r.joinsPolicies || start < 0 || !onlyStrings().MatchString(text[start:]) {
 		return text
 	}
 
 	var joined strings.Builder
-	for _, groups := range quotedString.FindAllStringSubmatch(text[start:], -1) {
+	for _, groups := range quotedString().FindAllStringSubmatch(text[start:], -1) {
 		joined.WriteString(groups[1])
 	}
-	if !policyStart.MatchString(joined.String()) {
+	if !policyStart().MatchString(joined.String()) {
 		return text
 	}
 	return text[:start] + `"` + joined.String() + `"`

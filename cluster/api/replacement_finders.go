@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // match is a part of a text, with what replaces it.
@@ -22,10 +24,10 @@ type finder interface {
 
 var (
 	// hostName matches several labels of which the last starts with a letter, unlike the start of an address.
-	hostName = regexp.MustCompile(`^[\pL\pN_.-]+\.\pL[\pL\pN-]*\.?$`)
+	hostName = lazy.Regexp(`^[\pL\pN_.-]+\.\pL[\pL\pN-]*\.?$`)
 	// ipv4Start matches one to three numbers, and ipv6Start two to seven groups.
-	ipv4Start = regexp.MustCompile(`^\d{1,3}(\.\d{1,3}){0,2}\.?$`)
-	ipv6Start = regexp.MustCompile(`^[[:xdigit:]]{4}(:[[:xdigit:]]{1,4}){1,6}:?$`)
+	ipv4Start = lazy.Regexp(`^\d{1,3}(\.\d{1,3}){0,2}\.?$`)
+	ipv6Start = lazy.Regexp(`^[[:xdigit:]]{4}(:[[:xdigit:]]{1,4}){1,6}:?$`)
 )
 
 // newFinder decides whether the old text is an address, the start of one, a name, or any other text.
@@ -40,11 +42,11 @@ func newFinder(oldText, newText string) finder {
 		return newWordFinder(oldWord, newWord, standsAlone)
 	case isAddress:
 		return ipv6Finder(func(found netip.Addr) (string, bool) { return newWord, found == address })
-	case ipv4Start.MatchString(oldWord):
+	case ipv4Start().MatchString(oldWord):
 		return newIPv4StartFinder(oldWord, newWord)
 	case areIPv6Starts(oldWord, newWord):
 		return newIPv6StartFinder(oldWord, newWord)
-	case hostName.MatchString(oldWord):
+	case hostName().MatchString(oldWord):
 		return newNameFinder(oldWord, newWord)
 	}
 	return newWordFinder(oldText, newText, func(dottedWord) bool { return true })
@@ -59,7 +61,7 @@ type dottedWord struct {
 
 // furtherLabels matches the rest of a name or of an IPv4 address. Four labels are enough to tell the
 // two apart, and reading all would take quadratic time in a long text.
-var furtherLabels = regexp.MustCompile(`^(\.[\pL\pN_-]+){0,4}`)
+var furtherLabels = lazy.Regexp(`^(\.[\pL\pN_-]+){0,4}`)
 
 func standsAlone(w dottedWord) bool { return !w.isPreceded && w.rest == "" }
 
@@ -132,7 +134,7 @@ func (f *wordFinder) isWhole(before, after string) bool {
 	if continuesWord(previous) || continuesWord(next) {
 		return false
 	}
-	return f.accepts(dottedWord{isPreceded: previous == '.', rest: furtherLabels.FindString(after)})
+	return f.accepts(dottedWord{isPreceded: previous == '.', rest: furtherLabels().FindString(after)})
 }
 
 func continuesWord(c rune) bool {
@@ -143,11 +145,11 @@ func continuesWord(c rune) bool {
 type ipv6Finder func(netip.Addr) (replacement string, isMatch bool)
 
 // ipv6Candidates matches the words that may be IPv6 addresses, also as a mechanism of SPF.
-var ipv6Candidates = regexp.MustCompile(`[\w:.]*:[\w:.]*[\w:]`)
+var ipv6Candidates = lazy.Regexp(`[\w:.]*:[\w:.]*[\w:]`)
 
 func (f ipv6Finder) find(text string, from int) (match, bool) {
 	for {
-		at := ipv6Candidates.FindStringIndex(text[from:])
+		at := ipv6Candidates().FindStringIndex(text[from:])
 		if at == nil {
 			return match{}, false
 		}
@@ -169,7 +171,7 @@ func (f ipv6Finder) find(text string, from int) (match, bool) {
 
 // areIPv6Starts reports whether two texts are the same number of groups at the start of IPv6 addresses.
 func areIPv6Starts(a, b string) bool {
-	return ipv6Start.MatchString(a) && ipv6Start.MatchString(b) && ipv6Network(a).Bits() == ipv6Network(b).Bits()
+	return ipv6Start().MatchString(a) && ipv6Start().MatchString(b) && ipv6Network(a).Bits() == ipv6Network(b).Bits()
 }
 
 // ipv6Network returns the network of a text that matches ipv6Start.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -13,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 const (
@@ -73,10 +73,10 @@ func connectionTopic() *cli.Command {
 }
 
 var (
-	proseLine   = regexp.MustCompile(`^ {3}\S+( \S+)*$`)
-	exampleLine = regexp.MustCompile(`^( {6})((?:\S+ )*eider(?: \S+)*)(?: {2,}(?:# (.*)|\((.*)\)))?$`) // indentation, command, comment
-	optionLine  = regexp.MustCompile(`^( {3}--\S+(?: \S+)*?)( \[ -.* \])? {2,}(.*)$`)                  // names, repetition, description
-	lastColumn  = regexp.MustCompile(`^(.* {2}|)(.*)$`)
+	proseLine   = lazy.Regexp(`^ {3}\S+( \S+)*$`)
+	exampleLine = lazy.Regexp(`^( {6})((?:\S+ )*eider(?: \S+)*)(?: {2,}(?:# (.*)|\((.*)\)))?$`) // indentation, command, comment
+	optionLine  = lazy.Regexp(`^( {3}--\S+(?: \S+)*?)( \[ -.* \])? {2,}(.*)$`)                  // names, repetition, description
+	lastColumn  = lazy.Regexp(`^(.* {2}|)(.*)$`)
 )
 
 // wrapHelp breaks the lines that are longer than width. A table row continues in its last column,
@@ -86,7 +86,7 @@ func wrapHelp(text string, width int) string {
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
-		if m := optionLine.FindStringSubmatch(line); m != nil {
+		if m := optionLine().FindStringSubmatch(line); m != nil {
 			out = append(out, wrapOption(m[1], m[3], m[2] != "", width)...)
 			continue
 		}
@@ -94,7 +94,7 @@ func wrapHelp(text string, width int) string {
 			out = append(out, line)
 			continue
 		}
-		if m := exampleLine.FindStringSubmatch(line); m != nil {
+		if m := exampleLine().FindStringSubmatch(line); m != nil {
 			out = append(out, wrapExample(m[1], m[2], m[3]+m[4], width)...)
 			continue
 		}
@@ -102,14 +102,14 @@ func wrapHelp(text string, width int) string {
 			i++
 			line += " " + strings.TrimSpace(lines[i])
 		}
-		m := lastColumn.FindStringSubmatch(line)
+		m := lastColumn().FindStringSubmatch(line)
 		out = append(out, output.Fill(strings.Fields(m[2]), m[1], strings.Repeat(" ", len(m[1])), "", width)...)
 	}
 	return strings.Join(out, "\n")
 }
 
 func continuesSentence(line, next string) bool {
-	return proseLine.MatchString(line) && proseLine.MatchString(next) && !strings.HasSuffix(line, ".")
+	return proseLine().MatchString(line) && proseLine().MatchString(next) && !strings.HasSuffix(line, ".")
 }
 
 // wrapOption returns the lines of an option. Long names get their own line.

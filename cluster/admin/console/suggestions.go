@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -126,9 +126,9 @@ func removedHostNote(fields string, target *zonefile.Target) string {
 }
 
 // networkName matches the reverse names of networks, including classless ones (RFC 2317).
-var networkName = regexp.MustCompile(`(?i)^((\d+[-/]\d+\.)?(\d+\.){1,3}in-addr|([[:xdigit:]]\.){1,31}ip6)\.arpa\.$`)
+var networkName = lazy.Regexp(`(?i)^((\d+[-/]\d+\.)?(\d+\.){1,3}in-addr|([[:xdigit:]]\.){1,31}ip6)\.arpa\.$`)
 
-func isReverseNameOfNetwork(name record.Name) bool { return networkName.MatchString(name.String()) }
+func isReverseNameOfNetwork(name record.Name) bool { return networkName().MatchString(name.String()) }
 
 // maxVerbDistance is the maximum edit distance at which a misspelled verb is recognized.
 const maxVerbDistance = 2

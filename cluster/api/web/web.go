@@ -14,10 +14,11 @@ import (
 	"io/fs"
 	"net/http"
 	"path"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 //go:embed ui
@@ -59,30 +60,30 @@ func newFile(name string, b []byte) file {
 }
 
 // commentRegexp matches comments that fill entire lines, and type annotations within a line.
-var commentRegexp = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*([^*]|\*+[^*/])*\*+/)$|/\*\* @type .*?\*/ ?`)
+var commentRegexp = lazy.Regexp(`(?m)^[ \t]*(//.*|/\*([^*]|\*+[^*/])*\*+/)$|/\*\* @type .*?\*/ ?`)
 
 // removeComments removes comments to reduce the size by a fifth. It keeps the line breaks, so that
 // line numbers in the browser match the source.
 func removeComments(text []byte) []byte {
-	return commentRegexp.ReplaceAllFunc(text, func(c []byte) []byte { return bytes.Repeat([]byte{'\n'}, bytes.Count(c, []byte{'\n'})) })
+	return commentRegexp().ReplaceAllFunc(text, func(c []byte) []byte { return bytes.Repeat([]byte{'\n'}, bytes.Count(c, []byte{'\n'})) })
 }
 
-var indentationRegexp = regexp.MustCompile(`(?m)^ +`)
+var indentationRegexp = lazy.Regexp(`(?m)^ +`)
 
 // minify removes comments and indentation. No file has a string of several lines, which this would alter.
 func minify(text []byte) []byte {
-	return indentationRegexp.ReplaceAll(removeComments(text), nil)
+	return indentationRegexp().ReplaceAll(removeComments(text), nil)
 }
 
 // stylesheet is the only style sheet that is served. It imports all others.
 const stylesheet = "ui/ui.css"
 
-var styleImportRegexp = regexp.MustCompile(`(?m)^@import '(.+)';$`)
+var styleImportRegexp = lazy.Regexp(`(?m)^@import '(.+)';$`)
 
 // readStyles returns the style sheets in the order of their imports. A browser would delay the first
 // view until it has requested each of them.
 func readStyles(imports []byte) (all []byte, err error) {
-	for _, match := range styleImportRegexp.FindAllSubmatch(imports, -1) {
+	for _, match := range styleImportRegexp().FindAllSubmatch(imports, -1) {
 		styles, err := source.ReadFile("ui/" + string(match[1]))
 		if err != nil {
 			return nil, err

@@ -10,11 +10,11 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // Algorithm is a MAC algorithm. The numbers must not change.
@@ -146,7 +146,7 @@ func (k *Key) mac(parts ...[]byte) []byte {
 }
 
 // base64Secret matches base64 with padding, or of 24 or 48 bytes, the usual sizes that need none.
-var base64Secret = regexp.MustCompile(`=$|^([A-Za-z0-9+/]{32}){1,2}$`)
+var base64Secret = lazy.Regexp(`=$|^([A-Za-z0-9+/]{32}){1,2}$`)
 
 // CheckName refuses the name of a new key if it is the text [ALGORITHM:]NAME:SECRET, with which other
 // programs describe a whole key. Lists and logs would show the secret.
@@ -157,7 +157,7 @@ func CheckName(name record.Name) error {
 
 	last := strings.ToLower(fields[len(fields)-1])
 	isHexID := strings.Trim(last, "0123456789abcdef") == ""
-	hasSecret := len(fields) > 1 && base64Secret.MatchString(last) && !isHexID
+	hasSecret := len(fields) > 1 && base64Secret().MatchString(last) && !isHexID
 	if hasAlgorithm || hasSecret {
 		return errors.New("the name of the key has the form [ALGORITHM:]NAME:SECRET; write only NAME, " +
 			"and import the key with: eider key add NAME --algorithm ALGORITHM --secret SECRET")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/settinglist"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
@@ -182,12 +182,12 @@ func isRuleOfConnect(r *access.Rule) bool {
 
 var (
 	// defaultKey matches the names that `eider connect` gives to keys: the client, and its zone and address.
-	defaultKey = regexp.MustCompile(`^(bind|knot|nsd)-(.+)\.$`)
+	defaultKey = lazy.Regexp(`^(bind|knot|nsd)-(.+)\.$`)
 	// addressInKey matches the address in such a name, which may end with a hash.
-	addressInKey = regexp.MustCompile(`^[0-9a-f]+(-[0-9a-f]+)+$`)
+	addressInKey = lazy.Regexp(`^[0-9a-f]+(-[0-9a-f]+)+$`)
 	// ipv4InKey splits an IPv4 address and its port. A name with a port always has the hash.
-	ipv4InKey  = regexp.MustCompile(`^(\d+-\d+-\d+-\d+)(?:(?:-(\d+))?-[0-9a-f]{6})?$`)
-	separators = regexp.MustCompile(`[^a-z0-9]+`)
+	ipv4InKey  = lazy.Regexp(`^(\d+-\d+-\d+-\d+)(?:(?:-(\d+))?-[0-9a-f]{6})?$`)
+	separators = lazy.Regexp(`[^a-z0-9]+`)
 )
 
 // maxWholeKey is a length up to which a default name is not truncated.
@@ -196,7 +196,7 @@ const maxWholeKey = 60
 // readDefaultKey sets the fields that the name of the key contains, if `eider connect` has chosen it.
 func (c *Connection) readDefaultKey() {
 	name := c.Key.String()
-	match := defaultKey.FindStringSubmatch(name)
+	match := defaultKey().FindStringSubmatch(name)
 	if match == nil {
 		return
 	}
@@ -204,15 +204,15 @@ func (c *Connection) readDefaultKey() {
 	address, isForAllZones := strings.CutPrefix(match[2], "all-zones-")
 	isForZone := false
 	if !isForAllZones {
-		address, isForZone = strings.CutPrefix(match[2], separators.ReplaceAllString(c.Zone.String(), "-"))
+		address, isForZone = strings.CutPrefix(match[2], separators().ReplaceAllString(c.Zone.String(), "-"))
 	}
-	if (!isForAllZones && !isForZone) || !addressInKey.MatchString(address) {
+	if (!isForAllZones && !isForZone) || !addressInKey().MatchString(address) {
 		return
 	}
 	c.Client = match[1]
 	c.AllZones = isForAllZones
 
-	if parts := ipv4InKey.FindStringSubmatch(address); parts != nil && len(name) <= maxWholeKey {
+	if parts := ipv4InKey().FindStringSubmatch(address); parts != nil && len(name) <= maxWholeKey {
 		text := strings.ReplaceAll(parts[1], "-", ".") + "@" + cmp.Or(parts[2], strconv.Itoa(dnsPort))
 		if to, err := parseTarget(text); err == nil {
 			c.Addrs = []netip.AddrPort{to.Addr}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -165,12 +165,12 @@ func (r *request) parseAddress(text string) error {
 }
 
 // plainName matches the names that need no quotes in any configuration, and are valid in Kubernetes.
-var plainName = regexp.MustCompile(`^[a-z][a-z0-9]*((\.|-+)[a-z0-9]+)*$`)
+var plainName = lazy.Regexp(`^[a-z][a-z0-9]*((\.|-+)[a-z0-9]+)*$`)
 
 // separators matches what defaultCredential replaces by a hyphen.
-var separators = regexp.MustCompile(`[^a-z0-9]+`)
+var separators = lazy.Regexp(`[^a-z0-9]+`)
 
-func isPlain(name string) bool { return len(name) <= tokens.MaxName && plainName.MatchString(name) }
+func isPlain(name string) bool { return len(name) <= tokens.MaxName && plainName().MatchString(name) }
 
 // parseCredential sets the name of the credential. parseScope and parseAddress must have run, since
 // the default name depends on their results.
@@ -207,7 +207,7 @@ func (r *request) defaultCredential() string {
 	}
 	full = strings.TrimSuffix(full, ".")
 
-	name := separators.ReplaceAllString(full, "-")
+	name := separators().ReplaceAllString(full, "-")
 	if isPlain(full) && !strings.Contains(full[len(r.ID):], "-") {
 		return name
 	}

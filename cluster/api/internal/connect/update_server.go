@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/store/util/usertext"
 )
@@ -58,7 +58,7 @@ func (r *request) sendsUpdates() bool {
 
 // hostName matches the names that need no quotes in any configuration. The last label of a host name
 // is not a number, so an invalid IPv4 address does not match.
-var hostName = regexp.MustCompile(`^([a-z0-9_][a-z0-9_-]{0,62}\.)*[a-z][a-z0-9-]{0,62}\.?$`)
+var hostName = lazy.Regexp(`^([a-z0-9_][a-z0-9_-]{0,62}\.)*[a-z][a-z0-9-]{0,62}\.?$`)
 
 // parseServer parses the options that select the server.
 func (r *request) parseServer(in client.ConnectRequest) error {
@@ -100,7 +100,7 @@ func (e *endpoint) parse(text string) bool {
 	if addr, err := netip.ParseAddr(host); err == nil {
 		return addr.Zone() == "" && !addr.IsUnspecified()
 	}
-	return len(host) <= maxNameLength && hostName.MatchString(host)
+	return len(host) <= maxNameLength && hostName().MatchString(host)
 }
 
 // findNodesName returns a name that follows the working nodes, for a client of a zone, or "".
@@ -118,7 +118,7 @@ func findNodesName(view store.Reader, apex record.Name) record.Name {
 	}
 
 	for _, name := range candidates {
-		if name != "" && hostName.MatchString(escape(name.Lower())) && monitor.FollowsNodes(view, name) {
+		if name != "" && hostName().MatchString(escape(name.Lower())) && monitor.FollowsNodes(view, name) {
 			return name.Lower()
 		}
 	}

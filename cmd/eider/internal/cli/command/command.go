@@ -150,7 +150,11 @@ func addDryRun(cmd *cli.Command) {
 // addYes adds --yes, so that a script need not know which commands ask. Those that do ask describe the
 // flag themselves.
 func addYes(cmd *cli.Command) {
-	if cmdline.HasFlag(cmd.Flags, option.Yes) {
+	isYes := func(f cli.Flag) bool { // cmdline.HasFlag would slow down each start: Flag.Names runs a regular expression
+		flag, ok := f.(*cli.BoolFlag)
+		return ok && flag.Name == option.Yes
+	}
+	if slices.ContainsFunc(cmd.Flags, isYes) {
 		return
 	}
 

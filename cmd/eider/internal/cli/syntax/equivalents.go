@@ -200,7 +200,7 @@ func equivalentOfArguments(name string, cmd *cli.Command, words []string) string
 		}
 	}
 
-	hasOption := slices.ContainsFunc(unknown, optionLike.MatchString)
+	hasOption := slices.ContainsFunc(unknown, optionLike().MatchString)
 	hasSetting := slices.ContainsFunc(unknown, func(word string) bool { return strings.Contains(word, "=") })
 	switch row := argumentEquivalents[name]; {
 	case hasOption && strings.Contains(cmd.ArgsUsage, "KEY=VALUE"):

@@ -34,7 +34,7 @@ func Normalize(app *cli.App, args []string) ([]string, error) {
 	flags, rest, isPlainData := splitSoleData(app, found, words)
 	if !isPlainData {
 		flags, rest = cmdline.SplitFlags(found.Flags, words)
-	} else if data := rest[len(rest)-1]; optionWithValue.MatchString(data) {
+	} else if data := rest[len(rest)-1]; optionWithValue().MatchString(data) {
 		warnOfOptionInData(app.ErrWriter, data)
 	}
 

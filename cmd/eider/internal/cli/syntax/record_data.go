@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -22,9 +22,9 @@ func TakesRecordData(cmd *cli.Command) bool {
 
 var (
 	// optionLike matches a word that looks like an option, with one or two hyphens.
-	optionLike = regexp.MustCompile(`^--?[a-zA-Z][a-zA-Z0-9-]*(=|$)`)
+	optionLike = lazy.Regexp(`^--?[a-zA-Z][a-zA-Z0-9-]*(=|$)`)
 	// spfMechanism matches the mechanisms of SPF that look like options (RFC 7208 section 5).
-	spfMechanism = regexp.MustCompile(`(?i)^-(all|a|mx|ptr)$`)
+	spfMechanism = lazy.Regexp(`(?i)^-(all|a|mx|ptr)$`)
 )
 
 // splitSoleData is cmdline.SplitFlags for a command line whose record data is one word that starts with a hyphen
@@ -61,14 +61,14 @@ func checkRecordData(stderr io.Writer, cmd *cli.Command, words, args []string) (
 	}
 	data := recordData(before)
 	for _, word := range data {
-		if optionLike.MatchString(word) && !spfMechanism.MatchString(word) {
+		if optionLike().MatchString(word) && !spfMechanism().MatchString(word) {
 			warnOfOptionInData(stderr, word)
 		}
 	}
 	switch {
 	case separator < 0, len(data) == 0, len(after) > 0 && strings.HasPrefix(after[0], "-"):
 		return args, nil
-	case slices.ContainsFunc(after, optionLike.MatchString):
+	case slices.ContainsFunc(after, optionLike().MatchString):
 		return nil,
 			errors.New(`"--" within the data could be text or the end of the options; write the options first, then --, then all data`)
 	}
@@ -80,7 +80,7 @@ func warnOfOptionInData(stderr io.Writer, word string) {
 }
 
 // optionWithValue matches an option of another program, such as --value=text, but no value in base64.
-var optionWithValue = regexp.MustCompile(`^--[a-z-]+=[^=]`)
+var optionWithValue = lazy.Regexp(`^--[a-z-]+=[^=]`)
 
 // recordData returns the arguments after the name and the type of a record.
 func recordData(args []string) []string {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
@@ -133,24 +133,24 @@ func OnUsageError(c *cli.Context, err error, _ bool) error {
 
 // These expressions match the errors of the packages flag and cli, which have no types.
 var (
-	undefinedFlag    = regexp.MustCompile(`(?s)^flag provided but not defined: -(.+)$`)
-	missingFlagValue = regexp.MustCompile(`^flag needs an argument: -(.+)$`)
-	invalidFlagValue = regexp.MustCompile(`^invalid (?:boolean )?value ("(?:[^"\\]|\\.)*") for (?:flag )?-([^:]+): parse error$`)
-	twoFlagForms     = regexp.MustCompile(`^Cannot use two forms of the same flag: (\S+) (\S+)$`)
+	undefinedFlag    = lazy.Regexp(`(?s)^flag provided but not defined: -(.+)$`)
+	missingFlagValue = lazy.Regexp(`^flag needs an argument: -(.+)$`)
+	invalidFlagValue = lazy.Regexp(`^invalid (?:boolean )?value ("(?:[^"\\]|\\.)*") for (?:flag )?-([^:]+): parse error$`)
+	twoFlagForms     = lazy.Regexp(`^Cannot use two forms of the same flag: (\S+) (\S+)$`)
 )
 
 // explainFlagError rewrites an error of the flag parser, and adds advice for the command line.
 func explainFlagError(c *cli.Context, err error) error {
-	if m := undefinedFlag.FindStringSubmatch(err.Error()); m != nil {
+	if m := undefinedFlag().FindStringSubmatch(err.Error()); m != nil {
 		return unknownOption(c, m[1])
 	}
-	if m := missingFlagValue.FindStringSubmatch(err.Error()); m != nil {
+	if m := missingFlagValue().FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%s needs a value", cmdline.FlagWord(m[1]))
 	}
-	if m := twoFlagForms.FindStringSubmatch(err.Error()); m != nil {
+	if m := twoFlagForms().FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%s and %s are the same option; use one of them", cmdline.FlagWord(m[1]), cmdline.FlagWord(m[2]))
 	}
-	if m := invalidFlagValue.FindStringSubmatch(err.Error()); m != nil {
+	if m := invalidFlagValue().FindStringSubmatch(err.Error()); m != nil {
 		switch cmdline.FindFlag(c.Command.Flags, cmdline.FlagWord(m[2])).(type) {
 		case *cli.BoolFlag:
 			return fmt.Errorf("%s: invalid value %s; omit it, or use true or false", cmdline.FlagWord(m[2]), m[1])
@@ -164,7 +164,7 @@ func explainFlagError(c *cli.Context, err error) error {
 }
 
 // placeholder matches the name of an argument in a usage line.
-var placeholder = regexp.MustCompile(`[A-Z]+`)
+var placeholder = lazy.Regexp(`[A-Z]+`)
 
 // unknownOption returns the error for a flag that a command does not have.
 func unknownOption(c *cli.Context, name string) error {
@@ -184,7 +184,7 @@ func unknownOption(c *cli.Context, name string) error {
 	}
 	switch {
 	case equivalentOfKey(cmdline.CommandName(c), keyOf(name)) != "" && !cmdline.IsGroup(cmd): // WithUsage adds it
-	case slices.Contains(placeholder.FindAllString(cmd.ArgsUsage, -1), strings.ToUpper(name)):
+	case slices.Contains(placeholder().FindAllString(cmd.ArgsUsage, -1), strings.ToUpper(name)):
 		text += "; " + strings.ToUpper(name) + " is an argument"
 	case len(meant) > 0:
 		text += "; " + didYouMean(meant)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -24,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
@@ -124,7 +124,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 }
 
 // updateLine matches a line that only a script for nsupdate has.
-var updateLine = regexp.MustCompile(`(?im)^\s*(update\s+(add|del|delete)\s|send\s*$)`)
+var updateLine = lazy.Regexp(`(?im)^\s*(update\s+(add|del|delete)\s|send\s*$)`)
 
 // adviceForScript returns the end of the error for a file, or the text of standard input, that is a
 // script for nsupdate. Otherwise it returns "".
@@ -133,7 +133,7 @@ func adviceForScript(path string, text []byte) string {
 		const maxScript = 1 << 20
 		text, _ = usertext.ReadFile(path, maxScript) // the advice is optional
 	}
-	return console.NsupdateAdvice(string(updateLine.Find(text)))
+	return console.NsupdateAdvice(string(updateLine().Find(text)))
 }
 
 // additionList collects the records of a file in parts that fit into one change each.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/suggest"
 	"github.com/eider-dns/eider/zonefile"
 )
@@ -57,12 +57,12 @@ func isDirectory(path string) bool {
 }
 
 // likeFileName matches the arguments that are rather a missing file, or ZONE=FILE, than a zone.
-var likeFileName = regexp.MustCompile(`(?i)^db\.|\.(zone|db|hosts|rev|dns|txt|signed|bak)$|[=*]`)
+var likeFileName = lazy.Regexp(`(?i)^db\.|\.(zone|db|hosts|rev|dns|txt|signed|bak)$|[=*]`)
 
 // isZoneArgument reports whether an argument is a zone, and neither a file nor named like one.
 func isZoneArgument(text string) bool {
 	_, err := zoneload.ParseNewApexes(text)
-	return err == nil && !cmdline.FileExists(text) && !likeFileName.MatchString(text)
+	return err == nil && !cmdline.FileExists(text) && !likeFileName().MatchString(text)
 }
 
 // checkFileName refuses a file that is named after another zone. If its names are relative, nothing else
@@ -81,13 +81,13 @@ func checkFileName(c *cli.Context, zone, path string) error {
 }
 
 // numberedFile matches the name of a file for a reverse zone, whose numbers may be in either order.
-var numberedFile = regexp.MustCompile(`^(?:db\.)?(\d{1,3}(?:\.\d{1,3})+)(?:\.[a-z]+)*$`)
+var numberedFile = lazy.Regexp(`^(?:db\.)?(\d{1,3}(?:\.\d{1,3})+)(?:\.[a-z]+)*$`)
 
 // isNamedAfterOtherZone ignores endings such as .bak or .signed. Both names are in lower case.
 func isNamedAfterOtherZone(file string, apex record.Name) bool {
 	labels := strings.Split(apex.String(), ".")
 	isForeign := func(label string) bool { return !slices.Contains(labels, label) }
-	if m := numberedFile.FindStringSubmatch(file); m != nil && zoneload.OriginFromFileName(file) == "" {
+	if m := numberedFile().FindStringSubmatch(file); m != nil && zoneload.OriginFromFileName(file) == "" {
 		return slices.ContainsFunc(strings.Split(m[1], "."), isForeign)
 	}
 

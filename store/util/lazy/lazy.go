@@ -1,0 +1,14 @@
+// Package lazy delays the initialization of package variables until their first use. Every command
+// initializes all packages of the program, but uses few of their variables.
+package lazy
+
+import (
+	"regexp"
+	"sync"
+)
+
+// Regexp returns a function that compiles a pattern at its first call. The function is safe for
+// concurrent use, and panics if the pattern is invalid.
+func Regexp(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}
