@@ -41,6 +41,21 @@ func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res 
 	return o.access.AddRule(ctx, rule)
 }
 
+// AddRules is AddRule for several rules in one change.
+func (o *accessOps) AddRules(ctx context.Context, rules []access.Rule) (client.Changed, error) {
+	if o.access == nil {
+		return client.Changed{}, errNoKeys
+	}
+	for _, rule := range rules {
+		if err := o.checkRule(ctx, rule); err != nil {
+			return client.Changed{}, err
+		}
+	}
+
+	_, res, err := o.access.AddRules(ctx, rules)
+	return client.Changed{Index: res.Index}, err
+}
+
 // checkRule refuses a rule that fails CheckRuleSubject, or allows updates into a view of a signed zone.
 // A restore does not come this way, and may store such a rule.
 func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
@@ -209,6 +224,22 @@ func (o *accessOps) Key(ctx context.Context, caller operator.Caller, name record
 // AddKey adds a TSIG key and returns it. Without a secret, it generates one.
 func (o *accessOps) AddKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
 	return o.storeKey(ctx, caller, k, (*access.Editor).AddKey)
+}
+
+// AddKeys adds TSIG keys with their secrets in one change.
+func (o *accessOps) AddKeys(ctx context.Context, caller operator.Caller, in []client.Key) (_ client.Changed, err error) {
+	if o.access == nil {
+		return client.Changed{}, errNoKeys
+	}
+	keys := make([]*tsig.Key, len(in))
+	for i, k := range in {
+		if keys[i], err = parseKey(k); err != nil {
+			return client.Changed{}, err
+		}
+	}
+
+	res, err := o.access.AddKeys(operator.WithCaller(ctx, caller), keys)
+	return client.Changed{Index: res.Index}, err
 }
 
 // ReplaceKey changes the secret or algorithm of a TSIG key.

@@ -205,6 +205,14 @@ type keyBody struct {
 	Secret    string `json:"secret"` // base64
 }
 
+func importKeys(ctx context.Context, c *endpoint.Call, in client.KeyList) (client.Changed, error) {
+	return c.Admin.AddKeys(ctx, c.Caller, in.Keys)
+}
+
+func importRules(ctx context.Context, c *endpoint.Call, in client.RuleList) (client.Changed, error) {
+	return c.Admin.AddRules(ctx, in.Rules)
+}
+
 func addKey(ctx context.Context, c *endpoint.Call, in keyBody) (client.Key, error) {
 	return c.Admin.AddKey(ctx, c.Caller, client.Key(in))
 }

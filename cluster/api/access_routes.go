@@ -21,6 +21,7 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 		declaredAction(client.RouteConnect, connectClient).WithSandbox(),
 		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox(),
 		addRuleRoute(),
+		declaredAction(client.RouteImportRules, importRules),
 		replaceRuleRoute(),
 		removeRuleRoute("/rules/{id}", "remove an access rule"),
 		removeRuleRoute("/rules/{id}/zones/{zone}", "remove a zone from an access rule, and the rule with its last zone"),
@@ -51,6 +52,7 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 
 		listRoute(endpoint.EiderPath+"/keys", callers.Read, "list TSIG keys without their secrets", s.listKeys),
 		previewedRoute(post, endpoint.EiderPath+"/keys", "add a TSIG key; a missing secret is generated", 201, addKey),
+		declaredAction(client.RouteImportKeys, importKeys),
 		actionRoute(get, endpoint.EiderPath+"/keys/{id}", "show a TSIG key with its secret", 200, showKey),
 		previewedRoute(post, endpoint.EiderPath+"/keys/{id}/rotate",
 			"replace the secret of a TSIG key; by default with a generated one for its algorithm", 200, rotateKey),

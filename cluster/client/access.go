@@ -32,6 +32,11 @@ func (c *Client) AddKey(ctx context.Context, k Key) (Changed, error) {
 	return v1AddKey.call(ctx, c, nil, k)
 }
 
+// AddKeys adds all keys, or none. It needs a node of release 1.7.0 or later.
+func (c *Client) AddKeys(ctx context.Context, keys []Key) (Changed, error) {
+	return RouteImportKeys.Call(ctx, c, nil, KeyList{keys})
+}
+
 // RemoveKey removes a TSIG key that is not in use.
 func (c *Client) RemoveKey(ctx context.Context, name record.Name) (Changed, error) {
 	return v1RemoveKey.call(ctx, c, nameQuery(nameText(name)), NoBody{})
@@ -50,6 +55,11 @@ func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
 // AddRule adds an access rule.
 func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
 	return v1AddRule.call(ctx, c, nil, r)
+}
+
+// AddRules adds all access rules in their order, or none. It needs a node of release 1.7.0 or later.
+func (c *Client) AddRules(ctx context.Context, rules []access.Rule) (Changed, error) {
+	return RouteImportRules.Call(ctx, c, nil, RuleList{rules})
 }
 
 // ForceRule is AddRule that may restrict the queries of a zone which secondaries get as a member of a catalog.

@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/route"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/views/geoip"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -111,6 +112,10 @@ var (
 	RouteRevoke      = action[CertificateSelection, Changed](post, "/revocations",
 		"revoke the certificates of an operator, or one of them").oneChange("")
 
+	RouteImportKeys  = action[KeyList, Changed](post, "/keys/import", "add TSIG keys with their secrets, all or none").oneChange("")
+	RouteImportRules = action[RuleList, Changed](post, "/rules/import",
+		"add access rules in the form of their list, without defaults; all or none").oneChange("")
+
 	RouteKeytabs      = read[[]KeytabEntry]("/keytabs", "list the Kerberos services and key versions, without keys")
 	RouteImportKeytab = action[KeytabFile, ImportedKeytab](post, "/keytabs",
 		"import a keytab, which is encoded in base64").oneChange("`eider keytab list` shows the entries")
@@ -140,6 +145,16 @@ type ZoneRRset struct {
 type StateOverride struct {
 	State string `json:"state"`         // up, down or drained
 	For   string `json:"for,omitempty"` // for example 10m; empty: until it is changed
+}
+
+// KeyList is the request to add several TSIG keys.
+type KeyList struct {
+	Keys []Key `json:"keys"`
+}
+
+// RuleList is the request to add several access rules.
+type RuleList struct {
+	Rules []access.Rule `json:"rules"`
 }
 
 // RoleChange is the request to change the role of a user.

@@ -63,6 +63,21 @@ func (e *Editor) edit(ctx context.Context, build func(*settinglist.Edit) error) 
 	})
 }
 
+// editStep is a part of an edit. It is called again if another change comes first.
+type editStep = func(*settinglist.Edit) error
+
+// editAll is edit for several steps, which make one change.
+func (e *Editor) editAll(ctx context.Context, steps []editStep) (record.Result, error) {
+	return e.edit(ctx, func(edit *settinglist.Edit) error {
+		for _, step := range steps {
+			if err := step(edit); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // KeyInfo is a key without its secret.
 type KeyInfo struct {
 	Name      string `json:"name"`
@@ -74,34 +89,55 @@ type KeyInfo struct {
 
 // AddKey adds a key. After AdoptSecret, it replaces a key of that name whose secret is lost.
 func (e *Editor) AddKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
-	if err := tsig.CheckName(k.Name); err != nil {
-		return record.Result{}, err
+	return e.AddKeys(ctx, []*tsig.Key{k})
+}
+
+// AddKeys is AddKey for several keys. It adds all of them, or none.
+func (e *Editor) AddKeys(ctx context.Context, keys []*tsig.Key) (res record.Result, err error) {
+	steps := make([]editStep, len(keys))
+	isListed := map[record.Name]bool{} // the index of the keys lacks those of the same edit
+	for i, k := range keys {
+		if err := tsig.CheckName(k.Name); err != nil {
+			return res, err
+		}
+		if isListed[k.Name.Lower()] {
+			return res, fmt.Errorf("the key %v is listed twice; remove one of them", k.Name)
+		}
+		isListed[k.Name.Lower()] = true
+
+		if steps[i], err = e.keyStep(k, false); err != nil {
+			return res, err
+		}
 	}
-	return e.storeKey(ctx, k, false)
+	return e.editAll(ctx, steps)
 }
 
 // ReplaceKey changes the secret or algorithm of a key. Rules and settings with this key then use
 // the new one.
 func (e *Editor) ReplaceKey(ctx context.Context, k *tsig.Key) (record.Result, error) {
-	return e.storeKey(ctx, k, true)
+	step, err := e.keyStep(k, true)
+	if err != nil {
+		return record.Result{}, err
+	}
+	return e.edit(ctx, step)
 }
 
-// storeKey encrypts and stores a key, which must exist if and only if replace is set.
-func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (record.Result, error) {
+// keyStep encrypts a key, and returns the step that stores it. The key must exist if and only if replace is set.
+func (e *Editor) keyStep(k *tsig.Key, replace bool) (editStep, error) {
 	if err := k.Check(); err != nil {
-		return record.Result{}, err
+		return nil, err
 	}
 	secret, err := e.sealingSecret()
 	if err != nil {
-		return record.Result{}, err
+		return nil, err
 	}
 	sealed, err := seal(secret, k)
 	if err != nil {
-		return record.Result{}, err
+		return nil, err
 	}
 	ownFingerprint := fingerprint(secret)
 	set, _ := e.Secret.read() // sealingSecret has succeeded
-	return e.edit(ctx, func(edit *settinglist.Edit) error {
+	return func(edit *settinglist.Edit) error {
 		previous, slot, exists := keyList.Lookup(&e.keyIndex, edit, sealed.Name)
 		choice := SecretChoiceOf(edit)
 		isChosen := choice.Current == fingerprintText(secret) || choice.IsSwitched // after a concurrent switch, the leader re-encrypts it
@@ -124,7 +160,7 @@ func (e *Editor) storeKey(ctx context.Context, k *tsig.Key, replace bool) (recor
 		}
 		copy(edit.Extra(), ownFingerprint[:])
 		return nil
-	})
+	}, nil
 }
 
 // sealingSecret returns the secret for encrypting a new key.
@@ -221,23 +257,38 @@ const mappedBits = 96
 
 // AddRule adds a rule and returns its ID.
 func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result, err error) {
-	if len(r.Dormant) > 0 {
-		return 0, res, errDormantInput
+	ids, res, err := e.AddRules(ctx, []Rule{r})
+	return ids[0], res, err
+}
+
+// AddRules adds all rules in their order, or none. It returns an ID for each, which is only valid without an error.
+func (e *Editor) AddRules(ctx context.Context, rules []Rule) (ids []int, res record.Result, err error) {
+	ids = make([]int, len(rules))
+	steps := make([]editStep, len(rules))
+	for i, r := range rules {
+		if len(r.Dormant) > 0 {
+			return ids, res, errDormantInput
+		}
+
+		steps[i], err = e.ruleStep(r, func(edit *settinglist.Edit, r Rule) error {
+			if err := checkOwnKey(edit, &r, 0); err != nil {
+				return err
+			}
+			ids[i] = addRule(edit, r) + 1
+			return nil
+		})
+		if err != nil {
+			return ids, res, err
+		}
 	}
 
-	res, err = e.storeRule(ctx, r, func(edit *settinglist.Edit, r Rule) error {
-		if err := checkOwnKey(edit, &r, 0); err != nil {
-			return err
-		}
-		id = addRule(edit, r) + 1
-		return nil
-	})
-	return id, res, err
+	res, err = e.editAll(ctx, steps)
+	return ids, res, err
 }
 
 // ReplaceRuleIf replaces the rule with this ID in one step. See RemoveRuleIf for isExpected.
 func (e *Editor) ReplaceRuleIf(ctx context.Context, id int, r Rule, isExpected func(*Rule) bool) error {
-	_, err := e.storeRule(ctx, r, func(edit *settinglist.Edit, r Rule) error {
+	step, err := e.ruleStep(r, func(edit *settinglist.Edit, r Rule) error {
 		previous, ok := ruleList.Decode(ruleValue(edit, id))
 		switch {
 		case !ok:
@@ -252,6 +303,11 @@ func (e *Editor) ReplaceRuleIf(ctx context.Context, id int, r Rule, isExpected f
 		ruleList.Set(edit, id-1, r.replacementOf(&previous))
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+
+	_, err = e.edit(ctx, step)
 	return err
 }
 
@@ -263,10 +319,10 @@ func ruleValue(view Reader, id int) []byte {
 	return view.Setting(ruleList.Setting(id - 1))
 }
 
-// storeRule checks a rule, and passes its stored form to write.
-func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*settinglist.Edit, Rule) error) (res record.Result, err error) {
+// ruleStep checks a rule, and returns the step that passes its stored form to write.
+func (e *Editor) ruleStep(r Rule, write func(*settinglist.Edit, Rule) error) (editStep, error) {
 	if err := r.Check(); err != nil {
-		return res, err
+		return nil, err
 	}
 	r.ID = 0
 	r.Prefixes = slices.Clone(r.Prefixes)
@@ -275,13 +331,13 @@ func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*settinglist.
 			continue
 		}
 		if p.Bits() < mappedBits {
-			return res, fmt.Errorf("the prefix %v contains both IPv4 and IPv6 addresses; "+
+			return nil, fmt.Errorf("the prefix %v contains both IPv4 and IPv6 addresses; "+
 				"specify for example 192.0.2.0/24, or 0.0.0.0/0 for all IPv4 addresses",
 				p)
 		}
 		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
 	}
-	return e.edit(ctx, func(edit *settinglist.Edit) error {
+	return func(edit *settinglist.Edit) error {
 		if r.Key != "" && !e.hasKey(edit, r.Key) {
 			if err := tsig.CheckName(r.Key); err != nil {
 				return err
@@ -289,7 +345,7 @@ func (e *Editor) storeRule(ctx context.Context, r Rule, write func(*settinglist.
 			return &NotFoundError{fmt.Sprintf("key %v; add it first: %s", r.Key, suggest.Command("eider key add %v", r.Key))}
 		}
 		return write(edit, r)
-	})
+	}, nil
 }
 
 func (e *Editor) hasKey(view Reader, name record.Name) bool {

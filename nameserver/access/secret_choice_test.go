@@ -55,7 +55,11 @@ func (r replacement) want(text string, err error) {
 
 func (r replacement) putKey(name string, text []byte, replace bool) error {
 	algorithm, minMAC, _ := tsig.ParseAlgorithm("hmac-sha256")
-	_, err := r.storeKey(r.t.Context(), &tsig.Key{Name: record.MustName(name), Algorithm: algorithm, MinMAC: minMAC, Secret: text}, replace)
+	store := r.AddKey
+	if replace {
+		store = r.ReplaceKey
+	}
+	_, err := store(r.t.Context(), &tsig.Key{Name: record.MustName(name), Algorithm: algorithm, MinMAC: minMAC, Secret: text})
 	return err
 }
 

@@ -27,8 +27,8 @@ func formatOps(ops []record.Op) string {
 
 	var text strings.Builder
 	for i, op := range ops {
-		if i >= maxNamedOps && op.Kind != record.OpWriter { // the owner is always named
-			if i == maxNamedOps {
+		if i >= MaxNamedOps && op.Kind != record.OpWriter { // the owner is always named
+			if i == MaxNamedOps {
 				text.WriteString(phrase.AndMore("; ", len(ops)-i))
 			}
 			continue

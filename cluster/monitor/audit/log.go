@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// maxNamedOps is the maximum number of ops of a change that are named; the others are counted.
-	maxNamedOps = 8
+	// MaxNamedOps is the maximum number of ops of a change that are named; the others are counted.
+	MaxNamedOps = 8
 	// errorLogInterval is the minimum interval between logged write errors.
 	errorLogInterval = time.Minute
 	// writeTimeout limits the time that a line waits for space in a pipe, since all changes

@@ -29,7 +29,7 @@ func TestAuditFile(t *testing.T) {
 
 	ctx := operator.WithCaller(t.Context(), operator.Caller{Who: "token ci", Role: callers.Admin, From: "192.0.2.1:5"})
 	owner := record.MustName("a.test.")
-	manyOps := make([]record.Op, maxNamedOps+3)
+	manyOps := make([]record.Op, MaxNamedOps+3)
 	for i := range manyOps {
 		manyOps[i] = record.Op{Kind: record.OpRemoveName, Name: owner}
 	}

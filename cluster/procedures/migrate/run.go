@@ -5,17 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
@@ -87,46 +83,6 @@ func (im *Importer) countZone(note string) {
 // retry calls do until the cluster has a leader, for up to RetryFor.
 func (im *Importer) retry(ctx context.Context, do func(context.Context) error) error {
 	return sleep.Retry(ctx, retryPause, im.RetryFor, operator.LacksLeader, func() error { return do(ctx) })
-}
-
-func (im *Importer) addKeys(ctx context.Context) error {
-	for _, k := range im.keys {
-		if k.conflicts {
-			text := "the cluster has a key of this name with a different secret, which is unchanged"
-			if len(k.skippedRules) > 0 {
-				text += fmt.Sprintf("; after replacing it, add its %s: %s",
-					phrase.Count(len(k.skippedRules), "access rule"),
-					strings.Join(k.skippedRules[:min(len(k.skippedRules), maxShown)], "; "))
-			}
-			im.fail("key "+k.key.Name.String(), errors.New(text))
-		}
-		if k.exists {
-			continue
-		}
-		err := im.retry(ctx, func(ctx context.Context) error {
-			_, err := im.Node.AddKey(ctx, client.Key{Name: k.key.Name.String(), Algorithm: k.key.Algorithm, Secret: k.key.Secret})
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("key %s: %w", k.key.Name, err)
-		}
-		im.result.Keys++
-	}
-	return nil
-}
-
-func (im *Importer) addRules(ctx context.Context) error {
-	for _, r := range im.rules {
-		err := im.retry(ctx, func(ctx context.Context) error {
-			_, err := im.Node.AddRule(ctx, r)
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("rule %s: %w", audit.RuleText(&r), err)
-		}
-		im.result.Rules++
-	}
-	return nil
 }
 
 // newChange returns a change with a random ID, which makes retries safe.
