@@ -188,12 +188,12 @@ const placeholderSOAReason = "its EXPIRE is 0, since the zone was never transfer
 func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *IncompatibleRRset {
 	for _, data := range set.Data {
 		if set.Type == record.TypeSOA && record.IsPlaceholderSOA(data) && !draft.IsPlaceholder(view, z) {
-			return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Name.String(), Type: "SOA", Why: placeholderSOAReason}
+			return &IncompatibleRRset{Zone: z.Apex.String(), Name: set.Name.String(), Type: "SOA", Why: placeholderSOAReason}
 		}
 		if reason := secondary.Uncomputed(set.Name, set.Type, data); reason != "" {
 			return &IncompatibleRRset{
 				Zone:      z.Apex.String(),
-				Owner:     set.Name.String(),
+				Name:      set.Name.String(),
 				Type:      zonefile.TypeString(set.Type),
 				Why:       reason,
 				NoAddress: true,
@@ -202,7 +202,7 @@ func asIncompatible(view *store.View, z record.Zone, set *record.RRset) *Incompa
 	}
 
 	if t, reason := incompatibility(set); reason != "" {
-		return &IncompatibleRRset{Zone: z.Apex.String(), Owner: set.Name.String(), Type: zonefile.TypeString(t), Why: reason}
+		return &IncompatibleRRset{Zone: z.Apex.String(), Name: set.Name.String(), Type: zonefile.TypeString(t), Why: reason}
 	}
 	return nil
 }

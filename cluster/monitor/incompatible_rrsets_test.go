@@ -87,7 +87,7 @@ func TestAdviceForIncompatibleRRset(t *testing.T) {
 	for rrType, want := range map[string]string{"SOA": "`eider zone replace q.test. FILE`", "A": "correct or remove the record"} {
 		var problems problemList
 		var n NodeStatus
-		n.Incompatible = []IncompatibleRRset{{Zone: "q.test.", Owner: "q.test.", Type: rrType}}
+		n.Incompatible = []IncompatibleRRset{{Zone: "q.test.", Name: "q.test.", Type: rrType}}
 		problems.addTransfers(&n)
 		require.Len(t, problems, 1, rrType)
 		assert.Contains(t, problems[0].Next, want, rrType)

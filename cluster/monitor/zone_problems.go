@@ -133,7 +133,7 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 	}
 	l.addKeyDifferences(n)
 	for _, u := range n.Incompatible {
-		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Owner, u.Type, u.Why)
+		cause := fmt.Sprintf("secondaries may refuse zone %s because of %s %s: %s", u.Zone, u.Name, u.Type, u.Why)
 		if u.NoAddress {
 			cause = fmt.Sprintf("zone %s: %s", u.Zone, u.Why)
 		}
@@ -144,7 +144,7 @@ func (l *problemList) addTransfers(n *NodeStatus) {
 		}
 		l.add(codeZoneIncompatible, Problem{
 			Zone: u.Zone, Cause: cause,
-			Next: fmt.Sprintf("%s; `%s` shows it", remedy, suggest.Command("eider record show %v", u.Owner)),
+			Next: fmt.Sprintf("%s; `%s` shows it", remedy, suggest.Command("eider record show %v", u.Name)),
 		})
 	}
 }

@@ -167,9 +167,9 @@ func (f facts) applyLines(e *history.ChangeEntry, sign string, ownerships facts)
 	}
 	for _, l := range e.Attributes {
 		if l.Sign == sign && l.RData == "" {
-			apply(fact{e.Zone, commentFact, l.Owner, l.Type, l.Comment}, attributes{}, true)
+			apply(fact{e.Zone, commentFact, l.Name, l.Type, l.Comment}, attributes{}, true)
 		} else if l.Sign == sign {
-			apply(fact{e.Zone, disabledFact, l.Owner, l.Type, l.RData}, newAttributes(0, l.OwnerID, l.Expires), l.Disabled)
+			apply(fact{e.Zone, disabledFact, l.Name, l.Type, l.RData}, newAttributes(0, l.OwnerID, l.Expires), l.Disabled)
 		}
 	}
 }

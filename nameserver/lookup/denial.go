@@ -170,5 +170,5 @@ func (a *Answer) addDenial(t record.Type, owner []byte, set record.Set) {
 	if wire == nil {
 		return
 	}
-	a.Authority = append(a.Authority, Entry{Owner: wireFromKey(wire, owner), Tail: -1, Type: t, TTL: set.TTL(), Set: set, Sigs: true})
+	a.Authority = append(a.Authority, Entry{Name: wireFromKey(wire, owner), Tail: -1, Type: t, TTL: set.TTL(), Set: set, Sigs: true})
 }

@@ -74,8 +74,8 @@ func (o Outcome) String() string {
 
 // Entry is one RRset of a section.
 type Entry struct {
-	Owner    []byte // uncompressed wire form, in the case of the question or of the rdata that led to it
-	Tail     int    // if Owner is Question.Name[Tail:], that offset, for name compression; otherwise -1
+	Name     []byte // uncompressed wire form, in the case of the question or of the rdata that led to it
+	Tail     int    // if Name is Question.Name[Tail:], that offset, for name compression; otherwise -1
 	Type     record.Type
 	TTL      uint32     // in seconds, for the records and their signatures
 	Set      record.Set // nil for a synthesized CNAME, whose rdata is Target
@@ -195,7 +195,7 @@ func (a *Answer) allocName(n int) []byte {
 // newEntry returns an Entry for set, whose owner is the ancestor of the current name with the given
 // label count.
 func (a *Answer) newEntry(labels int, t record.Type, set record.Set, sigs bool) Entry {
-	e := Entry{Owner: a.name.ancestorWire(labels), Tail: -1, Type: t, TTL: set.TTL(), Set: set, Sigs: sigs}
+	e := Entry{Name: a.name.ancestorWire(labels), Tail: -1, Type: t, TTL: set.TTL(), Set: set, Sigs: sigs}
 	if a.name.isQuestion {
 		e.Tail = a.name.ancestorOffset(labels)
 	}

@@ -76,7 +76,7 @@ func (a *Answer) addAddresses(r Reader, q *Question, zone uint32, required bool)
 			return true
 		}
 		a.Additional = append(a.Additional, Entry{
-			Owner: a.nsName.wire, Tail: -1, Type: t,
+			Name: a.nsName.wire, Tail: -1, Type: t,
 			TTL: set.TTL(), Set: set, Sigs: q.DNSSEC, Required: required,
 		})
 	}

@@ -38,7 +38,7 @@ func Resolve(r Reader, q *Question, a *Answer) {
 // hasRRset reports whether the answer section already contains an RRset.
 func (a *Answer) hasRRset(owner []byte, t record.Type) bool {
 	for i := range a.Answer {
-		if a.Answer[i].Type == t && record.EqualFold(a.Answer[i].Owner, owner) {
+		if a.Answer[i].Type == t && record.EqualFold(a.Answer[i].Name, owner) {
 			return true
 		}
 	}
@@ -372,7 +372,7 @@ func (a *Answer) applyDNAME(q *Question, set record.Set, depth int) (target []by
 	if q.Type == record.TypeCNAME || q.Type == record.TypeANY {
 		return nil // the alias was requested
 	}
-	if isSubdomain(newSuffix, cname.Owner[prefixLen:]) {
+	if isSubdomain(newSuffix, cname.Name[prefixLen:]) {
 		a.Outcome = Chain // a DNAME that points to itself or below would be followed forever
 		return nil
 	}

@@ -110,7 +110,7 @@ func (b *Builder) writeRRset(e *lookup.Entry, section int) bool {
 // writeRecords writes and counts the records of e. After false, the caller must undo both.
 func (b *Builder) writeRecords(e *lookup.Entry, section int) bool {
 	owner := ownerRef{entry: e}
-	if e.Tail >= 0 && len(e.Owner) > 1 {
+	if e.Tail >= 0 && len(e.Name) > 1 {
 		owner.pointer = pointerMark | uint16(HeaderSize+e.Tail) // the owner is a suffix of the question's name
 	}
 
@@ -158,10 +158,10 @@ func (b *Builder) writeRecord(owner *ownerRef, t record.Type, ttl uint32, rdata 
 	switch {
 	case owner.pointer != 0:
 		b.Buf = append(b.Buf, byte(owner.pointer>>8), byte(owner.pointer))
-	case len(owner.entry.Owner) == 1: // the root
+	case len(owner.entry.Name) == 1: // the root
 		b.Buf = append(b.Buf, 0)
 	default:
-		b.Buf = b.names.append(b.Buf, owner.entry.Owner)
+		b.Buf = b.names.append(b.Buf, owner.entry.Name)
 		if b.Buf[start] >= pointerMark>>8 { // the whole name became a pointer
 			owner.pointer = binary.BigEndian.Uint16(b.Buf[start:])
 		} else if start <= maxPointer {

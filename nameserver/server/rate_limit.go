@@ -75,7 +75,7 @@ func (r *responder) limitAnswer(s *scratch, t Transport) limitAction {
 		key = binary.BigEndian.AppendUint32(key, a.Zone())
 		return r.limit(s, kindNegative, key, slip)
 	case lookup.Referral:
-		return r.limit(s, kindReferral, appendFolded(key, a.Authority[0].Owner), slip)
+		return r.limit(s, kindReferral, appendFolded(key, a.Authority[0].Name), slip)
 	}
 
 	if at := a.Synthesis; at >= 0 { // a wildcard synthesizes a name for every query

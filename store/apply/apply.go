@@ -270,7 +270,7 @@ func (b *batchState) applyOp(op *record.Op) error {
 	if b.beforeOp != nil {
 		b.beforeOp(op)
 	}
-	if !op.Name.Valid() && op.Kind.NeedsOwner() {
+	if !op.Name.Valid() && op.Kind.NeedsName() {
 		return refuse(record.ReasonOpWithoutOwner, op.Kind)
 	}
 

@@ -194,14 +194,14 @@ type trackedTree struct {
 }
 
 func (t *trackedTree) Put(key, val []byte) {
-	t.written.Note(key)
+	t.written.Record(key)
 	t.Tree.Put(key, val)
 }
 
 func (t *trackedTree) Delete(key []byte) bool {
 	had := t.Tree.Delete(key)
 	if had {
-		t.written.Note(key)
+		t.written.Record(key)
 	}
 	return had
 }
@@ -210,13 +210,13 @@ func (t *trackedTree) Delete(key []byte) bool {
 func (t *trackedTree) Drop(key []byte) bool {
 	had := t.Tree.Drop(key)
 	if had {
-		t.written.Note(key)
+		t.written.Record(key)
 	}
 	return had
 }
 
 // PutRun stores RRsets of the load that written tracks.
 func (t *trackedTree) PutRun(items []btree.Item) {
-	t.written.NoteLoaded(len(items))
+	t.written.RecordLoaded(len(items))
 	t.Tree.PutRun(items)
 }

@@ -222,7 +222,7 @@ func (cs *confirmationStore) commentsSince(z *zoneState, before *btree.Node) (li
 			}
 			_, name, t, _ := keyformat.SplitSet(key)
 			owner, _ := record.NameFromKey(name)
-			list = append(list, record.UnconfirmedAnnotation{Owner: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
+			list = append(list, record.UnconfirmedAnnotation{Name: owner.String(), Type: t, Was: bytes.Clone(old), Is: bytes.Clone(val)})
 			return nil
 		})
 	}

@@ -129,8 +129,8 @@ func (k OpKind) ChangesRecords() bool { return k <= OpReplaceRRset }
 // IsLoad reports whether an op of this kind is a step of a load, and has a Load.
 func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) || k == OpLoadSets }
 
-// NeedsOwner reports whether an op of this kind is refused without a valid Name.
-func (k OpKind) NeedsOwner() bool {
+// NeedsName reports whether an op of this kind is refused without a valid Name.
+func (k OpKind) NeedsName() bool {
 	switch k {
 	case OpLoadAdd, OpLoadCommit, OpLoadAbort, OpSetting:
 		return false

@@ -59,10 +59,10 @@ type UnconfirmedZone struct {
 // UnconfirmedAnnotation holds the comments and disabled records of an RRset before and after an unconfirmed
 // change. Each value is an encoded Annotation, or nil.
 type UnconfirmedAnnotation struct {
-	Owner string `json:"owner"`
-	Type  Type   `json:"type"`
-	Was   []byte `json:"was,omitempty"`
-	Is    []byte `json:"is,omitempty"`
+	Name string `json:"owner"`
+	Type Type   `json:"type"`
+	Was  []byte `json:"was,omitempty"`
+	Is   []byte `json:"is,omitempty"`
 }
 
 // UnconfirmedSetting holds a zone setting before and after an unconfirmed change. nil means unset.

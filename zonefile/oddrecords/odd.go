@@ -17,10 +17,10 @@ import (
 
 // Form is a record in wire format.
 type Form struct {
-	Owner string // relative to the zone apex; "@" is the apex
-	Type  record.Type
-	Data  []byte // names are uncompressed; Here is a placeholder for the apex
-	What  string // describes the unusual field
+	Name string // relative to the zone apex; "@" is the apex
+	Type record.Type
+	Data []byte // names are uncompressed; Here is a placeholder for the apex
+	What string // describes the unusual field
 }
 
 // Here is the placeholder for the apex at the end of a name in Form.Data.
@@ -29,17 +29,17 @@ const Here = "\x05-here\x00"
 // In returns the owner and RDATA of the record in the zone with the given apex.
 func (f Form) In(apex record.Name) (owner record.Name, data []byte) {
 	owner = apex
-	if f.Owner != "@" {
-		owner = record.MustName(f.Owner + "." + apex.String())
+	if f.Name != "@" {
+		owner = record.MustName(f.Name + "." + apex.String())
 	}
 	return owner, bytes.ReplaceAll(f.Data, []byte(Here), []byte(apex))
 }
 
 func (f Form) String() string {
-	return fmt.Sprintf("%s %v %x (%s)", f.Owner, f.Type, f.Data, f.What)
+	return fmt.Sprintf("%s %v %x (%s)", f.Name, f.Type, f.Data, f.What)
 }
 
-// Owner is the default owner name.
+// Name is the default owner name.
 const Owner = "odd"
 
 // piece is a described value of a field or of the whole RDATA.
@@ -72,7 +72,7 @@ func (l *layout) form(what string, with map[int][]byte) Form {
 			data = append(data, p.good...)
 		}
 	}
-	return Form{Owner: Owner, Type: l.t, Data: data, What: what}
+	return Form{Name: Owner, Type: l.t, Data: data, What: what}
 }
 
 // forms returns the ordinary record, one record for each unusual value of each field, and records
@@ -87,35 +87,35 @@ func (l *layout) forms() []Form {
 	}
 
 	for _, w := range l.whole {
-		all = append(all, Form{Owner: Owner, Type: l.t, Data: w.data, What: w.desc})
+		all = append(all, Form{Name: Owner, Type: l.t, Data: w.data, What: w.desc})
 	}
 	for _, owner := range l.owners {
 		f := good
-		f.Owner = owner
+		f.Name = owner
 		f.What = "good, at " + owner
 		all = append(all, f)
 	}
 
-	all = append(all, Form{Owner: Owner, Type: l.t, What: "no rdata"})
+	all = append(all, Form{Name: Owner, Type: l.t, What: "no rdata"})
 	for end := 1; end < len(good.Data); end++ {
 		isInMiddle := end > 4 && end < len(good.Data)-2
 		if len(good.Data) > 12 && isInMiddle && end%7 != 0 {
 			continue // sample only some offsets in long RDATA
 		}
 		all = append(all, Form{
-			Owner: Owner,
-			Type:  l.t,
-			Data:  good.Data[:end],
-			What:  fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data)),
+			Name: Owner,
+			Type: l.t,
+			Data: good.Data[:end],
+			What: fmt.Sprintf("truncated to %d of %d octets", end, len(good.Data)),
 		})
 	}
 
 	for _, more := range [][]byte{{0}, {0xff}, {3, 'a', 'b', 'c'}} {
 		all = append(all, Form{
-			Owner: Owner,
-			Type:  l.t,
-			Data:  append(slices.Clone(good.Data), more...),
-			What:  fmt.Sprintf("trailing data %x", more),
+			Name: Owner,
+			Type: l.t,
+			Data: append(slices.Clone(good.Data), more...),
+			What: fmt.Sprintf("trailing data %x", more),
 		})
 	}
 	return all
@@ -189,7 +189,7 @@ func mutate(r *rand.Rand, f Form) Form {
 	return f
 }
 
-func (f *Form) key() string { return fmt.Sprintf("%s %d %s", f.Owner, f.Type, f.Data) }
+func (f *Form) key() string { return fmt.Sprintf("%s %d %s", f.Name, f.Type, f.Data) }
 
 func distinct(list []Form) []Form {
 	seen := map[string]bool{}

@@ -33,7 +33,7 @@ func TestSome(t *testing.T) {
 
 // In appends the apex to the owner and substitutes it for Here.
 func TestIn(t *testing.T) {
-	f := Form{Owner: "a.b", Type: record.TypeCNAME, Data: []byte("\x01x" + Here)}
+	f := Form{Name: "a.b", Type: record.TypeCNAME, Data: []byte("\x01x" + Here)}
 	if owner, data := f.In("\x01z\x00"); owner != "\x01a\x01b\x01z\x00" || string(data) != "\x01x\x01z\x00" {
 		t.Errorf("In = %q, %q; want the owner a.b.z. and the target x.z. in wire format", owner, data)
 	}

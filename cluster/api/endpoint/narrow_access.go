@@ -190,7 +190,7 @@ func hideOtherNames(view store.Reader, e *history.ChangeEntry) {
 	}
 	e.Warnings = nil // they name the records that refer to a changed one
 	e.Changes = slices.DeleteFunc(e.Changes, func(l history.DiffLine) bool { return isHidden(l.Name, l.Type) })
-	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Owner, l.Type) })
+	e.Attributes = slices.DeleteFunc(e.Attributes, func(l history.AttributeLine) bool { return isHidden(l.Name, l.Type) })
 
 	v := view.(*restrictedView)
 	for i := range e.Changes {

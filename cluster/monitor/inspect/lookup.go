@@ -52,7 +52,7 @@ func (r NodeResponse) IsRefused() bool { return r.Rcode == message.RcodeName(mes
 // ResponseRecord is a record of a response.
 type ResponseRecord struct {
 	Section string `json:"section"` // answer, authority or additional
-	Owner   string `json:"owner"`
+	Name    string `json:"owner"`
 	TTL     uint32 `json:"ttl"`
 	Type    string `json:"type"`
 	RData   string `json:"rdata"`

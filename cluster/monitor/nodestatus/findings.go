@@ -192,10 +192,10 @@ type HTTPSStatus struct {
 // by PowerDNS. Others were stored by an earlier release, transferred from a primary or loaded
 // leniently.
 type IncompatibleRRset struct {
-	Zone  string `json:"zone"`
-	Owner string `json:"owner"`
-	Type  string `json:"type"`
-	Why   string `json:"why"`
+	Zone string `json:"zone"`
+	Name string `json:"owner"`
+	Type string `json:"type"`
+	Why  string `json:"why"`
 	// NoAddress means that the primary computes addresses from this record, and Eider cannot: the
 	// name has no address.
 	NoAddress bool `json:"no_address,omitempty"`

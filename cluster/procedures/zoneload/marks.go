@@ -106,7 +106,7 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 		"to add one permanently, remove its mark", skipped)
 	plan.warnOf("these records get no lease, since their removal would invalidate the signatures of the file: %s", permanent)
 	plan.warnOf("ignored marks that may remain from deleted lines, since the RRset has no record with a lease or that owner: %s", misplaced)
-	plan.claim(added, zone.Level)
+	plan.planOwnerships(added, zone.Level)
 	return plan
 }
 
@@ -139,8 +139,8 @@ func (p *MarkPlan) adopt(marked markedRecord, current record.Ownership) {
 	}
 }
 
-// claim plans the ownerships of the added records, in a cluster at a feature level.
-func (p *MarkPlan) claim(added []markedRecord, level uint16) {
+// planOwnerships plans the ownerships of the added records, in a cluster at a feature level.
+func (p *MarkPlan) planOwnerships(added []markedRecord, level uint16) {
 	size := 0
 	for i, r := range added {
 		op := record.OwnershipIfNew(p.apex, r.name, r.t, r.Ownership)

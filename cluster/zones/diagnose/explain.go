@@ -40,7 +40,7 @@ type ExplainedAnswer struct {
 
 // ExplainedRecord is a record of a response.
 type ExplainedRecord struct {
-	Owner string `json:"owner"`
+	Name  string `json:"owner"`
 	TTL   uint32 `json:"ttl"`
 	Type  string `json:"type"`
 	RData string `json:"rdata"`
@@ -117,7 +117,7 @@ func explainRecords(visible clientAccess, answer *lookup.Answer, viewName string
 	records := []ExplainedRecord{}
 	for i := range answer.Answer {
 		entry := &answer.Answer[i]
-		owner := record.Name(entry.Owner)
+		owner := record.Name(entry.Name)
 
 		data := [][]byte{entry.Target}
 		if entry.Set != nil {
@@ -129,7 +129,7 @@ func explainRecords(visible clientAccess, answer *lookup.Answer, viewName string
 
 		for _, rdata := range data {
 			records = append(records, ExplainedRecord{
-				Owner: owner.String(),
+				Name:  owner.String(),
 				TTL:   entry.TTL,
 				Type:  zonefile.TypeString(entry.Type),
 				RData: zonefile.FormatRData(entry.Type, rdata),

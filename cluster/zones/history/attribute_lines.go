@@ -14,7 +14,7 @@ import (
 // record with its attributes, or a comment of an RRset.
 type AttributeLine struct {
 	Sign     string         `json:"sign"` // "-" before, "+" after
-	Owner    string         `json:"owner"`
+	Name     string         `json:"owner"`
 	TTL      *uint32        `json:"ttl,omitempty"` // of a disabled record, if it has changed
 	Type     string         `json:"type"`
 	RData    string         `json:"rdata,omitempty"`
@@ -100,7 +100,7 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 		r := recordOf(record.RRset{Name: a.Name, Type: a.Type}, rdata)
 		r.setOwnership(this.Ownerships.Of(a.Type, rdata))
 
-		line := AttributeLine{Sign: sign, Owner: r.Name, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires}
+		line := AttributeLine{Sign: sign, Name: r.Name, Type: r.Type, RData: r.RData, OwnerID: r.OwnerID, Expires: r.Expires}
 		line.Disabled = record.HasRData(a.Type, this.Annotation.Disabled, rdata)
 		if line.Disabled && changedTTL {
 			line.TTL = &this.Annotation.TTL
@@ -110,7 +110,7 @@ func appendAttributeLines(lines []AttributeLine, sign string, a *store.Attribute
 
 	for _, c := range this.Annotation.UserComments() {
 		if !slices.Contains(other.Annotation.Comments, c) {
-			lines = append(lines, AttributeLine{Sign: sign, Owner: a.Name.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})
+			lines = append(lines, AttributeLine{Sign: sign, Name: a.Name.String(), Type: zonefile.TypeString(a.Type), Comment: c.Text})
 		}
 	}
 	return lines

@@ -115,7 +115,7 @@ func (e *ChangeEntry) Summarize() {
 	sets = slices.Compact(sets)
 	served := len(sets)
 	for _, l := range e.Attributes {
-		sets = append(sets, l.Owner+" "+l.Type)
+		sets = append(sets, l.Name+" "+l.Type)
 	}
 	slices.Sort(sets)
 	sets = slices.Compact(sets)

@@ -353,7 +353,7 @@ type contentUndo struct {
 func (c *contentUndo) addReleasedComments() nameSet {
 	names := nameSet{}
 	for _, n := range c.effects.Annotations {
-		name, err := record.ParseName(n.Owner)
+		name, err := record.ParseName(n.Name)
 		if err != nil {
 			continue
 		}

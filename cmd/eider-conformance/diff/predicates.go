@@ -100,7 +100,7 @@ func (c *Case) hasCompleteRRsets() bool {
 func groupRRsets(rrs []Record) map[string][]string {
 	m := make(map[string][]string)
 	for _, rr := range rrs {
-		key := fmt.Sprintf("%s|%d", rr.Owner, rr.Type)
+		key := fmt.Sprintf("%s|%d", rr.Name, rr.Type)
 		if rr.Type == dns.TypeRRSIG && len(rr.Data) > 2 {
 			key += fmt.Sprintf("|%x", rr.Data[:2])
 		}
@@ -159,10 +159,10 @@ func (c *Case) aliasCrossesZones() bool {
 	ours := c.Ours.Aliases()
 	theirs := c.Theirs.Aliases()
 	for i := range min(len(ours), len(theirs)) {
-		if ours[i].Owner != theirs[i].Owner || ours[i].Data != theirs[i].Data {
+		if ours[i].Name != theirs[i].Name || ours[i].Data != theirs[i].Data {
 			return false
 		}
-		if to := c.authoritativeZone(ours[i].Data); to != "" && to != c.authoritativeZone(ours[i].Owner) {
+		if to := c.authoritativeZone(ours[i].Data); to != "" && to != c.authoritativeZone(ours[i].Name) {
 			return true
 		}
 	}
@@ -308,11 +308,11 @@ func (c *Case) addsOnlySynthesizedGlue() bool {
 	ours := c.Ours.Glue()
 	theirs := c.Theirs.Glue()
 	for _, rr := range c.Theirs.Sections[Additional] {
-		if len(rr.Owner) > 2 && rr.Owner[:2] == star {
+		if len(rr.Name) > 2 && rr.Name[:2] == star {
 			continue // Knot sometimes keeps the wildcard as the owner
 		}
 		for _, z := range c.Zones {
-			if slices.Contains(z.Types[rr.Owner], rr.Type) && !slices.Contains(ours, rr.Key()) && slices.Contains(theirs, rr.Key()) {
+			if slices.Contains(z.Types[rr.Name], rr.Type) && !slices.Contains(ours, rr.Key()) && slices.Contains(theirs, rr.Key()) {
 				return false
 			}
 		}

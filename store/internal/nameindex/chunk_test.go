@@ -47,13 +47,13 @@ func TestChangedBucketsReturnToBlocks(t *testing.T) {
 
 	for round, step := range steps {
 		apex := record.MustName(fmt.Sprintf("z%d.test.", step.zone))
-		written.Note(apex.AppendKey([]byte{keyformat.Zone}))
+		written.Record(apex.AppendKey([]byte{keyformat.Zone}))
 		tr.Put(apex.AppendKey([]byte{keyformat.Zone}), binary.BigEndian.AppendUint32(nil, step.zone))
 
 		for range step.changes {
 			name := record.MustName(fmt.Sprintf("n%d.%s", rnd.IntN(5000), apex))
 			key := keyformat.AppendSet(nil, keyformat.RRset, step.zone, name.Key(), record.TypeA)
-			written.Note(key)
+			written.Record(key)
 			if step.deletes {
 				tr.Delete(key)
 			} else {

@@ -111,8 +111,8 @@ type movedContent struct {
 	apex []byte // key
 }
 
-// Note records a written key. For an RRset it records the name.
-func (w *Written) Note(key []byte) {
+// Record records a written key. For an RRset it records the name.
+func (w *Written) Record(key []byte) {
 	switch {
 	case len(key) >= keyformat.IDLen+3 && key[0] == keyformat.RRset:
 		if w.load != 0 && binary.BigEndian.Uint32(key[1:]) == w.load {
@@ -143,8 +143,8 @@ func (w *Written) add(key []byte) {
 	w.ends = append(w.ends, len(w.keys))
 }
 
-// NoteLoaded records that a number of keys were written to the load.
-func (w *Written) NoteLoaded(keys int) { w.loaded += keys }
+// RecordLoaded records that a number of keys were written to the load.
+func (w *Written) RecordLoaded(keys int) { w.loaded += keys }
 
 // Loading records that further writes to the content id belong to a load.
 func (w *Written) Loading(id uint32) { w.load = id }

@@ -23,7 +23,7 @@ func TestIndexMatchesTree(t *testing.T) {
 	tr := btree.New()
 	ix := New()
 	w := new(Written)
-	put := func(key, val []byte) { w.Note(key); tr.Put(key, val) }
+	put := func(key, val []byte) { w.Record(key); tr.Put(key, val) }
 	apexes := []string{"a.test.", "b.a.test.", "test."}
 	ids := []uint32{1, 2, 3}
 	next := uint32(4)
@@ -37,13 +37,13 @@ func TestIndexMatchesTree(t *testing.T) {
 			switch rnd.IntN(30) {
 			case 0: // delete the zone and its content
 				w.Drop(id)
-				w.Note(zone)
+				w.Record(zone)
 				tr.Delete(zone)
 				tr.DeleteRange(keyformat.AppendID(nil, keyformat.RRset, id), keyformat.AppendID(nil, keyformat.RRset, id+1))
 				ids[i] = next // IDs are never reused
 				next++
 			case 1, 2, 3:
-				w.Note(key)
+				w.Record(key)
 				tr.Delete(key)
 			default:
 				put(zone, binary.BigEndian.AppendUint32(nil, id))

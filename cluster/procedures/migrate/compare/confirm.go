@@ -179,7 +179,7 @@ func (w *worker) hasTwoSerials(i int) bool {
 			found[k] = findSOA(r.Sections[reply.Authority])
 		}
 	}
-	if found[0] == nil || found[1] == nil || found[0][0].Owner != found[1][0].Owner {
+	if found[0] == nil || found[1] == nil || found[0][0].Name != found[1][0].Name {
 		return false
 	}
 	a := found[0][0].Data

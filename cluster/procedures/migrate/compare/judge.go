@@ -116,7 +116,7 @@ func (p *replyPair) stopsAtAlias(r *reply.Reply) bool {
 	}
 
 	isRequestedDNAME := func(rr reply.Record) bool {
-		return rr.Type == dns.TypeDNAME && rr.Owner == aliases[len(aliases)-1].Data
+		return rr.Type == dns.TypeDNAME && rr.Name == aliases[len(aliases)-1].Data
 	}
 	if p.q.Type == dns.TypeDNAME && slices.ContainsFunc(r.Sections[reply.Answer], isRequestedDNAME) {
 		return false
@@ -136,7 +136,7 @@ func sameSets(a, b *reply.Reply) bool {
 	of := func(rrs []reply.Record) map[string][]reply.Record {
 		sets := make(map[string][]reply.Record)
 		for _, rr := range rrs {
-			key := rr.Owner + string(rune(rr.Type))
+			key := rr.Name + string(rune(rr.Type))
 			sets[key] = append(sets[key], rr)
 		}
 		return sets
@@ -250,7 +250,7 @@ func (p *replyPair) denial() result {
 	a := findSOA(p.a.Sections[reply.Authority])
 	b := findSOA(p.b.Sections[reply.Authority])
 	switch {
-	case len(a) != len(b) || (len(a) > 0 && a[0].Owner != b[0].Owner):
+	case len(a) != len(b) || (len(a) > 0 && a[0].Name != b[0].Name):
 		return result{cause: Denial}
 	case len(a) == 0:
 		return result{}

@@ -74,7 +74,7 @@ func parseSignatures(rrs []reply.Record, now time.Time) (s signatureInfo) {
 		if rr.Type != dns.TypeRRSIG || !ok {
 			continue
 		}
-		rrset := rr.Owner + sig.Covered.String()
+		rrset := rr.Name + sig.Covered.String()
 		if isSigningType(typeCovered(rr)) {
 			rrset = "proof"
 		}

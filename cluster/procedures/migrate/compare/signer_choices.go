@@ -33,7 +33,7 @@ func (p *replyPair) onlyOneHasSignerRecords() bool {
 		return false
 	}
 
-	isApex := len(soa) > 0 && soa[0].Owner == answer[0].Owner
+	isApex := len(soa) > 0 && soa[0].Name == answer[0].Name
 	isUnsigned := p.q.DO && !without.Has(reply.Authority, dns.TypeRRSIG)
 	return isApex && !isUnsigned && !slices.ContainsFunc(answer, deletesDS)
 }
@@ -146,7 +146,7 @@ func normalizeDenials(rrs []reply.Record) (chain chainParameters, denials []stri
 			d.TypeBitMap = required(d.TypeBitMap)
 			chain = chainParameters{d.Hash, d.Flags&1 != 0, d.Iterations, d.Salt}
 		}
-		denials = append(denials, rr.Owner+parsed.String())
+		denials = append(denials, rr.Name+parsed.String())
 	}
 	slices.Sort(denials)
 	return chain, denials

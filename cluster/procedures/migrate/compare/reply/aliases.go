@@ -21,13 +21,13 @@ func (r *Reply) Aliases() (out []Record) {
 func (r *Reply) Loop() bool {
 	seen := make(map[string]bool)
 	for _, a := range r.Aliases() {
-		seen[a.Owner] = true
+		seen[a.Name] = true
 		if seen[a.Data] {
 			return true
 		}
 		for _, d := range r.Sections[Answer] {
-			redirected := d.Type == dns.TypeDNAME && a.Owner != d.Owner && IsSubdomain(a.Owner, d.Owner)
-			if redirected && IsSubdomain(a.Data, d.Owner) && IsSubdomain(d.Data, d.Owner) {
+			redirected := d.Type == dns.TypeDNAME && a.Name != d.Name && IsSubdomain(a.Name, d.Name)
+			if redirected && IsSubdomain(a.Data, d.Name) && IsSubdomain(d.Data, d.Name) {
 				return true
 			}
 		}
@@ -52,7 +52,7 @@ func SamePath(a, b *Reply) bool {
 	x := a.Aliases()
 	y := b.Aliases()
 	for i := range min(len(x), len(y)) {
-		if x[i].Owner != y[i].Owner || x[i].Data != y[i].Data {
+		if x[i].Name != y[i].Name || x[i].Data != y[i].Data {
 			return false
 		}
 	}

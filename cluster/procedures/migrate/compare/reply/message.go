@@ -14,7 +14,7 @@ import (
 
 // Record is a record in a normalized form: names are uncompressed and in lower case.
 type Record struct {
-	Owner string // wire form
+	Name  string // wire form
 	Type  uint16
 	Class uint16
 	TTL   uint32
@@ -95,7 +95,7 @@ func Parse(p []byte) (*Reply, error) {
 }
 
 func (r *Reply) record(p []byte, at int) (rr Record, end int, err error) {
-	if rr.Owner, at, err = ReadName(p, at); err != nil {
+	if rr.Name, at, err = ReadName(p, at); err != nil {
 		return rr, 0, err
 	}
 	if at+10 > len(p) {

@@ -70,7 +70,7 @@ func DifferingParts(a, b *Reply) (parts []Part) {
 
 // Key returns the record as a string, for comparisons.
 func (rr Record) Key() string {
-	return fmt.Sprintf("%s|%d|%d|%d|%s", rr.Owner, rr.Type, rr.Class, rr.TTL, rr.Data)
+	return fmt.Sprintf("%s|%d|%d|%d|%s", rr.Name, rr.Type, rr.Class, rr.TTL, rr.Data)
 }
 
 // Multiset returns the records as sorted strings, for comparing sections.
@@ -90,7 +90,7 @@ func (r *Reply) Referral() (cut string, ok bool) {
 		case dns.TypeSOA:
 			return "", false
 		case dns.TypeNS:
-			cut = rr.Owner
+			cut = rr.Name
 			ok = true
 		}
 	}
@@ -106,7 +106,7 @@ func (r *Reply) Glue() []string {
 	}
 	var out []string
 	for _, rr := range r.Sections[Additional] {
-		if (rr.Type == dns.TypeA || rr.Type == dns.TypeAAAA) && IsSubdomain(rr.Owner, cut) {
+		if (rr.Type == dns.TypeA || rr.Type == dns.TypeAAAA) && IsSubdomain(rr.Name, cut) {
 			out = append(out, rr.Key())
 		}
 	}
@@ -146,9 +146,9 @@ func Validate(qname string, qtype uint16, r *Reply) string {
 	for _, rr := range r.Sections[Answer] {
 		switch {
 		case rr.Type == dns.TypeRRSIG:
-		case rr.Type == dns.TypeDNAME && IsSubdomain(at, rr.Owner) && at != rr.Owner:
-		case rr.Owner != at:
-			return fmt.Sprintf("%q is not the target of the aliases", rr.Owner)
+		case rr.Type == dns.TypeDNAME && IsSubdomain(at, rr.Name) && at != rr.Name:
+		case rr.Name != at:
+			return fmt.Sprintf("%q is not the target of the aliases", rr.Name)
 		case rr.Type == dns.TypeCNAME && qtype != dns.TypeCNAME:
 			if answered {
 				return "an alias follows the answer"

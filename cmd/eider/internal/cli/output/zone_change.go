@@ -59,14 +59,14 @@ func formatDiffLines(e *history.ChangeEntry) (lines []string) {
 	}
 
 	for _, l := range e.Attributes {
-		text := l.Sign + " " + l.Owner + " " + l.Type
+		text := l.Sign + " " + l.Name + " " + l.Type
 		state := ""
 		if l.RData == "" {
 			lines = append(lines, fmt.Sprintf("%s ; comment %q", text, l.Comment))
 			continue
 		}
 		if l.TTL != nil {
-			text = fmt.Sprintf("%s %s %d %s", l.Sign, l.Owner, *l.TTL, l.Type)
+			text = fmt.Sprintf("%s %s %d %s", l.Sign, l.Name, *l.TTL, l.Type)
 		}
 		if l.Disabled {
 			state = "disabled"

@@ -171,7 +171,7 @@ type queryResponse struct {
 
 // responseRecord has the field names of `eider record list --json`.
 type responseRecord struct {
-	Owner string `json:"owner"`
+	Name  string `json:"owner"`
 	TTL   uint32 `json:"ttl"`
 	Class string `json:"class"`
 	Type  string `json:"type"`

@@ -55,7 +55,7 @@ func explainRecords(ctx context.Context, c *cli.Context, node *client.Client, qu
 			output.Line(c, "; %s %s: %s", got.Name, a.Type, a.Outcome)
 		}
 		for _, r := range a.Records {
-			output.Line(c, "%s\t%d\tIN\t%s\t%s\t; %s", r.Owner, r.TTL, r.Type, r.RData, r.Why)
+			output.Line(c, "%s\t%d\tIN\t%s\t%s\t; %s", r.Name, r.TTL, r.Type, r.RData, r.Why)
 		}
 	}
 	return nil
