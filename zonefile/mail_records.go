@@ -220,8 +220,9 @@ func checkDMARC(text string) (meaning, warning string) {
 	tags := parseTags(text)
 	meaning = dmarcPolicies[strings.ToLower(tags["p"])]
 	percent, percentErr := strconv.ParseUint(tags["pct"], 10, 8)
+	isInvalidAddress := func(uri string) bool { return !dmarcAddress().MatchString(uri) }
 	hasInvalidAddress := func(list string) bool {
-		return list != "" && slices.ContainsFunc(strings.Split(list, ","), func(uri string) bool { return !dmarcAddress().MatchString(uri) })
+		return list != "" && slices.ContainsFunc(strings.Split(list, ","), isInvalidAddress)
 	}
 
 	switch {

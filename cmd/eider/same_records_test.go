@@ -55,7 +55,7 @@ func testAllWays(t *testing.T, forms []form) {
 	if eidertest.Signed() {
 		t.Skip("decides itself which zones are signed")
 	}
-	t.Setenv("VISUAL", "cat >")          // the editor replaces the text with standard input
+	t.Setenv("VISUAL", "cat >")     // the editor replaces the text with standard input
 	t.Setenv("TMPDIR", t.TempDir()) // a refused edit keeps its text there
 
 	for _, w := range ways {

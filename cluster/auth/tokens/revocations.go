@@ -19,7 +19,7 @@ const maxSerialDigits = 128
 
 // CertificateOf describes the certificate of an operator.
 func CertificateOf(operator string, cert *x509.Certificate) callers.Certificate {
-	return callers.Certificate{operator, cert.SerialNumber.Text(16), cert.NotBefore}
+	return callers.Certificate{Operator: operator, Serial: cert.SerialNumber.Text(16), NotBefore: cert.NotBefore}
 }
 
 // CertificateFromMark is the inverse of Mark. Sessions of releases up to 0.4.0 have no mark, and
@@ -29,7 +29,8 @@ func CertificateFromMark(operator string, mark []byte) callers.Certificate {
 	if len(mark) < timeSize {
 		return callers.Certificate{Operator: operator}
 	}
-	return callers.Certificate{operator, string(mark[timeSize:]), time.Unix(int64(binary.BigEndian.Uint64(mark)), 0)}
+	notBefore := time.Unix(int64(binary.BigEndian.Uint64(mark)), 0)
+	return callers.Certificate{Operator: operator, Serial: string(mark[timeSize:]), NotBefore: notBefore}
 }
 
 // Revocation revokes one certificate of an operator, or all whose validity has started by its time.

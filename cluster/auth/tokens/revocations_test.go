@@ -22,11 +22,11 @@ func TestRevocationCoversItsCertificates(t *testing.T) {
 		cert callers.Certificate
 		want bool
 	}{
-		{"any certificate of the name", callers.Certificate{"alice", "1", earlier}, true},
-		{"a later certificate of the name", callers.Certificate{"alice", "2", later}, false},
-		{"the serial", callers.Certificate{"bob", "ab", later}, true},
-		{"another serial", callers.Certificate{"bob", "ac", earlier}, false},
-		{"the serial of another operator", callers.Certificate{"carol", "ab", earlier}, false},
+		{"any certificate of the name", callers.Certificate{Operator: "alice", Serial: "1", NotBefore: earlier}, true},
+		{"a later certificate of the name", callers.Certificate{Operator: "alice", Serial: "2", NotBefore: later}, false},
+		{"the serial", callers.Certificate{Operator: "bob", Serial: "ab", NotBefore: later}, true},
+		{"another serial", callers.Certificate{Operator: "bob", Serial: "ac", NotBefore: earlier}, false},
+		{"the serial of another operator", callers.Certificate{Operator: "carol", Serial: "ab", NotBefore: earlier}, false},
 		{"a session without a mark", CertificateFromMark("bob", nil), true},
 	} {
 		if store.IsRevoked(tt.cert) != tt.want || store.IsRevoked(CertificateFromMark(tt.cert.Operator, tt.cert.Mark())) != tt.want {

@@ -45,7 +45,9 @@ var guarantees = []struct {
 	{
 		"data directories of earlier releases open intact, and a cluster can be upgraded and downgraded under load",
 		[]ciTest{
-			{"rest", "TestReleasedDataDir"}, {"rest", "TestDowngrade"}, {"rest", "TestKilledReleasesOpenWhole"},
+			{"rest", "TestReleasedDataDir"},
+			{"rest", "TestDowngrade"},
+			{"rest", "TestKilledReleasesOpenWhole"},
 			{"long", "TestLongRollingUpgrade"},
 		},
 	},

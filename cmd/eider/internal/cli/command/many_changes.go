@@ -40,8 +40,8 @@ func ConfirmListed(c *cli.Context, question string) error {
 
 const (
 	// electionWait is the time for which RepeatDuringElection repeats a request.
-	electionWait = 30 * time.Second
-	electionPause    = 200 * time.Millisecond
+	electionWait  = 30 * time.Second
+	electionPause = 200 * time.Millisecond
 )
 
 // RepeatDuringElection calls send until the cluster has a leader again. The request must be safe to repeat.

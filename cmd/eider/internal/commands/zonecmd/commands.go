@@ -152,7 +152,7 @@ func Zone() *cli.Command {
 		command.Client(command.ChangesZones, "delete", "delete a zone and its records", "ZONE",
 			command.Help("`eider zone undelete` can restore the zone for limits.deleted_for, 30 days by default. "+
 				"A new zone of that name continues its serials,\n"+
-				"and restarting a node with the same -z does not create the zone again. Its access rules end, unless they restrict queries.",
+				"and restarting a node with the same -z does not create the zone again. Its access rules end, except those for queries.",
 				"eider zone delete example.com",
 				"eider zone delete --dry-run example.com"),
 			option.ConnectionFlags(option.OverrideFlag("override guards, and delete a signed zone even if the parent zone has DS records: "+
