@@ -14,6 +14,7 @@ import (
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/cluster/operator/parameters"
@@ -205,11 +206,25 @@ type keyBody struct {
 	Secret    string `json:"secret"` // base64
 }
 
+// checkBatchSize refuses an empty list, and one whose items the audit log would not all name.
+func checkBatchSize(field string, items int) error {
+	if items == 0 || items > audit.MaxNamedOps {
+		return endpoint.InvalidField(field, "%d items; send 1 to %d in each request", items, audit.MaxNamedOps)
+	}
+	return nil
+}
+
 func importKeys(ctx context.Context, c *endpoint.Call, in client.KeyList) (client.Changed, error) {
+	if err := checkBatchSize("keys", len(in.Keys)); err != nil {
+		return client.Changed{}, err
+	}
 	return c.Admin.AddKeys(ctx, c.Caller, in.Keys)
 }
 
 func importRules(ctx context.Context, c *endpoint.Call, in client.RuleList) (client.Changed, error) {
+	if err := checkBatchSize("rules", len(in.Rules)); err != nil {
+		return client.Changed{}, err
+	}
 	return c.Admin.AddRules(ctx, in.Rules)
 }
 

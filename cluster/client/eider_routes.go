@@ -112,9 +112,9 @@ var (
 	RouteRevoke      = action[CertificateSelection, Changed](post, "/revocations",
 		"revoke the certificates of an operator, or one of them").oneChange("")
 
-	RouteImportKeys  = action[KeyList, Changed](post, "/keys/import", "add TSIG keys with their secrets, all or none").oneChange("")
+	RouteImportKeys  = action[KeyList, Changed](post, "/keys/import", "add up to 8 TSIG keys with secrets, all or none").oneChange("")
 	RouteImportRules = action[RuleList, Changed](post, "/rules/import",
-		"add access rules in the form of their list, without defaults; all or none").oneChange("")
+		"add up to 8 access rules in the form of their list, without defaults; all or none").oneChange("")
 
 	RouteKeytabs      = read[[]KeytabEntry]("/keytabs", "list the Kerberos services and key versions, without keys")
 	RouteImportKeytab = action[KeytabFile, ImportedKeytab](post, "/keytabs",
