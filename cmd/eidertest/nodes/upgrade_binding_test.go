@@ -89,8 +89,16 @@ func startStoppedNodes(t *testing.T, c *eidertest.Cluster) {
 
 // waitDisksBound stops the nodes, and repeats that until each checkpoint names the current disks of all.
 func waitDisksBound(t *testing.T, c *eidertest.Cluster) {
+	hasBound := func(node *eidertest.Node) bool {
+		return strings.Contains(node.Log(), `msg="members bound to their disks"`)
+	}
+	isRepeated := false
 	testenv.Until(t, "the servers are bound", func() bool {
 		startStoppedNodes(t, c)
+		if isRepeated { // a new leader continues the binding at its next poll
+			testenv.Until(t, "a leader has finished the binding", func() bool { return slices.ContainsFunc(c.Nodes, hasBound) })
+		}
+		isRepeated = true
 		RequireSameStores(t, c)
 
 		var disks [][]byte
@@ -99,7 +107,7 @@ func waitDisksBound(t *testing.T, c *eidertest.Cluster) {
 			require.NoError(t, err)
 			id, err := datadir.ReadIdentity(filepath.Join(node.DataDir, datadir.IdentityFile))
 			require.NoError(t, err)
-			disks = append(disks, []byte(node.Raft+"/"+id.Incarnation.String()))
+			disks = append(disks, []byte("/"+id.Incarnation.String())) // the address may still be that of the recording
 		}
 
 		for _, node := range c.Nodes {
