@@ -17,7 +17,8 @@ endif
 
 # All builds use these flags, also those that tests start, so that each package is compiled once.
 # With -trimpath, other clones and earlier releases share the compiled packages. The linker would drop debug data.
-COMPILE  := -trimpath -gcflags=all=-dwarf=false
+# The tag omits a Markdown library that urfave/cli would initialize at the start of each command.
+COMPILE  := -trimpath -gcflags=all=-dwarf=false -tags=urfave_cli_no_docs
 
 # Only make vet runs vet. LDFLAGS has the commit, and Go's own call of git fails in a clone of another user.
 export GOFLAGS := $(shell $(GO) env GOFLAGS 2>/dev/null) $(COMPILE) '-ldflags=-s -w' -vet=off -buildvcs=false

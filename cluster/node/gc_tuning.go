@@ -2,9 +2,6 @@ package node
 
 import (
 	"context"
-	"os"
-	"runtime"
-	"runtime/debug"
 	"runtime/metrics"
 	"time"
 
@@ -85,62 +82,23 @@ func gcPercent(headroom, liveHeap uint64, minPercent int) int {
 	return max(minPercent, int(min(maxPercent, percentOfHeap(headroom))))
 }
 
-// tuneGC adjusts GOGC after each collection, for the lifetime of the process, unless the
-// environment sets GOGC or GOMEMLIMIT.
+// tuneGC adjusts GOGC after each collection, for the lifetime of the process.
 func tuneGC(witness bool) {
-	if operatorTunesGC() {
-		return
-	}
 	if witness {
-		debug.SetGCPercent(witnessGCPercent)
+		scheduling.TuneGC(witnessGCPercent, func(scheduling.Collection) int { return witnessGCPercent })
 		return
 	}
 
-	debug.SetGCPercent(maxGCPercent)
-	g := &gcTuner{
-		headroom: gcHeadroom, minPercent: minGCPercent, percent: maxGCPercent, lastGC: time.Now(),
-		sample: []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/cycles/forced:gc-cycles"}},
-	}
-	g.observeNextGC()
-}
-
-// gcTuner adjusts GOGC after each collection.
-type gcTuner struct {
-	headroom   uint64           // in bytes
-	minPercent int              // minimum of GOGC
-	percent    int              // current value of GOGC
-	forced     uint64           // number of forced collections
-	lastGC     time.Time        // time of the previous collection
-	sample     []metrics.Sample // the live heap, and the number of forced collections
-}
-
-// afterGC is called once after each collection.
-func (g *gcTuner) afterGC() {
-	metrics.Read(g.sample)
-	liveHeap := g.sample[0].Value.Uint64()
-	forcedCount := g.sample[1].Value.Uint64()
-
-	now := time.Now()
-	sinceLastGC := now.Sub(g.lastGC)
-	g.headroom = nextHeadroom(g.headroom, sinceLastGC, hasUDPQueries.Load())
-	g.minPercent = nextMinPercent(g.minPercent, sinceLastGC, forcedCount != g.forced)
-	g.lastGC = now
-	g.forced = forcedCount
-
-	// SetGCPercent stops all threads for some microseconds, so changes up to an eighth are skipped.
-	percent := gcPercent(g.headroom, liveHeap, g.minPercent)
-	if 8*abs(percent-g.percent) > g.percent {
-		g.percent = percent
-		debug.SetGCPercent(percent)
-	}
-
-	g.observeNextGC()
-}
-
-// observeNextGC creates garbage with a cleanup function, which the next collection calls. The object
-// has a pointer, since the runtime may batch tiny objects without any, and then delays their cleanups.
-func (g *gcTuner) observeNextGC() {
-	runtime.AddCleanup(&struct{ _ *byte }{}, (*gcTuner).afterGC, g)
+	headroom := uint64(gcHeadroom)
+	minPercent := minGCPercent
+	lastGC := time.Now()
+	scheduling.TuneGC(maxGCPercent, func(c scheduling.Collection) int {
+		sinceLastGC := time.Since(lastGC)
+		lastGC = time.Now()
+		headroom = nextHeadroom(headroom, sinceLastGC, hasUDPQueries.Load())
+		minPercent = nextMinPercent(minPercent, sinceLastGC, c.WasForced)
+		return gcPercent(headroom, c.LiveHeap, minPercent)
+	})
 }
 
 // Go keeps the garbage of a burst of work, such as a load, for minutes. A burst consists of
@@ -174,12 +132,8 @@ func tendRuntime(ctx context.Context, releaseMemory func()) {
 	for range scheduling.Ticks(ctx, tendInterval) {
 		scheduling.ResetInheritedSlack()
 		metrics.Read(sample)
-		if burst.hasEnded(sample[0].Value.Uint64(), sample[1].Value.Uint64()) && !operatorTunesGC() {
+		if burst.hasEnded(sample[0].Value.Uint64(), sample[1].Value.Uint64()) && !scheduling.OperatorTunesGC() {
 			releaseMemory()
 		}
 	}
 }
-
-func operatorTunesGC() bool { return os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" }
-
-func abs(n int) int { return max(n, -n) }

@@ -20,9 +20,28 @@ import (
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/syntax"
 	"github.com/eider-dns/eider/cmd/eider/internal/commands/clustercmd"
 	"github.com/eider-dns/eider/cmd/eider/internal/commands/monitorcmd"
+	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
-func main() { os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr)) }
+func main() {
+	scheduling.TuneGC(maxGCPercent, commandGCPercent)
+	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
+}
+
+// By default, Go collects the small heap of a command after every few megabytes, the first time
+// while it starts. Commands therefore allow more garbage, up to gcHeadroom bytes. Large heaps get
+// the default.
+const (
+	gcHeadroom       = 32 << 20
+	defaultGCPercent = 100
+	maxGCPercent     = 400
+)
+
+// commandGCPercent returns GOGC for a command. A node replaces this policy.
+func commandGCPercent(c scheduling.Collection) int {
+	percent := 100 * gcHeadroom / max(c.LiveHeap, 1)
+	return int(min(max(percent, defaultGCPercent), maxGCPercent))
+}
 
 // run runs the program; args[0] is its name. The context of commands is canceled on SIGINT or
 // SIGTERM; the same signal again kills the process.

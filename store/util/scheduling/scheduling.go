@@ -1,6 +1,6 @@
 // Package scheduling gives goroutines that answer queries priority over background work. It
 // contains all requests that a node makes to the kernel's scheduler and the Go runtime. The setting
-// limits.tune_threads disables all of them.
+// limits.tune_threads disables all of them, except for TuneGC.
 //
 //   - PrioritizeWorker: the thread of a UDP worker gets a short time slice and a lower nice value.
 //     This reduces its waiting time behind one busy thread from a half to a tenth.

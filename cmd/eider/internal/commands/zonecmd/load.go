@@ -3,8 +3,6 @@ package zonecmd
 import (
 	"context"
 	"errors"
-	"os"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -46,10 +44,6 @@ func loadFiles(ctx context.Context, c *cli.Context, node *client.Client, sources
 	defer reportNoLeader(ctx, c, node)()
 
 	loader := newFileLoader(ctx, c, node)
-	if os.Getenv("GOGC") == "" && len(sources) > 1 && len(sources) <= maxFilesForGCPercent {
-		defer debug.SetGCPercent(debug.SetGCPercent(loadGCPercent))
-	}
-
 	numbers := changeNumbers{node: node}
 	var lastPrinted error
 	var awaited []output.ZoneSerial
@@ -113,14 +107,6 @@ func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zo
 	}
 	return loader
 }
-
-// loadGCPercent reduces garbage collection (GOGC) while loading up to maxFilesForGCPercent files:
-// the live heap is small, so it would run very often. With more files, their names take much
-// memory. So does sorting a single large file.
-const (
-	loadGCPercent        = 400
-	maxFilesForGCPercent = 100_000
-)
 
 // leaderPollInterval is the interval between checks for a leader.
 const leaderPollInterval = time.Second
