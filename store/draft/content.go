@@ -248,6 +248,7 @@ func (c *Content) firstRRset(entries []entry, space [][]byte) (set record.RRset,
 
 // contentView provides the RRsets of zones.
 type contentView interface {
+	rrsetView
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
 }
 
@@ -258,17 +259,22 @@ type contentView interface {
 // A zone that a restore has skipped is a placeholder until it gets another SOA record. Otherwise the
 // first record that a client adds would replace the only copy, which a secondary has.
 func IsPlaceholder(view contentView, zone record.Zone) bool {
-	hasSOA := false // it comes first, and ends the loop for nearly all zones
+	soa := view.Get(zone.ID, zone.Apex.Key(), record.TypeSOA)
+	switch {
+	case soa == nil:
+		return false
+	case record.IsSkippedSOA(soa.First()):
+		return true
+	case !record.IsPlaceholderSOA(soa.First()): // nearly all zones
+		return false
+	}
+
 	for set := range (Generated{Digest: true, Signatures: true}).Without(zone.Apex, view.RRsets(zone.ID, "")) {
-		if set.Type == record.TypeSOA && slices.ContainsFunc(set.Data, record.IsSkippedSOA) {
-			return true
-		}
 		if !isInitial(zone.Apex, &set) {
 			return false
 		}
-		hasSOA = true
 	}
-	return hasSOA
+	return true
 }
 
 // rrsetView is the part of a view that reads single RRsets.

@@ -204,7 +204,11 @@ func (s Set) RRset(lower Name, t Type) RRset {
 
 // listOf returns the remaining rdata of an iterator, or nil if there is none.
 func listOf(it RDatas) (list [][]byte) {
-	list = slices.Grow(list, it.left)
+	if it.left == 0 {
+		return nil
+	}
+
+	list = make([][]byte, 0, it.left)
 	for it.Next() {
 		list = append(list, it.RData())
 	}

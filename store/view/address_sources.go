@@ -241,6 +241,10 @@ func (v *View) Observations() iter.Seq2[record.Subject, record.Observation] {
 
 // HasAddressSource reports whether a name has a POOL or an ALIAS outside of views.
 func (v *View) HasAddressSource(zone record.Zone, name record.Name) bool {
+	if !v.data.HasSets(keyformat.Source, zone.ID) { // most zones
+		return false
+	}
+
 	for source := range v.AddressSourcesAt(zone, name) {
 		if source.View == "" {
 			return true

@@ -58,6 +58,7 @@ type View interface {
 	FindZone(apex record.Name) (record.Zone, bool)
 	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 	ZoneSettings(n record.ZoneSetting) iter.Seq2[record.Zone, []byte]
+	Get(zone uint32, key []byte, t record.Type) record.Set
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
 	Close()
 }

@@ -67,6 +67,9 @@ const servedSpaceCount = 4
 func (r Reader) mergeSpaces(spaces []byte, zone uint32, start []byte, fn func(name []byte, t record.Type, set record.Set) bool) {
 	var cursors []*spaceCursor
 	for _, space := range spaces {
+		if !r.HasSets(space, zone) { // most zones use only one space
+			continue
+		}
 		if c := (&spaceCursor{prefix: keyformat.AppendID(nil, space, zone)}); c.start(r, start) {
 			cursors = append(cursors, c)
 		}
@@ -140,10 +143,15 @@ func SetsFrom(root *btree.Node, space byte, id uint32, from []byte) iter.Seq2[[]
 
 // HasSets reports whether a key space has RRsets with a zone ID.
 func HasSets(root *btree.Node, space byte, id uint32) bool {
-	for range SetsIn(root, space, id) {
-		return true
-	}
-	return false
+	return Reader{Root: root}.HasSets(space, id)
+}
+
+// HasSets is the function HasSets for the state of a Reader.
+func (r Reader) HasSets(space byte, id uint32) bool {
+	var buf [keyformat.IDLen]byte
+	prefix := keyformat.AppendID(buf[:0], space, id)
+	var c cursor
+	return c.Seek(r, prefix, prefix)
 }
 
 // Pair is an RRset in two versions of a zone.
