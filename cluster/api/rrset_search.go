@@ -21,6 +21,7 @@ import (
 // rrsetSearch selects the RRsets of a page.
 type rrsetSearch struct {
 	match func(string) bool
+	quick endpoint.Prefilter
 	types []record.Type  // empty: all types except generated records
 	name  record.Name    // only this owner name; empty: all names
 	zone  record.Name    // for searchZones: only this existing zone; empty: all zones
@@ -49,12 +50,16 @@ func newRRsetSearch(c *endpoint.Call) (*rrsetSearch, error) {
 	if err != nil {
 		return nil, err
 	}
+	quick := endpoint.NewPrefilter(q.Get("q"))
 	if address, err := netip.ParseAddr(q.Get("q")); err == nil && address.Is6() {
+		quick = endpoint.Prefilter{} // an address has many notations
 		containsText := match
 		match = func(text string) bool { return containsText(text) || containsIPv6(text, address) }
 	}
 
-	search := &rrsetSearch{match: match, types: types, limit: limit, details: endpoint.IsSet(c.R, "details"), isFiltered: q.Get("q") != ""}
+	search := &rrsetSearch{
+		match: match, quick: quick, types: types, limit: limit, details: endpoint.IsSet(c.R, "details"), isFiltered: q.Get("q") != "",
+	}
 	if text := q.Get("name"); text != "" {
 		if search.name, err = endpoint.ParseAbsoluteName("name", text); err != nil {
 			return nil, err
@@ -132,6 +137,9 @@ func (search *rrsetSearch) searchZone(
 			continue
 		}
 		if search.owner != "" && len(stored.Ownerships.OwnedBy(search.owner)) == 0 {
+			continue
+		}
+		if stored.Annotation.Empty() && search.quick.Rejects(&set) {
 			continue
 		}
 

@@ -76,7 +76,7 @@ func NewWildcardFilter(q string) (func(string) bool, error) {
 	}
 	q = strings.ToLower(q)
 	withoutDot := strings.TrimSuffix(q, ".")
-	required := longestLiteral(withoutDot)
+	required := requiredText(q)
 	return func(text string) bool {
 		text = strings.ToLower(text)
 		if !strings.Contains(text, required) { // rejects most texts at a fraction of the cost
@@ -84,16 +84,6 @@ func NewWildcardFilter(q string) (func(string) bool, error) {
 		}
 		return matchWildcard(withoutDot, strings.TrimSuffix(text, ".")) || matchWildcard(q, text)
 	}, nil
-}
-
-// longestLiteral returns the longest part of a pattern that has no wildcard.
-func longestLiteral(pattern string) (longest string) {
-	for part := range strings.FieldsFuncSeq(pattern, func(r rune) bool { return r == '*' || r == '?' }) {
-		if len(part) > len(longest) {
-			longest = part
-		}
-	}
-	return longest
 }
 
 // matchWildcard reports whether text matches the pattern q. It only backtracks to the last *, so

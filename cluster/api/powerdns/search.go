@@ -70,6 +70,7 @@ func (s *server) getSearch(c *endpoint.Call) error {
 	defer state.Close()
 
 	f := search{c: c, state: state, match: match, limit: limit, deadline: time.Now().Add(searchTimeout), results: []searchResult{}}
+	f.quick = endpoint.NewPrefilter(q.Get("q"))
 	all := kind == "" || kind == "all"
 	f.zones = all || kind == "zone"
 	f.records = all || kind == "record"
@@ -93,6 +94,7 @@ type search struct {
 	c        *endpoint.Call
 	state    store.Reader
 	match    func(string) bool
+	quick    endpoint.Prefilter
 	limit    int
 	deadline time.Time
 
@@ -152,6 +154,10 @@ func (s *search) searchZone(z record.Zone) bool {
 }
 
 func (s *search) searchRRset(id, apex string, set *annotatedRRset) {
+	if set.annotation.Empty() && s.quick.Rejects(&set.RRset) {
+		return
+	}
+
 	formatted := formatRRset(&set.RRset, &set.annotation, true)
 	nameMatches := s.match(formatted.Name)
 	for _, rec := range formatted.Records {
