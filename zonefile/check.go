@@ -115,13 +115,14 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 type Checker struct {
 	lenient bool
 	report  Report
-	nodes   map[record.Name]*node // by lower-case name
+	added   [][]RR                // in chunks of at most recordsPerChunk
+	nodes   map[record.Name]*node // by lower-case name; set by groupByName
 	order   []*node               // the same nodes, in the order of their first records
 }
 
 // NewChecker returns a Checker for a file that is read with these options.
 func NewChecker(o Options) *Checker {
-	return &Checker{lenient: o.Lenient, nodes: map[record.Name]*node{}}
+	return &Checker{lenient: o.Lenient, added: [][]RR{nil}}
 }
 
 // Add keeps a record in memory.
@@ -131,14 +132,35 @@ func (c *Checker) Add(rr RR) {
 		return
 	}
 
-	key := rr.Name.Lower()
-	n := c.nodes[key]
-	if n == nil {
-		n = &node{owner: key}
-		c.nodes[key] = n
-		c.order = append(c.order, n)
+	if len(c.added[len(c.added)-1]) == recordsPerChunk {
+		c.added = append(c.added, make([]RR, 0, recordsPerChunk))
 	}
-	n.rrs = append(n.rrs, rr)
+	last := &c.added[len(c.added)-1]
+	*last = append(*last, rr)
+}
+
+// recordsPerChunk limits the slices of added records, since a single one would often be copied.
+const recordsPerChunk = 1024
+
+// groupByName builds the nodes. It runs after the last record, so that the map need not grow.
+func (c *Checker) groupByName() {
+	count := (len(c.added)-1)*recordsPerChunk + len(c.added[len(c.added)-1])
+	c.nodes = make(map[record.Name]*node, count)
+
+	for _, chunk := range c.added {
+		for i := range chunk {
+			key := chunk[i].Name.Lower()
+			if n := c.nodes[key]; n != nil {
+				n.rrs = append(n.rrs, chunk[i])
+				continue
+			}
+
+			n := &node{owner: key, rrs: chunk[i : i+1 : i+1]}
+			c.nodes[key] = n
+			c.order = append(c.order, n)
+		}
+	}
+	c.added = nil
 }
 
 // Report returns what Check reports about a file in the form RFC1035 that Read has accepted, given
@@ -232,6 +254,7 @@ func inLine(line int) string {
 
 // checkZones checks each name in the context of its zone.
 func (c *Checker) checkZones() {
+	c.groupByName()
 	for _, n := range c.order {
 		if apex, ok := c.report.Summary.ApexOf(n.owner); ok {
 			n.apex = apex.Lower()

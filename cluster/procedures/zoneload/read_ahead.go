@@ -51,7 +51,7 @@ func (r *loadRun) read(ctx context.Context, src Source, ahead bool) *readFile {
 
 	checks := r.Warn != nil && r.Check && !r.IfAbsent // with IfAbsent, reportFindings checks only the files of new zones
 	parse := r.reader.parse
-	if checks && ahead { // a large file may have too many records for the check
+	if checks {
 		parse = r.reader.parseForFindings
 	}
 

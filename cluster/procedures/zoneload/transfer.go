@@ -62,6 +62,10 @@ func missingLocalRRsets(current, next *draft.Content) localRRsets {
 			missing[set.Name.Lower()] = append(missing[set.Name.Lower()], set)
 		}
 	}
+	if len(missing) == 0 {
+		return missing
+	}
+
 	for set := range next.RRsets() {
 		if set.Type.IsAddressSource() {
 			missing.removeSource(set.Name)
