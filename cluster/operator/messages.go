@@ -40,6 +40,12 @@ func Sanitize(s string) string {
 // The characters in except are not escaped.
 func AppendEscaped(dst, text []byte, except string) []byte {
 	for len(text) > 0 {
+		if c := text[0]; ' ' <= c && c <= '~' {
+			dst = append(dst, c)
+			text = text[1:]
+			continue
+		}
+
 		r, n := utf8.DecodeRune(text)
 		isValid := r != utf8.RuneError || n > 1
 		if isValid && (unicode.IsGraphic(r) || strings.ContainsRune(except, r)) {

@@ -49,7 +49,7 @@ func printTargetNotices(c *cli.Context, t *Target, node *client.Client) {
 // warnExpiringCertificate warns on a terminal if a certificate of a node is due for renewal. Scripts get
 // no such line, since cron would mail it.
 func warnExpiringCertificate(c *cli.Context, node *client.Client) {
-	if node == nil || !output.IsTerminal(output.Unescaped(c.App.ErrWriter)) {
+	if node == nil || !output.IsTerminal(c.App.ErrWriter) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(c.Context, ProbeTimeout)

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"regexp"
@@ -75,9 +76,24 @@ func Table(rows [][]string, width int) string {
 	return strings.Join(tables, "\n\n")
 }
 
-// Columns returns a writer that aligns tab-separated fields. It writes nothing to w before Flush.
-func Columns(w io.Writer) *tabwriter.Writer {
-	return tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+// ColumnWriter aligns tab-separated fields.
+type ColumnWriter struct {
+	*tabwriter.Writer
+	out *bufio.Writer // tabwriter writes each field separately
+}
+
+// Columns returns a ColumnWriter that prints to w. The caller must call Flush.
+func Columns(w io.Writer) ColumnWriter {
+	out := bufio.NewWriter(w)
+	return ColumnWriter{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), out}
+}
+
+// Flush prints the remaining rows.
+func (w ColumnWriter) Flush() error {
+	if err := w.Writer.Flush(); err != nil {
+		return err
+	}
+	return w.out.Flush()
 }
 
 // alignColumns returns the first column and those from start to before end.

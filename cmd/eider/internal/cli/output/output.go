@@ -14,6 +14,9 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
+// streamBufferSize is the number of bytes that Stream prints at a time.
+const streamBufferSize = 64 << 10
+
 // Stream prints the items that list returns, as they arrive: with --json one object a line,
 // else as formatted by show. With --show-index it appends the index of the read state.
 func Stream[T any](
@@ -24,7 +27,7 @@ func Stream[T any](
 		w = Unescaped(w)
 	}
 
-	out := bufio.NewWriter(w)
+	out := bufio.NewWriterSize(w, streamBufferSize)
 	index, err := list(func(item T) error {
 		if c.Bool("json") {
 			return EncodeJSON(out, item)

@@ -13,6 +13,10 @@ import (
 // IsTerminal reports whether a stream is a character device, such as a terminal. That includes the null
 // device; see isInteractive.
 func IsTerminal(stream any) bool {
+	if escaping, ok := stream.(*EscapingWriter); ok {
+		stream = escaping.Out
+	}
+
 	f, ok := stream.(*os.File)
 	if !ok {
 		return false

@@ -91,7 +91,7 @@ func targetOptions(c *cli.Context, suggested *cli.Command, rest []string) sugges
 // WithTargetInResult is WithTarget for a result line, such as `OK index=7 note="..."`. Scripts take
 // values from notes, so the line only changes on a terminal.
 func WithTargetInResult(c *cli.Context, line string) string {
-	if !IsTerminal(Unescaped(c.App.Writer)) {
+	if !IsTerminal(c.App.Writer) {
 		return line
 	}
 	start, quoted, _ := strings.Cut(line, " note=")

@@ -400,7 +400,7 @@ func exportNodeFiles(c *cli.Context) error {
 	if dir := c.Args().Get(1); dir != "" {
 		return files.Export(dir)
 	}
-	if output.IsTerminal(output.Unescaped(c.App.Writer)) {
+	if output.IsTerminal(c.App.Writer) {
 		return cmdline.Errorf(c, "refusing to write an archive to a terminal; name a DIR, or use a pipe: %s",
 			suggest.Command("eider cluster files %v | tar -tf -", files.Node.ID))
 	}

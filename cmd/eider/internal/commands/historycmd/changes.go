@@ -73,7 +73,7 @@ func listChanges(ctx context.Context, c *cli.Context, node *client.Client, f his
 		if listed == f.Limit && listed > 0 && !c.IsSet("limit") {
 			output.Notice(c, "these are only the newest entries; add --since 7d or --limit 0 for earlier ones")
 		}
-	case output.IsTerminal(output.Unescaped(c.App.Writer)) && !c.Bool("json"):
+	case output.IsTerminal(c.App.Writer) && !c.Bool("json"):
 		if hasEvents(ctx, node, f) {
 			output.Notice(c, "settings, access or members also changed in this period; add --all to list these changes")
 		}

@@ -131,7 +131,7 @@ func withStoredSettings(c *cli.Context, conf *config.Config, path string) *confi
 		return conf
 	}
 
-	if output.IsTerminal(output.Unescaped(c.App.ErrWriter)) {
+	if output.IsTerminal(c.App.ErrWriter) {
 		output.Notice(c, "this omits the settings that the cluster stores; to list them: eider config show --origin")
 	}
 	return conf

@@ -176,7 +176,7 @@ func checkZoneExists(ctx context.Context, node *client.Client, apex record.Name)
 
 // isForTerminal reports whether a user reads the output of a command, and not a script.
 func isForTerminal(c *cli.Context) bool {
-	return !c.Bool("json") && output.IsTerminal(output.Unescaped(c.App.Writer))
+	return !c.Bool("json") && output.IsTerminal(c.App.Writer)
 }
 
 // printRemoved prints the records of a name that a change has removed, according to the history.

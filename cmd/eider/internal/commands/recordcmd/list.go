@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -79,7 +80,7 @@ func listRecords(ctx context.Context, c *cli.Context, node *client.Client, f cli
 	wasCompleted := f.Zone != "" && f.Name != "" && !typed.Equal(f.Name)
 	needsMatch := !c.Bool("json") || (wasCompleted && strings.Contains(c.Args().First(), "."))
 	isEmpty := err == nil && n == 0 && needsMatch
-	if isOneName && (isEmpty || output.IsTerminal(output.Unescaped(c.App.ErrWriter))) {
+	if isOneName && (isEmpty || output.IsTerminal(c.App.ErrWriter)) {
 		if _, err := node.Zone(ctx, f.Name); err == nil {
 			output.Notice(c, "this lists only the apex; for the whole zone, run `%s`",
 				suggest.Command("eider record list --zone=%v", f.Name))
@@ -135,7 +136,8 @@ func printRecords(ctx context.Context, c *cli.Context, node *client.Client, f cl
 }
 
 func printRecord(w io.Writer, r history.Record) error {
-	_, err := fmt.Fprintf(w, "%s\t%d\tIN\t%s\t%s%s\n", r.Name, r.TTL, r.Type, r.RData, ownershipComment(r.OwnerID, r.Expires))
+	ttl := strconv.FormatUint(uint64(r.TTL), 10)
+	_, err := io.WriteString(w, r.Name+"\t"+ttl+"\tIN\t"+r.Type+"\t"+r.RData+ownershipComment(r.OwnerID, r.Expires)+"\n")
 	return err
 }
 

@@ -145,7 +145,7 @@ func listZones(ctx context.Context, c *cli.Context, node *client.Client, selecti
 	}
 
 	list := func(each func(client.ZoneInfo) error) (uint64, error) { return selection.list(ctx, node, each) }
-	if c.Bool("json") || !output.IsTerminal(output.Unescaped(c.App.Writer)) {
+	if c.Bool("json") || !output.IsTerminal(c.App.Writer) {
 		return output.Stream(c, list, printZone)
 	}
 
