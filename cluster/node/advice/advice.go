@@ -18,7 +18,7 @@ type problem struct {
 	text string
 }
 
-// topic is the code of a warning, with its zone if it has one. docs/reference/rules.md lists the codes.
+// topic is the code of a warning, with its zone if it has one. docs/reference/http.md lists the codes.
 type topic operator.Topic
 
 func code(name string) topic { return topic{Code: name} }
