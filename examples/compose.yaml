@@ -2,7 +2,7 @@
 # ns2-config and ns3-config with the files of each node, as described in docs/containers.md.
 
 x-node: &node
-  image: eider:${VERSION:?set the version, for example VERSION=1.6.0}
+  image: eider:${VERSION:?set the version, for example VERSION=1.7.0}
   # After a reboot, podman-restart.service starts the containers with this policy.
   restart: always
   # A node needs no capabilities and only writes to its volume and /tmp.

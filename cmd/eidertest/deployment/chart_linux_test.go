@@ -292,7 +292,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	}
 
 	dir := t.TempDir()
-	out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.6.0", "DIST="+dir).CombinedOutput()
+	out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.7.0", "DIST="+dir).CombinedOutput()
 	require.NoError(t, err, "make chart:\n%s", out)
 
 	block := func(name string) string {
