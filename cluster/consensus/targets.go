@@ -75,7 +75,8 @@ func (r *raftInstance) sendTargets() {
 func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer targetAnswer) {
 	target := r.target()
 	target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(s.ID)) // only a poll informs the node
-	target.MaySilence = !target.IsWithheld && s.Suffrage == raft.Voter && !r.self.ServesNoDNS() && r.catchUp.isDone()
+	answersQueries := !r.self.ServesNoDNS() && r.catchUp.isDone()
+	target.MaySilence = !target.IsWithheld && s.Suffrage == raft.Voter && answersQueries
 
 	ctx, cancel := context.WithTimeout(r.ctx, targetTimeout)
 	defer cancel()

@@ -96,7 +96,8 @@ func checkViewUpdates(open func() *store.View, rules *access.Cache, c *record.Ch
 		policy, _ := signer.DecodePolicy(op.SettingValue()) // an invalid one counts as on
 		bringsKeys := func(other record.Op) bool { return other.HasFlag(record.OpSigner) && other.Name.Equal(op.Name) }
 		at := slices.IndexFunc(updates, func(r access.Rule) bool { return r.UpdatesView() })
-		if at < 0 || isSigned || policy.Off || slices.ContainsFunc(c.Ops, bringsKeys) {
+		startsSigning := !isSigned && !policy.Off
+		if at < 0 || !startsSigning || slices.ContainsFunc(c.Ops, bringsKeys) {
 			continue
 		}
 

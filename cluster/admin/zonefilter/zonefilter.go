@@ -107,6 +107,7 @@ func hasSigning(view store.Reader, z record.Zone, signing client.ZoneSigning) bo
 	// A zone keeps its signatures for a while after dnssec=off.
 	policy, hasPolicy := zoneconfig.PolicyOf(view, z.Apex)
 	hasSignatures := len(draft.RRsetIn(view, z.ID, z.Apex, record.TypeDNSKEY).Sigs) > 0
-	isSigned := isSignedElsewhere || hasSignatures || (hasPolicy && !policy.Off)
+	isSigningOn := hasPolicy && !policy.Off
+	isSigned := isSignedElsewhere || hasSignatures || isSigningOn
 	return isSigned == (signing == client.SignedZones)
 }

@@ -79,7 +79,8 @@ func removeTransferRules(state store.Reader, apex record.Name) (record.Change, e
 	}
 
 	change, err := access.Replace(state, func(r *access.Rule) bool {
-		return r.Allow == access.Transfer && r.View == "" && (isTransferRule(r, apex, true) || isTransferRule(r, apex, false))
+		isPlainTransfer := r.Allow == access.Transfer && r.View == ""
+		return isPlainTransfer && (isTransferRule(r, apex, true) || isTransferRule(r, apex, false))
 	}, nil)
 	if len(change.Ops) == 0 { // no precondition is needed
 		return record.Change{}, err

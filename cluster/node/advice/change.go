@@ -148,7 +148,11 @@ func withoutView(r *access.Rule) string {
 func warnViewUpdates(ctx context.Context, s State, added *access.Rule) {
 	for _, other := range s.Rules() {
 		hasOtherView := added.Allow&other.Allow&access.Update != 0 && other.View != added.View
-		if hasOtherView && other.Key == added.Key && sharesZone(added, other) && sharesAddress(added, other) {
+		if !hasOtherView || other.Key != added.Key {
+			continue
+		}
+
+		if sharesZone(added, other) && sharesAddress(added, other) {
 			code("rules_disagree").warnf(ctx, "rules %d and %d have different views, so updates that match both are refused; "+
 				"use a key for each view", other.ID, added.ID)
 		}

@@ -116,7 +116,8 @@ func (c *Change) warnLostViews(ctx context.Context, s State) {
 	}
 
 	for _, r := range c.rules {
-		if r.is == nil && r.was != nil && r.was.View != "" && r.was.AltersTransfers() {
+		isRemoved := r.is == nil && r.was != nil
+		if isRemoved && r.was.View != "" && r.was.AltersTransfers() {
 			code("view_remains").hintf(ctx, "secondaries that have used rule %d keep the records of view %s until their next transfer; "+
 				"to force one, use a command such as `rndc retransfer` there", r.was.ID, r.was.View)
 		}

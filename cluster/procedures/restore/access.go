@@ -20,7 +20,8 @@ import (
 // restoresGrants reports whether the restore adds TSIG keys, keytabs and access rules. Otherwise it only
 // restricts the queries of the zones that it creates.
 func (insp *inspection) restoresGrants() bool {
-	return insp.isWhole && (!insp.isOwnBackup || insp.opts.WithCredentials || insp.opts.Exact)
+	isRequested := insp.opts.WithCredentials || insp.opts.Exact
+	return insp.isWhole && (!insp.isOwnBackup || isRequested)
 }
 
 // accessOptions returns the options for restoring keys and access rules before the zones.

@@ -21,7 +21,8 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 	for _, zone := range s.zones {
 		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
 		present := zoneconfig.AccountOf(current, zone.Apex)
-		if saved != "" && present != "" && saved != present && !s.isSkipped(zone) {
+		hasOtherAccount := saved != "" && present != "" && saved != present
+		if hasOtherAccount && !s.isSkipped(zone) {
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
 		}
 	}

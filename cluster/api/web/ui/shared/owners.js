@@ -46,7 +46,10 @@ const reloadInterval = 10_000; // ms
 const maxReloaded = 19; // names; more would reload the whole zone
 let lastReload = 0;
 
-/** Reloads rows whose lease is about to end, because renewals send no event. @param {import('../zones/records/record_rows.js').Row[]} rows */
+/**
+ * Reloads rows whose lease is about to end, because renewals send no event.
+ * @param {import('../zones/records/record_rows.js').Row[]} rows
+ */
 export function reloadIfExpired(rows) {
   const sets = [...new Set(rows.filter((row) => timeLeft(row.ownership) < 60_000).map((row) => row.set))];
   if (!sets.length || !zone.done || Date.now() - lastReload < reloadInterval) return;

@@ -439,7 +439,10 @@ async function reviewAgain(progress) {
   redraw();
 }
 
-/** @param {import('../../shared/last_commit.js').Commit} done @param {Entry[]} lastPart is shown as staged until the records are reloaded */
+/**
+ * @param {import('../../shared/last_commit.js').Commit} done
+ * @param {Entry[]} lastPart is shown as staged until the records are reloaded
+ */
 async function showCommitted(done, lastPart) {
   await reloadEntries(done.entries);
   if (done.entries.some((e) => e.zone === zone.apex)) zone.index = Math.max(zone.index, done.index);
