@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,8 +13,8 @@ import (
 // a table, too, for readers who cannot see the image.
 
 var (
-	chartPeers = []string{"gdnsd", "nsd", "knot", "bind"}
-	peerTitles = map[string]string{"gdnsd": "gdnsd", "nsd": "NSD", "knot": "Knot DNS", "bind": "BIND"}
+	chartPeers = []string{"gdnsd", "nsd", "knot", "bind", "etcd"}
+	peerTitles = map[string]string{"gdnsd": "gdnsd", "nsd": "NSD", "knot": "Knot DNS", "bind": "BIND", "etcd": "etcd", "powerdns": "PowerDNS"}
 )
 
 // chartGroup describes the bars of one figure. Less is better in all of them.
@@ -45,6 +44,22 @@ var chartGroups = []chartGroup{
 	{
 		title: "Changes from one client", quantity: "time per change", unit: "µs",
 		figure: figureName("1x1-leader", changesPerSecond), isRate: true,
+	},
+	{
+		title: "Replicated changes, 64 clients", quantity: "time per change", unit: "µs",
+		figure: figureName("etcd-64", changesPerSecond), isRate: true,
+	},
+	{
+		title: "Replicated changes, 64 clients", quantity: "CPU time per change", unit: "µs",
+		figure: figureName("etcd-64", cpuPerChange),
+	},
+	{
+		title: "Replicated changes, one client", quantity: "time per change", unit: "µs",
+		figure: figureName("etcd-1", changesPerSecond), isRate: true,
+	},
+	{
+		title: "Replicated changes, one client", quantity: "CPU time per change", unit: "µs",
+		figure: figureName("etcd-1", cpuPerChange),
 	},
 	{
 		title: "Restart with 100,000 hosts", quantity: "time to the first response", unit: "s",
@@ -93,11 +108,7 @@ type chart struct {
 
 // newChart returns the chart of those figures in which a summary compares Eider with a peer.
 func newChart(s summary) (chart, error) {
-	c := chart{caption: "Measured on " + s.Host + "."}
-	if s.IsTrial {
-		c.caption = "TRIAL with other zone sizes than those named. " + c.caption
-	}
-
+	c := chart{caption: s.caption()}
 	for _, group := range chartGroups {
 		f := s.Figures.find(group.figure)
 		if f == nil {
@@ -111,10 +122,6 @@ func newChart(s summary) (chart, error) {
 		if len(measured.bars) > 0 {
 			c.groups = append(c.groups, measured)
 		}
-	}
-
-	if len(c.groups) == 0 {
-		return c, errors.New("cannot draw the chart: no figure compares Eider with another server")
 	}
 	return c, nil
 }
@@ -175,29 +182,26 @@ func (c chart) table() string {
 	return text.String() + "\n" + c.caption + "\n"
 }
 
-// These lines enclose the table in a page.
+// A table in a page is between one of the first two lines and the third.
 const (
-	tableStart = "<!-- eider-bench writes this table -->"
-	tableEnd   = "<!-- end of the table -->"
+	tableStart    = "<!-- eider-bench writes this table -->"
+	everydayStart = "<!-- eider-bench writes the table of everyday work -->"
+	tableEnd      = "<!-- end of the table -->"
 )
 
-var tableRegexp = regexp.MustCompile("(?s)" + tableStart + ".*" + tableEnd)
-
-// readChartPage returns the text of a page that has a place for the table.
-func readChartPage(page string) (string, error) {
-	text, err := os.ReadFile(page)
-	if err != nil {
-		return "", err
+// withTable returns the text of a page with another table after the line start.
+func withTable(text, start, table string) (string, error) {
+	before, rest, _ := strings.Cut(text, start)
+	_, after, ok := strings.Cut(rest, tableEnd)
+	if !ok {
+		return "", fmt.Errorf("the page has no place for the table; add the lines %q and %q", start, tableEnd)
 	}
-	if !tableRegexp.Match(text) {
-		return "", fmt.Errorf("%s has no place for the table; add the lines %q and %q", page, tableStart, tableEnd)
-	}
-	return string(text), nil
+	return before + start + "\n\n" + table + "\n" + tableEnd + after, nil
 }
 
-// redrawChart replaces the image and the table of a page with those of its saved summary.
+// redrawChart replaces the image and the tables of a page, as far as its saved summary has their figures.
 func redrawChart(page string) error {
-	text, err := readChartPage(page)
+	content, err := os.ReadFile(page)
 	if err != nil {
 		return err
 	}
@@ -210,14 +214,24 @@ func redrawChart(page string) error {
 	if err != nil {
 		return err
 	}
-	image, err := c.svg()
-	if err != nil {
-		return err
+	rows := everydayRows(saved.Figures, "eider")
+	if len(c.groups) == 0 && len(rows) == 0 {
+		return errors.New("cannot update the page: no figure compares Eider with another server")
 	}
 
-	if err := os.WriteFile(withExtension(page, ".svg"), []byte(image), 0o644); err != nil {
-		return err
+	text := string(content)
+	if len(rows) > 0 {
+		if text, err = withTable(text, everydayStart, everydayTable(rows)+"\n"+saved.caption()+"\n"); err != nil {
+			return err
+		}
 	}
-	text = tableRegexp.ReplaceAllLiteralString(text, tableStart+"\n\n"+c.table()+"\n"+tableEnd)
+	if len(c.groups) > 0 {
+		if text, err = withTable(text, tableStart, c.table()); err != nil {
+			return err
+		}
+		if err := c.writeSVG(withExtension(page, ".svg")); err != nil {
+			return err
+		}
+	}
 	return os.WriteFile(page, []byte(text), 0o644)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"image/color"
+	"os"
 	"regexp"
 	"strings"
 
@@ -48,8 +49,8 @@ func textStyle(size vg.Length, ink color.Color) draw.TextStyle {
 	}
 }
 
-// svg draws the chart.
-func (c chart) svg() (string, error) {
+// writeSVG draws the chart into a file.
+func (c chart) writeSVG(path string) error {
 	height := captionsHeight + 2*chartMargin
 	for _, group := range c.groups {
 		height += group.height()
@@ -73,9 +74,9 @@ func (c chart) svg() (string, error) {
 
 	var text strings.Builder
 	if _, err := image.WriteTo(&text); err != nil {
-		return "", err
+		return err
 	}
-	return withTextAlternative(withoutInlineStyles(text.String()), c.description()), nil
+	return os.WriteFile(path, []byte(withTextAlternative(withoutInlineStyles(text.String()), c.description())), 0o644)
 }
 
 // newPlot returns the bars on a logarithmic axis, on which a win and a loss by the same factor have

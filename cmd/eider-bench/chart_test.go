@@ -42,13 +42,51 @@ func TestPublishReplacesOnlyTheTable(t *testing.T) {
 
 	assert.Equal(t, "before\n"+tableStart+`
 
-| measurement | Eider | / gdnsd | / NSD | / Knot DNS | / BIND |
-|---|---|---|---|---|---|
-| Changes from 64 clients: time per change | 100 µs |  |  | 0.25 |  |
+| measurement | Eider | / gdnsd | / NSD | / Knot DNS | / BIND | / etcd |
+|---|---|---|---|---|---|---|
+| Changes from 64 clients: time per change | 100 µs |  |  | 0.25 |  |  |
 
 Measured on 2 cores, <A & B>.
 
 `+tableEnd+"\nafter\n", readText(t, page))
+}
+
+// summaryOfTasks returns a summary of a host with a task that peers do as well, and one that they do not.
+func summaryOfTasks(host string) summary {
+	return summary{Host: host, Figures: figures{
+		{Name: "task status, CPU ms", Values: map[string][]float64{"eider": {6}, baseName: {1}, "knot": {12}, "nsd": {4}, "bind": {8}}},
+		{Name: "task import, CPU ms", Values: map[string][]float64{"eider": {250}}},
+		{Name: "task import, growth", Values: map[string][]float64{"eider": {9, 11}, baseName: {28}}},
+	}}
+}
+
+func TestEverydayTableNamesTheCheapestPeer(t *testing.T) {
+	page := writePage(t, everydayStart+tableEnd)
+
+	require.NoError(t, summaryOfTasks("host").publish(page))
+
+	assert.Equal(t, everydayStart+"\n\n"+
+		"| work | Eider's CPU time | best peer | Eider / peer | growth at ten times the size |\n|---|---|---|---|---|\n"+
+		"| `status` | 6.0 ms | NSD | 1.5 |  |\n"+
+		"| `import` of 1,000 zones with a key each | 250 ms |  |  | 10 |\n"+
+		"\nMeasured on host.\n\n"+tableEnd, readText(t, page))
+}
+
+func TestPublishKeepsOnlyFiguresOfTheSameHost(t *testing.T) {
+	earlier := summaryOfChanges(2)
+	for host, isKept := range map[string]bool{earlier.Host: true, "another host": false} {
+		t.Run(host, func(t *testing.T) {
+			page := writePage(t, tableStart+tableEnd+everydayStart+tableEnd)
+			require.NoError(t, earlier.publish(page))
+
+			require.NoError(t, summaryOfTasks(host).publish(page))
+
+			saved, err := readSummary(page)
+			require.NoError(t, err)
+			assert.Equal(t, isKept, saved.Figures.find(earlier.Figures[0].Name) != nil)
+			assert.Contains(t, readText(t, page), "Changes from 64 clients")
+		})
+	}
 }
 
 func TestImageHasATextAlternative(t *testing.T) {
@@ -116,5 +154,6 @@ func TestManualShowsAllSavedFigures(t *testing.T) {
 	require.NoError(t, err)
 	assert.Len(t, c.groups, len(chartGroups))
 	assert.Contains(t, readText(t, page), c.table())
+	assert.Contains(t, readText(t, page), everydayTable(everydayRows(saved.Figures, "eider")))
 	assert.Contains(t, readText(t, withExtension(page, ".svg")), c.description())
 }

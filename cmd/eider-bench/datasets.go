@@ -46,6 +46,12 @@ type query struct {
 
 const wildcards = 100
 
+// zoneStart returns the first records of a zone file. Its only name server is the primary, so no
+// server sends NOTIFY.
+func zoneStart(serial int) string {
+	return fmt.Sprintf("$TTL 60\n@ SOA ns1 hostmaster %d 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n", serial)
+}
+
 // scramble maps numbers to distinct labels whose order is unrelated to the numeric order.
 func scramble(i uint32) string { return strconv.FormatUint(uint64(i*2654435761), 36) }
 

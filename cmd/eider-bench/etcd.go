@@ -108,7 +108,7 @@ func (t *replicatedTarget) measureTurn(r *round, workload string) error {
 	}
 
 	r.record(t.name, workload, changesPerSecond, float64(len(took))/elapsed.Seconds())
-	r.record(t.name, workload, "CPU us per change", microsPer(after-before, len(took)))
+	r.record(t.name, workload, cpuPerChange, microsPer(after-before, len(took)))
 	r.recordLatencies(t.name, workload, took)
 	return nil
 }

@@ -47,6 +47,7 @@ var benches = []bench{
 	{"growth", "signing and transfer of that zone and of one with ten times the size, compared with Knot", growthBench},
 	{"rollover", "load, signing, restart and key rollover of that zone, with changes and a validating client", rolloverBench},
 	{"queries", "queries compared with other servers: CPU time, rates, latencies, memory", queries},
+	{everydayName, "CPU time of common commands and requests, compared with Knot, BIND, NSD and PowerDNS", everydayBench},
 	{summaryName, "the figures of the chart in the manual, and those that a release compares with -base", summaryBench},
 }
 
@@ -104,20 +105,20 @@ func main() {
 			"; for input: "+strings.Join(inputWorkloads, ", ")+"; for feed: "+strings.Join(feedWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
 			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", ")+
-			"; for summary: "+strings.Join(summaryPartNames(), ", "))
+			"; for everyday: "+strings.Join(taskNames(everydayTasks), ", ")+"; for summary: "+strings.Join(summaryPartNames(), ", "))
 
 	flag.IntVar(&s.delegations, "delegations", defaultDelegations, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers to compare: "+strings.Join(serverNames, ", "))
 	flag.IntVar(&s.rounds, "rounds", 4, "number of rounds of a comparison; an even number balances the order of the servers")
 	flag.BoolVar(&s.sideBySide, "side-by-side", false, "let the servers load, sign and transfer at the same time (input, feed, signing)")
-	flag.DurationVar(&s.each, "each", 3*time.Second, "time of each server in a round (idle, updates, members and queries)")
+	flag.DurationVar(&s.each, "each", 3*time.Second, "time of each server in a round (idle, updates, members and queries); twice that of a task (everyday)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "",
 		"directory for CPU profiles (queries, input, updates with etcd, feed, signing, rollover) and heap profiles (memory)")
 
-	flag.StringVar(&s.chartPage, "chart", "", "Markdown `page` whose chart -only summary replaces, with an SVG and a JSON file next to it")
+	flag.StringVar(&s.chartPage, "chart", "", "Markdown `page` whose figures -only summary or everyday replaces, also in its SVG and JSON files")
 	redraw := flag.String("redraw", "", "Markdown `page` whose chart is drawn again from its JSON file, without measuring")
 
 	flag.Parse()
@@ -138,10 +139,10 @@ func exitOnError(err error) {
 // checkFlags refuses invalid flags, and makes the paths of the binaries absolute.
 func (s *session) checkFlags(only string) (err error) {
 	if s.chartPage != "" {
-		if only != summaryName {
-			return errors.New("-chart needs -only " + summaryName)
+		if only != summaryName && only != everydayName {
+			return errors.New("-chart needs -only summary or -only everyday")
 		}
-		if _, err := readChartPage(s.chartPage); err != nil {
+		if _, err := os.Stat(s.chartPage); err != nil {
 			return err
 		}
 	}

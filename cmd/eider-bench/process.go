@@ -43,15 +43,32 @@ func processTree(pid int) []int {
 // such as those with which Knot signs.
 func cpuTime(pids []int) (total time.Duration, err error) {
 	for _, pid := range pids {
-		clock := int32(^pid<<3 | 2) // the result of clock_getcpuclockid(3) on Linux
-
-		var used unix.Timespec
-		if err := unix.ClockGettime(clock, &used); err != nil {
+		used, err := readClock(int32(^pid<<3 | 2)) // the result of clock_getcpuclockid(3) on Linux
+		if err != nil {
 			return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
 		}
-		total += time.Duration(used.Nano())
+		total += used
 	}
 	return total, nil
+}
+
+func readClock(clock int32) (time.Duration, error) {
+	var now unix.Timespec
+	err := unix.ClockGettime(clock, &now)
+	return time.Duration(now.Nano()), err
+}
+
+// runCommand runs a command without a time limit. It returns the standard output, followed by the
+// standard error, and the CPU time.
+func runCommand(cmd *exec.Cmd) (output []byte, cpu time.Duration, err error) {
+	var diagnostics bytes.Buffer
+	cmd.Stderr = &diagnostics
+	output, err = cmd.Output()
+	output = append(output, diagnostics.Bytes()...)
+	if err != nil {
+		return nil, 0, fmt.Errorf("%s: %w\n%s", cmd, err, tail(string(output)))
+	}
+	return output, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 }
 
 // cpuOfServers returns the CPU time that the processes of each server use while work runs.
@@ -100,28 +117,28 @@ func schedulerStats(pids ...int) (cpu time.Duration, scheduled int64, err error)
 	return cpu, scheduled, nil
 }
 
-// A process is idle if it uses at most maxIdleTime of CPU time during idleWindow. That allows for the
-// hundredth of a core with which a node revalidates signed zones.
+// A process is idle if it needs at most one part in idleShare of a core, usually during idleWindow.
+// That allows for the hundredth of a core with which a node revalidates signed zones.
 const (
-	idleWindow  = 3 * time.Second
-	maxIdleTime = idleWindow / 30
+	idleWindow = 3 * time.Second
+	idleShare  = 30
 )
 
-// timeUntilIdle waits until a process is idle, and returns its CPU time up to that moment.
-func timeUntilIdle(pid int) (time.Duration, error) {
-	before, err := cpuTime([]int{pid})
+// timeUntilIdleFor waits until processes are idle during a window, and returns their CPU time up to its start.
+func timeUntilIdleFor(window time.Duration, pids []int) (time.Duration, error) {
+	before, err := cpuTime(pids)
 	if err != nil {
 		return 0, err
 	}
 	for start := time.Now(); time.Since(start) < loadWait; {
-		time.Sleep(idleWindow)
-		after, err := cpuTime([]int{pid})
-		if err != nil || after-before <= maxIdleTime {
+		time.Sleep(window)
+		after, err := cpuTime(pids)
+		if err != nil || after-before <= window/idleShare {
 			return before, err
 		}
 		before = after
 	}
-	return 0, fmt.Errorf("process %d is still busy after %v", pid, loadWait)
+	return 0, fmt.Errorf("the processes %v are still busy after %v", pids, loadWait)
 }
 
 // memory returns the total and the anonymous proportional set size of the processes, in MB.
@@ -156,7 +173,7 @@ func rollup(pid int) (map[string]int, error) {
 
 // costUntilIdle waits until a process is idle, and returns its CPU time and its peak memory.
 func costUntilIdle(pid int) (cost, error) {
-	cpu, err := timeUntilIdle(pid)
+	cpu, err := timeUntilIdleFor(idleWindow, []int{pid})
 	return cost{cpu: cpu, peakMB: peakResidentMB(pid)}, err
 }
 

@@ -38,7 +38,7 @@ func (s *session) compareReplacements(subject string, differing int) error {
 // writeAddresses writes a zone with one address for each host. The first hosts have moved to another.
 func writeAddresses(path string, hosts, moved int) error {
 	return writeFile(path, func(w *bufio.Writer) {
-		fmt.Fprint(w, requestZoneStart)
+		fmt.Fprint(w, zoneStart(1))
 		for i := range hosts {
 			address := hostA(i)
 			if i < moved {

@@ -88,7 +88,7 @@ func (r *requestRun) eider(line string) error {
 
 // measure waits until the node is idle, and reports its mean CPU time for a request.
 func (r *requestRun) measure(what string, repetitions int, request func() error) error {
-	if _, err := timeUntilIdle(r.node.Pid()); err != nil {
+	if _, err := costUntilIdle(r.node.Pid()); err != nil {
 		return err
 	}
 
@@ -125,9 +125,6 @@ func (r *requestRun) measureGet(path string, repetitions int) error {
 	})
 }
 
-// requestZoneStart is the start of the zone files of all workloads.
-const requestZoneStart = "$TTL 60\n@ SOA ns1 hostmaster 1 3600 900 1209600 300\n@ NS ns1\nns1 A 192.0.2.1\n"
-
 // writeZones writes the directory "zones", in which each zone has a host with this address.
 func (r *requestRun) writeZones(address string) error {
 	dir := filepath.Join(r.cluster.Dir, "zones")
@@ -135,7 +132,7 @@ func (r *requestRun) writeZones(address string) error {
 		return err
 	}
 
-	text := []byte(requestZoneStart + "www A " + address + "\n")
+	text := []byte(zoneStart(1) + "www A " + address + "\n")
 	for i := range r.count {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("z%d.test.zone", i)), text, 0o644); err != nil {
 			return err
@@ -147,7 +144,7 @@ func (r *requestRun) writeZones(address string) error {
 // loadItems loads the zone many.test, and waits for its generated addresses. format yields the lines
 // of an item from its number.
 func (r *requestRun) loadItems(format string) error {
-	text := []byte(requestZoneStart)
+	text := []byte(zoneStart(1))
 	for i := range r.count {
 		text = fmt.Appendf(text, format, i)
 	}

@@ -46,7 +46,8 @@ func rolloverBench(s *session) error {
 	}
 	r.node = r.in.nodes.Nodes[0]
 	s.note("delegations", "%d", r.zone.delegations)
-	if err := r.phase("load", func() error { _, err := runCommand(loadCommand(r.in.nodes, d)...); return err }); err != nil {
+	load := func() error { return runLong(r.in.nodes, "", "zone", "load", "-q", "bench.test="+d.zones[0].file) }
+	if err := r.phase("load", load); err != nil {
 		return err
 	}
 	r.resolver = &validatingClient{port: r.in.port, zone: r.zone}

@@ -173,24 +173,12 @@ func loadCommand(c *eidertest.Cluster, d *dataset) []string {
 	return []string{c.Bin, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test=" + d.zones[0].file}
 }
 
-// runCommand runs a command without a time limit.
-func runCommand(args ...string) (*os.ProcessState, error) {
-	cmd := exec.Command(args[0], args[1:]...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, tail(string(out)))
-	}
-	return cmd.ProcessState, nil
-}
-
 // runPinned runs a command on serverCore, and returns its times. Its memory is unknown, since the
 // kernel reports at least the peak of the process that has started it.
 func runPinned(args ...string) (cost, error) {
 	begin := time.Now()
-	state, err := runCommand(append([]string{"taskset", "-c", serverCore}, args...)...)
-	if err != nil {
-		return cost{}, err
-	}
-	return cost{elapsed: time.Since(begin), cpu: state.UserTime() + state.SystemTime()}, nil
+	_, cpu, err := runCommand(exec.Command("taskset", append([]string{"-c", serverCore}, args...)...))
+	return cost{elapsed: time.Since(begin), cpu: cpu}, err
 }
 
 // signWithEider loads and signs the zone. The CPU time includes that of `eider zone load`.
@@ -304,13 +292,16 @@ func waitCheckpoint(n *eidertest.Node) error {
 }
 
 // hasKeys reports whether a server responds with the DNSKEY records of the zone.
-func hasKeys(port int) bool {
+func hasKeys(port int) bool { return hasAnswer(port, registryApex, dns.TypeDNSKEY) }
+
+// hasAnswer reports whether a server responds to a query with records in the answer section.
+func hasAnswer(port int, name string, qtype uint16) bool {
 	c, err := dialDNS("udp", port)
 	if err != nil {
 		return false
 	}
 	defer c.Close()
-	m, err := c.exchange(&query{name: registryApex, qtype: dns.TypeDNSKEY}, true, time.Second)
+	m, err := c.exchange(&query{name: name, qtype: qtype}, true, time.Second)
 	return err == nil && len(m.Answer) > 0
 }
 
@@ -409,7 +400,7 @@ func (s *session) measureKnot(in *instance, name string, z knotZone) (c cost, er
 		return c, fmt.Errorf("the zone was not loaded\n%s", in.other.LogTail())
 	}
 
-	c.elapsed = time.Since(in.other.Began)
+	elapsed := time.Since(in.other.Began)
 	if z.writesFile {
 		err = waitLong("the zone file is written", func() bool {
 			return isClosed(in.other.Ended()) || strings.Contains(in.other.Log(), "zone file updated")
@@ -417,11 +408,11 @@ func (s *session) measureKnot(in *instance, name string, z knotZone) (c cost, er
 	}
 
 	if err == nil {
-		c.cpu, err = timeUntilIdle(in.pid())
+		c, err = costUntilIdle(in.pid())
 	}
 	if err != nil {
 		return c, fmt.Errorf("%w\n%s", err, in.other.LogTail())
 	}
-	c.peakMB = peakResidentMB(in.pid())
+	c.elapsed = elapsed
 	return c, nil
 }

@@ -21,7 +21,7 @@ func (r *round) measurePaced() error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", t.name, err)
 			}
-			r.record(t.name, "paced", "CPU us per change", microsPer(cpu, 1))
+			r.record(t.name, "paced", cpuPerChange, microsPer(cpu, 1))
 		}
 	}
 	return nil

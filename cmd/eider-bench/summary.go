@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,6 +22,7 @@ type summaryPart struct {
 	name      string
 	run       func(*session) error
 	workloads string
+	servers   string // empty means all
 
 	eachFactor  float64 // multiplies -each
 	halfRounds  bool
@@ -29,8 +31,9 @@ type summaryPart struct {
 }
 
 var summaryParts = []summaryPart{
-	{name: "queries", run: queries, workloads: "rate-2000,saturation,tcp-reused", eachFactor: 0.5},
+	{name: "queries", run: queries, workloads: "rate-2000,saturation,tcp-reused", servers: "eider,gdnsd,nsd,knot,bind", eachFactor: 0.5},
 	{name: "updates", run: updates, workloads: "1x1-leader,64x1", eachFactor: 0.75},
+	{name: "etcd", run: updates, workloads: "etcd-1,etcd-64", eachFactor: 0.75},
 	{name: "sign", run: signingBench, workloads: "sign", halfRounds: true, withoutBase: true},
 	{name: "transfer-in", run: signingBench, workloads: "transfer-in"},
 	{name: "replace", run: inputBench, workloads: "replace", halfRounds: true, sideBySide: true},
@@ -44,12 +47,24 @@ func summaryPartNames() (names []string) {
 	return names
 }
 
-// summary is the saved result of summaryBench, from which the chart is drawn.
+// summary is the saved result of summaryBench and everydayBench, from which a page is written.
 type summary struct {
 	Host    string  `json:"host"`
-	Load    string  `json:"load_average"` // before the run
+	Load    string  `json:"load_average"` // before the last run
 	IsTrial bool    `json:"trial"`        // the zones do not have the sizes that the chart names
 	Figures figures `json:"figures"`
+}
+
+// newSummary returns a summary without figures, for a run that starts now.
+func (s *session) newSummary() summary {
+	return summary{Host: describeHost(), Load: loadAverage(), IsTrial: s.scale != 1 || s.delegations != defaultDelegations}
+}
+
+func (s summary) caption() string {
+	if s.IsTrial {
+		return "TRIAL with other zone sizes than those named. Measured on " + s.Host + "."
+	}
+	return "Measured on " + s.Host + "."
 }
 
 // summaryBench measures the figures of chartGroups, and updates the page of -chart.
@@ -58,7 +73,7 @@ func summaryBench(s *session) error {
 	if err != nil {
 		return err
 	}
-	result := summary{Host: describeHost(), Load: loadAverage(), IsTrial: s.scale != 1 || s.delegations != defaultDelegations}
+	result := s.newSummary()
 
 	for _, part := range summaryParts {
 		if !slices.Contains(wanted, part.name) {
@@ -72,18 +87,23 @@ func summaryBench(s *session) error {
 		}
 	}
 
+	return errors.Join(err, s.publish(result))
+}
+
+// publish adds the figures of the session to a summary, and updates the page of -chart, if any.
+func (s *session) publish(result summary) error {
 	if s.chartPage == "" {
-		return err
+		return nil
 	}
 	result.Figures = s.figures()
-	return errors.Join(err, result.publish(s.chartPage))
+	return result.publish(s.chartPage)
 }
 
 // forPart returns a session with the flags of a part. It shares the results with s.
 func (s *session) forPart(part summaryPart) *session {
 	own := *s
 	own.workloads = part.workloads
-	own.servers = cmp.Or(s.servers, "eider,"+strings.Join(chartPeers, ","))
+	own.servers = cmp.Or(s.servers, part.servers)
 	own.each = time.Duration(cmp.Or(part.eachFactor, 1) * float64(s.each))
 	own.sideBySide = s.sideBySide || part.sideBySide
 
@@ -106,12 +126,28 @@ func describeHost() string {
 	return fmt.Sprintf("%d cores, %s", runtime.NumCPU(), model)
 }
 
-// publish saves the summary next to a page, and draws its chart.
+// withinFigureRegexp matches the line breaks within a figure of the indented JSON.
+var withinFigureRegexp = regexp.MustCompile(`\n {6,}|\n {4}(})`)
+
+// publish saves the summary next to a page, and updates the page. Saved figures that it lacks remain,
+// unless they are from another host or other sizes.
 func (s summary) publish(page string) error {
+	saved, err := readSummary(page)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, f := range saved.Figures {
+		if saved.caption() == s.caption() && s.Figures.find(f.Name) == nil {
+			s.Figures = append(s.Figures, f)
+		}
+	}
+	slices.SortFunc(s.Figures, func(a, b *figure) int { return cmp.Compare(a.Name, b.Name) })
+
 	encoded, err := json.MarshalIndent(s, "", "  ")
 	if err != nil {
 		return err
 	}
+	encoded = withinFigureRegexp.ReplaceAll(encoded, []byte("$1"))
 	if err := os.WriteFile(withExtension(page, ".json"), append(encoded, '\n'), 0o644); err != nil {
 		return err
 	}

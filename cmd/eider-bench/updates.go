@@ -39,8 +39,11 @@ var updateCases = []updateCase{
 	{name: "64x100-leader", clients: 64, records: 100, atLeader: true},
 }
 
-// changesPerSecond is the quantity for acknowledged messages.
-const changesPerSecond = "changes per s"
+// Quantities for acknowledged messages.
+const (
+	changesPerSecond = "changes per s"
+	cpuPerChange     = "CPU us per change"
+)
 
 func updateCaseNames() []string {
 	var names []string
@@ -165,7 +168,7 @@ func (r *round) measureUpdates(targets []*updateTarget, c updateCase) error {
 	for i, t := range targets {
 		messages := len(totals[i].latencies)
 		r.record(t.name, c.name, changesPerSecond, float64(messages)/totals[i].elapsed.Seconds())
-		r.record(t.name, c.name, "CPU us per change", microsPer(used[i], messages))
+		r.record(t.name, c.name, cpuPerChange, microsPer(used[i], messages))
 		r.recordLatencies(t.name, c.name, totals[i].latencies)
 		if len(totals[i].lags) > 0 {
 			r.recordLatencies(t.name, c.name+" replication lag", totals[i].lags)
