@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -38,10 +37,7 @@ const (
 type probeOutput struct {
 	Latency []time.Duration // by query; 0 if unanswered
 	Late    []time.Duration // by query: delay relative to its scheduled time
-	Stalled []bool          // by query: it overlapped a CPU stall (watchCores); empty if unknown
 	Dropped int             // responses dropped because the probe's socket was full
-
-	sentAt []int64 // Unix nanoseconds
 }
 
 // pacedResult is the result of an open-loop client, which sends at a steady rate regardless of
@@ -50,7 +46,6 @@ type pacedResult struct {
 	sent, lost int
 	latency    []time.Duration
 	late       []time.Duration // send delays
-	calm       []time.Duration // latencies of the queries without a CPU stall
 	dropped    int             // losses caused by the client's full socket
 	serverTime time.Duration   // CPU time of probeRun.pids
 }
@@ -109,15 +104,12 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 
 func (o *probeOutput) summarize() pacedResult {
 	p := pacedResult{sent: len(o.Latency), late: o.Late, dropped: o.Dropped}
-	for i, l := range o.Latency {
+	for _, l := range o.Latency {
 		if l == 0 {
 			p.lost++
 			continue
 		}
 		p.latency = append(p.latency, l)
-		if len(o.Stalled) != 0 && !o.Stalled[i] {
-			p.calm = append(p.calm, l)
-		}
 	}
 	return p
 }
@@ -146,11 +138,7 @@ func probeMain(args []string) {
 		if e := enterRealTime(); e != nil {
 			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its queries may be late:", e)
 		}
-		watched := watchCores()
 		o, err = probe(port, steadySchedule(len(packets), rate), false, packets)
-		if list, ok := watched(); ok {
-			o.Stalled = markStalled(o.sentAt, o.Latency, list)
-		}
 	}
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(&o)
@@ -178,35 +166,6 @@ func randomSchedule(count, rate int) []time.Duration {
 		due[i] = due[i-1] + time.Duration(random.ExpFloat64()*float64(time.Second)/float64(rate))
 	}
 	return due
-}
-
-// stall is an interval in which a core was unavailable, in Unix nanoseconds.
-type stall struct{ from, to int64 }
-
-// union sorts the intervals and merges overlapping ones.
-func union(list []stall) (out []stall) {
-	slices.SortFunc(list, func(a, b stall) int { return cmp.Compare(a.from, b.from) })
-	for _, a := range list {
-		if last := len(out) - 1; last >= 0 && a.from <= out[last].to {
-			out[last].to = max(out[last].to, a.to)
-		} else {
-			out = append(out, a)
-		}
-	}
-	return out
-}
-
-// markStalled reports for each query whether it overlapped a stall. sent must be sorted.
-func markStalled(sent []int64, latency []time.Duration, list []stall) []bool {
-	out := make([]bool, len(sent))
-	list = union(list)
-	for i, from := range sent {
-		for len(list) > 0 && list[0].to < from {
-			list = list[1:]
-		}
-		out[i] = len(list) > 0 && list[0].from <= from+int64(latency[i])
-	}
-	return out
 }
 
 // readMessages reads length-prefixed messages.

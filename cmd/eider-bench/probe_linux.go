@@ -6,8 +6,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -21,10 +19,6 @@ const (
 	// enough: the probe stands in for a network interrupt and must not compete with the threads
 	// that it wakes.
 	probePriority = 10
-	// A watcher thread wakes every watchInterval, and a delay above stallThreshold is a stall (both
-	// in nanoseconds). At its priority, only the kernel or the hypervisor can delay it.
-	watchInterval, stallThreshold = int64(250 * time.Microsecond), int64(200 * time.Microsecond)
-	watchPriority                 = probePriority + 1
 	// A spinning probe reads responses only if the next query is at least readTime nanoseconds away,
 	// and after every maxUnread queries.
 	readTime, maxUnread = int64(10 * time.Microsecond), 4096
@@ -36,8 +30,7 @@ const (
 
 // enterRealTime gives the calling goroutine a real-time thread for the rest of the process.
 func enterRealTime() error {
-	debug.SetGCPercent(-1)                     // the process runs for only seconds
-	runtime.GOMAXPROCS(2*runtime.NumCPU() + 1) // watchCores occupies one per core
+	debug.SetGCPercent(-1) // the process runs for only seconds
 	runtime.LockOSThread()
 	return unix.SchedSetAttr(0, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: probePriority}, 0)
 }
@@ -100,7 +93,6 @@ func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (o p
 	defer unix.Close(fd)
 
 	sent := make([]int64, len(packets))
-	o.sentAt = sent
 	o.Latency = make([]time.Duration, len(packets))
 	o.Late = make([]time.Duration, len(packets))
 
@@ -154,67 +146,6 @@ func droppedPackets(fd int) int {
 		return 0
 	}
 	return int(info[skMeminfoDrops])
-}
-
-// watchCores records CPU stalls on all cores until end is called. end returns false if the process
-// lacks the permission. A core stalls while the hypervisor runs something else or the kernel is not
-// preemptible, which delays any server equally.
-//
-// Call enterRealTime first: a real-time thread must not block a garbage collection.
-func watchCores() (end func() ([]stall, bool)) {
-	var set unix.CPUSet
-	if err := unix.SchedGetaffinity(0, &set); err != nil {
-		return func() ([]stall, bool) { return nil, false }
-	}
-
-	var done, failed atomic.Bool
-	var running sync.WaitGroup
-	var mu sync.Mutex
-	var all []stall
-	for cpu := range 8 * len(set) * int(unsafe.Sizeof(set[0])) {
-		if !set.IsSet(cpu) {
-			continue
-		}
-
-		running.Go(func() {
-			runtime.LockOSThread() // never unlocked, so that the thread is not reused
-			var own unix.CPUSet
-			own.Set(cpu)
-			realTime := unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_FIFO, Priority: watchPriority}
-			if unix.SchedSetaffinity(0, &own) != nil || unix.SchedSetAttr(0, &realTime, 0) != nil {
-				failed.Store(true)
-				return
-			}
-
-			list := watchCore(&done)
-			mu.Lock()
-			defer mu.Unlock()
-			all = append(all, list...)
-		})
-	}
-
-	return func() ([]stall, bool) {
-		done.Store(true)
-		running.Wait()
-		return all, !failed.Load()
-	}
-}
-
-// watchCore records the stalls of the current core. It sleeps with a raw system call, since Go's
-// scheduler could delay its wake-up.
-func watchCore(done *atomic.Bool) (list []stall) {
-	next := monotonic()
-	for !done.Load() {
-		next += watchInterval
-		t := unix.NsecToTimespec(next)
-		_, _, _ = unix.RawSyscall6(unix.SYS_CLOCK_NANOSLEEP, unix.CLOCK_MONOTONIC, unix.TIMER_ABSTIME, uintptr(unsafe.Pointer(&t)), 0, 0, 0)
-		if late := monotonic() - next; late > stallThreshold {
-			now := time.Now().UnixNano()
-			list = append(list, stall{now - late - watchInterval, now}) // the stall may have started right after the previous wake-up
-			next += late / watchInterval * watchInterval
-		}
-	}
-	return list
 }
 
 // receiveAnswers reads the queued responses and returns the number still outstanding.

@@ -13,8 +13,6 @@ func probe(int, []time.Duration, bool, [][]byte) (probeOutput, error) {
 	return probeOutput{}, errors.New("packet timestamps are supported only on Linux")
 }
 
-func watchCores() (end func() ([]stall, bool)) { return func() ([]stall, bool) { return nil, false } }
-
 func saturate(port int, packets [][]byte) (probeOutput, error) {
 	return probe(port, nil, true, packets)
 }

@@ -5,7 +5,6 @@ import (
 	"net"
 	"os"
 	"runtime"
-	"slices"
 	"testing"
 	"time"
 
@@ -112,24 +111,6 @@ func TestRandomScheduleIsPoisson(t *testing.T) {
 	assert.InDelta(t, 37*rate/100, long, 2*rate/100)
 }
 
-// A query is marked if any core stalled before its response, however the stalls overlap.
-func TestMarkStalled(t *testing.T) {
-	sent := []int64{100, 200, 300, 400, 500}
-	latency := []time.Duration{10, 10, 250, 10, 0}
-	for _, tt := range []struct {
-		rule string
-		list []stall
-		want []bool
-	}{
-		{"no stall", nil, []bool{false, false, false, false, false}},
-		{"before, within and after the wait", []stall{{110, 120}, {205, 207}, {430, 520}}, []bool{true, true, true, false, true}},
-		{"short stalls inside a long one", []stall{{190, 195}, {150, 460}, {401, 402}, {90, 99}}, []bool{false, true, true, true, false}},
-	} {
-		got := markStalled(sent, latency, tt.list)
-		assert.True(t, slices.Equal(got, tt.want), "%s: got %v, want %v", tt.rule, got, tt.want)
-	}
-}
-
 // sendPaced runs the test binary as its probe process.
 func TestSendPaced(t *testing.T) {
 	if runtime.GOOS != "linux" {
@@ -142,7 +123,6 @@ func TestSendPaced(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 200, p.sent)
 	assert.Equal(t, 200, p.lost+len(p.latency))
-	assert.LessOrEqual(t, len(p.calm), len(p.latency))
 }
 
 // serveAnswers echoes the queries for whose ID answer returns true, and returns its port.

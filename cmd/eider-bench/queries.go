@@ -45,15 +45,12 @@ var workloads = []workload{
 	{"zones-10k", "zones", []share{{positive, 85}, {nxdomain, 15}}, "udp", false},
 }
 
-// busyWorkload measures only Eider: see busy.
-const busyWorkload = "busy"
-
 func workloadNames() []string {
 	var out []string
 	for i := range workloads {
 		out = append(out, workloads[i].name)
 	}
-	return append(out, allRates, busyWorkload)
+	return append(out, allRates)
 }
 
 // zone is a zone file of a data set.
@@ -185,10 +182,6 @@ func queries(s *session) error {
 			return err
 		}
 	}
-
-	if slices.Contains(q.workloads, busyWorkload) {
-		return q.busy()
-	}
 	return nil
 }
 
@@ -224,8 +217,8 @@ func (q *querySession) selectAvailable() error {
 		q.note(program, "not installed (Debian: %s): %s", pkg, consequence)
 	}
 	if _, err := exec.LookPath("dnsperf"); err != nil {
-		missing("dnsperf", "dnsperf", "the only query workloads are "+allRates+" and "+busyWorkload)
-		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return !usesProbe(w) && w != busyWorkload })
+		missing("dnsperf", "dnsperf", "the only query workloads are "+allRates)
+		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return !usesProbe(w) })
 	}
 
 	if q.base != "" {
