@@ -34,3 +34,12 @@ func (c *adminConn) line(text string) (string, error) {
 	answer, err := c.in.ReadString('\n')
 	return strings.TrimSuffix(answer, "\n"), err
 }
+
+// change sends a line, and expects OK.
+func (c *adminConn) change(text string) error {
+	answer, err := c.line(text)
+	if err == nil && !strings.HasPrefix(answer, "OK") {
+		return fmt.Errorf("%s: %s", text, answer)
+	}
+	return err
+}

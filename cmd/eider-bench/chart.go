@@ -14,7 +14,9 @@ import (
 
 var (
 	chartPeers = []string{"gdnsd", "nsd", "knot", "bind", "etcd"}
-	peerTitles = map[string]string{"gdnsd": "gdnsd", "nsd": "NSD", "knot": "Knot DNS", "bind": "BIND", "etcd": "etcd", "powerdns": "PowerDNS"}
+	peerTitles = map[string]string{
+		"gdnsd": "gdnsd", "nsd": "NSD", "knot": "Knot DNS", "bind": "BIND", "etcd": "etcd", "powerdns": "PowerDNS",
+	}
 )
 
 // chartGroup describes the bars of one figure. Less is better in all of them.
@@ -199,7 +201,7 @@ func withTable(text, start, table string) (string, error) {
 	return before + start + "\n\n" + table + "\n" + tableEnd + after, nil
 }
 
-// redrawChart replaces the image and the tables of a page, as far as its saved summary has their figures.
+// redrawChart replaces the image and the tables of a page, as far as their figures are saved.
 func redrawChart(page string) error {
 	content, err := os.ReadFile(page)
 	if err != nil {

@@ -229,6 +229,15 @@ func (c *adminConn) runClients(clients int, prefix string, end time.Time) (took 
 	return took, acked, failed, nil
 }
 
+// changeAll is pipeline for lines that must all succeed.
+func changeAll(n *eidertest.Node, count int, line func(int) string) error {
+	r, err := pipeline(n, count, line)
+	if err == nil && r.Failed > 0 {
+		return fmt.Errorf("%d of %d lines failed", r.Failed, count)
+	}
+	return err
+}
+
 // pipeline sends lines to a node without waiting for responses. It reads and discards them
 // concurrently, so that it needs constant memory.
 func pipeline(n *eidertest.Node, count int, line func(int) string) (rate, error) {

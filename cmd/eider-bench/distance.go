@@ -128,17 +128,16 @@ func (s *session) wanLatency(c *wanCluster) error {
 		if err != nil {
 			return err
 		}
+		defer conn.conn.Close()
+
 		var took []time.Duration
 		for i := range s.scaled(30) {
 			start := time.Now()
-			answer, err := conn.line(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i))
-			if err != nil || !strings.HasPrefix(answer, "OK") {
-				conn.conn.Close()
-				return errors.Join(fmt.Errorf("a change %s: %s", where.name, answer), err)
+			if err := conn.change(fmt.Sprintf("ADD: one%d-%d.bench.test A 192.0.2.1", where.node, i)); err != nil {
+				return err
 			}
 			took = append(took, time.Since(start))
 		}
-		conn.conn.Close()
 		q := quantilesOf(took)
 		s.value(fmt.Sprintf("%v, a change %s", wanRTT, where.name), q)
 		s.note(fmt.Sprintf("%v, round trips %s", wanRTT, where.name), "%.2f", q.Median/float64(wanRTT.Milliseconds()))

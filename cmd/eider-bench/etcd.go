@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
@@ -94,21 +95,17 @@ func (t *replicatedTarget) measureTurn(r *round, workload string) error {
 		senders = append(senders, client.change)
 	}
 
-	before, err := cpuTime(t.pids)
-	if err != nil {
+	var took []time.Duration
+	cpu, elapsed, err := cpuDuring(t.pids, func() (err error) {
+		took, _, err = sendFor(turnTime, senders)
 		return err
-	}
-	took, elapsed, err := sendFor(turnTime, senders)
-	if err != nil {
-		return err
-	}
-	after, err := cpuTime(t.pids)
+	})
 	if err != nil {
 		return err
 	}
 
 	r.record(t.name, workload, changesPerSecond, float64(len(took))/elapsed.Seconds())
-	r.record(t.name, workload, cpuPerChange, microsPer(after-before, len(took)))
+	r.record(t.name, workload, cpuPerChange, microsPer(cpu, len(took)))
 	r.recordLatencies(t.name, workload, took)
 	return nil
 }

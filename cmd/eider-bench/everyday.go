@@ -41,17 +41,32 @@ const (
 	taskIdleWindow = 10 * time.Millisecond
 )
 
-var everydayPeers = []string{"knot", "bind", "nsd", "powerdns"}
-
-func taskNames(tasks []task) (names []string) {
-	for _, t := range tasks {
-		names = append(names, t.name)
+var (
+	everydayPeers = []string{"knot", "bind", "nsd", "powerdns"}
+	// everydayPrograms has one program of each package that the servers do not depend on.
+	everydayPrograms = [][2]string{
+		{"kdig", "knot-dnsutils"}, {"kzonecheck", "knot-dnssecutils"}, {"dig", "bind9-dnsutils"}, {"sqlite3", "sqlite3"},
 	}
-	return names
+)
+
+// workload returns the name by which -workloads selects the task.
+func (t task) workload() string {
+	name, _, _ := strings.Cut(t.name, "/")
+	return name
+}
+
+func workloadsOf(tasks []task) (names []string) {
+	for _, t := range tasks {
+		names = append(names, t.workload())
+	}
+	return slices.Compact(names)
 }
 
 // everydayBench compares everyday work with that of other servers, and updates the page of -chart.
 func everydayBench(s *session) error {
+	if !s.hasPrograms(everydayName, everydayPrograms) {
+		return nil
+	}
 	result := s.newSummary()
 
 	own := s.forPart(summaryPart{workloads: s.workloads, servers: s.servers, eachFactor: 0.5, halfRounds: true})
@@ -69,11 +84,11 @@ func everydayBench(s *session) error {
 
 // compareTasks measures those of the tasks that -workloads selects.
 func (s *session) compareTasks(tasks []task, servers []string) error {
-	wanted, err := parseSelection(s.workloads, taskNames(tasks), "workload")
+	wanted, err := parseSelection(s.workloads, workloadsOf(tasks), "workload")
 	if err != nil {
 		return err
 	}
-	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return !slices.Contains(wanted, t.name) })
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t task) bool { return !slices.Contains(wanted, t.workload()) })
 
 	return s.compare(servers, func(r *round) (err error) {
 		sites := map[*siteData][]*site{}
@@ -154,6 +169,7 @@ func (r *round) measureTask(t task, sites []*site) error {
 		mean := microsPer(servers[i]+clients[i], turns) / 1000
 		if full, isTenth := fullSize[s.server]; isTenth {
 			r.record(s.server, t.subject(), growthQuantity, full/mean)
+			r.record(s.server, t.subject(), "server's CPU ms at a tenth", microsPer(servers[i], turns)/1000)
 			continue
 		}
 		fullSize[s.server] = mean
@@ -175,7 +191,7 @@ func (t task) needsTurn(taken int, hasTime bool) bool {
 
 // takeTurn does a task once, and returns the CPU times.
 func (s *site) takeTurn(t task, turn int) (server, client time.Duration, err error) {
-	s.turn = turn
+	s.turn = turn + 1 // s0.test has been queried, and PowerDNS caches that it is unsigned
 	s.serial++
 	if t.prepare != nil {
 		if err := t.prepare(s); err != nil {
@@ -190,6 +206,11 @@ func (s *site) takeTurn(t task, turn int) (server, client time.Duration, err err
 	output, client, err := s.run(t.wayOf(s))
 	if err != nil {
 		return 0, 0, err
+	}
+	if t.await != nil {
+		if err := t.await(s); err != nil {
+			return 0, 0, err
+		}
 	}
 
 	// The query that verifies a change does not count. Some servers apply the change in the background.
@@ -206,7 +227,10 @@ func (s *site) takeTurn(t task, turn int) (server, client time.Duration, err err
 
 // expand replaces the variables in a way. $NEW is a label that no other turn has.
 func (s *site) expand(text string) string {
-	values := map[string]string{"PORT": strconv.Itoa(s.port), "DATA": s.data, "TURN": strconv.Itoa(s.turn), "NEW": fmt.Sprint("n", s.serial)}
+	values := map[string]string{
+		"PORT": strconv.Itoa(s.port), "DATA": s.data, "TURN": strconv.Itoa(s.turn), "NEW": fmt.Sprint("n", s.serial),
+		"SINCE": s.since.UTC().Format(time.RFC3339),
+	}
 	return os.Expand(text, func(name string) string { return values[name] })
 }
 

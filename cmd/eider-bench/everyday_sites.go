@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
 	"github.com/eider-dns/eider/cmd/eidertest/helpers/otherservers"
@@ -34,12 +35,17 @@ const (
 )
 
 var (
-	fewZones    = &siteData{"few", 0, func(int) siteShape { return siteShape{maxTurns, smallZoneHosts, smallZoneHosts} }}
+	fewZones    = &siteData{"few", 0, func(int) siteShape { return siteShape{maxTurns + 1, smallZoneHosts, smallZoneHosts} }}
 	largeZone   = &siteData{"large", 50_000, func(size int) siteShape { return siteShape{fileHosts: size} }}
 	hostedZones = &siteData{"hosted", 5_000, func(size int) siteShape { return siteShape{zones: size, hosts: 5} }}
 
-	importedZones = &siteData{"imported", 1_000, func(int) siteShape { return siteShape{} }}
+	importedZones = withoutZones("imported", 1_000)
 )
+
+// withoutZones returns the data of a task that adds its own zones.
+func withoutZones(name string, size int) *siteData {
+	return &siteData{name, size, func(int) siteShape { return siteShape{} }}
+}
 
 // site is a single server with its zones, as an operator works with it.
 type site struct {
@@ -54,8 +60,9 @@ type site struct {
 	api, key string             // host:port and key of the HTTP API
 	cluster  *eidertest.Cluster // only for Eider
 
-	turn   int // of the current task
-	serial int // increases with each turn of any task
+	turn   int       // of the current task, from 1
+	serial int       // increases with each turn of any task
+	since  time.Time // see startPeriod
 }
 
 // writeHosts writes a zone file with one record for each host, and an address for the name extra.
@@ -234,16 +241,27 @@ func (s *site) writeNamedConf() error {
 	return os.WriteFile(filepath.Join(s.dir, "named.conf"), config, 0o600)
 }
 
-// fillHistory changes one record of fileZone 90,000 times. The peers get no history, which favors them.
+// fillHistory adds 45,000 records to fileZone, and removes them again. The peers get no history, which
+// favors them.
 func (s *site) fillHistory() error {
+	const records = 45_000
 	if s.cluster == nil {
 		return nil
 	}
 
-	node := s.cluster.Nodes[0]
-	_, err := pipeline(node, 90_000, func(i int) string { return []string{"ADD", "REMOVE"}[i%2] + ": h.file.test A 192.0.2.1" })
-	if err == nil {
-		_, err = costUntilStored(node)
+	for _, verb := range []string{"ADD", "REMOVE"} {
+		line := func(i int) string { return fmt.Sprintf("%s: h%d.file.test A 192.0.2.1", verb, i) }
+		if err := changeAll(s.cluster.Nodes[0], records, line); err != nil {
+			return err
+		}
 	}
-	return err
+	return s.awaitCheckpoint()
+}
+
+// awaitCheckpoint waits until a node has written a load to its store. The peers put nothing off.
+func (s *site) awaitCheckpoint() error {
+	if s.cluster == nil {
+		return nil
+	}
+	return waitCheckpoint(s.cluster.Nodes[0])
 }

@@ -4,14 +4,16 @@ import "github.com/miekg/dns"
 
 // task is a kind of work, and the way in which the operator of each server does it.
 type task struct {
-	name, title string
-	data        *siteData
-	ways        ways
+	name  string // tasks that build on each other have the same part before a slash
+	title string
+	data  *siteData
+	ways  ways
 
 	setUp   func(*site) error // runs before the first turn, if set
 	prepare func(*site) error // runs before each turn, if set
+	await   func(*site) error // waits for delayed work of the server, if set
 	verify  verifier          // nil if only the exit status shows a failure
-	isOnce  bool              // a round has one turn, since the work cannot be repeated
+	isOnce  bool              // a round has one turn, since the work is slow or cannot be repeated
 }
 
 // ways has a command or an HTTP request by server; see site.run.
@@ -36,6 +38,11 @@ func sameFor(way string, peers ...string) ways {
 		all[peer] = way
 	}
 	return all
+}
+
+// reading returns the ways to print all records of a zone.
+func reading(eider, zone string) ways {
+	return ways{"eider": eider + " " + zone, "knot": knotc + "zone-read " + zone, "powerdns": pdnsutil + "list-zone " + zone}
 }
 
 // reloading returns the ways to serve the new content of the file of fileZone. NSD is missing, since
@@ -71,7 +78,7 @@ var everydayTasks = []task{
 	},
 	{
 		name: "list-small", title: "`record list` of a small zone", data: fewZones, verify: prints(hostPrefix, smallZoneHosts),
-		ways: ways{"eider": "eider record list --zone s0.test", "knot": knotc + "zone-read s0.test", "powerdns": pdnsutil + "list-zone s0.test"},
+		ways: reading("eider record list --zone", "s0.test"),
 	},
 	{
 		name: "http-get-small", title: "PowerDNS API: get a small zone", data: fewZones, verify: prints(hostPrefix, smallZoneHosts),
@@ -96,7 +103,8 @@ var everydayTasks = []task{
 	{
 		name: "http-change", title: "Eider's API: set an RRset", data: fewZones, verify: serves("$NEW.s0.test.", dns.TypeA),
 		ways: ways{
-			"eider":    `POST /eider/v1/changes {"ops": [{"do": "replace", "name": "$NEW.s0.test.", "type": "A", "records": ["192.0.2.77"]}]}`,
+			"eider": "POST /eider/v1/changes " +
+				`{"ops": [{"do": "replace", "name": "$NEW.s0.test.", "type": "A", "records": ["192.0.2.77"]}]}`,
 			"powerdns": patchRRset,
 		},
 	},
@@ -110,7 +118,7 @@ var everydayTasks = []task{
 	},
 	{
 		name: "http-create", title: "PowerDNS API: create a zone", data: fewZones, verify: serves("$NEW.test.", dns.TypeSOA),
-		ways: sameFor("POST "+powerDNSAPI+`/zones {"name": "$NEW.test.", "kind": "Native", "nameservers": ["ns1.example.net."]}`, "powerdns"),
+		ways: sameFor("POST "+powerDNSAPI+`/zones {"name": "$NEW.test.", "kind": "Native", "nameservers": ["ns1.test."]}`, "powerdns"),
 	},
 	{
 		name: "sign", title: "sign a small zone", data: fewZones, verify: serves("s$TURN.test.", dns.TypeDNSKEY),
@@ -120,20 +128,18 @@ var everydayTasks = []task{
 		},
 	},
 	{
-		name: "load-small", title: "`zone load` of a small zone with a history of 90,000 changes", data: fewZones,
+		name: "load-small", title: "`zone load` of a small zone after 90,000 changes of records", data: fewZones,
 		setUp: (*site).fillHistory, prepare: (*site).editFile, verify: serves("$NEW.file.test.", dns.TypeA),
-		ways: reloading("eider zone load"),
+		await: (*site).awaitCheckpoint, isOnce: true, ways: reloading("eider zone load"),
 	},
 
 	{
 		name: "list-large", title: "`record list` of 50,000 records", data: largeZone, verify: printsEach(hostPrefix),
-		ways: ways{
-			"eider": "eider record list --zone file.test", "knot": knotc + "zone-read file.test", "powerdns": pdnsutil + "list-zone file.test",
-		},
+		ways: reading("eider record list --zone", fileZone),
 	},
 	{
 		name: "dump", title: "`zone dump` of 50,000 records", data: largeZone, verify: printsEach(hostPrefix),
-		ways: ways{"eider": "eider zone dump file.test", "knot": knotc + "zone-read file.test", "powerdns": pdnsutil + "list-zone file.test"},
+		ways: reading("eider zone dump", fileZone),
 	},
 	{
 		name: "axfr", title: "AXFR of 50,000 records to `kdig`", data: largeZone, verify: transfersAll,
@@ -164,7 +170,8 @@ var everydayTasks = []task{
 	},
 	{
 		name: "load-large", title: "`zone load` of 50,000 records", data: largeZone,
-		prepare: (*site).editFile, verify: serves("$NEW.file.test.", dns.TypeA), ways: reloading("eider zone load"),
+		prepare: (*site).editFile, verify: serves("$NEW.file.test.", dns.TypeA),
+		await: (*site).awaitCheckpoint, isOnce: true, ways: reloading("eider zone load"),
 	},
 
 	{
@@ -189,7 +196,8 @@ var everydayTasks = []task{
 	{
 		name: "page-search", title: "Eider's API: search in 5,000 zones", data: hostedZones, verify: prints("ns1.s0.test", 1),
 		ways: ways{
-			"eider": "GET /eider/v1/rrsets?details=1&limit=2000&q=ns1.s0.test", "powerdns": "GET " + powerDNSAPI + "/search-data?q=*ns1.s0.test*",
+			"eider":    "GET /eider/v1/rrsets?details=1&limit=2000&q=ns1.s0.test",
+			"powerdns": "GET " + powerDNSAPI + "/search-data?q=*ns1.s0.test*",
 		},
 	},
 	{

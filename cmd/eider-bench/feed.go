@@ -188,23 +188,14 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 		return err
 	}
 
-	admin, err := dialAdmin(c.Nodes[0])
-	if err != nil {
-		return err
-	}
-	defer admin.conn.Close()
-
-	var lines []string
-	for i := range bulk {
-		lines = append(lines, "ADD: new."+zones.apex(i)+" A 192.0.2.1")
-	}
-	if err := admin.pipeline(lines); err != nil {
+	addToZone := func(i int) string { return "ADD: new." + zones.apex(i) + " A 192.0.2.1" }
+	if err := changeAll(c.Nodes[0], bulk, addToZone); err != nil {
 		return err
 	}
 
 	begin := time.Now()
 	last := time.Time{}
-	if err := admin.pipeline([]string{"ADD: new." + urgent + " A 192.0.2.1"}); err != nil {
+	if err := changeAll(c.Nodes[0], 1, func(int) string { return addToZone(int(zones) - 1) }); err != nil {
 		return err
 	}
 	for range feedSecondaries {
@@ -217,21 +208,6 @@ func (s *session) changeBehindOthers(c *eidertest.Cluster, zones smallZones) err
 
 	s.note(fmt.Sprintf("one change behind %d others", bulk), "notified to %d secondaries after %v",
 		feedSecondaries, last.Sub(begin).Round(time.Millisecond))
-	return nil
-}
-
-// pipeline sends lines without waiting, and expects OK for each.
-func (c *adminConn) pipeline(lines []string) error {
-	go fmt.Fprintln(c.conn, strings.Join(lines, "\n")) // a failure ends the responses, too
-	for _, line := range lines {
-		answer, err := c.in.ReadString('\n')
-		if err != nil {
-			return err
-		}
-		if !strings.HasPrefix(answer, "OK") {
-			return fmt.Errorf("%s: %s", line, answer)
-		}
-	}
 	return nil
 }
 

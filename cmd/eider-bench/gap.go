@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"syscall"
 	"time"
 
@@ -81,8 +80,7 @@ func gapOnce(c *eidertest.Cluster, f fault, round int) (time.Duration, error) {
 	i := 0
 	add := func() bool {
 		i++
-		answer, err := conn.line(fmt.Sprintf("ADD: g%d-%d-%d.bench.test A 192.0.2.1", f.name[0], round, i))
-		return err == nil && strings.HasPrefix(answer, "OK")
+		return conn.change(fmt.Sprintf("ADD: g%d-%d-%d.bench.test A 192.0.2.1", f.name[0], round, i)) == nil
 	}
 	for range 20 {
 		add()

@@ -152,9 +152,5 @@ func addNamesInTurns(nodes []*eidertest.Node, turns, count int) error {
 
 // addNames pipelines lines that add the names with the numbers from first on.
 func addNames(node *eidertest.Node, first, count int) error {
-	r, err := pipeline(node, count, func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", first+i) })
-	if err == nil && r.Failed > 0 {
-		return fmt.Errorf("%d of %d lines failed", r.Failed, count)
-	}
-	return err
+	return changeAll(node, count, func(i int) string { return fmt.Sprintf("ADD: p%d.bench.test A 192.0.2.1", first+i) })
 }

@@ -33,9 +33,6 @@ const (
 	otherChangeInterval = 2 * time.Second
 )
 
-// namedBinary is a binary with its label in the results.
-type namedBinary struct{ name, path string }
-
 // jobsBench measures the work that a node does for zones that do not change.
 func jobsBench(s *session) error {
 	wanted, err := parseSelection(s.workloads, jobsWorkloads, "workload")
@@ -44,15 +41,13 @@ func jobsBench(s *session) error {
 	}
 
 	// The base comes first, since it may not be able to read the data of a newer binary.
-	binaries := []namedBinary{{"eider", s.eider}}
-	if s.base != "" {
-		binaries = slices.Insert(binaries, 0, namedBinary{baseName, s.base})
-	}
+	binaries := s.eiderNames()
+	slices.Reverse(binaries)
 
 	if slices.Contains(wanted, "signed") {
 		for _, binary := range binaries {
 			if err := s.compareSignedZones(binary); err != nil {
-				return fmt.Errorf("signed, %s: %w", binary.name, err)
+				return fmt.Errorf("signed, %s: %w", binary, err)
 			}
 		}
 	}
@@ -63,17 +58,16 @@ func jobsBench(s *session) error {
 }
 
 // startWithZones starts one node of a binary, and loads the zones.
-func (s *session) startWithZones(binary namedBinary, zones smallZones) (*eidertest.Cluster, error) {
+func (s *session) startWithZones(binary string, zones smallZones) (*eidertest.Cluster, error) {
 	dir := filepath.Join(s.dir, fmt.Sprintf("zones-%d", int(zones)))
 	if _, err := zones.writeDir(dir, zones.writeMinimal); err != nil {
 		return nil, err
 	}
 
-	c, err := s.newCluster(1, "jobs", map[string]any{"secret_file": "secret.key"})
+	c, err := s.withBinary(binary).newCluster(1, "jobs", map[string]any{"secret_file": "secret.key"})
 	if err != nil {
 		return nil, err
 	}
-	c.Bin = binary.path
 	if err := runEider(c, "key", "init-secret"); err != nil {
 		return nil, err
 	}
@@ -92,13 +86,11 @@ func (s *session) startWithZones(binary namedBinary, zones smallZones) (*eiderte
 func runLong(c *eidertest.Cluster, input, group, command string, args ...string) error {
 	run := exec.Command(c.Bin, append([]string{group, command, "-c", c.Config}, args...)...)
 	run.Stdin = strings.NewReader(input)
-	if out, err := run.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w\n%s", group, command, err, tail(string(out)))
-	}
-	return nil
+	_, _, err := runCommand(run)
+	return err
 }
 
-func (s *session) compareSignedZones(binary namedBinary) error {
+func (s *session) compareSignedZones(binary string) error {
 	parent, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -114,10 +106,10 @@ func (s *session) compareSignedZones(binary namedBinary) error {
 			return err
 		}
 		shares = append(shares, share)
-		s.note(fmt.Sprintf("%s, %d signed zones", binary.name, zones), "%.2f %% of a core", 100*share)
+		s.note(fmt.Sprintf("%s, %d signed zones", binary, zones), "%.2f %% of a core", 100*share)
 	}
 
-	s.note(fmt.Sprintf("%s, %d beside %d", binary.name, sizes[1], sizes[0]), "%.1f times the CPU time", shares[1]/shares[0])
+	s.note(fmt.Sprintf("%s, %d beside %d", binary, sizes[1], sizes[0]), "%.1f times the CPU time", shares[1]/shares[0])
 	return nil
 }
 
@@ -134,7 +126,7 @@ func serveParentWithoutDS(conn net.PacketConn) {
 }
 
 // measureSignedZones returns the share of a core that a node with signed zones needs while another zone changes.
-func (s *session) measureSignedZones(binary namedBinary, zones smallZones, parent net.Addr) (float64, error) {
+func (s *session) measureSignedZones(binary string, zones smallZones, parent net.Addr) (float64, error) {
 	c, err := s.startWithZones(binary, zones)
 	if err != nil {
 		return 0, err
@@ -161,10 +153,10 @@ func (s *session) measureSignedZones(binary namedBinary, zones smallZones, paren
 	}
 	defer admin.conn.Close()
 
-	defer s.profileContinuously(node, fmt.Sprintf("jobs-%s-%d", binary.name, int(zones)))()
-	cpu, elapsed, err := cpuDuring(node.Pid(), func() error {
+	defer s.profileContinuously(node, fmt.Sprintf("jobs-%s-%d", binary, int(zones)))()
+	cpu, elapsed, err := cpuDuring([]int{node.Pid()}, func() error {
 		for i := range otherChanges {
-			if err := admin.pipeline([]string{fmt.Sprintf("ADD: h%d.bench.test A 192.0.2.1", i)}); err != nil {
+			if err := admin.change(fmt.Sprintf("ADD: h%d.bench.test A 192.0.2.1", i)); err != nil {
 				return err
 			}
 			time.Sleep(otherChangeInterval)
@@ -194,7 +186,7 @@ func waitUnchanged(node *eidertest.Node, d time.Duration) error {
 }
 
 // measureRestarts reports the time from the start of a node with many unsigned zones to its first change.
-func (s *session) measureRestarts(binaries []namedBinary) error {
+func (s *session) measureRestarts(binaries []string) error {
 	zones := smallZones(s.scaled(restartedZones))
 	c, err := s.startWithZones(binaries[0], zones)
 	if err != nil {
@@ -208,12 +200,12 @@ func (s *session) measureRestarts(binaries []namedBinary) error {
 	}
 
 	for _, binary := range binaries {
-		c.Bin = binary.path
+		c.Bin = s.withBinary(binary).eider
 		for round := range s.rounds {
 			if _, err := node.Stop(); err != nil {
 				return err
 			}
-			if err := s.measureRestart(node, zones, fmt.Sprintf("%s, restart %d", binary.name, round+1)); err != nil {
+			if err := s.measureRestart(node, zones, fmt.Sprintf("%s, restart %d", binary, round+1)); err != nil {
 				return err
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -50,34 +49,24 @@ func (s *session) loadInto(nodes int, z bigZone, file string) error {
 	for _, n := range c.Nodes {
 		pids = append(pids, n.Pid())
 	}
-	before, err := cpuTime(pids)
-	if err != nil {
+
+	var peak memoryPeak
+	var client time.Duration
+	stop := peak.watch(loadSampleInterval, func() []int { return pids })
+	cpu, took, err := cpuDuring(pids, func() (err error) {
+		_, client, err = runCommand(exec.Command(s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test="+file))
 		return err
-	}
-
-	stop := make(chan struct{})
-	peak := peakMemory(pids, stop)
-	cmd := exec.Command(s.eider, "zone", "load", "-q", "-c", c.Config, "-n", "0", strings.TrimSuffix(z.apex, ".")+"="+file)
-	start := time.Now()
-	out, err := cmd.CombinedOutput()
-	took := time.Since(start)
-	if err != nil {
-		close(stop)
-		return fmt.Errorf("zone load: %w\n%s", err, tail(string(out)))
-	}
-
-	after, err := cpuTime(pids)
-	close(stop)
+	})
+	stop()
 	if err != nil {
 		return err
 	}
 
 	records := 2.15 * float64(z.hosts)
 	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1000 / records }
-	client := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	s.note(fmt.Sprintf("%d node(s), %d hosts", nodes, z.hosts),
 		"%.1f s; CPU time per record: nodes %.2f us, command %.2f us; peak %d MB per node",
-		took.Seconds(), each(after-before), each(client), <-peak)
+		took.Seconds(), each(cpu), each(client), peak.take())
 
 	if nodes > 1 {
 		return nil
@@ -106,27 +95,4 @@ func (s *session) restartAfterLoad(c *eidertest.Cluster, z bigZone) error {
 		s.value("restart, first answer", quantilesOf([]time.Duration{first}))
 	}
 	return err
-}
-
-// peakMemory samples the processes until stop is closed, then sends the highest anonymous memory of
-// any of them, in MB.
-func peakMemory(pids []int, stop chan struct{}) <-chan int {
-	out := make(chan int, 1)
-	go func() {
-		tick := time.NewTicker(loadSampleInterval)
-		defer tick.Stop()
-		peak := 0
-		for {
-			for _, pid := range pids {
-				peak = max(peak, procMB(pid, "RssAnon"))
-			}
-			select {
-			case <-tick.C:
-			case <-stop:
-				out <- peak
-				return
-			}
-		}
-	}()
-	return out
 }

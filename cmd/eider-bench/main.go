@@ -104,21 +104,22 @@ func main() {
 			strings.Join(updateCaseNames(), ", ")+"; for distance: "+strings.Join(wanWorkloadNames(), ", ")+
 			"; for input: "+strings.Join(inputWorkloads, ", ")+"; for feed: "+strings.Join(feedWorkloads, ", ")+
 			"; for idle: "+strings.Join(idleWorkloads, ", ")+"; for signing: "+strings.Join(signingWorkloads, ", ")+
-			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(requestWorkloadNames(), ", ")+
-			"; for everyday: "+strings.Join(taskNames(everydayTasks), ", ")+"; for summary: "+strings.Join(summaryPartNames(), ", "))
+			"; for jobs: "+strings.Join(jobsWorkloads, ", ")+"; for requests: "+strings.Join(workloadsOf(requestTasks), ", ")+
+			"; for everyday: "+strings.Join(workloadsOf(everydayTasks), ", ")+"; for summary: "+strings.Join(summaryPartNames(), ", "))
 
 	flag.IntVar(&s.delegations, "delegations", defaultDelegations, "number of delegations in the zone (signing, growth and rollover)")
 	flag.BoolVar(&s.ed25519, "ed25519", false, "use Ed25519 instead of ECDSA P-256 (signing and growth)")
 	flag.StringVar(&s.servers, "servers", "", "comma-separated servers to compare: "+strings.Join(serverNames, ", "))
 	flag.IntVar(&s.rounds, "rounds", 4, "number of rounds of a comparison; an even number balances the order of the servers")
 	flag.BoolVar(&s.sideBySide, "side-by-side", false, "let the servers load, sign and transfer at the same time (input, feed, signing)")
-	flag.DurationVar(&s.each, "each", 3*time.Second, "time of each server in a round (idle, updates, members and queries); twice that of a task (everyday)")
+	flag.DurationVar(&s.each, "each", 3*time.Second,
+		"time of each server in a round (idle, updates, members, queries); limits the turns of a task (everyday, requests)")
 	flag.BoolVar(&s.signed, "signed", false, "sign the zone in updates (DNSSEC, one key of algorithm 13)")
 	flag.StringVar(&s.logStore, "log-store", "", "log_store of the nodes, bolt or wal; ignored for the single node in queries and memory")
 	flag.StringVar(&s.profiles, "profiles", "",
 		"directory for CPU profiles (queries, input, updates with etcd, feed, signing, rollover) and heap profiles (memory)")
 
-	flag.StringVar(&s.chartPage, "chart", "", "Markdown `page` whose figures -only summary or everyday replaces, also in its SVG and JSON files")
+	flag.StringVar(&s.chartPage, "chart", "", "Markdown `page` that -only summary or everyday updates, with its SVG and JSON files")
 	redraw := flag.String("redraw", "", "Markdown `page` whose chart is drawn again from its JSON file, without measuring")
 
 	flag.Parse()
@@ -190,7 +191,7 @@ func (s *session) run(only string) error {
 	if err != nil {
 		return err
 	}
-	s.note("sync of the disk", "%s", formatQuantiles(syncs))
+	s.note("sync of the disk", "%s", quantilesOf(syncs))
 
 	for _, b := range benches {
 		isDefault := only == "" && b.name != summaryName // the summary repeats parts of the others
@@ -230,18 +231,6 @@ func (s *session) print(key, text string) {
 	if !s.json {
 		fmt.Printf("  %-32s %s\n", key, text)
 	}
-}
-
-// formatQuantiles formats the minimum, median, 99th percentile and maximum of d.
-func formatQuantiles(d []time.Duration) string {
-	if len(d) == 0 {
-		return "nothing measured"
-	}
-	slices.Sort(d)
-	at := func(p float64) time.Duration {
-		return d[min(len(d)-1, int(p*float64(len(d))))].Round(10 * time.Microsecond)
-	}
-	return fmt.Sprintf("min %v  median %v  p99 %v  max %v  (n=%d)", at(0), at(0.5), at(0.99), at(1), len(d))
 }
 
 // loadAverage returns the 1, 5 and 15 minute load averages.

@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -124,17 +123,12 @@ func (z smallZones) waitServed(port int, begin time.Time) error {
 // measureIdle reports a server's memory and CPU use without queries.
 func (s *session) measureIdle(name string, pid int) error {
 	time.Sleep(idleWarmup)
-	before, err := cpuTime(processTree(pid))
-	if err != nil {
-		return err
-	}
-	time.Sleep(idleMeasureTime)
-	after, err := cpuTime(processTree(pid))
+	cpu, elapsed, err := cpuDuring(processTree(pid), func() error { time.Sleep(idleMeasureTime); return nil })
 	if err != nil {
 		return err
 	}
 	_, anonymous := memory(processTree(pid))
-	s.note(name+", at rest", "%.0f MB, %.2f %% of a core", anonymous, 100*(after-before).Seconds()/idleMeasureTime.Seconds())
+	s.note(name+", at rest", "%.0f MB, %.2f %% of a core", anonymous, 100*cpu.Seconds()/elapsed.Seconds())
 	return nil
 }
 
@@ -212,37 +206,30 @@ func (s *session) measureRestart(node *eidertest.Node, zones smallZones, name st
 // timeCommand runs a command repeatedly and reports its duration and the CPU time of the command
 // and the node.
 func (s *session) timeCommand(c *eidertest.Cluster, name string, times int, args func(i int) []string) error {
-	node := c.Nodes[0].Pid()
-	before, err := cpuTime([]int{node})
+	var took []time.Duration
+	var command time.Duration
+	node, _, err := cpuDuring([]int{c.Nodes[0].Pid()}, func() error {
+		for i := range times {
+			run := exec.Command(s.eider, args(i)...)
+			run.Env = append(os.Environ(), "EIDER_SOCKET="+c.Nodes[0].Socket)
+
+			begin := time.Now()
+			_, cpu, err := runCommand(run)
+			if err != nil {
+				return err
+			}
+			took = append(took, time.Since(begin))
+			command += cpu
+		}
+		return nil
+	})
 	if err != nil {
 		return err
 	}
 
-	var took []time.Duration
-	var command time.Duration
-	for i := range times {
-		a := args(i)
-		if len(a) > 1 {
-			a = append(a[:2:2], append([]string{"-c", c.Config}, a[2:]...)...)
-		}
-
-		run := exec.Command(s.eider, a...)
-		run.Stdout = io.Discard
-		var stderr strings.Builder
-		run.Stderr = &stderr
-
-		begin := time.Now()
-		if err := run.Run(); err != nil {
-			return fmt.Errorf("%v: %w\n%s", a, err, stderr.String())
-		}
-		took = append(took, time.Since(begin))
-		command += run.ProcessState.UserTime() + run.ProcessState.SystemTime()
-	}
-
-	after, err := cpuTime([]int{node})
 	each := func(d time.Duration) time.Duration { return (d / time.Duration(times)).Round(100 * time.Microsecond) }
-	s.note(name, "%v; CPU time: command %v, node %v", median(took).Round(100*time.Microsecond), each(command), each(after-before))
-	return err
+	s.note(name, "%v; CPU time: command %v, node %v", median(took).Round(100*time.Microsecond), each(command), each(node))
+	return nil
 }
 
 // writeDir writes one file per zone to path, unless an earlier run left them.

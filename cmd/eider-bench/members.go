@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cmd/eidertest"
@@ -29,22 +28,20 @@ func (c leaderCost) String() string {
 
 // membersBench measures the leader of a cluster that grows to the maximum number of members.
 func membersBench(s *session) error {
-	if err := s.measureMembers("eider", s.eider); err != nil || s.base == "" {
-		return err
+	for _, name := range s.eiderNames() {
+		if err := s.withBinary(name).measureMembers(name); err != nil {
+			return err
+		}
 	}
-	return s.measureMembers(baseName, s.base)
+	return nil
 }
 
-func (s *session) measureMembers(name, binary string) error {
-	c, err := s.newCluster(voterCount, "members-"+name, nil)
+func (s *session) measureMembers(name string) error {
+	c, err := s.startCluster(voterCount, "members-"+name, nil)
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(c.Dir)
-	c.Bin = binary
-	if err := startUp(c); err != nil {
-		return err
-	}
 	defer c.StopAll()
 	for _, nonVoters := range []int{0, s.scaled(70), s.scaled(97)} {
 		label := fmt.Sprintf("%s, %d members", name, voterCount+nonVoters)
@@ -106,12 +103,12 @@ func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 	count := max(1, int(s.each/changePause))
 	var idle, perChange []float64
 	for range s.rounds {
-		cpu, elapsed, err := cpuDuring(n.Pid(), func() error { time.Sleep(s.each); return nil })
+		cpu, elapsed, err := cpuDuring([]int{n.Pid()}, func() error { time.Sleep(s.each); return nil })
 		if err != nil {
 			return leaderCost{}, err
 		}
 		idleShare := cpu.Seconds() / elapsed.Seconds()
-		if cpu, elapsed, err = cpuDuring(n.Pid(), func() error { return conn.addSeparately(count) }); err != nil {
+		if cpu, elapsed, err = cpuDuring([]int{n.Pid()}, func() error { return conn.addSeparately(count) }); err != nil {
 			return leaderCost{}, err
 		}
 		idle = append(idle, 100*idleShare)
@@ -123,28 +120,10 @@ func (s *session) measureLeader(n *eidertest.Node) (leaderCost, error) {
 // addSeparately adds count new names, with changePause after each.
 func (c *adminConn) addSeparately(count int) error {
 	for range count {
-		response, err := c.line(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", time.Now().UnixNano()))
-		if err != nil {
+		if err := c.change(fmt.Sprintf("ADD: m%d.bench.test A 192.0.2.1", time.Now().UnixNano())); err != nil {
 			return err
-		}
-		if !strings.HasPrefix(response, "OK") {
-			return fmt.Errorf("add a name: %s", response)
 		}
 		time.Sleep(changePause)
 	}
 	return nil
-}
-
-// cpuDuring returns the CPU time that a process uses while work runs, and the duration of work.
-func cpuDuring(pid int, work func() error) (cpu, elapsed time.Duration, err error) {
-	before, err := cpuTime([]int{pid})
-	if err != nil {
-		return 0, 0, err
-	}
-	start := time.Now()
-	if err := work(); err != nil {
-		return 0, 0, err
-	}
-	after, err := cpuTime([]int{pid})
-	return after - before, time.Since(start), err
 }

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -45,9 +44,7 @@ type memorySample struct {
 type memoryRun struct {
 	*session
 	node *eidertest.Node
-
-	mu   sync.Mutex
-	peak int
+	peak memoryPeak
 
 	List []memorySample `json:"moments"`
 }
@@ -71,9 +68,7 @@ func memoryBench(s *session) error {
 	defer c.StopAll()
 
 	m := &memoryRun{session: s, node: c.Nodes[0]}
-	stop := make(chan struct{})
-	watched := m.watch(stop)
-	defer func() { close(stop); <-watched }()
+	defer m.peak.watch(memorySampleInterval, func() []int { return []int{m.node.Pid()} })()
 
 	if err := m.run(c, q, d); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(m.node.Log()))
@@ -141,7 +136,7 @@ func (m *memoryRun) restart(c *eidertest.Cluster, d *dataset) error {
 	if _, err := m.node.Stop(); err != nil {
 		return err
 	}
-	m.takePeak() // discard the old process's peak
+	m.peak.take() // discard the old process's peak
 
 	begin := time.Now()
 	logged := len(m.node.Log())
@@ -169,12 +164,8 @@ func (m *memoryRun) restart(c *eidertest.Cluster, d *dataset) error {
 func (m *memoryRun) sendBurst(c *eidertest.Cluster, d *dataset) error {
 	count := m.scaled(memoryBurst)
 	random := rand.New(rand.NewPCG(21, 22))
-	got, err := pipeline(m.node, count, func(i int) string { return memoryLine(random, "burst", i, d) })
-	if err != nil {
+	if err := changeAll(m.node, count, func(i int) string { return memoryLine(random, "burst", i, d) }); err != nil {
 		return err
-	}
-	if got.Failed > 0 {
-		return fmt.Errorf("%d of %d changes failed", got.Failed, count)
 	}
 
 	if err := allCheckpointed(c); err != nil {
@@ -222,8 +213,8 @@ func (m *memoryRun) changes(d *dataset, duration time.Duration) error {
 	done := 0
 	for end := time.Now().Add(duration); time.Now().Before(end); done++ {
 		<-tick.C
-		if answer, err := c.line(memoryLine(r, "c", done, d)); err != nil || !strings.HasPrefix(answer, "OK") {
-			return fmt.Errorf("change %d: %s (%w)", done, answer, err)
+		if err := c.change(memoryLine(r, "c", done, d)); err != nil {
+			return err
 		}
 	}
 	return m.sample(fmt.Sprintf("%d changes in %v", done, duration))
@@ -239,7 +230,7 @@ func (m *memoryRun) sample(moment string) error {
 
 	h.Anonymous = kb["Anonymous:"] >> 10
 	h.Huge = kb["AnonHugePages:"] >> 10
-	h.Peak = max(m.takePeak(), h.Anonymous)
+	h.Peak = max(m.peak.take(), h.Anonymous)
 
 	heap, err := m.node.Fetch("/debug/pprof/heap?debug=1", eidertest.Patience)
 	if err != nil {
@@ -275,40 +266,6 @@ func parseMemStats(from io.Reader) map[string]int {
 		}
 	}
 	return out
-}
-
-// takePeak returns the peak since the last call and resets it.
-func (m *memoryRun) takePeak() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	p := m.peak
-	m.peak = 0
-	return p
-}
-
-// watch tracks the peak until stop is closed.
-func (m *memoryRun) watch(stop chan struct{}) (done chan struct{}) {
-	done = make(chan struct{})
-	go func() {
-		defer close(done)
-		tick := time.NewTicker(memorySampleInterval)
-		defer tick.Stop()
-		for {
-			select {
-			case <-stop:
-				return
-			case <-tick.C:
-			}
-			if !m.node.Running() {
-				continue
-			}
-			now := procMB(m.node.Pid(), "RssAnon")
-			m.mu.Lock()
-			m.peak = max(m.peak, now)
-			m.mu.Unlock()
-		}
-	}()
-	return done
 }
 
 func (m *memoryRun) print(out io.Writer) {

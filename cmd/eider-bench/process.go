@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -71,6 +72,16 @@ func runCommand(cmd *exec.Cmd) (output []byte, cpu time.Duration, err error) {
 	return output, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 }
 
+// cpuDuring returns the CPU time that processes use while work runs, and the duration of work.
+func cpuDuring(pids []int, work func() error) (cpu, elapsed time.Duration, err error) {
+	start := time.Now()
+	used, err := cpuOfServers([][]int{pids}, work)
+	if err != nil {
+		return 0, 0, err
+	}
+	return used[0], time.Since(start), nil
+}
+
 // cpuOfServers returns the CPU time that the processes of each server use while work runs.
 func cpuOfServers(servers [][]int, work func() error) (used []time.Duration, err error) {
 	before := make([]time.Duration, len(servers))
@@ -124,7 +135,7 @@ const (
 	idleShare  = 30
 )
 
-// timeUntilIdleFor waits until processes are idle during a window, and returns their CPU time up to its start.
+// timeUntilIdleFor waits for a window in which processes are idle, and returns their CPU time before it.
 func timeUntilIdleFor(window time.Duration, pids []int) (time.Duration, error) {
 	before, err := cpuTime(pids)
 	if err != nil {
@@ -169,6 +180,34 @@ func rollup(pid int) (map[string]int, error) {
 		}
 	}
 	return kb, s.Err()
+}
+
+// memoryPeak is the highest anonymous memory that any of some processes has had in a sample, in MB.
+type memoryPeak struct {
+	mu sync.Mutex
+	mb int
+}
+
+// watch samples the processes until stop is called.
+func (p *memoryPeak) watch(interval time.Duration, pids func() []int) (stop func()) {
+	return inBackground(func(stopped <-chan struct{}) {
+		for ; !isClosed(stopped); time.Sleep(interval) {
+			p.mu.Lock()
+			for _, pid := range pids() {
+				p.mb = max(p.mb, procMB(pid, "RssAnon"))
+			}
+			p.mu.Unlock()
+		}
+	})
+}
+
+// take returns the peak since the last call.
+func (p *memoryPeak) take() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	mb := p.mb
+	p.mb = 0
+	return mb
 }
 
 // costUntilIdle waits until a process is idle, and returns its CPU time and its peak memory.

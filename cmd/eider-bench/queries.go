@@ -125,23 +125,20 @@ func generateOnce(path string, generate func(dir string) error) error {
 
 // sign signs a zone file in place with one ECDSA P-256 key.
 func sign(dir, apex, file string, nsec3 bool) error {
-	run := func(name string, args ...string) (string, error) {
+	run := func(name string, args ...string) error {
 		cmd := exec.Command(name, args...)
 		cmd.Dir = dir
-		out, err := cmd.Output()
-		if err != nil {
-			return "", fmt.Errorf("%s: %w", strings.Join(cmd.Args, " "), err)
-		}
-		return strings.TrimSpace(string(out)), nil
+		_, _, err := runCommand(cmd)
+		return err
 	}
-	if _, err := run("dnssec-keygen", "-q", "-a", "ECDSAP256SHA256", "-f", "KSK", apex); err != nil {
+	if err := run("dnssec-keygen", "-q", "-a", "ECDSAP256SHA256", "-f", "KSK", apex); err != nil {
 		return err
 	}
 	args := []string{"-q", "-S", "-z", "-P", "-o", apex, "-O", "full", "-s", "20200101000000", "-e", "20500101000000", "-f", "signed"}
 	if nsec3 {
 		args = append(args, "-3", "-", "-H", "0")
 	}
-	if _, err := run("dnssec-signzone", append(args, file)...); err != nil {
+	if err := run("dnssec-signzone", append(args, file)...); err != nil {
 		return err
 	}
 	return os.Rename(filepath.Join(dir, "signed"), filepath.Join(dir, file))
@@ -439,17 +436,13 @@ func (r *round) runPaced(w *workload, running []*instance, list []query) error {
 // measureLoad runs one turn of load and returns the CPU time that the server used.
 func (q *querySession) measureLoad(w *workload, in *instance, file string, d time.Duration) (l loadResult, took time.Duration, err error) {
 	for range dnsperfTries {
-		var before, after time.Duration
-		if before, err = cpuTime(in.pids); err != nil {
-			return l, 0, err
+		took, _, err = cpuDuring(in.pids, func() (err error) {
+			l, err = q.load(w, in.portFor(w.transport), file, d)
+			return err
+		})
+		if !errors.Is(err, errStuck) {
+			break
 		}
-		if l, err = q.load(w, in.portFor(w.transport), file, d); errors.Is(err, errStuck) {
-			continue
-		} else if err != nil {
-			return l, 0, err
-		}
-		after, err = cpuTime(in.pids)
-		return l, after - before, err
 	}
-	return l, 0, err
+	return l, took, err
 }

@@ -76,19 +76,13 @@ func (r *rolloverRun) signAndRoll(d *dataset) error {
 
 // phase reports the duration and CPU time of work, and the node's peak memory since its start.
 func (r *rolloverRun) phase(name string, work func() error) error {
-	before, err := cpuTime(r.in.pids)
-	if err != nil {
-		return err
-	}
 	defer r.profileContinuously(r.node, strings.ReplaceAll(name, " ", "-"))()
-	start := time.Now()
-	if err := work(); err != nil {
+	cpu, elapsed, err := cpuDuring(r.in.pids, work)
+	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	after, err := cpuTime(r.in.pids)
-	r.note(name, "%.1f s, CPU time of the node %.1f s, peak %d MB",
-		time.Since(start).Seconds(), (after - before).Seconds(), procMB(r.in.pid(), "VmHWM"))
-	return err
+	r.note(name, "%.1f s, CPU time of the node %.1f s, peak %d MB", elapsed.Seconds(), cpu.Seconds(), procMB(r.in.pid(), "VmHWM"))
+	return nil
 }
 
 // phaseWithChanges is like phase, and also reports the time until changes are acknowledged.
@@ -98,7 +92,7 @@ func (r *rolloverRun) phaseWithChanges(name string, work func() error) error {
 	stop := inBackground(func(stopped <-chan struct{}) { latencies, changeErr = r.sendChanges(stopped) })
 	err := r.phase(name, work)
 	stop()
-	r.note(name+", changes", "%s", formatQuantiles(latencies))
+	r.note(name+", changes", "%s", quantilesOf(latencies))
 	return errors.Join(err, changeErr)
 }
 

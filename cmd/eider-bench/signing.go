@@ -37,14 +37,18 @@ func signingBench(s *session) error {
 	return s.compareSigning(wanted)
 }
 
-// hasSigningPrograms reports whether compareSigning can run the workloads. If not, it notes that the
-// benchmark is skipped.
+// hasSigningPrograms reports whether compareSigning can run the workloads.
 func (s *session) hasSigningPrograms(benchmark string, workloads ...string) bool {
 	programs := [][2]string{{"knotd", "knot"}, {"taskset", "util-linux"}}
 	if slices.Contains(workloads, "queries") {
 		programs = append(programs, [2]string{"dnsperf", "dnsperf"})
 	}
+	return s.hasPrograms(benchmark, programs)
+}
 
+// hasPrograms reports whether programs are installed, given with their Debian packages. If not, it
+// notes that the benchmark is skipped.
+func (s *session) hasPrograms(benchmark string, programs [][2]string) bool {
 	for _, needed := range programs {
 		if _, err := exec.LookPath(needed[0]); err != nil {
 			s.note(benchmark, "skipped: %s is not installed (Debian: %s)", needed[0], needed[1])
@@ -168,11 +172,6 @@ func (s *session) startNode(in *instance, name string) (err error) {
 	return waitAll(in.nodes)
 }
 
-// loadCommand returns the command that loads the zone of d.
-func loadCommand(c *eidertest.Cluster, d *dataset) []string {
-	return []string{c.Bin, "zone", "load", "-q", "-c", c.Config, "-n", "0", "bench.test=" + d.zones[0].file}
-}
-
 // runPinned runs a command on serverCore, and returns its times. Its memory is unknown, since the
 // kernel reports at least the peak of the process that has started it.
 func runPinned(args ...string) (cost, error) {
@@ -186,7 +185,7 @@ func (s *session) signWithEider(in *instance, data *dataset) (cost, error) {
 	defer s.profileContinuously(in.nodes.Nodes[0], fmt.Sprintf("sign-%s-%d", in.name, s.scaled(s.delegations)))()
 
 	begin := time.Now()
-	command, err := runPinned(loadCommand(in.nodes, data)...)
+	command, err := runPinned(in.nodes.Bin, "zone", "load", "-q", "-c", in.nodes.Config, "-n", "0", "bench.test="+data.zones[0].file)
 	if err != nil {
 		return cost{}, err
 	}

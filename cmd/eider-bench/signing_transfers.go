@@ -24,7 +24,7 @@ func (r *round) measureTransfersOut(running []*instance) error {
 
 	for range turns {
 		for _, in := range running {
-			took, err := transferOut(in)
+			took, _, err := cpuDuring(in.pids, in.transferOut)
 			if err != nil {
 				return fmt.Errorf("AXFR from %s: %w", in.name, err)
 			}
@@ -34,24 +34,19 @@ func (r *round) measureTransfersOut(running []*instance) error {
 	return nil
 }
 
-// transferOut returns the CPU time that a server needs to send the zone.
-func transferOut(in *instance) (time.Duration, error) {
-	before, err := cpuTime(in.pids)
-	if err != nil {
-		return 0, err
-	}
+// transferOut receives the zone from the server.
+func (in *instance) transferOut() error {
 	transfer := dns.Transfer{ReadTimeout: time.Minute}
 	messages, err := transfer.In(new(dns.Msg).SetAxfr(registryApex), net.JoinHostPort("127.0.0.1", strconv.Itoa(in.port)))
 	if err != nil {
-		return 0, err
+		return err
 	}
 	for m := range messages {
 		if m.Error != nil {
-			return 0, m.Error
+			return m.Error
 		}
 	}
-	after, err := cpuTime(in.pids)
-	return after - before, err
+	return nil
 }
 
 // compareTransfersIn runs some of secondaryWorkloads.

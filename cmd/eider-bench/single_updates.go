@@ -45,7 +45,7 @@ func (t *updateTarget) pacedCost(count int) (time.Duration, error) {
 	}
 	defer c.Close()
 	tick := time.Tick(updatePace)
-	cpu, _, err := cpuDuring(pid, func() error {
+	cpu, _, err := cpuDuring([]int{pid}, func() error {
 		for range count {
 			if err := t.update(c, 1); err != nil {
 				return err
