@@ -9,9 +9,9 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
-// checkAccounts returns an error if a zone has another account than in the backup. The access rules
-// of its present customer would then apply to the records of the former one. A dry run continues,
-// since it shows the user what to consent to.
+// checkAccounts returns an error if a zone has another account than in the backup; either may be empty.
+// The access rules of its present customer would then apply to the records of the former one. A dry
+// run continues, since it shows the user what to consent to.
 func (s *zoneSteps) checkAccounts(current *store.View) error {
 	if s.opts.Force {
 		return nil
@@ -21,8 +21,8 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 	for _, zone := range s.zones {
 		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
 		present := zoneconfig.AccountOf(current, zone.Apex)
-		hasOtherAccount := saved != "" && present != "" && saved != present
-		if hasOtherAccount && !s.isSkipped(zone) {
+		isInUse := present != "" || s.hasRecordsHere(zone)
+		if isInUse && saved != present && !s.isSkipped(zone) {
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
 		}
 	}
@@ -32,7 +32,7 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 
 	problem := fmt.Sprintf("these zones have another account than in the backup, "+
 		"whose access rules would apply to the restored records: %s; "+
-		"add --force to restore them anyway, or first delete them, which ends their rules", phrase.ListFirst(resold, maxNamedZones, ", "))
+		"remove the rules that must not apply (`eider acl list`), and add --force", phrase.ListFirst(resold, maxNamedZones, ", "))
 	if s.opts.DryRun {
 		s.out.Noticef("restore: %s", problem)
 		return nil

@@ -49,6 +49,35 @@ func TestRequestsOfPanel(t *testing.T) {
 	})
 }
 
+func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	token := APIToken(t, c, "panel", "admin")
+	const zones = "/api/v1/servers/localhost/zones"
+	accounts := []struct{ zone, saved, present string }{
+		{"sold.test", "one", "two"}, {"assigned.test", "", "two"}, {"parked.test", "one", ""}, {"kept.test", "one", "one"},
+	}
+
+	for _, a := range accounts {
+		body := fmt.Sprintf(`{"name":"%s.","kind":"Native","nameservers":["ns.test."],"account":%q}`, a.zone, a.saved)
+		RunAPISteps(t, c, token, []APIStep{{"create " + a.zone, "POST", zones, body, 201, ""}})
+	}
+	backup := t.TempDir() + "/backup"
+	Run(t, c, "backup", backup)
+
+	for _, a := range accounts {
+		body := fmt.Sprintf(`{"account":%q}`, a.present)
+		RunAPISteps(t, c, token, []APIStep{{"assign " + a.zone, "PUT", zones + "/" + a.zone + ".", body, 204, ""}})
+
+		restore := []string{"restore", backup, "--zone", a.zone, "--yes", "-c", c.Config}
+		if a.saved != a.present {
+			MustFail(t, c, fmt.Sprintf("%s. (now %q, in the backup %q)", a.zone, a.present, a.saved), restore...)
+			restore = append(restore, "--force")
+		}
+		Run(t, c, restore...)
+	}
+}
+
 // A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.
 func TestFeaturesForHostersNeedTheirLevel(t *testing.T) {
 	t.Parallel()
