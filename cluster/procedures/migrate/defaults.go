@@ -44,7 +44,8 @@ func (im *Importer) planDefaults(ctx context.Context, existingRules []access.Rul
 			"%s need feature level %d", what, zoneconfig.DefaultTemplateLevel)
 	case existing.Name == "":
 		im.defaults = &t
-		if im.Plan.DefaultNotify != "" && !slices.ContainsFunc(slices.Concat(existingRules, im.rules), allowsTransfersOfNewZones) {
+		notifies := im.Plan.DefaultNotify != "" && im.Plan.DefaultNotify != "off"
+		if notifies && !slices.ContainsFunc(slices.Concat(existingRules, im.rules), allowsTransfersOfNewZones) {
 			im.Plan.Difference(at, "`eider acl add --zone '*' --prefix PREFIX --allow transfer`",
 				"new zones will notify %s, but no access rule allows their transfer", im.Plan.DefaultNotify)
 		}
