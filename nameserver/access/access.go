@@ -15,6 +15,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/nameserver/access/tsig"
@@ -112,11 +113,21 @@ type Snapshot struct {
 	createdAt         time.Time
 	keys              map[record.Name]*tsig.Key
 	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
-	all               ruleSet
+	list              []*Rule                  // in the order of their IDs
 	rules             map[record.Name]*ruleSet // by apex in lower case
 	queryRules        map[string]*ruleSet      // rules for queries, by apex key
 	hasMemberRules    bool                     // at least one rule has Rule.Members
 	hasOwnRules       bool                     // at least one rule has Rule.Own
+
+	indexOnce sync.Once
+	indexed   *ruleSet // see all
+}
+
+// all returns the set of the rules of all zones. The first call builds it, so the query path must not
+// use it.
+func (s *Snapshot) all() *ruleSet {
+	s.indexOnce.Do(func() { s.indexed = newRuleSet(s.list, func(*Rule) bool { return true }) })
+	return s.indexed
 }
 
 // Key returns the key with this name in lower case. If the key exists, but this node cannot decrypt
@@ -218,7 +229,7 @@ func (s *Snapshot) RulesAllowing(op Operation, zone, owner record.Name, t record
 }
 
 // Rules returns all rules in the order of their IDs. The caller must not modify them.
-func (s *Snapshot) Rules() []*Rule { return s.all.list() }
+func (s *Snapshot) Rules() []*Rule { return s.list }
 
 // RulesNaming returns the rules that name a zone and allow op, in the order of their IDs. They do not
 // include those for every zone.
@@ -233,7 +244,7 @@ func (s *Snapshot) RulesNaming(zone record.Name, op Operation) (out []Rule) {
 
 // RulesFor returns the rules that allow op for a client, in the order of their IDs.
 func (s *Snapshot) RulesFor(client Client, op Operation) (out []Rule) {
-	for _, r := range s.all.matching(&client, func(r *Rule) bool { return r.allowsClient(client, op) }) {
+	for _, r := range s.all().matching(&client, func(r *Rule) bool { return r.allowsClient(client, op) }) {
 		out = append(out, *r)
 	}
 	return out

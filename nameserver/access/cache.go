@@ -2,6 +2,8 @@ package access
 
 import (
 	"bytes"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,8 +13,8 @@ import (
 	"github.com/eider-dns/eider/store/settinglist"
 )
 
-// Cache creates a new Snapshot when keys or rules have changed. It decodes and decrypts only the
-// changed ones. It is safe for concurrent use.
+// Cache creates a new Snapshot when keys or rules have changed. It decodes, decrypts and indexes only
+// the changed ones. It is safe for concurrent use.
 type Cache struct {
 	secret  *Secret
 	current atomic.Pointer[Snapshot]
@@ -46,16 +48,20 @@ func (c *Cache) At(view Reader) *Snapshot {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.current.Load(); s.isValidFor(view) {
-		return s
+	previous := c.current.Load()
+	if previous.isValidFor(view) {
+		return previous
 	}
-	if c.decoders == nil {
+	if previous == nil {
+		previous = new(Snapshot)
 		c.decoders = &decoders{}
 	}
-	s := newSnapshot(c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule))
+
+	rules := c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule)
+	s := previous.withRules(rules.Entries, slices.Concat(rules.Removed, rules.Added))
 	s.counter = bytes.Clone(view.Setting(record.SettingAccess))
 	s.createdAt = time.Now()
-	c.readKeys(view, s)
+	c.updateKeys(view, s)
 	c.current.Store(s)
 	return s
 }
@@ -70,20 +76,37 @@ func (s *Snapshot) isValidFor(view Reader) bool {
 	return len(s.undecryptableKeys) == 0 || time.Since(s.createdAt) < decryptRetryInterval
 }
 
-// readKeys stores the keys of a view in s.
-func (c *Cache) readKeys(view Reader, s *Snapshot) {
-	keys := c.decoders.keys.Read(&keyList.Kind, view, func(_ int, value []byte) *cachedKey {
-		if sealed, ok := decodeKey(value); ok {
+// updateKeys replaces the keys that s shares with the previous Snapshot by those of a view.
+func (c *Cache) updateKeys(view Reader, s *Snapshot) {
+	keys := c.decoders.keys.Read(&keyList.Kind, view, func(slot int, value []byte) *cachedKey {
+		if sealed, ok := keyList.DecodeSlot(slot, value); ok {
 			return &cachedKey{sealed: sealed}
 		}
 		return nil
 	})
-	s.keys = make(map[record.Name]*tsig.Key, len(keys))
+
+	outdated := cloneOrMake(s.undecryptableKeys)
+	for _, k := range slices.Concat(keys.Removed, keys.Added) {
+		outdated[k.sealed.name] = struct{}{}
+	}
+	if len(outdated) == 0 {
+		return
+	}
+
+	s.keys = cloneOrMake(s.keys)
 	s.undecryptableKeys = map[record.Name]struct{}{}
-	for _, k := range keys {
+	for name := range outdated {
+		delete(s.keys, name)
+	}
+
+	for _, k := range keys.Entries {
 		if k == nil {
 			continue
 		}
+		if _, ok := outdated[k.sealed.name]; !ok {
+			continue
+		}
+
 		if k.opened == nil {
 			var err error
 			if k.opened, err = c.secret.open(k.sealed); err != nil {
@@ -98,7 +121,7 @@ func (c *Cache) readKeys(view Reader, s *Snapshot) {
 
 // decodeEffectiveRule returns the rule in a stored value, or nil.
 func decodeEffectiveRule(slot int, value []byte) *Rule {
-	r, ok := ruleList.Decode(value)
+	r, ok := ruleList.DecodeSlot(slot, value)
 	r.ID = slot + 1
 	if !ok {
 		r, ok = denyQueriesRule(value)
@@ -110,29 +133,50 @@ func decodeEffectiveRule(slot int, value []byte) *Rule {
 }
 
 // newSnapshot returns a Snapshot without keys. It skips rules that are nil.
-func newSnapshot(rules []*Rule) *Snapshot {
-	s := &Snapshot{rules: map[record.Name]*ruleSet{}, queryRules: map[string]*ruleSet{}}
-	for _, r := range rules {
-		if r == nil {
-			continue
-		}
-		for _, part := range r.effectiveParts() {
-			s.addRule(part)
+func newSnapshot(rules []*Rule) *Snapshot { return new(Snapshot).withRules(rules, rules) }
+
+// withRules returns a copy of s with other rules, which may be nil. changed are those that only one of
+// the two has. The zones of the other rules share their sets with s.
+func (s *Snapshot) withRules(rules, changed []*Rule) *Snapshot {
+	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys}
+	next.rules = cloneOrMake(s.rules)
+	next.queryRules = cloneOrMake(s.queryRules)
+
+	isChanged := map[record.Name]bool{}
+	for _, r := range effectiveParts(changed...) {
+		for _, zone := range r.Apexes() {
+			isChanged[zone.Lower()] = true
+			delete(next.rules, zone.Lower())
+			delete(next.queryRules, string(zone.Key()))
 		}
 	}
-	return s
+
+	next.list = effectiveParts(rules...)
+	for _, r := range next.list {
+		next.hasOwnRules = next.hasOwnRules || r.Own
+		next.hasMemberRules = next.hasMemberRules || r.Members
+		for _, zone := range r.Apexes() {
+			if isChanged[zone.Lower()] {
+				next.addRule(zone, r)
+			}
+		}
+	}
+	return next
 }
 
-func (s *Snapshot) addRule(r *Rule) {
-	s.all.add(r)
-	s.hasOwnRules = s.hasOwnRules || r.Own
-	s.hasMemberRules = s.hasMemberRules || r.Members
-	for _, zone := range r.Apexes() {
-		addToZone(s.rules, zone.Lower(), zone, r)
-		if r.Allow&Query != 0 {
-			addToZone(s.queryRules, string(zone.Key()), zone, r)
-		}
+func (s *Snapshot) addRule(zone record.Name, r *Rule) {
+	addToZone(s.rules, zone.Lower(), zone, r)
+	if r.Allow&Query != 0 {
+		addToZone(s.queryRules, string(zone.Key()), zone, r)
 	}
+}
+
+// cloneOrMake returns a copy of m that is not nil.
+func cloneOrMake[K comparable, V any](m map[K]V) map[K]V {
+	if m == nil {
+		return map[K]V{}
+	}
+	return maps.Clone(m)
 }
 
 func addToZone[K comparable](sets map[K]*ruleSet, key K, apex record.Name, r *Rule) {

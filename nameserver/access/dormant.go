@@ -15,21 +15,29 @@ import (
 func (r *Rule) IsDormantIn(apex record.Name) bool { return slices.ContainsFunc(r.Dormant, apex.Equal) }
 
 // hasNoEffect reports whether the rule consists only of dormant grants.
-func (r *Rule) hasNoEffect() bool { return len(r.effectiveParts()) == 0 }
+func (r *Rule) hasNoEffect() bool { return len(effectiveParts(r)) == 0 }
 
-// effectiveParts returns the rules without dormant grants that have the effect of r.
-func (r *Rule) effectiveParts() (parts []*Rule) {
-	if len(r.Dormant) == 0 {
-		return []*Rule{r}
-	}
+// effectiveParts returns the rules without dormant grants that have the effect of some rules. It skips
+// those that are nil.
+func effectiveParts(rules ...*Rule) []*Rule {
+	parts := make([]*Rule, 0, len(rules))
+	for _, r := range rules {
+		if r == nil {
+			continue
+		}
+		if len(r.Dormant) == 0 {
+			parts = append(parts, r)
+			continue
+		}
 
-	if awake := slices.DeleteFunc(slices.Clone(r.Apexes()), r.IsDormantIn); len(awake) > 0 {
-		parts = append(parts, new(r.WithZones(awake...)))
-	}
-	if r.Allow&Query != 0 {
-		queries := r.QueryPart().WithZones(r.Dormant...)
-		queries.ID = r.ID
-		parts = append(parts, &queries)
+		if awake := slices.DeleteFunc(slices.Clone(r.Apexes()), r.IsDormantIn); len(awake) > 0 {
+			parts = append(parts, new(r.WithZones(awake...)))
+		}
+		if r.Allow&Query != 0 {
+			queries := r.QueryPart().WithZones(r.Dormant...)
+			queries.ID = r.ID
+			parts = append(parts, &queries)
+		}
 	}
 	return parts
 }

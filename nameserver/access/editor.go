@@ -206,7 +206,7 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 				edit.Write(ruleList.Setting(r.ID-1), nil)
 			default:
 				return fmt.Errorf("rule %d of the zone %v uses the key %v; remove that rule first: %s",
-					r.ID, r.effectiveParts()[0].Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
+					r.ID, effectiveParts(&r)[0].Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
 		if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name)); err != nil {
@@ -406,12 +406,22 @@ var keyList = settinglist.Declare(settinglist.List[sealedKey]{
 	},
 	Key:    func(k sealedKey) string { return k.Name },
 	Decode: decodeKey,
+	Clone:  func(k sealedKey) sealedKey { return k },
 })
 
 var ruleList = settinglist.Declare(settinglist.List[Rule]{Kind: settinglist.Kind{
 	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials,
 	Counter: counter, Position: 1, ValueLevel: ruleLevel, Restore: settinglist.WithZones,
-}, Size: ruleSize})
+}, Size: ruleSize, Clone: cloneRule})
+
+func cloneRule(r Rule) Rule {
+	r.Zones = slices.Clone(r.Zones)
+	r.Prefixes = slices.Clone(r.Prefixes)
+	r.Types = slices.Clone(r.Types)
+	r.ExceptKeys = slices.Clone(r.ExceptKeys)
+	r.Dormant = slices.Clone(r.Dormant)
+	return r
+}
 
 // ruleSize returns the size of a rule without its dormant zones, for which there is further room.
 func ruleSize(r Rule) int {
@@ -439,7 +449,7 @@ func ruleLevel(value []byte) uint16 {
 
 // RulesIn returns the rules of a view in the order of their IDs.
 func RulesIn(view Reader) []Rule {
-	out := []Rule{}
+	out := make([]Rule, 0, ruleList.Used(view))
 	for slot, r := range ruleList.All(view) {
 		r.ID = slot + 1
 		out = append(out, r)
@@ -471,7 +481,6 @@ func removeZones(edit *settinglist.Edit, slot int, r Rule, selected func(record.
 // are still those of view (record.CauseSetting). Without differences, it has no ops. An added rule keeps
 // its ID if that is free, since the first matching rule selects the view of a transfer.
 func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, error) {
-	keys := keyList.Sorted(view)
 	edit := ruleList.Edit(view)
 	for _, r := range RulesIn(view) { // rules of newer releases remain
 		removeZones(edit, r.ID-1, r, func(zone record.Name) bool {
@@ -483,7 +492,7 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 		if err := r.Check(); err != nil {
 			return record.Change{}, err
 		}
-		if r.Key != "" && !slices.ContainsFunc(keys, func(k sealedKey) bool { return k.name == r.Key }) {
+		if r.Key != "" && !HasKey(view, r.Key) {
 			return record.Change{}, &NotFoundError{fmt.Sprintf("key %v", r.Key)}
 		}
 

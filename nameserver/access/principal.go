@@ -186,7 +186,7 @@ func (r *Rule) checkKerberos() error {
 
 // KnowsPrincipal reports whether any rule names a principal, its pattern or its realm.
 func (s *Snapshot) KnowsPrincipal(p Principal) bool {
-	return s.all.any(&Client{Principal: p}, func(r *Rule) bool { return r.matchesKerberos(p) })
+	return s.all().any(&Client{Principal: p}, func(r *Rule) bool { return r.matchesKerberos(p) })
 }
 
 // ExpectsKerberos reports whether a zone has a rule for a principal or a realm.

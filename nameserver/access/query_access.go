@@ -1,7 +1,6 @@
 package access
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/eider-dns/eider/store/record"
@@ -27,8 +26,7 @@ func (s *Snapshot) Guards(catalogs []record.Name) *Guards {
 	if len(s.queryRules) == 0 && len(catalogs) == 0 {
 		return nil
 	}
-	g := &Guards{zones: make(map[string]*ruleSet, len(s.queryRules)+len(catalogs)), rules: s}
-	maps.Copy(g.zones, s.queryRules)
+	g := &Guards{zones: cloneOrMake(s.queryRules), rules: s}
 	for _, apex := range catalogs {
 		g.zones[string(apex.Key())] = newRuleSet(s.rulesOf(apex), func(r *Rule) bool { return r.Allow&(Query|Transfer) != 0 && !r.Own })
 	}

@@ -259,5 +259,5 @@ func (s *Snapshot) NarrowNames(client Client, zone record.Name) (names []record.
 
 // IsNarrow reports whether a token has no rule without Narrow, in any zone and from any address.
 func (s *Snapshot) IsNarrow(token string) bool {
-	return token != "" && !s.all.any(&Client{Token: token}, func(r *Rule) bool { return r.NamesToken(token) && !r.Narrow })
+	return token != "" && !s.all().any(&Client{Token: token}, func(r *Rule) bool { return r.NamesToken(token) && !r.Narrow })
 }

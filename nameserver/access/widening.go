@@ -42,7 +42,7 @@ func AllowWidening(ctx context.Context) context.Context {
 
 // CheckWidening returns a WideningError if a restriction of the earlier rules is missing in the later
 // ones. Dormant grants count, since their zones can return.
-func CheckWidening(before ZoneState, after Reader) error {
+func CheckWidening(before ZoneState, after *settinglist.Edit) error {
 	if err := checkZonesStayPrivate(before, after); err != nil {
 		return err
 	}
@@ -50,10 +50,12 @@ func CheckWidening(before ZoneState, after Reader) error {
 }
 
 // changedRules iterates over the slots whose rules after has removed or replaced, with their former values.
-func changedRules(before, after Reader) iter.Seq2[int, []byte] {
+func changedRules(before Reader, after *settinglist.Edit) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		for slot, value := range ruleList.Values(before) {
-			if !bytes.Equal(value, after.Setting(ruleList.Setting(slot))) && !yield(slot, value) {
+		for _, slot := range after.Written(&ruleList.Kind) {
+			value := ruleValue(before, slot+1)
+			isChanged := value != nil && !bytes.Equal(value, after.Setting(ruleList.Setting(slot)))
+			if isChanged && !yield(slot, value) {
 				return
 			}
 		}
@@ -62,7 +64,7 @@ func changedRules(before, after Reader) iter.Seq2[int, []byte] {
 
 // checkZonesStayPrivate refuses the removal of the last rule for the queries of a zone. A catalog is private
 // without a rule, and a name that has never had a zone has nothing to publish.
-func checkZonesStayPrivate(before ZoneState, after Reader) error {
+func checkZonesStayPrivate(before ZoneState, after *settinglist.Edit) error {
 	var remaining *Snapshot
 	for slot, value := range changedRules(before, after) {
 		r := decodeEffectiveRule(slot, value)
@@ -70,7 +72,7 @@ func checkZonesStayPrivate(before ZoneState, after Reader) error {
 			continue
 		}
 		if remaining == nil {
-			remaining = newSnapshot(new(settinglist.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule))
+			remaining = newSnapshot(new(settinglist.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule).Entries)
 		}
 
 		for _, apex := range r.Apexes() {
@@ -91,7 +93,7 @@ func checkZonesStayPrivate(before ZoneState, after Reader) error {
 
 // checkLimitsStay refuses the removal of a rule with --own or --view beside a rule that grants more. A
 // replacement that itself grants more is an explicit grant, and the client of a removed key has no access left.
-func checkLimitsStay(before, after Reader) error {
+func checkLimitsStay(before Reader, after *settinglist.Edit) error {
 	var remaining []record.StoredRule
 	for slot, value := range changedRules(before, after) {
 		removed, ok := record.DecodeStoredRule(ruleList.Setting(slot), value)

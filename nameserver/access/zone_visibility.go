@@ -82,7 +82,7 @@ func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 // zone is empty. Generated records belong to no key, so rules with Own do not reveal them.
 func (g *Guards) transferRules(zone record.Name) (out []*Rule) {
 	s := g.rules
-	rules := s.all.list()
+	rules := s.list
 	if zone != "" {
 		rules = append(s.rulesOf(zone), s.memberRules(g.settings, zone)...)
 	}

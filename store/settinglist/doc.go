@@ -23,10 +23,10 @@
 //
 // # Long lists
 //
-// Find, Has, Put and Remove decode all entries, which suits templates and views. An Index finds an entry by
-// its key or by a term, such as a hash, in constant time. After each change it visits all slots once, but
-// decodes only the changed values (Decoder). It follows the counter, so it must not see views with
-// uncommitted changes of its list.
+// Find, Has, Put and Remove visit all entries, which suits templates and views. With List.Clone, they decode
+// only the values that have changed. An Index finds an entry by its key or by a term, such as a
+// hash, in constant time. After each change it compares all values once, and updates the changed entries. It
+// follows the counter, so it must not see views with uncommitted changes of its list.
 //
 // # Guarantees
 //

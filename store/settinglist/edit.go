@@ -54,6 +54,9 @@ type Edit struct {
 	ops      []record.Op // of the next change
 	included record.Change
 	err      error // of the first write that failed
+
+	filled map[*Kind]int // the number of leading slots that are known to have a value
+	freed  bool          // a write has removed a value
 }
 
 // Edit starts an edit of the list, and of others with its counter. The edit reads view.
@@ -61,6 +64,7 @@ func (k *Kind) Edit(view Reader) *Edit {
 	e := &Edit{view: view, counter: k.Counter, required: bytes.Clone(k.Counter.value(view)), next: make([]byte, k.Counter.size())}
 	copy(e.next, e.required)
 	e.written = map[record.Setting][]byte{k.Counter.Setting: e.next}
+	e.filled = map[*Kind]int{}
 	return e
 }
 
@@ -85,10 +89,13 @@ func (e *Edit) SetUsed(k *Kind, n int) {
 
 // Write sets a setting, or removes it if value is nil.
 func (e *Edit) Write(id record.Setting, value []byte) {
-	op := record.DeleteSettingOp(id)
-	if value != nil {
-		op = record.SetSettingOp(id, value)
+	op := record.SetSettingOp(id, value)
+	if value == nil {
+		op = record.DeleteSettingOp(id)
+		e.freed = true
+		clear(e.filled)
 	}
+
 	e.written[id] = value
 	for i := range e.ops {
 		if e.ops[i].Type == id {
@@ -97,6 +104,17 @@ func (e *Edit) Write(id record.Setting, value []byte) {
 		}
 	}
 	e.ops = append(e.ops, op)
+}
+
+// Written returns the slots of a list that the edit has written, in ascending order.
+func (e *Edit) Written(k *Kind) (slots []int) {
+	for id := range e.written {
+		if KindOf(id) == k {
+			slots = append(slots, int(id-k.First))
+		}
+	}
+	slices.Sort(slots)
+	return slots
 }
 
 // Include makes a change of lists with another counter a part of the next change, if that has writes.
@@ -121,19 +139,29 @@ func (l *List[T]) Set(e *Edit, slot int, entry T) {
 	e.Write(l.Setting(slot), value)
 }
 
-// firstFree returns the first slot without a value, which may be beyond the capacity.
-func (k *Kind) firstFree(view Reader) (slot int) {
-	used := k.Used(view)
-	for slot < used && view.Setting(k.Setting(slot)) != nil {
+// firstFree returns the first slot without a value, which may be beyond the capacity. It continues
+// its previous search, so that many additions visit each slot once.
+func (k *Kind) firstFree(e *Edit) int {
+	slot, isKnown := e.filled[k]
+	if !isKnown && !e.freed {
+		for filled := range k.Values(e.view) {
+			if filled != slot {
+				break
+			}
+			slot++
+		}
+	}
+
+	used := k.Used(e)
+	for slot < used && e.Setting(k.Setting(slot)) != nil {
 		slot++
 	}
+	e.filled[k] = slot
 	return slot
 }
 
 // IsFull reports whether Add would fail.
-func (k *Kind) IsFull(view Reader) bool {
-	return k.Used(view) >= k.Limit && k.firstFree(view) >= k.Limit
-}
+func (k *Kind) IsFull(e *Edit) bool { return k.firstFree(e) >= k.Limit }
 
 // Add writes an entry to the first free slot.
 func (l *List[T]) Add(e *Edit, entry T) (slot int) {

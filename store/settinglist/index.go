@@ -6,113 +6,100 @@ import (
 	"iter"
 	"slices"
 	"sync"
-	"sync/atomic"
 )
-
-// Decoder reads successive states of a list, and decodes only the values that have changed. The zero
-// value is ready for use. It is not safe for concurrent use.
-type Decoder[E any] struct {
-	values  [][]byte
-	entries []*E
-}
-
-// Read returns the entries by slot, with nil for an empty one. decode returns nil for an invalid
-// value. The slice is valid until the next call.
-func (d *Decoder[E]) Read(k *Kind, view Reader, decode func(slot int, value []byte) *E) []*E {
-	used := k.Used(view)
-	if missing := used - len(d.values); missing > 0 {
-		d.values = append(d.values, make([][]byte, missing)...)
-		d.entries = append(d.entries, make([]*E, missing)...)
-	}
-
-	for slot := range used {
-		value := view.Setting(k.Setting(slot))
-		if bytes.Equal(value, d.values[slot]) {
-			continue
-		}
-		d.values[slot] = bytes.Clone(value)
-		d.entries[slot] = nil
-		if value != nil {
-			d.entries[slot] = decode(slot, value)
-		}
-	}
-	return d.entries[:used]
-}
 
 // Index finds entries of one list in constant time. It stores only their slots, and follows the
 // counter of the list. The zero value is ready for use. It is safe for concurrent use.
 type Index struct {
-	current atomic.Pointer[indexState]
-
 	mu      sync.Mutex
+	counter []byte
 	decoder Decoder[indexEntry]
+	entries map[indexTerm][]*indexEntry // in the order of compareEntries
+}
+
+// indexTerm is the key of an entry, or one of its List.Terms.
+type indexTerm struct {
+	text  string
+	isKey bool
 }
 
 type indexEntry struct {
+	slot  int
 	key   string
-	terms []string
+	terms []indexTerm
 }
 
-// indexState is immutable.
-type indexState struct {
-	counter []byte
-	byKey   map[string]int
-	byTerm  map[string][]int // in the order of their keys
+// compareEntries orders entries by key. As in Find, the first slot with a key takes precedence.
+func compareEntries(a, b *indexEntry) int {
+	return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.slot, b.slot))
 }
 
-// indexAt returns the state of i for a view. It ignores the writes of an Edit.
-func (l *List[T]) indexAt(i *Index, view Reader) *indexState {
+// slotsWith returns the slots of the entries with a term. It ignores the writes of an Edit.
+func (l *List[T]) slotsWith(i *Index, view Reader, term indexTerm) (slots []int) {
 	if e, ok := view.(*Edit); ok {
 		view = e.view
-	}
-	counter := view.Setting(l.Counter.Setting)
-	if s := i.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
-		return s
 	}
 
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if s := i.current.Load(); s != nil && bytes.Equal(s.counter, counter) {
-		return s
+	if counter := view.Setting(l.Counter.Setting); !bytes.Equal(i.counter, counter) {
+		i.update(i.decoder.Read(&l.Kind, view, l.decodeForIndex))
+		i.counter = bytes.Clone(counter)
 	}
 
-	entries := i.decoder.Read(&l.Kind, view, l.decodeForIndex)
-	s := &indexState{counter: bytes.Clone(counter), byKey: make(map[string]int, len(entries)), byTerm: make(map[string][]int, len(entries))}
-	for slot, e := range slices.Backward(entries) { // as in Find, the first entry with a key wins
-		if e == nil {
-			continue
-		}
-		s.byKey[e.key] = slot
-		for _, term := range e.terms {
-			s.byTerm[term] = append(s.byTerm[term], slot)
-		}
+	for _, e := range i.entries[term] {
+		slots = append(slots, e.slot)
 	}
-	for _, list := range s.byTerm {
-		slices.SortFunc(list, func(a, b int) int { return cmp.Compare(entries[a].key, entries[b].key) })
-	}
-
-	i.current.Store(s)
-	return s
+	return slots
 }
 
-func (l *List[T]) decodeForIndex(_ int, value []byte) *indexEntry {
-	entry, ok := l.Decode(value)
+func (i *Index) update(state Decoded[indexEntry]) {
+	if i.entries == nil {
+		i.entries = map[indexTerm][]*indexEntry{}
+	}
+
+	for _, e := range state.Removed {
+		for _, term := range e.terms {
+			at, _ := slices.BinarySearchFunc(i.entries[term], e, compareEntries)
+			i.entries[term] = slices.Delete(i.entries[term], at, at+1)
+			if len(i.entries[term]) == 0 {
+				delete(i.entries, term)
+			}
+		}
+	}
+
+	for _, e := range state.Added {
+		for _, term := range e.terms {
+			at, _ := slices.BinarySearchFunc(i.entries[term], e, compareEntries)
+			i.entries[term] = slices.Insert(i.entries[term], at, e)
+		}
+	}
+}
+
+func (l *List[T]) decodeForIndex(slot int, value []byte) *indexEntry {
+	entry, ok := l.DecodeSlot(slot, value)
 	if !ok {
 		return nil
 	}
-	e := &indexEntry{key: l.Key(entry)}
+
+	key := l.Key(entry)
+	e := &indexEntry{slot: slot, key: key, terms: []indexTerm{{text: key, isKey: true}}}
 	if l.Terms != nil {
-		e.terms = l.Terms(entry)
+		for _, text := range l.Terms(entry) {
+			e.terms = append(e.terms, indexTerm{text: text})
+		}
 	}
 	return e
 }
 
 // Lookup is Find with an index. It does not find the entries that an Edit has added.
 func (l *List[T]) Lookup(i *Index, view Reader, key string) (entry T, slot int, ok bool) {
-	slot, ok = l.indexAt(i, view).byKey[key]
-	if !ok {
+	slots := l.slotsWith(i, view, indexTerm{text: key, isKey: true})
+	if len(slots) == 0 {
 		return entry, 0, false
 	}
+
+	slot = slots[0]
 	found, ok := l.Decode(view.Setting(l.Setting(slot)))
 	if !ok || l.Key(found) != key {
 		return entry, 0, false
@@ -123,7 +110,7 @@ func (l *List[T]) Lookup(i *Index, view Reader, key string) (entry T, slot int, 
 // WithTerm iterates over the entries that have a term (List.Terms), in the order of their keys.
 func (l *List[T]) WithTerm(i *Index, view Reader, term string) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		for _, slot := range l.indexAt(i, view).byTerm[term] {
+		for _, slot := range l.slotsWith(i, view, indexTerm{text: term}) {
 			entry, ok := l.Decode(view.Setting(l.Setting(slot)))
 			if ok && slices.Contains(l.Terms(entry), term) && !yield(entry) {
 				return

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -50,6 +51,11 @@ type List[T any] struct {
 	Describe func(label string, entry T) string
 	// Merge returns the entries that a restore writes, if entries depend on each other.
 	Merge func(current, saved []T, onlyMissing bool) (changed []T, warnings []string)
+	// Clone returns a copy of an entry that its receiver may modify. Set it for long lists: DecodeSlot
+	// then decodes each value once.
+	Clone func(T) T
+
+	decoded []atomic.Pointer[decodedValue[T]] // by slot; only with Clone
 }
 
 var kinds []*Kind
@@ -61,6 +67,9 @@ func Declare[T any](l List[T]) *List[T] {
 			err := json.Unmarshal(value, &entry)
 			return entry, err == nil
 		}
+	}
+	if l.Clone != nil {
+		l.decoded = make([]atomic.Pointer[decodedValue[T]], l.Limit)
 	}
 	l.Content = &l
 	kinds = append(kinds, &l.Kind)
@@ -81,6 +90,11 @@ func KindOf(id record.Setting) *Kind {
 // Reader reads settings from a view of the store.
 type Reader interface {
 	Setting(id record.Setting) []byte
+}
+
+// orderedReader is a Reader that can read consecutive settings without a search for each.
+type orderedReader interface {
+	SettingsFrom(first record.Setting) iter.Seq2[record.Setting, []byte]
 }
 
 // View is a Reader that must be closed after use.
@@ -115,7 +129,17 @@ func IsBelowLevel(view Reader, level uint16) bool {
 // Values iterates over the slots and their values, including invalid ones.
 func (k *Kind) Values(view Reader) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
-		for slot := range k.Used(view) {
+		used := k.Used(view)
+		if ordered, ok := view.(orderedReader); ok {
+			for id, value := range ordered.SettingsFrom(k.First) {
+				if slot := int(id - k.First); slot >= used || !yield(slot, value) {
+					return
+				}
+			}
+			return
+		}
+
+		for slot := range used {
 			if value := view.Setting(k.Setting(slot)); value != nil && !yield(slot, value) {
 				return
 			}
@@ -127,15 +151,15 @@ func (k *Kind) Values(view Reader) iter.Seq2[int, []byte] {
 func (l *List[T]) All(view Reader) iter.Seq2[int, T] {
 	return func(yield func(int, T) bool) {
 		for slot, value := range l.Values(view) {
-			if entry, ok := l.Decode(value); ok && !yield(slot, entry) {
+			if entry, ok := l.DecodeSlot(slot, value); ok && !yield(slot, entry) {
 				return
 			}
 		}
 	}
 }
 
-// Find returns the valid entry with a key, and its slot. It decodes the entries one by one; long
-// lists use an Index.
+// Find returns the valid entry with a key, and its slot. It visits the entries one by one; frequent
+// searches in long lists use an Index.
 func (l *List[T]) Find(view Reader, key string) (entry T, slot int, ok bool) {
 	for slot, entry := range l.All(view) {
 		if l.Key(entry) == key {

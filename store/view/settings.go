@@ -1,6 +1,7 @@
 package view
 
 import (
+	"encoding/binary"
 	"iter"
 
 	"github.com/eider-dns/eider/store/internal/codec"
@@ -13,6 +14,18 @@ func (v *View) Setting(id record.Setting) []byte {
 	var buf [codec.SettingKeyLen]byte
 	val, _ := v.data.Get(codec.AppendSettingKey(buf[:0], id))
 	return val
+}
+
+// SettingsFrom iterates over the settings with a value, starting at first.
+func (v *View) SettingsFrom(first record.Setting) iter.Seq2[record.Setting, []byte] {
+	return func(yield func(record.Setting, []byte) bool) {
+		start := codec.AppendSettingKey(nil, first)
+		for key, val := range v.data.From(start, start[:1]) {
+			if !yield(record.Setting(binary.BigEndian.Uint16(key[1:])), val) {
+				return
+			}
+		}
+	}
 }
 
 // ZoneSetting returns the value of a setting of the zone with that apex, or nil. It is valid while

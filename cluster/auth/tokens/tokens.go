@@ -20,7 +20,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
@@ -116,6 +115,10 @@ var tokenList = settinglist.Declare(settinglist.List[storedToken]{
 		t.Mark = callers.Mark(t.Hash)
 		return t, true
 	},
+	Clone: func(t storedToken) storedToken {
+		t.Old = slices.Clone(t.Old) // the hashes themselves are never modified
+		return t
+	},
 })
 
 // Reader reads settings from a view of the store.
@@ -138,9 +141,6 @@ type Store struct {
 
 	index settinglist.Index // of the tokens
 	queue record.EditQueue
-
-	listMu  sync.Mutex
-	decoder settinglist.Decoder[Token] // for List
 }
 
 func (s *Store) now() time.Time {
@@ -191,30 +191,15 @@ func (s *Store) Find(secret Secret) (found Token, ok bool) {
 	return found, false
 }
 
-// List returns all tokens, sorted by name, including expired ones. It decodes only those that have
-// changed since the last call.
+// List returns all tokens, sorted by name, including expired ones.
 func (s *Store) List() ([]Token, error) {
 	view, err := settinglist.OrEmpty(s.View())
 	defer view.Close()
-	s.listMu.Lock()
-	defer s.listMu.Unlock()
-	bySlot := s.decoder.Read(&tokenList.Kind, view, decodeToken)
-	out := make([]Token, 0, len(bySlot))
-	for _, t := range bySlot {
-		if t != nil {
-			out = append(out, *t)
-		}
+	out := []Token{}
+	for _, t := range tokenList.Sorted(view) {
+		out = append(out, t.Token)
 	}
-	slices.SortFunc(out, func(a, b Token) int { return strings.Compare(a.Name, b.Name) })
 	return out, err
-}
-
-func decodeToken(_ int, value []byte) *Token {
-	t, ok := tokenList.Decode(value)
-	if !ok {
-		return nil
-	}
-	return &t.Token
 }
 
 // NotFoundError reports that a token does not exist.

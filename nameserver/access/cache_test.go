@@ -1,0 +1,96 @@
+package access
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/testenv"
+)
+
+func TestUpdatedSnapshotEqualsNewOne(t *testing.T) {
+	f := newFixture(t)
+	cache := NewCache(f.Secret)
+	random := rand.New(rand.NewPCG(testenv.Seed(1), 0))
+	ctx := AllowWidening(t.Context())
+	name := func(prefix string) string { return fmt.Sprintf("%s%d.test.", prefix, random.IntN(5)) }
+
+	var earlier, copyOfEarlier *Snapshot
+	for step := range 400 {
+		// Many steps are refused, for example the removal of a key that has a rule.
+		switch random.IntN(6) {
+		case 0:
+			_, _ = f.AddKey(ctx, testKey(name("k")))
+		case 1:
+			_, _ = f.RemoveKeyWithRules(ctx, record.MustName(name("k")))
+		case 2, 3:
+			r := Rule{Key: record.MustName(name("k")), Allow: []Operation{Query, Update, Query | Transfer}[random.IntN(3)]}
+			_, _, _ = f.AddRule(ctx, r.WithZones(record.MustName(name("z")), record.MustName(name("Z"))))
+		case 4:
+			_, _ = f.RemoveRuleZone(ctx, 1+random.IntN(6), record.MustName(name("z")))
+		case 5:
+			_, _ = f.RemoveRule(ctx, 1+random.IntN(6))
+		}
+		if random.IntN(3) == 0 { // the cache also skips states
+			continue
+		}
+
+		updated := f.snapshot(cache)
+		want := f.current()
+		require.Equal(t, want.rules, updated.rules, "step %d", step)
+		require.Equal(t, want.queryRules, updated.queryRules, "step %d", step)
+		require.Equal(t, want.list, updated.list, "step %d", step)
+		require.Equal(t, cloneOrMake(want.keys), cloneOrMake(updated.keys), "step %d", step)
+
+		if earlier != nil {
+			require.Equal(t, copyOfEarlier.rules, earlier.rules, "step %d has modified an earlier snapshot", step)
+			require.Equal(t, cloneOrMake(copyOfEarlier.keys), cloneOrMake(earlier.keys), "step %d has modified an earlier snapshot", step)
+		}
+		earlier = updated
+		copyOfEarlier = want
+	}
+}
+
+// An import adds a key and a rule for each zone, so its time would otherwise grow with their square.
+func TestChangeOfAccessAllocatesNothingForOtherEntries(t *testing.T) {
+	allocationsWith := func(entries int) float64 {
+		f := newFixture(t)
+		cache := NewCache(f.Secret)
+		added := 0
+		addClient := func() {
+			added++
+			name := fmt.Sprintf("k%d.test.", added)
+			f.addKeys(t, name)
+			f.addRules(t, Rule{Zone: record.MustName(name), Key: record.MustName(name), Allow: Update, Own: true})
+			f.snapshot(cache).Guards(nil)
+		}
+
+		for range entries {
+			addClient()
+		}
+		return testing.AllocsPerRun(10, addClient)
+	}
+
+	assert.Less(t, allocationsWith(500), 1.5*allocationsWith(50))
+}
+
+func TestListedRulesShareNoMemory(t *testing.T) {
+	f := newFixture(t)
+	rule := Rule{Prefixes: prefixList("192.0.2.0/24"), Types: []record.Type{record.TypeA}, Allow: Update}
+	f.addRules(t, rule.WithZones(record.MustName("a.test."), record.MustName("b.test.")))
+	listed, err := f.Rules()
+	require.NoError(t, err)
+	want := fmt.Sprint(listed)
+
+	clear(listed[0].Zones)
+	clear(listed[0].Prefixes)
+	clear(listed[0].Types)
+
+	listed, err = f.Rules()
+	require.NoError(t, err)
+	assert.Equal(t, want, fmt.Sprint(listed))
+}
