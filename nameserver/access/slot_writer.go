@@ -49,23 +49,25 @@ func newSlotWriter(view Reader, entries []*slotEntry) *slotWriter {
 // convert changes the keys or the rules to wanted. Entries that are already stored are never
 // absent, and an entry takes the place of one that it replaces in one step.
 func (w *slotWriter) convert(list *settinglist.Kind, wanted []*slotEntry) error {
-	obsolete := make([]*slotEntry, list.Limit)
-	for i := range obsolete {
-		obsolete[i] = w.slots[list.Setting(i)]
+	var obsolete []*slotEntry // in the order of their slots
+	for slot := range list.Limit {
+		if e := w.slots[list.Setting(slot)]; e != nil {
+			obsolete = append(obsolete, e)
+		}
 	}
 
 	// replace gives entries the slots of matching obsolete ones, and returns the other entries.
 	replace := func(entries []*slotEntry, matches func(e, old *slotEntry) bool) (rest []*slotEntry) {
 		for _, e := range entries {
-			i := slices.IndexFunc(obsolete, func(old *slotEntry) bool { return old != nil && matches(e, old) })
+			i := slices.IndexFunc(obsolete, func(old *slotEntry) bool { return matches(e, old) })
 			if i < 0 {
 				rest = append(rest, e)
 				continue
 			}
 
-			obsolete[i] = nil
-			w.set(list.Setting(i), e)
+			w.set(obsolete[i].slot, e)
 			w.endStep()
+			obsolete = slices.Delete(obsolete, i, i+1)
 		}
 		return rest
 	}
@@ -77,14 +79,12 @@ func (w *slotWriter) convert(list *settinglist.Kind, wanted []*slotEntry) error 
 	var deferred []*slotEntry
 	restricted := restrictedZones(missing)
 	for _, e := range obsolete {
-		switch {
-		case e == nil:
-		case e.restrictsQueries && slices.ContainsFunc(e.zones, func(zone record.Name) bool { return restricted[zone] }):
+		if e.restrictsQueries && slices.ContainsFunc(e.zones, func(zone record.Name) bool { return restricted[zone] }) {
 			deferred = append(deferred, e)
-		default:
-			w.set(e.slot, nil)
-			w.endStep()
+			continue
 		}
+		w.set(e.slot, nil)
+		w.endStep()
 	}
 
 	if excess := len(wanted) + len(deferred) - list.Limit; excess > 0 {
