@@ -52,7 +52,7 @@ func findDHCPNames(view *store.View, c *record.Change) (violations []store.Viola
 		if zone.Apex == "" {
 			continue
 		}
-		clients := view.OwnershipsOf(zone.Apex, op.Name, diagnose.TypeDHCID)
+		clients := view.OwnershipsOf(zone.Apex, op.Name, record.TypeDHCID)
 		at := slices.IndexFunc(clients, func(dhcid record.Ownership) bool { return dhcid.Excludes(writer.ID) })
 		if at < 0 {
 			continue

@@ -21,8 +21,7 @@ func (rules HostRules) Of(apex record.Name) HostRules {
 }
 
 // Covers reports whether the rules of a zone let an update write an RRset of a view. The records of such
-// an RRset are hosts if a file that replaces the zone has no record at their name, or an earlier version
-// has only such records there.
+// an RRset are hosts if a file or an earlier version that replaces the zone has no record at their name.
 func (rules HostRules) Covers(name record.Name, view string, t record.Type) bool {
 	if t == record.Nothing || t.IsAddressSource() { // no update writes these, whatever its rule allows
 		return false

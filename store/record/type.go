@@ -28,6 +28,7 @@ const (
 	TypeRRSIG      Type = 46
 	TypeNSEC       Type = 47
 	TypeDNSKEY     Type = 48
+	TypeDHCID      Type = 49
 	TypeNSEC3      Type = 50
 	TypeNSEC3PARAM Type = 51
 	TypeCDS        Type = 59

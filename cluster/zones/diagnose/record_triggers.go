@@ -161,5 +161,5 @@ func addsBesideDHCID(e *examination, op *record.Op) (record.Name, bool) {
 	if !MayOutlastDHCPClient(op) {
 		return "", false
 	}
-	return op.Name, e.storedAtOwner(op, TypeDHCID) != nil
+	return op.Name, e.storedAtOwner(op, record.TypeDHCID) != nil
 }

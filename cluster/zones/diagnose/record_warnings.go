@@ -205,9 +205,6 @@ func (e *examination) unqualifiedWarning(target record.Name) string {
 	return text
 }
 
-// TypeDHCID is the type of the record that identifies a DHCP client (RFC 4701).
-const TypeDHCID record.Type = 49
-
 // findRecordAtDHCPName warns of a record that outlasts those of a DHCP client. For a renewal, Kea removes
 // its own records, and adds them again only if the name has no others (RFC 4703 section 5.3).
 func findRecordAtDHCPName(e *examination) {
@@ -218,7 +215,7 @@ func findRecordAtDHCPName(e *examination) {
 	}
 
 	ownerships := e.view.OwnershipsOf(e.zone.Apex, name, e.added.t)
-	for _, dhcid := range e.view.OwnershipsOf(e.zone.Apex, name, TypeDHCID) {
+	for _, dhcid := range e.view.OwnershipsOf(e.zone.Apex, name, record.TypeDHCID) {
 		isForeign := func(data []byte) bool { return dhcid.Excludes(ownerships.Of(e.added.t, data).Owner) }
 		if slices.ContainsFunc(e.added.records, isForeign) {
 			e.reportAdded(fmt.Sprintf("%s belongs to a DHCP client, which can lose its address at the next renewal, and not get it back "+

@@ -22,11 +22,14 @@ func (rb *rollback) addHostNames(names nameSet) {
 }
 
 // keepHosts leaves the hosts of views at a name as they are, and counts those that differ from the earlier
-// version. Earlier hosts do not return, since others may have their addresses now.
+// version. If that version has records at the name, they return, unless they were those of a DHCP client:
+// another one may have its address now.
 func (rb *rollback) keepHosts(name record.Name, wanted, past, current nameState) {
 	isCovered := func(id rrsetID) bool { return rb.hostRules.Covers(name, id.view, id.t) }
 	for id, set := range past {
-		if set.hasWritten() && !isCovered(id) {
+		dhcid := past[rrsetID{view: id.view, t: record.TypeDHCID}]
+		wasClient := isCovered(id) && dhcid.hasWritten()
+		if set.hasWritten() && !wasClient {
 			return
 		}
 	}

@@ -213,17 +213,14 @@ func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
 	next := z.Clone()
 	stays := func(r Record) bool { return !w.Force && (w.isForeign(z.Records[r]) || w.isForeign(earlier.Records[r])) }
 
-	static := earlier.Clone()
-	static.remove(func(r Record, _ Value) bool { return NewZone().isHost(r) })
-
 	for _, r := range allRecords(z, earlier) {
-		if !stays(r) && !static.isHost(r) {
+		if !stays(r) && !earlier.isHost(r) {
 			next.restore(earlier, r, now)
 		}
 	}
 
 	for _, set := range allSets(z, earlier) {
-		if static.isHost(Record{Set: set}) {
+		if earlier.isHost(Record{Set: set}) {
 			continue
 		}
 
