@@ -17,15 +17,19 @@ import (
 //	; owner=NAME expires=TIME shared for DATA
 //
 // The owner or the lease may be missing, and "shared" usually is. Without DATA, the mark applies to
-// the whole RRset. The first line is the heading of all marks of the RRset: if its records are deleted
-// from the file, the marks do not move to the next one. Releases before 1.7.0 write no headings, and
-// read them as comments.
+// the next record, so that one which a user adds below does not inherit a lease. The first line is the
+// heading of all marks of the RRset: if its records are deleted from the file, the marks do not move to
+// the next one.
+//
+// Releases before 1.7.0 write no headings, and read them as comments. Their marks without DATA apply
+// to the whole RRset.
 type Mark struct {
 	Owner      record.OwnerID
 	Expires    int64 // end of the lease in Unix seconds; 0: the record is permanent
 	Shared     bool  // see record.Ownership
-	WholeRRset bool
-	HasHeading bool // otherwise the mark may remain from a deleted line
+	WholeRRset bool  // it has no DATA
+	HasHeading bool  // otherwise the mark may remain from a deleted line
+	IsInDump   bool  // it follows a heading or the first line of a dump; otherwise a user may have written it
 }
 
 const headingPrefix = "marks of "
@@ -134,6 +138,7 @@ type rrsetMarks struct {
 
 	heading      markHeading // the last one since the previous record
 	needsHeading bool        // see HeadingsRequired
+	isDump       bool        // the file has the first line of a dump
 }
 
 // addComment is called with each line that has only a comment.
@@ -146,13 +151,21 @@ func (m *rrsetMarks) addComment(line []byte) {
 	text := strings.TrimRight(string(comment), " \t\r\n")
 	if text == HeadingsRequired {
 		m.needsHeading = true
+	} else if dumpHeader().Match(line) {
+		m.isDump = true
 	} else if rest, found := strings.CutPrefix(text, headingPrefix); found {
 		m.heading = parseHeading(rest)
 	} else if mark, ok := parseMark(text); ok && len(m.pending) < record.MaxRecords {
 		mark.heading = m.heading
 		mark.HasHeading = m.heading.name != ""
+		mark.IsInDump = mark.HasHeading || m.isDump
 		m.pending = append(m.pending, mark)
 	}
+}
+
+// endRRset discards the marks so far. What is known about the whole file remains.
+func (m *rrsetMarks) endRRset() {
+	*m = rrsetMarks{needsHeading: m.needsHeading, isDump: m.isDump}
 }
 
 // appliesTo reports whether a mark that precedes an RRset belongs to it.
@@ -167,7 +180,8 @@ func (m *rrsetMarks) appliesTo(line *markLine, name record.Name, t record.Type) 
 func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 	// Marks belong to the RRset of the first record after them, and end with that RRset.
 	m.heading = markHeading{}
-	if len(m.pending) > 0 {
+	isFirst := len(m.pending) > 0
+	if isFirst {
 		m.current = slices.DeleteFunc(m.pending, func(line markLine) bool { return !m.appliesTo(&line, name, t) })
 		m.pending = nil
 		m.name = name
@@ -185,7 +199,9 @@ func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 	}
 
 	for i := len(m.current) - 1; i >= 0; i-- { // earlier marks may remain from deleted lines
-		if line := &m.current[i]; line.WholeRRset || (line.data != nil && record.EqualRData(t, line.data, data)) {
+		line := &m.current[i]
+		appliesWithoutData := line.WholeRRset && (isFirst || !line.HasHeading)
+		if appliesWithoutData || (line.data != nil && record.EqualRData(t, line.data, data)) {
 			return &line.Mark
 		}
 	}

@@ -17,7 +17,7 @@ func TestMarksApplyToTheNextRRset(t *testing.T) {
 		"; owner=a for 192.0.2.1\n; owner=b for invalid\n":                                      "a/0 - - ",
 		"; owner=git is on holiday\n; expires=soon\n; owner=\n":                                 "- - - ",
 		"; owner=git\n$TTL 60\n":                                                                "- - - ",
-		"; marks of A. A\n; owner=git\n":                                                        "git/0 git/0 - ",
+		"; marks of A. A\n; owner=git\n":                                                        "git/0 - - ",
 		"; marks of gone. A\n; owner=git\n":                                                     "- - - ",
 		"; marks of a. TXT\n; owner=git\n":                                                      "- - - ",
 		"; " + HeadingsRequired + "\n; owner=git\n":                                             "- - - ",

@@ -181,7 +181,7 @@ func (r *masterReader) continuesAfter(src *source, err error) bool {
 func (r *masterReader) parseEntry(src *source, tokens []token, indented bool) error {
 	first := tokens[0]
 	if !indented && first.isDirective() && !src.scanner.hasLocalPrefix {
-		src.scanner.marks = rrsetMarks{}
+		src.scanner.marks.endRRset()
 		return r.parseDirective(src, first, tokens[1:])
 	}
 	return r.parseRR(src, tokens, indented)

@@ -40,14 +40,11 @@ func DescribeOwnership(id record.OwnerID, expires time.Time) string {
 }
 
 // ownershipComments returns the comments that describe the owners and leases of an RRset in a zone
-// file: one if they are the same for all its records, otherwise one for each record that has either.
+// file: one for each record that has either. It names the record unless that is the only one.
 func ownershipComments(set *record.RRset, ownerships record.Ownerships) (texts []string) {
 	isDisabled := func(c record.Ownership) bool { return !record.HasRData(set.Type, set.Data, c.RData) }
 	ownerships = slices.DeleteFunc(ownerships, isDisabled)
-	differs := func(c record.Ownership) bool {
-		return !c.SameTerms(ownerships[0]) || c.Expires != ownerships[0].Expires
-	}
-	if len(ownerships) > 0 && len(ownerships) == len(set.Data) && !slices.ContainsFunc(ownerships, differs) {
+	if len(ownerships) == 1 && len(set.Data) == 1 {
 		return []string{markOf(ownerships[0])}
 	}
 	for _, c := range ownerships {

@@ -25,7 +25,7 @@ const maxOwnershipBytes = record.MaxValidatedChange - record.MaxChange
 // MarkOptions are the choices of the user about the marks of a dump.
 type MarkOptions struct {
 	Ignore bool // the records get no owner or lease from their marks
-	Adopt  bool // existing records get their marked owners, too
+	Adopt  bool // existing records get their marked owners, too, and the file need not be a dump
 
 	Change operator.ChangeOptions // of the load
 }
@@ -69,7 +69,8 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 
 		// Where the cluster does not maintain PTR records, those of a dump become manual ones by default.
 		ignoresMark := rr.IsAutomatic() && (zone.Generated.Reverse || !options.Adopt)
-		if ignoresMark || !record.IsOwnable(rr.Type, rr.Name.Equal(zone.Apex)) {
+		isComment := !rr.Mark.IsInDump && !options.Adopt
+		if ignoresMark || isComment || !record.IsOwnable(rr.Type, rr.Name.Equal(zone.Apex)) {
 			continue
 		}
 
