@@ -139,7 +139,7 @@ func (gk *grantKeeper) suspendGrants(apex record.Name) error {
 		}
 	}
 
-	for _, r := range gk.rulesNaming(apex) {
+	for _, r := range gk.rulesNaming(apex, anyValue) {
 		if slices.ContainsFunc(r.Allow, func(operation string) bool { return operation != "query" }) {
 			gk.writeRule(r.setting, r.withZones(r.Zones, append(r.Dormant, apex)))
 		}
@@ -215,15 +215,21 @@ func without(zones []record.Name, apex record.Name) []record.Name {
 	return slices.DeleteFunc(slices.Clone(zones), func(zone record.Name) bool { return zone == apex })
 }
 
+// dormantRules returns the rules whose grants for a zone are dormant.
 func (gk *grantKeeper) dormantRules(apex record.Name) []ruleValue {
-	return slices.DeleteFunc(gk.rulesNaming(apex), func(r ruleValue) bool { return !slices.Contains(r.Dormant, apex) })
+	mayBeDormant := func(value []byte) bool { return bytes.Contains(value, []byte("dormant")) }
+	return slices.DeleteFunc(gk.rulesNaming(apex, mayBeDormant), func(r ruleValue) bool { return !slices.Contains(r.Dormant, apex) })
 }
 
-// rulesNaming returns the rules that list a zone. It decodes only those that may have its name.
-func (gk *grantKeeper) rulesNaming(apex record.Name) []ruleValue {
+// rulesNaming returns the rules that list a zone, among those whose values match. It decodes only
+// those that may have its name.
+func (gk *grantKeeper) rulesNaming(apex record.Name, matches func(value []byte) bool) []ruleValue {
 	text := apex.WithoutDot()
 	hasEscapes := strings.Contains(text, `\`)
 	rules := gk.rulesWith(func(value []byte) bool {
+		if !matches(value) {
+			return false
+		}
 		return hasEscapes || bytes.Contains(value, []byte(`\`)) || bytes.Contains(bytes.ToLower(value), []byte(text))
 	})
 	return slices.DeleteFunc(rules, func(r ruleValue) bool { return !slices.Contains(r.Zones, apex) })
