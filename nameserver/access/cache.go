@@ -58,7 +58,7 @@ func (c *Cache) At(view Reader) *Snapshot {
 	}
 
 	rules := c.decoders.rules.Read(&ruleList.Kind, view, decodeEffectiveRule)
-	s := previous.withRules(rules.Entries, slices.Concat(rules.Removed, rules.Added))
+	s := previous.withRules(rules.Removed, rules.Added)
 	s.counter = bytes.Clone(view.Setting(record.SettingAccess))
 	s.createdAt = time.Now()
 	c.updateKeys(view, s)
@@ -122,50 +122,62 @@ func (c *Cache) updateKeys(view Reader, s *Snapshot) {
 // decodeEffectiveRule returns the rule in a stored value, or nil.
 func decodeEffectiveRule(slot int, value []byte) *Rule {
 	r, ok := ruleList.DecodeSlot(slot, value)
-	r.ID = slot + 1
 	if !ok {
 		r, ok = denyQueriesRule(value)
 	}
 	if !ok {
 		return nil
 	}
+
+	r.ID = slot + 1
 	return &r
 }
 
 // newSnapshot returns a Snapshot without keys. It skips rules that are nil.
-func newSnapshot(rules []*Rule) *Snapshot { return new(Snapshot).withRules(rules, rules) }
+func newSnapshot(rules []*Rule) *Snapshot { return new(Snapshot).withRules(nil, rules) }
 
-// withRules returns a copy of s with other rules, which may be nil. changed are those that only one of
-// the two has. The zones of the other rules share their sets with s.
-func (s *Snapshot) withRules(rules, changed []*Rule) *Snapshot {
-	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys}
-	next.rules = cloneOrMake(s.rules)
-	next.queryRules = cloneOrMake(s.queryRules)
-
-	isChanged := map[record.Name]bool{}
-	for _, r := range effectiveParts(changed...) {
+// withRules returns a copy of s without some rules, and with others. The zones that none of them names
+// share their sets with s.
+func (s *Snapshot) withRules(removed, added []*Rule) *Snapshot {
+	added = effectiveParts(added...)
+	isRemoved := map[int]bool{}
+	addedTo := map[record.Name][]*Rule{} // has all changed zones, in lower case
+	for _, r := range effectiveParts(removed...) {
+		isRemoved[r.ID] = true
 		for _, zone := range r.Apexes() {
-			isChanged[zone.Lower()] = true
-			delete(next.rules, zone.Lower())
-			delete(next.queryRules, string(zone.Key()))
+			addedTo[zone.Lower()] = nil
+		}
+	}
+	for _, r := range added {
+		for _, zone := range r.Apexes() {
+			addedTo[zone.Lower()] = append(addedTo[zone.Lower()], r)
 		}
 	}
 
-	next.list = effectiveParts(rules...)
-	for _, r := range next.list {
-		next.hasOwnRules = next.hasOwnRules || r.Own
-		next.hasMemberRules = next.hasMemberRules || r.Members
-		for _, zone := range r.Apexes() {
-			if isChanged[zone.Lower()] {
-				next.addRule(zone, r)
-			}
+	merge := func(previous, added []*Rule) []*Rule {
+		rules := append(slices.DeleteFunc(slices.Clone(previous), func(r *Rule) bool { return isRemoved[r.ID] }), added...)
+		slices.SortStableFunc(rules, func(a, b *Rule) int { return a.ID - b.ID })
+		return rules
+	}
+
+	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys, list: merge(s.list, added)}
+	next.hasOwnRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Own })
+	next.hasMemberRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Members })
+
+	next.rules = cloneOrMake(s.rules)
+	next.queryRules = cloneOrMake(s.queryRules)
+	for zone, added := range addedTo {
+		delete(next.rules, zone)
+		delete(next.queryRules, string(zone.Key()))
+		for _, r := range merge(s.rules[zone].list(), added) {
+			next.addRule(zone, r)
 		}
 	}
 	return next
 }
 
 func (s *Snapshot) addRule(zone record.Name, r *Rule) {
-	addToZone(s.rules, zone.Lower(), zone, r)
+	addToZone(s.rules, zone, zone, r)
 	if r.Allow&Query != 0 {
 		addToZone(s.queryRules, string(zone.Key()), zone, r)
 	}

@@ -3,6 +3,7 @@ package access
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -18,11 +19,12 @@ func TestUpdatedSnapshotEqualsNewOne(t *testing.T) {
 	random := rand.New(rand.NewPCG(testenv.Seed(1), 0))
 	ctx := AllowWidening(t.Context())
 	name := func(prefix string) string { return fmt.Sprintf("%s%d.test.", prefix, random.IntN(5)) }
+	isSameRule := func(a, b *Rule) bool { return assert.ObjectsAreEqual(a, b) }
 
 	var earlier, copyOfEarlier *Snapshot
-	for step := range 400 {
+	for step := range 600 {
 		// Many steps are refused, for example the removal of a key that has a rule.
-		switch random.IntN(6) {
+		switch random.IntN(8) {
 		case 0:
 			_, _ = f.AddKey(ctx, testKey(name("k")))
 		case 1:
@@ -34,6 +36,10 @@ func TestUpdatedSnapshotEqualsNewOne(t *testing.T) {
 			_, _ = f.RemoveRuleZone(ctx, 1+random.IntN(6), record.MustName(name("z")))
 		case 5:
 			_, _ = f.RemoveRule(ctx, 1+random.IntN(6))
+		case 6:
+			f.store.Apply(record.Change{Ops: []record.Op{createZoneOp(record.MustName(name("z")))}})
+		case 7: // makes grants dormant
+			f.store.Apply(record.Change{Ops: []record.Op{record.DeleteZoneOp(record.MustName(name("z")))}})
 		}
 		if random.IntN(3) == 0 { // the cache also skips states
 			continue
@@ -43,7 +49,7 @@ func TestUpdatedSnapshotEqualsNewOne(t *testing.T) {
 		want := f.current()
 		require.Equal(t, want.rules, updated.rules, "step %d", step)
 		require.Equal(t, want.queryRules, updated.queryRules, "step %d", step)
-		require.Equal(t, want.list, updated.list, "step %d", step)
+		require.True(t, slices.EqualFunc(want.list, updated.list, isSameRule), "step %d", step)
 		require.Equal(t, cloneOrMake(want.keys), cloneOrMake(updated.keys), "step %d", step)
 
 		if earlier != nil {

@@ -72,7 +72,7 @@ func checkZonesStayPrivate(before ZoneState, after *settinglist.Edit) error {
 			continue
 		}
 		if remaining == nil {
-			remaining = newSnapshot(new(settinglist.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule).Entries)
+			remaining = newSnapshot(new(settinglist.Decoder[Rule]).Read(&ruleList.Kind, after, decodeEffectiveRule).Added)
 		}
 
 		for _, apex := range r.Apexes() {

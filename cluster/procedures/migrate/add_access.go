@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
-// accessPerChange is the number of keys or rules in one change. After each change, all nodes index all
-// keys and rules again. With more, the audit log would not name each of them.
+// accessPerChange is the number of keys or rules in one change. With more, the audit log would not
+// name each of them.
 const accessPerChange = audit.MaxNamedOps
 
 func (im *Importer) addKeys(ctx context.Context) error {
