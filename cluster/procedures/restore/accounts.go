@@ -20,8 +20,7 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 	var resold []string
 	for _, zone := range s.zones {
 		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
-		present := zoneconfig.AccountOf(current, zone.Apex)
-		isInUse := present != "" || s.hasRecordsHere(zone)
+		present, isInUse := s.presentAccount(current, zone)
 		if isInUse && saved != present && !s.isSkipped(zone) {
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
 		}
@@ -38,4 +37,21 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		return nil
 	}
 	return fmt.Errorf("nothing was changed: %s", problem)
+}
+
+// presentAccount returns the account of a zone in the cluster, and whether the zone may have access rules.
+// That includes a deleted zone, since a restore wakes its rules.
+func (s *zoneSteps) presentAccount(current *store.View, zone *savedZone) (account string, isInUse bool) {
+	if s.currentZones[zone.Apex.Lower()] != nil {
+		account = zoneconfig.AccountOf(current, zone.Apex)
+		return account, account != "" || s.hasRecordsHere(zone)
+	}
+
+	var last store.ZoneVersion
+	for _, version := range current.RetainedOf(zone.Apex) {
+		if version.Deleted {
+			last = version
+		}
+	}
+	return zoneconfig.AccountIn(last.Setting(record.ZoneClient)), last.Deleted
 }

@@ -56,6 +56,7 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 	const zones = "/api/v1/servers/localhost/zones"
 	accounts := []struct{ zone, saved, present string }{
 		{"sold.test", "one", "two"}, {"assigned.test", "", "two"}, {"parked.test", "one", ""}, {"kept.test", "one", "one"},
+		{"deleted.test", "one", "two"},
 	}
 
 	for _, a := range accounts {
@@ -68,6 +69,9 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 	for _, a := range accounts {
 		body := fmt.Sprintf(`{"account":%q}`, a.present)
 		RunAPISteps(t, c, token, []APIStep{{"assign " + a.zone, "PUT", zones + "/" + a.zone + ".", body, 204, ""}})
+		if a.zone == "deleted.test" {
+			Run(t, c, "zone", "delete", a.zone)
+		}
 
 		restore := []string{"restore", backup, "--zone", a.zone, "--yes", "-c", c.Config}
 		if a.saved != a.present {
