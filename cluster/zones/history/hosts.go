@@ -22,23 +22,22 @@ func (rb *rollback) addHostNames(names nameSet) {
 }
 
 // keepHosts leaves the hosts of views at a name as they are, and counts those that differ from the earlier
-// version. If that version has records at the name, they return, unless they were those of a DHCP client:
-// another one may have its address now.
+// version. If that version has records at the name, only those of DHCP clients count as hosts. They get no
+// earlier address, since another client may have it now.
 func (rb *rollback) keepHosts(name record.Name, wanted, past, current nameState) {
-	isCovered := func(id rrsetID) bool { return rb.hostRules.Covers(name, id.view, id.t) }
-	for id, set := range past {
-		dhcid := past[rrsetID{view: id.view, t: record.TypeDHCID}]
-		wasClient := isCovered(id) && dhcid.hasWritten()
-		if set.hasWritten() && !wasClient {
-			return
-		}
+	hadRecords := false
+	for _, set := range past {
+		hadRecords = hadRecords || set.hasWritten()
 	}
 
 	comments := rrsetID{t: record.TypeView}
 	for _, id := range rrsetsOf(past, current) {
-		if !isCovered(id) {
+		dhcid := rrsetID{view: id.view, t: record.TypeDHCID}
+		isClient := len(past[dhcid].records) > 0 || len(current[dhcid].records) > 0
+		if !rb.hostRules.Covers(name, id.view, id.t) || (hadRecords && !isClient) {
 			continue
 		}
+
 		wanted[id] = current[id]
 		wanted[comments] = current[comments]
 		if !slices.EqualFunc(past[id].records, current[id].records, recordState.same) {
