@@ -81,6 +81,7 @@ type markLine struct {
 	heading markHeading
 	text    string // of DATA
 	data    []byte // text as rdata, once the type is known
+	hasData bool   // data is valid; it may be empty
 }
 
 // parseMark parses the text of a comment, and reports whether it is a mark.
@@ -188,7 +189,9 @@ func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 		m.t = t
 		for i := range m.current {
 			if line := &m.current[i]; !line.WholeRRset {
-				line.data, _ = ParseRData(t, line.text) // invalid data matches no record
+				data, err := ParseRData(t, line.text) // invalid data matches no record
+				line.data = data
+				line.hasData = err == nil
 			}
 		}
 	}
@@ -201,7 +204,7 @@ func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
 	for i := len(m.current) - 1; i >= 0; i-- { // earlier marks may remain from deleted lines
 		line := &m.current[i]
 		appliesWithoutData := line.WholeRRset && (isFirst || !line.HasHeading)
-		if appliesWithoutData || (line.data != nil && record.EqualRData(t, line.data, data)) {
+		if appliesWithoutData || (line.hasData && record.EqualRData(t, line.data, data)) {
 			return &line.Mark
 		}
 	}
