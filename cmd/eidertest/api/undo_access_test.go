@@ -88,7 +88,7 @@ func TestTokenUndoesOnlyTheOwnersThatItCouldSet(t *testing.T) {
 		assert.Equal(t, want, status, "%s: %s", path, response)
 	}
 
-	const head = "@ 60 SOA ns.example.net. admin 1 2h 15m 2w 5m\n@ 60 NS ns.example.net.\n"
+	const head = "; zone d.test., serial 1\n@ 60 SOA ns.example.net. admin 1 2h 15m 2w 5m\n@ 60 NS ns.example.net.\n"
 	const dump = head + "; owner=git\nshop 60 A 192.0.2.1\n; owner=k8s\napp 60 A 192.0.2.2\n"
 	post("/zones/d.test/import", head, http.StatusOK)
 	post("/zones/d.test/import", dump, http.StatusOK)
