@@ -55,7 +55,10 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 	token := APIToken(t, c, "panel", "admin")
 	const zones = "/api/v1/servers/localhost/zones"
 	accounts := []struct{ zone, saved, present string }{
-		{"sold.test", "one", "two"}, {"assigned.test", "", "two"}, {"parked.test", "one", ""}, {"kept.test", "one", "one"},
+		{"sold.test", "one", "two"},
+		{"assigned.test", "", "two"},
+		{"parked.test", "one", ""},
+		{"kept.test", "one", "one"},
 		{"deleted.test", "one", "two"},
 	}
 
