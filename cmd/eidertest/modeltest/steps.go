@@ -435,7 +435,10 @@ func (e *episode) finishPending() bool {
 	e.pending = nil
 	e.endsPending = false
 	count := len(e.changes)
-	e.commit(c.apex, overrider, after, want, func() response {
+
+	undoer := overrider
+	undoer.Owner = c.Owner // the node makes the undo as the owner of the change
+	e.commit(c.apex, undoer, after, want, func() response {
 		path := "/eider/v1/trials/" + e.pendingID() + "/" + action
 		if action == "undo" {
 			return e.submit(overrider, http.MethodPost, path, nil, nil)
