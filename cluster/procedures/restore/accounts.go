@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
@@ -17,10 +18,25 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		return nil
 	}
 
+	hasRules := map[record.Name]bool{}
+	for _, rule := range access.RulesIn(current) {
+		for _, apex := range rule.Apexes() {
+			hasRules[apex.Lower()] = true
+		}
+	}
+
 	var resold []string
 	for _, zone := range s.zones {
 		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
-		present, isInUse := s.presentAccount(current, zone)
+		present := zoneconfig.AccountOf(current, zone.Apex)
+		isInUse := present != "" || s.hasRecordsHere(zone)
+
+		// A restore wakes the rules of a deleted zone.
+		if _, isDeleted := current.Tombstone(zone.Apex); isDeleted && s.currentZones[zone.Apex.Lower()] == nil {
+			present = deletedAccount(current, zone.Apex)
+			isInUse = hasRules[zone.Apex.Lower()]
+		}
+
 		if isInUse && saved != present && !s.isSkipped(zone) {
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
 		}
@@ -39,19 +55,13 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 	return fmt.Errorf("nothing was changed: %s", problem)
 }
 
-// presentAccount returns the account of a zone in the cluster, and whether the zone may have access rules.
-// That includes a deleted zone, since a restore wakes its rules.
-func (s *zoneSteps) presentAccount(current *store.View, zone *savedZone) (account string, isInUse bool) {
-	if s.currentZones[zone.Apex.Lower()] != nil {
-		account = zoneconfig.AccountOf(current, zone.Apex)
-		return account, account != "" || s.hasRecordsHere(zone)
-	}
-
-	var last store.ZoneVersion
-	for _, version := range current.RetainedOf(zone.Apex) {
+// deletedAccount returns the account of a deleted zone. It is empty once the zone is no longer retained,
+// so that a backup with an account then needs consent.
+func deletedAccount(current *store.View, apex record.Name) (account string) {
+	for _, version := range current.RetainedOf(apex) {
 		if version.Deleted {
-			last = version
+			account = zoneconfig.AccountIn(version.Setting(record.ZoneClient))
 		}
 	}
-	return zoneconfig.AccountIn(last.Setting(record.ZoneClient)), last.Deleted
+	return account
 }

@@ -73,7 +73,7 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 		body := fmt.Sprintf(`{"account":%q}`, a.present)
 		RunAPISteps(t, c, token, []APIStep{{"assign " + a.zone, "PUT", zones + "/" + a.zone + ".", body, 204, ""}})
 		if a.zone == "deleted.test" {
-			Run(t, c, "zone", "delete", a.zone)
+			RunLines(t, c, "acl add --zone deleted.test --prefix 192.0.2.1 --allow transfer", "zone delete deleted.test")
 		}
 
 		restore := []string{"restore", backup, "--zone", a.zone, "--yes", "-c", c.Config}
