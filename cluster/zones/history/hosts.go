@@ -22,19 +22,23 @@ func (rb *rollback) addHostNames(names nameSet) {
 }
 
 // keepHosts leaves the hosts of views at a name as they are, and counts those that differ from the earlier
-// version. If that version has records at the name, only those of DHCP clients count as hosts. They get no
-// earlier address, since another client may have it now.
+// version. If that version has records at the name, they return. Those of a DHCP client do not count, and
+// never return, since another client may have their address now.
 func (rb *rollback) keepHosts(name record.Name, wanted, past, current nameState) {
+	isCovered := func(id rrsetID) bool { return rb.hostRules.Covers(name, id.view, id.t) }
+	wasClient := func(id rrsetID) bool {
+		return isCovered(id) && len(past[rrsetID{view: id.view, t: record.TypeDHCID}].records) > 0
+	}
+
 	hadRecords := false
-	for _, set := range past {
-		hadRecords = hadRecords || set.hasWritten()
+	for id, set := range past {
+		hadRecords = hadRecords || (set.hasWritten() && !wasClient(id))
 	}
 
 	comments := rrsetID{t: record.TypeView}
 	for _, id := range rrsetsOf(past, current) {
-		dhcid := rrsetID{view: id.view, t: record.TypeDHCID}
-		isClient := len(past[dhcid].records) > 0 || len(current[dhcid].records) > 0
-		if !rb.hostRules.Covers(name, id.view, id.t) || (hadRecords && !isClient) {
+		isHost := wasClient(id) || (isCovered(id) && !hadRecords)
+		if !isHost {
 			continue
 		}
 
