@@ -327,10 +327,16 @@ func (c *loadClient) readBack(e entry, name string, want presence) {
 	}
 
 	before := c.home.snapshot()
+	wasWithholding := c.home.isWithholding.Load()
 	r, err := c.home.query(name, dns.TypeA)
 	after := c.home.snapshot()
 	mayLackData := before.catchingUp || after.catchingUp || before.dataLosses != after.dataLosses
 	if err != nil || mayLackData {
+		return
+	}
+
+	// A node that has caught up resumes its answers at the next check of its staleness.
+	if wasWithholding && r.Rcode == dns.RcodeServerFailure {
 		return
 	}
 

@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +28,8 @@ type node struct {
 	client      *client.Client
 	controlFile string // control file of an instrumented node; empty otherwise
 	wasFlipped  bool   // a bit has flipped in its memory since it was last wiped
+
+	isWithholding atomic.Bool // its last response to the probe was SERVFAIL, since it had long lacked changes
 
 	mu sync.Mutex
 	nodeSnapshot

@@ -115,7 +115,10 @@ func (p *probe) queryOnce(i int, before nodeSnapshot) {
 		p.empty++
 		return
 	}
-	if r.Rcode == dns.RcodeServerFailure && p.isOutdated() {
+
+	isWithheld := r.Rcode == dns.RcodeServerFailure && p.isOutdated()
+	p.n.isWithholding.Store(isWithheld)
+	if isWithheld {
 		p.s.count("withheld responses")
 		return
 	}
