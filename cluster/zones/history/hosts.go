@@ -13,12 +13,19 @@ func (rb *rollback) addHostNames(names nameSet) {
 		return
 	}
 	for _, zone := range [...]record.Zone{rb.current.zone, rb.past.base} {
-		for name, data := range rb.View.InViewsOf(zone) {
-			if v, _ := record.SplitInView(data); rb.hostRules.Covers(name, v.View, v.Type) {
-				names[name.Lower()] = true
+		for set := range rb.View.RRsets(zone.ID, zone.Apex) { // InViewsOf omits retained versions
+			if rb.mayHaveHosts(set) {
+				names[set.Name.Lower()] = true
 			}
 		}
 	}
+}
+
+func (rb *rollback) mayHaveHosts(set record.RRset) bool {
+	return set.Type == record.TypeView && slices.ContainsFunc(set.Data, func(data []byte) bool {
+		v, _ := record.SplitInView(data)
+		return rb.hostRules.Covers(set.Name, v.View, v.Type)
+	})
 }
 
 // keepHosts leaves the hosts of views at a name as they are, and counts those that differ from the earlier
