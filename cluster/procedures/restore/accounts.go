@@ -2,7 +2,9 @@ package restore
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -11,41 +13,44 @@ import (
 )
 
 // checkAccounts returns an error if a zone has another account than in the backup; either may be empty.
-// The access rules of its present customer would then apply to the records of the former one. A dry
-// run continues, since it shows the user what to consent to.
+// The access rules of its present customer would then apply to the records of the former one. If the
+// account is unknown, a rule that is newer than the backup may be such a customer's, too. A dry run
+// continues, since it shows the user what to consent to.
 func (s *zoneSteps) checkAccounts(current *store.View) error {
 	if s.opts.Force {
 		return nil
 	}
 
-	hasRules := map[record.Name]bool{}
-	for _, rule := range access.RulesIn(current) {
-		for _, apex := range rule.Apexes() {
-			hasRules[apex.Lower()] = true
-		}
-	}
+	rules := rulesByZone(current)
+	savedRules := rulesByZone(s.view)
 
 	var resold []string
 	for _, zone := range s.zones {
+		apex := zone.Apex.Lower()
 		saved := zoneconfig.AccountIn(s.setting(zone, record.ZoneClient))
-		present := zoneconfig.AccountOf(current, zone.Apex)
+		present := zoneconfig.AccountOf(current, apex)
 		isInUse := present != "" || s.hasRecordsHere(zone)
+		isKnown := true
 
 		// A restore wakes the rules of a deleted zone.
-		if _, isDeleted := current.Tombstone(zone.Apex); isDeleted && s.currentZones[zone.Apex.Lower()] == nil {
-			present = deletedAccount(current, zone.Apex)
-			isInUse = hasRules[zone.Apex.Lower()]
+		if _, isDeleted := current.Tombstone(apex); isDeleted && s.currentZones[apex] == nil {
+			present, isKnown = deletedAccount(current, apex)
+			isInUse = len(rules[apex]) > 0
 		}
 
-		if isInUse && saved != present && !s.isSkipped(zone) {
+		switch {
+		case !isInUse || s.isSkipped(zone):
+		case isKnown && saved != present:
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
+		case !isKnown && (saved != "" || hasAddedRule(savedRules[apex], rules[apex])):
+			resold = append(resold, fmt.Sprintf("%v (unknown since its deletion, in the backup %q)", zone.Apex, saved))
 		}
 	}
 	if len(resold) == 0 {
 		return nil
 	}
 
-	problem := fmt.Sprintf("these zones have another account than in the backup, "+
+	problem := fmt.Sprintf("these zones may have another account than in the backup, "+
 		"whose access rules would apply to the restored records: %s; "+
 		"remove the rules that must not apply (`eider acl list`), and add --force", phrase.ListFirst(resold, maxNamedZones, ", "))
 	if s.opts.DryRun {
@@ -55,13 +60,34 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 	return fmt.Errorf("nothing was changed: %s", problem)
 }
 
-// deletedAccount returns the account of a deleted zone. It is empty once the zone is no longer retained,
-// so that a backup with an account then needs consent.
-func deletedAccount(current *store.View, apex record.Name) (account string) {
+// deletedAccount returns the account of a deleted zone, which is known as long as the zone is retained.
+func deletedAccount(current *store.View, apex record.Name) (account string, isKnown bool) {
 	for _, version := range current.RetainedOf(apex) {
 		if version.Deleted {
 			account = zoneconfig.AccountIn(version.Setting(record.ZoneClient))
+			isKnown = true
 		}
 	}
-	return account
+	return account, isKnown
+}
+
+// rulesByZone returns the access rules of each zone, without their other zones and as if they were awake.
+func rulesByZone(view *store.View) map[record.Name][]access.Rule {
+	rules := map[record.Name][]access.Rule{}
+	for _, rule := range access.RulesIn(view) {
+		rule.Dormant = nil
+		for _, apex := range rule.Apexes() {
+			apex = apex.Lower()
+			rules[apex] = append(rules[apex], rule.WithZones(apex))
+		}
+	}
+	return rules
+}
+
+func hasAddedRule(saved, present []access.Rule) bool {
+	isSaved := map[string]bool{}
+	for _, rule := range saved {
+		isSaved[audit.RuleText(&rule)] = true
+	}
+	return slices.ContainsFunc(present, func(rule access.Rule) bool { return !isSaved[audit.RuleText(&rule)] })
 }

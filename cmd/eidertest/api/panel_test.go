@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/util/testenv"
 )
 
 func TestRequestsOfPanel(t *testing.T) {
@@ -83,6 +84,27 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 		}
 		Run(t, c, restore...)
 	}
+}
+
+// The account of a deleted zone is unknown once the zone is no longer retained.
+func TestRestoreOfExpiredZoneWakesNoNewerRule(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"deleted_for": "0s"}})
+	backup := t.TempDir() + "/backup"
+	RunLines(t, c, "zone create kept.test --ns ns.test", "zone create sold.test --ns ns.test",
+		"acl add --zone kept.test --zone sold.test --prefix 192.0.2.1 --allow transfer")
+	Run(t, c, "backup", backup)
+	RunLines(t, c, "acl add --zone sold.test --prefix 192.0.2.2 --allow transfer", "zone delete kept.test", "zone delete sold.test")
+	testenv.Until(t, "the deleted zones expire", func() bool {
+		retained, err := c.Nodes[0].Figure("eider_deleted_zones")
+		return err == nil && retained == 0
+	})
+
+	Run(t, c, "restore", backup, "--zone", "kept.test", "--yes", "-c", c.Config)
+
+	restore := []string{"restore", backup, "--zone", "sold.test", "--yes", "-c", c.Config}
+	MustFail(t, c, `sold.test. (unknown since its deletion, in the backup "")`, restore...)
+	Run(t, c, append(restore, "--force")...)
 }
 
 // A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.
