@@ -67,7 +67,7 @@ test-browser: $(BIN)/node_modules ## the web interface in Chromium
 test-tour: $(BIN)/node_modules ## the test of test-browser that visits every page and dialog
 	$(TEST) -timeout 30m -run '^TestLongTour$$' $(BROWSER)
 
-test-user: ## make test test-periphery with the newest Go, as an ordinary user with unusual settings; needs root
+test-user: ## make test test-periphery as an ordinary user with unusual settings; needs root
 	.ci/other-host
 
 # By default, the race detector delays each exit by a second, and the tests start hundreds of commands.

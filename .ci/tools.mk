@@ -1,6 +1,6 @@
 # Installs the tools of checks and tests in bin/. They are not in go.mod. Included by the Makefile.
 
-LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@latest
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 EXTERNAL_DNS := v0.20.0
@@ -19,7 +19,7 @@ endef
 # Type checker, formatter and accessibility checker for the web interface.
 $(BIN)/node_modules:
 	@mkdir -p $(BIN)
-	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.1
+	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.2
 
 # The generator of the API's types needs the library of TypeScript 5, so it has its own directory.
 $(BIN)/openapi-typescript/node_modules:

@@ -26,7 +26,7 @@ jobs:
           && '["source", "test", "rest", "long", "browser", "race", "user", "fuzz", "faults", "mutants", "arm64"]'
           || '["source", "test", "rest", "tour", "race-core"]') }}
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --volume /dev:/dev # tests create namespaces, loop devices and mounts
     steps:
       - uses: actions/checkout@v5
@@ -35,7 +35,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 22
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -64,7 +64,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v5
         with:
@@ -82,7 +82,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
     steps:
       - uses: actions/checkout@v5
         with:

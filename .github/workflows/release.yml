@@ -21,7 +21,7 @@ jobs:
       matrix:
         system: [bookworm, trixie]
     container:
-      image: golang:1.26-${{ matrix.system }}
+      image: golang:1.27-${{ matrix.system }}
     steps:
       - uses: actions/checkout@v5
         with:

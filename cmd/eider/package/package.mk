@@ -1,7 +1,7 @@
 # Release artifacts: `make release` builds all of them into dist/. Included by the Makefile.
 # Builds are reproducible: the same commit and Go version produce the same bytes on any host.
 
-NFPM     := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+NFPM     := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 SBOM     := github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 DIST     := dist
 PACKAGE  := cmd/eider/package

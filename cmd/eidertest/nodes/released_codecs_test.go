@@ -117,7 +117,7 @@ func decodeWithRelease(t *testing.T, commit string, encodings [][]byte) []byte {
 	program, err := os.ReadFile(filepath.Join("testdata", "decoder.go.txt"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/eider-dns/eider\n\ngo 1.26\n"), 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/eider-dns/eider\n\ngo 1.27\n"), 0o644))
 	var input, stderr bytes.Buffer
 	for _, encoded := range encodings {
 		fmt.Fprintf(&input, "%x\n", encoded)

@@ -9,7 +9,7 @@ import (
 func TestErrorsDependOnTheSystem(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
-		"go.mod":  "module example.test\n\ngo 1.26\n",
+		"go.mod":  "module example.test\n\ngo 1.27\n",
 		"main.go": "package main\n\nimport \"syscall\"\n\nfunc main() { _ = syscall.Kill(1, 0) }\n",
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {

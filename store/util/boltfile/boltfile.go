@@ -5,7 +5,7 @@
 // every length, and visits each page at most once. For any file it returns the content or an error,
 // in time and memory bounded by the file size. Writer creates a new file from sorted keys.
 //
-// The package implements the format of bbolt v1.5.0, whose version is pinned. It does not interpret
+// The package implements the format of bbolt v1.5.1, whose version is pinned. It does not interpret
 // keys and values.
 package boltfile
 
@@ -44,7 +44,7 @@ var (
 // The body or the elements follow the page header. A position is relative to its element, and a value
 // follows its key. Pages 0 and 1 are the meta pages. Overflow pages continue a page without a header.
 
-// The file format, from internal/common of bbolt v1.5.0.
+// The file format, from internal/common of bbolt v1.5.1.
 const (
 	magic         = 0xED0CDAED
 	version       = 2
