@@ -104,7 +104,7 @@ func BenchmarkRData(b *testing.B) {
 		record.TypeA, record.TypeMX, record.TypeTXT, record.TypeSOA, record.TypeDS, record.TypeRRSIG, record.TypeNSEC, record.TypeSVCB,
 	} {
 		var tokens []token
-		for _, w := range strings.Fields(strings.ReplaceAll(examples[t], `"v=spf1 -all"`, "v=spf1")) {
+		for w := range strings.FieldsSeq(strings.ReplaceAll(examples[t], `"v=spf1 -all"`, "v=spf1")) {
 			tokens = append(tokens, token{text: []byte(w)})
 		}
 		b.Run("type="+TypeString(t), func(b *testing.B) {

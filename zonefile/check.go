@@ -98,8 +98,7 @@ func CheckEach(path string, o Options, emit func(RR) error) (Report, error) {
 	})
 	c.report.Summary = sum
 	c.lenient = c.lenient || sum.Form == Legacy // legacy files are always loaded leniently
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		c.addError(e)
 		err = nil
 	}

@@ -40,8 +40,7 @@ func ExampleParseRR() {
 
 func ExampleError() {
 	_, err := zonefile.ParseRR("www.example.org A 192.0.2", zonefile.LineOptions{})
-	var syntax *zonefile.Error
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*zonefile.Error](err); ok {
 		fmt.Println("error in column", syntax.Column)
 	}
 	// Output: error in column 19

@@ -48,7 +48,7 @@ func extractGolden(t *testing.T, file string) (o Options, expect map[string]stri
 	}
 
 	o = Options{Name: "zone.db", Dir: dir}
-	for _, line := range strings.Split(comment, "\n") {
+	for line := range strings.SplitSeq(comment, "\n") {
 		if line == "lenient" {
 			o.Lenient = true
 		}

@@ -262,8 +262,7 @@ func (p *TypedParser) warnAboutComments(comments []lineComment) {
 func splitData(data string) (tokens []token, comments []lineComment, _ *Error) {
 	for scanner := newTextTokenizer(data); ; scanner.text = nil { // the tokens keep their memory
 		err := scanner.next()
-		var syntaxErr *Error
-		if errors.As(err, &syntaxErr) {
+		if syntaxErr, ok := errors.AsType[*Error](err); ok {
 			return tokens, comments, syntaxErr
 		}
 		if err != nil {

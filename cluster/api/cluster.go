@@ -78,8 +78,7 @@ func postMembers(c *endpoint.Call) error {
 
 // membershipError returns the HTTP error for a failed membership change.
 func membershipError(err error) error {
-	var memberErr *admin.StatusError
-	if errors.As(err, &memberErr) {
+	if memberErr, ok := errors.AsType[*admin.StatusError](err); ok {
 		return endpoint.Errorf(memberErr.Status, "%v", err)
 	}
 	return endpoint.ChangeError(err)

@@ -361,8 +361,7 @@ func (s *Server) reportDynDNSWarnings(w http.ResponseWriter, req *http.Request, 
 
 // dynDNSReply returns the reply for an error, which is replyTryLater if no other one fits.
 func dynDNSReply(err error) string {
-	var known *dynDNSError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*dynDNSError](err); ok {
 		return known.reply
 	}
 

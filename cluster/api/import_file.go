@@ -91,8 +91,7 @@ func importError(err error, reader *zoneload.Reader, src zoneload.Source) error 
 	}
 
 	var problems endpoint.Problems
-	var inText *zonefile.Error
-	if errors.As(err, &inText) {
+	if _, ok := errors.AsType[*zonefile.Error](err); ok {
 		for _, finding := range reader.Errors(src) {
 			problems.Add(endpoint.Problem{Line: finding.Line, Column: finding.Column}, errors.New(finding.What))
 		}

@@ -99,8 +99,7 @@ func getExplanation(c *endpoint.Call) error {
 	defer state.Close()
 
 	out, err := diagnose.ExplainWithExpired(state, c.IsZoneExpired, name, from, types)
-	var notFound *access.NotFoundError
-	if errors.As(err, &notFound) {
+	if _, ok := errors.AsType[*access.NotFoundError](err); ok {
 		return endpoint.Errorf(http.StatusNotFound, "%v", err)
 	}
 	if err != nil {

@@ -59,7 +59,7 @@ func TestManualHasEveryKey(t *testing.T) {
 
 	valid := map[string]bool{}
 	for _, m := range regexp.MustCompile(`(\S*)\?: unknown key.*valid keys: (.*)`).FindAllStringSubmatch(err.Error(), -1) {
-		for _, key := range strings.Split(m[2], ", ") {
+		for key := range strings.SplitSeq(m[2], ", ") {
 			valid[m[1]+key] = true
 		}
 	}

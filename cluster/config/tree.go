@@ -58,8 +58,7 @@ func parseTree(data []byte, dup func(path string)) (any, error) {
 	}
 	if err != nil {
 		offset := dec.InputOffset()
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
+		if _, ok := errors.AsType[*json.SyntaxError](err); ok {
 			offset = syntaxErrorOffset(data)
 			if offset == int64(len(data)) {
 				err = io.ErrUnexpectedEOF

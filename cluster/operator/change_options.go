@@ -142,7 +142,7 @@ func (o ChangeOptions) Words() string {
 
 // ParseOptionWords is the inverse of Words.
 func ParseOptionWords(text string) (o ChangeOptions, err error) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		key, value, hasValue := strings.Cut(word, "=")
 		switch {
 		case word[0] == '#', word[0] == ';': // a comment

@@ -98,8 +98,7 @@ func (e *FieldError) Unwrap() error { return e.Err }
 
 // Detail returns the text without the label that InLabeledField added, or "" if it has no label.
 func (e *FieldError) Detail() string {
-	var labeled *labeledError
-	if errors.As(e.Err, &labeled) {
+	if labeled, ok := errors.AsType[*labeledError](e.Err); ok {
 		return labeled.err.Error()
 	}
 	return ""

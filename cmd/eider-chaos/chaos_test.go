@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -453,9 +454,7 @@ func TestCheckMarkers(t *testing.T) {
 		s := &session{counts: map[string]int{}, options: options{out: io.Discard}}
 		s.clients = []*loadClient{{expect: tt.expect, pairs: tt.pairs}}
 		records := map[string]int{}
-		for name, n := range tt.records {
-			records[name] = n
-		}
+		maps.Copy(records, tt.records)
 		s.checkMarkers(records)
 		assert.Equal(t, tt.good, s.failed == 0, "%s: the violations are %q, want none", tt.rule, s.failures)
 	}

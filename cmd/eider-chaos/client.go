@@ -189,7 +189,7 @@ func (c *loadClient) addMarkerPair() entry {
 }
 
 func parseSerial(answer string) uint32 {
-	for _, f := range strings.Fields(answer) {
+	for f := range strings.FieldsSeq(answer) {
 		if s, ok := strings.CutPrefix(f, "serial="); ok {
 			n, _ := strconv.ParseUint(s, 10, 32)
 			return uint32(n)

@@ -146,7 +146,7 @@ func (s *session) printHistory(all []entry, failures []string) {
 	for _, e := range all {
 		fmt.Fprintln(w, e)
 		named := e.description == "" && strings.Contains(text, e.op.rrset)
-		for _, name := range strings.Fields(e.description) {
+		for name := range strings.FieldsSeq(e.description) {
 			named = named || (strings.HasSuffix(name, "."+apex) && strings.Contains(text, name))
 		}
 		if named && printed < maxLines {

@@ -99,7 +99,7 @@ func (e noPeerError) Error() string {
 
 // peers returns the selected servers that are installed, and a message for each that is not.
 func (o *options) peers() (kinds []peer.Kind, missing []string, err error) {
-	for _, name := range strings.Split(o.only, ",") {
+	for name := range strings.SplitSeq(o.only, ",") {
 		if name != "" && !slices.ContainsFunc(peer.Kinds, func(k peer.Kind) bool { return k.Name == name }) {
 			return nil, nil, fmt.Errorf("-only: unknown server %q; valid servers: nsd, knot, bind", name)
 		}

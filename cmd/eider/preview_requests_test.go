@@ -82,7 +82,7 @@ func (p *previewTest) options(names ...string) url.Values {
 // command returns a command with some of the options.
 func (p *previewTest) command(options string, args ...string) request {
 	q := p.options(strings.Fields(options)...)
-	for _, name := range strings.Fields(options) {
+	for name := range strings.FieldsSeq(options) {
 		if q.Has(name) {
 			args = append(args, "--"+name+"="+q.Get(name))
 		}

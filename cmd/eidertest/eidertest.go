@@ -93,9 +93,7 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 	if Signed() {
 		config["secret_file"] = secretFile
 	}
-	for k, v := range extra {
-		config[k] = v
-	}
+	maps.Copy(config, extra)
 
 	b, err := json.MarshalIndent(config, "", "  ")
 	if err != nil {

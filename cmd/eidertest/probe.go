@@ -54,8 +54,7 @@ func (p *Probe) run(conn net.Conn, rate int, name string, qtype uint16, isCorrec
 		for {
 			n, err := conn.Read(buf)
 			if err != nil {
-				var ne net.Error
-				if errors.As(err, &ne) {
+				if _, ok := errors.AsType[net.Error](err); ok {
 					return
 				}
 				continue // connection refused while the process is down

@@ -183,8 +183,7 @@ func (s *quicServer) serveConn(q *quicConn) {
 		streams.Go(func() { s.serveStream(q, st) })
 	}
 
-	var appErr *quic.ApplicationError
-	if errors.As(context.Cause(q.ctx), &appErr) {
+	if appErr, ok := errors.AsType[*quic.ApplicationError](context.Cause(q.ctx)); ok {
 		_ = q.quic.CloseWithError(appErr.ErrorCode, appErr.ErrorMessage)
 	} else {
 		q.linger()

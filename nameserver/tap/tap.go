@@ -10,6 +10,7 @@ package tap
 
 import (
 	"encoding/binary"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -154,9 +155,7 @@ func (s *Set) Lost() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	lost := make(map[string]uint64)
-	for reader, n := range s.closed {
-		lost[reader] = n
-	}
+	maps.Copy(lost, s.closed)
 	if taps := s.taps.Load(); taps != nil {
 		for _, t := range *taps {
 			lost[t.options.Reader] += t.Lost()

@@ -25,7 +25,7 @@ func guard(apex string, removals int, keeps ...string) record.Op {
 			r.Name = name(at + ".")
 		}
 
-		for _, word := range strings.Split(types, "|") {
+		for word := range strings.SplitSeq(types, "|") {
 			t, _ := record.ParseType(word)
 			r.Types = append(r.Types, t)
 		}

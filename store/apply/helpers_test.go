@@ -34,7 +34,7 @@ func snapshotTo(t *testing.T, s *store.Store, path string) store.Meta {
 
 func lines(sign string, set record.RRset) (out []string) {
 	text := storetest.Spaces(string(zonefile.AppendRRset(nil, set)))
-	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
 		out = append(out, sign+line)
 	}
 	return out

@@ -202,14 +202,14 @@ func (s *signing) updateNSEC3Chain() {
 	// finds the successor of the last record.
 	var next []byte
 	for pass := range 2 {
-		for i := len(links) - 1; i >= 0; i-- {
+		for i, l := range slices.Backward(links) {
 			if g := gaps[i]; g.first != nil {
 				if pass == 1 {
 					s.relink(g.last, next)
 				}
 				next = g.first
 			}
-			if l := links[i]; l.exists {
+			if l.exists {
 				if pass == 1 {
 					s.setNSEC3(l, next)
 				}

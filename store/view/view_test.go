@@ -95,7 +95,7 @@ func TestFileViewAnswersLikeTree(t *testing.T) {
 			assert.Equal(t, wantRef.ID, gotRef.ID)
 			assert.Equal(t, wantRef.KeyLen, gotRef.KeyLen)
 
-			for id := uint32(0); id < 6; id++ {
+			for id := range uint32(6) {
 				wantSets, wantExists := resident.Node(id, key, nil)
 				gotSets, gotExists := file.Node(id, key, nil)
 				if len(key) >= apexes[id] { // names above an apex do not belong to the zone

@@ -81,9 +81,8 @@ func InvalidInput(err error) error { return inputError(http.StatusUnprocessableE
 // inputError returns an Error that names the wrong field, if err is about a field or a member of a rule.
 func inputError(status int, err error) *Error {
 	e := &Error{Status: status, Text: err.Error()}
-	var inField *operator.FieldError
 	var inRule interface{ Member() string }
-	if errors.As(err, &inField) {
+	if inField, ok := errors.AsType[*operator.FieldError](err); ok {
 		e.field = inField.Field
 		e.Detail = inField.Detail()
 	} else if errors.As(err, &inRule) {
@@ -227,8 +226,7 @@ func RefusalError(res record.Result) error {
 
 // AccessError returns the HTTP error for an error about tokens, users or access rules.
 func AccessError(err error) error {
-	var httpErr *Error
-	if errors.As(err, &httpErr) {
+	if _, ok := errors.AsType[*Error](err); ok {
 		return err
 	}
 

@@ -9,7 +9,7 @@ import (
 )
 
 func addrs(text string) (out []netip.Addr) {
-	for _, f := range strings.Fields(text) {
+	for f := range strings.FieldsSeq(text) {
 		out = append(out, netip.MustParseAddr("192.0.2."+f))
 	}
 	return out

@@ -36,7 +36,7 @@ func (s settings) String() string {
 
 // certificates parses the format of String. The first letter of an ID is its node.
 func certificates(text string) (all []NodeCertificate) {
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		id := strings.TrimRight(word, "*!")
 		c := NodeCertificate{ID: id, Node: id[:1], Serial: id, Expires: now.AddDate(100, 0, 0), InUse: strings.HasSuffix(word, "*")}
 		if strings.HasSuffix(word, "!") {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -34,9 +35,7 @@ func (s settings) Close()                           {}
 // with returns a copy of s after changes, whose preconditions it ignores.
 func (s settings) with(changes []record.Change) settings {
 	next := settings{}
-	for id, value := range s {
-		next[id] = value
-	}
+	maps.Copy(next, s)
 	for _, c := range changes {
 		for _, op := range c.Ops {
 			delete(next, op.Type)

@@ -174,7 +174,7 @@ func describeRoles(roles []callers.Role) string {
 // operationID returns a unique name for a route.
 func operationID(r *Route) string {
 	words := []string{strings.ToLower(r.Method)}
-	for _, part := range strings.Split(strings.TrimPrefix(r.Path, "/"), "/") {
+	for part := range strings.SplitSeq(strings.TrimPrefix(r.Path, "/"), "/") {
 		words = append(words, strings.Trim(part, "{}"))
 	}
 	return strings.Join(words, "-")
@@ -182,7 +182,7 @@ func operationID(r *Route) string {
 
 func parameters(r *Route) []any {
 	out := []any{}
-	for _, part := range strings.Split(r.Path, "/") {
+	for part := range strings.SplitSeq(r.Path, "/") {
 		if name := strings.Trim(part, "{}"); name != part {
 			out = append(out, Object{"name": name, "in": "path", "required": true, "schema": Object{"type": "string"}})
 		}

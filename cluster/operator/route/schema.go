@@ -195,8 +195,7 @@ func title(word string) string { return string(unicode.ToUpper(rune(word[0]))) +
 
 // fields adds the members of a struct. It appends those that are never omitted to required.
 func (s schemas) fields(t reflect.Type, direction Direction, members Object, required *[]string) {
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
 		name, option, _ := strings.Cut(f.Tag.Get("json"), ",")
 		switch {
 		case f.Anonymous:

@@ -323,11 +323,10 @@ func (r *loadRun) flags() (flags uint8) {
 func LoadedZone(src Source, z *draft.Zone) Loaded {
 	outcome := Loaded{Source: src, Zone: z.Apex, Records: z.Records(), Took: z.Took, Index: z.Result.Index, Note: z.Result.Reason}
 	outcome.Change = z.Result.Change
-	var readErr rereadError
 	switch z.Result.Status {
 	case 0:
 		outcome.Err = fmt.Errorf("%s: zone %s: %w", src.Path, z.Apex, z.Err)
-		if errors.As(z.Err, &readErr) {
+		if readErr, ok := errors.AsType[rereadError](z.Err); ok {
 			outcome.Err = readErr.error
 		}
 	case record.OK:

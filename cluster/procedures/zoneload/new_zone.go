@@ -80,7 +80,7 @@ func ParseNameServers(apex record.Name, list []string) (servers []record.Name, a
 		if !given {
 			continue
 		}
-		for _, text := range strings.Split(after, ",") {
+		for text := range strings.SplitSeq(after, ",") {
 			addr, err := netip.ParseAddr(text)
 			if err != nil || addr.Zone() != "" {
 				return nil, nil, fmt.Errorf("invalid address %q of %s; for example %s=192.0.2.1,2001:db8::1", text, name, name)

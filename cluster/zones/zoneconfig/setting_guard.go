@@ -27,7 +27,7 @@ var errGuardFormat = errors.New(`for example "@ MX", "www A|AAAA" or "removals<3
 
 // ParseGuard parses the guard of a zone.
 func ParseGuard(text string) (g record.Guard, err error) {
-	for _, rule := range strings.Split(text, ",") {
+	for rule := range strings.SplitSeq(text, ",") {
 		rule = strings.Join(strings.Fields(rule), " ")
 		// Otherwise a name.
 		if limit, ok := strings.CutPrefix(strings.ReplaceAll(rule, " ", ""), "removals"); ok && strings.ContainsAny(limit, "<=>%") {
@@ -82,7 +82,7 @@ func parseKeep(rule string) (r record.RequiredRRset, err error) {
 	}
 
 	names := make([]string, 0, 2)
-	for _, typeName := range strings.Split(types, "|") {
+	for typeName := range strings.SplitSeq(types, "|") {
 		t, ok := zonefile.ParseType(typeName)
 		if !ok || t.Meta() || record.MadeBySigning(t, true) {
 			return r, fmt.Errorf("%q: unsupported record type %q", phrase.Truncate(rule), phrase.Truncate(typeName))

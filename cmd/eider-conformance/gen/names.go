@@ -3,6 +3,7 @@ package gen
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -136,8 +137,8 @@ func orderKey(name string) string {
 		labels = append(labels, wire[i+1:i+1+int(wire[i])])
 	}
 	var key []byte
-	for i := len(labels) - 1; i >= 0; i-- {
-		for _, c := range labels[i] {
+	for _, label := range slices.Backward(labels) {
+		for _, c := range label {
 			if c >= 'A' && c <= 'Z' {
 				c += 'a' - 'A'
 			}

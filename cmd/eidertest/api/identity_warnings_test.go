@@ -56,7 +56,7 @@ func TestIdentityChecksAgreeInAllInterfaces(t *testing.T) {
 
 	command := func(line, name string) (ok bool, out string, warnings []string) {
 		out, err := c.Run(append(strings.Fields(strings.ReplaceAll(line, "%", name)), "-c", c.Config)...)
-		for _, line := range strings.Split(WithoutTarget(out), "\n") {
+		for line := range strings.SplitSeq(WithoutTarget(out), "\n") {
 			if _, text, ok := strings.Cut(line, "warning: "); ok && !strings.HasPrefix(text, "browsers block") {
 				warnings = append(warnings, text)
 			}

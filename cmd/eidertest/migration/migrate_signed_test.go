@@ -91,7 +91,7 @@ func manualCommands(t *testing.T, marker string, replacements ...string) (comman
 			continue
 		}
 		var words []string
-		for _, word := range strings.Fields(command) {
+		for word := range strings.FieldsSeq(command) {
 			if !strings.Contains(word, "*") {
 				words = append(words, word)
 				continue

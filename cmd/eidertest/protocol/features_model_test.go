@@ -1,6 +1,7 @@
 package protocol_test
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,9 +20,7 @@ type zoneModel struct {
 // node returns the data of an owner as clients of a view see it. View "" is the default view.
 func (m *zoneModel) node(owner, view string) map[string][]string {
 	types := map[string][]string{}
-	for t, data := range m.records[owner] {
-		types[t] = data
-	}
+	maps.Copy(types, m.records[owner])
 	if view != "" {
 		own := m.records[owner+"@"+view]
 		if len(own) > 0 { // a CNAME excludes other data, whether in the view or the default
@@ -30,9 +29,7 @@ func (m *zoneModel) node(owner, view string) map[string][]string {
 		if own["CNAME"] != nil {
 			clear(types)
 		}
-		for t, data := range own {
-			types[t] = data
-		}
+		maps.Copy(types, own)
 	}
 	return types
 }
@@ -71,7 +68,7 @@ func (m *zoneModel) addresses(owner, qtype, view string) (list []string, generat
 			_, all, _ = m.answer(target, qtype, view)
 		}
 	case types["POOL"] != nil:
-		for _, a := range strings.Fields(types["POOL"][0]) {
+		for a := range strings.FieldsSeq(types["POOL"][0]) {
 			if strings.Contains(a, "=") {
 				break
 			}

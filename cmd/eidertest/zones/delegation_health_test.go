@@ -44,8 +44,7 @@ func TestHealthReportsWrongDelegations(t *testing.T) {
 		out, err := c.Run(append([]string{"zone", "delegation", "-c", c.Config}, args...)...)
 
 		status := 0
-		var exit *exec.ExitError
-		if errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			status = exit.ExitCode()
 		}
 		if status != wantStatus {

@@ -115,8 +115,7 @@ func (n *node) proposeEntry(changes []record.Change) ([]record.Result, error) {
 
 	now := time.Now().UnixNano()
 	accepted, more, err := n.signer.Complete(entry, now)
-	var refused *record.Refusal
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*record.Refusal](err); ok {
 		return []record.Result{{Status: record.Refused, Cause: refused.Cause, Reason: refused.Reason}}, nil
 	}
 	if err != nil {

@@ -229,12 +229,10 @@ func (f *File) renameOver(path string) error {
 func (f *File) swap(db *handle) {
 	old := f.db.Swap(db)
 	f.isCommitUnsure = false
-	f.closing.Add(1)
-	go func() {
-		defer f.closing.Done()
+	f.closing.Go(func() {
 		defer func() { _ = recover() }() // it may be damaged
 		_ = old.Close()
-	}()
+	})
 }
 
 // reopen closes the file and opens it again.

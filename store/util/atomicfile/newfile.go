@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/eider-dns/eider/store/util/disk"
 )
@@ -39,8 +40,8 @@ func MkdirAll(dir string, mode fs.FileMode) error {
 	if err := os.MkdirAll(dir, mode); err != nil {
 		return err
 	}
-	for i := len(created) - 1; i >= 0; i-- {
-		ChownLike(created[i], filepath.Dir(created[i]))
+	for _, dir := range slices.Backward(created) {
+		ChownLike(dir, filepath.Dir(dir))
 	}
 	return nil
 }

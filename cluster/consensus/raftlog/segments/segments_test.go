@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -220,9 +221,7 @@ func (c fileContents) write(t testing.TB, dir string) {
 // withChange returns a copy with one changed file.
 func (c fileContents) withChange(name string, change func(b []byte) []byte) fileContents {
 	out := fileContents{}
-	for n, b := range c {
-		out[n] = b
-	}
+	maps.Copy(out, c)
 	out[name] = change(bytes.Clone(c[name]))
 	return out
 }

@@ -74,7 +74,7 @@ const hintUseKey = "`eider acl add --zone ZONE --key KEY --allow update`, with a
 // commonTypes are the types of a grant without a type list. BIND allows all but SOA, NS and DNSSEC
 // types; this list also omits rare types.
 var commonTypes = func() (types []record.Type) {
-	for _, text := range strings.Fields(`A AAAA AFSDB APL CAA CERT CNAME CSYNC DHCID DNAME DS EUI48 EUI64 HINFO HIP
+	for text := range strings.FieldsSeq(`A AAAA AFSDB APL CAA CERT CNAME CSYNC DHCID DNAME DS EUI48 EUI64 HINFO HIP
 		HTTPS IPSECKEY KX L32 L64 LOC LP MX NAPTR NID OPENPGPKEY PTR RP RT SMIMEA SPF SRV SSHFP SVCB TLSA TXT URI X25
 		ISDN PX GPOS AVC TALINK`) {
 		if t, ok := zonefile.ParseType(text); ok {

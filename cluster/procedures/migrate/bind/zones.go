@@ -275,8 +275,8 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 
 	cmd := plan.Command(ctx, compileProgram, append(args, c.apex.String(), c.path)...)
 	out, err := cmd.Output()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) { // repeat without -q for the reason; on success, its messages would corrupt the output
+	if _, ok := errors.AsType[*exec.ExitError](err); ok {
+		// Repeat without -q for the reason. On success, its messages would corrupt the output.
 		cmd = plan.Command(ctx, compileProgram, append(args[1:], c.apex.String(), c.path)...)
 		cmd.Stdout = nil
 		why, _ := cmd.CombinedOutput()

@@ -23,7 +23,7 @@ func parseReply(t *testing.T, text string) *reply.Reply {
 	m.Compress = true
 	lines := strings.Split(text, "\n")
 
-	for _, word := range strings.Fields(lines[0]) {
+	for word := range strings.FieldsSeq(lines[0]) {
 		switch word {
 		case "aa":
 			m.Authoritative = true

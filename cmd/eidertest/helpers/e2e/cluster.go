@@ -178,13 +178,9 @@ func EditConfig(t *testing.T, c *eidertest.Cluster, top, node map[string]any) {
 	require.NoError(t, err)
 	var conf map[string]any
 	require.NoError(t, json.Unmarshal(text, &conf))
-	for key, value := range top {
-		conf[key] = value
-	}
+	maps.Copy(conf, top)
 	nodeConfig := conf["nodes"].(map[string]any)["0"].(map[string]any)
-	for key, value := range node {
-		nodeConfig[key] = value
-	}
+	maps.Copy(nodeConfig, node)
 	text, err = json.Marshal(conf)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(c.Config, text, 0o644))

@@ -51,8 +51,7 @@ func RepeatDuringElection(ctx context.Context, send func() error) error {
 
 // IsUnavailable reports whether a request failed for lack of a leader. It may have been applied.
 func IsUnavailable(err error) bool {
-	var response *client.RequestError
-	if errors.As(err, &response) {
+	if response, ok := errors.AsType[*client.RequestError](err); ok {
 		return response.Status == http.StatusServiceUnavailable || response.Status == http.StatusGatewayTimeout
 	}
 	return errors.Is(err, operator.ErrUnknown) || errors.Is(err, operator.ErrNoLeader)

@@ -41,7 +41,7 @@ func TestFlagsSelectTheCredential(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			for _, setting := range strings.Fields("EIDER_CERT= EIDER_CERT_KEY= EIDER_TOKEN_FILE= " + tt.env) {
+			for setting := range strings.FieldsSeq("EIDER_CERT= EIDER_CERT_KEY= EIDER_TOKEN_FILE= " + tt.env) {
 				name, value, _ := strings.Cut(setting, "=")
 				t.Setenv(name, value)
 			}

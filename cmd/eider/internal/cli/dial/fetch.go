@@ -41,8 +41,7 @@ func FetchZone(ctx context.Context, node *client.Client, apex record.Name) (*dra
 	defer r.Close()
 
 	held, err := ParseZone(r, apex)
-	var answer *client.RequestError
-	if errors.As(err, &answer) { // without the file name and line number of a parser error
+	if answer, ok := errors.AsType[*client.RequestError](err); ok { // without the file name and line number of a parser error
 		return nil, answer
 	}
 	return held, err

@@ -19,7 +19,6 @@ const (
 // Report prints err, if it is not nil, and returns the exit status.
 func Report(err error, stderr io.Writer) int {
 	var quiet QuietError
-	var misuse *cmdline.Error
 	var status StatusError
 	switch {
 	case err == nil:
@@ -30,7 +29,7 @@ func Report(err error, stderr io.Writer) int {
 		return Failed
 	}
 	fmt.Fprintf(stderr, "eider: %v\n", err)
-	if errors.As(err, &misuse) {
+	if misuse, ok := errors.AsType[*cmdline.Error](err); ok {
 		if misuse.HelpCommand != "" {
 			fmt.Fprintf(stderr, "See `%s --help`.\n", misuse.HelpCommand)
 		}
