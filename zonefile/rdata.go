@@ -407,6 +407,10 @@ func ParseRData(t record.Type, text string) ([]byte, error) {
 // Readable reports whether canonical rdata is valid for its type, so that it can be formatted as
 // text. Types without a presentation format accept any rdata.
 func Readable(t record.Type, data []byte) bool {
+	if interop.CheckRData(t, data) == nil { // miekg/dns refuses some valid records, such as those with long lists
+		return true
+	}
+
 	// miekg/dns misreads the D bit of AMTRELAY and parses NXT as NSEC
 	if _, known := dns.TypeToRR[uint16(t)]; !known || t == typeAMTRELAY || t == record.Type(dns.TypeNXT) {
 		return true

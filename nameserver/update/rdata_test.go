@@ -176,3 +176,12 @@ func rawUpdate(id uint16, qtype record.Type, data []byte, remove bool) []byte {
 	msg = binary.BigEndian.AppendUint32(msg, ttl)
 	return append(binary.BigEndian.AppendUint16(msg, uint16(len(data))), data...)
 }
+
+// miekg/dns does not unpack more than 1,024 strings.
+func TestRecordWithManyStringsCanBeRemoved(t *testing.T) {
+	s := newTestServer(t, localRule())
+	data := []byte(strings.Repeat("\x01a", 1025))
+
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, rawUpdate(1, record.TypeTXT, data, false), localAddr, true), "adding")
+	assert.Equal(t, dns.RcodeSuccess, s.rcodeFor(t, rawUpdate(2, record.TypeTXT, data, true), localAddr, true), "removing")
+}
