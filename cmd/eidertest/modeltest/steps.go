@@ -395,7 +395,7 @@ func (e *episode) rollback() bool {
 		serial = serials[e.recent(len(serials))]
 	}
 	e.logf("%v: roll %s back to %d", w, apex, serial)
-	after, want := e.zones[apex].Rollback(w.Writer, e.versions[apex][serial], e.now)
+	after, want := e.zones[apex].Rollback(apex, w.Writer, e.versions[apex][serial], e.now)
 	e.commit(apex, w, after, want, func() response {
 		if w.via == viaCommand {
 			return e.runChange(append([]string{"zone", "rollback", apex, strconv.Itoa(serial)}, w.flags()...)...)
@@ -496,7 +496,7 @@ func (e *episode) load() bool {
 	file := e.randomFile(apex)
 	how := pick(e, "load", "replace", "import")
 	e.logf("%v: %s %s: %s ", w, how, apex, strings.Join(describe(file.content, true), " , "))
-	after, want := e.zones[apex].Load(w.Writer, file.content)
+	after, want := e.zones[apex].Load(apex, w.Writer, file.content)
 	e.commit(apex, w, after, want, func() response {
 		switch how {
 		case "load":
@@ -516,7 +516,7 @@ func (e *episode) sync() bool {
 	file := e.randomFile(apex)
 	e.logf("%v: sync %s: %s ", w, apex, strings.Join(describe(file.content, true), " , "))
 	args := append([]string{"zone", "sync", apex + "=" + e.writeFile(file.text)}, w.flags()...)
-	after, want := e.zones[apex].Sync(w.Owner, file.content, file.markedSets())
+	after, want := e.zones[apex].Sync(apex, w.Owner, file.content, file.markedSets())
 	e.commit(apex, w, after, want, func() response {
 		r := e.runChange(append(args, "--yes")...)
 		if r.Refused && strings.Contains(r.text, "! conflict: ") {

@@ -11,7 +11,7 @@ func (z Zone) File() Zone {
 
 // Load replaces the served records by those of a file. New records get the owners and leases
 // of their marks, and otherwise go to w.
-func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
+func (z Zone) Load(apex string, w Writer, file Zone) (Zone, Outcome) {
 	next := z.Clone()
 	next.remove(func(r Record, v Value) bool { return !v.Disabled && file.Records[r].TTL == 0 })
 
@@ -30,7 +30,7 @@ func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
 		next.setPartTTL(r.Set, line.TTL, false)
 	}
 
-	removesHosts := z.Has(func(r Record, _ Value) bool { return file.isHost(r) })
+	removesHosts := z.Has(func(r Record, _ Value) bool { return file.isHost(apex, r) })
 	if w.Violates(z, next) || (removesHosts && !w.Force) {
 		return z, refused
 	}
@@ -39,7 +39,7 @@ func (z Zone) Load(w Writer, file Zone) (Zone, Outcome) {
 
 // Sync makes the records that an owner manages match a file.
 // marked contains the RRsets to which one mark of the file applies as a whole.
-func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
+func (z Zone) Sync(apex, owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
 	w := Writer{Owner: owner}
 	next := z.Clone()
 	file = file.Clone()
@@ -65,7 +65,7 @@ func (z Zone) Sync(owner string, file Zone, marked map[Set]bool) (Zone, Outcome)
 			return false
 		}
 		if r.View != "" {
-			return !file.isHost(r)
+			return !file.isHost(apex, r)
 		}
 		return isManaged(v)
 	})

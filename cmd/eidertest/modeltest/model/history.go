@@ -209,18 +209,18 @@ func (z Zone) undoTTL(c Change, set Set) (ttl int, ok bool) {
 }
 
 // Rollback returns the records that w may change to an earlier version.
-func (z Zone) Rollback(w Writer, earlier Zone, now int) (Zone, Outcome) {
+func (z Zone) Rollback(apex string, w Writer, earlier Zone, now int) (Zone, Outcome) {
 	next := z.Clone()
 	stays := func(r Record) bool { return !w.Force && (w.isForeign(z.Records[r]) || w.isForeign(earlier.Records[r])) }
 
 	for _, r := range allRecords(z, earlier) {
-		if !stays(r) && !earlier.isHost(r) {
+		if !stays(r) && !earlier.isHost(apex, r) {
 			next.restore(earlier, r, now)
 		}
 	}
 
 	for _, set := range allSets(z, earlier) {
-		if earlier.isHost(Record{Set: set}) {
+		if earlier.isHost(apex, Record{Set: set}) {
 			continue
 		}
 

@@ -81,7 +81,8 @@ func (z Zone) checkPrerequisite(apex string, p Prerequisite) string {
 }
 
 // isHost reports whether a record is a host for a file or an earlier version. All views have a rule
-// for updates of all names.
-func (z Zone) isHost(r Record) bool {
-	return r.View != "" && r.Type != "POOL" && !z.Has(func(other Record, _ Value) bool { return other.Name == r.Name })
+// for updates of all names. The apex always has records, although the model omits them.
+func (z Zone) isHost(apex string, r Record) bool {
+	hasRecords := r.Name == apex || z.Has(func(other Record, _ Value) bool { return other.Name == r.Name })
+	return r.View != "" && r.Type != "POOL" && !hasRecords
 }
