@@ -41,6 +41,9 @@ linters:
       # slots.OrEmpty returns a usable view together with its error.
       - linters: [staticcheck]
         text: "SA5001: .*OrEmpty"
+      # Ed448 is algorithm 16 of DNSSEC, with which other servers sign zones.
+      - linters: [staticcheck]
+        text: "SA1019: .*ed448"
 formatters:
   enable:
     - gofumpt

@@ -23,7 +23,7 @@ func TestPinnedVersions(t *testing.T) {
 	for _, pin := range []struct{ module, version, why string }{
 		{"github.com/hashicorp/raft", "v1.7.3", "1.8.0 does not build with raft-boltdb 2.3.1, and RestoreCommittedLogs deadlocks"},
 		{"github.com/hashicorp/raft-boltdb/v2", "v2.3.1", "log format on disk"},
-		{"go.etcd.io/bbolt", "v1.5.1", "package boltfile reads its format, and versions before 1.5.0 have races in WriteTo and the meta page"},
+		{"go.etcd.io/bbolt", "v1.5.1", "package boltfile reads its format; before 1.5.0, WriteTo and the meta page have races"},
 	} {
 		if got := versions[pin.module]; got != pin.version {
 			t.Errorf("%s is %q, want %s: %s", pin.module, got, pin.version, pin.why)
