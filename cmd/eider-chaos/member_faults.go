@@ -36,9 +36,9 @@ func (inj *injection) changeMember(kind consensus.MemberKind, n *node, disturb b
 	return err
 }
 
-// insist repeats an operation until it succeeds and done returns true, even if the run is over.
-func (inj *injection) insist(kind consensus.MemberKind, n *node, done func() bool) {
-	for end := time.Now().Add(healTimeout); inj.changeMember(kind, n, false) != nil || !done(); time.Sleep(500 * time.Millisecond) {
+// insist repeats an operation, even if the run is over, until isDone accepts its outcome.
+func (inj *injection) insist(kind consensus.MemberKind, n *node, isDone func(error) bool) {
+	for end := time.Now().Add(healTimeout); !isDone(inj.changeMember(kind, n, false)); time.Sleep(500 * time.Millisecond) {
 		if time.Now().After(end) {
 			inj.s.fail("%v: %s %s has no effect after %v: %v", inj.fault, kind, n.ID, healTimeout, inj.s.checkHealth())
 			return
@@ -56,7 +56,7 @@ func changeVoters(inj *injection) {
 			inj.wait(time.Duration(inj.rnd.Int64N(int64(2 * time.Second))))
 		}
 	}
-	inj.insist(consensus.MemberPromote, n, func() bool { return inj.s.waitHealthy(memberTimeout) == nil })
+	inj.insist(consensus.MemberPromote, n, func(err error) bool { return err == nil && inj.s.waitHealthy(memberTimeout) == nil })
 }
 
 // removeMember removes a dead node, and lets it join with an empty disk. The leader is killed during
@@ -74,10 +74,10 @@ func removeMember(inj *injection) {
 		return err == nil && len(members.Nodes) < len(inj.s.nodes)
 	}
 	_ = inj.changeMember(consensus.MemberRemove, n, true) // it is logged
-	inj.require("node "+n.ID+" is removed", func() bool { return isRemoved() || inj.changeMember(consensus.MemberRemove, n, false) == nil })
+	inj.insist(consensus.MemberRemove, n, func(err error) bool { return err == nil || isRemoved() })
 	inj.hold()
 	if inj.changeMember(consensus.MemberJoin, n, true) != nil {
-		inj.insist(consensus.MemberJoin, n, func() bool { return true })
+		inj.insist(consensus.MemberJoin, n, func(err error) bool { return err == nil })
 	}
 	inj.rejoin(n)
 }
