@@ -183,6 +183,8 @@ func TestLongDialogsBesideDHCP(t *testing.T) {
 		p.waitServed(c.Nodes, "www.copy.test.", "192.0.2.80")
 	})
 
+	p.wantNoErrors("409", "412")
+
 	p.step("delete", home, func() {
 		p.click("Delete zone")
 		p.submitAfterRenewal(dhcp)
@@ -190,7 +192,7 @@ func TestLongDialogsBesideDHCP(t *testing.T) {
 		assert.NotContains(p, run("zone list"), "zone.test")
 	})
 
-	p.wantNoErrors("409", "412")
+	p.wantNoErrors("409", "412", "404") // the page may refresh the zone just after its deletion
 }
 
 func TestLongRoutineChangesAreHidden(t *testing.T) {
