@@ -36,7 +36,7 @@ func (inj *injection) changeMember(kind consensus.MemberKind, n *node, disturb b
 	return err
 }
 
-// insist repeats an operation, even if the run is over, until isDone accepts its outcome.
+// insist repeats an operation, even after the run has ended, until isDone accepts its outcome.
 func (inj *injection) insist(kind consensus.MemberKind, n *node, isDone func(error) bool) {
 	for end := time.Now().Add(healTimeout); !isDone(inj.changeMember(kind, n, false)); time.Sleep(500 * time.Millisecond) {
 		if time.Now().After(end) {
