@@ -110,7 +110,7 @@ func (n *fakeNode) locked(f func()) {
 	f()
 }
 
-// start runs a new Service, as after a restart of the node.
+// start runs a new Service, and waits for its first poll, which would otherwise race with the next step of the test.
 func (n *fakeNode) start() {
 	n.Service = New(n.options)
 	n.http.Transport = n
@@ -123,6 +123,15 @@ func (n *fakeNode) start() {
 		running.Wait()
 	}
 	n.t.Cleanup(n.stop)
+	synctest.Wait()
+}
+
+// restart stops the node, and starts it with a role and with some problems.
+func (n *fakeNode) restart(role Role, problems []monitor.Problem) {
+	n.stop()
+	n.role = role
+	n.health.Problems = problems
+	n.start()
 }
 
 func (n *fakeNode) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -190,15 +199,15 @@ func TestMessagesFollowProblems(t *testing.T) {
 	poolDown := []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical, Subject: "www.a.test."}}
 	tests := map[string]func(n *fakeNode){
 		"a critical problem is sent after a minute, then daily, and so is its end": func(n *fakeNode) {
-			n.pass(59*time.Second, deadNode("ns2"))
-			n.pass(21*time.Second, deadNode("ns2"), oneCritical)
+			n.pass(pollInterval+time.Minute-time.Second, deadNode("ns2"))
+			n.pass(2*pollInterval, deadNode("ns2"), oneCritical)
 			n.pass(23*time.Hour, deadNode("ns2"))
 			n.pass(2*time.Hour, deadNode("ns2"), oneCritical+" (daily reminder)")
 			n.pass(due, nil, oneEnded)
 			n.pass(25*time.Hour, nil)
 		},
 		"a warning is sent after 15 minutes, and again if it becomes critical": func(n *fakeNode) {
-			n.pass(15*time.Minute-time.Second, problemAt("ns1", "secret_missing", monitor.Warning))
+			n.pass(pollInterval+15*time.Minute-time.Second, problemAt("ns1", "secret_missing", monitor.Warning))
 			n.pass(due, problemAt("ns1", "secret_missing", monitor.Warning), "1 warning")
 			n.pass(due, problemAt("ns1", "secret_missing", monitor.Critical), oneCritical)
 		},
@@ -247,8 +256,7 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"a count that release 1.3.0 has reported ends with the last of its problems": func(n *fakeNode) {
 			n.pass(due, slices.Concat(poolDown, []monitor.Problem{{Code: "pool_down", Severity: monitor.Critical}}), "2 critical problems")
-			n.stop()
-			n.start()
+			n.restart(Leader, poolDown)
 			n.pass(time.Hour, poolDown)
 			n.pass(due, nil, "2 problems ended")
 		},
@@ -289,12 +297,9 @@ func TestMessagesFollowProblems(t *testing.T) {
 		},
 		"the end is reported after a restart, and the problem is not repeated": func(n *fakeNode) {
 			n.pass(due, deadNode("ns2"), oneCritical)
-			n.stop()
-			n.start()
+			n.restart(Leader, deadNode("ns2"))
 			n.pass(time.Hour, deadNode("ns2"))
-			n.stop()
-			n.become(Follower)
-			n.start()
+			n.restart(Follower, nil)
 			n.pass(due, nil, oneEnded)
 		},
 		"nothing ends before the zones are examined": func(n *fakeNode) {
