@@ -2,9 +2,7 @@ package restore
 
 import (
 	"fmt"
-	"slices"
 
-	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -14,15 +12,14 @@ import (
 
 // checkAccounts returns an error if a zone has another account than in the backup; either may be empty.
 // The access rules of its present customer would then apply to the records of the former one. If the
-// account is unknown, a rule that is newer than the backup may be such a customer's, too. A dry run
-// continues, since it shows the user what to consent to.
+// account is unknown, any rule may be such a customer's: its key or token can have the name of an
+// earlier one. A dry run continues, since it shows the user what to consent to.
 func (s *zoneSteps) checkAccounts(current *store.View) error {
 	if s.opts.Force {
 		return nil
 	}
 
-	rules := rulesByZone(current)
-	savedRules := rulesByZone(s.view)
+	hasRules := zonesWithRules(current)
 
 	var resold []string
 	for _, zone := range s.zones {
@@ -35,14 +32,14 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		// A restore wakes the rules of a deleted zone.
 		if _, isDeleted := current.Tombstone(apex); isDeleted && s.currentZones[apex] == nil {
 			present, isKnown = deletedAccount(current, apex)
-			isInUse = len(rules[apex]) > 0
+			isInUse = hasRules[apex]
 		}
 
 		switch {
 		case !isInUse || s.isSkipped(zone):
 		case isKnown && saved != present:
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
-		case !isKnown && (saved != "" || hasAddedRule(savedRules[apex], rules[apex])):
+		case !isKnown && !zone.isCopy(): // a copy is a new zone, which wakes no rules
 			resold = append(resold, fmt.Sprintf("%v (unknown since its deletion, in the backup %q)", zone.Apex, saved))
 		}
 	}
@@ -71,23 +68,13 @@ func deletedAccount(current *store.View, apex record.Name) (account string, isKn
 	return account, isKnown
 }
 
-// rulesByZone returns the access rules of each zone, without their other zones and as if they were awake.
-func rulesByZone(view *store.View) map[record.Name][]access.Rule {
-	rules := map[record.Name][]access.Rule{}
+// zonesWithRules returns the zones that access rules name, in lower case.
+func zonesWithRules(view *store.View) map[record.Name]bool {
+	zones := map[record.Name]bool{}
 	for _, rule := range access.RulesIn(view) {
-		rule.Dormant = nil
 		for _, apex := range rule.Apexes() {
-			apex = apex.Lower()
-			rules[apex] = append(rules[apex], rule.WithZones(apex))
+			zones[apex.Lower()] = true
 		}
 	}
-	return rules
-}
-
-func hasAddedRule(saved, present []access.Rule) bool {
-	isSaved := map[string]bool{}
-	for _, rule := range saved {
-		isSaved[audit.RuleText(&rule)] = true
-	}
-	return slices.ContainsFunc(present, func(rule access.Rule) bool { return !isSaved[audit.RuleText(&rule)] })
+	return zones
 }

@@ -86,21 +86,28 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 	}
 }
 
-// The account of a deleted zone is unknown once the zone is no longer retained.
-func TestRestoreOfExpiredZoneWakesNoNewerRule(t *testing.T) {
+// The account of a deleted zone is unknown once the zone is no longer retained. The rule of its next
+// customer can read like that in the backup.
+func TestRestoreOfExpiredZoneWakesRulesOnlyWithForce(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"deleted_for": "0s"}})
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "limits": map[string]any{"deleted_for": "0s"}})
+	Run(t, c, "key", "init-secret")
 	backup := t.TempDir() + "/backup"
-	RunLines(t, c, "zone create kept.test --ns ns.test", "zone create sold.test --ns ns.test",
-		"acl add --zone kept.test --zone sold.test --prefix 192.0.2.1 --allow transfer")
+	const addRule = "acl add --zone sold.test --key customer --allow transfer"
+	RunLines(t, c, "zone create plain.test --ns ns.test", "zone create sold.test --ns ns.test", "key add customer", addRule)
 	Run(t, c, "backup", backup)
-	RunLines(t, c, "acl add --zone sold.test --prefix 192.0.2.2 --allow transfer", "zone delete kept.test", "zone delete sold.test")
+
+	RunLines(t, c, "acl remove 1", "key remove customer", "key add customer", addRule)
+	RunLines(t, c, "zone create copy.test --ns ns.test", "acl add --zone copy.test --key customer --allow transfer")
+	RunLines(t, c, "zone delete plain.test", "zone delete sold.test", "zone delete copy.test")
 	testenv.Until(t, "the deleted zones expire", func() bool {
 		retained, err := c.Nodes[0].Figure("eider_deleted_zones")
 		return err == nil && retained == 0
 	})
 
-	Run(t, c, "restore", backup, "--zone", "kept.test", "--yes", "-c", c.Config)
+	Run(t, c, "restore", backup, "--zone", "plain.test", "--yes", "-c", c.Config)
+	Run(t, c, "restore", backup, "--zone", "sold.test", "--as", "copy.test", "--yes", "-c", c.Config)
+	assert.NotContains(t, Run(t, c, "acl", "list"), "copy.test")
 
 	restore := []string{"restore", backup, "--zone", "sold.test", "--yes", "-c", c.Config}
 	MustFail(t, c, `sold.test. (unknown since its deletion, in the backup "")`, restore...)
