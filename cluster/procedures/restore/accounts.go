@@ -29,7 +29,7 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		isInUse := present != "" || s.hasRecordsHere(zone)
 		isKnown := true
 
-		// A restore wakes the rules of a deleted zone.
+		// A restore wakes the rules of a deleted zone. A copy at its name gets at least those for queries.
 		if _, isDeleted := current.Tombstone(apex); isDeleted && s.currentZones[apex] == nil {
 			present, isKnown = deletedAccount(current, apex)
 			isInUse = hasRules[apex]
@@ -39,7 +39,7 @@ func (s *zoneSteps) checkAccounts(current *store.View) error {
 		case !isInUse || s.isSkipped(zone):
 		case isKnown && saved != present:
 			resold = append(resold, fmt.Sprintf("%v (now %q, in the backup %q)", zone.Apex, present, saved))
-		case !isKnown && !zone.isCopy(): // a copy is a new zone, which wakes no rules
+		case !isKnown:
 			resold = append(resold, fmt.Sprintf("%v (unknown since its deletion, in the backup %q)", zone.Apex, saved))
 		}
 	}

@@ -98,7 +98,7 @@ func TestRestoreOfExpiredZoneWakesRulesOnlyWithForce(t *testing.T) {
 	Run(t, c, "backup", backup)
 
 	RunLines(t, c, "acl remove 1", "key remove customer", "key add customer", addRule)
-	RunLines(t, c, "zone create copy.test --ns ns.test", "acl add --zone copy.test --key customer --allow transfer")
+	RunLines(t, c, "zone create copy.test --ns ns.test", "acl add --zone copy.test --prefix 192.0.2.2 --allow query")
 	RunLines(t, c, "zone delete plain.test", "zone delete sold.test", "zone delete copy.test")
 	testenv.Until(t, "the deleted zones expire", func() bool {
 		retained, err := c.Nodes[0].Figure("eider_deleted_zones")
@@ -106,11 +106,10 @@ func TestRestoreOfExpiredZoneWakesRulesOnlyWithForce(t *testing.T) {
 	})
 
 	Run(t, c, "restore", backup, "--zone", "plain.test", "--yes", "-c", c.Config)
-	Run(t, c, "restore", backup, "--zone", "sold.test", "--as", "copy.test", "--yes", "-c", c.Config)
-	assert.NotContains(t, Run(t, c, "acl", "list"), "copy.test")
 
 	restore := []string{"restore", backup, "--zone", "sold.test", "--yes", "-c", c.Config}
 	MustFail(t, c, `sold.test. (unknown since its deletion, in the backup "")`, restore...)
+	MustFail(t, c, `copy.test. (unknown since its deletion, in the backup "")`, append(restore, "--as", "copy.test")...)
 	Run(t, c, append(restore, "--force")...)
 }
 
