@@ -167,13 +167,21 @@ func loadZones(t *testing.T, c *eidertest.Cluster, args []string) {
 	require.NoError(t, err, "zone load: %v\n%s", err, out)
 }
 
-// randomChangeLines returns lines that remove, re-add and add records in the zones. Some are
-// invalid and will be refused.
+// randomChangeLines returns lines that remove, re-add and add records in the unsigned zones, since the
+// others refuse all changes. Some lines are invalid and will be refused.
 func randomChangeLines(rnd *rand.Rand, families []*gen.Family, n int) []string {
+	var unsigned []*gen.Zone
+	for _, f := range families {
+		for _, z := range f.Zones {
+			if z.Sign == nil {
+				unsigned = append(unsigned, z)
+			}
+		}
+	}
+
 	var lines, removed []string
 	for len(lines) < n {
-		f := families[rnd.IntN(len(families))]
-		z := f.Zones[rnd.IntN(len(f.Zones))]
+		z := unsigned[rnd.IntN(len(unsigned))]
 		rr := z.Plain[rnd.IntN(len(z.Plain))]
 		switch rnd.IntN(4) {
 		case 0:
