@@ -48,7 +48,8 @@ func TestDormantGrantsSurviveTheLossOfTheCluster(t *testing.T) {
 	withSameZone := StartCluster(t, 1, nil)
 	withNewZone := StartCluster(t, 1, nil)
 
-	RunLines(t, withSameZone, "restore "+saved, "restore --zone shop.test "+saved)
+	// The new cluster does not retain the deleted zone, so it cannot tell whose rules these are.
+	RunLines(t, withSameZone, "restore "+saved, "restore --force --zone shop.test "+saved)
 	RunLines(t, withNewZone, "restore "+saved, "zone create shop.test --ns ns.invalid. notify=off")
 
 	assert.Equal(t, shopRule, Run(t, withSameZone, "acl", "list"))
