@@ -9,8 +9,8 @@ import (
 
 // RestrictClone returns the change that restricts the queries of a new zone like those of its original.
 // It belongs into the change that creates the zone. It has no ops if the original is public, or if the
-// name of the clone is already restricted. s must be the Snapshot of view.
-func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCatalog bool) (record.Change, error) {
+// name of the clone is already restricted (see CheckNameOfCopy). s must be the Snapshot of view.
+func (s *Snapshot) RestrictClone(view ZoneState, original, clone record.Name, isCatalog bool) (record.Change, error) {
 	unchanged := record.Change{Pre: []record.Precondition{s.Precondition()}}
 	var catalogs []record.Name
 	if isCatalog {
@@ -18,14 +18,8 @@ func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCat
 	}
 
 	guards := s.Guards(catalogs)
-	if guards.OpenTo(nil, original.Key()) || s.IsClosed(clone) {
+	if guards.OpenTo(nil, original.Key()) {
 		return unchanged, nil
-	}
-
-	if open := s.RulesNaming(clone, Query); len(open) > 0 {
-		return record.Change{}, fmt.Errorf("the zone %v is private, but access rules let all clients query %v; "+
-			"choose another name, or first remove them, for example with `%s`",
-			original, clone, suggest.Command("eider acl remove %v --zone=%v", open[0].ID, clone))
 	}
 
 	var rules []Rule
@@ -36,9 +30,40 @@ func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCat
 		}
 	}
 
+	if s.IsClosed(clone) {
+		return unchanged, CheckNameOfCopy(view, original, clone, rules)
+	}
+
+	if open := s.RulesNaming(clone, Query); len(open) > 0 {
+		return record.Change{}, fmt.Errorf("the zone %v is private, but access rules let all clients query %v; "+
+			"choose another name, or first remove them, for example with `%s`",
+			original, clone, suggest.Command("eider acl remove %v --zone=%v", open[0].ID, clone))
+	}
+
 	if len(rules) == 0 {
 		return record.Change{}, fmt.Errorf("the zone %v is private, but has no access rule that its clone can use; add one first: %s",
 			original, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", clone))
 	}
 	return Replace(view, func(*Rule) bool { return false }, rules)
+}
+
+// CheckNameOfCopy returns an error if the copy of a private zone would be revealed to the clients of a
+// deleted zone, whose rules for queries remain at its name. The rules of the original are harmless there.
+func CheckNameOfCopy(state ZoneState, original, name record.Name, originalRules []Rule) error {
+	if _, isDeleted := state.Tombstone(name.Lower()); !isDeleted {
+		return nil
+	}
+
+	isHarmless := map[string]bool{}
+	for _, r := range originalRules {
+		isHarmless[textWithoutZones(r.QueryPart())] = true
+	}
+
+	for _, r := range RulesIn(state) {
+		if r.Allow&Query != 0 && r.NamesZone(name) && !isHarmless[textWithoutZones(r.QueryPart())] {
+			return fmt.Errorf("the zone %v is private, but the deleted zone %v has left access rules whose clients could query the copy; "+
+				"choose another name", original, name)
+		}
+	}
+	return nil
 }

@@ -80,6 +80,9 @@ func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
 	}
 
 	if restrictsQueries(rules, zone.Apex) {
+		if err := access.CheckNameOfCopy(s.currentView, zone.originalName, zone.Apex, wanted); err != nil {
+			return fmt.Errorf("--as: nothing was changed: %w", err)
+		}
 		s.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
 			zone.Apex, zone.originalName)
 		return nil

@@ -43,6 +43,8 @@ func TestCloneOfPrivateZoneIsPrivate(t *testing.T) {
 		"zone create catalog.invalid --ns invalid", "zone set catalog.invalid catalog=producer",
 		"acl add --zone catalog.invalid --prefix 10.1.0.0/16 --allow transfer",
 		"acl add --zone prepared.test --prefix 10.2.0.0/16 --allow query",
+		"zone create former.test", "acl add --zone former.test --prefix 10.3.0.0/16 --allow query", "zone delete former.test",
+		"zone create alike.test", "acl add --zone alike.test --prefix 10.0.0.0/8 --allow query", "zone delete alike.test",
 		"acl add --zone open.test --prefix 0.0.0.0/0,::/0 --allow query")
 	const small = "@ 60 SOA ns.invalid. h.invalid. 1 60 60 60 60\n@ 60 NS ns.invalid.\n"
 	const large = small + "$GENERATE 1-30000 host-$ 60 A 10.0.0.1\n"
@@ -68,6 +70,14 @@ func TestCloneOfPrivateZoneIsPrivate(t *testing.T) {
 		{
 			name: "a restricted name keeps its rules", clone: "prepared.test.", query: "closed.test", file: small, status: 200,
 			rcode: dns.RcodeRefused, rules: "--prefix 10.2.0.0/16 --allow query",
+		},
+		{
+			name: "a deleted zone with other clients", clone: "former.test.", query: "closed.test", file: small, status: 422,
+			rcode: dns.RcodeRefused, rules: "--prefix 10.3.0.0/16 --allow query",
+		},
+		{
+			name: "a deleted zone with the same clients", clone: "alike.test.", query: "closed.test", file: small, status: 200,
+			rcode: dns.RcodeRefused, rules: "--prefix 10.0.0.0/8 --allow query",
 		},
 		{
 			name: "a name that is open to all", clone: "open.test.", query: "closed.test", file: small, status: 422,

@@ -29,6 +29,12 @@ func TestRestoredCopyStaysRestricted(t *testing.T) {
 	}
 	RunLines(t, c, "acl add --zone zone.test --prefix 127.0.0.3 --allow query")
 	restoreFor("second.test", "127.0.0.3")
+
+	// The rules of a deleted copy remain. Only those that the original has may apply to the next one.
+	RunLines(t, c, "zone delete first.test", "zone delete second.test")
+	restoreFor("second.test", "127.0.0.3")
+	MustFail(t, c, "the deleted zone first.test. has left access rules",
+		"restore", "-c", c.Config, "--zone", "zone.test", "--as", "first.test", "saved")
 }
 
 func TestRestoredCopyGetsNoPTRRecords(t *testing.T) {
