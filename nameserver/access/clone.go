@@ -10,7 +10,7 @@ import (
 // RestrictClone returns the change that restricts the queries of a new zone like those of its original.
 // It belongs into the change that creates the zone. It has no ops if the original is public, or if the
 // name of the clone is already restricted (see CheckNameOfCopy). s must be the Snapshot of view.
-func (s *Snapshot) RestrictClone(view ZoneState, original, clone record.Name, isCatalog bool) (record.Change, error) {
+func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCatalog bool) (record.Change, error) {
 	unchanged := record.Change{Pre: []record.Precondition{s.Precondition()}}
 	var catalogs []record.Name
 	if isCatalog {
@@ -42,27 +42,23 @@ func (s *Snapshot) RestrictClone(view ZoneState, original, clone record.Name, is
 
 	if len(rules) == 0 {
 		return record.Change{}, fmt.Errorf("the zone %v is private, but has no access rule that its clone can use; add one first: %s",
-			original, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", clone))
+			original, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", original))
 	}
 	return Replace(view, func(*Rule) bool { return false }, rules)
 }
 
-// CheckNameOfCopy returns an error if the copy of a private zone would be revealed to the clients of a
-// deleted zone, whose rules for queries remain at its name. The rules of the original are harmless there.
-func CheckNameOfCopy(state ZoneState, original, name record.Name, originalRules []Rule) error {
-	if _, isDeleted := state.Tombstone(name.Lower()); !isDeleted {
-		return nil
-	}
-
+// CheckNameOfCopy returns an error if the name for the copy of a private zone has a rule for queries that
+// the original lacks. Such a rule may be left from a deleted zone, also from one in another cluster.
+func CheckNameOfCopy(view Reader, original, name record.Name, originalRules []Rule) error {
 	isHarmless := map[string]bool{}
 	for _, r := range originalRules {
 		isHarmless[textWithoutZones(r.QueryPart())] = true
 	}
 
-	for _, r := range RulesIn(state) {
+	for _, r := range RulesIn(view) {
 		if r.Allow&Query != 0 && r.NamesZone(name) && !isHarmless[textWithoutZones(r.QueryPart())] {
-			return fmt.Errorf("the zone %v is private, but the deleted zone %v has left access rules whose clients could query the copy; "+
-				"choose another name", original, name)
+			return fmt.Errorf("access rule %v would let its clients query the copy %v, but the zone %v has no such rule; "+
+				"choose another name", r.ID, name, original)
 		}
 	}
 	return nil

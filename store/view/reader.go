@@ -26,7 +26,6 @@ type Reader interface {
 	Zones() iter.Seq[record.Zone]
 	ZonesAfter(apex record.Name) iter.Seq[record.Zone]
 	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
-	Tombstone(apex record.Name) (serial uint32, ok bool)
 
 	Get(zone uint32, key []byte, t record.Type) record.Set
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]

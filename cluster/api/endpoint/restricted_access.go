@@ -88,14 +88,6 @@ func (v *restrictedView) FindZone(apex record.Name) (record.Zone, bool) {
 	return record.ZoneAt(v, apex)
 }
 
-// Tombstone returns the last serial of a deleted zone, if the caller may see a zone of that name.
-func (v *restrictedView) Tombstone(apex record.Name) (serial uint32, ok bool) {
-	if !v.isVisible(apex) {
-		return 0, false
-	}
-	return v.all.Tombstone(apex)
-}
-
 func (v *restrictedView) Zones() iter.Seq[record.Zone] { return v.visibleZones(v.all.Zones()) }
 
 // ZonesAfter returns the zones after an apex.

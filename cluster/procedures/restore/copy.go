@@ -80,8 +80,8 @@ func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
 	}
 
 	if restrictsQueries(rules, zone.Apex) {
-		if err := access.CheckNameOfCopy(s.currentView, zone.originalName, zone.Apex, wanted); err != nil {
-			return fmt.Errorf("--as: nothing was changed: %w", err)
+		if err := access.CheckNameOfCopy(s.currentView, zone.originalName, zone.Apex, wanted); err != nil && !s.opts.Force {
+			return fmt.Errorf("--as: nothing was changed: %w, or add --force if they may read its records", err)
 		}
 		s.out.Noticef("restore: zone %s gets no access rules of %s, since it already has rules for queries",
 			zone.Apex, zone.originalName)
@@ -100,7 +100,7 @@ func (s *accessSteps) planCopy(ctx context.Context, zone *savedZone) error {
 	}
 	if len(s.copyRules) == 0 {
 		return fmt.Errorf("--as: the queries of zone %s are restricted, but it has no access rule that the copy can use; "+
-			"nothing was changed. Add one first: %s",
+			"nothing was changed. Add one, and then restore with --force: %s",
 			zone.originalName, suggest.Command("eider acl add --zone=%v --allow query --prefix PREFIX", zone.Apex))
 	}
 	return nil

@@ -68,7 +68,7 @@ func TestCloneOfPrivateZoneIsPrivate(t *testing.T) {
 			rcode: dns.RcodeRefused, rules: "--prefix 10.1.0.0/16 --allow query",
 		},
 		{
-			name: "a restricted name keeps its rules", clone: "prepared.test.", query: "closed.test", file: small, status: 200,
+			name: "a name with other clients", clone: "prepared.test.", query: "closed.test", file: small, status: 422,
 			rcode: dns.RcodeRefused, rules: "--prefix 10.2.0.0/16 --allow query",
 		},
 		{

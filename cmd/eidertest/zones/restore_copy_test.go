@@ -33,8 +33,13 @@ func TestRestoredCopyStaysRestricted(t *testing.T) {
 	// The rules of a deleted copy remain. Only those that the original has may apply to the next one.
 	RunLines(t, c, "zone delete first.test", "zone delete second.test")
 	restoreFor("second.test", "127.0.0.3")
-	MustFail(t, c, "the deleted zone first.test. has left access rules",
-		"restore", "-c", c.Config, "--zone", "zone.test", "--as", "first.test", "saved")
+
+	RunLines(t, c, "acl add --zone prepared.test --prefix 127.0.0.2 --allow query")
+	for _, name := range []string{"first.test", "prepared.test"} {
+		MustFail(t, c, "would let its clients query the copy "+name,
+			"restore", "-c", c.Config, "--zone", "zone.test", "--as", name, "saved")
+		RunLines(t, c, "restore --force --zone zone.test --as "+name+" saved")
+	}
 }
 
 func TestRestoredCopyGetsNoPTRRecords(t *testing.T) {
