@@ -2,6 +2,8 @@ module github.com/eider-dns/eider
 
 go 1.27.0
 
+toolchain go1.27.5
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/boombuler/barcode v1.2.0

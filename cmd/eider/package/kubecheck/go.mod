@@ -2,6 +2,8 @@ module github.com/eider-dns/eider/cmd/eider/package/kubecheck
 
 go 1.27.0
 
+toolchain go1.27.5
+
 tool (
 	helm.sh/helm/v3/cmd/helm
 	k8s.io/kubernetes/cmd/kube-apiserver
