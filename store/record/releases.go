@@ -22,6 +22,7 @@ func PastReleases() []PastRelease {
 		{"1.4.0", "c734f52f", Level12},
 		{"1.5.0", "c794ade0", Level13},
 		{"1.6.0", "dc8b454c", Level14},
+		{"1.7.0", "4803a595", Level15},
 	}
 }
 

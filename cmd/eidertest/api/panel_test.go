@@ -7,7 +7,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
+	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/testenv"
 )
 
@@ -114,10 +116,11 @@ func TestRestoreOfExpiredZoneWakesRulesOnlyWithForce(t *testing.T) {
 }
 
 // A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.
-func TestFeaturesForHostersNeedTheirLevel(t *testing.T) {
+func TestLongFeaturesForHostersNeedTheirLevel(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
 	SkipIfSigned(t, "it starts a release")
-	c := StartUpgradingCluster(t)
+	c := StartClusterUpgradingFrom(t, BinaryOfLevel(t, record.Level14))
 	dir := t.TempDir()
 	socket := SocketOption(c.Nodes[0])
 

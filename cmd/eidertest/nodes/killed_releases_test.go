@@ -41,7 +41,7 @@ func TestKilledReleasesOpenWhole(t *testing.T) {
 			defer view.Close()
 			assert.Equal(t, released.Digest, fmt.Sprintf("%x", view.Digest()), "the digest of the replayed log")
 
-			checkKilledNodesAgree(t, c)
+			checkKilledNodesAgree(t, c, release.Level)
 			checkBackupHasRecords(t, c, view)
 		})
 	}
@@ -71,7 +71,7 @@ func replayLog(t *testing.T, dir string, lastIndex uint64) *store.Store {
 
 // checkKilledNodesAgree starts the nodes, whose checkpoints differ, and makes a change before and after
 // their upgrade is finished.
-func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster) {
+func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster, level uint16) {
 	require.NoError(t, c.StartAll())
 	defer c.StopAll()
 	for _, node := range c.Nodes {
@@ -82,7 +82,7 @@ func checkKilledNodesAgree(t *testing.T, c *eidertest.Cluster) {
 
 	Run(t, c, "record", "add", "next.last.test", "A", "192.0.2.100")
 	for _, node := range c.Nodes {
-		waitFeatureLevel(t, node, consensus.MinLevel)
+		waitFeatureLevel(t, node, max(level, consensus.MinLevel))
 	}
 
 	Run(t, c, "cluster", "upgrade", "finish")

@@ -21,9 +21,10 @@ func newKilledCluster(t *testing.T, level uint16) *eidertest.Cluster {
 }
 
 // Release 1.6.0 runs on the data of earlier releases, and waits for the end of its own upgrade.
-func TestUpgradedFollowerEndsTheUnfinishedUpgradeOfItsLeader(t *testing.T) {
+func TestLongUpgradedFollowerEndsTheUnfinishedUpgradeOfItsLeader(t *testing.T) {
+	eidertest.Long(t)
 	t.Parallel()
-	old := ReleasedBinary(t)
+	old := BinaryOfLevel(t, consensus.MinLevel)
 	for _, level := range []uint16{record.Level9, record.Level13} {
 		t.Run(record.Release(level), func(t *testing.T) {
 			c := newKilledCluster(t, level)

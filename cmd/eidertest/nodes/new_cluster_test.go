@@ -69,7 +69,7 @@ func TestLongOlderNodeThatMissesTheFirstLevelMustBeUpgraded(t *testing.T) {
 			t.Parallel()
 			c := NewCluster(t, 3, nil)
 			older := c.Nodes[2]
-			older.Bin = ReleasedBinary(t)
+			older.Bin = BinaryOfLevel(t, consensus.FeatureLevel-1)
 			if tt.isBound {
 				introduceFounder(t, older, c.Nodes[:2])
 			}

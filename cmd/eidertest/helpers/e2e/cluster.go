@@ -221,7 +221,7 @@ func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	return c, addrs
 }
 
-// LatestRelease returns the only release that CI builds.
+// LatestRelease returns the only release that the first tier of CI builds.
 func LatestRelease() record.PastRelease {
 	releases := record.PastReleases()
 	return releases[len(releases)-1]
@@ -231,7 +231,20 @@ func LatestRelease() record.PastRelease {
 // built, as without the Git history. Tests of earlier releases use recorded files (archive.go).
 func ReleasedBinary(t *testing.T) string {
 	t.Helper()
-	path, err := eidertest.Released(LatestRelease().Commit)
+	return binaryOfCommit(t, LatestRelease().Commit)
+}
+
+// BinaryOfLevel is like ReleasedBinary, for a test that needs a node without the features above a level.
+// The test must be named TestLong..., so that only the second tier of CI builds another release.
+func BinaryOfLevel(t *testing.T, level uint16) string {
+	t.Helper()
+	require.True(t, strings.HasPrefix(t.Name(), "TestLong"), "only long tests may build an earlier release")
+	return binaryOfCommit(t, record.Release(level))
+}
+
+func binaryOfCommit(t *testing.T, commit string) string {
+	t.Helper()
+	path, err := eidertest.Released(commit)
 	if err != nil {
 		t.Skipf("release binary unavailable: %v", err)
 	}
@@ -241,7 +254,12 @@ func ReleasedBinary(t *testing.T) string {
 // StartUpgradingCluster starts three nodes of LatestRelease with zone.test, and upgrades the first one.
 func StartUpgradingCluster(t *testing.T) *eidertest.Cluster {
 	t.Helper()
-	old := ReleasedBinary(t)
+	return StartClusterUpgradingFrom(t, ReleasedBinary(t))
+}
+
+// StartClusterUpgradingFrom is StartUpgradingCluster with the binary of any release.
+func StartClusterUpgradingFrom(t *testing.T, old string) *eidertest.Cluster {
+	t.Helper()
 	c := NewCluster(t, 3, map[string]any{"secret_file": "secret.key"})
 	require.NoError(t, os.WriteFile(ZoneFile(c), []byte(ZoneText), 0o644))
 	Run(t, c, "key", "init-secret")
