@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/nameserver/signing/validation"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/scheduling"
@@ -209,24 +210,14 @@ func removableLeases(v *store.View, until int64) iter.Seq[view.LeasedSet] {
 		for set := range v.Leases(until) {
 			if set.Zone != apex {
 				apex = set.Zone
-				isFrozen = hasForeignSignature(v, apex)
+				zone, exists := v.FindZone(apex)
+				isFrozen = exists && validation.RefusesEdits(v, zone)
 			}
 			if !isFrozen && !yield(set) {
 				return
 			}
 		}
 	}
-}
-
-// hasForeignSignature reports whether a new serial of a zone needs the signature of another server.
-func hasForeignSignature(v *store.View, apex record.Name) bool {
-	zone, exists := v.FindZone(apex)
-	if !exists || record.ClusterLevel(v) < record.Level15 {
-		return false
-	}
-
-	isSigned := v.Get(zone.ID, apex.Key(), record.TypeSOA).SigCount() > 0 && v.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil
-	return isSigned && v.ZoneSetting(apex, record.ZoneDNSSEC) == nil && v.ZoneSetting(apex, record.ZoneValidation) == nil
 }
 
 // longestOverdue returns the time since the end of the oldest lease.

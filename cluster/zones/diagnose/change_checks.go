@@ -242,14 +242,12 @@ func (e *examination) isSignedElsewhere() bool {
 const CodeUnsignedSOA = "soa_unsigned"
 
 func findUnsignedSOA(e *examination) {
-	if !e.isSignedElsewhere() {
+	if !e.isSignedElsewhere() || e.hasValidSOASignature() {
 		return
 	}
+
 	apex := e.zone.Apex.Lower()
 	soa := e.atApex(record.TypeSOA)
-	if zonefile.SOASignatureValid(soa.RRset(apex, record.TypeSOA), e.atApex(record.TypeDNSKEY).RRset(apex, record.TypeDNSKEY)) {
-		return
-	}
 	serial := e.serial
 	if e.result == nil {
 		numbers, _ := record.ParseSOA(soa.First())

@@ -320,7 +320,8 @@ func (e *examination) examineAgain(p *probe, res *record.Result, add func(op int
 		op = p.op
 		status = res.ForOp(p.op, &e.change.Ops[p.op]).Status
 	}
-	if status != record.OK {
+	isReported := status == record.OK || (status != record.Refused && p.check.places&ifUnchanged != 0)
+	if !isReported {
 		return
 	}
 

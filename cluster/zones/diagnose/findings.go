@@ -63,6 +63,8 @@ const (
 	oncePerRRset // with ofRecords: it runs only for the first such op of an RRset
 	beforeOp     // with ofRecords: it needs the state that the op replaces
 	byParser     // with ofRecords: the parser of input lines has reported it
+
+	ifUnchanged // a change without effect reports it, too
 )
 
 // check decides one kind of finding.
@@ -85,6 +87,8 @@ var checks = []check{
 	{CodeUnsignedSOA, "", inZone | inEachResult | asNote, findUnsignedSOA, nil},
 	{"dnssec_invalid", critical, inHealth, findBrokenPrimary, nil},
 	{"keys_lost", "", asNote, findLostKeys, changesKeys},
+	{"signatures_invalid", "", asNote, findInvalidFirstVersion, mayBringSignedVersion},
+	{"still_validated", "", asWarning | ifUnchanged, findDefaultValidation, turnsValidationOff},
 	{"zone_incomplete", "", inZone | inSetup | inEachResult | asNote, findEmptyZone, makesPrimary},
 	{"catalog_edited", "", inEachResult | asNote, findCatalogEdit, nil},
 	{"not_transferred", "", inZone | asNote, findUntransferred, addsLocalRecords},

@@ -2,12 +2,14 @@ package diagnose
 
 import (
 	"context"
+	"crypto"
 	"fmt"
 	"math"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -64,6 +66,23 @@ func (s site) sign(algorithm int, left time.Duration) []record.Op {
 	at := func(d time.Duration) string { return time.Now().Add(d).UTC().Format("20060102150405") }
 	signature := fmt.Sprintf("z.test. 60 RRSIG DNSKEY %d 2 60 %s %s 1 z.test. AAAA", algorithm, at(left), at(-month))
 	return s.add("z.test."+zoneKey, signature)
+}
+
+// signOnlySOA returns the commit of a version of z.test in which only the SOA record has a signature.
+func (s site) signOnlySOA() []record.Op {
+	soa, err := dns.NewRR("z.test. 60 SOA ns.example.net. h.z.test. 100 60 60 600 60")
+	require.NoError(s.t, err)
+	key := &dns.DNSKEY{Hdr: *soa.Header(), Flags: 257, Protocol: 3, Algorithm: dns.ED25519}
+	key.Hdr.Rrtype = dns.TypeDNSKEY
+	private, err := key.Generate(256)
+	require.NoError(s.t, err)
+
+	sig := &dns.RRSIG{
+		Hdr: *soa.Header(), Algorithm: key.Algorithm, KeyTag: key.KeyTag(), SignerName: "z.test.",
+		Inception: uint32(time.Now().Add(-month).Unix()), Expiration: uint32(time.Now().Add(month).Unix()),
+	}
+	require.NoError(s.t, sig.Sign(private.(crypto.Signer), []dns.RR{soa}))
+	return s.upload(soa.String(), sig.String(), key.String(), "z.test. 60 NS ns.example.net.")
 }
 
 // signWithSingleKey gives z.test the settings of a zone that the cluster signs with one Ed25519 key.
@@ -272,6 +291,12 @@ var signatureCases = []findingCase{
 	{"keys_lost", "has no DNSKEY records now", "change", func(s site) []record.Op {
 		s.Must(s.sign(15, month)...)
 		return s.remove("z.test." + zoneKey)
+	}},
+	{"signatures_invalid", "failed DNSSEC validation", "change", site.signOnlySOA},
+	{"still_validated", "dnssec-validation=log", "change", func(s site) []record.Op {
+		s.Must(s.signOnlySOA()...)
+		s.Must(zoneSetting("z.test.", record.ZoneValidation, "log")...)
+		return []record.Op{{Kind: record.OpZoneSetting, Name: record.MustName("z.test."), Type: record.ZoneValidation}}
 	}},
 	{"single_key", "keeps its single key", "change", func(s site) []record.Op {
 		s.Must(s.sign(15, month)...)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/eider-dns/eider/nameserver/signing/validation"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -184,18 +185,25 @@ func (r *Restorer) undoUnconfirmedZone(
 		plan.add(omission{Zone: effects.Zone, Subject: "some records of " + effects.Zone})
 	}
 
+	// The signer of the zone may have delivered a version since. A refused undo would be retried forever.
+	zone, exists := record.ZoneAt(r.View, apex)
+	needsSigner := exists && validation.RefusesEdits(r.View, zone)
+	if needsSigner && !u.contentDone && hasOwnStep(effects) {
+		u.contentDone = true
+		plan.add(omission{Zone: effects.Zone, Subject: "the records of " + effects.Zone, refusal: "another server signs the zone"})
+	}
+
 	ops := len(plan.Change.Ops)
 	left := len(plan.NotUndone)
 	if err := u.run(); err != nil {
 		return err
 	}
 
-	_, exists := record.ZoneAt(r.View, apex)
 	leavesNoTrace := len(plan.NotUndone) > left || (len(effects.Settings) == 0 && !u.contentDone)
 	isUnchanged := len(plan.Change.Ops) == ops
 	needsEntry := exists && isUnchanged && leavesNoTrace
 	touch := record.TouchOp(apex) // records the outcome in the history
-	if needsEntry && r.refusal(touch) == "" {
+	if needsEntry && !needsSigner && r.refusal(touch) == "" {
 		plan.Change.Ops = append(plan.Change.Ops, touch)
 	}
 	return nil

@@ -51,7 +51,7 @@ func TestChangeToPresignedZoneIsRefused(t *testing.T) {
 	Run(t, c, "dnssec", "check", zone)
 }
 
-// Each command that takes the keys from a zone of another signer says so, and so does its dry run.
+// With dnssec-validation=log, each command that takes the keys from a zone of another signer says so, as does its dry run.
 func TestLossOfForeignKeysWarns(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "another server signs its zone")
@@ -60,6 +60,7 @@ func TestLossOfForeignKeysWarns(t *testing.T) {
 	signer := newExternalSigner(zone + ".")
 	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), unsignedZoneText)
 	Run(t, c, "zone", "load", zone+"="+unsigned)
+	Run(t, c, "zone", "set", zone, "dnssec-validation=log")
 
 	for i, args := range [][]string{
 		{"zone", "rollback", zone, "1"},
@@ -72,19 +73,6 @@ func TestLossOfForeignKeysWarns(t *testing.T) {
 		assert.Contains(t, Run(t, c, append(args, "--dry-run")...), noKeys, args)
 		assert.Contains(t, Run(t, c, args...), noKeys, args)
 	}
-}
-
-func TestUnconfirmedSignedVersionIsUndone(t *testing.T) {
-	t.Parallel()
-	SkipIfSigned(t, "another server signs its zone")
-	c := StartCluster(t, 1, nil)
-	signer := newExternalSigner("signed.test.")
-	Run(t, c, "zone", "load", signer.apex+"="+WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), unsignedZoneText))
-	loadSignedVersion(t, c, signer, 10)
-
-	loadSignedVersion(t, c, signer, 11, "--confirm", "1s")
-
-	waitServedSerial(t, c.Nodes[0], signer.apex, 12)
 }
 
 func TestUnchangedReplacementWarnsOfInvalidSOASignature(t *testing.T) {

@@ -20,6 +20,7 @@ func TestSyncWarnsOfLostKeysBeforeConfirmation(t *testing.T) {
 	signed := WriteFile(t, filepath.Join(t.TempDir(), "signed"), newExternalSigner(zone+".").sign(10).text())
 	unsigned := WriteFile(t, filepath.Join(t.TempDir(), "unsigned"), "$TTL 1\n@ SOA ns host 1 1 1 86400 1\n@ NS ns\nns A 127.0.0.1\n")
 	Run(t, c, "zone", "load", zone+"="+signed)
+	Run(t, c, "zone", "set", zone, "dnssec-validation=log")
 	for _, answer := range []string{"n", "y"} {
 		ptmx, terminal := OpenTerminal(t)
 		_, err := ptmx.WriteString(answer + "\n")

@@ -18,9 +18,13 @@ const (
 	AcceptOnExpiry Policy = "enforce,on-expiry=accept"
 )
 
+// Default is the policy of a signed primary zone without the setting (default_policy.go). It is never stored.
+const Default Policy = "default"
+
 // PolicyHelp describes the text of a Policy.
 const PolicyHelp = "validates new versions of a zone that another server signs: log reports errors; " +
-	"enforce also keeps the last valid version; enforce,on-expiry=accept keeps it only until an hour before its signatures expire; off"
+	"enforce also keeps the last valid version; enforce,on-expiry=accept keeps it only until an hour before its signatures expire; " +
+	"off keeps the last valid version of a signed primary zone, and does not validate secondary zones"
 
 // acceptBefore is the time before the served signatures expire from which AcceptOnExpiry accepts
 // any version. It allows for several refreshes, and for transfers to secondaries.
@@ -44,8 +48,8 @@ type zoneSettings interface {
 	ZoneSetting(apex record.Name, n record.ZoneSetting) []byte
 }
 
-// policyOf returns the policy of a zone. It is Off while the cluster signs the zone, since the
-// signer validates it.
+// policyOf returns the stored policy of a zone. It is Off while the cluster signs the zone, since
+// the signer validates it.
 func policyOf(view zoneSettings, apex record.Name) Policy {
 	p := Policy(view.ZoneSetting(apex, record.ZoneValidation))
 	if p == Off || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil {

@@ -97,12 +97,13 @@ func (v *Validator) proposeValidated(ctx context.Context, c record.Change, next 
 
 	if at := slices.IndexFunc(j.verdicts, func(verdict *Verdict) bool { return verdict.Err != nil }); at >= 0 {
 		refused := j.verdicts[at]
-		if hasVersion(&c) { // a mistaken edit needs no alert
+		reason := refused.state.describeRefusal(refused.apex, time.Now())
+		if refused.policy == Default {
+			reason += "; " + defaultAdvice
+		} else if hasVersion(&c) { // a mistaken edit needs no alert
 			storeVerdict(ctx, refused, next)
 		}
-		return []record.Result{
-			{Status: record.Refused, Cause: record.CauseRule, Reason: refused.state.describeRefusal(refused.apex, time.Now())},
-		}, nil
+		return []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: reason}}, nil
 	}
 
 	if !c.Independent { // it cannot have these preconditions, so the state machine refuses it for a signed zone
@@ -217,8 +218,15 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 	finder := zoneFinder{view: view}
 	finder.addChange(&c)
 	for _, apex := range finder.apexes {
-		policy := policyOf(preview, apex)
-		if policy == Off || view.ZoneSetting(apex, record.ZoneDNSSEC) != nil { // the signer validates the end of signing, too
+		if c.Marked(record.OpConfirm) && wouldRefuseUndo(view, preview, apex) {
+			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
+				"the change could not be reverted, since another server signs %v, and an undo would invalidate its signatures; "+
+					"repeat it without a confirmation timeout", apex)}}
+			return nil
+		}
+
+		policy := policyOfChange(view, preview, apex)
+		if policy == Off {
 			continue
 		}
 
@@ -236,21 +244,48 @@ func (v *Validator) runJob(j *job, c record.Change) error {
 
 		becomesSigned := verdict != nil && verdict.Err == nil && verdict.state.Expires != 0
 		declaration := record.ValidatedWith(apex, bytes.Clone(view.ZoneSetting(apex, record.ZoneValidation)))
+		sameSerial := record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: zone.Serial}
 		switch {
 		case policy == Log: // the change is not refused for its verdict, so it needs no precondition
-		case !exists: // reverting it deletes the zone
+		case !exists:
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreZoneAbsent, Name: apex})
-		case becomesSigned && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpConfirm }):
-			j.refusal = []record.Result{{Status: record.Refused, Cause: record.CauseRule, Reason: fmt.Sprintf(
-				"the change could not be reverted, since %v has dnssec-validation=enforce; repeat it without a confirmation timeout",
-				apex)}}
+		case policy == Default: // the state machine requires no declaration, and allows no larger change for it
+			if !requiresSerial(&c, zone) {
+				j.pre = append(j.pre, sameSerial)
+			}
 		case becomesSigned || view.Get(zone.ID, apex.Key(), record.TypeDNSKEY) != nil:
-			j.pre = append(j.pre, record.Precondition{Kind: record.PreSerialIs, Name: apex, Serial: zone.Serial}, declaration)
+			j.pre = append(j.pre, sameSerial, declaration)
 		default: // edits of an unsigned zone may overtake each other, but not a signed version
 			j.pre = append(j.pre, record.Precondition{Kind: record.PreRRsetAbsent, Name: apex, Type: record.TypeDNSKEY}, declaration)
 		}
 	}
 	return nil
+}
+
+// requiresSerial reports whether a change has a precondition on the current serial of a zone.
+func requiresSerial(c *record.Change, zone record.Zone) bool {
+	return slices.ContainsFunc(c.Pre, func(p record.Precondition) bool {
+		return p.Kind == record.PreSerialIs && p.Name.Equal(zone.Apex) && p.Serial == zone.Serial
+	})
+}
+
+// wouldRefuseUndo reports whether the change of a preview could not be undone in a zone. An undo needs
+// a new serial, so it can neither bring back a version of another signer nor follow one.
+func wouldRefuseUndo(view *store.View, preview *store.Preview, apex record.Name) bool {
+	before, existed := view.FindZone(apex)
+	after, isChanged := preview.ChangedZone(apex)
+	if !existed || !isChanged { // the undo deletes or undeletes the zone, or leaves its serial
+		return false
+	}
+
+	if RefusesEdits(view, before) {
+		return true
+	}
+	hasKeys := after.Content.Get(apex.Key(), record.TypeDNSKEY) != nil
+	becomesSigned := hasKeys && after.Content.Get(apex.Key(), record.TypeSOA).SigCount() > 0
+
+	// The undo is planned with the new settings, and restores the former ones.
+	return becomesSigned && (protectsSignatures(preview, apex) || protectsSignatures(view, apex))
 }
 
 // DryRun returns a Validator for the changes of one request on the state of a preview. It has only

@@ -43,6 +43,7 @@ func (v *Validator) withZone(apex record.Name, fn func(*store.View, record.Zone)
 func (v *Validator) CheckContent(ctx context.Context, content *draft.Content, diff *draft.Diff, primary string) (*Verdict, error) {
 	return v.withZone(content.Apex(), func(view *store.View, zone record.Zone) (*Verdict, error) {
 		next := version{serial: content.Serial(), content: content.Indexed(), settings: view, primary: primary}
+		next.policy = policyOf(view, zone.Apex)
 		if diff != nil {
 			next.incremental = true
 			next.touched = diff.Touched()
@@ -81,6 +82,7 @@ func (v *Validator) validatePreview(
 		return nil, nil
 	}
 	next := version{serial: z.Serial, content: z.Content, settings: preview, incremental: !z.Replaced, touched: z.Touched, primary: primary}
+	next.policy = policyOfChange(view, preview, zone.Apex)
 	if zone.ID == 0 {
 		next.restored = stateOf(preview, z.Zone)
 	}
@@ -105,7 +107,8 @@ func (v *Validator) CheckServed(ctx context.Context, apex record.Name, primary s
 			return nil, nil
 		}
 
-		return v.validate(ctx, view, zone, &version{serial: zone.Serial, content: view.Content(zone.ID), settings: view, isServed: true})
+		served := version{serial: zone.Serial, content: view.Content(zone.ID), settings: view, policy: policyOf(view, apex), isServed: true}
+		return v.validate(ctx, view, zone, &served)
 	})
 }
 

@@ -1,5 +1,5 @@
 // Package validation validates new versions of zones that other servers sign, before they are
-// proposed (record.ZoneValidation).
+// proposed: those of primary zones by default, and others according to record.ZoneValidation.
 package validation
 
 import (
@@ -66,7 +66,7 @@ func (v *Validator) Close() {
 	v.running.Wait()
 }
 
-// isUnused reports whether it is known that no zone has a policy. It searches the settings once
+// isUnused reports whether it is known that no zone has a stored policy. It searches the settings once
 // after the store is loaded or restored, and returns false for good after it has found a policy.
 func (v *Validator) isUnused(view *store.View) bool {
 	switch number := view.Validations(); {
@@ -90,8 +90,9 @@ var ErrRefused = errors.New("refused")
 type Verdict struct {
 	Err error // wraps ErrRefused; nil if the version may be served
 
-	apex  record.Name
-	state state
+	apex   record.Name
+	policy Policy
+	state  state
 }
 
 // Op returns the op that stores the verdict: with the version if that is accepted, otherwise in a
@@ -103,8 +104,9 @@ type version struct {
 	serial      uint32
 	content     validator.Content
 	settings    zoneSettings // that apply to it
-	restored    state        // of a deleted zone with this content, or zero
-	incremental bool         // touched lists the RRsets that differ from the served version
+	policy      Policy
+	restored    state // of a deleted zone with this content, or zero
+	incremental bool  // touched lists the RRsets that differ from the served version
 	touched     []validator.Touched
 	primary     string // its source; empty for a load
 	isServed    bool   // it is the served version, which cannot be refused
@@ -128,6 +130,9 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	stored := s
 	keysChange := !bytes.Equal(servedKeys, next.content.Get(apexKey, record.TypeDNSKEY))
 	v.updateDS(ctx, view, next.settings, zone.Apex, &s, keysChange)
+	if next.policy == Default {
+		s.ignoreForeignDS(zone.Apex, servedKeys)
+	}
 	if s.Refused != nil && !s.hasSameDS(&stored) {
 		s.Refused.Offers = nil // they may be valid now
 	}
@@ -161,10 +166,14 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	v.signatures.Add(uint64(report.Signatures))
 
 	verdict := &Verdict{
-		apex:  zone.Apex,
-		state: state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt},
+		apex:   zone.Apex,
+		policy: next.policy,
+		state:  state{Serial: next.serial, Validated: true, Unverified: report.Unverified, DS: s.DS, DSAt: s.DSAt},
 	}
 	problem := summarize(&report, &s, servedKeys != nil)
+	if next.policy == Default && next.onlyRemovesKeys(zone.Apex) {
+		problem = judgeRemovalOfKeys(next.settings, zone.Apex, &s)
+	}
 	if problem == "" {
 		if report.Unverified {
 			v.unverifiable.Add(1)
@@ -185,12 +194,11 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 	}
 
 	v.invalid.Add(1)
-	policy := policyOf(next.settings, zone.Apex)
-	if s.Refused == nil && policy != Log {
+	if s.Refused == nil && next.policy != Log {
 		s.Expires = max(s.Expires, firstExpiration(view, zone, now))
 	}
 
-	refuses := !next.isServed && policy.refuses(s.Expires, now)
+	refuses := !next.isServed && next.policy.refuses(s.Expires, now)
 	v.options.Log.Warn("zone failed DNSSEC validation", slog.String("zone", zone.Apex.String()), slog.Uint64("serial", uint64(next.serial)),
 		slog.Bool("refused", refuses), slog.String("err", problem))
 	if !refuses {

@@ -23,17 +23,17 @@ func (v *Validator) firstValidated(changes []record.Change) int {
 }
 
 // zoneFinder collects the zones that may have new content and a policy after changes. It omits
-// transfers, which package secondary has validated. The state machine refuses what it misses
-// (record.ValidatedWith).
+// transfers, which package secondary has validated. With a stored policy, the state machine refuses
+// what it misses (record.ValidatedWith).
 type zoneFinder struct {
 	view       *store.View
-	noPolicies bool // no zone in view has a policy
+	noPolicies bool // no zone in view has a stored policy
 	apexes     []record.Name
-	last       uint32 // ID of the last zone that is not validated
-	key        []byte
+	last       uint32 // ID of the last zone that addName has judged
 }
 
 func (f *zoneFinder) addChange(c *record.Change) {
+	isUnconfirmed := c.Marked(record.OpConfirm)
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
 		case op.Kind == record.OpZoneUndelete: // it restores the policy, too
@@ -42,7 +42,9 @@ func (f *zoneFinder) addChange(c *record.Change) {
 			if !op.DeletesSetting() && slices.ContainsFunc(c.Ops, func(op record.Op) bool { return changesContent(&op) }) {
 				f.addApex(op.Name)
 			}
-		case f.noPolicies || op.HasFlag(record.OpTransferred) || !changesContent(op):
+		case op.HasFlag(record.OpTransferred) || !changesContent(op):
+		case isUnconfirmed && mayStartSignatures(op) && f.view.ZoneSetting(op.Name, record.ZoneDNSSEC) == nil:
+			f.addApex(op.Name) // it would have a policy by the time of the undo
 		case op.Kind == record.OpLoadCommit: // the load of a new zone does not change its parent zone
 			if _, exists := f.view.FindZone(op.Name); exists {
 				f.addName(op.Name)
@@ -56,6 +58,14 @@ func (f *zoneFinder) addChange(c *record.Change) {
 			f.addName(op.Name)
 		}
 	}
+}
+
+// mayStartSignatures reports whether an op may make the zone whose apex is its name a signed one.
+func mayStartSignatures(op *record.Op) bool {
+	signsSOA := op.Type == record.TypeRRSIG && slices.ContainsFunc(op.Data, func(sig []byte) bool {
+		return record.Covered(sig) == record.TypeSOA
+	})
+	return signsSOA || op.Kind == record.OpLoadCommit || op.Kind == record.OpZoneReturn
 }
 
 // belongsToParent reports whether an op concerns DS records or their signatures.
@@ -80,15 +90,30 @@ func (f *zoneFinder) addName(name record.Name) {
 	if !name.Valid() {
 		return // the state machine refuses it
 	}
-	f.key = name.AppendKey(f.key[:0])
-	ref, ok := f.view.Zone(f.key)
+
+	var buf [record.MaxKey]byte
+	key := name.AppendKey(buf[:0])
+	ref, ok := f.view.Zone(key)
 	if !ok || ref.ID == f.last {
 		return
 	}
-	if zone, ok := f.view.ZoneOf(name); ok && policyOf(f.view, zone.Apex) != Off {
+	f.last = ref.ID
+
+	// This is all that a change of an ordinary zone costs.
+	hasKeys := f.view.Get(ref.ID, key[:ref.KeyLen], record.TypeDNSKEY) != nil
+	if f.noPolicies && !hasKeys {
+		return
+	}
+	zone, ok := f.view.ZoneOf(name)
+	if !ok {
+		return
+	}
+
+	// A signed secondary zone counts, too, since the change may make it a primary zone.
+	isSignedHere := f.view.ZoneSetting(zone.Apex, record.ZoneDNSSEC) != nil
+	hasAnotherSigner := hasKeys && !isSignedHere && isSigned(f.view, zone)
+	if hasAnotherSigner || policyOf(f.view, zone.Apex) != Off {
 		f.addApex(zone.Apex)
-	} else {
-		f.last = ref.ID
 	}
 }
 

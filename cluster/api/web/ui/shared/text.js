@@ -586,7 +586,7 @@ export const t = {
   serialOptions: { '': 'Add 1 (default)', unixtime: 'Unix time', dateserial: 'Date (YYYYMMDDnn)' },
   reverseOptions: { '': 'Off (default)', auto: 'On' },
   validationOptions: {
-    '': 'Off (default)',
+    '': 'Only in a signed primary zone (default)',
     log: 'Report invalid versions, but serve them',
     enforce: 'Refuse invalid versions',
     'enforce,on-expiry=accept': 'Refuse them until the old signatures expire',
