@@ -99,7 +99,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			endpoint.ChangeParameters, map[string]string{}, endpoint.ChangeResult{}, 200, patchSettings),
 		endpoint.NewRoute(post, eiderZonePath+"/import", adminRole, "import a zone file from the body; only differences are applied",
 			importParameters, route.Body{Type: "text/dns", Max: maxImportSize}, importResult{}, 200, s.postImport),
-		endpoint.Handle(client.RouteSyncState, getSyncState).AllowRepeated("zone"),
+		endpoint.Handle(client.RouteSyncState, getSyncState).AllowRepeated("zone", "target"),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/export", readRole, "download the zone files of all zones as a ZIP archive",
 			[]endpoint.Parameter{parameters.Search}, nil, route.Body{Type: "application/zip"}, 200, getExports),

@@ -85,14 +85,15 @@ func (r *recordCounts) get(view store.Reader, z record.Zone) int {
 
 // getSyncState needs a leader: a plan for outdated zones would be wrong, or wrongly empty.
 func getSyncState(c *endpoint.Call) error {
-	var apexes []record.Name
-	for _, text := range c.R.URL.Query()["zone"] {
-		apex, err := record.ParseName(text)
-		if err != nil {
-			return endpoint.Invalidf("zone: %v", err)
-		}
-		apexes = append(apexes, apex)
+	apexes, err := namesInQuery(c, "zone")
+	if err != nil {
+		return err
 	}
+	targets, err := namesInQuery(c, "target")
+	if err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteLeaderWait)
 	defer cancel()
 	view, confirmed, err := c.Admin.View(ctx)
@@ -104,8 +105,20 @@ func getSyncState(c *endpoint.Call) error {
 		return endpoint.Errorf(http.StatusServiceUnavailable, "no leader confirms that the zones of this node are current")
 	}
 	c.W.Header().Set("Content-Type", "application/x-ndjson")
-	if zonesync.WriteState(c, view, c.Caller, apexes) != nil {
+	if zonesync.WriteState(c, view, c.Caller, apexes, targets) != nil {
 		panic(http.ErrAbortHandler)
 	}
 	return nil
+}
+
+// namesInQuery returns the values of a repeatable parameter.
+func namesInQuery(c *endpoint.Call, parameter string) (names []record.Name, err error) {
+	for _, text := range c.R.URL.Query()[parameter] {
+		name, err := record.ParseName(text)
+		if err != nil {
+			return nil, endpoint.Invalidf("%s: %v", parameter, err)
+		}
+		names = append(names, name)
+	}
+	return names, nil
 }

@@ -39,7 +39,11 @@ var (
 	RouteSyncState = &route.Route{
 		Method: http.MethodGet, Path: EiderPath + "/sync-state", Role: readRole, Status: http.StatusOK,
 		Summary: "stream zones in wire format with the owners of their records, for `eider zone sync`",
-		Query:   query{{"zone", "name of a zone; repeatable"}}, Out: route.Body{Of: StateLine{}, Lines: true},
+		Query: query{
+			{"zone", "name of a zone; repeatable"},
+			{"target", "target of a PTR record, which is listed if it is or was the name of a DHCP host; repeatable"},
+		},
+		Out: route.Body{Of: StateLine{}, Lines: true},
 	}
 )
 

@@ -356,6 +356,8 @@ type StateLine struct {
 	// Ignored has records that a file cannot add: the keys of a signed zone, and retired DS records.
 	Ignored *WireRRset `json:"ignored,omitempty"`
 
+	Target *PTRTarget `json:"target,omitempty"` // for each parameter target that is or was the name of a DHCP host
+
 	End    bool           `json:"end,omitempty"`    // set in the last line, so that clients detect truncation
 	Caller record.OwnerID `json:"caller,omitempty"` // in the last line: the identity of the caller as an owner
 }
@@ -370,6 +372,22 @@ type ZoneHeader struct {
 	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
 
 	KeepsGenerated bool `json:"keeps_generated,omitempty"` // always true; commands of release 1.6.0 read it
+
+	Updatable []UpdateScope `json:"updatable,omitempty"` // decides which records of a file are DHCP hosts
+}
+
+// UpdateScope is the part of a zone that a rule lets its clients update. It does not identify these clients.
+type UpdateScope struct {
+	View  string   `json:"view,omitempty"`
+	Match string   `json:"match,omitempty"`
+	Name  []byte   `json:"name,omitempty"` // in wire format
+	Types []uint16 `json:"types,omitempty"`
+}
+
+// PTRTarget is a name whose PTR records are DHCP hosts.
+type PTRTarget struct {
+	Name    []byte `json:"name"`               // in wire format
+	HasLeft bool   `json:"has_left,omitempty"` // only the history has the host
 }
 
 // WireRRset is an RRset with its name and data in wire format.
@@ -383,4 +401,5 @@ type WireRRset struct {
 
 	Generated [][]byte `json:"generated,omitempty"` // the part of Data that has record.ClassGenerated
 	Static    [][]byte `json:"static,omitempty"`    // the VIEW records that cannot be hosts, since no rule for updates covers them
+	Hosts     [][]byte `json:"hosts,omitempty"`     // the part of Data that belongs to DHCP hosts, whatever a file contains
 }

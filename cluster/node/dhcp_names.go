@@ -29,7 +29,10 @@ func refuseAtDHCPNames(ctx context.Context, to destination, changes []record.Cha
 			continue
 		}
 
-		refused.addViolations(to, i, &changes[i], findDHCPNames(view, &changes[i]))
+		if violations := findDHCPNames(view, &changes[i]); len(violations) > 0 {
+			listViolations(to, violations)
+			refused.addUnlessOverridden(i, &changes[i], violations[0].Reason)
+		}
 	}
 }
 

@@ -34,7 +34,7 @@ type Route struct {
 	route.Route
 	handle       func(*Call) error // sends the response, or returns the error to send
 	anyQuery     bool              // unknown query parameters are ignored
-	repeatable   string            // the query parameter that may occur several times; empty: none
+	repeatable   []string          // the query parameters that may occur several times
 	checkVariant variantCheck      // nil: the route does not accept IDs of zone variants
 	headers      []Parameter       // request headers that the handler reads itself (WithHeader)
 
@@ -79,9 +79,9 @@ func (r *Route) AllowAnyQuery() *Route {
 	return r
 }
 
-// AllowRepeated marks a route whose handler reads all values of a query parameter.
-func (r *Route) AllowRepeated(name string) *Route {
-	r.repeatable = name
+// AllowRepeated marks a route whose handler reads all values of some query parameters.
+func (r *Route) AllowRepeated(names ...string) *Route {
+	r.repeatable = names
 	return r
 }
 
@@ -112,7 +112,7 @@ func (r *Route) Check(req *http.Request) error {
 		switch {
 		case name == cacheBusterParam && r.Method == http.MethodGet:
 			// Accepted with any values.
-		case isStrict && name != r.repeatable && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
+		case isStrict && !slices.Contains(r.repeatable, name) && slices.ContainsFunc(values, func(v string) bool { return v != values[0] }):
 			return Invalidf("the parameter %.40q has several values, expected one; nothing was changed", name)
 		case r.HasParameter(name), name == parameters.DryRunName:
 			// Accepted: a declared parameter, or dry_run=0, which asks nothing of the route.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -233,6 +234,11 @@ func putZone(c *endpoint.Call) error {
 		return err
 	}
 	setsOwnership := options.Owner != "" || options.Expires != 0
+
+	// Unlike a PATCH, the request removes records that its client may never have seen.
+	if body.RRsets != nil {
+		c.R = c.R.WithContext(operator.WithZoneFile(c.R.Context()))
+	}
 
 	err = editZone(c, func(state store.Reader, z record.Zone) (record.Change, error) {
 		if viewName := pathViewName(c); viewName != "" {

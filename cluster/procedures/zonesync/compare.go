@@ -17,7 +17,7 @@ import (
 )
 
 // A sync makes a zone match a file, but only removes the records that it manages: those of its owner
-// that have no lease and are not generated, and those that cannot have an owner, such as the SOA.
+// that have no lease and are neither generated nor DHCP hosts, and those that cannot have an owner, such as the SOA.
 // The records of the file are the wanted ones. A wanted record that exists without an owner, or with
 // that of the sync and a lease, is adopted, and is managed from then on.
 //
@@ -37,6 +37,8 @@ type comparison struct {
 	zone  *zoneState
 	plan  *ZonePlan
 	owner record.OwnerID
+
+	hostTargets map[record.Name]bool // see findHostTargets; verify does not need it
 
 	// These fields collect what the user is told besides the changes. compareFile turns notes and
 	// heldByOthers into plan.Notes; verify ignores them. skipMarked sets skipped and skippedSets beforehand.
@@ -62,7 +64,13 @@ func (c *comparison) manages(set *ownedSet, data []byte) bool {
 		return true
 	}
 	ownership := set.ownerships.Of(set.Type, data)
-	return ownership.Owner == c.owner && ownership.Expires == 0 && !set.isGenerated(data)
+	return ownership.Owner == c.owner && ownership.Expires == 0 && !set.isGenerated(data) && !c.isHost(set, data)
+}
+
+// isHost reports whether an existing record is a DHCP host. The plan that creates a zone brings its hosts, and must
+// recognize them if it is applied again.
+func (c *comparison) isHost(set *ownedSet, data []byte) bool {
+	return set.isHost(data) && !c.plan.Create
 }
 
 // compareFile fills the plan with the changes that make the zone match a file, and with the conflicts
@@ -88,6 +96,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 		wanted.add(ownedSet{RRset: c.withoutRetiredDS(c.withoutMarked(set))})
 	}
 	c.noteSkippedKeys(file)
+	c.skipHosts(wanted)
 	c.keepHosts(wanted)
 
 	// Names and RRsets that the file lacks are wanted without data, so that one comparison finds
@@ -138,17 +147,21 @@ func (c *comparison) describeOthers(change *RRsetChange, want *record.RRset) {
 		return
 	}
 
+	current := c.zone.names[want.Name.Lower()].find(want.Type)
 	if change.TTL != want.TTL {
 		holder := "that the cluster generates"
 		if len(change.Others) > 0 {
 			holder = describeOwnership(change.Others[0])
+		}
+		if len(current.hosts) > 0 {
+			holder = "of a DHCP host"
 		}
 		c.skipf("%s %s keeps the TTL %d instead of %d, since it includes a record %s",
 			change.Name, zonefile.TypeString(change.Type), change.TTL, want.TTL, holder)
 	}
 
 	for _, other := range change.Others {
-		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) {
+		if other.Owner == "" && !c.skipped.Has(change.Name, change.Type, other.RData) && !current.isHost(other.RData) {
 			c.notef("%s is not in the file, and stays: a record %s",
 				describeRecord(change.Name, change.Type, other.RData), describeOwnership(other))
 			c.unowned++
@@ -188,6 +201,9 @@ func (c *comparison) compareName(name record.Name, wanted nameSets) (changes []R
 	}
 
 	// Look for conflicts between the added records and those that stay.
+	if conflict := findHostConflict(current, changes); conflict != "" {
+		return nil, conflict
+	}
 	for i := range changes {
 		added := &changes[i]
 		for _, set := range current {
@@ -252,6 +268,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 		_, isWanted := record.SearchRData(t, want.Data, data)
 		managed := isManaged(&current, data)
 		generated := current.isGenerated(data)
+		isAdoptable := (ownership.Owner == "" || ownership.Owner == c.owner) && !c.isHost(&current, data)
 		switch {
 		case isWanted && (managed || generated):
 			change.Keep = append(change.Keep, data)
@@ -259,7 +276,7 @@ func (c *comparison) compareRRset(current ownedSet, want record.RRset, isManaged
 			change.Remove = append(change.Remove, data)
 		case generated:
 			change.generated = append(change.generated, data)
-		case isWanted && (ownership.Owner == "" || ownership.Owner == c.owner):
+		case isWanted && isAdoptable:
 			// The record is not managed only because it lacks the owner or has a lease.
 			change.Adopt = append(change.Adopt, data)
 			if ownership.Expires != 0 {
@@ -361,7 +378,7 @@ func (c *comparison) verify() (remaining []RRsetChange, stale []string) {
 }
 
 // Managed returns the records of a zone that a sync as Options.Owner manages. A file with these
-// records does not differ from the zone. It omits hosts of views.
+// records does not differ from the zone. It omits DHCP hosts.
 func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content, error) {
 	zones, caller, err := s.readZones(ctx, []record.Name{apex})
 	if err != nil {
@@ -384,7 +401,7 @@ func (s *Syncer) Managed(ctx context.Context, apex record.Name) (*draft.Content,
 		}
 		for _, set := range sets {
 			for _, data := range set.Data {
-				if !c.manages(&set, data) {
+				if !c.manages(&set, data) || set.isHost(data) {
 					continue
 				}
 				if err := content.Add(set.Name, set.Type, set.TTL, data); err != nil {

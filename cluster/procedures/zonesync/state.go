@@ -24,7 +24,10 @@ type ownedSet struct {
 	ownerships record.Ownerships
 	generated  [][]byte // the records with record.ClassGenerated
 	static     [][]byte // see WireRRset.Static
+	hosts      [][]byte // see WireRRset.Hosts
 }
+
+func (s *ownedSet) isHost(data []byte) bool { return record.HasRData(s.Type, s.hosts, data) }
 
 func (s *ownedSet) isGenerated(data []byte) bool { return record.HasRData(s.Type, s.generated, data) }
 

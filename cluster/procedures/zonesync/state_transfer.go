@@ -15,7 +15,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/cluster/zones/hosts"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
@@ -32,14 +32,15 @@ type ZoneHeader = client.ZoneHeader
 type WireRRset = client.WireRRset
 
 // WriteState writes zones with the attributes of their records. It omits the records that the cluster
-// generates from the zone itself.
-func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes []record.Name) error {
+// generates from the zone itself. It then lists those of targets that are or were the names of DHCP hosts.
+func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes, targets []record.Name) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	enc := json.NewEncoder(out)
-	hostRules := access.HostRulesIn(view)
+	finder := hosts.In(view)
 	for _, apex := range apexes {
 		z, exists := record.ZoneAt(view, apex)
 		generated := draft.GeneratedIn(view, apex)
+		zoneHosts := finder.Current(apex)
 		if err := enc.Encode(StateLine{Zone: &ZoneHeader{
 			Name:           apex.String(),
 			Exists:         exists,
@@ -48,6 +49,7 @@ func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes [
 			Digest:         generated.Digest,
 			Secondary:      view.ZoneSetting(apex, record.ZoneSecondary) != nil,
 			KeepsGenerated: true,
+			Updatable:      scopesToWire(zoneHosts.Scopes),
 		}}); err != nil {
 			return err
 		}
@@ -55,15 +57,18 @@ func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes [
 			continue
 		}
 
-		zoneRules := hostRules.Of(apex)
+		live := liveHosts(finder, z)
 		for set := range writtenSets(apex, generated, view.RRsets(z.ID, "")) {
 			wire := WireRRset{Name: []byte(set.Name), Type: uint16(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
 			wire.Ownerships = view.OwnershipsOf(apex, set.Name, set.Type).Append(nil)
 			if !set.Type.IsGenerated() { // generated addresses were omitted
 				wire.Generated = generated.Records.GeneratedOf(&set)
 			}
+			if len(live) > 0 {
+				wire.Hosts = hostRecords(live[set.Name.Lower()], &set)
+			}
 			if set.Type == record.TypeView {
-				wire.Static = staticRecords(zoneRules, &set)
+				wire.Static = record.WithoutRData(set.Type, staticRecords(zoneHosts, &set), wire.Hosts)
 			}
 			if err := enc.Encode(StateLine{RRset: &wire}); err != nil {
 				return err
@@ -87,6 +92,12 @@ func WriteState(w io.Writer, view store.Reader, caller operator.Caller, apexes [
 			}
 		}
 	}
+
+	for _, target := range hostTargets(finder, targets) {
+		if err := enc.Encode(StateLine{Target: &target}); err != nil {
+			return err
+		}
+	}
 	return errors.Join(enc.Encode(StateLine{End: true, Caller: caller.OwnerID()}), out.Flush())
 }
 
@@ -100,70 +111,90 @@ const (
 	retryPause = 200 * time.Millisecond
 )
 
-// readZones returns the current state of zones, and the identity of the caller.
-func (s *Syncer) readZones(ctx context.Context, apexes []record.Name) (zones []*zoneState, caller record.OwnerID, err error) {
-	for len(zones) < len(apexes) {
-		var query strings.Builder
-		count := 0
-		for _, apex := range apexes[len(zones):] {
-			query.WriteString("&zone=" + url.QueryEscape(apex.String()))
-			count++
-			if query.Len() > maxQuery {
-				break
-			}
-		}
-		var part []*zoneState
-		err = s.retry(ctx, func() (err error) {
-			part, caller, err = s.requestZones(ctx, query.String()[1:])
-			return err
-		})
-		if err == nil && len(part) != count {
-			err = fmt.Errorf("the node returned %d zones instead of %d", len(part), count)
-		}
-		if err != nil {
-			return nil, "", fmt.Errorf("reading the zones: %w", err)
-		}
-		zones = append(zones, part...)
-	}
-	return zones, caller, nil
+// clusterState is the content of responses of client.RouteSyncState.
+type clusterState struct {
+	zones   []*zoneState
+	targets []client.PTRTarget
+	caller  record.OwnerID
 }
 
-func (s *Syncer) requestZones(ctx context.Context, query string) (zones []*zoneState, caller record.OwnerID, err error) {
+// readZones returns the current state of zones, and the identity of the caller.
+func (s *Syncer) readZones(ctx context.Context, apexes []record.Name) (zones []*zoneState, caller record.OwnerID, err error) {
+	state, err := s.readState(ctx, "zone", apexes)
+	if err == nil && len(state.zones) != len(apexes) {
+		err = fmt.Errorf("the node returned %d zones instead of %d", len(state.zones), len(apexes))
+	}
+	if err != nil {
+		return nil, "", fmt.Errorf("reading the zones: %w", err)
+	}
+	return state.zones, state.caller, nil
+}
+
+// readState sends names as the values of a parameter, in as many requests as they need.
+func (s *Syncer) readState(ctx context.Context, parameter string, names []record.Name) (state clusterState, err error) {
+	for len(names) > 0 {
+		var query strings.Builder
+		for len(names) > 0 && query.Len() <= maxQuery {
+			query.WriteString("&" + parameter + "=" + url.QueryEscape(names[0].String()))
+			names = names[1:]
+		}
+
+		var part clusterState
+		err = s.retry(ctx, func() (err error) {
+			part, err = s.requestState(ctx, query.String()[1:])
+			return err
+		})
+		if err != nil {
+			return state, err
+		}
+
+		state.zones = append(state.zones, part.zones...)
+		state.targets = append(state.targets, part.targets...)
+		state.caller = part.caller
+	}
+	return state, nil
+}
+
+func (s *Syncer) requestState(ctx context.Context, query string) (state clusterState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	resp, err := s.Node.Request(ctx, client.RouteSyncState.Method, client.RouteSyncState.Path+"?"+query, nil)
 	var refused *client.RequestError
 	switch {
 	case errors.As(err, &refused) && refused.Status != http.StatusServiceUnavailable:
-		return nil, "", err
+		return state, err
 	case err != nil:
-		return nil, "", &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
+		return state, &operator.OutcomeError{Text: err.Error(), Kind: operator.ErrNoLeader}
 	}
 	defer resp.Body.Close()
 	for dec := json.NewDecoder(resp.Body); ; {
 		var line StateLine
 		if err := dec.Decode(&line); err != nil {
-			return nil, "", &operator.OutcomeError{Text: "the node's response was interrupted: " + err.Error(), Kind: operator.ErrNoLeader}
+			return state, &operator.OutcomeError{Text: "the node's response was interrupted: " + err.Error(), Kind: operator.ErrNoLeader}
 		}
 		switch set := cmp.Or(line.RRset, line.Disabled, line.Ignored); {
 		case line.End:
-			return zones, line.Caller, nil
+			state.caller = line.Caller
+			return state, nil
+		case line.Target != nil:
+			state.targets = append(state.targets, *line.Target)
 		case line.Zone != nil:
-			zones = append(zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}, nameIndex{}})
+			state.zones = append(state.zones, &zoneState{*line.Zone, nameIndex{}, nameIndex{}, nameIndex{}})
 		case set != nil:
 			ownerships, err := record.DecodeOwnerships(set.Ownerships)
-			if err != nil || len(zones) == 0 || !record.Name(set.Name).Valid() {
-				return nil, "", errors.New("the node's response contains an invalid RRset")
+			if err != nil || len(state.zones) == 0 || !record.Name(set.Name).Valid() {
+				return state, errors.New("the node's response contains an invalid RRset")
 			}
-			index := zones[len(zones)-1].names
+			zone := state.zones[len(state.zones)-1]
+			index := zone.names
 			switch set {
 			case line.Disabled:
-				index = zones[len(zones)-1].disabled
+				index = zone.disabled
 			case line.Ignored:
-				index = zones[len(zones)-1].ignored
+				index = zone.ignored
 			}
 			rrset := record.RRset{Name: record.Name(set.Name), Type: record.Type(set.Type), TTL: set.TTL, Data: set.Data, Sigs: set.Sigs}
-			index.add(ownedSet{rrset, ownerships, set.Generated, set.Static})
+			index.add(ownedSet{rrset, ownerships, set.Generated, set.Static, set.Hosts})
 		}
 	}
 }

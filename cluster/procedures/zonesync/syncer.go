@@ -93,9 +93,15 @@ func (s *Syncer) addZones(ctx context.Context, plan *Plan, files []zoneload.File
 		return err
 	}
 
+	hostTargets, err := s.findHostTargets(ctx, files, zones)
+	if err != nil {
+		return err
+	}
+
 	for i, f := range files {
 		z := &ZonePlan{Apex: f.Apex, File: f.Path, Lenient: f.Lenient, Serial: f.Content.Serial()}
 		c := newComparison(zones[i], z, plan.Owner)
+		c.hostTargets = hostTargets
 		if f.IsTransfer {
 			if f.Content, err = c.completeTransfer(f.Content); err != nil {
 				return fmt.Errorf("%s: %w", f.Path, err)

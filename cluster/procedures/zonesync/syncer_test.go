@@ -35,7 +35,7 @@ func planFor(t *testing.T, st *zonetest.Store, lines string) (*Syncer, *Plan) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		view := st.View()
 		defer view.Close()
-		WriteState(w, view, operator.Caller{}, []record.Name{zonetest.Apex})
+		WriteState(w, view, operator.Caller{}, []record.Name{zonetest.Apex}, nil)
 	}))
 	t.Cleanup(node.Close)
 	s := &Syncer{Node: client.New(node.Listener.Addr().String()), Options: operator.ChangeOptions{Owner: "git"}}

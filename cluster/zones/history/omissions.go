@@ -13,7 +13,8 @@ import (
 type Omissions struct {
 	NotUndone   []string `json:"not_undone,omitempty"`   // RRsets and settings that stay as they are because of later changes
 	OtherOwners int      `json:"other_owners,omitempty"` // number of records that a rollback leaves alone because of their owners
-	Hosts       int      `json:"hosts,omitempty"`        // number of records of hosts in views that a rollback keeps
+	Hosts       int      `json:"hosts,omitempty"`        // number of records of DHCP hosts that stay as they are now
+	AbsentHosts int      `json:"absent_hosts,omitempty"` // number of records of DHCP hosts that do not return
 	EndedLeases int      `json:"ended_leases,omitempty"` // number of records that are not restored because their leases have ended
 	Incomplete  bool     `json:"incomplete,omitempty"`   // the history lacks changes of attributes that a rollback should revert
 
@@ -135,7 +136,10 @@ func (om *Omissions) note() string {
 			"to include them, use --owner NAME or --force", om.OtherOwners))
 	}
 	if om.Hosts > 0 {
-		notes = append(notes, fmt.Sprintf("records of hosts in views that were kept: %d", om.Hosts))
+		notes = append(notes, fmt.Sprintf("records of DHCP hosts that were kept: %d", om.Hosts))
+	}
+	if om.AbsentHosts > 0 {
+		notes = append(notes, fmt.Sprintf("records of DHCP hosts that were not restored: %d", om.AbsentHosts))
 	}
 	if om.EndedLeases > 0 {
 		notes = append(notes, fmt.Sprintf("records that were removed or not restored, since their lease has ended: %d", om.EndedLeases))

@@ -55,6 +55,8 @@ func (p *Plan) Include(earlier *Plan) {
 	p.Refused = slices.Concat(earlier.Refused, p.Refused)
 	p.ended = slices.Concat(earlier.ended, p.ended)
 	p.EndedLeases += earlier.EndedLeases
+	p.Hosts += earlier.Hosts
+	p.AbsentHosts += earlier.AbsentHosts
 }
 
 var errTooLarge = errors.New("the change is too large")

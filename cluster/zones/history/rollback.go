@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // Rollback returns the plan that restores the records of a zone as they last were at a serial, with
 // their attributes. Unless force is set, records that have or had another owner than the given one
-// stay as they are. Hosts of views always stay. The caller adds the owner and the override to the change.
+// stay as they are. DHCP hosts always stay. The caller adds the owner and the override to the change.
 func (r *Restorer) Rollback(zone record.Zone, serial uint32, owner record.OwnerID, force bool) (Plan, error) {
 	vs := versionsWith(r.View, zone, serial)
 	plan, err := r.planRollback(vs, serial, owner, force)
@@ -59,7 +58,7 @@ func (r *Restorer) planRollback(vs *versions, serial uint32, owner record.OwnerI
 // rollbackTo returns the plan for the state of the version with the index at. With viaBase, the zone
 // first returns to the base of that state.
 func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner record.OwnerID, force, viaBase bool) (plan Plan, err error) {
-	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force, access.HostRulesIn(r.View).Of(vs.zone.Apex)}
+	rb := rollback{r.newZoneRestore(&plan, vs, at, past), owner, force, r.newHostKeeper(vs.zone.Apex)}
 	names := nameSet{}
 	names.addChanged(past)
 	switch {
@@ -67,7 +66,7 @@ func (r *Restorer) rollbackTo(vs *versions, at int, past *zoneState, owner recor
 		rb.returnTo(names)
 		names.addByOwnership(past, rb.isForeign)
 		names.addByOwnership(rb.current, rb.isForeign)
-		rb.addHostNames(names)
+		rb.hosts.addNames(names, rb.zoneRestore)
 	case past.base.ID != vs.zone.ID:
 		if err := names.addDifference(past, rb.current); err != nil {
 			return plan, err
@@ -92,22 +91,26 @@ type rollback struct {
 	*zoneRestore
 	owner record.OwnerID
 	force bool
-
-	hostRules access.HostRules
+	hosts hostKeeper
 }
 
 func (rb *rollback) isForeign(c record.Ownership) bool { return !rb.force && c.Excludes(rb.owner) }
 
 func (rb *rollback) restoreName(name record.Name) error {
-	past := rb.past.at(name)
+	original := rb.past.at(name)
 	current := rb.current.at(name)
+	past, differences := rb.hosts.withCurrentHosts(name, original, current)
+	for _, d := range differences {
+		rb.plan.addHostDifference(rb.current.zone.Apex, name, d)
+	}
+
 	wanted := nameState{}
 	for _, id := range rrsetsOf(past, current) {
 		was := past[id]
 		is := current[id]
 		wanted[id] = rb.restoreRRset(id.t, &was, &is)
 	}
-	rb.keepHosts(name, wanted, past, current)
+	rb.keepUnmarkedHosts(name, wanted, original, current)
 	for _, id := range rb.keepRefused(name, wanted, current) {
 		rb.plan.add(omission{Zone: rb.current.zone.Apex.String(), Subject: id.describe(name), refusal: rb.refused[rrsetRef{name, id}]})
 	}

@@ -266,6 +266,10 @@ func (u *zoneUndo) planContent(vs *versions) error {
 		return err
 	}
 
+	if vs.hasLoad(first, last) {
+		c.hosts = u.newHostKeeper(zone.Apex)
+	}
+
 	// Collect the names that the change may have affected.
 	names := c.addReleasedComments()
 	c.restore = u.newZoneRestore(u.plan, vs, first, c.before)
@@ -288,6 +292,7 @@ func (u *zoneUndo) planContent(vs *versions) error {
 		}
 		c.restore.returnTo(names)
 		c.addLoadedOwners()
+		c.hosts.addNames(names, c.restore)
 		names.addChanged(c.before)
 		names.addChanged(c.after)
 	default:
@@ -346,6 +351,7 @@ type contentUndo struct {
 	before, after *zoneState
 	later         laterChanges // the changes after the one that is undone
 	undone        *undoneChanges
+	hosts         hostKeeper // finds none unless the change is a load
 }
 
 // addReleasedComments adds comments to c.before and c.after, and returns their names. An unconfirmed
@@ -373,9 +379,8 @@ func (c *contentUndo) addReleasedComments() nameSet {
 // undoName computes the wanted state of a name and passes it to c.restore. It adds what stays to the
 // omissions of the plan.
 func (c *contentUndo) undoName(name record.Name) error {
-	before := c.before.at(name)
-	after := c.after.at(name)
 	current := c.restore.current.at(name)
+	before, after := c.withCurrentHosts(name, c.before.at(name), c.after.at(name), current)
 	c.addOwners(before, after)
 
 	// Each RRset is first undone separately. The rules that relate RRsets then put some of them back to

@@ -23,7 +23,8 @@ import (
 
 // external-dns, dnscontrol, octoDNS and Kea share a zone with an administrator who damages their
 // records and repairs the damage. A repair restores the exact state if nothing else has happened.
-// Whether or not the programs ran in between, each can then change and remove all its records.
+// Only DHCP hosts do not return with a rollback. Whether or not the programs ran in between, each can then
+// change and remove all its records.
 func TestProgramsSurviveMistakes(t *testing.T) {
 	SkipIfSigned(t, "it compares all records of the zone")
 	t.Parallel()
@@ -32,6 +33,9 @@ func TestProgramsSurviveMistakes(t *testing.T) {
 	z.firstSerial = z.lastChange().To
 	for _, m := range zoneMistakes {
 		before := z.list()
+		if slices.Contains(mistakesThatLoseHosts, m.name) {
+			before = slices.DeleteFunc(before, z.isOfDHCP)
+		}
 		repair := m.make(z)
 		repair()
 		z.requireRecords(m.name, before, z.list())
@@ -49,15 +53,20 @@ func TestProgramsSurviveMistakes(t *testing.T) {
 	assert.NotContains(t, Run(t, z.cluster, "cluster", "status"), "cannot change", "conflicts remain")
 }
 
+// mistakesThatLoseHosts remove the DHCP hosts, and are repaired by a rollback.
+var mistakesThatLoseHosts = []string{"replace, forced rollback", "delete, create, forced rollback"}
+
 // zoneMistakes are the mistakes of the administrator. make returns the repair.
 var zoneMistakes = []struct {
 	name string
 	make func(z *administeredZone) (repair func())
 }{
-	{"overwrite, undo", func(z *administeredZone) func() { return z.undoer(z.overwrite("")) }},
-	{"overwrite, forced rollback", func(z *administeredZone) func() { return z.rollback(z.overwrite(""), "--force") }},
+	{"overwrite, undo", func(z *administeredZone) func() { return z.undoer(z.overwrite("", z.programs)) }},
+	{"overwrite, forced rollback", func(z *administeredZone) func() {
+		return z.rollback(z.overwrite("", z.programsWithoutDHCP()), "--force")
+	}},
 	{"overwrite, confirm --undo", func(z *administeredZone) func() {
-		z.overwrite("confirm=1h")
+		z.overwrite("confirm=1h", z.programs)
 		return func() { z.tryUndo("confirm", "--undo", z.pendingID()) }
 	}},
 	{"replace, undo", func(z *administeredZone) func() { return z.undoer(z.replace()) }},
@@ -73,8 +82,8 @@ var zoneMistakes = []struct {
 		z.run("owner", "set", "git", "--zone", "zone.test", "--force")
 		return z.undoer(z.lastChange())
 	}},
-	{"disable, forced rollback", func(z *administeredZone) func() { return z.rollback(z.disable(), "--force") }},
-	{"disable, undo", func(z *administeredZone) func() { return z.undoer(z.disable()) }},
+	{"disable, forced rollback", func(z *administeredZone) func() { return z.rollback(z.disable(z.programsWithoutDHCP()), "--force") }},
+	{"disable, undo", func(z *administeredZone) func() { return z.undoer(z.disable(z.programs)) }},
 	{"delete, undelete", func(z *administeredZone) func() {
 		z.run("zone", "delete", "zone.test")
 		return func() { z.run("zone", "undelete", "zone.test") }
@@ -149,6 +158,14 @@ func (z *administeredZone) tryUndo(args ...string) {
 
 func (z *administeredZone) wanted(p *zoneProgram) []listedRecord { return p.records(z.version) }
 
+func (z *administeredZone) programsWithoutDHCP() []*zoneProgram {
+	return slices.DeleteFunc(slices.Clone(z.programs), func(p *zoneProgram) bool { return p.isDHCP })
+}
+
+func (z *administeredZone) isOfDHCP(r listedRecord) bool {
+	return slices.ContainsFunc(z.programs, func(p *zoneProgram) bool { return p.isDHCP && p.owner == r.Owner })
+}
+
 // list returns all records except the SOA, with their attributes.
 func (z *administeredZone) list() (records []listedRecord) {
 	RequireSameStores(z.t, z.cluster)
@@ -184,10 +201,10 @@ func (z *administeredZone) commit(options string, lines ...string) history.Chang
 	return z.lastChange()
 }
 
-// overwrite replaces the addresses of all programs, and removes their CNAME records.
-func (z *administeredZone) overwrite(options string) history.ChangeEntry {
+// overwrite replaces the addresses of some programs, and removes their CNAME records.
+func (z *administeredZone) overwrite(options string, programs []*zoneProgram) history.ChangeEntry {
 	lines := []string{"REMOVE zone.test. A", "REMOVE zone.test. TXT", "ADD zone.test. 300 A 192.0.2.66"}
-	for _, p := range z.programs {
+	for _, p := range programs {
 		for _, r := range z.wanted(p) {
 			if r.label() == "" {
 				continue
@@ -221,11 +238,12 @@ func (z *administeredZone) replaceWithOldCopy() history.ChangeEntry {
 	return z.lastChange()
 }
 
-// disable disables the records of all programs below the apex, like the web interface.
-func (z *administeredZone) disable() history.ChangeEntry {
+// disable disables the records of some programs below the apex, like the web interface.
+func (z *administeredZone) disable(programs []*zoneProgram) history.ChangeEntry {
 	var sets []string
 	for _, r := range z.list() {
-		if r.Owner != "" && r.label() != "" && !r.isMarker() {
+		isOfProgram := slices.ContainsFunc(programs, func(p *zoneProgram) bool { return p.owner == r.Owner })
+		if isOfProgram && r.label() != "" && !r.isMarker() {
 			sets = append(sets,
 				fmt.Sprintf(`{"name":%q,"type":%q,"ttl":%d,"changetype":"REPLACE","records":[{"content":%q,"disabled":true}]}`,
 					r.Name, r.Type, r.TTL, r.RData))

@@ -13,7 +13,8 @@ import { sentence, t } from './text.js';
 const maxNamed = 20; // RRsets
 
 /** @param {Outcome} got */
-const hasOmissions = (got) => Boolean(got.not_undone?.length || got.other_owners || got.hosts || got.ended_leases || got.incomplete);
+const hasOmissions = (got) =>
+  Boolean(got.not_undone?.length || got.other_owners || got.hosts || got.absent_hosts || got.ended_leases || got.incomplete);
 
 /** @param {string[]} items */
 const itemList = (items) => [
@@ -42,6 +43,7 @@ function omissionLines(got) {
     ...refusalLines(refused),
     got.other_owners ? h('p', { key: 'owners' }, t.otherOwners(got.other_owners)) : null,
     got.hosts ? h('p', { key: 'hosts' }, t.keptHosts(got.hosts)) : null,
+    got.absent_hosts ? h('p', { key: 'absent hosts' }, t.absentHosts(got.absent_hosts)) : null,
     got.ended_leases ? h('p', { key: 'leases' }, t.endedLeases(got.ended_leases)) : null,
     got.incomplete && h('p', { key: 'incomplete' }, t.incompleteHistory),
     got.remark && h('p', { key: 'remark' }, sentence(got.remark)),
