@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/gss"
 	"github.com/eider-dns/eider/nameserver/access/tsig"
@@ -30,18 +31,19 @@ func (o *accessOps) Rules() ([]access.Rule, error) {
 	return o.access.Rules()
 }
 
-// AddRule adds an access rule that passes checkRule.
+// AddRule adds an access rule that passes checkTypedRule.
 func (o *accessOps) AddRule(ctx context.Context, rule access.Rule) (id int, res record.Result, err error) {
 	if o.access == nil {
 		return 0, res, errNoKeys
 	}
-	if err := o.checkRule(ctx, rule); err != nil {
+	if err := o.checkTypedRule(ctx, rule); err != nil {
 		return 0, res, err
 	}
 	return o.access.AddRule(ctx, rule)
 }
 
-// AddRules is AddRule for several rules in one change.
+// AddRules adds the rules of an import in one change. They need only pass checkRule, since their zones
+// follow them, under the names that the old server has.
 func (o *accessOps) AddRules(ctx context.Context, rules []access.Rule) (client.Changed, error) {
 	if o.access == nil {
 		return client.Changed{}, errNoKeys
@@ -54,6 +56,33 @@ func (o *accessOps) AddRules(ctx context.Context, rules []access.Rule) (client.C
 
 	_, res, err := o.access.AddRules(ctx, rules)
 	return client.Changed{Index: res.Index}, err
+}
+
+// checkTypedRule is like checkRule. It also refuses a rule for queries that names a zone which it cannot
+// match, such as a network in place of its reverse zone: the zone that was meant would stay public.
+func (o *accessOps) checkTypedRule(ctx context.Context, rule access.Rule) error {
+	if err := o.checkRule(ctx, rule); err != nil || rule.Allow&access.Query == 0 || rule.Check() != nil {
+		return err
+	}
+
+	for _, apex := range rule.Apexes() {
+		mistake := zoneload.ZoneMistake(apex)
+		if mistake == "" {
+			continue
+		}
+
+		view, _, err := o.View(ctx)
+		if err != nil {
+			return err
+		}
+		_, exists := view.FindZone(apex)
+		view.Close()
+
+		if !exists {
+			return operator.InField("zone", fmt.Errorf("the rule for queries would protect no zone: %s", mistake))
+		}
+	}
+	return nil
 }
 
 // checkRule refuses a rule that fails CheckRuleSubject, or allows updates into a view of a signed zone.
@@ -80,11 +109,12 @@ func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
 	return nil
 }
 
-// WithRuleOptions returns the context for storing a rule with the parameter force of a request.
+// WithRuleOptions returns the context for changing a rule or connecting a client, with the parameter force
+// of a request. There, force=1 overrides nothing, but accepts the hazard exposure.
 func WithRuleOptions(ctx context.Context, q url.Values) (context.Context, error) {
 	options, err := operator.ParseChangeOptions(q)
-	if options.Force {
-		ctx = access.AllowWidening(access.WithOverride(ctx))
+	if options.Overrides() == record.OverrideAll {
+		ctx = operator.WithConsent(ctx, operator.Exposure)
 	}
 	return ctx, err
 }
@@ -113,14 +143,8 @@ func (o *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 	if err != nil {
 		return res, err
 	}
-	options, err := operator.ParseChangeOptions(q)
-	if err != nil {
+	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return res, err
-	}
-
-	// Unlike an override, this is open to every administrator, who could also grant the access.
-	if options.Force {
-		ctx = access.AllowWidening(ctx)
 	}
 	return o.access.RemoveRuleIf(ctx, id, apex, isExpected)
 }
@@ -135,7 +159,7 @@ func (o *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 	if err != nil {
 		return err
 	}
-	if err := o.checkRule(ctx, rule); err != nil {
+	if err := o.checkTypedRule(ctx, rule); err != nil {
 		return err
 	}
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {

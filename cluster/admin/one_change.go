@@ -32,8 +32,10 @@ func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Se
 		}
 		var changes []record.Change
 		sandbox.applied = func(c record.Change) { changes = append(changes, c) }
-		// Only the warnings about the final state count, which the commit reports.
-		if err := steps(operator.WithWarnings(operator.WithoutRequest(ctx)), sandbox.server); err != nil {
+
+		// Only the final state counts: the commit passes the gate, and reports the warnings.
+		stepCtx := operator.WithConsent(operator.WithoutRequest(ctx), operator.Exposure, operator.Secondary)
+		if err := steps(operator.WithHarms(operator.WithWarnings(stepCtx)), sandbox.server); err != nil {
 			return record.Change{}, err
 		}
 		return joinSettingChanges(changes)

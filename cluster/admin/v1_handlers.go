@@ -104,6 +104,8 @@ func (s *Server) routeHandler(rt *route.Route) http.HandlerFunc {
 		if req.Header.Get(operator.WarningsHeader) != "" {
 			req = req.WithContext(operator.WithWarnings(req.Context()))
 		}
+		req = req.WithContext(operator.WithConsentOf(req.Context(), req))
+
 		r := &request{Request: req, w: w, query: req.URL.Query()}
 		if err := parameters.CheckDryRun(req.URL.RawQuery, false); err != nil && rt.Method != http.MethodGet {
 			r.respond(nil, fmt.Errorf("%s: %w", rt.Path, err))
@@ -130,6 +132,7 @@ func (r *request) respond(result any, err error) {
 	var statusErr *StatusError
 	switch {
 	case errors.As(err, &statusErr):
+		operator.HarmsOf(r.Context()).WriteHeader(r.w.Header())
 		if statusErr.Status == http.StatusUnauthorized {
 			r.w.Header().Set("WWW-Authenticate", bearerChallenge)
 		}
@@ -303,6 +306,7 @@ func withZone(next func(*Server, *request, store.Reader, record.Zone) (any, erro
 func (r *request) stream(contentType string) *deadlineWriter {
 	r.w.Header().Set("Content-Type", contentType)
 	operator.WarningsOf(r.Context()).WriteHeader(r.w.Header())
+	operator.HarmsOf(r.Context()).WriteHeader(r.w.Header())
 	return &deadlineWriter{w: r.w, control: http.NewResponseController(r.w)}
 }
 

@@ -164,7 +164,7 @@ func removeUser(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error)
 
 func removeRuleRoute(path, summary string) *endpoint.Route {
 	r := previewedRoute(http.MethodDelete, endpoint.EiderPath+path, summary, http.StatusNoContent, removeRule)
-	r.Query = append(r.Query, parameters.ExpectedRule, parameters.ForceRemoval)
+	r.Query = append(r.Query, parameters.ExpectedRule, parameters.RuleConsent)
 	return r
 }
 
@@ -319,7 +319,18 @@ func removeKeytab(ctx context.Context, c *endpoint.Call, in client.KeytabSelecti
 
 func listClients(*admin.Server) ([]connect.Client, error) { return connect.Clients, nil }
 
+func connectRoute() *endpoint.Route {
+	r := declaredAction(client.RouteConnect, connectClient).WithSandbox()
+	r.Query = append(r.Query, parameters.RuleConsent)
+	return r
+}
+
 func connectClient(ctx context.Context, c *endpoint.Call, in client.ConnectRequest) (client.Connection, error) {
+	ctx, err := admin.WithRuleOptions(ctx, c.R.URL.Query())
+	if err != nil {
+		return client.Connection{}, err
+	}
+
 	out, err := connect.Connect(ctx, c.Admin, in)
 	if err == nil && in.After == "" {
 		awaitNewSecret(ctx, c, out.Index)

@@ -86,7 +86,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/confirm", adminRole, "keep an unconfirmed change",
 			nil, nil, endpoint.ChangeResult{}, 200, postConfirm).AllowRules(),
 		endpoint.NewRoute(post, endpoint.EiderPath+"/trials/{id}/undo", adminRole, "undo an unconfirmed change now",
-			[]endpoint.Parameter{endpoint.DryRunParameter}, nil, endpoint.ChangeResult{}, 200, postUndo).AllowRules(),
+			[]endpoint.Parameter{endpoint.DryRunParameter}, nil, endpoint.ChangeResult{}, 200, postUndo).AllowRules().WithConsent(),
 		endpoint.NewRoute(get, endpoint.EiderPath+"/deleted", readRole, "list deleted zones that can be restored",
 			nil, nil, []history.DeletedZone{}, 200, endpoint.OnView(getDeleted)),
 		endpoint.NewRoute(post, eiderZonePath+"/undelete", adminRole, "restore a deleted zone",
@@ -113,8 +113,8 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.Handle(client.RouteExplain.Route, getExplanation),
 		endpoint.Handle(client.RouteViews.Route, endpoint.OnView(getViews)),
 		endpoint.Handle(client.RouteView.Route, endpoint.OnView(getView)),
-		handleAction(*client.RouteSetView.Route, saveView), // it also accepts an item of the list
-		declaredAction(client.RouteRemoveView, removeView),
+		handleAction(*client.RouteSetView.Route, saveView).WithSandbox().WithConsent(), // it also accepts an item of the list
+		declaredAction(client.RouteRemoveView, removeView).WithSandbox().WithConsent(),
 		endpoint.Handle(client.RouteGeoIP.Route, endpoint.OnView(getGeoIP)),
 		s.setGeoIPRoute(),
 		endpoint.Handle(client.RouteRemoveGeoIP.Route, deleteGeoIP),

@@ -20,7 +20,7 @@ import (
 func addRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPost, endpoint.EiderPath+"/rules", "add an access rule", http.StatusCreated, addRule)
 	r.In = access.Rule{}
-	r.Query = append(r.Query, parameters.ForceRule)
+	r.Query = append(r.Query, parameters.RuleConsent)
 	return r
 }
 
@@ -44,7 +44,7 @@ func addRule(ctx context.Context, c *endpoint.Call, _ noBody) (_ access.Rule, er
 func replaceRuleRoute() *endpoint.Route {
 	r := previewedRoute(http.MethodPut, endpoint.EiderPath+"/rules/{id}", "replace an access rule", http.StatusNoContent, replaceRule)
 	r.In = access.Rule{}
-	r.Query = append(r.Query, parameters.ExpectedRule, parameters.ForceRule)
+	r.Query = append(r.Query, parameters.ExpectedRule, parameters.RuleConsent)
 	return r
 }
 

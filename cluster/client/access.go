@@ -9,6 +9,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -54,7 +55,7 @@ func (c *Client) Key(ctx context.Context, name record.Name) (Key, error) {
 
 // AddRule adds an access rule.
 func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
-	return v1AddRule.call(ctx, c, nil, r)
+	return v1AddRule.call(ctx, c, forceOfRule(ctx), r)
 }
 
 // AddRules adds all access rules in their order, or none. It needs a node of release 1.7.0 or later.
@@ -62,9 +63,13 @@ func (c *Client) AddRules(ctx context.Context, rules []access.Rule) (Changed, er
 	return RouteImportRules.Call(ctx, c, nil, RuleList{rules})
 }
 
-// ForceRule is AddRule that may restrict the queries of a zone which secondaries get as a member of a catalog.
-func (c *Client) ForceRule(ctx context.Context, r access.Rule) (Changed, error) {
-	return v1AddRule.call(ctx, c, url.Values{"force": {"1"}}, r)
+// forceOfRule returns the parameter with which a node of release 1.7.0 learns that the change of a rule
+// accepts [operator.Exposure].
+func forceOfRule(ctx context.Context) url.Values {
+	if operator.Accepts(ctx, operator.Exposure) {
+		return url.Values{"force": {"1"}}
+	}
+	return url.Values{}
 }
 
 // RemoveRule removes an access rule by its ID.
@@ -76,20 +81,17 @@ func (c *Client) RemoveRule(ctx context.Context, id int) (Changed, error) {
 type RuleRemoval struct {
 	Zone     record.Name // remove only this zone, and the rule with its last zone
 	Expected string      // fail unless the rule has this JSON, or this text in `eider acl list`
-	Force    bool        // remove it even if that widens access
 }
 
 // RemoveRuleWith is RemoveRule with options.
 func (c *Client) RemoveRuleWith(ctx context.Context, id int, o RuleRemoval) (Changed, error) {
-	q := url.Values{"id": {strconv.Itoa(id)}}
+	q := forceOfRule(ctx)
+	q.Set("id", strconv.Itoa(id))
 	if o.Zone != "" {
 		q.Set("zone", nameText(o.Zone))
 	}
 	if o.Expected != "" {
 		q.Set("expect", o.Expected)
-	}
-	if o.Force {
-		q.Set("force", "1")
 	}
 	return v1RemoveRule.call(ctx, c, q, NoBody{})
 }

@@ -19,7 +19,8 @@ var (
 
 	RouteUndoChanges = action[UndoRequest, UndoReport](post, "/undo",
 		"reverse many changes, newest first; a repetition skips those that are undone",
-		parameter{"force", "owner or guard: override the owners of records, or the guards of zones (users only, not tokens); 1: both"},
+		parameter{"force", "owner or guard: override the owners of records, or the guards of zones (users only, not tokens); 1: both; " +
+			"exposure or secondary: accept that harm"},
 		parameter{"owner", "owner whose records the undos may change: a name, or self for the token or user"},
 	).repeated(fixedRule(harmless))
 )

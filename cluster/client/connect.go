@@ -14,7 +14,7 @@ type ConnectRequest struct {
 	// A secondary may get one of these in place of a name.
 	AllZones bool   `json:"all_zones,omitempty"`
 	Catalog  string `json:"catalog,omitempty"`
-	Force    bool   `json:"force,omitempty"` // although it will answer clients that the cluster refuses
+	Force    bool   `json:"force,omitempty"` // accept the hazard exposure, like the parameter force
 	After    string `json:"after,omitempty"` // Connection.Next; the request then only adds further zones
 }
 

@@ -12,7 +12,8 @@ import (
 
 // A propose request contains encoded changes, each preceded by its length in four bytes. The
 // response contains one frame per change: its kind, a length in four bytes, and a record.Result or
-// an error message.
+// an error message. An encoded result has only the start of a long reason, so further frames follow
+// with the whole texts. A client that stops reading before them loses nothing else.
 const (
 	// maxProposeChanges and MaxProposeBody limit a request, which the node decodes before it
 	// proposes. Longer lists are sent in several requests.
@@ -27,6 +28,7 @@ const (
 	frameNotDone             // the change was not applied, and may succeed later
 	frameUnknown             // the change may have been applied
 	frameFailed              // any other error
+	frameReason              // the number of a change in four bytes, and the reason of its result
 )
 
 // maxErrorText is the maximum length in bytes of an error message in a frame.
@@ -95,7 +97,38 @@ func AppendResultFrames(dst []byte, n int, results []record.Result, err error) [
 		// The length follows the byte of the kind, and counts neither that byte nor itself.
 		binary.BigEndian.PutUint32(dst[start+1:], uint32(len(dst)-start-1-frameLengthSize))
 	}
+	return appendLongReasons(dst, results)
+}
+
+// changeNumberSize is the size in bytes of the number of a change in a frameReason.
+const changeNumberSize = 4
+
+// appendLongReasons appends a frame for each result whose reason exceeds [record.MaxReason].
+func appendLongReasons(dst []byte, results []record.Result) []byte {
+	for i, res := range results {
+		if len(res.Reason) <= record.MaxReason {
+			continue
+		}
+
+		reason := record.Shorten(res.Reason, MaxProposeBody-changeNumberSize)
+		dst = binary.BigEndian.AppendUint32(append(dst, frameReason), uint32(changeNumberSize+len(reason)))
+		dst = append(binary.BigEndian.AppendUint32(dst, uint32(i)), reason...)
+	}
 	return dst
+}
+
+// readLongReasons completes the reasons of results from the rest of a response. After an interruption,
+// they stay short.
+func readLongReasons(r io.Reader, results []record.Result) {
+	for {
+		kind, body, err := readResultFrame(r)
+		if err != nil || kind != frameReason || len(body) < changeNumberSize {
+			return
+		}
+		if i := binary.BigEndian.Uint32(body); uint64(i) < uint64(len(results)) {
+			results[i].Reason = string(body[changeNumberSize:])
+		}
+	}
 }
 
 // readResultFrames reads the frames for n changes. It returns the results of the first changes and
@@ -121,6 +154,8 @@ func readResultFrames(r io.Reader, n int) ([]record.Result, error) {
 			failure = frameError(kind, string(body))
 		}
 	}
+
+	readLongReasons(r, results)
 	return results, failure
 }
 

@@ -22,7 +22,7 @@ func (e *RefusedError) Error() string { return e.Text }
 // with the parameter owner=NAME. With force=1, it overrides owners and guards, but not for a token.
 const (
 	CodePreconditionFailed = "precondition_failed" // the records do not meet a Precondition
-	CodeOverrideRequired   = "override_required"   // their owner or a guard of the zone protects the records
+	CodeOverrideRequired   = "override_required"   // an owner or a guard protects the records, or the change needs consent
 )
 
 // As lets [errors.As] find a [*RefusedError] if the status is 4xx.

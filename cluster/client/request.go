@@ -78,6 +78,9 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if a.request != "" {
 		req.Header.Set(RequestHeader, a.request)
 	}
+	if accepted := operator.AcceptedHazards(ctx); len(accepted) > 0 {
+		req.Header.Set(operator.ConsentHeader, operator.FormatHazards(accepted))
+	}
 	if operator.IsZoneFile(ctx) {
 		req.Header.Set(operator.ZoneFileHeader, "1")
 	}
@@ -99,6 +102,7 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	a.unavailable = resp.StatusCode == http.StatusServiceUnavailable || isUnknown
 	a.settled = a.request != "" && resp.Header.Get(RequestHeader) == a.request
 
+	operator.HarmsOf(ctx).ReadHeader(resp.Header)
 	if resp.StatusCode/100 != 2 {
 		defer resp.Body.Close()
 		return nil, readError(resp)

@@ -124,12 +124,12 @@ var (
 	v1Rules = getJSON[[]access.Rule]("/v1/rules", readRole, "access rules",
 		query{{"level", "ignored; commands of release 1.6.0 send it"}})
 	v1AddRule = postJSON[access.Rule, Changed]("/v1/rules", "add an access rule",
-		query{parameters.ForceRule, timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
+		query{parameters.RuleConsent, timeoutParam}).oneChange("`eider acl list` shows the number of the rule")
 	v1RemoveRule = postJSON[NoBody, Changed]("/v1/rules/remove", "remove an access rule",
 		query{
 			{"id", "ID of the rule"},
 			{"zone", "remove only this zone from the rule"},
-			parameters.ExpectedRule, parameters.ForceRemoval, timeoutParam,
+			parameters.ExpectedRule, parameters.RuleConsent, timeoutParam,
 		},
 	).oneChange("")
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"net/netip"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -18,6 +19,7 @@ type adviser struct {
 	access       *access.Cache
 	store        *store.Store
 	activeConfig func() *activeConfig
+	isNode       func(netip.AddrPort) bool // see hazard.Side
 
 	credentials tokens.Store // read-only, for conditions
 }
@@ -31,7 +33,9 @@ func (a *adviser) rulesOf(to destination) *access.Cache {
 }
 
 func (a *adviser) adviceState(view *store.View) advice.State {
-	return advice.State{View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view)}
+	return advice.State{
+		View: view, Access: a.access, Secret: a.secret, ListTokens: a.credentials.List, Proxies: a.proxiesIn(view), IsNode: a.isNode,
+	}
 }
 
 // proxiesIn returns the proxies of this node under the settings in a view, which may not be active yet.
@@ -54,10 +58,10 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 			continue
 		}
 
-		view := to.view()
-		watched[i] = advice.Before(view, rules, &changes[i])
-		watched[i].Proxies = a.proxiesIn(view)
-		view.Close()
+		state := a.adviceState(to.view())
+		state.Access = rules
+		watched[i] = advice.Before(state, &changes[i])
+		state.View.Close()
 	}
 
 	return func(results []record.Result) {

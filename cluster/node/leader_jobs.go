@@ -8,6 +8,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/autorecords/leases"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/scheduling"
@@ -98,7 +99,9 @@ func (u *unconfirmedChanges) lead(term context.Context) {
 			continue
 		}
 
-		undone, err := u.admin.UndoOverdueChanges(term, agreed)
+		// The undo returns to a state that the author has asked for, even if a new secondary then loses its zone.
+		// It publishes nothing, though: after such a refusal, the change stays pending.
+		undone, err := u.admin.UndoOverdueChanges(operator.WithConsent(term, operator.Secondary), agreed)
 		if len(undone) > 0 {
 			u.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}

@@ -114,7 +114,7 @@ func (n *Node) newQueryServer() (*server.Server, error) {
 func (n *Node) newCatalogFollower() *catalog.Follower {
 	return catalog.New(catalog.Options{
 		View:        func() catalog.View { return n.store.View() },
-		Propose:     n.proposer.Propose,
+		Propose:     n.proposer.proposeForPrimary,
 		Leading:     n.leadsOnline,
 		Secondaries: n.moves.CountSecondaries,
 		AgreedTime:  n.clock.Time,
@@ -219,7 +219,7 @@ func (n *Node) metricsSources() metrics.Sources {
 // newTransfersIn returns the component that transfers secondary zones while this node is the leader.
 func (n *Node) newTransfersIn() *secondary.Refresher {
 	return secondary.New(secondary.Options{
-		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.Propose,
+		View: func() secondary.View { return n.store.View() }, Access: n.access, Propose: n.proposer.proposeForPrimary,
 		Leading: n.leadsOnline, ExpiredSet: n.dns.SetExpiredSet, Memory: n.activeConfig().config.Limits.RefreshMemory,
 		Roots: secondary.RootsIn(n.settings.Config.PrimaryCAFile), Sources: n.settings.Node.SourceAddrs,
 		SendToLeader: n.raft.sendToLeader, Validator: n.validator, AgreedTime: n.clock.Time, Log: n.log,

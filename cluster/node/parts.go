@@ -233,18 +233,23 @@ func (n *Node) constructWritePath() {
 		access:       n.access,
 		store:        n.store,
 		activeConfig: n.activeConfig,
+		isNode:       n.directory.IsMemberAddress,
 		credentials:  tokens.Store{View: func() tokens.Reader { return n.store.View() }},
 	}
 
 	n.writes = &writePath{
-		settings:   n.settings,
-		raft:       n.raft,
-		audit:      n.audit,
-		store:      n.store,
-		clock:      n.clock,
-		validator:  n.validator,
-		adviser:    n.adviser,
-		pools:      pools,
+		settings:  n.settings,
+		raft:      n.raft,
+		audit:     n.audit,
+		store:     n.store,
+		clock:     n.clock,
+		validator: n.validator,
+		adviser:   n.adviser,
+		pools:     pools,
+		gate: &gate{
+			store: n.store, access: n.access, clock: n.clock, audit: n.audit,
+			catchUp: n.barrier.catchUpForEdit, isNode: n.directory.IsMemberAddress,
+		},
 		signatures: &soaSignatureCheck{log: n.log},
 	}
 	n.proposer = &deferredProposer{raft: n.raft, writes: n.writes}

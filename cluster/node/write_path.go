@@ -47,6 +47,7 @@ type writePath struct {
 	validator  *validation.Validator
 	adviser    *adviser
 	pools      *poolGuard
+	gate       *gate
 	signatures *soaSignatureCheck
 }
 
@@ -57,7 +58,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 
 	completed, results, err := w.completeAndApply(ctx, to, changes)
 
-	// 6. Findings, warnings, the audit log and NOTIFY. They also follow an error: the audit log records
+	// 7. Findings, warnings, the audit log and NOTIFY. They also follow an error: the audit log records
 	// failed attempts, and the first changes may have been applied.
 	results = withAllZones(to.view, completed, results)
 	results = addWarnings(operator.CorrectedReasons(results))
@@ -91,8 +92,8 @@ func (w *writePath) completeAndApply(
 	refuseAtDHCPNames(ctx, to, completed, refused)
 	w.refuseRemovedHosts(ctx, to, completed, refused)
 
-	// 4. and 5. DNSSEC validation, and the commit.
-	results, err = to.applyUnlessRefused(ctx, completed, refused)
+	// 4. to 6. The gate, DNSSEC validation, and the commit.
+	results, err = w.gate.apply(ctx, to, completed, refused)
 	return completed, results, err
 }
 

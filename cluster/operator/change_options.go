@@ -59,13 +59,21 @@ func (o *ChangeOptions) SetForce(text string) error {
 		// Both are overridden.
 	default:
 		o.Force = false
-		return fmt.Errorf("%s: invalid value %q; use owner, guard, or 1 for both", forceKey, phrase.Truncate(text))
+		return fmt.Errorf("%s: invalid value %q; use owner, guard, 1 for both, or the hazard that a refusal names",
+			forceKey, phrase.Truncate(text))
 	}
 	return nil
 }
 
-// AddForce is SetForce for an option that may be repeated: force=owner and force=guard add up.
+// AddForce is SetForce for an option that may be repeated: force=owner and force=guard add up. It skips
+// the names of hazards, which override nothing; see [ParseHazards].
 func (o *ChangeOptions) AddForce(text string) error {
+	names := slices.DeleteFunc(strings.Split(text, ","), isHazard)
+	if len(names) == 0 {
+		return nil
+	}
+	text = strings.Join(names, ",")
+
 	earlier := o.Overrides()
 	err := o.SetForce(text)
 	if earlier != 0 && earlier != o.Overrides() {

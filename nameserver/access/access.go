@@ -114,6 +114,7 @@ type Snapshot struct {
 	keys              map[record.Name]*tsig.Key
 	undecryptableKeys map[record.Name]struct{} // keys that this node cannot decrypt
 	list              []*Rule                  // in the order of their IDs
+	dormant           []*Rule                  // the stored form of the rules that have dormant zones
 	rules             map[record.Name]*ruleSet // by apex in lower case
 	queryRules        map[string]*ruleSet      // rules for queries, by apex key
 	hasMemberRules    bool                     // at least one rule has Rule.Members
@@ -240,6 +241,13 @@ func (s *Snapshot) RulesNaming(zone record.Name, op Operation) (out []Rule) {
 		}
 	}
 	return out
+}
+
+// SinglesOut reports whether a rule applies to a zone, but not to all others: it names the zone, or it is
+// for every zone, but limited to names in this one.
+func (s *Snapshot) SinglesOut(zone record.Name) bool {
+	isLimitedToZone := func(r *Rule) bool { return r.Name != "" && r.Match != MatchLabel && r.appliesToZone(zone) }
+	return s.rules[zone.Lower()] != nil || slices.ContainsFunc(s.rules[EveryZone].list(), isLimitedToZone)
 }
 
 // RulesFor returns the rules that allow op for a client, in the order of their IDs.

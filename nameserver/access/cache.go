@@ -133,12 +133,37 @@ func decodeEffectiveRule(slot int, value []byte) *Rule {
 	return &r
 }
 
+// RuleAt returns the rule in a setting. It returns nil for a free slot, and for a setting that is no rule.
+func RuleAt(view Reader, id record.Setting) *Rule {
+	if !record.IsRuleSetting(id) || view.Setting(id) == nil {
+		return nil
+	}
+	return decodeEffectiveRule(int(id-record.SettingRules), view.Setting(id))
+}
+
+// With returns the rules of a private copy of the state, which differs from the state of s in some
+// settings. Its keys are those of s. A shared [Cache] must never see such a copy, since another change
+// may get the same counter.
+func (s *Snapshot) With(before, after Reader, changed []record.Setting) *Snapshot {
+	if !slices.ContainsFunc(changed, record.IsRuleSetting) {
+		return s
+	}
+
+	var removed, added []*Rule
+	for _, id := range changed {
+		removed = append(removed, RuleAt(before, id))
+		added = append(added, RuleAt(after, id))
+	}
+	return s.withRules(removed, added)
+}
+
 // newSnapshot returns a Snapshot without keys. It skips rules that are nil.
 func newSnapshot(rules []*Rule) *Snapshot { return new(Snapshot).withRules(nil, rules) }
 
 // withRules returns a copy of s without some rules, and with others. The zones that none of them names
 // share their sets with s.
 func (s *Snapshot) withRules(removed, added []*Rule) *Snapshot {
+	dormant := replaceDormantRules(s.dormant, removed, added)
 	added = effectiveParts(added...)
 	isRemoved := map[int]bool{}
 	addedTo := map[record.Name][]*Rule{} // has all changed zones, in lower case
@@ -160,7 +185,7 @@ func (s *Snapshot) withRules(removed, added []*Rule) *Snapshot {
 		return rules
 	}
 
-	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys, list: merge(s.list, added)}
+	next := &Snapshot{keys: s.keys, undecryptableKeys: s.undecryptableKeys, list: merge(s.list, added), dormant: dormant}
 	next.hasOwnRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Own })
 	next.hasMemberRules = slices.ContainsFunc(next.list, func(r *Rule) bool { return r.Members })
 

@@ -17,7 +17,7 @@ func TestUpdatedSnapshotEqualsNewOne(t *testing.T) {
 	f := newFixture(t)
 	cache := NewCache(f.Secret)
 	random := rand.New(rand.NewPCG(testenv.Seed(1), 0))
-	ctx := AllowWidening(t.Context())
+	ctx := t.Context()
 	name := func(prefix string) string { return fmt.Sprintf("%s%d.test.", prefix, random.IntN(5)) }
 	isSameRule := func(a, b *Rule) bool { return assert.ObjectsAreEqual(a, b) }
 

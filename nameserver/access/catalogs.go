@@ -1,7 +1,6 @@
 package access
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -114,22 +113,6 @@ func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
 		}
 	}
 	return false
-}
-
-type overrideKey struct{}
-
-// WithOverride returns a context in which an Editor may restrict the queries of a zone that
-// secondaries get as a member of a catalog.
-func WithOverride(ctx context.Context) context.Context {
-	return context.WithValue(ctx, overrideKey{}, true)
-}
-
-// propose proposes changes, with the override of ctx.
-func (e *Editor) propose(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	for i := 0; i < len(changes) && ctx.Value(overrideKey{}) != nil; i++ {
-		changes[i].Ops = append(slices.Clip(changes[i].Ops), record.OverrideAllOp())
-	}
-	return e.Propose(ctx, changes)
 }
 
 // TransferRules returns the rules by which a secondary can transfer a whole zone, including those for

@@ -15,6 +15,11 @@ func (s *Snapshot) IsClosed(zone record.Name) bool {
 	return guarded && !admitAll(&Rule{}, rules)
 }
 
+// HasQueryRules reports whether a zone has a rule for queries, even one that admits all clients.
+func (s *Snapshot) HasQueryRules(zone record.Name) bool {
+	return s.queryRules[string(zone.Key())] != nil
+}
+
 // isClosedTo reports whether a client has no way to read the records of others in a closed zone.
 func (s *Snapshot) isClosedTo(client Client, zone record.Name) bool {
 	if !s.IsClosed(zone) || s.MayQuery(client, zone.Key()) {

@@ -41,6 +41,11 @@ func shopFixture(t *testing.T, rules ...string) *fixture {
 	return f
 }
 
+// ruleFor returns the JSON of a rule for a zone and an operation, with further members.
+func ruleFor(zone, operation, members string) string {
+	return fmt.Sprintf(`{"zone":%q,"allow":[%q],%s}`, zone, operation, members)
+}
+
 // storedRules returns the values of the rules in the order of their IDs.
 func (f *fixture) storedRules() (values []string) {
 	view := f.store.View()

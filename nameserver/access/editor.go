@@ -47,20 +47,15 @@ type NotFoundError struct{ What string }
 
 func (e *NotFoundError) Error() string { return "not found: " + e.What }
 
-// edit proposes the writes of build to keys and rules. Without AllowWidening, they must pass CheckWidening.
+// edit proposes the writes of build to keys and rules.
 func (e *Editor) edit(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {
 	cluster := settinglist.Cluster{
 		View:    func() settinglist.View { return e.View() },
-		Propose: e.propose,
+		Propose: e.Propose,
 		CatchUp: e.CatchUp,
 		Queue:   &e.queue,
 	}
-	return keyList.Update(ctx, cluster, func(edit *settinglist.Edit) error {
-		if err := build(edit); err != nil || ctx.Value(wideningKey{}) != nil {
-			return err
-		}
-		return CheckWidening(edit.Before().(View), edit)
-	})
+	return keyList.Update(ctx, cluster, build)
 }
 
 // editStep is a part of an edit. It is called again if another change comes first.
@@ -503,9 +498,6 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 		} else {
 			addRule(edit, r)
 		}
-	}
-	if err := checkLimitsStay(view, edit); err != nil {
-		return record.Change{}, err
 	}
 
 	edit.SkipUnchanged()

@@ -2,6 +2,7 @@ package view
 
 import (
 	"bytes"
+	"encoding/binary"
 	"iter"
 
 	"github.com/eider-dns/eider/store/internal/btree"
@@ -61,6 +62,15 @@ func (v *View) ChangedAnnotations(before *View, t record.Type) iter.Seq[[]byte] 
 			})
 		}
 	}
+}
+
+// ChangedSettings returns the settings of the cluster whose values differ from those in before.
+func (v *View) ChangedSettings(before *View) (ids []record.Setting) {
+	v.diffPrefix(before, []byte{keyformat.Setting}, func(key, _, _ []byte) bool {
+		ids = append(ids, record.Setting(binary.BigEndian.Uint16(key[1:])))
+		return true
+	})
+	return ids
 }
 
 // diffPrefix calls fn for the keys with a prefix whose values differ, until it returns false.

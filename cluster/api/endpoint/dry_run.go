@@ -31,16 +31,29 @@ func (c *Call) DryRun(view store.Reader, pre []record.Precondition, attempt Atte
 	var e *Error
 	if errors.As(err, &e) && e.code == codeOverrideRequired && !c.hidesOverrides(view) {
 		e.overrides = out.Overrides
-		options.Force = true
-		options.ForceOnly = 0
-		if res, forced, err := c.attemptOn(view, options, attempt); err == nil && res.Status != record.Refused {
+		if forced, ok := c.forcedAttempt(view, options, attempt); ok {
 			e.preview = &forced
+			e.overrides = appendOverrides(e.overrides, forced.Overrides...) // a hazard hides the owners and guards
 		}
 	}
 	if err == nil {
 		c.setPreviewETag(out.Diff)
 	}
 	return out, err
+}
+
+// forcedAttempt is attemptOn with all overrides, and with consent to the harms that were refused so far.
+// ok is false if the attempt still fails.
+func (c *Call) forcedAttempt(view store.Reader, options operator.ChangeOptions, attempt Attempt) (out ChangeResult, ok bool) {
+	original := c.R
+	defer func() { c.R = original }()
+	ctx := original.Context()
+	c.R = original.WithContext(operator.WithConsent(ctx, operator.HarmsOf(ctx).RefusedHazards()...))
+
+	options.Force = true
+	options.ForceOnly = 0
+	res, out, err := c.attemptOn(view, options, attempt)
+	return out, err == nil && res.Status != record.Refused
 }
 
 // attemptOn runs an attempt on a new preview, and describes its outcome.
@@ -67,7 +80,7 @@ func (c *Call) attemptOn(view store.Reader, options operator.ChangeOptions, atte
 	out.Index = view.Index()
 	out.Report = run.Report()
 	out.Warnings = appendNewWarnings(out.Warnings, c.Warnings())
-	out.Overrides = withoutCommands(out.Overrides)
+	out.Overrides = append(withoutCommands(out.Overrides), overridesOf(operator.HarmsOf(c.R.Context()).Accepted())...)
 	return res, out, nil
 }
 

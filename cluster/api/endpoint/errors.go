@@ -28,7 +28,7 @@ type Error struct {
 	field      string            // the parameter or member that is wrong; may be empty
 	cause      record.Cause      // of a refusal with status 412
 	problems   Problems          // details, with their positions as members
-	overrides  []dryrun.Override // the owners and guards that refuse a change
+	overrides  []dryrun.Override // the owners, guards and harms that refuse a change
 	preview    *ChangeResult     // in a dry run: the result if these are overridden
 	NeedsCode  bool              // the sign-in requires a code of the second factor
 	RetryAfter int               // seconds, with status 429 or 503; 0: one second
@@ -115,8 +115,8 @@ type ErrorBody struct {
 	Error  string        `json:"error"`
 	Errors []string      `json:"errors,omitempty"` // each with its position in the body, such as ops[2]
 	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
-	// With 409: a guard of the zone or the owner of a record rejected the change; users can
-	// override it with force=1.
+	// With 409: a guard of the zone, the owner of a record or a hazard rejected the change; the
+	// parameter force takes the kinds of the overrides.
 	Rule bool `json:"rule,omitempty"`
 	Code bool `json:"code,omitempty"` // a code of the second factor is required, or the code was wrong
 
@@ -125,7 +125,7 @@ type ErrorBody struct {
 	Field     string    `json:"field,omitempty"`      // the parameter or member that is wrong, if known
 	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
 
-	Overrides []dryrun.Override `json:"overrides,omitempty"` // with rule: all owners and guards in the way
+	Overrides []dryrun.Override `json:"overrides,omitempty"` // with rule: all owners, guards and harms in the way
 	Preview   *ChangeResult     `json:"preview,omitempty"`   // with rule and dry_run: the result if they are overridden
 }
 
@@ -237,10 +237,6 @@ func AccessError(err error) error {
 	}
 	if errors.Is(err, access.ErrOtherRule) {
 		return Errorf(http.StatusPreconditionFailed, "%v", err)
-	}
-	if widening, ok := errors.AsType[*access.WideningError](err); ok {
-		override := dryrun.Override{Kind: "access", Subject: dryrun.Subject{Zone: widening.Zone.String()}, Text: widening.Effect}
-		return &Error{Status: http.StatusConflict, Text: err.Error(), code: codeOverrideRequired, overrides: []dryrun.Override{override}}
 	}
 	return KeyError(err)
 }

@@ -122,6 +122,11 @@ func (r *Route) Check(req *http.Request) error {
 		}
 	}
 
+	if slices.Contains(r.Query, parameters.Consent) {
+		if _, err := operator.ParseChangeOptions(url.Values{ForceParam: query[ForceParam]}); err != nil {
+			return Invalidf("%v; nothing was changed", err)
+		}
+	}
 	return r.checkWait(query, isStrict)
 }
 
@@ -195,8 +200,9 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 		return ChangeError(err)
 	}
 
+	ctx := callContext(req, caller)
 	err := r.handleOnce(&Call{
-		Env: env, W: w, R: req.WithContext(callContext(req, caller)), Received: req, Caller: caller,
+		Env: env, W: w, R: req.WithContext(ctx), Received: req, Caller: caller,
 		bodyHash: sha256.New(), ReleaseSlot: releaseSlot, Route: r, bodyLimit: r.BodyLimit(maxBody),
 	})
 	if err == nil || errors.Is(err, errResponseSent) {
@@ -212,7 +218,10 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 	if invalid := caller.Verify(); invalid != nil {
 		return ChangeError(invalid)
 	}
-	return err
+
+	harms := operator.HarmsOf(ctx)
+	harms.WriteHeader(w.Header())
+	return withRefusedHarms(err, harms)
 }
 
 // variantCheck returns an error if a zone has no variant for a view.

@@ -21,7 +21,12 @@ import (
 // access rules and other zones.
 func callContext(req *http.Request, caller operator.Caller) context.Context {
 	ctx := operator.WithCaller(req.Context(), caller)
-	if isEiderAPI(req) && req.Method != http.MethodGet && caller.Role == callers.Admin {
+	if req.Method == http.MethodGet {
+		return ctx
+	}
+
+	ctx = withConsentOf(ctx, req)
+	if isEiderAPI(req) && caller.Role == callers.Admin {
 		return operator.WithWarnings(ctx)
 	}
 	return ctx
@@ -32,13 +37,18 @@ func callContext(req *http.Request, caller operator.Caller) context.Context {
 func (c *Call) changesAudience(ops []record.Op) bool {
 	return !isEiderAPI(c.R) && c.Caller.Role == callers.Admin && slices.ContainsFunc(ops, func(op record.Op) bool {
 		isAboutSecondaries := op.IsZoneSetting(record.ZoneMember) || op.IsZoneSetting(record.ZoneNotify)
-		return isAboutSecondaries || op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete
+		isRule := op.Kind == record.OpSetting && record.IsRuleSetting(op.Type)
+		isAboutZone := op.Kind == record.OpZoneCreate || op.Kind == record.OpZoneDelete
+		return isAboutSecondaries || isRule || isAboutZone
 	})
 }
 
 // audienceCodes are the codes of the warnings that these changes return. Clients of the PowerDNS API
 // complete a zone in further requests, so the steps that remain for it would be noise.
-var audienceCodes = []string{"existing_rules", "leaves_secondaries", "not_transferred", "secondary_incomplete", "other"}
+var audienceCodes = []string{
+	"existing_rules", "rules_dropped", "leaves_secondaries", "not_transferred", "secondary_incomplete", "other",
+	string(operator.Exposure), string(operator.Secondary),
+}
 
 // writeAudienceWarnings is WriteWarnings for such a change.
 func (c *Call) writeAudienceWarnings() {
@@ -110,6 +120,7 @@ func (c *Call) PreviewInSandbox(action func(*Call) error) error {
 
 	out := c.PreviewResult(view, record.Result{Status: record.OK}, []history.ChangeEntry{})
 	out.Warnings = c.Warnings()
+	out.Overrides = overridesOf(operator.HarmsOf(c.R.Context()).Accepted())
 	out.Events = timeline.Previewed(after, view.Index(), c.Caller.Role)
 	return c.WriteJSON(http.StatusOK, out)
 }

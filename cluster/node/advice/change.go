@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/zones/hazard"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
-	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
@@ -18,10 +18,10 @@ import (
 func Concerns(c *record.Change) bool {
 	return slices.ContainsFunc(c.Ops, func(op record.Op) bool {
 		switch op.Kind {
-		case record.OpZoneCreate, record.OpZoneDelete, record.OpZoneSetting:
+		case record.OpZoneDelete, record.OpZoneSetting:
 			return true
 		default:
-			changesAccess := isRuleOp(&op) || isIdentityOp(&op)
+			changesAccess := isRuleOp(&op) || isIdentityOp(&op) || hazard.ArrivingZone(&op) != ""
 			return changesAccess || isConfigOp(&op) || removesView(&op)
 		}
 	})
@@ -43,14 +43,18 @@ type Change struct {
 	followed     []membership // of zones that a catalog of another server has created
 	removedViews []string
 	connected    []notify.Connection // only read if the change can remove their parts
+
+	privateCopies []privateCopies
+	dormant       []dormantGrants
 }
 
 // ruleChange is an access rule before and after a change; nil if it does not exist.
 type ruleChange struct{ was, is *access.Rule }
 
-// Before reads the state before a change. The view may be closed afterwards.
-func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
-	out := &Change{ops: c.Ops}
+// Before reads the state before a change. Its view may be closed afterwards.
+func Before(s State, c *record.Change) *Change {
+	view := s.View
+	out := &Change{Proxies: s.Proxies, ops: c.Ops}
 	for i := range c.Ops {
 		switch op := &c.Ops[i]; {
 		case isIdentityOp(op):
@@ -71,8 +75,10 @@ func Before(view *store.View, rules *access.Cache, c *record.Change) *Change {
 		out.noteOrigin(view, &c.Ops[i])
 	}
 	if out.mayRemoveParts(view) {
-		out.connected = notify.Connections(view, rules.At(view).Rules())
+		out.connected = notify.Connections(view, s.Rules())
 	}
+	out.notePrivateCopies(s)
+	out.noteDormantGrants(s)
 	return out
 }
 
@@ -98,6 +104,8 @@ func (c *Change) Warn(ctx context.Context, s State, status record.Status) {
 	c.warnLostParts(ctx, s)
 	c.warnWithdrawals(ctx, s)
 	c.warnCatalogMembers(ctx, s)
+	c.warnOutdatedRestrictions(ctx)
+	c.warnDroppedGrants(ctx, s)
 	c.warnDetachedZones(ctx, s)
 	c.warnLostViews(ctx, s)
 	c.hintJournalLimits(ctx, s)
@@ -174,16 +182,18 @@ func sharesAddress(a, b *access.Rule) bool {
 }
 
 // warnClosedTransfers warns if a new rule without a view lets secondaries copy zones that restrict queries.
+// It omits the zones with known secondaries, for which the gate of the node has required consent.
 func warnClosedTransfers(ctx context.Context, s State, added *access.Rule) {
 	if added.Allow&(access.Transfer|access.Query) != access.Transfer || added.AltersTransfers() {
 		return
 	}
 
+	side := s.side()
 	closed := map[string]bool{}
 	for _, r := range s.Rules() {
 		for _, zone := range r.Apexes() {
 			isCovered := r.Allow&access.Query != 0 && (added.Zone == access.EveryZone || added.NamesZone(zone))
-			if isCovered && s.hasZone(zone) {
+			if isCovered && s.hasZone(zone) && len(side.Secondaries(zone)) == 0 {
 				closed[zone.Lower().String()] = true
 			}
 		}

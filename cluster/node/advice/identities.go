@@ -18,14 +18,13 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// warnAddedIdentity warns of access rules that named a token or user before it was created. A restore
-// can leave such rules, and so could the removal of a credential by an earlier release.
-func warnAddedIdentity(ctx context.Context, s State, who access.Client, role callers.Role) {
-	effect := "will apply to it"
+// warnAddedToken warns of access rules that name a new token, but do not limit its role. The gate of the
+// node guards the rules that would apply to a new token or user.
+func warnAddedToken(ctx context.Context, s State, name string, role callers.Role) {
 	if role != callers.Rules {
-		effect = "will not limit the role " + string(role)
+		warnRulesOf(ctx, s, access.Client{Token: name},
+			"already existed and will not limit the role "+string(role)+"; `eider acl list` shows them")
 	}
-	warnRulesOf(ctx, s, who, "already existed and "+effect+"; `eider acl list` shows them")
 }
 
 // warnRemovedIdentity warns of the records that a removed key, token or user leaves to a
@@ -99,10 +98,9 @@ func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange) {
 	case c.was == c.is:
 	case c.is.Name == "":
 		warnRemovedIdentity(ctx, s, c.client(c.was.Name))
-	case c.list == record.SettingKeys:
-	case c.was.Name != c.is.Name:
-		warnAddedIdentity(ctx, s.without(rules), c.client(c.is.Name), c.is.Role)
-	case c.list == record.SettingUser:
+	case c.list == record.SettingToken && c.was.Name != c.is.Name:
+		warnAddedToken(ctx, s.without(rules), c.is.Name, c.is.Role)
+	case c.list == record.SettingUser && c.was.Name == c.is.Name:
 		warnChangedRole(ctx, s, c.is.Name, c.is.Role)
 	}
 }

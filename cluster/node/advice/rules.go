@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator/callers"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
@@ -39,8 +40,6 @@ func warnAddedRule(ctx context.Context, s State, added *access.Rule) {
 	for _, zone := range added.Apexes() {
 		if !s.hasZone(zone) {
 			missing = append(missing, zone.String())
-		} else if added.Own {
-			warnLimitedTargets(ctx, s, zone)
 		}
 	}
 	switch {
@@ -124,11 +123,11 @@ func warnLimitedTargets(ctx context.Context, s State, apex record.Name) {
 // returns "" if the rule has none.
 func Unmatchable(s State, r *access.Rule) string {
 	for _, zone := range r.Apexes() {
-		if mistake := zoneMistake(zone); mistake != "" && !s.hasZone(zone) {
+		if mistake := zoneload.ZoneMistake(zone); mistake != "" && !s.hasZone(zone) {
 			return fmt.Sprintf("rule %d (%s) names a zone that it cannot match: %s", r.ID, strings.Join(r.Allow.Names(), ","), mistake)
 		}
 	}
-	if mistake := unconverted(r.Name); mistake != "" && !s.hasRecords(r.Name) {
+	if mistake := zoneload.Unconverted(r.Name); mistake != "" && !s.hasRecords(r.Name) {
 		return fmt.Sprintf("rule %d is limited to a name that it cannot match: %s", r.ID, mistake)
 	}
 	return ""

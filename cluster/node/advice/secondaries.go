@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -14,19 +13,17 @@ import (
 // membership is the catalog that listed a zone before a change.
 type membership struct{ apex, catalog record.Name }
 
-// mayRemoveParts reports whether the change can take a part from a connected secondary.
+// mayRemoveParts reports whether the change can take the NOTIFY target or the feed from a connected
+// secondary. The gate of the node guards its rule.
 func (c *Change) mayRemoveParts(before *store.View) bool {
 	hadKey := func(l notifyList) bool {
 		return slices.ContainsFunc(l.targets, func(to notify.Target) bool { return to.Key != "" })
 	}
-	allowedTransfers := func(r ruleChange) bool { return r.was != nil && r.was.Allow&access.Transfer != 0 }
 	changesFeed := func(op record.Op) bool {
 		return op.IsZoneSetting(record.ZoneFeed) &&
 			record.Feed(before.ZoneSetting(op.Name, record.ZoneFeed)).Notifies()
 	}
-	return slices.ContainsFunc(c.notified, hadKey) ||
-		slices.ContainsFunc(c.rules, allowedTransfers) ||
-		slices.ContainsFunc(c.ops, changesFeed)
+	return slices.ContainsFunc(c.notified, hadKey) || slices.ContainsFunc(c.ops, changesFeed)
 }
 
 // warnLostParts warns of the connected secondaries that the change leaves incomplete.
@@ -46,7 +43,8 @@ func (c *Change) warnLostParts(ctx context.Context, s State) {
 	}
 }
 
-// warnWithdrawals names the secondaries that delete a zone, since it has left their catalog.
+// warnWithdrawals names the secondaries that delete a zone, since it has left their catalog and joined no
+// other. A move is a matter for the gate of the node.
 func (c *Change) warnWithdrawals(ctx context.Context, s State) {
 	if len(c.members) == 0 {
 		return
@@ -54,8 +52,10 @@ func (c *Change) warnWithdrawals(ctx context.Context, s State) {
 
 	connections := notify.Connections(s.View, s.Rules())
 	for _, was := range c.members {
-		now, _ := record.DecodeMember(s.View.ZoneSetting(was.apex, record.ZoneMember)) // without the setting, Catalog is empty
-		if losing := notify.Withdrawn(s.View, connections, was.catalog, now.Catalog); len(losing) > 0 {
+		if s.View.ZoneSetting(was.apex, record.ZoneMember) != nil {
+			continue
+		}
+		if losing := notify.Withdrawn(s.View, connections, was.catalog, ""); len(losing) > 0 {
 			code("leaves_secondaries").in(was.apex).warnf(ctx,
 				"%s leaves the catalog %s, so these secondaries delete it: %s", was.apex, was.catalog, listSome(losing))
 		}

@@ -1,12 +1,14 @@
 package advice
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
+	"github.com/eider-dns/eider/cluster/zones/hazard"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/gss"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
@@ -23,6 +25,7 @@ type State struct {
 	// ListTokens returns the tokens of the cluster.
 	ListTokens func() ([]tokens.Token, error)
 	Proxies    Proxies
+	IsNode     func(netip.AddrPort) bool // see hazard.Side
 
 	ignoredRules []ruleChange // see without
 }
@@ -42,6 +45,11 @@ func (s State) Rules() []*access.Rule {
 	return slices.DeleteFunc(slices.Clone(rules), func(r *access.Rule) bool {
 		return slices.ContainsFunc(s.ignoredRules, func(c ruleChange) bool { return c.is != nil && c.is.ID == r.ID })
 	})
+}
+
+// side returns the state in the form that knows the secondaries of each zone.
+func (s State) side() *hazard.Side {
+	return &hazard.Side{State: s.View, Rules: s.Access.At(s.View), IsNode: s.IsNode}
 }
 
 func (s State) tokens() []tokens.Token {

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/autorecords/reverse"
+	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/tsig"
@@ -64,7 +65,7 @@ func warnChangedZones(ctx context.Context, s State, ops []record.Op, status reco
 
 func warnNewZone(ctx context.Context, s State, create *record.Op) {
 	apex := create.Name
-	if mistake := zoneMistake(apex); mistake != "" {
+	if mistake := zoneload.ZoneMistake(apex); mistake != "" {
 		code("zone_name").in(apex).warnf(ctx, "check the name of the new zone: %s", mistake)
 	}
 	for _, data := range create.Data[min(1, len(create.Data)):] { // the first is the SOA record

@@ -17,7 +17,7 @@ var Change = []route.Parameter{
 	DryRun,
 	{"confirm", "undo the change unless it is confirmed within this time, for example 10m"},
 	{"force", "owner or guard: override only the owners of records, or the guards of zones (users only, not tokens); " +
-		"1: override both, and delete a zone although the parent zone may have a DS record for it"},
+		"1: override both, and delete a zone although the parent zone may have a DS record for it; " + acceptsHazards},
 	{"owner", "owner of the added records, whose records the change may remove: a name, or self for the token or user"},
 	{"expires", "remove the added records after this time, for example 24h or 7d"},
 }
@@ -58,11 +58,10 @@ var RRsets = slices.Concat([]route.Parameter{
 // ExpectedRule is the precondition for the removal or replacement of an access rule.
 var ExpectedRule = route.Parameter{"expect", "the rule as it was listed, in JSON or as in `eider acl list`; 412 if it differs"}
 
-// ForceRule lets a rule restrict the queries of a zone that the secondaries of a catalog serve, and
-// lets it replace one whose removal widens access.
-var ForceRule = route.Parameter{
-	"force", "1: restrict queries although the secondaries of a catalog serve the zone, or replace a rule although that widens access",
-}
+const acceptsHazards = "exposure or secondary: accept that harm, if a refusal names it"
 
-// ForceRemoval lets the removal of a rule widen access.
-var ForceRemoval = route.Parameter{"force", "1: remove the rule although that opens a private zone, or lifts a limit of another rule"}
+// Consent accepts the hazards of a change that overrides no owners and guards.
+var Consent = route.Parameter{"force", acceptsHazards}
+
+// RuleConsent is Consent for the routes at which force=1 also accepts the hazard exposure.
+var RuleConsent = route.Parameter{"force", acceptsHazards + "; 1: the same as exposure"}

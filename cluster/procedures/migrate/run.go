@@ -57,8 +57,7 @@ func (im *Importer) Run(ctx context.Context) (Result, error) {
 	}
 
 	steps := []func(context.Context) error{
-		im.addKeys, im.addKeytab, im.addRules, im.addViews, im.addSecondaries, im.addPrimaries, im.completeSigning, im.follow,
-		im.addDefaults,
+		im.addKeys, im.addKeytab, im.addRules, im.addViews, im.addZones, im.completeSigning, im.follow, im.addDefaults,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -66,6 +65,16 @@ func (im *Importer) Run(ctx context.Context) (Result, error) {
 		}
 	}
 	return im.result, nil
+}
+
+// addZones creates the secondary and the primary zones. A private one keeps the secondaries that it has at
+// the old server: it gets no other NOTIFY targets and catalogs than those of the plan.
+func (im *Importer) addZones(ctx context.Context) error {
+	ctx = operator.WithConsent(ctx, operator.Exposure)
+	if err := im.addSecondaries(ctx); err != nil {
+		return err
+	}
+	return im.addPrimaries(ctx)
 }
 
 func (im *Importer) fail(what string, err error) {

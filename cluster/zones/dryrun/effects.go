@@ -73,9 +73,9 @@ func NewWarning(code string, s Subject, text string) Warning {
 	return w
 }
 
-// Override is an owner or a guard that refuses a change unless it is overridden.
+// Override is an owner, a guard or a harm that refuses a change unless the parameter force names its kind.
 type Override struct {
-	Kind string `json:"kind"` // owner or guard, as in the parameter force; or access, which needs force=1
+	Kind string `json:"kind"` // owner, guard or a hazard such as exposure, as in the parameter force
 	Subject
 	Owner record.OwnerID `json:"owner,omitempty"`
 	Guard string         `json:"guard,omitempty"`

@@ -80,18 +80,26 @@ func Connections(state ConnectionState, rules []*access.Rule) []Connection {
 	allZones, _ := record.AllZonesCatalog(state, state.Setting(record.SettingAllZones))
 
 	byKey := recognizeConnections(state, transferRules, allZones)
-	for _, stored := range connectionList.All(state) {
-		key, keyErr := record.ParseName(stored.Name)
-		zone, zoneErr := record.ParseName(stored.Zone)
-		if keyErr == nil && zoneErr == nil {
-			byKey[key] = Connection{
-				Key: key, Zone: zone, Client: stored.Client, Addrs: stored.Addrs, Members: stored.Members, AllZones: stored.AllZones,
-			}
-		}
+	for _, c := range StoredConnections(state) {
+		byKey[c.Key] = c
 	}
 
 	list := inspectAll(state, transferRules, slices.Collect(maps.Values(byKey)))
 	slices.SortFunc(list, func(a, b Connection) int { return cmp.Compare(a.Key.String(), b.Key.String()) })
+	return list
+}
+
+// StoredConnections returns the stored list of connected secondaries as it is, without a look at their parts.
+func StoredConnections(state access.Reader) (list []Connection) {
+	for _, stored := range connectionList.All(state) {
+		key, keyErr := record.ParseName(stored.Name)
+		zone, zoneErr := record.ParseName(stored.Zone)
+		if keyErr == nil && zoneErr == nil {
+			list = append(list, Connection{
+				Key: key, Zone: zone, Client: stored.Client, Addrs: stored.Addrs, Members: stored.Members, AllZones: stored.AllZones,
+			})
+		}
+	}
 	return list
 }
 

@@ -17,10 +17,11 @@ const (
 
 // Offsets in the header of a message (RFC 1035 section 4.1.1). Each count has two bytes.
 const (
-	flagsAt         = 2 // QR, the opcode in the next four bits, AA, TC and RD
-	rcodeAt         = 3 // in the low four bits
-	questionCountAt = 4
-	answerCountAt   = 6
+	flagsAt          = 2 // QR, the opcode in the next four bits, AA, TC and RD
+	rcodeAt          = 3 // in the low four bits
+	questionCountAt  = 4
+	answerCountAt    = 6
+	authorityCountAt = 8
 )
 
 // Sizes of the fields after a name, in bytes.
@@ -53,6 +54,25 @@ func soaQuery(id uint16, apex record.Name) []byte {
 	binary.BigEndian.PutUint16(b, id)
 	b[questionCountAt+1] = 1
 	return append(append(b, apex...), 0, byte(record.TypeSOA), 0, classIN)
+}
+
+// ixfrQuery returns a request for the changes of a zone since its current serial. The response starts with
+// the SOA record of the server, and over UDP usually has nothing else (RFC 1995 section 2).
+func ixfrQuery(id uint16, zone record.Zone) []byte {
+	b := make([]byte, headerSize)
+	binary.BigEndian.PutUint16(b, id)
+	b[questionCountAt+1] = 1
+	b[authorityCountAt+1] = 1
+	b = append(append(b, zone.Apex...), 0, byte(record.TypeIXFR), 0, classIN)
+
+	// Only the serial of this SOA record matters. Its two names are the root, and its four intervals are 0.
+	soa := binary.BigEndian.AppendUint32([]byte{0, 0}, zone.Serial)
+	soa = append(soa, make([]byte, 4*4)...)
+
+	b = append(b, 0xc0, headerSize, 0, byte(record.TypeSOA), 0, classIN)
+	b = binary.BigEndian.AppendUint32(b, 0) // the TTL
+	b = binary.BigEndian.AppendUint16(b, uint16(len(soa)))
+	return append(b, soa...)
 }
 
 // response is a parsed response.

@@ -170,7 +170,8 @@ func (s *Sender) querySOAWith(ctx context.Context, zone record.Zone, to Target, 
 
 // exchangeFallback repeats a query that was refused over UDP: first over TCP, since Knot answers
 // queries for catalog zones only over TCP, then without a key, since some servers have other rules
-// for unsigned queries.
+// for unsigned queries. The last attempt is a signed request for IXFR: Knot restricts the queries of a
+// private zone only by address, which need not be that of a node.
 func (s *Sender) exchangeFallback(ctx context.Context, zone record.Zone, to Target, key *tsig.Key, status soaStatus) soaStatus {
 	tcp := s.exchange(ctx, "tcp", zone, to, key)
 	if tcp.hasSerial {
@@ -179,6 +180,9 @@ func (s *Sender) exchangeFallback(ctx context.Context, zone record.Zone, to Targ
 	if key != nil {
 		if plain := s.exchange(ctx, "udp", zone, to, nil); plain.hasSerial {
 			return plain
+		}
+		if transfer := s.exchangeMessage(ctx, "udp", zone, to, key, ixfrQuery(uint16(rand.Uint32()), zone)); transfer.hasSerial {
+			return transfer
 		}
 	}
 
@@ -191,6 +195,11 @@ func (s *Sender) exchangeFallback(ctx context.Context, zone record.Zone, to Targ
 
 // exchange sends an SOA query and waits for the response.
 func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone, to Target, key *tsig.Key) soaStatus {
+	return s.exchangeMessage(ctx, network, zone, to, key, soaQuery(uint16(rand.Uint32()), zone.Apex))
+}
+
+// exchangeMessage is exchange for any message whose response starts with the SOA record.
+func (s *Sender) exchangeMessage(ctx context.Context, network string, zone record.Zone, to Target, key *tsig.Key, msg []byte) soaStatus {
 	silent := soaStatus{cause: CauseNoResponse}
 	end := time.Now().Add(statusTimeout)
 	ctx, cancel := context.WithDeadline(ctx, end)
@@ -205,8 +214,7 @@ func (s *Sender) exchange(ctx context.Context, network string, zone record.Zone,
 		_ = conn.SetDeadline(d)
 	}
 
-	id := uint16(rand.Uint32())
-	msg := soaQuery(id, zone.Apex)
+	id := binary.BigEndian.Uint16(msg)
 	var signed *tsig.ResponseVerifier
 	if key != nil {
 		msg, signed = tsig.SignRequest(msg, key, time.Now())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -91,8 +90,10 @@ func (a *attempt) prepareCatalog(ctx context.Context) error {
 		return invalid("catalog", "%v is not a catalog; to create one, run `%s`, or use --all-zones",
 			catalog, suggest.Command("eider zone create %v --ns invalid catalog=producer", catalog))
 	}
-	if err := a.checkMembers(view); err != nil || record.Feed(view.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
-		return err
+
+	a.warnAboutUnequalMembers(view)
+	if record.Feed(view.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
+		return nil
 	}
 	return a.setFeed(ctx, view, record.FeedNotify)
 }
@@ -154,21 +155,11 @@ func feedRules(view store.Reader) record.FeedRules {
 	})
 }
 
-// checkMembers refuses to publish members with rules for queries, and warns of others that the secondary
-// cannot serve as the cluster does. They all stay in the catalog, which other secondaries may follow.
-func (a *attempt) checkMembers(view store.Reader) error {
-	var closed, withViews, followers []record.Name
+// warnAboutUnequalMembers warns of the members that the secondary cannot serve as the cluster does. They
+// all stay in the catalog, which other secondaries may follow.
+func (a *attempt) warnAboutUnequalMembers(view store.Reader) {
+	var withViews, followers []record.Name
 	isMember := func(apex record.Name) bool { return slices.Contains(record.CatalogsOf(view, apex), a.names[0]) }
-	for _, apex := range slices.Sorted(maps.Keys(feedRules(view).Closed)) {
-		if isMember(apex) {
-			closed = append(closed, apex)
-		}
-	}
-	if len(closed) > 0 && !a.force {
-		return invalid("force", "the secondary would answer all clients for members with rules for queries: %s; "+
-			"remove these with `eider zone set ZONE member=`, or restrict the secondary, too, and use --force", nameSome(closed))
-	}
-
 	for zone := range view.Zones() {
 		if hasViews(view, zone) && isMember(zone.Apex) {
 			withViews = append(withViews, zone.Apex)
@@ -185,7 +176,6 @@ func (a *attempt) checkMembers(view store.Reader) error {
 		a.warnings = append(a.warnings,
 			"the secondary is a primary of these members, so keep their configuration there: "+nameSome(followers))
 	}
-	return nil
 }
 
 // warnAboutMembers names the present and future members that are for private use, or whose own setting

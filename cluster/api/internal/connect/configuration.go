@@ -28,6 +28,7 @@ type configuration struct {
 	Servers            []netip.AddrPort // the best one first
 	URL                *url.URL         // of DynDNS2
 	IsPrimary          bool             // zones of the cluster follow the secondary
+	Restriction        *restriction     // for the secondary of a private zone; nil otherwise
 
 	Server     endpoint    // for a client that sends its updates to one host
 	IsOneNode  bool        // Server is the first of Servers
@@ -63,23 +64,21 @@ func escape(name record.Name) string {
 }
 
 // locate sets the addresses at which the client reaches the cluster: URL for a token, and Server or Servers
-// for a key. Unless the request is forced, it also calls checkQueryACL for the secondary of a catalog.
-func (c *configuration) locate(ctx context.Context, s *admin.Server, r *request) (err error) {
+// for a key. It returns the status of the nodes if it has needed that, as it does for a secondary.
+func (c *configuration) locate(ctx context.Context, s *admin.Server, r *request) (nodes []monitor.NodeStatus, err error) {
 	switch {
 	case r.server.Host != "" && r.kind == kindToken:
 		c.URL = &url.URL{Scheme: "https", Host: strings.TrimSuffix(r.server.String(), ":443")}
 	case r.server.Host != "":
 		c.Server = r.server
 	case r.kind == kindKey:
-		nodes := s.Cluster(ctx).Nodes
+		nodes = s.Cluster(ctx).Nodes
 		c.Servers, err = servers(nodes, r.secondary.Addr())
-		if err == nil && r.isCatalog && !r.force {
-			err = checkQueryACL(s, nodes)
-		}
 	case r.kind == kindToken:
-		c.URL, err = dynDNSURL(ctx, s.Cluster(ctx).Nodes)
+		nodes = s.Cluster(ctx).Nodes
+		c.URL, err = dynDNSURL(ctx, nodes)
 	}
-	return err
+	return nodes, err
 }
 
 // servers returns the public addresses of the nodes; for a secondary, those of its address family. Most

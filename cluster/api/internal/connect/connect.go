@@ -37,9 +37,19 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 		return out, err
 	}
 
+	if in.Force {
+		ctx = operator.WithConsent(ctx, operator.Exposure)
+	}
+
 	text := configuration{Credential: r.credential}
-	if err := text.locate(ctx, s, r); err != nil {
+	nodes, err := text.locate(ctx, s, r)
+	if err != nil {
 		return out, err
+	}
+	if r.Purpose == forSecondary {
+		if ctx, err = r.withConsent(ctx, checkQueryACL(s, nodes)); err != nil {
+			return out, err
+		}
 	}
 
 	var a attempt
@@ -63,6 +73,7 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	text.Name = escape(r.names[0])
 	text.Zone = escape(a.rules[0].Zone)
 	text.IsPrimary = a.isPrimary
+	text.Restriction = a.restriction
 	if a.isKnownUser {
 		out.Usage = fmt.Sprintf("the user signs in as before; if the link or the password is lost, run `%s`",
 			suggest.Command("eider user reset %v", r.credential))
@@ -86,6 +97,22 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	return out, err
 }
 
+// withConsent returns the context for connecting a secondary. aclErr is the result of checkQueryACL, since
+// no text for a secondary has the query_acl.
+//
+// The text for one zone has its rules for queries, so that zone may be private. The text for a catalog has none.
+func (r *request) withConsent(ctx context.Context, aclErr error) (context.Context, error) {
+	switch {
+	case operator.Accepts(ctx, operator.Exposure):
+		return ctx, nil
+	case r.isCatalog:
+		return ctx, aclErr
+	case aclErr != nil: // the gate of the node refuses a private zone
+		return ctx, nil
+	}
+	return operator.WithConsentToSecondary(ctx, r.names[0], r.secondary), nil
+}
+
 // attempt makes the changes of a request in a sandbox, a private copy of the state whose changes
 // admin.InOneChange then commits together. Each run of the callback gets a new attempt.
 type attempt struct {
@@ -101,6 +128,8 @@ type attempt struct {
 
 	connection *notify.Connection // of the key before the request; nil if it is not that of a secondary
 	isPrimary  bool               // a zone of the cluster follows the secondary
+
+	restriction *restriction // nil unless the secondary gets a private zone
 }
 
 // run creates the credential and the access rules that are missing, and collects the warnings. For a
@@ -140,7 +169,7 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
 	}
-	for _, id := range a.wideRules {
+	for _, id := range a.formerRules {
 		if _, err := a.sandbox.RemoveRule(ctx, id); err != nil {
 			return err
 		}
@@ -174,6 +203,7 @@ func (a *attempt) run(ctx context.Context) error {
 		a.warnAboutMembers(view)
 	}
 	a.warnRefusedRefresh(view)
+	a.restriction = a.restrictionOf(view)
 	if err := a.addNotifyTarget(ctx, view); err != nil {
 		return err
 	}
@@ -242,16 +272,17 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 	return token.Token, err
 }
 
-// warnClosedZone warns if access rules restrict the queries for a zone of a secondary or an ACME client.
+// warnClosedZone warns if access rules restrict the queries for a zone of an ACME client.
 func (a *attempt) warnClosedZone(view store.Reader) {
-	consequence := map[string]string{
-		forSecondary:    "the secondary answers all clients unless you restrict it, too",
-		forCertificates: "the client and its CA must be among those that may query it",
-	}[a.Purpose]
+	if a.Purpose != forCertificates {
+		return
+	}
+
 	for _, stored := range access.RulesIn(view) {
 		i := slices.IndexFunc(a.rules, func(r access.Rule) bool { return slices.Contains(stored.Apexes(), r.Zone) })
-		if i >= 0 && stored.Allow&access.Query != 0 && consequence != "" {
-			a.warnings = append(a.warnings, fmt.Sprintf("access rules restrict the queries for %v; %s", a.rules[i].Zone, consequence))
+		if i >= 0 && stored.Allow&access.Query != 0 {
+			a.warnings = append(a.warnings, fmt.Sprintf(
+				"access rules restrict the queries for %v; the client and its CA must be among those that may query it", a.rules[i].Zone))
 		}
 	}
 }

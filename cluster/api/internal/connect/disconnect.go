@@ -3,7 +3,6 @@ package connect
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/callers"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
@@ -28,6 +28,8 @@ func Disconnect(ctx context.Context, s *admin.Server, in client.DisconnectReques
 		return out, invalid("kind", "unknown kind %.40q; valid kinds: %s, %s, %s", in.Kind, kindKey, kindToken, kindUser)
 	}
 
+	// The loss of its transfers is the purpose, also where a NOTIFY target without a key stays behind.
+	ctx = operator.WithConsent(ctx, operator.Secondary)
 	res, err := admin.InOneChange(ctx, s, func(ctx context.Context, sandbox *admin.Server) (err error) {
 		out, err = removeClient(ctx, sandbox, in)
 		return err
@@ -80,11 +82,6 @@ func removeClient(ctx context.Context, s *admin.Server, in client.DisconnectRequ
 		if out.Targets, err = removeTargets(ctx, s, view, key); err == nil && (hasKey || len(out.Rules) > 0) {
 			err = s.RemoveKeyWithRules(ctx, key)
 		}
-	}
-
-	if widening, ok := errors.AsType[*access.WideningError](err); ok {
-		return out, invalid("credential", "without rule %d, %s; add another rule for queries first, or open the zone: `%s`",
-			widening.Rule, widening.Effect, suggest.Command("eider acl remove --force %v", widening.Rule))
 	}
 	return out, err
 }

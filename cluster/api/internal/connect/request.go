@@ -32,7 +32,7 @@ type request struct {
 	credential  string         // the name of the token, key or user
 	key         record.Name    // the credential, if it is a key
 	life        string         // lifetime of a token, for accounts.ParseLifetime
-	wideRules   []int          // IDs of the rules that narrow ones replace; set by matchRules
+	formerRules []int          // IDs of the rules of an earlier token or user that new ones replace; set by matchRules
 	needsTLS    bool           // an existing rule allows only TLS; set by matchRules
 	isKnownUser bool           // the colleague has an account already; set by findUser
 
@@ -41,7 +41,6 @@ type request struct {
 
 	allZones  bool // names is empty until the catalog is known
 	isCatalog bool // the name is that of a catalog, whose members the secondary gets, too
-	force     bool
 }
 
 // invalid returns an error about a field of the request.
@@ -79,7 +78,6 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 func (r *request) parseScope(in client.ConnectRequest) error {
 	r.allZones = in.AllZones
 	r.isCatalog = in.AllZones || in.Catalog != ""
-	r.force = in.Force
 
 	switch {
 	case in.After != "" && !r.allZones:

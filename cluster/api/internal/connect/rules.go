@@ -105,10 +105,12 @@ func checkWritable(view store.Reader, zone record.Zone, rule *access.Rule) error
 // other rules is refused, since its text, the configuration of the client, would pass on more than the
 // request asks for. The exceptions are an existing user, and the rules for queries of a connected secondary.
 //
-// A "narrow" rule does not let its token read the whole zone. If a stored rule is a wanted one except that
-// it is not narrow, matchRules puts it into r.wideRules for removal.
+// A new token or user does not inherit the rules of an earlier holder of its name. If such a rule is a wanted
+// one, or only lacks "narrow", which keeps a token from reading the whole zone, matchRules puts it into
+// r.formerRules. It is then written again, as a grant of this request.
 func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnected bool) (existing int, err error) {
-	r.wideRules = nil
+	r.formerRules = nil
+	isNewHolder := r.kind == kindToken || (r.kind == kindUser && !r.isKnownUser)
 	for _, stored := range access.RulesIn(view) {
 		if stored.Key != wanted[0].Key || stored.Token != wanted[0].Token || stored.User != wanted[0].User {
 			continue
@@ -119,11 +121,10 @@ func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnecte
 			r.needsTLS = true
 		}
 
-		isWide := wanted[0].Narrow && !stored.Narrow
-		stored.Narrow = stored.Narrow || isWide
+		stored.Narrow = stored.Narrow || wanted[0].Narrow
 		i := slices.IndexFunc(wanted, func(rule access.Rule) bool { return audit.RuleText(&rule) == audit.RuleText(&stored) })
-		if i >= 0 && isWide { // an earlier release has written it for a token that was removed
-			r.wideRules = append(r.wideRules, stored.ID)
+		if i >= 0 && isNewHolder {
+			r.formerRules = append(r.formerRules, stored.ID)
 			continue
 		}
 

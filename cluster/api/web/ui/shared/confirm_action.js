@@ -10,7 +10,7 @@ import { h } from './dom.js';
 import { askBeforeClosing, dialogHasInput, keepInput } from './drafts.js';
 import { clearResult } from './last_commit.js';
 import { omissionsNotice } from './omissions.js';
-import { mayOverride, overridesNotice, requiredOverrides, sendForced } from './overrides.js';
+import { isHazard, mayOverride, overridesNotice, requiredOverrides, sendForced } from './overrides.js';
 import { redraw, announce, showDialog, state } from './state.js';
 import { t } from './text.js';
 import { isAboutSerial, warningLine } from './warnings.js';
@@ -121,17 +121,13 @@ export function previewIfDue() {
 
 /** @param {Confirmation} mine @param {Outcome} got the response to a dry run */
 function showPreview(mine, got) {
-  const all = got.warnings ?? [];
+  const all = (got.warnings ?? []).filter((w) => !isHazard(w.code)); // these are among the overrides
 
   // An undo never restores a serial, so that is no news. omissions.js shows the note.
   const warnings = mine.act.restores ? all.filter((w) => w.text !== got.note && !isAboutSerial(w)) : all;
   const outcome = got.remark === all.find(isAboutSerial)?.text ? { ...got, remark: '' } : got;
 
-  // Only the refusal says what access a removal gives.
-  const widening = mine.overrides.filter((rule) => rule.kind === 'access' && mine.forced.includes(rule.kind));
-  const overrides = [...(got.overrides ?? []), ...widening];
-
-  Object.assign(mine, { outcome, diff: (!mine.act.brief && got.diff) || [], warnings, overrides });
+  Object.assign(mine, { outcome, diff: (!mine.act.brief && got.diff) || [], warnings, overrides: got.overrides ?? [] });
 }
 
 /** @param {Confirmation} mine @param {unknown} e */

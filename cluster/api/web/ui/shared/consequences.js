@@ -1,12 +1,14 @@
 // What a dry run says that a change will do, in a form that can be compared with a later dry run.
 // Serials, the ends of leases and generated records are omitted: they vary while nobody changes anything.
 import { Failure } from './api.js';
+import { isHazard } from './overrides.js';
 
 /** @param {API['Warning'] & {kind?: string}} item a side effect, a warning or an override @param {unknown[]} more */
 const identify = ({ kind, zone, name, type }, ...more) => JSON.stringify([kind, zone, name, type, ...more]);
 
-/** The owners and guards that a change overrides. @param {import('./overrides.js').Override[]} [rules] */
-export const overridesOf = (rules = []) => JSON.stringify(rules.map((rule) => identify(rule, rule.owner, rule.guard)).sort());
+/** The owners, guards and harms that a change overrides. @param {import('./overrides.js').Override[]} [rules] */
+export const overridesOf = (rules = []) =>
+  JSON.stringify(rules.map((rule) => identify(rule, rule.owner, rule.guard, isHazard(rule.kind) && rule.text)).sort());
 
 /** The side effects, warnings and overrides of a change. @param {Partial<API['changesDone']>} got the response to a dry run */
 export function consequencesOf(got) {

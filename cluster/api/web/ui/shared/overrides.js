@@ -1,4 +1,4 @@
-// The owners and guards that refuse a change, and their override by an administrator.
+// The owners, guards and hazards that refuse a change, and their override by an administrator.
 import { displayName } from './dns.js';
 import { h } from './dom.js';
 import { isAdmin, isUser } from './rights.js';
@@ -10,6 +10,9 @@ const maxListed = 20; // of each kind
 
 /** The rules that refused a request; empty if it failed for another reason. @param {import('./api.js').Failure} e @returns {Override[]} */
 export const requiredOverrides = (e) => (e.body?.error_code === 'override_required' && e.body.overrides) || [];
+
+/** Whether a kind of rule is a harm, which any administrator can accept, also with a token. @param {string} [kind] */
+export const isHazard = (kind) => ['exposure', 'secondary', 'replace'].includes(kind ?? '');
 
 /** Whether the signed-in user can override owners and guards. */
 export const mayOverride = () => isAdmin() && isUser();
@@ -23,9 +26,10 @@ export const mayOverride = () => isAdmin() && isUser();
  */
 export async function sendForced(kinds, send) {
   try {
-    return await send(kinds.length ? { force: kinds.includes('access') ? '1' : kinds.join(',') } : {});
+    return await send(kinds.length ? { force: kinds.join(',') } : {});
   } catch (e) {
-    if (kinds.length !== 1 || /** @type {import('./api.js').Failure} */ (e).body?.error_code !== 'feature_level') throw e;
+    const isUpgrading = /** @type {import('./api.js').Failure} */ (e).body?.error_code === 'feature_level';
+    if (kinds.length !== 1 || isHazard(kinds[0]) || !isUpgrading) throw e;
     return send({ force: '1' });
   }
 }
@@ -46,17 +50,18 @@ export function overridesNotice(rules, forced, override) {
 
   const section = (/** @type {string} */ kind) => {
     const isMissing = missing.includes(kind);
-    const textOf = (/** @type {Override} */ rule) => (isMissing || kind === 'access' ? sentence(rule.text) : describe(rule));
+    const textOf = (/** @type {Override} */ rule) => (isMissing || isHazard(kind) ? sentence(rule.text) : describe(rule));
     const texts = [...new Set(rules.filter((rule) => rule.kind === kind).map(textOf))];
+    const limit = isHazard(kind) ? texts.length : maxListed; // consent covers each harm, so each is shown
 
     return h(
       'div.rules',
       { key: kind },
       !isMissing && h('b', null, t.overridden[kind]),
-      texts.slice(0, maxListed).map((text) => h('p', null, text)),
-      texts.length > maxListed && h('p', null, t.andMore(texts.length - maxListed)),
+      texts.slice(0, limit).map((text) => h('p', null, text)),
+      texts.length > limit && h('p', null, t.andMore(texts.length - limit)),
       isMissing &&
-        (kind === 'access' || mayOverride()) &&
+        (isHazard(kind) ? isAdmin() : mayOverride()) &&
         h('button.danger', { type: 'button', onclick: () => override([...forced, kind], missing.length === 1) }, t.override[kind]),
     );
   };

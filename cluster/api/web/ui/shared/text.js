@@ -386,12 +386,20 @@ export const t = {
   retrying: 'Not confirmed yet. Retrying; the change is only applied once.',
   refused: 'Not committed.',
   /** @type {Record<string, string>} */
-  override: { guard: 'Override the guard', owner: 'Override the owner', access: 'Widen access anyway' },
+  override: {
+    guard: 'Override the guard',
+    owner: 'Override the owner',
+    exposure: 'Widen access anyway',
+    secondary: 'Cut off the secondary anyway',
+    replace: 'Replace the records anyway',
+  },
   /** @type {Record<string, string>} */
   overridden: {
     guard: 'This overrides the guards of the zone.',
     owner: 'This overrides the owners of records.',
-    access: 'This widens access.',
+    exposure: 'This widens access.',
+    secondary: 'This takes zones from a secondary.',
+    replace: 'This brings the records of another zone of that name.',
   },
   overriddenRule: (/** @type {string} */ where, /** @type {string} */ rule) => (rule ? `${where}: "${rule}"` : where),
   colOwner: 'Owner',

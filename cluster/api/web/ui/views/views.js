@@ -1,7 +1,7 @@
 // The Views page.
-import { requestJSON, get } from '../shared/api.js';
+import { get } from '../shared/api.js';
 import { emptyState, formField, formFooter, row, dialog, table, iconButton, pageHeader, loadError } from '../shared/components.js';
-import { confirmAction } from '../shared/confirm_action.js';
+import { confirmAction, submitAction } from '../shared/confirm_action.js';
 import { isOutdated } from '../shared/consequences.js';
 import { parsePrefixes, isInvalidPrefix } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
@@ -107,19 +107,21 @@ async function save(event) {
 
   Object.assign(form, { busy: true, at: '', error: '' });
   redraw();
-  try {
-    await requestJSON('POST', '/eider/v1/views', {
-      ...form.was,
-      name,
-      prefixes: parsePrefixes(form.prefixes),
-      keys: form.keys.split(/[\s,]+/).filter(Boolean),
-      countries: countries.codes,
-      continents: form.continents,
-      expect: form.was ?? {},
-    });
-    showDialog(null);
+  const body = {
+    ...form.was,
+    name,
+    prefixes: parsePrefixes(form.prefixes),
+    keys: form.keys.split(/[\s,]+/).filter(Boolean),
+    countries: countries.codes,
+    continents: form.continents,
+    expect: form.was ?? {},
+  };
+  const done = () => {
     announce(t.saved);
     reload();
+  };
+  try {
+    await submitAction({ title: formTitle(), button: formButton(), method: 'POST', path: '/eider/v1/views', body, done });
   } catch (e) {
     if (isOutdated(e)) return showConflict();
     const { field, message } = /** @type {import('../shared/api.js').Failure} */ (e);
@@ -172,9 +174,12 @@ function continentCheckbox(code) {
   );
 }
 
+const formTitle = () => (form.was ? t.changeView(form.was.name) : t.addView);
+const formButton = () => (form.was ? t.saveView : t.addView);
+
 const viewDialog = () =>
   dialog(
-    form.was ? t.changeView(form.was.name) : t.addView,
+    formTitle(),
     { key: 'view', focus: form.was ? 'textarea' : 'input' },
     h(
       'form.form',
@@ -183,7 +188,7 @@ const viewDialog = () =>
       formField(form, 'prefixes', t.prefixes, t.prefixesHow, { rows: 4, placeholder: '10.0.0.0/8\n2001:db8:5::/48' }),
       placeFields(),
       formField(form, 'keys', t.viewKeys, t.viewKeysHow, { rows: 2, placeholder: 'partner' }),
-      formFooter(form, form.was ? t.saveView : t.addView),
+      formFooter(form, formButton()),
     ),
   );
 
@@ -196,6 +201,8 @@ const remove = (name) =>
     danger: true,
     method: 'DELETE',
     path: `/eider/v1/views/${encodeURIComponent(name)}`,
+    preview: true,
+    brief: true,
     done: () => {
       announce(t.done);
       reload();

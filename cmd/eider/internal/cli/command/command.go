@@ -1,5 +1,5 @@
 // Package command builds commands, and adds what they have in common: the connection to a node,
-// warnings, --yes, --reason, --dry-run and --wait.
+// warnings, --yes, --reason, --force, --dry-run and --wait.
 package command
 
 import (
@@ -174,7 +174,7 @@ const (
 	Reads Kind = iota
 	// Changes is for commands that change the cluster. It adds --yes and --reason.
 	Changes
-	// ChangesZones is for commands that change records or zones. It also adds --dry-run.
+	// ChangesZones is for commands that change records or zones. It also adds --dry-run and --force=HAZARD.
 	// Commands that implement --dry-run themselves, such as `zone sync`, use Changes.
 	ChangesZones
 	// ChangesAccess is like ChangesZones, for keys, access rules, tokens, users and revocations.
@@ -199,13 +199,12 @@ func (k Kind) applyTo(cmd *cli.Command) {
 	case Changes:
 		addYes(cmd)
 		addReason(cmd)
-	case ChangesZones:
+		addConsent(cmd)
+	case ChangesZones, ChangesAccess:
 		addYes(cmd)
 		addReason(cmd)
 		addDryRun(cmd)
-	case ChangesAccess:
-		addYes(cmd)
-		addReason(cmd)
-		addDryRun(cmd)
+		addForce(cmd)
+		addConsent(cmd)
 	}
 }

@@ -1,8 +1,6 @@
 package option
 
 import (
-	"flag"
-	"strconv"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -22,8 +20,11 @@ func RecordFlags(more ...cli.Flag) []cli.Flag { return ChangeFlags(append(more, 
 
 // OfChange returns the options set by ChangeFlags, OwnerFlag and ExpiresFlag.
 func OfChange(c *cli.Context) operator.ChangeOptions {
-	o, _ := c.Value("force").(operator.ChangeOptions) // set by OverrideFlag
-	o.Force = o.Force || c.Bool("force")
+	var o operator.ChangeOptions
+	if value, ok := c.Value(Force).(*forceValue); ok {
+		o = value.options
+	}
+	o.Force = o.Force || c.Bool(Force)
 	o.Confirm = c.Duration("confirm")
 	o.Owner, _ = operator.ParseOwner(c.String("owner")) // the flags have checked their values
 	o.Expires, _ = operator.ParseExpires(c.String("expires"))
@@ -76,37 +77,4 @@ func WaitFlag() cli.Flag {
 			return nil
 		},
 	}
-}
-
-// OverrideFlag returns the flag --force of a change, which can also name what it overrides. Context.Bool
-// reports whether it overrides everything.
-func OverrideFlag(usage string) cli.Flag {
-	usage += "; --force=owner, --force=guard: only those"
-	return boolOrNameFlag{&cli.BoolFlag{DisableDefaultText: true, Name: "force", Usage: usage}}
-}
-
-// boolOrNameFlag is a Boolean flag with further values.
-type boolOrNameFlag struct{ *cli.BoolFlag }
-
-func (f boolOrNameFlag) Apply(set *flag.FlagSet) error {
-	set.Var(new(overrideValue), f.Name, f.Usage)
-	return nil
-}
-
-// overrideValue is the value of a boolOrNameFlag.
-type overrideValue struct{ options operator.ChangeOptions }
-
-func (v *overrideValue) IsBoolFlag() bool { return true }
-
-func (v *overrideValue) Get() any { return v.options }
-
-func (v *overrideValue) String() string {
-	return strconv.FormatBool(v.options.Force && v.options.ForceOnly == 0)
-}
-
-func (v *overrideValue) Set(text string) error {
-	if b, err := strconv.ParseBool(text); err == nil {
-		text = strconv.FormatBool(b)
-	}
-	return v.options.AddForce(text)
 }

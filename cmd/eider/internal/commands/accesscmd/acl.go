@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -31,11 +32,7 @@ func ruleFromFlags(c *cli.Context) (r access.Rule, err error) {
 }
 
 func addRule(ctx context.Context, c *cli.Context, node *client.Client, rule access.Rule) error {
-	add := node.AddRule
-	if c.Bool("force") {
-		add = node.ForceRule
-	}
-	done, err := add(ctx, rule)
+	done, err := node.AddRule(ctx, rule)
 	return output.Changed(c, done, err)
 }
 
@@ -68,6 +65,10 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 		return cmdline.Errorf(c, "--zone is empty; to remove the whole rule, omit it")
 	}
 
+	if err := checkZoneRemovals(ctx, c, node, id, zones); err != nil {
+		return err
+	}
+
 	i := slices.IndexFunc(rules, func(r access.Rule) bool { return r.ID == id })
 	for _, apex := range zones {
 		if err := sendRuleRemoval(ctx, c, node, id, apex, expected); err != nil {
@@ -81,9 +82,28 @@ func removeRule(ctx context.Context, c *cli.Context, node *client.Client, id int
 	return nil
 }
 
+// checkZoneRemovals tries to remove several zones from a rule in a sandbox. Each removal is a change of its
+// own, so a refusal would otherwise name only the first harmed zone, and leave the command half done.
+func checkZoneRemovals(ctx context.Context, c *cli.Context, node *client.Client, id int, zones []record.Name) error {
+	if len(zones) == 1 || output.DryRunOf(c) != nil {
+		return nil
+	}
+
+	ctx = operator.WithWarnings(ctx) // the real removals report them
+	_, err := client.InSandbox(ctx, node, func(sandbox *client.Client) error {
+		var refusals []error
+		for _, apex := range zones {
+			_, err := sandbox.RemoveRuleWith(ctx, id, client.RuleRemoval{Zone: apex})
+			refusals = append(refusals, err)
+		}
+		return errors.Join(refusals...)
+	})
+	return err
+}
+
 // sendRuleRemoval makes one change and prints its result. apex and expected may be empty.
 func sendRuleRemoval(ctx context.Context, c *cli.Context, node *client.Client, id int, apex record.Name, expected string) error {
-	done, err := node.RemoveRuleWith(ctx, id, client.RuleRemoval{Zone: apex, Expected: expected, Force: c.Bool("force")})
+	done, err := node.RemoveRuleWith(ctx, id, client.RuleRemoval{Zone: apex, Expected: expected})
 	return output.Changed(c, done, err)
 }
 

@@ -157,7 +157,7 @@ func ACL() *cli.Command {
 				option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
 				option.StringFlag("view", "transfer the zone as clients of `VIEW` see it, or update the records of that view"),
 				option.BoolFlag("members", "with transfer only: --zone names catalogs, and the rule also covers their members"),
-				option.BoolFlag("force", "restrict the queries of a zone although secondaries get it by a rule with --members"),
+				option.ExposureFlag("add the rule even if secondaries then publish a private zone"),
 				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
 				option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
 				option.BoolFlag("narrow", "default with --token and a single --name: read only that name; --narrow=false: the zone"),
@@ -181,11 +181,11 @@ func ACL() *cli.Command {
 		command.Client(command.ChangesAccess, "remove", "remove an access rule", "NUMBER",
 			command.Help("`eider acl list` shows the numbers. The next new rule reuses the number, so scripts should add --expect.\n"+
 				"A removal that gives clients more access is refused: that of the last rule for the queries of a zone,\n"+
-				"or of a rule with --own or --view whose clients also have a wider rule.",
+				"or of a rule with --own or --view whose clients also have a wider rule. So is one that cuts off a secondary.",
 				"eider acl remove 3", "eider acl remove 3 --zone example.net", `eider acl remove 3 --expect="$rule"`),
 			option.RequestFlags(&cli.StringSliceFlag{Name: "zone", Usage: "remove only these `ZONE`s from the rule, comma-separated"},
 				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"},
-				option.BoolFlag("force", "remove the rule even if that gives clients more access")),
+				option.ExposureFlag("remove the rule even if that gives clients more access")),
 			ruleNumberArg, removeRule))
 }
 

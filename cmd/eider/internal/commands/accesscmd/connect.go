@@ -11,6 +11,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
@@ -28,6 +29,7 @@ func Connect() *cli.Command {
 			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns, with the name\n"+
 			"at and below which it may write; colleague, with such names; router, with its host name; "+
 			"or bind, knot or nsd as a secondary, with a zone.\n"+
+			"The text for a secondary of a private zone restricts queries to the prefixes of its rules.\n"+
 			"If a colleague is already a user with the role rules, the command only adds the access rules.\n"+
 			"lego, cert-manager and external-dns get the name of the working nodes, if `eider zone mname --follow-nodes` or\n"+
 			"`eider https enable` has created one. certbot's plug-in takes only one address; with --hooks, certbot tries all nodes.\n"+
@@ -45,7 +47,7 @@ func Connect() *cli.Command {
 			option.StringFlag("address", "IP `ADDRESS` of a secondary, optionally with @PORT"),
 			option.BoolFlag("all-zones", "give a secondary all current and future zones"),
 			option.StringFlag("catalog", "give a secondary the members of the catalog `ZONE`"),
-			option.BoolFlag("force", "with --all-zones or --catalog: accept that the secondary does not restrict queries"),
+			option.ExposureFlag("accept that the secondary does not restrict queries as the cluster does"),
 			option.StringFlag("credential", "`NAME` of the key, token or user; default: derived from the arguments"),
 			option.BoolFlag("hooks", "for certbot: print a hook script that tries all nodes, in place of a credentials file"),
 			option.StringFlag("server", "`HOST[:PORT]` at which the client reaches the cluster; default port: 53, for a router 443"),
@@ -58,7 +60,7 @@ func parseConnect(c *cli.Context) (client.ConnectRequest, error) {
 		Client: c.Args().First(), Names: c.Args().Tail(),
 		Address: c.String("address"), Credential: c.String("credential"), Life: c.String("expires"),
 		Server: c.String("server"), Hooks: c.Bool("hooks"),
-		AllZones: c.Bool("all-zones"), Catalog: c.String("catalog"), Force: c.Bool("force"),
+		AllZones: c.Bool("all-zones"), Catalog: c.String("catalog"), Force: operator.Accepts(c.Context, operator.Exposure),
 	}
 	if _, err := accounts.ParseLifetime(in.Life); err != nil {
 		return in, cmdline.Errorf(c, "--expires: %w", err)

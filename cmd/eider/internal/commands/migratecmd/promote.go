@@ -41,7 +41,7 @@ func Promote() *cli.Command {
 			option.StringFlag("root", "`DIR` that corresponds to / in --old-config"),
 			option.StringFlag("view", "read only the view `NAME` of --old-config"),
 			option.StringFlag("api-key-file", "`FILE` with the API key of PowerDNS, for --old-config"),
-			option.BoolFlag("dry-run", "only compare; transfer and change nothing"), yesFlag(), option.JSONFlag(),
+			option.BoolFlag("dry-run", "only compare; transfer and change nothing"), yesFlag(), option.ConsentFlag(), option.JSONFlag(),
 			&cli.DurationFlag{Name: option.RetryFor, Value: 30 * time.Second, Usage: "give up if no transfer ends for `DURATION`"}),
 		parsePromotion, promoteZones)
 }

@@ -3,18 +3,15 @@ package zonecmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
-	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
@@ -31,16 +28,10 @@ func parseZoneSettings(c *cli.Context) ([]record.Name, error) {
 	return zones, nil
 }
 
-// runZoneSet runs `eider zone set`. --timeout does not limit the time to answer its question.
 func runZoneSet(c *cli.Context) error {
 	zones, err := parseZoneSettings(c)
 	if err != nil {
 		return err
-	}
-	if output.MayAsk(c) && !command.ReadsZones(c) {
-		if err := confirmMemberChange(c, zones[0]); err != nil {
-			return err
-		}
 	}
 	return command.WithNodeAndWarnings(c, func(ctx context.Context, node *client.Client) error {
 		return command.ForEachZone{Request: setZone, Changes: true, IsRepeatable: isRepeatable(c)}.Run(ctx, c, node, zones)
@@ -50,33 +41,6 @@ func runZoneSet(c *cli.Context) error {
 // isRepeatable reports whether a change that sets fixed values may be sent twice. With --confirm, only
 // the first response has the ID to confirm.
 func isRepeatable(c *cli.Context) bool { return !c.IsSet("confirm") }
-
-// confirmMemberChange asks the user if the settings take a zone from secondaries.
-func confirmMemberChange(c *cli.Context, apex record.Name) error {
-	ops, err := zoneconfig.ParseSettings(apex, c.Args().Tail())
-	if err != nil || !slices.ContainsFunc(ops, func(op record.Op) bool { return op.Type == record.ZoneMember }) {
-		return err
-	}
-
-	var effect *client.Effect
-	var warnings []string
-	err = dial.WithNode(c, func(ctx context.Context, node *client.Client) (err error) {
-		ctx = operator.WithWarnings(ctx)
-		effect, err = client.InSandbox(ctx, node, func(sandbox *client.Client) error {
-			_, err := option.OfChange(c).WrapProposer(sandbox).Propose(ctx, []record.Change{{Ops: ops}})
-			return err
-		})
-		if effect == nil {
-			return fmt.Errorf("cannot check whether secondaries lose the zone: %w; --yes skips the check", err)
-		}
-		warnings, _ = operator.WarningsOf(ctx).Texts()
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return command.ConfirmWithdrawal(c.Context, c, effect, warnings)
-}
 
 func setZone(ctx context.Context, c *cli.Context, node *client.Client, apex record.Name) error {
 	ops, err := zoneconfig.ParseSettings(apex, c.Args().Tail())

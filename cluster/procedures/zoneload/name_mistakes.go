@@ -1,28 +1,27 @@
-package advice
+package zoneload
 
 import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// zoneMistake describes why a name is probably not meant as that of a zone, or returns "".
-func zoneMistake(apex record.Name) string {
-	if _, err := zoneload.ParseNewZone(apex.WithoutDot()); err != nil {
+// ZoneMistake describes why a name is probably not meant as that of a zone, or returns "".
+func ZoneMistake(apex record.Name) string {
+	if _, err := ParseNewZone(apex.WithoutDot()); err != nil {
 		return err.Error()
 	}
 	if mistake := zonefile.NameMistake(apex.String()); mistake != "" {
 		return fmt.Sprintf("the name %s %s", apex, mistake)
 	}
-	return unconverted(apex)
+	return Unconverted(apex)
 }
 
-// unconverted describes a name that has UTF-8 in place of its xn-- form. It returns "" for others.
-func unconverted(name record.Name) string {
+// Unconverted describes a name that has UTF-8 in place of its xn-- form. It returns "" for others.
+func Unconverted(name record.Name) string {
 	if !strings.ContainsFunc(string(name), func(r rune) bool { return r >= utf8.RuneSelf }) {
 		return ""
 	}
