@@ -23,7 +23,7 @@ func TestLongWideningNeedsADecision(t *testing.T) {
 	run("acl", "add", "--zone", "other.test", "--prefix", "10.1.0.0/16", "--allow", "query")
 	p.step("the last rule for queries", "#/access", func() {
 		p.click("Remove rule 1 of 10.1.0.0/16")
-		p.waitForText("all clients could query")
+		p.waitForText("all clients can query other.test")
 		p.screenshot("widening")
 		assert.Contains(p.T, run("acl", "list"), "10.1.0.0/16")
 
@@ -32,6 +32,23 @@ func TestLongWideningNeedsADecision(t *testing.T) {
 		p.submitDialog()
 		p.wait(noDialog)
 		assert.NotContains(p.T, run("acl", "list"), "10.1.0.0/16")
+	})
+
+	run("view", "set", "office", "10.0.0.0/8")
+	run("view", "set", "guests", "10.9.0.0/16")
+	run("record", "add", "nas.other.test@office", "A", "10.0.0.5")
+	run("record", "add", "nas.zone.test@office", "A", "10.0.0.5")
+	p.step("a view that keeps its clients out of another one", "#/views", func() {
+		p.click("Remove view guests")
+		p.waitForText("the view office has in other.test., zone.test.")
+		p.screenshot("widening-view")
+		assert.Contains(p.T, run("view", "list"), "guests")
+
+		p.click("Widen access anyway")
+		p.waitForText("This widens access")
+		p.submitDialog()
+		p.wait(noDialog)
+		assert.NotContains(p.T, run("view", "list"), "guests")
 	})
 
 	run("acl", "add", "--zone", "other.test", "--prefix", "10.2.0.0/16", "--allow", "transfer")
