@@ -190,7 +190,7 @@ func truncateZones(responses []any) {
 // a different state than the others at the same index.
 func (f *FSM) halt(index uint64, reason error) error {
 	err := fmt.Errorf("%w before log index %d: %w; "+
-		"install a release that supports it, or move the data directory away to let this node rejoin",
+		"install a release that supports it, or move the data directory away (keep its subdirectory backups) to let this node rejoin",
 		ErrStopped, index, reason)
 	if f.halted.CompareAndSwap(nil, &haltError{err}) {
 		f.log.Error("state machine stopped; the node keeps answering queries from its last state",

@@ -1,5 +1,6 @@
 # Three nodes on one host, for `podman-compose` and `docker compose`. First create the volumes ns1-config,
 # ns2-config and ns3-config with the files of each node, as described in docs/containers.md.
+# Each node writes daily backups to /var/lib/eider/backups in its volume. Copy them elsewhere: `down -v` deletes them.
 
 x-node: &node
   image: eider:${VERSION:?set the version, for example VERSION=1.7.0}

@@ -22,6 +22,9 @@ func (s *Store) Snapshot() (*Copy, error) {
 	return s.file.Snapshot()
 }
 
+// SnapshotSize returns the size in bytes that the result of Snapshot would have. It waits for no checkpoint.
+func (s *Store) SnapshotSize() (int64, error) { return s.file.SnapshotSize() }
+
 // SnapshotOfMemory is like Snapshot for the current state, without a checkpoint.
 func (s *Store) SnapshotOfMemory() (*Copy, error) {
 	if err := s.checkWritable(); err != nil {

@@ -171,10 +171,18 @@ func (f *File) Close() error {
 	return errors.Join(err, os.RemoveAll(f.dir))
 }
 
-// extract copies the store file out of a backup and verifies both checksums.
-func extract(in io.Reader, to string) (h Header, err error) {
-	all := sha256.New()
-	r := bufio.NewReaderSize(in, 1<<20)
+// ReadHeader returns the header of the backup at path. It verifies no checksum.
+func ReadHeader(path string) (Header, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return Header{}, err
+	}
+	defer in.Close()
+	return readHeader(bufio.NewReaderSize(in, maxHeader+1), io.Discard)
+}
+
+// readHeader reads a backup up to its store file, and copies these bytes to all.
+func readHeader(r *bufio.Reader, all io.Writer) (h Header, err error) {
 	head := make([]byte, len(magic))
 	if _, err := io.ReadFull(r, head); err != nil || !bytes.Equal(head, []byte(magic)) {
 		return h, explainForeignFile(head)
@@ -191,8 +199,19 @@ func extract(in io.Reader, to string) (h Header, err error) {
 		return h, fmt.Errorf("%w: the header declares a store of %d bytes", ErrDamaged, h.Size)
 	}
 
-	all.Write(head)
-	all.Write(line)
+	_, err = fmt.Fprintf(all, "%s%s", head, line)
+	return h, err
+}
+
+// extract copies the store file out of a backup and verifies both checksums.
+func extract(in io.Reader, to string) (Header, error) {
+	all := sha256.New()
+	r := bufio.NewReaderSize(in, 1<<20)
+	h, err := readHeader(r, all)
+	if err != nil {
+		return h, err
+	}
+
 	if err := copyBody(r, to, h, all); err != nil {
 		return h, err
 	}

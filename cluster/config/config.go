@@ -178,9 +178,29 @@ const (
 
 // Backup is the schedule of each node's local backups.
 type Backup struct {
-	Dir   string // empty disables backups
+	Dir   string // as configured: empty for DefaultBackupDir, or BackupOff; see DirOf
 	Every time.Duration
 	Keep  int // number of backups to retain per node
+}
+
+const (
+	// DefaultBackupDir is the directory for backups in the data directory.
+	DefaultBackupDir = "backups"
+	// BackupOff is the value of backup.dir that turns backups off.
+	BackupOff = "off"
+)
+
+func defaultBackup() Backup { return Backup{Every: 24 * time.Hour, Keep: 7} }
+
+// DirOf returns the directory for the backups of a node with a data directory, or "" if they are off.
+func (b Backup) DirOf(dataDir string) string {
+	switch b.Dir {
+	case BackupOff:
+		return ""
+	case "":
+		return filepath.Join(dataDir, DefaultBackupDir)
+	}
+	return b.Dir
 }
 
 // Timeouts are the Raft timeouts. They must be the same on all nodes.
@@ -291,6 +311,7 @@ func Default() *Config {
 		}},
 		QueryACL: allowAll(), UpgradeAfter: DefaultUpgradeAfter,
 		SecretFile: filepath.Join(DefaultDataDir, SecretFileName),
+		Backup:     defaultBackup(),
 		Timeouts:   defaultTimeouts(),
 		Limits:     defaultLimits(),
 	}

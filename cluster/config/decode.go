@@ -65,6 +65,7 @@ func (d *decoder) config(root *object) *Config {
 		Cluster:      DefaultCluster,
 		UpgradeAfter: DefaultUpgradeAfter,
 		QueryACL:     allowAll(),
+		Backup:       defaultBackup(),
 		Timeouts:     defaultTimeouts(),
 		Limits:       defaultLimits(),
 	}

@@ -141,11 +141,11 @@ func (l *Limits) fields() fields {
 }
 
 func (b *Backup) value() value {
-	return withDefaults(b, Backup{Every: 24 * time.Hour, Keep: 7}, objectValue(backupExample, fields{
-		{"dir", stringValue(&b.Dir, `"/var/backups/eider"`).required(backupExample)},
+	return objectValue(backupExample, fields{
+		{"dir", stringValue(&b.Dir, `"/var/backups/eider"`)},
 		{"every", durationValue(&b.Every, "24h")},
 		{"keep", intValue(&b.Keep, 1, 10_000, 7)},
-	})).omitIf(b.Dir == "").then(func(d *decoder, path string) {
+	}).then(func(d *decoder, path string) {
 		if b.Every < MinBackupEvery {
 			d.problem("%s.every: %v is too short, since each backup copies the store; the minimum is %v", path, b.Every, MinBackupEvery)
 		}

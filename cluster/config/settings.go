@@ -94,6 +94,7 @@ func isFileKey(key string) bool {
 	group, _, _ := strings.Cut(key, ".")
 	if slices.ContainsFunc(settings, func(s setting) bool { return strings.HasPrefix(s.key, group+".") }) {
 		c, _ := decodeSettings(nil)
+		c.Backup.Dir = BackupOff // the default has no text
 		return c.flat(DefaultID)[key] != ""
 	}
 	all := slices.Concat(new(Config).fields(&Node{}), new(Node).fields())
@@ -123,7 +124,6 @@ func decodeSettings(values map[string]string) (*Config, error) {
 	root := &object{}
 	root.put(DefaultRaftLoc, "nodes", DefaultID, "raft_loc")
 	root.put(DefaultQueryLoc, "nodes", DefaultID, "query_loc")
-	root.put(".", "backup", "dir")
 	for _, s := range settings {
 		if text, ok := values[s.key]; ok {
 			root.put(s.parseText(text), s.path(DefaultID)...)
@@ -186,12 +186,12 @@ func (c *Config) withStored(id string, stored map[string]string) (out *Config, i
 	if len(stored) == 0 {
 		return c, nil
 	}
-	values, ignored := mergeSettings(c.fileSettings(id), stored, c.Backup.Dir != "")
+	values, ignored := mergeSettings(c.fileSettings(id), stored, c.Backup.Dir != BackupOff)
 	from, _ := decodeSettings(values)
 	out = c.withSettingsOf(from, from.Nodes[0], id)
 	out.Backup.Dir = c.Backup.Dir
-	if c.Backup.Dir == "" {
-		out.Backup = Backup{}
+	if c.Backup.Dir == BackupOff {
+		out.Backup = c.Backup
 	}
 	return out, ignored
 }
@@ -213,7 +213,7 @@ func mergeSettings(file, stored map[string]string, hasBackupDir bool) (values, i
 		}
 		values[s.key] = text
 		if strings.HasPrefix(s.key, "backup.") && !hasBackupDir {
-			ignored[s.key] = `the configuration file has no "backup": {"dir": ...}`
+			ignored[s.key] = "the configuration file has no directory for backups (backup.dir)"
 		}
 		if isValid {
 			continue

@@ -50,7 +50,7 @@ func (c *Config) WithSettings(id string, stored map[string]string) (*Config, *Se
 	effective, ignored := c.withStored(id, stored)
 	report := &SettingsReport{File: map[string]FileSetting{}, Ignored: ignored}
 	inherited := SettingValues(stored)
-	report.HasBackupDir = c.Backup.Dir != ""
+	report.HasBackupDir = c.Backup.Dir != BackupOff
 	for key, text := range c.fileSettings(id) {
 		_, isStored := stored[key]
 		value := summarizeSetting(key, text)

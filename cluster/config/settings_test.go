@@ -58,7 +58,9 @@ func TestFileWinsOverStoredSetting(t *testing.T) {
 			want:    "24h",
 			ignored: "exceeds",
 		},
-		{top: "", node: "", key: "backup.every", stored: "1h", want: "", ignored: "dir"},
+		{top: "", node: "", key: "backup.every", stored: "1h", want: "1h"},
+		{top: `"backup": {"keep": 3}`, node: "", key: "backup.keep", stored: "5", want: "3"},
+		{top: `"backup": {"dir": "off"}`, node: "", key: "backup.every", stored: "1h", want: "24h", ignored: "backup.dir"},
 		{top: "", node: "", key: "limits.rrl", stored: "many", want: "200", ignored: "not an integer"},
 	}
 

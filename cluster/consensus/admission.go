@@ -100,7 +100,7 @@ func (m *memberManager) checkAdmission(ctx context.Context, r *raftInstance, c r
 	sameHistory := peer.Cluster == local.Cluster && peer.Epoch == local.Epoch && peer.Recovery == local.Recovery
 	if peer.isMember() && !sameHistory {
 		return fmt.Errorf("node %s belongs to cluster %.8s at epoch %d, and this is cluster %.8s at epoch %d; "+
-			"to let it join, move its data directory away",
+			"to let it join, move its data directory away (keep its subdirectory backups)",
 			peer.ID, peer.Cluster, peer.Epoch, local.Cluster, local.Epoch)
 	}
 
@@ -157,7 +157,7 @@ func (m *memberManager) checkExpected(ctx context.Context, r *raftInstance, loca
 		}
 		if peer.Founding == (datadir.Token{}) && local.Epoch > 0 {
 			return fmt.Errorf("node %s may have data from before the recovery of the cluster; "+
-				"move its data directory away to let it join as a new node",
+				"move its data directory away (keep its subdirectory backups) to let it join as a new node",
 				peer.ID)
 		}
 	}
@@ -180,7 +180,8 @@ var errMembersNotInitialized = errors.New("the cluster membership is not initial
 var errReplaced = errors.New("another host has replaced this one")
 
 func replacedError(peer peerInfo, stored string) error {
-	return fmt.Errorf("%w as node %s, at %s; stop this node; to use its host instead, empty its data directory and run: %s",
+	return fmt.Errorf("%w as node %s, at %s; stop this node; to use its host instead, "+
+		"empty its data directory (keep its subdirectory backups) and run: %s",
 		errReplaced, peer.ID, stored, suggest.Command("eider cluster invite %v=%v", peer.ID, peer.Address))
 }
 
@@ -229,7 +230,7 @@ func (t *appliedTable) checkAdmission(peer peerInfo) error {
 	}
 	if t.table.fenced(peer.Incarnation) {
 		return fmt.Errorf("the disk of node %s was permanently removed from the cluster; "+
-			"move its data directory away to let it join as a new node",
+			"move its data directory away (keep its subdirectory backups) to let it join as a new node",
 			peer.ID)
 	}
 	if _, ok := t.table.Nodes[peer.ID]; !ok {

@@ -97,7 +97,8 @@ func (c *conflictResolver) yieldedError(id string, winner datadir.Token) error {
 		winner,
 		fmt.Errorf("%w: the cluster was recovered on this disk and independently on another one (node %s), both to epoch %d; "+
 			"the other recovery is active, and the two cannot be merged. To keep the other one, "+
-			"save what only this node has (`eider zone dump`), move its data directory %s away and start it. To keep this one, "+
+			"save what only this node has (`eider zone dump`), "+
+			"move its data directory %s away (keep its subdirectory backups) and start it. To keep this one, "+
 			"stop the other cluster and run: %s",
 			errConflictingRecovery, id, epoch, c.dir, datadir.RecoveryCommand(c.dir, c.raftDir)),
 	}
@@ -172,7 +173,8 @@ type timedReport struct {
 // report records a node that yields to this recovery.
 func (c *conflictResolver) report(peer peerInfo) {
 	text := fmt.Sprintf("node %s was recovered independently to epoch %d, like this cluster; the two histories cannot be merged. "+
-		"This cluster stays active. Save what only node %s has (`eider zone dump` there), move its data directory away and start it",
+		"This cluster stays active. Save what only node %s has (`eider zone dump` there), "+
+		"move its data directory away (keep its subdirectory backups) and start it",
 		peer.ID, peer.Epoch, peer.ID)
 
 	if before := c.latest.Swap(&timedReport{text, time.Now()}); before == nil || before.text != text {

@@ -70,7 +70,8 @@ func BestDisk(disks []Disk) (int, error) {
 			continue
 		}
 		if err := checkComparable(d, &disks[best]); err != nil {
-			return -1, fmt.Errorf("%w; select one by naming only that one, and move the other data directory away", err)
+			return -1, fmt.Errorf("%w; select one by naming only that one, "+
+				"and move the other data directory away (keep its subdirectory backups)", err)
 		}
 
 		// Among equal disks, that of a voter is best: its node can be recovered without a restart.

@@ -75,7 +75,8 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 
 	for _, id := range slices.Sorted(maps.Keys(after)) {
 		if _, known := before[id]; !known {
-			m.log.Error("state of a node differs from that of the other nodes; wipe its data directory to let it rejoin",
+			m.log.Error("state of a node differs from that of the other nodes; "+
+				"empty its data directory (keep its subdirectory backups) to let it rejoin",
 				slog.String("peer", id), slog.Uint64("index", after[id]), slog.String("as", reference))
 		}
 	}
@@ -152,7 +153,7 @@ func (n *Node) setDiverged(index uint64) {
 
 	if previous := n.diverged.Swap(index); index != 0 && previous == 0 {
 		n.log.Error("state of this node differs from that of the other nodes, so its answers may be wrong; "+
-			"wipe its data directory to let it rejoin",
+			"empty its data directory (keep its subdirectory backups) to let it rejoin",
 			slog.Uint64("index", index))
 	}
 }

@@ -180,7 +180,8 @@ func (j *joiner) tryBootstrap(r *raftInstance, local peerInfo, answers map[strin
 		return false, nil
 	case j.config.Voters() == 1 && len(j.identity.Get().Nodes) > 0:
 		j.state.setJoining("this node has lost its data, and waits for the leader of its cluster; " +
-			"add \"join\" with the addresses of other members, or empty its data directory to create a new cluster")
+			"add \"join\" with the addresses of other members, " +
+			"or empty its data directory (keep its subdirectory backups) to create a new cluster")
 		return false, nil
 	}
 	return j.bootstrapper.tryConfigured(r, local, answers, start)
@@ -289,7 +290,7 @@ func (j *joiner) requestAdmissionFrom(leaderAddress string) error {
 
 	if stateCluster := clusterOf(j.fsm.sm); stateCluster != (datadir.Token{}) && stateCluster != leader.Cluster {
 		return fmt.Errorf("the state in %s belongs to cluster %.8s, and this is cluster %.8s; "+
-			"move the data directory away to let this node join",
+			"move the data directory away (keep its subdirectory backups) to let this node join",
 			j.dir, stateCluster, leader.Cluster)
 	}
 

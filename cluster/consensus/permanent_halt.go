@@ -86,7 +86,8 @@ func (v *diskValidator) checkDiskValid(answers map[string]peerInfo) error {
 		if peer.Cluster != local.Cluster {
 			if v.addresses.isAlone() && len(v.config.Join) > 0 {
 				return fmt.Errorf("%w: the disk in %s was started as a cluster of its own (%.8s), but node %s, which it must join, "+
-					"belongs to cluster %.8s; clusters cannot be merged: move the data directory away to let this node join",
+					"belongs to cluster %.8s; clusters cannot be merged: "+
+					"move the data directory away (keep its subdirectory backups) to let this node join",
 					errSeparateCluster, v.dir, local.Cluster, id, peer.Cluster)
 			}
 			continue
@@ -120,7 +121,8 @@ func (v *diskValidator) checkOriginal(peer peerInfo) error {
 		return v.duplicateError(peer.OriginalAt)
 	case peer.MovedTo != "":
 		return fmt.Errorf("%w: node %q has moved to %s with a copy of this directory, which is now outdated; "+
-			"stop this node; to use this host instead, stop the node there, and start this one with an empty data directory",
+			"stop this node; to use this host instead, stop the node there, "+
+			"and start this one with an empty data directory (keep its subdirectory backups)",
 			errDuplicateIdentity, v.id, peer.MovedTo)
 	}
 	return nil
@@ -128,13 +130,15 @@ func (v *diskValidator) checkOriginal(peer peerInfo) error {
 
 // duplicateError returns the error for a process whose original runs at an address.
 func (v *diskValidator) duplicateError(address string) error {
-	return fmt.Errorf("%w: a node %q with the same identity is running at %s; use an empty data directory and another ID for this node",
+	return fmt.Errorf("%w: a node %q with the same identity is running at %s; "+
+		"use an empty data directory (keep its subdirectory backups) and another ID for this node",
 		errDuplicateIdentity, v.id, address)
 }
 
 // removedError returns ErrRemoved as reported by another node.
 func (res *resources) removedError(id string) error {
-	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, move its data directory %s away and run: %s",
+	return fmt.Errorf("%w, as reported by node %s; to let this node join as a new one, "+
+		"move its data directory %s away (keep its subdirectory backups) and run: %s",
 		ErrRemoved, id, res.dir, suggest.Command("eider cluster admit %v", res.id))
 }
 

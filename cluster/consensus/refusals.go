@@ -97,7 +97,8 @@ func (r *refusals) addEarlierEpoch(local, peer peerInfo) {
 
 	host, _, _ := net.SplitHostPort(peer.Address) // its configuration was validated
 	r.addHost(peer.ID, host, fmt.Errorf("it is still at epoch %d, and the cluster was recovered without it to epoch %d; "+
-		"on its host, save its data with `sudo eider backup left-behind.backup`, and start it with an empty data directory",
+		"on its host, save its data with `sudo eider backup left-behind.backup`, "+
+		"and start it with an empty data directory (keep its subdirectory backups)",
 		peer.Epoch, local.Epoch))
 }
 

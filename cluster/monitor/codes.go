@@ -85,6 +85,7 @@ var (
 	codeConfigDiffers      = declare("config_differs", Warning)
 	codeSettingsDiffer     = declare("settings_differ", Notice)
 	codeBackupFailed       = declare("backup_failed", Warning)
+	codeBackupKept         = declare("backup_kept", Notice)
 	codeAlertFailed        = declare("alert_failed", Warning)
 	codeAlertsPaused       = declare("alerts_paused", Warning)
 	codeJobFailed          = declare("job_failed", Warning)

@@ -83,11 +83,14 @@ func (l *problemList) addMembershipAndConfig(n *NodeStatus) {
 	if n.SecondCluster != "" {
 		l.addAtNode(codeSecondCluster, n, n.SecondCluster,
 			"decide which cluster to keep; on each host of the other one, run `sudo eider backup second.backup`, stop the node, "+
-				"move its data directory away, and start it with the address of a remaining node in \"join\"")
+				"move its data directory away (keep its subdirectory backups), "+
+				"and start it with the address of a remaining node in \"join\"")
 	}
 	for _, cause := range n.Duplicates {
-		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, and move its data directory away; "+
-			"to keep its host instead, also stop the first process, and then start the second one with an empty data directory")
+		l.addAtNode(codeDuplicateNode, n, cause, "stop the second process, "+
+			"and move its data directory away (keep its subdirectory backups); "+
+			"to keep its host instead, also stop the first process, "+
+			"and then start the second one with an empty data directory (keep its subdirectory backups)")
 	}
 	for _, cause := range n.RefusedHosts {
 		l.addAtNode(codeHostRefused, n, cause, "that host may serve outdated data, so stop its node, unless the cause names a repair")
@@ -121,6 +124,11 @@ func (l *problemList) addRuntimeFailures(n *NodeStatus) {
 	if n.Conditions.BackupError != "" {
 		l.addAtNode(codeBackupFailed, n, "the last scheduled backup failed: "+n.Conditions.BackupError,
 			"check `df -h`, and the mount and permissions of the backup directory; the node tries again every minute")
+	}
+	for _, path := range n.Conditions.KeptBackups {
+		l.addAtNode(codeBackupKept, n, "it has lost data of the backup "+path+", which it therefore never deletes",
+			fmt.Sprintf("on its host, `%s` shows the differences; once you no longer need the file, move or delete it",
+				suggest.Command("sudo eider restore --dry-run %v", path)))
 	}
 	for _, job := range slices.Sorted(maps.Keys(n.Conditions.FailedJobs)) {
 		l.addAtNode(codeJobFailed, n, job+" failed: "+n.Conditions.FailedJobs[job],

@@ -21,7 +21,8 @@ func TestOnlyUnintendedDifferencesOfSettingsAreReported(t *testing.T) {
 		{`"timeouts": {"election": "2s"}`, "", nil, 1},
 		{resolvers, "", nil, 0},
 		{resolvers, "", map[string]string{"resolvers": "::2"}, 1},
-		{`"backup": {"dir": "b"}`, "", map[string]string{"backup.keep": "2"}, 1},
+		{`"backup": {"dir": "b"}`, "", map[string]string{"backup.keep": "2"}, 0},
+		{`"backup": {"dir": "off"}`, "", map[string]string{"backup.keep": "2"}, 1},
 	} {
 		nodes := []NodeStatus{{ID: "of an earlier release"}}
 		for id, keys := range map[string]string{"a": tt.a, "b": tt.b} {

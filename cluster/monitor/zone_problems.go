@@ -364,7 +364,7 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 }
 
 const nextEmptyNode = "on its host, once `sudo eider cluster wait --can-stop` succeeds, run `sudo systemctl stop eider`, " +
-	"move the data directory away for analysis, and start the node"
+	"move the data directory away for analysis (keep its subdirectory backups), and start the node"
 
 // addContent adds the problem of a node whose data may be wrong.
 func (l *problemList) addContent(n *NodeStatus) {
@@ -381,7 +381,8 @@ func (l *problemList) addContent(n *NodeStatus) {
 		l.addAtNode(codeNodeDiverged, n, diverged, nextEmptyNode)
 	case outcome == divergence.Damaged && c.Mark != "":
 		l.addAtNode(codeDataInDoubt, n, "data in its memory has changed without a log entry, and has reached its checkpoint",
-			"test the memory of its host; if another node has the right data, restart this one with an empty data directory; "+
+			"test the memory of its host; if another node has the right data, "+
+				"restart this one with an empty data directory (keep its subdirectory backups); "+
 				"otherwise correct what `eider restore --dry-run FILE` shows for the latest backup, "+
 				fmt.Sprintf("and on its host run `sudo rm %s` and `sudo systemctl restart eider`", suggest.Word(c.Mark)))
 	case outcome == divergence.Damaged:
@@ -391,6 +392,6 @@ func (l *problemList) addContent(n *NodeStatus) {
 	case outcome == divergence.Undecided:
 		l.addAtNode(codeDataInDoubt, n, fmt.Sprintf("nodes have different data at index %d, and no majority of the voters agrees", c.Index),
 			"start all voters; if they are running, compare the output of `sudo eider zone dump ZONE` on their hosts, "+
-				"and restart the wrong node with an empty data directory")
+				"and restart the wrong node with an empty data directory (keep its subdirectory backups)")
 	}
 }

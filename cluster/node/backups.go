@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -34,6 +36,8 @@ import (
 // A node that has just returned has old data, which must not get today's date. So the schedule first
 // waits for the node to catch up. Without a quorum, an outdated backup is better than none, and another
 // one follows once the node has caught up.
+//
+// backup_space.go leaves room for the node on its disk, and kept_backups.go protects the backups of lost data.
 
 const (
 	// backupSuffix is the extension of scheduled backups. Their names sort by time.
@@ -52,6 +56,8 @@ const (
 	maxDefaultDeletions = 2
 	// backupAhead is the tolerated difference between the time of a backup and the clock.
 	backupAhead = time.Minute
+	// noDefaultBackupsEnv names the variable with which tests get only the backups that they configure.
+	noDefaultBackupsEnv = "EIDER_NO_DEFAULT_BACKUPS"
 )
 
 // backupWriter writes backups for clients and on a schedule. Calls of scheduleBackups must not overlap.
@@ -134,16 +140,29 @@ type backupSchedule struct {
 	previousFailures uint64          // number of failures of the previous schedules
 	job              scheduling.Job  // not in Settings.Jobs, since it has a problem code of its own
 	pruning          *scheduling.Job // records the deletion of old backups
-	warned           bool            // a warning about backups with a future time was logged
+	warned           atomic.Bool     // a warning about backups with a future time was logged
 	stopped          chan struct{}   // closed after this schedule and all previous ones have finished writing
 	wake             chan struct{}   // see replan
 	cancel           context.CancelFunc
+
+	writing sync.Mutex               // held while a backup is written, and by keepReserve
+	kept    atomic.Pointer[[]string] // see findKept
 }
 
 // replan makes the schedule determine the time of the next backup again. It does not block.
 func (b *backupSchedule) replan() { signalOnce(b.wake) }
 
-// scheduleBackups replaces the current backup schedule.
+// configure replaces the schedule by that of a configuration.
+func (bw *backupWriter) configure(configured config.Backup) {
+	to := configured
+	to.Dir = configured.DirOf(bw.settings.Node.DataDir)
+	if configured.Dir == "" && os.Getenv(noDefaultBackupsEnv) != "" {
+		to.Dir = ""
+	}
+	bw.scheduleBackups(to)
+}
+
+// scheduleBackups replaces the current backup schedule. to.Dir is a path, or empty for no backups.
 func (bw *backupWriter) scheduleBackups(to config.Backup) {
 	previous := bw.schedule.Load()
 	if previous == nil && to.Dir == "" {
@@ -165,7 +184,7 @@ func (bw *backupWriter) scheduleBackups(to config.Backup) {
 }
 
 // start starts the schedule of the active configuration.
-func (bw *backupWriter) start() { bw.scheduleBackups(bw.activeConfig().config.Backup) }
+func (bw *backupWriter) start() { bw.configure(bw.activeConfig().config.Backup) }
 
 // cancel cancels the schedule and a running backup. It does not wait.
 func (bw *backupWriter) cancel() {
@@ -230,8 +249,7 @@ func (b *backupSchedule) names() ([]string, error) {
 		case !ok || !e.Type().IsRegular(): // not a backup of this node
 		case time.Until(at) <= backupAhead:
 			names = append(names, e.Name())
-		case !b.warned:
-			b.warned = true
+		case !b.warned.Swap(true):
 			b.writer.log.Warn("ignored backup with a time in the future; it is not deleted", slog.String("file", e.Name()))
 		}
 	}
@@ -262,7 +280,8 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	for c.Dir != "" {
 		hasCaughtUp := b.writer.isOutdated.Load() && b.catchUp(ctx) == nil
 
-		b.job.StepIO(0) // untilNext reads the directory
+		b.job.StepIO(0) // findKept and untilNext read the directory
+		b.findKept()
 		wait := b.untilNext(c.Every)
 		hasFailed := false
 		if wait <= 0 || hasCaughtUp {
@@ -275,6 +294,8 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 			wait = min(wait, backupRetry)
 		case b.writer.isOutdated.Load():
 			wait = min(wait, catchUpPause)
+		case len(b.keptBackups()) > 0:
+			wait = min(wait, keptCheckInterval)
 		}
 		b.job.End() // the wait for the next backup has no limit
 
@@ -302,6 +323,9 @@ func (b *backupSchedule) untilNext(every time.Duration) time.Duration {
 
 	at, _ := b.timeOf(names[len(names)-1]) // names has checked it
 	b.lastBackup.Store(at.Unix())
+	if b.laterBackup(names) != "" {
+		return 0
+	}
 	return min(time.Until(at.Add(every)), every)
 }
 
@@ -363,13 +387,24 @@ func (b *backupSchedule) create(ctx context.Context, dir string, keep int) bool 
 
 // writeFile writes a backup to path, which is in dir. The file appears after it is complete.
 func (b *backupSchedule) writeFile(ctx context.Context, dir, path string) error {
+	b.writing.Lock()
+	defer b.writing.Unlock()
+
 	if err := b.writer.inspection.DataDir.Check(); err != nil { // dir may be within it
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := b.makeDir(); err != nil {
 		return err
 	}
 	if err := b.removeIncomplete(dir); err != nil {
+		return err
+	}
+
+	// After the renaming, an older backup counts as the newest one, and could not be deleted for space.
+	if err := b.makeRoom(); err != nil {
+		return err
+	}
+	if err := b.keepLaterBackup(); err != nil {
 		return err
 	}
 
@@ -381,6 +416,18 @@ func (b *backupSchedule) writeFile(ctx context.Context, dir, path string) error 
 		step()
 		return b.writer.writeBackup(cancelableWriter{ctx, w, step})
 	})
+}
+
+// makeDir creates the directory of the schedule. It does not create a data directory that is missing,
+// which the node would take for its own.
+func (b *backupSchedule) makeDir() error {
+	if !b.isDefault() {
+		return os.MkdirAll(b.config.Dir, 0o700)
+	}
+	if err := os.Mkdir(b.config.Dir, 0o700); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
 }
 
 // removeIncomplete deletes partial backups left by a crash; each may be as large as the store.
@@ -427,7 +474,8 @@ func (b *backupSchedule) prune(dir string, keep int) (err error) {
 
 	var errs []error
 	for _, name := range names[:max(len(names)-keep, 0)] {
-		if err := os.Remove(filepath.Join(dir, name)); err != nil {
+		// keepReserve may delete the same file.
+		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, fmt.Errorf("remove %s: %w", name, err))
 		}
 	}

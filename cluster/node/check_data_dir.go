@@ -56,7 +56,8 @@ func CheckDataDir(dir, raftDir string) ([]datadir.Finding, error) {
 // neutralFiles may exist in a data directory before the first start of a node, or after all other
 // files were lost.
 var neutralFiles = []string{
-	cleanFile, datadir.QuarantineDir, datadir.InvitedFile, config.AdminSocketName, statistics.FileName, https.StateFile, "lost+found",
+	cleanFile, datadir.QuarantineDir, datadir.InvitedFile, config.AdminSocketName, statistics.FileName, https.StateFile,
+	config.DefaultBackupDir, "lost+found",
 }
 
 // checkIsDataDir returns an error if a directory contains files, but none of a node. Otherwise all

@@ -162,7 +162,17 @@ const ignoreLowDiskEnv = "EIDER_IGNORE_LOW_DISK"
 
 // isDiskLow reports whether a disk needs attention before it is full. Either limit alone would report
 // healthy disks: large ones with a small share free, or small ones that are mostly empty.
-func isDiskLow(free, total uint64) bool { return free < total/10 && free < 1<<30 }
+func isDiskLow(free, total uint64) bool { return free < lowDiskLimit(total) }
+
+func lowDiskLimit(total uint64) uint64 { return min(total/10, 1<<30) }
+
+// minHealthySpace returns the free bytes from which health does not report a disk of total bytes.
+func minHealthySpace(total uint64) uint64 {
+	if os.Getenv(ignoreLowDiskEnv) != "" {
+		return monitor.MinFreeSpace
+	}
+	return max(monitor.MinFreeSpace, lowDiskLimit(total))
+}
 
 // addDisks adds the directories of the store and the log that lack space.
 func (cc *conditionCollector) addDisks(c *monitor.Conditions) {
@@ -177,6 +187,10 @@ func (cc *conditionCollector) addDisks(c *monitor.Conditions) {
 		}
 
 		disk := monitor.FullDisk{Dir: dir, Free: free}
+		if free < minHealthySpace(total) {
+			free += cc.backups.expendableSpace(dir) // keepReserve is about to delete these
+		}
+
 		switch {
 		case free < monitor.MinFreeSpace:
 			c.FullDisks = append(c.FullDisks, disk)
@@ -226,6 +240,7 @@ func (cc *conditionCollector) current() monitor.Conditions {
 
 	if b := cc.backups.schedule.Load(); b != nil {
 		c.BackupError = b.job.Failure()
+		c.KeptBackups = b.keptBackups()
 	}
 	return c
 }

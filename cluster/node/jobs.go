@@ -26,6 +26,7 @@ func (n *Node) backgroundJobs() []loop {
 		n.clock.Run,
 		n.conditions.sample,
 		n.followZones,
+		n.backups.keepReserve,
 		n.followClockSteps,
 		n.appliedSurvey.run,
 		func(ctx context.Context) { tendRuntime(ctx, n.store.ReleaseMemory) },

@@ -115,7 +115,8 @@ func (n *Node) Run(ctx context.Context, in io.Reader, out io.Writer) error {
 		case <-ctx.Done():
 			return nil
 		case <-n.raft.get().Removed():
-			n.log.Warn("this node was removed from the cluster and exits; to join again as a new node, move its data directory away")
+			n.log.Warn("this node was removed from the cluster and exits; " +
+				"to join again as a new node, move its data directory away (keep its subdirectory backups)")
 			return nil
 		case <-n.raft.get().RestartRequired():
 			return ErrRestartRequired

@@ -209,7 +209,7 @@ func (n *Node) applyConfig(next *activeConfig) {
 	}
 
 	if old.config.Backup != next.config.Backup {
-		n.backups.scheduleBackups(next.config.Backup)
+		n.backups.configure(next.config.Backup)
 	}
 	n.taps.configure(next.node.Dnstap)
 	n.recorders.setTopQueries(next.config.TopQueries)

@@ -32,6 +32,7 @@ func StartTemporary(ctx context.Context, secretFile, version string) (*Temporary
 	conf := config.Default()
 	conf.Cluster = "temporary-" + strings.ToLower(rand.Text()) // other users cannot guess its ID, which the Raft port requires
 	conf.SecretFile = secretFile
+	conf.Backup.Dir = config.BackupOff
 	conf.Limits.TuneThreads = false
 
 	self := &conf.Nodes[0]

@@ -136,7 +136,7 @@ func (f *diskFacts) describeIdentity() Finding {
 	case id.Removed:
 		found.OK = false
 		found.Text = fmt.Sprintf("node %s was permanently removed from cluster %q", id.ID, id.Name)
-		found.NextStart = "Raft never starts on this disk again; with an empty directory, the node can join"
+		found.NextStart = "Raft never starts on this disk again; with an empty directory (keep its subdirectory backups), the node can join"
 	case !id.Admitted:
 		found.NextStart = "not a member of a cluster yet: the next start looks for the other nodes"
 	}

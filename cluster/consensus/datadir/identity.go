@@ -99,7 +99,8 @@ func (i *Identity) SetPeer(id string, incarnation Token, confirmedAt uint64) {
 // removedError returns the error of a start in dir after the node was removed from the cluster.
 func (i *Identity) removedError(dir string) error {
 	return fmt.Errorf("%w: the disk in %s was permanently removed from cluster %q; "+
-		"to let this node join as a new one, move the directory away and run on a member of the cluster: %s",
+		"to let this node join as a new one, move the directory away (keep its subdirectory backups) "+
+		"and run on a member of the cluster: %s",
 		ErrRemoved, dir, i.Name, suggest.Command("eider cluster admit %v", i.ID))
 }
 
@@ -178,7 +179,8 @@ func OpenIdentity(dir, raftDir, id string, c *config.Config) (*IdentityStore, er
 	}
 	if err != nil {
 		return nil,
-			fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, move the data directory away to let this node rejoin",
+			fmt.Errorf("read the node's identity: %s: %w; if you cannot restore it, "+
+				"move the data directory away (keep its subdirectory backups) to let this node rejoin",
 				s.Path, err)
 	}
 

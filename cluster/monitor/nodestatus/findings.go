@@ -60,6 +60,7 @@ type Conditions struct {
 	FullDisks          []FullDisk `json:"full_disks,omitempty"`
 	LowDisks           []FullDisk `json:"low_disks,omitempty"`          // not yet full; earlier releases ignore them
 	BackupError        string     `json:"backup_error,omitempty"`       // of the last scheduled backup
+	KeptBackups        []string   `json:"kept_backups,omitempty"`       // paths of backups with data that the node had lost
 	CertificateErrors  []string   `json:"certificate_errors,omitempty"` // why certificate files are not in use
 	DnstapDisconnected bool       `json:"dnstap_disconnected,omitempty"`
 	QueryPanics        uint64     `json:"query_panics,omitempty"` // since the start

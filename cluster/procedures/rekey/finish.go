@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/procedures/nodefiles"
@@ -242,7 +243,8 @@ func (r *rekey) recordRetirement(ctx context.Context) error {
 // backUp saves a backup in the backup directory or, if none exists, next to the CA key.
 func (r *rekey) backUp(ctx context.Context) error {
 	dir := filepath.Dir(r.host.CAKey)
-	if configured := r.host.Config.Backup.Dir; configured != "" && mayExist(nodefiles.Resolve(r.dir, configured)) {
+	configured := r.host.Config.Backup.Dir
+	if configured != "" && configured != config.BackupOff && mayExist(nodefiles.Resolve(r.dir, configured)) {
 		dir = nodefiles.Resolve(r.dir, configured)
 	}
 

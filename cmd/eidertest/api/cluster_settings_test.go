@@ -134,7 +134,7 @@ func TestBackupsSurviveUntilTheirSettingIsKnown(t *testing.T) {
 			return len(files) == want
 		})
 	}
-	c := StartCluster(t, 1, nil)
+	c := StartCluster(t, 1, map[string]any{"backup": map[string]any{"dir": "off"}})
 	WaitOutput(t, "node 0 ignores backup.keep", func() string { return Run(t, c, "config", "set", "--dry-run", "backup.keep=3") })
 	EditConfig(t, c, map[string]any{"backup": map[string]any{"dir": dir}}, nil)
 	Run(t, c, "config", "reload")

@@ -56,7 +56,7 @@ func TestConfigReload(t *testing.T) {
 			"limits": map[string]any{"rrl": 0, "udp_size": 1400, "transfers": 3},
 		}, map[string]any{"labels": map[string]string{"site": "north"}, "audit_file": audit})
 
-		waitConfigDiffers(t, 1, "configuration file has changes of auto_zone, backup.dir, backup.every, backup.keep, "+
+		waitConfigDiffers(t, 1, "configuration file has changes of auto_zone, backup.dir, "+
 			"limits.transfers, nodes.0.audit_file, nodes.0.labels, query_acl.deny, which apply after `eider config reload`; "+
 			"it has changes of limits.udp_size, which apply after a restart")
 		assert.Equal(t, "NOERROR", rcode(t, "127.0.0.66"), "before the reload")
@@ -66,7 +66,7 @@ func TestConfigReload(t *testing.T) {
 		out := Run(t, c, "config", "reload")
 		for _, want := range []string{
 			"limits.transfers: 16 -> 3\n", "nodes.0.labels: none -> {\"site\":\"north\"}\n", "query_acl.deny: [] -> [\"127.0.0.66/32\"]\n",
-			"limits.udp_size: 1232 -> 1400 (requires a restart)\n", "OK " + c.Config + ": 8 changes applied, 1 pending a restart\n",
+			"limits.udp_size: 1232 -> 1400 (requires a restart)\n", "OK " + c.Config + ": 6 changes applied, 1 pending a restart\n",
 		} {
 			assert.Contains(t, out, want)
 		}

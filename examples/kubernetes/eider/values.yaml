@@ -43,8 +43,9 @@ storage:
   size: 2Gi
   className: ""               # default: the default StorageClass
 
-# A volume that all pods can write to, in the format of a pod's `volumes`: {persistentVolumeClaim: {claimName: dns-backups}}.
 # Each node writes a backup every 24 hours and keeps 7; change this with config.backup.every and config.backup.keep.
+# By default, the backups are on the volume of the pod, and are lost with it. This is another volume for them, which all
+# pods can write to, in the format of a pod's `volumes`: {persistentVolumeClaim: {claimName: dns-backups}}.
 backupVolume: {}
 
 # The DNS Services.

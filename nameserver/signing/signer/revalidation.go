@@ -180,7 +180,8 @@ func (rv *revalidator) reportProblems(apex record.Name, r *revalidation) {
 		text += "The leader repairs missing signatures and the NSEC chain, and invalid signatures if other voters have the same data; " +
 			"`eider dnssec status` shows when it did. "
 		text += fmt.Sprintf("If the error remains on one node and all others are healthy, "+
-			"move its data directory away and start it again; if it remains on all, sign the whole zone again: "+
+			"move its data directory away (keep its subdirectory backups) and start it again; "+
+			"if it remains on all, sign the whole zone again: "+
 			"repeat its setting dnssec, which `%s` shows, with another validity such as validity=62d",
 			suggest.Command("eider zone show %v", apex))
 	}

@@ -54,6 +54,15 @@ func (f *File) Snapshot() (*Copy, error) {
 	})
 }
 
+// SnapshotSize returns the size that the result of Snapshot would have. The file itself may be much longer.
+func (f *File) SnapshotSize() (size int64, err error) {
+	err = f.db.Load().view(func(tx *bbolt.Tx) error {
+		size = tx.Size()
+		return nil
+	})
+	return size, err
+}
+
 // errorKeeper keeps the error of a failed write, of which bbolt returns only the text.
 type errorKeeper struct {
 	io.Writer

@@ -18,3 +18,9 @@ func DiskSpace(dir string) (free, total uint64, ok bool) {
 	// Blocks are counted in Frsize. Bsize is the preferred size of a transfer, 1 MiB on virtiofs.
 	return s.Bavail * uint64(s.Frsize), s.Blocks * uint64(s.Frsize), true
 }
+
+// SameDisk reports whether two existing paths are known to be on the same file system.
+func SameDisk(a, b string) bool {
+	var first, second syscall.Stat_t
+	return syscall.Stat(a, &first) == nil && syscall.Stat(b, &second) == nil && first.Dev == second.Dev
+}

@@ -41,6 +41,8 @@ func init() {
 	// Tests confirm DS records of zones such as example.org, whose real parent zones have other ones.
 	_ = os.Setenv("EIDER_DS_SEEN_NO_SYSTEM_RESOLVERS", "1")
 	_ = os.Setenv("EIDER_IGNORE_LOW_DISK", "1") // the health of a cluster must not depend on the free space of the host
+	// A backup adds a log entry and a checkpoint at a time that a test does not control.
+	_ = os.Setenv("EIDER_NO_DEFAULT_BACKUPS", "1")
 
 	// A test binary that runs as the program keeps the environment that its test has set.
 	if filepath.Base(os.Args[0]) == "eider" {

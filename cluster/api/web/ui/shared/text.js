@@ -1019,7 +1019,7 @@ export const t = {
     how: 'Run these on the host of a node. Keep a copy of each backup, and of the secret, outside the cluster.',
     write: 'Back up now',
     interval: 'Set the interval',
-    schedule: 'How to turn on automatic backups',
+    schedule: 'About automatic backups',
   },
   leaderIs: (/** @type {string} */ id) => `${nodeName(id)} is the leader`,
   needsAttention: 'Needs attention:',

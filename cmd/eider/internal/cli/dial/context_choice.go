@@ -6,9 +6,11 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/config/installed"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/contexts"
@@ -86,7 +88,8 @@ func loadContexts(name string) (*contexts.File, error) {
 // hasLocalService reports whether the service of this host has data or an admin socket.
 func hasLocalService() bool {
 	data, _ := os.ReadDir(installed.DataDir()) // the package leaves it empty
-	return len(data) > 0 || len(serviceAddresses()) > 0
+	hasData := slices.ContainsFunc(data, func(e os.DirEntry) bool { return e.Name() != config.DefaultBackupDir })
+	return hasData || len(serviceAddresses()) > 0
 }
 
 // sudoContextsPath returns the default file with the contexts of the user who ran sudo, or "".

@@ -143,7 +143,7 @@ func createBackup(c *cli.Context) error {
 // confirmFileName asks before a backup gets a name that may be meant as a subcommand. Scripts may use
 // such names, so they only get a warning.
 func confirmFileName(c *cli.Context) error {
-	const hint = "`eider status` shows the last backup, and `eider config show` the directory of scheduled ones"
+	const hint = "`eider status` shows the last backup, and scheduled ones are in backup.dir, or else in the data directory"
 	switch name := c.Args().First(); {
 	case !slices.Contains([]string{"list", "ls", "show", "status", "info", "create", "restore", "delete", "remove", "rm", "prune"}, name):
 	case !output.MayAsk(c):

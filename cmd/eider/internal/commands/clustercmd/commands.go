@@ -137,7 +137,8 @@ func admitCommand() *cli.Command {
 	return command.Client(command.Changes, "admit", "admit a new node that already has its files", "ID",
 		command.Help("Run it on any member, before or after you start the new node with --join. The new node joins as a non-voter,\n"+
 			"receives all data, and becomes a voter after it has kept up for a while.\n"+
-			"A node that lost its disk does not need this command: restart it with an empty data directory.",
+			"A node that lost its disk does not need this command: restart it with an empty data directory "+
+			"(keep its subdirectory backups).",
 			"eider cluster admit 3",
 			"eider cluster admit 3 --wait                             (wait until it is a voter)",
 			"eider cluster admit read-7 --non-voter                   (answers queries but never votes)"),

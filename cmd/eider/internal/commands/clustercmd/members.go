@@ -134,7 +134,8 @@ func joinNode(ctx context.Context, c *cli.Context, node *client.Client, id strin
 	case c.Bool("wait"):
 		missing = func(m map[string]consensus.Member) string { return missingToJoin(m[id], id, op.Vote) }
 	case err == nil && slices.ContainsFunc(before.Nodes, isMember):
-		return output.Unchanged(c, "node "+id+" is already a member; if its disk was lost, restart it with an empty data directory")
+		return output.Unchanged(c, "node "+id+" is already a member; if its disk was lost, "+
+			"restart it with an empty data directory (keep its subdirectory backups)")
 	}
 
 	if err := changeMembers(ctx, c, node, op, missing); err != nil {

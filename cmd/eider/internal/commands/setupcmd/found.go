@@ -127,7 +127,7 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 		secret = source.secretFile
 	case hasData(dataDir):
 		return fmt.Errorf("%s has the data of a node; take a single node over with --from, "+
-			"restore the files of a member with `eider cluster invite`, or move the directory away", dataDir)
+			"restore the files of a member with `eider cluster invite`, or move the directory away (keep its subdirectory backups)", dataDir)
 	default:
 		if err := h.checkOwner(f); err != nil {
 			return err
@@ -169,7 +169,8 @@ func (h *host) checkRepetition(f *nodefiles.Files, source *takeover) error {
 	old := h.current
 	isSameNode := old.Node.ID == f.Node.ID && old.Config.Cluster == f.Config.Cluster
 	if !isSameNode || (source != nil && !source.isCopiedTo(h.dataDir(f))) {
-		return fmt.Errorf("this host is already set up as node %s of cluster %q; to start over, stop it, and move %s and its data away",
+		return fmt.Errorf("this host is already set up as node %s of cluster %q; to start over, stop it, "+
+			"and move %s and its data away (keep the backups)",
 			old.Node.ID, old.Config.Cluster, h.dir)
 	}
 
@@ -214,7 +215,7 @@ func (h *host) startFirstNode() error {
 	case !isFounded:
 		h.advise("this host was set up before, so its empty node creates no cluster unless you run `eider setup --new-cluster`")
 	default:
-		if dir := h.current.Config.Backup.Dir; dir != "" {
+		if dir := h.current.Config.Backup.DirOf(h.dataDir(h.current)); dir != "" {
 			h.advise("daily backups go to %s", h.resolve(dir))
 		}
 		h.advise("keep a copy of %s elsewhere: the keys in backups need this secret",

@@ -127,10 +127,10 @@ func (h *host) checkOwner(f *nodefiles.Files) error {
 	switch identity, err := readIdentity(dataDir); {
 	case err != nil: // the node repairs a damaged one
 	case identity.Removed:
-		return fmt.Errorf("%s has the data of a removed node; move it away, and repeat the command", dataDir)
+		return fmt.Errorf("%s has the data of a removed node; move it away (keep its subdirectory backups), and repeat the command", dataDir)
 	case identity.ID != f.Node.ID || identity.Name != f.Config.Cluster:
 		return fmt.Errorf("%s has the data of node %s of cluster %q, but the command is for node %s of cluster %q; "+
-			"run it on the right host, or stop that node and move the directory away",
+			"run it on the right host, or stop that node and move the directory away (keep its subdirectory backups)",
 			dataDir, identity.ID, identity.Name, f.Node.ID, f.Config.Cluster)
 	}
 
@@ -153,7 +153,8 @@ func (h *host) checkSameCluster(f *nodefiles.Files, inviting invitation.Cluster)
 		return nil
 	}
 	return fmt.Errorf("%s has the data of another cluster than the one that has made the invitation, so nothing was changed; "+
-		"get a token from a member of this host's cluster or, to give up its data, stop the node, and move that directory and %s away",
+		"get a token from a member of this host's cluster or, to give up its data, stop the node, "+
+		"and move that directory and %s away (keep the backups)",
 		dataDir, h.dir)
 }
 
@@ -316,9 +317,17 @@ func (h *host) reportChanges(next *nodefiles.Files) {
 		output.Notice(h.c, "the new configuration changes or removes %s", strings.Join(keys, ", "))
 	}
 
-	if h.current.Config.Backup.Dir != "" && next.Config.Backup.Dir == "" {
-		output.Warning(h.c, "the new configuration turns backups off; to keep them, copy \"backup\" from the previous one, "+
-			"and run `%s`", h.command("eider config reload"))
+	effect := ""
+	switch was, is := h.current.Config.Backup.Dir, next.Config.Backup.Dir; {
+	case was == is, was == config.BackupOff:
+	case is == config.BackupOff:
+		effect = "turns backups off"
+	case is == "":
+		effect = "moves backups into the data directory"
+	}
+	if effect != "" {
+		output.Warning(h.c, "the new configuration %s; to prevent that, copy \"backup\" from the previous one, and run `%s`",
+			effect, h.command("eider config reload"))
 	}
 }
 

@@ -266,7 +266,8 @@ func (h *host) notNewError(invited *nodefiles.Files) error {
 			id, h.command(suggest.Command("eider cluster invite --cancel %v", id)))
 	}
 	return fmt.Errorf("%s has data, but the invitation is for a new node; unless `eider cluster members` on the inviting host shows "+
-		"that it has joined, stop the node, move that directory and %s away, and repeat the command", h.dataDir(invited), h.dir)
+		"that it has joined, stop the node, move that directory and %s away (keep the backups), "+
+		"and repeat the command", h.dataDir(invited), h.dir)
 }
 
 // checkFindsCluster returns an error if an empty node would wait forever, or found a second cluster.

@@ -141,7 +141,7 @@ func (t *takeover) copyTo(h *host, f *nodefiles.Files) error {
 			return fmt.Errorf("copy %s to %s: %w", t.dir, to, err)
 		}
 	case !isCurrent:
-		return fmt.Errorf("%s already has the data of a node; move it away, and repeat the command", to)
+		return fmt.Errorf("%s already has the data of a node; move it away (keep its subdirectory backups), and repeat the command", to)
 	}
 
 	if err := h.makeDir(h.dir); err != nil {
@@ -167,13 +167,13 @@ func (t *takeover) checkUnchanged(h *host) error {
 	lastChange, err := node.LastUserChangeIn(t.dir)
 	if errOrigin == nil && err == nil && lastChange > copiedUpTo {
 		return fmt.Errorf("the node in %s has changed since it was copied, so this host lacks its later changes; to keep the copy, "+
-			"omit --from; to copy again, stop this host's node, and move %s and its data away", t.dir, h.dir)
+			"omit --from; to copy again, stop this host's node, and move %s and its data away (keep the backups)", t.dir, h.dir)
 	}
 	output.Warning(h.c, "this host keeps the copy from its first set-up; if the original has changed since, these changes are missing")
 	return nil
 }
 
-// copyFiles copies the data directory without its secrets. The marker exists until the copy is complete.
+// copyFiles copies the data directory without its secrets and backups. The marker exists until the copy is complete.
 func (t *takeover) copyFiles(to, marker string) error {
 	if err := replaceFile(marker, nil); err != nil {
 		return err
@@ -192,6 +192,8 @@ func (t *takeover) copyFiles(to, marker string) error {
 		case err != nil || name == "." || access.IsSecretFile(config.SecretFileName, name):
 			return err
 		case nodefiles.SameFile(filepath.Join(t.dir, name), to), name == "lost+found":
+			return fs.SkipDir
+		case name == config.DefaultBackupDir && entry.IsDir(): // the renamed node would never delete these copies
 			return fs.SkipDir
 		case entry.IsDir():
 			return atomicfile.MkdirAll(target, 0o700)
