@@ -24,7 +24,7 @@ import (
 func Undo() *cli.Command {
 	return command.Local(command.ChangesZones, "undo", "reverse a change, or all changes of a period", "[CHANGE]",
 		command.Help("CHANGE is the number after change= in the result of a change and in `eider changes`, not the index.\n"+
-			"The undo restores records with their owners, leases and comments.\n"+
+			"The undo restores records with their owners, leases and comments. That of a load leaves DHCP hosts as they are.\n"+
 			"It keeps later changes. If one has modified the same records, their RRset stays as it is, and the exit status is 3.\n"+
 			"On a terminal, it asks before it deletes a zone, or takes one from secondaries.\n"+
 			"With --since, it lists the changes of the period, asks, and undoes them, newest first. Without a terminal, it needs --yes.\n"+

@@ -26,6 +26,7 @@ func Zone() *cli.Command {
 				zoneAndFileHelp+"\n"+
 				"With --from-primary the argument is a ZONE, which is transferred once (AXFR). "+
 				"If a zone changes while it is loaded, it is not replaced, unless --force is set.\n"+
+				"A file that would remove or change DHCP hosts needs --force=owner; `eider zone sync` keeps them.\n"+
 				"For small differences, `eider zone replace` is faster.",
 				"eider zone load example.com.zone",
 				"eider zone load example.org export.txt",
@@ -50,6 +51,7 @@ func Zone() *cli.Command {
 				"If it is too large for one change, the whole zone is loaded, and secondaries transfer it completely.\n"+
 				"If the zone changes concurrently, the command compares it again, in up to five attempts. "+
 				"The serial of the file is used if it is later than that of the zone.\n"+
+				"A file that would remove or change DHCP hosts needs --force=owner; `eider zone sync` keeps them.\n"+
 				"You can also write ZONE=FILE, as for `eider zone load`.",
 				"eider zone replace example.com example.com.zone",
 				"eider zone replace example.com=example.com.zone",
@@ -243,7 +245,7 @@ func Zone() *cli.Command {
 				"This also works across loads and after a zone\n"+
 				"was deleted and created again, while the history is kept. "+
 				"Records return with their owners, leases and comments; ended leases do not.\n"+
-				"Records of other owners stay as they are, unless you give --owner or --force. "+
+				"Records of other owners stay as they are, unless you give --owner or --force. DHCP hosts always do. "+
 				"To see the differences: `eider zone diff ZONE SERIAL`.",
 				"eider zone rollback example.com 17"),
 			option.ConnectionFlags(option.RecordFlags(option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),

@@ -29,7 +29,7 @@ func zoneSyncCommand() *cli.Command {
 	return command.Client(command.Changes, "sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
 		command.Help("It prints a plan, and applies it after you confirm. Without a terminal, applying requires --yes.\n"+
 			"It manages the records of --owner, or else those without an owner. "+
-			"Other records and zones without a file stay. The serial is ignored.\n"+
+			"Other records, DHCP hosts and zones without a file stay. The serial is ignored, and so are the hosts of a file.\n"+
 			"A plan is refused if the records that it changes were changed in the meantime. "+
 			"All zones are checked before any is changed; each then changes atomically.\n"+
 			"Status 1: a failure, a conflict with records of others, or a plan that was not confirmed. "+
