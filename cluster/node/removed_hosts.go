@@ -53,8 +53,19 @@ func (w *writePath) refuseRemovedHosts(ctx context.Context, to destination, chan
 		}
 
 		listViolations(to, hostViolations(view, zone, &changes[i], harmed))
+		if commitsLoad(&changes[i]) && changes[i].Marked(record.OpConfirm) {
+			refused[i] = record.Result{Status: record.Refused, Cause: record.CauseGuard, Reason: cannotUndoHosts}
+		}
 		refused.addUnlessOverridden(i, &changes[i], describeHarmedHosts(harmed))
 	}
+}
+
+// cannotUndoHosts refuses a load whose automatic undo would report success, and yet leave the harm.
+const cannotUndoHosts = "the load removes or changes DHCP hosts, which its undo would not bring back; " +
+	"keep them with `eider zone sync`, or repeat it without a confirmation timeout"
+
+func commitsLoad(c *record.Change) bool {
+	return slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpLoadCommit })
 }
 
 // replacedZone returns the existing zone whose records a change writes. A file has one zone.
@@ -116,8 +127,7 @@ func namesAtRisk(view *store.View, finder *hosts.Finder, zone record.Zone, c *re
 		}
 	}
 
-	isLoad := slices.ContainsFunc(c.Ops, func(op record.Op) bool { return op.Kind == record.OpLoadCommit })
-	if isLoad {
+	if commitsLoad(c) {
 		for name := range z.Candidates(view.RRsets(zone.ID, "")) {
 			consider(name)
 		}

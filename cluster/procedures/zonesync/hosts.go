@@ -88,8 +88,14 @@ func (c *comparison) removeSkipped(want *record.RRset, current ownedSet, skipped
 		}
 	}
 
+	// A name whose lines are all skipped must not lose the static records that they were meant to replace.
 	if count == len(want.Data) {
 		want.TTL = current.TTL
+		for _, existing := range current.Data {
+			if want.Type != record.TypeView && c.manages(&current, existing) {
+				rest = append(rest, existing)
+			}
+		}
 	}
 	want.Data = record.SortRData(want.Type, rest)
 	return count

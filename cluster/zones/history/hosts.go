@@ -33,6 +33,11 @@ func (k hostKeeper) addNames(names nameSet, z *zoneRestore) {
 	}
 }
 
+// hadHost reports whether an earlier state of a name has a host.
+func (k hostKeeper) hadHost(name record.Name, past nameState) bool {
+	return k.earlier.MayHaveHosts() && len(k.earlier.At(name, past.writtenRecords())) > 0
+}
+
 // hostDifference describes an RRset that is not restored because of hosts.
 type hostDifference struct {
 	id        rrsetID
@@ -136,9 +141,16 @@ func (om *Omissions) addHostDifference(apex, name record.Name, d hostDifference)
 	}
 }
 
-// withCurrentHosts returns the states before and after a load with the current hosts, so that the undo sees no
-// change of these. It reports the hosts that the load has affected.
+// withCurrentHosts returns the states before and after a change with the current hosts, so that the undo sees no
+// change of these. It reports the hosts that the change has affected.
+//
+// Unlike a load, a change of records at a host has named them, so its undo is a request for them. It only spares
+// a host that has taken the name later.
 func (c *contentUndo) withCurrentHosts(name record.Name, before, after, current nameState) (nameState, nameState) {
+	if !c.isLoad && (c.hosts.hadHost(name, before) || c.hosts.hadHost(name, after)) {
+		return before, after
+	}
+
 	adjustedBefore, differences := c.hosts.withCurrentHosts(name, before, current)
 	adjustedAfter, _ := c.hosts.withCurrentHosts(name, after, current)
 	for _, d := range differences {

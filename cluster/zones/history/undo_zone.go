@@ -266,9 +266,8 @@ func (u *zoneUndo) planContent(vs *versions) error {
 		return err
 	}
 
-	if vs.hasLoad(first, last) {
-		c.hosts = u.newHostKeeper(zone.Apex)
-	}
+	c.hosts = u.newHostKeeper(zone.Apex)
+	c.isLoad = vs.hasLoad(first, last)
 
 	// Collect the names that the change may have affected.
 	names := c.addReleasedComments()
@@ -351,7 +350,8 @@ type contentUndo struct {
 	before, after *zoneState
 	later         laterChanges // the changes after the one that is undone
 	undone        *undoneChanges
-	hosts         hostKeeper // finds none unless the change is a load
+	hosts         hostKeeper
+	isLoad        bool // the change has loaded a file
 }
 
 // addReleasedComments adds comments to c.before and c.after, and returns their names. An unconfirmed

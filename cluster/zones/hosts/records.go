@@ -43,9 +43,9 @@ func (rs Records) Has(r record.InView) bool {
 }
 
 // Conflict returns a record of the hosts rs that prevents the addition of r at their name. Such a record would
-// become a part of the host, take the place of its addresses, or cannot exist next to it.
+// become a part of the host, take the place of its addresses, hide it, or cannot exist next to it.
 func (rs Records) Conflict(r record.InView) (host record.InView, ok bool) {
-	isInTheWay := isHostData(r) || r.Type == record.TypeCNAME || r.Type.IsAddressSource()
+	isInTheWay := isHostData(r) || r.Type == record.TypeCNAME || r.Type == record.TypeNS || r.Type.IsAddressSource()
 	at := slices.IndexFunc(rs, func(other record.InView) bool { return other.View == r.View })
 	if !isInTheWay || at < 0 || rs.Has(r) {
 		return host, false
