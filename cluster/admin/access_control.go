@@ -113,7 +113,7 @@ func (o *accessOps) checkRule(ctx context.Context, rule access.Rule) error {
 // of a request. There, force=1 overrides nothing, but accepts the hazard exposure.
 func WithRuleOptions(ctx context.Context, q url.Values) (context.Context, error) {
 	options, err := operator.ParseChangeOptions(q)
-	if options.Overrides() == record.OverrideAll {
+	if options.Force && options.ForceOnly == 0 {
 		ctx = operator.WithConsent(ctx, operator.Exposure)
 	}
 	return ctx, err

@@ -186,7 +186,9 @@ func (g *gate) reportAccepted(ctx context.Context, to destination, harms []opera
 		if len(harm.Zones) == 1 {
 			topic.Zone = harm.Zones[0].String()
 		}
-		topic.Warn(ctx, harm.Warning())
+		if operator.Accepts(ctx, harm.Hazard) { // otherwise `connect` has accepted it, whose text prevents it
+			topic.Warn(ctx, harm.Warning())
+		}
 
 		if !to.isDryRun {
 			g.audit.LogAction(ctx, fmt.Sprintf("accepted %s: %v", harm.Hazard, harm), index, nil)

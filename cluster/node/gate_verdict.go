@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/hazard"
+	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
@@ -103,6 +104,8 @@ func (s *privateState) judge(ctx context.Context, c *record.Change) (v verdict, 
 
 	step.Before = s.side()
 	step.After = after.side()
+	before := s.view
+	step.RulesAtDeletion = func(apex record.Name) map[record.Setting][]byte { return history.RulesAtDeletion(before, apex) }
 	v.fence = s.fenceOf(c, &step)
 	if res.Status == record.Refused {
 		v.hasFailed = !res.LostRace(record.BasisSettings) // the fence has the settings that the change requires

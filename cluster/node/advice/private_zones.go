@@ -13,11 +13,12 @@ import (
 // a secondary. This file warns about what remains: secondaries that the cluster does not know, and rules
 // that change after a pair was accepted.
 
-// zonesWithChangedQueryRules returns the zones that the written rules for queries name, or have named.
+// zonesWithChangedQueryRules returns the zones that the written rules for queries name, or have named. It omits
+// rules with a key, which the text for a secondary lacks.
 func (c *Change) zonesWithChangedQueryRules() (zones []record.Name) {
 	for _, change := range c.rules {
 		for _, r := range []*access.Rule{change.was, change.is} {
-			if r != nil && r.Allow&access.Query != 0 {
+			if r != nil && r.Allow&access.Query != 0 && r.Key == "" {
 				zones = append(zones, r.Apexes()...)
 			}
 		}
@@ -80,6 +81,11 @@ func (c *Change) warnCatalogMembers(ctx context.Context, s State) {
 		if r.was == nil && r.is != nil && r.is.Allow&access.Query != 0 {
 			hasOthers := func(apex record.Name) bool { return queryRules(apex) > 1 }
 			closed = append(closed, slices.DeleteFunc(slices.Clone(r.is.Apexes()), hasOthers)...)
+		}
+		if r.was != nil && r.was.Key != "" && r.was.Allow&access.Query != 0 {
+			for _, apex := range r.was.Apexes() {
+				warnRefusedRefresh(ctx, s, apex)
+			}
 		}
 	}
 

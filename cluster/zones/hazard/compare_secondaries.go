@@ -128,19 +128,32 @@ func withoutAddresses(addrs, omitted []netip.AddrPort) []netip.AddrPort {
 }
 
 // exposuresOf returns a harm for each new pair of a private zone and a secondary. No transfer carries
-// the rules for queries. The zone that was deleted last returns with the secondaries that it had.
+// the rules for queries.
 func (s *Step) exposuresOf(apex record.Name) (harms []operator.Harm) {
 	secondaries := s.After.SecondariesOfPrivate(apex)
-	if len(secondaries) == 0 || s.isLastDeleted(apex) {
+	if len(secondaries) == 0 {
 		return nil
 	}
 
-	for _, addr := range withoutAddresses(secondaries, s.Before.SecondariesOfPrivate(apex)) {
+	before := s.baseline(apex)
+	known := before.SecondariesOfPrivate(apex)
+	knownByCatalog := before.secondariesByCatalog(apex)
+	byCatalog := s.After.secondariesByCatalog(apex)
+	for _, addr := range secondaries {
+		// A server that restricts a zone of its own configuration does not restrict the members of a catalog.
+		followsCatalog := slices.Contains(byCatalog, addr)
+		if slices.Contains(known, addr) && (!followsCatalog || slices.Contains(knownByCatalog, addr)) {
+			continue
+		}
+
+		remedy := "use the secondary only for public zones (for a private one, `eider connect` prints a restriction)"
+		if followsCatalog {
+			remedy = "keep private zones out of catalogs with `eider zone set ZONE member= feed=off`"
+		}
 		harms = append(harms, operator.Harm{
-			Hazard: operator.Exposure, Secondary: addr,
+			Hazard: operator.Exposure, Secondary: addr, Remedy: remedy,
 			Effect: fmt.Sprintf("unless its own configuration restricts queries, the secondary %v gives all clients the private records of",
 				notify.Target{Addr: addr}),
-			Remedy: "use the secondary only for public zones",
 		})
 	}
 	return harms
@@ -154,8 +167,9 @@ func (s *Step) lossesOf(apex record.Name) (harms []operator.Harm) {
 	}
 
 	// Another key for its NOTIFY messages does not change the key with which a server transfers.
-	known := slices.Concat(s.Before.listedServers(apex), after)
-	for _, addr := range s.Before.Secondaries(apex) {
+	before := s.baseline(apex)
+	known := slices.Concat(before.listedServers(apex), after)
+	for _, addr := range before.Secondaries(apex) {
 		if !slices.Contains(addressesOf(after), addr) {
 			continue
 		}

@@ -58,6 +58,10 @@ type Step struct {
 	Zones []record.Name
 	// Returning are those of Zones that existed earlier, and return by an undelete or a restore.
 	Returning []record.Name
+
+	// RulesAtDeletion returns the values that the slots of rules had when a zone was deleted, for the slots that
+	// were written since. If it is nil, the rules count as unchanged.
+	RulesAtDeletion func(apex record.Name) map[record.Setting][]byte
 }
 
 // IsSetting reports whether a setting of the cluster decides who gets a zone.

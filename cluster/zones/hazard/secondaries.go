@@ -31,14 +31,19 @@ func (s *Side) listedServers(apex record.Name) []notify.Target {
 		return nil
 	}
 
-	servers := s.serversListedAt(apex)
+	return append(s.serversListedAt(apex), s.serversOfCatalogs(apex)...)
+}
+
+// serversOfCatalogs returns the servers that are listed at the catalogs of a zone.
+func (s *Side) serversOfCatalogs(apex record.Name) (servers []notify.Target) {
 	for _, catalog := range record.CatalogsOf(s, apex) {
 		servers = append(servers, s.serversListedAt(catalog)...)
 	}
-	return slices.DeleteFunc(servers, func(to notify.Target) bool { return s.IsNode != nil && s.IsNode(to.Addr) })
+	return servers
 }
 
 // serversListedAt returns the NOTIFY targets of a zone, and its connected servers that have lost theirs.
+// It omits the nodes of the cluster.
 func (s *Side) serversListedAt(apex record.Name) []notify.Target {
 	servers := notify.Configured(s, apex).Targets
 	for _, c := range s.connectionsOf(apex) {
@@ -49,7 +54,7 @@ func (s *Side) serversListedAt(apex record.Name) []notify.Target {
 			servers = append(servers, notify.Target{Addr: addr, Key: c.Key})
 		}
 	}
-	return servers
+	return slices.DeleteFunc(servers, func(to notify.Target) bool { return s.IsNode != nil && s.IsNode(to.Addr) })
 }
 
 // addressesOf returns the distinct addresses of servers.
@@ -102,7 +107,15 @@ func (s *Side) obstacle(addr netip.AddrPort, keys []record.Name, apex record.Nam
 
 // Secondaries returns the addresses of the secondaries of a zone.
 func (s *Side) Secondaries(apex record.Name) []netip.AddrPort {
-	servers := s.listedServers(apex.Lower())
+	return s.secondariesAmong(s.listedServers(apex.Lower()), apex)
+}
+
+// secondariesByCatalog returns those secondaries of a zone that get it as a member of a catalog.
+func (s *Side) secondariesByCatalog(apex record.Name) []netip.AddrPort {
+	return s.secondariesAmong(s.serversOfCatalogs(apex), apex)
+}
+
+func (s *Side) secondariesAmong(servers []notify.Target, apex record.Name) []netip.AddrPort {
 	return slices.DeleteFunc(addressesOf(servers), func(addr netip.AddrPort) bool {
 		return s.obstacle(addr, s.keysOf(addr, servers, apex), apex) != ""
 	})

@@ -97,6 +97,10 @@ func TestPrivateZoneMustNotGetASecondary(t *testing.T) {
 			rule: "a new zone at a private name", setUp: []action{deleting, private, allowed},
 			change: creating("shop.test", "notify=192.0.2.53%k"), want: exposure,
 		},
+		{
+			rule: "its own secondary also gets it from a catalog", setUp: []action{private, allowed, notifying, withCatalog},
+			change: joining, want: exposure,
+		},
 
 		{rule: "a public zone", setUp: []action{allowed}, change: notifying},
 		{rule: "a target that cannot transfer", setUp: []action{private}, change: notifying},

@@ -177,7 +177,7 @@ func TestConnectMakesAllChangesOrNone(t *testing.T) {
 		{
 			Rule:   "an edit has warnings",
 			Method: "PUT",
-			Path:   rules + "/2?dry_run=1",
+			Path:   rules + "/2?dry_run=1&force=exposure",
 			Body:   strings.Replace(rule, "update", "query", 1),
 			Status: 200,
 			Want:   "queries_closed",
@@ -245,7 +245,7 @@ func TestConnectAllZonesAndDisconnect(t *testing.T) {
 		{"a repetition adds nothing", "POST", connect, all, 200, `"existed":true`},
 		{"a closed zone is named", "POST", connect, all, 200, `{"zone":"closed.test.","reason":"has rules for queries"}`},
 		{"so is a loop", "POST", connect, all, 200, `{"zone":"loop.test.","reason":"its primary`},
-		{"a member cannot be closed", "POST", rules, closing, 422, "member="},
+		{"a secondary would publish the closed member", "POST", rules, closing, 409, `"kind":"exposure"`},
 		{"an administrator is no client", "POST", disconnect, `{"credential":"robot"}`, 422, "not a connected client"},
 		{"an ambiguous name", "POST", disconnect, `{"credential":"both"}`, 422, `"field":"kind"`},
 		{"a token", "POST", disconnect, `{"credential":"both","kind":"token"}`, 200, `"kind":"token"`},

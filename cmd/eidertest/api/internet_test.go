@@ -75,7 +75,7 @@ func TestRouterReadsOnlyItsName(t *testing.T) {
 		"token add old --role rules",
 		"acl add --zone zone.test --token old --allow update --name home.zone.test --type A,AAAA --narrow=false",
 		"token remove old", "key add "+secretWord, "acl add --zone zone.test --key "+secretWord+" --allow transfer",
-		"zone set zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
+		"zone set --force=exposure zone.test notify="+strings.Replace(secondary.LocalAddr().String(), ":", "@", 1)+"%"+secretWord)
 
 	// The router gets the name of a removed token.
 	out := Run(t, c, "connect", "router", "home.zone.test", "--credential", "old")

@@ -40,9 +40,6 @@ func TestConnectedSecondaryKeepsAZonePrivate(t *testing.T) {
 			key := name + "-" + strings.TrimSuffix(zone, ".")
 			text := Connect(t, c, name, zone, "--address", fmt.Sprint("127.0.0.1@", ports[i]), "--credential", key)
 			s.Config += strings.ReplaceAll(text, "/var/lib/nsd", s.Dir)
-			if name == "knot" { // as the warning of connect advises
-				Run(t, c, "acl", "add", "--zone", zone, "--key", key, "--allow", "query")
-			}
 		}
 		servers = append(servers, otherservers.Named(name).StartForTest(t, s))
 	}

@@ -124,7 +124,7 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 		key := m.IsTsig().Hdr.Name
 		require.Equal(t, "all.", key, "got a message with the key %s", key)
 	}
-	out = Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own")
+	out = Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own", "--force=secondary")
 	assert.Equal(t, 2, strings.Count(out, "gets no NOTIFY"), "want two warnings")
 }
 

@@ -296,7 +296,7 @@ func TestManualSecondaryIsBehind(t *testing.T) {
 	waitWhere("SERVFAIL")
 	follow("`SERVFAIL`")
 	waitWhere(nsd + "%" + xfrKey + " " + strconv.Itoa(int(ZoneSerial(t, node, "zone.test."))) + " up to date")
-	Run(t, c, "acl", "remove", "1")
+	Run(t, c, "acl", "remove", "1", "--force=secondary")
 	Run(t, c, "record", "add", "late.zone.test", "A", "192.0.2.9")
 	waitWhere("outdated serial ")
 	follow("`SERVFAIL`") // adds the access rule again

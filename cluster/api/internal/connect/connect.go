@@ -119,7 +119,7 @@ type attempt struct {
 	*request
 	cluster, sandbox *admin.Server
 
-	rules    []access.Rule // one for each of request.names; the ID is 0 until the rule is stored
+	rules    []access.Rule // one for each of request.names, then that of allowRefresh; the ID is 0 until it is stored
 	secret   string        // the TSIG secret, the token, or the invitation link of a user
 	existed  bool          // the key or user is that of an earlier request
 	warnings []string
@@ -202,7 +202,9 @@ func (a *attempt) run(ctx context.Context) error {
 	if a.isCatalog {
 		a.warnAboutMembers(view)
 	}
-	a.warnRefusedRefresh(view)
+	if err := a.allowRefresh(ctx, view); err != nil {
+		return err
+	}
 	a.restriction = a.restrictionOf(view)
 	if err := a.addNotifyTarget(ctx, view); err != nil {
 		return err

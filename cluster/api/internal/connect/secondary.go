@@ -88,23 +88,32 @@ func (a *attempt) storeConnection(ctx context.Context) error {
 	return commit(ctx, a.sandbox, change)
 }
 
-// warnRefusedRefresh names the rules that Knot DNS needs for closed zones. It adds none, since such a rule
-// would keep its zone closed after the operator has removed the others.
-func (a *attempt) warnRefusedRefresh(view store.Reader) {
+// allowRefresh lets Knot DNS query a private zone, since it stops refreshing if its SOA query is refused. The
+// members of a catalog change, so for them it only names the rules.
+func (a *attempt) allowRefresh(ctx context.Context, view store.Reader) error {
 	if a.ID != "knot" {
-		return
+		return nil
 	}
 
 	rules := access.NewCache(access.NewSecret("")).At(view)
 	secondary := access.Client{Key: a.key, From: a.secondary.Addr()}
 	connected := a.rules[0].Zone
-	for zone := range view.Zones() {
-		getsZone := zone.Apex.Equal(connected)
-		if a.isCatalog {
-			getsZone = slices.Contains(record.CatalogsOf(view, zone.Apex), connected)
+	if !a.isCatalog {
+		if rules.MayQuery(secondary, connected.Key()) {
+			return nil
 		}
-		if getsZone && !rules.MayQuery(secondary, zone.Apex.Key()) {
+
+		rule := access.Rule{Zone: connected, Key: a.key, Allow: access.Query, Match: access.MatchAny}
+		id, _, err := a.sandbox.AddRule(ctx, rule)
+		rule.ID = id
+		a.rules = append(a.rules, rule)
+		return err
+	}
+
+	for zone := range view.Zones() {
+		if slices.Contains(record.CatalogsOf(view, zone.Apex), connected) && !rules.MayQuery(secondary, zone.Apex.Key()) {
 			a.warnings = append(a.warnings, access.RefusedRefresh(zone.Apex, a.key))
 		}
 	}
+	return nil
 }

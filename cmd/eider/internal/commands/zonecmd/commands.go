@@ -177,14 +177,14 @@ func Zone() *cli.Command {
 			checkZoneFiles),
 		command.Local(command.ChangesZones, "set", "change the settings of a zone", "ZONE KEY=VALUE...",
 			command.Help("All settings are changed at once. KEY= removes a setting. Settings are kept when the content of the zone is\n"+
-				"replaced, and deleted with the zone. On a terminal, it asks before member= takes the zone from secondaries.\n"+
+				"replaced, and deleted with the zone. member= without a value takes the zone from the secondaries of its catalog.\n"+
 				command.ZonesFromInputHelp+"\n\n"+
 				strings.TrimSuffix(zoneconfig.SettingsHelp(), "\n"),
 				"eider zone set example.com serial=unixtime journal=count:5000,age:90d",
 				`eider zone set example.com guard="@ MX, www A|AAAA, removals<30%"`,
 				"eider zone set example.com serial=",
 				"eider zone list --primary | eider zone set - notify=192.0.2.2"),
-			option.ConnectionFlags(option.ChangeFlags(option.BoolFlag("yes", "take the zone from secondaries without asking", "y"),
+			option.ConnectionFlags(option.ChangeFlags(option.BoolFlag("yes", "has no effect; a refused change needs --force", "y"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			runZoneSet),
 		command.Client(command.ChangesZones, "mname", "point the MNAME of a zone at all nodes", "ZONE NAME[=ADDRESS,...]",
