@@ -18,7 +18,15 @@ const (
 	maxPointer = 0x3fff
 	// maxWhole is the number of complete names that are recognized by their memory address.
 	maxWhole = 8
+	// maxChain is the maximum number of pointers that a reader follows in one name. PowerDNS rejects a
+	// message in which a name needs more than ten.
+	maxChain = 8
 )
+
+// MayPoint reports whether a name may end in a pointer to a suffix that needs chain pointers itself.
+// isWhole means that the suffix is the whole name. A name that has labels of its own stays below maxChain,
+// so that a repetition can always point to it.
+func MayPoint(chain int, isWhole bool) bool { return isWhole || chain+1 < maxChain }
 
 // nameTable contains the offsets of up to maxSuffixes names in a message and suffixes of these names.
 type nameTable struct {
@@ -103,7 +111,10 @@ func (t *nameTable) append(b, wire []byte) []byte {
 	for l := range labels {
 		at := int(t.starts[l])
 		for i, h := range t.hash[:t.count] {
-			if h == t.hashes[l] && equalAt(b, int(t.offset[i]), wire[at:]) {
+			if h != t.hashes[l] {
+				continue
+			}
+			if chain, isEqual := EqualAt(b, int(t.offset[i]), wire[at:]); isEqual && MayPoint(chain, l == 0) {
 				if l == 0 {
 					t.addWhole(wire, int(t.offset[i]))
 				}
@@ -163,27 +174,28 @@ func mix(h, word uint64) uint64 {
 	return h ^ h>>32
 }
 
-// equalAt reports whether the possibly compressed name at b[at:] equals an uncompressed one,
-// including case. All names in b were written or checked by this package: they are complete, and
-// pointers only point backwards.
-func equalAt(b []byte, at int, wire []byte) bool {
+// EqualAt reports whether the possibly compressed name at b[at:] equals an uncompressed one,
+// including case. If so, chain is the number of pointers in it. The names in b must be valid, with
+// pointers that only point backwards; the last one may lack its end.
+func EqualAt(b []byte, at int, wire []byte) (chain int, isEqual bool) {
 	for i := 0; ; {
 		if at == len(b) {
-			return false // the unfinished name itself, whose first suffix is already in the table
+			return 0, false // the unfinished name itself, whose first suffix is already in the table
 		}
 		for b[at] >= 0xc0 {
 			at = int(b[at]&0x3f)<<8 | int(b[at+1])
+			chain++
 		}
 
 		n := int(wire[i])
 		if int(b[at]) != n {
-			return false
+			return 0, false
 		}
 		if n == 0 {
-			return true
+			return chain, true
 		}
 		if string(b[at:at+n+1]) != string(wire[i:i+n+1]) {
-			return false
+			return 0, false
 		}
 		at = at + n + 1
 		i = i + n + 1

@@ -99,3 +99,24 @@ func TestCompressionDoesNotDependOnMemory(t *testing.T) {
 		}
 	})
 }
+
+// Each of these names is one label longer than the previous one, so it could point to it.
+func TestChainsOfPointersAreLimited(t *testing.T) {
+	c := nameTable{hasQuestion: true}
+	b := make([]byte, HeaderSize)
+
+	longest := 0
+	for name := "example.org."; len(name) < 60; name = "a." + name {
+		wire := []byte(record.MustName(name))
+		for range 2 { // the repetition points to the whole name
+			start := len(b)
+			b = c.append(b, wire)
+
+			chain, isEqual := EqualAt(b, start, wire)
+			require.True(t, isEqual, name)
+			longest = max(longest, chain)
+		}
+	}
+
+	assert.Equal(t, maxChain, longest)
+}

@@ -32,6 +32,7 @@ type packer struct {
 	// offsets contains the positions of the suffixes of owner in the message, by their length; 0 if
 	// a pointer cannot refer to it, and for lengths that don't start at a label.
 	offsets [record.MaxName + 1]uint16
+	chains  [record.MaxName + 1]uint8 // the number of pointers in each of these suffixes
 
 	labelStarts [record.MaxName / 2]uint8  // offsets of the labels of the current name
 	labelHashes [record.MaxName / 2]uint32 // hash of the suffix that starts at each of these labels
@@ -116,7 +117,8 @@ func (p *packer) reset() {
 // case-sensitive, to which a pointer can refer; 0 if they have none.
 func (p *packer) sharedSuffix(wire []byte) int {
 	for at := 0; wire[at] != 0; at += 1 + int(wire[at]) {
-		if n := len(wire) - at; p.offsets[n] > 0 && string(wire[at:]) == string(p.owner[len(p.owner)-n:]) {
+		n := len(wire) - at
+		if p.offsets[n] > 0 && string(wire[at:]) == string(p.owner[len(p.owner)-n:]) && message.MayPoint(int(p.chains[n]), at == 0) {
 			return n
 		}
 	}
@@ -129,9 +131,15 @@ func (p *packer) setOwner(owner []byte, shared, at int) {
 	for i := 0; len(p.owner)-i > shared; i += 1 + int(p.owner[i]) {
 		p.offsets[len(p.owner)-i] = 0
 	}
+
+	var chain uint8
+	if shared > 0 {
+		chain = p.chains[shared] + 1
+	}
 	for i := 0; len(owner)-i > max(shared, 1); i += 1 + int(owner[i]) { // the root is not compressed
 		if at+i <= maxPointer {
 			p.offsets[len(owner)-i] = uint16(at + i)
+			p.chains[len(owner)-i] = chain
 		}
 	}
 	p.owner = append(p.owner[:0], owner...)
@@ -185,9 +193,11 @@ func (p *packer) writeName(wire []byte) {
 		at := int(p.labelStarts[l])
 		s := p.findSlot(p.labelHashes[l])
 		isUsed := s != nil && s.generation == p.generation
-		if isUsed && s.hash == p.labelHashes[l] && equalAt(p.b, int(s.offset), wire[at:]) {
-			p.b = appendPointer(p.b, s.offset)
-			return
+		if isUsed {
+			if chain, isEqual := message.EqualAt(p.b, int(s.offset), wire[at:]); isEqual && message.MayPoint(chain, l == 0) {
+				p.b = appendPointer(p.b, s.offset)
+				return
+			}
 		}
 
 		if s != nil && !isUsed && len(p.b) <= maxPointer {
@@ -212,25 +222,4 @@ func (p *packer) findSlot(hash uint32) *slot {
 		}
 	}
 	return nil
-}
-
-// equalAt compares the possibly compressed name at b[at:] with an uncompressed one. It is
-// case-sensitive, because transfers preserve the case of names. The packer has written all names in
-// b, so they are valid, and pointers only refer to earlier positions.
-func equalAt(b []byte, at int, wire []byte) bool {
-	for i := 0; ; {
-		for at < len(b) && b[at] >= 0xc0 {
-			at = int(b[at]&0x3f)<<8 | int(b[at+1])
-		}
-
-		n := int(wire[i])
-		if at+1+n > len(b) || string(b[at:at+1+n]) != string(wire[i:i+1+n]) { // the hash may match an incomplete part of the current name
-			return false
-		}
-		if n == 0 {
-			return true
-		}
-		at = at + n + 1
-		i = i + n + 1
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/eider-dns/eider/nameserver/message"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -127,4 +128,41 @@ func TestPackerTakesLabelsThatKeepTheHash(t *testing.T) {
 
 	require.True(t, fits)
 	assert.Equal(t, target, packedRecords(t, p)[0].(*dns.NS).Ns)
+}
+
+// Each of these names is one label longer than the previous one, so it could point to it.
+func TestPackerLimitsChainsOfPointers(t *testing.T) {
+	const limit, apex = 8, "example.org."
+	tests := map[string]func(name string) (owner, target string){
+		"in owners":                    func(name string) (string, string) { return name, apex },
+		"in RDATA":                     func(name string) (string, string) { return apex, name },
+		"in RDATA below a deep owner":  func(name string) (string, string) { return name, "b." + name },
+		"in RDATA outside of the zone": func(name string) (string, string) { return apex, name + "net." },
+	}
+
+	for rule, names := range tests {
+		t.Run(rule, func(t *testing.T) {
+			p := newPacker()
+			p.begin(make([]byte, headerSize), nil)
+
+			longest := 0
+			for name := apex; len(name) < 100; name = "a." + name {
+				owner, target := names(name)
+				for range 2 { // the repetition points to the whole name
+					start := len(p.b)
+					require.True(t, p.add([]byte(record.MustName(owner)), record.TypeNS, 300, []byte(record.MustName(target)), messageSize))
+
+					_, ownerEnd, err := dns.UnpackDomainName(p.b, start)
+					require.NoError(t, err)
+					for at, want := range map[int]string{start: owner, ownerEnd + recordHeaderSize: target} {
+						chain, isEqual := message.EqualAt(p.b, at, []byte(record.MustName(want)))
+						require.True(t, isEqual, want)
+						longest = max(longest, chain)
+					}
+				}
+			}
+
+			assert.Equal(t, limit, longest)
+		})
+	}
 }
