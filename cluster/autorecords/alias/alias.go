@@ -33,6 +33,9 @@ const (
 	// depends on its TTL. After a failure it is minQueryInterval.
 	minQueryInterval = 30 * time.Second
 	maxQueryInterval = time.Hour
+	// emptyResultsToWithdraw is the number of consecutive results without an address after which a target
+	// outside of this cluster loses its addresses.
+	emptyResultsToWithdraw = 2
 	// maxParallelQueries is the maximum number of targets that are queried at the same time.
 	maxParallelQueries = 32
 	// proposeTimeout is the timeout of a change, which includes an election.
@@ -49,8 +52,7 @@ const (
 	changesPerProposal = 64
 )
 
-// ErrNoAddress is returned if a target doesn't exist or has no address. Its previous addresses are
-// kept.
+// ErrNoAddress is returned if a target doesn't exist or has no address.
 var ErrNoAddress = errors.New("no address found")
 
 // View is a snapshot of the store.
@@ -342,6 +344,7 @@ func (f *Follower) updateTarget(
 	// A local CNAME record that leads elsewhere is no rotation.
 	if l.externalName != t.externalName {
 		t.addressHistory = addressHistory{addresses: t.addresses}
+		t.emptyResults = 0
 	}
 
 	t.hasNewResult = false

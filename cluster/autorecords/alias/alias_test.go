@@ -101,7 +101,7 @@ func newTestFollower(t *testing.T, s *testStore, resolvers ...resolver.Servers) 
 // step updates the targets, waits for all queries, and stores their results.
 func (f *Follower) step(t *testing.T, now time.Time) {
 	t.Helper()
-	for range 2 {
+	for _, now := range []time.Time{now, time.Now()} { // no further query is due at the present time
 		require.NoError(t, f.propose(context.Background(), f.updateTargets(context.Background(), now)))
 		f.running.Wait()
 	}
@@ -136,6 +136,7 @@ func TestTargets(t *testing.T) {
 
 	const zone = "$ORIGIN example.org.\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nlb 60 A 192.0.2.2\n" +
 		"lb 60 AAAA 2001:db8::2\nout CNAME lb.provider.test.\nsub NS ns.elsewhere.test.\ntxt TXT x\none CNAME two\ntwo CNAME one\n"
+	const missing = "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"
 	tests := []struct {
 		rule, target string
 		answers      []string // "name type=..." for each query
@@ -166,17 +167,24 @@ func TestTargets(t *testing.T) {
 		{rule: "missing name", target: "none.example.org.", answers: []string{""}, want: []string{""}, err: "no address"},
 		{rule: "CNAME loop", target: "one.example.org.", answers: []string{""}, want: []string{""}, err: "no address"},
 		{
-			rule:    "NXDOMAIN keeps the addresses",
+			rule:    "the second NXDOMAIN withdraws the addresses",
 			target:  "a.test.",
-			answers: []string{"a.test. A=192.0.2.9", "a.test. A=NXDOMAIN;a.test. AAAA=NXDOMAIN"},
-			want:    []string{"192.0.2.9", "192.0.2.9"},
+			answers: []string{"a.test. A=192.0.2.9", missing, missing},
+			want:    []string{"192.0.2.9", "192.0.2.9", ""},
 			err:     "no address",
 		},
 		{
-			rule:    "an empty response keeps the addresses",
+			rule:    "the second empty response withdraws the addresses, and a new address is served at once",
 			target:  "a.test.",
-			answers: []string{"a.test. A=192.0.2.9", ""},
-			want:    []string{"192.0.2.9", "192.0.2.9"},
+			answers: []string{"a.test. A=192.0.2.9", "", "", "a.test. A=192.0.2.10", ""},
+			want:    []string{"192.0.2.9", "192.0.2.9", "", "192.0.2.10", "192.0.2.10"},
+			err:     "no address",
+		},
+		{
+			rule:    "a failure between two empty responses keeps the addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9", missing, "a.test. A=REFUSED", "a.test. AAAA=SERVFAIL", missing},
+			want:    []string{"192.0.2.9", "192.0.2.9", "192.0.2.9", "192.0.2.9", "192.0.2.9"},
 			err:     "no address",
 		},
 		{

@@ -42,6 +42,20 @@ func TestUnusedLocalAddressesAreDeletedAtOnce(t *testing.T) {
 	assert.Empty(t, s.observations)
 }
 
+func TestAliasLosesTheAddressesOfADeletedTarget(t *testing.T) {
+	for rule, others := range map[string]string{"the name is gone": "", "the name has other records": "lb TXT x\n"} {
+		t.Run(rule, func(t *testing.T) {
+			f, s := followLocalTarget(t, "lb A 192.0.2.2\n"+others)
+			require.Equal(t, "192.0.2.2", s.addresses(localTarget))
+
+			s.Must(storetest.Op(t, record.OpRemove, "lb.example.org. 60 A 192.0.2.2"))
+			f.step(t, time.Now())
+
+			assert.Empty(t, s.addresses(localTarget))
+		})
+	}
+}
+
 func TestAliasLosesItsAddressesWithItsPool(t *testing.T) {
 	f, s := followLocalTarget(t, "lb POOL 192.0.2.2 else nothing\n")
 	require.Equal(t, "192.0.2.2", s.addresses(localTarget))
@@ -88,6 +102,7 @@ func TestAliasThatAnswersForItsOwnTargetIsReported(t *testing.T) {
 
 	require.Len(t, f.Targets(), 1)
 	assert.ErrorIs(t, f.Targets()[0].Err, errLoop)
+	assert.Empty(t, s.addresses(localTarget), "the copies remain")
 }
 
 func TestLocalCNAMEThatLeadsElsewhereIsNoRotation(t *testing.T) {

@@ -26,6 +26,7 @@ type target struct {
 	nextQuery    time.Time       // time of the next query
 	isPartial    bool            // the last query has found addresses, even if it has an error
 	isWithdrawn  bool            // its last addresses must not be kept, such as those of /etc/hosts
+	emptyResults int             // the number of consecutive queries that the resolvers have answered without an address
 	err          error           // error of the last query
 	failingSince time.Time       // time of the first failure; zero without one
 
@@ -47,16 +48,36 @@ func (t *target) setLocal(now time.Time, l *lookupResult) {
 	t.denied = false
 	switch {
 	case l.isLoop:
+		t.withdraw()
 		t.setError(now, errLoop)
 	case len(l.addresses) > 0:
 		t.addresses = withinLimit(sorted(l.addresses))
 		t.setError(now, nil)
-	case l.isEmptyPool, l.isEmptied && len(t.addresses) > 0:
-		t.addresses = nil
-		t.isWithdrawn = true
+	case l.isEmptied && !l.isEmptyPool && len(t.addresses) == 0: // another ALIAS may wait for its first lookup
 		t.setError(now, ErrNoAddress)
 	default:
+		t.withdraw()
 		t.setError(now, ErrNoAddress)
+	}
+}
+
+// withdraw removes all addresses, so that the names with this target lose theirs.
+func (t *target) withdraw() {
+	t.isWithdrawn = true
+	t.addressHistory = addressHistory{}
+}
+
+// countResult withdraws the addresses once the resolvers have confirmed that the target has none. A failure
+// proves nothing, and a single empty result may fall between the removal of an address and its replacement.
+func (t *target) countResult(replies *addressReplies) {
+	if len(replies.addresses) > 0 || replies.err != nil {
+		t.emptyResults = 0
+		return
+	}
+
+	t.emptyResults++
+	if t.emptyResults >= emptyResultsToWithdraw {
+		t.withdraw()
 	}
 }
 
@@ -74,8 +95,7 @@ func withinLimit(addresses []netip.Addr) []netip.Addr {
 // revoke removes all addresses, since the audience may not query their zone.
 func (t *target) revoke(now time.Time, zone record.Name) {
 	t.denied = true
-	t.isWithdrawn = true
-	t.addresses = nil
+	t.withdraw()
 	t.setError(now, fmt.Errorf("%w: %v", ErrAccessDenied, zone))
 }
 
@@ -178,6 +198,7 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 		t.hadTypes[typeOf(a)] = true
 	}
 
+	t.countResult(&replies)
 	err := replies.err
 	t.isPartial = len(replies.addresses) > 0
 	if found := replies.addresses; len(found) > 0 {
@@ -196,8 +217,7 @@ func (f *Follower) query(ctx context.Context, t *target, name, externalName reco
 	}
 
 	if err != nil && t.err == nil {
-		f.options.Log.Warn("failed to resolve an ALIAS target; its names keep their addresses",
-			slog.String("target", name.String()), slog.Any("err", err))
+		f.options.Log.Warn("failed to resolve an ALIAS target", slog.String("target", name.String()), slog.Any("err", err))
 	}
 	t.setError(now, err)
 	if t.isPartial && !errors.Is(err, resolver.ErrLoopback) {

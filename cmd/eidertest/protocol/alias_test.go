@@ -44,7 +44,7 @@ func (s *externalServer) answer(q dns.Question, m *dns.Msg) {
 }
 
 // An ALIAS at the apex, as written by external-dns, returns the addresses of an external name on
-// every node. It survives a leader change and keeps the last addresses if the target disappears.
+// every node. It survives a leader change, and loses its addresses if the target disappears.
 func TestAlias(t *testing.T) {
 	t.Parallel()
 	s := new(externalServer)
@@ -79,12 +79,16 @@ func TestAlias(t *testing.T) {
 		out, _ := c.Run("cluster", "status")
 		return strings.Contains(out, "lb.provider.test")
 	})
-	waitAnswers("zone.test.", "192.0.2.2")
 
 	// A target in a zone of this cluster is followed immediately.
 	WantLine(t, c.Nodes[0], "ADD: www.zone.test. 60 ALIAS target.zone.test.", "OK")
 	WantLine(t, c.Nodes[0], "ADD: target.zone.test. 60 A 192.0.2.3", "OK")
 	waitAnswers("www.zone.test.", "192.0.2.3")
+	WantLine(t, c.Nodes[0], "REMOVE: target.zone.test.", "OK")
+	waitAnswers("www.zone.test.")
+
+	// The resolvers have to deny the other target twice.
+	waitAnswers("zone.test.")
 }
 
 // The ALIAS example of the manual works, here with a target in the same zone.
