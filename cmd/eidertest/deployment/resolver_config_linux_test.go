@@ -180,7 +180,7 @@ func TestResolverConfigurations(t *testing.T) {
 	// The last zone has a name that dnsmasq cannot express. It sorts last, so that --limit omits it.
 	zones := []string{
 		"home.arpa", "10.in-addr.arpa", "2.168.192.in-addr.arpa", "1.0.d.f.ip6.arpa", "office.lan",
-		"Sub.office.lan", "signed.lan", "zone.test",
+		"Sub.office.lan", "signed.lan", "zone.test", "172.in-addr.arpa",
 		`+a\"b\\c\032d\010e#f=g,h\;i]]j'k/l%s\.m\200.zz`,
 	}
 
@@ -226,6 +226,9 @@ func TestResolverConfigurations(t *testing.T) {
 						return resolves(resolver, "1."+zone+".", dns.TypeA, "10.0.0.1")
 					})
 				}
+				testenv.Until(t, s.format+" prefers a zone to the built-in zone inside it", func() bool {
+					return resolves(resolver, "1.0.16.172.in-addr.arpa.", dns.TypeA, "10.0.0.1")
+				})
 				assert.Equal(t, s.followsCNAME, resolves(resolver, "alias.office.lan.", dns.TypeA, "198.18.0.9"),
 					"%s follows a CNAME record to another zone", s.format)
 				assert.True(t, resolves(resolver, "outside.public.", dns.TypeA, "198.18.0.9"),

@@ -108,6 +108,9 @@ func writeUnbound(w io.Writer, zones []string, nodes []netip.AddrPort) error {
 	for _, zone := range zones {
 		fmt.Fprintf(w, "  local-zone: \"%[1]s.\" transparent\n  private-domain: \"%[1]s.\"\n  domain-insecure: \"%[1]s.\"\n", zone)
 	}
+	for _, zone := range builtInZonesBelow(zones) {
+		fmt.Fprintf(w, "  local-zone: \"%s.\" transparent\n", zone)
+	}
 	for _, zone := range zones {
 		fmt.Fprintf(w, "stub-zone:\n  name: \"%s.\"\n  stub-no-cache: yes\n%s", zone, formatEach("  stub-addr: %s@%d\n", nodes))
 	}
@@ -143,6 +146,9 @@ func writeBIND(w io.Writer, zones []string, nodes []netip.AddrPort) error {
 		fmt.Fprintf(w, "  \"%s.\";\n", zone)
 	}
 	fmt.Fprintln(w, "};")
+	for _, zone := range builtInZonesBelow(zones) {
+		fmt.Fprintf(w, "disable-empty-zone \"%s.\";\n", zone)
+	}
 	for _, zone := range zones {
 		fmt.Fprintf(w, "zone \"%s.\" { type static-stub; %s };\n", zone, servers)
 	}
@@ -176,7 +182,7 @@ func writeRecursor(w io.Writer, zones []string, nodes []netip.AddrPort) error {
 	for _, at := range nodes {
 		servers = append(servers, at.String())
 	}
-	for _, zone := range zones {
+	for _, zone := range slices.Concat(zones, builtInZonesBelow(zones)) {
 		fmt.Fprintf(w, "%s.=%s\n", zone, strings.Join(servers, ";"))
 	}
 	return nil
