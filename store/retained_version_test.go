@@ -117,7 +117,7 @@ func TestUndeleteOfARecreatedZoneNeedsTheSerial(t *testing.T) {
 	s.Must(storetest.Add(t, "one.z.test. 60 A 192.0.2.1")...)
 	s.Must(deleteZone("z.test."))
 	s.Must(newZone(t, record.OpZoneCreate, "z.test.", 5))
-	wantRefused(t, s, "eider zone undelete --serial 6 z.test.", undelete("z.test.", 0))
+	wantRefused(t, s, "eider zone undelete --force=replace --serial 6 z.test.", undelete("z.test.", 0))
 
 	s.Must(deleteZone("z.test.")) // at 7
 	s.Must(undelete("z.test.", 6))

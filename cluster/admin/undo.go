@@ -125,7 +125,7 @@ func (o *undoOps) PlanUndo(view store.Reader, c *history.Change, options operato
 }
 
 // PlanRollback returns the rollback of a zone for a caller. The options are not added to its change.
-func PlanRollback(
+func PlanRollback(ctx context.Context,
 	r *history.Restorer, caller operator.Caller, zone record.Zone, serial uint32, options operator.ChangeOptions,
 ) (history.Plan, error) {
 	owner, err := caller.ResolveOwner(options.Owner)
@@ -133,7 +133,19 @@ func PlanRollback(
 		return history.Plan{}, err
 	}
 	plan, err := r.Rollback(zone, serial, owner, options.Overrides()&record.OverrideOwners != 0)
-	return plan, withStatus(http.StatusConflict, err)
+	if err != nil {
+		return plan, withStatus(http.StatusConflict, err)
+	}
+
+	if operator.Accepts(ctx, operator.Replace) {
+		return plan, nil
+	}
+	if history.IsOfOtherGeneration(r.View, zone, serial) && history.HasOwnClients(r.View, zone.Apex) {
+		harms := []operator.Harm{history.ReplacementHarm(zone.Apex)}
+		operator.HarmsOf(ctx).AddRefused(harms...)
+		return history.Plan{}, withStatus(http.StatusConflict, errors.New(operator.RefusalOf(harms)))
+	}
+	return plan, nil
 }
 
 // ParseChangeNumber parses the number of a change in the history.
@@ -184,7 +196,7 @@ func (o *undoOps) postRollback(r *request) (any, error) {
 		if zone, err = r.zone(view); err != nil {
 			return plan, err
 		}
-		return PlanRollback(o.previews.Restorer(view), r.caller(), zone, serial, options)
+		return PlanRollback(r.Context(), o.previews.Restorer(view), r.caller(), zone, serial, options)
 	})
 
 	if err == nil && len(out.Zones) == 0 { // the zone keeps its serial

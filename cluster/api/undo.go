@@ -131,7 +131,7 @@ func postRollback(c *endpoint.Call) error {
 	}
 
 	restorer := c.Admin.Restorer(endpoint.Unrestricted(view))
-	plan, err := admin.PlanRollback(restorer, c.Caller, z, uint32(serial), options)
+	plan, err := admin.PlanRollback(c.R.Context(), restorer, c.Caller, z, uint32(serial), options)
 	if err != nil {
 		return endpoint.Invalidf("%v", err)
 	}

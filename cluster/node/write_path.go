@@ -92,6 +92,10 @@ func (w *writePath) completeAndApply(
 	refuseAtDHCPNames(ctx, to, completed, refused)
 	w.refuseRemovedHosts(ctx, to, completed, refused)
 
+	if err := w.prepareUndeletes(ctx, to, completed, refused); err != nil {
+		return completed, nil, err
+	}
+
 	// 4. to 6. The gate, DNSSEC validation, and the commit.
 	results, err = w.gate.apply(ctx, to, completed, refused)
 	return completed, results, err

@@ -17,7 +17,7 @@ var zoneTexts = map[ReasonNumber]reasonText{
 		"cannot restore zone %[1]v: a new zone of that name exists; " +
 			"compare it with the last deleted one: eider zone diff %[1]v %[2]v; " +
 			"to restore that with its settings and DNSSEC keys, first delete the new zone: eider zone delete %[1]v; " +
-			"then run: eider zone undelete --serial=%[2]v %[1]v",
+			"then run: eider zone undelete --force=replace --serial=%[2]v %[1]v",
 	},
 	ReasonNoDeleted: {
 		CauseNoZone, nil,

@@ -44,7 +44,7 @@ func (c *Call) Restrict(view store.Reader) store.Reader {
 	rules := c.Rules(view)
 	identity := c.AccessIdentity()
 	return &restrictedView{
-		all: view, rules: rules, identity: identity, formerZones: map[record.Name]formerZone{},
+		all: view, rules: rules, identity: identity, formerZones: map[record.Name]history.FormerZone{},
 		isVisible: func(apex record.Name) bool { return rules.Allows(identity, access.Update, apex, "", 0) },
 		writerIn:  func(apex record.Name) record.Writer { return rules.Writer(identity, apex) },
 
@@ -64,7 +64,7 @@ type restrictedView struct {
 	onlyName   record.Name                          // see AtName; empty: all names
 	hasWriters bool                                 // see WithWriters
 
-	formerZones map[record.Name]formerZone // see formerZoneOf
+	formerZones map[record.Name]history.FormerZone // see formerZoneOf
 
 	hasClosedZones func() bool                  // whether any zone is closed to the caller
 	formerTargets  map[record.Name]aliasTargets // see formerTargetsOf

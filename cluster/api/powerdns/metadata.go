@@ -226,7 +226,9 @@ func (data apiClientData) saveChange(state store.Reader, apex record.Name) (reco
 	case string(value) != "{}":
 		op = record.SetZoneSettingOp(apex, record.ZoneClient, value)
 	}
-	c.Ops = []record.Op{op}
+
+	handover := zoneconfig.HandoverOps(apex, zoneconfig.AccountOf(state, apex), data.Account, record.ClusterLevel(state))
+	c.Ops = append([]record.Op{op}, handover...)
 	return c, nil
 }
 

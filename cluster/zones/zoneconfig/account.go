@@ -1,7 +1,9 @@
 package zoneconfig
 
 import (
+	"encoding/binary"
 	"encoding/json"
+	"math/rand/v2"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -20,4 +22,22 @@ func AccountIn(value []byte) string {
 	}
 	_ = json.Unmarshal(value, &data) // an invalid value has no account
 	return data.Account
+}
+
+// IsHandover reports whether a zone passes from one account to another. The first account of a zone, and
+// the removal of its account, hand it to nobody.
+func IsHandover(before, after string) bool { return before != "" && after != "" && before != after }
+
+// HandoverOps returns the op that gives a zone a new generation if it passes to another account, so that a
+// backup of the former customer's records counts as that of another zone. It belongs into the change that
+// replaces the account. level is the feature level of the cluster.
+func HandoverOps(apex record.Name, before, after string, level uint16) []record.Op {
+	if !IsHandover(before, after) || level < record.DormantGrantsLevel {
+		return nil
+	}
+
+	// The state machine uses log indexes, and adds 1 to the generation of a deleted zone.
+	const lowest = 1 << 62
+	generation := binary.BigEndian.AppendUint64(nil, lowest+rand.Uint64N(lowest))
+	return []record.Op{record.SetZoneSettingOp(apex, record.ZoneGeneration, generation)}
 }

@@ -93,7 +93,7 @@ var zoneMistakes = []struct {
 		z.run("zone", "delete", "zone.test")
 		z.run("zone", "create", "zone.test", "--ns", "ns.elsewhere.test")
 		z.grantAgain()
-		return z.rollback(history.ChangeEntry{From: serial}, "--force")
+		return z.rollback(history.ChangeEntry{From: serial}, "--force", "--force=replace")
 	}},
 	{"forced rollback, undo", func(z *administeredZone) func() {
 		z.rollback(history.ChangeEntry{From: z.firstSerial}, "--force")()

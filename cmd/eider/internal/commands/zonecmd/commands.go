@@ -242,8 +242,8 @@ func Zone() *cli.Command {
 		command.Client(command.ChangesZones, "rollback", "restore an earlier version of a zone", "ZONE SERIAL",
 			command.Help("The zone gets the content of the given serial under a new serial, "+
 				"as a normal change that can be rolled back, too. "+
-				"This also works across loads and after a zone\n"+
-				"was deleted and created again, while the history is kept. "+
+				"This also works across loads, while the history is kept.\n"+
+				"A serial of an earlier zone of that name, or of an earlier account, may need --force=replace. "+
 				"Records return with their owners, leases and comments; ended leases do not.\n"+
 				"Records of other owners stay as they are, unless you give --owner or --force. DHCP hosts always do. "+
 				"To see the differences: `eider zone diff ZONE SERIAL`.",
@@ -253,9 +253,10 @@ func Zone() *cli.Command {
 		command.Client(command.ChangesZones, "undelete", "restore a deleted zone with its settings and history", "ZONE",
 			command.Help("The zone gets a later serial, unless it is signed and has had no successor: "+
 				"then it keeps the serial that its signatures cover.\n"+
+				"A zone that was private returns closed. If another zone has had its name since, it may need --force=replace.\n"+
 				"`eider zone list --deleted` shows the deleted zones, and until when they can be restored.",
 				"eider zone undelete example.com",
-				"eider zone undelete --serial 17 example.com"),
+				"eider zone undelete --force=replace --serial 17 example.com"),
 			option.ConnectionFlags(
 				option.StringFlag("serial", "select one of several deleted zones by its last `SERIAL`; default: the latest"),
 				option.OverrideFlag("override the guards of the parent zone"),
