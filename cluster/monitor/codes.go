@@ -137,6 +137,7 @@ var (
 	codeTransferFailed      = declare("transfer_failed", Warning)
 	codePrimaryKeysDiffer   = declare("primary_keys_differ", Warning)
 	codeZoneExpired         = declare("zone_expired", Critical)
+	codeRestoreUnfinished   = declare("restore_unfinished", Warning)
 	codeCatalogBlocked      = declare("catalog_blocked", Warning)
 	codeZoneIncompatible    = declare("zone_incompatible", Warning)
 

@@ -56,7 +56,7 @@ func (l *problemList) addDisk(n *NodeStatus) {
 			next = "test the memory of its host; if that is faultless, please report a bug and keep the file"
 		case a.Backup != "":
 			next = fmt.Sprintf("it may have acknowledged changes that the cluster lacks; on its host, `%s` shows the differences",
-				suggest.Command("sudo eider restore --dry-run %v", a.Backup))
+				suggest.Command("sudo eider restore --dry-run --exact %v", a.Backup))
 		case a.IsIntact:
 			next = "check that the host has the right volumes; the file is intact, and stays until you delete it"
 		case isNoDamage[a.Why]:
@@ -159,7 +159,7 @@ func (l *problemList) addReplication(n *NodeStatus) {
 	case n.HoldsLostChanges:
 		l.addAtNode(codeChangesLost, n, n.Error,
 			"do not empty its data directory before you have saved the changes: on its host, run `sudo eider backup lost.backup`; "+
-				"on the host of the leader, `sudo eider restore --dry-run lost.backup` shows the differences")
+				"on the host of the leader, `sudo eider restore --dry-run --exact lost.backup` shows the differences")
 	case n.LeftBehind > 0:
 		l.addAtNode(codeNodeLeftBehind, n, n.Error, nextReadLog)
 	case n.IsReplaced:

@@ -139,6 +139,7 @@ func replicatedLists(n *NodeStatus) []countedList {
 		affected(codeChecksDisagree, &c.Affected.Disputed),
 		affected(codeZoneExpired, &c.Affected.Expired),
 		affected(codeZoneExpired, &c.Affected.Empty),
+		affected(codeRestoreUnfinished, &c.Affected.Unfinished),
 		affected(codeCatalogBlocked, &c.Affected.Catalogs),
 		affected(codeLeasesOverdue, &c.Affected.Leases),
 		affected(codeWrongDS, &c.Affected.WrongDS),

@@ -297,6 +297,10 @@ func (l *problemList) addZoneConditions(n *NodeStatus, now time.Time) {
 				"`eider zone list` shows it as expired", suggest.Command("eider restore --zone=%v FILE", cmp.Or(zone, "ZONE")))
 		},
 	}, {
+		codeRestoreUnfinished, "", named.Unfinished, counted("zones whose restore has not finished", named.Unfinished.Total),
+		about("the restore of zone %s has not finished, so the zone may lack settings, owners and comments"),
+		always("if `eider restore` is no longer running, repeat it with the same options and backup"),
+	}, {
 		codeCatalogBlocked, "", named.Catalogs, counted("catalogs, or changes of their members, that are not applied", c.BlockedCatalogs),
 		about("catalog %s has changes that are not applied"),
 		func(zone string) string {

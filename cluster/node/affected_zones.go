@@ -37,6 +37,10 @@ func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 		}
 	}
 
+	for zone := range view.ZoneSettings(record.ZoneRestoring) {
+		named.Unfinished.AddIf(true, affectedZone(zone.Apex))
+	}
+
 	if c.BlockedCatalogs > 0 {
 		for zone := range view.ZoneSettings(record.ZoneCatalog) {
 			st, _ := cc.catalogs.Status(zone.Apex)

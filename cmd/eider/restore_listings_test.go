@@ -78,6 +78,7 @@ var specialListings = []listing{
 	{command: "dnssec ds", args: []string{"signed.test"}},
 	{command: "view geoip"},
 	{command: "key export", args: []string{"ddns"}},
+	{command: "acl list", items: []string{"access rules"}},
 	{command: "token list", items: []string{"tokens"}},
 	{command: "user list", items: []string{"users"}},
 	{command: "session list", items: []string{"sessions"}},
@@ -219,7 +220,12 @@ func (l *listing) unexplained(out, restoreOutput string) string {
 		if slices.Contains(l.items, kind) {
 			lines = slices.DeleteFunc(lines, func(line string) bool {
 				fields := strings.Fields(line)
-				return len(fields) > 0 && slices.Contains(names, fields[0])
+				if len(fields) == 0 {
+					return false
+				}
+
+				isNamedRule := kind == "access rules" && strings.Contains(strings.Join(names, " "), strings.Join(fields[1:], " "))
+				return isNamedRule || slices.Contains(names, fields[0])
 			})
 		}
 	}
@@ -266,7 +272,7 @@ func TestRestoreNamesEveryDifference(t *testing.T) {
 			for _, m := range notRestoredLine.FindAllStringSubmatch(out, -1) {
 				assert.NotEmpty(t, m[3], "there is no reason for: %s", m[0])
 			}
-			for _, text := range []string{"tokens (ci)", "users (alice)", "token ci does not exist", "user alice does not exist"} {
+			for _, text := range []string{"tokens (ci)", "users (alice)", "--token ci --allow update", "--user alice --allow update"} {
 				assert.Equal(t, option != "--with-credentials", strings.Contains(out, text), "the output has %q", text)
 			}
 

@@ -55,9 +55,7 @@ func missingRestrictions(current, saved, keys []*slotEntry, zones []record.Name)
 		missing = append(missing, entriesFor(e.rule.QueryPart(), selected, e.slot)...)
 	}
 
-	isRestricted = restrictedZones(missing)
-	maps.DeleteFunc(needsRestriction, func(zone record.Name, _ bool) bool { return isRestricted[zone] })
-	return append(missing, entriesFor(noClients, slices.Sorted(maps.Keys(needsRestriction)), ruleList.First)...)
+	return append(missing, closingEntries(saved, missing, func(zone record.Name) bool { return needsRestriction[zone] })...)
 }
 
 // missingRules returns the saved rules for the zones that lack them. Zones that keep their restrictions

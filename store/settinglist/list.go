@@ -33,6 +33,8 @@ type Content interface {
 	Text(id record.Setting, value []byte) string
 	// PlanRestore restores the entries of saved in current. With onlyMissing, it replaces none.
 	PlanRestore(current, saved Reader, onlyMissing bool) RestorePlan
+	// PlanReplacement gives each entry of current the value that it has in saved, or removes it.
+	PlanReplacement(current, saved Reader) RestorePlan
 	// Entries returns the encoded entries by their keys. It is empty for a list without List.Key.
 	Entries(view Reader) map[string]string
 }

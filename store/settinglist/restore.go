@@ -15,7 +15,7 @@ type RestoreStep uint8
 // backup.
 const (
 	// BeforeZones is for entries to which zones refer. They are restored in one change, whose failure
-	// ends the restore. A restore of single zones adds the missing ones.
+	// ends the restore. A restore of single zones omits them.
 	BeforeZones RestoreStep = iota + 1
 	// AfterZones is for entries on which nothing depends. Each has its own change. A restore of
 	// single zones omits them.
@@ -23,7 +23,7 @@ const (
 	// WithZones is for keys and access rules, whose changes alternate with those of their zones.
 	WithZones
 	// WithCredentials is like AfterZones, but only on request, since the entries may have been revoked
-	// after the backup. They replace no entry of the cluster.
+	// after the backup. They replace no entry of the cluster; PlanReplacement does that.
 	WithCredentials
 	// NotRestored is for temporary entries.
 	NotRestored
@@ -73,6 +73,32 @@ func (l *List[T]) PlanRestore(current, saved Reader, onlyMissing bool) (plan Res
 		default:
 			plan.Errors = append(plan.Errors, fmt.Errorf("%s %s: %w", l.Name, l.Key(entry), err))
 		}
+	}
+	return plan
+}
+
+// PlanReplacement implements Content. It has at most one change.
+func (l *List[T]) PlanReplacement(current, saved Reader) (plan RestorePlan) {
+	wanted := map[string]T{}
+	for _, entry := range l.All(saved) {
+		wanted[l.Key(entry)] = entry
+	}
+
+	e := l.Edit(current)
+	for slot, entry := range l.All(current) {
+		if replacement, ok := wanted[l.Key(entry)]; ok {
+			l.Set(e, slot, replacement)
+		} else {
+			e.Write(l.Setting(slot), nil)
+		}
+	}
+	e.SkipUnchanged()
+
+	change, err := e.Change()
+	if err != nil {
+		plan.Errors = []error{fmt.Errorf("%s: %w", l.Plural, err)}
+	} else if len(change.Ops) > 0 {
+		plan.Changes = []record.Change{change}
 	}
 	return plan
 }

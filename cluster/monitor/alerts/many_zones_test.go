@@ -48,6 +48,7 @@ var zoneProblems = []zoneProblem{
 	{"signatures_expiring", condition("expiring", `"signatures_expire":"2000-01-01T00:00:00Z",`)},
 	{"signatures_expiring", condition("refused", "")},
 	{"pool_unchecked", condition("unprobed", "")},
+	{"restore_unfinished", condition("unfinished", "")},
 	{"ds_seen_revoked", condition("revoked_ds", "")},
 	{"rollover_waiting", condition("waiting", `"rollover_wait_seconds":1000000,`)},
 }

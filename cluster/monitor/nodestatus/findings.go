@@ -32,6 +32,7 @@ type AffectedZones struct {
 	WrongDelegation AffectedList `json:"wrong_delegation,omitzero"` // has no number in Conditions
 	RevokedDS       AffectedList `json:"revoked_ds,omitzero"`       // has none either
 	Unprobed        AffectedList `json:"unprobed,omitzero"`         // has none either
+	Unfinished      AffectedList `json:"unfinished,omitzero"`       // by a restore; has none either
 
 	// Refused has the zones whose new versions are refused, if their signatures expire soon. Releases up to
 	// 1.3.0 name only the first one, in LastValid.

@@ -14,10 +14,16 @@ import (
 
 // restoreComments restores the comments and disabled records of each zone, and removes newer ones.
 func (s *attributeSteps) restoreComments(ctx context.Context) error {
+	current, err := s.currentState(ctx)
+	if err != nil {
+		return err
+	}
+	keeper := s.newRecordKeeper(current)
+
 	queue := s.newQueue()
 	for _, zone := range s.zones {
 		what := "comments and disabled records of zone " + zone.Apex.String()
-		ops, err := s.commentOps(ctx, zone, s.currentZones[zone.Apex.Lower()] != nil)
+		ops, err := s.commentOps(current, zone, keeper.keptIn(zone))
 		if err != nil {
 			return fmt.Errorf("%s: %w", what, err)
 		}
@@ -30,10 +36,15 @@ func (s *attributeSteps) restoreComments(ctx context.Context) error {
 	return queue.flush(ctx)
 }
 
-// commentOps returns the ops that restore the comments and disabled records of a zone. replace
-// reports whether the zone may already have some.
-func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replace bool) (ops []record.Op, err error) {
+// commentOps returns the ops that restore the comments and disabled records of a zone.
+func (s *attributeSteps) commentOps(current *store.View, zone *savedZone, kept *keptRecords) (ops []record.Op, err error) {
+	replace := s.currentZones[zone.Apex.Lower()] != nil // the zone may already have some
 	for set := range s.annotatedRRsets(zone) {
+		set.Annotation = s.withoutKeptRecords(zone, &set, kept)
+		if set.Annotation.Empty() {
+			continue
+		}
+
 		op, err := record.AnnotateOp(zone.Apex, set.Name, set.Type, set.Annotation.TTL, set.Annotation.Comments, set.Annotation.Disabled)
 		if err != nil {
 			return nil, err
@@ -48,27 +59,40 @@ func (s *attributeSteps) commentOps(ctx context.Context, zone *savedZone, replac
 	}
 
 	// Removing all is safe only if the same change adds those of the backup.
-	if all := slices.Concat([]record.Op{{Kind: record.OpAnnotate, Name: zone.Apex}}, ops); chunkLen(all) == len(all) {
+	all := slices.Concat([]record.Op{{Kind: record.OpAnnotate, Name: zone.Apex}}, ops)
+	if chunkLen(all) == len(all) && !kept.mayChangeContent() {
 		return all, nil
 	}
 
-	current, err := s.currentState(ctx)
-	if err != nil {
-		return nil, err
-	}
 	var removals []record.Op
 	saved := s.savedAnnotations(zone)
 	for set := range current.Annotations(zone.Apex, "") {
 		wanted := saved[rrsetID{set.Name.Lower(), set.Type}]
-		if len(set.Annotation.Comments) > 0 && len(wanted.Comments) == 0 {
+		if len(set.Annotation.Comments) > 0 && len(wanted.Comments) == 0 && !kept.hasLive(set.Name, set.Type) {
 			op, _ := record.AnnotateOp(zone.Apex, set.Name, set.Type, 0, []record.Comment{}, nil) // only long comments fail
 			removals = append(removals, op)
 		}
 		for _, d := range record.WithoutRDataFold(set.Type, set.Annotation.Disabled, wanted.Disabled) {
-			removals = append(removals, s.removeDisabledOp(zone, &set, d))
+			if !kept.has(set.Name, set.Type, d) {
+				removals = append(removals, s.removeDisabledOp(zone, &set, d))
+			}
 		}
 	}
 	return append(removals, ops...), nil
+}
+
+// withoutKeptRecords returns the annotation of a saved RRset without the disabled records that the restore
+// leaves alone. It has no comments if these describe only records that do not return.
+func (s *attributeSteps) withoutKeptRecords(zone *savedZone, set *store.AnnotatedSet, kept *keptRecords) record.Annotation {
+	isKept := func(data []byte) bool { return kept.has(set.Name, set.Type, data) }
+	annotation := set.Annotation
+	annotation.Disabled = slices.DeleteFunc(slices.Clone(annotation.Disabled), isKept)
+
+	described := slices.Concat(draft.RRsetIn(s.view, zone.ID, set.Name, set.Type).Data, set.Annotation.Disabled)
+	if len(described) > 0 && len(slices.DeleteFunc(described, isKept)) == 0 && !kept.hasLive(set.Name, set.Type) {
+		annotation.Comments = nil
+	}
+	return annotation
 }
 
 // automaticPTRRemovals returns the op that removes the served copies of the disabled PTR records of

@@ -24,7 +24,8 @@ func (insp *inspection) inspectDeletedZones(current *store.View) {
 		// A zone that is unsigned in the backup stays so if it is unsigned now, or follows its primary.
 		hasOtherSource := insp.hasRecordsHere(zone) || insp.setting(zone, record.ZoneSecondary) != nil
 		needsNoKeys := hasOtherSource && insp.setting(zone, record.ZoneDNSSEC) == nil
-		if zone.isCopy() || insp.isAlreadySigned(zone) || needsNoKeys {
+		_, hasOwnPolicy := zone.ownSettings[record.ZoneDNSSEC]
+		if zone.isCopy() || insp.isAlreadySigned(zone) || needsNoKeys || hasOwnPolicy {
 			continue
 		}
 
@@ -51,7 +52,7 @@ func (insp *inspection) inspectDeletedKeys(current *store.View, zone *savedZone,
 			"If the parent zone has DS records only for these, resolvers reject the zone: replace the DS records, "+
 			"or run `%s` and `%s`",
 			zone.Apex, formatKeyTags(last), suggest.Command("eider zone delete --force %v", zone.Apex),
-			suggest.Command("eider zone undelete %v --serial=%v", zone.Apex, deleted.Serial))
+			suggest.Command("eider zone undelete --force=replace %v --serial=%v", zone.Apex, deleted.Serial))
 		return
 	}
 

@@ -158,6 +158,15 @@ func (t *target) currentState(ctx context.Context) (*store.View, error) {
 	return t.currentView, nil
 }
 
+// latestState is like currentState, but returns a state with all acknowledged changes.
+func (t *target) latestState(ctx context.Context) (*store.View, error) {
+	t.discardCurrent()
+	if _, err := t.upToDateNode().Zones(ctx, func(client.ZoneInfo) error { return nil }); err != nil {
+		return nil, err
+	}
+	return t.currentState(ctx)
+}
+
 // discardCurrent releases the result of currentState.
 func (t *target) discardCurrent() {
 	if t.currentView != nil {

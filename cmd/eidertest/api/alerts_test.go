@@ -106,13 +106,13 @@ func TestAlertTargetsAreSecretAndFollowBackups(t *testing.T) {
 	Run(t, c, "backup", backup, "-n", "0")
 	RunEider(t, c, "backup", "verify", "--deep", "--secret-file", secretFile, backup)
 	Run(t, c, "alert", "remove", "127.0.0.1", "-n", "0")
-	Run(t, c, "restore", backup, "-n", "0")
+	Run(t, c, "restore", "--with-settings", backup, "-n", "0")
 	RunEider(t, c, "key", "new-secret", "-c", c.Config)
 	Run(t, c, "key", "switch-secret", "-n", "0")
 	wantOutput(c, "key list-secrets", "previous\tvalues=0")
 	wantOutput(c, "alert test", "OK 127.0.0.1")
 
-	rehearsal := StartCluster(t, 1, map[string]any{"secret_file": secretFile})
+	rehearsal := StartEmptyCluster(t, map[string]any{"secret_file": secretFile})
 	wantOutput(rehearsal, "restore "+backup, "is paused")
 	wantOutput(rehearsal, "status", "none known") // a restore does not count as a backup
 	wantOutput(rehearsal, "cluster health", "WARNING alerts_paused")

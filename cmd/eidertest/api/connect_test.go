@@ -289,7 +289,7 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	deletion := LastChange(t, c)
 	run("acl add --zone private.test --prefix 10.0.0.0/8 --allow query")
 
-	for _, args := range [][]string{{"undo", deletion}, {"restore", "--zone", "private.test", after}} {
+	for _, args := range [][]string{{"undo", deletion}, {"restore", "--with-settings", "--zone", "private.test", after}} {
 		WantTexts(t, Run(t, c, args...), "private.test. is left out")
 		wantMember("private.test", false)
 		run("zone delete private.test")
@@ -323,10 +323,10 @@ func TestMembersOfTheCatalogOfAllZones(t *testing.T) {
 	WantTexts(t, run("acl add --zone zone.test --prefix 10.0.0.0/8 --allow query --force"), "eider "+missingRule)
 	assert.NotContains(t, run(missingRule), "Knot", "the warning remains")
 
-	// A restore warns of the zones that it takes from the secondaries.
+	// A restore leaves zones with their secondaries.
 	RunLines(t, c, "zone set moved.test member=", "zone set moved.test member="+catalog)
-	WantTexts(t, Run(t, c, "restore", "--force", "--yes", before),
-		"closed.test. leaves the catalog "+catalog, "moved.test. leaves the catalog")
+	Run(t, c, "restore", "--zone", "moved.test", before)
+	wantMember("moved.test", true)
 
 	// Two hints.
 	WantTexts(t, connected, "use --catalog NAME")

@@ -80,39 +80,60 @@ func TestRestoreIntoAnotherAccountNeedsForce(t *testing.T) {
 		}
 
 		restore := []string{"restore", backup, "--zone", a.zone, "--yes", "-c", c.Config}
-		if a.saved != a.present {
-			MustFail(t, c, fmt.Sprintf("%s. (now %q, in the backup %q)", a.zone, a.present, a.saved), restore...)
-			restore = append(restore, "--force")
+		if a.saved != a.present && a.zone != "deleted.test" {
+			MustFail(t, c, "skipped zone "+a.zone+".: another zone or account has its name", restore...)
+			restore = append(restore, "--force=replace")
 		}
 		Run(t, c, restore...)
 	}
+	assert.NotContains(t, Run(t, c, "acl", "list"), "deleted.test", "the rule of its next account has woken")
 }
 
-// The account of a deleted zone is unknown once the zone is no longer retained. The rule of its next
-// customer can read like that in the backup.
-func TestRestoreOfExpiredZoneWakesRulesOnlyWithForce(t *testing.T) {
+// The account of a deleted zone is unknown once the zone is no longer retained, but its generation is not.
+func TestRestoreOfExpiredZoneWakesNoRulesOfItsNextAccount(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key", "limits": map[string]any{"deleted_for": "0s"}})
-	Run(t, c, "key", "init-secret")
-	backup := t.TempDir() + "/backup"
-	const addRule = "acl add --zone sold.test --key customer --allow transfer"
-	RunLines(t, c, "zone create plain.test --ns ns.test", "zone create sold.test --ns ns.test", "key add customer", addRule)
-	Run(t, c, "backup", backup)
+	c := StartCluster(t, 1, map[string]any{"limits": map[string]any{"deleted_for": "0s"}})
+	token := APIToken(t, c, "panel", "admin")
+	const zones = "/api/v1/servers/localhost/zones"
+	create := `{"name":"sold.test.","kind":"Native","nameservers":["ns.test."],"account":"one"}`
+	RunAPISteps(t, c, token, []APIStep{{"create", "POST", zones, create, 201, ""}})
+	Run(t, c, "backup", "saved")
 
-	RunLines(t, c, "acl remove 1", "key remove customer", "key add customer", addRule)
-	RunLines(t, c, "zone create copy.test --ns ns.test", "acl add --zone copy.test --prefix 192.0.2.2 --allow query")
-	RunLines(t, c, "zone delete plain.test", "zone delete sold.test", "zone delete copy.test")
-	testenv.Until(t, "the deleted zones expire", func() bool {
+	RunAPISteps(t, c, token, []APIStep{{"sell", "PUT", zones + "/sold.test.", `{"account":"two"}`, 204, ""}})
+	RunLines(t, c, "acl add --zone sold.test --prefix 192.0.2.2 --allow transfer", "zone delete sold.test")
+	testenv.Until(t, "the deleted zone expires", func() bool {
 		retained, err := c.Nodes[0].Figure("eider_deleted_zones")
 		return err == nil && retained == 0
 	})
 
-	Run(t, c, "restore", backup, "--zone", "plain.test", "--yes", "-c", c.Config)
+	Run(t, c, "restore", "--zone", "sold.test", "saved")
 
-	restore := []string{"restore", backup, "--zone", "sold.test", "--yes", "-c", c.Config}
-	MustFail(t, c, `sold.test. (unknown since its deletion, in the backup "")`, restore...)
-	MustFail(t, c, `copy.test. (unknown since its deletion, in the backup "")`, append(restore, "--as", "copy.test")...)
-	Run(t, c, append(restore, "--force")...)
+	assert.NotContains(t, Run(t, c, "acl", "list"), "sold.test")
+}
+
+func TestRollbackToAnEarlierAccountNeedsConsent(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, nil)
+	token := APIToken(t, c, "panel", "admin")
+	sellTo := func(account string) {
+		RunAPISteps(t, c, token, []APIStep{{"sell", "PUT", OwnersZonePath, fmt.Sprintf(`{"account":%q}`, account), 204, ""}})
+	}
+	serialAfter := func(command string) string {
+		RunLines(t, c, command)
+		return fmt.Sprint(ZoneSerial(t, c.Nodes[0], "zone.test."))
+	}
+	sellTo("one")
+	private := serialAfter("record add payroll.zone.test A 192.0.2.1")
+	handedOver := serialAfter("record remove payroll.zone.test A")
+	sellTo("two")
+	RunLines(t, c, "record add shop.zone.test A 192.0.2.2")
+
+	Run(t, c, "zone", "rollback", "zone.test", handedOver)
+	MustFail(t, c, "--force=replace", "zone", "rollback", "zone.test", private, "-c", c.Config)
+	RunAPISteps(t, c, token, []APIStep{
+		{"no consent", "POST", "/eider/v1/zones/zone.test/rollback?serial=" + private, "", 409, "override_required"},
+		{"consent", "POST", "/eider/v1/zones/zone.test/rollback?force=replace&serial=" + private, "", 200, ""},
+	})
 }
 
 // A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.

@@ -60,7 +60,7 @@ func TestTemplates(t *testing.T) {
 		assert.Empty(t, list, "templates after the removal")
 
 		a.Request(t, 404, "DELETE", "templates/mail", "", nil)
-		Run(t, c, "restore", backup, "-n", "0")
+		Run(t, c, "restore", "--with-settings", backup, "-n", "0")
 		a.Request(t, 200, "GET", "templates", "", &list)
 		require.Len(t, list, 1, "templates after the restore")
 		assert.Equal(t, "mail", list[0].Name)

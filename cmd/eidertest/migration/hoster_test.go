@@ -152,8 +152,8 @@ func (h *hoster) move(t *testing.T) {
 // checkRestore restores a zone from a backup in which it follows PowerDNS, before and after its deletion.
 func (h *hoster) checkRestore(t *testing.T, backup string) {
 	c := h.cluster
-	WantTexts(t, Run(t, c, "restore", backup, "--zone", "shop0.test", "--dry-run"), `account="former"`)
-	MustFail(t, c, `shop0.test. (now "customer0", in the backup "former")`,
+	WantTexts(t, Run(t, c, "restore", backup, "--zone", "shop0.test", "--dry-run", "--force=replace"), `account="former"`)
+	MustFail(t, c, "skipped zone shop0.test.: another zone or account has its name",
 		"restore", backup, "--zone", "shop0.test", "--yes", "-c", c.Config)
 
 	for _, isDeleted := range []bool{false, true} {
@@ -163,7 +163,7 @@ func (h *hoster) checkRestore(t *testing.T, backup string) {
 			Run(t, c, "zone", "delete", "shop1.test")
 		}
 
-		WantTexts(t, Run(t, c, "restore", backup, "--zone", "shop1.test", "--yes"), "the zone was promoted since, and stays primary")
+		WantTexts(t, Run(t, c, "restore", backup, "--zone", "shop1.test", "--yes"), "a primary zone stays primary")
 		assert.NotContains(t, Run(t, c, "zone", "show", "shop1.test"), "* primaries")
 		assert.Greater(t, ZoneSerial(t, c.Nodes[0], "shop1.test."), before)
 	}

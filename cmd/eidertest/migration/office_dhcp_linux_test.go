@@ -82,12 +82,12 @@ func TestLongKeaUpdatesAnImportedView(t *testing.T) {
 	Run(t, o.cluster, "zone", "rollback", "corp.test", withHost)
 	o.waitForHost("a rollback", false)
 	Run(t, o.cluster, "restore", backup)
-	o.waitForHost("a restore", true)
+	o.waitForHost("a restore", false)
+	dhclient("")
+	o.waitForHost("the next lease", true)
 	Run(t, o.cluster, "zone", "rollback", "corp.test", withoutHost)
 	o.waitForHost("a rollback to the import", true)
 
-	// The rules have survived the restore.
-	dhclient("")
 	dhclient("-r")
 	o.waitForName("the second release", "NXDOMAIN")
 	dhclient("")

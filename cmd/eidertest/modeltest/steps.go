@@ -582,7 +582,7 @@ func (e *episode) restore() bool {
 	if e.backup == nil || e.pending != nil || e.steps < episodeSteps/2 {
 		return false
 	}
-	args := []string{"restore", "--force", filepath.Join(e.Dir, "backup")}
+	args := []string{"restore", filepath.Join(e.Dir, "backup")}
 	selected := apexes
 	if e.oneIn(2) {
 		selected = []string{pick(e, apexes...)}
@@ -590,7 +590,7 @@ func (e *episode) restore() bool {
 	}
 	e.logf("restore %v", selected)
 	for _, apex := range selected {
-		e.set(apex, e.zones[apex].Restore(e.backup[apex].Frozen()))
+		e.set(apex, e.zones[apex].Restore(apex, e.backup[apex].Frozen()))
 		delete(e.deleted, apex)
 		clear(e.versions[apex])
 		e.changes = slices.DeleteFunc(e.changes, func(c change) bool { return c.apex == apex })

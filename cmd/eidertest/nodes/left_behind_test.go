@@ -188,8 +188,8 @@ func TestRacedLeftBehindNodeDiscardsDivergentState(t *testing.T) {
 	WantLine(t, c.Nodes[1], "ADD: all.zone.test A 192.0.2.4", "OK")
 
 	health, _ := c.Run("cluster", "health", SocketOption(c.Nodes[1]))
-	_, advice, _ := strings.Cut(health, "sudo eider restore --dry-run ")
+	_, advice, _ := strings.Cut(health, "sudo eider restore --dry-run --exact ")
 	backup, _, _ := strings.Cut(advice, "`")
-	out, _ := c.Run("restore", "--dry-run", backup, SocketOption(c.Nodes[1]))
+	out, _ := c.Run("restore", "--dry-run", "--exact", backup, SocketOption(c.Nodes[1]))
 	assert.Contains(t, out, "left0", "the advice does not show the discarded changes:\n%s", health)
 }

@@ -78,7 +78,7 @@ func TestGeoIPViews(t *testing.T) {
 	Run(t, c, "backup", saved)
 	Run(t, c, "view", "geoip", "--remove")
 	waitAnswer("the database is removed", german, "192.0.2.80", "")
-	Run(t, c, "restore", saved)
+	Run(t, c, "restore", "--with-credentials", saved)
 	waitAnswer("the database is restored", german, "192.0.2.2", "")
 
 	// A large database replaces the old one atomically.

@@ -45,7 +45,7 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 	Connect(t, lost, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 	Run(t, lost, "backup", backup)
 
-	c := StartCluster(t, 1, config)
+	c := StartEmptyCluster(t, config)
 	Run(t, c, "acl", "add", "--zone", catalog, "--prefix", "127.0.0.1", "--allow", "transfer")
 	out, err := c.Run("restore", "-c", c.Config, "--yes", "--zone", catalog, backup)
 	require.Error(t, err, "want a failure for the missing member, got\n%s", out)
@@ -57,7 +57,7 @@ func TestRestoredCatalogIsHeldFromItsLoadOn(t *testing.T) {
 	assert.Empty(t, response.Answer, "want no transfer of the incomplete catalog, got\n%v", response)
 }
 
-func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
+func TestRestoreClosesANewerMemberOnlyWithConsent(t *testing.T) {
 	t.Parallel()
 	ports, err := eidertest.FreePorts(1)
 	require.NoError(t, err)
@@ -72,8 +72,9 @@ func TestRestoreWarnsOfAMemberThatItCloses(t *testing.T) {
 	Run(t, c, "zone", "create", "later.test")
 	Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 
-	WantTexts(t, Run(t, c, "restore", "--with-credentials", "--yes", backup),
-		"later.test. gets rules for queries", "eider zone set later.test. member=")
+	MustFail(t, c, "nothing was changed", "restore", "--with-credentials", backup, "-c", c.Config)
+	assert.NotContains(t, Run(t, c, "acl", "list"), "later.test")
+	WantTexts(t, Run(t, c, "restore", "--with-credentials", "--force=exposure", backup), "the private records of later.test.")
 
 	isReported := func() bool {
 		health, _ := c.Run("cluster", "health", "-c", c.Config) // the secondary is silent, which is a warning
@@ -109,7 +110,7 @@ func testHeldCatalog(t *testing.T, isRestored bool) {
 
 	c := StartCluster(t, 1, config)
 	if isRestored {
-		WantTexts(t, Run(t, c, "restore", "--yes", backup), catalog+" is held back", "lacks: late.test.;")
+		WantTexts(t, Run(t, c, "restore", "--with-credentials", backup), catalog+" is held back", "lacks: late.test.;")
 	}
 	knot.Stop()
 	knot = otherservers.Knot.StartForTest(t, connect(c))

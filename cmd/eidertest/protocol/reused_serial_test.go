@@ -52,10 +52,10 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 		waitForMovedText(t, knot.Addr, "promoted")
 	}
 
-	// A restore, and a later serial at the primary.
+	// A return to the primary, and a later serial there.
 	promote()
-	Run(t, c, "restore", "--yes", backup)
-	changePrimary("second")
+	Run(t, c, "zone", "set", "moved.test", follow)
+	changePrimary("second", "--force")
 	WantTexts(t, waitForSerialWarning(t, c, true), "at its primary")
 	testenv.Until(t, "the secondary does not count as current", func() bool {
 		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
@@ -82,7 +82,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	waitForSerialWarning(t, c, false)
 
 	// That was wrong. A new cluster of the same name knows none of this, and finds it by comparing the records.
-	c = StartCluster(t, 1, config)
+	c = StartEmptyCluster(t, config)
 	Run(t, c, "restore", "--yes", backup)
 	waitForSerialWarning(t, c, true)
 }

@@ -48,7 +48,7 @@ func TestSignedZonesRefuseUpdatesIntoAView(t *testing.T) {
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+pc A 10.0.0.9")
 	refuses("zone set zone.test dnssec=on", "access rule 1 allows updates into view office")
 
-	run("restore --zone zone.test " + backup)
+	run("restore --force=replace --zone zone.test " + backup)
 	dhcp.Update(nil, dns.RcodeRefused, "the zone is signed", "+pc A 10.0.0.9")
 }
 

@@ -121,7 +121,7 @@ func TestViews(t *testing.T) {
 	Run(t, c, "backup", backup)
 	Run(t, c, "zone", "delete", "zone.test")
 	Run(t, c, "view", "remove", "office")
-	Run(t, c, "restore", backup, "--force") // the view was removed on purpose
+	Run(t, c, "restore", backup, "--with-credentials") // the view was removed on purpose
 	testenv.Until(t, "the view is restored from the backup", func() bool {
 		_, data := QueryFromClient(t, c.Nodes[1], OfficeIP, "www.zone.test.", dns.TypeA)
 		return slices.Equal(data, []string{"10.0.0.10", "10.0.0.11"})

@@ -410,18 +410,9 @@ func (b *backup) use() string {
 	return b.file
 }
 
-// advisedWithdrawal matches the command with which a restore offers to take a closed zone from secondaries.
-var advisedWithdrawal = regexp.MustCompile(`to take it from them: (eider zone set (\S+)\. member=)`)
-
 func planRestore(w *world) action {
 	b := pick(w, w.backups...)
-	return func() {
-		output, _ := w.restore(b, "")
-		for _, match := range advisedWithdrawal.FindAllStringSubmatch(output, -1) {
-			w.must("%s", match[1])
-			w.release(match[2])
-		}
-	}
+	return func() { w.restore(b, "") }
 }
 
 // planExactRestore removes all that the backup lacks. Health cannot know a secondary of which nothing is

@@ -115,7 +115,7 @@ func TestRestoreOfCatalogs(t *testing.T) {
 	assert.Negative(t, serialLead, "the serial of a catalog without its member")
 
 	for range 2 {
-		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
+		RunEider(t, fresh, "restore", "-c", fresh.Config, "--with-credentials", file)
 		original := serial(c)
 		now := serial(fresh)
 		assert.Greater(t, now, original+1000, "catalog serial")
@@ -189,7 +189,7 @@ func TestRestoreOfSecondaryZones(t *testing.T) {
 	LeaderIndex(t, fresh)
 
 	for range 2 {
-		RunEider(t, fresh, "restore", "-c", fresh.Config, file)
+		RunEider(t, fresh, "restore", "-c", fresh.Config, "--with-credentials", file)
 		WaitData(t, fresh.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 		got := expires(fresh)
 		want := expires(c)

@@ -1,6 +1,7 @@
 package zones_test
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -39,11 +40,15 @@ func TestRestoreOfOwnBackupLeavesAccessAlone(t *testing.T) {
 	out := Run(t, c, "restore", "saved")
 
 	assert.Equal(t, before, accessOf(t, c))
-	assert.NotContains(t, Run(t, c, "zone", "show", "zone.test"), "former", "the NOTIFY target of a removed key")
 	assert.Regexp(t, `not restored: .*\(former\.\); .*--with-credentials`, out)
 	assert.Regexp(t, `not restored: .*\(leaked\.\); .*--exact`, out)
 	assert.Regexp(t, `not restored: views \(office\); .*--exact`, out)
 	assert.NotContains(t, out, "warning")
+
+	Run(t, c, "restore", "--with-settings", "saved")
+
+	assert.Equal(t, before, accessOf(t, c))
+	assert.NotContains(t, Run(t, c, "zone", "show", "zone.test"), "former", "the NOTIFY target of a removed key")
 }
 
 func TestRestoreAfterRecoveryLeavesAccessAlone(t *testing.T) {
@@ -55,11 +60,38 @@ func TestRestoreAfterRecoveryLeavesAccessAlone(t *testing.T) {
 	RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
 	require.NoError(t, node.Start())
 	WaitLeader(t, node)
-	WaitOutput(t, "recovered", func() string { return Run(t, c, "changes", "--all") })
 
 	Run(t, c, "restore", "saved")
 
 	assert.Equal(t, before, accessOf(t, c))
+}
+
+func TestBackupWithChangesThatARecoveryHasLostNeedsExact(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	node := c.Nodes[0]
+	RunLines(t, c, "key init-secret", "key add leaked", "acl add --zone zone.test --key leaked --allow update")
+	c.StopAll()
+	earlier := filepath.Join(t.TempDir(), "data")
+	require.NoError(t, os.RemoveAll(node.Socket))
+	require.NoError(t, os.CopyFS(earlier, os.DirFS(node.DataDir)))
+
+	require.NoError(t, node.Start())
+	WaitLeader(t, node)
+	RunLines(t, c, "disconnect leaked", "backup later")
+	c.StopAll()
+
+	require.NoError(t, os.RemoveAll(node.DataDir))
+	require.NoError(t, os.Rename(earlier, node.DataDir))
+	RunEider(t, c, "cluster", "recover", "--yes", node.DataDir)
+	require.NoError(t, node.Start())
+	WaitLeader(t, node)
+
+	for _, option := range []string{"--yes", "--with-credentials"} {
+		MustFail(t, c, "with --exact", "restore", SocketOption(node), option, "later")
+	}
+	assert.Contains(t, Run(t, c, "restore", "--exact", "later"), "this is a rebuild")
+	assert.NotContains(t, Run(t, c, "key", "list")+Run(t, c, "acl", "list"), "leaked")
 }
 
 func TestRestoreWithCredentialsOnlyAdds(t *testing.T) {
@@ -81,7 +113,7 @@ func TestRestoreKeepsZoneOutOfCatalogOfSecondaries(t *testing.T) {
 	RunLines(t, c, "zone create catalog.test --ns invalid catalog=producer", "zone set zone.test member=catalog.test",
 		"acl add --zone catalog.test --members --prefix 10.0.0.1 --allow transfer", "backup saved", "zone set --force zone.test member=")
 
-	assert.Contains(t, Run(t, c, "restore", "saved"), "was taken from them")
+	assert.Contains(t, Run(t, c, "restore", "saved"), "use --with-settings")
 	assert.NotContains(t, Run(t, c, "zone", "dump", "catalog.test"), "zone.test")
 
 	RunLines(t, c, "zone delete zone.test", "restore saved")
@@ -99,9 +131,7 @@ func TestRestorePublishesNoPrivateZone(t *testing.T) {
 	saved := filepath.Join(source.Dir, "saved")
 
 	t.Run("a missing zone gets only its restrictions", func(t *testing.T) {
-		c := NewCluster(t, 1, nil)
-		require.NoError(t, c.StartAll())
-		LeaderIndex(t, c)
+		c := StartEmptyCluster(t, nil)
 
 		restoreInSteps(t, c, func() { wantNoAnswer(t, c.Nodes[0], "private.zone.test.", dns.TypeA) }, "--zone", "zone.test", saved)
 
@@ -118,13 +148,13 @@ func TestRestorePublishesNoPrivateZone(t *testing.T) {
 		wantNoAnswer(t, node, "private.copy.test.", dns.TypeA)
 	})
 
-	t.Run("an opened zone needs --force", func(t *testing.T) {
-		for _, option := range []string{"--yes", "--dry-run", "--with-credentials", "--zone=zone.test"} {
-			MustFail(t, source, "all clients may now query zone.test.", "restore", SocketOption(node), option, saved)
+	t.Run("an opened zone needs consent", func(t *testing.T) {
+		for _, option := range []string{"--force", "--force=replace", "--dry-run", "--with-credentials", "--zone=zone.test"} {
+			MustFail(t, source, "skipped zone zone.test.: it was private", "restore", SocketOption(node), option, saved)
 		}
 		wantNoAnswer(t, node, "private.zone.test.", dns.TypeA)
 
-		Run(t, source, "restore", "--force", saved)
+		Run(t, source, "restore", "--force=exposure", saved)
 		WaitData(t, node, "private.zone.test.", dns.TypeA, "192.0.2.9")
 	})
 }
@@ -133,7 +163,7 @@ func TestRepeatedRestoreOfLostClusterNeedsNoForce(t *testing.T) {
 	t.Parallel()
 	source := StartCluster(t, 1, nil)
 	RunLines(t, source, "acl add --zone zone.test --prefix 10.0.0.0/8 --allow update", "backup saved")
-	restore := "restore " + filepath.Join(source.Dir, "saved")
+	restore := "restore --with-credentials " + filepath.Join(source.Dir, "saved")
 	c := StartCluster(t, 1, nil)
 
 	RunLines(t, c, restore, "record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.9", restore)

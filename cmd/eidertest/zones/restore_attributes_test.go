@@ -54,19 +54,20 @@ func TestRestoreKeepsDisabledRecordsWithTheirClaims(t *testing.T) {
 
 	restoreAndCheck := func(after string) {
 		t.Helper()
-		RunLines(t, c, "restore --force saved")
+		RunLines(t, c, "restore saved")
 		_, zone, _ := admin.Do("GET", reversePath, "")
 		assert.Equal(t, owners, Run(t, c, "owner", "list"), "after %s", after)
 		assert.Contains(t, zone, `"disabled":true`, "after %s", after)
 	}
 
+	restoreAndCheck("no change")
+
 	patch(OwnersZonePath+"?owner=dhcp&expires=9h", "off.zone.test.", "A", "192.0.2.1", false)
 	renewed := Run(t, c, "record", "list", "off.zone.test")
-	restoreAndCheck("a renewal")
-	patch(OwnersZonePath+"?owner=dhcp", "off.zone.test.", "A", "192.0.2.1", false)
-	assert.Equal(t, renewed, Run(t, c, "record", "list", "off.zone.test"), "the renewed lease is lost")
+	RunLines(t, c, "restore saved")
+	assert.Equal(t, renewed, Run(t, c, "record", "list", "off.zone.test"), "the enabled record with its renewed lease")
 
-	RunLines(t, c, "owner release --from dhcp")
+	patch(OwnersZonePath+"?owner=dhcp&expires=2h", "off.zone.test.", "A", "192.0.2.1", true)
 	admin.CheckOwnerRequests(OwnerRequest{
 		Rule:   "a removal",
 		Method: "PATCH",

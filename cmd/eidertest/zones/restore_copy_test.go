@@ -38,7 +38,7 @@ func TestRestoredCopyStaysRestricted(t *testing.T) {
 	for _, name := range []string{"first.test", "prepared.test"} {
 		MustFail(t, c, "would let its clients query the copy "+name,
 			"restore", "-c", c.Config, "--zone", "zone.test", "--as", name, "saved")
-		RunLines(t, c, "restore --force --zone zone.test --as "+name+" saved")
+		RunLines(t, c, "restore --force=exposure --zone zone.test --as "+name+" saved")
 	}
 }
 

@@ -45,11 +45,11 @@ func TestDormantGrantsSurviveTheLossOfTheCluster(t *testing.T) {
 	t.Parallel()
 	lost, saved := startWithShop(t)
 	RunLines(t, lost, "zone delete shop.test", "backup "+saved)
-	withSameZone := StartCluster(t, 1, nil)
-	withNewZone := StartCluster(t, 1, nil)
+	withSameZone := StartEmptyCluster(t, nil)
+	withNewZone := StartEmptyCluster(t, nil)
 
-	// The new cluster does not retain the deleted zone, so it cannot tell whose rules these are.
-	RunLines(t, withSameZone, "restore "+saved, "restore --force --zone shop.test "+saved)
+	restoreInSteps(t, withSameZone, func() {}, saved)
+	RunLines(t, withSameZone, "restore --zone shop.test "+saved)
 	RunLines(t, withNewZone, "restore "+saved, "zone create shop.test --ns ns.invalid. notify=off")
 
 	assert.Equal(t, shopRule, Run(t, withSameZone, "acl", "list"))

@@ -14,8 +14,8 @@ import (
 	"github.com/eider-dns/eider/store/util/testenv"
 )
 
-// A secondary zone gets the records and the serial of the backup if it has no data, was deleted or
-// has become a primary zone.
+// A secondary zone gets the records and the serial of the backup if it has no data, or was deleted. If it has
+// become a primary zone, it stays one.
 func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the test compares serials")
@@ -37,17 +37,18 @@ func TestRestoreFillsEmptySecondaryZone(t *testing.T) {
 	// The primary refuses transfers, so only the backup can fill the zone.
 	RunLines(t, primary, "acl remove 1")
 	RunLines(t, c, create)
-	restoreInSteps(t, c, func() {}, filepath.Join(source.Dir, "saved"))
+	restoreInSteps(t, c, func() {}, "--with-credentials", filepath.Join(source.Dir, "saved"))
 	WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
 	restoredSerial := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial)
 
-	for _, steps := range [][]string{{"zone delete zone.test"}, {"zone set zone.test primaries=", "record add new.zone.test A 192.0.2.9"}} {
-		RunLines(t, c, steps...)
-		Run(t, c, "restore", filepath.Join(source.Dir, "saved"))
-		restoredSerial = ZoneSerial(t, c.Nodes[0], "zone.test.")
-		assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial, "after %q", steps)
-	}
+	saved := filepath.Join(source.Dir, "saved")
+	RunLines(t, c, "zone delete zone.test", "restore --zone zone.test "+saved)
+	assert.Equal(t, restoredSerial, ZoneSerial(t, c.Nodes[0], "zone.test."), "after a deletion")
+
+	RunLines(t, c, "zone set zone.test primaries=", "record add new.zone.test A 192.0.2.9", "restore --exact "+saved)
+	assert.NotContains(t, Run(t, c, "zone", "show", "zone.test"), "* primaries")
+	assert.NotContains(t, Run(t, c, "zone", "dump", "zone.test"), "new.zone.test")
 }
 
 // A restore with a token fails if it would have to set or remove a guard.
@@ -59,7 +60,7 @@ func TestRestoreWithTokenReportsGuards(t *testing.T) {
 	RunLines(t, c, "zone create same.test -n 0", "zone create newer.test -n 0", "zone set same.test guard=removals<50% -n 0",
 		"zone set zone.test guard=removals<30% -n 0", "backup saved -n 0",
 		"zone set zone.test guard= -n 0", "zone set newer.test guard=removals<30% -n 0")
-	args := []string{"restore", "--socket", addrs[0], "--ca", "tls/ca.pem", "saved"}
+	args := []string{"restore", "--with-settings", "--socket", addrs[0], "--ca", "tls/ca.pem", "saved"}
 	c.Env = append(c.Env, "EIDER_TOKEN="+token)
 	out, err := c.Run(args...)
 	c.Env = c.Env[:len(c.Env)-1]
@@ -99,7 +100,7 @@ func TestRestoreWarnsOfOtherZoneKeys(t *testing.T) {
 
 	RunLines(t, c, "zone delete example.org", "zone create example.org", "zone set example.org dnssec=on")
 	want := fmt.Sprintf("keeps its keys (key tags: %d), so those of the backup (key tags: %d)", keyTag(), saved)
-	assert.Contains(t, Run(t, c, "restore", "saved"), want)
+	assert.Contains(t, Run(t, c, "restore", "--force=replace", "saved"), want)
 
 	RunLines(t, c, "zone delete example.org", "restore saved")
 	assert.Equal(t, saved, keyTag(), "after the suggested steps")
@@ -133,7 +134,7 @@ func TestRestoreOfMixedKeysKeepsWorkingKey(t *testing.T) {
 	source := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, source, "key init-secret", "key add foreign", "backup saved")
 	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
-	RunLines(t, c, "key init-secret", "key add own", "restore "+filepath.Join(source.Dir, "saved"), "backup mixed")
+	RunLines(t, c, "key init-secret", "key add own", "restore --with-credentials "+filepath.Join(source.Dir, "saved"), "backup mixed")
 	own := Run(t, c, "key", "export", "own")
 	RunLines(t, c, "key remove foreign", "key add foreign", "key remove own", "key add own")
 	working := Run(t, c, "key", "export", "foreign")

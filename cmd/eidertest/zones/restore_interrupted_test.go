@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/eider-dns/eider/checkpoint/backup"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -47,6 +49,11 @@ func wantNoAnswer(t *testing.T, node *eidertest.Node, name string, qtype uint16)
 	r, err := node.Ask("tcp", name, qtype)
 	require.NoError(t, err, "%s is not restricted", name)
 	assert.Empty(t, r.Answer, "%s is not restricted", name)
+}
+
+// withoutClosingRules removes the rules that admit no client from the output of `acl list`.
+func withoutClosingRules(list string) string {
+	return regexp.MustCompile(`(?m)^.* 0\.0\.0\.0/32 .*\n`).ReplaceAllString(list, "")
 }
 
 // An interrupted restore loses no key and opens no zone, and another run completes it.
@@ -85,7 +92,9 @@ func TestInterruptedRestoreKeepsAccess(t *testing.T) {
 
 			if mode == "--exact" {
 				WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
-				assert.Equal(t, saved, Run(t, c, "acl", "list")+Run(t, c, "key", "list"), "rules and keys")
+				assert.Equal(t, saved, withoutClosingRules(Run(t, c, "acl", "list"))+Run(t, c, "key", "list"), "rules and keys")
+				RunLines(t, c, "zone undelete extra.test")
+				wantNoAnswer(t, node, "extra.test.", dns.TypeSOA)
 			} else {
 				wantNoAnswer(t, node, "www.zone.test.", dns.TypeA)
 			}
@@ -98,7 +107,7 @@ func TestRestoreKeepsKeysOfAnotherSecret(t *testing.T) {
 	t.Parallel()
 	source := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, source, "key init-secret", "key add theirs", "backup saved")
-	c := StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	c := StartEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
 	RunLines(t, c, "key init-secret", "key add ours")
 	before := Run(t, c, "key", "export", "ours")
 	out := Run(t, c, "restore", filepath.Join(source.Dir, "saved"))
@@ -116,7 +125,7 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 	RunLines(t, c, "key init-secret", "key add both")
 	before := Run(t, c, "key", "export", "both")
 
-	for _, mode := range []string{"--exact=false", "--exact"} {
+	for _, mode := range []string{"--with-credentials", "--exact"} {
 		assert.Contains(t, Run(t, c, "restore", mode, saved), "key both. is not restored", mode)
 		assert.Equal(t, before, Run(t, c, "key", "export", "both"), "%s: the key has changed", mode)
 		RunLines(t, c, "key add newer", "key remove newer")
@@ -126,7 +135,7 @@ func TestRestoreKeepsWorkingKeyOfSameName(t *testing.T) {
 	secret, err := os.ReadFile(filepath.Join(source.Dir, "secret.key"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(c.Dir, "secret.key"), secret, 0o600))
-	Run(t, c, "restore", saved)
+	Run(t, c, "restore", "--with-credentials", saved)
 	for _, name := range []string{"both", "theirs"} {
 		restored := Run(t, c, "key", "export", name)
 		assert.Equal(t, Run(t, source, "key", "export", name), restored, "key %s differs from the backup", name)
@@ -146,7 +155,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 		t.Helper()
 		assert.Equal(t, strings.Join(want, "\n")+"\n", Run(t, c, "view", "list"), "views")
 	}
-	assert.Contains(t, Run(t, c, "restore", "--force", "--zone", "zone.test", "saved"), "view c loses", "no warning")
+	assert.Contains(t, Run(t, c, "restore", "--with-credentials", "saved"), "view c loses", "no warning")
 	wantViews("a\t10.2.0.0/16", "b\t10.1.0.0/16", "c\t10.4.0.0/16", "newer\t10.3.0.0/16 10.5.0.0/16 country=DE")
 	restoreInSteps(t, c, func() {
 		wantViews("a\t10.1.0.0/16 country=DE", "b\t10.2.0.0/16", "c\t10.3.0.0/16 10.4.0.0/16", "newer\t10.5.0.0/16")
@@ -156,7 +165,7 @@ func TestRestoreOfMovedClients(t *testing.T) {
 	for i := range record.MaxViews - 3 {
 		Run(t, c, "view", "set", fmt.Sprint("v", i), fmt.Sprintf("172.16.%d.0/24", i))
 	}
-	out, err := c.Run("restore", "--force", "-c", c.Config, "saved")
+	out, err := c.Run("restore", "--with-credentials", "-c", c.Config, "saved")
 	require.Error(t, err, "a restore that exceeds the number of views")
 	assert.Contains(t, out, "nothing was changed", "a restore that exceeds the number of views")
 }
@@ -263,7 +272,7 @@ func TestInterruptedRestoreOfZoneSettings(t *testing.T) {
 		if err == nil {
 			assert.Contains(t, out, "@ NS", "the zone has no guard")
 		}
-	}, filepath.Join(source.Dir, "saved"))
+	}, "--with-credentials", filepath.Join(source.Dir, "saved"))
 	restoredSerial := ZoneSerial(t, c.Nodes[0], "zone.test.")
 	assert.Equal(t, ZoneSerial(t, source.Nodes[0], "zone.test."), restoredSerial)
 	WantLine(t, c.Nodes[0], "ADD: new.converted.test A 192.0.2.9", "OK")
@@ -297,7 +306,7 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 				defer view.Close()
 				change, err := access.Replace(view, func(*access.Rule) bool { return true }, rules)
 				require.NoError(t, err)
-				results, err := node.Propose(t.Context(), []record.Change{change})
+				results, err := node.Propose(operator.WithConsent(t.Context(), operator.Exposure), []record.Change{change})
 				require.NoError(t, err)
 				require.Equal(t, record.OK, results[0].Status, "%+v", results)
 			}
@@ -317,7 +326,7 @@ func TestRestoreNearTheLimitOfRules(t *testing.T) {
 			}, "--exact", "saved")
 
 			WaitData(t, c.Nodes[0], "www.zone.test.", dns.TypeA, "192.0.2.80")
-			assert.Equal(t, saved, Run(t, c, "acl", "list"), "the rules differ from the backup")
+			assert.Equal(t, saved, withoutClosingRules(Run(t, c, "acl", "list")), "the rules differ from the backup")
 		})
 	}
 }

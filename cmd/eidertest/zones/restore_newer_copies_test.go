@@ -33,7 +33,7 @@ func startTotalLoss(t *testing.T, commands ...string) totalLoss {
 	Run(t, l.lost, "backup", l.backup)
 	Run(t, l.lost, "record", "add", "later.a.test", "A", "192.0.2.9")
 
-	l.next = StartCluster(t, 1, config)
+	l.next = StartEmptyCluster(t, config)
 	return l
 }
 
@@ -78,20 +78,21 @@ func TestRestoreSkipsAZoneWhoseNewerCopyCannotBeSaved(t *testing.T) {
 	Run(t, l.lost, "acl", "remove", "1")
 
 	for range 2 {
-		MustFail(t, l.next, "skipped 1 zone (a.test.)", "restore", "-c", l.next.Config, "--yes", l.backup)
+		MustFail(t, l.next, "skipped 1 zone (a.test.)", "restore", "-c", l.next.Config, "--with-credentials", l.backup)
 		WantTexts(t, Run(t, l.next, "zone", "show", "a.test"), "a restore has skipped a.test.")
 		WantTexts(t, Run(t, l.next, "zone", "dump", "b.test"), "ns.example.net.")
 		WantTexts(t, Run(t, l.next, "zone", "propagation", "--json", "all-zones.invalid"), `"held":true`)
 	}
 
-	WantTexts(t, Run(t, l.next, "restore", "--yes", "--overwrite-newer", l.backup), "it will be overwritten", "zone=a.test.")
+	WantTexts(t, Run(t, l.next, "restore", "--with-credentials", "--overwrite-newer", l.backup),
+		"it will be overwritten", "zone=a.test.")
 }
 
 func TestRestoreScriptProtectsAZoneWithoutKeys(t *testing.T) {
 	t.Parallel()
 	SkipIfSigned(t, "the new cluster must lack the keys")
 	l := startTotalLoss(t, "zone set a.test parent=off dnssec=on", "acl add --zone a.test --prefix 127.0.0.1 --allow transfer")
-	l.next = StartCluster(t, 1, map[string]any{"secret_file": "secret.key"})
+	l.next = StartEmptyCluster(t, map[string]any{"secret_file": "secret.key"})
 	Run(t, l.next, "key", "init-secret")
 
 	Run(t, l.next, "restore", "--yes", "--without-keys", l.backup)

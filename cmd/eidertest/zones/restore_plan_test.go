@@ -198,7 +198,7 @@ func startWithOtherSecret(t *testing.T, commands ...string) (next *eidertest.Clu
 	RunLines(t, lost, commands...)
 	Run(t, lost, "backup", backup)
 
-	next = StartCluster(t, 1, config)
+	next = StartEmptyCluster(t, config)
 	Run(t, next, "key", "init-secret")
 	return next, backup
 }
@@ -208,7 +208,7 @@ func TestGuardDoesNotHideAWrongSecret(t *testing.T) {
 	next, backup := startWithOtherSecret(t)
 	Run(t, next, "zone", "create", "a.test", "--ns", "ns.example.net.", "guard=@ NS")
 
-	MustFail(t, next, "nothing was changed", "restore", "-c", next.Config, "--yes", backup)
+	MustFail(t, next, "cannot be signed here", "restore", "-c", next.Config, "--with-credentials", backup)
 }
 
 func TestImportedKeysThatDoNotOpenAreNotRestored(t *testing.T) {
@@ -226,7 +226,7 @@ func TestImportedKeysThatDoNotOpenAreNotRestored(t *testing.T) {
 	lost := StartCluster(t, 1, config)
 	RunLines(t, lost, "key init-secret", "zone create a.test --ns ns.example.net.", "dnssec import a.test "+keys[0], "backup "+backup)
 
-	out := Run(t, next, "restore", "--yes", backup)
+	out := Run(t, next, "restore", "--with-credentials", backup)
 
 	assert.Contains(t, out, "the keys need the secret_file of the backup")
 	Run(t, next, "zone", "set", "a.test", "parent=off", "dnssec=on")
@@ -260,7 +260,7 @@ func TestSerialJumpsInAClusterRebuiltFromTheSameFiles(t *testing.T) {
 	}
 	before := serial()
 
-	Run(t, c, "restore", "--yes", backup)
+	Run(t, c, "restore", "--with-credentials", backup)
 
 	assert.GreaterOrEqual(t, serial(), before+1<<16)
 }

@@ -43,7 +43,7 @@ func TestRestoreShowsDifferences(t *testing.T) {
 
 	require.NoError(t, json.Unmarshal([]byte(lines[len(lines)-1]), &report))
 	assert.Equal(t, "DRY-RUN", report.Status)
-	assert.GreaterOrEqual(t, len(report.Changes), 3, "--json: %s", lines)
+	assert.Len(t, report.Changes, 2, "--json: %s", lines)
 	assert.NotEmpty(t, report.NotRestored, "--json: %s", lines)
 	assert.Equal(t, before, Run(t, c, "zone", "dump", "example.org"), "the dry run has changed the zone")
 
@@ -59,7 +59,7 @@ func TestRestoreKeepsNewerCredentialsAndOverrides(t *testing.T) {
 	c := StartCluster(t, 1, nil)
 	RunLines(t, c, "token add ci --role admin", "cluster cleanup 24h", "record set pool.zone.test 60 POOL 192.0.2.1 192.0.2.2",
 		"backup saved", "token remove ci", "token add ci --role read", "cluster cleanup 48h", "check drain 192.0.2.1")
-	out := Run(t, c, "restore", "--with-credentials", "--exact", "saved")
+	out := Run(t, c, "restore", "--with-credentials", "--with-settings", "saved")
 	assert.Contains(t, out, "tokens (ci); the cluster keeps", "restore")
 	assert.Contains(t, out, "cluster cleanup (24h0m0s); the cluster keeps", "restore")
 	assert.NotContains(t, Run(t, c, "token", "list"), "admin", "the revoked token is back")
@@ -83,7 +83,7 @@ func TestRestoreReportsWhatItDoes(t *testing.T) {
 		{"--dry-run", []string{staysSigned, "+ cluster cleanup"}},
 		{"", []string{staysSigned, "to turn it off: eider cluster cleanup off"}},
 	} {
-		out = Run(t, c, strings.Fields("restore "+tt.options+" saved")...)
+		out = Run(t, c, strings.Fields("restore --with-settings "+tt.options+" saved")...)
 		for _, want := range tt.want {
 			assert.Contains(t, out, want, "restore %s lacks %q:\n%s", tt.options, want, out)
 		}
@@ -108,7 +108,8 @@ func TestRestoreKeepsParentOfZoneThatStaysSigned(t *testing.T) {
 	}{
 		{"restore unsigned", true},
 		{"restore --exact --yes unsigned", true},
-		{"restore signed", false},
+		{"restore signed", true},
+		{"restore --with-settings signed", false},
 	} {
 		RunLines(t, c, "zone set zone.test parent="+setting, tt.restore)
 		out := Run(t, c, "zone", "show", "zone.test")

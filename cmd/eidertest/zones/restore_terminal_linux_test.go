@@ -53,47 +53,12 @@ func TestRestoreAsksOnlyInATerminal(t *testing.T) {
 			asked := strings.Contains(string(shown), "replace 1 existing zone (zone.test.)") && strings.Contains(string(shown),
 				"Restore it?")
 			restored := !strings.Contains(Run(t, c, "zone", "dump", "zone.test"), "newer")
+			assert.Equal(t, 1, strings.Count(stderr.String(), "this is a rollback"), "the case is named once:\n%s", &stderr)
 			assert.Equal(t, tt.asks, asked, "the terminal shows:\n%s", shown)
 			assert.Equal(t, tt.restores, restored, "restore returned %v:\n%s", err, &stderr)
 			assert.Equal(t, tt.restores, err == nil, "restore returned %v:\n%s", err, &stderr)
 		})
 	}
-}
-
-func TestRestoreCountsLeasesBeforeItAsks(t *testing.T) {
-	t.Parallel()
-	c := StartCluster(t, 1, nil)
-	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.9")
-	ptmx, terminal := OpenTerminal(t)
-	_, err := ptmx.WriteString("n\n")
-	require.NoError(t, err)
-
-	cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, "--zone", "zone.test", "saved")
-	cmd.Dir = c.Dir
-	cmd.Stdin = terminal
-	cmd.Stdout = terminal
-	require.Error(t, cmd.Run())
-	terminal.Close()
-	shown, _ := io.ReadAll(ptmx) // ends with EIO
-
-	assert.Regexp(t, "remove or change 1 leased record;.*zone rollback.*--as", string(shown))
-}
-
-func TestConfirmedRestoreChangesLeases(t *testing.T) {
-	t.Parallel()
-	c := StartCluster(t, 1, nil)
-	RunLines(t, c, "backup saved", "record add --owner dhcp --expires 1h pc.zone.test A 192.0.2.9")
-	ptmx, terminal := OpenTerminal(t)
-	_, err := ptmx.WriteString("y\n")
-	require.NoError(t, err)
-
-	cmd := exec.CommandContext(t.Context(), c.Bin, "restore", "--socket", c.Nodes[0].Socket, "saved")
-	cmd.Dir = c.Dir
-	cmd.Stdin = terminal
-	cmd.Stdout = terminal
-	require.NoError(t, cmd.Run())
-
-	assert.NotContains(t, Run(t, c, "zone", "dump", "zone.test"), "pc.zone.test")
 }
 
 func TestInterruptedDeepVerificationLeavesNothing(t *testing.T) {

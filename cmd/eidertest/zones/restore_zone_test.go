@@ -61,7 +61,7 @@ func TestRestoreOneZone(t *testing.T) {
 	})
 
 	t.Run("only the named zones are restored", func(t *testing.T) {
-		RunEider(t, c, "restore", "-c", c.Config, "--zone", "zone.test", "--zone", "gone.test", file)
+		RunEider(t, c, "restore", "-c", c.Config, "--with-settings", "--zone", "zone.test", "--zone", "gone.test", file)
 		RunEider(t, c, "restore", "-c", c.Config, "--zone", "zone.test", "--as", "copy.example", file)
 
 		WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")

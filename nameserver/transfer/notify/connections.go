@@ -103,18 +103,6 @@ func StoredConnections(state access.Reader) (list []Connection) {
 	return list
 }
 
-// BrokenSince returns those of the connections of an earlier state that lack further parts now.
-func BrokenSince(state ConnectionState, rules []*access.Rule, before []Connection) []Connection {
-	lacked := map[record.Name][]string{}
-	for _, c := range before {
-		lacked[c.Key] = c.Lacks
-	}
-
-	return slices.DeleteFunc(inspectAll(state, transferRulesByKey(rules), before), func(c Connection) bool {
-		return !slices.ContainsFunc(c.Lacks, func(part string) bool { return !slices.Contains(lacked[c.Key], part) })
-	})
-}
-
 // transferRulesByKey returns the rules for transfers of whole zones. Those without a key apply to all keys.
 func transferRulesByKey(rules []*access.Rule) map[record.Name][]*access.Rule {
 	byKey := map[record.Name][]*access.Rule{}

@@ -146,7 +146,7 @@ func (c *comparison) compareRules() {
 	numbers := func(s State) map[string]int {
 		byText := map[string]int{}
 		for _, rule := range access.RulesIn(s) {
-			byText[ruleText(rule)] = rule.ID
+			byText[RuleText(rule)] = rule.ID
 		}
 		return byText
 	}
@@ -159,14 +159,15 @@ func (c *comparison) compareRules() {
 	})
 	now := numbers(c.to)
 	for _, rule := range access.RulesIn(c.from) {
-		if number, ok := now[ruleText(rule)]; ok && number != rule.ID {
+		if number, ok := now[RuleText(rule)]; ok && number != rule.ID {
 			c.add(Changed, RuleNumbers, "", fmt.Sprintf("%d is now %d", rule.ID, number))
 		}
 	}
 }
 
-// ruleText omits the dormancy of a rule, which follows from the zones and the feature level.
-func ruleText(rule access.Rule) string {
+// RuleText returns the name of a rule in a Difference. It omits the dormancy, which follows
+// from the zones and the feature level.
+func RuleText(rule access.Rule) string {
 	rule.Dormant = nil
 	return audit.RuleText(&rule)
 }

@@ -51,6 +51,15 @@ func StartCluster(t *testing.T, n int, extra map[string]any, args ...string) *ei
 	return c
 }
 
+// StartEmptyCluster starts a single node without zones, which a restore rebuilds.
+func StartEmptyCluster(t *testing.T, extra map[string]any) *eidertest.Cluster {
+	t.Helper()
+	c := NewCluster(t, 1, extra)
+	require.NoError(t, c.StartAll())
+	LeaderIndex(t, c)
+	return c
+}
+
 func ZoneFile(c *eidertest.Cluster) string { return filepath.Join(c.Dir, "zone.test.zone") }
 
 // NewCluster configures n nodes without starting them.

@@ -103,24 +103,68 @@ func (z Zone) Sync(apex, owner string, file Zone, marked map[Set]bool) (Zone, Ou
 	return next.commit(z), Outcome{Partial: len(conflicts) > 0}
 }
 
-// Restore returns the version of a backup. No lease is shortened, and a record that its owner has
-// made permanent stays so.
-func (z Zone) Restore(backup Zone) Zone {
+// Restore returns the version of a backup. No lease is shortened. If the zone exists, hosts and the
+// records that have an owner and a lease in either version stay as they are.
+func (z Zone) Restore(apex string, backup Zone) Zone {
 	next := backup.Clone()
-	for r, v := range backup.Records {
-		current, exists := z.Records[r]
-		if !exists || v.Lease == nil {
-			continue
-		}
+	if z.Records == nil {
+		return next
+	}
 
-		isMadePermanent := current.Lease == nil && current.Owner == v.Owner
-		endsLater := current.Lease != nil && current.Lease.End > v.Lease.End
-		if isMadePermanent || endsLater {
-			v.Lease = current.Lease
+	isKept := func(r Record, _ Value) bool {
+		return z.Records[r].isLeaseOfOwner() || backup.Records[r].isLeaseOfOwner() || backup.isHost(apex, r)
+	}
+	next.remove(isKept)
+	for r, v := range next.Records {
+		if current := z.Records[r].Lease; v.Lease != nil && current != nil && current.End > v.Lease.End {
+			v.Lease = current
 			next.Records[r] = v
 		}
 	}
+
+	for r, v := range z.Records {
+		if isKept(r, v) {
+			next.keep(r, v)
+		}
+	}
+
+	for set := range backup.Comments {
+		if !next.exists(set) {
+			delete(next.Comments, set)
+		}
+	}
+	for set, comment := range z.Comments {
+		servesKept := z.Has(func(r Record, v Value) bool { return r.Set == set && !v.Disabled && isKept(r, v) })
+		if servesKept && backup.Comments[set] == "" {
+			next.Comments[set] = comment
+		}
+	}
 	return next
+}
+
+func (v Value) isLeaseOfOwner() bool { return v.Owner != "" && v.Lease != nil }
+
+// keep adds a record to a restored version. A served one displaces those that cannot exist next to it,
+// and gives its RRset its TTL.
+func (z Zone) keep(kept Record, value Value) {
+	isAddress := func(r Record) bool { return r.Type == "A" || r.Type == "AAAA" }
+	isSource := func(r Record) bool { return r.Type == "POOL" || r.Type == "ALIAS" }
+
+	for r, v := range z.Records {
+		if value.Disabled || r.Name != kept.Name || r.View != kept.View {
+			continue
+		}
+
+		isCNAME := r.Type == "CNAME" || kept.Type == "CNAME"
+		mixesAddresses := (isAddress(r) && isSource(kept)) || (isSource(r) && (isAddress(kept) || (isSource(kept) && r.Type != kept.Type)))
+		if !v.Disabled && (isCNAME || mixesAddresses) {
+			delete(z.Records, r)
+		} else if r.Set == kept.Set {
+			v.TTL = value.TTL
+			z.Records[r] = v
+		}
+	}
+	z.Records[kept] = value
 }
 
 // Frozen returns a copy of z that later renewals do not change.

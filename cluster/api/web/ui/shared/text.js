@@ -1045,6 +1045,7 @@ export const t = {
     transfer_failed: 'cannot be transferred from its primaries',
     primary_keys_differ: 'has other DNSSEC keys than its primary',
     zone_expired: 'lacks a transfer, and returns SERVFAIL',
+    restore_unfinished: 'is not completely restored',
     catalog_blocked: 'has catalog changes that are not applied',
     zone_incomplete: 'has a name server without an address',
     records_hidden: 'has records that a delegation or another zone hides',

@@ -25,6 +25,9 @@ func ConsentFlag() cli.Flag {
 	return newForceFlag("as --force=HAZARD: accept the harm that a refusal names", needsName)
 }
 
+// NamedConsentFlag is like [ConsentFlag], but without a name it is valid, and accepts nothing.
+func NamedConsentFlag(usage string) cli.Flag { return newForceFlag(usage, acceptsNothing) }
+
 // ExposureFlag is like [ConsentFlag], but without a name it accepts the hazard exposure.
 func ExposureFlag(usage string) cli.Flag {
 	return newForceFlag(usage+"; --force=HAZARD: accept the harm that a refusal names", acceptsExposure)
@@ -55,6 +58,7 @@ type bareForce int
 const (
 	overridesAll bareForce = iota
 	acceptsExposure
+	acceptsNothing
 	needsName
 )
 
@@ -99,7 +103,7 @@ func (v *forceValue) Set(text string) error {
 		return v.options.AddForce(strconv.FormatBool(isBare))
 	case v.bare == overridesAll:
 		return v.options.AddForce(text)
-	case isBool && !isBare, len(named) == strings.Count(text, ",")+1:
+	case isBool && (!isBare || v.bare == acceptsNothing), len(named) == strings.Count(text, ",")+1:
 		return nil
 	case isBool && v.bare == acceptsExposure:
 		v.hazards = append(v.hazards, operator.Exposure)
