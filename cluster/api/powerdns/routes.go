@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/auth/fairshare"
 	"github.com/eider-dns/eider/cluster/operator/callers"
+	"github.com/eider-dns/eider/cluster/operator/parameters"
 	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
@@ -105,7 +106,8 @@ func Routes() []*endpoint.Route {
 		endpoint.NewRoute(get, serverPath+"/networks/{ip}/{prefixlen}", read, "show the view of a client network",
 			nil, nil, networkResponse{}, 200, getNetwork),
 		endpoint.NewRoute(put, serverPath+"/networks/{ip}/{prefixlen}", admin,
-			"assign a client network to a view; an empty name removes it", nil, networkBody{}, nil, 204, putNetwork).Once(nil),
+			"assign a client network to a view; an empty name removes it", []endpoint.Parameter{parameters.Consent},
+			networkBody{}, nil, 204, putNetwork).Once(nil),
 
 		endpoint.NewRoute(get, serverPath+"/tsigkeys", admin, "list TSIG keys without their secrets",
 			nil, nil, []tsigKey{}, 200, getKeys).SkipLeaderCheck(),
