@@ -144,9 +144,6 @@ func (w *world) followAdvice(p problem, faults []fault) {
 			break
 		}
 	}
-
-	w.readZones()
-	w.releaseAnnounced(nil)
 }
 
 // serialAtPrimary matches the first advice of serial_reused for a secondary zone. Its command is only

@@ -14,9 +14,9 @@ import (
 //
 //  1. The resolver validates the acknowledged records of each delegated zone, and each connected
 //     secondary serves them, or health names the zone or the secondary.
-//  2. No zone vanishes from a secondary, and no closed zone appears there, unless the command said so.
+//  2. No zone vanishes from a secondary, unless the step has released it, and no closed zone appears there.
 //  3. The commands that health advises end the problem.
-//  4. No restore silently destroys the last copy of a record (last_copies_test.go).
+//  4. No restore destroys the last copy of a record without consent (last_copies_test.go).
 //
 // The acknowledged records are those of the node that got the commands, or those of the old primary
 // for a zone that follows it. The model test checks that the node has the right ones.
@@ -242,7 +242,8 @@ func (w *world) mustServe(s *secondary, apex string) bool {
 	return !(z.isSecondary() && w.old.isConnected())
 }
 
-// release notes that the secondaries of catalogs may lose a zone.
+// release declares that the secondaries of catalogs may lose a zone. A step does so for what its operator
+// intends, and never because of a message.
 func (w *world) release(apex string) {
 	for _, s := range w.connectedSecondaries() {
 		s.release(apex)
@@ -262,29 +263,6 @@ func (w *world) forgetReleases() {
 			isGone := !w.hasZone(apex) && !s.held[apex]
 			if isGone || s.follows(w.zones[apex]) {
 				delete(s.released, apex)
-			}
-		}
-	}
-}
-
-// releaseAnnounced releases the zones that the commands of a step have said they take from secondaries:
-// those that they have deleted, and those that a warning names together with the secondary.
-func (w *world) releaseAnnounced(before map[string]zone) {
-	for _, apex := range allZones {
-		_, existed := before[apex]
-		isAnnounced := strings.Contains(w.transcript, apex) || strings.Contains(w.transcript, "--exact")
-		if existed && !w.hasZone(apex) && isAnnounced {
-			w.release(apex)
-		}
-		if !w.hasZone(apex) {
-			continue
-		}
-
-		for line := range strings.Lines(w.transcript) {
-			for _, s := range w.connectedSecondaries() {
-				if strings.Contains(line, apex) && s.isNamedIn(line) && !s.follows(w.zones[apex]) {
-					s.release(apex)
-				}
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -65,15 +64,11 @@ func (w *world) restore(b *backup, options string) (output string, ok bool) {
 	w.restored = b
 
 	for at, last := range lastCopies {
-		isNamed := slices.ContainsFunc(strings.Split(output, "\n"), func(line string) bool {
-			return strings.Contains(line, at.apex) && strings.Contains(line, "serial") && at.secondary.isNamedIn(line)
-		})
-		isUnsaved := regexp.MustCompile(`of ` + at.apex + `\., .* cannot be saved`).MatchString(output)
-		if isNamed || isUnsaved || w.isSaved(at.apex, last) {
+		if strings.Contains(options, "--overwrite-newer") || w.isSaved(at.apex, last) {
 			continue
 		}
 		if slices.Contains(w.zonesWithRecords(), at.apex) {
-			w.fail("invariant 4: a restore has silently replaced the last copy of a record",
+			w.fail("invariant 4: a restore has replaced the last copy of a record",
 				fmt.Sprintf("%s had %v of %s", at.secondary.name, last, at.apex))
 		}
 	}

@@ -29,7 +29,7 @@ type secondary struct {
 	catalog    string // the catalog in its configuration, if any
 
 	held     map[string]bool // the zones that it has been seen to serve
-	released map[string]bool // the zones that a command has said it would lose
+	released map[string]bool // the zones that a step has declared it may lose
 }
 
 // connection is what `eider connect` gives a secondary.
@@ -139,10 +139,7 @@ func (w *world) reconnect(s *secondary) {
 	w.connect(s, s.selection)
 }
 
-var (
-	catalogName  = regexp.MustCompile(`[\w-]+\.invalid`)
-	leftOutZones = regexp.MustCompile(`left out \([^)]*\):(.*)`)
-)
+var catalogName = regexp.MustCompile(`[\w-]+\.invalid`)
 
 // runConnect runs a command `eider connect`, and gives its text to the secondary.
 func (w *world) runConnect(s *secondary, command string) {
@@ -158,11 +155,9 @@ func (w *world) runConnect(s *secondary, command string) {
 	s.catalog = catalogName.FindString(text)
 
 	// The secondary can still get a zone that is moving to another catalog, and then deletes it.
-	for _, match := range leftOutZones.FindAllStringSubmatch(notices, -1) {
-		for name := range strings.FieldsSeq(match[1]) {
-			if apex := strings.TrimSuffix(name, "."); w.zones[apex].catalog() != "" {
-				s.release(apex)
-			}
+	for apex, z := range w.zones {
+		if z.catalog() != "" && !s.follows(z) {
+			s.release(apex)
 		}
 	}
 

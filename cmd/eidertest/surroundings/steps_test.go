@@ -112,7 +112,13 @@ func (w *world) draw(deck []*step) (*step, action, []*step) {
 
 var changeNumber = regexp.MustCompile(`\bchange=(\d+)`)
 
-// take runs a step once or twice, and notes what its commands have announced.
+// change is a change that can be undone.
+type change struct {
+	number   string
+	newZones []string // those that its step has added, and that its undo may delete
+}
+
+// take runs a step once or twice, and notes its changes.
 func (w *world) take(s *step, act action) {
 	w.counts.steps++
 	w.script.add("\n# step %d: %s", w.counts.steps, s.name)
@@ -132,12 +138,15 @@ func (w *world) take(s *step, act action) {
 			w.fail("the table of steps is wrong", fmt.Sprintf("the step %q has not run eider %s", s.name, command))
 		}
 	}
-	for _, match := range changeNumber.FindAllStringSubmatch(w.transcript, -1) {
-		w.changes = append(w.changes, match[1])
-	}
 
 	w.readZones()
-	w.releaseAnnounced(w.zonesBefore)
+	added := slices.DeleteFunc(w.zonesWhere(anyZone), func(apex string) bool {
+		_, existed := w.zonesBefore[apex]
+		return existed
+	})
+	for _, match := range changeNumber.FindAllStringSubmatch(w.transcript, -1) {
+		w.changes = append(w.changes, change{match[1], added})
+	}
 	w.withdrawDS(false)
 }
 
@@ -210,7 +219,10 @@ func planRecord(w *world) action {
 }
 
 func planDelete(w *world) action {
-	return w.withZone(anyZone, func(apex string) { w.must("eider zone delete --force %s", apex) })
+	return w.withZone(anyZone, func(apex string) {
+		w.release(apex)
+		w.must("eider zone delete --force %s", apex)
+	})
 }
 
 func planUndelete(w *world) action {
@@ -222,11 +234,17 @@ func planUndelete(w *world) action {
 }
 
 func planUndo(w *world) action {
-	change := pick(w, w.changes...)
-	if change == "" {
+	undone := pick(w, w.changes...)
+	if undone.number == "" {
 		return nil
 	}
-	return func() { w.try("eider undo --yes %s", change) }
+
+	return func() {
+		for _, apex := range undone.newZones {
+			w.release(apex)
+		}
+		w.try("eider undo --yes %s", undone.number)
+	}
 }
 
 func planSign(w *world) action {
@@ -261,7 +279,9 @@ func planClose(w *world) action {
 	return w.withZone(isOpen, func(apex string) {
 		w.must("eider zone set %s member=", apex)
 		w.release(apex) // the manual gives this command for that purpose
-		w.must("eider acl add --zone %s --prefix 10.0.0.0/8 --allow query", apex)
+
+		// This is refused if the zone has a secondary of its own.
+		w.try("eider acl add --zone %s --prefix 10.0.0.0/8 --allow query", apex)
 	})
 }
 
@@ -290,7 +310,8 @@ func planConnect(w *world) action {
 func planEdge(w *world) action {
 	return w.withZone(isOpen, func(apex string) {
 		w.createEdgeCatalog()
-		w.must("eider zone set %s member=%s", apex, edgeCatalog)
+		w.release(apex)
+		w.must("eider zone set %s member=%s --force=secondary", apex, edgeCatalog)
 		w.connect(w.edge, forEdgeCatalog)
 	})
 }
@@ -383,6 +404,7 @@ type backup struct {
 	file        string
 	command     *scriptPart
 	zones       []string
+	state       map[string]zone // with the catalogs
 	connections map[*secondary]connection
 	contents    map[zoneAt]content // of the open zones in the cluster, for each secondary that gets them
 }
@@ -391,6 +413,7 @@ func (w *world) takeBackup() {
 	b := &backup{
 		file:        fmt.Sprintf("%d.backup", len(w.backups)),
 		zones:       w.zonesWhere(anyZone),
+		state:       w.zones,
 		connections: map[*secondary]connection{},
 		contents:    w.contentsForSecondaries(),
 	}
@@ -420,10 +443,23 @@ func planRestore(w *world) action {
 func planExactRestore(w *world) action {
 	b := pick(w, w.backups...)
 	return func() {
+		w.releaseAbsentFrom(b)
 		output, _ := w.restore(b, " --exact")
 		for _, s := range w.connectedSecondaries() {
 			if s.connection != b.connections[s] && s.isNamedIn(output) {
 				w.reconnect(s)
+			}
+		}
+	}
+}
+
+// releaseAbsentFrom releases the zones that a backup lacks, or has outside a catalog that it has, too.
+func (w *world) releaseAbsentFrom(b *backup) {
+	for _, s := range w.connectedSecondaries() {
+		_, hasCatalog := b.state[s.catalog]
+		for _, apex := range w.zonesWhere(anyZone) {
+			if saved, isSaved := b.state[apex]; !isSaved || (hasCatalog && !s.follows(saved)) {
+				s.release(apex)
 			}
 		}
 	}

@@ -64,7 +64,7 @@ type world struct {
 	zonesBefore map[string]zone // of the same cluster, before the current step
 	backups     []*backup
 	restored    *backup  // the last one that was restored as a whole
-	changes     []string // numbers of the changes that steps have made in this cluster
+	changes     []change // that steps have made in this cluster
 
 	script      script
 	transcript  string // the commands of the current step or advice, and their output
