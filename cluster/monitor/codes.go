@@ -159,6 +159,7 @@ var (
 	codeRolloverWaiting    = declare("rollover_waiting", Warning)
 
 	codeWriterConflict     = declare("writer_conflict", Warning)
+	codeUpdatesRefused     = declare("updates_refused", Warning)
 	codeLeasesOverdue      = declare("leases_overdue", Warning)
 	codePTROutdated        = declare("ptr_outdated", Warning)
 	codeChangeNotUndone    = declare("change_not_undone", Warning)

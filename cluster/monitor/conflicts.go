@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor/nodestatus"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/suggest"
@@ -38,9 +39,16 @@ func describeConflict(c *record.Conflict) Conflict {
 	transfer := fmt.Sprintf("run `%s`, which lets it overwrite them",
 		suggest.Command("eider owner set --force %v %v %v", c.Writer, cmp.Or(c.OtherName, c.Name), rrtype))
 	switch {
+	case c.Kind == record.ConflictDenied && c.Type == 0:
+		out.Why = "no access rule allows it to remove all records of the name"
+		out.Remedy = "only if it should remove them, add a rule for the name with `eider acl add`"
+	case c.Kind == record.ConflictDenied && access.IsProtectedName(c.Name, c.Type):
+		out.Why = "other hosts take their network settings from this name"
+		out.Remedy = fmt.Sprintf("give the program another name; only if it should write this one, add a rule with --name %v "+
+			"and --type %s with `eider acl add`", c.Name, typeName)
 	case c.Kind == record.ConflictDenied:
-		out.Why = fmt.Sprintf("no access rule allows it to write %s records", typeName)
-		out.Remedy = "only if it should write them, add a rule for the type " + typeName + " with `eider acl add`"
+		out.Why = fmt.Sprintf("no access rule allows it to write %s records there", typeName)
+		out.Remedy = "only if it should write them, add a rule for the name and the type " + typeName + " with `eider acl add`"
 	case c.Kind == record.ConflictZoneData:
 		out.Why = fmt.Sprintf("the %s records belong to the zone", typeName)
 		out.Remedy = "configure the program to leave them out"

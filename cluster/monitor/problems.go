@@ -90,6 +90,7 @@ func listProblems(st ClusterStatus, now time.Time, listsOf func(*NodeStatus) *No
 	}
 
 	l.addProxyRules(st.Nodes)
+	l.addRefusedKeys(st.Nodes)
 	l.addOperatorCertificates(st, now)
 	l.addUpgrade(st)
 	l.addSettings(st.Nodes)

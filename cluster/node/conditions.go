@@ -23,6 +23,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/transfer/catalog"
 	"github.com/eider-dns/eider/nameserver/transfer/notify"
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
+	"github.com/eider-dns/eider/nameserver/update"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/util/atomicfile"
 	"github.com/eider-dns/eider/store/util/scheduling"
@@ -65,6 +66,7 @@ type conditionCollector struct {
 	validator   *validation.Validator
 	adviser     *adviser
 	kerberos    *gss.Server
+	updates     *update.Server
 	notifies    *notify.Sender
 	dns         *server.Server
 	taps        *dnstapOutput
@@ -106,6 +108,7 @@ func (cc *conditionCollector) collect() monitor.Conditions {
 
 	c.UnmatchableRules = cc.adviser.unmatchableRules()
 	c.ProxyRules = cc.adviser.proxyRules()
+	cc.addKeyOutcomes(&c)
 	cc.addKerberosConditions(&c)
 	c.Secret = cc.secret.Check()
 	c.StolenKeys, c.StolenKeyLabels = cc.secret.CountStolenKeys()
@@ -136,6 +139,13 @@ func (cc *conditionCollector) addExpiringCredentials(c *monitor.Conditions) {
 	if all, err := cc.adviser.credentials.List(); err == nil {
 		c.Tokens = monitor.ExpiringTokens(all, cc.clock.Time())
 	}
+}
+
+// addKeyOutcomes adds the outcomes of the DNS updates of the keys that have an access rule.
+func (cc *conditionCollector) addKeyOutcomes(c *monitor.Conditions) {
+	view := cc.store.View()
+	defer view.Close()
+	c.KeyOutcomes = cc.updates.KeyOutcomes(cc.access.At(view).Rules())
 }
 
 // addWorkerConditions adds the problems of catalogs, pools and signed zones.

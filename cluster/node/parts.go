@@ -326,6 +326,7 @@ func (n *Node) constructStatus() {
 		validator:   n.validator,
 		adviser:     n.adviser,
 		kerberos:    n.kerberos,
+		updates:     n.updates,
 		notifies:    n.notifies,
 		dns:         n.dns,
 		taps:        n.taps,

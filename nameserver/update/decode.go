@@ -48,6 +48,8 @@ type updateMessage struct {
 	replacesPTR   bool                  // the first op has record.Grant.ReplacesPTR
 	rrsetIndex    map[rrsetKey]int      // indexes in pre, until it is sorted
 	invalidRecord error                 // reason why secondaries would refuse the zone with an added record
+
+	denied []deniedOp // the ops that the state machine must skip with their names
 }
 
 type rrsetKey struct {

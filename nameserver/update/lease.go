@@ -86,6 +86,9 @@ func (req *request) setWriter(change *record.Change) {
 				granted.shorten(op.Type, grants[i].MaxLease(op.Type))
 			}
 		}
+		for _, op := range req.message.denied {
+			grants[op.index].Denied = true
+		}
 		w.Grants = record.EncodeGrants(grants)
 	}
 	if w != (record.Writer{}) {

@@ -7,7 +7,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// logRefusal logs why a message was refused, because the client only gets the response code.
+// logRefusal logs and records why a message was refused, because the client only gets the response code.
 func (req *request) logRefusal(code rcode) {
 	if code != refused && code != notAuth && req.message.invalidRecord == nil {
 		return
@@ -35,6 +35,7 @@ func (req *request) logRefusal(code rcode) {
 		why = req.notAllowed(&record.Op{Name: req.message.zone}).Error()
 	}
 
+	req.recordRefusal(why)
 	if isDenied && req.client.Principal != "" {
 		req.server.options.Kerberos.ReportNoRule(req.client, why)
 	}

@@ -38,13 +38,26 @@ func (s *Server) Stats() Stats {
 }
 
 // replyTo returns the response for the result of the message's change. It also updates the counters
-// of Stats, and logs why updates were not applied.
+// of Stats and the outcome of the key, and logs why updates were not applied.
 func (req *request) replyTo(res *record.Result) []byte {
 	code := resultCode(res)
 	counters := &req.server.counters
 	hasLease := req.message.lease.records != 0
 	if res.HasConflict() && !hasLease && req.transfersOwnRecords() {
 		code = noError
+	}
+
+	// The state machine does not know why an op is denied.
+	why := res.Reason
+	isDenied := res.HasConflict() && len(req.message.denied) > 0
+	if isDenied {
+		why = req.message.denied[0].reason.Error()
+	}
+
+	if code == refused {
+		req.recordRefusal(why)
+	} else if code == noError || isPrerequisiteFailure(code) {
+		req.recordAcceptance()
 	}
 
 	var options []byte
@@ -65,13 +78,12 @@ func (req *request) replyTo(res *record.Result) []byte {
 	}
 
 	// Some or all updates were not applied. The log and the client get the reason.
-	req.logResult(code, res.Reason)
+	req.logResult(code, why)
 
-	text := res.Reason
-	if res.Status == record.Refused {
-		text = record.ParseMessage(text).Detail // the advice is for users of the CLI
+	if res.Status == record.Refused && !isDenied {
+		why = record.ParseMessage(why).Detail // the advice is for users of the CLI
 	}
-	return req.reply(code, req.appendError(options, text)...)
+	return req.reply(code, req.appendError(options, why)...)
 }
 
 // isPrerequisiteFailure reports whether a code is the answer to a prerequisite, which needs no reason.

@@ -15,7 +15,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -109,6 +108,7 @@ type Server struct {
 	warningLog access.LogLimiter // log lines about records that secondaries may refuse
 
 	counters counters
+	outcomes keyOutcomes
 
 	mu      sync.Mutex
 	pending map[pendingKey]struct{} // waiting messages; see admit
@@ -137,6 +137,7 @@ func New(o Options) *Server {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Server{options: o, pending: make(map[pendingKey]struct{}), waiting: make(map[string]int)}
+	s.outcomes.byKey = map[record.Name]access.KeyOutcome{}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -356,8 +357,8 @@ func (req *request) mayTestPrerequisites(apexKey []byte) bool {
 	return true
 }
 
-// checkOps reports whether the rules allow all updates. It may replace the ops of the message with
-// narrower ones, and set req.refusal.
+// checkOps reports whether the rules allow all updates, or for a limited key, some. It may replace the
+// ops of the message with narrower ones, and set req.refusal.
 func (req *request) checkOps() bool {
 	hasEmptyRecord := func(op record.Op) bool { return len(op.Data) > 0 && len(op.Data[0]) == 0 }
 	if req.client.View != "" && slices.ContainsFunc(req.message.ops, hasEmptyRecord) {
@@ -365,15 +366,7 @@ func (req *request) checkOps() bool {
 		return false
 	}
 
-	for _, op := range req.message.ops {
-		if op.Kind == record.OpAdd && req.snapshot.ProtectsName(req.client, req.message.zone, op.Name, op.Type) {
-			req.refusal = fmt.Errorf("other hosts take their network settings from %v, so adding its %v records needs an access rule "+
-				"whose --name is exactly that name", op.Name, op.Type)
-			return false
-		}
-	}
-
-	isDenied := func(op record.Op) bool { return !req.allows(&op) }
+	isDenied := func(op record.Op) bool { return !req.allows(&op) || req.checkProtectedName(&op) != nil }
 	if req.client.Principal == "" && !slices.ContainsFunc(req.message.ops, isDenied) {
 		return true
 	}
@@ -381,6 +374,16 @@ func (req *request) checkOps() bool {
 		return false
 	}
 
+	if req.isLimitedKey() {
+		req.refusal = req.markDeniedOps()
+		return req.refusal == nil
+	}
+
+	for i := range req.message.ops {
+		if req.refusal = req.checkProtectedName(&req.message.ops[i]); req.refusal != nil {
+			return false
+		}
+	}
 	req.refusal = req.narrowOps()
 	return req.refusal == nil
 }

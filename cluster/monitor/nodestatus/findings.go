@@ -83,6 +83,8 @@ type Conditions struct {
 	// ProxyRules are the numbers of the first access rules that match all clients of a reverse proxy.
 	ProxyRules []int `json:"proxy_rules,omitempty"`
 
+	KeyOutcomes []access.KeyOutcome `json:"key_outcomes,omitempty"` // of the DNS updates that this node has received
+
 	Secret access.SecretState `json:"secret_file,omitzero"`
 
 	StolenKeys      int      `json:"stolen_keys,omitempty"`       // number of those that are neither replaced nor accepted

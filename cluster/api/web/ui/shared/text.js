@@ -1040,6 +1040,7 @@ export const t = {
     alert_failed: 'does not receive alerts',
     token_expiring: 'expires soon',
     token_expired: 'has expired',
+    updates_refused: 'has all its updates refused',
     secondary_behind: 'is out of date',
     secondary_unaudited: 'does not show its serials',
     transfer_failed: 'cannot be transferred from its primaries',

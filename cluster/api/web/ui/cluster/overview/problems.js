@@ -20,6 +20,7 @@ const places = {
   ptr_outdated: 'settings',
   token_expiring: 'access',
   token_expired: 'access',
+  updates_refused: 'access',
   rule_unmatchable: 'access',
   rule_matches_proxy: 'access',
   join_request: 'nodes',
