@@ -245,6 +245,14 @@ func (o *accessOps) Key(ctx context.Context, caller operator.Caller, name record
 	return keyWithSecret(key), nil
 }
 
+// KeyUse describes the first rule, view or zone setting that names a TSIG key. It returns "" if there is none.
+func (o *accessOps) KeyUse(name record.Name) (string, error) {
+	if o.access == nil {
+		return "", errNoKeys
+	}
+	return o.access.KeyUse(name)
+}
+
 // AddKey adds a TSIG key and returns it. Without a secret, it generates one.
 func (o *accessOps) AddKey(ctx context.Context, caller operator.Caller, k client.Key) (client.Key, error) {
 	return o.storeKey(ctx, caller, k, (*access.Editor).AddKey)

@@ -332,6 +332,9 @@ func connectClient(ctx context.Context, c *endpoint.Call, in client.ConnectReque
 	}
 
 	out, err := connect.Connect(ctx, c.Admin, in)
+	if instance, ok := errors.AsType[*connect.InstanceError](err); ok {
+		return out, endpoint.Existsf("%v", instance)
+	}
 	if err == nil && in.After == "" {
 		awaitNewSecret(ctx, c, out.Index)
 	}

@@ -11,6 +11,10 @@ type ConnectRequest struct {
 	Server string `json:"server,omitempty"` // HOST[:PORT] at which a program reaches the cluster; empty: chosen by the cluster
 	Hooks  bool   `json:"hooks,omitempty"`  // certbot gets a hook script that tries all nodes
 
+	// SameInstance confirms that a repetition without Credential is for the external-dns that has the key already.
+	// Otherwise it is refused with CodeExists if the key owns records.
+	SameInstance bool `json:"same_instance,omitempty"`
+
 	// A secondary may get one of these in place of a name.
 	AllZones bool   `json:"all_zones,omitempty"`
 	Catalog  string `json:"catalog,omitempty"`
@@ -27,6 +31,8 @@ type Connection struct {
 	Existed    bool   `json:"existed"`    // the key is that of an earlier request, or the user exists and gets no Text
 	Rules      []int  `json:"rules"`      // numbers of its access rules
 	Index      uint64 `json:"index"`
+
+	Adopted bool `json:"adopted,omitempty"` // the key existed without a use, and has a new secret
 
 	Catalog string    `json:"catalog,omitempty"`
 	Added   int       `json:"added,omitempty"`    // number of zones that this request has added to it

@@ -25,6 +25,9 @@ const (
 	CodeOverrideRequired   = "override_required"   // an owner or a guard protects the records, or the change needs consent
 )
 
+// CodeExists is the RefusedError.Code of a request that would create something that exists.
+const CodeExists = "exists"
+
 // As lets [errors.As] find a [*RefusedError] if the status is 4xx.
 func (e *RequestError) As(target any) bool {
 	refused, ok := target.(**RefusedError)

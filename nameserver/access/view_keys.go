@@ -10,12 +10,21 @@ import (
 // checkNotInViews returns an error if a view names a key. Such a key must not be removed, since the next
 // key of that name would get the view. Nor must it be added, after a restore has brought back only the view.
 func checkNotInViews(state Reader, key record.Name) error {
+	view, ok := viewNaming(state, key)
+	if !ok {
+		return nil
+	}
+	return fmt.Errorf("the view %s names the key %v; `%s` shows its clients; set them without the key first, or remove the view",
+		view, key, suggest.Command("eider view list %v", view))
+}
+
+// viewNaming returns the name of the first view that names a key.
+func viewNaming(state Reader, key record.Name) (name string, ok bool) {
 	for i := range record.Setting(record.MaxViews) {
 		view, ok := record.DecodeClientView(state.Setting(record.SettingView + i))
 		if ok && view.NamesKey(key) {
-			return fmt.Errorf("the view %s names the key %v; `%s` shows its clients; set them without the key first, or remove the view",
-				view.Name, key, suggest.Command("eider view list %v", view.Name))
+			return view.Name, true
 		}
 	}
-	return nil
+	return "", false
 }

@@ -65,6 +65,7 @@ func Connect(ctx context.Context, s *admin.Server, in client.ConnectRequest) (ou
 	}
 
 	out = client.Connection{Usage: r.usage, Kind: r.kind, Credential: r.credential, Existed: a.existed, Index: res.Index}
+	out.Adopted = a.adopts
 	for _, rule := range a.rules {
 		out.Rules = append(out.Rules, rule.ID)
 	}
@@ -122,6 +123,7 @@ type attempt struct {
 	rules    []access.Rule // one for each of request.names, then that of allowRefresh; the ID is 0 until it is stored
 	secret   string        // the TSIG secret, the token, or the invitation link of a user
 	existed  bool          // the key or user is that of an earlier request
+	adopts   bool          // the key exists without a use, and gets a new secret
 	warnings []string
 
 	nodesName record.Name // see findNodesName
@@ -165,6 +167,18 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	hasKey := a.kind == kindKey && (existing > 0 || a.isRepair(view))
 	a.existed = hasKey || a.isKnownUser
+	a.adopts = a.kind == kindKey && !hasKey && access.HasKey(view, a.key)
+
+	if a.adopts {
+		if err := a.checkAdoption(view); err != nil {
+			return err
+		}
+	}
+	if a.existed || a.adopts {
+		if err := a.checkInstance(view); err != nil {
+			return err
+		}
+	}
 
 	if a.secret, err = a.obtainSecret(ctx); err != nil {
 		return err
@@ -240,7 +254,8 @@ func (a *attempt) findUser() error {
 // algorithm is the TSIG algorithm that the templates name.
 const algorithm = "hmac-sha256"
 
-// obtainSecret creates the credential, or reads the key of an earlier request. It replaces none.
+// obtainSecret creates the credential, or reads the key of an earlier request. It replaces only the
+// secret of a key that the request adopts.
 func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 	caller := operator.CallerOf(ctx)
 	switch {
@@ -249,8 +264,11 @@ func (a *attempt) obtainSecret(ctx context.Context) (string, error) {
 	case a.existed:
 		key, err := a.cluster.Key(ctx, caller, a.key) // a sandbox has no audit log
 		if err == nil && key.Algorithm != algorithm {
-			err = invalid("credential", "the key %s exists with the algorithm %s; choose another name", a.credential, key.Algorithm)
+			err = invalid("credential", "the key %s exists with the algorithm %s; %s", a.credential, key.Algorithm, a.otherKeyAdvice())
 		}
+		return key.Secret, err
+	case a.adopts:
+		key, err := a.sandbox.ReplaceKey(ctx, caller, client.Key{Name: a.credential, Algorithm: algorithm})
 		return key.Secret, err
 	case a.kind == kindKey:
 		key, err := a.sandbox.AddKey(ctx, caller, client.Key{Name: a.credential, Algorithm: algorithm})

@@ -36,8 +36,11 @@ type request struct {
 	needsTLS    bool           // an existing rule allows only TLS; set by matchRules
 	isKnownUser bool           // the colleague has an account already; set by findUser
 
-	server   endpoint // given by the user; its host is empty otherwise
-	hasHooks bool
+	server     endpoint // given by the user; its host is empty otherwise
+	serverText string   // the same, as it was typed
+	hasHooks   bool
+
+	isCredentialChosen bool // the user has named the credential, or confirmed its default
 
 	allZones  bool // names is empty until the catalog is known
 	isCatalog bool // the name is that of a catalog, whose members the secondary gets, too
@@ -71,6 +74,9 @@ func parseRequest(in client.ConnectRequest) (*request, error) {
 	if err := cmp.Or(r.parseScope(in), r.parseAddress(in.Address), r.parseServer(in)); err != nil {
 		return nil, err
 	}
+
+	r.serverText = in.Server
+	r.isCredentialChosen = in.Credential != "" || in.SameInstance
 	return r, r.parseCredential(in.Credential)
 }
 

@@ -134,6 +134,9 @@ func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnecte
 		if i < 0 && r.isKnownUser { // an existing user gets no text
 			continue
 		}
+		if i < 0 && r.kind == kindKey {
+			return 0, invalid("credential", "rule %d gives the key %s other permissions; %s", stored.ID, r.credential, r.otherKeyAdvice())
+		}
 		if i < 0 {
 			return 0, invalid("credential",
 				"rule %d gives the %s %s other permissions; "+

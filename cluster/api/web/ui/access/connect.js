@@ -66,7 +66,8 @@ async function showText(got, body) {
   const title = got.kind === 'user' ? userTitle : t.textFor(clients.find((c) => c.id === form.client)?.title ?? '');
   const notes = got.catalog ? await addAllZones(got, body) : [];
   dispatchEvent(new Event('reloadpage'));
-  showSecretOnce(title, `${t.connected(got.kind, got.credential, got.existed)} ${sentence(got.usage)}`, reachable(got.text), notes);
+  const outcome = got.adopted ? t.adoptedKey(got.credential) : t.connected(got.kind, got.credential, got.existed);
+  showSecretOnce(title, `${outcome} ${sentence(got.usage)}`, reachable(got.text), notes);
 }
 
 /** @param {Event} event */

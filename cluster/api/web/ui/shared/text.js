@@ -867,6 +867,7 @@ export const t = {
     existed
       ? `The ${kind} ${name} exists already, and keeps its ${kind === 'user' ? 'password' : 'secret'}.`
       : `The ${kind} ${name} is ready.`,
+  adoptedKey: (/** @type {string} */ name) => `The key ${name} was unused, and has a new secret.`,
   whoCanChange: 'Who can change this name?',
   show: 'Show',
   administrators: 'Administrators:',

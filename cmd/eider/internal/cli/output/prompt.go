@@ -94,6 +94,14 @@ func MayAsk(c *cli.Context) bool {
 	return isInteractive(c.App.Reader) && isInteractive(Unescaped(c.App.Writer))
 }
 
+// MayAskBesideOutput is MayAsk for a command whose standard output is usually redirected to a file.
+func MayAskBesideOutput(c *cli.Context) bool {
+	if c.Bool("yes") || DryRunOf(c) != nil {
+		return false
+	}
+	return isInteractive(c.App.Reader) && isInteractive(Unescaped(PromptWriter(c)))
+}
+
 // isInteractive is like IsTerminal, but false for the null device, which cron and systemd provide.
 func isInteractive(stream any) bool {
 	f, ok := stream.(*os.File)

@@ -2,6 +2,7 @@ package accesscmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/command"
+	"github.com/eider-dns/eider/cmd/eider/internal/cli/exit"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 	"github.com/eider-dns/eider/store/record"
@@ -25,7 +27,9 @@ import (
 func Connect() *cli.Command {
 	return command.Client(command.ChangesAccess, "connect", "give a program access, and print its configuration", "CLIENT [NAME...]",
 		command.Help("Creates a credential, the narrowest access rule and, for a secondary, the NOTIFY target: all or nothing.\n"+
-			"Only the text for the client goes to standard output. A repetition prints the same key, and replaces no secret.\n"+
+			"Only the text for the client goes to standard output. A repetition prints the same key.\n"+
+			"An existing key that no rule, view or zone setting names, as after the deletion of its zone, gets a new secret.\n"+
+			"Each instance of external-dns needs its own key, so once the key owns records, a repetition needs --credential.\n"+
 			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns, with the name\n"+
 			"at and below which it may write; colleague, with such names; router, with its host name; "+
 			"or bind, knot or nsd as a secondary, with a zone.\n"+
@@ -84,6 +88,9 @@ func parseConnect(c *cli.Context) (client.ConnectRequest, error) {
 
 func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in client.ConnectRequest) error {
 	out, err := client.RouteConnect.Call(ctx, node, nil, in)
+	if needsInstance(in, err) && !c.Bool("json") && output.MayAskBesideOutput(c) {
+		out, err = connectSameInstance(ctx, c, node, in, err)
+	}
 	if err == nil {
 		err = addRemainingZones(ctx, c, node, in, &out)
 	}
@@ -105,12 +112,40 @@ func connectClient(ctx context.Context, c *cli.Context, node *client.Client, in 
 	if out.Existed {
 		verb = "kept the existing"
 	}
+	if out.Adopted {
+		verb = "gave a new secret to the unused"
+	}
 	output.Notice(c, "%s %s %s; its access rules: %s", verb, out.Kind, out.Credential, strings.Trim(fmt.Sprint(out.Rules), "[]"))
 	output.Notice(c, "%s", out.Usage)
 	if out.Kind == "user" && !out.Existed {
 		explainTunnel(c, node, strings.TrimSpace(out.Text))
 	}
 	return nil
+}
+
+// needsInstance reports whether the node has refused a request because it may be for a second external-dns.
+func needsInstance(in client.ConnectRequest, err error) bool {
+	var refused *client.RefusedError
+	return strings.EqualFold(in.Client, "external-dns") && errors.As(err, &refused) && refused.Code == client.CodeExists
+}
+
+// connectSameInstance shows a refusal, and repeats the request if the user confirms that it is for the
+// instance that has the key.
+func connectSameInstance(
+	ctx context.Context, c *cli.Context, node *client.Client, in client.ConnectRequest, refusal error,
+) (client.Connection, error) {
+	fmt.Fprintf(output.PromptWriter(c), "eider: %v\n", refusal)
+	if output.PromptChoice(c.Context, c, "Is this the same instance? [y]es or [n]o?", "yn") != 'y' {
+		return client.Connection{}, exit.QuietError{}
+	}
+
+	// The time for the answer must not count against --timeout.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(c.Duration("timeout"), option.DefaultTimeout))
+	defer cancel()
+	defer context.AfterFunc(c.Context, cancel)()
+
+	in.SameInstance = true
+	return client.RouteConnect.Call(ctx, node, nil, in)
 }
 
 // addRemainingZones continues a request for all zones, and adds the results to out. --timeout applies
