@@ -60,15 +60,18 @@ func (l *problemList) addSettings(all []NodeStatus) {
 	}
 }
 
-// UnmatchableRule is an access rule with a name that was stored as it was typed, and matches nothing.
+// UnmatchableRule is an access rule that cannot work, for example because it names a missing view.
 type UnmatchableRule = nodestatus.UnmatchableRule
 
 func (l *problemList) addUnmatchableRules(rules []UnmatchableRule) {
 	for _, r := range rules {
+		next := "if you need it, add it again with the right name; then run"
+		if r.Next != "" {
+			next = r.Next + "; to remove it, run"
+		}
 		l.add(codeRuleUnmatchable, Problem{
 			Subject: fmt.Sprintf("rule %d", r.ID), Cause: r.Cause,
-			Next: fmt.Sprintf("`eider acl list` shows the rule; if you need it, add it again with the right name; then run `%s`",
-				suggest.Command("eider acl remove %v", r.ID)),
+			Next: fmt.Sprintf("`eider acl list` shows the rule; %s `%s`", next, suggest.Command("eider acl remove %v", r.ID)),
 		})
 	}
 }

@@ -81,15 +81,13 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 // maxListedRules is the maximum number of proxyRules in the status of a node.
 const maxListedRules = 20
 
-// unmatchableRules returns the access rules that cannot match.
+// unmatchableRules returns the access rules that cannot work.
 func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule) {
 	state := a.adviceState(a.store.View())
 	defer state.View.Close()
 
-	for _, r := range state.Rules() {
-		if cause := advice.Unmatchable(state, r); cause != "" {
-			list = append(list, monitor.UnmatchableRule{ID: r.ID, Cause: cause})
-		}
+	for _, r := range advice.BrokenRules(state) {
+		list = append(list, monitor.UnmatchableRule(r))
 	}
 	return list
 }

@@ -235,10 +235,11 @@ type ZoneFindings struct {
 	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
-// UnmatchableRule is an access rule with a name that was stored as it was typed, and matches nothing.
+// UnmatchableRule is an access rule that cannot work, for example because it names a missing view.
 type UnmatchableRule struct {
 	ID    int    `json:"id"`
 	Cause string `json:"cause"`
+	Next  string `json:"next,omitempty"` // how to make it work; empty: it has a name that matches nothing
 }
 
 // AddIf adds a zone or pool if it has the condition.

@@ -128,6 +128,24 @@ func TestReturnToEarlierVersionIsRefusedByDefault(t *testing.T) {
 	z.run("dnssec", "check", z.apex)
 }
 
+func TestHealthNamesRulesForUpdatesOfAPresignedZone(t *testing.T) {
+	t.Parallel()
+	z := startWithPresignedZone(t, "signed.test.")
+	RunLines(t, z.c, "token add signer --role rules", "user add ann --role rules",
+		"acl add --zone signed.test --token signer --allow update",
+		"acl add --zone signed.test --prefix 192.0.2.1 --allow transfer",
+		"acl add --zone zone.test --user ann --allow update",
+		"acl add --zone signed.test,zone.test --prefix 192.0.2.2 --allow update")
+
+	var health string
+	WaitOutput(t, "rule 4 allows updates of signed.test., which another server has signed", func() string {
+		health, _ = z.c.Run("cluster", "health", "-c", z.c.Config) // fails because of the problem
+		return health
+	})
+
+	assert.NotRegexp(t, "rule [123]", health)
+}
+
 func TestNoInterfaceRemovesKeysWithKnownDS(t *testing.T) {
 	t.Parallel()
 	z := startWithPresignedZone(t, "signed.zone.test.")

@@ -1110,7 +1110,7 @@ export const t = {
     rollover_waiting: 'The DNSSEC tab of the zone shows the next step.',
     token_expiring: 'Rotate the token on the Access page, and give its program the new secret.',
     token_expired: 'Rotate or remove the token on the Access page.',
-    rule_unmatchable: 'Add the rule again on the Access page, then remove the old one.',
+    rule_unmatchable: 'Remove the cause, or replace or remove the rule on the Access page.',
     rule_matches_proxy: 'List the proxies for HTTP in the setting http_proxy_from, or remove their addresses from the rule.',
     join_request: 'If the node is yours, click Admit on the Nodes page. Otherwise stop it.',
     node_behind: 'Nodes shows whether it catches up. If not, check the disk and the load of its host.',
