@@ -125,7 +125,7 @@ func TestLimitedKeyGetsNoNotify(t *testing.T) {
 		require.Equal(t, "all.", key, "got a message with the key %s", key)
 	}
 	out = Run(t, c, "acl", "add", "--zone", "zone.test", "--key", "all", "--allow", "update", "--own", "--force=secondary")
-	assert.Equal(t, 2, strings.Count(out, "gets no NOTIFY"), "want two warnings")
+	assert.Contains(t, out, "gets only the records of its key all.")
 }
 
 func TestInvalidOwnRulesAreRejected(t *testing.T) {
