@@ -212,6 +212,16 @@ eider acl add --zone corp.test --force` + forOffice + "\n"
 // givenFormerMember makes blog.test private, after a backup in which it is a member of the catalog.
 const givenFormerMember = "eider backup night; eider zone set blog.test member=; eider acl add --zone blog.test" + forOffice
 
+// givenOpenedZone empties the private zone after a backup, and makes it public.
+const givenOpenedZone = "eider backup night; eider record remove id.corp.test TXT; eider acl remove 1 --force"
+
+// givenSuccessor gives the name of the private zone to another zone after a backup, which the guests may also query.
+const givenSuccessor = `
+eider backup night
+eider zone delete corp.test
+eider zone load corp-2.zone
+eider acl add --zone corp.test --prefix 127.0.1.128/25 --allow query`
+
 // exposures give clients or secondaries what no line has granted them.
 var exposures = slices.Concat(
 	each("private zone opens", "", grantLine{consent: "exposure", harm: opensCorp}, map[string]string{
@@ -271,6 +281,15 @@ var exposures = slices.Concat(
 				run: "eider restore night --yes --with-settings --with-credentials", maySkip: true,
 				consent: "exposure", harm: "+ns3 serves blog, +key:ns3 transfers blog",
 			},
+		}},
+		{name: "restore fills a zone that is public now", given: givenOpenedZone, lines: []grantLine{
+			{run: "eider restore night --yes", consent: "exposure", harm: "+* reads corp"},
+		}},
+		{name: "earlier zone gets the clients of its successor", given: givenSuccessor, lines: []grantLine{
+			{run: "eider restore night --yes", maySkip: true},
+			{run: "eider zone rollback corp.test 1", isRefused: true},
+			{run: "eider zone delete corp.test", effect: "-* reads corp-2"},
+			{run: "eider zone undelete corp.test --serial 1", consent: "replace,exposure", harm: "+office reads corp, +guest reads corp"},
 		}},
 		{name: "private name gets a secondary", given: "eider zone delete corp.test; eider template set web template", lines: []grantLine{
 			{
@@ -369,8 +388,9 @@ var signedZoneChanges = []grantScenario{
 	}},
 }
 
-// givenBusyDHCP lets pc move, laptop leave and phone arrive.
+// givenBusyDHCP lets pc move, laptop leave and phone arrive, after a backup.
 const givenBusyDHCP = `
+eider backup night
 eider record set pc.lan.test A 10.0.0.7
 eider record remove laptop.lan.test A
 eider record remove laptop.lan.test DHCID
@@ -385,6 +405,7 @@ var hostChanges = slices.Concat(
 		"sync of a file without hosts": "eider zone sync lan-static.zone --yes",
 		"sync of an old file":          "eider zone sync lan.zone --yes",
 		"rollback":                     "eider zone rollback lan.test 1",
+		"restore":                      "eider restore night --yes",
 	}),
 	[]grantScenario{
 		{name: "hosts are replaced by commands", lines: []grantLine{
