@@ -193,7 +193,7 @@ func (f *FSM) halt(index uint64, reason error) error {
 		"install a release that supports it, or move the data directory away (keep its subdirectory backups) to let this node rejoin",
 		ErrStopped, index, reason)
 	if f.halted.CompareAndSwap(nil, &haltError{err}) {
-		f.log.Error("state machine stopped; the node keeps answering queries from its last state",
+		f.log.Error("state machine stopped",
 			slog.Uint64("index", index), slog.Any("err", reason))
 	}
 	return err

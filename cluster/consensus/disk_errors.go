@@ -59,7 +59,7 @@ func (d *diskMonitor) retryWrites() {
 		diskErrs := d.diskErrors()
 		switch {
 		case len(diskErrs) > 0 && !hadErrors:
-			d.log.Error("disk errors; the node keeps answering queries", slog.String("err", strings.Join(diskErrs, "; ")))
+			d.log.Error("disk errors", slog.String("err", strings.Join(diskErrs, "; ")))
 		case len(diskErrs) == 0 && hadErrors:
 			d.log.Info("disk errors resolved")
 		}

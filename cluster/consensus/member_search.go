@@ -3,6 +3,7 @@ package consensus
 import (
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -35,6 +36,24 @@ func (s *memberSearch) request(id string) {
 	s.wanted[id] = true
 	s.mu.Unlock()
 	signal(s.wake)
+}
+
+// searchAtCaller looks for a member that has called from a host which its name did not have at the last
+// lookup, as after the replacement of a pod. The search resolves the name again. A cache may still hide the new
+// address, so over TLS it also tries that of the caller, which is never stored.
+func (n *Node) searchAtCaller(caller peerInfo, host string) {
+	_, port, err := net.SplitHostPort(caller.Address)
+	known := n.names.Known(caller.Address)
+	source := net.JoinHostPort(host, port)
+	isLiteral := slices.Contains(known, caller.Address)
+	if err != nil || isLiteral || len(known) == 0 || slices.Contains(known, source) {
+		return
+	}
+
+	if n.config.TLS() {
+		n.addresses.announce(caller.ID, source)
+	}
+	n.search.request(caller.ID)
 }
 
 // run searches on request until r is closed. It passes the responses to onFound, by address.

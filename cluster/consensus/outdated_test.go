@@ -1,6 +1,7 @@
 package consensus_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -33,23 +34,84 @@ func TestVoterThatGetsNoCommitsIsOutdated(t *testing.T) {
 
 		withholdChange(t, c)
 
-		assert.False(t, c.Node(0).LacksCommits())
-		assert.False(t, c.Node(1).LacksCommits())
-		assert.True(t, c.Node(2).LacksCommits())
+		assert.False(t, c.Node(0).MaySilence())
+		assert.False(t, c.Node(1).MaySilence())
+		assert.True(t, c.Node(2).MaySilence())
 
 		c.Heal()
-		waitStatus(c, 2, "the voter has caught up", func(consensus.Status) bool { return !c.Node(2).LacksCommits() })
+		waitStatus(c, 2, "the voter has caught up", func(consensus.Status) bool { return !c.Node(2).MaySilence() })
 	})
 }
 
-func TestNonVoterIsNeverOutdated(t *testing.T) {
+func TestOnlyNonVoterIsSilentLikeAVoter(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, clustertest.Options{Voters: 2})
 
 		withholdChange(t, c)
 
-		require.GreaterOrEqual(t, c.Node(2).Status().Delays.StuckSeconds, 30)
-		assert.False(t, c.Node(2).LacksCommits())
+		assert.True(t, c.Node(2).MaySilence())
+	})
+}
+
+func TestNonVoterAnswersOnceTheOtherOneIsDown(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{Nodes: 4, Voters: 2})
+		withholdChange(t, c)
+		require.True(t, c.Node(2).MaySilence())
+
+		c.Kill(3)
+		time.Sleep(progress.ReportValidity + time.Second)
+
+		assert.False(t, c.Node(2).MaySilence())
+	})
+}
+
+func TestLeaderWithAFailedPortSilencesNoNode(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		withholdChange(t, c)
+		require.True(t, c.Node(2).MaySilence())
+
+		c.Node(1).SetFailedPorts([]string{"0"})
+		time.Sleep(progress.ReportValidity) // for a report and the next target
+		assert.False(t, c.Node(2).MaySilence())
+		assert.True(t, c.Node(1).HasOutdatedMember(), "the checks must stay frequent")
+
+		c.Node(1).SetFailedPorts(nil)
+		time.Sleep(progress.ReportValidity)
+		assert.True(t, c.Node(2).MaySilence(), "the gap was kept")
+	})
+}
+
+func TestRestartedNodeAwaitsTheCommitsThatItHasMissed(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		c.Lead(0)
+		c.WaitEqual()
+		c.Stop(2)
+		_, err := c.Node(0).Propose(t.Context(), largeChange())
+		require.NoError(t, err)
+		c.Cut(0, 2)
+		c.Cut(1, 2)
+		c.Restart(2)
+		node := c.Node(2)
+		await := func() time.Duration {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			begin := time.Now()
+			node.AwaitEarlierCommits(ctx)
+			return time.Since(begin)
+		}
+
+		assert.GreaterOrEqual(t, await(), time.Minute, "the leader responds, but does not reach the node")
+
+		c.Heal()
+		assert.Less(t, await(), time.Minute)
+		assert.Equal(t, c.Node(0).Status().Applied, node.Status().Applied)
+
+		c.Kill(0)
+		c.Kill(1)
+		assert.Less(t, await(), 5*time.Second, "there is no leader")
 	})
 }
 
@@ -57,13 +119,13 @@ func TestLastSurvivorIsNotOutdated(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		c := startCluster(t, clustertest.Options{})
 		withholdChange(t, c)
-		require.True(t, c.Node(2).LacksCommits())
+		require.True(t, c.Node(2).MaySilence())
 
 		c.Kill(0)
 		c.Kill(1)
-		time.Sleep(progress.GapLimit)
+		time.Sleep(progress.ReportValidity)
 
-		assert.False(t, c.Node(2).LacksCommits())
+		assert.False(t, c.Node(2).MaySilence())
 	})
 }
 
@@ -77,14 +139,14 @@ func TestWitnessSilencesNoNode(t *testing.T) {
 			own.Nodes[1].QueryLoc = []string{}
 		}))
 		withholdChange(t, c)
-		require.True(t, c.Node(2).LacksCommits())
+		require.True(t, c.Node(2).MaySilence())
 
 		c.Kill(0)
 		waitStatus(c, 2, "the witness leads", func(st consensus.Status) bool { return st.Leader == "1" })
 		time.Sleep(2 * progress.GapLimit)
 
 		require.GreaterOrEqual(t, c.Node(2).Status().Delays.StuckSeconds, 60)
-		assert.False(t, c.Node(2).LacksCommits())
+		assert.False(t, c.Node(2).MaySilence())
 	})
 }
 

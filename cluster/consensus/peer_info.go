@@ -384,6 +384,9 @@ func (n *Node) addAddresses(ctx context.Context, answer *peerInfo, caller peerIn
 		n.search.request(caller.ID)
 		signal(n.addresses.announced) // it may have returned to a known address
 	}
+	if n.state.isLeader() && !caller.IsDuplicate {
+		n.searchAtCaller(caller, host)
+	}
 }
 
 // addMembership adds to a response how this cluster counts the caller.

@@ -79,17 +79,21 @@ func (ir *indexReader) confirmIndexOnce(ctx context.Context) (uint64, error) {
 	if r != nil {
 		return r.reads.confirm(ctx)
 	}
+	return ir.askLeader(ctx, leader.id, changed)
+}
 
+// askLeader calls another node for the index. It gives up once changed is closed, which may be nil.
+func (ir *indexReader) askLeader(ctx context.Context, leader string, changed <-chan struct{}) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, peerconn.TimeLeft(ctx, maxForwardTime))
 	defer cancel()
 	request := binary.BigEndian.AppendUint32(nil, uint32(peerconn.TimeLeft(ctx, maxForwardTime).Milliseconds()))
 
-	answer, err := ir.calls.CallUntil(ctx, changed, leader.id, callRead, request)
+	answer, err := ir.calls.CallUntil(ctx, changed, leader, callRead, request)
 	if err == nil && len(answer) != 8 {
 		err = fmt.Errorf("%w: an index of %d bytes", errInvalidCall, len(answer))
 	}
 	if err != nil {
-		return 0, fmt.Errorf("query leader %s: %w", leader.id, err)
+		return 0, fmt.Errorf("query leader %s: %w", leader, err)
 	}
 
 	return binary.BigEndian.Uint64(answer), nil

@@ -23,9 +23,13 @@ type progressTracker struct {
 	mu           sync.Mutex
 	staleness    progress.Staleness
 	gap          progress.LogGap
+	permit       progress.Permit
 	leader       progress.Leader
 	calledLeader string // the leader that forwarding refers to
 	forwarding   progress.Forwarding
+
+	outdatedAt  time.Time // the last time at which the leader knew of an outdated member
+	failedPorts []string  // see SetFailedPorts
 }
 
 // Staleness is equivalent to Status().Staleness() but much cheaper.
@@ -88,7 +92,7 @@ func (t *progressTracker) update(now time.Time, r *raftInstance) {
 	}
 
 	// A node that has stopped applying entries or has diverged does not become current.
-	t.staleness.Observe(now, contact, position, t.node.state.applyStoppedAt.Load() == 0 && t.node.divergedAt() == 0)
+	t.staleness.Observe(now, contact, position, t.node.isSound())
 	t.leader.Observe(now, term, position)
 }
 
@@ -101,39 +105,6 @@ func (t *progressTracker) expect(target leaderTarget) {
 	}
 
 	t.staleness.Expect(time.Now(), target.Target)
-}
-
-// announce records the target of a leader that answers queries, for a voter.
-func (t *progressTracker) announce(index uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	now := time.Now()
-	t.observeGap(now)
-	t.gap.Announce(now, index)
-}
-
-// observeGap works while Raft is stopped, as on a full disk. The caller holds t.mu.
-func (t *progressTracker) observeGap(now time.Time) {
-	position := progress.Position{Applied: t.node.applied()}
-	if r := t.node.state.running.Load(); r != nil {
-		position = r.position()
-	}
-	t.gap.Observe(now, position)
-}
-
-// LacksCommits reports whether this node is a voter that does not get the changes from which other nodes
-// answer (progress.LogGap).
-func (n *Node) LacksCommits() bool {
-	n.progress.mu.Lock()
-	defer n.progress.mu.Unlock()
-	n.progress.observeGap(time.Now())
-	return n.progress.gap.IsOutdated()
-}
-
-// WasReplaced reports whether the cluster has told this node that it counts another host in its place.
-func (n *Node) WasReplaced() bool {
-	leader, _ := n.state.knownLeader()
-	return n.state.replaced.Load() != nil && leader.id == ""
 }
 
 // withForwarding passes the state of the path to a leader to use. Another leader starts with a new state.

@@ -14,7 +14,7 @@ import (
 const (
 	stateStarting = "starting"
 	stateJoining  = "joining" // looking for the other nodes, or waiting for admission
-	stateFailed   = "failed"  // stopped because of an error; the node keeps answering queries
+	stateFailed   = "failed"  // stopped because of an error; the process keeps running
 	stateStopped  = "stopped"
 )
 
@@ -74,7 +74,7 @@ func (s *nodeState) set(state, reason string) {
 	}
 	switch state {
 	case stateFailed:
-		s.log.Error("replication stopped; the node keeps answering queries", slog.String("err", reason))
+		s.log.Error("replication stopped", slog.String("err", reason))
 	case stateJoining:
 		s.log.Info("looking for the cluster", slog.String("reason", reason))
 	}
@@ -89,7 +89,7 @@ func (s *nodeState) setApplyStopped(reason error) {
 	s.mu.Unlock()
 
 	if first {
-		s.log.Error("state machine stopped; the node keeps answering queries from its last state", slog.Any("err", reason))
+		s.log.Error("state machine stopped", slog.Any("err", reason))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/consensus/internal/progress"
 	"github.com/eider-dns/eider/cluster/consensus/peerconn"
 )
 
@@ -27,15 +28,19 @@ type leaderTarget struct {
 	IsWithheld bool   `json:"no_quorum,omitempty"`
 	// IsSeparate is always true. Without it, release 1.6.0 would take any contact for progress.
 	IsSeparate bool `json:"separate,omitempty"`
-	// MaySilence means that the follower is a voter and the leader answers queries, so that a follower
-	// which does not get the target may stop answering. Only callTarget has it.
-	MaySilence bool `json:"may_silence,omitempty"`
+
+	// Only callTarget has these. MaySilence is a progress.Permit, and HasOutdated means that some member is outdated.
+	MaySilence  bool `json:"may_silence,omitempty"`
+	HasOutdated bool `json:"has_outdated,omitempty"`
 }
 
 // targetAnswer is the response of callTarget. It must fit into a small packet.
 type targetAnswer struct {
 	ID        string `json:"id"`
 	BulkBytes uint64 `json:"bulk_bytes"` // grows while a large message or a snapshot arrives (peerconn.Stream)
+	progress.Report
+
+	receivedAt time.Time
 }
 
 // target returns the current target. A leader without a quorum withholds it.
@@ -48,42 +53,51 @@ func (r *raftInstance) target() leaderTarget {
 func (r *raftInstance) sendTargets() {
 	// Each channel holds the last response of a follower. It is empty during a call, so calls never pile up.
 	latest := map[raft.ServerID]chan targetAnswer{}
+	answers := map[raft.ServerID]targetAnswer{} // the last one that was taken from each channel
 	for range r.activity.Ticks(r.ctx, r.tuning.Poll) {
 		followers := r.followers()
 		if len(followers) == 0 {
 			clear(latest)
+			clear(answers)
+			continue
 		}
 
+		var idle []raft.ServerID
 		for _, s := range followers {
-			answer := latest[s.ID]
-			if answer == nil {
-				answer = make(chan targetAnswer, 1)
-				answer <- targetAnswer{}
-				latest[s.ID] = answer
+			if latest[s.ID] == nil {
+				latest[s.ID] = make(chan targetAnswer, 1)
+				latest[s.ID] <- targetAnswer{}
 			}
 
 			select {
-			case previous := <-answer:
-				r.wg.Go(func() { answer <- r.sendTarget(s, previous) })
+			case answers[s.ID] = <-latest[s.ID]:
+				idle = append(idle, s.ID)
 			default:
 			}
+		}
+
+		permitted, hasOutdated := r.decideSilence(followers, answers)
+		for _, id := range idle {
+			target := r.target()
+			target.MaySilence = permitted[string(id)] && !target.IsWithheld
+			target.HasOutdated = hasOutdated
+			target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(id)) // only a poll informs the node
+
+			answer, previous := latest[id], answers[id]
+			r.wg.Go(func() { answer <- r.sendTarget(id, target, previous) })
 		}
 	}
 }
 
 // sendTarget returns the response of a follower, or the previous one after a failure.
-func (r *raftInstance) sendTarget(s raft.Server, previous targetAnswer) (answer targetAnswer) {
-	target := r.target()
-	target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(s.ID)) // only a poll informs the node
-	answersQueries := !r.self.ServesNoDNS() && r.catchUp.isDone()
-	target.MaySilence = !target.IsWithheld && s.Suffrage == raft.Voter && answersQueries
-
+func (r *raftInstance) sendTarget(id raft.ServerID, target leaderTarget, previous targetAnswer) (answer targetAnswer) {
 	ctx, cancel := context.WithTimeout(r.ctx, targetTimeout)
 	defer cancel()
-	answer, err := callJSON[targetAnswer](ctx, r.smallCalls, string(s.ID), callTarget, target)
-	if err != nil || answer.ID != string(s.ID) {
+	answer, err := callJSON[targetAnswer](ctx, r.smallCalls, string(id), callTarget, target)
+	if err != nil || answer.ID != string(id) {
 		return previous
 	}
+	answer.receivedAt = time.Now()
 
 	r.members.postponeCleanup(answer.ID)
 	// A large message is still arriving, so it must not time out and start again.
@@ -101,18 +115,17 @@ func (n *Node) onTarget(from peerconn.Hello, payload []byte) ([]byte, error) {
 	}
 
 	// This needs no running Raft: a leader with a quorum is right about its commits, whatever its term.
-	if target.MaySilence {
-		n.progress.announce(target.Target)
-	}
+	n.progress.announce(target)
 
-	r := n.state.running.Load()
-	if r == nil {
-		return nil, n.state.notRunningError()
+	answer := targetAnswer{ID: n.id}
+	if r := n.state.running.Load(); r != nil {
+		if r.isCurrentLeader(from.ID, target.Term) {
+			n.progress.expect(target)
+		}
+		answer.BulkBytes = r.stream.BulkBytes()
 	}
-	if r.isCurrentLeader(from.ID, target.Term) {
-		n.progress.expect(target)
-	}
-	return json.Marshal(targetAnswer{ID: n.id, BulkBytes: r.stream.BulkBytes()})
+	answer.Report = n.reportTo(from.ID)
+	return json.Marshal(answer)
 }
 
 // isCurrentLeader reports whether this node follows the sender of a call in a term.

@@ -51,6 +51,7 @@ var (
 	codeNoLeader           = declare("no_leader", Critical)
 	codeNodeUnreachable    = declare("node_unreachable", Critical)
 	codeNodeJoining        = declare("node_joining", Warning)
+	codeNodeSilent         = declare("node_silent", Critical)
 	codeNodeStale          = declare("node_stale", Critical)
 	codeNodeBehind         = declare("node_behind", Warning)
 	codeNodeStuck          = declare("node_stuck", Critical)

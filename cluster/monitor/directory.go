@@ -75,6 +75,13 @@ func (d *Directory) ProbeName() string { return d.book.ProbeName() }
 // Refresh starts an exchange of addresses with the other members.
 func (d *Directory) Refresh() { d.book.Refresh() }
 
+// SharePortChecks gives the cluster the results on which the silence of outdated nodes depends, and keeps
+// these recent while it needs them.
+func (d *Directory) SharePortChecks(c *consensus.Node) {
+	d.book.SetUrgent(c.HasOutdatedMember())
+	c.SetFailedPorts(d.book.FailedPorts())
+}
+
 // HandleRequest receives the announcement of another member, and returns that of this node.
 func (d *Directory) HandleRequest(request []byte) ([]byte, error) {
 	return d.book.HandleRequest(request)

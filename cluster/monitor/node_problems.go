@@ -172,6 +172,10 @@ func (l *problemList) addReplication(n *NodeStatus) {
 	}
 	l.addContent(n)
 	l.addDelays(n)
+	if n.IsSilent {
+		l.addAtNode(codeNodeSilent, n, "it answers all queries with SERVFAIL, since its data is outdated",
+			"solve the other problems of this node; it then answers again")
+	}
 	if n.Stale {
 		l.addAtNode(codeNodeStale, n, "its data, or that of a zone, is older than stale_limit",
 			"on its host, `sudo eider cluster health` shows why it receives no changes")

@@ -115,7 +115,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 			if leader == n.ID { // the others name it until their timeouts end
 				cause = "it has lost its leadership"
 			}
-			l.addAtNode(codeNoLeader, n, cause+", so it serves old data and refuses changes",
+			l.addAtNode(codeNoLeader, n, cause+", so it gets no new data and refuses changes",
 				"on its host, `sudo eider cluster health` shows which nodes it cannot reach")
 		}
 	}
@@ -147,7 +147,7 @@ func (l *problemList) addQuorum(st ClusterStatus) {
 func quorumProblem(st ClusterStatus, responding, voters int, areOthersRunning bool) Problem {
 	cause := fmt.Sprintf("node %s reaches %d of %d voters and needs %d, so changes are refused",
 		st.Responder, responding, voters, voters/2+1)
-	if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale }) {
+	if !slices.ContainsFunc(st.Nodes, func(n NodeStatus) bool { return n.Stale || n.IsSilent }) {
 		cause += "; queries are still answered"
 	}
 

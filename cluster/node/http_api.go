@@ -50,7 +50,7 @@ func (n *Node) listenDynDNS(s *api.Server) (err error) {
 
 // httpHandlers returns the handlers of http_loc that authenticate clients themselves, by path.
 func (n *Node) httpHandlers(s *api.Server, sources metrics.Sources) map[string]http.Handler {
-	direct := n.metricsGuard().Wrap(metrics.Handler(sources, n.reporter.readiness))
+	direct := n.metricsGuard().Wrap(metrics.Handler(sources, n.reporter.readinessForBalancers))
 	monitoring := s.SplitForwarded(direct, n.publicMonitoring(sources))
 
 	out := map[string]http.Handler{"/metrics": monitoring, "/ready": monitoring}
@@ -64,7 +64,7 @@ func (n *Node) httpHandlers(s *api.Server, sources metrics.Sources) map[string]h
 // The metrics require a token, and /ready shows no details.
 func (n *Node) publicMonitoring(sources metrics.Sources) http.Handler {
 	ready := func() ([]string, error) {
-		if _, err := n.reporter.readiness(); err != nil {
+		if _, err := n.reporter.readinessForBalancers(); err != nil {
 			return nil, errors.New("see `eider cluster health`")
 		}
 		return nil, nil

@@ -29,6 +29,7 @@ func (n *Node) backgroundJobs() []loop {
 		n.backups.keepReserve,
 		n.followClockSteps,
 		n.appliedSurvey.run,
+		n.stale.awaitEarlierCommits,
 		func(ctx context.Context) { tendRuntime(ctx, n.store.ReleaseMemory) },
 		n.ifOnline(n.alerts.Run),
 

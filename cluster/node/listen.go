@@ -45,7 +45,8 @@ func (n *Node) listenInterfaces(context.Context) error {
 		return nil
 	}
 	return n.http.bind(n.names, "http_loc", own.HTTPLoc, func(address string) (*metrics.Listener, error) {
-		return metrics.ListenBeside(address, n.metrics, n.reporter.readiness, n.metricsGuard(), n.httpHandlers(n.api, n.metrics))
+		isReady := n.reporter.readinessForBalancers
+		return metrics.ListenBeside(address, n.metrics, isReady, n.metricsGuard(), n.httpHandlers(n.api, n.metrics))
 	})
 }
 

@@ -271,6 +271,7 @@ func (n *Node) constructDNS() (err error) {
 		raft:         n.raft,
 		store:        n.store,
 		dns:          n.dns,
+		directory:    n.directory,
 		activeConfig: n.activeConfig,
 		log:          n.log,
 		startTime:    time.Now(),

@@ -10,6 +10,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/nameserver/server"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -26,14 +27,18 @@ type stalenessMonitor struct {
 	raft         *deferredRaft
 	store        *store.Store
 	dns          *server.Server
+	directory    *monitor.Directory
 	activeConfig func() *activeConfig
 	log          *slog.Logger
 
 	startTime time.Time
 	exceeded  atomic.Bool // the age of the data exceeds stale_limit, or the EXPIRE field of a zone if that applies
+	refuses   atomic.Bool // the node answers no queries, since the age exceeds stale_limit
 	outdated  atomic.Bool // the node answers no queries, since it knows that others have newer data
 	mu        sync.Mutex  // held during update, which changes of the configuration also call
 	minExpire minExpireCache
+
+	hasEarlierCommits atomic.Bool // see awaitEarlierCommits
 }
 
 func staleOptions(s config.Stale) server.Stale {
@@ -62,12 +67,17 @@ func (m *stalenessMonitor) update() {
 	s := m.activeConfig().node.Stale
 	if c := m.raft.get(); c != nil {
 		c.SetStaleLimit(s.Limit)
-		m.setOutdated(c.WasReplaced() || (c.LacksCommits() && s.Answer != config.StaleAnswer))
+		m.directory.SharePortChecks(c)
+		m.setOutdated(c.WasReplaced() || (c.MaySilence() && s.Answer != config.StaleAnswer))
 	}
 
 	exceedsLimit := s.Limit > 0 && age >= s.Limit
+	m.refuses.Store(exceedsLimit && s.Answer == config.StaleServfail)
 	m.exceeded.Store(exceedsLimit || (s.Expire && m.hasExpiredZone(age)))
 }
+
+// isSilent reports whether the node answers all queries with SERVFAIL, because of the age of its data.
+func (m *stalenessMonitor) isSilent() bool { return m.outdated.Load() || m.refuses.Load() }
 
 func (m *stalenessMonitor) setOutdated(outdated bool) {
 	if m.outdated.Swap(outdated) == outdated {
@@ -79,6 +89,16 @@ func (m *stalenessMonitor) setOutdated(outdated bool) {
 		m.log.Warn("stopped answering from outdated data")
 	} else {
 		m.log.Info("answering queries again")
+	}
+}
+
+// awaitEarlierCommits sets hasEarlierCommits once the node has the changes from before its start, or cannot ask for them.
+func (m *stalenessMonitor) awaitEarlierCommits(ctx context.Context) {
+	select {
+	case <-m.raft.ready:
+		m.raft.get().AwaitEarlierCommits(ctx)
+		m.hasEarlierCommits.Store(true)
+	case <-ctx.Done():
 	}
 }
 

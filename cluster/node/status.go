@@ -11,7 +11,6 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/autorecords/poolcheck"
 	"github.com/eider-dns/eider/cluster/autorecords/reverse"
-	"github.com/eider-dns/eider/cluster/config"
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/monitor/alerts"
@@ -80,6 +79,7 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 
 	st.LastBackup = sr.backups.lastBackup()
 	st.Stale = sr.stale.exceeded.Load()
+	st.IsSilent = sr.stale.isSilent() && !sr.settings.Node.ServesNoDNS()
 	st.ListenerErrors = sr.names.Problems(st.Leader == "") // in a working cluster, loopback is intended
 	st.ConfigDiffers = sr.configWatch.text()
 
@@ -263,6 +263,16 @@ func (sr *statusReporter) writeLatencies() consensus.Latencies {
 	return consensus.Latencies{}
 }
 
+// readinessForBalancers is readiness for /ready. A load balancer has other nodes, so it can also wait until
+// this one has the changes from before its start.
+func (sr *statusReporter) readinessForBalancers() (warnings []string, err error) {
+	warnings, err = sr.readiness()
+	if err == nil && !sr.stale.hasEarlierCommits.Load() {
+		return nil, errors.New("catching up: this node may lack changes from before its start")
+	}
+	return warnings, err
+}
+
 // readiness returns an error if this node should not receive queries: it has not started, has no
 // data, or is known to have outdated data. It ignores the quorum and the state of the disk:
 // otherwise a single cause could take all nodes out of service. A ready node may have warnings.
@@ -277,18 +287,14 @@ func (sr *statusReporter) readiness() (warnings []string, err error) {
 	}
 
 	st := monitor.Shorten(sr.status())
-	stale := sr.activeConfig().node.Stale
-	since := time.Duration(st.Staleness * float64(time.Second))
-	// If st.Stale is only due to the EXPIRE field of a zone, the node still answers for the others.
-	refuses := stale.Answer == config.StaleServfail && stale.Limit > 0 && since >= stale.Limit
-	since = since.Round(time.Second)
+	since := time.Duration(st.Staleness * float64(time.Second)).Round(time.Second)
 
 	switch {
 	case st.LeftBehind > 0, st.IsReplaced:
 		return nil, errors.New(st.Error)
 	case sr.stale.outdated.Load():
-		return nil, errors.New("outdated: this node does not get the changes that other nodes serve; queries return SERVFAIL")
-	case st.Stale && refuses:
+		return nil, errors.New("outdated: this node lacks the data that other nodes serve; queries return SERVFAIL")
+	case sr.stale.refuses.Load(): // the EXPIRE field of a zone does not keep the node from answering for the others
 		return nil, fmt.Errorf("stale: not known to be up to date for %v, which exceeds stale_limit; queries return SERVFAIL", since)
 	case st.Stale:
 		warnings = append(warnings, fmt.Sprintf("stale: not known to be up to date for %v, which exceeds stale_limit", since))

@@ -336,7 +336,7 @@ func (c *loadClient) readBack(e entry, name string, want presence) {
 	}
 
 	// A node that has caught up resumes its answers at the next check of its staleness.
-	if wasWithholding && r.Rcode == dns.RcodeServerFailure {
+	if (wasWithholding || c.home.mayDiverge.Load()) && r.Rcode == dns.RcodeServerFailure {
 		return
 	}
 

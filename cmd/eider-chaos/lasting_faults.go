@@ -203,6 +203,8 @@ func flipMemory(inj *injection) {
 	n := inj.randomNode()
 	inj.mayCause(n, "node_diverged", "file_quarantined")
 	inj.mayCause(nil, "dnssec_invalid")
+	n.mayDiverge.Store(true)
+	defer n.mayDiverge.Store(false)
 
 	right := net.ParseIP(quietAddress)
 	wrong := slices.Clone(right)

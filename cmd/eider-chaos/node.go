@@ -29,6 +29,7 @@ type node struct {
 	controlFile string // control file of an instrumented node; empty otherwise
 	wasFlipped  bool   // a bit has flipped in its memory since it was last wiped
 
+	mayDiverge    atomic.Bool // a fault may have made its data differ, so it may answer SERVFAIL
 	isWithholding atomic.Bool // its last response to the probe was SERVFAIL, since it had long lacked changes
 
 	mu sync.Mutex

@@ -40,7 +40,7 @@ var stoppedProblems = []string{"no_leader", "node_joining", "node_stuck", "repli
 
 // descriptions contains the codes that say what is wrong with a node that has a symptom.
 var descriptions = map[symptom][]string{
-	lacksChange:  append([]string{"node_catching_up", "node_behind", "node_stale"}, stoppedProblems...),
+	lacksChange:  append([]string{"node_catching_up", "node_behind", "node_silent", "node_stale"}, stoppedProblems...),
 	failsChanges: append([]string{"node_catching_up", "forwarding_failed"}, stoppedProblems...),
 	badSignature: {"signatures_expiring", "dnssec_invalid"},
 	wrongRecord:  {"node_diverged"},
@@ -52,7 +52,7 @@ var (
 	// commonProblems can result from any fault.
 	commonProblems = []string{
 		"no_connection", "no_quorum", "no_leader", "node_unreachable", "node_joining", "node_stuck", "node_behind", "node_catching_up",
-		"leader_stuck", "forwarding_failed", "even_voters", "job_failed", "voters_disconnected",
+		"leader_stuck", "forwarding_failed", "even_voters", "job_failed", "voters_disconnected", "node_silent",
 	}
 	// damageProblems can result from damage to the files of a node.
 	damageProblems = []string{"file_quarantined", "replication_stopped", "disk_error"}

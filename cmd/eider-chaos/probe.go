@@ -116,7 +116,7 @@ func (p *probe) queryOnce(i int, before nodeSnapshot) {
 		return
 	}
 
-	isWithheld := r.Rcode == dns.RcodeServerFailure && p.isOutdated()
+	isWithheld := r.Rcode == dns.RcodeServerFailure && (p.isOutdated() || p.n.mayDiverge.Load())
 	p.n.isWithholding.Store(isWithheld)
 	if isWithheld {
 		p.s.count("withheld responses")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/miekg/dns"
 )
@@ -74,6 +75,8 @@ func revertQuorum(inj *injection) {
 	inj.log("stops %v, reverts the disk of %s, and starts it with %v", nodeIDs(holders), reverted.ID, nodeIDs(lagging))
 	for _, n := range holders {
 		inj.mayCause(n, "changes_lost")
+		n.mayDiverge.Store(true)
+		defer n.mayDiverge.Store(false)
 		inj.terminate(n)
 	}
 
@@ -97,7 +100,9 @@ func revertQuorum(inj *injection) {
 		s.observer.awaitReports(inj.ctx)
 		s.observer.declare()
 		for _, n := range holders {
-			if !hasChange(n) {
+			// The node is silent by now, so only its admin socket shows the change.
+			dump, err := n.Fetch("/v1/dump?zone="+healthZone, healTimeout)
+			if err != nil || !strings.Contains(string(dump), acknowledged[0]) {
 				s.fail("%v: node %s has dropped the last copy of an acknowledged change", inj.fault, n.ID)
 			}
 			inj.killAndWipe(n) // as the problem advises

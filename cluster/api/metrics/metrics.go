@@ -143,6 +143,7 @@ var (
 	logLastDesc           = desc("raft_log_last_index", "Index of the newest entry in the log.")
 	stalenessDesc         = desc("staleness_seconds", "Time since the node last had all committed changes; -1 if never.")
 	staleDesc             = desc("stale", "1 while the data of the node or of a zone is older than stale_limit.")
+	silentDesc            = desc("silent", "1 while the node answers all queries with SERVFAIL, since its data is outdated.")
 	zonesDesc             = desc("zones", "Zones served by this node.")
 	incompatibleZonesDesc = desc("zones_unfit",
 		"Zones that secondaries may refuse because of a record, as found by the leader; 0 on other nodes. cluster status names the record.")
@@ -182,7 +183,7 @@ var (
 		workersDesc, updatesDesc, panicsDesc, latencyDesc, tcpOpenDesc, tcpDesc, tlsOpenDesc, tlsDesc, quicOpenDesc, logDroppedDesc,
 		quicDesc, httpsOpenDesc, httpsDesc, leaderDesc, leaderKnownDesc, roleDesc, voterDesc, membersDesc, epochDesc,
 		upgradeDesc, delayedFeaturesDesc, termDesc, commitDesc, divergedDesc, excludedDesc, diskErrorsDesc, configDesc,
-		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, zonesDesc,
+		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, silentDesc, zonesDesc,
 		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
 		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
 		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc, problemsDesc,
@@ -423,6 +424,7 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(logLastDesc, float64(st.LogLast))
 	s.gauge(stalenessDesc, st.Staleness)
 	s.gauge(staleDesc, boolValue(st.Stale))
+	s.gauge(silentDesc, boolValue(st.IsSilent))
 	s.gauge(zonesDesc, float64(st.Zones))
 	s.gauge(deletedDesc, float64(st.DeletedZones))
 	s.gauge(retainedBytesDesc, float64(st.RetainedBytes))

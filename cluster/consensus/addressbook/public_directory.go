@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // Announcement describes where a member answers queries.
@@ -43,6 +44,7 @@ type Directory struct {
 	probeName  string
 	wake       chan struct{}
 	ports      portMonitor
+	isUrgent   atomic.Bool // see SetUrgent
 
 	mu        sync.Mutex
 	announced map[string]Announcement // including that of this node

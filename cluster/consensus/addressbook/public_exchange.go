@@ -19,6 +19,8 @@ const (
 	maxRoundPause = time.Minute
 	// recheckPause is the longest pause while a DNS port has stopped answering.
 	recheckPause = 10 * time.Second
+	// urgentPause is the longest pause while the silence of a node depends on the ports of others.
+	urgentPause = 2 * time.Second
 	// stepTimeout limits each step of a round.
 	stepTimeout = 5 * time.Second
 )
@@ -36,6 +38,9 @@ func (d *Directory) Run(ctx context.Context, own func(context.Context) Announcem
 		}
 		if d.ports.hasFailures() {
 			pause = min(pause, recheckPause)
+		}
+		if d.isUrgent.Load() {
+			pause = min(pause, urgentPause)
 		}
 		select {
 		case <-ctx.Done():
@@ -122,6 +127,9 @@ func (d *Directory) runRound(ctx context.Context, c Cluster) {
 		}
 	}
 	maps.DeleteFunc(responses, func(id string, _ Announcement) bool { return !isWatched(id) })
+	if announced := d.find(leader, Stored{}); leader != d.self && announced.ProbeName != "" {
+		responses[leader] = announced // its heartbeats show that it runs, even if the exchange has failed
+	}
 	d.ports.check(ctx, responses, func(at netip.AddrPort) bool { return users[at] > 1 })
 }
 

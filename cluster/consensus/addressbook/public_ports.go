@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -87,6 +88,16 @@ func (m *portMonitor) failed(checks int) map[string][]string {
 
 // SilentPorts returns the public addresses that have answered this node before and no longer do, by member.
 func (d *Directory) SilentPorts() map[string][]string { return d.ports.failed(silentAfter) }
+
+// FailedPorts returns the IDs of the members with such an address whose last check has failed.
+func (d *Directory) FailedPorts() []string { return slices.Collect(maps.Keys(d.ports.failed(1))) }
+
+// SetUrgent makes Run check the ports every urgentPause, or ends that.
+func (d *Directory) SetUrgent(isUrgent bool) {
+	if wasUrgent := d.isUrgent.Swap(isUrgent); isUrgent && !wasUrgent {
+		d.Refresh()
+	}
+}
 
 // queryPort queries a member for its ProbeName over UDP. It returns errors.ErrUnsupported if the member
 // takes this host for a proxy.

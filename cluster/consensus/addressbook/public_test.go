@@ -178,6 +178,22 @@ func TestOnlyPortsThatHaveAnsweredAreReported(t *testing.T) {
 	})
 }
 
+func TestUrgentChecksFindAFailedPortSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &publicCluster{}
+		c.start(t, 3)
+		watcher := c.nodes["1"]
+		watcher.SetUrgent(true)
+		c.change(func() {}) // lets the pauses grow
+		assert.Empty(t, watcher.FailedPorts())
+
+		c.locked(func() { c.blocked = "0" })
+		time.Sleep(urgentPause + time.Millisecond)
+
+		assert.Equal(t, []string{"0"}, watcher.FailedPorts())
+	})
+}
+
 func TestIdleNonVotersDoNotContactEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := new(publicCluster)

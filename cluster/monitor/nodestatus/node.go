@@ -55,7 +55,8 @@ type NodeStatus struct {
 	Upgrade      *clusterinfo.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
 	// Time since the node last had all committed changes; -1 if never.
 	Staleness        float64 `json:"staleness_seconds"`
-	Stale            bool    `json:"stale"` // longer than stale_limit
+	Stale            bool    `json:"stale"`            // longer than stale_limit
+	IsSilent         bool    `json:"silent,omitempty"` // it answers all queries with SERVFAIL, since its data is outdated or stale
 	QueriesPerSecond float64 `json:"queries_per_second"`
 	Queries          uint64  `json:"queries"` // since start
 	Zones            int     `json:"zones"`

@@ -153,7 +153,7 @@ func TestCopiedDataDirStartsFirst(t *testing.T) {
 	require.NoError(t, err)
 	assert.Regexp(t, "^UNAVAILABLE", got, "change on the original")
 
-	WaitData(t, node, "www.zone.test.", dns.TypeA, "192.0.2.80")
+	waitSilent(t, node)
 	WantLine(t, duplicate, "ADD: more.zone.test A 192.0.2.1", "OK")
 	node.Kill()
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *eidertest.Node) bool { return n == node })

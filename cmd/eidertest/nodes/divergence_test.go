@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -35,6 +37,16 @@ func makeStoreDiverge(t *testing.T, path string) {
 	require.NoError(t, s.Checkpoint(store.LogPosition{}))
 }
 
+// waitSilent waits until a node that has data answers with SERVFAIL, since that data is outdated.
+func waitSilent(t *testing.T, n *eidertest.Node) {
+	t.Helper()
+	testenv.Until(t, "node "+n.ID+" is silent", func() bool {
+		var st monitor.NodeStatus
+		r, err := n.Ask("udp", "www.zone.test.", dns.TypeA)
+		return err == nil && r.Rcode == dns.RcodeServerFailure && n.Get("/v1/status", &st) == nil && st.IsSilent
+	})
+}
+
 // A node whose state diverges reports it in the cluster status, its metrics and its log. Emptying
 // its data directory repairs it.
 func TestDivergedNodeIsReported(t *testing.T) {
@@ -52,7 +64,16 @@ func TestDivergedNodeIsReported(t *testing.T) {
 	WantLine(t, other, "ADD: two.zone.test A 192.0.2.2", "OK")
 	WantLine(t, other, "ADD: three.zone.test A 192.0.2.3", "OK")
 	require.NoError(t, node.Start())
-	WaitData(t, node, "three.zone.test.", dns.TypeA, "192.0.2.3")
+	waitSilent(t, node)
+
+	t.Run("health and a metric report the silence", func(t *testing.T) {
+		WaitOutput(t, "CRITICAL node_silent: node "+node.ID, func() string {
+			out, _ := c.Run("cluster", "health", SocketOption(other))
+			return out
+		})
+		assert.EqualValues(t, 1, MetricValue(t, node, "eider_silent"))
+		assert.Zero(t, MetricValue(t, other, "eider_silent"))
+	})
 
 	t.Run("the status reports it", func(t *testing.T) {
 		warning := "node " + node.ID + " has diverged"

@@ -87,7 +87,8 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	// The first flip is repaired.
 	before := incarnation()
 	flipInMemory(t, n)
-	probe, err := n.Probe(50, "flips.zone.test.", dns.TypeTXT, func(m *dns.Msg) bool { return len(m.Answer) == 1 })
+	answersOrIsSilent := func(m *dns.Msg) bool { return len(m.Answer) == 1 || m.Rcode == dns.RcodeServerFailure }
+	probe, err := n.Probe(50, "flips.zone.test.", dns.TypeTXT, answersOrIsSilent)
 	require.NoError(t, err)
 	added := 0
 
@@ -120,7 +121,7 @@ func TestFlippedBitIsRepairedOnce(t *testing.T) {
 	flipInMemory(t, n)
 	waitHealthReports(t, c, other, "CRITICAL", "node "+n.ID+": its data differs", "it was already repaired")
 	waitComparison(t, n, "the node is stale", func(st monitor.NodeStatus) bool { return st.Staleness > 4 })
-	WaitData(t, n, "flips.zone.test.", dns.TypeTXT, `"`+flippedText+`"`)
+	waitSilent(t, n)
 
 	r, err := n.Ask("tcp", "zone.test.", dns.TypeAXFR)
 	require.NoError(t, err)

@@ -2,12 +2,12 @@ package progress
 
 import "time"
 
-// GapLimit is the time for which the log of a voter may lack commits without progress. It is also the
-// time for which a leader's announcement counts.
+// GapLimit is the time for which the log of a node may lack commits without progress. It is also the
+// time for which a gap outlasts the last announcement, so that the next leader need not wait again.
 const GapLimit = 30 * time.Second
 
-// LogGap decides whether a voter is *outdated*: it knows that other nodes answer from newer data, and
-// it does not get that data. It then stops answering, so that resolvers ask the others.
+// LogGap decides whether a node is *outdated*: it knows that other nodes have newer data, and it does
+// not get that data. silence.go decides whether it then stops answering.
 //
 // A majority has each commit in its log, so outdated voters are a minority. Staleness cannot decide
 // this: it also grows at the last survivor, and at all nodes while they apply a slow entry.
@@ -21,7 +21,7 @@ type LogGap struct {
 	last, received uint64
 }
 
-// Announce records the Target of a leader that has a quorum and answers queries. Call Observe first.
+// Announce records the Target of a leader that has a quorum. Call Observe first.
 func (g *LogGap) Announce(now time.Time, index uint64) {
 	previous := g.announced
 	g.announced = now
@@ -64,5 +64,5 @@ func (g *LogGap) end() {
 	g.isOutdated = false
 }
 
-// IsOutdated reports whether the node must stop answering, as of the last call of Observe.
+// IsOutdated reports whether the node is outdated, as of the last call of Observe.
 func (g *LogGap) IsOutdated() bool { return g.isOutdated }

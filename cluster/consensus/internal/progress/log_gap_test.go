@@ -34,7 +34,7 @@ func TestLogGap(t *testing.T) {
 			{seconds: 20, target: 9, position: stuck},
 			{seconds: 600, position: stuck},
 		}},
-		{rule: "without a leader, it answers again after 30 s", phases: []gapPhase{
+		{rule: "without a leader, the gap ends after 30 s", phases: []gapPhase{
 			outdated,
 			{seconds: 29, position: stuck, isOutdated: true},
 			{seconds: 1, position: stuck},

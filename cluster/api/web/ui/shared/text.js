@@ -1031,7 +1031,8 @@ export const t = {
   /** What follows the subject of a problem, by its code. Others show the first clause of their cause. @type {Record<string, string>} */
   shortCauses: {
     node_unreachable: 'is not responding',
-    node_stale: 'serves outdated data',
+    node_silent: 'answers no queries',
+    node_stale: 'has outdated data',
     pool_down: 'has no healthy address',
     pool_last_group: 'is on its standby',
     pool_unchecked: 'does not fail over, since no node can check an address',
