@@ -2,6 +2,10 @@ package record
 
 import "fmt"
 
+// MaxPointers is the number of compression pointers that a reader follows in one name: one for each label that
+// it can have. Without a limit, a chain of pointers to pointers would make a message slow to read.
+const MaxPointers = MaxName / 2
+
 // AppendExpanded appends the rdata of type t at msg[at:end] with its names decompressed (RFC 1035
 // section 4.1.4, RFC 3597 section 4). It only checks what decompression needs; CanonicalRData
 // checks the rest.
@@ -46,6 +50,7 @@ func AppendExpanded(dst []byte, t Type, msg []byte, at, end int) ([]byte, error)
 func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error) {
 	start := len(dst)
 	limit := at // the next pointer must point before this offset
+	pointers := 0
 
 	// The name ends in msg after its first pointer, or after the root label if it has none. end is 0
 	// until one of them is found.
@@ -77,6 +82,9 @@ func AppendExpandedName(dst, msg []byte, at int) (out []byte, end int, err error
 			}
 			if to >= limit {
 				return dst, 0, fmt.Errorf("%w: compression pointer does not point backwards", ErrName)
+			}
+			if pointers++; pointers > MaxPointers {
+				return dst, 0, fmt.Errorf("%w: more than %d compression pointers", ErrName, MaxPointers)
 			}
 			at = to
 			limit = to

@@ -42,6 +42,20 @@ func TestAppendExpanded(t *testing.T) {
 	}
 }
 
+func TestChainsOfPointersAreLimited(t *testing.T) {
+	msg := []byte("\x01a\x00")
+	last := 0
+	for pointers := 1; pointers <= 128; pointers++ {
+		start := len(msg)
+		msg = append(msg, 0xc0|byte(last>>8), byte(last))
+		last = start
+
+		_, _, err := AppendExpandedName(nil, msg, start)
+
+		require.Equal(t, pointers > 127, err != nil, "%d pointers: %v", pointers, err)
+	}
+}
+
 // The output is a valid name, and no input causes an endless loop.
 func FuzzAppendExpandedName(f *testing.F) {
 	f.Add([]byte("\x01a\x01b\x00\xc0\x02"), 5)

@@ -10,6 +10,8 @@ import (
 	"fmt"
 
 	"github.com/miekg/dns"
+
+	"github.com/eider-dns/eider/store/record"
 )
 
 // Record is a record in a normalized form: names are uncompressed and in lower case.
@@ -161,6 +163,7 @@ func ReadName(p []byte, at int) (wire string, end int, err error) {
 	var b [256]byte
 	n := 0
 	limit := at
+	pointers := 0
 	for {
 		if at >= len(p) {
 			return "", 0, errShort
@@ -177,6 +180,9 @@ func ReadName(p []byte, at int) (wire string, end int, err error) {
 			to := (c&0x3f)<<8 | int(p[at+1])
 			if to >= limit {
 				return "", 0, errors.New("a compression pointer points forwards")
+			}
+			if pointers++; pointers > record.MaxPointers {
+				return "", 0, errors.New("too many compression pointers")
 			}
 			at = to
 			limit = to
