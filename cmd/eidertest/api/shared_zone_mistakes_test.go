@@ -96,7 +96,7 @@ var zoneMistakes = []struct {
 		return z.rollback(history.ChangeEntry{From: serial}, "--force", "--force=replace")
 	}},
 	{"forced rollback, undo", func(z *administeredZone) func() {
-		z.rollback(history.ChangeEntry{From: z.firstSerial}, "--force")()
+		z.rollback(history.ChangeEntry{From: z.firstSerial}, "--force", "--force=replace")()
 		return z.undoer(z.lastChange())
 	}},
 	{"delete, confirm --undo", func(z *administeredZone) func() {
