@@ -45,6 +45,7 @@ func startRecordsNode(t *testing.T, secretFile string) *recordsNode {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	c, err := eidertest.New("", dir, 1, object{
 		"secret_file": secretFile, "limits": object{"tune_threads": false, "workers": 1}, "timeouts": object{"propose": "1m"},
+		"resolvers": []string{"127.0.0.1:9"}, // instead of those of the host
 	})
 	require.NoError(t, err)
 	if _, err := os.Stat(secretFile); err != nil {

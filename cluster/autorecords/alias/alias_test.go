@@ -114,6 +114,10 @@ func TestTargets(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		text := answers[q.Name+" "+dns.TypeToString[q.Qtype]]
+		if text == "referral" {
+			m.RecursionAvailable = false
+			return
+		}
 		if code, bad := dns.StringToRcode[text]; bad {
 			m.Rcode = code
 			return
@@ -186,6 +190,13 @@ func TestTargets(t *testing.T) {
 			answers: []string{"a.test. A=192.0.2.9", missing, "a.test. A=REFUSED", "a.test. AAAA=SERVFAIL", missing},
 			want:    []string{"192.0.2.9", "192.0.2.9", "192.0.2.9", "192.0.2.9", "192.0.2.9"},
 			err:     "no address",
+		},
+		{
+			rule:    "a server that does not recurse keeps the addresses",
+			target:  "a.test.",
+			answers: []string{"a.test. A=192.0.2.9", "a.test. A=referral", "a.test. A=referral"},
+			want:    []string{"192.0.2.9", "192.0.2.9", "192.0.2.9"},
+			err:     "does not recurse",
 		},
 		{
 			rule:    "SERVFAIL keeps the addresses",

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/miekg/dns"
+
 	"github.com/eider-dns/eider/nameserver/resolver"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -128,6 +130,9 @@ func (f *Follower) queryAddresses(ctx context.Context, t *target, externalName r
 
 	for _, kind := range addressTypes {
 		reply, err := servers.Ask(ctx, externalName.String(), uint16(kind))
+		if err == nil && isEvasive(reply) {
+			err = errNoRecursion
+		}
 		if err != nil {
 			replies.err = fmt.Errorf("%v %v: %w", externalName, kind, err)
 			replies.failedTypes = append(replies.failedTypes, kind)
@@ -145,6 +150,15 @@ func (f *Follower) queryAddresses(ctx context.Context, t *target, externalName r
 	replies.addresses, dropped = servers.WithoutHostsFile(replies.addresses)
 	replies.err = cmp.Or(dropped, replies.err)
 	return replies
+}
+
+var errNoRecursion = errors.New("the resolver does not recurse; check the setting resolvers")
+
+// isEvasive reports whether a reply has no answer only because the server neither has the name nor looks it up.
+func isEvasive(reply *dns.Msg) bool {
+	isSOA := func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeSOA }
+	isDenial := reply.Rcode == dns.RcodeNameError || slices.ContainsFunc(reply.Ns, isSOA)
+	return len(reply.Answer) == 0 && !isDenial && !reply.RecursionAvailable && !reply.Authoritative
 }
 
 // typeOf returns the type of the record for an address.

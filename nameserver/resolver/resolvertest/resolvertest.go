@@ -17,6 +17,7 @@ func Serve(tb testing.TB, answer func(q dns.Question, m *dns.Msg)) netip.AddrPor
 	h := dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		m := new(dns.Msg)
 		m.SetReply(q)
+		m.RecursionAvailable = true
 		answer(q.Question[0], m)
 		_ = w.WriteMsg(m)
 	})
