@@ -280,6 +280,7 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 	for c.Dir != "" {
 		hasCaughtUp := b.writer.isOutdated.Load() && b.catchUp(ctx) == nil
 
+		wasServing := b.writer.raft.isServing()
 		b.job.StepIO(0) // findKept and untilNext read the directory
 		b.findKept()
 		wait := b.untilNext(c.Every)
@@ -304,8 +305,15 @@ func (b *backupSchedule) run(ctx context.Context, previous *backupSchedule) {
 			wait = min(wait, pruneRetry)
 		}
 
+		// A node that has lost its data must compare it with its backups before new changes raise its index.
+		var hasData <-chan struct{}
+		if !wasServing && b.lastBackup.Load() != 0 {
+			hasData = b.writer.raft.serving
+		}
+
 		select {
 		case <-time.After(wait):
+		case <-hasData:
 		case <-b.wake:
 		case <-ctx.Done():
 			return

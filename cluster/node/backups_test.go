@@ -12,7 +12,7 @@ import (
 // If the backup directory hangs, a reload can switch to another one. On shutdown the node still
 // waits for the hanging backup, also after a reload disabled the schedule.
 func TestBackupsLeaveADirectoryThatHangs(t *testing.T) {
-	w := &backupWriter{settings: &Settings{Config: config.Default(), Node: config.Node{ID: "0"}}}
+	w := &backupWriter{settings: &Settings{Config: config.Default(), Node: config.Node{ID: "0"}}, raft: newDeferredRaft("0")}
 	hangs := &backupSchedule{writer: w, config: config.Backup{Dir: "hangs"}, stopped: make(chan struct{}), cancel: func() {}}
 	w.schedule.Store(hangs)
 	next := config.Backup{Dir: t.TempDir(), Every: time.Hour, Keep: 1}

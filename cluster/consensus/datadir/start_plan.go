@@ -14,7 +14,7 @@ import (
 // RestoreAdvice ends the messages about a damaged file of the only node of a cluster. A restore needs
 // a node that runs and accepts changes.
 const RestoreAdvice = "to load a backup instead, start the node with a new data directory and the same secret_file, " +
-	"and run `eider restore FILE`"
+	"and run `eider restore FILE`; keep the subdirectory backups of the old one, which has the automatic backups"
 
 // Reasons why the identity or the log is unusable.
 var (
