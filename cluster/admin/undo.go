@@ -117,11 +117,20 @@ func (b *backend) confirmedView(ctx context.Context) (store.Reader, error) {
 }
 
 // PlanUndo returns the undo of a change. The options are not added to its change.
-func (o *undoOps) PlanUndo(view store.Reader, c *history.Change, options operator.ChangeOptions) (history.Plan, error) {
+func (o *undoOps) PlanUndo(ctx context.Context, view store.Reader, c *history.Change, options operator.ChangeOptions,
+) (history.Plan, error) {
 	if _, pending := c.Unconfirmed(view); pending && options.Confirm != 0 {
 		return history.Plan{}, fmt.Errorf("cannot undo change %d with confirmation: it is waiting for confirmation itself", c.Number)
 	}
-	return o.previews.Restorer(view).UndoChange(c)
+
+	plan, err := o.previews.Restorer(view).UndoChange(c)
+	if err != nil || !plan.HasEffect() {
+		return plan, err
+	}
+	if err := requireConsent(ctx, history.HarmsOfUndo(view, c)); err != nil {
+		return history.Plan{}, err
+	}
+	return plan, nil
 }
 
 // PlanRollback returns the rollback of a zone for a caller. The options are not added to its change.
@@ -137,15 +146,20 @@ func PlanRollback(ctx context.Context,
 		return plan, withStatus(http.StatusConflict, err)
 	}
 
-	if operator.Accepts(ctx, operator.Replace) {
-		return plan, nil
-	}
-	if history.IsOfOtherGeneration(r.View, zone, serial) && history.HasOwnClients(r.View, zone.Apex) {
-		harms := []operator.Harm{history.ReplacementHarm(zone.Apex)}
-		operator.HarmsOf(ctx).AddRefused(harms...)
-		return history.Plan{}, withStatus(http.StatusConflict, errors.New(operator.RefusalOf(harms)))
+	if err := requireConsent(ctx, history.HarmsOfRollback(r.View, zone, serial)); err != nil {
+		return history.Plan{}, err
 	}
 	return plan, nil
+}
+
+// requireConsent returns the refusal of the harms that the request does not accept, or nil.
+func requireConsent(ctx context.Context, harms []operator.Harm) error {
+	refused := slices.DeleteFunc(harms, func(harm operator.Harm) bool { return operator.AcceptsHarm(ctx, harm) })
+	if len(refused) == 0 {
+		return nil
+	}
+	operator.HarmsOf(ctx).AddRefused(refused...)
+	return withStatus(http.StatusConflict, errors.New(operator.RefusalOf(refused)))
 }
 
 // ParseChangeNumber parses the number of a change in the history.
@@ -171,7 +185,7 @@ func (o *undoOps) postUndo(r *request) (any, error) {
 			return history.Plan{}, withStatus(http.StatusNotFound, err)
 		}
 		reversed = change.Entries(view)
-		plan, err := o.PlanUndo(view, &change, options)
+		plan, err := o.PlanUndo(r.Context(), view, &change, options)
 		return plan, withStatus(http.StatusConflict, err)
 	})
 	if out.Status == record.OK.String() {

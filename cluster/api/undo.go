@@ -52,7 +52,7 @@ func postUndoChange(c *endpoint.Call) error {
 		return err
 	}
 
-	plan, err := c.Admin.PlanUndo(all, &change, options)
+	plan, err := c.Admin.PlanUndo(c.R.Context(), all, &change, options)
 	mayNameAnyZone := err != nil && !errors.Is(err, history.ErrConflict)
 	if len(visible) < len(change.Parts) && (mayNameAnyZone || changesOtherZones(&plan.Change, visible)) {
 		return endpoint.Errorf(http.StatusForbidden, "cannot undo change %d: it also affects data that %s has no access to; %s",

@@ -317,7 +317,7 @@ func (u *bulkUndo) attempt(change *history.Change, submitted *history.Omissions)
 		return nil, err
 	}
 
-	plan, err := c.Admin.PlanUndo(u.secured.With(all), change, u.options)
+	plan, err := c.Admin.PlanUndo(c.R.Context(), u.secured.With(all), change, u.options)
 	if parts := change.Split(&plan, err); parts != nil {
 		return parts, nil
 	}

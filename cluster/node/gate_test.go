@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -215,8 +216,9 @@ func TestOnlyTheNamedConsentOfAnAdministratorCounts(t *testing.T) {
 		rule       string
 		ctx        context.Context
 		isAccepted bool
+		warns      bool
 	}{
-		{rule: "the hazard", ctx: with(operator.Exposure), isAccepted: true},
+		{rule: "the hazard", ctx: with(operator.Exposure), isAccepted: true, warns: true},
 		{rule: "another hazard", ctx: with(operator.Secondary)},
 		{rule: "a restricted caller", ctx: operator.WithCaller(with(operator.Exposure), operator.Caller{Role: callers.Rules})},
 		{rule: "that secondary", ctx: operator.WithConsentToSecondary(t.Context(), corp, secondary), isAccepted: true},
@@ -239,9 +241,8 @@ func TestOnlyTheNamedConsentOfAnAdministratorCounts(t *testing.T) {
 				return
 			}
 			assert.Equal(t, record.OK, results[0].Status, results[0].Reason)
-			require.Len(t, warnings, 1)
-			assert.Contains(t, warnings[0], "192.0.2.53")
-			assert.Contains(t, f.log.String(), "accepted exposure: "+warnings[0])
+			assert.Regexp(t, `accepted exposure: .*192\.0\.2\.53`, f.log.String())
+			assert.Equal(t, tt.warns, strings.Contains(strings.Join(warnings, "\n"), "192.0.2.53"), "%q", warnings)
 		})
 	}
 }

@@ -200,8 +200,8 @@ func checkRawNames(p *previewTest) {
 	status, err := p.node.Cluster(p.t.Context())
 	require.NoError(p.t, err)
 	unmatchable := status.Nodes[0].Conditions.UnmatchableRules
-	require.Len(p.t, unmatchable, 1)
-	assert.Equal(p.t, 6, unmatchable[0].ID)
+	require.Len(p.t, unmatchable, 2) // the first one names a realm without a keytab
+	assert.Equal(p.t, 6, unmatchable[1].ID)
 }
 
 // checked is the response to a checkedInput.

@@ -5,14 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/consensus"
+	"github.com/eider-dns/eider/cluster/procedures/restore/statediff"
 	"github.com/eider-dns/eider/cluster/zones/history"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
@@ -48,7 +53,7 @@ const (
 type zoneClass struct {
 	relation       relation
 	hasNamesake    bool   // another zone has or last had its name
-	wasLoadedAhead bool   // that zone is the first of its name, and has no account
+	wasLoadedAhead bool   // that zone is the first of its name, and has neither an account nor clients of its own
 	staysPrimary   bool   // it is secondary only in the backup
 	isRolledBack   bool   // it keeps its hosts and the leases of owners
 	deletedAt      uint64 // the log index of the deletion of a deletedZone
@@ -109,6 +114,9 @@ func (insp *inspection) classifyCluster(ctx context.Context) error {
 	return nil
 }
 
+// maxNamedHolders is the number of tokens and users that a refusal names.
+const maxNamedHolders = 10
+
 func (insp *inspection) decideCase(hasLostChanges bool) (decided Case, reason string, err error) {
 	switch {
 	case !insp.isWhole:
@@ -118,6 +126,11 @@ func (insp *inspection) decideCase(hasLostChanges bool) (decided Case, reason st
 	case insp.hasNeverHadZones(insp.currentView):
 		return Rebuild, "this cluster has never had a zone", nil
 
+	case hasLostChanges && !insp.replacesHolders() && len(insp.holdersThatBackupLacks(insp.currentView)) > 0:
+		holders := slices.Sorted(maps.Keys(insp.holdersThatBackupLacks(insp.currentView)))
+		return "", "", fmt.Errorf("nothing was changed: the backup has changes that `cluster recover` has lost, "+
+			"which may have revoked %s; make the cluster like the backup with --exact --with-credentials, "+
+			"or restore single zones with --zone", phrase.ListFirst(holders, maxNamedHolders, ", "))
 	case hasLostChanges && insp.opts.Exact:
 		return Rebuild, "the backup has changes that `cluster recover` has lost, and --exact is set", nil
 	case hasLostChanges:
@@ -236,6 +249,25 @@ func (insp *inspection) classifyZone(current *store.View, zone *savedZone) zoneC
 	class.isRolledBack = !insp.isRebuild()
 	class.ownSettings = insp.ownSettings(now)
 	return class
+}
+
+// findZonesInUse returns the zones, in lower case, for which a token or user has a rule that the backup lacks.
+// Such a zone belongs to somebody, even without an account.
+func (insp *inspection) findZonesInUse(current *store.View) map[record.Name]bool {
+	isSaved := map[string]bool{}
+	for _, rule := range access.RulesIn(insp.view) {
+		isSaved[statediff.RuleText(rule)] = true
+	}
+
+	inUse := map[record.Name]bool{}
+	for _, rule := range access.RulesIn(current) {
+		if namesStoredAccount(&rule) && !isSaved[statediff.RuleText(rule)] {
+			for _, apex := range rule.Apexes() {
+				inUse[apex.Lower()] = true
+			}
+		}
+	}
+	return inUse
 }
 
 // classifyAbsent is classifyZone for a name without a zone.

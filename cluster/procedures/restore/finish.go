@@ -107,7 +107,7 @@ func (cs *clusterSteps) planLockouts(current *store.View) (all settinglist.Resto
 	for _, kind := range cs.savedLists(settinglist.AtEnd) {
 		add(kind.PlanRestore(current, cs.view, false))
 	}
-	if cs.opts.Exact && cs.opts.WithCredentials {
+	if cs.replacesHolders() {
 		add(settinglist.KindOf(record.SettingUser).PlanReplacement(current, cs.view))
 		add(settinglist.KindOf(record.SettingToken).PlanReplacement(current, cs.view))
 	}

@@ -111,6 +111,57 @@ func (insp *inspection) keepDSOfPlaceholders(zone *savedZone, newer iter.Seq[rec
 	}
 }
 
+// inspectChildZones finds the zones of the cluster that do not get back the keys to which a saved DS RRset
+// refers. That RRset would make them bogus, so their parent zone keeps its present one, or has none.
+func (insp *inspection) inspectChildZones(current *store.View) {
+	restored := map[record.Name]*savedZone{}
+	for _, zone := range insp.zones {
+		if !zone.isCopy() {
+			restored[zone.Apex.Lower()] = zone
+		}
+	}
+
+	for child := range current.Zones() {
+		apex := child.Apex.Lower()
+		above, _ := insp.view.ZoneOf(apex.Parent())
+		parent := restored[above.Apex.Lower()]
+		if parent == nil || draft.IsPlaceholder(current, child) || insp.replacesKeys(restored[apex]) {
+			continue
+		}
+
+		savedDS := draft.RRsetIn(insp.view, parent.ID, apex, record.TypeDS).Data
+		if !hasKeyFor(insp.view, apex, savedDS) || hasKeyFor(current, apex, savedDS) {
+			continue
+		}
+
+		var ds [][]byte
+		if existing, ok := current.FindZone(parent.Apex); ok {
+			for _, data := range draft.RRsetIn(current, existing.ID, apex, record.TypeDS).Data {
+				ds = append(ds, slices.Clone(data)) // current is closed before the load
+			}
+		}
+		if parent.newerDS == nil {
+			parent.newerDS = map[record.Name][][]byte{}
+		}
+		parent.newerDS[apex] = ds
+	}
+}
+
+// replacesKeys reports whether the backup decides which keys an existing zone has. zone is nil if it is not restored.
+func (insp *inspection) replacesKeys(zone *savedZone) bool {
+	return zone != nil && !insp.keepsContent(zone) && zone.plan.signing != keepsOwnKeys && zone.plan.signing != staysUnsigned
+}
+
+// hasKeyFor reports whether a state has a zone with a key to which any of the DS rdata refers.
+func hasKeyFor(view *store.View, apex record.Name, ds [][]byte) bool {
+	zone, exists := view.FindZone(apex)
+	if !exists {
+		return false
+	}
+	keys := draft.RRsetIn(view, zone.ID, apex, record.TypeDNSKEY).Data
+	return slices.ContainsFunc(ds, func(data []byte) bool { return record.IsDSOf(apex, data, keys...) })
+}
+
 // mergePolicies returns the value of record.ZoneDNSSEC for a zone that keeps keys with the policy newer:
 // the saved options, with the signers that it has now. Signing never ends because of the backup.
 func mergePolicies(saved, newer []byte) []byte {

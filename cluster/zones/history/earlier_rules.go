@@ -16,7 +16,7 @@ func RulesAtDeletion(view *store.View, apex record.Name) map[record.Setting][]by
 
 // OverwrittenRules returns the values that the slots of access rules had before a log index, for the slots
 // that were written since. A slot that was free has an empty value.
-func OverwrittenRules(view *store.View, index uint64) map[record.Setting][]byte {
+func OverwrittenRules(view eventView, index uint64) map[record.Setting][]byte {
 	values := map[record.Setting][]byte{}
 	for e := range view.Events() { // newest first, so the oldest value remains
 		if e.Index < index {

@@ -54,15 +54,7 @@ func IsOfOtherGeneration(view store.Reader, zone record.Zone, serial uint32) boo
 		return false
 	}
 
-	var replacedAt, deletedAt uint64 // the log indexes at which the version, and then its zone, have ended
-	for d := range view.History(zone.Apex) {
-		if d.From == serial && (d.To != serial || d.Deleted) {
-			replacedAt = d.Index
-		}
-		if d.Deleted && replacedAt != 0 && deletedAt == 0 {
-			deletedAt = d.Index
-		}
-	}
+	replacedAt, deletedAt := endOfVersion(view, zone.Apex, serial)
 	if wasHandedOverSince(view, zone.Apex, replacedAt) {
 		return true
 	}
@@ -78,6 +70,59 @@ func IsOfOtherGeneration(view store.Reader, zone record.Zone, serial uint32) boo
 		endedWithIt := version.Deleted && (version.Index == deletedAt || version.Serial == serial)
 		return endedWithIt && bytes.Equal(version.Setting(record.ZoneGeneration), generation)
 	})
+}
+
+// endOfVersion returns the log indexes at which a version of a zone, and then that zone, have ended, or 0.
+func endOfVersion(view store.Reader, apex record.Name, serial uint32) (replacedAt, deletedAt uint64) {
+	for d := range view.History(apex) {
+		if d.From == serial && (d.To != serial || d.Deleted) {
+			replacedAt = d.Index
+		}
+		if d.Deleted && replacedAt != 0 && deletedAt == 0 {
+			deletedAt = d.Index
+		}
+	}
+	return replacedAt, deletedAt
+}
+
+// HarmsOfRollback returns the harms of giving a zone the records of an earlier serial.
+func HarmsOfRollback(view store.Reader, zone record.Zone, serial uint32) (harms []operator.Harm) {
+	if IsOfOtherGeneration(view, zone, serial) && HasOwnClients(view, zone.Apex) {
+		harms = append(harms, ReplacementHarm(zone.Apex))
+	}
+
+	events, hasEvents := view.(eventView)
+	replacedAt, _ := endOfVersion(view, zone.Apex, serial)
+	if !hasEvents || replacedAt == 0 || serial == zone.Serial {
+		return harms
+	}
+
+	if access.WasOpened(view, zone.Apex, OverwrittenRules(events, replacedAt)) {
+		harms = append(harms, operator.Harm{
+			Hazard: operator.Exposure, Zones: []record.Name{zone.Apex.Lower()},
+			Effect: "all clients get records that were private in",
+			Remedy: "first restrict its queries again with `eider acl add --allow query`",
+		})
+	}
+	return harms
+}
+
+// HarmsOfUndo returns the harms of undoing a change, which may have been made to another generation of its zones.
+func HarmsOfUndo(view store.Reader, c *Change) (harms []operator.Harm) {
+	for _, part := range c.Parts {
+		zone, exists := view.FindZone(part.Zone)
+		isFirstGeneration := view.ZoneSetting(part.Zone, record.ZoneGeneration) == nil // spares most undos the search of the history
+		if !exists || isFirstGeneration {
+			continue
+		}
+
+		// The undo of a deletion brings the zone with its own generation, which the node judges.
+		diff, ok := part.Diff()
+		if ok && !diff.Deleted && IsOfOtherGeneration(view, zone, diff.To) && HasOwnClients(view, zone.Apex) {
+			harms = append(harms, ReplacementHarm(zone.Apex))
+		}
+	}
+	return harms
 }
 
 // wasHandedOverSince reports whether a zone has passed to another account at or after a log index.

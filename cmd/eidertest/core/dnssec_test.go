@@ -54,7 +54,7 @@ func TestZoneStaysSigned(t *testing.T) {
 
 	Run(t, c, "zone", "delete", "--force", "example.org")
 	Run(t, c, "zone", "create", "example.org")
-	Run(t, c, "zone", "rollback", "example.org", fmt.Sprint(serial))
+	Run(t, c, "zone", "rollback", "--force=replace", "example.org", fmt.Sprint(serial))
 	out = Run(t, c, "zone", "dump", "example.org")
 	assert.Contains(t, out, "a.example.org.", "recreated without DNSSEC and rolled back")
 	assert.NotContains(t, out, "RRSIG")
