@@ -72,10 +72,10 @@ var contents = []content{
 		name:       "unresolved ALIAS replaces address",
 		existing:   "moved.ZONE 60 A 192.0.2.41",
 		isReplaced: true,
-		records:    []string{"moved.ZONE 60 ALIAS unresolved.example.net"},
+		records:    []string{"moved.ZONE 60 ALIAS unresolved.example.net."},
 		expectation: expectation{
 			warning: "are replaced by those of",
-			state:   []string{"moved.ZONE 60 ALIAS unresolved.example.net", "moved.ZONE 60 A 192.0.2.41 generated"},
+			state:   []string{"moved.ZONE 60 ALIAS unresolved.example.net.", "moved.ZONE 60 A 192.0.2.41 generated"},
 		},
 	},
 
