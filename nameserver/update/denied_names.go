@@ -32,8 +32,9 @@ func (req *request) checkProtectedName(op *record.Op) error {
 }
 
 // markDeniedOps is narrowOps for a limited key. It lists the ops that are not allowed in req.message.denied.
-// It returns the reason for a refusal only if all names are outside the rules: nothing would be gained by
-// hiding that from a client with the wrong key or configuration.
+// It returns the reason for a refusal if all names are outside the rules: nothing would be gained by hiding
+// that from a client with the wrong key or configuration. One such name suffices unless the client sees the
+// outcome in its transfers. Otherwise, an ACME client would wait for a record that was never written.
 func (req *request) markDeniedOps() error {
 	view := req.server.options.NameView()
 	defer view.Close()
@@ -44,6 +45,9 @@ func (req *request) markDeniedOps() error {
 	isOutsideRules := map[record.Name]bool{}
 	for _, op := range requested {
 		reason := req.addNarrowed(view, zone.ID, op)
+		if reason != nil && !req.transfersOwnRecords() {
+			return reason
+		}
 		if reason != nil {
 			isOutsideRules[op.Name.Lower()] = true
 			req.message.ops = append(req.message.ops, op)

@@ -24,11 +24,12 @@ func TestLimitedKeySkipsTheNamesThatItMayNotWrite(t *testing.T) {
 		conflict      string // the name that is reported
 	}{
 		{name: "a protected name", updates: wpad + "|" + shop, changes: added, conflict: "wpad.apps"},
-		{name: "a name outside the rule", updates: shop + "|new.~ 60 IN A 10.0.0.2", changes: added, conflict: "new"},
-		{name: "the removal of such a name", updates: "www.~ 0 ANY ANY|" + shop, changes: added, conflict: "www"},
+		{name: "a name outside the rule", updates: shop + "|new.~ 60 IN A 10.0.0.2", transfers: true, changes: added, conflict: "new"},
+		{name: "the same without transfers", updates: shop + "|new.~ 60 IN A 10.0.0.2", code: dns.RcodeRefused},
+		{name: "the removal of such a name", updates: "www.~ 0 ANY ANY|" + shop, transfers: true, changes: added, conflict: "www"},
 		{
 			name: "another type skips its whole name", updates: "b.apps.~ 60 IN A 10.0.0.2|b.apps.~ 60 IN TXT x|" + shop,
-			changes: added, conflict: "b.apps",
+			transfers: true, changes: added, conflict: "b.apps",
 		},
 		{
 			name: "a narrowed removal before it", updates: "old.apps.~ 0 ANY ANY|" + wpad + "|" + shop,
