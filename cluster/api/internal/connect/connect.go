@@ -165,7 +165,11 @@ func (a *attempt) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	hasKey := a.kind == kindKey && (existing > 0 || a.isRepair(view))
+	isRepair, err := a.isRepair(view)
+	if err != nil {
+		return err
+	}
+	hasKey := a.kind == kindKey && (existing > 0 || isRepair)
 	a.existed = hasKey || a.isKnownUser
 	a.adopts = a.kind == kindKey && !hasKey && access.HasKey(view, a.key)
 

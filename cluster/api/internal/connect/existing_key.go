@@ -27,7 +27,7 @@ func (a *attempt) checkAdoption(view store.Reader) error {
 	if err != nil {
 		return err
 	}
-	if c := connectionOf(view, a.key); use == "" && c != nil {
+	if c := connectionOf(view, a.key); use == "" && c != nil && !a.isConnectedTo(a.rules[0].Zone) {
 		use = "a connected secondary of " + c.Zone.String()
 	}
 

@@ -48,15 +48,19 @@ func (a *attempt) isConnectedTo(apex record.Name) bool {
 }
 
 // isRepair reports whether the key of the request exists and is that of this secondary, judging not by its
-// rules, but by the stored connection, the NOTIFY target or the default name.
-func (a *attempt) isRepair(view store.Reader) bool {
+// rules, but by the stored connection, the NOTIFY target or the default name. A key that nothing names any
+// longer may be that of a deleted zone, so it is adopted instead.
+func (a *attempt) isRepair(view store.Reader) (bool, error) {
 	if a.Purpose != forSecondary || !access.HasKey(view, a.key) {
-		return false
+		return false, nil
+	}
+	if use, err := a.sandbox.KeyUse(a.key); use == "" || err != nil {
+		return false, err
 	}
 
 	apex := a.rules[0].Zone
 	isTarget := slices.Contains(notify.Configured(view, apex).Targets, notify.Target{Addr: a.secondary, Key: a.key})
-	return a.isConnectedTo(apex) || isTarget || a.credential == a.defaultCredential()
+	return a.isConnectedTo(apex) || isTarget || a.credential == a.defaultCredential(), nil
 }
 
 // storeConnection records the secondary, after all its parts exist.
