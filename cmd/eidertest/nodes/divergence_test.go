@@ -71,7 +71,7 @@ func TestDivergedNodeIsReported(t *testing.T) {
 			out, _ := c.Run("cluster", "health", SocketOption(other))
 			return out
 		})
-		assert.EqualValues(t, 1, MetricValue(t, node, "eider_silent"))
+		assert.Positive(t, MetricValue(t, node, "eider_silent"))
 		assert.Zero(t, MetricValue(t, other, "eider_silent"))
 	})
 

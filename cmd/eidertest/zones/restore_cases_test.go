@@ -18,7 +18,8 @@ import (
 func saveLostCluster(t *testing.T) string {
 	lost := StartCluster(t, 1, nil)
 	RunLines(t, lost, "zone set zone.test serial=unixtime", "token add ci --role rules",
-		"acl add --zone zone.test --token ci --allow update", "acl add --zone zone.test --prefix 192.0.2.1 --allow transfer", "backup saved")
+		"acl add --zone zone.test --token ci --allow update", "acl add --zone zone.test --prefix 192.0.2.1 --allow transfer",
+		"backup saved")
 	return filepath.Join(lost.Dir, "saved")
 }
 

@@ -198,9 +198,10 @@ func (h *randomHistory) step() {
 	number := h.random.IntN(3)
 	address := 1 + h.random.IntN(200)
 	if !h.exists[zone] {
-		if number == 0 {
+		switch number {
+		case 0:
 			h.createZone(zone)
-		} else if number == 1 {
+		case 1:
 			h.exists[zone] = h.try("zone undelete %s", zone)
 		}
 		return

@@ -52,7 +52,9 @@ func TestChangeOfUnsignedZoneIsPassedOnWithoutAllocation(t *testing.T) {
 	allocations := testing.AllocsPerRun(100, func() {
 		finder := zoneFinder{view: view, noPolicies: true}
 		finder.addChange(&change)
-		assert.True(t, finder.apexes == nil)
+		if finder.apexes != nil { // an assertion would allocate
+			t.Error("the change concerns a zone to validate")
+		}
 	})
 
 	assert.Zero(t, allocations)

@@ -127,7 +127,8 @@ func (h *host) prepareFounding(f *nodefiles.Files, source *takeover) error {
 		secret = source.secretFile
 	case hasData(dataDir):
 		return fmt.Errorf("%s has the data of a node; take a single node over with --from, "+
-			"restore the files of a member with `eider cluster invite`, or move the directory away (keep its subdirectory backups)", dataDir)
+			"restore the files of a member with `eider cluster invite`, or move the directory away (keep its subdirectory backups)",
+			dataDir)
 	default:
 		if err := h.checkOwner(f); err != nil {
 			return err

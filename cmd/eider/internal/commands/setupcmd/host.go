@@ -127,7 +127,8 @@ func (h *host) checkOwner(f *nodefiles.Files) error {
 	switch identity, err := readIdentity(dataDir); {
 	case err != nil: // the node repairs a damaged one
 	case identity.Removed:
-		return fmt.Errorf("%s has the data of a removed node; move it away (keep its subdirectory backups), and repeat the command", dataDir)
+		return fmt.Errorf("%s has the data of a removed node; move it away (keep its subdirectory backups), and repeat the command",
+			dataDir)
 	case identity.ID != f.Node.ID || identity.Name != f.Config.Cluster:
 		return fmt.Errorf("%s has the data of node %s of cluster %q, but the command is for node %s of cluster %q; "+
 			"run it on the right host, or stop that node and move the directory away (keep its subdirectory backups)",
