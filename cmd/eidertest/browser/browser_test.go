@@ -216,7 +216,9 @@ func eval[T any](p *browserPage, js string) T {
 func (p *browserPage) wait(js string) {
 	p.Helper()
 	condition := "(() => { try { return Boolean(" + js + "); } catch (e) { if (e instanceof TypeError) return false; throw e; } })()"
-	_, err := chromedp.Run(p.ctx, chromedp.Poll[bool](condition, chromedp.WithPollingTimeout(eidertest.Patience)))
+	ctx, cancel := context.WithTimeout(p.ctx, 2*eidertest.Patience) // the timeout of the poll needs a page that still runs
+	defer cancel()
+	_, err := chromedp.Run(ctx, chromedp.Poll[bool](condition, chromedp.WithPollingTimeout(eidertest.Patience)))
 	if err != nil {
 		err = fmt.Errorf("%s: %w", js, err)
 	}

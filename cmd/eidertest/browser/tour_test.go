@@ -563,8 +563,7 @@ func TestLongTour(t *testing.T) {
 			p.wait(`(() => { const e = [...document.querySelectorAll('main .tools button')].find((e) => e.textContent === 'Remove'); ` +
 				`e?.click(); return e; })()`)
 		}, want: "Countries and continents of views will have no effect"},
-		{name: "remove", hash: "#/views", action: click("Remove view office"), want: "A view with records cannot be removed"},
-		{name: "remove-refused", action: click("Remove"), want: "Not committed."},
+		{name: "remove", hash: "#/views", action: click("Remove view office"), want: "View office still has records"},
 		{name: "records", hash: "#/views", action: click("for 2 names"), want: "3 in 1 zone"},
 	})
 
