@@ -193,13 +193,15 @@ func suggestedCommands(messages any) any {
 }
 
 // stripTimeDependent removes output that changes over time. A signed zone is re-signed with new
-// serials and eventually publishes CDS records. The health checks of checked.test eventually fail.
+// serials and eventually publishes CDS records. Its signatures may have expired until then.
+// The health checks of checked.test eventually fail.
 func stripTimeDependent(text string) string {
 	return timeDependentLines.ReplaceAllString(text, "")
 }
 
 var timeDependentLines = regexp.MustCompile(
-	`(?m)^; (zone signed\.test\.|not before|do not publish before).*\n|^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|` +
+	`(?m)^; (zone signed\.test\.|not before|do not publish before|do not publish: signatures have expired).*\n|` +
+		`^signed\.test\.\s.*\sIN\s(SOA|CDS|CDNSKEY)\s.*\n|` +
 		`^\S*signed\.test\.\s.*\sIN\s(RRSIG|NSEC)\s.*\n|^\{"zone":"(signed|checked)\.test\.".*\n`,
 )
 
