@@ -103,13 +103,13 @@ func TestLongViews(t *testing.T) {
 		eval[any](p, `{
 			const realFetch = window.fetch;
 			window.fetch = async (path, init) => {
-				if (path !== '/eider/v1/views') return realFetch(path, init);
+				if (!path.startsWith('/eider/v1/views')) return realFetch(path, init);
 				if (init.method === 'GET')
 					return Response.json((await (await realFetch(path, init)).json()).map((v) => ({ ...v, newer: [v.name] })));
 				const { newer, ...view } = JSON.parse(init.body);
 				delete view.expect.newer;
 				window.sent = newer;
-				window.fetch = realFetch;
+				if (!path.includes('dry_run')) window.fetch = realFetch;
 				return realFetch(path, { ...init, body: JSON.stringify(view) });
 			};
 		} null`)

@@ -40,7 +40,7 @@ func TestLongWideningNeedsADecision(t *testing.T) {
 	run("record", "add", "nas.zone.test@office", "A", "10.0.0.5")
 	p.step("a view that keeps its clients out of another one", "#/views", func() {
 		p.click("Remove view guests")
-		p.waitForText("the view office has in other.test., zone.test.")
+		p.waitForText("the view office has in zone.test., other.test.")
 		p.screenshot("widening-view")
 		assert.Contains(p.T, run("view", "list"), "guests")
 
