@@ -273,8 +273,6 @@ func TestLongViews(t *testing.T) {
 
 	p.then("a view in use cannot be removed", func() {
 		p.click("Remove view office")
-		p.waitForText("A view with records cannot be removed")
-		p.click("Remove")
 		p.waitForText("View office still has records")
 		p.click("Cancel")
 	})
