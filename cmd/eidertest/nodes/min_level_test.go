@@ -48,7 +48,7 @@ func TestLongUpgradedFollowerEndsTheUnfinishedUpgradeOfItsLeader(t *testing.T) {
 }
 
 func TestDeadMemberOfAnOldClusterStopsOnlyChanges(t *testing.T) {
-	t.Parallel()
+	// It is not parallel: its nodes call the ports in the archives, where another test may run a recovered cluster.
 	start := func(t *testing.T, c *eidertest.Cluster) { require.NoError(t, c.Nodes[2].Start()) }
 	remove := func(t *testing.T, c *eidertest.Cluster) {
 		RunEider(t, c, "cluster", "remove", "--yes", SocketOption(c.Nodes[0]), "2")
