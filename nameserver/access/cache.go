@@ -133,7 +133,7 @@ func decodeEffectiveRule(slot int, value []byte) *Rule {
 	return &r
 }
 
-// RuleAt returns the rule in a setting. It returns nil for a free slot, and for a setting that is no rule.
+// RuleAt returns the rule in a setting. It returns nil for a free slot, and for any other kind of setting.
 func RuleAt(view Reader, id record.Setting) *Rule {
 	if !record.IsRuleSetting(id) || view.Setting(id) == nil {
 		return nil

@@ -22,7 +22,7 @@ type LiftedLimit struct {
 	Zone           record.Name
 }
 
-// LiftedLimits returns the effects of removing or replacing some rules of before. Dormant grants count,
+// LiftedLimits returns the effects of removing or replacing some earlier rules. Dormant grants count,
 // since their zones can return. A replacement that itself grants more is a grant, and the client of a
 // missing key has no access left.
 func LiftedLimits(before, after Reader, rules []*Rule) (lifted []LiftedLimit) {

@@ -83,7 +83,7 @@ func (s *Server) KeyOutcomes(rules []*access.Rule) []access.KeyOutcome {
 	return slices.Concat(refusedKeys[:min(len(refusedKeys), maxRefusedKeys)], acceptedKeys[:min(len(acceptedKeys), maxAcceptedKeys)])
 }
 
-// recordAcceptance records that the message was not refused. A failed prerequisite is no refusal.
+// recordAcceptance records that the message was not refused. A failed prerequisite does not count as a refusal.
 func (req *request) recordAcceptance() {
 	if req.client.Key != "" {
 		req.server.outcomes.accept(req.client.Key, req.server.options.Now())

@@ -80,7 +80,7 @@ func (z Zone) At(name record.Name, records Records) (found Records) {
 	return found
 }
 
-// markedViews returns the views in which a name has a marker, and is covered. "" stands for the records outside all views.
+// markedViews returns the views in which a name has a marker, and is covered. "" means the records outside all views.
 func (z Zone) markedViews(name record.Name, records Records) (views []string) {
 	for _, r := range records {
 		if !IsMarker(r) {

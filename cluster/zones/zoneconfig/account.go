@@ -25,7 +25,7 @@ func AccountIn(value []byte) string {
 }
 
 // IsHandover reports whether a zone passes from one account to another. The first account of a zone, and
-// the removal of its account, hand it to nobody.
+// the removal of its account, are not handovers.
 func IsHandover(before, after string) bool { return before != "" && after != "" && before != after }
 
 // HandoverOps returns the op that gives a zone a new generation if it passes to another account, so that a

@@ -89,7 +89,7 @@ func Connections(state ConnectionState, rules []*access.Rule) []Connection {
 	return list
 }
 
-// StoredConnections returns the stored list of connected secondaries as it is, without a look at their parts.
+// StoredConnections returns the stored list of connected secondaries as it is, without checking their parts.
 func StoredConnections(state access.Reader) (list []Connection) {
 	for _, stored := range connectionList.All(state) {
 		key, keyErr := record.ParseName(stored.Name)
