@@ -68,7 +68,13 @@ func checkedInputs() []checkedInput {
 		{"key add schlüssel", `POST keys {"name":"schlüssel","algorithm":"hmac-sha256"}`, false, "", `schl\195\188ssel.`},
 		{"key remove schlüssel", "DELETE keys/schlüssel", false, "", ""},
 
-		rule("bücher.example", "query", "--prefix 10.1.2.3/8,::1", `"prefixes":["10.1.2.3/8","::1"]`, "no longer query xn--", "10.0.0.0/8"),
+		{
+			"acl add --zone bücher.example --allow query --prefix 203.0.113.0/2",
+			`POST rules {"zone":"bücher.example","allow":["query"],"prefixes":["203.0.113.0/2"]}`, true, "the network 192.0.0.0/2", "",
+		},
+		{"view set v 203.0.113.0/2", `POST views {"name":"v","prefixes":["203.0.113.0/2"]}`, true, "the network 192.0.0.0/2", ""},
+		{"view set v key=k@10.7.0.0/1", `POST views {"name":"v","keys":["k@10.7.0.0/1"]}`, true, "the network 0.0.0.0/1", ""},
+		rule("bücher.example", "query", "--prefix 10.0.0.0/8,::1", `"prefixes":["10.0.0.0/8","::1"]`, "no longer query xn--", "10.0.0.0/8"),
 		{"acl remove 3", "DELETE rules/3", true, "all clients can query xn--", ""},
 		{"acl remove 3 --force", "DELETE rules/3?force=1", false, "all clients can query xn--", ""},
 		rule("bücher.example", "update", "--key k --name subtree:büro.bücher.example --type EUI48",

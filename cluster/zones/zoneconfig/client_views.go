@@ -33,6 +33,9 @@ func ClientViews(view store.Reader) []record.ClientView { return viewList.Sorted
 // SetClientView returns the change that creates or replaces a client view. The change is refused if
 // any client view has changed since the view of the data (record.Edit).
 func SetClientView(view store.Reader, v record.ClientView) (record.Change, error) {
+	if err := CheckTypedView(&v); err != nil {
+		return record.Change{}, err
+	}
 	if err := normalizeLocations(view, &v); err != nil {
 		return record.Change{}, err
 	}

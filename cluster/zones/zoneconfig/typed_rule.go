@@ -10,7 +10,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// ParseRulePrefix parses a prefix of an access rule, or an address as a prefix of full length.
+// ParseRulePrefix parses a prefix of an access rule, or an address as a prefix of full length. It
+// refuses a prefix with bits beyond its length.
 func ParseRulePrefix(text string) (netip.Prefix, error) {
 	if a, err := netip.ParseAddr(text); err == nil {
 		a = a.Unmap().WithZone("")
@@ -20,10 +21,7 @@ func ParseRulePrefix(text string) (netip.Prefix, error) {
 	if err != nil {
 		return p, fmt.Errorf("invalid prefix %q; for example 192.0.2.0/24, 2001:db8::/32 or an address", text)
 	}
-	if p.Addr().Is4In6() { // masking would hide a length that access.Editor.AddRule refuses
-		return p, nil
-	}
-	return p.Masked(), nil
+	return p, checkTypedPrefix(p)
 }
 
 // ParseRuleOwner is like access.ParseOwner, but converts internationalized names.

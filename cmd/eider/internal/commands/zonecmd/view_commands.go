@@ -88,6 +88,10 @@ func parseView(c *cli.Context) (v record.ClientView, err error) {
 			return v, cmdline.Errorf(c, "%w", err)
 		}
 	}
+
+	if err := zoneconfig.CheckTypedView(&v); err != nil {
+		return v, cmdline.Errorf(c, "%w", err)
+	}
 	return v, nil
 }
 

@@ -1,0 +1,43 @@
+package zoneconfig
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// checkTypedPrefix refuses a prefix with bits beyond its length. Its length may lack a digit, as in
+// 203.0.113.0/2, and would then admit far more clients than the user means.
+func checkTypedPrefix(p netip.Prefix) error {
+	// An IPv4-mapped prefix is invalid for another reason, which the checks of rules and views name.
+	if !p.IsValid() || p.Addr().Is4In6() || p == p.Masked() {
+		return nil
+	}
+	return fmt.Errorf("%v has bits beyond its length, and would be the network %v; check the length, or enter that network",
+		p, p.Masked())
+}
+
+// CheckTypedView refuses a view in which a prefix, also that of a key, has bits beyond its length.
+func CheckTypedView(v *record.ClientView) error {
+	for _, p := range v.Prefixes {
+		if err := checkTypedPrefix(p); err != nil {
+			return operator.InField("prefixes", err)
+		}
+	}
+
+	for _, text := range v.Keys {
+		key, err := record.ParseViewKey(text)
+		if err != nil || !key.From.IsValid() { // normalizeKeys reports the error
+			continue
+		}
+
+		typed, _ := netip.ParsePrefix(text[strings.LastIndexByte(text, '@')+1:]) // key.From is masked
+		if err := checkTypedPrefix(typed); err != nil {
+			return operator.InField("keys", err)
+		}
+	}
+	return nil
+}
