@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os/exec"
 	"runtime"
 	"slices"
@@ -248,9 +247,7 @@ func (im *Importer) readZone(ctx context.Context, task *task) {
 // there is none, it reads the one that the configuration suggests.
 func (im *Importer) chooseContent(ctx context.Context, task *task) {
 	task.Content = readContent(ctx, task.zone, im.Lenient)
-	if errors.Is(task.err, fs.ErrNotExist) {
-		task.err = fmt.Errorf("%w; %s", task.err, plan.RootAdvice)
-	}
+	task.err = im.Plan.Files.Explain(task.err)
 
 	if task.served == nil || task.matches(task.served) {
 		return

@@ -203,7 +203,7 @@ func (im *Importer) chooseKeys(task *task) error {
 		err = errors.New("no keys found")
 	}
 	if err != nil {
-		return fmt.Errorf("cannot read the DNSSEC keys of the zone: %w; %s", err, withoutKeys)
+		return fmt.Errorf("cannot read the DNSSEC keys of the zone: %w; %s", im.Plan.Files.Explain(err), withoutKeys)
 	}
 	if err := task.checkKeys(keys, use); err != nil {
 		return err

@@ -135,15 +135,18 @@ type zoneData struct {
 
 // loadZoneData parses a zone from the same source as readContent.
 func loadZoneData(ctx context.Context, z *plan.Zone, lenient bool) (*zoneData, error) {
+	var fileErr error
 	if z.File != "" {
 		zd, err := parseZoneData(z, z.File, nil, lenient)
 		if err == nil || z.Text == nil {
 			return zd, err
 		}
+		fileErr = err // the old server's tools may still be able to read the file
 	}
+
 	b, err := z.Text(ctx)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(fileErr, err)
 	}
 	return parseZoneData(z, z.Source(), b, lenient)
 }

@@ -58,14 +58,13 @@ func TestImportBINDZoneFiles(t *testing.T) {
 	WriteFile(t, dir+"/told", oldZone(6))
 	WriteFile(t, dir+"/broken", oldZone(9)+"oops 60 A 192.0.2.300\n")
 
-	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`options { directory %q; allow-transfer { none; }; };
+	conf := WriteFile(t, dir+"/named.conf", fmt.Sprintf(`options { directory %q; allow-transfer { none; }; view-less-thing { }; };
 key mine { algorithm hmac-sha256; secret %q; };
 zone raw.test { type primary; file "raw"; masterfile-format raw; allow-transfer { key mine; }; };
 zone including.test { type primary; file "sub/including"; };
 zone broken.test { type primary; file "broken"; };
 zone signed.test { type primary; file "z"; dnssec-policy default; };
 zone told.test { type primary; file "told"; also-notify { 127.0.0.99 key mine; }; };
-view-less-thing { };
 `, dir, UpdateSecret))
 
 	Run(t, c, "key", "init-secret")
@@ -74,7 +73,7 @@ view-less-thing { };
 	atTerminal := fmt.Sprintf("%s import -c %s %s %s", c.Bin, c.Config, ignoreFlag, conf)
 
 	t.Run("an unknown option closes the zones", func(t *testing.T) {
-		WantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in the configuration is unknown; denied to all clients:",
+		WantTexts(t, runImport(t, c, true, conf), "`view-less-thing` in options is unknown; denied to all clients:",
 			"raw.test. serial 2024010107, 5 records from "+dir+"/named.conf:3; denied to all clients: update, transfer, notify, query")
 	})
 
@@ -84,7 +83,7 @@ view-less-thing { };
 		WantTexts(t, out, "key mine. has a different secret in the cluster", "Zones to create: 3",
 			"raw.test. serial 2024010107, 5 records", "including.test. serial 2024010108, 6 records", "broken.test.: "+dir+"/broken:7:11",
 			"signed.test.: cannot read the DNSSEC keys of the zone: no file Ksigned.test.+*.private",
-			"`view-less-thing` in the configuration is ignored because of --ignore", "use --yes",
+			"`view-less-thing` in options is ignored because of --ignore", "use --yes",
 			"with a different secret (unchanged; their access rules are skipped): 1")
 
 		r, err := c.Nodes[0].Ask("udp", "raw.test", dns.TypeSOA)

@@ -54,8 +54,7 @@ func TestRead(t *testing.T) {
 		},
 		{
 			"missing include", "\ninclude \"none.conf\";",
-			"ERROR DIR/named.conf:2: included file DIR/none.conf does not exist; " +
-				"for a chroot or for a copy of another host's files, set --root to its directory",
+			`ERROR DIR/named.conf:2: cannot include "none.conf": open DIR/none.conf: no such file or directory`,
 		},
 		{
 			"a missing semicolon at the end", "options { }; zone a",

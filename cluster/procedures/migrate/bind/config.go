@@ -88,7 +88,7 @@ func Read(path string, o plan.Options) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, err := r.parse(path, text, 0)
+	all, err := r.parse(path, text, 0, false)
 	if err != nil {
 		return nil, err
 	}
@@ -111,18 +111,18 @@ func newReader(o plan.Options) *reader {
 }
 
 // parse parses a file and its includes. Like named, it resolves them against the directory option;
-// before that option, against the including file.
-func (r *reader) parse(path string, text []byte, depth int) ([]statement, error) {
-	p := parser{file: path, text: text, onTopLevel: func(s *statement) {
+// before that option, against the including file. isInBlock is set for a file that a block includes.
+func (r *reader) parse(path string, text []byte, depth int, isInBlock bool) ([]statement, error) {
+	p := parser{file: path, text: text, isInBlock: isInBlock, ignored: r.Ignore, onTopLevel: func(s *statement) {
 		if s.name() == "options" {
 			if dir := newScope(s.block(), nil).find("directory"); dir != nil {
 				r.dir = r.Files.Path(filepath.Dir(path), dir.text(1))
 			}
 		}
 	}}
-	p.include = func(at plan.Location, pattern string) (all []statement, err error) {
+	p.include = func(at plan.Location, pattern string, isInBlock bool) (all []statement, err error) {
 		err = r.Files.Include(at, cmp.Or(r.dir, filepath.Dir(path)), pattern, depth, func(path string, text []byte, depth int) error {
-			more, err := r.parse(path, text, depth)
+			more, err := r.parse(path, text, depth, isInBlock)
 			all = append(all, more...)
 			return err
 		})
@@ -167,7 +167,7 @@ func (r *reader) read(all []statement) error {
 	for i := range all {
 		if s := &all[i]; s.name() == "zone" {
 			zones = append(zones, scopedZone{s, global})
-		} else if !r.define(s) && !r.ZonesOnly && !r.skipAddressFilter(s) {
+		} else if !r.define(s) && !r.ZonesOnly && !r.skipUnrestrictivePlugin(s) {
 			r.closed |= r.plan.CheckOption(s.at, topLevelOptions, s.name(), "the configuration")
 		}
 	}

@@ -1,11 +1,11 @@
 package bind
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
+	"github.com/eider-dns/eider/store/util/suggest"
 )
 
 // topLevelNames are the names of top-level statements.
@@ -14,6 +14,58 @@ var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http in
 
 // inlineKeywords are statement names that also occur inside other statements.
 var inlineKeywords = strings.Fields("port tls http dscp dnsrps-enable")
+
+// checkTopLevelName returns an error for a top-level statement that named does not know. A stray word, such
+// as a pasted prompt, turns the next statement into its arguments, and that one might restrict access.
+func (p *parser) checkTopLevelName(s *statement, depth int) error {
+	isKnown := func(name string) bool { return slices.Contains(topLevelNames, name) }
+	isTopLevel := depth == 0 && !p.isInBlock
+	if !isTopLevel || isKnown(s.name()) {
+		return nil
+	}
+
+	if err := checkStrayWords(s, isKnown); err != nil {
+		return err
+	}
+	if slices.Contains(p.ignored, s.name()) {
+		return nil
+	}
+
+	name := plan.Truncate(s.words[0].label())
+	return s.errorf("unknown top-level statement %q; correct it, or delete it if it is stray text; "+
+		"if it belongs there and restricts no access, use `--ignore %s`", name, suggest.Word(strings.ToLower(name)))
+}
+
+// checkOptionNames returns an error if stray words hide a statement of an options, view or zone block.
+// Other unknown options get a remark.
+func checkOptionNames(block []statement) error {
+	isKnown := func(name string) bool {
+		_, ok := blockOptions[name]
+		return ok
+	}
+	startsOption := func(name string) bool { return isKnown(name) && !slices.Contains(inlineKeywords, name) }
+
+	for i := range block {
+		if isKnown(block[i].name()) {
+			continue
+		}
+		if err := checkStrayWords(&block[i], startsOption); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkStrayWords returns an error if a known name follows the unknown name of s outside braces.
+func checkStrayWords(s *statement, isKnown func(name string) bool) error {
+	for _, w := range s.words[1:] {
+		if !w.quoted && isKnown(strings.ToLower(w.text)) {
+			return s.errorf("stray word %q before the %q statement in line %d; delete the text up to that statement",
+				plan.Truncate(s.words[0].label()), w.text, w.line)
+		}
+	}
+	return nil
+}
 
 // checkSemicolon returns an error if s is two statements with a missing semicolon. The second would
 // be ignored, and it might restrict access. named also rejects such a file.
@@ -62,9 +114,7 @@ func (p *parser) checkDuplicates(block []statement) error {
 			continue
 		}
 		if k := slices.IndexFunc(block[:i], func(s statement) bool { return s.name() == name }); k >= 0 {
-			w := block[i].words[0]
-			return fmt.Errorf("%s:%d:%d: duplicate %q, first defined in line %d",
-				block[i].at.File, w.line, w.column, name, block[k].at.Line)
+			return block[i].errorf("duplicate %q, first defined in line %d", name, block[k].at.Line)
 		}
 	}
 	return nil

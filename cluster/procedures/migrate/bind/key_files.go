@@ -2,6 +2,7 @@ package bind
 
 import (
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func (d keyDirectory) privateFiles() []string {
 func (d keyDirectory) keys(published [][]byte) (keys []dnssec.Key, err error) {
 	paths := d.privateFiles()
 	if len(paths) == 0 {
-		return nil, fmt.Errorf("no file %s+*%s in %s", dnssec.BINDPrefix(d.apex), privateSuffix, d.path)
+		return nil, fmt.Errorf("no file %s+*%s in %s: %w", dnssec.BINDPrefix(d.apex), privateSuffix, d.path, fs.ErrNotExist)
 	}
 
 	now := time.Now()

@@ -102,7 +102,7 @@ var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.
 })
 
 // topLevelOptions are the top-level statements that the reader does not convert.
-var topLevelOptions = plan.NewOptionTable(supportedNames, map[string]string{
+var topLevelOptions = plan.NewOptionTable("options view include dnssec-policy", map[string]string{
 	plan.HintLogs:    "logging",
 	plan.HintControl: "controls",
 	plan.HintMetrics: "statistics-channels",
@@ -136,7 +136,7 @@ func (r *reader) hasEffect(s *statement) bool {
 	case "match-recursive-only", "filter-aaaa-on-v4", "filter-aaaa-on-v6":
 		return !off
 	case "plugin":
-		return !r.skipAddressFilter(s)
+		return !r.skipUnrestrictivePlugin(s)
 	case "response-policy": // by default, it only affects recursive queries
 		return isNo(argumentOf(s.words, "recursive-only")) ||
 			slices.ContainsFunc(s.block(), func(zone statement) bool { return isNo(argumentOf(zone.words, "recursive-only")) })
@@ -151,14 +151,21 @@ func (r *reader) hasEffect(s *statement) bool {
 	return true
 }
 
-// skipAddressFilter reports whether s loads the plugin filter-aaaa or filter-a, and then adds a remark.
-// These omit addresses from responses, and deny no client its queries.
-func (r *reader) skipAddressFilter(s *statement) bool {
-	name := strings.TrimSuffix(path.Base(s.text(2)), ".so")
-	if s.name() != "plugin" || (name != "filter-aaaa" && name != "filter-a") {
+// skipUnrestrictivePlugin reports whether s loads a plugin that changes responses, but denies no client its
+// queries, and then adds a remark.
+func (r *reader) skipUnrestrictivePlugin(s *statement) bool {
+	if s.name() != "plugin" {
 		return false
 	}
-	r.plan.Difference(s.at, hintFilter, "the plugin %s is ignored: all clients get both A and AAAA records", name)
+
+	switch name := strings.TrimSuffix(path.Base(s.text(2)), ".so"); name {
+	case "filter-aaaa", "filter-a":
+		r.plan.Difference(s.at, hintFilter, "the plugin %s is ignored: all clients get both A and AAAA records", name)
+	case "synthrecord":
+		r.plan.NotImported(s.at, "static records: `eider record add`", "the records that the plugin %s synthesizes from addresses", name)
+	default:
+		return false
+	}
 	return true
 }
 

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -46,6 +47,11 @@ func (s *statement) text(i int) string {
 	return ""
 }
 
+// errorf returns an error at the first word of s.
+func (s *statement) errorf(format string, a ...any) error {
+	return fmt.Errorf("%s:%d:%d: %s", s.at.File, s.words[0].line, s.words[0].column, fmt.Sprintf(format, a...))
+}
+
 // hasBlock reports whether s has a block, which may be empty.
 func (s *statement) hasBlock() bool {
 	return slices.ContainsFunc(s.words, func(w word) bool { return w.braces })
@@ -71,8 +77,12 @@ type parser struct {
 	pos       int // offset of the next byte in text
 	line      int // 1-based number of the line at pos
 	lineStart int // offset of the current line
+
+	isInBlock bool     // a block includes the file, so it has no top-level statements
+	ignored   []string // see plan.Options.Ignore
+
 	// include returns the statements of included files. If it is nil, includes are not expanded.
-	include func(at plan.Location, pattern string) ([]statement, error)
+	include func(at plan.Location, pattern string, isInBlock bool) ([]statement, error)
 	// onTopLevel, if not nil, is called as soon as a top-level statement is parsed.
 	onTopLevel func(*statement)
 }
@@ -111,7 +121,7 @@ func (p *parser) statements(depth int) ([]statement, error) {
 
 		isInclude := s.name() == "include" && len(s.words) == 2 && !s.words[1].braces
 		if p.include != nil && isInclude {
-			more, err := p.include(s.at, s.text(1))
+			more, err := p.include(s.at, s.text(1), p.isInBlock || depth > 0)
 			if err != nil {
 				return nil, err
 			}
@@ -122,7 +132,7 @@ func (p *parser) statements(depth int) ([]statement, error) {
 		if len(s.words) == 0 {
 			continue
 		}
-		if err := p.checkSemicolon(&s, depth); err != nil {
+		if err := cmp.Or(p.checkTopLevelName(&s, depth), p.checkSemicolon(&s, depth)); err != nil {
 			return nil, err
 		}
 		if depth == 0 && p.onTopLevel != nil {
@@ -146,8 +156,8 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			case depth > 0:
 				return s, false, p.errorf("unexpected end of file: missing \"}\"")
 			case len(s.words) > 0:
-				return s, false, p.errorAt(int(s.words[0].line), int(s.words[0].column),
-					"unexpected end of file: missing \";\" after the %q statement", plan.Truncate(s.text(0)))
+				return s, false, cmp.Or(p.checkTopLevelName(&s, depth), s.errorf(
+					"unexpected end of file: missing \";\" after the %q statement", plan.Truncate(s.text(0))))
 			}
 			return s, true, nil
 		}
@@ -162,7 +172,7 @@ func (p *parser) statement(depth int) (s statement, end bool, err error) {
 			block, err := p.statements(depth + 1)
 			hasOptions := len(s.words) > 0 && slices.Contains([]string{"options", "view", "zone", "template"}, s.name())
 			if err == nil && depth <= 1 && hasOptions {
-				err = p.checkDuplicates(block)
+				err = cmp.Or(checkOptionNames(block), p.checkDuplicates(block))
 			}
 			if err != nil {
 				return s, false, err

@@ -17,6 +17,7 @@ import (
 	"github.com/eider-dns/eider/nameserver/transfer/secondary"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/suggest"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // addZone adds a zone statement to the plan.
@@ -246,6 +247,10 @@ func (c compileJob) plainFile() string {
 
 // text returns the zone in zone file format, with the journal applied.
 func (c compileJob) text(ctx context.Context) ([]byte, error) {
+	if _, err := os.Stat(c.path); err != nil { // callers could not recognize it in the output of the program
+		return nil, err
+	}
+
 	// A copy of a server's files may lack its empty working directory. The program needs one, and
 	// must not find the files of $INCLUDE lines in ours, or elsewhere outside the copy.
 	includes := includeRewriter{resolve: c.include, copies: map[string]string{}}
@@ -280,9 +285,20 @@ func (c compileJob) text(ctx context.Context) ([]byte, error) {
 		cmd = plan.Command(ctx, compileProgram, append(args[1:], c.apex.String(), c.path)...)
 		cmd.Stdout = nil
 		why, _ := cmd.CombinedOutput()
-		return nil, fmt.Errorf("%s: %.500s", compileProgram, strings.Join(strings.Fields(includes.withOriginalPaths(string(why))), " "))
+		reason := strings.Join(strings.Fields(includes.withOriginalPaths(string(why))), " ")
+		return nil, cmp.Or(c.missingInclude(), fmt.Errorf("%s: %.500s", compileProgram, reason))
 	}
 	return out, err
+}
+
+// missingInclude returns the error for a file that the zone file includes, and that does not exist, or nil.
+func (c compileJob) missingInclude() error {
+	resolve := func(name string) string { return new(plan.Files).Path(c.dir, name) }
+	_, err := zonefile.ReadFile(c.path, zonefile.Options{Form: zonefile.RFC1035, Origin: c.apex, Lenient: true, Include: resolve}, nil)
+	if !errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // setPrimaries configures a secondary zone. It returns false if the zone is skipped.
@@ -527,7 +543,7 @@ func (r *reader) addedZones(in *scope) (zones []scopedZone, err error) {
 		return nil, err
 	}
 
-	all, err := r.parse(path, text, 0)
+	all, err := r.parse(path, text, 0, false)
 	for i := range all {
 		if all[i].name() == "zone" {
 			zones = append(zones, scopedZone{&all[i], in})

@@ -47,6 +47,7 @@ func TestHarmlessOptions(t *testing.T) {
 			text: knot("clear: zone\nmod-dnserr:\n  - id: report\n    report-channel: channel.example",
 				"    module: [mod-alias, mod-dnserr/report]\n"),
 		},
+		{release: "Knot with mod-ecs", file: "knot.conf", text: knot("", "    module: mod-ecs\n")},
 		{release: "a later Knot", file: "knot.conf", text: knot("server:\n    moon-phase: full", "    moon-phase: full\n")},
 		{release: "NSD 4.15", file: "nsd.conf", text: nsd("  tcp-listen-queue: 256\n  reload-config: yes\n  allow-proxy: 192.0.2.7 NOKEY")},
 		{release: "a later NSD", file: "nsd.conf", text: nsd("  moon-phase: full")},

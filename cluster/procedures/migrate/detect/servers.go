@@ -83,8 +83,17 @@ func findAndRead(path, from string, o plan.Options) (*plan.Plan, error) {
 					return s.read(at, o)
 				}
 			}
-			return nil, fmt.Errorf("no %s configuration found at %s; specify its path", s.name, strings.Join(s.paths, ", "))
+			return nil, o.Files.Explain(fmt.Errorf("no %s configuration found at %s: %w; specify its path",
+				s.name, strings.Join(s.paths, ", "), os.ErrNotExist))
 		}
+	}
+
+	isKnownServer := from == "" || slices.Contains(Names(), from)
+	if !isKnownServer {
+		return nil, fmt.Errorf("unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
+	}
+	if err := checkExists(path, &o.Files); err != nil {
+		return nil, err
 	}
 
 	path, err := filepath.Abs(path)
@@ -96,14 +105,8 @@ func findAndRead(path, from string, o plan.Options) (*plan.Plan, error) {
 			return s.read(path, o)
 		}
 	}
-	if from != "" {
-		return nil, fmt.Errorf("unknown server %q; supported servers: %s", from, strings.Join(Names(), ", "))
-	}
 
-	switch {
-	case !exists(path):
-		return nil, fmt.Errorf("file %s does not exist", path)
-	case powerdns.IsDatabase(path):
+	if powerdns.IsDatabase(path) {
 		return powerdns.Read(path, o)
 	}
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
@@ -113,6 +116,18 @@ func findAndRead(path, from string, o plan.Options) (*plan.Plan, error) {
 	}
 	return nil, fmt.Errorf("%s: cannot detect the server from the file name; use --from %s (in a promotion: --old-software)",
 		path, strings.Join(Names(), "|"))
+}
+
+// checkExists returns an error if the configuration that the user has named is missing or out of reach.
+func checkExists(path string, files *plan.Files) error {
+	_, err := os.Stat(path)
+	if errors.Is(err, os.ErrNotExist) {
+		err = fmt.Errorf("%s: %w", path, os.ErrNotExist)
+	}
+	if filepath.IsAbs(path) { // --root applies to no other path
+		return files.Explain(err)
+	}
+	return err
 }
 
 func exists(path string) bool {

@@ -51,7 +51,7 @@ func (r *reader) addMembers(z *plan.Zone, in zoneItem) error {
 		err = errors.New("catalog-template is missing")
 	}
 	if err != nil {
-		r.plan.NotImported(z.At, "", "catalog %s: cannot list its member zones: %v", z.Apex, err)
+		r.plan.NotImported(z.At, "", "catalog %s: cannot list its member zones: %v", z.Apex, r.Files.Explain(err))
 		return nil
 	}
 

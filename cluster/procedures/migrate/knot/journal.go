@@ -108,6 +108,9 @@ func (j journal) text(ctx context.Context) ([]byte, error) {
 	if fileErr != nil && !j.hasFullZone && !errors.Is(fileErr, os.ErrNotExist) {
 		return nil, fileErr
 	}
+	if err != nil && fileErr != nil && !j.hasFullZone { // the file is missing, and the journal cannot replace it
+		return nil, fileErr
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the journal in %s: %w; run `knotc zone-flush %s`, then import again", j.dir, err, j.apex)
 	}

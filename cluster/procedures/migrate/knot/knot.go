@@ -128,6 +128,9 @@ func (r *reader) readFile(path string, text []byte, depth int) error {
 		case l.isSection && l.key == "clear":
 			r.clearSections(l.values)
 			r.kind = ""
+		case l.isSection && len(l.values) > 0 && l.key != "comment": // it would take the following lines from their section
+			return fmt.Errorf("%s: unexpected %q after \"%s:\"; indent the line if it is an option, or delete it if it is stray text",
+				l.at, plan.Truncate(l.values[0]), plan.Truncate(l.key))
 		case l.isSection:
 			r.kind = l.key
 			r.items[l.key] = append(r.items[l.key], &item{at: l.at})

@@ -37,7 +37,7 @@ var moduleOptions = plan.NewOptionTable(`alias queryacl onlinesign synthrecord g
 	map[string]string{
 		plan.HintDnstap:                      "dnstap probe",
 		plan.HintMetrics:                     "stats",
-		"":                                   "dnserr",
+		"":                                   "dnserr ecs",
 		"`eider config set limits.rrl=RATE`": "rrl",
 		"cookies are always answered":        "cookies",
 		"`eider config set limits.rrl=RATE`, against spoofed queries": "noudp",

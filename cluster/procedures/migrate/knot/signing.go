@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 	"github.com/eider-dns/eider/store/dnssec"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // keyProgram lists the DNSSEC keys of a zone.
@@ -133,7 +134,7 @@ func (r *reader) signingKeys(apex record.Name, policy *item, published [][]byte)
 			return nil, fmt.Errorf("key %d has no private key in the keystore", info.Tag)
 		}
 
-		text, err := os.ReadFile(filepath.Join(files, filepath.Base(info.ID)+".pem"))
+		text, err := usertext.ReadFile(filepath.Join(files, filepath.Base(info.ID)+".pem"), dnssec.MaxKeyFile)
 		if err != nil {
 			return nil, err
 		}

@@ -116,18 +116,33 @@ func (r *reader) readFile(path string, text []byte, depth int) error {
 		}
 		switch {
 		case a.name == "include":
-			for _, pattern := range a.values {
-				if err := r.Files.Include(a.at, filepath.Dir(path), pattern, depth, r.readFile); err != nil {
-					return err
-				}
+			if err := r.include(&a, depth); err != nil {
+				return err
 			}
-		case slices.Contains(sectionNames, a.name) && len(a.values) == 0:
+		case slices.Contains(sectionNames, a.name) && len(a.values) > 0: // its attributes would join the previous section
+			return fmt.Errorf("%s: unexpected %q after \"%s:\"; delete it if it is stray text", a.at, plan.Truncate(a.values[0]), a.name)
+		case slices.Contains(sectionNames, a.name):
 			r.sections = append(r.sections, section{at: a.at, kind: a.name})
 		case len(r.sections) == 0:
 			return fmt.Errorf("%s: \"%s:\" is outside any section, such as \"server:\" or \"zone:\"", a.at, a.name)
 		default:
 			last := &r.sections[len(r.sections)-1]
 			last.attrs = append(last.attrs, a)
+		}
+	}
+	return nil
+}
+
+// include adds the attributes of the files that an include names.
+func (r *reader) include(a *attribute, depth int) error {
+	patterns, err := a.includePatterns()
+	if err != nil {
+		return err
+	}
+
+	for _, pattern := range patterns {
+		if err := r.Files.Include(a.at, filepath.Dir(a.at.File), pattern, depth, r.readFile); err != nil {
+			return err
 		}
 	}
 	return nil

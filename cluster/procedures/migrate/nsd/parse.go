@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // attribute is a word that ends with a colon, and the values after it.
@@ -82,4 +83,26 @@ func isAttribute(word string) bool {
 		return false
 	}
 	return name[0] >= 'a' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+}
+
+// alternatives matches a pattern with one list in braces, as in *.{conf,cfg}.
+var alternatives = lazy.Regexp(`^([^{}]*)\{([^{}]*)\}([^{}]*)$`)
+
+// includePatterns returns the patterns of an include, with one for each alternative in braces.
+func (a *attribute) includePatterns() (patterns []string, err error) {
+	for _, value := range a.values {
+		if !strings.Contains(value, "{") {
+			patterns = append(patterns, value)
+			continue
+		}
+
+		m := alternatives().FindStringSubmatch(value)
+		if m == nil {
+			return nil, fmt.Errorf("%s: unsupported braces in %q; write one include for each alternative", a.at, plan.Truncate(value))
+		}
+		for word := range strings.SplitSeq(m[2], ",") {
+			patterns = append(patterns, m[1]+word+m[3])
+		}
+	}
+	return patterns, nil
 }

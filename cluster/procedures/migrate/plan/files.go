@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/eider-dns/eider/store/util/usertext"
@@ -24,9 +23,6 @@ const (
 	// maxLinks is the maximum length of a chain of symbolic links.
 	maxLinks = 8
 )
-
-// RootAdvice follows the error about a missing file that a configuration names.
-const RootAdvice = "for a chroot or for a copy of another host's files, set --root to its directory"
 
 // Files reads configuration files and limits their number and size. The zero value is ready to use.
 type Files struct {
@@ -47,6 +43,15 @@ func (f *Files) Path(dir, name string) string {
 		name = filepath.Join(f.Root, name)
 	}
 	return f.followLinks(name, maxLinks)
+}
+
+// Explain adds the advice to set --root to an error about a missing file that Path has resolved. It returns
+// other errors unchanged, and all errors if Root is set.
+func (f *Files) Explain(err error) error {
+	if f.Root != "" || !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return fmt.Errorf("%w; for a chroot or for a copy of another host's files, set --root to its directory", err)
 }
 
 func (f *Files) isInRoot(path string) bool {
@@ -79,6 +84,12 @@ func (f *Files) followLinks(path string, limit int) string {
 
 // Read returns the content of a configuration file.
 func (f *Files) Read(path string) ([]byte, error) {
+	text, err := f.readText(path)
+	return text, f.Explain(err)
+}
+
+// readText is Read without advice.
+func (f *Files) readText(path string) ([]byte, error) {
 	f.files++
 	if f.files > maxFiles {
 		return nil, fmt.Errorf("%s: more than %d configuration files", path, maxFiles)
@@ -106,46 +117,47 @@ func (f *Files) Read(path string) ([]byte, error) {
 func (f *Files) ReadBinary(path string, limit int64) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, err
+		return nil, f.Explain(err)
 	}
 	defer file.Close()
 	return io.ReadAll(io.LimitReader(file, limit))
 }
 
-// Include calls read, with depth+1, for each file that matches pattern. As in the servers, a
-// wildcard pattern may match no file.
+// Include calls read, with depth+1, for each file that matches pattern. As in the servers, a wildcard
+// pattern may match no file, but its directory must be readable.
 func (f *Files) Include(at Location, dir, pattern string, depth int, read func(path string, content []byte, depth int) error) error {
 	if depth >= MaxInclude {
 		return fmt.Errorf("%s: includes are nested more than %d deep", at, MaxInclude)
 	}
 
-	path := f.Path(dir, pattern)
-	paths := []string{path}
-	if strings.ContainsAny(pattern, "*?[") {
-		var err error
-		if paths, err = filepath.Glob(path); err != nil {
-			return fmt.Errorf("%s: invalid include pattern %q: %w", at, pattern, err)
-		}
-		slices.Sort(paths)
+	dependsOnRoot := filepath.IsAbs(pattern) || dir != filepath.Dir(at.File)
+	paths, err := f.glob(dir, pattern)
+	if err != nil {
+		return f.includeError(at, pattern, dependsOnRoot, err)
 	}
 
 	for _, path := range paths {
-		content, err := f.Read(f.followLinks(path, maxLinks))
-		if errors.Is(err, os.ErrNotExist) {
-			return fmt.Errorf("%s: included file %s does not exist; %s", at, path, RootAdvice)
-		}
-		if errors.Is(err, os.ErrPermission) {
-			return fmt.Errorf("%s: cannot read an included file; run the command as root or as the user of the old server: %w", at, err)
-		}
+		content, err := f.readText(path)
 		if err != nil {
-			return err
+			return f.includeError(at, pattern, dependsOnRoot, err)
 		}
-
 		if err := read(path, content, depth+1); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// includeError returns the error for an include whose file or directory cannot be read. It does not wrap
+// os.ErrNotExist, which callers accept for an optional file.
+func (f *Files) includeError(at Location, pattern string, dependsOnRoot bool, err error) error {
+	switch {
+	case errors.Is(err, os.ErrPermission):
+		err = fmt.Errorf("%w; run the command as root or as the user of the old server", err)
+	case dependsOnRoot:
+		err = f.Explain(err)
+	}
+	return fmt.Errorf("%s: cannot include %q: %s", at, pattern, err.Error())
 }
 
 // adminDirs are the directories of system daemons and their tools. The PATH of unprivileged users

@@ -89,12 +89,17 @@ type Plan struct {
 	AcceptsKerberos bool
 	Keytab          *Keytab
 
+	// Files has resolved the paths of the plan.
+	Files Files
+
 	ignore    []string            // see Options.Ignore
 	zoneIndex map[record.Name]int // index in Zones, by apex in lower case
 }
 
 // New returns an empty plan for the named server.
-func New(server string, o Options) *Plan { return &Plan{Server: server, ignore: o.Ignore} }
+func New(server string, o Options) *Plan {
+	return &Plan{Server: server, Files: o.Files, ignore: o.Ignore}
+}
 
 // Zone is a zone to create. Zones may share Settings and Rules, so these must not be modified.
 type Zone struct {

@@ -146,6 +146,10 @@ func queryOptional[T any](ctx context.Context, path, table, statement string, ea
 // readDatabase reads a database. bind means that it is bind-dnssec-db, which has no zones. signs
 // means that the server uses its DNSSEC keys.
 func (r *reader) readDatabase(ctx context.Context, path string, bind, signs bool) error {
+	if _, err := os.Stat(path); err != nil { // the message of sqlite does not name the cause
+		return r.Files.Explain(err)
+	}
+
 	at := plan.Location{File: path}
 	err := query(ctx, path, "SELECT name, algorithm, secret FROM tsigkeys ORDER BY name", func(k keyRow) error {
 		r.plan.AddKey(at, k.Name, k.Algorithm, k.Secret)
