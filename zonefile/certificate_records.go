@@ -2,6 +2,9 @@ package zonefile
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"crypto/sha512"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,14 +34,16 @@ var (
 	caaOtherTags  = []string{"iodef", "contactemail", "contactphone"}
 )
 
-// certificateMistake describes why a valid CAA or TLSA record does not have the intended effect, or
+// certificateMistake describes why a valid CAA, TLSA or SMIMEA record does not have the intended effect, or
 // returns "". It does not allocate for an ordinary record.
 func certificateMistake(owner record.Name, t record.Type, data []byte) string {
 	switch uint16(t) {
 	case dns.TypeCAA:
 		return caaMistake(data)
 	case dns.TypeTLSA:
-		return tlsaMistake(owner, data)
+		return cmp.Or(tlsaMistake(owner, data), digestMistake(data))
+	case dns.TypeSMIMEA:
+		return digestMistake(data)
 	}
 	return ""
 }
@@ -93,6 +98,26 @@ func tlsaMistake(owner record.Name, data []byte) string {
 	labels, _, _ := strings.Cut(string(owner), "\x04_tcp")
 	if len(labels) < len(owner) && len(labels) > 1 && isDigit(labels[1]) {
 		return "has a port without an underscore, so clients do not find it; for example _25._tcp"
+	}
+	return ""
+}
+
+// digestSizes has the size of the digest for each matching type (RFC 6698 section 2.1.3).
+var digestSizes = map[byte]int{1: sha256.Size, 2: sha512.Size}
+
+// digestMistake checks the length of the digest in a TLSA or SMIMEA record.
+func digestMistake(data []byte) string {
+	const digestOffset = 3 // after the usage, the selector and the matching type
+
+	if len(data) < digestOffset {
+		return ""
+	}
+	matchingType := data[digestOffset-1]
+	got := len(data) - digestOffset
+
+	if want, isDigest := digestSizes[matchingType]; isDigest && got != want {
+		return fmt.Sprintf("has a digest of %d hexadecimal digits, but the matching type %d needs %d, so no certificate matches it; "+
+			"copy it again", 2*got, matchingType, 2*want)
 	}
 	return ""
 }

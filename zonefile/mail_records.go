@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"encoding/asn1"
 	"encoding/base64"
@@ -34,6 +35,7 @@ var (
 	dmarcVersion = lazy.Regexp(`^v\s*=\s*DMARC1\s*(;|$)`)
 	dmarcAddress = lazy.Regexp(`(?i)^\s*mailto:[^\s@]+@\S+\s*$`)
 	dkimKey      = lazy.Regexp(`(^|;)\s*[pk]\s*=|^v=DKIM1`)
+	bimiVersion  = lazy.Regexp(`^v\s*=\s*BIMI1\s*(;|$)`)
 
 	stsVersion    = lazy.Regexp(`^v=STSv1\b`)
 	stsID         = lazy.Regexp(`^[[:alnum:]]{1,32}$`)
@@ -44,7 +46,7 @@ var (
 // MailWarning returns the problem of a TXT record for email, or "".
 func MailWarning(owner record.Name, t record.Type, data []byte) string {
 	_, warning := checkMail(owner, t, data)
-	return warning
+	return cmp.Or(warning, checkTransportPolicy(owner, t, data))
 }
 
 // MailMeaning returns the effect of a valid TXT record for email, or "".
@@ -53,30 +55,84 @@ func MailMeaning(owner record.Name, t record.Type, data []byte) string {
 	return meaning
 }
 
-// MailRRsetWarning returns a warning if an RRset has several policies of one kind, or a null MX
-// next to other records. Otherwise it returns "".
-func MailRRsetWarning(owner record.Name, t record.Type, records [][]byte) string {
-	count := func(version *regexp.Regexp) (n int) {
-		for _, data := range records {
-			if version.MatchString(joinStrings(data)) {
-				n++
-			}
+// uniquePolicy is a kind of TXT record of which a name must have only one.
+type uniquePolicy struct {
+	matches func(owner record.Name, text string) bool
+	warning string // the format for a name with several
+}
+
+func hasVersion(version func() *regexp.Regexp) func(record.Name, string) bool {
+	return func(_ record.Name, text string) bool { return version().MatchString(text) }
+}
+
+func isDKIMKey(owner record.Name, text string) bool {
+	return strings.Contains(owner.Lower().String(), "._domainkey.") && dkimKey().MatchString(text)
+}
+
+// The policies about the senders of a domain, and those about the delivery of mail to it.
+var (
+	senderPolicies = []uniquePolicy{
+		{hasVersion(spfVersion), "SPF: %s has several SPF records, so every check fails; list all senders in one record"},
+		{hasVersion(dmarcVersion), "DMARC: %s has several DMARC records, so receivers ignore them; keep one"},
+		{isDKIMKey, "DKIM: %s has several keys, so receivers may use the wrong one; give each key its own selector"},
+		{hasVersion(bimiVersion), "BIMI: %s has several BIMI records, so receivers ignore them; keep one"},
+	}
+	deliveryPolicies = []uniquePolicy{
+		{hasVersion(stsVersion), "MTA-STS: %s has several MTA-STS records, so senders ignore them; keep one"},
+		{hasVersion(tlsrptVersion), "TLSRPT: %s has several TLSRPT records, so senders ignore them; keep one"},
+	}
+)
+
+// IsMailPolicy reports whether a record is for email, and must be the only one of its kind at its name.
+func IsMailPolicy(owner record.Name, t record.Type, data []byte) bool {
+	text := joinStrings(data)
+	matches := func(policy uniquePolicy) bool { return policy.matches(owner, text) }
+	return t == record.TypeTXT && (slices.ContainsFunc(senderPolicies, matches) || slices.ContainsFunc(deliveryPolicies, matches))
+}
+
+// SenderWarnings returns the problems of the SPF, DKIM, DMARC and BIMI records in an RRset.
+func SenderWarnings(owner record.Name, t record.Type, records [][]byte) (warnings []string) {
+	for _, data := range records {
+		if _, warning := checkMail(owner, t, data); warning != "" {
+			warnings = append(warnings, warning)
 		}
-		return n
+	}
+	return append(warnings, repeatedPolicies(senderPolicies, owner, t, records)...)
+}
+
+// DeliveryWarnings returns the problems of the MTA-STS, TLSRPT and null MX records in an RRset.
+func DeliveryWarnings(owner record.Name, t record.Type, records [][]byte) (warnings []string) {
+	if t == record.TypeMX && len(records) > 1 && slices.ContainsFunc(records, IsNullMX) {
+		const format = `the target "." declares that %s accepts no mail, but it has other MX records; remove one or the other`
+		return []string{fmt.Sprintf(format, owner)}
 	}
 
-	switch {
-	case t == record.TypeMX && len(records) > 1 && slices.ContainsFunc(records, IsNullMX):
-		return fmt.Sprintf(`the target "." declares that %s accepts no mail, but it has other MX records; remove one or the other`, owner)
-	case t != record.TypeTXT:
-	case count(stsVersion()) > 1, count(tlsrptVersion()) > 1:
-		return fmt.Sprintf("%s has several MTA-STS or TLSRPT records, so senders ignore them; keep one", owner)
-	case count(spfVersion()) > 1:
-		return fmt.Sprintf("SPF: %s has several SPF records, so every check fails; list all senders in one record", owner)
-	case count(dmarcVersion()) > 1:
-		return fmt.Sprintf("DMARC: %s has several DMARC records, so receivers ignore them; keep one", owner)
+	for _, data := range records {
+		if warning := checkTransportPolicy(owner, t, data); warning != "" {
+			warnings = append(warnings, warning)
+		}
 	}
-	return ""
+	return append(warnings, repeatedPolicies(deliveryPolicies, owner, t, records)...)
+}
+
+// repeatedPolicies returns a warning for each of the policies that an RRset has more than once.
+func repeatedPolicies(policies []uniquePolicy, owner record.Name, t record.Type, records [][]byte) (warnings []string) {
+	if t != record.TypeTXT || len(records) < 2 {
+		return nil
+	}
+
+	for _, policy := range policies {
+		count := 0
+		for _, data := range records {
+			if policy.matches(owner, joinStrings(data)) {
+				count++
+			}
+		}
+		if count > 1 {
+			warnings = append(warnings, fmt.Sprintf(policy.warning, owner))
+		}
+	}
+	return warnings
 }
 
 // IsNullMX reports whether the rdata of an MX record has the root as its target (RFC 7505).
@@ -91,7 +147,7 @@ func joinStrings(data []byte) string {
 	return string(text)
 }
 
-// checkMail returns the effect of a valid record for email, or a warning about an invalid one. Both
+// checkMail returns the effect of a valid SPF, DKIM or DMARC record, or a warning about an invalid one. Both
 // are empty for other records.
 func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning string) {
 	if t != record.TypeTXT {
@@ -118,11 +174,17 @@ func checkMail(owner record.Name, t record.Type, data []byte) (meaning, warning 
 	case !isDKIMName && strings.HasPrefix(text, "v=DKIM1"):
 		return "", "DKIM: the name must be SELECTOR._domainkey, with the selector of your mail server"
 	}
-	return "", checkTransportPolicy(name, text)
+	return "", ""
 }
 
 // checkTransportPolicy returns a warning about an invalid MTA-STS or TLSRPT record, or "".
-func checkTransportPolicy(name, text string) string {
+func checkTransportPolicy(owner record.Name, t record.Type, data []byte) string {
+	if t != record.TypeTXT {
+		return ""
+	}
+
+	name := owner.Lower().String()
+	text := joinStrings(data)
 	isSTS := stsVersion().MatchString(text)
 	isTLSRPT := tlsrptVersion().MatchString(text)
 	switch {
@@ -209,16 +271,16 @@ func parseTags(text string) map[string]string {
 	return tags
 }
 
-var dmarcPolicies = map[string]string{
-	"none":       "DMARC: mail that fails is delivered as usual",
-	"quarantine": "DMARC: mail that fails is treated as spam",
-	"reject":     "DMARC: mail that fails is rejected",
-}
+// The DMARC policies, from the mildest on, and their effects on mail that fails.
+var (
+	dmarcPolicies = []string{"none", "quarantine", "reject"}
+	dmarcEffects  = []string{"delivered as usual", "treated as spam", "rejected"}
+)
 
-// checkDMARC is like checkSPF for a DMARC policy (RFC 7489).
+// checkDMARC is like checkSPF for a DMARC policy (RFC 7489 and RFC 9989).
 func checkDMARC(text string) (meaning, warning string) {
 	tags := parseTags(text)
-	meaning = dmarcPolicies[strings.ToLower(tags["p"])]
+	policy := slices.Index(dmarcPolicies, strings.ToLower(tags["p"]))
 	percent, percentErr := strconv.ParseUint(tags["pct"], 10, 8)
 	isInvalidAddress := func(uri string) bool { return !dmarcAddress().MatchString(uri) }
 	hasInvalidAddress := func(list string) bool {
@@ -228,13 +290,31 @@ func checkDMARC(text string) (meaning, warning string) {
 	switch {
 	case !dmarcVersion().MatchString(text):
 		return "", `DMARC: the record must start with "v=DMARC1;"`
-	case meaning == "":
+	case policy < 0:
 		return "", "DMARC: add p=none, p=quarantine or p=reject, separated by semicolons"
 	case tags["pct"] != "" && (percentErr != nil || percent > 100):
 		return "", "DMARC: pct must be a number from 0 to 100"
 	case hasInvalidAddress(tags["rua"]), hasInvalidAddress(tags["ruf"]):
 		return "", "DMARC: write report addresses as mailto:reports@example.org"
-	case tags["rua"] == "":
+	}
+
+	// Receivers apply the next milder policy in test mode, and to the mail that pct excludes.
+	effect := dmarcEffects[policy]
+	milder := dmarcEffects[max(policy-1, 0)]
+	switch {
+	case policy == 0:
+		meaning = "DMARC: mail that fails is " + effect
+	case strings.EqualFold(tags["t"], "y"):
+		meaning = "DMARC: t=y only tests the policy, so mail that fails is " + milder
+	case tags["pct"] != "" && percent == 0:
+		meaning = "DMARC: pct=0 only tests the policy, so mail that fails is " + milder
+	case tags["pct"] != "" && percent < 100:
+		meaning = fmt.Sprintf("DMARC: %d%% of the mail that fails is %s, and the rest may be %s", percent, effect, milder)
+	default:
+		meaning = "DMARC: mail that fails is " + effect
+	}
+
+	if tags["rua"] == "" {
 		meaning += `; to get reports, add "; rua=mailto:ADDRESS"`
 	}
 	return meaning, ""

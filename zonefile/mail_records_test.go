@@ -55,3 +55,21 @@ func TestMailWarnings(t *testing.T) {
 		})
 	}
 }
+
+func textData(text string) []byte { return append([]byte{byte(len(text))}, text...) }
+
+func TestDMARCIsExplainedAsReceiversApplyIt(t *testing.T) {
+	for tags, want := range map[string]string{
+		"p=reject":               "DMARC: mail that fails is rejected",
+		"p=reject; t=n; pct=100": "DMARC: mail that fails is rejected",
+		"p=reject; t=y":          "t=y only tests the policy, so mail that fails is treated as spam",
+		"p=quarantine; t=Y":      "t=y only tests the policy, so mail that fails is delivered as usual",
+		"p=quarantine; pct=0":    "pct=0 only tests the policy, so mail that fails is delivered as usual",
+		"p=reject; pct=25":       "25% of the mail that fails is rejected, and the rest may be treated as spam",
+		"p=none; t=y":            "DMARC: mail that fails is delivered as usual",
+	} {
+		got := MailMeaning(record.MustName("_dmarc.a.test."), record.TypeTXT, textData("v=DMARC1; "+tags))
+
+		assert.Contains(t, got, want, tags)
+	}
+}

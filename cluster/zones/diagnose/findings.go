@@ -121,7 +121,9 @@ var checks = []check{
 	{"setting_ignored", "", asWarning, findIgnoredSettings, setsDependentSetting},
 	{"setting_ignored", "", asWarning, findRevertedPrimaries, sets(record.ZoneSecondary)},
 	{"zone_moving", "", inZone, findPendingMove, nil},
-	{"mail_record", "", inZone | inFile, findMailMistakes, addsMailRecord},
+	{"mail_record", "", inZone, findMailMistakes(allMailWarnings), addsMailRecord},
+	{"mail_record", "", inFile, findMailMistakes(zonefile.SenderWarnings), nil},
+	{"mail_record", warning, inFile, findMailMistakes(zonefile.DeliveryWarnings), nil},
 	fromContent(zonefile.CodeTargetIsAlias, addsAliasTarget),
 
 	// Changes of single records pass through these states, such as an MX record before its address.

@@ -145,7 +145,7 @@ func (s site) shown(place Place) (found []Finding) {
 // findingCase is a change that causes a finding.
 type findingCase struct {
 	code, text string
-	places     string                 // "change" if the change reports it, "show" if `zone show` does, "health" if only health does
+	places     string                 // any of "change", "show" and "file" (`zone check`), or "health" if only health reports it
 	cause      func(site) []record.Op // prepares the store, and returns the change
 }
 
@@ -473,7 +473,15 @@ var recordCases = []findingCase{
 	{"mail_record", "several SPF records", "change show", adding(`z.test. 60 TXT "v=spf1 a -all"`)},
 	{"mail_record", "several DMARC records", "change show", adding(
 		`_dmarc.z.test. 60 TXT "v=DMARC1; p=none"`, `_dmarc.z.test. 60 TXT "v=DMARC1; p=reject"`)},
-	{"mail_record", "accepts no mail", "change show", adding(`m.z.test. 60 MX 0 .`, `m.z.test. 60 MX 10 mail.other.test.`)},
+	{"mail_record", "several keys", "change show file", adding(
+		`a._domainkey.z.test. 60 TXT "v=DKIM1; p=MAYCAQECAQE="`, `a._domainkey.z.test. 60 TXT "p=MAYCAQECAQI="`)},
+	{"mail_record", "several MTA-STS records", "change show", adding(
+		`_mta-sts.z.test. 60 TXT "v=STSv1; id=1"`, `_mta-sts.z.test. 60 TXT "v=STSv1; id=2"`)},
+	{"mail_record", "several TLSRPT records", "change show", adding(
+		`_smtp._tls.z.test. 60 TXT "v=TLSRPTv1; rua=mailto:a@z.test"`, `_smtp._tls.z.test. 60 TXT "v=TLSRPTv1; rua=mailto:b@z.test"`)},
+	{"mail_record", "several BIMI records", "change show", adding(
+		`default._bimi.z.test. 60 TXT "v=BIMI1; l="`, `default._bimi.z.test. 60 TXT "v=BIMI1; l=https://z.test/a.svg"`)},
+	{"mail_record", "accepts no mail", "change show file", adding(`m.z.test. 60 MX 0 .`, `m.z.test. 60 MX 10 mail.other.test.`)},
 	{"mail_record", "lets anyone send", "change show", adding(`a.z.test. 60 TXT "v=spf1 +all"`)},
 	{"mail_record", "DKIM: the key is incomplete", "change show", adding(`a._domainkey.z.test. 60 TXT "v=DKIM1; p=MIIB"`)},
 	{"mail_record", "a.z.test. has several SPF records", "change show", func(s site) []record.Op {
@@ -662,6 +670,9 @@ func TestEachCheckReportsItsFinding(t *testing.T) {
 				byPlace := map[string][]Finding{"change": caused, "show": s.shown(InZone)}
 				if tt.places == "health" {
 					byPlace["health"] = s.shown(InHealth)
+				}
+				if strings.Contains(tt.places, "file") {
+					byPlace["file"] = s.shown(InFile)
 				}
 
 				for place, found := range byPlace {

@@ -158,7 +158,7 @@ func addsText(_ *examination, op *record.Op) (record.Name, bool) {
 		if !mayConcernMail(op.Name, data) {
 			return false
 		}
-		return zonefile.MailMeaning(op.Name, t, data) != "" || zonefile.MailWarning(op.Name, t, data) != ""
+		return zonefile.IsMailPolicy(op.Name, t, data) || zonefile.MailWarning(op.Name, t, data) != ""
 	})
 }
 
@@ -180,26 +180,37 @@ func mayConcernMail(owner record.Name, data []byte) bool {
 	return hasVersion || bytes.Contains(text, []byte("PRIVATE KEY"))
 }
 
-// findMailMistakes checks the mail policies and MX records of the zone, or those at the focus.
-func findMailMistakes(e *examination) {
-	if !e.isEditedHere() {
-		return
-	}
+// mailCheck returns the problems of the mail records in an RRset.
+type mailCheck func(owner record.Name, t record.Type, records [][]byte) []string
 
-	if e.focus != "" {
-		for _, text := range slices.Concat(e.mailMistakesAt(e.focus), e.nullMXMistakesAt(e.focus)) {
-			e.report(e.focus, text, "")
+func allMailWarnings(owner record.Name, t record.Type, records [][]byte) []string {
+	return append(zonefile.SenderWarnings(owner, t, records), zonefile.DeliveryWarnings(owner, t, records)...)
+}
+
+// findMailMistakes returns the function that checks the mail policies and MX records of the zone, or those
+// at the focus.
+func findMailMistakes(check mailCheck) func(*examination) {
+	return func(e *examination) {
+		switch {
+		case !e.isEditedHere():
+		case e.focus == "":
+			e.reportMailMistakesOfZone(check)
+		default:
+			for _, text := range slices.Concat(e.mailMistakesAt(check, e.focus), e.nullMXMistakesAt(check, e.focus)) {
+				e.report(e.focus, text, "")
+			}
 		}
-		return
 	}
+}
 
+func (e *examination) reportMailMistakesOfZone(check mailCheck) {
 	count := 0
 	for name := range e.namesWithMailPolicy {
-		for _, text := range e.mailMistakesAt(name) {
+		for _, text := range e.mailMistakesAt(check, name) {
 			e.report(name, name.WithoutDot()+" TXT: "+text, "")
 			count++
 		}
-		for _, text := range e.nullMXMistakesAt(name) {
+		for _, text := range e.nullMXMistakesAt(check, name) {
 			e.report(name, name.WithoutDot()+" MX: "+text, "")
 			count++
 		}
@@ -236,34 +247,29 @@ func (e *examination) namesWithMailPolicy(yield func(record.Name) bool) {
 }
 
 // mailMistakesAt checks the TXT records of a name, also those of views.
-func (e *examination) mailMistakesAt(name record.Name) (mistakes []string) {
+func (e *examination) mailMistakesAt(check mailCheck, name record.Name) (mistakes []string) {
 	if set := e.get(name, record.TypeTXT); set != nil {
-		mistakes = appendMailMistakes(mistakes, name, record.TypeTXT, set.RRset(name, record.TypeTXT).Data)
+		mistakes = check.appendMistakes(mistakes, name, record.TypeTXT, set.RRset(name, record.TypeTXT).Data)
 	}
 
 	inViews := draft.RRsetIn(e.view, e.zone.ID, name, record.TypeView)
-	return appendMailMistakes(mistakes, name, record.TypeView, inViews.Data)
+	return check.appendMistakes(mistakes, name, record.TypeView, inViews.Data)
 }
 
 // nullMXMistakesAt checks the MX records of a name.
-func (e *examination) nullMXMistakesAt(name record.Name) []string {
-	return appendMailMistakes(nil, name, record.TypeMX, draft.RRsetIn(e.view, e.zone.ID, name, record.TypeMX).Data)
+func (e *examination) nullMXMistakesAt(check mailCheck, name record.Name) []string {
+	return check.appendMistakes(nil, name, record.TypeMX, draft.RRsetIn(e.view, e.zone.ID, name, record.TypeMX).Data)
 }
 
-// appendMailMistakes appends the mistakes of an RRset that the list lacks. The records of each view
+// appendMistakes appends the mistakes of an RRset that the list lacks. The records of each view
 // form an RRset of their own.
-func appendMailMistakes(mistakes []string, name record.Name, t record.Type, records [][]byte) []string {
-	add := func(text string) {
-		if text != "" && !slices.Contains(mistakes, text) {
-			mistakes = append(mistakes, text)
-		}
-	}
-
+func (check mailCheck) appendMistakes(mistakes []string, name record.Name, t record.Type, records [][]byte) []string {
 	if t != record.TypeView {
-		for _, data := range records {
-			add(zonefile.MailWarning(name, t, data))
+		for _, text := range check(name, t, records) {
+			if !slices.Contains(mistakes, text) {
+				mistakes = append(mistakes, text)
+			}
 		}
-		add(zonefile.MailRRsetWarning(name, t, records))
 		return mistakes
 	}
 
@@ -274,7 +280,7 @@ func appendMailMistakes(mistakes []string, name record.Name, t record.Type, reco
 		}
 	}
 	for _, view := range slices.Sorted(maps.Keys(byView)) {
-		mistakes = appendMailMistakes(mistakes, name, record.TypeTXT, byView[view])
+		mistakes = check.appendMistakes(mistakes, name, record.TypeTXT, byView[view])
 	}
 	return mistakes
 }

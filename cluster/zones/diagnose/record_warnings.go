@@ -69,8 +69,9 @@ func RRsetWarnings(view store.Reader, is record.RRset, was [][]byte) (warnings [
 	op := record.ReplaceOp("", is.Name, is.Type, 0, is.Data...)
 	warnings = examineAddition(view, &op, beforeOp, func(*examination) addition { return added })
 
-	known := appendMailMistakes(nil, is.Name, is.Type, was)
-	mail := appendMailMistakes(known, is.Name, is.Type, is.Data)[len(known):]
+	check := mailCheck(allMailWarnings)
+	known := check.appendMistakes(nil, is.Name, is.Type, was)
+	mail := check.appendMistakes(known, is.Name, is.Type, is.Data)[len(known):]
 	return append(mail, warnings...)
 }
 
