@@ -1,7 +1,6 @@
 package zonefile
 
 import (
-	"bytes"
 	"errors"
 	"strings"
 
@@ -41,6 +40,13 @@ var (
 	// digHeader repeats the arguments of dig.
 	digHeader = lazy.Regexp(`^; <<>> DiG `)
 
+	// transferHeader announces a transfer: one of the arguments of dig is its type, or kdig names it.
+	transferHeader = lazy.Regexp(`^; <<>> DiG .*\s(?i:(-t)?(axfr|ixfr=\d+))(\s|$)|^;; [AI]XFR for \S+\s*$`)
+
+	// With both of these arguments, dig prints nothing that shows the end of a transfer.
+	omitsFinalSOA = lazy.Regexp(`\s\+one`)
+	omitsSummary  = lazy.Regexp(`\s\+no(stat|all)`)
+
 	// transferSummary follows a transfer that dig has finished.
 	transferSummary = lazy.Regexp(`^;; XFR size: `)
 
@@ -63,13 +69,20 @@ var dumpHeader = lazy.Regexp(`^; zone \S+, serial \d+\s*$`)
 // be delayed, answer a query, or belong to another attempt that was interrupted. The error only ceases to count when
 // a later attempt has both its first SOA record and its end: the final one (RFC 5936 section 2.2), or the summary of dig.
 // An error of dig before the first record of the file cuts nothing off: dig has then tried the next address.
-// It only counts if the header of dig shows that the final SOA record is missing.
+//
+// An interrupted program leaves no message. Then only its header tells the file from a zone file, which has no
+// final SOA record either: after a header that announces a transfer, an SOA record requires an end.
 type transferProgress struct {
-	isDump        bool
-	hasStarted    bool // the file has a record so far
-	needsFinalSOA bool // it has a header of dig without +onesoa
-	attempt       transferAttempt
-	isTransfer    bool // an attempt has an SOA record, and is not the answer to a query
+	isDump       bool
+	hasDirective bool // the file has a directive or the name @, which dig never prints
+	hasStarted   bool // the file has a record so far
+	lastLine     int  // of its last record
+	attempt      transferAttempt
+	isTransfer   bool // an attempt has an SOA record, and is not the answer to a query
+
+	isAnnounced bool // a header has announced a transfer with a visible end, which has not come yet
+	lacksEnd    bool // that transfer has its first SOA record
+	hasEnd      bool // the file has the end of a transfer
 
 	failure    *Error // for the last error message
 	hasGap     bool   // that message reports a damaged message
@@ -102,28 +115,46 @@ func (p *transferProgress) addComment(line []byte, at token) {
 		p.hasRecords = false
 		p.isWhole = false
 	case digHeader().Match(line):
-		p.needsFinalSOA = !bytes.Contains(line, []byte("+one"))
+		p.endAttempt()
+		hidesEnd := omitsFinalSOA().Match(line) && omitsSummary().Match(line)
+		p.isAnnounced = transferHeader().Match(line) && !hidesEnd
 	case transferSummary().Match(line):
 		p.isWhole = p.isWhole || p.attempt.hasContent
 		p.endAttempt()
+		p.endTransfer()
 	case kdigFrame().Match(line):
 		p.endAttempt()
+		p.isAnnounced = transferHeader().Match(line)
 	case querySummary().Match(line):
 		p.attempt = transferAttempt{}
 	}
 }
 
-func (p *transferProgress) addRecord(t record.Type) {
+func (p *transferProgress) addRecord(rr *RR) {
 	p.hasStarted = true
 	p.hasRecords = true
+	p.lastLine = rr.Line
 
-	isSOA := t == record.TypeSOA
+	isSOA := rr.Type == record.TypeSOA
 	p.attempt.hasFinalSOA = isSOA && p.attempt.hasContent
 	if isSOA {
 		p.attempt.hasSOA = true
 	} else if p.attempt.hasSOA {
 		p.attempt.hasContent = true
 	}
+
+	if p.attempt.hasFinalSOA {
+		p.endTransfer()
+	} else if isSOA && p.isAnnounced {
+		p.lacksEnd = true
+	}
+}
+
+// endTransfer notes the final SOA record of a transfer, or the summary of dig.
+func (p *transferProgress) endTransfer() {
+	p.isAnnounced = false
+	p.lacksEnd = false
+	p.hasEnd = true
 }
 
 func (p *transferProgress) endAttempt() {
@@ -132,16 +163,26 @@ func (p *transferProgress) endAttempt() {
 	p.attempt = transferAttempt{}
 }
 
-// checkEnd returns the failure unless a later attempt has succeeded.
+// checkEnd returns an error if the file shows that its transfer is incomplete: by an error message that no
+// successful attempt follows, or by a missing end.
 func (p *transferProgress) checkEnd() *Error {
 	p.endAttempt()
 
-	hasSucceeded := (p.isWhole && !p.hasGap) || (p.isEarly && !p.needsFinalSOA)
-	if !p.hasRecords || (p.isTransfer && !hasSucceeded) {
+	hasSucceeded := (p.isWhole && !p.hasGap) || p.isEarly
+	hasFailed := !p.hasRecords || (p.isTransfer && !hasSucceeded)
+	if p.failure != nil && hasFailed {
 		return p.failure
+	}
+
+	if p.lacksEnd {
+		return token{line: p.lastLine, column: 1}.errorf("the transfer is incomplete: no final SOA record follows this line; " +
+			"transfer the zone again or, if you have shortened the file yourself, repeat the SOA record at its end")
 	}
 	return nil
 }
+
+// mayBeCut reports whether a file that checkEnd accepts may still be an incomplete transfer.
+func (p *transferProgress) mayBeCut() bool { return !p.hasEnd && !p.hasDirective }
 
 // addHint extends the error of an entry that may be one half of a record, which an error message
 // has split.

@@ -114,7 +114,7 @@ func TestDumpLoadsWhateverItsCommentsSay(t *testing.T) {
 	require.NoError(t, err)
 	comments := func(*record.RRset) []string { return []string{"Transfer failed.", "; no servers could be reached"} }
 	var dump strings.Builder
-	require.NoError(t, FormatWithComments(&dump, sets[0].Name, slices.Values(sets), comments))
+	require.NoError(t, Dump{Comments: comments}.Format(&dump, sets[0].Name, slices.Values(sets)))
 
 	_, err = Read(strings.NewReader(dump.String()), Options{}, func(RR) error { return nil })
 
@@ -175,6 +175,50 @@ func TestOnlyMessagesOfDigAndKdigMeanAFailedTransfer(t *testing.T) {
 			} else {
 				assert.NoError(t, err)
 			}
+		})
+	}
+}
+
+func TestAnnouncedTransferNeedsAnEnd(t *testing.T) {
+	const (
+		dig     = "; <<>> DiG 9.20 <<>> "
+		axfr    = dig + "a.test AXFR\n"
+		soa     = "a.test. 60 IN SOA ns. admin. 7 1 1 1 1\n"
+		start   = soa + "a.test. 60 IN NS ns.\n"
+		address = "www.a.test. 60 IN A 192.0.2.1\n"
+		summary = ";; XFR size: 3 records (messages 1, bytes 99)\n"
+
+		complete, uncertain, refused = "complete", "uncertain", "refused"
+	)
+	for name, tt := range map[string]struct{ file, want string }{
+		"a whole transfer":                  {axfr + start + soa + summary, complete},
+		"only a summary":                    {dig + "a.test AXFR +onesoa\n" + start + summary, complete},
+		"only a final SOA":                  {start + soa, complete},
+		"a record added after the end":      {axfr + start + soa + address, complete},
+		"sorted lines":                      {axfr + summary + start, complete},
+		"a second run that succeeds":        {axfr + start + axfr + start + soa, complete},
+		"a zone file":                       {"$TTL 60\n" + start, complete},
+		"no comments":                       {start, uncertain},
+		"options that hide the end":         {dig + "a.test AXFR +onesoa +nostats\n" + start, uncertain},
+		"an ordinary query":                 {dig + "a.test ANY\n" + start + ";; MSG SIZE  rcvd: 56\n", uncertain},
+		"an ordinary query without summary": {dig + "@axfr.test a.test ANY +noall +answer\n" + start, uncertain},
+		"an interrupted dig":                {axfr + start, refused},
+		"the type in an option":             {dig + "-t axfr a.test\r\n" + start, refused},
+		"IXFR":                              {dig + "a.test IXFR=0\n" + start, refused},
+		"a missing summary":                 {dig + "a.test AXFR +onesoa\n" + start, refused},
+		"two interrupted runs":              {axfr + start + axfr + start, refused},
+		"a later query":                     {axfr + start + dig + "a.test SOA\n" + soa, refused},
+		"an interrupted kdig":               {";; AXFR for a.test.\n" + start + ";; Received 99 B (1 messages, 2 records)\n", refused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sum, err := Read(strings.NewReader(tt.file), Options{Lenient: true}, nil)
+
+			if tt.want == refused {
+				assert.ErrorContains(t, err, "the transfer is incomplete: no final SOA record")
+				return
+			}
+			require.NoError(t, err)
+			assert.Equal(t, tt.want == uncertain, sum.MayBeCut)
 		})
 	}
 }

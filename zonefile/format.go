@@ -21,11 +21,20 @@ import (
 // that other servers can load the file. sets must yield the SOA first. Each RRset is followed by
 // its RRSIGs.
 func Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset]) error {
-	return FormatWithComments(w, apex, sets, nil)
+	return Dump{}.Format(w, apex, sets)
 }
 
-// FormatWithComments is like Format, but writes comments before each RRset. comments may be nil.
-func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRset], comments func(*record.RRset) []string) error {
+// Dump writes zones with the attributes of their records. The zero value writes none.
+type Dump struct {
+	Comments   func(*record.RRset) []string          // returns the texts above an RRset; may be nil
+	Ownerships func(*record.RRset) record.Ownerships // returns the content of its marks; may be nil
+
+	MarksAbove      bool // write the marks for a command of release 1.7.0 or earlier (marks_above.go)
+	ShowsLocalTypes bool // write POOL, ALIAS and view records without localPrefix
+}
+
+// Format is the function Format with comments and marks.
+func (d Dump) Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset]) error {
 	out := bufio.NewWriterSize(w, 64<<10)
 	var buf []byte
 	first := true
@@ -38,21 +47,15 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 			soa, _ := record.ParseSOA(set.Data[0])
 			buf = fmt.Appendf(buf[:0], "; zone %s, serial %d\n$ORIGIN ", apex, soa.Serial)
 			buf = append(appendNameText(buf, apex), '\n')
+			if d.MarksAbove && d.Ownerships != nil {
+				buf = AppendComment(buf, headingsRequired)
+			}
 			first = false
 		} else {
 			buf = buf[:0]
 		}
 
-		if comments != nil {
-			for _, text := range comments(&set) {
-				buf = AppendComment(buf, text)
-			}
-		}
-		if set.Type.Local() {
-			buf = appendLocal(buf, set)
-		} else {
-			buf = AppendRRset(buf, set)
-		}
+		buf = d.appendRRset(buf, &set)
 		if _, err := out.Write(buf); err != nil {
 			return err
 		}
@@ -62,6 +65,41 @@ func FormatWithComments(w io.Writer, apex record.Name, sets iter.Seq[record.RRse
 		return fmt.Errorf("the zone %s has no records to write", apex)
 	}
 	return out.Flush()
+}
+
+// appendRRset appends an RRset with its comments and marks.
+func (d Dump) appendRRset(dst []byte, set *record.RRset) []byte {
+	if d.Comments != nil {
+		for _, text := range d.Comments(set) {
+			dst = AppendComment(dst, escapeMarks(text))
+		}
+	}
+
+	var ownerships record.Ownerships
+	if d.Ownerships != nil {
+		ownerships = d.Ownerships(set)
+	}
+	if d.MarksAbove && len(ownerships) > 0 {
+		dst = appendMarksAbove(dst, set, ownerships)
+		ownerships = nil
+	}
+
+	rr := RR{Name: set.Name, TTL: set.TTL, Type: set.Type}
+	for _, rr.Data = range set.Data {
+		if set.Type.Local() && !d.ShowsLocalTypes {
+			dst = append(dst, localPrefix...)
+		}
+		dst = AppendRR(dst, rr)
+		if mark := MarkOf(ownerships.Of(set.Type, rr.Data)).String(); mark != "" {
+			dst = append(append(dst, "\t; "...), mark...)
+		}
+		dst = append(dst, '\n')
+	}
+
+	if set.Type.Local() {
+		return dst
+	}
+	return AppendRRset(dst, record.RRset{Name: set.Name, TTL: set.TTL, Sigs: set.Sigs})
 }
 
 // AppendComment appends each line of text as a comment. Control and formatting characters, which
@@ -84,15 +122,6 @@ func AppendComment(dst []byte, text string) []byte {
 // view records follow it, whereas the generated addresses of a POOL or an ALIAS are ordinary records.
 // Syntax errors after it are reported as in any other line.
 var localPrefix = []byte(";$ ")
-
-// appendLocal appends Eider-specific records as comments that other servers ignore.
-func appendLocal(dst []byte, set record.RRset) []byte {
-	rr := RR{Name: set.Name, TTL: set.TTL, Type: set.Type}
-	for _, rr.Data = range set.Data {
-		dst = append(AppendRR(append(dst, localPrefix...), rr), '\n')
-	}
-	return dst
-}
 
 // AppendRRset appends the records of set and then its RRSIGs, one per line.
 func AppendRRset(dst []byte, set record.RRset) []byte {

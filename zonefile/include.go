@@ -8,8 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 // include processes an $INCLUDE directive. Afterwards, origin and owner are restored (RFC 1035
@@ -40,8 +38,14 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 		return parseErr
 	}
 	defer f.Close()
+
+	text, parseErr := decodeFile(f, path)
+	if parseErr != nil {
+		return parseErr
+	}
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
-	sub.scanner.lines.br = bufio.NewReaderSize(usertext.NewReader(f), includeBuffer)
+	sub.scanner.lines.br = bufio.NewReaderSize(text, includeBuffer)
+	sub.scanner.marks.isEnabled = r.opts.Marked
 
 	savedOrigin := r.origin
 	savedOwner := r.owner

@@ -2,69 +2,66 @@ package zonefile
 
 import (
 	"bytes"
-	"slices"
+	"cmp"
+	"errors"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // In this file, an owner is the writer that a record belongs to (record.OwnerID), not its domain name.
 
-// Mark is the owner and the lease of a record, as a dump states them in a comment before its RRset:
+// Mark is the owner and the lease of a record, as a dump states them at the end of its line:
 //
-//	; marks of NAME TYPE
-//	; owner=NAME expires=TIME shared for DATA
+//	pc.example.org.  60  IN  A  192.0.2.5  ; owner=NAME expires=TIME shared
 //
-// The owner or the lease may be missing, and "shared" usually is. Without DATA, the mark applies to
-// the next record, so that one which a user adds below does not inherit a lease. The first line is the
-// heading of all marks of the RRset: if its records are deleted from the file, the marks do not move to
-// the next one.
-//
-// Releases before 1.7.0 write no headings, and read them as comments. Their marks without DATA apply
-// to the whole RRset.
+// The owner or the lease may be missing, and "shared" usually is. Such a comment is only a mark after the
+// first line of a dump, or with Options.Marked. For the dumps of earlier releases, see marks_above.go.
 type Mark struct {
-	Owner      record.OwnerID
-	Expires    int64 // end of the lease in Unix seconds; 0: the record is permanent
-	Shared     bool  // see record.Ownership
-	WholeRRset bool  // it has no DATA
-	HasHeading bool  // otherwise the mark may remain from a deleted line
-	IsInDump   bool  // it follows a heading or the first line of a dump; otherwise a user may have written it
+	Owner   record.OwnerID
+	Expires int64 // end of the lease in Unix seconds; 0: the record is permanent
+	Shared  bool  // see record.Ownership
+
+	// The other fields are only set for a mark above its RRset.
+	WholeRRset bool     // it does not name the data of its record
+	HasHeading bool     // otherwise the mark may remain from a deleted line
+	Followers  [][]byte // with both: the later records of the RRset, to one of which it may belong
 }
 
-const headingPrefix = "marks of "
+// The words of a mark.
+const (
+	ownerWord   = "owner="
+	expiresWord = "expires="
+	sharedWord  = "shared"
+)
 
-// MarksHeading returns the comment that precedes the marks of an RRset.
-func MarksHeading(name record.Name, t record.Type) string {
-	return headingPrefix + string(appendNameText(nil, name)) + " " + TypeString(t)
+// MarkOf returns the mark for an owner and a lease.
+func MarkOf(o record.Ownership) Mark {
+	return Mark{Owner: o.Owner, Expires: o.Expires, Shared: o.Shared && o.Owner != ""}
 }
 
-// HeadingsRequired is the comment after which marks without a heading are ignored. A filter that deletes
-// the lines with a name deletes the heading, too, but not the marks.
-const HeadingsRequired = `owners and leases apply only to the RRset that the line "marks of" above them names`
-
-// markHeading is the RRset that a heading names.
-type markHeading struct {
-	name record.Name
-	t    record.Type
+// Ownership returns what the mark states about the record with this data.
+func (m *Mark) Ownership(data []byte) record.Ownership {
+	return record.Ownership{RData: data, Owner: m.Owner, Expires: m.Expires, Shared: m.Shared}
 }
 
-// parseHeading parses the text of a heading after its prefix. It returns the zero value for any other text.
-func parseHeading(text string) markHeading {
-	at := strings.LastIndexByte(text, ' ')
-	if at < 0 {
-		return markHeading{}
+// String returns the text of the mark, which is empty without an owner and a lease.
+func (m Mark) String() string {
+	var words []string
+	if m.Owner != "" {
+		words = append(words, ownerWord+string(m.Owner))
 	}
-	name, err := record.ParseName(text[:at])
-	t, isType := ParseType(text[at+1:])
-	if err != nil || !isType {
-		return markHeading{}
+	if m.Expires != 0 {
+		words = append(words, expiresWord+time.Unix(m.Expires, 0).UTC().Format(time.RFC3339))
 	}
-	return markHeading{name, t}
+	if m.Shared {
+		words = append(words, sharedWord)
+	}
+	return strings.Join(words, " ")
 }
-
-// SharedMark is the word for Mark.Shared.
-const SharedMark = "shared"
 
 // IsAutomatic reports whether a dump marks rr as an automatic PTR record.
 func (rr *RR) IsAutomatic() bool {
@@ -75,138 +72,114 @@ func (rr *RR) IsAutomatic() bool {
 const AutomaticSkipped = "the PTR records marked owner=auto:reverse are skipped, since the cluster maintains them; " +
 	"to make one a manual record, remove its mark"
 
-// markLine is a comment with a Mark.
-type markLine struct {
-	Mark
-	heading markHeading
-	text    string // of DATA
-	data    []byte // text as rdata, once the type is known
-	hasData bool   // data is valid; it may be empty
+// startsLikeMark reports whether the text of a comment must be a valid mark, in a file that has marks.
+func startsLikeMark(text string) bool {
+	return strings.HasPrefix(text, ownerWord) || strings.HasPrefix(text, expiresWord)
 }
 
-// parseMark parses the text of a comment, and reports whether it is a mark.
-func parseMark(text string) (m markLine, ok bool) {
-	if rest, found := strings.CutPrefix(text, "owner="); found {
-		var owner string
-		owner, text, _ = strings.Cut(rest, " ")
+// parseMark parses the text of a mark.
+func parseMark(text string) (m Mark, err error) {
+	for word := range strings.FieldsSeq(text) {
+		if err := m.addWord(word); err != nil {
+			return m, err
+		}
+	}
+
+	if m.Shared && m.Owner == "" {
+		return m, errors.New("only a record with an owner can be shared")
+	}
+	return m, nil
+}
+
+// addWord adds one word of its text to m.
+func (m *Mark) addWord(word string) error {
+	owner, isOwner := strings.CutPrefix(word, ownerWord)
+	expires, isLease := strings.CutPrefix(word, expiresWord)
+
+	switch {
+	case isOwner && m.Owner == "":
 		m.Owner = record.OwnerID(owner)
 		if owner == "" || !m.Owner.Valid() {
-			return m, false
+			return fmt.Errorf("invalid owner %.60q", owner)
 		}
-	}
-
-	if rest, found := strings.CutPrefix(text, "expires="); found {
-		var value string
-		value, text, _ = strings.Cut(rest, " ")
-		end, err := time.Parse(time.RFC3339, value)
+	case isLease && m.Expires == 0:
+		end, err := time.Parse(time.RFC3339, expires)
 		m.Expires = end.Unix()
 		if err != nil || m.Expires <= 0 {
-			return m, false
+			return fmt.Errorf("invalid time %.60q", expires)
 		}
-	}
-
-	if word, rest, _ := strings.Cut(text, " "); word == SharedMark && m.Owner != "" {
+	case word == sharedWord:
 		m.Shared = true
-		text = rest
+	default:
+		return fmt.Errorf("unexpected %.60q", word)
 	}
-
-	var hasData bool
-	m.text, hasData = strings.CutPrefix(text, "for ")
-	m.WholeRRset = text == ""
-	hasTerms := m.Owner != "" || m.Expires != 0
-	return m, hasTerms && (hasData || m.WholeRRset)
+	return nil
 }
 
-// EscapeMarks indents the lines of a comment that would be read as a Mark or its heading.
-func EscapeMarks(comment string) string {
-	var out strings.Builder
-	for line := range strings.Lines(comment) {
-		isHeading := strings.HasPrefix(line, headingPrefix) || strings.HasPrefix(line, HeadingsRequired)
-		if isHeading || strings.HasPrefix(line, "owner=") || strings.HasPrefix(line, "expires=") {
-			out.WriteByte(' ')
-		}
-		out.WriteString(line)
-	}
-	return out.String()
+// invalidMark returns the error for the comment at a position.
+func invalidMark(at token, err error) *Error {
+	return at.errorf("invalid mark: %v; write it like \"; owner=git expires=2030-01-31T12:00:00Z\", "+
+		"or start the comment with another word", err)
 }
 
-// rrsetMarks assigns the marks of a file to its records.
-type rrsetMarks struct {
-	pending []markLine  // since the previous record
-	current []markLine  // of the RRset of the previous record
-	name    record.Name // of the RRset that current belongs to
-	t       record.Type // of that RRset
+// markStart matches the start of a mark, which may follow another comment on its line.
+var markStart = lazy.Regexp(`;[ \t]*(` + ownerWord + `|` + expiresWord + `)`)
 
-	heading      markHeading // the last one since the previous record
-	needsHeading bool        // see HeadingsRequired
-	isDump       bool        // the file has the first line of a dump
+// markReader assigns the marks of a file to its records.
+type markReader struct {
+	isEnabled bool  // comments can be marks; see Mark
+	ofEntry   *Mark // on a line of the current entry, or nil
+	above     marksAbove
 }
 
 // addComment is called with each line that has only a comment.
-func (m *rrsetMarks) addComment(line []byte) {
-	comment, ok := bytes.CutPrefix(line, []byte("; "))
-	if !ok {
-		return
-	}
-
-	text := strings.TrimRight(string(comment), " \t\r\n")
-	if text == HeadingsRequired {
-		m.needsHeading = true
-	} else if dumpHeader().Match(line) {
-		m.isDump = true
-	} else if rest, found := strings.CutPrefix(text, headingPrefix); found {
-		m.heading = parseHeading(rest)
-	} else if mark, ok := parseMark(text); ok && len(m.pending) < record.MaxRecords {
-		mark.heading = m.heading
-		mark.HasHeading = m.heading.name != ""
-		mark.IsInDump = mark.HasHeading || m.isDump
-		m.pending = append(m.pending, mark)
-	}
-}
-
-// endRRset discards the marks so far. What is known about the whole file remains.
-func (m *rrsetMarks) endRRset() {
-	*m = rrsetMarks{needsHeading: m.needsHeading, isDump: m.isDump}
-}
-
-// appliesTo reports whether a mark that precedes an RRset belongs to it.
-func (m *rrsetMarks) appliesTo(line *markLine, name record.Name, t record.Type) bool {
-	if !line.HasHeading {
-		return !m.needsHeading
-	}
-	return line.heading.t == t && line.heading.name.Equal(name)
-}
-
-// next returns the mark of the next record, or nil.
-func (m *rrsetMarks) next(name record.Name, t record.Type, data []byte) *Mark {
-	// Marks belong to the RRset of the first record after them, and end with that RRset.
-	m.heading = markHeading{}
-	isFirst := len(m.pending) > 0
-	if isFirst {
-		m.current = slices.DeleteFunc(m.pending, func(line markLine) bool { return !m.appliesTo(&line, name, t) })
-		m.pending = nil
-		m.name = name
-		m.t = t
-		for i := range m.current {
-			if line := &m.current[i]; !line.WholeRRset {
-				data, err := ParseRData(t, line.text) // invalid data matches no record
-				line.data = data
-				line.hasData = err == nil
-			}
-		}
-	}
-
-	if len(m.current) == 0 || t != m.t || !name.Equal(m.name) {
-		m.current = nil
+func (m *markReader) addComment(line []byte, at token) *Error {
+	if !m.isEnabled {
+		m.isEnabled = dumpHeader().Match(line)
 		return nil
 	}
 
-	for i := len(m.current) - 1; i >= 0; i-- { // earlier marks may remain from deleted lines
-		line := &m.current[i]
-		appliesWithoutData := line.WholeRRset && (isFirst || !line.HasHeading)
-		if appliesWithoutData || (line.hasData && record.EqualRData(t, line.data, data)) {
-			return &line.Mark
-		}
+	text, ok := bytes.CutPrefix(line, []byte("; "))
+	if !ok {
+		return nil
+	}
+	if err := m.above.addComment(strings.TrimRight(string(text), " \t\r\n")); err != nil {
+		return invalidMark(at, err)
 	}
 	return nil
+}
+
+// startEntry finds the mark among the comments of an entry.
+func (m *markReader) startEntry(comments []lineComment) *Error {
+	m.ofEntry = nil
+	if !m.isEnabled {
+		return nil
+	}
+
+	for i := range comments {
+		comment := &comments[i]
+		start := markStart().FindIndex(comment.at.text)
+		if start == nil {
+			continue
+		}
+
+		// A further comment may follow. An owner can contain a semicolon, but no space.
+		text, rest, _ := strings.Cut(strings.ReplaceAll(string(comment.at.text[start[0]+1:]), "\t", " "), " ;")
+		mark, err := parseMark(text)
+		if m.ofEntry != nil || markStart().MatchString(";"+rest) {
+			err = errors.New("the record has two marks")
+		}
+		if err != nil {
+			return invalidMark(comment.at, err)
+		}
+
+		m.ofEntry = &mark
+		comment.isMark = start[0] == 0 && !comment.adjacent
+	}
+	return nil
+}
+
+// next returns the mark of the next record, or nil.
+func (m *markReader) next(name record.Name, t record.Type, data []byte) *Mark {
+	return cmp.Or(m.ofEntry, m.above.next(name, t, data))
 }

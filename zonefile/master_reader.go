@@ -51,6 +51,7 @@ type masterReader struct {
 	hasLastTTL bool
 
 	cloudflare cloudflareExport // for warnAboutCloudflare
+	routing    routingPolicies
 	foreign    foreignServers
 
 	ttls     rrsetTTLs
@@ -92,12 +93,14 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	}()
 
 	src := &source{name: o.Name, dir: o.Dir, scanner: tokenizer{lines: lineReader{br: br}}}
+	src.scanner.marks.isEnabled = o.Marked
 	if o.path != "" {
 		src.dir = filepath.Dir(o.path)
 	}
 	if err := r.read(src); err != nil {
 		return r.sum, err
 	}
+	r.sum.MayBeCut = src.scanner.transfer.mayBeCut()
 
 	if err := r.settleForeignAddresses(src); err != nil {
 		return r.sum, err
@@ -111,6 +114,9 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	}
 	r.warnAboutCloudflare()
 	r.warnAboutProxied()
+	if err := r.checkRoutingPolicies(); err != nil && !r.continuesAfter(src, err) {
+		return r.sum, err
+	}
 
 	if o.Part {
 		return r.sum, nil
@@ -180,8 +186,16 @@ func (r *masterReader) continuesAfter(src *source, err error) bool {
 // parseEntry parses a record or a directive.
 func (r *masterReader) parseEntry(src *source, tokens []token, indented bool) error {
 	first := tokens[0]
+	if first.isDirective() || first.is("@") {
+		src.scanner.transfer.hasDirective = true
+	}
+
+	if err := src.scanner.marks.startEntry(src.scanner.comments); err != nil {
+		return err
+	}
+
 	if !indented && first.isDirective() && !src.scanner.hasLocalPrefix {
-		src.scanner.marks.endRRset()
+		src.scanner.marks.above.endRRset()
 		return r.parseDirective(src, first, tokens[1:])
 	}
 	return r.parseRR(src, tokens, indented)
@@ -263,6 +277,7 @@ func (r *masterReader) readRData(src *source, h *header, tokens []token) ([]byte
 		return nil, err
 	}
 	r.cloudflare.detect(src, h.typ, data)
+	r.routing.detect(src)
 
 	if err := r.rdata.checkInterop(r.owner, h.typ, h.typeToken); err != nil {
 		if !r.opts.Lenient {
@@ -306,7 +321,7 @@ func (r *masterReader) emitInZone(src *source, rr *RR, writtenType record.Type, 
 	}
 	r.sum.EndsWithSOA = isRepeatedSOA
 	if isRepeatedSOA {
-		src.scanner.transfer.addRecord(record.TypeSOA)
+		src.scanner.transfer.addRecord(rr)
 		return nil
 	}
 	if writtenType == record.TypeSOA && r.origin == "" {
@@ -338,7 +353,7 @@ func (r *masterReader) emitRecord(src *source, rr *RR, data []byte) error {
 	if rr.Type.IsAddressSource() {
 		r.sum.sources.add(rr, src.scanner.hasLocalPrefix)
 	}
-	src.scanner.transfer.addRecord(rr.Type)
+	src.scanner.transfer.addRecord(rr)
 	r.sum.Records++
 	return r.emit(*rr)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/usertext"
 )
 
 const soa = "@ 60 SOA ns hostmaster 1 2 3 4 5\n"
@@ -93,12 +94,12 @@ func TestReadErrors(t *testing.T) {
 		{
 			rule: "padding",
 			text: "$ORIGIN a.\nwww TXT \"a\x00\"\n",
-			want: `z:2:9: expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`,
+			want: "z:2:11: " + usertext.ErrNUL.Error(),
 		},
 		{
 			rule: "UTF-16 without a byte order mark",
 			text: "w\x00w\x00w\x00\n\x00",
-			want: `z:1:1: expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`,
+			want: "z:1:2: " + usertext.ErrNUL.Error(),
 		},
 		{rule: "damaged text in quotes", text: "$ORIGIN a.\nwww TXT \"a\ufffd\"\n", want: "z:2:9: " + msgDamaged},
 		{rule: "a truncated character of UTF-16", text: "\xff\xfew\x00w", want: "z:1:1: " + msgDamaged},

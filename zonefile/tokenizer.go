@@ -46,7 +46,7 @@ func (l *lineReader) next() ([]byte, error) {
 	}
 
 	if err != nil && err != io.EOF {
-		return nil, &Error{Line: l.line, What: err.Error(), Err: err}
+		return nil, readError("", l.line, part, err)
 	}
 	part = bytes.TrimSuffix(part, []byte{'\n'})
 	return bytes.TrimSuffix(part, []byte{'\r'}), nil
@@ -122,7 +122,7 @@ func equalFold(text []byte, upper string) bool {
 // color code.
 const msgControlChar = `expected a word, got a control character; if it is intended, escape it as \DDD`
 
-// msgNUL is the error for a NUL byte, which indicates a binary file, another encoding or padding.
+// msgNUL is the error for a NUL byte in a line or a field. One in a file ends the reading (usertext.ErrNUL).
 const msgNUL = `expected text, got a NUL byte; save UTF-16 as UTF-8, or escape the byte as \000`
 
 // msgDamaged is the error for U+FFFD, which replaces damaged characters when text is decoded.
@@ -189,12 +189,12 @@ type tokenizer struct {
 	transfer       transferProgress
 	tokens         []token
 	comments       []lineComment // on the lines of the record, after its first word
-	marks          rrsetMarks    // the owners and leases that comments state for the next RRset
-	hasLocalPrefix bool          // the record starts with localPrefix, which hides it from other servers
-	skip           int           // length of the localPrefix that split skips in the next line
-	indented       bool          // the record is indented and inherits the previous owner
-	canSkipEntry   bool          // after an error, reading can continue with the next entry, since the end of this one is known
-	text           []byte        // backing array of the tokens
+	marks          markReader
+	hasLocalPrefix bool   // the record starts with localPrefix, which hides it from other servers
+	skip           int    // length of the localPrefix that split skips in the next line
+	indented       bool   // the record is indented and inherits the previous owner
+	canSkipEntry   bool   // after an error, reading can continue with the next entry, since the end of this one is known
+	text           []byte // backing array of the tokens
 }
 
 // next tokenizes the next non-empty record, or returns io.EOF. The tokens are valid until the next
@@ -275,8 +275,10 @@ func (tok *tokenizer) split(line []byte, depth int, open *token) (int, error) {
 			if n := len(tok.tokens); n > 0 {
 				tok.comments = append(tok.comments, newComment(line, i, tok.lines.line, tok.tokens[n-1], n-1))
 			} else if i == 0 {
-				tok.marks.addComment(line)
 				tok.transfer.addComment(line, at(i))
+				if err := tok.marks.addComment(line, at(i)); err != nil {
+					return 0, err
+				}
 			}
 			return depth, nil
 		case '(':

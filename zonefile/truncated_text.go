@@ -15,6 +15,7 @@ type lineComment struct {
 	before   token // the word before it
 	index    int   // index of that word in the tokens of the record
 	adjacent bool  // there is no white space between the word and the comment
+	isMark   bool  // see Mark
 }
 
 // newComment returns the comment that starts at line[i]. before is the preceding word, and index is
@@ -47,7 +48,7 @@ func isTextType(t record.Type) bool {
 func (c *lineComment) cutsText() bool {
 	rest := bytes.TrimSpace(bytes.TrimLeft(c.at.text, ";"))
 	switch {
-	case len(rest) == 0 || bytes.HasPrefix(rest, []byte(cloudflareTags)): // metadata in exports of Cloudflare
+	case len(rest) == 0, c.isMark, bytes.HasPrefix(rest, []byte(cloudflareTags)): // the tags are metadata in exports of Cloudflare
 		return false
 	case !c.before.quoted: // v=DMARC1; p=reject
 		return c.adjacent || startsWithTag(rest)

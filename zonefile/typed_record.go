@@ -123,6 +123,9 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 
 	t, view := splitView(t)
 	isApex := string(t.text) == "@"
+	if relative := trimOriginLabel(t.text); len(relative) < len(t.text) { // an escaped @ would be another name
+		return t.errorf(`expected a name, got %s; omit ".@", since the name is relative to its zone anyway`, t)
+	}
 	if !isApex && hasViewSeparator(t.text) {
 		return t.errorf(`expected a view only at the end of the name, as in www@office, got %s; write \@ for an @ in a name`, t)
 	}

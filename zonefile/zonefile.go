@@ -111,6 +111,7 @@ type Options struct {
 	Part    bool          // the file has records for existing zones: no SOA is required, and HasTTL includes inherited TTLs
 	Content io.ReaderAt   // if set, ReadFile reads it instead of the file, which may be a pipe
 
+	Marked     bool // comments can be marks even without the first line of a dump; see Mark
 	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
 	Cloudflare bool // the file is an export of Cloudflare: the TTL 1 becomes 300, and a CNAME at the apex an ALIAS
 
@@ -139,6 +140,7 @@ type Summary struct {
 	Warnings    int
 	TTL         uint32 // the value of the last $TTL, in seconds; 0 if there is none
 	EndsWithSOA bool   // the last record repeats the SOA record, as in a zone transfer
+	MayBeCut    bool   // the file has only records, and nothing that shows the end of a transfer
 
 	sources addressSources
 }
@@ -197,8 +199,31 @@ func formatPosition(file string, line, column int) string {
 // rawMagic starts a file in BIND's raw format, which BIND uses for secondary zones.
 const rawMagic = "\x00\x00\x00\x02"
 
-// IsRaw reports whether head is the start of a file in BIND's raw format, which Read rejects.
-func IsRaw(head []byte) bool { return bytes.HasPrefix(head, []byte(rawMagic)) }
+// decodeFile returns the text of a zone file. BIND's raw format gets its own error, since the advice for
+// other files with NUL bytes does not work for it.
+func decodeFile(r io.Reader, name string) (io.Reader, *Error) {
+	in := bufio.NewReaderSize(r, len(rawMagic)) // larger reads bypass this buffer
+	head, err := in.Peek(len(rawMagic))
+	if err != nil && err != io.EOF {
+		return nil, &Error{File: name, What: err.Error(), Err: err}
+	}
+
+	if string(head) == rawMagic {
+		const advice = "convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE"
+		return nil, &Error{File: name, Line: 1, Column: 1, What: "expected text, got BIND's raw format; " + advice}
+	}
+	return usertext.NewReader(in), nil
+}
+
+// readError returns the error of a file whose reading has failed after text, which starts in firstLine.
+func readError(name string, firstLine int, text []byte, err error) *Error {
+	e := &Error{File: name, What: err.Error(), Err: err}
+	if errors.Is(err, usertext.ErrNUL) {
+		e.Line = firstLine + bytes.Count(text, []byte("\n"))
+		e.Column = len(text) - bytes.LastIndexByte(text, '\n') - 1
+	}
+	return e
+}
 
 // readerPool holds bufio.Readers of DetectWindow bytes. Zeroing new ones would take a sixth of the
 // time for small zone files.
@@ -214,25 +239,21 @@ func Read(r io.Reader, o Options, emit func(RR) error) (Summary, error) {
 		emit = func(RR) error { return nil }
 	}
 
+	text, decodeErr := decodeFile(r, o.Name)
+	if decodeErr != nil {
+		return Summary{}, decodeErr
+	}
+
 	br := readerPool.Get().(*bufio.Reader)
-	br.Reset(usertext.NewReader(r))
+	br.Reset(text)
 	defer func() {
 		br.Reset(nil)
 		readerPool.Put(br)
 	}()
 
-	if head, _ := br.Peek(len(rawMagic)); IsRaw(head) {
-		return Summary{}, &Error{
-			File:   o.Name,
-			Line:   1,
-			Column: 1,
-			What:   "expected text, got BIND's raw format; convert it with: named-compilezone -f raw -F text -o FILE.zone ZONE FILE",
-		}
-	}
-
 	window, err := br.Peek(DetectWindow)
 	if err != nil && err != io.EOF {
-		return Summary{}, &Error{File: o.Name, What: err.Error(), Err: err}
+		return Summary{}, readError(o.Name, 1, window, err)
 	}
 	if err := checkOtherFormat(o.Name, window); err != nil && o.Unread == nil {
 		return Summary{}, err

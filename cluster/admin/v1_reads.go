@@ -21,7 +21,6 @@ import (
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/draft"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 func (o *zoneOps) getDigest(_ *request, view store.Reader) (any, error) {
@@ -166,7 +165,10 @@ func (o *zoneOps) getDiff(r *request, view store.Reader, zone record.Zone) (any,
 func (o *zoneOps) getDump(r *request, view store.Reader, zone record.Zone) (any, error) {
 	r.w.Header().Set(client.IndexHeader, strconv.FormatUint(view.Index(), 10))
 	out := r.stream("text/dns") // RFC 4027
-	if err := zonefile.FormatWithComments(out, zone.Apex, view.RRsets(zone.ID, ""), operator.CommentsOf(view, zone.Apex)); err != nil {
+
+	dump := operator.DumpOf(view, zone.Apex)
+	dump.MarksAbove = r.query.Get(client.MarksParam) != client.MarksInLine
+	if err := dump.Format(out, zone.Apex, view.RRsets(zone.ID, "")); err != nil {
 		panic(http.ErrAbortHandler) // the client must not mistake a partial body for a zone
 	}
 	return nil, nil

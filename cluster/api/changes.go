@@ -389,6 +389,9 @@ func (b *opBody) op() (op record.Op, err error) {
 
 	hasUnescapedAt := strings.Count(b.Name, "@") > strings.Count(b.Name, `\@`)
 	isServiceName := strings.Contains(b.Name, "._tcp.") || strings.Contains(b.Name, "._udp.") // RFC 6763 section 4.1.1
+	if b.writesRecords() && strings.HasSuffix(strings.TrimSuffix(b.Name, "."), ".@") {        // an escaped @ would be another name
+		return op, endpoint.Invalidf("%s: an @ does not stand for the zone here; write the name in full", b.Name)
+	}
 	if b.writesRecords() && hasUnescapedAt && !isServiceName {
 		return op, endpoint.Invalidf(`%s: an @ selects no view here; use the type VIEW, or write \@ for an @ in a name`, b.Name)
 	}

@@ -220,7 +220,7 @@ func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file
 		if err != nil {
 			err = endpoint.ChangeError(err)
 		}
-		return file.explain(res), err
+		return res, err
 	}
 
 	if endpoint.IsPreview(c.R) {
@@ -237,7 +237,7 @@ func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file
 		return err
 	}
 	res, whole, err := change.Commit(ctx, options.WrapProposer(c.Admin.As(c.Caller)))
-	if err := c.CheckResult(change.Pre, file.explain(res), err); err != nil {
+	if err := c.CheckResult(change.Pre, res, err); err != nil {
 		c.ListOverrides(err, attempt, options)
 		return err
 	}

@@ -149,15 +149,6 @@ func (f *importFile) checkConversion() error {
 	return endpoint.InvalidField("cloudflare", "%s", f.warnings[at].Text)
 }
 
-// explain adapts the advice of a refusal. Only a merge can conflict with the records of the zone.
-func (f *importFile) explain(res record.Result) record.Result {
-	if f.merge && res.Status == record.Refused {
-		res.Reason = record.ForAddedFile(res.Reason)
-		return res
-	}
-	return res.ForZoneFile()
-}
-
 // close removes the temporary file.
 func (f *importFile) close() {
 	_ = f.records.Close() // the content is no longer needed

@@ -13,7 +13,6 @@ import (
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/zonefile"
 )
 
 // exportBody lists the zones of an archive.
@@ -79,7 +78,7 @@ func writeArchive(c *endpoint.Call, view store.Reader, zones iter.Seq[record.Zon
 	for z := range zones {
 		w, err := archive.CreateHeader(&zip.FileHeader{Name: archiveFileName(z.Apex, names), Method: zip.Deflate, Modified: now})
 		if err == nil {
-			err = zonefile.FormatWithComments(w, z.Apex, view.RRsets(z.ID, ""), operator.CommentsOf(view, z.Apex))
+			err = operator.DumpOf(view, z.Apex).Format(w, z.Apex, view.RRsets(z.ID, ""))
 		}
 		if err != nil {
 			panic(http.ErrAbortHandler) // the client sees an incomplete body instead of an archive without some zones

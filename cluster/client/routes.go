@@ -73,7 +73,8 @@ var (
 			parameter{"dnssec", "1: include changes made by signing"})).endingWith(HistoryEnd{})
 	v1Diff = getStream[history.DiffLine]("/v1/zone/diff", readRole, "records removed (-) and added (+) between two serials",
 		withConsistencyParams(zoneParam, parameter{"from", "earlier serial"}, parameter{"to", "later serial; default: the current one"}))
-	v1Dump = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", withConsistencyParams(zoneParam)) // RFC 4027
+	v1Dump = getFile("/v1/dump", readRole, "zone file of a zone", "text/dns", // RFC 4027
+		withConsistencyParams(zoneParam, parameter{MarksParam, MarksInLine + ": write owners and leases in the lines of their records"}))
 
 	v1Rollback = postJSON[NoBody, ChangeResult]("/v1/zone/rollback",
 		"restore the content that a zone had at a serial, with a new serial", query{

@@ -212,8 +212,14 @@ func (c *Client) Refresh(ctx context.Context, apex record.Name, force bool) erro
 
 // Dump writes the zone file of a zone to w.
 func (c *Client) Dump(ctx context.Context, apex record.Name, w io.Writer) (index uint64, err error) {
-	return c.copyBody(ctx, v1Dump, zoneQuery(apex), "zone "+nameText(apex), w)
+	q := zoneQuery(apex)
+	q.Set(MarksParam, MarksInLine)
+	return c.copyBody(ctx, v1Dump, q, "zone "+nameText(apex), w)
 }
+
+// MarksParam is the parameter of a dump with which a client requests the marks in the lines of their
+// records. Commands of releases up to 1.7.0 find them only above the RRset, and their nodes ignore it.
+const MarksParam, MarksInLine = "marks", "line"
 
 // DeletedZones passes each deleted zone that can be restored to each.
 func (c *Client) DeletedZones(ctx context.Context, each func(history.DeletedZone) error) (index uint64, err error) {

@@ -1,8 +1,6 @@
 package operator
 
 import (
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/store"
@@ -29,28 +27,11 @@ func LeaseEnd(c record.Ownership) time.Time {
 // DescribeOwnership returns the owner and the end of the lease of a record as text for a comment. It is
 // empty if the record has neither.
 func DescribeOwnership(id record.OwnerID, expires time.Time) string {
-	var words []string
-	if id != "" {
-		words = append(words, ownerKey+"="+string(id))
-	}
+	mark := zonefile.Mark{Owner: id}
 	if !expires.IsZero() {
-		words = append(words, expiresKey+"="+expires.Format(time.RFC3339))
+		mark.Expires = expires.Unix()
 	}
-	return strings.Join(words, " ")
-}
-
-// ownershipComments returns the comments that describe the owners and leases of an RRset in a zone
-// file: one for each record that has either. It names the record unless that is the only one.
-func ownershipComments(set *record.RRset, ownerships record.Ownerships) (texts []string) {
-	isDisabled := func(c record.Ownership) bool { return !record.HasRData(set.Type, set.Data, c.RData) }
-	ownerships = slices.DeleteFunc(ownerships, isDisabled)
-	if len(ownerships) == 1 && len(set.Data) == 1 {
-		return []string{markOf(ownerships[0])}
-	}
-	for _, c := range ownerships {
-		texts = append(texts, markOf(c)+" for "+zonefile.FormatRData(set.Type, c.RData))
-	}
-	return texts
+	return mark.String()
 }
 
 // CountOwned returns the number of records of an owner in all zones.
@@ -61,13 +42,4 @@ func CountOwned(view store.Reader, id record.OwnerID) (records int) {
 		}
 	}
 	return records
-}
-
-// markOf returns an owner and a lease as a zonefile.Mark without data.
-func markOf(c record.Ownership) string {
-	text := DescribeOwnership(c.Owner, LeaseEnd(c))
-	if c.Shared && c.Owner != "" {
-		text += " " + zonefile.SharedMark
-	}
-	return text
 }

@@ -22,25 +22,21 @@ func LookupRRset(view store.Reader, owner record.Name, t record.Type) (set recor
 	return set, zone, ok
 }
 
-// CommentsOf returns a function that returns the comments, owners and leases of an RRset for a zone
-// file, or nil if the zone has none.
-func CommentsOf(view store.Reader, apex record.Name) func(set *record.RRset) []string {
+// DumpOf returns the writer for the zone file of a zone, with its comments, owners and leases.
+func DumpOf(view store.Reader, apex record.Name) (dump zonefile.Dump) {
 	if view.ZoneSetting(apex, record.ZoneAttributesID) == nil {
-		return nil
+		return dump
 	}
-	return func(set *record.RRset) (texts []string) {
-		if set.Type == record.TypeSOA && HasOwnerships(view, apex) {
-			texts = append(texts, zonefile.HeadingsRequired)
-		}
-		comments := view.AnnotationOf(apex, set.Name, set.Type)
-		for _, c := range comments.UserComments() {
-			texts = append(texts, zonefile.EscapeMarks(c.Text))
-		}
 
-		marks := ownershipComments(set, view.OwnershipsOf(apex, set.Name, set.Type))
-		if len(marks) > 0 {
-			texts = append(texts, zonefile.MarksHeading(set.Name, set.Type))
+	dump.Comments = func(set *record.RRset) (texts []string) {
+		annotation := view.AnnotationOf(apex, set.Name, set.Type)
+		for _, c := range annotation.UserComments() {
+			texts = append(texts, c.Text)
 		}
-		return append(texts, marks...)
+		return texts
 	}
+	if HasOwnerships(view, apex) {
+		dump.Ownerships = func(set *record.RRset) record.Ownerships { return view.OwnershipsOf(apex, set.Name, set.Type) }
+	}
+	return dump
 }

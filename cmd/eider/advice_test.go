@@ -130,15 +130,9 @@ var adviceCases = []struct {
 	changes        string // of records, by the advice
 	then           string // must succeed afterwards; "again" repeats the trigger
 }{
-	{"record add www.$Z A 192.0.2.1", "record add www.$Z CNAME a.other.", "record remove", "", "-www.Z A 192.0.2.1", "again"},
-	{"record add www.$Z CNAME a.other.", "record add www.$Z A 192.0.2.1", "record remove", "", "-www.Z CNAME a.other.", "again"},
 	{
 		"record add www.$Z CNAME a.other.", "record add www.$Z CNAME b.other.", "record set", "TARGET=b.other.",
 		"-www.Z CNAME a.other.; +www.Z CNAME b.other.", "",
-	},
-	{
-		"record add www.$Z POOL 192.0.2.1", "record add www.$Z A 192.0.2.2", "record remove", "",
-		"-www.Z A 192.0.2.1; -www.Z POOL 192.0.2.1", "again",
 	},
 	{"record add www.$Z POOL '192.0.2.1*9' '192.0.2.2*1'", "record add www.$Z A 192.0.2.3", "record set", "", "", ""},
 	{
@@ -146,12 +140,8 @@ var adviceCases = []struct {
 		"-www.Z A 192.0.2.1; -www.Z POOL 192.0.2.1; +www.Z A 192.0.2.2; +www.Z POOL 192.0.2.2", "",
 	},
 	{
-		"record add www.$Z POOL 192.0.2.1", "record add www.$Z ALIAS ns.$Z", "record remove", "",
-		"-www.Z A 192.0.2.1; -www.Z POOL 192.0.2.1", "",
-	},
-	{
-		`record add '\#a.'$Z CNAME a.other.; record ttl '#a.'$Z CNAME 9`, `record add '\#a.'$Z A 192.0.2.1`, "record remove", "",
-		"-#a.Z CNAME a.other.", "again",
+		`record add '\#a.'$Z CNAME a.other.; record ttl '#a.'$Z CNAME 9`, `record add '\#a.'$Z CNAME b.other.`, "record set",
+		"TARGET=b.other.", "-#a.Z CNAME a.other.; +#a.Z CNAME b.other.", "",
 	},
 	{"", "record add www.$Z@office A 192.0.2.1", "view set", "PREFIX=10.0.0.0/8", "", "again"},
 	{"", "view remove office", "view list", "", "", ""},

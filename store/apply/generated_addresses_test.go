@@ -43,7 +43,7 @@ func TestConflictsWithAddressSources(t *testing.T) {
 		{
 			rule:       "an address of another family",
 			ops:        storetest.Add(t, "www.z.test. 60 AAAA 2001:db8::1"),
-			wantReason: "eider record remove www.z.test. POOL",
+			wantReason: "its POOL record generates them",
 		},
 		{
 			rule:       "one of the generated addresses is removed",
@@ -59,12 +59,12 @@ func TestConflictsWithAddressSources(t *testing.T) {
 		{
 			rule:       "a POOL beside a CNAME",
 			ops:        storetest.Add(t, "alias.z.test. 60 POOL 192.0.2.9"),
-			wantReason: "eider record remove alias.z.test. CNAME",
+			wantReason: "the name has a CNAME record",
 		},
 		{
 			rule:       "an ALIAS beside a POOL",
 			ops:        storetest.Add(t, "www.z.test. 60 ALIAS a.example."),
-			wantReason: "eider record remove www.z.test. POOL",
+			wantReason: "its POOL record generates its addresses",
 		},
 		{
 			rule:       "a second POOL",

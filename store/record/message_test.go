@@ -50,18 +50,13 @@ func TestOnlyTheOwnerOfARecordIsRecognizedAsOwner(t *testing.T) {
 	}
 }
 
-func TestAdviceForZoneFileChangesNoServedRecords(t *testing.T) {
-	name := MustName("www.a.test.")
-	for _, reason := range []*Reason{
-		NewReason(ReasonBesideCNAME, name),
-		NewReason(ReasonCNAMEBeside, name),
-		NewReason(ReasonSecondRecord, name, 2, TypeCNAME),
-		NewReason(ReasonOtherSource, name, TypePool),
-	} {
-		got := Result{Status: Refused, Cause: reason.Number.Cause(), Reason: reason.Error()}.ForZoneFile().Reason
-
-		assert.Contains(t, got, "correct the zone file")
-		assert.NotContains(t, got, "eider record")
-		assert.NotContains(t, ForAddedFile(reason.Error()), "eider record")
+// The other side of a conflict is served, and the change may be the mistake.
+func TestRefusalsAdviseNothingThatTakesANameOffline(t *testing.T) {
+	for _, r := range reasons {
+		if r.cause != CauseNone {
+			assert.NotContains(t, r.text, "eider record remove")
+		}
 	}
+
+	assert.NotContains(t, reasons[ReasonNoZone].text, "create")
 }

@@ -21,29 +21,6 @@ func (r Result) IsRefusedByOwner() bool {
 	return r.Cause == CauseGuard && strings.Contains(r.Reason, "override the owner")
 }
 
-// ForZoneFile returns the result for a change that replaces a zone by a file. If the records of the file
-// conflict, the usual advice would change the served records, and the file would be refused again.
-func (r Result) ForZoneFile() Result {
-	if r.Status == Refused && r.Cause == CauseRule {
-		r.Reason = replaceRecordCommands(r.Reason, "correct the zone file; `eider zone check` lists the lines")
-	}
-	return r
-}
-
-// ForAddedFile is like ForZoneFile for the text of a refusal of a file that is added to a zone. The other
-// side of a conflict may be in the file or in the zone.
-func ForAddedFile(refusal string) string {
-	return replaceRecordCommands(refusal, "correct the file, or compare it with the records that the zone has at this name")
-}
-
-// replaceRecordCommands replaces the advice of a refusal if it is to change records.
-func replaceRecordCommands(refusal, advice string) string {
-	if m := ParseMessage(refusal); strings.Contains(m.Advice, "eider record ") {
-		return m.Detail + "; " + advice
-	}
-	return refusal
-}
-
 // Message contains the parts of a text of the form "what is wrong; how to fix it".
 type Message struct {
 	Detail string // what was attempted, and what is wrong

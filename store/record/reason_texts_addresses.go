@@ -4,25 +4,18 @@ package record
 var addressTexts = map[ReasonNumber]reasonText{
 	ReasonGenerated: {
 		CauseRule, nil,
-		"cannot set addresses of %[1]v: its %[2]v record generates them; change that record: " +
-			"eider record set %[1]v %[2]v %[3]v; or remove it first: eider record remove %[1]v %[2]v",
+		"cannot set addresses of %[1]v: its %[2]v record generates them; change that record: eider record set %[1]v %[2]v %[3]v",
 	},
 	ReasonGeneratedNS: {
 		CauseRule, nil, "cannot use %v as a name server: its %v record generates changing addresses; give it A and AAAA records",
 	},
-	ReasonOneSource: {CauseRule, nil, "cannot add %[2]v %[3]v records to %[1]v: only one is allowed, and it lists all addresses"},
-	ReasonOtherSource: {
-		CauseRule, nil, "cannot change %[1]v: its %[2]v record generates its addresses; remove it first: eider record remove %[1]v %[2]v",
-	},
+	ReasonOneSource:   {CauseRule, nil, "cannot add %[2]v %[3]v records to %[1]v: only one is allowed, and it lists all addresses"},
+	ReasonOtherSource: {CauseRule, nil, "cannot change %[1]v: its %[2]v record generates its addresses"},
 	ReasonSecondSource: {
 		CauseRule, nil,
 		"cannot add another %[2]v record to %[1]v: it has one, and only one is allowed; replace it: eider record set %[1]v %[2]v %[3]v",
 	},
-	ReasonBesideCNAME: {
-		CauseRule, nil,
-		"cannot add the record to %[1]v: the name has a CNAME record, which excludes all others; " +
-			"remove it first: eider record remove %[1]v CNAME",
-	},
+	ReasonBesideCNAME:     {CauseRule, nil, "cannot add the record to %[1]v: the name has a CNAME record, which excludes all others"},
 	ReasonSourceDelegated: {CauseRule, nil, "cannot add the %[3]v record to %[2]v: %[1]v is delegated to other servers"},
 	ReasonSourceOfNS: {
 		CauseRule, nil,

@@ -3,10 +3,8 @@ package record
 // zoneTexts has the reasons about finding, creating and restoring zones.
 var zoneTexts = map[ReasonNumber]reasonText{
 	ReasonNoZoneIDs: {CauseRule, nil, "cannot store zone content: all zone ids are in use"},
-	ReasonNoZone: {
-		CauseNoZone, nil,
-		"unknown zone %[1]v; if it was deleted, restore it: eider zone undelete %[1]v; otherwise create it first: eider zone create %[1]v",
-	},
+	// The name may be a host, which a new zone would take offline.
+	ReasonNoZone:    {CauseNoZone, nil, "unknown zone %[1]v; if it was deleted, restore it: eider zone undelete %[1]v"},
 	ReasonNotInZone: {CauseNotZone, nil, "cannot change %v: the name is not in zone %v"},
 	// Its second argument, the last two labels of the name, is not shown: it may be co.uk or in-addr.arpa.
 	ReasonNoZoneOf:     {CauseNoZone, nil, "cannot change %[1]v: no zone of the cluster contains the name; create the zone first"},
@@ -109,9 +107,7 @@ var recordTexts = map[ReasonNumber]reasonText{
 		"cannot add a CNAME record to %v: the apex of a zone has other records, which a CNAME excludes; use an ALIAS record",
 	},
 	ReasonCNAMEBeside: {
-		CauseRule, nil,
-		"cannot add a CNAME record to %[1]v: the name has other records, which a CNAME excludes; " +
-			"remove them first, by type, or all at once including those of views: eider record remove --name %[1]v",
+		CauseRule, nil, "cannot add a CNAME record to %[1]v: the name has other records, which a CNAME excludes",
 	},
 	ReasonBelowNewDNAME:  {CauseRule, nil, "cannot add a DNAME record to %v: it would hide the names below"},
 	ReasonNSAndDNAME:     {CauseRule, nil, "cannot change %v: below the apex, a name cannot have both NS and DNAME records"},

@@ -89,10 +89,11 @@ func (c *Console) Serve(ctx context.Context, author string, r io.Reader, w io.Wr
 	}
 }
 
-// Line is an input line, without its text if it is longer than MaxLine.
+// Line is an input line. It has no text if it is too long, or has a NUL byte.
 type Line struct {
 	Text    string
-	TooLong bool
+	TooLong bool // it is longer than MaxLine
+	hasNUL  bool
 }
 
 // readBatch waits for a line and returns it with the complete lines that are already buffered, at most
@@ -102,8 +103,7 @@ func readBatch(in *bufio.Reader) ([]Line, error) {
 	var batch []Line
 	for {
 		line, err := ReadLine(in)
-		isEmpty := !line.TooLong && line.Text == ""
-		isLastWithoutEnd := errors.Is(err, io.EOF) && !isEmpty
+		isLastWithoutEnd := errors.Is(err, io.EOF) && line != Line{}
 		if err == nil || isLastWithoutEnd {
 			batch = append(batch, line)
 		}
@@ -121,13 +121,15 @@ func readBatch(in *bufio.Reader) ([]Line, error) {
 
 // ReadLine reads a line without its end. The last line may lack the line end.
 func ReadLine(in *bufio.Reader) (Line, error) {
+	var line Line
 	b, err := in.ReadSlice('\n')
-	line := Line{TooLong: errors.Is(err, bufio.ErrBufferFull)}
-	for errors.Is(err, bufio.ErrBufferFull) { // skip the rest of the line
+	for errors.Is(err, bufio.ErrBufferFull) || errors.Is(err, usertext.ErrNUL) { // skip the rest of the line
+		line.TooLong = line.TooLong || errors.Is(err, bufio.ErrBufferFull)
+		line.hasNUL = line.hasNUL || errors.Is(err, usertext.ErrNUL)
 		_, err = in.ReadSlice('\n')
 	}
 
-	if line.TooLong {
+	if line.TooLong || line.hasNUL {
 		return line, err
 	}
 
@@ -135,7 +137,7 @@ func ReadLine(in *bufio.Reader) (Line, error) {
 	if len(b) > MaxLine {
 		return Line{TooLong: true}, err
 	}
-	line.Text = string(usertext.TrimBOM(b))
+	line.Text = string(b)
 	return line, err
 }
 
@@ -229,6 +231,8 @@ func (s *lineSession) handleLines(ctx context.Context, batch []Line, view store.
 
 func (s *lineSession) parse(line Line) (command, error) {
 	switch {
+	case line.hasNUL:
+		return command{}, usertext.ErrNUL
 	case line.TooLong:
 		return command{}, fmt.Errorf("the line is longer than %d bytes; nothing of it was done", MaxLine)
 	case s.isTyped:

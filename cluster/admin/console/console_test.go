@@ -272,8 +272,8 @@ func TestAutoZone(t *testing.T) {
 // countRequests returns the number of lines up to QUIT that are neither blank nor comments.
 func countRequests(input string) (want int) {
 	for line := range strings.SplitSeq(input, "\n") {
-		line = strings.TrimSuffix(string(usertext.TrimBOM([]byte(line))), "\r")
-		if len(line) > MaxLine {
+		line = strings.TrimSuffix(line, "\r")
+		if len(line) > MaxLine || strings.Contains(line, "\x00") {
 			want++
 			continue
 		}
@@ -315,10 +315,14 @@ func FuzzServeLines(f *testing.F) {
 		err = s.Serve(t.Context(), StdinAuthor, strings.NewReader(input), &out)
 
 		require.NoError(t, err)
-		decoded, err := usertext.Decode([]byte(input))
+		var decoded strings.Builder
+		reader := usertext.NewReader(strings.NewReader(input))
+		for err = usertext.ErrNUL; errors.Is(err, usertext.ErrNUL); {
+			_, err = io.Copy(&decoded, reader)
+		}
 		require.NoError(t, err)
 
-		require.Equal(t, countRequests(string(decoded)), strings.Count(out.String(), "\n"), "%q", decoded)
+		require.Equal(t, countRequests(decoded.String()), strings.Count(out.String(), "\n"), "%q", &decoded)
 
 		for line := range strings.SplitSeq(strings.TrimSuffix(out.String(), "\n"), "\n") {
 			require.False(t, strings.ContainsFunc(line, func(r rune) bool { return r < ' ' || r == 0x7f }), "a control character in %q",

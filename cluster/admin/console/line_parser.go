@@ -12,7 +12,6 @@ import (
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
-	"github.com/eider-dns/eider/store/util/usertext"
 	"github.com/eider-dns/eider/zonefile"
 )
 
@@ -74,7 +73,7 @@ var (
 // LineVerb returns the first word of a line in upper case, whether it is a verb or not. It returns
 // "" for blank lines and comments, which get no response.
 func LineVerb(line string) string {
-	line = strings.TrimSpace(string(usertext.TrimBOM([]byte(line))))
+	line = strings.TrimSpace(line)
 	if line == "" || line[0] == '#' || line[0] == ';' {
 		return ""
 	}

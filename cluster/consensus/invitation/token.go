@@ -53,8 +53,12 @@ func (t Token) Encode() string {
 
 // ParseToken parses the result of Encode. Errors contain no part of text.
 func ParseToken(text string) (t Token, err error) {
-	text = string(usertext.TrimBOM([]byte(text))) // the shell may have read it from a file
-	encoded, ok := strings.CutPrefix(strings.TrimSpace(text), tokenPrefix)
+	decoded, err := usertext.Decode([]byte(text)) // the shell may have read it from a file
+	if err != nil {
+		return t, err
+	}
+
+	encoded, ok := strings.CutPrefix(strings.TrimSpace(string(decoded)), tokenPrefix)
 	if !ok {
 		return t, errors.New("not the token of an invitation, which starts with " + tokenPrefix + "; `eider cluster invite` prints one")
 	}

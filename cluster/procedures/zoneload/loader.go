@@ -30,6 +30,7 @@ type Loader struct {
 	Proposer operator.Proposer
 	IfAbsent bool // skip zones that exist or were deleted (OpIfAbsent)
 	Lenient  bool // accept data that the state machine would refuse, and warn
+	Marked   bool // as zonefile.Options
 	Strict   bool // stop at the first invalid file and return its error
 
 	// Timeout applies to each proposal; 0: DefaultLoadTimeout. RetryFor limits the retries while
@@ -134,7 +135,7 @@ type loadRun struct {
 
 func (l *Loader) newRun(each func(Loaded)) *loadRun {
 	run := &loadRun{Loader: l, each: each, versions: make(map[record.Name]ZoneVersion), synthesizedSOA: make(map[record.Name]bool)}
-	run.reader = Reader{Lenient: l.Lenient, Warn: l.Warn, Check: l.Check}
+	run.reader = Reader{Lenient: l.Lenient, Marked: l.Marked, Warn: l.Warn, Check: l.Check}
 	run.zones.Sender = draft.Sender{Proposer: l.Proposer, Timeout: l.Timeout, RetryFor: l.RetryFor, Ready: l.Ready, Signing: l.Signing}
 	return run
 }
@@ -333,7 +334,7 @@ func LoadedZone(src Source, z *draft.Zone) Loaded {
 	case record.Unchanged:
 		outcome.Unchanged = true
 	default:
-		outcome.Err = fmt.Errorf("zone %s: %w: %s%s", z.Apex, ErrRefused, z.Result.ForZoneFile().Reason, conflictAdvice(z))
+		outcome.Err = fmt.Errorf("zone %s: %w: %s%s", z.Apex, ErrRefused, z.Result.Reason, conflictAdvice(z))
 		outcome.Note = ""
 	}
 	for _, s := range z.Result.Zones {

@@ -25,7 +25,7 @@ const maxOwnershipBytes = record.MaxValidatedChange - record.MaxChange
 // MarkOptions are the choices of the user about the marks of a dump.
 type MarkOptions struct {
 	Ignore bool // the records get no owner or lease from their marks
-	Adopt  bool // existing records get their marked owners, too, and the file need not be a dump
+	Adopt  bool // existing records get their marked owners, too; read the file with Reader.Marked
 
 	Change operator.ChangeOptions // of the load
 }
@@ -63,14 +63,13 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	now := time.Now().Unix()
 
 	var added []markedRecord
-	var skipped, permanent, misplaced []string
+	var skipped, permanent, misplaced, displaced []string
 	for i := range t.marked {
 		rr := &t.marked[i]
 
 		// Where the cluster does not maintain PTR records, those of a dump become manual ones by default.
 		ignoresMark := rr.IsAutomatic() && (zone.Generated.Reverse || !options.Adopt)
-		isComment := !rr.Mark.IsInDump && !options.Adopt
-		if ignoresMark || isComment || !record.IsOwnable(rr.Type, rr.Name.Equal(zone.Apex)) {
+		if ignoresMark || !record.IsOwnable(rr.Type, rr.Name.Equal(zone.Apex)) {
 			continue
 		}
 
@@ -90,6 +89,9 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 		case seemsMisplaced(rr.Mark, current):
 			misplaced = append(misplaced, text)
 			continue
+		case rr.Mark.DisplacedRecord(rr.Type, current) != nil:
+			displaced = append(displaced, text)
+			continue
 		case isLeased && rr.Mark.Expires <= now && !isSealed:
 			plan.Ended.Add(rr.Name, rr.Type, rr.Data)
 			skipped = append(skipped, text)
@@ -107,6 +109,7 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 		"to add one permanently, remove its mark", skipped)
 	plan.warnOf("these records get no lease, since their removal would invalidate the signatures of the file: %s", permanent)
 	plan.warnOf("ignored marks that may remain from deleted lines, since the RRset has no record with a lease or that owner: %s", misplaced)
+	plan.warnOf("these records get no owner or lease, since the mark above them belongs to a later line: %s", displaced)
 	plan.planOwnerships(added, zone.Level)
 	return plan
 }

@@ -17,6 +17,7 @@ import (
 type Reader struct {
 	Lenient           bool // as zonefile.Options; a wrong digest is a warning, too
 	Part              bool // as zonefile.Options; Check finds only the likely mistakes of such a file
+	Marked            bool // as zonefile.Options
 	WholeTexts        bool // as zonefile.Options
 	Cloudflare        bool // as zonefile.Options
 	WarnLostAddresses bool // as zonefile.Options
@@ -54,6 +55,7 @@ type Traits struct {
 	// IsTransfer means that the file ends with its SOA record again, and has no POOL, ALIAS or view
 	// record. It then says nothing about these (CompleteTransfer).
 	IsTransfer bool
+	MayBeCut   bool // see zonefile.Summary
 
 	marked        []zonefile.RR // the records that a dump marks with an owner or a lease
 	hasSignatures bool
@@ -66,6 +68,7 @@ func (t *Traits) HasMarks() bool { return len(t.marked) > 0 }
 func (f *parsedFile) traits() Traits {
 	return Traits{
 		IsTransfer:    f.summary.EndsWithSOA && !f.hasLocalRecords,
+		MayBeCut:      f.summary.MayBeCut || f.summary.Form == zonefile.Legacy,
 		marked:        f.marked,
 		hasSignatures: f.hasSignatures,
 		hasDigest:     len(f.digests) > 0,
@@ -126,6 +129,7 @@ func (r *Reader) options(src Source) zonefile.Options {
 
 		Lenient:           r.Lenient,
 		Part:              r.Part,
+		Marked:            r.Marked,
 		WholeTexts:        r.WholeTexts,
 		Cloudflare:        r.Cloudflare,
 		WarnLostAddresses: r.WarnLostAddresses,

@@ -1,6 +1,7 @@
 package zoneload
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -202,7 +203,7 @@ var errFoundApex = errors.New("found a record of the apex")
 
 // isZoneFile reports whether a file in a directory is a zone file, valid or not: its name ends in
 // .zone, or it is named like a zone file and has an SOA record or NS records at the apex, which may
-// be in an included file.
+// be in an included file. If such a file cannot be read as text, it may have them.
 func isZoneFile(path string) bool {
 	if strings.EqualFold(filepath.Ext(path), zoneSuffixes[0]) {
 		return true
@@ -214,10 +215,13 @@ func isZoneFile(path string) bool {
 	}
 
 	head, err := readHead(path)
+	if isJournal(path, head) {
+		return false
+	}
 	if err != nil {
 		return true // loading it reports the error
 	}
-	if soaPattern.Match(head) || zonefile.IsRaw(head) {
+	if soaPattern.Match(head) {
 		return true
 	}
 
@@ -246,7 +250,16 @@ func isZoneFile(path string) bool {
 	}
 
 	// An error may hide the SOA record. Loading the file reports it.
-	return err != nil && (includes || hasNS)
+	return errors.Is(err, usertext.ErrNUL) || (err != nil && (includes || hasNS))
+}
+
+// isJournal reports whether a file is a journal of BIND. Its name, such as db.example.com.jnl, is like
+// that of a zone file.
+func isJournal(path string, head []byte) bool {
+	const journalMagic = ";BIND LOG V9"
+
+	suffix := filepath.Ext(path)
+	return suffix == ".jnl" || suffix == ".jbk" || bytes.HasPrefix(head, []byte(journalMagic))
 }
 
 // TextSource returns a source for zone file content that is not a file. Messages and the zone
@@ -314,7 +327,8 @@ func HasLegacyFile(args []string) bool {
 	})
 }
 
-// readHead returns the start of a file, from which its format can be detected.
+// readHead returns the start of a file, from which its format can be detected. After an error, it
+// returns the part that was read.
 func readHead(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {

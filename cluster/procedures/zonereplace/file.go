@@ -24,7 +24,6 @@ type Text struct {
 type File struct {
 	Content     *draft.Content
 	Warnings    []string // those that were reported, without their positions
-	lastRecord  int      // line of the last record outside of included files
 	traits      zoneload.Traits
 	InheritsTTL bool // a record states no TTL
 }
@@ -38,6 +37,7 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 	file := &File{Content: draft.New(text.Apex, draft.Bounds{})}
 	reader := zoneload.Reader{
 		Lenient:            r.Lenient,
+		Marked:             r.Marks.Adopt,
 		NeedsSOA:           true,
 		AcceptsWrongDigest: acceptsWrongDigest,
 		Check:              true,
@@ -49,9 +49,6 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 	}
 
 	traits, err := reader.ReadZone(src, func(rr zonefile.RR) error {
-		if rr.File == text.Path {
-			file.lastRecord = max(file.lastRecord, rr.Line)
-		}
 		file.InheritsTTL = file.InheritsTTL || !rr.HasTTL
 
 		if rr.IsAutomatic() {
@@ -68,13 +65,8 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 
 	file.traits = traits
 	file.traits.IsTransfer = traits.IsTransfer || r.FromTransfer
-	if r.FromTransfer {
-		switch isCertain, err := checkTransferEnd(text.Data, file.lastRecord); {
-		case err != nil:
-			return nil, fmt.Errorf("%s: %w", text.Path, err)
-		case !isCertain:
-			r.Warnf("%s has no final SOA record; if its transfer was incomplete, the missing records are removed", text.Path)
-		}
+	if r.FromTransfer && traits.MayBeCut {
+		r.Warnf("%s has no final SOA record; if its transfer was incomplete, the missing records are removed", text.Path)
 	}
 
 	WarnTooMany(r.Warnf, file.Content, file.Warnings)

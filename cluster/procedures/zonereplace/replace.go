@@ -222,7 +222,7 @@ func (r *Replacer) commitReplacement(ctx context.Context, node *client.Client, d
 	d.Signing = r.Signing
 	res, whole, err := d.Commit(ctx, r.Change.WrapProposer(node))
 	if err == nil && res.Status == record.Refused {
-		err = &RefusedError{Result: res.ForZoneFile(), isTransfer: r.FromTransfer}
+		err = &RefusedError{Result: res, isTransfer: r.FromTransfer}
 	}
 	return res, whole, err
 }

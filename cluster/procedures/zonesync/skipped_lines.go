@@ -20,11 +20,11 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 	}
 	byHolder := map[string][]*zonefile.RR{}
 	for i := range marked {
-		rr := &marked[i]
+		rr := c.markedRecord(&marked[i])
 		ownership := record.Ownership{Owner: rr.Mark.Owner, Expires: rr.Mark.Expires}
 		isOwn := ownership.Owner == c.owner && ownership.Expires == 0
-		isComment := rr.Mark.WholeRRset && c.replacesManaged(rr.Name, rr.Type) // a user may have written "; owner=alice"
-		if isOwn || isComment || !record.IsOwnable(rr.Type, rr.Name.Equal(c.plan.Apex)) {
+		isMisplaced := rr.Mark.WholeRRset && c.replacesManaged(rr.Name, rr.Type) // it may remain from a deleted line
+		if isOwn || isMisplaced || !record.IsOwnable(rr.Type, rr.Name.Equal(c.plan.Apex)) {
 			continue
 		}
 		c.skipped.Add(rr.Name, rr.Type, rr.Data)
@@ -37,6 +37,25 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 		c.skipf("skipped: %s that the file marks as records %s, the first in line %d: %s %s",
 			phrase.Count(len(list), "line"), holder, list[0].Line, list[0].Name, zonefile.TypeString(list[0].Type))
 	}
+}
+
+// markedRecord returns the record to which the mark of rr belongs. That is a later one if rr was inserted
+// below the mark of an earlier release.
+func (c *comparison) markedRecord(rr *zonefile.RR) *zonefile.RR {
+	if len(rr.Mark.Followers) == 0 {
+		return rr
+	}
+
+	current := c.zone.names[rr.Name.Lower()].find(rr.Type)
+	displaced := rr.Mark.DisplacedRecord(rr.Type, current.ownerships)
+	if displaced == nil || record.HasRData(rr.Type, current.Data, rr.Data) {
+		return rr
+	}
+
+	follower := *rr
+	follower.Data = displaced.RData
+	follower.Mark = new(zonefile.MarkOf(*displaced))
+	return &follower
 }
 
 // replacesManaged reports whether an RRset of the file takes the place of existing records, and the

@@ -27,6 +27,8 @@ const (
 	two = "a 60 A 192.0.2.2"
 	git = " +owner=git"
 	k8s = " +owner=k8s"
+
+	asDump = "; zone z.test., serial 1\n"
 )
 
 // planFor compares the lines of a file with a store, as the owner git.
@@ -83,18 +85,26 @@ func TestSyncChangesOnlyManagedRecords(t *testing.T) {
 			printed: "1 conflict",
 		},
 		{rule: "a disabled record stays so", records: one + " +disabled", file: one, want: one + " +disabled", printed: "is disabled"},
-		{rule: "a marked line adds nothing", records: "", file: "; owner=k8s\n" + one, want: "", printed: "skipped: 1 line"},
+		{rule: "a comment hides no line", records: "", file: "; owner=k8s\n" + one, want: one + git, printed: "1 record to add"},
+		{rule: "a marked line adds nothing", records: "", file: asDump + one + " ; owner=k8s", want: "", printed: "skipped: 1 line"},
 		{
 			rule:    "a marked line removes nothing",
 			records: one + git,
-			file:    "; owner=k8s for 192.0.2.1\n" + one,
+			file:    asDump + "; owner=k8s for 192.0.2.1\n" + one,
 			want:    one + git,
 			printed: "skipped: 1 line",
 		},
 		{
-			rule:    "a mark on a managed RRset is a comment",
+			rule:    "a line that is inserted below a mark does not take it",
+			records: one + " +lease",
+			file:    asDump + "; marks of a.z.test. A\n; expires=2100-01-01T00:00:00Z\n" + two + "\n" + one,
+			want:    one + " +lease; " + two + git,
+			printed: "1 record to add",
+		},
+		{
+			rule:    "a mark above a managed RRset is ignored",
 			records: one + git,
-			file:    "; owner=k8s\n" + two,
+			file:    asDump + "; owner=k8s\n" + two,
 			want:    two + git,
 			printed: "1 record to add",
 		},

@@ -24,14 +24,21 @@ func TestManualHostedDNS(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/hosted")))
 	require.NoError(t, os.Symlink(timelimit.Command(Binary), filepath.Join(dir, "eider")))
-	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53:") + ManualBlock(t, "hosted switch:") +
-		"eider zone dump example.com\neider zone dump example.net\n"
-	out, err := RunProgram(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket},
-		"", "sh", "-euc", script)
+	environment := []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "EIDER_SOCKET=" + c.Nodes[0].Socket}
+
+	// The export has a weighted record. A shell that continues after errors must not load the rest.
+	out, err := RunProgram(t, environment, "", "sh", "-c", "cd "+dir+"\n"+ManualBlock(t, "route53:"))
+	require.Error(t, err, out)
+	assert.Contains(t, out, "app.example.net. A blue")
+	assert.NotContains(t, Run(t, c, "zone", "list"), "example.net")
+
+	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53 without policies:") + ManualBlock(t, "route53:") +
+		ManualBlock(t, "hosted switch:") + "eider zone dump example.com\neider zone dump example.net\n"
+	out, err = RunProgram(t, environment, "", "sh", "-euc", script)
 	require.NoError(t, err, "the commands of the manual failed: %v\n%s", err, out)
 	CheckShownOutput(t, "hosted DNS", out)
 	for _, want := range []string{
-		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`, `app\.example\.net\. A blue`,
+		`www\S*\s+300\s.*192\.0\.2\.10`, `mail\S*\s+120\s`, `NS\s+ns2`, `MX\s+10 mail\.example\.com\.\n`,
 		`ALIAS\s+\*\.example\.net\.`,
 	} {
 		assert.Regexp(t, want, out, "no %q in:\n%s", want, out)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -230,18 +229,6 @@ func (e *episode) startShortTime() {
 type dump struct {
 	text    string
 	content model.Zone
-}
-
-// wholeMark matches a mark without the data of a record, and the name and type of its RRset.
-var wholeMark = regexp.MustCompile(`(?m)^;(?: owner=\S+| expires=\S+| shared)+\n(?:;\$ )?(\S+)\s+\d+\s+IN\s+(\S+)`)
-
-// markedSets returns the RRsets to which one mark applies as a whole.
-func (d dump) markedSets() map[model.Set]bool {
-	sets := map[model.Set]bool{}
-	for _, m := range wholeMark.FindAllStringSubmatch(d.text, -1) {
-		sets[model.Set{Name: m[1], Type: m[2]}] = true
-	}
-	return sets
 }
 
 // randomFile returns an earlier dump of a zone, or a valid file that resembles the zone.

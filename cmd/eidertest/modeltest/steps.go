@@ -516,7 +516,7 @@ func (e *episode) sync() bool {
 	file := e.randomFile(apex)
 	e.logf("%v: sync %s: %s ", w, apex, strings.Join(describe(file.content, true), " , "))
 	args := append([]string{"zone", "sync", apex + "=" + e.writeFile(file.text)}, w.flags()...)
-	after, want := e.zones[apex].Sync(apex, w.Owner, file.content, file.markedSets())
+	after, want := e.zones[apex].Sync(apex, w.Owner, file.content)
 	e.commit(apex, w, after, want, func() response {
 		r := e.runChange(append(args, "--yes")...)
 		if r.Refused && strings.Contains(r.text, "! conflict: ") {

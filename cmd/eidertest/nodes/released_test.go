@@ -25,6 +25,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 	"github.com/eider-dns/eider/store/util/testenv"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // Each testdata/released-COMMIT.tar.gz contains a data directory written by a release, and the
@@ -271,10 +272,26 @@ func newReleasedCluster(t *testing.T, commit string) *eidertest.Cluster {
 	return NewUnpackedCluster(t, 1, releasedArchive(commit))
 }
 
-var markHeadings = regexp.MustCompile(`(?m)^; .*marks of.*\n`)
+// withMarksInLines converts the dump of a release to the current format. It returns other output unchanged.
+func withMarksInLines(t *testing.T, output string) string {
+	t.Helper()
+	if !strings.HasPrefix(output, "; zone ") {
+		return output
+	}
 
-// withoutHeadings returns a dump without the comments that name the RRsets of marks, which releases before 1.7.0 lack.
-func withoutHeadings(output string) string { return markHeadings.ReplaceAllString(output, "") }
+	lines := strings.Split(output, "\n")
+	_, err := zonefile.Read(strings.NewReader(output), zonefile.Options{Lenient: true}, func(rr zonefile.RR) error {
+		if rr.Mark != nil && !strings.HasSuffix(lines[rr.Line-1], rr.Mark.String()) {
+			lines[rr.Line-1] += "\t; " + rr.Mark.String()
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	return strings.Join(slices.DeleteFunc(lines, markAbove.MatchString), "\n")
+}
+
+// markAbove matches the lines in which releases up to 1.7.0 write marks and their headings.
+var markAbove = regexp.MustCompile(`^; (owner=|expires=|.*marks of)`)
 
 // checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
 // days after the archive was written.
@@ -292,7 +309,7 @@ func checkReleasedDataDir(t *testing.T, release record.PastRelease) {
 		}
 		require.NoError(t, err)
 		got := RunEider(t, c, append(q, "-c", c.Config)...)
-		isCompatible := isCompatibleOutput(stripTimeDependent(withoutHeadings(string(want))), stripTimeDependent(withoutHeadings(got)))
+		isCompatible := isCompatibleOutput(stripTimeDependent(withMarksInLines(t, string(want))), stripTimeDependent(got))
 		assert.True(t, isCompatible, "%s printed\n%s\nthe release printed\n%s", strings.Join(q, " "), got, want)
 	}
 

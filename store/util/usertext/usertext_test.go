@@ -39,6 +39,11 @@ func TestReader(t *testing.T) {
 		{"CR LF", "a\r\nb\r\n", "a\nb\n"},
 		{"bare CR", "a\rb\r", "a\nb\n"},
 		{"mixed line endings", "a\r\r\nb\rc\r\n\r\n", "a\n\nb\nc\n\n"},
+		{"joined files", "\ufeffa\r\n\ufeff\ufeffb\r\ufeffc", "a\nb\nc"},
+		{"joined files, of which only the second has a BOM", "a\n\ufeffb\n", "a\nb\n"},
+		{"joined files in UTF-16", encode("\ufeffa\n\ufeffb\n", true), "a\nb\n"},
+		{"a BOM within a line", "a\ufeffb\n", "a\ufeffb\n"},
+		{"a character that starts like a BOM", "a\n\ufefcb\n\uff21", "a\n\ufefcb\n\uff21"},
 		{"empty", "", ""},
 		{"only a BOM", "\ufeff", ""},
 		{"one byte", "a", "a"},
@@ -93,10 +98,20 @@ func TestLineIsReturnedImmediately(t *testing.T) {
 	}
 }
 
-func TestTrimBOM(t *testing.T) {
-	for in, want := range map[string]string{"\ufeffa": "a", "a": "a", "": "", "\xef\xbb": "\xef\xbb", "ïab": "ïab"} {
-		if got := TrimBOM([]byte(in)); string(got) != want {
-			t.Errorf("%q: got %q, want %q", in, got, want)
+func TestEachNULByteIsAnErrorAndNoTextIsLost(t *testing.T) {
+	const text = "a\nb\x00c\x00\nd\n"
+	for name, source := range map[string]io.Reader{
+		"whole":        strings.NewReader(text),
+		"byte by byte": iotest.OneByteReader(strings.NewReader(text)),
+	} {
+		r := NewReader(source)
+		for _, want := range []struct {
+			text string
+			err  error
+		}{{"a\nb\x00", ErrNUL}, {"c\x00", ErrNUL}, {"\nd\n", nil}} {
+			if got, err := io.ReadAll(r); string(got) != want.text || !errors.Is(err, want.err) {
+				t.Errorf("%s: got %q, %v; want %q, %v", name, got, err, want.text, want.err)
+			}
 		}
 	}
 }

@@ -38,30 +38,14 @@ func (z Zone) Load(apex string, w Writer, file Zone) (Zone, Outcome) {
 }
 
 // Sync makes the records that an owner manages match a file.
-// marked contains the RRsets to which one mark of the file applies as a whole.
-func (z Zone) Sync(apex, owner string, file Zone, marked map[Set]bool) (Zone, Outcome) {
+func (z Zone) Sync(apex, owner string, file Zone) (Zone, Outcome) {
 	w := Writer{Owner: owner}
 	next := z.Clone()
-	file = file.Clone()
 	isSkipped := func(line Value) bool { return w.isForeign(line) || line.Lease != nil }
 	isManaged := func(v Value) bool { return v.Owner == owner && v.Lease == nil && !v.Disabled }
 
-	for r, line := range file.Records { // the mark of an RRset that replaces managed records is a comment
-		isReplaced := func(other Record, v Value) bool { return !v.Disabled && (other.Set == r.Set || excludes(r, other)) }
-		hasOthers := z.Has(func(other Record, v Value) bool { return isReplaced(other, v) && !isManaged(v) })
-		if marked[r.Set] && z.Has(isReplaced) && !hasOthers {
-			line.Owner = ""
-			line.Lease = nil
-			file.Records[r] = line
-		}
-	}
-
 	next.remove(func(r Record, v Value) bool {
-		isKept := file.Has(func(line Record, mark Value) bool {
-			skipsRRset := line.Set == r.Set && marked[r.Set] && isSkipped(mark)
-			return line == r || skipsRRset
-		})
-		if isKept {
+		if _, isKept := file.Records[r]; isKept {
 			return false
 		}
 		if r.View != "" {

@@ -33,6 +33,10 @@ func readText(r io.Reader, skipped *Skipped, put Put) error {
 	invalidLines := 0  // before the first query
 
 	for n := 1; lines.Scan(); n++ {
+		if strings.HasSuffix(lines.Text(), "\x00") {
+			return fmt.Errorf("line %d: %w", n, lines.Err())
+		}
+
 		line := strings.TrimSpace(lines.Text())
 		if line == "" || line[0] == ';' || line[0] == '#' {
 			continue

@@ -51,7 +51,7 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 	isListed := map[record.Name]bool{}
 	hasWarned := false
 	lines := bufio.NewScanner(usertext.NewReader(c.App.Reader))
-	for number := 1; lines.Scan(); number++ {
+	for number := 1; lines.Scan() && lines.Err() == nil; number++ {
 		words := strings.Fields(lines.Text())
 		if len(words) == 0 || words[0][0] == '#' || words[0][0] == ';' {
 			continue
@@ -77,7 +77,11 @@ func ParseZones(c *cli.Context, low, high int, what string) (zones []record.Name
 			zones = append(zones, apex)
 		}
 	}
-	return zones, lines.Err()
+
+	if err := lines.Err(); err != nil {
+		return nil, fmt.Errorf("standard input: %w", err)
+	}
+	return zones, nil
 }
 
 // hasSeveralNames reports whether the first word of a line is a list, or is followed by a domain name.

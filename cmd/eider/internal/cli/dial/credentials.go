@@ -82,7 +82,10 @@ func ParseCredentials(c *cli.Context) (Credentials, error) {
 	case cert != "" && key == "":
 		cr.Key = strings.TrimSuffix(cert, ".pem") + ".key"
 	case cert == "" && hasTokenVariable(c):
-		token := usertext.TrimBOM([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
+		token, err := usertext.Decode([]byte(os.Getenv(option.TokenVariable))) // the shell may have read it from a file
+		if err != nil {
+			return cr, fmt.Errorf("$%s: %w", option.TokenVariable, err)
+		}
 		cr.Token = strings.TrimSpace(string(token))
 		cr.isTokenOfVariable = true
 	case file != "":

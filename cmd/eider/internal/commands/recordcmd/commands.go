@@ -21,7 +21,8 @@ func Record() *cli.Command {
 				"Several records, one in each argument, are added in one change. The arguments of a TXT record form one record.\n"+
 				"The format of FILE is that of a zone file without an SOA record. "+
 				"In it, a record without a TTL gets that of $TTL or of the previous record, if any. "+
-				"All its records are added in one change; an error in any line cancels it.",
+				"All its records are added in one change; an error in any line cancels it. "+
+				"New records get the owners and leases with which `record list` or a dump has marked them, unless --expires is given.",
 				"eider record add www.example.com A 192.0.2.1",
 				"eider record add www.example.com AAAA 2001:db8::1 2001:db8::2",
 				"eider record add --zone example.com www CNAME @",

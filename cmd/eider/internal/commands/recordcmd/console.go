@@ -69,6 +69,7 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 
 	isLost := !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed)
 	asked := out.sentQuit.Load()
+	sendErr := out.failure()
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -78,6 +79,8 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 		return fmt.Errorf("connection lost: %w; the outcome of lines without an answer is unknown", err)
 	case out.stopped.Load():
 		return fmt.Errorf("stopped after an error; nothing after line %d was sent", out.last.Load())
+	case sendErr != nil && bye == "":
+		return fmt.Errorf("not all lines were sent: %w", sendErr)
 	case !good:
 		return exit.QuietError{}
 	case asked && bye == "":
@@ -86,13 +89,6 @@ func runConsole(ctx context.Context, c *cli.Context, node *client.Client) error 
 		return fmt.Errorf("BEGIN without COMMIT: the transaction was discarded (%s)", strings.TrimPrefix(bye, "OK bye, "))
 	case bye != "": // the node closed the connection after a QUIT of the input
 		return nil
-	}
-	select {
-	case err := <-out.ended:
-		if err != nil {
-			return fmt.Errorf("not all lines were sent: %w", err)
-		}
-	default:
 	}
 	return errMissingAnswers // the input has not ended yet, or the answer to its QUIT is missing
 }

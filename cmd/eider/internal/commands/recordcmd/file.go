@@ -14,6 +14,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zoneload"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
@@ -47,10 +48,11 @@ const (
 
 // addition is the line that adds a record, and its line number in the file.
 type addition struct {
-	text   string
-	line   int
-	name   record.Name
-	rrType record.Type
+	text string
+	line int
+
+	op        record.Op  // equals text; see marked_file.go
+	ownership *record.Op // for the mark of the record; usually nil
 }
 
 // addRecordsFromFile adds all records of --file, or none.
@@ -66,15 +68,18 @@ func addRecordsFromFile(c *cli.Context) error {
 	case err != nil:
 		return fmt.Errorf("%w; nothing was added", err)
 	case len(parts) == 0:
-		return fmt.Errorf("%s contains no records", fileName(c))
+		return fmt.Errorf("%s contains no records to add", fileName(c))
 	case len(parts) > 1 && !c.Bool("split"):
 		return fmt.Errorf("%s exceeds the limit of one change, %d bytes or %d records; nothing was added. "+
 			"To add the records in %d changes, use --split",
 			fileName(c), record.MaxChange, console.MaxTransaction, len(parts))
 	}
-	return dial.WithNode(c, func(ctx context.Context, node *client.Client) error {
-		return addParts(ctx, c, node, parts)
-	})
+
+	withNode := dial.WithNode
+	if slices.ContainsFunc(parts, hasMarks) { // the result of a change has no notes about single records
+		withNode = command.WithNodeAndWarnings
+	}
+	return withNode(c, func(ctx context.Context, node *client.Client) error { return addParts(ctx, c, node, parts) })
 }
 
 // fileName returns the name of --file for messages.
@@ -93,7 +98,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 	}
 	origin := cmp.Or(zone, record.Root) // relative to the root, names are absolute with or without a trailing dot
 
-	list := additionList{hasDefaultTTL: c.IsSet("ttl"), seen: map[string]bool{}}
+	list := additionList{hasDefaultTTL: c.IsSet("ttl"), ignoresMarks: optionsOf(c).Expires != 0, seen: map[string]bool{}}
 	if text := c.String("ttl"); text != "" {
 		if list.defaultTTL, err = zonefile.ParseTTL(text); err != nil {
 			return nil, cmdline.Errorf(c, "--ttl: %w", err)
@@ -116,9 +121,14 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		src = zoneload.UploadSource(fileName(c), origin, bytes.NewReader(text))
 	}
 
-	reader := zoneload.Reader{Part: true, Warn: output.WarningPrinter(c)}
+	reader := zoneload.Reader{Part: true, Marked: true, Warn: output.WarningPrinter(c)}
 	if err := reader.Read(src, list.add); err != nil {
 		return nil, fmt.Errorf("%w%s", err, adviceForScript(src.Path, text))
+	}
+
+	if len(list.ended) > 0 {
+		output.Warning(c, "%s: skipped records whose lease in the file has expired: %s; to add one permanently, remove its mark",
+			fileName(c), lineList(slices.Compact(list.ended)))
 	}
 	return list.parts, nil
 }
@@ -140,10 +150,13 @@ func adviceForScript(path string, text []byte) string {
 type additionList struct {
 	defaultTTL    uint32 // of --ttl
 	hasDefaultTTL bool
+	ignoresMarks  bool // --expires gives all records its lease
 
 	parts   [][]addition
 	room    int // number of bytes that the last part can still take
+	freeOps int // the same for operations
 	records int
+	ended   []int           // lines of the records whose leases have ended
 	seen    map[string]bool // RRsets whose TTL is set: the first record determines it, as in a zone file
 }
 
@@ -162,6 +175,15 @@ func (l *additionList) add(rr zonefile.RR) error {
 			at, maxFileRecords)
 	}
 
+	ownership := ownershipOp(&rr)
+	if l.ignoresMarks {
+		ownership = nil
+	}
+	if ownership != nil && hasEnded(rr.Mark) {
+		l.ended = append(l.ended, rr.Line)
+		return nil
+	}
+
 	hasOwnTTL := rr.HasTTL
 	if !hasOwnTTL && l.hasDefaultTTL {
 		rr.TTL = l.defaultTTL
@@ -178,7 +200,9 @@ func (l *additionList) add(rr zonefile.RR) error {
 	}
 
 	text := zonefile.FormatRR(rr)
+	op := record.AddOp("", rr.Name, rr.Type, rr.TTL, rr.Data)
 	if !rr.HasTTL || l.seen[set] { // the RRset keeps its TTL
+		op = op.WithFlags(record.OpKeepTTL)
 		words := strings.SplitN(text, "\t", 3)
 		text = words[0] + "\t" + words[2]
 	}
@@ -187,49 +211,55 @@ func (l *additionList) add(rr zonefile.RR) error {
 	}
 	l.seen[set] = true
 
-	// One operation is reserved for a zone that auto_zone creates.
-	size := opOverhead + len(rr.Name) + len(rr.Data)
-	if last := len(l.parts) - 1; last < 0 || l.room < size || len(l.parts[last]) == console.MaxTransaction-1 {
+	l.append(addition{text: "ADD: " + text, line: rr.Line, op: op, ownership: ownership})
+	return nil
+}
+
+// append adds a record to the last part, or to a new one if that is full.
+func (l *additionList) append(a addition) {
+	ops := 1
+	size := opOverhead + len(a.op.Name) + len(a.op.Data[0])
+	if a.ownership != nil {
+		ops++
+		size += (&record.Change{Ops: []record.Op{*a.ownership}}).Size()
+	}
+
+	if len(l.parts) == 0 || l.room < size || l.freeOps < ops {
 		l.parts = append(l.parts, nil)
 		l.room = maxChangeData
+		l.freeOps = console.MaxTransaction - 1 // one is reserved for a zone that auto_zone creates
 	}
 
 	last := len(l.parts) - 1
-	l.parts[last] = append(l.parts[last], addition{text: "ADD: " + text, line: rr.Line, name: rr.Name, rrType: rr.Type})
+	l.parts[last] = append(l.parts[last], a)
 	l.room -= size
-	return nil
+	l.freeOps -= ops
 }
 
 // addParts adds the parts in order and stops at the first error. With --split it splits parts
 // that would need too many signatures.
 func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts [][]addition) error {
-	options := optionsOf(c)
 	done := 0
 	changed := false
 	var serials []output.ZoneSerial // the latest of each changed zone
 	for i := 0; i < len(parts); i++ {
 		part := parts[i]
-		lines := make([]string, len(part))
-		for i := range part {
-			lines[i] = part[i].text
-		}
-		replies, err := sendLines(ctx, node, inTransaction(options, lines))
+		reply, lineReplies, err := submitPart(ctx, node, optionsOf(c), part)
 		if err != nil {
 			return withPartialCount(err, done)
 		}
 
-		reply := outcomeOf(replies)
 		if len(part) > maxSignedRecords && c.Bool("split") && strings.Contains(reply, signer.TooManySignatures) {
 			parts = slices.Replace(parts, i, i+1, slices.Collect(slices.Chunk(part, maxSignedRecords))...)
 			i--
 			continue
 		}
 
-		printNotes(c, part, replies)
+		printNotes(c, part, lineReplies)
 		answer := output.ParseAnswer(reply)
 		if isFailure(answer.Status) {
 			fmt.Fprintln(c.App.ErrWriter, formatFailure(done, changed, answer, parts[i:]))
-			return withPartialCount(printAnswer(c, record.ForAddedFile(reply)), done)
+			return withPartialCount(printAnswer(c, reply), done)
 		}
 		if err := printAnswer(c, reply); err != nil {
 			return err
@@ -255,6 +285,25 @@ func addParts(ctx context.Context, c *cli.Context, node *client.Client, parts []
 	return command.WaitForSecondaries(c, node, serials...)
 }
 
+// submitPart adds the records of a part in one change. It returns the outcome, and any replies to its lines.
+func submitPart(ctx context.Context, node *client.Client, options operator.ChangeOptions, part []addition,
+) (outcome string, lineReplies []string, err error) {
+	if hasMarks(part) {
+		outcome, err = proposeMarked(ctx, node, options, part)
+		return outcome, nil, err
+	}
+
+	lines := make([]string, len(part))
+	for i := range part {
+		lines[i] = part[i].text
+	}
+	replies, err := sendLines(ctx, node, inTransaction(options, lines))
+	if err != nil {
+		return "", nil, err
+	}
+	return outcomeOf(replies), replies[1 : len(replies)-1], nil
+}
+
 // zonesOfAdditions returns the zones that contain records, with their current serials.
 func zonesOfAdditions(ctx context.Context, node *client.Client, records []addition) ([]output.ZoneSerial, error) {
 	all := zonesByKey{}
@@ -272,7 +321,7 @@ func zonesOfAdditions(ctx context.Context, node *client.Client, records []additi
 	var serials []output.ZoneSerial
 	isListed := map[record.Name]bool{}
 	for _, a := range records {
-		if zone, ok := record.ZoneFor(all, a.name, a.rrType); ok && !isListed[zone.Apex] {
+		if zone, ok := record.ZoneFor(all, a.op.Name, a.op.Type); ok && !isListed[zone.Apex] {
 			isListed[zone.Apex] = true
 			serials = append(serials, output.ZoneSerial{Zone: zone.Apex.String(), Serial: zone.Serial})
 		}
@@ -305,7 +354,7 @@ func outcomeOf(replies []string) string {
 
 // printNotes prints the notes in the replies to the lines of a part, unless the reader of the file has.
 func printNotes(c *cli.Context, part []addition, replies []string) {
-	for i, reply := range replies[1 : len(replies)-1] {
+	for i, reply := range replies {
 		answer := output.ParseAnswer(reply)
 		if !isFailure(answer.Status) && answer.Reason != "" && !output.IsFileWarning(c, answer.Reason) {
 			output.Notice(c, "%s:%d: %s", fileName(c), part[i].line, answer.Reason)

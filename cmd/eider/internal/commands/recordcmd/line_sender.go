@@ -3,6 +3,7 @@ package recordcmd
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync/atomic"
@@ -49,17 +50,31 @@ func (s *lineSender) run(in io.Reader) {
 		s.sentQuit.Store(true)
 		_, err = s.out.WriteString("\nQUIT\n")
 	}
-	err = errors.Join(err, s.out.Flush())
+
+	// The result must be known when the node closes the connection.
+	s.ended <- errors.Join(err, s.out.Flush())
 	if half, ok := s.conn.(interface{ CloseWrite() error }); ok {
-		err = errors.Join(err, half.CloseWrite())
+		_ = half.CloseWrite() // if the connection is broken, reading the answers fails, too
 	}
-	s.ended <- err
+}
+
+// failure returns the error that has ended run. It is nil while run continues.
+func (s *lineSender) failure() error {
+	select {
+	case err := <-s.ended:
+		return err
+	default:
+		return nil
+	}
 }
 
 func (s *lineSender) send(in *bufio.Reader) (quit bool, err error) {
 	for n := 1; ; n++ {
 		part, err := in.ReadSlice('\n')
-		part = usertext.TrimBOM(part)
+		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
+			return quit, fmt.Errorf("line %d: %w", n, err) // the node would take a part of a line for the last one
+		}
+
 		verb := console.LineVerb(string(part))
 		if verb != "" {
 			s.last.Store(int64(n))

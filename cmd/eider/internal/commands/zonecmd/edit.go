@@ -61,12 +61,13 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 		return nil, err
 	}
 
-	if text, differs := e.editableText(); differs {
-		dump.text = text
+	text, err := e.editableText(dump.text)
+	if err != nil {
+		return nil, err
 	}
 	e.original = fmt.Appendf(nil, "; %s at serial %d. Save the file and close the editor to continue; without a change nothing happens.\n"+
-		"; Comments are ignored. The serial increases automatically.\n$TTL %d\n%s",
-		apex, e.current.Serial(), zoneconfig.DefaultTTL, dump.text)
+		"; Comments are ignored, except for the marks owner= and expires=. The serial increases automatically.\n$TTL %d\n%s",
+		apex, e.current.Serial(), zoneconfig.DefaultTTL, text)
 
 	dir, err := os.MkdirTemp("", "eider-edit-") // private, because editors may create other files next to it
 	if err != nil {
@@ -79,27 +80,55 @@ func newZoneEditor(ctx context.Context, c *cli.Context, node *client.Client, ape
 	return e, nil
 }
 
-// editableText returns the zone without generated records, and with POOL and ALIAS as records:
-// nodes write them after ;$, which looks like a comment. differs is false if the text is the same
-// as that of the node.
-func (e *zoneEditor) editableText() (text []byte, differs bool) {
-	var out editBuffer
-	var localRecords []byte
-	others := func(yield func(record.RRset) bool) {
-		for set := range draft.Written(draft.SOAFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
-			if set.Type.Local() {
-				localRecords = zonefile.AppendRRset(localRecords, set)
-			} else if !yield(set) {
-				return
-			}
-		}
-	}
-	if err := zonefile.Format(&out, e.apex, others); err != nil {
-		return nil, false // the text of the node is too large, too
+// editableText returns the dump of the zone without generated records, and with POOL and ALIAS as records:
+// nodes write them after ;$, which looks like a comment.
+func (e *zoneEditor) editableText(dump []byte) ([]byte, error) {
+	hasLocalRecords := false
+	for set := range e.current.RRsets() {
+		hasLocalRecords = hasLocalRecords || set.Type.Local()
 	}
 
 	omitsRecords := e.generated.Signatures || e.generated.Digest || e.generated.Reverse
-	return append(out.text, localRecords...), omitsRecords || len(localRecords) > 0
+	if !omitsRecords && !hasLocalRecords {
+		return dump, nil
+	}
+
+	ownerships, err := markedOwnerships(dump, e.apex)
+	if err != nil {
+		return nil, err
+	}
+
+	var out editBuffer
+	err = zonefile.Dump{Ownerships: ownerships, ShowsLocalTypes: true}.Format(&out, e.apex, e.editableRRsets)
+	return out.text, err
+}
+
+// editableRRsets iterates over the RRsets that users have written, starting with the SOA record.
+func (e *zoneEditor) editableRRsets(yield func(record.RRset) bool) {
+	for set := range draft.Written(draft.SOAFirst(e.generated.Without(e.apex, e.generated.WithoutAutomaticPTRs(e.current.RRsets())))) {
+		if !yield(set) {
+			return
+		}
+	}
+}
+
+// markedOwnerships returns the function for zonefile.Dump.Ownerships that reproduces the marks of a dump.
+func markedOwnerships(dump []byte, apex record.Name) (func(*record.RRset) record.Ownerships, error) {
+	type rrsetKey struct {
+		name record.Name // in lower case
+		t    record.Type
+	}
+
+	marked := map[rrsetKey]record.Ownerships{}
+	options := zonefile.Options{Form: zonefile.RFC1035, Origin: apex, Lenient: true}
+	_, err := zonefile.Read(bytes.NewReader(dump), options, func(rr zonefile.RR) error {
+		if rr.Mark != nil {
+			key := rrsetKey{rr.Name.Lower(), rr.Type}
+			marked[key] = append(marked[key], rr.Mark.Ownership(rr.Data)) // a dump has the records in canonical order
+		}
+		return nil
+	})
+	return func(set *record.RRset) record.Ownerships { return marked[rrsetKey{set.Name.Lower(), set.Type}] }, err
 }
 
 // fileNameFor returns a file name for a zone.

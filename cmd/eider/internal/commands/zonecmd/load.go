@@ -92,6 +92,7 @@ func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zo
 		Proposer:       option.OfChange(c).WrapProposer(node),
 		IfAbsent:       c.Bool("if-absent"),
 		Lenient:        c.Bool("lenient"),
+		Marked:         markOptions(c).Adopt,
 		Strict:         c.Bool("strict"),
 		RetryFor:       c.Duration(option.RetryFor),
 		Warn:           output.WarningPrinter(c),

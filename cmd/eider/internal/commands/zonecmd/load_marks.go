@@ -32,7 +32,7 @@ func withOwnersFlag() cli.Flag {
 	return &cli.BoolFlag{
 		Name:  flagWithOwners,
 		Value: true,
-		Usage: "give new records the owners and leases with which a dump marks them; =false ignores the marks",
+		Usage: "apply marked owners and leases, also without the first line of a dump if it is given; =false ignores the marks",
 	}
 }
 
