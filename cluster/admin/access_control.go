@@ -146,7 +146,12 @@ func (o *accessOps) RemoveRuleWith(ctx context.Context, id int, q url.Values) (r
 	if ctx, err = WithRuleOptions(ctx, q); err != nil {
 		return res, err
 	}
-	return o.access.RemoveRuleIf(ctx, id, apex, isExpected)
+
+	owner := o.ownerOfRule(id)
+	if res, err = o.access.RemoveRuleIf(ctx, id, apex, isExpected); err == nil {
+		hintAtDeclaredRule(ctx, owner)
+	}
+	return res, err
 }
 
 // ReplaceRule is like AddRule for the rule with an ID. q may have the parameter expect of a request.
@@ -166,7 +171,11 @@ func (o *accessOps) ReplaceRule(ctx context.Context, id int, rule access.Rule, q
 		return err
 	}
 
-	return o.access.ReplaceRuleIf(ctx, id, rule, isExpected)
+	owner := o.ownerOfRule(id)
+	if err = o.access.ReplaceRuleIf(ctx, id, rule, isExpected); err == nil {
+		hintAtDeclaredRule(ctx, owner)
+	}
+	return err
 }
 
 // expectedRule returns the condition of the parameter expect: that a rule is still the one that the

@@ -20,6 +20,8 @@ func (s *Server) accessRoutes() []*endpoint.Route {
 		listRoute(endpoint.EiderPath+"/connect", callers.Read, "list the kinds of clients that can be connected", listClients),
 		connectRoute(),
 		declaredAction(client.RouteDisconnect, disconnectClient).WithSandbox().WithConsent(),
+		endpoint.Handle(client.RouteDeclared.Route, getDeclared).AllowRepeated("zone"),
+		endpoint.Handle(client.RouteEditDeclared.Route, postDeclared),
 		addRuleRoute(),
 		declaredAction(client.RouteImportRules, importRules).WithConsent(),
 		replaceRuleRoute(),

@@ -94,21 +94,33 @@ func getSyncState(c *endpoint.Call) error {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteLeaderWait)
-	defer cancel()
-	view, confirmed, err := c.Admin.View(ctx)
+	view, err := openConfirmedView(c)
 	if err != nil {
-		return endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
+		return err
 	}
 	defer view.Close()
-	if !confirmed {
-		return endpoint.Errorf(http.StatusServiceUnavailable, "no leader confirms that the zones of this node are current")
-	}
+
 	c.W.Header().Set("Content-Type", "application/x-ndjson")
 	if zonesync.WriteState(c, view, c.Caller, apexes, targets) != nil {
 		panic(http.ErrAbortHandler)
 	}
 	return nil
+}
+
+// openConfirmedView returns a view with all acknowledged changes, which the caller must close.
+func openConfirmedView(c *endpoint.Call) (store.Reader, error) {
+	ctx, cancel := context.WithTimeout(c.R.Context(), endpoint.WriteLeaderWait)
+	defer cancel()
+	view, confirmed, err := c.Admin.View(ctx)
+	if err != nil {
+		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "%v", err)
+	}
+
+	if !confirmed {
+		view.Close()
+		return nil, endpoint.Errorf(http.StatusServiceUnavailable, "no leader confirms that the zones of this node are current")
+	}
+	return view, nil
 }
 
 // namesInQuery returns the values of a repeatable parameter.

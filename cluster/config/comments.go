@@ -2,8 +2,28 @@ package config
 
 import (
 	"bytes"
+	"encoding/json"
 	"slices"
+
+	"github.com/eider-dns/eider/store/util/usertext"
 )
+
+// StandardJSON returns the content of a file of JSON with comments as valid JSON in UTF-8, in which each
+// value has its line and column. An error names the position.
+func StandardJSON(data []byte) ([]byte, error) {
+	data, err := usertext.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+
+	data = strictJSON(data)
+	if err := usertext.CheckUTF8(data); err != nil || json.Valid(data) {
+		return data, err
+	}
+
+	_, err = parseTree(data, func(string) {})
+	return nil, err
+}
 
 // strictJSON replaces comments (//, # and /* */) and trailing commas with spaces. All other bytes
 // keep their position, so that errors point to the right line and column.

@@ -186,7 +186,7 @@ func (g *gate) reportAccepted(ctx context.Context, to destination, harms []opera
 		if len(harm.Zones) == 1 {
 			topic.Zone = harm.Zones[0].String()
 		}
-		if operator.Accepts(ctx, harm.Hazard) { // otherwise `connect` has accepted it, whose text prevents it
+		if operator.Accepts(ctx, harm.Hazard) { // otherwise `connect` or `sync` has accepted it, and tells the user
 			topic.Warn(ctx, harm.Warning())
 		}
 

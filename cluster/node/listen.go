@@ -12,6 +12,7 @@ import (
 	"github.com/eider-dns/eider/cluster/auth/tokens"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/procedures/configsync/declared"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/access/cookiekeys"
 	"github.com/eider-dns/eider/nameserver/server"
@@ -171,6 +172,8 @@ func (n *Node) newAdminServer() (*admin.Server, error) {
 			Propose: n.proposer.Propose,
 			CatchUp: n.barrier.catchUpForEdit,
 			Uses:    n.keyUses,
+
+			OnWithdrawal: declared.WithdrawSecret,
 		},
 		Audit:         n.audit,
 		Reload:        n.Reload,

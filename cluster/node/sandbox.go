@@ -7,6 +7,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api"
 	"github.com/eider-dns/eider/cluster/auth/tokens"
+	"github.com/eider-dns/eider/cluster/procedures/configsync/declared"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -18,6 +19,8 @@ func (n *Node) newSandboxServer(s *admin.Sandbox, o admin.Options) (*admin.Serve
 	o.Access = &access.Editor{
 		Secret: n.secret, View: func() access.View { return s.View() }, Propose: s.Propose,
 		Uses: func(key record.Name) []string { return zoneconfig.KeyUses(s.View(), key) },
+
+		OnWithdrawal: declared.WithdrawSecret,
 	}
 	o.Tokens = &tokens.Store{View: func() tokens.Reader { return s.View() }, Propose: s.Propose, Secret: n.secret, Now: n.clock.Time}
 	o.WebURL = n.admin.WebURL()

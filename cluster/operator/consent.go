@@ -60,9 +60,7 @@ func FormatHazards(list []Hazard) string {
 type consent struct {
 	hazards []Hazard
 
-	// These are set by WithConsentToSecondary.
-	privateZone record.Name
-	secondary   netip.AddrPort
+	secondaries map[netip.AddrPort]map[record.Name]bool // the private zones of each, in lower case
 }
 
 type consentKey struct{}
@@ -97,9 +95,14 @@ func WithConsentOf(ctx context.Context, req *http.Request) context.Context {
 // WithConsentToSecondary returns a context whose changes may also give one private zone to one secondary.
 // It has no effect on the requests of a client.
 func WithConsentToSecondary(ctx context.Context, privateZone record.Name, secondary netip.AddrPort) context.Context {
+	return WithConsentToSecondaries(ctx, map[netip.AddrPort]map[record.Name]bool{secondary: {privateZone.Lower(): true}})
+}
+
+// WithConsentToSecondaries is like [WithConsentToSecondary], for the private zones of several secondaries.
+// The zones are in lower case.
+func WithConsentToSecondaries(ctx context.Context, privateZones map[netip.AddrPort]map[record.Name]bool) context.Context {
 	given := consentOf(ctx)
-	given.privateZone = privateZone.Lower()
-	given.secondary = secondary
+	given.secondaries = privateZones
 	return context.WithValue(ctx, consentKey{}, given)
 }
 
@@ -117,7 +120,7 @@ func AcceptsHarm(ctx context.Context, harm Harm) bool {
 		return true
 	}
 
-	given := consentOf(ctx)
-	isThatSecondary := harm.Hazard == Exposure && harm.Secondary.IsValid() && harm.Secondary == given.secondary
-	return isThatSecondary && slices.Equal(harm.Zones, []record.Name{given.privateZone})
+	accepted := consentOf(ctx).secondaries[harm.Secondary]
+	isThatSecondary := harm.Hazard == Exposure && harm.Secondary.IsValid() && len(accepted) > 0
+	return isThatSecondary && !slices.ContainsFunc(harm.Zones, func(apex record.Name) bool { return !accepted[apex] })
 }

@@ -124,6 +124,8 @@ var specialSteps = []tourStep{
 	{line: "eider acl remove $(cat rule)"},
 	{line: "eider key rotate %"},
 	{line: "eider key remove %"},
+	{line: `echo '{"owner": "%", "zones": {"%.test": {"journal": "count:9"}}, "keys": {"%": {"secret_env": "KEY"}}}' > declared.json`},
+	{line: "KEY=$(echo % | base64) eider sync --yes declared.json"},
 	{line: "eider connect certbot www.%.test", lost: appliedWithoutResponse},
 	{line: "eider connect lego www.%.test --credential lego-%", lost: appliedWithoutResponse},
 	{line: "eider disconnect lego-%"},

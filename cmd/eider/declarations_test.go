@@ -78,12 +78,12 @@ func TestEverySettingIsDeclared(t *testing.T) {
 		record.SettingAllZones,
 	}
 	for kind := range settinglist.Kinds() {
-		declared = append(declared, kind.First, kind.Counter.Setting)
+		declared = append(declared, kind.First, kind.Rest, kind.Counter.Setting)
 	}
 	for name, id := range settingNumbers(t, "Setting") {
 		assert.Contains(t, declared, id, "record.%s belongs to no list, so a restore omits it; use settinglist.Declare", name)
 		if kind := settinglist.KindOf(id); kind != nil {
-			assert.Equal(t, id, kind.First, "record.%s is among the slots of %s", name, kind.Plural)
+			assert.Contains(t, []record.Setting{kind.First, kind.Rest}, id, "record.%s is among the slots of %s", name, kind.Plural)
 		}
 		line := auditLine(t, record.Op{Kind: record.OpSetting, Type: id})
 		assert.NotContains(t, line, "SETTING 0x", "record.%s has no name in the audit log", name)

@@ -47,7 +47,7 @@ var commandGroups = []struct {
 	commands    []string
 }{
 	{"records", "Record commands", []string{"record", "owner", "console", "changes", "undo", "confirm"}},
-	{"zones", "Zone commands", []string{"zone", "template"}},
+	{"zones", "Zone commands", []string{"zone", "template", "sync"}},
 	{"dnssec", "DNSSEC commands", []string{"dnssec"}},
 	{"views", "View and failover commands", []string{"view", "check"}},
 	{"access", "Access commands", []string{

@@ -1,5 +1,5 @@
 # Installs and upgrades a cluster on Debian or Ubuntu hosts, and deploys configuration changes and new
-# certificates. See docs/offline-ca.md for usage.
+# certificates. It can also apply a file of `eider sync`. See docs/offline-ca.md and docs/git.md for usage.
 - name: Deploy the nodes that are not running, since the others wait for them
   hosts: nameservers
   serial: 1
@@ -30,3 +30,17 @@
       ansible.builtin.command: eider cluster wait --all --timeout 2m
       changed_when: false
       run_once: true
+
+- name: Apply the declared zones, keys, views and rules through one host
+  hosts: nameservers
+  any_errors_fatal: true
+  gather_facts: false
+  become: true
+  run_once: true
+  tags: [sync]
+  tasks:
+    - name: Sync
+      ansible.builtin.import_role:
+        name: eider
+        tasks_from: sync
+      when: eider_declared | length > 0

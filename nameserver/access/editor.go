@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"crypto/hmac"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,9 @@ type Editor struct {
 	// Uses returns the zone settings that contain a key, for messages, in the form "ZONE SETTING".
 	// Nil if no setting can contain keys.
 	Uses func(key record.Name) []string
+	// OnWithdrawal returns a change of other settings that joins the removal of a key, or the replacement of
+	// its secret. SetKeys and RemoveKeysWithRules do not call it. It may be nil.
+	OnWithdrawal func(view Reader, old *tsig.Key) (record.Change, error)
 
 	keyIndex settinglist.Index
 	queue    record.EditQueue
@@ -114,7 +118,27 @@ func (e *Editor) ReplaceKey(ctx context.Context, k *tsig.Key) (record.Result, er
 	if err != nil {
 		return record.Result{}, err
 	}
-	return e.edit(ctx, step)
+	return e.editAll(ctx, []editStep{e.withdrawalStep(k.Name, k.Secret), step})
+}
+
+// withdrawalStep returns the step that calls OnWithdrawal for a key that gets the secret next, or is removed
+// if that is nil. It must precede the step that writes the key.
+func (e *Editor) withdrawalStep(name record.Name, next []byte) editStep {
+	return func(edit *settinglist.Edit) error {
+		stored, _, exists := keyList.Lookup(&e.keyIndex, edit, name.Lower().String())
+		if !exists || e.OnWithdrawal == nil {
+			return nil
+		}
+
+		old, _ := e.Secret.open(stored) // a key that cannot be decrypted must still be replaceable
+		if old == nil || hmac.Equal(old.Secret, next) {
+			return nil
+		}
+
+		change, err := e.OnWithdrawal(edit.Before(), old)
+		edit.Include(change)
+		return err
+	}
 }
 
 // keyStep encrypts a key, and returns the step that stores it. The key must exist if and only if replace is set.
@@ -204,7 +228,7 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 					r.ID, effectiveParts(&r)[0].Apexes()[0], name, suggest.Command("eider acl remove %v", r.ID))
 			}
 		}
-		if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name)); err != nil {
+		if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name), e.withdrawalStep(name, nil)(edit)); err != nil {
 			return err
 		}
 		return keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), &NotFoundError{fmt.Sprintf("key %v", name)})
@@ -214,15 +238,28 @@ func (e *Editor) RemoveKey(ctx context.Context, name record.Name) (record.Result
 // RemoveKeyWithRules removes all rules of a key in one step, and the key if it exists. It fails if a zone
 // setting contains the key.
 func (e *Editor) RemoveKeyWithRules(ctx context.Context, name record.Name) (record.Result, error) {
-	name = name.Lower()
-	return e.edit(ctx, func(edit *settinglist.Edit) error {
+	return e.editAll(ctx, []editStep{e.withdrawalStep(name, nil), e.removalStep([]record.Name{name.Lower()})})
+}
+
+// removalStep returns the step that removes keys with all their rules. The names are in lower case.
+func (e *Editor) removalStep(names []record.Name) editStep {
+	return func(edit *settinglist.Edit) error {
 		for _, r := range RulesIn(edit) {
-			if r.Key == name {
+			if slices.Contains(names, r.Key) {
 				edit.Write(ruleList.Setting(r.ID-1), nil)
 			}
 		}
-		return cmp.Or(e.checkUnused(name), checkNotInViews(edit, name), keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil))
-	})
+
+		for _, name := range names {
+			if err := cmp.Or(e.checkUnused(name), checkNotInViews(edit, name)); err != nil {
+				return err
+			}
+			if err := keyList.RemoveIndexed(&e.keyIndex, edit, name.String(), nil); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // Keys returns all keys, ordered by name.
@@ -249,6 +286,14 @@ func (e *Editor) Key(name record.Name) (*tsig.Key, error) {
 
 // mappedBits is the length of the prefix of IPv4-mapped IPv6 addresses (RFC 4291 section 2.5.5.2).
 const mappedBits = 96
+
+// UnmapPrefix returns the IPv4 form of a prefix of IPv4-mapped addresses, and any other prefix as it is.
+func UnmapPrefix(p netip.Prefix) netip.Prefix {
+	if !p.Addr().Is4In6() || p.Bits() < mappedBits {
+		return p
+	}
+	return netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits)
+}
 
 // AddRule adds a rule and returns its ID.
 func (e *Editor) AddRule(ctx context.Context, r Rule) (id int, res record.Result, err error) {
@@ -330,7 +375,7 @@ func (e *Editor) ruleStep(r Rule, write func(*settinglist.Edit, Rule) error) (ed
 				"specify for example 192.0.2.0/24, or 0.0.0.0/0 for all IPv4 addresses",
 				p)
 		}
-		r.Prefixes[i] = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits) // client addresses are also unmapped before the comparison
+		r.Prefixes[i] = UnmapPrefix(p) // client addresses are also unmapped before the comparison
 	}
 	return func(edit *settinglist.Edit) error {
 		if r.Key != "" && !e.hasKey(edit, r.Key) {

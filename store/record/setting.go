@@ -115,7 +115,17 @@ const (
 	// SettingConfigs is their version counter (cluster/config/replicated).
 	SettingConfig  Setting = 0xE000
 	SettingConfigs Setting = 28
+	// SettingDeclared is the first of MaxDeclared settings, each with the owner of a key, view or access rule
+	// that `eider sync` manages. After the highest setting, they continue at SettingDeclaredRest.
+	// SettingDeclarations is their version counter (cluster/procedures/configsync/declared).
+	SettingDeclared     Setting = 0xE100
+	SettingDeclaredRest Setting = 0x7100
+	SettingDeclarations Setting = 60
 )
+
+// MaxDeclared is the number of slots for declared objects: all keys, views and access rules, and 3,552
+// former keys.
+const MaxDeclared = (0x10000 - int(SettingDeclared)) + int(SettingView-SettingDeclaredRest)
 
 // MaxConfigEntries is the number of slots for the values of `eider config set`.
 const MaxConfigEntries = 256

@@ -19,7 +19,8 @@
 //   - The version, starting at 1, the used slots of keys and of rules, and a fingerprint of the secret (8
 //     bytes): keys and access rules together.
 //
-// Keys, access rules, tokens and users have 4,096 slots.
+// Keys, access rules, tokens and users have 4,096 slots. No range of free settings is long enough for the
+// declared objects, so that list continues at Kind.Rest.
 //
 // # Long lists
 //

@@ -110,7 +110,7 @@ func (e *Edit) Write(id record.Setting, value []byte) {
 func (e *Edit) Written(k *Kind) (slots []int) {
 	for id := range e.written {
 		if KindOf(id) == k {
-			slots = append(slots, int(id-k.First))
+			slots = append(slots, k.slotOf(id))
 		}
 	}
 	slices.Sort(slots)

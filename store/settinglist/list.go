@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -18,6 +19,7 @@ type Kind struct {
 	Name       string         // of an entry, in the audit log
 	Plural     string         // of the entries, in messages
 	First      record.Setting // holds slot 0
+	Rest       record.Setting // holds the slot after the highest setting, if Limit reaches that far
 	Limit      int            // number of slots
 	Counter    Counter
 	Position   int                       // among the Counter.Lists
@@ -83,7 +85,7 @@ func Kinds() iter.Seq[*Kind] { return slices.Values(kinds) }
 
 // KindOf returns the list of which a setting is a slot, or nil.
 func KindOf(id record.Setting) *Kind {
-	if i := slices.IndexFunc(kinds, func(k *Kind) bool { return id >= k.First && int(id-k.First) < k.Limit }); i >= 0 {
+	if i := slices.IndexFunc(kinds, func(k *Kind) bool { return k.slotOf(id) < k.Limit }); i >= 0 {
 		return kinds[i]
 	}
 	return nil
@@ -120,7 +122,26 @@ func OrEmpty(view View) (View, error) {
 }
 
 // Setting returns the setting that holds a slot.
-func (k *Kind) Setting(slot int) record.Setting { return k.First + record.Setting(slot) }
+func (k *Kind) Setting(slot int) record.Setting {
+	if k.Rest != 0 && slot >= k.consecutiveSlots() {
+		return k.Rest + record.Setting(slot-k.consecutiveSlots())
+	}
+	return k.First + record.Setting(slot)
+}
+
+// consecutiveSlots returns the number of settings from First on.
+func (k *Kind) consecutiveSlots() int { return math.MaxUint16 + 1 - int(k.First) }
+
+// slotOf is the inverse of Setting. For other settings, its result is at least Limit.
+func (k *Kind) slotOf(id record.Setting) int {
+	switch {
+	case id >= k.First:
+		return int(id - k.First)
+	case k.Rest != 0 && id >= k.Rest:
+		return k.consecutiveSlots() + int(id-k.Rest)
+	}
+	return k.Limit
+}
 
 // IsBelowLevel reports whether a view has a feature level, which is lower than level.
 func IsBelowLevel(view Reader, level uint16) bool {
@@ -132,7 +153,7 @@ func IsBelowLevel(view Reader, level uint16) bool {
 func (k *Kind) Values(view Reader) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		used := k.Used(view)
-		if ordered, ok := view.(orderedReader); ok {
+		if ordered, ok := view.(orderedReader); ok && used <= k.consecutiveSlots() {
 			for id, value := range ordered.SettingsFrom(k.First) {
 				if slot := int(id - k.First); slot >= used || !yield(slot, value) {
 					return
@@ -189,7 +210,7 @@ func (l *List[T]) Sorted(view Reader) []T {
 
 // Text implements Content. The number of a removed entry is also in the line about its creation.
 func (l *List[T]) Text(id record.Setting, value []byte) string {
-	label := fmt.Sprintf("%s %d", l.Name, int(id-l.First)+1)
+	label := fmt.Sprintf("%s %d", l.Name, l.slotOf(id)+1)
 	if value == nil {
 		return label + " removed"
 	}

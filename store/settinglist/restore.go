@@ -20,7 +20,8 @@ const (
 	// AfterZones is for entries on which nothing depends. Each has its own change. A restore of
 	// single zones omits them.
 	AfterZones
-	// WithZones is for keys and access rules, whose changes alternate with those of their zones.
+	// WithZones is for keys and access rules, whose changes alternate with those of their zones, and for the
+	// list of their owners.
 	WithZones
 	// WithCredentials is like AfterZones, but only on request, since the entries may have been revoked
 	// after the backup. They replace no entry of the cluster; PlanReplacement does that.

@@ -23,6 +23,8 @@ type Result struct {
 	Reason string `json:"reason,omitempty"` // the error, or a note
 
 	Change uint64 `json:"change,omitempty"` // number for `eider undo`
+
+	NeedsOverride bool `json:"-"` // a guard or a hazard has refused the change
 }
 
 // StatusError is the Status of a zone whose plan was not applied, or not completely.
@@ -104,6 +106,15 @@ func (s *Syncer) Apply(ctx context.Context, plan *Plan) ([]Result, error) {
 	if err == nil {
 		err = s.preview(ctx, updates, false)
 	}
+	if err != nil {
+		return nil, err
+	}
+	return s.applyUpdates(ctx, updates), nil
+}
+
+// ApplyWithoutPreview is like Apply, for a caller that makes its own preview.
+func (s *Syncer) ApplyWithoutPreview(ctx context.Context, plan *Plan) ([]Result, error) {
+	updates, err := s.prepare(ctx, plan)
 	if err != nil {
 		return nil, err
 	}
@@ -239,6 +250,7 @@ func (u *update) outcome() Result {
 		out.Reason = "the zone changes too frequently; try again, or with fewer changes: " + res.Reason
 	case res.Status == record.Refused:
 		out.Reason = "refused: " + res.Reason
+		out.NeedsOverride = res.Cause == record.CauseGuard
 	default:
 		out.Status = res.Status.String()
 		out.Index = res.Index

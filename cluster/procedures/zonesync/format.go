@@ -21,11 +21,16 @@ const maxNameColumn = 40
 // highlight the text as a diff.
 func (p *Plan) Print(w io.Writer) error {
 	out := bufio.NewWriter(w)
-	for _, z := range p.Zones {
-		z.print(out)
-	}
+	p.PrintZones(out)
 	fmt.Fprintln(out, p.summary())
 	return out.Flush()
+}
+
+// PrintZones is Print without the summary.
+func (p *Plan) PrintZones(w io.Writer) {
+	for _, z := range p.Zones {
+		z.print(w)
+	}
 }
 
 func (z *ZonePlan) print(w io.Writer) {
@@ -88,9 +93,9 @@ func printable(text string) string {
 	}, text)
 }
 
-func (p *Plan) summary() string {
+// SummaryParts returns the numbers in the summary of the plan, such as "2 zones to change".
+func (p *Plan) SummaryParts() (zones, records []string) {
 	n := p.Count()
-	var zones, records []string
 	count := func(list *[]string, n int, noun, rest string) {
 		if n > 0 {
 			*list = append(*list, phrase.Count(n, noun)+rest)
@@ -111,7 +116,11 @@ func (p *Plan) summary() string {
 	count(&records, n.Removed, "record", " to remove")
 	count(&records, n.Adopted, "record", " to adopt")
 	count(&records, n.TTLs, "TTL", " to change")
+	return zones, records
+}
 
+func (p *Plan) summary() string {
+	zones, records := p.SummaryParts()
 	if len(records) == 0 {
 		return "No changes: " + strings.Join(zones, ", ") + "."
 	}

@@ -27,21 +27,28 @@ func describeView(label string, v record.ClientView) string {
 	return label
 }
 
-// normalizeKeys validates the keys of a view, and normalizes and sorts them. They must exist, since
-// a later key of that name might be meant for another client.
-func normalizeKeys(view store.Reader, v *record.ClientView) error {
+// normalizeKeys validates the keys of a view, and normalizes and sorts them.
+func normalizeKeys(v *record.ClientView) error {
 	for i, text := range v.Keys {
 		key, err := record.ParseViewKey(text)
 		if err != nil {
 			return err
-		}
-		if !access.HasKey(view, key.Name) {
-			return fmt.Errorf("the key %v does not exist; add it first: %s", key.Name, suggest.Command("eider key add %v", key.Name))
 		}
 		v.Keys[i] = key.String()
 	}
 
 	slices.Sort(v.Keys)
 	v.Keys = slices.Compact(v.Keys)
+	return nil
+}
+
+// checkKeysExist refuses a view with a missing key, since a later key of that name might be meant for
+// another client.
+func checkKeysExist(view store.Reader, v *record.ClientView) error {
+	for _, key := range v.ViewKeys() {
+		if !access.HasKey(view, key.Name) {
+			return fmt.Errorf("the key %v does not exist; add it first: %s", key.Name, suggest.Command("eider key add %v", key.Name))
+		}
+	}
 	return nil
 }

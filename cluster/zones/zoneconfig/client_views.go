@@ -30,27 +30,46 @@ var viewList = settinglist.Declare(settinglist.List[record.ClientView]{
 // ClientViews returns all client views, sorted by name.
 func ClientViews(view store.Reader) []record.ClientView { return viewList.Sorted(view) }
 
-// SetClientView returns the change that creates or replaces a client view. The change is refused if
+// SetClientView returns the change that creates or replaces client views. The change is refused if
 // any client view has changed since the view of the data (record.Edit).
-func SetClientView(view store.Reader, v record.ClientView) (record.Change, error) {
-	if err := CheckTypedView(&v); err != nil {
-		return record.Change{}, err
-	}
-	if err := normalizeLocations(view, &v); err != nil {
-		return record.Change{}, err
-	}
-	if err := normalizeKeys(view, &v); err != nil {
-		return record.Change{}, operator.InField("keys", err)
+func SetClientView(view store.Reader, list ...record.ClientView) (record.Change, error) {
+	hasKeys := false
+	for i := range list {
+		v := &list[i]
+		if err := NormalizeClientView(v); err != nil {
+			return record.Change{}, err
+		}
+		if err := checkCountriesExist(view, v); err != nil {
+			return record.Change{}, err
+		}
+		if err := checkKeysExist(view, v); err != nil {
+			return record.Change{}, operator.InField("keys", err)
+		}
+		hasKeys = hasKeys || len(v.Keys) > 0
 	}
 
-	change, err := setClientViews(view, v)
-	if len(v.Keys) > 0 { // they must still exist
+	change, err := setClientViews(view, list...)
+	if hasKeys { // they must still exist
 		change.Pre = append(change.Pre, record.SettingIs(record.SettingAccess, bytes.Clone(view.Setting(record.SettingAccess))))
 	}
 	return change, err
 }
 
-// setClientViews is like SetClientView, for several client views.
+// NormalizeClientView gives a view the form in which it is stored. It makes the checks that need no data.
+func NormalizeClientView(v *record.ClientView) error {
+	if err := CheckTypedView(v); err != nil {
+		return err
+	}
+	if err := normalizeLocations(v); err != nil {
+		return err
+	}
+	if err := normalizeKeys(v); err != nil {
+		return operator.InField("keys", err)
+	}
+	return normalizePrefixes(v)
+}
+
+// setClientViews is like SetClientView, but only checks the prefixes.
 func setClientViews(view store.Reader, list ...record.ClientView) (record.Change, error) {
 	edit := viewList.Edit(view)
 	for i := range list {
@@ -69,7 +88,7 @@ func setClientViews(view store.Reader, list ...record.ClientView) (record.Change
 			if v.Name == other.Name {
 				continue
 			}
-			if err := checkNoCommonClients(&v, &other); err != nil {
+			if err := CheckNoCommonClients(&v, &other); err != nil {
 				return record.Change{}, err
 			}
 		}
@@ -77,8 +96,8 @@ func setClientViews(view store.Reader, list ...record.ClientView) (record.Change
 	return edit.Change()
 }
 
-// checkNoCommonClients returns an error if v lists a prefix, location or key that other lists, too.
-func checkNoCommonClients(v, other *record.ClientView) error {
+// CheckNoCommonClients returns an error if v lists a prefix, location or key that other lists, too.
+func CheckNoCommonClients(v, other *record.ClientView) error {
 	for _, p := range v.Prefixes {
 		if slices.Contains(other.Prefixes, p) {
 			err := fmt.Errorf("%v is already in view %s; a client can be in one view only", p, other.Name)
@@ -127,10 +146,7 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 
 		before := len(v.Clients())
 		for _, other := range preferred {
-			v.Prefixes = without(v.Prefixes, other.Prefixes)
-			v.Countries = without(v.Countries, other.Countries)
-			v.Continents = without(v.Continents, other.Continents)
-			v.Keys = without(v.Keys, other.Keys)
+			v = WithoutClientsOf(v, &other)
 			if onlyMissing {
 				leaveClientsTo(&other, &v)
 			}
@@ -150,6 +166,15 @@ func mergeClientViews(current, saved []record.ClientView, onlyMissing bool) (cha
 	return slices.DeleteFunc(wanted, isUnchanged), warnings
 }
 
+// WithoutClientsOf returns a view without the prefixes, locations and keys that another one lists.
+func WithoutClientsOf(v record.ClientView, other *record.ClientView) record.ClientView {
+	v.Prefixes = without(v.Prefixes, other.Prefixes)
+	v.Countries = without(v.Countries, other.Countries)
+	v.Continents = without(v.Continents, other.Continents)
+	v.Keys = without(v.Keys, other.Keys)
+	return v
+}
+
 // leaveClientsTo removes the entries of a restored view that may take precedence over those of an existing
 // one. Their clients would leave that view in all zones.
 func leaveClientsTo(existing, restored *record.ClientView) {
@@ -165,6 +190,31 @@ func leaveClientsTo(existing, restored *record.ClientView) {
 		key, _ := record.ParseViewKey(text)
 		return existing.NamesKey(key.Name)
 	})
+}
+
+// AddViewClients adds clients to a view: a prefix, an address, countries, continents or a key.
+func AddViewClients(v *record.ClientView, word string) error {
+	if key, ok := strings.CutPrefix(word, record.KeyWord); ok {
+		v.Keys = append(v.Keys, key)
+		return nil
+	}
+	if list, ok := strings.CutPrefix(word, record.CountryWord); ok {
+		v.Countries = append(v.Countries, strings.Split(list, ",")...)
+		return nil
+	}
+	if list, ok := strings.CutPrefix(word, record.ContinentWord); ok {
+		v.Continents = append(v.Continents, strings.Split(list, ",")...)
+		return nil
+	}
+	p, err := netip.ParsePrefix(word)
+	if a, errAddr := netip.ParseAddr(word); errAddr == nil {
+		p, err = a.Prefix(a.BitLen())
+	}
+	if err != nil {
+		return fmt.Errorf("invalid clients %q; for example 10.0.0.0/8, 2001:db8::/32, country=DE, continent=EU or key=KEY", word)
+	}
+	v.Prefixes = append(v.Prefixes, p)
+	return nil
 }
 
 // FormatViewClients lists the clients of a view as in `eider view set`.
@@ -198,8 +248,8 @@ func normalizePrefixes(v *record.ClientView) error {
 }
 
 // normalizeLocations converts countries and continents to sorted upper-case codes and validates
-// them. Countries must be in the GeoIP database, if there is one.
-func normalizeLocations(view store.Reader, v *record.ClientView) error {
+// them.
+func normalizeLocations(v *record.ClientView) error {
 	for _, list := range []*[]string{&v.Countries, &v.Continents} {
 		for i, s := range *list {
 			(*list)[i] = strings.ToUpper(s)
@@ -215,14 +265,19 @@ func normalizeLocations(view store.Reader, v *record.ClientView) error {
 		}
 	}
 
-	if len(v.Countries) == 0 {
-		return nil
-	}
 	for _, s := range v.Countries {
 		if !geoip.ValidCode(s) {
 			err := fmt.Errorf("invalid country code %q; use two letters, for example DE (ISO 3166-1)", phrase.Truncate(s))
 			return operator.InField("countries", err)
 		}
+	}
+	return nil
+}
+
+// checkCountriesExist refuses the countries that the GeoIP database lacks, if there is one.
+func checkCountriesExist(view store.Reader, v *record.ClientView) error {
+	if len(v.Countries) == 0 {
+		return nil
 	}
 
 	m, err := geoip.Load(view)
@@ -263,16 +318,18 @@ func SetPrefixView(view store.Reader, p netip.Prefix, name string) (record.Chang
 	return setClientViews(view, list...)
 }
 
-// RemoveClientView returns the change that removes a client view, with the same precondition. It
-// fails if there are records for the view.
-func RemoveClientView(view store.Reader, name string) (record.Change, error) {
+// RemoveClientView returns the change that removes client views, with the same precondition. It
+// fails if there are records for one of them.
+func RemoveClientView(view store.Reader, names ...string) (record.Change, error) {
 	edit := viewList.Edit(view)
-	if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + phrase.Truncate(name)}); err != nil {
-		return record.Change{}, err
-	}
-	if len(ListViewRecords(view, name, 2)) > 0 {
-		return record.Change{}, fmt.Errorf("view %s still has records; `%s` lists them, `eider record remove` removes them",
-			name, suggest.Command("eider view list %v", name))
+	for _, name := range names {
+		if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + phrase.Truncate(name)}); err != nil {
+			return record.Change{}, err
+		}
+		if len(ListViewRecords(view, name, 2)) > 0 {
+			return record.Change{}, fmt.Errorf("view %s still has records; `%s` lists them, `eider record remove` removes them",
+				name, suggest.Command("eider view list %v", name))
+		}
 	}
 	return edit.Change()
 }

@@ -111,6 +111,17 @@ var ordinaryJobs = []grantScenario{
 		{run: "PUT $P/zones/new.test./axfr-retrieve"},
 		{run: "eider zone promote new.test --yes"},
 	}},
+	{name: "declared configuration", lines: []grantLine{
+		{
+			run:    declare(`"keys":{"acme":{"secret_file":"secret"}},"rules":["--zone blog.test --key acme --allow update"]`),
+			effect: "+key:acme updates blog.test",
+		},
+		{run: `POST $E/declared {"owner":"git","remove_keys":["acme."]}`, effect: "-key:acme updates blog.test"},
+		{
+			run:    declare(`"zones":{"corp.test":{"notify":"127.0.2.4"}},"rules":["--zone corp.test` + forOffice + `"]`),
+			effect: "+ns4 serves corp",
+		},
+	}, given: "echo " + firstSecret + " >secret"},
 	{name: "keys and rules", lines: []grantLine{
 		{run: "eider key add acme"},
 		{run: "eider acl add --zone blog.test,lan.test --key acme --allow update", effect: "+key:acme updates *.test"},
@@ -203,6 +214,11 @@ func each(name, given string, harmful grantLine, ways map[string]string) (scenar
 	return scenarios
 }
 
+// declare returns a command that syncs a file with some members.
+func declare(members string) string {
+	return `echo '{"owner":"git",` + members + `}' >declared.json && eider sync declared.json --yes`
+}
+
 // givenInsideSecondary lists ns4 for the private zone. A bare --force of `acl add` accepts the exposure.
 const givenInsideSecondary = `
 eider acl remove 1 --force
@@ -230,6 +246,8 @@ var exposures = slices.Concat(
 		"DELETE of a zone": "DELETE $E/rules/1/zones/corp.test.",
 		"PUT":              `PUT $E/rules/1 {"zone":"corp.test.","prefixes":["127.0.1.0/25"],"allow":["notify"]}`,
 	}),
+	each("declared zone opens", declare(`"rules":["--zone corp.test`+forOffice+`"]`), grantLine{consent: "exposure", harm: opensCorp},
+		map[string]string{"sync": declare(`"rules":[]`)}),
 	each("private zone joins a catalog", "",
 		grantLine{consent: "exposure", effect: "+key:ns3 transfers corp", harm: "+ns3 serves corp"},
 		map[string]string{
@@ -239,6 +257,8 @@ var exposures = slices.Concat(
 		}),
 	each("private zone gets a target", "", grantLine{consent: "exposure", harm: "+ns4 serves corp"}, map[string]string{
 		"notify":      "eider zone set corp.test notify=127.0.2.4",
+		"sync":        declare(`"zones":{"corp.test":{"notify":"127.0.2.4"}}`),
+		"declared":    `POST $E/declared {"owner":"git","zones":[{"zone":"corp.test.","settings":{"notify":"127.0.2.4"}}]}`,
 		"bulk":        "echo corp.test | eider zone set - notify=127.0.2.4",
 		"transaction": `POST $E/changes {"ops":[{"do":"set-zone","name":"corp.test.","settings":{"notify":"127.0.2.4"}}]}`,
 		"ALSO-NOTIFY": `PUT $P/zones/corp.test./metadata/ALSO-NOTIFY {"metadata":["127.0.2.4"]}`,

@@ -26,6 +26,7 @@ var excusedCommands = []struct {
 	{"the parent zone is polled, which has the same effect", []string{"dnssec ds-seen"}},
 	{"it needs a zone that another server signs, which the tests of migrations have", []string{"dnssec import"}},
 	{"`connect` and `disconnect` manage the keys of secondaries here; a key in use cannot be removed", []string{"key add", "key remove"}},
+	{"it combines the changes of other steps; TestDeclaredFileOfManualServesRealClients judges it with Knot DNS", []string{"sync"}},
 	{"they concern clients of the API or the web interface", []string{"token", "user", "https", "certificate"}},
 	{"the nodes have fixed addresses and a fixed configuration here; the tests of nodes change them", []string{"cluster", "config"}},
 }

@@ -21,7 +21,8 @@ import (
 func TestZonesInGit(t *testing.T) {
 	t.Parallel()
 	RequireTools(t, "sh", "printenv")
-	c, addrs := StartOperatorCluster(t)
+	c, addrs := StartOperatorClusterWith(t, map[string]any{"secret_file": "secret.key"})
+	Run(t, c, "key", "init-secret")
 	repo := t.TempDir()
 	require.NoError(t, os.CopyFS(repo, os.DirFS("../../../examples/zones-in-git")))
 	ca, err := os.ReadFile(filepath.Join(c.Dir, "tls", "ca.pem"))
@@ -47,6 +48,9 @@ func TestZonesInGit(t *testing.T) {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir = repo
 		cmd.Env = append(env, "EIDER_SOCKET="+addrs[1], "TOKEN="+tokens[token])
+		if token == "git" { // only the job sync has the secrets of keys
+			cmd.Env = append(cmd.Env, "CERTBOT_SECRET="+UpdateSecret)
+		}
 		out, _ := cmd.CombinedOutput()
 		return string(out), cmd.ProcessState.ExitCode()
 	}
@@ -67,7 +71,7 @@ func TestZonesInGit(t *testing.T) {
 			name:    "the read-only token cannot apply",
 			command: job("sync"),
 			token:   "git-plan",
-			want:    "has the role read",
+			want:    "this token may only read",
 			status:  1,
 		},
 		{name: "a restricted token cannot plan", command: job("plan"), token: "robot", want: "has the role rules", status: 1},
@@ -100,7 +104,7 @@ func TestZonesInGit(t *testing.T) {
 			name:    "the drift check ignores records without the owner",
 			command: job("drift"),
 			token:   "git-plan",
-			want:    "1 zone in sync",
+			want:    "No changes",
 			status:  0,
 		},
 		{
@@ -124,7 +128,7 @@ func TestZonesInGit(t *testing.T) {
 			direct:  "zone set example.com guard=ftp\tA",
 			command: job("sync"),
 			token:   "git",
-			want:    "nothing was applied",
+			want:    "nothing was changed",
 			status:  1,
 		},
 		{
@@ -143,9 +147,9 @@ func TestZonesInGit(t *testing.T) {
 			status:  0,
 		},
 		{
-			name:    "self is the token",
+			name:    "zone sync can use the token as the owner",
 			edit:    "echo 'new A 192.0.2.23' >> " + file,
-			command: strings.Replace(job("sync"), "--owner git", "--owner self", 1),
+			command: "printenv TOKEN | eider zone sync --owner self --yes zones",
 			token:   "git",
 			want:    `owner "token:git": 1 zone to change; 1 record to add.`,
 			status:  0,

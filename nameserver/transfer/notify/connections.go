@@ -350,12 +350,14 @@ func (c *Connection) Store(state settinglist.Reader) (record.Change, error) {
 	return edit.Change()
 }
 
-// ForgetConnection returns the change that removes a key from the stored list. It has no ops if the
-// list lacks the key.
-func ForgetConnection(state settinglist.Reader, key record.Name) (record.Change, error) {
+// ForgetConnection returns the change that removes keys from the stored list. It has no ops if the
+// list lacks them.
+func ForgetConnection(state settinglist.Reader, keys ...record.Name) (record.Change, error) {
 	edit := connectionList.Edit(state)
-	if err := connectionList.Remove(edit, key.String(), nil); err != nil {
-		return record.Change{}, err
+	for _, key := range keys {
+		if err := connectionList.Remove(edit, key.String(), nil); err != nil {
+			return record.Change{}, err
+		}
 	}
 	return edit.Change()
 }

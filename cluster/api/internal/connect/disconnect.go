@@ -126,12 +126,33 @@ func findCredential(s *admin.Server, in client.DisconnectRequest, isKey bool) (k
 	return kinds[0], nil
 }
 
-// removeTargets removes the NOTIFY targets with a key, and returns the number of their zones.
-func removeTargets(ctx context.Context, s *admin.Server, view store.Reader, key record.Name) (zones int, err error) {
+// DetachKeys makes the changes of Disconnect that precede the removal of keys and their rules. s is a sandbox,
+// and the names are in lower case.
+func DetachKeys(ctx context.Context, s *admin.Server, keys []record.Name) error {
+	view, err := s.LocalView()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+
+	forget, err := notify.ForgetConnection(view, keys...)
+	if err == nil && len(forget.Ops) > 0 {
+		err = commit(ctx, s, forget)
+	}
+	if err != nil {
+		return err
+	}
+
+	_, err = removeTargets(ctx, s, view, keys...)
+	return err
+}
+
+// removeTargets removes the NOTIFY targets with some keys, and returns the number of their zones.
+func removeTargets(ctx context.Context, s *admin.Server, view store.Reader, keys ...record.Name) (zones int, err error) {
 	var c record.Change
 	for zone := range view.Zones() {
 		setting, _ := notify.Decode(view.ZoneSetting(zone.Apex, record.ZoneNotify)) // an invalid one has no targets
-		hasKey := func(t notify.Target) bool { return t.Key == key }
+		hasKey := func(t notify.Target) bool { return slices.Contains(keys, t.Key) }
 		if !slices.ContainsFunc(setting.Targets, hasKey) {
 			continue
 		}

@@ -198,7 +198,15 @@ func EditConfig(t *testing.T, c *eidertest.Cluster, top, node map[string]any) {
 // StartOperatorCluster starts three nodes and returns their operator_loc addresses.
 func StartOperatorCluster(t *testing.T) (*eidertest.Cluster, []string) {
 	t.Helper()
-	c := NewCluster(t, 3, map[string]any{"tls": map[string]any{"ca_file": "tls/ca.pem"}, "http_auth": true})
+	return StartOperatorClusterWith(t, map[string]any{})
+}
+
+// StartOperatorClusterWith adds keys to the configuration.
+func StartOperatorClusterWith(t *testing.T, keys map[string]any) (*eidertest.Cluster, []string) {
+	t.Helper()
+	keys["tls"] = map[string]any{"ca_file": "tls/ca.pem"}
+	keys["http_auth"] = true
+	c := NewCluster(t, 3, keys)
 	ports, err := eidertest.FreePorts(3 * 4)
 	require.NoError(t, err)
 

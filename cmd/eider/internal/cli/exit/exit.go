@@ -50,3 +50,6 @@ func (e StatusError) Error() string { return fmt.Sprintf("exit status %d", int(e
 
 // PartlyUndone is the exit status of an undo or a rollback if later changes prevented a part of it.
 const PartlyUndone = 3
+
+// WouldChange is the exit status of a sync with --check if there are changes.
+const WouldChange = 3

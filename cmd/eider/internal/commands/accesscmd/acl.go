@@ -122,7 +122,7 @@ func ruleNumberArg(c *cli.Context) (int, error) {
 }
 
 // parseRule is ruleFromFlags without the command name in errors.
-func parseRule(c *cli.Context) (r access.Rule, err error) {
+func parseRule(c ruleOptions) (r access.Rule, err error) {
 	var zones []record.Name
 	for _, text := range cmdline.SplitLists(c.StringSlice("zone")) {
 		zone, err := cmdline.ParseZone(text)

@@ -1,5 +1,5 @@
 // Package accesscmd implements the commands for credentials and permissions: key, keytab, acl, token,
-// user, session, web, connect, disconnect and context.
+// user, session, web, connect, disconnect, context and sync.
 package accesscmd
 
 import (
@@ -138,38 +138,7 @@ func ACL() *cli.Command {
 				"eider acl add --zone '*' --key secondary --allow transfer                  # all current and future zones",
 				"eider acl add --zone dyn.example.com --prefix 192.0.2.0/24 --prefix 2001:db8::/32 --allow update --type A,AAAA"),
 
-			option.RequestFlags(
-				&cli.StringSliceFlag{Name: "zone", Usage: "`ZONE`s that the rule applies to, comma-separated; * for all (not for query)"},
-				option.StringFlag("key", "`NAME` of the TSIG key that must sign the message"),
-				option.StringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests; * for all, with self"),
-				option.StringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
-				option.StringFlag("group", "`NAME` of a group at the identity provider"),
-				option.StringFlag("principal",
-					"Kerberos client `NAME` with its realm; or '*$@REALM' or 'host/*@REALM' for all such machines"),
-				option.StringFlag("realm", "Kerberos `REALM`, for all its principals"),
-				&cli.StringSliceFlag{
-					Name:  "prefix",
-					Usage: "source `PREFIX` of the message, for example 192.0.2.0/24, or an address; repeatable",
-				},
-				&cli.StringSliceFlag{Name: "except-key", Usage: "with --prefix only: `NAME` of a key to which the rule does not apply"},
-				option.BoolFlag("tls", "require an encrypted connection"),
-				&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
-				option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
-				option.StringFlag("view", "transfer the zone as clients of `VIEW` see it, or update the records of that view"),
-				option.BoolFlag("members", "with transfer only: --zone names catalogs, and the rule also covers their members"),
-				option.ExposureFlag("add the rule even if secondaries then publish a private zone"),
-				option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
-				option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
-				option.BoolFlag("narrow", "default with --token and a single --name: read only that name; --narrow=false: the zone"),
-				option.BoolFlag("replace-ptr",
-					"with --own and self: let a machine replace the PTR records of the address that it connects from"),
-				option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
-				&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
-				&cli.StringSliceFlag{
-					Name: "type",
-					Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; " +
-						"default: all except ALIAS, POOL and the records of views",
-				}),
+			option.RequestFlags(ruleFlags()...),
 			ruleFromFlags, addRule),
 
 		command.Client(command.Reads, "list", "list the access rules and their numbers", "",
@@ -187,6 +156,43 @@ func ACL() *cli.Command {
 				&cli.StringFlag{Name: "expect", Usage: "fail unless the number still has this `RULE`, as listed in text or JSON"},
 				option.ExposureFlag("remove the rule even if that gives clients more access")),
 			ruleNumberArg, removeRule))
+}
+
+// ruleFlags returns the flags of `eider acl add`.
+func ruleFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "zone", Usage: "`ZONE`s that the rule applies to, comma-separated; * for all (not for query)"},
+		option.StringFlag("key", "`NAME` of the TSIG key that must sign the message"),
+		option.StringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests; * for all, with self"),
+		option.StringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
+		option.StringFlag("group", "`NAME` of a group at the identity provider"),
+		option.StringFlag("principal",
+			"Kerberos client `NAME` with its realm; or '*$@REALM' or 'host/*@REALM' for all such machines"),
+		option.StringFlag("realm", "Kerberos `REALM`, for all its principals"),
+		&cli.StringSliceFlag{
+			Name:  "prefix",
+			Usage: "source `PREFIX` of the message, for example 192.0.2.0/24, or an address; repeatable",
+		},
+		&cli.StringSliceFlag{Name: "except-key", Usage: "with --prefix only: `NAME` of a key to which the rule does not apply"},
+		option.BoolFlag("tls", "require an encrypted connection"),
+		&cli.StringSliceFlag{Name: "allow", Usage: "allowed `OPERATION`: update, transfer, notify or query; comma-separated"},
+		option.BoolFlag("hidden", "answer denied clients from the parent zone instead of refusing their queries"),
+		option.StringFlag("view", "transfer the zone as clients of `VIEW` see it, or update the records of that view"),
+		option.BoolFlag("members", "with transfer only: --zone names catalogs, and the rule also covers their members"),
+		option.ExposureFlag("add the rule even if secondaries then publish a private zone"),
+		option.BoolFlag("own", "limit each key, token, user or principal to its own records"),
+		option.BoolFlag("shared", "with --own: allow adding records next to those of others"),
+		option.BoolFlag("narrow", "default with --token and a single --name: read only that name; --narrow=false: the zone"),
+		option.BoolFlag("replace-ptr",
+			"with --own and self: let a machine replace the PTR records of the address that it connects from"),
+		option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
+		&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
+		&cli.StringSliceFlag{
+			Name: "type",
+			Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; " +
+				"default: all except ALIAS, POOL and the records of views",
+		},
+	}
 }
 
 func Token() *cli.Command {

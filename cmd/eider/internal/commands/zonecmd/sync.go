@@ -22,9 +22,6 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
-// exitWouldChange is the exit status of `zone sync --check` if there are changes.
-const exitWouldChange = 3
-
 func zoneSyncCommand() *cli.Command {
 	return command.Client(command.Changes, "sync", "update zones to match a directory of zone files", "DIR|FILE|ZONE=FILE...",
 		command.Help("It prints a plan, and applies it after you confirm. Without a terminal, applying requires --yes.\n"+
@@ -149,7 +146,7 @@ func syncZones(ctx context.Context, c *cli.Context, node *client.Client, in sync
 		pending = true
 	}
 	if err == nil && pending && c.Bool("check") {
-		return exit.StatusError(exitWouldChange)
+		return exit.StatusError(exit.WouldChange)
 	}
 	return err
 }
@@ -173,15 +170,9 @@ func savePlan(plan *zonesync.Plan, path string) error {
 
 // applyPlan applies a plan once the user has confirmed it.
 func applyPlan(ctx context.Context, c *cli.Context, syncer *zonesync.Syncer, plan *zonesync.Plan) ([]zonesync.Result, error) {
-	switch {
-	case c.Bool("yes"):
-	case !output.IsTerminal(c.App.Reader):
-		return nil, errors.New("cannot confirm the plan without a terminal; use --yes to apply it, or --dry-run to only show it")
-	default:
-		_ = previewPlan(ctx, c, *syncer, plan, nil) // for its warnings; Apply repeats the checks
-		if output.PromptChoice(ctx, c, "Apply this plan? [y]es or [n]o?", "yn") != 'y' {
-			return nil, errors.New("the plan was not confirmed; in scripts, use --yes")
-		}
+	showWarnings := func() { _ = previewPlan(ctx, c, *syncer, plan, nil) } // Apply repeats the checks
+	if err := command.ConfirmPlan(ctx, c, showWarnings); err != nil {
+		return nil, err
 	}
 	return syncer.Apply(ctx, plan)
 }
@@ -212,11 +203,8 @@ func reportSyncResults(c *cli.Context, results []zonesync.Result) error {
 		case c.Bool("json"):
 		case r.Status == zonesync.StatusError:
 			output.Notice(c, "zone sync: zone %s: %s", r.Zone, r.Reason)
-		case r.Index == 0:
-			output.Line(c, "%s zone=%s serial=%d", r.Status, r.Zone, r.Serial)
 		default:
-			output.ResultLine(c, "%s index=%d zone=%s serial=%d%s%s",
-				r.Status, r.Index, r.Zone, r.Serial, output.FormatChangeNumber(r.Change), output.FormatNote(r.Reason))
+			command.PrintSyncedZone(c, r)
 		}
 	}
 	if failed > 0 {

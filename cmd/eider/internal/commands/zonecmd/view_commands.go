@@ -3,9 +3,7 @@ package zonecmd
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"net/url"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -53,38 +51,13 @@ func View() *cli.Command {
 			cmdline.OneArg("NAME"), command.DeleteFrom(client.RouteRemoveView)))
 }
 
-// addClients adds clients to a view: a prefix, an address, countries, continents or a key.
-func addClients(v *record.ClientView, word string) error {
-	if key, ok := strings.CutPrefix(word, record.KeyWord); ok {
-		v.Keys = append(v.Keys, key)
-		return nil
-	}
-	if list, ok := strings.CutPrefix(word, record.CountryWord); ok {
-		v.Countries = append(v.Countries, strings.Split(list, ",")...)
-		return nil
-	}
-	if list, ok := strings.CutPrefix(word, record.ContinentWord); ok {
-		v.Continents = append(v.Continents, strings.Split(list, ",")...)
-		return nil
-	}
-	p, err := netip.ParsePrefix(word)
-	if a, errAddr := netip.ParseAddr(word); errAddr == nil {
-		p, err = a.Prefix(a.BitLen())
-	}
-	if err != nil {
-		return fmt.Errorf("invalid clients %q; for example 10.0.0.0/8, 2001:db8::/32, country=DE, continent=EU or key=KEY", word)
-	}
-	v.Prefixes = append(v.Prefixes, p)
-	return nil
-}
-
 func parseView(c *cli.Context) (v record.ClientView, err error) {
 	if err := cmdline.CheckArgs(c, 2, -1, "NAME PREFIX"); err != nil {
 		return v, err
 	}
 	v.Name = c.Args().First()
 	for _, clients := range c.Args().Slice()[1:] {
-		if err := addClients(&v, clients); err != nil {
+		if err := zoneconfig.AddViewClients(&v, clients); err != nil {
 			return v, cmdline.Errorf(c, "%w", err)
 		}
 	}

@@ -1,0 +1,190 @@
+package declared
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/monitor/audit"
+	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
+)
+
+// Rules have no names, and their numbers are reused, so an entry identifies its rule by its content. A rule
+// can lose zones: by `acl remove --zone`, or if a zone is deleted and created again. Its *remains* are the
+// rules that differ from it only by having fewer zones, and that no entry names.
+
+// CanonicalRule returns a form that is equal for rules that differ only in the order of their lists, in
+// the case of names, or in being dormant.
+func CanonicalRule(r access.Rule) access.Rule {
+	r.ID = 0
+	r.Dormant = nil
+	r.Name = r.Name.Lower()
+	r.Zone = r.Zone.Lower()
+	if len(r.Zones) > 0 {
+		zones := slices.Clone(r.Zones)
+		for i := range zones {
+			zones[i] = zones[i].Lower()
+		}
+		slices.SortFunc(zones, func(a, b record.Name) int { return strings.Compare(a.String(), b.String()) })
+		r = r.WithZones(zones...)
+	}
+
+	r.Prefixes = slices.Clone(r.Prefixes)
+	for i, p := range r.Prefixes {
+		r.Prefixes[i] = access.UnmapPrefix(p)
+	}
+	slices.SortFunc(r.Prefixes, netip.Prefix.Compare)
+	r.Prefixes = slices.Compact(r.Prefixes)
+
+	r.Types = sortedSet(r.Types)
+	r.ExceptKeys = sortedSet(r.ExceptKeys)
+	return r
+}
+
+func sortedSet[T record.Type | record.Name](list []T) []T {
+	list = slices.Clone(list)
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// RuleName returns the text that identifies a rule.
+func RuleName(r access.Rule) string { return audit.RuleText(new(CanonicalRule(r))) }
+
+// LimitsOtherRules reports whether a rule takes permissions from the other rules of its clients.
+func LimitsOtherRules(r *access.Rule) bool { return r.Own || r.View != "" }
+
+// ruleIndex finds the stored rules that belong to entries.
+type ruleIndex struct {
+	list   *List
+	byText map[string][]access.Rule // by RuleName
+
+	undeclared map[string][]access.Rule // by nameWithoutZones; nil until its first use
+}
+
+func (l *List) indexRules() *ruleIndex { return l.indexRulesIn(l.view) }
+
+func (l *List) indexRulesIn(view access.Reader) *ruleIndex {
+	rules := access.RulesIn(view)
+	index := &ruleIndex{list: l, byText: make(map[string][]access.Rule, len(rules))}
+	for _, r := range rules {
+		text := RuleName(r)
+		index.byText[text] = append(index.byText[text], r)
+	}
+	return index
+}
+
+func nameWithoutZones(r *access.Rule) string { return RuleName(r.WithZones(record.Root)) }
+
+// rulesOf returns the rules that are equal to that of an entry, or else its remains.
+func (x *ruleIndex) rulesOf(e *entry) (rules []access.Rule) {
+	if equal := x.byText[e.id.name]; len(equal) > 0 || len(e.Rule.Zones) == 0 {
+		return equal
+	}
+
+	if x.undeclared == nil {
+		x.undeclared = map[string][]access.Rule{}
+		for text, equal := range x.byText {
+			if _, isDeclared := x.list.entries[objectID{client.KindRule, text}]; !isDeclared {
+				name := nameWithoutZones(&equal[0])
+				x.undeclared[name] = append(x.undeclared[name], equal...)
+			}
+		}
+	}
+
+	isOtherZone := func(apex record.Name) bool { return !e.Rule.NamesZone(apex) }
+	for _, r := range x.undeclared[nameWithoutZones(e.Rule)] {
+		if !slices.ContainsFunc(r.Apexes(), isOtherZone) {
+			rules = append(rules, r)
+		}
+	}
+	return rules
+}
+
+func hasAwakeRule(rules []access.Rule) bool {
+	return slices.ContainsFunc(rules, func(r access.Rule) bool { return len(r.Dormant) == 0 })
+}
+
+func appendIDs(ids []int, rules []access.Rule) []int {
+	for _, r := range rules {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+// DeclareRules gives rules to an owner. It returns those that the caller must add, and the IDs of the
+// dormant rules and the remains that they replace.
+func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added []access.Rule, replaced []int, err error) {
+	index := l.indexRules()
+	var damaged []entry
+	isListed := map[objectID]bool{}
+
+	for _, r := range wanted {
+		canonical := CanonicalRule(r)
+		id := objectID{client.KindRule, audit.RuleText(&canonical)}
+		if isListed[id] {
+			continue
+		}
+		isListed[id] = true
+
+		present := l.present(id, hasAwakeRule(index.byText[id.name]))
+		action, err := Decide(owner, present, true)
+		if err != nil {
+			return nil, nil, err
+		}
+
+		e := entry{Kind: id.kind, Rule: &canonical, Owner: owner, id: id}
+		l.put(e)
+		if action != Add {
+			continue
+		}
+
+		added = append(added, canonical)
+		if present.Owner == owner {
+			damaged = append(damaged, e)
+		} else {
+			replaced = appendIDs(replaced, index.byText[id.name])
+		}
+	}
+
+	// Remains are searched last, since a later one of the wanted rules may have adopted them.
+	for i := range damaged {
+		replaced = appendIDs(replaced, index.rulesOf(&damaged[i]))
+	}
+	return added, replaced, nil
+}
+
+// ReleaseRules drops the entries of rules, and returns the IDs of the rules that the caller must remove.
+func (l *List) ReleaseRules(owner record.OwnerID, names []string) (removed []int, err error) {
+	index := l.indexRules()
+	for _, name := range names {
+		id := objectID{client.KindRule, name}
+		isOwn, err := l.owns(owner, id)
+		if err != nil {
+			return nil, err
+		}
+
+		if isOwn {
+			removed = appendIDs(removed, index.rulesOf(new(l.entries[id])))
+			l.remove(id)
+		}
+	}
+	return removed, nil
+}
+
+// OwnerOfRule returns the owner that declares the rule with an ID, or "".
+func OwnerOfRule(view access.Reader, id int) record.OwnerID {
+	if entryList.Used(view) == 0 {
+		return ""
+	}
+
+	l := Read(view)
+	index := l.indexRules()
+	for _, e := range l.entries {
+		if e.Rule != nil && slices.ContainsFunc(index.rulesOf(&e), func(r access.Rule) bool { return r.ID == id }) {
+			return e.Owner
+		}
+	}
+	return ""
+}
