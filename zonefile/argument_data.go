@@ -207,7 +207,9 @@ func (p *argParser) checkTargets(names []token, wire []byte) (unqualified []reco
 		encoded, err := appendName(nil, typed, "", true, "a name")
 		name := record.Name(encoded)
 		switch {
-		case err != nil: // it is @
+		case endsWithOrigin(typed) && p.zone == "" && p.purpose != ToSelect:
+			return nil, argErrorf(msgApexNeedsZone)
+		case err != nil, endsWithOrigin(typed): // it is @, or relative to that
 		case p.zone == "":
 			if slices.Contains(Targets(p.out.Type, wire), name) {
 				unqualified = append(unqualified, name)

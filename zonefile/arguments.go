@@ -221,15 +221,21 @@ func (p *argParser) parseHead(line *lineParser) *Error {
 	return err
 }
 
+const msgApexNeedsZone = "@ stands for the apex only with --zone ZONE; add that option, or write the name in full"
+
 func (p *argParser) parseAbsoluteOwner(line *lineParser) (err *Error) {
 	if p.args[0] == "@" {
-		return argErrorf("@ stands for the apex only with --zone ZONE; add that option, or write the name in full")
+		return argErrorf(msgApexNeedsZone)
 	}
 	if p.out.Name, err = line.parseOwner(exampleRecord); err != nil {
 		return err
 	}
 
-	if name, _ := splitView(token{text: line.text[:line.pos]}); !hasFinalDot(name) {
+	name, _ := splitView(token{text: line.text[:line.pos]})
+	if endsWithOrigin(name) {
+		return argErrorf(msgApexNeedsZone)
+	}
+	if !hasFinalDot(name) {
 		p.out.Unqualified = append(p.out.Unqualified, p.out.Name)
 	}
 	if line.ownerHasAt && p.purpose != ToSelect {

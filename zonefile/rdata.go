@@ -44,7 +44,8 @@ func (r *rdataParser) appendTarget(name token, what string) (converted bool, err
 		r.onName(name)
 	}
 
-	isAbsolute := r.absolute || (r.dottedIsAbsolute && len(splitLabels(fullStops.Replace(string(name.text)))) > 1)
+	dependsOnDots := r.dottedIsAbsolute && !endsWithOrigin(name)
+	isAbsolute := r.absolute || (dependsOnDots && len(splitLabels(fullStops.Replace(string(name.text)))) > 1)
 	r.wire, converted, err = scanName(r.wire, name, r.origin, isAbsolute, what)
 	return converted, err
 }

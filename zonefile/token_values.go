@@ -106,6 +106,9 @@ func scanName(dst []byte, t token, origin record.Name, absolute bool, what strin
 	return dst, false, nil
 }
 
+// endsWithOrigin reports whether a name ends with a label @ that stands for the origin, as in www.@.
+func endsWithOrigin(name token) bool { return len(trimOriginLabel(name.text)) < len(name.text) }
+
 // trimOriginLabel removes a final unescaped ".@", which leaves a relative name. Exports of GoDaddy
 // write the origin in this way, as in _autodiscover._tcp.@.
 func trimOriginLabel(name []byte) []byte {

@@ -123,15 +123,12 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 
 	t, view := splitView(t)
 	isApex := string(t.text) == "@"
-	if relative := trimOriginLabel(t.text); len(relative) < len(t.text) { // an escaped @ would be another name
-		return t.errorf(`expected a name, got %s; omit ".@", since the name is relative to its zone anyway`, t)
-	}
-	if !isApex && hasViewSeparator(t.text) {
+	if !isApex && hasViewSeparator(trimOriginLabel(t.text)) {
 		return t.errorf(`expected a view only at the end of the name, as in www@office, got %s; write \@ for an @ in a name`, t)
 	}
 
 	// Try the name as an absolute one first, since it may end with the name of the zone.
-	wire, _, err := scanName(nil, t, p.Zone, !isApex, "a name")
+	wire, _, err := scanName(nil, t, p.Zone, !isApex && !endsWithOrigin(t), "a name")
 	if err != nil {
 		return err
 	}

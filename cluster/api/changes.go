@@ -389,7 +389,9 @@ func (b *opBody) op() (op record.Op, err error) {
 
 	hasUnescapedAt := strings.Count(b.Name, "@") > strings.Count(b.Name, `\@`)
 	isServiceName := strings.Contains(b.Name, "._tcp.") || strings.Contains(b.Name, "._udp.") // RFC 6763 section 4.1.1
-	if b.writesRecords() && strings.HasSuffix(strings.TrimSuffix(b.Name, "."), ".@") {        // an escaped @ would be another name
+
+	// An escaped @ would be another name than the one that is meant.
+	if b.writesRecords() && strings.HasSuffix(strings.TrimSuffix(b.Name, "."), ".@") {
 		return op, endpoint.Invalidf("%s: an @ does not stand for the zone here; write the name in full", b.Name)
 	}
 	if b.writesRecords() && hasUnescapedAt && !isServiceName {

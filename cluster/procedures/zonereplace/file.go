@@ -18,6 +18,8 @@ type Text struct {
 	Apex record.Name
 	Path string
 	Data []byte
+
+	IsDump bool // its marks count even if it has lost the first line of a dump
 }
 
 // File is a parsed Text.
@@ -37,7 +39,7 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 	file := &File{Content: draft.New(text.Apex, draft.Bounds{})}
 	reader := zoneload.Reader{
 		Lenient:            r.Lenient,
-		Marked:             r.Marks.Adopt,
+		Marked:             r.Marks.Adopt || text.IsDump,
 		NeedsSOA:           true,
 		AcceptsWrongDigest: acceptsWrongDigest,
 		Check:              true,

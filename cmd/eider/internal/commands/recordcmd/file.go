@@ -75,8 +75,9 @@ func addRecordsFromFile(c *cli.Context) error {
 			fileName(c), record.MaxChange, console.MaxTransaction, len(parts))
 	}
 
+	// Unlike the replies to lines, the result of a change has no notes about its records. A dry run prints them itself.
 	withNode := dial.WithNode
-	if slices.ContainsFunc(parts, hasMarks) { // the result of a change has no notes about single records
+	if slices.ContainsFunc(parts, hasMarks) && output.DryRunOf(c) == nil {
 		withNode = command.WithNodeAndWarnings
 	}
 	return withNode(c, func(ctx context.Context, node *client.Client) error { return addParts(ctx, c, node, parts) })

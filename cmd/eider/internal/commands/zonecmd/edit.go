@@ -169,7 +169,8 @@ func (e *zoneEditor) run(ctx context.Context) (keep bool, err error) {
 		}
 
 		// Every edit invalidates a digest, so a mismatch is no sign of a damaged file.
-		file, err := newReplacer(e.c).Read(zonereplace.Text{Apex: e.apex, Path: e.path, Data: text}, func() bool { return true })
+		edited := zonereplace.Text{Apex: e.apex, Path: e.path, Data: text, IsDump: true}
+		file, err := newReplacer(e.c).Read(edited, func() bool { return true })
 		if err != nil {
 			output.Notice(e.c, "%v", err)
 			if output.PromptChoice(ctx, e.c, "[e]dit again or [q]uit?", "eq") == 'e' {
