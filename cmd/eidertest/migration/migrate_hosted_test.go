@@ -32,8 +32,8 @@ func TestManualHostedDNS(t *testing.T) {
 	assert.Contains(t, out, "app.example.net. A blue")
 	assert.NotContains(t, Run(t, c, "zone", "list"), "example.net")
 
-	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53 without policies:") + ManualBlock(t, "route53:") +
-		ManualBlock(t, "hosted switch:") + "eider zone dump example.com\neider zone dump example.net\n"
+	script := "cd " + dir + "\n" + ManualBlock(t, "cloudflare:") + ManualBlock(t, "route53 without policies:") +
+		ManualBlock(t, "route53:") + ManualBlock(t, "hosted switch:") + "eider zone dump example.com\neider zone dump example.net\n"
 	out, err = RunProgram(t, environment, "", "sh", "-euc", script)
 	require.NoError(t, err, "the commands of the manual failed: %v\n%s", err, out)
 	CheckShownOutput(t, "hosted DNS", out)
