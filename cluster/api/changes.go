@@ -152,9 +152,10 @@ func submitTransaction(c *endpoint.Call, body *changesBody) error {
 	}
 
 	earlier := earlierOps{}
+	predecessors := body.predecessors()
 	for i := range body.Ops {
 		step := &body.Ops[i]
-		ops, err := body.stepOps(c, view, step)
+		ops, err := body.stepOps(c, view, step, predecessors)
 		err = cmp.Or(err, earlier.check(step))
 		earlier.add(ops)
 		errs.Add(endpoint.Problem{Op: &i}, err)
@@ -193,7 +194,7 @@ func (b *opBody) isDisabling() bool {
 }
 
 // stepOps returns the ops of a step. view may be nil unless the step reads the state (readsState).
-func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody) ([]record.Op, error) {
+func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody, predecessors map[recordID]bool) ([]record.Op, error) {
 	switch err := step.checkMembers(); {
 	case err != nil:
 		return nil, err
@@ -214,7 +215,7 @@ func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody)
 	if err != nil || (step.Expires == "" && !step.hasPredecessor()) {
 		return ops, err
 	}
-	ownerships, err := step.ownershipOps(c, view, &ops[0])
+	ownerships, err := step.ownershipOps(c, view, ops[0], predecessors)
 	return append(ops, ownerships...), err
 }
 

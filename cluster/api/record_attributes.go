@@ -8,7 +8,6 @@ import (
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
-	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -125,124 +124,6 @@ func (b *opBody) expectUnchanged(c *endpoint.Call, view store.Reader) []record.P
 	op, _ := b.target() // stepOps has reported the error
 	stored := operator.ReadRRset(view, operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type), op.Name, op.Type)
 	return c.ExpectVersion(view, op.Zone, op.Name, op.Type, stored.Version())
-}
-
-// permanent is the value of expires that ends the lease of a record without removing it.
-const permanent = "never"
-
-// hasPredecessor reports whether a step names a record that its records succeed. Generated clients send
-// an empty one for none.
-func (b *opBody) hasPredecessor() bool {
-	return b.Succeeds != nil && *b.Succeeds != client.Predecessor{}
-}
-
-// inheritedOwnership returns the owner and the lease that the records of a step get from their predecessor.
-// An automatic PTR record passes nothing on, since its successor is a manual record.
-func (b *opBody) inheritedOwnership(view store.Reader, op *record.Op) (record.Ownership, error) {
-	if !b.hasPredecessor() {
-		return record.Ownership{}, nil
-	}
-
-	name, t, err := parseOwnerAndType(b.Succeeds.Name, b.Succeeds.Type)
-	if err != nil {
-		return record.Ownership{}, err
-	}
-	data, err := parseRecords(name, t, []string{b.Succeeds.Record}, false)
-	if err != nil {
-		return record.Ownership{}, err
-	}
-
-	zone := operator.ZoneOfRRset(view, op.Zone, name, t)
-	ownership := endpoint.WithWriters(view).OwnershipsOf(zone.Apex, name, t).Of(t, data[0])
-	if ownership.Owner == record.OwnerReverse {
-		return record.Ownership{}, nil
-	}
-	return ownership, nil
-}
-
-// ownershipOps returns the ops that give the records of an op the lease of their step, or else the lease
-// of their predecessor. New records get the owner of the predecessor, and the others keep theirs.
-func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op *record.Op) ([]record.Op, error) {
-	inherited, err := b.inheritedOwnership(view, op)
-	if err != nil {
-		return nil, err
-	}
-
-	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
-	isOwnable := record.IsOwnable(op.Type, op.Name.Equal(zone.Apex))
-	switch {
-	case b.Expires != "":
-		return b.leaseOps(c, view, op, inherited)
-	case !isOwnable && inherited.Expires != 0:
-		return nil, endpoint.Invalidf("%s %s has a lease, which records of views and the name servers of a zone cannot have; "+
-			"make it permanent first", b.Succeeds.Name, b.Succeeds.Type)
-	case !isOwnable, inherited.Owner == "" && inherited.Expires == 0:
-		return nil, nil
-	case endpoint.IsLimited(view, zone.Apex): // its access rule determines the owner and the lease
-		return nil, nil
-	}
-
-	var ops []record.Op
-	stored := operator.ReadRRset(view, zone, op.Name, op.Type)
-	for _, data := range op.Data {
-		if !record.HasRData(op.Type, stored.Data, data) {
-			inherited.RData = data
-			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, inherited))
-		}
-	}
-	return ops, nil
-}
-
-// leaseOps returns the ops that give the records of an op the lease of their step. The records keep
-// their owners; without one, they get the inherited owner.
-func (b *opBody) leaseOps(c *endpoint.Call, view store.Reader, op *record.Op, inherited record.Ownership) (ops []record.Op, err error) {
-	var end int64 // of the lease, in Unix seconds; 0: permanent
-	if b.Expires != permanent {
-		lease, err := operator.ParseExpires(b.Expires)
-		if err != nil {
-			return nil, endpoint.Invalidf("%v, or %s", err, permanent)
-		}
-		end = c.Admin.AgreedTime().Add(lease).Unix() + 1
-	}
-
-	options, err := c.ChangeOptions()
-	if err != nil {
-		return nil, err
-	}
-	writer, err := c.Caller.ResolveOwner(options.Owner)
-	if err != nil {
-		return nil, endpoint.Invalidf("%v", err)
-	}
-
-	zone := operator.ZoneOfRRset(view, op.Zone, op.Name, op.Type)
-	switch {
-	case !record.IsOwnable(op.Type, op.Name.Equal(zone.Apex)):
-		return nil, endpoint.Invalidf("%v", record.NewReason(record.ReasonLeaseType, op.Name, op.Type))
-	case endpoint.IsLimited(view, zone.Apex):
-		return nil, endpoint.Invalidf("expires: %s is limited to its own records; use the parameter expires instead", c.Caller.Who)
-	}
-
-	ownerships := endpoint.WithWriters(view).OwnershipsOf(zone.Apex, op.Name, op.Type)
-	for _, data := range op.Data {
-		ownership := ownerships.Of(op.Type, data)
-		if ownership.Owner == "" {
-			ownership.Owner = inherited.Owner
-			ownership.Shared = inherited.Shared
-		}
-		if !ownership.Excludes(writer) {
-			ownership.Owner = writer
-		}
-
-		isShorter := end != 0 && (end < ownership.Expires || options.Expires != 0)
-		ownership.RData = data
-		ownership.Expires = 0
-		if isShorter { // record.SetOwnership keeps a later end, so the current lease is removed first
-			ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
-		}
-		ownership.Expires = end
-		ops = append(ops, record.SetOwnership(op.Zone, op.Name, op.Type, ownership))
-	}
-	return ops, nil
 }
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and

@@ -62,6 +62,9 @@ type Call struct {
 	wholeZoneAttempts int               // number of calls of admin.Server.DoWhole
 	isRepeated        bool              // see errRepeated
 
+	leases      ownLeases // see RequestLease
+	ownWarnings []string  // see WarnCaller
+
 	// SkipsAliases makes an ALIAS that the rules of a limited caller do not allow a conflict of its
 	// name, so that the other names of the change are applied.
 	SkipsAliases bool

@@ -293,6 +293,13 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 	var limitedZone, unlimitedZone record.Name // one zone of each kind; empty: the change has none
 	var grants []record.Grant                  // the terms of the access rules for each op in a limited zone
 	identity := c.AccessIdentity()
+
+	var leading []record.Op
+	if len(c.leases) > 0 {
+		leading = c.leases.leadingOps(change.Ops)
+		change.Ops = slices.Concat(leading, c.leases.separate(view, change.Ops))
+	}
+
 	for i := range change.Ops {
 		op := &change.Ops[i]
 		if op.Kind.Marker() {
@@ -309,6 +316,11 @@ func (c *Call) limitChange(view *restrictedView, change *record.Change) error {
 			limitedZone = op.Zone
 			grant := view.rules.Grant(identity, op.Zone, op.Name, op.Type)
 			grant.Denied = !view.rules.Allows(identity, access.Update, op.Zone, op.Name, op.Type)
+			if i < len(leading) {
+				grant.Leases = nil
+			} else if seconds := c.leases.of(op); seconds != 0 {
+				grant.Leases = append(grant.Leases, record.LeaseLimit{Type: op.Type, Seconds: seconds})
+			}
 			grants = append(grants, grant)
 		}
 	}

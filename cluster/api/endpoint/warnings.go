@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/phrase"
 	"github.com/eider-dns/eider/store/util/suggest"
+	"github.com/eider-dns/eider/zonefile"
 )
 
 // callContext returns the context of a Call. Only administrators get warnings, since these name
@@ -65,8 +66,21 @@ func (c *Call) writeAudienceWarnings() {
 	}
 }
 
+// WarnCaller adds a warning about the request itself. Callers of all roles get it.
+func (c *Call) WarnCaller(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	isRepeated := slices.Contains(c.ownWarnings, text) // a change may be built several times
+	if !isRepeated && len(c.ownWarnings) < zonefile.MaxFindings {
+		c.ownWarnings = append(c.ownWarnings, text)
+	}
+}
+
 // Warnings returns the warnings and hints about the changes so far.
 func (c *Call) Warnings() (list []dryrun.Warning) {
+	for _, text := range c.ownWarnings {
+		list = append(list, dryrun.NewWarning("other", dryrun.Subject{}, text))
+	}
+
 	all := operator.WarningsOf(c.R.Context())
 	for _, text := range slices.Concat(all.Texts()) {
 		topic := all.TopicOf(text)
