@@ -46,10 +46,19 @@ type Editor struct {
 	queue    record.EditQueue
 }
 
-// NotFoundError is returned if a key or rule does not exist.
+// NotFoundError is returned if a key or rule does not exist. What names it, optionally followed by "; " and advice.
 type NotFoundError struct{ What string }
 
 func (e *NotFoundError) Error() string { return "not found: " + e.What }
+
+// Sentence returns the error as a complete sentence, such as "rule 4 does not exist".
+func (e *NotFoundError) Sentence() string {
+	m := record.ParseMessage(e.What)
+	if m.Advice == "" {
+		return m.Detail + " does not exist"
+	}
+	return m.Detail + " does not exist; " + m.Advice
+}
 
 // edit proposes the writes of build to keys and rules.
 func (e *Editor) edit(ctx context.Context, build func(*settinglist.Edit) error) (record.Result, error) {

@@ -249,7 +249,9 @@ func KeyError(err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &notFound):
-		return NotFoundf("%s", notFound.What)
+		e := LabeledErrorf(http.StatusNotFound, "%s", notFound.What)
+		e.Detail = notFound.Sentence() // graphical clients show no label
+		return e
 	case errors.As(err, &exists):
 		return existsConflict(err.Error())
 	}

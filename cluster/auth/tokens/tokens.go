@@ -216,7 +216,7 @@ func (s *Store) Add(ctx context.Context, name string, role callers.Role, lifetim
 func (s *Store) AddToken(ctx context.Context, t Token, lifetime time.Duration) (Secret, record.Result, error) {
 	name := t.Name
 	role := t.Role
-	if err := checkName(name); err != nil {
+	if err := cmp.Or(checkName(name), checkPathSegment(name)); err != nil {
 		return Secret{}, record.Result{}, err
 	}
 	if _, err := callers.ParseRole(string(role)); err != nil {
@@ -257,6 +257,15 @@ func checkName(name string) error {
 	if name == "" || len(name) > MaxName || strings.ContainsFunc(name, isInvalidTokenNameRune) {
 		return fmt.Errorf("invalid token name %.80q; use 1 to %d letters, digits, '.', '-' or '_'; for example \"external-dns\"",
 			name, MaxName)
+	}
+	return nil
+}
+
+// checkPathSegment refuses the names that clients remove from a URL (RFC 3986 section 5.2.4). The API
+// could not address such a token or user.
+func checkPathSegment(name string) error {
+	if name == "." || name == ".." {
+		return fmt.Errorf("invalid name %q, which cannot be part of a URL; add letters or digits", name)
 	}
 	return nil
 }

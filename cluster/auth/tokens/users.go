@@ -43,7 +43,7 @@ func checkUserName(name string) error {
 		return fmt.Errorf(`invalid user name %.80q; use 1 to %d letters, digits or ". - _ + @"; for example "alice" or "alice@example.org"`,
 			name, MaxName)
 	}
-	return nil
+	return checkPathSegment(name)
 }
 
 // User is an account that signs in with a name and password.

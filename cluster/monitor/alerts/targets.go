@@ -228,7 +228,7 @@ func isLoopback(host string) bool {
 func (s *Service) selectTargets(view settinglist.Reader, text string) ([]target, error) {
 	all := targetList.Sorted(view)
 	if len(all) == 0 {
-		return nil, &access.NotFoundError{What: "the cluster has no alert target; add one with `eider alert add`"}
+		return nil, &access.NotFoundError{What: "an alert target; add one with `eider alert add`"}
 	}
 
 	selected := slices.DeleteFunc(all, func(t target) bool {
@@ -238,7 +238,7 @@ func (s *Service) selectTargets(view settinglist.Reader, text string) ([]target,
 		return !isNamed && !s.hasURL(t, text)
 	})
 	if len(selected) == 0 { // the text may be a mistyped URL, and is not repeated
-		return nil, &access.NotFoundError{What: "no alert target has that ID, host or URL; `eider alert list` shows the targets"}
+		return nil, &access.NotFoundError{What: "an alert target with that ID, host or URL; `eider alert list` shows the targets"}
 	}
 	return selected, nil
 }
