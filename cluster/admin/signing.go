@@ -39,6 +39,11 @@ type SignedZone struct {
 	DS    []DSForms     `json:"ds,omitempty"`    // DS records for the parent zone
 	Early bool          `json:"early,omitempty"` // the DS records must not be published yet
 
+	// Verdict is wrong, expired, elsewhere, unsigned_parent, awaited, matches, missing, confirmed or unchecked.
+	// It may be empty while signing begins or ends.
+	Verdict   string   `json:"verdict,omitempty"`
+	AwaitedDS []uint16 `json:"awaited_ds,omitempty"` // with awaited: the key tags of the DS records that the parent zone lacks
+
 	NewAlgorithm string `json:"new_algorithm,omitempty"` // to request for a rollover, in the format of the dnssec setting
 }
 
@@ -84,6 +89,7 @@ func (s *signingOps) SigningStatus(apex record.Name) (z SignedZone, err error) {
 	}
 	z.Status = list[0]
 	z.Steps = z.Status.Steps(time.Now())
+	z.Verdict, z.AwaitedDS = z.Conclude(time.Now())
 	z.NewAlgorithm = z.AlgorithmForNewKeys()
 	if z.State != signer.StateSigned {
 		return z, nil // with DS records, resolvers would reject the zone now or soon

@@ -47,6 +47,7 @@ type ZoneLine struct {
 	By        string    `json:"by,omitempty"`
 
 	Parent  string             `json:"parent,omitempty"`  // with states=1: the zone setting, except for the role rules
+	Private bool               `json:"private,omitempty"` // with states=1, except for the role rules: some clients may not query it
 	Records int                `json:"records,omitempty"` // with states=1: the records of users, without signatures and generated addresses
 	States  monitor.ZoneStates `json:"states,omitzero"`   // with states=1, except for the role rules
 }

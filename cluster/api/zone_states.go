@@ -34,7 +34,9 @@ func (s *Server) zoneLines(c *endpoint.Call, view store.Reader, zones []record.Z
 	}
 
 	if wantsStates && c.ZoneStates != nil && !c.IsRestricted() {
+		rules := c.Rules(view)
 		for i, states := range c.ZoneStates(c.R.Context(), view, zones) {
+			lines[i].Private = rules.IsClosed(zones[i].Apex)
 			lines[i].States = states
 			lines[i].Parent = string(view.ZoneSetting(zones[i].Apex, record.ZoneParent))
 		}

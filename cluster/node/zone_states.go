@@ -57,6 +57,12 @@ func (sr *statusReporter) zoneStates(ctx context.Context, view store.Reader, zon
 
 			HasUnhealthyAddress: hasUnhealthy[z.Apex.Lower()],
 		}
+
+		// A wrong DS record breaks the delegation, even if its name servers are right. The state of
+		// DNSSEC may be that of an earlier scan.
+		if ds := out[i].DNSSEC; ds.State == parent.DSWrong && signer.JudgeParent(current, z.Apex).DS == parent.DSWrong {
+			out[i].Delegation = observedState(inspect.StatusError, ds.Checked)
+		}
 	}
 	return out
 }

@@ -37,11 +37,18 @@ type testCluster struct {
 	dead         map[string]bool
 	down         map[netip.Addr]bool
 	isolated     map[string]bool
+	blocked      nodeRoute
 	probes       map[netip.Addr]int
 	beforeChange func(node string, changes []record.Change) error // called before a proposal is applied; an error rejects it
 	afterChange  func(node string, changes []record.Change) error // called after a proposal was applied; an error hides the result
 	refused      string                                           // owner whose address updates are refused
 	checkers     map[string]*Checker
+}
+
+// nodeRoute is the path from a node to an address.
+type nodeRoute struct {
+	node string
+	to   netip.Addr
 }
 
 func newTestCluster(t testing.TB, pools map[string]string) *testCluster {
@@ -100,7 +107,7 @@ func (tc *testCluster) dial(node string, to netip.Addr) (net.Conn, error) {
 	tc.mu.Lock()
 	defer tc.mu.Unlock()
 	tc.probes[to]++
-	if tc.down[to] || tc.isolated[node] {
+	if tc.down[to] || tc.isolated[node] || tc.blocked == (nodeRoute{node, to}) {
 		return nil, syscall.ECONNREFUSED
 	}
 	here, there := net.Pipe()
@@ -303,24 +310,53 @@ func TestRefusedUpdateBlocksNoOther(t *testing.T) {
 
 func TestOnlyDifferentResultsAreDisputed(t *testing.T) {
 	for _, tt := range []struct {
-		nodes []string
-		want  int
-	}{{[]string{"0"}, 0}, {[]string{"0", "1", "2"}, 1}} { // several nodes notice a failure one after the other
+		rule    string
+		prepare func(tc *testCluster)
+		want    int
+	}{
+		{rule: "an address that was never reached", prepare: func(tc *testCluster) { tc.down[addr1] = true }},
+		{
+			rule: "the nodes notice a failure one after the other",
+			prepare: func(tc *testCluster) {
+				time.AfterFunc(time.Minute, func() { tc.locked(func() { tc.down[addr1] = true }) })
+			},
+		},
+		{rule: "one node cannot reach an address", prepare: func(tc *testCluster) { tc.blocked = nodeRoute{"1", addr1} }, want: 1},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			tc := newTestCluster(t, twoAddresses)
-			tc.start(tt.nodes...)
-			waitForProbes()
-			tc.locked(func() { tc.down[addr1] = true })
+			tt.prepare(tc)
+			tc.start("0", "1", "2")
+
 			most := 0
-			for range 45 {
+			for range 120 {
 				time.Sleep(time.Second)
 				most = max(most, tc.checkers["0"].Stats().Disputed)
 			}
-			got := tc.answer(www)
-			assert.Equal(t, tt.want, most, "%d nodes", len(tt.nodes))
-			assert.Equal(t, two, got, "%d nodes", len(tt.nodes))
+
+			assert.Equal(t, tt.want, most, tt.rule)
 		})
 	}
+}
+
+func TestAddressIsAssumedUpUntilItIsReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tc := newTestCluster(t, twoAddresses)
+		tc.down[addr1] = true
+		tc.start("0")
+		assumed := func() (list []bool) {
+			for _, a := range tc.checkers["0"].Addresses(t.Context()) {
+				list = append(list, a.IsAssumed)
+			}
+			return list
+		}
+
+		time.Sleep(15 * time.Second)
+		assert.Equal(t, []bool{true, false}, assumed(), "before the decision")
+
+		time.Sleep(time.Minute)
+		assert.Equal(t, []bool{false, false}, assumed(), "after it")
+	})
 }
 
 func TestIsolatedNodeChangesNothing(t *testing.T) {

@@ -30,6 +30,10 @@ type Address struct {
 	Nodes   []NodeResult   `json:"nodes,omitempty"` // last result of each node
 	Error   string         `json:"error,omitempty"` // reason of the latest failed probe
 	Note    string         `json:"note,omitempty"`  // reason why the address is not probed in spite of its health check
+
+	// IsAssumed reports that the state is up only by default: the address has a health check, but there is no
+	// decision, and no node has reached it with its last probe.
+	IsAssumed bool `json:"assumed,omitempty"`
 }
 
 // NodeResult is the last result of a node for an address.
@@ -103,6 +107,9 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 			out.Until = time.Unix(o.Until, 0).UTC()
 		}
 	}
+
+	isReached := slices.ContainsFunc(results, func(n NodeResult) bool { return n.Up })
+	out.IsAssumed = check != "" && o.State == 0 && !isReached
 
 	var lastFailure time.Time
 	for _, n := range results {

@@ -53,8 +53,19 @@ type tally struct {
 func (t *tally) isMajority() bool { return 2*t.disagreeing > t.probers }
 
 // isDisputed reports whether the nodes have different results. If all contradict the decided state,
-// they agree, and the state is about to change.
-func (t *tally) isDisputed() bool { return t.disagreeing > 0 && t.disagreeing < t.probers }
+// they agree, and the state is about to change. The nodes take turns, so a node must have contradicted it
+// twice: before that, the others may not have probed the address at all.
+func (t *tally) isDisputed() bool {
+	if t.disagreeing == t.probers {
+		return false
+	}
+	for _, streak := range t.streaks {
+		if streak > 1 {
+			return true
+		}
+	}
+	return false
+}
 
 // isDecided reports whether the state changes: a majority must disagree, with at least
 // requiredProbes probes. With three alternating nodes, these are the last three probes.

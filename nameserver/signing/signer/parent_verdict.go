@@ -167,6 +167,60 @@ func (s *Status) addVerdict(v ParentVerdict) {
 	}
 }
 
+// Conclusions of Status.Conclude, besides the values of Status.ParentDS.
+const (
+	concludedExpired        = "expired"         // the signatures have expired
+	concludedElsewhere      = "elsewhere"       // the DS record matches, but the delegation leads to servers without the keys
+	concludedUnsignedParent = "unsigned_parent" // the chain of trust ends above the zone
+	concludedAwaited        = "awaited"         // the parent zone has the DS record of a previous key, but not the requested one
+	concludedConfirmed      = "confirmed"       // a user or an import has stated the DS record, which was not checked
+	concludedUnchecked      = "unchecked"
+)
+
+// Conclude returns the most important fact about the chain of trust of a zone. It is empty while signing
+// begins or ends, unless resolvers reject the zone. awaited are the tags of the keys for concludedAwaited.
+func (s *Status) Conclude(now time.Time) (conclusion string, awaited []uint16) {
+	hasExpired := !s.Expires.IsZero() && s.Expires.Before(now)
+	switch {
+	case s.ParentDS == parent.DSWrong:
+		return parent.DSWrong, nil
+	case s.Bogus && hasExpired:
+		return concludedExpired, nil
+	case s.State != StateSigned:
+		return "", nil
+	case s.ParentDS == parent.DSMatches && s.Withheld == WithheldElsewhere:
+		return concludedElsewhere, nil
+	case s.UnsignedParent != "":
+		return concludedUnsignedParent, nil
+	}
+
+	if tags := s.awaitedKeys(); len(tags) > 0 {
+		return concludedAwaited, tags
+	}
+	if s.ParentDS == "" && s.Secure {
+		return concludedConfirmed, nil
+	}
+	return cmp.Or(s.ParentDS, concludedUnchecked), nil
+}
+
+// awaitedKeys returns the tags of the keys whose DS records were not seen in a parent zone that has another one.
+func (s *Status) awaitedKeys() (tags []uint16) {
+	isObserved := s.ParentDS == parent.DSMatches
+	hasOtherDS := isObserved || (s.ParentDS == "" && s.Secure)
+	mayLackOne := s.Request.IsOpen || (isObserved && !s.HasLocalParent())
+	if !hasOtherDS || !mayLackOne || s.Withheld != "" {
+		return nil
+	}
+
+	keys, _ := s.KeysForParent()
+	for _, k := range keys {
+		if !k.AtParent {
+			tags = append(tags, k.Tag)
+		}
+	}
+	return tags
+}
+
 // Values of Status.Withheld.
 const (
 	WithheldStolen    = "stolen"    // a thief has one of the keys
