@@ -79,10 +79,11 @@ func TestLongStatisticsAndLookup(t *testing.T) {
 		p.waitForText("Queries per second by node")
 		p.waitForText("<img>.zone.test")
 		p.waitForText("Not enabled on node 0.")
+		p.waitForText("Highest average over 1 hour")
 		p.inspect("statistics")
 
 		eval[any](p, `document.querySelector('.chart svg').dispatchEvent(new PointerEvent('pointermove', { clientX: 500 })); null`)
-		p.wait(`!document.querySelector('figcaption').innerText.includes('Peak')`)
+		p.wait(`!document.querySelector('.chart').innerText.includes('Highest')`)
 	})
 
 	p.step("a lookup groups equal responses", "#/lookup", func() {

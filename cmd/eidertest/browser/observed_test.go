@@ -27,7 +27,8 @@ func TestLongObservedStates(t *testing.T) {
 
 	var ds atomic.Value
 	var queries atomic.Int32
-	ds.Store("zone.test. DS 1 13 2 " + strings.Repeat("0", 64))
+	wrongDS := "zone.test. DS 1 13 2 " + strings.Repeat("0", 64)
+	ds.Store(wrongDS)
 
 	other := resolvertest.Serve(t, func(q dns.Question, m *dns.Msg) { // the parent zone, and a secondary
 		queries.Add(1)
@@ -62,7 +63,7 @@ func TestLongObservedStates(t *testing.T) {
 	p.step("a wrong DS record", home+"/delegation", func() {
 		p.click("Verify delegation")
 		p.waitForState("dnssec", "Wrong DS")
-		p.waitForState("delegation", "Matches")
+		p.waitForState("delegation", "Not working")
 
 		runEider(p.T, c, "zone", "set", "zone.test", "dnssec=on", "notify="+address)
 		runEider(p.T, c, "check", "drain", "192.0.2.10")
@@ -87,6 +88,24 @@ func TestLongObservedStates(t *testing.T) {
 		ds.Store(eval[string](p, `document.querySelector('.copy dd').textContent`))
 		p.click("Check DS record")
 		p.waitForState("dnssec", "DS matches")
+	})
+
+	p.step("a report goes when a newer result differs", home+"/delegation", func() {
+		p.click("Verify delegation")
+		p.waitForText("The delegation matches this zone")
+		p.waitForText("The parent zone has a matching DS record")
+		p.inspect("states-delegation")
+
+		right := ds.Swap(wrongDS)
+		_, _ = c.Run("zone", "delegation", "zone.test", "-c", c.Config) // it fails because of the wrong record
+		p.waitForText("Validating resolvers reject this zone")
+		p.wantNoText("The delegation matches this zone")
+		p.waitForState("delegation", "Not working")
+		p.inspect("states-delegation-wrong")
+
+		ds.Store(right)
+		p.click("Verify delegation")
+		p.waitForState("delegation", "Matches")
 	})
 
 	p.step("the list counts no signatures and generated addresses", "#/zones", func() {

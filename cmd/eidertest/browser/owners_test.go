@@ -169,6 +169,15 @@ func TestLongOwners(t *testing.T) {
 		carol.wantNoErrors("409")
 	})
 
+	carol.step("a rename to a name of others does not remove the record", home, func() {
+		carol.click("Edit mine A")
+		carol.typeInto("[name=name]", "www")
+		carol.click("Save")
+		carol.waitForText("You cannot rename a record to www.zone.test")
+		carol.wait(`document.querySelector('#commit footer button:last-child').disabled`)
+		carol.inspect("owners-rename-skipped")
+	})
+
 	runEider(t, c, "zone", "create", "2.0.192.in-addr.arpa", "--ns", "ns1.zone.test")
 	p.step("PTR records follow addresses", "#/zones/2.0.192.in-addr.arpa./settings", func() {
 		p.selectOption("[data-setting=reverse] select", "auto")

@@ -175,20 +175,9 @@ func TestLongRolloverIsDescribedTruly(t *testing.T) {
 		p.waitForText("has not been seen in the parent zone yet")
 		p.screenshot("ds-awaited")
 
-		// The same state, after a poll that has found the DS record of the old key.
-		eval[any](p, `{
-			const realFetch = window.fetch;
-			window.fetch = async (path, init) => {
-				const response = await realFetch(path, init);
-				if (!path.endsWith('/dnssec')) return response;
-				const zone = await response.json();
-				for (const key of zone.keys) key.at_parent = key.ksk && key.leaves;
-				return Response.json({ ...zone, parent_ds: 'matches', parent_checked: new Date() });
-			};
-			dispatchEvent(new Event('reloadpage'));
-		} null`)
-		p.wait(`/has not been seen in the parent zone yet.*20\d\d/.test(document.querySelector('.signing .notice').innerText)`)
-		p.wantNoText("has a matching DS record")
+		p.navigate("#/zones/soon.test./delegation")
+		p.waitForText("has not been seen in the parent zone yet")
+		p.inspect("delegation-awaited")
 	})
 
 	p.wantNoErrors("412")

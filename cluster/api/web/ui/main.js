@@ -1,5 +1,5 @@
 // The page frame: navigation, routing, keyboard shortcuts and announcements.
-import { accessPage } from './access/access.js';
+import { accessPage, searchAccess } from './access/access.js';
 import { loadPermissions } from './access/permission_query.js';
 import { accountPage } from './account/account.js';
 import { load as loadSessions, reloadAccount } from './account/sessions.js';
@@ -26,7 +26,7 @@ import { nodeDots, clusterNotices, dialog, pageHeader, notice } from './shared/c
 import { previewIfDue } from './shared/confirm_action.js';
 import { withoutDot, displayName } from './shared/dns.js';
 import { h, paint } from './shared/dom.js';
-import { askToDiscard, dialogHasInput } from './shared/drafts.js';
+import { askToDiscard, dialogHasInput, showsSecret } from './shared/drafts.js';
 import { icon } from './shared/icons.js';
 import { toASCII, asciiIfDifferent } from './shared/idna.js';
 import { clearResult } from './shared/last_commit.js';
@@ -35,7 +35,7 @@ import { LongTable } from './shared/long_table.js';
 import { movedNotice } from './shared/other_nodes.js';
 import { reloader } from './shared/reloading.js';
 import { isAdmin, isRestricted, reloadRights } from './shared/rights.js';
-import { afterPending } from './shared/staged.js';
+import { afterPending, total as stagedCount } from './shared/staged.js';
 import { redrawNow, setRenderer, redraw, showDialog, state } from './shared/state.js';
 import { t, userName } from './shared/text.js';
 import { parseRRsetName } from './shared/view_records.js';
@@ -44,7 +44,7 @@ import * as queryCounts from './cluster/statistics/query_counts.js';
 import * as statistics from './cluster/statistics/statistics.js';
 import * as views from './views/views.js';
 import { zoneActions } from './zones/zone_actions.js';
-import { reloadStatesIfDue, tabState } from './zones/zone_states.js';
+import { privacyOfOpenZone, reloadStatesIfDue, tabState } from './zones/zone_states.js';
 import * as zones from './zones/zones.js';
 
 const pages = [
@@ -144,7 +144,7 @@ function loadPage(find = '') {
   else if (state.route.page === 'alerts') alerts.load();
   else if (state.route.page === 'statistics') statistics.load();
   else if (state.route.page === 'access') {
-    loadAccess();
+    if (find) searchAccess(decodeURIComponent(find));
     reloadAccess();
     if (isAdmin()) views.load(); // for the form of a rule
   } else if (state.route.page === 'account') reloadAccount();
@@ -155,8 +155,8 @@ function loadPage(find = '') {
   }
 }
 
-/** Loads the parts of the Access page that each change of access can affect. */
-const reloadAccess = () => Promise.all([loadSessions(), loadPermissions()]);
+/** Loads all parts of the Access page. */
+const reloadAccess = () => Promise.all([loadAccess(), loadSessions(), loadPermissions()]);
 
 /** The function that keeps the data of each page current, and that of each tab of a zone. */
 const reloaders = new Map([
@@ -236,6 +236,7 @@ function zoneHeader() {
       h(
         'dl',
         null,
+        privacyOfOpenZone(),
         zone.serial > 0 && h('div', null, h('dt', null, t.serial), h('dd.mono', null, zone.serial)),
         h('div', null, h('dt', null, t.servedBy), h('dd', null, zone.serial || !zone.done ? nodeDots(zone.index) : t.notTransferred)),
       ),
@@ -286,7 +287,8 @@ function mayUse(name) {
 
 function renderFrame() {
   if (state.session === undefined) return [waitingPage()];
-  if (state.session === null) return [signInPage()];
+  // The change that has created a secret may have ended the session.
+  if (state.session === null) return [signInPage(), showsSecret() && state.dialog?.()];
 
   return [
     skipLink(),
@@ -503,7 +505,11 @@ addEventListener('hashchange', () => (editing?.busy ? afterPending(followURL) : 
 // The first records were requested without waiting for the stream.
 addEventListener('subscribed', async () => replayAfter(await loadedIndex()));
 addEventListener('beforeunload', (e) => {
-  if (state.session && (dialogHasInput() || zoneHasInput())) e.preventDefault();
+  if (state.session === undefined) return; // the page reloads itself
+
+  // Only this tab has the staged changes, also after the end of the session. A reload looks the same, but keeps them.
+  const hasInput = state.session && (dialogHasInput() || zoneHasInput());
+  if (hasInput || showsSecret() || stagedCount() > 0) e.preventDefault();
 });
 addEventListener('reloadpage', () => loadPage());
 document.body.replaceChildren();

@@ -62,6 +62,13 @@ const maxRows = 100; // of each list; the search finds the others
 const maxZones = 3; // of a rule
 let search = '';
 
+/** Shows only the entries that match a name or a zone. @param {string} text */
+export function searchAccess(text) {
+  if (!search) loadZones();
+  search = text;
+  redraw();
+}
+
 /** The zones of a rule as text, starting with those that match the search. @param {Rule} r */
 function ruleZone(r) {
   const zones = zonesOf(r).toSorted((a, b) => Number(b.includes(search.toLowerCase())) - Number(a.includes(search.toLowerCase())));
@@ -243,12 +250,7 @@ export function accessPage() {
     pageHeader(
       '',
       t.access,
-      (search || kinds.some((kind) => lists[kind].length > 10)) &&
-        searchField(t.searchAccess, search, (text) => {
-          if (!search) loadZones();
-          search = text;
-          redraw();
-        }),
+      (search || kinds.some((kind) => lists[kind].length > 10)) && searchField(t.searchAccess, search, searchAccess),
       h('button.primary', { key: 'connect', type: 'button', onclick: () => openConnect() }, t.connectClient),
     ),
     loadError(lists.error),

@@ -9,6 +9,7 @@ import { h } from '../shared/dom.js';
 import { announce, redraw, showDialog } from '../shared/state.js';
 import { sentence, t } from '../shared/text.js';
 import { lifetimes, reachable, showSecret, showSecretOnce } from './create_access.js';
+import { readingNotice } from './rule_text.js';
 
 /** @type {API['Client'][]} */
 let clients = [];
@@ -96,11 +97,11 @@ async function submit(event) {
   redraw();
 }
 
-/** @param {'tokens' | 'people' | 'keys'} list @param {string} credential @param {() => void} reload */
-export const confirmDisconnect = (list, credential, reload) =>
+/** @param {'tokens' | 'people' | 'keys'} list @param {string} credential @param {() => void} reload @param {string} [text] */
+export const confirmDisconnect = (list, credential, reload, text = t.disconnectHow) =>
   confirmAction({
     title: t.disconnectOne(credential),
-    text: t.disconnectHow,
+    text,
     button: t.disconnect,
     danger: true,
     method: 'POST',
@@ -131,6 +132,7 @@ function connectDialog() {
       purpose() === 'colleague'
         ? formField(form, 'credential', t.nameOrEmail, t.userNameHint, { required: true })
         : formField(form, 'credential', t.credentialName, t.credentialNameHow),
+      purpose() === 'colleague' && readingNotice('person', ''),
       purpose() === 'address' && formSelect(form, 'life', t.valid, lifetimes),
       isForAllZones() && form.mayForce && switchControl(form, 'force', t.forceConnect),
       formFooter(form, t.connect),

@@ -13,6 +13,7 @@ import { redraw, announce, showDialog } from '../shared/state.js';
 import { formatTime, sentence, t } from '../shared/text.js';
 import { parseSeconds, parseZoneName } from '../shared/typed.js';
 import { optionFields, optionMembers, optionValues } from './rule_options.js';
+import { readingNotice } from './rule_text.js';
 
 /** @typedef {import('../shared/access_lists.js').Kind | 'reset' | 'rotate'} Kind */
 
@@ -306,6 +307,7 @@ function ruleFields() {
         title: t.maxLeaseFormat,
       }),
     ...optionFields(form.fields, form.edited),
+    allowsUpdates() && form.fields.scope !== 'any' && !canBeNarrow() && readingNotice(form.fields.who, '', Boolean(form.fields.own)),
   ];
 }
 

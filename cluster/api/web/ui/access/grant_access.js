@@ -8,6 +8,7 @@ import { announce, redraw, showDialog } from '../shared/state.js';
 import { t } from '../shared/text.js';
 import { typeName } from '../shared/view_records.js';
 import { openForm, showInvitation } from './create_access.js';
+import { readingNotice } from './rule_text.js';
 
 /** The value of `who` for a user who is invited. It is the default, so that no existing one gets access by accident. */
 const newUser = '';
@@ -95,6 +96,7 @@ const grantDialog = () =>
         ['', t.changeAllTypes],
       ]),
       !form.types && h('p.muted', { key: 'except' }, t.exceptTypes),
+      readingNotice(form.who || 'person', displayName(form.zone), form.who.startsWith('token ') && form.scope === 'exact'),
       invited && !form.busy && h('p.muted', { key: 'invited' }, t.invitedWithoutRule(invited.name)),
       formFooter(form, form.who === newUser ? t.inviteAndGrant : t.grantAccess, {
         beside: h('button.quiet', { key: 'more', type: 'button', onclick: openAllOptions }, t.moreOptions),

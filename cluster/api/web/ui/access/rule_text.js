@@ -1,4 +1,5 @@
 // The parts of an access rule as text.
+import { notice } from '../shared/components.js';
 import { withoutDot } from '../shared/dns.js';
 import { describeRule } from '../shared/rights.js';
 import { t } from '../shared/text.js';
@@ -30,3 +31,12 @@ export const ruleLimits = (r) => [
   r.view && t.inView(r.view),
   r.hidden && t.hidesZone,
 ];
+
+/**
+ * States what a rule for updates lets its subject read. Keys and addresses have no access to the API, and read nothing.
+ * @param {string} subject as "KIND NAME"
+ * @param {string} zone its display name; empty if it is not known yet
+ * @param {boolean} [isConfined] the rule hides other names or the records of others
+ */
+export const readingNotice = (subject, zone, isConfined = false) =>
+  /^(person|group|token)\b/.test(subject) && !isConfined && notice('', t.readsWholeZone, t.readsWholeZoneHow(zone));

@@ -1,7 +1,7 @@
 // The form that edits a POOL record.
 import { viewNames } from '../zones/records/editor_form.js';
 import { replacesAddresses } from '../zones/records/record_hint.js';
-import { canSave, saveNow, saving } from '../zones/review/review.js';
+import { canSave, saveNow, saving, stageAndReview } from '../zones/review/review.js';
 import { dialog, formFooter, viewLabel } from '../shared/components.js';
 import {
   controlRow,
@@ -129,15 +129,33 @@ async function parseForm() {
   return one;
 }
 
-/** Stages the pool. The RRset of a view also holds the other records of the name. @param {import('../shared/typed.js').Parsed} one */
-function stagePool(one) {
-  const set = rrsetOf(one.name, 'POOL', one.view);
-  const had = form.isEdit ? form.had : currentRRset(set);
+/**
+ * The key of the stored or staged record of a pool, or null. The RRset of a view also holds the other records of the name.
+ * @param {{name: string, view: string, type: string}} pool
+ * @param {import('../shared/state.js').RRset | null} had
+ */
+function keyOfPool(pool, had) {
+  const set = rrsetOf(pool.name, 'POOL', pool.view);
   const entry = staged.entryOf(zone.apex, set);
-  const candidates = form.isEdit ? [...(had?.records ?? []), ...(entry ? staged.remainingRecords(entry) : [])] : [];
-  const old = candidates.find((record) => haveSameTTL(parseRecord({ ...set, ttl: 0 }, record), one));
-  stageParsed(one, had, old ? recordKey(set, old) : null);
+  const candidates = [...(had?.records ?? []), ...(entry ? staged.remainingRecords(entry) : [])];
+  const found = candidates.find((record) => haveSameTTL(parseRecord({ ...set, ttl: 0 }, record), pool));
+  return found ? recordKey(set, found) : null;
 }
+
+/** @param {import('../shared/typed.js').Parsed} one */
+function stagePool(one) {
+  if (form.isEdit) stageParsed(one, form.had, keyOfPool(one, form.had));
+  else stageParsed(one, currentRRset(rrsetOf(one.name, 'POOL', one.view)));
+}
+
+/** Stages the removal of a pool, and opens the review. @param {import('./pools.js').Pool} pool */
+export const removePool = ({ name, view = '' }) =>
+  stageAndReview(() => {
+    const set = rrsetOf(name, 'POOL', view);
+    const had = currentRRset(set);
+    const key = keyOfPool({ name, view, type: 'POOL' }, had);
+    if (key !== null) staged.stage(zone.apex, set, had, key, null);
+  });
 
 function viewControl() {
   const names = viewNames(form.view);

@@ -13,7 +13,7 @@ import { announce, redraw } from '../shared/state.js';
 import { formatTime, nodeName, t, userName } from '../shared/text.js';
 import { parseRecord, rrsetOf } from '../shared/view_records.js';
 import { zone } from '../shared/zone.js';
-import { openPoolForm, parsePool } from './pool_form.js';
+import { openPoolForm, parsePool, removePool } from './pool_form.js';
 
 /**
  * @typedef {API['Address']} Member
@@ -79,6 +79,12 @@ async function toggleDrain(m) {
   });
 }
 
+/** @param {Member} m */
+function memberStatus(m) {
+  if (m.assumed) return m.nodes?.length ? t.notReached : t.notProbed;
+  return m.state === 'up' && !m.check ? t.notChecked : (t.memberStates[m.state] ?? m.state);
+}
+
 /** @param {Pool} pool @param {Member} m */
 function memberRow(pool, m) {
   const { group = '0', weight = '' } = parsePool(pool.pool).members.find((one) => one.address === m.address) ?? {};
@@ -87,10 +93,7 @@ function memberRow(pool, m) {
   return row(
     { key: m.address, class: m.state === 'down' ? 'down' : '' },
     [h('span.mono', null, m.address), h('small', null, ` ${t.poolGroups[group]}${weight && `, ${t.weight.toLowerCase()} ${weight}`}`)],
-    [
-      m.state === 'up' && !m.check ? t.notChecked : (t.memberStates[m.state] ?? m.state),
-      h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses),
-    ],
+    [memberStatus(m), h('small', null, pool.answers.includes(m.address) ? t.inResponses : t.notInResponses)],
     [
       m.since && timeAgo(m.since),
       m.by && h('small', null, t.decidedBy(userName(m.by))),
@@ -127,6 +130,12 @@ function poolSection(pool) {
           'button',
           { type: 'button', 'aria-label': `${t.editPool} ${name}`, disabled: !zone.done || saving, onclick: () => openPoolForm(pool) },
           t.editPool,
+        ),
+      mayEdit() &&
+        h(
+          'button.danger',
+          { type: 'button', 'aria-label': `${t.removePool} ${name}`, disabled: !zone.done || saving, onclick: () => removePool(pool) },
+          t.removePool,
         ),
     ),
     pool.members.length > 0 &&

@@ -20,18 +20,18 @@ function axisMaximum(n) {
  * @param {{name: string, values: (number | null)[]}[]} lines of the same length, latest value
  * last; null if unknown
  * @param {(n: number) => string} format returns a value with its unit
- * @param {{every?: number, least?: number, start?: number}} [scale] the seconds between values, and the
- * lowest end of the axis. With the time of the first value, the legend shows the peaks or the values
- * under the pointer instead of the latest ones
+ * @param {{every?: number, least?: number, start?: number, highest?: string}} [scale] the seconds between values, and the
+ * lowest end of the axis. With the time of the first value, the legend shows the highest values or those
+ * under the pointer instead of the latest ones; `highest` says what these are
  */
-export function chart(title, lines, format, { every = 1, least = 1, start = 0 } = {}) {
+export function chart(title, lines, format, { every = 1, least = 1, start = 0, highest = t.highestAverage(every) } = {}) {
   const top = Math.max(0, ...lines.flatMap((l) => l.values.map((v) => v ?? 0)));
   const most = axisMaximum(Math.max(top, least));
   const steps = Math.max(1, ...lines.map((l) => l.values.length)) - 1;
 
   const at = start && pointed.title === title ? pointed.index : -1;
   const legend = lines.map((l) => ({ name: l.name, value: start && at < 0 ? peak(l.values) : (l.values.at(at) ?? null) }));
-  const heading = start > 0 && `${at < 0 ? t.peak : formatMinute(start + at * every * 1000)}:`;
+  const heading = start > 0 && `${at < 0 ? highest : formatMinute(start + at * every * 1000)}:`;
 
   /** @param {any} e */
   const point = (e) => {

@@ -210,9 +210,9 @@ export function clusterNotices() {
   if (state.nodeDown) return notice('stop banner', t.nodeDown, t.nodeDownHelp, otherNodeLinks());
   if (!state.cluster) return null;
   if (!leader()) return notice('stop', t.noMajority, t.noMajorityHelp(state.cluster.asked));
-  if (state.route.page === 'overview' && state.cluster.problems) return null; // it lists them
   const down = unreachableNodes();
   if (down.length > 0) return notice('', t.nodesDown(down), t.nodesDownHelp);
+  if (state.route.page === 'overview' && state.cluster.problems) return null; // it lists them
   const expiring = state.cluster.problems?.find((p) => ['certificate_expiring', 'certificate_expired'].includes(p.code));
   return (
     !!expiring &&

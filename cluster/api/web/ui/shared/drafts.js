@@ -17,6 +17,9 @@ export function showSecretDialog(sheet) {
   state.typedIn = secretDialog = sheet;
 }
 
+/** Whether such a dialog is open, or the question before it is closed. */
+export const showsSecret = () => secretDialog !== null && (isAsking() ? question.form : state.dialog) === secretDialog;
+
 /** The attributes of a form that only composes a command. It submits nothing, so closing it needs no question. */
 export const disposableInput = { oninput: (/** @type {Event} */ e) => e.stopPropagation() };
 

@@ -3,21 +3,25 @@
 //
 // Each entry covers one RRset, because this is the unit of conflicts. It holds the version and the
 // records that the user saw, and their new values.
+//
+// A rename changes two RRsets. The note of the new record names its predecessor in the other one,
+// which links the entries: they are discarded together, and committed in one transaction.
 import { reverseOwner } from './dns.js';
+import { connectedGroups } from './groups.js';
 import { redraw, announce } from './state.js';
 import { t } from './text.js';
 import { VIEW, haveSameTTL, parseRecord, formatRecord, recordKey } from './view_records.js';
 
 /**
  * @typedef {import('./state.js').RRset} RRset
- * @typedef {{name: string, type: string, record: string, ownership: API['Claim']}} Predecessor a stored record that an
- *   edit replaces, with its owner and lease
+ * @typedef {{name: string, type: string, record: string, ownership: API['Claim'], comments?: string[]}} Predecessor a
+ *   stored record that an edit replaces, with its owner and lease, and the comments that it takes to another RRset
  * @typedef {{expires: string, warnings: string[], predecessor?: Predecessor}} Note the lease that a record gets, the
  *   warnings of its parser, and the record whose owner and lease it keeps
  * @typedef {{zone: string, name: string, type: string, version: string, had: {ttl: number, records: string[]} | null,
  *   ttl: number, now: (string | null)[], oldComments?: string[], comments?: string[], notes?: Record<string, Note>}} Entry
  * now[i] is the new value of had.records[i], or null if it is removed. Further elements are new
- * records. oldComments and comments are set if the comments change. notes has the keys of new values.
+ * records. oldComments are those that the user saw, and comments is set if they change. notes has the keys of new values.
  */
 
 /**
@@ -141,7 +145,8 @@ function openEntry(zone, set, had, ttl) {
   if (e) return e;
   const before = !had?.records.length ? null : { ttl: had.ttl, records: [...had.records] };
   const now = [...(before?.records ?? [])];
-  return { zone, name: set.name, type: set.type, version: had?.version ?? 'none', had: before, ttl: before?.ttl ?? ttl, now };
+  const seen = { version: had?.version ?? 'none', had: before, oldComments: had?.comments && commentTexts(had) };
+  return { zone, name: set.name, type: set.type, ...seen, ttl: before?.ttl ?? ttl, now };
 }
 
 /** Whether an entry leaves its records unchanged. @param {Entry} e */
@@ -153,7 +158,10 @@ const isUnchanged = (e) =>
 /** @param {Entry} e */
 function saveEntry(e) {
   const key = keyOf(e.zone, e);
-  if (isUnchanged(e) && !e.comments && !leaseOps(e).length) entries.delete(key);
+  if (!remainingRecords(e).length) e.comments = undefined; // they go with the last record
+
+  const changesAttributes = e.comments || notesOf(e).some(([, note]) => note.expires) || arrivals(e).length > 0;
+  if (isUnchanged(e) && !changesAttributes) entries.delete(key);
   else entries.set(key, e);
   id = crypto.randomUUID();
   changed();
@@ -229,7 +237,9 @@ function unifyTTL(e, record) {
 export function annotate(zone, set, had, record, note) {
   const e = openEntry(zone, set, had, 0);
   const key = recordKey(set, record);
-  if (note.expires || note.warnings.length || note.predecessor) (e.notes ??= {})[key] = note;
+  const { predecessor } = note;
+  const passesOn = predecessor && (hasTerms(predecessor) || isElsewhere(e, predecessor));
+  if (note.expires || note.warnings.length || passesOn) (e.notes ??= {})[key] = note;
   else delete e.notes?.[key];
   saveEntry(e);
 }
@@ -244,7 +254,18 @@ export function leaseOf(zone, set, key) {
 }
 
 /**
- * The record whose owner and lease the next value of a record keeps: the stored record, or its own predecessor.
+ * A stored record as a predecessor. An automatic PTR record passes nothing on, since an edit makes it a manual one.
+ * @param {RRset} set @param {string} record
+ * @returns {Predecessor}
+ */
+function asPredecessor(set, record) {
+  const ownership = set.claims?.find((claim) => claim.record === record && claim.owned_by !== reverseOwner);
+  return { name: set.name, type: set.type, record, ownership: ownership ?? { record } };
+}
+
+/**
+ * The record whose owner and lease the next value of a record keeps: the stored record, or its own
+ * predecessor. A record that is only staged may have none.
  * @param {string} zone @param {RRset} set as the user saw it @param {string} key
  * @returns {Predecessor | undefined}
  */
@@ -254,21 +275,58 @@ export function predecessorOf(zone, set, key) {
   const inherited = now && e?.notes?.[recordKey(set, now)]?.predecessor;
   if (inherited) return inherited;
 
-  const ownership = set.claims?.find((claim) => claim.record === key);
-  const isAutomatic = ownership?.owned_by === reverseOwner; // an edit makes it a manual record
-  return ownership && !isAutomatic ? { name: set.name, type: set.type, record: key, ownership } : undefined;
+  const isStored = !e || e.had?.records.some((record) => recordKey(set, record) === key);
+  return isStored ? asPredecessor(set, key) : undefined;
+}
+
+/** Whether a record has an owner or a lease. @param {Predecessor} p */
+const hasTerms = ({ ownership }) => Boolean(ownership.owned_by || ownership.expires);
+
+/** Whether a predecessor is in another RRset than an entry. @param {Entry} e @param {Predecessor} p */
+export const isElsewhere = (e, p) => keyOf(e.zone, p) !== keyOf(e.zone, e);
+
+/** The records of an entry after the change that have a note, each with it. @param {Entry} e @returns {[string, Note][]} */
+const notesOf = (e) =>
+  (e.notes ? remainingRecords(e) : []).flatMap((record) => {
+    const note = e.notes?.[recordKey(e, record)];
+    return note ? [[record, note]] : [];
+  });
+
+/** The records of other RRsets that were renamed to that of an entry. @param {Entry} e */
+export const arrivals = (e) => notesOf(e).flatMap(([, { predecessor: p }]) => (p && isElsewhere(e, p) ? [p] : []));
+
+let links = { version: -1, groupOf: /** @type {Map<Entry, Entry[]>} */ (new Map()) };
+
+/** The entries that renames link with an entry, including itself. The groups are cached. @param {Entry} e */
+export function linkedEntries(e) {
+  if (links.version !== version) {
+    const rrsetsOf = (/** @type {Entry} */ one) => [one, ...arrivals(one)].map((set) => keyOf(one.zone, set));
+    const groups = connectedGroups(all(), rrsetsOf);
+    links = { version, groupOf: new Map(groups.flatMap((group) => group.map((one) => [one, group]))) };
+  }
+  return links.groupOf.get(e) ?? [e];
 }
 
 /** The warnings about what the user typed for the new records of an entry. @param {Entry} e */
 export const typedWarnings = (e) =>
   e.notes ? remainingRecords(e).flatMap((r) => (!e.had?.records.includes(r) && e.notes?.[recordKey(e, r)]?.warnings) || []) : [];
 
-/** The ops that set the owners and leases of an entry. @param {Entry} e */
-const leaseOps = (e) =>
-  (e.notes ? remainingRecords(e) : []).flatMap((record) => {
-    const { expires, predecessor } = e.notes?.[recordKey(e, record)] ?? {};
-    const isNew = !e.had?.records.includes(record);
-    const succeeds = predecessor && isNew ? { name: predecessor.name, type: predecessor.type, record: predecessor.record } : undefined;
+/** Identifies a stored record among the staged changes. @param {string} zone @param {Omit<Predecessor, 'ownership'>} one */
+const storedID = (zone, one) => `${keyOf(zone, one)} ${one.record}`;
+
+/**
+ * The ops that set the owners and leases of an entry.
+ * @param {Entry} e
+ * @param {Set<string>} vacated the `storedID` of the records that have another record as their successor
+ */
+const leaseOps = (e, vacated) =>
+  notesOf(e).flatMap(([record, { expires, predecessor: p }]) => {
+    // A record may take the place of a renamed one with the same data. The server then needs both predecessors,
+    // also one without owner and lease, to know that the record is another one.
+    const takesPlace = vacated.has(storedID(e.zone, { ...e, record }));
+    const isReplaced = p && entryOf(e.zone, p)?.now.includes(p.record);
+    const inherits = p && p.type !== VIEW && (e.had?.records.includes(record) ? takesPlace : hasTerms(p) || isReplaced);
+    const succeeds = inherits ? { name: p.name, type: p.type, record: p.record } : undefined;
     return expires || succeeds ? [{ do: 'add', records: [record], expires: expires || undefined, succeeds }] : [];
   });
 
@@ -311,10 +369,21 @@ export function stageSet(zone, want, had) {
   saveEntry(e);
 }
 
-/** Discards the staged change of a record. @param {Entry} e @param {string} key */
+/** Whether the record at a position of an entry was renamed, to or from its RRset. @param {Entry} e @param {number} at */
+function isRenamed(e, at) {
+  const predecessor = e.notes?.[recordKey(e, e.now[at] ?? '')]?.predecessor;
+  if (predecessor && isElsewhere(e, predecessor)) return true;
+
+  const stored = storedID(e.zone, { ...e, record: recordKey(e, e.had?.records[at] ?? '') });
+  return all(e.zone).some((other) => arrivals(other).some((p) => storedID(e.zone, p) === stored));
+}
+
+/** Discards the staged change of a record, or of all RRsets of its rename. @param {Entry} e @param {string} key */
 export function unstage(e, key) {
   const at = positionOf(e, key);
   if (at < 0) return;
+  if (isRenamed(e, at)) return discard(linkedEntries(e));
+
   const old = e.had?.records[at] ?? null;
   delete e.notes?.[recordKey(e, e.now[at] ?? '')];
   if (e.now[at] === old) Object.assign(e, { ttl: e.had?.ttl ?? e.ttl, comments: undefined });
@@ -338,6 +407,19 @@ export function rebase(e, had, { ttl, records, comments }) {
     const note = e.notes?.[recordKey(e, record)];
     if (note) annotate(e.zone, e, had, record, note);
   }
+  updatePredecessors(e.zone, had);
+}
+
+/**
+ * Gives the predecessors in an RRset their current owners and leases. One that is gone stays as it was,
+ * so that the server warns about what its successor loses.
+ * @param {string} zone @param {RRset} current
+ */
+function updatePredecessors(zone, current) {
+  for (const [, { predecessor: p }] of all(zone).flatMap(notesOf)) {
+    const isStored = p && keyOf(zone, p) === keyOf(zone, current) && current.records.includes(p.record);
+    if (isStored) p.ownership = asPredecessor(current, p.record).ownership;
+  }
 }
 
 /** @param {Entry[]} some */
@@ -349,7 +431,7 @@ export function discard(some) {
 
 /**
  * Splits entries into parts of about `size` entries. The RRsets of a name stay together, since a
- * CNAME can only replace other records in one change.
+ * CNAME can only replace other records in one change. So do those of a rename.
  * @param {Entry[]} some
  * @param {number} size
  */
@@ -357,22 +439,22 @@ export function split(some, size) {
   if (some.length <= size) return [some];
   /** @type {Entry[][]} */
   const parts = [[]];
-  const byName = /** @type {Map<string, Entry[]>} */ (new Map());
-  for (const e of some) byName.set(e.name.toLowerCase(), [...(byName.get(e.name.toLowerCase()) ?? []), e]);
-  for (const ofName of byName.values()) {
-    if (parts[parts.length - 1].length + ofName.length > size) parts.push([]);
-    parts[parts.length - 1].push(...ofName);
+  const namesOf = (/** @type {Entry} */ e) => [e, ...arrivals(e)].map((set) => set.name.toLowerCase());
+  for (const group of connectedGroups(some, namesOf)) {
+    if (parts[parts.length - 1].length + group.length > size) parts.push([]);
+    parts[parts.length - 1].push(...group);
   }
   return parts.filter((part) => part.length);
 }
 
 /** The body of POST /eider/v1/changes for the staged entries. @param {Entry[]} some */
 export function buildRequest(some) {
+  const vacated = new Set(some.flatMap((e) => arrivals(e).map((p) => storedID(e.zone, p))));
   const ops = some.flatMap((e) => {
     const records = remainingRecords(e);
     const op = records.length ? { do: 'replace', ttl: e.ttl, records } : { do: 'delete' };
     const commentOps = e.comments && records.length ? [{ do: 'comment', comments: e.comments }] : [];
-    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e), ...commentOps].map((one) => ({
+    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e, vacated), ...commentOps].map((one) => ({
       ...one,
       zone: e.zone,
       name: e.name,
@@ -390,7 +472,8 @@ export const serialize = () => JSON.stringify({ id, entries: [...entries.values(
 const areStrings = (list) => Array.isArray(list) && list.every((text) => typeof text === 'string');
 
 /** @param {any} p */
-const isValidPredecessor = (p) => Boolean(p?.ownership) && areStrings([p.name, p.type, p.record, p.ownership.owned_by ?? '']);
+const isValidPredecessor = (p) =>
+  Boolean(p?.ownership) && areStrings([p.name, p.type, p.record, p.ownership.owned_by ?? '']) && areStrings(p.comments ?? []);
 
 /** @param {any} note */
 const isValidNote = (note) =>

@@ -147,6 +147,8 @@ export const t = {
   primary: 'Primary',
   secondary: 'Secondary',
   expired: 'Expired',
+  privateMark: 'Private',
+  privateHow: 'Only clients with an access rule can query this zone',
   zonesFind: 'Search zones and records',
   zonesCount: (/** @type {number} */ n, /** @type {boolean} */ more = false) => `${countOf(n, 'zone')}${more ? ' so far' : ''}`,
   noZones: 'No zones yet',
@@ -294,6 +296,8 @@ export const t = {
   answeredNow: (/** @type {string[]} */ list) => `Currently served: ${list.join(' ')}`,
   becomes: (/** @type {string} */ data) => `Will be saved as ${data}`,
   ttlAll: (/** @type {number} */ n) => `The TTL applies to all ${n} records with this name and type.`,
+  joinsTTL: (/** @type {string} */ own, /** @type {string} */ other) =>
+    `The TTL changes from ${own} to ${other}, which the other records with this name and type have.`,
   recordExists: 'This record already exists',
   secondPolicy: (/** @type {string} */ kind) =>
     `This name already has a record for ${kind}. Receivers ignore both; change the existing one.`,
@@ -380,6 +384,7 @@ export const t = {
     `${n} of ${all} parts were committed. The other changes are still staged.`,
   willBe: (/** @type {string} */ what, /** @type {string} */ records) => `${what} will be ${records}`,
   sideEffects: 'Side effects',
+  staysUnchanged: 'stays as it is',
   toZones: (/** @type {string[]} */ zones) => `to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
   commitTo: (/** @type {string[]} */ zones) => `Commit to ${zones.length === 1 ? zones[0] : countOf(zones.length, 'zone')}`,
   committing: 'Committing',
@@ -463,6 +468,9 @@ export const t = {
   useTheirs: 'Keep theirs',
   useMine: 'Use yours',
   useBoth: 'Keep both',
+  renameSkipped: (/** @type {string} */ name) => `You cannot rename a record to ${name}. Discard that change, or choose another name.`,
+  partOfRename: (/** @type {string[]} */ others) =>
+    `This is part of a rename. If you keep theirs, your changes to ${others.join(', ')} are discarded, too.`,
   noRecords: 'no records',
   changedBy: (/** @type {string} */ who, /** @type {string} */ when) => `changed by ${who}, ${when}`,
 
@@ -1016,6 +1024,7 @@ export const t = {
     title: 'Backups',
     lastHow: 'The last backup of a node is an automatic one, or one that was made with a command since the node started.',
     restricted: 'Your role does not let you see backups.',
+    nodeDown: 'Unknown: the node is not responding',
     commands: 'Commands',
     how: 'Run these on the host of a node. Keep a copy of each backup, and of the secret, outside the cluster.',
     write: 'Back up now',
@@ -1129,7 +1138,8 @@ export const t = {
   queriedNames: 'Queried names',
   noQueries: 'No queries yet',
   queryNamesHidden: 'Only administrators can see the queried names.',
-  queriesHelp: 'Queries to this node are counted while this page is open. The Statistics page has the history of all nodes.',
+  queriesHelp: (/** @type {string} */ node) =>
+    `Only queries to ${nodeName(node)} are counted, while this page is open. The Statistics page has the history of all nodes.`,
   ago: (/** @type {number} */ s) => (s < 1 ? '' : s < 100 ? `${s} s ago` : `${Math.round(s / 60)} min ago`),
   latency: 'Latency (99th percentile)',
   answers: 'Responses per second',
@@ -1139,7 +1149,8 @@ export const t = {
   node: 'Node',
   status: 'Status',
   chartNow: 'now',
-  peak: 'Peak',
+  highestPercentile: (/** @type {number} */ seconds) => `Highest in an interval of ${longDuration(seconds)}`,
+  highestAverage: (/** @type {number} */ seconds) => `Highest average over ${longDuration(seconds)}`,
 
   statistics: 'Statistics',
   statisticsHow: 'Each node stores its query statistics for 30 days.',
@@ -1277,6 +1288,9 @@ export const t = {
   unsignText:
     'First, the DS record must be removed from the parent zone. The zone stays signed until no resolver expects signatures; ' +
     'this page shows the progress.',
+  keepSigning: 'Keep DNSSEC',
+  keepSigningTitle: (/** @type {string} */ zone) => `Keep DNSSEC for ${zone}`,
+  keepSigningText: 'The zone stays signed. If its DS record was already removed from the parent zone, this page shows the one to publish.',
   watchParent: 'Check the parent zone for the DS record automatically (parent=auto)',
   checkDS: 'Check DS record',
   isSigned: 'Signed.',
@@ -1389,6 +1403,11 @@ export const t = {
   },
   secondaries: 'Secondaries',
   addSecondary: 'Add secondary',
+  disconnectSecondaryHow: (/** @type {string} */ key) =>
+    `This removes the key ${key}, its access rules and its NOTIFY targets, for all zones. ` +
+    'Servers that use this key can no longer transfer with it, but keep the copies that they have.',
+  removeSecondaryHow:
+    'A server that you only remove from the NOTIFY list can still transfer the zone. Disconnect it, or remove its access rule.',
   queryingSecondaries: 'Querying the secondaries\u2026',
   currentSerial: (/** @type {number} */ serial) => `The current serial is ${serial}. `,
   notCounted: 'Not counted',
@@ -1402,6 +1421,7 @@ export const t = {
   morePools: 'Show more pools',
   addPool: 'Add pool',
   editPool: 'Edit pool',
+  removePool: 'Remove pool',
   poolStaged: 'has a staged change',
   poolExists: 'This name already has a pool',
   replacesAddresses: 'This replaces the existing A and AAAA records of the name.',
@@ -1430,6 +1450,8 @@ export const t = {
   decidedBy: (/** @type {string} */ who) => `by ${who}`,
   noCheck: 'no health check',
   notChecked: 'Enabled',
+  notProbed: 'Not checked',
+  notReached: 'Not reached',
   probePassed: 'passed',
   probeFailed: 'failed',
   drain: 'Drain',
@@ -1443,6 +1465,9 @@ export const t = {
   refreshNow: 'Refresh now',
   refreshRequested: 'Refresh requested.',
   grantAccess: 'Grant access',
+  readsWholeZone: 'This includes reading the whole zone.',
+  readsWholeZoneHow: (/** @type {string} */ zone) =>
+    `Access to one name also shows all other records of ${zone || 'its zone'}, and the history of the zone.`,
   grantWho: 'Who',
   grantNames: 'Which names',
   grantWhat: 'What',

@@ -19,12 +19,15 @@ import { autoPTRField, wantsAutoPTR } from './reverse_zone.js';
 const maxEditable = 256_000; // bytes; larger files are not shown
 
 const emptyForm = { text: '', mode: 'replace', replacesServers: false, servers: '', proposed: '', autoPTR: false, at: '', error: '' };
-/** `file` is sent as it is, until the user edits its text. */
-const form = { ...emptyForm, name: '', file: /** @type {File | null} */ (null) };
+/**
+ * `file` is sent as it is, until the user edits its text. `apex` is the zone for which the form was opened, and
+ * `suggested` the last zone that was detected.
+ */
+const form = { ...emptyForm, apex: '', name: '', suggested: '', file: /** @type {File | null} */ (null) };
 
 /** @param {string} apex of the zone; empty if it must be detected @param {Partial<typeof form>} [preset] */
 export function openImport(apex, preset) {
-  Object.assign(form, emptyForm, { name: displayName(apex), file: null }, preset);
+  Object.assign(form, emptyForm, { apex, name: displayName(apex), suggested: '', file: null }, preset);
   showDialog(importDialog);
   if (!apex) loadServersInUse();
 }
@@ -88,12 +91,22 @@ function preview(name, servers, conversion = '') {
 let timer = 0;
 const typingPause = 200; // ms
 
-/** Fills an empty field for the zone. @param {string} text the beginning of the file */
+/** Fills the field for the zone, unless the user has chosen one. @param {string} text the beginning of the file */
 async function suggestZone(text) {
-  if (form.name) return;
+  const isFree = () => ['', form.suggested].includes(form.name);
+  if (!isFree()) return;
+
   const { file, text: shown } = form;
   const name = await zoneOfFile(file?.name ?? '', text);
-  if (form.file === file && form.text === shown) form.name ||= name;
+  if (form.file === file && form.text === shown && isFree()) form.name = form.suggested = name;
+  redraw();
+}
+
+/** A zone that was entered for an earlier file does not apply to the next one. @param {File | null} file */
+function chooseFile(file) {
+  if (form.file || form.text.trim()) form.name = displayName(form.apex);
+  Object.assign(form, { file, text: '', at: '', error: '' });
+  if (file) readFile(file);
   redraw();
 }
 
@@ -124,15 +137,7 @@ const importDialog = () =>
         'label',
         null,
         h('b', null, t.importFile),
-        h('input', {
-          type: 'file',
-          mounted: showChosenFile,
-          onchange: (/** @type {any} */ e) => {
-            form.file = e.target.files[0] ?? null;
-            if (form.file) readFile(form.file);
-            redraw();
-          },
-        }),
+        h('input', { type: 'file', mounted: showChosenFile, onchange: (/** @type {any} */ e) => chooseFile(e.target.files[0] ?? null) }),
       ),
       (form.file?.size ?? 0) <= maxEditable &&
         h(

@@ -1,9 +1,11 @@
 // The observed states of a zone, on its tabs and in the list of zones.
 import { problemsOf } from '../cluster/overview/problems.js';
 import { get, zonePath } from '../shared/api.js';
+import { withoutDot } from '../shared/dns.js';
 import { h } from '../shared/dom.js';
 import { icon } from '../shared/icons.js';
 import { zoneLink } from '../shared/links.js';
+import { isAdmin } from '../shared/rights.js';
 import { redraw } from '../shared/state.js';
 import { formatTime, sentence, t, withLocalTimes } from '../shared/text.js';
 import { zone } from '../shared/zone.js';
@@ -32,6 +34,13 @@ function stateOf(states, tab) {
 /** Empty if nothing was observed, or a step is under way. @param {Observed} [observed] */
 const toneOf = (observed) => tones.find(([, states]) => states.includes(observed?.state ?? ''))?.[0] ?? '';
 
+/** The mark of a private zone. For administrators, it leads to the access rules. @param {string} apex */
+function privateMark(apex) {
+  const props = { key: 'private', title: t.privateHow };
+  if (!isAdmin()) return h('span.state.private', props, t.privateMark);
+  return h('a.state.private', { ...props, href: `#/access?${encodeURIComponent(withoutDot(apex))}` }, t.privateMark);
+}
+
 /** The kind of a zone, and links to what needs attention. @param {import('../shared/zone_list.js').Zone} z */
 export function zoneStatus(z) {
   const problems = problemsOf(z.name);
@@ -49,21 +58,31 @@ export function zoneStatus(z) {
   const worst = problems.some((p) => p.severity === 'critical') ? 'stop' : 'warm';
   const isShown = findings.some((f) => worst === 'warm' || f.props.class.includes(worst));
   if (problems.length && !isShown) findings.unshift(link('#/overview', worst, t.problems));
-  return [h('span.state', null, z.secondary ? t.secondary : t.primary, z.signed && `, ${t.signedMark}`), ...findings];
+
+  const kind = h('span.state', null, z.secondary ? t.secondary : t.primary, z.signed && `, ${t.signedMark}`);
+  return [kind, z.private && privateMark(z.name), ...findings];
 }
 
 const reloadInterval = 3000; // ms; states change without an event
 
-const header = { zone: '', read: 0, states: /** @type {States | null} */ (null) };
+const header = { zone: '', read: 0, states: /** @type {States | null} */ (null), isPrivate: false };
 
 /** Loads the states of the open zone. The node sends no queries for that. */
 export async function loadStates() {
   const { apex } = zone;
-  Object.assign(header, { zone: apex, read: Date.now(), states: header.zone === apex ? header.states : null });
+  if (header.zone !== apex) Object.assign(header, { zone: apex, states: null, isPrivate: false });
+  header.read = Date.now();
+
   const got = await get(`${zonePath(apex)}?states=1`).catch(() => null); // the tab reports the error
-  if (header.zone === apex) header.states = got?.states ?? null;
+  if (header.zone === apex) Object.assign(header, { states: got?.states ?? null, isPrivate: got ? got.private : header.isPrivate });
   redraw();
 }
+
+/** The entry for the header of the open zone, if that is private. */
+export const privacyOfOpenZone = () =>
+  header.zone === zone.apex &&
+  header.isPrivate &&
+  h('div.privacy', { key: 'privacy' }, h('dt', null, t.access), h('dd', null, privateMark(zone.apex)));
 
 export function reloadStatesIfDue() {
   if (header.zone !== zone.apex || Date.now() - header.read > reloadInterval) loadStates();

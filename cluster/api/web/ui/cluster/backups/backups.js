@@ -1,5 +1,5 @@
 // The Backups page. Backups are files on the hosts, so it shows the commands for them.
-import { servingNodes } from '../../shared/cluster_status.js';
+import { isUnreachable, servingNodes } from '../../shared/cluster_status.js';
 import { pageHeader, row, table, timeAgo } from '../../shared/components.js';
 import { copyLine } from '../../shared/controls.js';
 import { h } from '../../shared/dom.js';
@@ -9,11 +9,17 @@ import { t } from '../../shared/text.js';
 
 const words = t.backupsPage;
 
+/** @param {import('../../shared/state.js').NodeStatus} n */
+function lastBackup(n) {
+  if (n.last_backup) return timeAgo(n.last_backup);
+  return isUnreachable(n) ? words.nodeDown : t.noBackup;
+}
+
 export function backupsPage() {
   const header = pageHeader(h('a', { href: '#/overview' }, t.overview), words.title);
   if (isRestricted()) return h('div', { key: 'backups' }, header, h('p', null, words.restricted));
 
-  const rows = servingNodes().map((n) => row({ key: n.id }, n.id, n.last_backup ? timeAgo(n.last_backup) : t.noBackup));
+  const rows = servingNodes().map((n) => row({ key: n.id }, n.id, lastBackup(n)));
 
   return h(
     'div',

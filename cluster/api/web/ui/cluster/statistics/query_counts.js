@@ -42,6 +42,7 @@ export function queriesPage() {
     'section',
     { key: 'asked' },
     loadError(counts.error),
+    h('p.muted', null, t.queriesHelp(state.session?.node ?? '')),
     h(
       'div.charts',
       null,
@@ -56,7 +57,7 @@ export function queriesPage() {
 /** The most frequent names and types, or the reason why there are none. */
 function queriedNames() {
   const names = [...counts.names].sort((a, b) => b[1] - a[1]).slice(0, 50);
-  if (!names.length) return isAdmin() ? emptyState(t.noQueries, t.queriesHelp) : h('p.muted', null, t.queryNamesHidden);
+  if (!names.length) return isAdmin() ? emptyState(t.noQueries, '') : h('p.muted', null, t.queryNamesHidden);
 
   const rows = names.map(([of, n]) => {
     const cut = of.lastIndexOf(' ');

@@ -104,7 +104,7 @@ function charts(all) {
       t.latency,
       perNode((i) => i.latency_p99_seconds),
       t.micros,
-      { ...scale, least: 1e-5 },
+      { ...scale, least: 1e-5, highest: t.highestPercentile(all.step_seconds) },
     ),
   );
 }

@@ -9,6 +9,7 @@ import { isAdmin } from '../../shared/rights.js';
 import { redraw } from '../../shared/state.js';
 import { formatTime, t } from '../../shared/text.js';
 import { findPosition, zone } from '../../shared/zone.js';
+import { verdictKey, verdictNotice } from '../parent_verdict.js';
 import { loadStates } from '../zone_states.js';
 
 const reloadInterval = 10_000; // ms; the DS record becomes ready without an event
@@ -19,7 +20,8 @@ const view = { zone: '', read: 0, signing: /** @type {import('../dnssec/signing.
  * @typedef {API['DelegationReport']} Report
  */
 
-const verification = { zone: '', busy: false, time: 0, error: '', report: /** @type {Report | null} */ (null) };
+/** `verdict` identifies what the cluster concluded after the report; it is empty until that is known. */
+const verification = { zone: '', busy: false, time: 0, error: '', verdict: '', report: /** @type {Report | null} */ (null) };
 
 /** Compares the zone with its parent zone. It runs only on request, since it queries other servers. */
 async function verify() {
@@ -31,7 +33,7 @@ async function verify() {
     (report) => ({ report }),
     (e) => ({ error: e.message }),
   );
-  if (verification.zone === apex) Object.assign(verification, result, { busy: false, time: Date.now() });
+  if (verification.zone === apex) Object.assign(verification, result, { busy: false, time: Date.now(), verdict: '' });
   loadStates();
   if (view.zone === apex) load(apex);
   redraw();
@@ -63,16 +65,29 @@ function verificationResult() {
   ];
 }
 
+let currentLoad = 0;
+
 /** @param {string} apex */
 export async function load(apex) {
+  const mine = ++currentLoad;
   if (view.zone !== apex) Object.assign(view, { zone: apex, signing: null, error: '' });
   view.read = Date.now();
-  const result = await get(`${zonePath(apex)}/dnssec`).then(
-    (signing) => ({ signing, error: '' }),
-    (e) => ({ error: e.message }),
-  );
-  if (view.zone === apex) Object.assign(view, result);
+
+  try {
+    const [signing, { states }] = await Promise.all([get(`${zonePath(apex)}/dnssec`), get(`${zonePath(apex)}?states=1`)]);
+    if (view.zone === apex) Object.assign(view, { signing, error: '' });
+    if (mine === currentLoad && verification.zone === apex) dropOutdatedReport(verdictKey(signing) + states?.delegation?.state);
+  } catch (e) {
+    if (view.zone === apex) view.error = /** @type {Error} */ (e).message;
+  }
   redraw();
+}
+
+/** Removes the last report once the cluster has come to another conclusion. @param {string} verdict */
+function dropOutdatedReport(verdict) {
+  if (!verification.report) return;
+  verification.verdict ||= verdict;
+  if (verification.verdict !== verdict) verification.report = null;
 }
 
 export function reloadIfDue() {
@@ -92,19 +107,13 @@ const step = (title, ...kids) => h('section', { key: title }, h('h2', null, titl
 function dsStep(z) {
   const isReady = Boolean(z.ds?.length) && !z.early && z.state === 'signed';
   const href = `${zoneLink(zone.apex)}/dnssec`;
+
+  let advice = z.verdict === 'matches' ? '' : t.delegationDSHow;
+  if (!isReady) advice = z.state === 'unsigned' ? t.delegationUnsigned : t.delegationNoDSYet;
   return step(
     t.delegationDS,
-    h(
-      'p.muted',
-      null,
-      z.state === 'unsigned'
-        ? t.delegationUnsigned
-        : !isReady
-          ? t.delegationNoDSYet
-          : z.parent_ds === 'matches'
-            ? t.dsMatches
-            : t.delegationDSHow,
-    ),
+    z.state !== 'unsigned' && verdictNotice(z),
+    advice && h('p.muted', null, advice),
     isReady &&
       h(
         'dl.copies',

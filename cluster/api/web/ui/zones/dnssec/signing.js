@@ -11,6 +11,7 @@ import { h } from '../../shared/dom.js';
 import { zoneLink } from '../../shared/links.js';
 import { redraw, announce, showDialog, state } from '../../shared/state.js';
 import { formatTime, number, sentence, t } from '../../shared/text.js';
+import { verdictKey, verdictNotice } from '../parent_verdict.js';
 import { loadStates } from '../zone_states.js';
 
 /**
@@ -33,21 +34,34 @@ const view = {
   checking: false,
   /** The progress or the result of the last check of the DS record. */
   dsCheck: '',
+  /** The `verdictKey` after that check; empty until it is known. */
+  checkedVerdict: '',
   /** @type {API['Report'] | null} */
   report: null,
 };
 
+let currentLoad = 0;
+
 /** @param {string} apex */
 export async function load(apex) {
+  const mine = ++currentLoad;
   if (view.zone !== apex) Object.assign(view, { zone: apex, data: null, report: null, dsCheck: '' });
   view.read = Date.now();
   try {
     const got = await get(`${zonePath(apex)}/dnssec`);
     if (view.zone === apex) Object.assign(view, { data: got, error: '' });
+    if (mine === currentLoad) dropOutdatedCheck();
   } catch (e) {
     if (view.zone === apex) view.error = /** @type {Error} */ (e).message;
   }
   redraw();
+}
+
+/** Removes the result of the last check once the verdict has changed since. */
+function dropOutdatedCheck() {
+  if (view.dsCheck === t.verifying) return;
+  view.checkedVerdict ||= verdictKey(view.data);
+  if (view.checkedVerdict !== verdictKey(view.data)) view.dsCheck = '';
 }
 
 export function reloadIfDue() {
@@ -78,7 +92,7 @@ async function checkDS() {
     (e) => e.message,
   );
   if (view.zone !== zone) return;
-  view.dsCheck = sentence(text);
+  Object.assign(view, { dsCheck: sentence(text), checkedVerdict: '' });
   load(zone);
   loadStates();
 }
@@ -423,29 +437,6 @@ const keys = (z) =>
 /** Whether the parent zone is on this cluster, which updates its DS records. @param {Signing} z */
 const hasLocalParent = (z) => Boolean(z.above && !z.above.lacks_ns);
 
-/** The tags of the shown DS records that were not seen in a parent zone that has another one. @param {Signing} z */
-function awaitedTags(z) {
-  const isObserved = z.parent_ds === 'matches';
-  const hasOtherDS = isObserved || (!z.parent_ds && z.secure);
-  const mayLackOne = z.parent_request?.open || (isObserved && !hasLocalParent(z));
-  if (!hasOtherDS || !mayLackOne) return [];
-
-  return (z.ds ?? []).map((ds) => ds.tag).filter((tag) => !z.keys?.some((k) => k.tag === tag && k.at_parent));
-}
-
-/** What was observed. The confirmation of a user only covers the key tag. @param {Signing} z */
-function signingSummary(z) {
-  if (z.parent_ds === 'wrong') return ['stop', t.isBogus, t.isBogusMore];
-  if (z.bogus && z.expires && new Date(z.expires) < new Date()) return ['stop', t.isBogus, t.signaturesExpired];
-  if (z.state !== 'signed') return ['', t.signingStates[z.state] ?? z.state, ''];
-  if (z.parent_ds === 'matches' && z.ds_withheld === 'elsewhere') return ['stop', t.isSigned, t.serversLackKeys];
-  if (z.unsigned_parent) return ['', t.isSigned, t.parentUnsigned];
-  const awaited = awaitedTags(z);
-  if (awaited.length) return ['', t.isSigned, t.dsAwaited(awaited.join(', '))];
-  if (z.parent_ds === 'matches') return ['good', t.isSigned, t.dsMatches];
-  return ['', t.isSigned, z.parent_ds ? t.dsMissing : z.secure ? t.dsConfirmed : t.dsUnchecked];
-}
-
 const checkButton = () => h('button', { type: 'button', onclick: () => view.dsCheck === t.verifying || checkDS() }, t.checkDS);
 const dsCheckResult = () => h('p.checked', { key: 'ds-check', role: 'status' }, view.dsCheck);
 
@@ -466,27 +457,38 @@ function checkReport() {
   );
 }
 
+/** Disables DNSSEC. The setting keeps its options, for the case that the user returns. @param {Signing} z */
+function disableDNSSEC({ zone, policy }) {
+  const words = { title: t.unsignTitle(displayName(zone)), text: t.unsignText, button: t.unsign, danger: true };
+  const options = policy.split(',').filter((option) => option !== 'on' && !option.startsWith(signerOption));
+  setDNSSEC(['off', ...options].join(','), policy, words);
+}
+
+/** Enables DNSSEC again while it is being disabled. @param {Signing} z */
+function keepDNSSEC({ zone, policy }) {
+  const words = { title: t.keepSigningTitle(displayName(zone)), text: t.keepSigningText, button: t.keepSigning };
+  setDNSSEC(policy.replace(/^off(,force)?/, 'on'), policy, words);
+}
+
+/** The buttons that change the signing of a zone. @param {Signing} z */
+function changeButtons(z) {
+  const props = { type: 'button', disabled: !canCommit() };
+  if (['leaving', 'ending'].includes(z.state)) return [h('button', { ...props, key: 'keep', onclick: () => keepDNSSEC(z) }, t.keepSigning)];
+
+  return [
+    z.state === 'signed' && h('button', { ...props, key: 'roll', onclick: rollKeys }, t.roll),
+    h('button', { key: 'options', type: 'button', onclick: openOptions }, t.signingHow),
+    h('button.danger', { ...props, key: 'disable', onclick: () => disableDNSSEC(z) }, t.unsign),
+  ];
+}
+
 /** @param {Signing} z */
 const signingActions = (z) =>
   h(
     'div.acts',
     { key: 'acts' },
     h('button', { type: 'button', onclick: check, disabled: view.checking }, t.checkSignatures),
-    canChange() && z.state === 'signed' && h('button', { type: 'button', disabled: !canCommit(), onclick: rollKeys }, t.roll),
-    canChange() && z.state !== 'leaving' && z.state !== 'ending' && h('button', { type: 'button', onclick: openOptions }, t.signingHow),
-    canChange() &&
-      z.state !== 'leaving' &&
-      z.state !== 'ending' &&
-      h(
-        'button.danger',
-        {
-          type: 'button',
-          disabled: !canCommit(),
-          onclick: () =>
-            setDNSSEC('off', z.policy, { title: t.unsignTitle(displayName(z.zone)), text: t.unsignText, button: t.unsign, danger: true }),
-        },
-        t.unsign,
-      ),
+    canChange() && changeButtons(z),
   );
 
 export function signingPage() {
@@ -510,12 +512,11 @@ export function signingPage() {
     );
   }
 
-  const [kindOf, title, more] = signingSummary(z);
   return h(
     'div.signing',
     { key: `signing ${view.zone}` },
     error,
-    notice(kindOf, title, more, z.parent_checked && ` ${t.verifiedAt(formatTime(z.parent_checked))}`, !hasLocalParent(z) && checkButton()),
+    verdictNotice(z, !hasLocalParent(z) && checkButton()),
     dsCheckResult(),
     steps(z),
     dsSection(z),

@@ -15,8 +15,9 @@ import { formatRecord, rrsetOf, typeName } from '../../shared/view_records.js';
 import { zone } from '../../shared/zone.js';
 import { disableRecord } from './disabled_records.js';
 import * as fields from './fields.js';
+import { carriedBy, commentsOf, commentsWithout, hasRecords } from './moved_comments.js';
 import { recordHint } from './record_hint.js';
-import { rowID } from './record_rows.js';
+import { isInPlace, rowID } from './record_rows.js';
 
 /** @typedef {import('./record_rows.js').Row} Row @typedef {import('../../shared/typed.js').Parsed} Parsed */
 
@@ -133,16 +134,22 @@ export const targetOf = (one) => ({
 /** The RRset that stores the record. @param {Editing} one */
 export const targetRRset = (one) => rrsetOf(targetOf(one).name, one.type, targetOf(one).view);
 
-/** The TTL in the form: that of the edited record, or of the siblings of a new one. @param {Editing} one */
-export const shownTTL = (one) => one.ttl ?? shortTTL(one.row?.ttl ?? usualTTL(targetOf(one)));
+/** The TTL in the form. A record keeps its own, unless it joins others. @param {Editing} one */
+export function shownTTL(one) {
+  const target = targetOf(one);
+  const keepsOwn = one.row && (isInPlace(one.row, target) || !siblingRecords(target).length);
+  return one.ttl ?? shortTTL(one.row && keepsOwn ? one.row.ttl : usualTTL(target));
+}
 
 /** The comments in the form, one per line. A record takes its comments along to another name or type. @param {Editing} one */
 export function shownComments(one) {
-  const commentsOf = (/** @type {{name: string, type: string}} */ set) =>
-    staged.entryOf(zone.apex, set)?.comments ?? staged.commentTexts(currentRRset(set));
-  const existing = commentsOf(targetRRset(one));
-  const moved = one.row ? commentsOf(one.row.set).filter((text) => !existing.includes(text)) : [];
-  return one.comments ?? [...existing, ...moved].join('\n');
+  const { row, comments } = one;
+  const set = targetRRset(one);
+  if (comments !== null) return comments;
+  if (!row || rowID(row.set, '') === rowID(set, '')) return commentsOf(set).join('\n');
+
+  const existing = hasRecords(set) ? commentsOf(set) : [];
+  return [...new Set([...existing, ...carriedBy(row)])].join('\n');
 }
 
 /** @param {string} text one comment per line */
@@ -287,7 +294,7 @@ async function stageInput(mine) {
   }
 
   const inSameRRset = row !== null && rowID(row.set, '') === rowID(set, '');
-  const replaces = inSameRRset && row.view === one.view && row.type === one.type;
+  const replaces = row !== null && isInPlace(row, one);
   const isDuplicate = siblingRecords(one).some((other) => other.data === one.data) && !(replaces && row.now === one.data);
   if (isDuplicate) return showError(dataField(), t.recordExists);
 
@@ -295,8 +302,13 @@ async function stageInput(mine) {
   const ttl = one.ttl ?? (replaces || siblingRecords(one).length ? undefined : row?.ttl);
   const comments = row && !inSameRRset ? shownComments(mine) : mine.comments;
 
-  const predecessor = row ? staged.predecessorOf(zone.apex, row.set, row.key) : undefined;
+  let predecessor = row ? staged.predecessorOf(zone.apex, row.set, row.key) : undefined;
+  if (row && !inSameRRset) {
+    predecessor &&= { ...predecessor, comments: carriedBy(row) };
+    staged.stageComments(zone.apex, row.set, row.set, commentsWithout(row.set, [row]));
+  }
   if (row && !replaces) stageRemoval(row);
+
   const key = stageParsed({ ...one, ttl }, had, replaces ? row.key : null, { expires: mine.expires.trim(), predecessor });
   if (comments !== null) staged.stageComments(zone.apex, set, had, splitComments(comments));
 

@@ -1,12 +1,12 @@
 // The hint below the record form: an error, a warning, or the resulting data. Warnings about other
 // records of the zone are only a forecast: the review has those of the server.
-import { isInZone } from '../../shared/dns.js';
+import { isInZone, shortTTL } from '../../shared/dns.js';
 import { ownershipHint } from '../../shared/owners.js';
 import { currentRRset, siblingRecords } from '../../shared/staged_records.js';
 import { sentence, t } from '../../shared/text.js';
 import { recordKey } from '../../shared/view_records.js';
 import { zone } from '../../shared/zone.js';
-import { rowID } from './record_rows.js';
+import { isInPlace, rowID } from './record_rows.js';
 
 /** @typedef {import('./editor.js').Editing} Editing @typedef {{name: string, type: string, view: string}} Target */
 
@@ -25,8 +25,16 @@ function hostWarning({ type, view, target: name }) {
 /** The kind of a mail policy, of which a name can have one. @param {string} data canonical */
 const policyOf = (data) => /^"v=(spf|dmarc)1[ ;"]/i.exec(data)?.[1].toUpperCase();
 
+/** The warning for a renamed record that gets the TTL of its new RRset. @param {Editing} one @param {Target} target */
+function joinedTTLWarning({ row, ttl }, target) {
+  const [sibling] = siblingRecords(target);
+  if (!row || !sibling || ttl?.trim() || isInPlace(row, target)) return '';
+  return sibling.ttl === row.ttl ? '' : t.joinsTTL(shortTTL(row.ttl), shortTTL(sibling.ttl));
+}
+
 /** @param {Editing} one @param {Target} target */
-function warningOf({ row, parsed }, target) {
+function warningOf(one, target) {
+  const { row, parsed } = one;
   const isGone = row && row.was !== null && !currentRRset(row.set)?.records.some((r) => rowID(row.set, recordKey(row.set, r)) === row.id);
   if (isGone) return t.recordIsGone;
   if (parsed?.warnings.length) return parsed.warnings.map(sentence).join('\n');
@@ -35,7 +43,7 @@ function warningOf({ row, parsed }, target) {
   if (!parsed || parsed.error) return '';
   const policy = policyOf(parsed.data);
   const isSecond = policy && siblingRecords(target).some(({ data }) => data !== row?.now && policyOf(data) === policy);
-  return isSecond ? t.secondPolicy(policy) : hostWarning(parsed);
+  return isSecond ? t.secondPolicy(policy) : [hostWarning(parsed), joinedTTLWarning(one, target)].filter(Boolean).join('\n');
 }
 
 /**
@@ -52,7 +60,7 @@ export function recordHint(one, target) {
   const warning = warningOf(one, target);
   if (warning) return { severity: 'warning', text: warning };
   const siblings = siblingRecords(target);
-  const all = siblings.length + (row ? 0 : 1);
+  const all = siblings.length + (row && isInPlace(row, target) ? 0 : 1);
   const changesTTL = all > 1 && parsed?.ttl !== undefined && parsed.ttl !== siblings[0].ttl;
   const data = parsed?.type === one.type && parsed.readable_data;
   const becomes = data && data !== (parts?.join(' ') ?? one.data).trim() && parsed.data !== row?.now && t.becomes(data);

@@ -50,6 +50,10 @@ const cache = new WeakMap();
 /** An SOA record stays the same row when its serial changes. @param {{name: string, type: string}} set @param {string} record its key */
 export const rowID = (set, record) => `${set.name.toLowerCase()} ${set.type} ${set.type === 'SOA' ? withoutSerial(record) : record}`;
 
+/** Whether a row keeps its name, type and view. @param {Row} row @param {{name: string, type: string, view: string}} target */
+export const isInPlace = (row, { name, type, view }) =>
+  row.set.name.toLowerCase() === name.toLowerCase() && row.type === type && row.view === view;
+
 /** @param {RRset} set */
 function cachedRows(set) {
   let m = cache.get(set);

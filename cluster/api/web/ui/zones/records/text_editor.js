@@ -11,6 +11,7 @@ import { editableData, editableName, parseText } from '../../shared/typed.js';
 import { formatRecord, haveSameTTL, joinOwner, recordKey, rrsetOf } from '../../shared/view_records.js';
 import { zone } from '../../shared/zone.js';
 import { pairLines } from './edited_lines.js';
+import { carriedBy, commentsWithout } from './moved_comments.js';
 
 /**
  * @typedef {import('../../shared/state.js').RRset} RRset
@@ -80,17 +81,60 @@ function termsOf(row) {
   return JSON.stringify([ownership?.owned_by, ownership?.expires, staged.leaseOf(zone.apex, row.set, row.key)]);
 }
 
-/** The note of each line. An edited line keeps the owner and the lease of its record. @param {Parsed[]} lines */
-function notesOf(lines) {
+/** @param {Parsed} line */
+const setOf = (line) => rrsetOf(line.name, line.type, line.view);
+
+/** Whether a line is in another RRset than its row. @param {Parsed} line @param {Row} row */
+const isMoved = (line, row) => staged.keyOf('', setOf(line)) !== staged.keyOf('', row.set);
+
+/** The note of a line. An edited line keeps the owner and the lease of its record. @param {Parsed} line @param {Row} [row] */
+function noteOf(line, row) {
+  if (!row) return { expires: '', warnings: line.warnings };
+
+  let predecessor = staged.predecessorOf(zone.apex, row.set, row.key);
+  if (predecessor && isMoved(line, row)) predecessor = { ...predecessor, comments: carriedBy(row) };
+  return { expires: staged.leaseOf(zone.apex, row.set, row.key), warnings: line.warnings, predecessor };
+}
+
+/**
+ * The comments of the RRsets that records leave or join. It must be called before the text is staged.
+ * @param {Map<Parsed, Row>} rowOf
+ * @param {Map<string, Parsed[]>} linesOf by RRset
+ */
+function commentsAfterMoves(rowOf, linesOf) {
+  const moves = [...rowOf].filter(([line, row]) => isMoved(line, row));
+  const leaving = Map.groupBy(moves, ([, row]) => staged.keyOf('', row.set));
+  const arriving = Map.groupBy(moves, ([line]) => staged.keyOf('', setOf(line)));
+  const shown = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
+  const sets = new Map(moves.flatMap(([line, row]) => [setOf(line), row.set]).map((set) => [staged.keyOf('', set), set]));
+
+  return [...sets].map(([key, set]) => {
+    const [stored, entry] = [currentRRset(set, editor.seen), staged.entryOf(zone.apex, set)];
+    const served = entry ? staged.remainingRecords(entry) : (stored?.records ?? []);
+    const hidden = served.length + (stored?.disabled?.length ?? 0) - (shown.get(key)?.length ?? 0);
+    const arrivals = arriving.get(key) ?? [];
+    const hasOwnRecords = hidden > 0 || (linesOf.get(key)?.length ?? 0) > arrivals.length;
+
+    const leavingRows = (leaving.get(key) ?? []).map(([, row]) => row);
+    const own = hasOwnRecords ? commentsWithout(set, leavingRows) : [];
+    return { set, stored, comments: [...new Set([...own, ...arrivals.flatMap(([, row]) => carriedBy(row))])] };
+  });
+}
+
+/** Stages the differences between the rows and the lines of the text. @param {Parsed[]} lines */
+function stageLines(lines) {
   const rowOf = pairLines(editor.rows, lines, termsOf);
-  return new Map(
-    lines.map((line) => {
-      const row = rowOf.get(line);
-      const predecessor = row && staged.predecessorOf(zone.apex, row.set, row.key);
-      const expires = row ? staged.leaseOf(zone.apex, row.set, row.key) : '';
-      return [line, { expires, warnings: line.warnings, predecessor }];
-    }),
-  );
+  const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
+  const after = Map.groupBy(lines, (line) => staged.keyOf('', setOf(line)));
+
+  const notes = new Map(lines.map((line) => [line, noteOf(line, rowOf.get(line))]));
+  const commented = commentsAfterMoves(rowOf, after);
+
+  for (const key of new Set([...before.keys(), ...after.keys()])) {
+    const [rows, typed] = [before.get(key) ?? [], after.get(key) ?? []];
+    stageRRset(rows[0]?.set ?? setOf(typed[0]), rows, typed, notes);
+  }
+  for (const { set, stored, comments } of commented) staged.stageComments(zone.apex, set, stored, comments);
 }
 
 /** The warnings about edited lines that stage nothing, so that no review can show them. @param {Parsed[]} records */
@@ -113,14 +157,7 @@ async function stageText() {
     const warnings = unstagedWarnings(records).slice(0, 3);
     const error = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
     if (error && error !== editor.error) return void (editor.error = error);
-    const notes = notesOf(records);
-    const setOf = (/** @type {Parsed} */ one) => rrsetOf(one.name, one.type, one.view);
-    const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
-    const after = Map.groupBy(records, (one) => staged.keyOf('', setOf(one)));
-    for (const key of new Set([...before.keys(), ...after.keys()])) {
-      const [rows, lines] = [before.get(key) ?? [], after.get(key) ?? []];
-      stageRRset(rows[0]?.set ?? setOf(lines[0]), rows, lines, notes);
-    }
+    stageLines(records);
     showDialog(null);
   } catch (e) {
     editor.error = /** @type {Error} */ (e).message;

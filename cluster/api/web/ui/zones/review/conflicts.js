@@ -73,6 +73,7 @@ export function conflictSection(c, choose) {
       v.records.length > 0 && v.comments.map((text) => h('p.annotation', null, text)),
     );
 
+  const linked = staged.linkedEntries(entry).filter((other) => other !== entry);
   const canKeepBoth = canCoexist(entry, both) && ![theirs, mine].map(recordsOf).includes(recordsOf(both));
   return h(
     'section.conflict',
@@ -84,6 +85,7 @@ export function conflictSection(c, choose) {
       current.by && current.time && `, ${t.changedBy(userName(current.by), relativeTime(current.time))}`,
     ),
     h('div.versions', null, column(t.theirs, theirs), column(t.mine, mine)),
+    linked.length > 0 && h('p.muted', null, t.partOfRename(linked.map((other) => `${displayName(other.name)} ${typeName(other.type)}`))),
     h(
       'div.acts',
       null,

@@ -165,9 +165,9 @@ export function confirmDiscard(then) {
   );
 }
 
-/** Removes an RRset from the staged changes. @param {Entry} e */
+/** Removes an RRset from the staged changes, with the other RRsets of its renames. @param {Entry} e */
 async function dropEntry(e) {
-  staged.discard([e]);
+  staged.discard(staged.linkedEntries(e));
   if (staged.total()) await checkChange();
   else showDialog(null);
 }
@@ -274,6 +274,7 @@ async function checkChange() {
     isRefused ||= got instanceof Failure;
 
     addToPreview(preview, result);
+    if (result.conflict) commit.error ||= skippedRenameError(parts[i], preview);
     reviewed.set(parts[i], summarize(result));
 
     checked += parts[i++].length;
@@ -281,8 +282,20 @@ async function checkChange() {
     redraw();
   }
 
-  Object.assign(commit, { ok: !isRefused, step: '', preview, overrides: preview.overrides, parts, progress: '' });
+  Object.assign(commit, { ok: !isRefused && !commit.error, step: '', preview, overrides: preview.overrides, parts, progress: '' });
   redraw();
+}
+
+/**
+ * The server skips the names that a user with only own records cannot use. If that is the new name of a record,
+ * the commit would only remove the record.
+ * @param {Entry[]} part
+ * @param {Preview} preview
+ * @returns {string} empty if no rename is affected
+ */
+function skippedRenameError(part, preview) {
+  const skipped = part.find((e) => staged.arrivals(e).length > 0 && !preview.rrsets.has(staged.keyOf(e.zone, e)));
+  return skipped ? t.renameSkipped(displayName(skipped.name)) : '';
 }
 
 /** Repeats the dry run of the open review after a temporary failure. */
@@ -480,10 +493,12 @@ function showFailure(e, part) {
 
 /** @param {Conflict} c @param {import('./conflicts.js').Version | null} chosen null keeps the current RRset */
 async function resolveConflict(c, chosen) {
+  const resolved = chosen ? [c.entry] : staged.linkedEntries(c.entry);
   if (chosen) staged.rebase(c.entry, c.current, chosen);
-  else staged.discard([c.entry]);
-  commit.conflicts = commit.conflicts.filter((other) => other !== c);
-  reloadRRsets(c.entry.zone, [c.entry]).catch(() => undefined);
+  else staged.discard(resolved);
+  commit.conflicts = commit.conflicts.filter((other) => !resolved.includes(other.entry));
+  reloadRRsets(c.entry.zone, resolved).catch(() => undefined);
+
   if (commit.conflicts.length) return redraw();
   if (!staged.total()) return showDialog(null);
   const { version } = staged;

@@ -24,8 +24,13 @@ const maxUnchanged = 4; // records of an RRset
 /** @param {'' | '+' | '\u2212'} sign @param {...import('../../shared/dom.js').Kid} kids */
 const line = (sign, ...kids) => h('p.mono', { class: { '': 'same', '+': 'plus', '\u2212': 'minus' }[sign] }, h('b', null, sign), ...kids);
 
-/** The removed records of an RRset, and then its resulting records. @param {staged.Entry} e @param {RRset} after */
-function recordLines(e, after) {
+/**
+ * The removed records of an RRset, and then its resulting records.
+ * @param {staged.Entry} e
+ * @param {RRset} after
+ * @param {boolean} isChecked it is the result of the dry run; otherwise it has the staged records, without owners and leases
+ */
+function recordLines(e, after, isChecked) {
   const before = { type: e.type, ttl: e.had?.ttl ?? 0 };
   const old = new Map(e.had?.records.map((record) => [recordKey(e, record), parseRecord(before, record)]));
   const describe = (/** @type {import('../../shared/view_records.js').DisplayRecord} */ one) => [
@@ -37,14 +42,14 @@ function recordLines(e, after) {
   const resulting = after.records.map((record) => {
     const key = recordKey(e, record);
     const [was, one] = [old.get(key), parseRecord(after, record)];
-    const ownership = ownershipOf(after, record) ?? (was || one.view ? undefined : e.notes?.[key]?.predecessor?.ownership);
+    const ownership = ownershipOf(after, record);
     old.delete(key);
 
     const lease = e.notes?.[key]?.expires;
     const isChanged = was?.ttl !== one.ttl || Boolean(lease);
     if (!isChanged && ++unchanged > maxUnchanged) return null;
 
-    const expiry = ownership?.expires ? t.leaseEnds(formatTime(ownership.expires)) : lease && t.stagedLease(lease);
+    const expiry = ownership?.expires ? t.leaseEnds(formatTime(ownership.expires)) : lease && t.stagedLease(isChecked ? 'never' : lease);
     const marks = [ownership?.owned_by && t.ownerMark(ownerName(ownership)), expiry].filter(Boolean).join(', ');
     const oldTTL = was && was.ttl !== one.ttl ? [h('del', null, shortTTL(was.ttl)), ' '] : [];
     return line(isChanged ? '+' : '', ...oldTTL, ...describe(one), marks && h('small', null, ` (${marks})`));
@@ -57,14 +62,26 @@ function recordLines(e, after) {
   ];
 }
 
-/** @param {staged.Entry} e */
-function commentLines({ oldComments = [], comments }) {
-  const missing = (/** @type {string[]} */ from, /** @type {string[]} */ list) => list.filter((text) => !from.includes(text));
-  if (!comments) return [];
-  return [
-    ...missing(comments, oldComments).map((text) => line('\u2212', `; ${text}`)),
-    ...missing(oldComments, comments).map((text) => line('+', `; ${text}`)),
-  ];
+/** The removed comments of an RRset, and then its resulting ones. @param {string[]} before @param {string[]} after */
+const commentLines = (before, after) => [
+  ...before.filter((text) => !after.includes(text)).map((text) => line('\u2212', `; ${text}`)),
+  ...after.map((text) => line(before.includes(text) ? '' : '+', `; ${text}`)),
+];
+
+/**
+ * The lines of a staged RRset. Owners and leases are only those that the dry run has reported.
+ * @param {staged.Entry} e
+ * @param {Preview | null} preview
+ */
+function rrsetLines(e, preview) {
+  const { name, type, oldComments = [] } = e;
+  const reported = preview?.rrsets.get(staged.keyOf(e.zone, e));
+  if (reported) return [...recordLines(e, reported, true), ...commentLines(oldComments, staged.commentTexts(reported))];
+  if (preview && preview.rrsets.size < maxReported) return [line('', t.staysUnchanged)];
+
+  const records = staged.remainingRecords(e);
+  const comments = records.length ? (e.comments ?? oldComments) : [];
+  return [...recordLines(e, { name, type, ttl: e.ttl, records }, false), ...commentLines(oldComments, comments)];
 }
 
 /** @param {Remark} effect */
@@ -85,15 +102,12 @@ export function changeList(preview, isChecking, drop) {
     const name = toUnicode(relativeName(e.name, e.zone));
     const own = effects.get(nameOf(e)) ?? [];
     effects.delete(nameOf(e));
-    const stored = { ttl: e.had?.ttl ?? 0, records: e.had?.records ?? [] };
-    const omitted = preview && preview.rrsets.size < maxReported ? stored : { ttl: e.ttl, records: staged.remainingRecords(e) };
-    const after = preview?.rrsets.get(staged.keyOf(e.zone, e)) ?? { name: e.name, type: e.type, ...omitted };
 
     return h(
       'div.rrset',
       { key: staged.keyOf(e.zone, e) },
       h('h4.mono', null, h('b', null, wrapName(name)), ` ${typeName(e.type)}`),
-      h('div', null, recordLines(e, after), commentLines(e), own.map(effectLine)),
+      h('div', null, rrsetLines(e, preview), own.map(effectLine)),
       iconButton('undo', t.discardChange(`${name} ${typeName(e.type)}`), () => drop?.(e), { disabled: !drop }),
     );
   };

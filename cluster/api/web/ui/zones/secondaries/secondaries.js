@@ -1,5 +1,5 @@
 // The Secondaries tab of a zone: the serial that each secondary serves.
-import { openConnect } from '../../access/connect.js';
+import { confirmDisconnect, openConnect } from '../../access/connect.js';
 import { parseServer } from '../settings/setting_forms.js';
 import { get, zonePath } from '../../shared/api.js';
 import { emptyState, loadError, row, table, timeAgo, withCode } from '../../shared/components.js';
@@ -58,7 +58,14 @@ function unprovenRow(s) {
     serialCell(s.serial),
     [h('span.state', null, t.notCounted), h('small', null, withCode(sentence(s.why)))],
     '',
+    ...(isAdmin() ? [''] : []),
   );
+}
+
+/** Removes the key of a secondary, without which it cannot transfer. @param {string} key */
+function disconnectButton(key) {
+  const onclick = () => confirmDisconnect('keys', key, () => load(view.zone), t.disconnectSecondaryHow(key));
+  return h('button', { type: 'button', 'aria-label': t.disconnectOne(key), onclick }, t.disconnect);
 }
 
 /** @param {Secondary} s */
@@ -71,6 +78,7 @@ function secondaryRow(s) {
     serialCell(s.serial),
     [h('span.state', { class: s.has ? 'good' : 'warm' }, status), s.why && h('small', null, withCode(sentence(s.why)))],
     s.since && timeAgo(s.since),
+    ...(isAdmin() ? [key && disconnectButton(withoutDot(key))] : []),
   );
 }
 
@@ -97,7 +105,8 @@ export function secondariesPage() {
               isAdmin() && h('a.button', { href: `${zoneLink(zone)}/settings` }, t.edit('')),
               add,
             ),
-            table('', t.secondaries, [capitalize(t.server), t.serial, t.status, t.since], rows),
+            table('', t.secondaries, [capitalize(t.server), t.serial, t.status, t.since, ...(isAdmin() ? [t.colActions] : [])], rows),
+            isAdmin() && h('p.muted', { key: 'removal' }, t.removeSecondaryHow),
           ]
         : emptyState(t.noSecondaries, t.noSecondariesHow, add)),
   );
