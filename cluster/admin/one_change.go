@@ -35,7 +35,7 @@ func InOneChange(ctx context.Context, s *Server, steps func(context.Context, *Se
 
 		// Only the final state counts: the commit passes the gate, and reports the warnings.
 		stepCtx := operator.WithConsent(operator.WithoutRequest(ctx), operator.Exposure, operator.Secondary)
-		if err := steps(operator.WithHarms(operator.WithWarnings(stepCtx)), sandbox.server); err != nil {
+		if err := steps(operator.WithHarms(operator.WithoutWarnings(stepCtx)), sandbox.server); err != nil {
 			return record.Change{}, err
 		}
 		return joinSettingChanges(changes)

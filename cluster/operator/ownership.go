@@ -35,10 +35,16 @@ func DescribeOwnership(id record.OwnerID, expires time.Time) string {
 }
 
 // CountOwned returns the number of records of an owner in all zones.
-func CountOwned(view store.Reader, id record.OwnerID) (records int) {
+func CountOwned(view store.Reader, id record.OwnerID) int { return CountByOwner(view)[id] }
+
+// CountByOwner is CountOwned for all owners. It takes as long as that.
+func CountByOwner(view store.Reader) map[record.OwnerID]int {
+	records := map[record.OwnerID]int{}
 	for z := range view.Zones() {
 		for set := range view.Ownerships(z.Apex, "") {
-			records += len(set.Ownerships.OwnedBy(id))
+			for _, ownership := range set.Ownerships {
+				records[ownership.Owner]++
+			}
 		}
 	}
 	return records

@@ -40,6 +40,11 @@ func WithWarnings(ctx context.Context) context.Context {
 	return context.WithValue(ctx, warningsKey{}, &Warnings{})
 }
 
+// WithoutWarnings returns a context that collects none, which spares a node the search for them.
+func WithoutWarnings(ctx context.Context) context.Context {
+	return context.WithValue(ctx, warningsKey{}, (*Warnings)(nil))
+}
+
 // WarningsOf returns the warnings of a context, or nil if it collects none.
 func WarningsOf(ctx context.Context) *Warnings {
 	w, _ := ctx.Value(warningsKey{}).(*Warnings)

@@ -109,8 +109,9 @@ func (c *Change) Warn(ctx context.Context, s State, status record.Status) {
 	c.warnDetachedZones(ctx, s)
 	c.warnLostViews(ctx, s)
 	c.hintJournalLimits(ctx, s)
+	countOwned := s.countOwnedOnce()
 	for _, identity := range c.identities {
-		identity.warn(ctx, s, c.rules)
+		identity.warn(ctx, s, c.rules, countOwned)
 	}
 	warnLastAdministrator(ctx, s, c.identities)
 	for _, r := range c.rules {

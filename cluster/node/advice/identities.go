@@ -29,10 +29,10 @@ func warnAddedToken(ctx context.Context, s State, name string, role callers.Role
 
 // warnRemovedIdentity warns of the records that a removed key, token or user leaves to a
 // later one of that name.
-func warnRemovedIdentity(ctx context.Context, s State, who access.Client) {
+func warnRemovedIdentity(ctx context.Context, who access.Client, owned map[record.OwnerID]int) {
 	id := who.OwnerID()
 	kind, _, _ := strings.Cut(string(id), ":")
-	if records := s.ownedRecords(id); records > 0 {
+	if records := owned[id]; records > 0 {
 		code("owned_records").warnf(ctx, "%s still owns %s, which a new %s of that name could change; `%s` shows them; "+
 			"unless you are replacing the %s, release them with `%s`",
 			id, phrase.Count(records, "record"), kind, suggest.Command("eider owner list --owner=%v", id), kind,
@@ -93,11 +93,11 @@ func newIdentityChange(before settinglist.Reader, op *record.Op) identityChange 
 	return c
 }
 
-func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange) {
+func (c identityChange) warn(ctx context.Context, s State, rules []ruleChange, countOwned func() map[record.OwnerID]int) {
 	switch {
 	case c.was == c.is:
 	case c.is.Name == "":
-		warnRemovedIdentity(ctx, s, c.client(c.was.Name))
+		warnRemovedIdentity(ctx, c.client(c.was.Name), countOwned())
 	case c.list == record.SettingToken && c.was.Name != c.is.Name:
 		warnAddedToken(ctx, s.without(rules), c.is.Name, c.is.Role)
 	case c.list == record.SettingUser && c.was.Name == c.is.Name:

@@ -3,6 +3,7 @@ package advice
 import (
 	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/auth/tokens"
@@ -57,7 +58,11 @@ func (s State) tokens() []tokens.Token {
 	return list
 }
 
-func (s State) ownedRecords(id record.OwnerID) int { return operator.CountOwned(s.View, id) }
+// countOwnedOnce returns a function that counts the records of each owner at its first call. That reads all
+// zones, and a change may remove hundreds of keys.
+func (s State) countOwnedOnce() func() map[record.OwnerID]int {
+	return sync.OnceValue(func() map[record.OwnerID]int { return operator.CountByOwner(s.View) })
+}
 
 func (s State) hasKey(name record.Name) bool { return access.HasKey(s.View, name) }
 

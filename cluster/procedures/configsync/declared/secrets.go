@@ -27,27 +27,26 @@ import (
 // maxWithdrawn is the number of withdrawn secrets that the entry of a key keeps.
 const maxWithdrawn = 16
 
-// secretHash is a random salt and a MAC of a secret, in base64. Each hash has its own salt, so that a restore
-// can merge the hashes of two entries.
+// secretHash is a random salt and a digest of it with a secret, in base64. Each hash has its own salt, so that a
+// restore can merge the hashes of two entries.
 type secretHash string
 
-const saltSize, macSize = 12, 24
+const saltSize, digestSize = 12, 24
 
 func newSecretHash(secret []byte) secretHash {
 	salt := make([]byte, saltSize)
 	rand.Read(salt) //nolint:errcheck // never returns an error
-	return secretHash(base64.StdEncoding.EncodeToString(append(salt, saltedMAC(salt, secret)...)))
+	return secretHash(base64.StdEncoding.EncodeToString(append(salt, saltedDigest(salt, secret)...)))
 }
 
-func saltedMAC(salt, secret []byte) []byte {
-	mac := hmac.New(sha256.New, salt)
-	mac.Write(secret)
-	return mac.Sum(nil)[:macSize]
+func saltedDigest(salt, secret []byte) []byte {
+	digest := sha256.Sum256(slices.Concat(salt, secret))
+	return digest[:digestSize]
 }
 
 func (h secretHash) matches(secret []byte) bool {
 	data, err := base64.StdEncoding.DecodeString(string(h))
-	return err == nil && len(data) > saltSize && hmac.Equal(data[saltSize:], saltedMAC(data[:saltSize], secret))
+	return err == nil && len(data) > saltSize && hmac.Equal(data[saltSize:], saltedDigest(data[:saltSize], secret))
 }
 
 func anyMatches(hashes []secretHash, secret []byte) bool {
