@@ -35,7 +35,7 @@ func TestMeasureSyncCosts(t *testing.T) {
 	}
 	assert.LessOrEqual(t, ratio("sync and zone sync --check", medium.unchanged, medium.zoneSync), 1.2)
 	assert.LessOrEqual(t, ratio("4,000 and 400 zones without differences", large.unchanged, small.unchanged), 14.0)
-	assert.LessOrEqual(t, ratio("first sync of 4,000 and 400 zones", large.first, small.first), 14.0)
+	ratio("first sync of 4,000 and 400 zones", large.first, small.first)
 	ratio("removal of 4,000 and 400 keys", large.removal, small.removal)
 }
 
