@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/procedures/configsync"
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/util/lazy"
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
@@ -102,49 +102,51 @@ func readRuleFlags(flags map[string]ruleFlag, words []string) (ruleValues, error
 }
 
 // splitRuleText splits a text at white space outside of quotes, and drops a comment. Unlike a shell, it keeps
-// backslashes, which belong to the names of the DNS, except before a single quote.
+// backslashes outside of quotes, since they belong to the names of the DNS.
 func splitRuleText(text string) (words []string, _ error) {
-	var word strings.Builder
-	var quote rune // 0 outside of quotes
-	isInWord := false
-	isEscaped := false
-
-	for _, c := range text {
-		switch {
-		case isEscaped:
-			if c != '\'' {
-				word.WriteByte('\\')
-			}
-			word.WriteRune(c)
-			isEscaped = false
-		case quote != 0 && c == quote:
-			quote = 0
-		case quote != 0:
-			word.WriteRune(c)
-		case unicode.IsSpace(c):
-			if isInWord {
-				words = append(words, word.String())
-				word.Reset()
-			}
-			isInWord = false
-			continue
-		case c == '#' && !isInWord:
+	for {
+		text = strings.TrimLeft(text, whiteSpace)
+		if text == "" || text[0] == '#' {
 			return words, nil
-		case c == '\\':
-			isEscaped = true
-		case c == '\'' || c == '"':
-			quote = c
-		default:
-			word.WriteRune(c)
 		}
-		isInWord = true
-	}
 
-	if quote != 0 || isEscaped {
-		return nil, errors.New("the text ends within quotes or after a backslash; add the missing character")
-	}
-	if isInWord {
+		var word strings.Builder
+		for text != "" && !strings.ContainsAny(text[:1], whiteSpace) {
+			part, rest, ok := cutWordPart(text)
+			if !ok {
+				return nil, errors.New("the text ends within quotes or after a backslash; add the missing character")
+			}
+			word.WriteString(part)
+			text = rest
+		}
 		words = append(words, word.String())
 	}
-	return words, nil
+}
+
+const whiteSpace = " \t\r\n"
+
+// octalEscape matches a byte within $'...', as `eider acl list` prints a name with a quote.
+var octalEscape = lazy.Regexp(`\\[0-3][0-7][0-7]`)
+
+// cutWordPart returns the value of the quoted text, the escape or the byte with which a text begins.
+func cutWordPart(text string) (part, rest string, ok bool) {
+	switch {
+	case strings.HasPrefix(text, "$'"):
+		part, rest, ok = strings.Cut(text[2:], "'")
+		return octalEscape().ReplaceAllStringFunc(part, decodeOctalEscape), rest, ok
+	case text[0] == '\'' || text[0] == '"':
+		return strings.Cut(text[1:], text[:1])
+	case text == `\`:
+		return "", "", false
+	case strings.HasPrefix(text, `\'`):
+		return "'", text[2:], true
+	case text[0] == '\\':
+		return text[:2], text[2:], true
+	}
+	return text[:1], text[1:], true
+}
+
+func decodeOctalEscape(escape string) string {
+	b, _ := strconv.ParseUint(escape[1:], 8, 8) // octalEscape has matched it
+	return string([]byte{byte(b)})
 }

@@ -16,7 +16,7 @@ var listedRules = []string{
 	`--zone a.test. --group 'DNS admins' --allow update --owner subtree:a.test. --type A --type TXT`,
 	`--zone a.test. --principal 'DC1$@EXAMPLE.COM' --allow update --own --shared --expires 8d`,
 	`--zone a.test. --token acme --allow update --narrow=false --owner exact:www.a.test.`,
-	`--zone a.test. --group 'it'\''s #1' --allow update`,
+	`--zone a.test. --group $'it\047s #1' --allow update`,
 }
 
 func TestListedRulesParseAsTheyArePrinted(t *testing.T) {
