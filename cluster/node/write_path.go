@@ -81,8 +81,8 @@ func (w *writePath) completeAndApply(
 		return completed, nil, err
 	}
 
-	// 2. The start of leases.
-	completed, err = w.startLeases(ctx, completed)
+	// 2. The start of leases, and the serial of a zone that the cluster takes over.
+	completed, err = w.startLeases(ctx, withSerialJumps(to.view, completed))
 	if err != nil {
 		return completed, nil, err
 	}

@@ -41,6 +41,16 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	}
 	changePrimary("first")
 
+	// The serial jumps at a promotion, so the primary only meets it again if an operator sets its serial.
+	returnWithSameSerial := func(text string) {
+		t.Helper()
+		previous := ServedSerial(c.Nodes[0], "moved.test.") - 1
+		soa := fmt.Sprint("ns.example.net. h.example.net. ", previous, " 3600 900 1209600 300")
+		Run(t, primary, "record", "set", "moved.test", "SOA", soa)
+		Run(t, c, "zone", "set", "moved.test", follow)
+		changePrimary(text, "--force")
+	}
+
 	dir := t.TempDir()
 	text := Connect(t, c, "knot", "--all-zones", "--address", fmt.Sprint("127.0.0.1@", ports[0]))
 	text = strings.Replace(text, "    dnssec-signing:", fmt.Sprintf("    storage: %q\n    dnssec-signing:", dir), 1)
@@ -54,8 +64,7 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 
 	// A return to the primary, and a later serial there.
 	promote()
-	Run(t, c, "zone", "set", "moved.test", follow)
-	changePrimary("second", "--force")
+	returnWithSameSerial("second")
 	WantTexts(t, waitForSerialWarning(t, c, true), "at its primary")
 	testenv.Until(t, "the secondary does not count as current", func() bool {
 		propagation, _ := c.Run("zone", "propagation", "-c", c.Config, "moved.test")
@@ -65,18 +74,15 @@ func TestSecondaryWithOtherRecordsUnderTheSameSerialIsReported(t *testing.T) {
 	waitForMovedText(t, knot.Addr, "third")
 	waitForSerialWarning(t, c, false)
 
-	// A forced transfer, and the command for a primary zone.
+	// A forced transfer, and a promotion, whose jump leaves that serial behind.
 	promote()
-	Run(t, c, "zone", "set", "moved.test", follow)
-	changePrimary("fourth", "--force")
+	returnWithSameSerial("fourth")
 	Run(t, c, "zone", "set", "moved.test", "primaries=")
-	raiseSerialAsAdvised(t, c)
 	waitForMovedText(t, knot.Addr, "fourth")
 	waitForSerialWarning(t, c, false)
 
 	// The operator states that no secondary has the replaced version.
-	Run(t, c, "zone", "set", "moved.test", follow)
-	changePrimary("fifth", "--force")
+	returnWithSameSerial("fifth")
 	waitForSerialWarning(t, c, true)
 	Run(t, c, "zone", "set", "moved.test", "used-serial=")
 	waitForSerialWarning(t, c, false)
