@@ -24,7 +24,7 @@ import (
 
 // Level is the highest feature level of log entries that this release can apply. An entry with a
 // higher level stops this node's state machine, since skipping it would make the node diverge.
-const Level = record.Level15
+const Level = record.Level16
 
 // ErrStopped is wrapped by the results of all entries after one that the state machine cannot
 // apply. The state machine stops before that entry, and queries are answered from its last state.

@@ -98,6 +98,9 @@ type Options struct {
 	Log    *slog.Logger // nil: no logging
 	Keys   *pki.Keeper  // certificates for mutual TLS; required if the configuration has "tls"
 
+	// SecretKeys lets nodes without Keys authenticate each other. It may be nil.
+	SecretKeys SecretKeys
+
 	// Release identifies the program. Nodes are only repaired automatically while all have the same.
 	Release string
 
@@ -149,12 +152,13 @@ type Tuning struct {
 	StallAfter      time.Duration // duration of a log write after which the leader steps down
 	Gather          time.Duration // time to wait for further nodes when a majority is ready to bootstrap
 	WriteDelay      time.Duration // added to each log write, to simulate a slow disk
+	WriteError      func() error  // called before each log write, to simulate a full disk; may be nil
 }
 
 // FeatureLevel is the highest level of entries that this release proposes. An entry has the highest
 // level of its changes. A node that does not support the level of an entry stops applying instead
 // of skipping the entry.
-const FeatureLevel = record.Level15
+const FeatureLevel = record.Level16
 
 // Defaults of Tuning.
 const (

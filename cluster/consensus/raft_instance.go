@@ -354,6 +354,7 @@ func (n *Node) openLog() (*raftInstance, error) {
 		CacheBytes:  n.tuning.CacheBytes,
 		StallAfter:  n.tuning.StallAfter,
 		WriteDelay:  n.tuning.WriteDelay,
+		WriteError:  n.tuning.WriteError,
 		Log:         n.log,
 		Safe:        n.content.trimLimit,
 		Snapshot:    n.lastSnapshot,

@@ -318,6 +318,8 @@ func (b *batchState) dispatchOp(op *record.Op, scope opScope) error {
 		return b.loads.add(op)
 	case record.OpLoadSets:
 		return b.loads.addSets(op)
+	case record.OpLoadKeep:
+		return b.loads.copyGenerated(op)
 	case record.OpLoadCommit:
 		return b.loads.commit(op)
 	case record.OpLoadAbort:

@@ -78,7 +78,7 @@ func (b *batchState) connect() {
 	}
 	b.catalogs = catalogProducer{transaction: tx, ch: ch, rrsets: &b.rrsets}
 	b.delegations = delegationKeeper{transaction: tx, ch: ch, rrsets: &b.rrsets}
-	b.automatic = automaticRecords{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
+	b.automatic = automaticRecords{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets, signatures: &b.signatures}
 	b.grants = grantKeeper{transaction: tx, ch: ch}
 
 	b.preconditions = preconditionRules{transaction: tx, ch: ch, attributes: &b.attributes, rrsets: &b.rrsets}
@@ -108,7 +108,7 @@ func (b *batchState) connect() {
 	b.loads = loadOps{
 		transaction: tx, ch: ch, serials: &b.serials, retained: &b.retained, rrsets: &b.rrsets,
 		signatures: &b.signatures, generator: &b.generator, catalogs: &b.catalogs, records: &b.records,
-		diffs: &b.diffs, zones: &b.zones,
+		diffs: &b.diffs, zones: &b.zones, automatic: &b.automatic,
 	}
 
 	b.confirmations = confirmationStore{transaction: tx, ch: ch}

@@ -16,8 +16,8 @@ import (
 // level 7 on, loads keep them, and the records of users replace automatic PTR records.
 
 // The commit of a load that was signed in steps must sign the RRsets that it keeps, within the
-// limit for one entry. The leader generates further ones again. With NSEC3, each empty non-terminal
-// of a name needs signatures, too.
+// limit for one entry, unless they were signed with the load (load_copies.go). The leader generates
+// further ones again. With NSEC3, each empty non-terminal of a name needs signatures, too.
 const (
 	maxKeptWithNSEC  = 1000
 	maxKeptWithNSEC3 = 100
@@ -30,6 +30,7 @@ type automaticRecords struct {
 	ch         *changeState
 	attributes *attributeStore
 	rrsets     *rrsetStore
+	signatures *signatureStore
 }
 
 // keepGenerated copies the generated records that a load lacks from the previous content, if their
@@ -39,31 +40,25 @@ func (ar *automaticRecords) keepGenerated(z *zoneState) error {
 		return nil
 	}
 
-	k := generatedKeeper{from: ar, z: z, classifier: ar.classifier(z), room: math.MaxInt}
+	k := generatedKeeper{from: ar, z: z, previousID: z.previous.id, classifier: ar.classifier(z), room: math.MaxInt}
 	if !k.classifier.Reverse && ar.counters.Signed == 0 {
 		return nil
 	}
 
 	k.root = ar.tree.Freeze()
 	k.removals = ar.removalsIn(z)
+	k.withCopies = z.withCopies
 	switch {
 	case ar.hasExternalSignaturesOrDigest(z):
 		k.room = 0 // any further record would invalidate the zone
+		k.withCopies = nil
 	case k.classifier.Signed && scan.HasSets(k.root, keyformat.NSEC3, z.id):
 		k.room = maxKeptWithNSEC3
 	case k.classifier.Signed && scan.HasSets(k.root, keyformat.NSEC, z.id):
 		k.room = maxKeptWithNSEC
 	}
 
-	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{keyformat.Zone}, z.apexKey...)) { // the zone and those below it
-		k.keep(rrsetRef{z, bytes.Clone(key[1:]), record.TypeDS}, nil)
-	}
-
-	if !k.classifier.Reverse {
-		return nil
-	}
-	for _, ref := range ar.attributes.ownedPTRs(z, z.apexKey) {
-		ownerships := ar.attributes.readOwnership(ref)
+	for ref, ownerships := range k.candidates {
 		k.keep(ref, ownerships)
 		if err := k.takeOver(ref, ownerships); err != nil {
 			return err
@@ -111,11 +106,31 @@ func (ar *automaticRecords) hasExternalSignaturesOrDigest(z *zoneState) bool {
 type generatedKeeper struct {
 	from       *automaticRecords
 	z          *zoneState
+	previousID uint32
 	root       *btree.Node // has the previous content, and the new one as it was loaded
 	classifier record.Classifier
 	room       int // number of RRsets that may still be kept
 
-	removals map[string][]record.Op // see removalsIn
+	removals   map[string][]record.Op // see removalsIn
+	withCopies *btree.Node            // see withdrawCopies; may be nil
+}
+
+// candidates iterates over the RRsets that may have generated records, with their ownerships.
+func (k *generatedKeeper) candidates(yield func(rrsetRef, record.Ownerships) bool) {
+	for key := range (scan.Reader{Root: k.root}).Prefix(append([]byte{keyformat.Zone}, k.z.apexKey...)) { // the zone and those below it
+		if !yield(rrsetRef{k.z, bytes.Clone(key[1:]), record.TypeDS}, nil) {
+			return
+		}
+	}
+
+	if !k.classifier.Reverse {
+		return
+	}
+	for _, ref := range k.from.attributes.ownedPTRs(k.z, k.z.apexKey) {
+		if !yield(ref, k.from.attributes.readOwnership(ref)) {
+			return
+		}
+	}
 }
 
 // isRemoved reports whether an op of the change removes a record.
@@ -125,11 +140,12 @@ func (k *generatedKeeper) isRemoved(ref rrsetRef, rdata []byte) bool {
 	})
 }
 
-// keep copies the generated records of an RRset if they survive the load.
-func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Ownerships) {
-	previous := nameindex.SetIn(k.root, k.z.previous.id, ref.name, ref.t)
-	if previous == nil || k.room == 0 {
-		return
+// keep copies the generated records of an RRset if they survive the load, and returns them.
+func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Ownerships) (kept [][]byte) {
+	previous := nameindex.SetIn(k.root, k.previousID, ref.name, ref.t)
+	signed := k.signedCopy(ref)
+	if previous == nil || (k.room == 0 && signed == nil) {
+		return nil
 	}
 
 	name := previous.Name(ref.ownerName())
@@ -142,17 +158,29 @@ func (k *generatedKeeper) keep(ref rrsetRef, ownerships record.Ownerships) {
 	})
 
 	if len(data) == 0 || !record.SurvivesReplacement(ref.t, isLoaded) {
-		return
+		return nil
 	}
 
 	if k.from.rrsets.write(target{z: k.z, owner: name, name: ref.name, t: ref.t, ttl: ttl, keepTTL: true}, data, nil, mergeRecords) != nil {
-		return // the load excludes it, for example by a DNAME record
+		return nil // the load excludes it, for example by a DNAME record
 	}
-	k.room--
+
+	if signed == nil {
+		k.room--
+		return data
+	}
+	key := keyformat.AppendSet(nil, keyformat.RRset, k.z.id, ref.name, ref.t)
+	written, _ := k.from.tree.Get(key)
+	k.from.signatures.copySignatures(key, written, signed)
+	return data
 }
 
 // takeOver gives the generated records of an RRset that the load contains to its writer.
 func (k *generatedKeeper) takeOver(ref rrsetRef, ownerships record.Ownerships) error {
+	if len(ownerships) == 0 {
+		return nil
+	}
+
 	loaded, _ := recordsOf(nameindex.SetIn(k.root, k.z.id, ref.name, ref.t))
 	if len(loaded) == 0 || k.from.ch.restoring { // an undo states the owners
 		return nil

@@ -43,6 +43,7 @@ type loadOps struct {
 	records    *recordOps
 	diffs      *diffBuilder
 	zones      *zoneOps
+	automatic  *automaticRecords
 
 	importing importState
 }
@@ -266,6 +267,7 @@ func (lo *loadOps) commit(op *record.Op) error {
 	if exists && lo.catalogs.produced(load.apex) != nil {
 		return refuse(record.ReasonCatalogLoad, load.apex)
 	}
+	withCopies := lo.automatic.withdrawCopies(&load)
 	soa := nameindex.SetIn(lo.tree.Root, load.id, load.apexKey, record.TypeSOA)
 	if err := lo.checkComplete(&load, soa, op.Count()); err != nil {
 		return err
@@ -303,14 +305,15 @@ func (lo *loadOps) commit(op *record.Op) error {
 	}
 
 	next := zoneState{
-		id:       load.id,
-		apex:     load.apex,
-		apexKey:  load.apexKey,
-		previous: previousContent{serial: lastSerial},
-		serial:   serial,
-		origin:   contentLoaded,
-		lenient:  isLenient,
-		external: externalVersion{arrived: arrived, serialReplaced: serial != given.Serial},
+		id:         load.id,
+		apex:       load.apex,
+		apexKey:    load.apexKey,
+		previous:   previousContent{serial: lastSerial},
+		serial:     serial,
+		origin:     contentLoaded,
+		lenient:    isLenient,
+		withCopies: withCopies,
+		external:   externalVersion{arrived: arrived, serialReplaced: serial != given.Serial},
 	}
 	lo.followPreviousContent(&next, tombstone)
 	next.recordWrite(op.Flags)

@@ -217,7 +217,7 @@ func (m *Machine) opMayAffectSigned(op *record.Op, index *nameindex.Indexer) boo
 	case record.OpSetting, record.OpZoneCreate, record.OpZoneEnsure, record.OpLoadBegin, record.OpLoadAdd, record.OpLoadAbort,
 		record.OpAnnotate, record.OpZoneImport, record.OpLoadSets, record.OpOverride, record.OpConfirm, record.OpWriter, record.OpObserve:
 		return false
-	case record.OpAttributes, record.OpRestoring, record.OpContext, record.OpReencrypt:
+	case record.OpAttributes, record.OpRestoring, record.OpContext, record.OpReencrypt, record.OpLoadKeep:
 		return false
 	case record.OpZoneDelete, record.OpLoadCommit: // names below the deleted zone then belong to another one
 		return true

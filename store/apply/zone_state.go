@@ -41,6 +41,7 @@ type zoneState struct {
 	previous       previousContent // only if isNew
 	restoredSerial uint32          // only for contentRestored: the serial that the version had
 	lenient        bool            // only for contentLoaded: the load had record.OpLenient
+	withCopies     *btree.Node     // only for contentLoaded: see withdrawCopies
 	loadID         record.LoadID   // only for contentLoading
 	loadInfo       codec.Load      // only for contentLoading; finish writes it back
 }

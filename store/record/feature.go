@@ -11,6 +11,8 @@ var features = []struct {
 	{Level15, "views that a TSIG key selects"},
 	{Level15, "the refusal of changes that break the signatures of another server"},
 	{Level15, "access rules for a first label (--name label:), the template *, and accounts in the history"},
+	{Level16, "the proof of the secret between nodes without certificates"},
+	{Level16, "large loads into a signed zone that keep all its generated records"},
 }
 
 // FeaturesUpTo returns the features that become available when the feature level rises from one

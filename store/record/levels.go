@@ -53,8 +53,11 @@ const (
 	// A primary zone that another server has signed gets a new serial only with a signature for it.
 	// The history records the account of a zone.
 	Level15 = 15
+	// Level16 (1.8.0) lets a load into a signed zone keep all generated records. Nodes without certificates
+	// authenticate each other.
+	Level16 = 16
 
-	latestLevel = Level15
+	latestLevel = Level16
 )
 
 // Features of level 4.
@@ -194,4 +197,12 @@ const (
 	OwnershipIfNewLevel = Level15
 	// ViewKeysLevel is the feature level of views that TSIG keys select.
 	ViewKeysLevel = Level15
+)
+
+// Features of level 16.
+const (
+	// SecretProofLevel is the feature level from which nodes without certificates prove that they have the secret.
+	SecretProofLevel = Level16
+	// LoadKeepLevel is the feature level that OpLoadKeep requires.
+	LoadKeepLevel = Level16
 )

@@ -135,6 +135,17 @@ func AbortLoadOp(load LoadID, apex Name) Op {
 	return Op{Kind: OpLoadAbort, Name: apex, Load: load}
 }
 
+// KeepInLoadOp returns an op that copies generated records into a load (OpLoadKeep).
+func KeepInLoadOp(load LoadID, apex Name) Op {
+	return Op{Kind: OpLoadKeep, Name: apex, Load: load}
+}
+
+// WithdrawCopiesOp returns an op that reverts KeepInLoadOp.
+func WithdrawCopiesOp(load LoadID, apex Name) Op { return KeepInLoadOp(load, apex).WithCount(1) }
+
+// WithdrawsCopies reports whether an OpLoadKeep is a WithdrawCopiesOp.
+func (o *Op) WithdrawsCopies() bool { return o.Count() != 0 }
+
 // ReencryptOp returns an op that replaces a ciphertext in the given place (OpReencrypt). owner and
 // setting locate it within that place: see SealedPlace.
 func ReencryptOp(place SealedPlace, owner Name, setting Setting, old, next []byte) Op {

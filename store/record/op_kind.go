@@ -105,6 +105,9 @@ const (
 	// TTL is a SealedPlace. If the ciphertext is no longer there, the op does nothing. It changes no
 	// serial, version counter or history.
 	OpReencrypt
+	// OpLoadKeep copies the generated records that the commit of the load Load would keep into that load,
+	// so that they can be signed before. They replace earlier copies. With a nonzero Count, it only removes those.
+	OpLoadKeep
 
 	opKinds // one more than the last
 )
@@ -113,7 +116,7 @@ var opNames = [opKinds]string{
 	"", "ADD", "REMOVE", "REMOVE-RRSET", "REMOVE-NAME", "REPLACE",
 	"ZONE-CREATE", "ZONE-ENSURE", "ZONE-DELETE", "LOAD-BEGIN", "LOAD-ADD", "LOAD-COMMIT", "LOAD-ABORT", "SETTING", "ZONE-SETTING",
 	"ZONE-UNDELETE", "ZONE-RETURN", "NOTE", "SIGN", "TOUCH", "ZONE-IMPORT", "LOAD-SETS", "OVERRULE", "CONFIRM",
-	"OBSERVE", "REMAKE", "WRITER", "EXPIRE", "ATTRIBUTES", "RESTORING", "CONTEXT", "REENCRYPT",
+	"OBSERVE", "REMAKE", "WRITER", "EXPIRE", "ATTRIBUTES", "RESTORING", "CONTEXT", "REENCRYPT", "LOAD-KEEP",
 }
 
 func (k OpKind) String() string {
@@ -127,7 +130,9 @@ func (k OpKind) String() string {
 func (k OpKind) ChangesRecords() bool { return k <= OpReplaceRRset }
 
 // IsLoad reports whether an op of this kind is a step of a load, and has a Load.
-func (k OpKind) IsLoad() bool { return (k >= OpLoadBegin && k <= OpLoadAbort) || k == OpLoadSets }
+func (k OpKind) IsLoad() bool {
+	return (k >= OpLoadBegin && k <= OpLoadAbort) || k == OpLoadSets || k == OpLoadKeep
+}
 
 // NeedsName reports whether an op of this kind is refused without a valid Name.
 func (k OpKind) NeedsName() bool {

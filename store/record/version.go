@@ -56,6 +56,9 @@ func (c *Change) version() uint16 {
 		if op.Kind == OpReencrypt {
 			required = max(required, ReencryptLevel)
 		}
+		if op.Kind == OpLoadKeep {
+			required = max(required, LoadKeepLevel)
+		}
 		if op.IsOwnershipIfNew() || (op.Kind == OpRestoring && len(op.Data) > 0) {
 			required = max(required, OwnershipIfNewLevel)
 		}

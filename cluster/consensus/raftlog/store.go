@@ -56,6 +56,7 @@ type Options struct {
 	CacheBytes  int           // size of the newest entries that are kept in memory; default: 8 MiB
 	StallAfter  time.Duration // duration after which a write counts as stalled
 	WriteDelay  time.Duration // added to each write, for tests
+	WriteError  func() error  // makes writes fail, for tests; may be nil
 	Log         *slog.Logger
 	// Safe returns the index up to which the checkpoints of all live nodes include the entries.
 	// nil: 0.

@@ -8,6 +8,9 @@ func (st *Store) timeWrite(write func() error) error {
 	st.writeStart.Store(start.UnixNano())
 	time.Sleep(st.options.WriteDelay)
 	err := st.checkDir()
+	if err == nil && st.options.WriteError != nil {
+		err = st.options.WriteError()
+	}
 	if err == nil {
 		err = write()
 	}

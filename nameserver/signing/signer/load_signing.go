@@ -22,11 +22,13 @@ import (
 //
 // Each call of signLoad takes one step of the first phase that is not finished:
 //
-//  1. Copy the signatures of unchanged RRsets from the served zone, if it is signed (reused).
-//  2. Sign in passes, until one finds nothing (fullySigned).
-//  3. Validate the whole load (done). The next attempt to commit it is then accepted.
+//  1. Copy the generated records that the commit will keep from the served zone (hasGenerated).
+//  2. Copy the signatures of unchanged RRsets from the served zone, if it is signed (reused).
+//  3. Sign in passes, until one finds nothing (fullySigned).
+//  4. Validate the whole load (done). The next attempt to commit it is then accepted.
 //
-// If the records or the signing parameters change in the meantime, all phases start again.
+// If the records or the signing parameters change in the meantime, all phases start again. So they do
+// if the commit still needs too many signatures, because thousands of generated records have gone.
 //
 // A store.OpenLoad has two IDs: Load identifies the upload, and ID the content that it builds.
 
@@ -36,6 +38,8 @@ type loadProgress struct {
 	restored      *signingConfig // the policy and keys that the commit restores; nil if the served zone has them
 	paramsID      string         // identifies the signing parameters of the current pass
 	records       int            // number of records when the pass started
+	hasGenerated  bool           // the first phase is finished
+	failedCommits int            // number of commits that needed too many signatures, although the load was done
 	reused        bool           // the signatures of unchanged RRsets were copied from the served zone
 	reusePosition []byte         // where to continue copying: the key of a name; nil at the start
 	pass          *dnssec.Pass   // the current one; only signLoad uses its content
@@ -61,6 +65,9 @@ const (
 	// maxLoadOps is the number of ops in one change: about 30 KB, so that two changes fit into an
 	// entry.
 	maxLoadOps = 200
+	// maxCommitsWithCopies is the number of failed commits after which a load is signed without the generated
+	// records. It is then the commit itself that removes them.
+	maxCommitsWithCopies = 2
 )
 
 // The sizes of the steps of a load. Only tests change them.
@@ -164,7 +171,7 @@ func (s *loadSigner) trackLoad(open *store.OpenLoad) *loadProgress {
 func (l *loadProgress) restart(paramsID string, records int) {
 	*l = loadProgress{
 		zoneID: l.zoneID, restored: l.restored, paramsID: paramsID, records: records,
-		requestedAt: l.requestedAt, previewedAt: l.previewedAt,
+		requestedAt: l.requestedAt, previewedAt: l.previewedAt, failedCommits: l.failedCommits,
 	}
 }
 
@@ -208,6 +215,10 @@ func (s *loadSigner) signLoadFirst(change []byte, entry *store.PreviewedEntry) e
 			l = s.trackLoad(&open)
 		}
 		l.restored = restored
+		if l.done && l.failedCommits < maxCommitsWithCopies {
+			l.failedCommits++
+			l.restart(l.paramsID, l.records)
+		}
 		return l.progressError(open.Apex)
 	}
 	return toRefusal(dnssec.ErrTooMany)
@@ -375,6 +386,15 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		return false, nil
 	}
 
+	if !progress.hasGenerated {
+		err := s.copyGenerated(view, open, progress.failedCommits)
+
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		l.hasGenerated = err == nil
+		return true, err
+	}
+
 	if !progress.reused && open.Signed {
 		next, err := s.reuseSignatures(content, open, progress.reusePosition)
 		if err != nil {
@@ -428,6 +448,18 @@ func (s *loadSigner) signLoad(view *store.View, open *store.OpenLoad, l *loadPro
 		l.foundDue = false
 	}
 	return !l.done, nil
+}
+
+// copyGenerated gives an open load the generated records of the served zone, or withdraws them after
+// maxCommitsWithCopies. Below record.LoadKeepLevel, the commit keeps only as many as it can sign.
+func (s *loadSigner) copyGenerated(view *store.View, open *store.OpenLoad, failedCommits int) error {
+	switch {
+	case record.DecodeLevel(view.Setting(record.SettingLevel)) < record.LoadKeepLevel:
+		return nil
+	case failedCommits >= maxCommitsWithCopies:
+		return s.proposeLoadOps([]record.Op{record.WithdrawCopiesOp(open.Load, open.Apex)})
+	}
+	return s.proposeLoadOps([]record.Op{record.KeepInLoadOp(open.Load, open.Apex)})
 }
 
 // reuseSignatures copies signatures and denials of unchanged RRsets from the served zone into an

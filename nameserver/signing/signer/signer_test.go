@@ -3,6 +3,7 @@ package signer_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -81,6 +82,9 @@ func openAt(t testing.TB, level uint16, secret bool, ttl uint32, change func(*si
 	n.signer = signer.Open(n.options)
 	t.Cleanup(n.signer.Close)
 
+	if level >= record.LoadKeepLevel { // the signer reads the level only for this
+		n.do(record.SetSettingOp(record.SettingLevel, binary.BigEndian.AppendUint16(nil, level)))
+	}
 	n.do(record.CreateZoneOp(apex, ttl, [][]byte{
 		storetest.RData(record.TypeSOA, "ns.signed.test. host.signed.test. 1 3600 900 604800 60"),
 		nameServer,
