@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -34,6 +36,7 @@ type silenceSchedule struct {
 	cluster *clustertest.Cluster
 
 	isDown        [scheduleNodes]bool
+	isDiskFull    [scheduleNodes]atomic.Bool
 	portBlockedAt [scheduleNodes]time.Time // zero: resolvers reach the node
 	isSilent      [scheduleNodes]bool
 
@@ -42,9 +45,25 @@ type silenceSchedule struct {
 	steps      []string
 }
 
-// stick withholds a change from a node, as a full disk or a wrong MTU does.
-func (s *silenceSchedule) stick(node int) {
-	s.steps = append(s.steps, fmt.Sprint("node ", node, " is stuck"))
+// connectDisk lets the log of a node fail while its disk is full.
+func (s *silenceSchedule) connectDisk(node int, o *consensus.Options) {
+	o.Tuning.WriteError = func() error {
+		if s.isDiskFull[node].Load() {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+}
+
+// stick withholds the next large change from a node. A full disk also stops its Raft, and a wrong MTU does not.
+func (s *silenceSchedule) stick(node int, byFullDisk bool) {
+	if byFullDisk {
+		s.steps = append(s.steps, fmt.Sprint("the disk of node ", node, " is full"))
+		s.isDiskFull[node].Store(true)
+		return
+	}
+
+	s.steps = append(s.steps, fmt.Sprint("node ", node, " gets no large messages"))
 	for from := range scheduleNodes {
 		s.cluster.LoseLargeMessages(from, node, packetSize)
 	}
@@ -56,6 +75,24 @@ func (s *silenceSchedule) kill(node int) {
 		s.isDown[node] = true
 		s.cluster.Kill(node)
 	}
+}
+
+// reboot kills a node, and starts it again after some time.
+func (s *silenceSchedule) reboot(node int, downtime time.Duration) {
+	s.kill(node)
+	s.observe(downtime)
+
+	s.steps = append(s.steps, fmt.Sprint("node ", node, " starts after ", downtime))
+	s.start(node)
+	s.isDown[node] = false
+	s.isSilent[node] = false
+}
+
+func (s *silenceSchedule) start(node int) {
+	require.NoError(s, s.cluster.TryRestart(node, func(own *config.Config) {
+		own.Nodes[scheduleWitness].Witness = true
+		own.Nodes[scheduleWitness].QueryLoc = []string{}
+	}))
 }
 
 func (s *silenceSchedule) blockPort(node int) {
@@ -120,29 +157,33 @@ func TestNoScheduleSilencesAllReachableNodes(t *testing.T) {
 		seed = testenv.Seed(seed)
 		runInVirtualTime(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
-			tuning := consensus.Tuning{Poll: consensus.DefaultPoll}
-			c := startCluster(t, clustertest.Options{Nodes: scheduleNodes, Voters: scheduleVoters, Tuning: tuning})
+			s := &silenceSchedule{T: t}
+			c := startCluster(t, clustertest.Options{
+				Nodes: scheduleNodes, Voters: scheduleVoters, Tuning: consensus.Tuning{Poll: consensus.DefaultPoll}, Adjust: s.connectDisk,
+			})
+			s.cluster = c
 			c.WaitLeader()
 			c.Stop(scheduleWitness)
-			require.NoError(t, c.TryRestart(scheduleWitness, func(own *config.Config) {
-				own.Nodes[scheduleWitness].Witness = true
-				own.Nodes[scheduleWitness].QueryLoc = []string{}
-			}))
+			s.start(scheduleWitness)
 			c.Lead(0)
 			c.WaitEqual()
 
-			s := &silenceSchedule{T: t, cluster: c}
 			s.observe(progress.GapLimit) // for the connections of small calls, whose handshakes are large
-			s.stick(1)
+			s.stick(1, random.IntN(2) == 0)
 			for nonVoter := scheduleVoters; nonVoter < scheduleNodes; nonVoter++ {
 				if random.IntN(2) == 0 {
-					s.stick(nonVoter)
+					s.stick(nonVoter, random.IntN(2) == 0)
 				}
 			}
 			_, err := c.Node(0).Propose(t.Context(), largeChange())
 			require.NoError(t, err)
 			s.observe(progress.GapLimit + 5*time.Second)
 			require.Positive(t, s.silences, "the schedule has silenced no node")
+
+			for _, node := range random.Perm(scheduleNodes)[:2] {
+				s.reboot(node, time.Duration(1+random.IntN(20))*time.Second)
+				s.observe(progress.GapLimit + 5*time.Second)
+			}
 
 			// One node after the other is lost, until none is left.
 			for _, node := range random.Perm(scheduleNodes) {

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"time"
@@ -93,6 +94,10 @@ func (s *supervisor) startInstance() error {
 	if err != nil {
 		return err
 	}
+
+	// Raft stores its term when it starts, and that write is repeated until the disk takes it. A shutdown must end it.
+	stopWatching := context.AfterFunc(s.ctx, s.instance.cancel)
+	defer stopWatching()
 	return s.instance.start()
 }
 

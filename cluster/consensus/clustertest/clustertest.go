@@ -47,6 +47,7 @@ type Options struct {
 	LogStore string // log_store of all nodes; overrides LogStoreEnv
 
 	AgreedTime func(context.Context) (time.Time, bool) // of all nodes, as in consensus.Options
+	Adjust     func(i int, o *consensus.Options)       // changes the options of node i before each start; may be nil
 
 	// Network replaces loopback, for tests in virtual time (cluster/consensus/clustertest/virtualtime).
 	Network *memnet.Network
@@ -243,6 +244,9 @@ func (c *Cluster) TryRestart(i int, change func(*config.Config)) error {
 		o.Report = c.options.Report(i)
 	}
 	o.AgreedTime = c.options.AgreedTime
+	if c.options.Adjust != nil {
+		c.options.Adjust(i, &o)
+	}
 
 	n, err := consensus.Open(context.Background(), o)
 	if err != nil {
