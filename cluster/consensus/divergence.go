@@ -29,13 +29,21 @@ func (f *fsm) encodedChain() []byte {
 	return b
 }
 
+// difference is the leader's finding that the state on a disk differs from that of the other nodes.
+type difference struct {
+	disk  string // its incarnation, as in Status
+	index uint64 // the first one that is known to differ
+}
+
 // compareChains finds nodes whose state differs from that of the other nodes. It logs each once,
-// and their status shows it until it is resolved. encoded contains the chains of the nodes that
-// responded to this poll. Results for other nodes remain unchanged.
-func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte) {
+// and their status shows it until it is resolved. answers contains the responses to this poll.
+// Results for other nodes remain unchanged.
+func (m *memberManager) compareChains(r *raftInstance, answers map[string]pollAnswer) {
 	chains := map[string]record.Chain{}
-	for id, b := range encoded {
-		if c, err := record.DecodeChain(b); err == nil {
+	disks := map[string]string{m.id: m.identity.Get().Incarnation.String()}
+	for id, answer := range answers {
+		disks[id] = answer.Incarnation
+		if c, err := record.DecodeChain(answer.Chain); err == nil {
 			chains[id] = c
 		}
 	}
@@ -53,6 +61,11 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 
 	m.stateMu.Lock()
 	before := maps.Clone(m.diverged)
+	maps.DeleteFunc(m.diverged, func(id string, found difference) bool {
+		disk, hasAnswered := disks[id]
+		return hasAnswered && disk != found.disk // a new disk may not be comparable yet
+	})
+
 	for id, c := range chains {
 		expected := chains[reference]
 		switch relation, at := expected.Compare(&c); relation {
@@ -60,12 +73,12 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 			delete(m.diverged, id)
 		case record.Differ:
 			if _, known := m.diverged[id]; !known {
-				m.diverged[id] = at
+				m.diverged[id] = difference{disk: disks[id], index: at}
 			}
 		}
 	}
 
-	maps.DeleteFunc(m.diverged, func(id string, _ uint64) bool {
+	maps.DeleteFunc(m.diverged, func(id string, _ difference) bool {
 		return findServer(r.raft.GetConfiguration().Configuration(), id) == nil
 	})
 
@@ -77,7 +90,7 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 		if _, known := before[id]; !known {
 			m.log.Error("state of a node differs from that of the other nodes; "+
 				"empty its data directory (keep its subdirectory backups) to let it rejoin",
-				slog.String("peer", id), slog.Uint64("index", after[id]), slog.String("as", reference))
+				slog.String("peer", id), slog.Uint64("index", after[id].index), slog.String("as", reference))
 		}
 	}
 	for id := range before {
@@ -86,7 +99,24 @@ func (m *memberManager) compareChains(r *raftInstance, encoded map[string][]byte
 		}
 	}
 
-	m.setDiverged(after[m.id])
+	m.setDiverged(after[m.id].index)
+}
+
+// announcedDifferences returns [leaderUpdate.Diverged] and [leaderUpdate.DivergedDisks].
+func (m *memberManager) announcedDifferences() (indexes map[string]uint64, disks map[string]string) {
+	m.stateMu.Lock()
+	defer m.stateMu.Unlock()
+	if !m.compared {
+		return nil, nil
+	}
+
+	indexes = map[string]uint64{}
+	disks = map[string]string{}
+	for id, found := range m.diverged {
+		indexes[id] = found.index
+		disks[id] = found.disk
+	}
+	return indexes, disks
 }
 
 // referenceNode returns the node to compare the others with: one of a majority of all nodes that

@@ -3,8 +3,10 @@ package consensus_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/consensus/clustertest"
 )
@@ -52,6 +54,24 @@ func TestDivergedNodeIsDetectedAndRejoins(t *testing.T) {
 		restartEmpty(c, diverged)
 		c.WaitVoters(3)
 		waitDiverged(c, noNode)
+	})
+}
+
+// The leader cannot compare a new disk at once, and must not pass its finding about the former one on to it.
+func TestNewDiskOfADivergedNodeIsSound(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c := startCluster(t, clustertest.Options{})
+		diverged := follower(c)
+		propose(t, c.Node(diverged), 1)
+		c.WaitEqual()
+		c.Ledger(diverged).Corrupt()
+		waitDiverged(c, diverged)
+
+		restartEmpty(c, diverged)
+		for start := time.Now(); time.Since(start) < 10*time.Second; time.Sleep(time.Millisecond) {
+			require.Zero(t, c.Node(diverged).Status().Diverged)
+		}
+		c.WaitVoters(3)
 	})
 }
 

@@ -107,6 +107,11 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 			return 0, err
 		}
 	}
+	if m.settings.level() < record.SecretProofLevel && level >= record.SecretProofLevel {
+		if err := m.checkSecretIsCommon(servers); err != nil {
+			return 0, err
+		}
+	}
 	return m.commitLevel(ctx, r, level)
 }
 

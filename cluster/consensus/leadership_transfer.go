@@ -121,7 +121,7 @@ func (m *memberManager) hasProblem(id string) bool {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
 	s := m.polled[id].status
-	hasWrongData := s.Diverged != 0 || isRefuted(s.Content) || m.diverged[id] != 0
+	hasWrongData := s.Diverged != 0 || isRefuted(s.Content) || m.diverged[id].index != 0
 	return s.Degraded || s.Reason != "" || hasWrongData
 }
 

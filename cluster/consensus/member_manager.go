@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -56,6 +55,7 @@ type memberManager struct {
 	content       *contentMember
 	secondCluster *secondClusterResolver
 	witnesses     *witnessSet
+	proof         secretProof
 	certificates  *certificateRegistry // set before the cluster port opens; nil without TLS
 	safe          *atomic.Uint64       // Node.safe
 
@@ -76,10 +76,10 @@ type memberManager struct {
 	// finds that this node does not lead, since it would be outdated in a later term.
 	stateMu          sync.Mutex
 	polled           map[string]pollResult
-	unreachableSince map[string]time.Time // unreachable nodes, and since when
-	diverged         map[string]uint64    // nodes with a different state, and the first index known to differ
-	compared         bool                 // diverged is valid for the current leadership
-	joinRequests     []JoinRequest        // nodes that asked to join without being expected
+	unreachableSince map[string]time.Time  // unreachable nodes, and since when
+	diverged         map[string]difference // nodes with a different state
+	compared         bool                  // diverged is valid for the current leadership
+	joinRequests     []JoinRequest         // nodes that asked to join without being expected
 	// previousIndex is the last index of the leader at the previous poll. A node that keeps up has
 	// reached it.
 	previousIndex uint64
@@ -94,6 +94,7 @@ type memberManager struct {
 type pollResult struct {
 	status       Status
 	listSum      uint64    // as in statusAnswer
+	proofKeyIDs  []string  // likewise
 	keptUpSince  time.Time // start of the period for which it has kept up; zero: it does not
 	stalledSince time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
@@ -103,7 +104,7 @@ func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager 
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
 		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe,
 		propose: n.proposeAtCurrentLevel, requestMinLevel: n.requestMinLevel, mayLead: mayLead, setDiverged: n.setDiverged,
-		mu: make(waitingLock, 1), polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]uint64{},
+		mu: make(waitingLock, 1), polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]difference{},
 	}
 }
 
@@ -114,6 +115,8 @@ type leaderUpdate struct {
 	Nodes map[string]datadir.Token `json:"nodes"` // the leader's list; nil from record.BoundDiskLevel on
 	// Diverged contains the nodes with a different state. It is nil before the first comparison.
 	Diverged map[string]uint64 `json:"diverged"`
+	// DivergedDisks contains the disks that were compared, since such a node soon returns with an empty one.
+	DivergedDisks map[string]string `json:"diverged_disks,omitempty"`
 	// Voteless contains the non-voters. A node that returns may still have an older configuration
 	// in which it was a voter.
 	Voteless []string `json:"voteless,omitempty"`
@@ -143,6 +146,7 @@ func (m *memberManager) run(r *raftInstance) {
 		}
 		tick.Reset(scheduling.UntilNextTick(m.pollInterval(r)))
 
+		r.port.CloseUnproven(time.Now())
 		if m.sawOlderRelease.Swap(false) && m.settings.upgradeMark() != nil && m.clearUpgrade(r.ctx) != nil {
 			m.sawOlderRelease.Store(true) // no leader yet: retry
 		}
@@ -196,7 +200,7 @@ func (m *memberManager) poll(r *raftInstance) {
 	m.recordAnswers(r, round.answers)
 	m.checkAddresses(servers, round.statuses)
 
-	m.compareChains(r, round.chains)
+	m.compareChains(r, round.answers)
 	if r.divergedAt() != 0 || isRefuted(m.content.currentStatus()) {
 		m.transferToHealthy(r) // repeated with each poll until it succeeds, since the others may be slow now
 	}
@@ -239,7 +243,6 @@ type pollRound struct {
 
 	// These are parts of the answers.
 	statuses map[string]Status
-	chains   map[string][]byte
 	reports  map[string][]byte
 
 	isComparisonDue bool // at the leader, or at a member that has caught up
@@ -258,7 +261,7 @@ func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *po
 
 	var mu sync.Mutex // guards round
 	round := &pollRound{
-		answers: map[string]pollAnswer{}, statuses: map[string]Status{}, chains: map[string][]byte{}, reports: map[string][]byte{},
+		answers: map[string]pollAnswer{}, statuses: map[string]Status{}, reports: map[string][]byte{},
 		isComparisonDue: m.content.isDue(),
 	}
 
@@ -286,7 +289,6 @@ func (m *memberManager) queryMembers(r *raftInstance, servers []raft.Server) *po
 			defer mu.Unlock()
 			round.answers[answer.ID] = answer
 			round.statuses[answer.ID] = answer.Status
-			round.chains[answer.ID] = answer.Chain
 			round.reports[answer.ID] = answer.Report
 			round.isComparisonDue = round.isComparisonDue || (answer.IsComparisonDue && m.isCaughtUp(answer.ID))
 		})
@@ -312,12 +314,7 @@ func (m *memberManager) forgetFormerMembers(r *raftInstance) {
 }
 
 func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
-	m.stateMu.Lock()
-	var diverged map[string]uint64
-	if m.compared {
-		diverged = maps.Clone(m.diverged)
-	}
-	m.stateMu.Unlock()
+	diverged, divergedDisks := m.announcedDifferences()
 
 	target := r.target() // before the servers, so that a node can tell whether its promotion is later
 	var voteless []string
@@ -332,13 +329,14 @@ func (m *memberManager) newLeaderUpdate(r *raftInstance) leaderUpdate {
 	}
 
 	return leaderUpdate{
-		leaderTarget: target,
-		Safe:         m.safe.Load(),
-		Nodes:        m.announcedList(),
-		Diverged:     diverged,
-		Voteless:     voteless,
-		Witnesses:    witnesses,
-		IsBrief:      !m.self.Witness, // a witness chooses its successor by the reports
+		leaderTarget:  target,
+		Safe:          m.safe.Load(),
+		Nodes:         m.announcedList(),
+		Diverged:      diverged,
+		DivergedDisks: divergedDisks,
+		Voteless:      voteless,
+		Witnesses:     witnesses,
+		IsBrief:       !m.self.Witness, // a witness chooses its successor by the reports
 	}
 }
 
@@ -378,7 +376,7 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAn
 		}
 
 		before := previous[id]
-		poll := pollResult{status: st.Status, listSum: st.ListSum}
+		poll := pollResult{status: st.Status, listSum: st.ListSum, proofKeyIDs: st.ProofKeyIDs}
 
 		lacksEntries := st.LastIndex < m.previousIndex
 		keepsUp := !lacksEntries && st.Applied+maxPromotionLag >= toApply && st.Leader == m.id
@@ -470,6 +468,7 @@ func (n *Node) onPoll(from peerconn.Hello, payload []byte) ([]byte, error) {
 
 	n.applyLeaderUpdate(from, update)
 	answer := statusAnswer{Chain: n.fsm.encodedChain(), IsComparisonDue: n.content.isDue(), Status: n.Status()}
+	answer.ProofKeyIDs = n.members.proof.pendingKeyIDs()
 	if len(update.Nodes) > 0 {
 		answer.ListSum = listSum(n.members.incarnations())
 	}

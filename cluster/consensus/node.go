@@ -163,5 +163,6 @@ func (n *Node) Shutdown(ctx context.Context) error {
 }
 
 // RejectedConnections returns the number of connections that the cluster port has rejected since the start,
-// by reason: crowd (too many connections), tls, certificate, hello (invalid handshake), cluster (not a member).
+// by reason: crowd (too many connections), tls, certificate, hello (invalid handshake), cluster (not a member),
+// secret.
 func (n *Node) RejectedConnections() map[string]uint64 { return n.port.Rejections() }

@@ -30,6 +30,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 
 	n.content = newContentMember(n, o.Release)
 	n.members = newMemberManager(n, o.MayLead) // before prepare, which passes the parts to the first instance
+	n.members.proof = newSecretProof(n.settings, &o)
 	n.SetAutoJoin(o.Config.AutoJoin)
 
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -151,6 +152,7 @@ func (n *Node) createPort(o *Options) {
 		Advertise: n.self.RaftLoc,
 		Plaintext: n.config.Plaintext,
 		Keys:      o.Keys,
+		Proof:     n.members.proof.policy,
 		Handle:    n.handleCall,
 		Log:       n.log,
 		Dial:      o.Dial,

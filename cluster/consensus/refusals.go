@@ -37,7 +37,7 @@ type refusedHost struct {
 	isLogged bool
 }
 
-// addHandshake records a handshake that either side has refused because of a certificate.
+// addHandshake records a handshake that either side has refused because of a certificate or a secret.
 func (r *refusals) addHandshake(refusal peerconn.Refusal) {
 	if refusal.ID != "" {
 		r.addHost(refusal.ID, refusal.Host, refusal.Err)

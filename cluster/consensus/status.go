@@ -257,6 +257,8 @@ type statusAnswer struct {
 
 	ListSum uint64 `json:"list_sum,omitempty"` // of the disks that it counts, if the leader has announced its list
 
+	ProofKeyIDs []string `json:"proof_keys,omitempty"` // see secretProof.pendingKeyIDs; only in the polls of the leader
+
 	Links map[string]Link `json:"links,omitempty"` // omitted in the polls of the leader
 
 	IsComparisonDue bool `json:"comparison_due,omitempty"` // asks the leader to compare the data of the nodes
@@ -294,7 +296,9 @@ func (n *Node) applyLeaderUpdate(from peerconn.Hello, update leaderUpdate) {
 	for _, s := range r.servers() {
 		n.witnesses.set(string(s.ID), slices.Contains(update.Witnesses, string(s.ID)))
 	}
-	if update.Diverged != nil {
+	comparedDisk, isNamed := update.DivergedDisks[n.id]
+	isAboutFormerDisk := isNamed && comparedDisk != n.identity.Get().Incarnation.String()
+	if update.Diverged != nil && !isAboutFormerDisk {
 		n.setDiverged(update.Diverged[n.id])
 	}
 

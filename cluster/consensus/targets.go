@@ -137,7 +137,7 @@ func (r *raftInstance) isCurrentLeader(id string, term uint64) bool {
 func (m *memberManager) hasDiverged(id string) bool {
 	m.stateMu.Lock()
 	defer m.stateMu.Unlock()
-	return m.diverged[id] != 0
+	return m.diverged[id].index != 0
 }
 
 // postponeCleanup keeps a running node from being removed because its status does not arrive.

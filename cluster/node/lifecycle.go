@@ -213,6 +213,7 @@ func (n *Node) startRaft(ctx context.Context) error {
 		Report:     n.reporter.encodeStatus,
 		Log:        s.Log,
 		Keys:       n.certs.keys,
+		SecretKeys: n.secretSetup.clusterPortKeys,
 		Names:      n.names,
 		Dial:       n.names.Dial,
 		Bind:       n.bindClusterPort,

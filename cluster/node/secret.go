@@ -48,6 +48,11 @@ func newSecretSetup(s *Settings, log *slog.Logger, raft *deferredRaft, view func
 	return ss
 }
 
+// clusterPortKeys implements [consensus.SecretKeys].
+func (ss *secretSetup) clusterPortKeys() (keys [][]byte, hasSecret bool) {
+	return ss.secret.DeriveAll("eider cluster port")
+}
+
 // sealedValues iterates over everything that the secret encrypts ("seals"), except for TSIG keys,
 // which package access knows.
 func (ss *secretSetup) sealedValues(yield func(settinglist.Sealed) bool) {

@@ -17,6 +17,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -305,4 +306,22 @@ func (s *Secret) Derive(purpose string) ([]byte, error) {
 		return nil, s.missingSecretError(choice.Current)
 	}
 	return hkdf.Key(sha256.New, set.active(choice), nil, purpose, sha256.Size)
+}
+
+// DeriveAll is like Derive for each secret that the node has or remembers, unless the cluster has retired it.
+// hasSecret is also true if there are only retired ones.
+func (s *Secret) DeriveAll(purpose string) (keys [][]byte, hasSecret bool) {
+	set, err := s.reload()
+	if err != nil {
+		return nil, false
+	}
+
+	retired := s.Choice().Retired
+	for _, secret := range set.known {
+		key, err := hkdf.Key(sha256.New, secret, nil, purpose, sha256.Size)
+		if err == nil && !slices.Contains(retired, fingerprintText(secret)) {
+			keys = append(keys, key)
+		}
+	}
+	return keys, true
 }

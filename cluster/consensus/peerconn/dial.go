@@ -25,47 +25,91 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 	if timeout <= 0 || timeout > handshakeTimeout {
 		timeout = handshakeTimeout
 	}
-	deadline := time.Now().Add(timeout)
-
-	connectTimeout := timeout
-	if s == ServiceJoin {
-		connectTimeout = min(connectTimeout, joinConnectTimeout)
+	policy := p.proofPolicy()
+	attempt := dialAttempt{
+		id: id, address: address, service: s, deadline: time.Now().Add(timeout),
+		provesSecret: policy.IsOffered || policy.IsRequired, keys: policy.Keys,
 	}
-	conn, err := p.options.Dial("tcp", address, connectTimeout)
+	conn, h, err := p.tryDial(attempt)
+
+	// The other node may have another policy: it runs an earlier release, or knows of a later level.
+	mayOmitProof := errors.Is(err, errProofFailed) && !policy.IsRequired
+	mustAddProof := errors.Is(err, errProofMissing) && !attempt.provesSecret && len(policy.Keys) > 0
+	if (mayOmitProof || mustAddProof) && time.Now().Before(attempt.deadline) {
+		attempt.provesSecret = mustAddProof
+		conn, h, err = p.tryDial(attempt)
+	}
+
+	if errors.Is(err, ErrNoCommonSecret) && p.options.OnRefusal != nil {
+		host, _, _ := net.SplitHostPort(address) // it has been dialed
+		p.options.OnRefusal(Refusal{Host: host, Err: fmt.Errorf("%w; %s", ErrNoCommonSecret, secretRemedy)})
+	}
+	return conn, h, err
+}
+
+// dialAttempt describes one connection that dial opens.
+type dialAttempt struct {
+	id       string
+	address  string
+	service  Service
+	deadline time.Time
+
+	provesSecret bool
+	keys         [][]byte
+}
+
+func (p *Port) tryDial(a dialAttempt) (net.Conn, Hello, error) {
+	raw, err := p.connect(a)
 	if err != nil {
 		return nil, Hello{}, err
+	}
+	raw.SetDeadline(a.deadline)
+
+	var conn net.Conn
+	if a.provesSecret {
+		conn, err = p.offerProof(raw, a.keys)
+	} else {
+		conn, err = p.startTLS(raw, true)
+	}
+	if err != nil {
+		p.closeConn(raw)
+		return nil, Hello{}, fmt.Errorf("connect to node at %s: %w", a.address, err)
+	}
+
+	h, err := p.exchangeHello(conn, a.id, a.service)
+	if err != nil {
+		p.closeConn(conn)
+		return nil, h, fmt.Errorf("connect to node at %s: %w", a.address, err)
+	}
+	p.establish(conn)
+	return conn, h, nil
+}
+
+// connect opens a TCP connection, and adds it to those of the port.
+func (p *Port) connect(a dialAttempt) (net.Conn, error) {
+	timeout := max(time.Until(a.deadline), time.Millisecond) // 0 would mean no limit
+	if a.service == ServiceJoin {
+		timeout = min(timeout, joinConnectTimeout)
+	}
+	conn, err := p.options.Dial("tcp", a.address, timeout)
+	if err != nil {
+		return nil, err
 	}
 
 	isLoopbackOnly := p.options.Keys == nil && !p.options.Plaintext
 	if remote, ok := conn.RemoteAddr().(*net.TCPAddr); ok && isLoopbackOnly && !remote.IP.IsLoopback() {
 		conn.Close()
-		return nil, Hello{}, fmt.Errorf("%s is not a loopback address, but neither \"tls\" nor \"plaintext\" is set", address)
+		return nil, fmt.Errorf("%s is not a loopback address, but neither \"tls\" nor \"plaintext\" is set", a.address)
 	}
 
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.closed {
-		p.mu.Unlock()
 		conn.Close()
-		return nil, Hello{}, ErrClosed
+		return nil, ErrClosed
 	}
-	p.conns[conn] = struct{}{}
-	p.mu.Unlock()
-
-	conn.SetDeadline(deadline)
-	secured, err := p.startTLS(conn, true)
-	if err != nil {
-		p.closeConn(conn)
-		return nil, Hello{}, fmt.Errorf("connect to node at %s: %w", address, err)
-	}
-	conn = secured
-
-	h, err := p.exchangeHello(conn, id, s)
-	if err != nil {
-		p.closeConn(conn)
-		return nil, h, fmt.Errorf("connect to node at %s: %w", address, err)
-	}
-	conn.SetDeadline(time.Time{})
-	return conn, h, nil
+	p.conns[conn] = &connState{}
+	return conn, nil
 }
 
 // dialResult contains the results of dial.
@@ -127,6 +171,9 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 			return h, clusterinfo.ErrOwnOut
 		}
 		return h, clusterinfo.ErrOwnRevoked
+	}
+	if h.Status == statusProofRequired {
+		return h, fmt.Errorf("%w: %w; %s", ErrNoCommonSecret, errProofMissing, secretRemedy)
 	}
 	if h.Status != statusAccepted {
 		p.options.Gate.Refused(&h)

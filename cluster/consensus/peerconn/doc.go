@@ -7,7 +7,8 @@
 // # Path of a connection
 //
 // Start accepts a connection → limits (registerConn) → with tls, the certificates (tls.go): TLS 1.3, a CA of
-// tls.ca_file, and the URI of a node of this cluster → one frame in each direction (handshake.go): magic,
+// tls.ca_file, and the URI of a node of this cluster; without tls, the proof of a common secret (proof.go),
+// if the policy requires it or the dialer offers it → one frame in each direction (handshake.go): magic,
 // version, service, cluster ID, epoch and incarnation; the node ID must match the certificate → Admitter →
 // Raft (Stream) or calls (client.go, serve.go). The services are:
 //
@@ -29,7 +30,7 @@
 //     compares it.
 //   - Canceled calls return immediately, even while a connection to an unreachable host is being established.
 //   - Removing a CA from tls.ca_file closes the connections that depend on it within seconds. Expired
-//     certificates do not affect open connections.
+//     certificates do not affect open connections. The same holds for connections whose secret is retired.
 //
 // # Limits
 //

@@ -39,6 +39,8 @@ const (
 	statusAccepted byte = 0
 	statusRefused  byte = 1
 	statusRevoked  byte = 2
+
+	statusProofRequired byte = 3 // see proof.go
 )
 
 var (
@@ -89,6 +91,9 @@ func readHello(r io.Reader, isResponse bool) (Hello, error) {
 	var b [helloFixedSize]byte
 	if _, err := io.ReadFull(r, b[:len(magic)]); err != nil {
 		return h, fmt.Errorf("%w: %w", errNotNode, err)
+	}
+	if [4]byte(b[:4]) == proofMagic {
+		return h, errProofOffered
 	}
 	if [4]byte(b[:4]) != magic {
 		return h, errNotNode

@@ -52,6 +52,8 @@ type Options struct {
 	Log       *slog.Logger
 	// Invitations serves hosts that have a token instead of a certificate. It may be nil.
 	Invitations *invitation.Server
+	// Proof returns the current policy for connections without Keys. It may be nil.
+	Proof func() ProofPolicy
 	// Dial opens connections. Default: net.DialTimeout.
 	Dial func(network, address string, timeout time.Duration) (net.Conn, error)
 
@@ -63,7 +65,8 @@ type Options struct {
 	Disk func(id string) string
 	// OnUnreachable is called when connecting to a member has failed. It may be nil.
 	OnUnreachable func(id string)
-	// OnRefusal is called when either side has refused a handshake because of a certificate. It may be nil.
+	// OnRefusal is called when either side has refused a handshake because of a certificate or a secret.
+	// It may be nil.
 	OnRefusal func(Refusal)
 	// Standing reports whether the disk of a peer with a revoked certificate was removed from the
 	// cluster, or else whether it is certainly no member. The peer is told so. It may be nil.
@@ -81,11 +84,17 @@ type Port struct {
 
 	mu         sync.Mutex
 	listeners  []net.Listener
-	conns      map[net.Conn]struct{}
+	conns      map[net.Conn]*connState
 	handshakes []handshake // connections during their handshake, the oldest first
 	joins      connCounts  // connections of the join service
 	closed     bool
 	wg         sync.WaitGroup
+}
+
+// connState is what a port knows about an open connection. Port.mu protects it.
+type connState struct {
+	isEstablished bool      // its handshake is complete
+	unprovenSince time.Time // see CloseUnproven
 }
 
 // New returns a port. Start makes it accept connections.
@@ -93,7 +102,7 @@ func New(o Options) *Port {
 	if o.Dial == nil {
 		o.Dial = net.DialTimeout
 	}
-	p := &Port{options: o, conns: map[net.Conn]struct{}{}, joins: connCounts{}}
+	p := &Port{options: o, conns: map[net.Conn]*connState{}, joins: connCounts{}}
 	if o.Listener != nil {
 		p.listeners = []net.Listener{o.Listener}
 	}
@@ -192,7 +201,7 @@ func (p *Port) registerConn(conn net.Conn, host string) bool {
 
 	p.handshakes = append(p.handshakes, handshake{conn, host})
 	p.evictExcessHandshake()
-	p.conns[conn] = struct{}{}
+	p.conns[conn] = &connState{}
 	p.wg.Add(1)
 	return true
 }
@@ -258,6 +267,17 @@ func (c connCounts) release(host string) {
 	}
 }
 
+// establish ends the handshake of a connection.
+func (p *Port) establish(conn net.Conn) {
+	conn.SetDeadline(time.Time{})
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if state := p.conns[conn]; state != nil {
+		state.isEstablished = true
+	}
+}
+
 // closeConn closes and removes a connection.
 func (p *Port) closeConn(conn net.Conn) {
 	conn.Close()
@@ -285,14 +305,11 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		return
 	}
 
-	h, err := readHello(conn, false) // false: a request, not a response
-	if err == nil {
-		err = checkPeerID(conn, h.ID)
-	}
-	if err != nil { // send no response to unknown peers
+	conn, h, err := p.identifyDialer(conn)
+	if err != nil {
 		p.finishHandshake(raw)
 		p.closeConn(conn)
-		p.recordRejection(rejectedHandshake, conn.RemoteAddr(), err)
+		p.recordRejection(handshakeRejection(err), conn.RemoteAddr(), err)
 		return
 	}
 
@@ -314,8 +331,31 @@ func (p *Port) handleConn(raw net.Conn, host string) {
 		return
 	}
 
-	conn.SetDeadline(time.Time{})
+	p.establish(conn)
 	p.dispatchConn(conn, h)
+}
+
+// identifyDialer reads the frame of an incoming connection, after the proof of the secret if the dialer offers
+// one. Unknown peers get no response. The returned connection replaces conn, also after an error.
+func (p *Port) identifyDialer(conn net.Conn) (net.Conn, Hello, error) {
+	h, err := readHello(conn, false) // false: a request, not a response
+	if errors.Is(err, errProofOffered) && p.options.Keys == nil {
+		proven, proofErr := p.answerProof(conn)
+		if proofErr != nil {
+			return conn, h, proofErr
+		}
+		conn = proven
+		h, err = readHello(conn, false)
+	}
+	if err != nil {
+		return conn, h, err
+	}
+
+	if !p.proofPolicy().accepts(provedKeys(conn)) {
+		p.demandProof(conn)
+		return conn, h, fmt.Errorf("node %q: %w", h.ID, errProofMissing)
+	}
+	return conn, h, checkPeerID(conn, h.ID)
 }
 
 // dispatchConn passes a connection on to its service after the handshake. Raft takes over its

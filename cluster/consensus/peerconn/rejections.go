@@ -19,14 +19,15 @@ const (
 	rejectedCertificate        // not the certificate of a node of this cluster
 	rejectedHandshake          // invalid handshake message, or its node ID differs from the certificate
 	rejectedNonMember          // a node of another cluster or epoch, or with a replaced data directory
+	rejectedSecret             // no proof of a secret that this node has
 	rejectionReasons
 )
 
 // rejectionNames are the values of the label "reason" in metrics and logs.
-var rejectionNames = [rejectionReasons]string{"crowd", "tls", "certificate", "hello", "cluster"}
+var rejectionNames = [rejectionReasons]string{"crowd", "tls", "certificate", "hello", "cluster", "secret"}
 
 // Rejections returns the number of rejected connections since the start, by reason: crowd (too many
-// connections), tls, certificate, hello (invalid handshake), cluster (not a member).
+// connections), tls, certificate, hello (invalid handshake), cluster (not a member), secret.
 func (p *Port) Rejections() map[string]uint64 {
 	out := make(map[string]uint64, rejectionReasons)
 	for i, name := range rejectionNames {
@@ -35,7 +36,7 @@ func (p *Port) Rejections() map[string]uint64 {
 	return out
 }
 
-// recordRejection counts a rejected connection. Peers without a valid certificate are logged as
+// recordRejection counts a rejected connection. Peers without a valid certificate or secret are logged as
 // warnings, with limited frequency.
 func (p *Port) recordRejection(reason int, from net.Addr, err error) {
 	if errors.Is(err, net.ErrClosed) { // this node has closed it, and has counted an eviction
@@ -46,14 +47,14 @@ func (p *Port) recordRejection(reason int, from net.Addr, err error) {
 
 	level := slog.LevelDebug
 	lacksValidCertificate := p.options.Keys != nil && reason != rejectedNonMember && !errors.Is(err, io.EOF)
-	if lacksValidCertificate && p.warnings.Allow() {
+	if (lacksValidCertificate || reason == rejectedSecret) && p.warnings.Allow() {
 		level = slog.LevelWarn
 	}
 	p.options.Log.Log(context.Background(), level, "rejected a connection on the cluster port",
 		slog.String("from", from.String()), slog.String("reason", rejectionNames[reason]), slog.Any("err", err))
 }
 
-// Refusal is a handshake that either side has refused because of a certificate.
+// Refusal is a handshake that either side has refused because of a certificate or a secret.
 type Refusal struct {
 	Host string
 	ID   string // that the peer claims, if this node has refused a revoked certificate of the cluster
@@ -72,6 +73,14 @@ func tlsRejection(err error) int {
 		return rejectedCertificate
 	}
 	return rejectedTLS
+}
+
+// handshakeRejection returns the reason why the dialer of a connection could not be identified.
+func handshakeRejection(err error) int {
+	if errors.Is(err, ErrNoCommonSecret) || errors.Is(err, errProofMissing) {
+		return rejectedSecret
+	}
+	return rejectedHandshake
 }
 
 // LogLimiter limits log messages about rejected connections to one every ten seconds. It is safe for

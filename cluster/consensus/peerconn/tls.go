@@ -84,11 +84,12 @@ func isTLSAlert(err error) bool {
 func (p *Port) replaceConn(old, replacement net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if _, ok := p.conns[old]; !ok || p.closed {
+	state, ok := p.conns[old]
+	if !ok || p.closed {
 		return false
 	}
 	delete(p.conns, old)
-	p.conns[replacement] = struct{}{}
+	p.conns[replacement] = state
 	return true
 }
 

@@ -20,11 +20,13 @@ import (
 	"github.com/eider-dns/eider/cmd/eidertest"
 )
 
-// The first frame on a connection between nodes (cluster/consensus/peerconn/handshake.go) identifies the dialing
-// node, and thus the link.
+// The first frame on a connection between nodes (handshake.go and proof.go in cluster/consensus/peerconn) identifies
+// the dialing node, and thus the link.
 const (
 	helloFixed = 4 + 1 + 1 + 16 + 8 + 16 + 1 // up to and including the length of the ID
 	helloMagic = "EIDR"
+	offerFixed = 4 + 1 // the same for the offer to prove the secret
+	offerMagic = "EIDS"
 	helloWait  = 10 * time.Second
 )
 
@@ -150,14 +152,20 @@ func (m *Mesh) forward(client net.Conn, to int, target string) {
 
 func (m *Mesh) readHello(conn net.Conn) (hello []byte, from int, err error) {
 	_ = conn.SetReadDeadline(time.Now().Add(helloWait))
-	hello = make([]byte, helloFixed)
-	if _, err := io.ReadFull(conn, hello); err != nil {
+	magic := make([]byte, len(helloMagic))
+	if _, err := io.ReadFull(conn, magic); err != nil {
 		return nil, 0, err
 	}
-	if string(hello[:len(helloMagic)]) != helloMagic {
+	fixedSize, isNode := map[string]int{helloMagic: helloFixed, offerMagic: offerFixed}[string(magic)]
+	if !isNode {
 		return nil, 0, errors.New("not a node")
 	}
-	id := make([]byte, hello[helloFixed-1])
+
+	hello = append(magic, make([]byte, fixedSize-len(magic))...)
+	if _, err := io.ReadFull(conn, hello[len(magic):]); err != nil {
+		return nil, 0, err
+	}
+	id := make([]byte, hello[fixedSize-1])
 	if _, err := io.ReadFull(conn, id); err != nil {
 		return nil, 0, err
 	}
