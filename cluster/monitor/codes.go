@@ -76,6 +76,7 @@ var (
 	codeOlderRelease       = declare("older_release", Notice)
 	codeUpgradeUnfinished  = declare("upgrade_unfinished", Notice)
 
+	codeMemoryLow          = declare("memory_low", Warning)
 	codeDiskFull           = declare("disk_full", Critical)
 	codeDiskLow            = declare("disk_low", Warning)
 	codeDiskError          = declare("disk_error", Critical)

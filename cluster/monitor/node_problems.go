@@ -22,6 +22,10 @@ const (
 
 // addDescriptors adds a lack of file descriptors, which also causes errors of disks and certificates.
 func (l *problemList) addDescriptors(n *NodeStatus) {
+	if m := n.Memory; m.IsLow() {
+		l.addAtNode(codeMemoryLow, n, fmt.Sprintf("it needs %d MiB of memory, and its limit is %d MiB", m.Needed()>>20, m.Limit>>20),
+			"raise the limit of its container or service; see problems.md#memory_low")
+	}
 	if text := n.Conditions.DescriptorError; text != "" {
 		l.addAtNode(codeNoDescriptors, n, "it cannot open files or accept connections: "+text,
 			"on its host, raise LimitNOFILE with `sudo systemctl edit eider`, and run `sudo systemctl restart eider`")

@@ -31,6 +31,7 @@ func (n *Node) backgroundJobs() []loop {
 		n.appliedSurvey.run,
 		n.stale.awaitEarlierCommits,
 		func(ctx context.Context) { tendRuntime(ctx, n.store.ReleaseMemory) },
+		processMemory.followLimit,
 		n.ifOnline(n.alerts.Run),
 
 		// These run during each term in which this node is the leader.

@@ -101,7 +101,7 @@ func (u *unconfirmedChanges) lead(term context.Context) {
 
 		// The undo returns to a state that the author has asked for, even if a new secondary then loses its zone.
 		// It publishes nothing, though: after such a refusal, the change stays pending.
-		undone, err := u.admin.UndoOverdueChanges(operator.WithConsent(term, operator.Secondary), agreed)
+		undone, err := u.admin.UndoOverdueChanges(operator.WithConsent(term, operator.Secondary, operator.Memory), agreed)
 		if len(undone) > 0 {
 			u.log.Info("undid unconfirmed changes", slog.String("ids", strings.Join(undone, " ")))
 		}

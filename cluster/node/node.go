@@ -57,6 +57,7 @@ var ErrRestartRequired = errors.New("the node has to restart")
 func Start(ctx context.Context, s Settings) (*Node, error) {
 	s.Log = slog.New(newRepeatFilter(s.Log.Handler()))
 	tuneGC(s.Node.Witness)
+	processMemory.applyLimit()
 	if s.Config.Limits.TuneThreads {
 		if err := scheduling.RelaxMonitor(); err != nil {
 			s.Log.Debug("failed to slow down the runtime monitor", slog.Any("err", err))

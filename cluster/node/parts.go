@@ -251,6 +251,7 @@ func (n *Node) constructWritePath() {
 			catchUp: n.barrier.catchUpForEdit, isNode: n.directory.IsMemberAddress,
 		},
 		signatures: &soaSignatureCheck{log: n.log},
+		memory:     &loadMemoryCheck{ownID: n.settings.Node.ID, ownUse: currentMemoryUse, members: n.raft.members},
 	}
 	n.proposer = &deferredProposer{raft: n.raft, writes: n.writes}
 }
@@ -353,6 +354,7 @@ func (n *Node) constructStatus() {
 		store:          n.store,
 		directory:      n.directory,
 		backups:        n.backups,
+		memory:         &processMemory,
 		configWatch:    n.configWatch,
 		validator:      n.validator,
 		https:          n.https,

@@ -55,7 +55,7 @@ func (p *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 // proposeForPrimary is Propose for what another server has decided, such as the members of its catalog.
 // Nobody could answer a refusal.
 func (p *deferredProposer) proposeForPrimary(ctx context.Context, changes []record.Change) ([]record.Result, error) {
-	return p.Propose(operator.WithConsent(ctx, operator.Exposure, operator.Secondary), changes)
+	return p.Propose(operator.WithConsent(ctx, operator.Exposure, operator.Secondary, operator.Memory), changes)
 }
 
 // withClientAddress adds the address of a DNS client to the caller of ctx, for the audit log.

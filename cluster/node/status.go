@@ -37,6 +37,7 @@ type statusReporter struct {
 	store          *store.Store
 	directory      *monitor.Directory
 	backups        *backupWriter
+	memory         *memoryMeter
 	configWatch    *configWatch
 	validator      *validation.Validator
 	https          *https.Service
@@ -77,6 +78,7 @@ func (sr *statusReporter) status() monitor.NodeStatus {
 	sr.directory.Fill(&st)
 	sr.addWorkers(&st)
 
+	st.Memory = sr.memory.status()
 	st.LastBackup = sr.backups.lastBackup()
 	st.Stale = sr.stale.exceeded.Load()
 	st.IsSilent = sr.stale.isSilent() && !sr.settings.Node.ServesNoDNS()

@@ -48,6 +48,7 @@ type writePath struct {
 	adviser    *adviser
 	pools      *poolGuard
 	gate       *gate
+	memory     *loadMemoryCheck
 	signatures *soaSignatureCheck
 }
 
@@ -91,6 +92,7 @@ func (w *writePath) completeAndApply(
 	refused := w.findRefusals(to, completed)
 	refuseAtDHCPNames(ctx, to, completed, refused)
 	w.refuseRemovedHosts(ctx, to, completed, refused)
+	w.memory.refuse(ctx, to, completed, refused)
 
 	if err := w.prepareUndeletes(ctx, to, completed, refused); err != nil {
 		return completed, nil, err

@@ -22,10 +22,11 @@ const (
 	Exposure  Hazard = "exposure"  // clients get access that the change has not granted to them
 	Secondary Hazard = "secondary" // a secondary loses a zone, although the change removes neither
 	Replace   Hazard = "replace"   // a zone gets the records of another zone that has had its name
+	Memory    Hazard = "memory"    // a load needs more memory than the limit of a voter
 )
 
 // hazards lists all hazards, in the order in which messages name them.
-var hazards = []Hazard{Exposure, Secondary, Replace}
+var hazards = []Hazard{Exposure, Secondary, Replace, Memory}
 
 // ConsentHeader lists the hazards that a request accepts. Commands use it in place of the parameter
 // force, which nodes of release 1.7.0 would reject.

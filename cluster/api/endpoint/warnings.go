@@ -48,7 +48,7 @@ func (c *Call) changesAudience(ops []record.Op) bool {
 // complete a zone in further requests, so the steps that remain for it would be noise.
 var audienceCodes = []string{
 	"existing_rules", "rules_dropped", "leaves_secondaries", "not_transferred", "secondary_incomplete", "other",
-	string(operator.Exposure), string(operator.Secondary),
+	string(operator.Exposure), string(operator.Secondary), string(operator.Memory),
 }
 
 // writeAudienceWarnings is WriteWarnings for such a change.

@@ -143,6 +143,8 @@ var (
 	logLastDesc           = desc("raft_log_last_index", "Index of the newest entry in the log.")
 	stalenessDesc         = desc("staleness_seconds", "Time since the node last had all committed changes; -1 if never.")
 	staleDesc             = desc("stale", "1 while the data of the node or of a zone is older than stale_limit.")
+	memoryLimitDesc       = desc("memory_limit_bytes", "Memory limit of the container or service of the node, if it has one.")
+	memoryNeededDesc      = desc("memory_needed_bytes", "Lowest memory limit with which the node works well, if it has a limit.")
 	silentDesc            = desc("silent", "1 while the node answers all queries with SERVFAIL, since its data is outdated.")
 	zonesDesc             = desc("zones", "Zones served by this node.")
 	incompatibleZonesDesc = desc("zones_unfit",
@@ -184,6 +186,7 @@ var (
 		quicDesc, httpsOpenDesc, httpsDesc, leaderDesc, leaderKnownDesc, roleDesc, voterDesc, membersDesc, epochDesc,
 		upgradeDesc, delayedFeaturesDesc, termDesc, commitDesc, divergedDesc, excludedDesc, diskErrorsDesc, configDesc,
 		renamedFilesDesc, appliedDesc, checkpointedDesc, logFirstDesc, logLastDesc, stalenessDesc, staleDesc, silentDesc, zonesDesc,
+		memoryLimitDesc, memoryNeededDesc,
 		incompatibleZonesDesc, deletedDesc, retainedBytesDesc, answeringDesc, entriesDesc, changesDesc, refusedDesc,
 		applyPanicsDesc, applyTimeDesc, checkpointsDesc, rewritesDesc, checkpointTimeDesc, uncheckpointedDesc, snapshotsDesc,
 		backupDesc, backupFailsDesc, haltedDesc, refusedConnsDesc, certExpiryDesc, operatorsDesc, reloadsDesc, buildDesc, problemsDesc,
@@ -425,6 +428,10 @@ func (s sink) status(st monitor.NodeStatus) {
 	s.gauge(stalenessDesc, st.Staleness)
 	s.gauge(staleDesc, boolValue(st.Stale))
 	s.gauge(silentDesc, boolValue(st.IsSilent))
+	if st.Memory.Limit > 0 {
+		s.gauge(memoryLimitDesc, float64(st.Memory.Limit))
+		s.gauge(memoryNeededDesc, float64(st.Memory.Needed()))
+	}
 	s.gauge(zonesDesc, float64(st.Zones))
 	s.gauge(deletedDesc, float64(st.DeletedZones))
 	s.gauge(retainedBytesDesc, float64(st.RetainedBytes))

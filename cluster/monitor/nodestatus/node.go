@@ -84,6 +84,8 @@ type NodeStatus struct {
 	LatencyP50 float64            `json:"latency_p50_seconds,omitempty"` // processing time of a sample of the queries of the last minute
 	LatencyP99 float64            `json:"latency_p99_seconds,omitempty"`
 
+	Memory Memory `json:"memory,omitzero"`
+
 	DeletedZones   int       `json:"deleted_zones,omitempty"`  // that can be restored
 	RetainedBytes  uint64    `json:"kept_bytes,omitempty"`     // memory used by deleted zones and replaced content
 	Clock          time.Time `json:"clock,omitzero"`           // the node's clock when it responded

@@ -12,7 +12,7 @@ const maxListed = 20; // of each kind
 export const requiredOverrides = (e) => (e.body?.error_code === 'override_required' && e.body.overrides) || [];
 
 /** Whether a kind of rule is a harm, which any administrator can accept, also with a token. @param {string} [kind] */
-export const isHazard = (kind) => ['exposure', 'secondary', 'replace'].includes(kind ?? '');
+export const isHazard = (kind) => ['exposure', 'secondary', 'replace', 'memory'].includes(kind ?? '');
 
 /** Whether the signed-in user can override owners and guards. */
 export const mayOverride = () => isAdmin() && isUser();

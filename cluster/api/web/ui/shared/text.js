@@ -397,6 +397,7 @@ export const t = {
     exposure: 'Widen access anyway',
     secondary: 'Cut off the secondary anyway',
     replace: 'Replace the records anyway',
+    memory: 'Exceed the memory limit anyway',
   },
   /** @type {Record<string, string>} */
   overridden: {
@@ -405,6 +406,7 @@ export const t = {
     exposure: 'This widens access.',
     secondary: 'This takes zones from a secondary.',
     replace: 'This brings the records of another zone of that name.',
+    memory: 'This exceeds the memory limit of a node.',
   },
   overriddenRule: (/** @type {string} */ where, /** @type {string} */ rule) => (rule ? `${where}: "${rule}"` : where),
   colOwner: 'Owner',
