@@ -108,7 +108,7 @@ func (m *memberManager) raiseLevel(ctx context.Context, r *raftInstance, servers
 		}
 	}
 	if m.settings.level() < record.SecretProofLevel && level >= record.SecretProofLevel {
-		if err := m.checkSecretIsCommon(servers); err != nil {
+		if err := m.checkSecretIsCommon(ctx, servers); err != nil {
 			return 0, err
 		}
 	}

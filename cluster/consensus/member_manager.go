@@ -94,7 +94,6 @@ type memberManager struct {
 type pollResult struct {
 	status       Status
 	listSum      uint64    // as in statusAnswer
-	proofKeyIDs  []string  // likewise
 	keptUpSince  time.Time // start of the period for which it has kept up; zero: it does not
 	stalledSince time.Time // start of the period for which it has lacked entries and received none; zero: it does not
 }
@@ -376,7 +375,7 @@ func (m *memberManager) recordAnswers(r *raftInstance, answers map[string]pollAn
 		}
 
 		before := previous[id]
-		poll := pollResult{status: st.Status, listSum: st.ListSum, proofKeyIDs: st.ProofKeyIDs}
+		poll := pollResult{status: st.Status, listSum: st.ListSum}
 
 		lacksEntries := st.LastIndex < m.previousIndex
 		keepsUp := !lacksEntries && st.Applied+maxPromotionLag >= toApply && st.Leader == m.id
@@ -468,7 +467,6 @@ func (n *Node) onPoll(from peerconn.Hello, payload []byte) ([]byte, error) {
 
 	n.applyLeaderUpdate(from, update)
 	answer := statusAnswer{Chain: n.fsm.encodedChain(), IsComparisonDue: n.content.isDue(), Status: n.Status()}
-	answer.ProofKeyIDs = n.members.proof.pendingKeyIDs()
 	if len(update.Nodes) > 0 {
 		answer.ListSum = listSum(n.members.incarnations())
 	}

@@ -1,8 +1,10 @@
 package consensus
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -66,8 +68,13 @@ func (s secretProof) pendingKeyIDs() (ids []string) {
 }
 
 // checkSecretIsCommon returns an error if record.SecretProofLevel would cut a member off. Either all members must
-// have one secret in common, or none may have any. It uses their responses to the last poll.
-func (m *memberManager) checkSecretIsCommon(servers []raft.Server) error {
+// have one secret in common, or none may have any. It asks them, since a node may have restarted
+// after the last poll.
+func (m *memberManager) checkSecretIsCommon(ctx context.Context, servers []raft.Server) error {
+	if m.config.TLS() {
+		return nil
+	}
+
 	common := m.proof.pendingKeyIDs()
 	hasSecret := len(common) > 0
 
@@ -77,7 +84,11 @@ func (m *memberManager) checkSecretIsCommon(servers []raft.Server) error {
 			continue
 		}
 
-		others := m.lastPoll(id).proofKeyIDs
+		others, err := m.queryProofKeyIDs(ctx, id)
+		if err != nil {
+			return fmt.Errorf("%w: the secrets of node %s are unknown: %w", errRetry, id, err)
+		}
+
 		common = slices.DeleteFunc(common, func(keyID string) bool { return !slices.Contains(others, keyID) })
 		if len(common) == 0 && (hasSecret || len(others) > 0) {
 			return fmt.Errorf("the members have no secret in common, so node %s could no longer connect to all others; "+
@@ -85,4 +96,15 @@ func (m *memberManager) checkSecretIsCommon(servers []raft.Server) error {
 		}
 	}
 	return nil
+}
+
+func (m *memberManager) queryProofKeyIDs(ctx context.Context, id string) ([]string, error) {
+	response, err := m.calls.Call(ctx, id, callStatus, nil)
+	if err != nil {
+		return nil, err
+	}
+
+	var answer statusAnswer
+	err = json.Unmarshal(response, &answer)
+	return answer.ProofKeyIDs, err
 }

@@ -257,7 +257,7 @@ type statusAnswer struct {
 
 	ListSum uint64 `json:"list_sum,omitempty"` // of the disks that it counts, if the leader has announced its list
 
-	ProofKeyIDs []string `json:"proof_keys,omitempty"` // see secretProof.pendingKeyIDs; only in the polls of the leader
+	ProofKeyIDs []string `json:"proof_keys,omitempty"` // see secretProof.pendingKeyIDs; omitted in the polls of the leader
 
 	Links map[string]Link `json:"links,omitempty"` // omitted in the polls of the leader
 
@@ -269,7 +269,9 @@ func (n *Node) onStatus(from peerconn.Hello, payload []byte) ([]byte, error) {
 	if len(payload) > 0 && len(payload) <= maxLeaderUpdate {
 		return n.onPoll(from, payload)
 	}
-	return json.Marshal(statusAnswer{Report: n.currentReport(), Links: n.reportLinks(), Status: n.Status()})
+	return json.Marshal(statusAnswer{
+		Report: n.currentReport(), Links: n.reportLinks(), ProofKeyIDs: n.members.proof.pendingKeyIDs(), Status: n.Status(),
+	})
 }
 
 // applyLeaderUpdate applies the update if it is from the current leader. If the disk rejects a
