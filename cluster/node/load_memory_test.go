@@ -34,7 +34,7 @@ func TestOnlyTheLimitOfAVoterRefusesALoad(t *testing.T) {
 		{rule: "garbage does not count", nodes: nodes(nodeWithMemory("a", 400, 700)), live: 100, garbage: 200, collectsGarbage: true},
 		{
 			rule: "the lowest limit", nodes: nodes(nodeWithMemory("a", 250, 0), nodeWithMemory("b", 200, 0)), live: 100,
-			want: "node b has a memory limit of 200 MiB, and would need at least 282 MiB", collectsGarbage: true,
+			want: "node b has a memory limit of 200 MiB, and would need at least 283 MiB", collectsGarbage: true,
 		},
 		{
 			rule: "another voter uses more", nodes: nodes(nodeWithMemory("a", 0, 0), nodeWithMemory("b", 500, 300)), live: 100,

@@ -28,7 +28,7 @@ func TestOnlyATakeoverMakesTheSerialJump(t *testing.T) {
 	promote := record.DeleteZoneSettingOp(corp, record.ZoneSecondary)
 	importKey := record.SetZoneSettingOp(corp, record.ZoneKey, []byte("key")).WithFlags(record.OpSigner)
 	jump := record.SetZoneSettingOp(corp, record.ZoneSerialJump, []byte{1})
-	marker := record.Op{Kind: record.OpOverride, Name: corp}
+	marker := record.OverrideAllOp()
 	ops := func(list ...record.Op) []record.Op { return list }
 
 	tests := []struct {

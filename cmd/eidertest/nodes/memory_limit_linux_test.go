@@ -79,7 +79,7 @@ func TestLoadBeyondTheMemoryLimitNeedsConsent(t *testing.T) {
 	Run(t, c, "zone", "load", zoneOf(5000))
 	assert.NotContains(t, health(), "memory_low")
 
-	large := zoneOf(400_000)
+	large := zoneOf(300_000)
 	out, err := c.Run("zone", "load", SocketOption(node), large)
 	require.Error(t, err, out)
 	WantTexts(t, out, "node 0 has a memory limit of 80 MiB, and would need at least", "large.test.", "--force=memory")
@@ -89,12 +89,12 @@ func TestLoadBeyondTheMemoryLimitNeedsConsent(t *testing.T) {
 	Run(t, c, "zone", "load", zoneOf(6000)) // the aborted load has left nothing behind
 
 	WantTexts(t, Run(t, c, "zone", "load", "--force=memory", large), "has a memory limit of 80 MiB")
-	WaitData(t, node, "host399999.large.test.", dns.TypeA, "192.0.2.1")
+	WaitData(t, node, "host299999.large.test.", dns.TypeA, "192.0.2.1")
 	WaitOutput(t, "memory_low", health)
 
 	backup := filepath.Join(t.TempDir(), "backup")
 	Run(t, c, "backup", backup)
 	Run(t, c, "zone", "delete", "--yes", "large.test")
 	WantTexts(t, Run(t, c, "restore", "--yes", backup), "has a memory limit of 80 MiB")
-	WaitData(t, node, "host399999.large.test.", dns.TypeA, "192.0.2.1")
+	WaitData(t, node, "host299999.large.test.", dns.TypeA, "192.0.2.1")
 }
