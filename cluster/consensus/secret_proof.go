@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -22,7 +23,7 @@ import (
 //     proof, so that the first connections of a new cluster stay valid, but also works without one.
 
 // SecretKeys returns a key for each secret of a node that the cluster has not retired. hasSecret is also true if
-// the node has only retired ones.
+// the node has only retired ones, or a file that it cannot use: a wrong mode must not open the cluster port.
 type SecretKeys func() (keys [][]byte, hasSecret bool)
 
 // secretProof decides about the proofs of a node.
@@ -56,16 +57,23 @@ func (s secretProof) policy() peerconn.ProofPolicy {
 // pendingKeyIDs identifies the keys that this node will prove once the cluster reaches record.SecretProofLevel.
 // It returns nil from then on.
 func (s secretProof) pendingKeyIDs() (ids []string) {
-	if s.settings.level() >= record.SecretProofLevel {
+	if s.keys == nil || s.settings.level() >= record.SecretProofLevel {
 		return nil
 	}
 
-	for _, key := range s.policy().Keys {
+	keys, hasSecret := s.keys()
+	if hasSecret && len(keys) == 0 {
+		return []string{"unusable at node " + s.settings.id} // it will require a proof that nobody can give
+	}
+
+	for _, key := range keys {
 		sum := sha256.Sum256(key)
 		ids = append(ids, hex.EncodeToString(sum[:8]))
 	}
 	return ids
 }
+
+var errSecretsDiffer = errors.New("the members have no secret in common")
 
 // checkSecretIsCommon returns an error if record.SecretProofLevel would cut a member off. Either all members must
 // have one secret in common, or none may have any. It asks them, since a node may have restarted
@@ -91,8 +99,8 @@ func (m *memberManager) checkSecretIsCommon(ctx context.Context, servers []raft.
 
 		common = slices.DeleteFunc(common, func(keyID string) bool { return !slices.Contains(others, keyID) })
 		if len(common) == 0 && (hasSecret || len(others) > 0) {
-			return fmt.Errorf("the members have no secret in common, so node %s could no longer connect to all others; "+
-				"give every node the same secret_file, also a witness: `eider key list-secrets` shows which nodes have which", id)
+			return fmt.Errorf("%w, so node %s could no longer connect to all others; give every node the same usable secret_file, "+
+				"also a witness: `eider key list-secrets` shows which nodes have which", errSecretsDiffer, id)
 		}
 	}
 	return nil

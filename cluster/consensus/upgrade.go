@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -142,7 +143,9 @@ func (m *memberManager) advanceUpgrade(r *raftInstance, servers []raft.Server, a
 				slog.Int("from", int(level)), slog.Int("to", int(common)), slog.Duration("after", m.config.UpgradeAfter))
 		}
 	}
-	if err != nil {
+	if errors.Is(err, errSecretsDiffer) {
+		m.log.Warn("the upgrade is due, but cannot be finished", slog.Any("err", err))
+	} else if err != nil {
 		m.log.Debug("failed to update the upgrade", slog.Any("err", err)) // the next poll retries it
 	}
 }

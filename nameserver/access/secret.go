@@ -309,11 +309,11 @@ func (s *Secret) Derive(purpose string) ([]byte, error) {
 }
 
 // DeriveAll is like Derive for each secret that the node has or remembers, unless the cluster has retired it.
-// hasSecret is also true if there are only retired ones.
+// hasSecret is also true if there are only retired ones, or a file that the node cannot use.
 func (s *Secret) DeriveAll(purpose string) (keys [][]byte, hasSecret bool) {
 	set, err := s.reload()
 	if err != nil {
-		return nil, false
+		return nil, s.path != "" && !errors.Is(err, fs.ErrNotExist)
 	}
 
 	retired := s.Choice().Retired

@@ -34,7 +34,7 @@ func (p *Port) dial(id, address string, s Service, timeout time.Duration) (net.C
 
 	// The other node may have another policy: it runs an earlier release, or knows of a later level.
 	mayOmitProof := errors.Is(err, errProofFailed) && !policy.IsRequired
-	mustAddProof := errors.Is(err, errProofMissing) && !attempt.provesSecret && len(policy.Keys) > 0
+	mustAddProof := errors.Is(err, errProofDemanded) && !attempt.provesSecret && len(policy.Keys) > 0
 	if (mayOmitProof || mustAddProof) && time.Now().Before(attempt.deadline) {
 		attempt.provesSecret = mustAddProof
 		conn, h, err = p.tryDial(attempt)
@@ -173,7 +173,7 @@ func (p *Port) exchangeHello(conn net.Conn, id string, s Service) (Hello, error)
 		return h, clusterinfo.ErrOwnRevoked
 	}
 	if h.Status == statusProofRequired {
-		return h, fmt.Errorf("%w: %w; %s", ErrNoCommonSecret, errProofMissing, secretRemedy)
+		return h, errProofDemanded
 	}
 	if h.Status != statusAccepted {
 		p.options.Gate.Refused(&h)

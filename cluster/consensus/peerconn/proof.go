@@ -46,15 +46,16 @@ const (
 )
 
 // secretRemedy ends the errors about a missing proof. Neither node knows which of them has the wrong file.
-const secretRemedy = "give every node the same secret_file, and the further secrets next to it: see problems.md#secret_missing"
+const secretRemedy = "every node needs a usable file with the same secret, which is not retired: see problems.md#secret_missing"
 
 var (
 	// ErrNoCommonSecret means that the handshake has failed, since the nodes have no secret in common.
 	ErrNoCommonSecret = errors.New("the two nodes have no secret in common")
 
-	errProofOffered = fmt.Errorf("%w: unexpected proof of a secret", errNotNode)
-	errProofFailed  = errors.New("proof of the secret")
-	errProofMissing = errors.New("a node without a certificate must prove that it has the secret, as releases from 1.8.0 on do")
+	errProofDemanded = fmt.Errorf("%w; %s", ErrNoCommonSecret, secretRemedy)
+	errProofOffered  = fmt.Errorf("%w: unexpected proof of a secret", errNotNode)
+	errProofFailed   = errors.New("proof of the secret")
+	errProofMissing  = errors.New("a node without a certificate must prove that it has the secret, as releases from 1.8.0 on do")
 )
 
 // ProofPolicy says whether the connections of a port without certificates start with a proof. A node always

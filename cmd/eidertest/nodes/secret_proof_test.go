@@ -110,6 +110,24 @@ func TestNodeWithoutTheSecretCannotJoin(t *testing.T) {
 	}
 }
 
+func TestUnusableSecretFileDoesNotOpenTheCluster(t *testing.T) {
+	t.Parallel()
+	c := startClusterWithSecret(t)
+	Run(t, c, "cluster", "wait", "--all")
+	for _, node := range c.Nodes {
+		_, err := node.Stop()
+		require.NoError(t, err)
+	}
+
+	file := filepath.Join(c.Dir, "secret.key")
+	require.NoError(t, os.Chmod(file, 0o644))
+	require.NoError(t, c.StartAll())
+	WaitLog(t, c.Nodes[0], noCommonSecret)
+
+	require.NoError(t, os.Chmod(file, 0o600))
+	Run(t, c, "cluster", "wait", "--all")
+}
+
 func TestRetiredSecretAdmitsNoNode(t *testing.T) {
 	t.Parallel()
 	c := startClusterWithSecret(t)

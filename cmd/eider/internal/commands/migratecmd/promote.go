@@ -154,7 +154,8 @@ func printPromotion(c *cli.Context, result promotion.Result) {
 			"2. To keep the old server as a secondary, remove its statements for these zones,\n"+
 			"   and add the output of this command (or with knot, nsd):\n      %s\n"+
 			"3. Change the NS records in the zones and in their parent zones.\n"+
-			"To go back, make the old server the primary, with the changes made here. Then:\n      %s",
+			"To go back, make the old server the primary, with the zones as they are here.\n"+
+			"Their serials have jumped ahead, so its own files are too old. Then:\n      %s",
 			suggest.Command("eider connect bind --all-zones --address=%v", result.OldServer.Addr.Addr()),
 			suggest.Command("eider zone set ZONE primaries=%v", result.OldServer)))
 	}
