@@ -110,6 +110,7 @@ func (p *transferProgress) addComment(line []byte, at token) {
 		p.endAttempt()
 		p.failure = at.errorf("the transfer is incomplete: %.100q; "+
 			"transfer the zone again or, if the file is complete, remove its error messages", line)
+		p.failure.Err = errMisleading
 		p.hasGap = hasGap
 		p.isEarly = isDigError && !p.hasStarted
 		p.hasRecords = false
@@ -175,8 +176,10 @@ func (p *transferProgress) checkEnd() *Error {
 	}
 
 	if p.lacksEnd {
-		return token{line: p.lastLine, column: 1}.errorf("the transfer is incomplete: no final SOA record follows this line; " +
+		failure := token{line: p.lastLine, column: 1}.errorf("the transfer is incomplete: no final SOA record follows this line; " +
 			"transfer the zone again or, if you have shortened the file yourself, repeat the SOA record at its end")
+		failure.Err = errMisleading
+		return failure
 	}
 	return nil
 }

@@ -47,9 +47,7 @@ func (d Dump) Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset])
 			soa, _ := record.ParseSOA(set.Data[0])
 			buf = fmt.Appendf(buf[:0], "; zone %s, serial %d\n$ORIGIN ", apex, soa.Serial)
 			buf = append(appendNameText(buf, apex), '\n')
-			if d.MarksAbove && d.Ownerships != nil {
-				buf = AppendComment(buf, headingsRequired)
-			}
+			buf = AppendComment(buf, d.placeOfMarks())
 			first = false
 		} else {
 			buf = buf[:0]
@@ -65,6 +63,17 @@ func (d Dump) Format(w io.Writer, apex record.Name, sets iter.Seq[record.RRset])
 		return fmt.Errorf("the zone %s has no records to write", apex)
 	}
 	return out.Flush()
+}
+
+// placeOfMarks returns the comment that tells a reader where the dump has its marks, or "".
+func (d Dump) placeOfMarks() string {
+	switch {
+	case !d.MarksAbove: // also without marks, since a user may add some
+		return marksInLines
+	case d.Ownerships != nil:
+		return headingsRequired
+	}
+	return ""
 }
 
 // appendRRset appends an RRset with its comments and marks.

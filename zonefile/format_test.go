@@ -228,6 +228,7 @@ func TestFormatZoneText(t *testing.T) {
 
 	want := `; zone a., serial 1
 $ORIGIN a.
+; a mark counts only at the end of the line of its record
 a.	60	IN	SOA	ns1.a. hostmaster.a. 1 7200 900 1209600 300
 Host.a.	5	IN	A	192.0.2.1
 Host.a.	5	IN	A	192.0.2.2

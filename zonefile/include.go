@@ -45,7 +45,7 @@ func (r *masterReader) include(src *source, at token, args []token) error {
 	}
 	sub := &source{name: path, dir: filepath.Dir(path), depth: src.depth + 1}
 	sub.scanner.lines.br = bufio.NewReaderSize(text, includeBuffer)
-	sub.scanner.marks.isEnabled = r.opts.Marked
+	sub.scanner.marks = newMarkReader(&r.opts)
 
 	savedOrigin := r.origin
 	savedOwner := r.owner

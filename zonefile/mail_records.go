@@ -41,6 +41,9 @@ var (
 	stsID         = lazy.Regexp(`^[[:alnum:]]{1,32}$`)
 	tlsrptVersion = lazy.Regexp(`^v=TLSRPTv1\b`)
 	tlsrptAddress = lazy.Regexp(`(?i)^(mailto:\S+@|https://)\S`)
+
+	// transportVersion also matches the invalid spellings of these two versions.
+	transportVersion = lazy.Regexp(`(?i)^v=(STS|TLSRPT)v1\b`)
 )
 
 // MailWarning returns the problem of a TXT record for email, or "".
@@ -188,6 +191,8 @@ func checkTransportPolicy(owner record.Name, t record.Type, data []byte) string 
 	isSTS := stsVersion().MatchString(text)
 	isTLSRPT := tlsrptVersion().MatchString(text)
 	switch {
+	case !isSTS && !isTLSRPT && transportVersion().MatchString(text):
+		return "senders ignore a version in other letter case; write v=STSv1 for MTA-STS, and v=TLSRPTv1 for TLSRPT"
 	case isSTS && !strings.Contains(name, "_mta-sts."):
 		return "MTA-STS: the name must start with _mta-sts"
 	case isSTS && !stsID().MatchString(parseTags(text)["id"]):

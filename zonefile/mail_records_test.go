@@ -34,6 +34,7 @@ func TestMailWarnings(t *testing.T) {
 		{rule: "a DKIM key is public", owner: dkim, text: "v=DKIM1; p=MAkCAQACAQECAQE=", want: "private key"},
 		{rule: "DKIM has its name", owner: "www", text: "v=DKIM1; p=", want: "_domainkey"},
 		{rule: "valid MTA-STS", owner: "_mta-sts", text: "v=STSv1; id=20270105T1;", want: ""},
+		{rule: "MTA-STS is case-sensitive", owner: "_mta-sts", text: "v=stsv1; id=1", want: "v=STSv1"},
 		{rule: "MTA-STS has its name", owner: "mta-sts", text: "v=STSv1; id=1", want: "_mta-sts"},
 		{rule: "MTA-STS has an id", owner: "_mta-sts", text: "v=STSv1; id=2027-01-05", want: "id="},
 		{rule: "valid TLSRPT", owner: "_smtp._tls", text: "v=TLSRPTv1; rua=mailto:a@a.test", want: ""},

@@ -127,15 +127,23 @@ var markStart = lazy.Regexp(`;[ \t]*(` + ownerWord + `|` + expiresWord + `)`)
 
 // markReader assigns the marks of a file to its records.
 type markReader struct {
-	isEnabled bool  // comments can be marks; see Mark
-	ofEntry   *Mark // on a line of the current entry, or nil
-	above     marksAbove
+	isEnabled    bool  // comments can be marks; see Mark
+	skipsInvalid bool  // see Options.SkipsInvalidMarks
+	ofEntry      *Mark // on a line of the current entry, or nil
+	above        marksAbove
+}
+
+func newMarkReader(o *Options) markReader {
+	return markReader{isEnabled: o.Marked, skipsInvalid: o.SkipsInvalidMarks}
 }
 
 // addComment is called with each line that has only a comment.
 func (m *markReader) addComment(line []byte, at token) *Error {
+	if dumpHeader().Match(line) {
+		m.isEnabled = true
+		m.above.isDump = true
+	}
 	if !m.isEnabled {
-		m.isEnabled = dumpHeader().Match(line)
 		return nil
 	}
 
@@ -143,10 +151,15 @@ func (m *markReader) addComment(line []byte, at token) *Error {
 	if !ok {
 		return nil
 	}
-	if err := m.above.addComment(strings.TrimRight(string(text), " \t\r\n")); err != nil {
-		return invalidMark(at, err)
+
+	err := m.above.addComment(strings.TrimRight(string(text), " \t\r\n"))
+	switch {
+	case err == nil, m.skipsInvalid:
+		return nil
+	case errors.Is(err, errMarkAbove):
+		return at.errorf("%v", err)
 	}
-	return nil
+	return invalidMark(at, err)
 }
 
 // startEntry finds the mark among the comments of an entry.
@@ -168,6 +181,9 @@ func (m *markReader) startEntry(comments []lineComment) *Error {
 		mark, err := parseMark(text)
 		if m.ofEntry != nil || markStart().MatchString(";"+rest) {
 			err = errors.New("the record has two marks")
+		}
+		if err != nil && m.skipsInvalid {
+			continue
 		}
 		if err != nil {
 			return invalidMark(comment.at, err)

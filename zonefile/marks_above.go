@@ -1,6 +1,7 @@
 package zonefile
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -24,6 +25,14 @@ const headingPrefix = "marks of "
 // headingsRequired is the comment after which marks without a heading are ignored. A filter that deletes
 // the lines with a name deletes the heading, too, but not the marks.
 const headingsRequired = `owners and leases apply only to the RRset that the line "marks of" above them names`
+
+// marksInLines is the comment that tells a dump of a later release from one before 1.7.0. Their first lines
+// are the same, so that each release recognizes all dumps.
+const marksInLines = "a mark counts only at the end of the line of its record"
+
+// errMarkAbove is the error for a mark on a line of its own that no earlier release has written.
+var errMarkAbove = errors.New("the mark belongs to no record; move it to the end of the line of its record, " +
+	"or start the comment with another word")
 
 // dataSeparator precedes the data of the record to which a mark belongs.
 const dataSeparator = " for "
@@ -53,7 +62,7 @@ func escapeMarks(comment string) string {
 	var out strings.Builder
 	for line := range strings.Lines(comment) {
 		isHeading := strings.HasPrefix(line, headingPrefix) || strings.HasPrefix(line, headingsRequired)
-		if isHeading || startsLikeMark(line) {
+		if isHeading || strings.HasPrefix(line, marksInLines) || startsLikeMark(line) {
 			out.WriteByte(' ')
 		}
 		out.WriteString(line)
@@ -108,15 +117,27 @@ type marksAbove struct {
 	name    record.Name // of the RRset that current belongs to
 	t       record.Type // of that RRset
 
-	heading      markHeading // the last one since the previous record
-	needsHeading bool        // see headingsRequired
+	heading markHeading // the last one since the previous record
+	dumpTraits
 }
+
+// dumpTraits are what the comments so far show about the release that has written a file.
+type dumpTraits struct {
+	isDump       bool // it has the first line of a dump
+	needsHeading bool // see headingsRequired
+	isLater      bool // see marksInLines
+}
+
+// isEarlierDump reports whether a release up to 1.7.0 may have written the file.
+func (d dumpTraits) isEarlierDump() bool { return d.needsHeading || (d.isDump && !d.isLater) }
 
 // addComment is called with the text of each line that has only a comment. It fails for an invalid mark.
 func (m *marksAbove) addComment(text string) error {
 	switch {
 	case text == headingsRequired:
 		m.needsHeading = true
+	case text == marksInLines:
+		m.isLater = true
 	case strings.HasPrefix(text, headingPrefix):
 		m.heading = parseHeading(strings.TrimPrefix(text, headingPrefix))
 	case startsLikeMark(text) && len(m.pending) < record.MaxRecords:
@@ -134,13 +155,16 @@ func (m *marksAbove) addMark(text string) error {
 
 	mark.WholeRRset = !hasData
 	mark.HasHeading = m.heading.name != ""
+	if !mark.HasHeading && !m.isEarlierDump() {
+		return errMarkAbove
+	}
 	m.pending = append(m.pending, markLine{Mark: mark, heading: m.heading, text: data})
 	return nil
 }
 
 // endRRset discards the marks so far. What is known about the whole file remains.
 func (m *marksAbove) endRRset() {
-	*m = marksAbove{needsHeading: m.needsHeading}
+	*m = marksAbove{dumpTraits: m.dumpTraits}
 }
 
 // appliesTo reports whether a mark that precedes an RRset belongs to it.

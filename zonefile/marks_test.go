@@ -80,7 +80,6 @@ func TestMarksOfEarlierReleasesApplyToTheNextRRset(t *testing.T) {
 func TestCommentIsOnlyAMarkInADumpOrOnRequest(t *testing.T) {
 	for _, text := range []string{
 		"a A 192.0.2.1 ; owner=git\n",
-		"; owner=git\na A 192.0.2.1\n",
 		"; marks of a. A\n; owner=git\na A 192.0.2.1\n",
 	} {
 		got, err := marksIn(text, false)
@@ -136,9 +135,42 @@ func TestDumpHasItsMarksInBothPlaces(t *testing.T) {
 		require.NoError(t, Dump{Ownerships: ownerships, MarksAbove: isAbove}.Format(&dump, apex, slices.Values(sets)))
 		assert.Contains(t, dump.String(), want)
 		assert.Equal(t, isAbove, strings.Contains(dump.String(), "marks of"))
+		assert.Equal(t, !isAbove, strings.Contains(dump.String(), marksInLines))
 
 		got, err := marksIn(dump.String(), false)
 		require.NoError(t, err)
 		assert.Equal(t, "- - git/60", got)
 	}
+}
+
+func TestOnlyEarlierDumpsHaveMarksAboveRecords(t *testing.T) {
+	const text = "; owner=git\na A 192.0.2.1\na A 192.0.2.2\n"
+	const laterDump = firstLineOfDump + "; " + marksInLines + "\n$TTL 60\n"
+
+	_, err := marksIn(laterDump+text, false)
+	require.ErrorContains(t, err, "move it to the end")
+	_, err = marksIn(text, true)
+	require.ErrorContains(t, err, "move it to the end")
+
+	got, err := marksIn(firstLineOfDump+text, true)
+	require.NoError(t, err)
+	assert.Equal(t, "git/0 git/0", got)
+
+	got, err = marksIn(text, false)
+	require.NoError(t, err)
+	assert.Equal(t, "- -", got)
+}
+
+func TestInvalidMarksCanBeSkipped(t *testing.T) {
+	const text = "; owner=git\n; expires=soon\na A 192.0.2.1 ; owner=web team\nb A 192.0.2.1 ; owner=git\n"
+	var hasMark []bool
+	options := Options{Form: RFC1035, Origin: record.Root, Part: true, Marked: true, SkipsInvalidMarks: true}
+
+	_, err := Read(strings.NewReader(text), options, func(rr RR) error {
+		hasMark = append(hasMark, rr.Mark != nil)
+		return nil
+	})
+
+	require.NoError(t, err)
+	assert.Equal(t, []bool{false, true}, hasMark)
 }

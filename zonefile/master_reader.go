@@ -93,7 +93,7 @@ func readRFC1035(br *bufio.Reader, o Options, emit func(RR) error) (Summary, err
 	}()
 
 	src := &source{name: o.Name, dir: o.Dir, scanner: tokenizer{lines: lineReader{br: br}}}
-	src.scanner.marks.isEnabled = o.Marked
+	src.scanner.marks = newMarkReader(&o)
 	if o.path != "" {
 		src.dir = filepath.Dir(o.path)
 	}

@@ -44,5 +44,5 @@ func (r *masterReader) checkRoutingPolicies() *Error {
 		r.report(warning)
 		return nil
 	}
-	return &Error{File: warning.File, Line: warning.Line, Column: warning.Column, What: warning.What}
+	return &Error{File: warning.File, Line: warning.Line, Column: warning.Column, What: warning.What, Err: errMisleading}
 }

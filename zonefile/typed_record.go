@@ -123,6 +123,9 @@ func (p *TypedParser) parseOwner(rr *Typed, t token) *Error {
 
 	t, view := splitView(t)
 	isApex := string(t.text) == "@"
+	if relative, ok := strings.CutSuffix(string(t.text), ".@."); ok {
+		return t.errorf("expected no dot after the @ that stands for the zone, got %s; write %s", t, relative)
+	}
 	if !isApex && hasViewSeparator(trimOriginLabel(t.text)) {
 		return t.errorf(`expected a view only at the end of the name, as in www@office, got %s; write \@ for an @ in a name`, t)
 	}

@@ -48,3 +48,12 @@ func TestTypedRecordsRoundTrip(t *testing.T) {
 		}
 	}
 }
+
+func TestDotAfterTheOriginIsNotAnsweredWithAnEscape(t *testing.T) {
+	parser := TypedParser{Zone: record.MustName("x.test.")}
+
+	err := parser.parseOwner(&Typed{}, parser.startField("name", "foo.@."))
+
+	require.NotNil(t, err)
+	require.Contains(t, err.What, "write foo")
+}

@@ -111,7 +111,9 @@ type Options struct {
 	Part    bool          // the file has records for existing zones: no SOA is required, and HasTTL includes inherited TTLs
 	Content io.ReaderAt   // if set, ReadFile reads it instead of the file, which may be a pipe
 
-	Marked     bool // comments can be marks even without the first line of a dump; see Mark
+	Marked            bool // comments can be marks even without the first line of a dump; see Mark
+	SkipsInvalidMarks bool // an invalid mark is a comment, for a caller that applies no owners and leases
+
 	WholeTexts bool // a comment that probably cuts off a text is an error instead of a warning
 	Cloudflare bool // the file is an export of Cloudflare: the TTL 1 becomes 300, and a CNAME at the apex an ALIAS
 
@@ -169,8 +171,20 @@ func (e *Error) Error() string { return formatPosition(e.File, e.Line, e.Column)
 func (e *Error) Unwrap() error { return e.Err }
 
 // isRecoverable reports whether reading may continue with the next record. It may not after an
-// underlying error other than invalid rdata, such as a failure to read a file.
-func (e *Error) isRecoverable() bool { return e.Err == nil || errors.Is(e.Err, record.ErrRData) }
+// underlying error that is not about its text, such as a failure to read a file.
+func (e *Error) isRecoverable() bool {
+	return e.Err == nil || errors.Is(e.Err, record.ErrRData) || errors.Is(e.Err, errMisleading)
+}
+
+// errMisleading underlies the error for a file whose syntax is valid, but whose comments show that its
+// records are not the zone.
+var errMisleading = errors.New("the records of the file are not the zone")
+
+// IsContentError reports whether err refuses a file for what it contains, and not for its syntax: an incomplete
+// transfer, routing policies or a NUL byte. Converting the file with another program would only hide the cause.
+func IsContentError(err error) bool {
+	return errors.Is(err, errMisleading) || errors.Is(err, usertext.ErrNUL)
+}
 
 // Warning describes suspicious input that was accepted.
 type Warning struct {

@@ -72,7 +72,7 @@ func TestOnlyCommandsThatAnUndoReversesPrintANumber(t *testing.T) {
 	}{
 		{"restore --yes --zone b.test " + backup, true},
 		{"restore --yes --zone a.test " + backup, false},
-		{"zone load --with-owners b.test=" + n.file(zoneStart+"; owner=git\nnew A 192.0.2.4\n"), true},
+		{"zone load --with-owners b.test=" + n.file(zoneStart+"new A 192.0.2.4 ; owner=git\n"), true},
 		{"zone set b.test zonemd=sha384 --confirm 1h", true},
 		{"zone set b.test zonemd=sha384", false},
 		{"zone set a.test parent=off dnssec=on", false},

@@ -90,15 +90,20 @@ func stripDNSSEC(src zoneload.Source, z *plan.Zone, content io.ReaderAt, lenient
 	return zoneload.TextSource(z.Source(), z.Apex, bytes.NewReader(b)), err
 }
 
+// triesOldTools reports whether the tools of the old server may read a file after the parser has returned err.
+func triesOldTools(z *plan.Zone, err error) bool {
+	return err != nil && z.Text != nil && !zonefile.IsContentError(err)
+}
+
 // readContent summarizes the content of a zone, parsed as the loader parses it.
 func readContent(ctx context.Context, z *plan.Zone, lenient bool) (c Content) {
 	c.fromText = z.File == ""
 	if !c.fromText {
 		c.err = c.summarize(z, z.File, nil, lenient)
-		if c.err == nil || z.Text == nil {
+		if !triesOldTools(z, c.err) {
 			return c
 		}
-		fileErr := c.err // the old server's tools may still be able to read the file
+		fileErr := c.err
 		defer func() {
 			switch {
 			case errors.Is(c.err, exec.ErrNotFound):

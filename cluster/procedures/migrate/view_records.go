@@ -138,10 +138,10 @@ func loadZoneData(ctx context.Context, z *plan.Zone, lenient bool) (*zoneData, e
 	var fileErr error
 	if z.File != "" {
 		zd, err := parseZoneData(z, z.File, nil, lenient)
-		if err == nil || z.Text == nil {
+		if !triesOldTools(z, err) {
 			return zd, err
 		}
-		fileErr = err // the old server's tools may still be able to read the file
+		fileErr = err
 	}
 
 	b, err := z.Text(ctx)

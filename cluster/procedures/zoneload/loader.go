@@ -27,11 +27,12 @@ const DefaultLoadTimeout = draft.DefaultTimeout
 // completely to verify it. Other records are stored in a temporary file (zonefile/sorted); if there
 // is no space for it, the file is read again.
 type Loader struct {
-	Proposer operator.Proposer
-	IfAbsent bool // skip zones that exist or were deleted (OpIfAbsent)
-	Lenient  bool // accept data that the state machine would refuse, and warn
-	Marked   bool // as zonefile.Options
-	Strict   bool // stop at the first invalid file and return its error
+	Proposer          operator.Proposer
+	IfAbsent          bool // skip zones that exist or were deleted (OpIfAbsent)
+	Lenient           bool // accept data that the state machine would refuse, and warn
+	Marked            bool // as zonefile.Options
+	SkipsInvalidMarks bool // as zonefile.Options
+	Strict            bool // stop at the first invalid file and return its error
 
 	// Timeout applies to each proposal; 0: DefaultLoadTimeout. RetryFor limits the retries while
 	// there is no leader; 0: until ctx is done.
@@ -135,7 +136,7 @@ type loadRun struct {
 
 func (l *Loader) newRun(each func(Loaded)) *loadRun {
 	run := &loadRun{Loader: l, each: each, versions: make(map[record.Name]ZoneVersion), synthesizedSOA: make(map[record.Name]bool)}
-	run.reader = Reader{Lenient: l.Lenient, Marked: l.Marked, Warn: l.Warn, Check: l.Check}
+	run.reader = Reader{Lenient: l.Lenient, Marked: l.Marked, SkipsInvalidMarks: l.SkipsInvalidMarks, Warn: l.Warn, Check: l.Check}
 	run.zones.Sender = draft.Sender{Proposer: l.Proposer, Timeout: l.Timeout, RetryFor: l.RetryFor, Ready: l.Ready, Signing: l.Signing}
 	return run
 }

@@ -18,6 +18,7 @@ type Reader struct {
 	Lenient           bool // as zonefile.Options; a wrong digest is a warning, too
 	Part              bool // as zonefile.Options; Check finds only the likely mistakes of such a file
 	Marked            bool // as zonefile.Options
+	SkipsInvalidMarks bool // as zonefile.Options
 	WholeTexts        bool // as zonefile.Options
 	Cloudflare        bool // as zonefile.Options
 	WarnLostAddresses bool // as zonefile.Options
@@ -130,6 +131,7 @@ func (r *Reader) options(src Source) zonefile.Options {
 		Lenient:           r.Lenient,
 		Part:              r.Part,
 		Marked:            r.Marked,
+		SkipsInvalidMarks: r.SkipsInvalidMarks,
 		WholeTexts:        r.WholeTexts,
 		Cloudflare:        r.Cloudflare,
 		WarnLostAddresses: r.WarnLostAddresses,

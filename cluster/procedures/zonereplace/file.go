@@ -40,6 +40,7 @@ func (r *Replacer) Read(text Text, acceptsWrongDigest func() bool) (*File, error
 	reader := zoneload.Reader{
 		Lenient:            r.Lenient,
 		Marked:             r.Marks.Adopt || text.IsDump,
+		SkipsInvalidMarks:  r.Marks.Ignore,
 		NeedsSOA:           true,
 		AcceptsWrongDigest: acceptsWrongDigest,
 		Check:              true,

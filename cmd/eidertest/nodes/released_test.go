@@ -287,11 +287,17 @@ func withMarksInLines(t *testing.T, output string) string {
 		return nil
 	})
 	require.NoError(t, err)
-	return strings.Join(slices.DeleteFunc(lines, markAbove.MatchString), "\n")
+
+	const afterOrigin = 2
+	lines = slices.Insert(slices.DeleteFunc(lines, markAbove.MatchString), afterOrigin, marksInLines)
+	return strings.Join(lines, "\n")
 }
 
-// markAbove matches the lines in which releases up to 1.7.0 write marks and their headings.
-var markAbove = regexp.MustCompile(`^; (owner=|expires=|.*marks of)`)
+// marksInLines is the comment that only the dumps of releases after 1.7.0 have.
+const marksInLines = "; a mark counts only at the end of the line of its record"
+
+// markAbove matches the lines in which releases up to 1.7.0 write marks and their headings, and marksInLines.
+var markAbove = regexp.MustCompile(`^; (owner=|expires=|a mark counts|.*marks of)`)
 
 // checkReleasedDataDir must not depend on the date. It does not query pulled.test, which expires 14
 // days after the archive was written.

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -20,15 +21,18 @@ var inlineKeywords = strings.Fields("port tls http dscp dnsrps-enable")
 func (p *parser) checkTopLevelName(s *statement, depth int) error {
 	isKnown := func(name string) bool { return slices.Contains(topLevelNames, name) }
 	isTopLevel := depth == 0 && !p.isInBlock
-	if !isTopLevel || isKnown(s.name()) {
+	if !isTopLevel {
 		return nil
+	}
+	if isKnown(s.name()) {
+		return checkStrayName(s, isKnown)
 	}
 
 	if err := checkStrayWords(s, isKnown); err != nil {
 		return err
 	}
 	if slices.Contains(p.ignored, s.name()) {
-		return nil
+		return plan.CheckName(s.at, s.words[0].label())
 	}
 
 	name := plan.Truncate(s.words[0].label())
@@ -36,7 +40,7 @@ func (p *parser) checkTopLevelName(s *statement, depth int) error {
 		"if it belongs there and restricts no access, use `--ignore %s`", name, suggest.Word(strings.ToLower(name)))
 }
 
-// checkOptionNames returns an error if stray words hide a statement of an options, view or zone block.
+// checkOptionNames returns an error if stray text hides a statement of an options, view or zone block.
 // Other unknown options get a remark.
 func checkOptionNames(block []statement) error {
 	isKnown := func(name string) bool {
@@ -46,10 +50,12 @@ func checkOptionNames(block []statement) error {
 	startsOption := func(name string) bool { return isKnown(name) && !slices.Contains(inlineKeywords, name) }
 
 	for i := range block {
-		if isKnown(block[i].name()) {
-			continue
+		s := &block[i]
+		err := checkStrayName(s, startsOption)
+		if !isKnown(s.name()) {
+			err = cmp.Or(checkStrayWords(s, startsOption), plan.CheckName(s.at, s.words[0].label()))
 		}
-		if err := checkStrayWords(&block[i], startsOption); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -60,11 +66,41 @@ func checkOptionNames(block []statement) error {
 func checkStrayWords(s *statement, isKnown func(name string) bool) error {
 	for _, w := range s.words[1:] {
 		if !w.quoted && isKnown(strings.ToLower(w.text)) {
-			return s.errorf("stray word %q before the %q statement in line %d; delete the text up to that statement",
-				plan.Truncate(s.words[0].label()), w.text, w.line)
+			return strayWordError(s, &w)
 		}
 	}
 	return nil
+}
+
+// namingStatements are followed by a name that the user chooses, and by further words.
+var namingStatements = strings.Fields("acl disable-algorithms disable-ds-digests dlz dnssec-lookaside dnssec-must-be-secure " +
+	"dnssec-policy dyndb http key key-store masters parental-agents primaries remote-servers template tkey-dhkey tls view zone")
+
+// checkStrayName returns an error if the known name of s is a stray word, since the rest is a statement of
+// its own. Where that could also be a name, as in `key zone { ... };`, its place and its next word decide.
+func checkStrayName(s *statement, isKnown func(name string) bool) error {
+	if len(s.words) < 3 { // no statement consists of one word
+		return nil
+	}
+
+	next := &s.words[1]
+	isArgument := next.quoted || !isKnown(strings.ToLower(next.text))
+	if isArgument || (s.name() == "dnstap-output" && next.is("file")) {
+		return nil
+	}
+
+	hasOwnName := s.words[2].quoted && s.name() != "dyndb" // whose name precedes a path
+	isName := slices.Contains(namingStatements, s.name()) && next.line == s.words[0].line && !hasOwnName
+	if isName {
+		return nil
+	}
+	return strayWordError(s, next)
+}
+
+// strayWordError returns the error for the words of s before hidden, the name of a statement.
+func strayWordError(s *statement, hidden *word) error {
+	return s.errorf("stray word %q before the %q statement in line %d; delete the text up to that statement",
+		plan.Truncate(s.words[0].label()), hidden.text, hidden.line)
 }
 
 // checkSemicolon returns an error if s is two statements with a missing semicolon. The second would

@@ -83,3 +83,65 @@ func TestSynthesizedRecordsCloseNoZone(t *testing.T) {
 	assert.Zero(t, p.Zones[0].Closed)
 	assert.Contains(t, plantest.Text(p, nil, dir), "the records that the plugin synthrecord synthesizes")
 }
+
+func TestKnownNameCanBeAStrayWord(t *testing.T) {
+	const restriction = "allow-query { 10.0.0.0/8; };"
+	for _, text := range []string{
+		"server\noptions { " + restriction + " };",
+		"logging options { " + restriction + " };",
+		"view\n" + secondaryZone,
+		"key " + secondaryZone,
+		"options { tls\n" + restriction + " };",
+		"options { notify " + restriction + " };",
+		"zone \"a.test\" { type primary; file \"z\"; notify\n" + restriction + " };",
+	} {
+		assert.Contains(t, readWithPart(t, "named.conf", text, ""), "stray word", text)
+	}
+}
+
+func TestKnownNameCanBeAnArgument(t *testing.T) {
+	for _, text := range []string{
+		"options { session-keyname key; };",
+		"options { dnstap-output\nfile \"log\"; listen-on\nport 53 { any; }; disable-algorithms zone { RSASHA1; }; };",
+		`key zone { algorithm hmac-sha256; secret "c2VjcmV0"; };`,
+		"acl options { any; };",
+		"view zone IN { " + secondaryZone + " };",
+		"zone \"a.test\" { type\nforward; };",
+		`primaries notify { 192.0.2.1; }; options { also-notify { notify key "k"; }; };`,
+	} {
+		assert.NotContains(t, readWithPart(t, "named.conf", text, ""), "ERROR", text)
+	}
+}
+
+func TestNameWithStrayCharactersIsRefused(t *testing.T) {
+	for _, stray := range []string{"\u00a0+", "+", "\ufeff", "\u200b"} {
+		for file, text := range map[string]string{
+			"named.conf": "options {\n " + stray + "allow-query { none; }; };",
+			"knot.conf":  "zone:\n  - domain: z.test\n    " + stray + "module: mod-queryacl/q\n",
+			"nsd.conf":   "server:\n moon-phase: full\n " + stray + "zone:\n name: z.test\n",
+			"pdns.conf":  "launch=bind\n " + stray + "disable-axfr=yes\n",
+		} {
+			assert.Contains(t, readWithPart(t, file, text, ""), "invalid option name", text)
+		}
+	}
+
+	assert.Contains(t, readWithPart(t, "named.conf", "options { \u00a0allow-query { none; }; };", ""), `"\u00a0allow-query"`)
+	assert.Contains(t, readWithPart(t, "named.conf", "+options { };", "", "+options"), "invalid option name")
+	assert.Contains(t, readWithPart(t, "pdns.conf", "launch=bind\n$ disable-axfr=yes\n", ""), "invalid option name")
+}
+
+func TestStrayLineEndsNoSectionOfKnot(t *testing.T) {
+	for stray, want := range map[string]string{
+		"comment: x": "outside any section",
+		"Output:":    `unknown section "Output"`,
+		"zones:":     `unknown section "zones"`,
+		"root@ns1:":  "invalid option name",
+		"log:":       `does not belong in the section "log"`,
+		"zone:":      "belongs to no item",
+	} {
+		text := "zone:\n  - domain: z.test\n" + stray + "\n    module: mod-queryacl/q\n"
+		assert.Contains(t, readWithPart(t, "knot.conf", text, ""), want, stray)
+	}
+
+	assert.NotContains(t, readWithPart(t, "knot.conf", "moon:\n  phase: full\n", "", "moon"), "ERROR")
+}

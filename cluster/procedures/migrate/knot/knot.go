@@ -117,6 +117,10 @@ func (r *reader) readFile(path string, text []byte, depth int) error {
 		return err
 	}
 	for _, l := range lines {
+		if err := r.checkLine(&l); err != nil {
+			return err
+		}
+
 		switch {
 		case l.isSection && l.key == "include":
 			for _, pattern := range l.values {
@@ -128,9 +132,8 @@ func (r *reader) readFile(path string, text []byte, depth int) error {
 		case l.isSection && l.key == "clear":
 			r.clearSections(l.values)
 			r.kind = ""
-		case l.isSection && len(l.values) > 0 && l.key != "comment": // it would take the following lines from their section
-			return fmt.Errorf("%s: unexpected %q after \"%s:\"; indent the line if it is an option, or delete it if it is stray text",
-				l.at, plan.Truncate(l.values[0]), plan.Truncate(l.key))
+		case l.isSection && l.key == "comment":
+			r.kind = ""
 		case l.isSection:
 			r.kind = l.key
 			r.items[l.key] = append(r.items[l.key], &item{at: l.at})

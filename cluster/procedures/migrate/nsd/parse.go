@@ -1,6 +1,7 @@
 package nsd
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 
@@ -64,6 +65,9 @@ func parse(file string, text []byte) (all []attribute, err error) {
 				continue
 			}
 
+			if isDamagedAttribute(word) && startsLine(text, from) {
+				return nil, plan.InvalidName(at, strings.TrimSuffix(word, ":"))
+			}
 			if len(all) == 0 {
 				return nil, fmt.Errorf("%s: unexpected %q; expected a section such as \"server:\" or \"zone:\"", at, plan.Truncate(word))
 			}
@@ -83,6 +87,17 @@ func isAttribute(word string) bool {
 		return false
 	}
 	return name[0] >= 'a' && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+}
+
+// isDamagedAttribute reports whether a word that is no attribute ends like one, and not like an IPv6 address.
+func isDamagedAttribute(word string) bool {
+	return strings.HasSuffix(word, ":") && !strings.HasSuffix(word, "::")
+}
+
+// startsLine reports whether only spaces precede an offset in its line.
+func startsLine(text []byte, offset int) bool {
+	before := bytes.TrimRight(text[:offset], " \t")
+	return len(before) == 0 || before[len(before)-1] == '\n'
 }
 
 // alternatives matches a pattern with one list in braces, as in *.{conf,cfg}.

@@ -123,8 +123,8 @@ func (f *Files) ReadBinary(path string, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(file, limit))
 }
 
-// Include calls read, with depth+1, for each file that matches pattern. As in the servers, a wildcard
-// pattern may match no file, but its directory must be readable.
+// Include calls read, with depth+1, for each file that matches pattern. As in NSD, a wildcard pattern may
+// match no file, although some releases of BIND refuse that. The directory before its first wildcard must be readable.
 func (f *Files) Include(at Location, dir, pattern string, depth int, read func(path string, content []byte, depth int) error) error {
 	if depth >= MaxInclude {
 		return fmt.Errorf("%s: includes are nested more than %d deep", at, MaxInclude)

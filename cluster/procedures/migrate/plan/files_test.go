@@ -46,7 +46,7 @@ func includedNames(files Files, dir, pattern string) (string, error) {
 func TestWildcardsMatchAsInTheCLibrary(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "copy[1]")
-	for _, name := range []string{"a.conf", "x.conf", "7.conf", "!.conf", ".old.conf", "d/a.conf", ".git/a.conf", "e/b.cfg"} {
+	for _, name := range []string{"a.conf", "x.conf", "7.conf", "!.conf", ".old.conf", "d/a.conf", ".git/a.conf", "e/b.cfg", "f/b[1]/z"} {
 		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
@@ -64,6 +64,9 @@ func TestWildcardsMatchAsInTheCLibrary(t *testing.T) {
 		"*/a.conf":         "d/a.conf",
 		"/*/*.c*":          "d/a.conf e/b.cfg",
 		"e/*.conf":         "",
+		`f/b\[1\]/z`:       "f/b[1]/z",
+		`f/b\[1\]/*`:       "f/b[1]/z",
+		`*/b\[1\]/z`:       "f/b[1]/z",
 	} {
 		got, err := includedNames(Files{Root: dir}, dir, pattern)
 

@@ -21,11 +21,14 @@ import (
 func (f *Files) glob(dir, pattern string) ([]string, error) {
 	names := strings.Split(pattern, "/")
 	first := slices.IndexFunc(names, hasWildcard)
-	if first < 0 {
+	switch {
+	case !strings.ContainsAny(pattern, "*?["): // BIND and NSD then take a backslash literally
 		return []string{f.Path(dir, pattern)}, nil
+	case first < 0:
+		return []string{f.Path(dir, unescape(pattern))}, nil
 	}
 
-	start := strings.Join(slices.Concat(names[:first], []string{"."}), "/")
+	start := unescape(strings.Join(slices.Concat(names[:first], []string{"."}), "/"))
 	paths, err := f.matchesIn(f.Path(dir, start), names[first])
 	if err != nil {
 		return nil, err
@@ -57,7 +60,7 @@ func (f *Files) matchesBelow(dirs []string, pattern string) (paths []string, err
 // matchesIn returns the paths of the entries of a directory whose names match a pattern, in their order.
 func (f *Files) matchesIn(dir, pattern string) (paths []string, err error) {
 	if !hasWildcard(pattern) {
-		path := f.Path(dir, pattern)
+		path := f.Path(dir, unescape(pattern))
 		_, err := os.Lstat(path)
 		return []string{path}, err
 	}
@@ -82,6 +85,11 @@ func (f *Files) matchesIn(dir, pattern string) (paths []string, err error) {
 
 // patternElement matches an escaped character, a set in brackets, or any other character.
 var patternElement = lazy.Regexp(`(?s)\\.|\[[!^]?\]?(?:\[:\w+:\]|[^\]])*\]|.`)
+
+var escapedCharacter = lazy.Regexp(`(?s)\\(.)`)
+
+// unescape returns the only text that a pattern without wildcards matches.
+func unescape(pattern string) string { return escapedCharacter().ReplaceAllString(pattern, "$1") }
 
 func isSet(element string) bool { return len(element) > 1 && element[0] == '[' }
 

@@ -99,7 +99,9 @@ func (r *reader) readConfig(path string, text []byte, depth int) error {
 		at := plan.Location{File: path, Line: first}
 		first = n + 1
 		pending = ""
-		r.readSetting(at, line)
+		if err := r.readSetting(at, line); err != nil {
+			return err
+		}
 	}
 
 	if dir := r.settings["include-dir"]; dir.value != "" && depth == 0 {
@@ -109,13 +111,13 @@ func (r *reader) readConfig(path string, text []byte, depth int) error {
 }
 
 // readSetting stores the setting in a complete line, if there is one. NAME+=VALUE appends to a list.
-func (r *reader) readSetting(at plan.Location, line string) {
+func (r *reader) readSetting(at plan.Location, line string) error {
 	if i := commentStart(line); i >= 0 {
 		line = line[:i]
 	}
 	line = strings.TrimSpace(line)
 	if line == "" {
-		return
+		return nil
 	}
 
 	name, value, hasValue := strings.Cut(line, "=")
@@ -126,11 +128,16 @@ func (r *reader) readSetting(at plan.Location, line string) {
 		value = "yes"
 	}
 
+	if err := plan.CheckName(at, name); err != nil {
+		return err
+	}
+
 	name = cmp.Or(renamedSettings[name], name)
 	if old := r.settings[name].value; appends && old != "" {
 		value = old + "," + value
 	}
 	r.settings[name] = setting{at: at, value: value}
+	return nil
 }
 
 // commentStart returns the offset of the comment in a line, or -1. A # inside a word starts none.

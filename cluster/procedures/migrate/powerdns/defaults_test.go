@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 )
@@ -34,7 +35,7 @@ func TestSettingsForFutureZonesBecomeDefaults(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			r := &reader{plan: plan.New("PowerDNS", plan.Options{}), settings: map[string]setting{}}
 			for _, line := range tt.lines {
-				r.readSetting(plan.Location{}, line)
+				require.NoError(t, r.readSetting(plan.Location{}, line))
 			}
 
 			r.addDefaults()

@@ -122,7 +122,7 @@ func readAdditions(c *cli.Context) (parts [][]addition, err error) {
 		src = zoneload.UploadSource(fileName(c), origin, bytes.NewReader(text))
 	}
 
-	reader := zoneload.Reader{Part: true, Marked: true, Warn: output.WarningPrinter(c)}
+	reader := zoneload.Reader{Part: true, Marked: true, SkipsInvalidMarks: list.ignoresMarks, Warn: output.WarningPrinter(c)}
 	if err := reader.Read(src, list.add); err != nil {
 		return nil, fmt.Errorf("%w%s", err, adviceForScript(src.Path, text))
 	}

@@ -32,11 +32,25 @@ func hasMarks(part []addition) bool {
 	return slices.ContainsFunc(part, func(a addition) bool { return a.ownership != nil })
 }
 
+// isOwnable reports whether a new record can have an owner or a lease. As in a load, the mark of an NS record
+// at an apex is ignored. zone is that of --zone, or "".
+func isOwnable(ctx context.Context, node *client.Client, zone record.Name, op *record.Op) bool {
+	if record.IsOwnable(op.Type, true) {
+		return true
+	}
+
+	isBelowZone := zone != "" && op.Name.In(zone) && !op.Name.Equal(zone)
+	if isBelowZone && checkZoneExists(ctx, node, zone) == nil {
+		return true
+	}
+	return checkZoneExists(ctx, node, op.Name) != nil
+}
+
 // proposeMarked adds the records of a part in one change, and returns its result as a response line.
 func proposeMarked(ctx context.Context, node *client.Client, options operator.ChangeOptions, part []addition) (string, error) {
 	var additions, ownerships []record.Op
 	for _, a := range part {
-		if a.ownership != nil {
+		if a.ownership != nil && isOwnable(ctx, node, options.Zone, &a.op) {
 			a.op.Flags |= record.OpIfAbsent // a record that exists keeps its owner and its lease
 			ownerships = append(ownerships, *a.ownership)
 		}

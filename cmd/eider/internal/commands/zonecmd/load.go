@@ -89,19 +89,20 @@ func newFileLoader(ctx context.Context, c *cli.Context, node *client.Client) *zo
 	}
 
 	loader := &zoneload.Loader{
-		Proposer:       option.OfChange(c).WrapProposer(node),
-		IfAbsent:       c.Bool("if-absent"),
-		Lenient:        c.Bool("lenient"),
-		Marked:         markOptions(c).Adopt,
-		Strict:         c.Bool("strict"),
-		RetryFor:       c.Duration(option.RetryFor),
-		Warn:           output.WarningPrinter(c),
-		Check:          true,
-		Progress:       printProgress,
-		Signing:        output.SigningProgress(c),
-		KeepsAutomatic: automaticPTRKeeper(ctx, node),
-		PlanMarks:      markPlanner(c, node),
-		Current:        localRecordsReader(node),
+		Proposer:          option.OfChange(c).WrapProposer(node),
+		IfAbsent:          c.Bool("if-absent"),
+		Lenient:           c.Bool("lenient"),
+		Marked:            markOptions(c).Adopt,
+		SkipsInvalidMarks: markOptions(c).Ignore,
+		Strict:            c.Bool("strict"),
+		RetryFor:          c.Duration(option.RetryFor),
+		Warn:              output.WarningPrinter(c),
+		Check:             true,
+		Progress:          printProgress,
+		Signing:           output.SigningProgress(c),
+		KeepsAutomatic:    automaticPTRKeeper(ctx, node),
+		PlanMarks:         markPlanner(c, node),
+		Current:           localRecordsReader(node),
 	}
 	if !c.Bool("force") && !loader.IfAbsent { // a missing zone cannot have concurrent changes
 		loader.Held = (&zoneload.VersionReader{Node: node}).Held
