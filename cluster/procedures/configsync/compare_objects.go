@@ -87,6 +87,11 @@ func (c *objectComparison) findMissingReferences() (problems []problem) {
 		if r.Key != "" {
 			check(r.offset, client.KindKey, r.Key.String())
 		}
+		for _, name := range r.ExceptKeys {
+			if key := c.present(client.KindKey, name.Lower().String()); c.leaves(&key) { // an exception may name a future key
+				check(r.offset, client.KindKey, key.Name)
+			}
+		}
 		if r.View != "" {
 			check(r.offset, client.KindView, r.View)
 		}
@@ -212,6 +217,10 @@ func (c *objectComparison) findRemovals() {
 		case c.isOtherRuleOfDeclaredKey(&object):
 			c.notef("the key %s also has a rule that the file lacks: %s", object.Key, object.Name)
 		}
+	}
+
+	if slices.ContainsFunc(c.removals, func(object client.DeclaredObject) bool { return object.Kind == client.KindKey }) {
+		c.notef("all zones also lose the NOTIFY targets that use a removed key")
 	}
 
 	slices.SortStableFunc(c.removals, func(a, b client.DeclaredObject) int { return cmp.Compare(c.removalRank(&a), c.removalRank(&b)) })

@@ -64,14 +64,15 @@ func (z *zone) settingDifference(name, stored string) Difference {
 
 // settingEdits returns the edits for the selected settings of existing zones that differ from a state.
 // Catalogs come first, since their members need them.
-func (f *File) settingEdits(state map[record.Name]client.DeclaredZone, isSelected func(text string) bool) []client.DeclaredZoneEdit {
+func (f *File) settingEdits(state map[record.Name]client.DeclaredZone, isSelected func(name, text string) bool,
+) []client.DeclaredZoneEdit {
 	var catalogs, others []client.DeclaredZoneEdit
 	for i := range f.zones {
 		z := &f.zones[i]
 		present := state[z.apex.Lower()]
 		edit := client.DeclaredZoneEdit{Zone: z.apex.String(), Settings: map[string]string{}}
 		for _, name := range z.differingSettings(present.Settings) {
-			if isSelected(z.settings[name]) {
+			if isSelected(name, z.wanted[name]) {
 				edit.Settings[name] = z.settings[name]
 			}
 		}
@@ -99,9 +100,39 @@ func (p *Plan) creations() (edits []client.DeclaredZoneEdit) {
 		maps.DeleteFunc(settings, func(name, text string) bool {
 			return name == "guard" || name == "member" || (text == "" && name != "notify")
 		})
+		if z.decidesCatalog() {
+			settings["member"] = ""
+		}
 		edits = append(edits, client.DeclaredZoneEdit{Zone: z.apex.String(), Create: true, Settings: settings})
 	}
 	return edits
+}
+
+// settingsOfCreation returns the settings that zones with a file need from their first change on, by apex in
+// lower case. They would come too late in step 4: the zone would have joined a catalog, or published PTR records.
+func (f *File) settingsOfCreation() map[record.Name][]record.Op {
+	settings := map[record.Name][]record.Op{}
+	for _, z := range f.zones {
+		var ops []record.Op
+		if z.decidesCatalog() {
+			ops = append(ops, record.DeleteZoneSettingOp(z.apex, record.ZoneMember))
+		}
+		if record.Feed(z.wanted["feed"]) == record.FeedOff {
+			ops = append(ops, record.SetZoneSettingOp(z.apex, record.ZoneFeed, z.value(record.ZoneFeed)))
+		}
+		if excludesAddresses("reverse", z.wanted["reverse"]) {
+			ops = append(ops, record.SetZoneSettingOp(z.apex, record.ZoneReverse, z.value(record.ZoneReverse)))
+		}
+		settings[z.apex.Lower()] = ops
+	}
+	return settings
+}
+
+// decidesCatalog reports whether the file names the catalog of a zone, or none. The change that creates the zone
+// then removes the setting member, which keeps it out of the catalog of all zones.
+func (z *zone) decidesCatalog() bool {
+	_, isDeclared := z.wanted["member"]
+	return isDeclared
 }
 
 // createsZones reports whether a declared zone is missing.
@@ -211,6 +242,7 @@ func (p *Plan) noteUndeclaredZones(counts []client.OwnerCount, ofRules []record.
 }
 
 // deferPromotedZones drops the conflict of each secondary zone that has a file and loses its primaries first.
+// It is for records that were compared before step 2.
 func (p *Plan) deferPromotedZones() {
 	isPromoted := map[record.Name]bool{}
 	for _, d := range p.Differences {

@@ -358,7 +358,8 @@ func (f *File) readKey(name, object jsonValue) {
 func (f *File) readAlgorithm(value jsonValue, what string) string {
 	algorithm, minMAC, err := tsig.ParseAlgorithm(value.text)
 	if err != nil {
-		f.problemf(value, "%s: %v", what, err)
+		// The error of the parser quotes the value, which may be ALGORITHM:SECRET.
+		f.problemf(value, `%s: invalid algorithm; write only its name, such as "hmac-sha256" or "hmac-sha512"`, what)
 		return ""
 	}
 	return (&tsig.Key{Algorithm: algorithm, MinMAC: minMAC}).AlgorithmText()

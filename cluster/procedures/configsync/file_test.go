@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
+	"github.com/eider-dns/eider/store/record"
 )
 
 const sampleFile = "{\n\"owner\": \"git\", // comment\n\"zones\": {\"a.test\": {\"journal\": \"age:48h\"}},\n" +
@@ -35,6 +36,18 @@ func TestFileAsEditorsSaveItHasTheSamePositions(t *testing.T) {
 		assert.Equal(t, map[string]string{"journal": "age:2d"}, f.zones[0].wanted, name)
 		assert.ErrorContains(t, f.Err(), "eider.json:6:11: rule: no rule", name)
 	}
+}
+
+func TestZoneWithFileIsCreatedWithoutAutomaticPTRRecords(t *testing.T) {
+	f, err := readText(t, `{"owner": "git", "zones": {"A.test": {"file": "eider.json", "reverse": "exclude", "dnssec": "on"}}}`)
+	require.NoError(t, err)
+	require.NoError(t, f.Err())
+
+	ops := f.settingsOfCreation()[record.MustName("a.test.")]
+
+	require.Len(t, ops, 1)
+	assert.True(t, ops[0].IsZoneSetting(record.ZoneReverse))
+	assert.Equal(t, "exclude", string(ops[0].SettingValue()))
 }
 
 func FuzzReadFile(f *testing.F) {

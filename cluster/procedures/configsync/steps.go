@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/eider-dns/eider/cluster/autorecords/reverse"
 	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/procedures/zonesync"
@@ -16,8 +17,8 @@ import (
 
 // A sync is not atomic. Its steps are ordered so that each state between them is safe, and each can be repeated:
 //  1. Keys, views and rules. A private zone is thus closed before it exists.
-//  2. The settings that the file removes, such as the primaries of a zone that gets a file.
-//  3. New zones without a file, and records.
+//  2. The settings that the file removes, such as the primaries of a zone that gets a file, and reverse=exclude.
+//  3. New zones, and records. A zone is created together with the settings that limit where it is published.
 //  4. The other settings. A guard needs its records, and a member its catalog.
 //  5. Removals. By now, no record and no setting of the file needs these objects.
 //
@@ -81,6 +82,9 @@ func (s *Syncer) applyInSandbox(ctx context.Context, p *Plan, hasRecords bool) e
 		if err := s.compareRecords(ctx, p); err != nil {
 			return err
 		}
+		if refusal != nil {
+			p.deferPromotedZones()
+		}
 	}
 	if refusal == nil && p.conflictCount() == 0 {
 		_, refusal = s.applyRest(ctx, p)
@@ -96,11 +100,14 @@ func (s *Syncer) applyInSandbox(ctx context.Context, p *Plan, hasRecords bool) e
 	return nil
 }
 
-func isRemoval(text string) bool { return text == "" }
+// precedesRecords selects the settings of step 2.
+func precedesRecords(name, text string) bool { return text == "" || excludesAddresses(name, text) }
+
+func excludesAddresses(name, text string) bool { return name == "reverse" && text == reverse.Exclude }
 
 // changesBeforeRecords reports whether the steps 1 and 2 change anything.
 func (p *Plan) changesBeforeRecords() bool {
-	return len(p.keys)+len(p.views)+len(p.rules) > 0 || len(p.file.settingEdits(p.zones, isRemoval)) > 0
+	return len(p.keys)+len(p.views)+len(p.rules) > 0 || len(p.file.settingEdits(p.zones, precedesRecords)) > 0
 }
 
 // applyBeforeRecords makes the steps 1 and 2.
@@ -108,7 +115,7 @@ func (s *Syncer) applyBeforeRecords(ctx context.Context, p *Plan) error {
 	if err := s.applyObjects(ctx, p); err != nil {
 		return err
 	}
-	return s.editZones(ctx, p, p.file.settingEdits(p.zones, isRemoval))
+	return s.editZones(ctx, p, p.file.settingEdits(p.zones, precedesRecords))
 }
 
 // applyRest makes the steps 3 to 5.
@@ -126,7 +133,7 @@ func (s *Syncer) applyRest(ctx context.Context, p *Plan) ([]zonesync.Result, err
 	if err != nil {
 		return results, err
 	}
-	if err := s.editZones(ctx, p, p.file.settingEdits(zones, func(string) bool { return true })); err != nil {
+	if err := s.editZones(ctx, p, p.file.settingEdits(zones, func(_, _ string) bool { return true })); err != nil {
 		return results, err
 	}
 
@@ -186,7 +193,10 @@ func (s *Syncer) applyRecords(ctx context.Context, p *Plan) ([]zonesync.Result, 
 	if !p.records.HasChanges() {
 		return nil, nil
 	}
-	results, err := s.recordSyncer(p.file).ApplyWithoutPreview(ctx, p.records)
+
+	syncer := s.recordSyncer(p.file)
+	syncer.NewZoneSettings = p.file.settingsOfCreation()
+	results, err := syncer.ApplyWithoutPreview(ctx, p.records)
 	if err != nil {
 		return nil, err
 	}

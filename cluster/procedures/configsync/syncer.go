@@ -68,6 +68,7 @@ func (s *Syncer) Plan(ctx context.Context, f *File) (*Plan, error) {
 		if err := s.compareRecords(ctx, p); err != nil {
 			return nil, err
 		}
+		p.deferPromotedZones()
 	}
 	if !p.HasChanges() || p.conflictCount() > 0 {
 		return p, nil
@@ -138,7 +139,6 @@ func (s *Syncer) compareRecords(ctx context.Context, p *Plan) error {
 	}
 
 	p.records = records
-	p.deferPromotedZones()
 	return nil
 }
 
@@ -147,6 +147,7 @@ func (s *Syncer) planWithoutSandbox(ctx context.Context, p *Plan) error {
 	if err := s.compareRecords(ctx, p); err != nil {
 		return err
 	}
+	p.deferPromotedZones()
 
 	if p.HasChanges() {
 		p.findPrivateSecondaries()

@@ -61,7 +61,7 @@ func (s *Syncer) prepare(ctx context.Context, plan *Plan) (updates []*update, er
 	options.Owner = plan.Owner
 	for _, z := range plan.Zones {
 		if len(z.Changes) > 0 {
-			updates = append(updates, &update{plan: z, options: options})
+			updates = append(updates, &update{plan: z, options: options, settings: s.NewZoneSettings[z.Apex.Lower()]})
 		}
 	}
 	if err := s.refresh(ctx, updates); err != nil {

@@ -21,6 +21,9 @@ type Syncer struct {
 	Lenient  bool                   // accept data that violates DNS rules
 	RetryFor time.Duration          // limits the retries of a request while there is no leader
 
+	// NewZoneSettings has ops for the change that creates a zone, by apex in lower case. It may be nil.
+	NewZoneSettings map[record.Name][]record.Op
+
 	Warn    func(zonefile.Warning) // may be nil
 	Signing func(progress string)  // see draft.Sender
 

@@ -16,6 +16,8 @@ type update struct {
 	changes []RRsetChange // those of the plan that remain to be made
 	options operator.ChangeOptions
 
+	settings []record.Op // only apply if the zone is created
+
 	tooManySignatures bool // for one change
 
 	result record.Result // Status is 0 until the change is applied or refused
@@ -217,7 +219,9 @@ func (u *update) wholeZone() (*draft.Draft, error) {
 		Pre:      []record.Precondition{pre},
 		More:     slices.Concat(adoptions, u.markers()),
 	}
-	if !u.plan.Create {
+	if u.plan.Create {
+		d.More = slices.Concat(u.settings, d.More)
+	} else {
 		d.IsStored = func(r draft.Record) bool {
 			return record.HasRData(r.Type, u.zone.names[r.Name.Lower()].find(r.Type).Data, r.Data)
 		}

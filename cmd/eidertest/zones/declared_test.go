@@ -270,6 +270,77 @@ func TestSecretThatWasEndedByHandNeverReturns(t *testing.T) {
 	}
 }
 
+func TestRestoreSkipsKeyThatWasEndedByHand(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ byHand, option, wantedSecret string }{
+		{"disconnect k --yes", "--with-credentials", ""},
+		{"disconnect k --yes", "--exact", ""},
+		{"key rotate k --secret " + secretNumber(2), "--exact", secretNumber(2)},
+	} {
+		t.Run(strings.Fields(tt.byHand)[0]+tt.option, func(t *testing.T) {
+			t.Parallel()
+			c := startClusterWithSecret(t)
+			d := &declaration{
+				zones:   map[string]map[string]string{"a.test": {"notify": "127.0.0.1@9%k"}},
+				secrets: map[string]int{"k": 1, "other": 3},
+				rules:   []string{"--zone a.test --key k --allow update,transfer"},
+			}
+			d.mustSync(t, c)
+			RunLines(t, c, "backup before", tt.byHand)
+
+			for range 2 {
+				out, err := c.Run("restore", "--yes", tt.option, "before", SocketOption(c.Nodes[0]))
+
+				require.NoError(t, err, out)
+				assert.Contains(t, out, "rotated or removed by hand since the backup")
+				assert.NotContains(t, out, "declared objects (key k.")
+				assert.Equal(t, tt.wantedSecret, secretOf(t, c, "k."))
+				assert.Equal(t, secretNumber(3), secretOf(t, c, "other."))
+			}
+
+			d.secrets["k"] = 4
+			d.mustSync(t, c)
+		})
+	}
+}
+
+func TestWithdrawnSecretIsAConflictForAnotherKeyThatHasIt(t *testing.T) {
+	t.Parallel()
+	c := startClusterWithSecret(t)
+	(&declaration{secrets: map[string]int{"k": 1, "twin": 1}}).mustSync(t, c)
+	Run(t, c, "key", "rotate", "k")
+
+	out, err := (&declaration{secrets: map[string]int{"k": 2, "twin": 1}}).sync(t, c)
+
+	require.Error(t, err, out)
+	assert.Contains(t, out, "the secret of the key twin. was rotated or removed by hand")
+	(&declaration{secrets: map[string]int{"k": 2, "twin": 3}}).mustSync(t, c)
+}
+
+func TestNewZoneIsCreatedWithTheSettingsThatLimitItsPublication(t *testing.T) {
+	t.Parallel()
+	c := startClusterWithSecret(t)
+	d := &declaration{
+		zones: map[string]map[string]string{
+			"cat.invalid": {"catalog": "producer", "feed": "all-zones"}, "other.invalid": {"catalog": "producer"},
+			"2.0.192.in-addr.arpa": {"reverse": "auto"},
+			"joins.test":           {}, "off.test": {"feed": "off"}, "none.test": {"member": ""}, "bare.test": {"member": ""},
+			"elsewhere.test": {"member": "other.invalid"}, "hidden.test": {"reverse": "exclude"},
+		},
+		records: map[string]string{
+			"joins.test": "", "off.test": "", "none.test": "", "elsewhere.test": "", "hidden.test": "www A 192.0.2.77\n",
+		},
+	}
+	d.mustSync(t, c)
+
+	history := Run(t, c, "zone", "history", "--diff", "cat.invalid")
+	assert.Contains(t, history, "joins.test.")
+	for _, apex := range []string{"off.test.", "none.test.", "bare.test.", "elsewhere.test."} {
+		assert.NotContains(t, history, apex)
+	}
+	assert.NotContains(t, Run(t, c, "zone", "history", "--diff", "2.0.192.in-addr.arpa"), "hidden.test.")
+}
+
 func TestSecretThatOnlyTheFileHasReplacedMayReturn(t *testing.T) {
 	t.Parallel()
 	c := startClusterWithSecret(t)

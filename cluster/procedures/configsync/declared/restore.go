@@ -25,6 +25,27 @@ type Restore struct {
 	IsExact    bool // it also replaces objects, and removes those that the backup lacks
 }
 
+// KeysWithdrawnSince returns the keys that have withdrawn a secret since a backup. A restore must skip them:
+// it cannot decrypt their saved secrets, each of which may be a withdrawn one.
+func KeysWithdrawnSince(current, saved settinglist.Reader) (names []record.Name) {
+	savedEntries := Read(saved).entries
+	for _, e := range entryList.All(current) {
+		if len(onlyIn(e.Withdrawn, savedEntries[e.id].Withdrawn)) > 0 {
+			name, _ := record.ParseName(e.Name) // was formatted from a name
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// HasSameOwner reports whether an object has an entry with the same owner in two states. label names the
+// object as the list does, for example "key k.".
+func HasSameOwner(a, b settinglist.Reader, label string) bool {
+	inA, _, isInA := entryList.Find(a, label)
+	inB, _, isInB := entryList.Find(b, label)
+	return isInA && isInB && inA.Owner == inB.Owner
+}
+
 // entriesPerChange keeps the largest entries within record.MaxChange.
 const entriesPerChange = record.MaxChange/record.MaxSetting - 2
 

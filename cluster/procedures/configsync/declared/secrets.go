@@ -137,7 +137,7 @@ func (k *Keys) Compare(owner record.OwnerID, wanted *tsig.Key) (Action, error) {
 	key, exists := k.stored[e.Name]
 	hasSecret := key != nil && hmac.Equal(key.Secret, wanted.Secret)
 
-	if anyMatches(e.Withdrawn, wanted.Secret) || (!hasSecret && k.isWithdrawnAnywhere(wanted.Secret)) {
+	if anyMatches(e.Withdrawn, wanted.Secret) || k.isWithdrawnAnywhere(wanted.Secret) {
 		return "", fmt.Errorf("the secret of the key %s was rotated or removed by hand, and may be stolen; "+
 			"give the key another secret, or remove it from the file", e.Name)
 	}

@@ -74,6 +74,8 @@ func readRuleFlags(flags map[string]ruleFlag, words []string) (ruleValues, error
 
 		flag, isKnown := flags[name]
 		switch {
+		case name != "" && strings.Trim(name, "0123456789") == "":
+			return nil, errors.New("omit the number that `eider acl list` prints before a rule")
 		case !isKnown:
 			return nil, fmt.Errorf("unknown option %q; write only the options of `eider acl add`, "+
 				"as in --zone example.com --key ddns --allow update", phrase.Truncate(name))
