@@ -6,18 +6,21 @@ import (
 	"strings"
 
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
 )
 
 // checkTypedPrefix refuses a prefix with bits beyond its length. Its length may lack a digit, as in
 // 203.0.113.0/2, and would then admit far more clients than the user means.
 func checkTypedPrefix(p netip.Prefix) error {
-	// An IPv4-mapped prefix is invalid for another reason, which the checks of rules and views name.
-	if !p.IsValid() || p.Addr().Is4In6() || p == p.Masked() {
+	// A rule stores an IPv4-mapped prefix in its IPv4 form. One that is too short to have that form is
+	// invalid for another reason, which the checks of rules and views name.
+	stored := access.UnmapPrefix(p)
+	if !stored.IsValid() || stored.Addr().Is4In6() || stored == stored.Masked() {
 		return nil
 	}
 	return fmt.Errorf("%v has bits beyond its length, and would be the network %v; check the length, or enter that network",
-		p, p.Masked())
+		p, stored.Masked())
 }
 
 // CheckTypedView refuses a view in which a prefix, also that of a key, has bits beyond its length.

@@ -37,6 +37,8 @@ func TestRuleTextThatCouldAllowMoreIsRefused(t *testing.T) {
 		{options: "--own=maybe", reason: "use true or false"},
 		{options: "--type A TXT", reason: `unknown option "TXT"`},
 		{options: "--name 'www", reason: "within quotes"},
+		{options: "--prefix 203.0.113.0/2", reason: "would be the network 192.0.0.0/2"},
+		{options: "--prefix ::ffff:203.0.113.0/98", reason: "would be the network 192.0.0.0/2"},
 	} {
 		_, err := newRuleParser()("--zone a.test --key k --allow update " + tt.options)
 
