@@ -37,7 +37,7 @@ func (opBody) RejectUnknownMembers() {}
 // opMembers lists the members that each operation has besides do and name.
 var opMembers = map[string][]string{
 	"replace":         {"zone", "type", "ttl", "records", "expires"},
-	"add":             {"zone", "type", "ttl", "records", "expires", "succeeds"},
+	"add":             {"zone", "type", "ttl", "records", "expires", "succeeds", "as_new"},
 	"remove":          {"zone", "type", "ttl", "records"},
 	"delete":          {"zone", "type", "ttl"},
 	"comment":         {"zone", "type", "comments"},
@@ -66,6 +66,7 @@ func (b *opBody) checkMembers() error {
 		{"zone", "its name is that of the zone", b.Zone != ""},
 		{"expires", "only add and replace set a lease", b.Expires != ""},
 		{"succeeds", "only add passes on an owner and a lease", b.hasPredecessor()},
+		{"as_new", "only add resets an owner and a lease", b.AsNew},
 		{"records", "use remove for single records, or add or replace", len(b.Records) > 0},
 		{"ttl", "only add and replace set a TTL", b.hasTTL()},
 		{"force", "to override a guard, use the parameter force=1", b.Force},
@@ -184,7 +185,7 @@ func (b *changesBody) readsState() bool {
 
 // readsState reports whether the ops of a step depend on the current state.
 func (b *opBody) readsState() bool {
-	setsAttributes := b.Do == "comment" || b.isDisabling() || b.Expires != "" || b.hasPredecessor()
+	setsAttributes := b.Do == "comment" || b.isDisabling() || b.setsOwnership()
 	return setsAttributes || b.Do == "create-zone" || b.removesWithTTL()
 }
 
@@ -212,7 +213,7 @@ func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody,
 		err = step.checkRemovedTTL(view, &ops[0])
 	}
 
-	if err != nil || (step.Expires == "" && !step.hasPredecessor()) {
+	if err != nil || !step.setsOwnership() {
 		return ops, err
 	}
 	ownerships, err := step.ownershipOps(c, view, ops[0], predecessors)

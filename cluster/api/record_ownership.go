@@ -11,7 +11,7 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// This file handles the members of a step that set the owners and leases of its records: expires and succeeds.
+// This file handles the members of a step that set the owners and leases of its records: expires, succeeds and as_new.
 
 // permanent is the value of expires that ends the lease of a record without removing it.
 const permanent = "never"
@@ -21,6 +21,9 @@ const permanent = "never"
 func (b *opBody) hasPredecessor() bool {
 	return b.Succeeds != nil && *b.Succeeds != client.Predecessor{}
 }
+
+// setsOwnership reports whether a step states the owner or the lease of its records.
+func (b *opBody) setsOwnership() bool { return b.Expires != "" || b.hasPredecessor() || b.AsNew }
 
 // recordID identifies a record in a transaction.
 type recordID struct {
@@ -94,7 +97,7 @@ func (b *opBody) leaseEnd(now int64) (int64, error) {
 
 // ownershipOps returns the ops that give the records of an op the lease of their step, or else the lease
 // of their predecessor. New records get the owner of the predecessor, and the others keep theirs. A record
-// among the predecessors of the transaction counts as new, since it has moved.
+// among the predecessors of the transaction counts as new, since it has moved, and so do those of a step with as_new.
 func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op record.Op, predecessors map[recordID]bool) ([]record.Op, error) {
 	inherited, err := b.inheritedOwnership(c, view, &op)
 	if err != nil {
@@ -116,7 +119,8 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op record.Op,
 	for _, data := range op.Data {
 		current := stored.Ownerships.Of(op.Type, data)
 		hasMoved := predecessors[recordID{stepTarget{op.Name.Lower(), op.Type}, string(data)}]
-		inherits := b.hasPredecessor() && (hasMoved || !record.HasRData(op.Type, stored.Data, data))
+		isNew := hasMoved || !record.HasRData(op.Type, stored.Data, data)
+		inherits := b.AsNew || (b.hasPredecessor() && isNew)
 
 		wanted := current
 		if inherits || wanted.Owner == "" {
@@ -134,7 +138,9 @@ func (b *opBody) ownershipOps(c *endpoint.Call, view store.Reader, op record.Op,
 
 		if endpoint.IsLimited(view, zone.Apex) {
 			op.Zone = zone.Apex
-			b.requestOwnLease(c, view, &op, wanted, now)
+			if err := b.requestOwnLease(c, view, &op, wanted, now); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		changes, err := b.changeOwnership(c, &op, current, wanted)
@@ -159,18 +165,34 @@ func (b *opBody) checkNoLease(op *record.Op, inherited record.Ownership) error {
 }
 
 // requestOwnLease requests the lease of a record of a limited caller, whose access rules determine its
-// owner. It warns if they also shorten the lease of the step.
-func (b *opBody) requestOwnLease(c *endpoint.Call, view store.Reader, op *record.Op, wanted record.Ownership, now int64) {
+// owner. It warns if they also shorten the lease of the step. The parameter expires shortens all leases of such
+// a caller, so a step cannot have a longer one.
+func (b *opBody) requestOwnLease(c *endpoint.Call, view store.Reader, op *record.Op, wanted record.Ownership, now int64) error {
+	options, err := c.ChangeOptions()
+	if err != nil {
+		return err
+	}
+
 	var seconds uint32
 	if wanted.Expires != 0 {
 		seconds = uint32(min(max(wanted.Expires-now, 1), int64(record.MaxLease/time.Second))) // an ended lease must not become none
 	}
 
 	limit := c.RequestLease(view, op, wanted.RData, seconds)
-	if b.Expires != "" && record.ShorterLease(seconds, limit) != seconds {
+	if b.Expires == "" {
+		return nil
+	}
+
+	granted := record.ShorterLease(seconds, limit)
+	if record.ShorterLease(granted, uint32(options.Expires/time.Second)) != granted {
+		return endpoint.Invalidf(`%s %s: "expires": %q is longer than the parameter expires, which limits all leases of a caller `+
+			`with --own; remove the parameter, and use "expires" in each step`, op.Name, b.Type, b.Expires)
+	}
+	if granted != seconds {
 		c.WarnCaller("%s %s expires after %v, since an access rule allows no longer lease",
 			op.Name, b.Type, time.Duration(limit)*time.Second)
 	}
+	return nil
 }
 
 // changeOwnership returns the ops that replace the ownership of a record. With a lease in the step, the writer

@@ -189,6 +189,7 @@ type Step struct {
 	Force   bool     `json:"force,omitzero"` // delete-zone: even if the parent zone may have a DS record for it
 
 	Succeeds *Predecessor `json:"succeeds,omitzero"` // add: the new records get the owner and the lease of this record
+	AsNew    bool         `json:"as_new,omitzero"`   // add: records that exist count as new, and lose their owner and lease
 
 	Servers  []string          `json:"servers,omitzero"`  // create-zone: name servers; empty: from the template, or ns1 below the apex
 	Template string            `json:"template,omitzero"` // create-zone: name of the template

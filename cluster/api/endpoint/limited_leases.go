@@ -46,7 +46,7 @@ func (c *Call) RequestLease(view store.Reader, op *record.Op, data []byte, secon
 }
 
 // of returns the lease of an op: that of its first record if all of them have one, and otherwise 0. If
-// they differ, later ops correct them, since each lease is requested by an op.
+// they differ, separate adds the ops that correct them.
 func (l ownLeases) of(op *record.Op) (seconds uint32) {
 	hasNoLease := func(data []byte) bool { return l[leasedRecordOf(op, data)] == 0 }
 	if !op.WritesRecords() || slices.ContainsFunc(op.Data, hasNoLease) {
@@ -71,21 +71,24 @@ func (l ownLeases) leadingOps(ops []record.Op) (leading []record.Op) {
 // separate returns ops in which the records with a requested lease are written apart from the others.
 func (l ownLeases) separate(view store.Reader, ops []record.Op) (out []record.Op) {
 	for _, op := range ops {
-		if !op.WritesRecords() || l.of(&op) != 0 {
+		if !op.WritesRecords() {
 			out = append(out, op)
 			continue
 		}
+		if first := l.of(&op); first != 0 {
+			out = append(out, op)
+			out = append(out, l.corrections(&op, first)...)
+			continue
+		}
 
-		var ended, leased, rest [][]byte
+		var ended, rest [][]byte
 		stored := view.OwnershipsOf(op.Zone, op.Name, op.Type)
 		for _, data := range op.Data {
 			seconds, isRequested := l[leasedRecordOf(&op, data)]
 			_, isStored := stored.Search(op.Type, data)
 
 			// A new record must never be permanent, or a guard would refuse its lease.
-			if seconds != 0 && !isStored {
-				leased = append(leased, data)
-			} else {
+			if seconds == 0 || isStored {
 				rest = append(rest, data)
 			}
 			if isRequested && seconds == 0 && isStored {
@@ -97,13 +100,22 @@ func (l ownLeases) separate(view store.Reader, ops []record.Op) (out []record.Op
 		if len(ended) > 0 && op.Kind == record.OpReplaceRRset {
 			out = append(out, additionLike(&op, ended))
 		}
+		leased := l.corrections(&op, 0)
 		op.Data = rest
 		out = append(out, op)
-		for _, data := range leased {
-			out = append(out, additionLike(&op, [][]byte{data}))
-		}
+		out = append(out, leased...)
 	}
 	return out
+}
+
+// corrections returns an addition for each record of an op whose requested lease differs from the one that the op gives.
+func (l ownLeases) corrections(op *record.Op, given uint32) (additions []record.Op) {
+	for _, data := range op.Data {
+		if seconds := l[leasedRecordOf(op, data)]; seconds != given {
+			additions = append(additions, additionLike(op, [][]byte{data}))
+		}
+	}
+	return additions
 }
 
 // additionLike returns an op that adds records to the RRset of another op, and keeps its TTL.

@@ -121,7 +121,29 @@ func TestLimitedCallerLeasesSingleRecords(t *testing.T) {
 			want:    map[string]int{"f 8": 0},
 			warning: "gone.free.test. A 192.0.2.8 no longer exists",
 		},
+		{
+			rule:  "a later replacement keeps the lease of each record",
+			steps: []string{s.remove("f"), s.lease("g", 1, "2h"), s.lease("g", 2, "5h"), s.replace("g", 1, 2), s.replace("h", 1)},
+			want:  map[string]int{"g 1": 2, "g 2": 5, "h 1": 0},
+		},
+		{
+			rule:  "as_new gives an existing record the lease of its predecessor",
+			steps: []string{s.replace("g", 2), strings.Replace(s.succeed("h", 1, "g"), "{", `{"as_new":true,`, 1)},
+			want:  map[string]int{"g 2": 5, "h 1": 2},
+		},
+		{
+			rule:  "without a predecessor, as_new ends a lease",
+			steps: []string{s.replace("g", 2), s.step("add", "g", `,"as_new":true`, 2)},
+			want:  map[string]int{"g 2": 0, "h 1": 2},
+		},
 	})
+
+	for expires, status := range map[string]int{"3h": 200, "4h": 200, "5h": 422, "never": 422} {
+		got, body, _ := a.Do("POST", "/eider/v1/changes?expires=4h", `{"ops":[`+s.lease("i", 1, expires)+`]}`)
+
+		assert.Equal(t, status, got, "%s with the parameter 4h: %s", expires, body)
+		assert.Equal(t, status == 422, strings.Contains(body, "longer than the parameter expires"), body)
+	}
 
 	s = leaseSteps{"guarded.test"}
 	s.run(a, []leaseCase{{
