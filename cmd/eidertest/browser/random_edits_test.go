@@ -82,6 +82,7 @@ type editRound struct {
 
 	removed, newLease map[string]bool // by the last octet
 	hasNewComments    bool
+	addedLines        int
 }
 
 func pick[T any](r *editRound, choices ...T) T { return choices[r.random.IntN(len(choices))] }
@@ -159,7 +160,7 @@ func (r *editRound) editInForm() {
 	r.wait(`!document.querySelector('.fields')`)
 }
 
-// permuteNames exchanges the names in the text editor, which makes chains and swaps.
+// permuteNames exchanges the names in the text editor, which makes chains and swaps. It may also add a line.
 func (r *editRound) permuteNames() {
 	order := r.random.Perm(len(editedNames))
 	r.Logf("the names become %v", order)
@@ -173,15 +174,25 @@ func (r *editRound) permuteNames() {
 			lines[i] = editedNames[order[at]] + " " + rest
 		}
 	}
+	if pick(r, true, false) {
+		r.addedLines++
+		lines = slices.Insert(lines, r.random.IntN(len(lines)), fmt.Sprintf("z%d 5m A 192.0.2.%d", r.addedLines, 100+r.addedLines))
+	}
 	r.replaceText(strings.Join(lines, "\n"))
+}
+
+// submitText replaces the text in the open text editor, and submits it.
+func (p *browserPage) submitText(text string) {
+	p.Helper()
+	eval[any](p, fmt.Sprintf(`void Object.assign(document.querySelector('dialog textarea'), { value: %q })
+		.dispatchEvent(new Event('input', { bubbles: true }))`, text))
+	p.click("Stage changes")
 }
 
 // replaceText replaces the text in the open text editor, and stages it.
 func (p *browserPage) replaceText(text string) {
 	p.Helper()
-	eval[any](p, fmt.Sprintf(`void Object.assign(document.querySelector('dialog textarea'), { value: %q })
-		.dispatchEvent(new Event('input', { bubbles: true }))`, text))
-	p.click("Stage changes")
+	p.submitText(text)
 	p.wait(noDialog)
 }
 

@@ -135,5 +135,19 @@ func TestLongRenames(t *testing.T) {
 		p.wantNoText("Replace all records")
 	})
 
-	p.wantNoErrors("412")
+	p.step("a second file for a new zone is not added to a zone", "#/zones", func() {
+		p.importFromZones()
+		p.selectFile(writeFile(p.T, c, "merged.zone", "$ORIGIN zone.test.\n"+smallZone))
+		p.waitForText("Add the records to the zone")
+		eval[any](p, `void [...document.querySelectorAll('dialog [type=radio]')].at(-1).click()`)
+
+		p.selectFile(writeFile(p.T, c, "third.zone", "$ORIGIN third.test.\n"+smallZone))
+		p.waitForValue("dialog [name=name]", "third.test")
+		p.click("Preview")
+		p.click("Commit")
+		p.wait(noDialog)
+		assert.Contains(p, run("zone list"), "third.test")
+	})
+
+	p.wantNoErrors("404", "412")
 }

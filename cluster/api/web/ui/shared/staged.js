@@ -16,8 +16,9 @@ import { VIEW, haveSameTTL, parseRecord, formatRecord, recordKey } from './view_
  * @typedef {import('./state.js').RRset} RRset
  * @typedef {{name: string, type: string, record: string, ownership: API['Claim'], comments?: string[]}} Predecessor a
  *   stored record that an edit replaces, with its owner and lease, and the comments that it takes to another RRset
- * @typedef {{expires: string, warnings: string[], predecessor?: Predecessor}} Note the lease that a record gets, the
- *   warnings of its parser, and the record whose owner and lease it keeps
+ * @typedef {{expires: string, warnings: string[], predecessor?: Predecessor, displaces?: boolean}} Note the lease that a
+ *   record gets, the warnings of its parser, and the record whose owner and lease it keeps. A record displaces a stored
+ *   one if it has the same data, but is another record, whose owner or lease may differ.
  * @typedef {{zone: string, name: string, type: string, version: string, had: {ttl: number, records: string[]} | null,
  *   ttl: number, now: (string | null)[], oldComments?: string[], comments?: string[], notes?: Record<string, Note>}} Entry
  * now[i] is the new value of had.records[i], or null if it is removed. Further elements are new
@@ -155,12 +156,16 @@ const isUnchanged = (e) =>
     ? e.ttl === e.had.ttl && e.now.length === e.had.records.length && e.now.every((r, i) => r === e.had?.records[i])
     : remainingRecords(e).length === 0;
 
+/** Whether a note may change the owner or the lease of a record that stays. @param {Note} [note] */
+export const changesTerms = (note) => Boolean(note?.expires || note?.displaces);
+
 /** @param {Entry} e */
 function saveEntry(e) {
   const key = keyOf(e.zone, e);
   if (!remainingRecords(e).length) e.comments = undefined; // they go with the last record
+  e.notes &&= Object.fromEntries(notesOf(e).map(([record, note]) => [recordKey(e, record), note])); // and a note with its record
 
-  const changesAttributes = e.comments || notesOf(e).some(([, note]) => note.expires) || arrivals(e).length > 0;
+  const changesAttributes = e.comments || notesOf(e).some(([, note]) => changesTerms(note)) || arrivals(e).length > 0;
   if (isUnchanged(e) && !changesAttributes) entries.delete(key);
   else entries.set(key, e);
   id = crypto.randomUUID();
@@ -229,7 +234,7 @@ function unifyTTL(e, record) {
 }
 
 /**
- * Sets the note of a record that an RRset has after the change.
+ * Sets the note of a record that an RRset has after the change. Without a predecessor, the record is a new one.
  * @param {string} zone @param {{name: string, type: string}} set @param {RRset | null} had
  * @param {string} record
  * @param {Note} note
@@ -238,8 +243,14 @@ export function annotate(zone, set, had, record, note) {
   const e = openEntry(zone, set, had, 0);
   const key = recordKey(set, record);
   const { predecessor } = note;
+  const isItself = predecessor && !isElsewhere(e, predecessor) && recordKey(e, predecessor.record) === key;
+  const takesPlace = !isItself && e.type !== VIEW && Boolean(e.had?.records.includes(record));
   const passesOn = predecessor && (hasTerms(predecessor) || isElsewhere(e, predecessor));
-  if (note.expires || note.warnings.length || passesOn) (e.notes ??= {})[key] = note;
+  const displaces = takesPlace && Boolean(passesOn || (had && hasTerms(asPredecessor(had, record))));
+
+  // The position in `e.now` does not tell which stored record a value comes from, so only the note does.
+  const needsOrigin = !isItself && (predecessor || e.had);
+  if (note.expires || note.warnings.length || needsOrigin) (e.notes ??= {})[key] = { ...note, displaces };
   else delete e.notes?.[key];
   saveEntry(e);
 }
@@ -272,11 +283,18 @@ function asPredecessor(set, record) {
 export function predecessorOf(zone, set, key) {
   const e = entryOf(zone, set);
   const now = e && e.now[positionOf(e, key)];
-  const inherited = now && e?.notes?.[recordKey(set, now)]?.predecessor;
-  if (inherited) return inherited;
+  const note = now && e?.notes?.[recordKey(set, now)];
+  if (note) return note.predecessor;
 
   const isStored = !e || e.had?.records.some((record) => recordKey(set, record) === key);
   return isStored ? asPredecessor(set, key) : undefined;
+}
+
+/** Whether a stored record is still there after the staged changes. @param {string} zone @param {RRset} set @param {string} key */
+export function remainsStored(zone, set, key) {
+  const e = entryOf(zone, set);
+  const hasKey = (/** @type {string} */ record) => recordKey(set, record) === key;
+  return e ? Boolean(e.had?.records.some(hasKey)) && remainingRecords(e).some(hasKey) : set.records.some(hasKey);
 }
 
 /** Whether a record has an owner or a lease. @param {Predecessor} p */
@@ -314,20 +332,14 @@ export const typedWarnings = (e) =>
 /** Identifies a stored record among the staged changes. @param {string} zone @param {Omit<Predecessor, 'ownership'>} one */
 const storedID = (zone, one) => `${keyOf(zone, one)} ${one.record}`;
 
-/**
- * The ops that set the owners and leases of an entry.
- * @param {Entry} e
- * @param {Set<string>} vacated the `storedID` of the records that have another record as their successor
- */
-const leaseOps = (e, vacated) =>
-  notesOf(e).flatMap(([record, { expires, predecessor: p }]) => {
-    // A record may take the place of a renamed one with the same data. The server then needs both predecessors,
-    // also one without owner and lease, to know that the record is another one.
-    const takesPlace = vacated.has(storedID(e.zone, { ...e, record }));
-    const isReplaced = p && entryOf(e.zone, p)?.now.includes(p.record);
-    const inherits = p && p.type !== VIEW && (e.had?.records.includes(record) ? takesPlace : hasTerms(p) || isReplaced);
+/** The ops that set the owners and leases of an entry. @param {Entry} e */
+const leaseOps = (e) =>
+  notesOf(e).flatMap(([record, { expires, predecessor: p, displaces }]) => {
+    const isAnother = displaces || !e.had?.records.includes(record);
+    const inherits = isAnother && p && p.type !== VIEW && hasTerms(p);
     const succeeds = inherits ? { name: p.name, type: p.type, record: p.record } : undefined;
-    return expires || succeeds ? [{ do: 'add', records: [record], expires: expires || undefined, succeeds }] : [];
+    const op = { do: 'add', records: [record], expires: expires || undefined, succeeds, as_new: displaces || undefined };
+    return expires || succeeds || displaces ? [op] : [];
   });
 
 /** The comments of an RRset as text. @param {RRset | null} set */
@@ -382,7 +394,8 @@ function isRenamed(e, at) {
 export function unstage(e, key) {
   const at = positionOf(e, key);
   if (at < 0) return;
-  if (isRenamed(e, at)) return discard(linkedEntries(e));
+  const hasDisplaced = notesOf(e).some(([, note]) => note.displaces); // such edits of an RRset depend on each other
+  if (isRenamed(e, at) || hasDisplaced) return discard(linkedEntries(e));
 
   const old = e.had?.records[at] ?? null;
   delete e.notes?.[recordKey(e, e.now[at] ?? '')];
@@ -403,10 +416,9 @@ export function rebase(e, had, { ttl, records, comments }) {
   entries.delete(keyOf(e.zone, e));
   stageSet(e.zone, { name: e.name, type: e.type, ttl, records }, had);
   if (e.comments && records.length) stageComments(e.zone, e, had, comments);
-  for (const record of records) {
-    const note = e.notes?.[recordKey(e, record)];
-    if (note) annotate(e.zone, e, had, record, note);
-  }
+
+  // The notes stay as they are: a record that another user has added in the meantime is not displaced.
+  saveEntry({ ...openEntry(e.zone, e, had, ttl), notes: e.notes });
   updatePredecessors(e.zone, had);
 }
 
@@ -449,12 +461,11 @@ export function split(some, size) {
 
 /** The body of POST /eider/v1/changes for the staged entries. @param {Entry[]} some */
 export function buildRequest(some) {
-  const vacated = new Set(some.flatMap((e) => arrivals(e).map((p) => storedID(e.zone, p))));
   const ops = some.flatMap((e) => {
     const records = remainingRecords(e);
     const op = records.length ? { do: 'replace', ttl: e.ttl, records } : { do: 'delete' };
     const commentOps = e.comments && records.length ? [{ do: 'comment', comments: e.comments }] : [];
-    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e, vacated), ...commentOps].map((one) => ({
+    return [...(isUnchanged(e) ? [] : [op]), ...leaseOps(e), ...commentOps].map((one) => ({
       ...one,
       zone: e.zone,
       name: e.name,

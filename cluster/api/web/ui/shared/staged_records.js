@@ -42,8 +42,10 @@ export function stageParsed(one, had, replaced = null, note = {}) {
   const set = rrsetOf(one.name, one.type, one.view);
   const { record, ttl } = formatRecord({ ...one, ttl: one.ttl ?? usualTTL(one, one.zone, had) });
   const expires = note.expires ?? (replaced === null ? '' : staged.leaseOf(one.zone, set, replaced));
-  const predecessor = note.predecessor ?? (had && replaced !== null ? staged.predecessorOf(one.zone, had, replaced) : undefined);
+  const key = recordKey(set, record);
+  const edited = replaced ?? (had && staged.remainsStored(one.zone, had, key) ? key : null);
+  const predecessor = note.predecessor ?? (had && edited !== null ? staged.predecessorOf(one.zone, had, edited) : undefined);
   staged.stage(one.zone, set, had, replaced, record, ttl);
   staged.annotate(one.zone, set, had, record, { expires, warnings: one.warnings, predecessor });
-  return recordKey(set, record);
+  return key;
 }

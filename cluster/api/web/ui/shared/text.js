@@ -353,6 +353,8 @@ export const t = {
   textHow: 'One record per line: name, TTL, type, data. Deleted lines remove records, new lines add records.',
   textFiltered: 'Only the records that match your search. Other records are not changed.',
   textMany: (/** @type {number} */ most) => `Search first: at most ${number(most)} records can be edited as text.`,
+  textUnclear:
+    'This line may be any of several records, so it keeps no owner, lease or comment. To keep them, edit the record in the table.',
   textStageAnyway: 'To continue anyway, stage the changes again.',
   textStage: 'Stage changes',
   line: (/** @type {number} */ n, /** @type {string} */ reason) => `Line ${n}: ${reason}`,

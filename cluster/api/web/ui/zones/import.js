@@ -34,8 +34,11 @@ export function openImport(apex, preset) {
 
 function isNewZone() {
   const name = toASCII(form.name.trim().replace(/\.?$/, '.')).toLowerCase();
-  return !state.route.zone && form.mode !== 'merge' && !list.zones.some((z) => z.name.toLowerCase() === name);
+  return !state.route.zone && !list.zones.some((z) => z.name.toLowerCase() === name);
 }
+
+/** The form offers no mode for a new zone, so one that was chosen for another zone does not apply. */
+const importMode = () => (isNewZone() ? 'replace' : form.mode);
 
 /** @param {Event} event */
 async function submitPreview(event) {
@@ -59,10 +62,10 @@ function preview(name, servers, conversion = '') {
 
   confirmAction({
     title: t.importInto(displayName(name)),
-    text: form.mode === 'merge' ? t.importMerge : t.importReplace,
+    text: importMode() === 'merge' ? t.importMerge : t.importReplace,
     button: t.importDo,
     method: 'POST',
-    path: `${zonePath(name)}/import?mode=${form.mode}${options}`,
+    path: `${zonePath(name)}/import?mode=${importMode()}${options}`,
     createPath: `${zonePath(name)}/import?mode=create${options}`,
     body: form.file ?? form.text,
     preview: true,

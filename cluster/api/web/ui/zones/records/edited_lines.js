@@ -1,4 +1,5 @@
 // Matches each edited line of the text editor with its row in the table.
+import { certainPairs } from './alignment.js';
 
 /** @typedef {import('./record_rows.js').Row} Row @typedef {import('../../shared/typed.js').Parsed} Parsed */
 /** @typedef {{name: string, view: string, type: string, data: string}} Fields */
@@ -11,9 +12,9 @@
 const resemblances = [
   ['name', 'view', 'type', 'data'],
   ['name', 'type', 'data'],
-  ['name', 'view', 'type'],
   ['name', 'data'],
   ['type', 'data'],
+  ['name', 'view', 'type'],
   ['name'],
   ['data'],
 ];
@@ -24,8 +25,32 @@ const fieldsOfRow = (row) => ({ ...row, name: row.set.name.toLowerCase(), data: 
 const fieldsOfLine = (line) => ({ ...line, name: line.name.toLowerCase() });
 
 /**
- * Pairs the lines that were edited in place: between two unchanged lines, there are as many lines as
- * before, and each has the name or the data of its row. Only this order tells swapped names from swapped data.
+ * The value of a pair in an alignment; 0 if the line is not clearly an edit of the row. The number of pairs
+ * counts most. Among as many pairs, a record rather keeps its data than its name.
+ * @param {Fields} was @param {Fields} is
+ */
+function likeness(was, is) {
+  const [hasName, hasType, hasData] = [is.name === was.name, is.type === was.type, is.data === was.data];
+  const pair = 10_000;
+  if (hasData && (hasName || hasType)) return pair + (hasName ? 2 : 1);
+  return hasName && hasType && is.view === was.view ? pair : 0;
+}
+
+/**
+ * Pairs the lines between two unchanged ones with their rows. If there are as many lines as before, and each
+ * has the name or the data of its row, all were edited in place. Otherwise some were also added or deleted.
+ * @param {Row[]} rows @param {Parsed[]} lines
+ * @returns {[Parsed, Row][]}
+ */
+function pairBlock(rows, lines) {
+  const [was, is] = [rows.map(fieldsOfRow), lines.map(fieldsOfLine)];
+  const isInPlace = is.length === was.length && is.every((one, i) => one.name === was[i].name || one.data === was[i].data);
+  if (isInPlace) return lines.map((line, i) => [line, rows[i]]);
+  return certainPairs(was, is, likeness).map(([row, line]) => [lines[line], rows[row]]);
+}
+
+/**
+ * Pairs the lines that were edited in place. Only their order tells swapped names from swapped data.
  * @param {Row[]} rows
  * @param {Parsed[]} lines
  * @param {Map<Parsed, Row>} unchanged
@@ -36,15 +61,7 @@ function pairInPlace(rows, lines, unchanged) {
   const rowsAfter = groupByPreceding(rows, (row) => (unchangedRows.has(row) ? row : undefined));
   const linesAfter = groupByPreceding(lines, (line) => unchanged.get(line));
 
-  return [...linesAfter].flatMap(([preceding, edited]) => {
-    const original = rowsAfter.get(preceding) ?? [];
-    const resemblesRow = (/** @type {Parsed} */ line, /** @type {number} */ i) => {
-      const [is, was] = [fieldsOfLine(line), fieldsOfRow(original[i])];
-      return is.name === was.name || is.data === was.data;
-    };
-    const isInPlace = edited.length === original.length && edited.every(resemblesRow);
-    return isInPlace ? edited.map((line, i) => /** @type {[Parsed, Row]} */ ([line, original[i]])) : [];
-  });
+  return [...linesAfter].flatMap(([preceding, edited]) => pairBlock(rowsAfter.get(preceding) ?? [], edited));
 }
 
 /**
@@ -71,7 +88,7 @@ function groupByPreceding(items, unchangedRowOf) {
 
 /**
  * Pairs each line with the row in its place, or else with the row that it resembles most.
- * No row is used twice. A line gets no row if it resembles several equally, and these differ in their terms.
+ * No row is used twice. A line is unclear, and gets no row, if it resembles several equally that differ in their terms.
  * @param {Row[]} rows the records when the editor was opened
  * @param {Parsed[]} lines
  * @param {(row: Row) => string} termsOf the owner and the lease that a row passes on
@@ -81,6 +98,8 @@ export function pairLines(rows, lines, termsOf) {
   const rowOf = new Map();
   const unpaired = new Set(rows);
   const undecided = new Set(lines);
+  /** @type {Parsed[]} */
+  const unclear = [];
 
   const pair = (/** @type {Parsed} */ line, /** @type {Row} */ row) => {
     rowOf.set(line, row);
@@ -97,6 +116,7 @@ export function pairLines(rows, lines, termsOf) {
       const key = keyOf(fieldsOfLine(line));
       if (ambiguous.has(key)) {
         undecided.delete(line);
+        unclear.push(line);
         continue;
       }
 
@@ -107,5 +127,5 @@ export function pairLines(rows, lines, termsOf) {
     const hasPairedUnchanged = shared === resemblances[0];
     if (hasPairedUnchanged) for (const [line, row] of pairInPlace(rows, lines, rowOf)) pair(line, row);
   }
-  return rowOf;
+  return { rowOf, unclear };
 }

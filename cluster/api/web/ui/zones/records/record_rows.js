@@ -254,7 +254,7 @@ function stagedRows(set, e) {
   const rows = e.now.map((now, i) => {
     const was = e.had?.records[i] ?? null;
     const hadTTL = e.had?.ttl ?? e.ttl;
-    const isEdited = now !== was || hadTTL !== e.ttl || e.notes?.[recordKey(e, now ?? '')]?.expires;
+    const isEdited = now !== was || hadTTL !== e.ttl || staged.changesTerms(e.notes?.[recordKey(e, now ?? '')]);
     const how = was === null ? 'added' : now === null ? 'removed' : isEdited ? 'edited' : '';
     return newRow(set, name, was, now, e.ttl, hadTTL, how);
   });

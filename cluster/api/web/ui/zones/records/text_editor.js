@@ -121,9 +121,8 @@ function commentsAfterMoves(rowOf, linesOf) {
   });
 }
 
-/** Stages the differences between the rows and the lines of the text. @param {Parsed[]} lines */
-function stageLines(lines) {
-  const rowOf = pairLines(editor.rows, lines, termsOf);
+/** Stages the differences between the rows and the lines of the text. @param {Parsed[]} lines @param {Map<Parsed, Row>} rowOf */
+function stageLines(lines, rowOf) {
   const before = Map.groupBy(editor.rows, (row) => staged.keyOf('', row.set));
   const after = Map.groupBy(lines, (line) => staged.keyOf('', setOf(line)));
 
@@ -154,10 +153,11 @@ async function stageText() {
   try {
     const records = await parseText([zone.apex], value);
     if (state.dialog !== textDialog || editor.value !== value) return;
-    const warnings = unstagedWarnings(records).slice(0, 3);
+    const { rowOf, unclear } = pairLines(editor.rows, records, termsOf);
+    const warnings = [...unclear.map((one) => t.line(one.line ?? 0, t.textUnclear)), ...unstagedWarnings(records)].slice(0, 3);
     const error = warnings.length ? [...warnings, t.textStageAnyway].join('\n') : '';
     if (error && error !== editor.error) return void (editor.error = error);
-    stageLines(records);
+    stageLines(records, rowOf);
     showDialog(null);
   } catch (e) {
     editor.error = /** @type {Error} */ (e).message;

@@ -46,7 +46,7 @@ function recordLines(e, after, isChecked) {
     old.delete(key);
 
     const lease = e.notes?.[key]?.expires;
-    const isChanged = was?.ttl !== one.ttl || Boolean(lease);
+    const isChanged = was?.ttl !== one.ttl || staged.changesTerms(e.notes?.[key]);
     if (!isChanged && ++unchanged > maxUnchanged) return null;
 
     const expiry = ownership?.expires ? t.leaseEnds(formatTime(ownership.expires)) : lease && t.stagedLease(isChecked ? 'never' : lease);
