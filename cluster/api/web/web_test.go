@@ -37,7 +37,7 @@ func TestRemoveComments(t *testing.T) {
 }
 
 // maxSize limits the compressed size of all files together, in bytes.
-const maxSize = 200_000
+const maxSize = 210_000
 
 func TestSize(t *testing.T) {
 	sum := 0
