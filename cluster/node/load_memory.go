@@ -162,7 +162,7 @@ func (c *loadMemoryCheck) findHarm(ctx context.Context, growth uint64, zones []r
 		Hazard: operator.Memory, Zones: zones,
 		Effect: fmt.Sprintf("node %s has a memory limit of %d MiB, and would need at least %d MiB for the load of",
 			voters[i].id, needed.Limit>>20, needed.Needed()>>20+1),
-		Remedy: "raise the limits of the nodes, by limits.md#hardware-requirements",
+		Remedy: "raise the limits of the nodes (see reference/limits.md#hardware-requirements)",
 	}, true
 }
 

@@ -409,7 +409,9 @@ func TestRenewalWithSameSizeAndTimeIsLoaded(t *testing.T) {
 	issue := func(lifetime time.Duration) {
 		f.issue(ca, self, lifetime)
 		for _, path := range []string{f.files.Cert, f.files.Key} {
-			f.must(os.Truncate(path, 4096))
+			text, err := os.ReadFile(path)
+			f.must(err)
+			f.must(os.WriteFile(path, []byte(string(text)+strings.Repeat("\n", 4096-len(text))), 0o600))
 			f.must(os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)))
 		}
 	}
