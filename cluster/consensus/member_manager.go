@@ -103,7 +103,8 @@ func newMemberManager(n *Node, mayLead func(report []byte) bool) *memberManager 
 		peerParts: n.joiner.peerParts, settings: n.settings, proposer: n.proposer, search: n.search, joiner: n.joiner,
 		content: n.content, secondCluster: &n.secondCluster, witnesses: &n.witnesses, safe: &n.safe,
 		propose: n.proposeAtCurrentLevel, requestMinLevel: n.requestMinLevel, mayLead: mayLead, setDiverged: n.setDiverged,
-		mu: make(waitingLock, 1), polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{}, diverged: map[string]difference{},
+		mu: make(waitingLock, 1), polled: map[string]pollResult{}, unreachableSince: map[string]time.Time{},
+		diverged: map[string]difference{},
 	}
 }
 

@@ -26,6 +26,7 @@ func keysOf(names ...string) (keys [][]byte) {
 func requiring(keys ...string) ProofPolicy {
 	return ProofPolicy{Keys: keysOf(keys...), IsRequired: true}
 }
+
 func offering(keys ...string) ProofPolicy  { return ProofPolicy{Keys: keysOf(keys...), IsOffered: true} }
 func answering(keys ...string) ProofPolicy { return ProofPolicy{Keys: keysOf(keys...)} }
 

@@ -76,8 +76,10 @@ func (c *objectComparison) findMissingReferences() (problems []problem) {
 		switch {
 		case c.isDeclared[objectID{kind, name}]:
 		case c.leaves(&object):
-			problems = append(problems, problem{offset,
-				fmt.Sprintf("the %s %s has left the file, but is still used here; remove this use, or declare it again", kind, name)})
+			problems = append(problems, problem{
+				offset,
+				fmt.Sprintf("the %s %s has left the file, but is still used here; remove this use, or declare it again", kind, name),
+			})
 		case object.Missing:
 			problems = append(problems, problem{offset, fmt.Sprintf(`the %s %s does not exist; declare it in "%ss"`, kind, name, kind)})
 		}

@@ -72,8 +72,14 @@ func TestLargeLoadKeepsAllGeneratedRecords(t *testing.T) {
 		{rule: "with NSEC", policy: "on", want: count},
 		{rule: "with NSEC3", policy: "on,nsec3", want: count},
 		{rule: "a record of the load is no longer generated", policy: "on", loaded: 3, want: count - 3},
-		{rule: "new records stay", policy: "on", meanwhile: func(n *node) { n.generatePTRs(record.OpAdd, count, count+5) }, want: count + 5},
-		{rule: "removed ones do not return", policy: "on", meanwhile: func(n *node) { n.generatePTRs(record.OpRemove, 0, 5) }, want: count - 5},
+		{
+			rule: "new records stay", policy: "on", want: count + 5,
+			meanwhile: func(n *node) { n.generatePTRs(record.OpAdd, count, count+5) },
+		},
+		{
+			rule: "removed ones do not return", policy: "on", want: count - 5,
+			meanwhile: func(n *node) { n.generatePTRs(record.OpRemove, 0, 5) },
+		},
 		{
 			rule: "nor do more than a commit can sign", policy: "on", want: 20,
 			meanwhile: func(n *node) { n.generatePTRs(record.OpRemove, 20, count) },
