@@ -36,7 +36,8 @@ type Cluster struct {
 	Nodes  []*Node
 	Env    []string // additional environment for Run
 
-	signed []string // zones that SignZones has signed
+	signed     []string // zones that SignZones has signed
+	secretFile any      // the value of secret_file, which added nodes get too; nil: none
 }
 
 // Node is one node of a cluster, running or not.
@@ -94,6 +95,7 @@ func New(bin, dir string, n int, extra map[string]any) (*Cluster, error) {
 		config["secret_file"] = secretFile
 	}
 	maps.Copy(config, extra)
+	c.secretFile = config["secret_file"]
 
 	b, err := json.MarshalIndent(config, "", "  ")
 	if err != nil {
@@ -166,8 +168,8 @@ func (c *Cluster) Add(id string, extra map[string]any) (*Node, error) {
 	}
 
 	config := map[string]any{"nodes": map[string]any{id: nodeConfig}}
-	if Signed() {
-		config["secret_file"] = secretFile
+	if c.secretFile != nil {
+		config["secret_file"] = c.secretFile
 	}
 	b, err := json.MarshalIndent(config, "", "  ")
 	if err != nil {
