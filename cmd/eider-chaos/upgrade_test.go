@@ -20,9 +20,9 @@ import (
 )
 
 // Nodes are upgraded one by one, and downgraded before the feature level is raised, under a load of
-// changes and queries. Every response is correct and no acknowledged change is lost. New features
-// are refused until the last node is upgraded. A node that is downgraded after that exits, and
-// leaves its data intact.
+// changes and queries. Every response is correct and no acknowledged change is lost. The upgrade
+// cannot be finished until the last node is upgraded. A node that is downgraded after that is refused, and
+// keeps its data intact.
 func TestLongRollingUpgrade(t *testing.T) {
 	eidertest.Long(t)
 	t.Parallel()
@@ -47,7 +47,6 @@ func TestLongRollingUpgrade(t *testing.T) {
 
 	u.run("cluster", "wait", "--all", "-c", c.Config)
 	u.run("zone", "create", "-c", c.Config, "up.test")
-	u.run("key", "add", "-c", c.Config, "partner")
 	u.line(c.Nodes[0], "ADD: fixed.up.test A 192.0.2.1")
 	u.waitFixedRecord()
 	stop := u.load()
@@ -72,7 +71,7 @@ func TestLongRollingUpgrade(t *testing.T) {
 			continue
 		}
 
-		u.waitNewFeatureRefused(c.Nodes[step.node], "an older release is running on node ")
+		u.checkFinishIsRefused(c.Nodes[step.node])
 	}
 
 	out := ""
@@ -83,9 +82,11 @@ func TestLongRollingUpgrade(t *testing.T) {
 	assert.NoError(t, err)
 
 	u.restartWith(0, current)
-	u.waitNewFeatureRefused(c.Nodes[0], "eider cluster upgrade finish")
+	u.must(eidertest.Until("the new features wait for the end of the upgrade", func() bool {
+		out, _ = c.Run("cluster", "upgrade", "-c", c.Config)
+		return strings.Contains(out, "unavailable until then: ")
+	}))
 	u.run("cluster", "upgrade", "finish", "-c", c.Config)
-	u.run(useNewFeature(c.Nodes[0])...)
 
 	stop()
 	u.checkConverged(c.Nodes...)
@@ -97,19 +98,11 @@ func TestLongRollingUpgrade(t *testing.T) {
 	u.checkConverged(c.Nodes[:3]...)
 }
 
-// useNewFeature returns a command that needs the latest feature level.
-func useNewFeature(n *eidertest.Node) []string {
-	return []string{"view", "set", "--socket", n.Socket, "partner", "key=partner"}
-}
-
-// waitNewFeatureRefused repeats that command, since an election fails it for another reason.
-func (u *upgrade) waitNewFeatureRefused(n *eidertest.Node, reason string) {
+// checkFinishIsRefused checks that a node does not raise the feature level while another runs an older release.
+func (u *upgrade) checkFinishIsRefused(n *eidertest.Node) {
 	u.Helper()
-	u.must(eidertest.Until("a new feature is refused with: "+reason, func() bool {
-		out, err := u.c.Run(useNewFeature(n)...)
-		require.Error(u, err, "a new feature before the upgrade is finished: %s", out)
-		return strings.Contains(out, reason)
-	}))
+	out, err := u.c.Run("cluster", "upgrade", "finish", "--socket", n.Socket)
+	require.Error(u, err, "the upgrade was finished too early: %s", out)
 }
 
 // checkOldNodeCannotJoin checks that a new node with an older binary is rejected with a reason, and
@@ -121,9 +114,7 @@ func (u *upgrade) checkOldNodeCannotJoin(id, bin string) {
 	u.run("cluster", "admit", id, "--socket", u.c.Nodes[0].Socket)
 	n.Bin = bin
 	u.must(n.Start("--join", u.c.Nodes[0].Raft))
-	u.must(eidertest.Until("the node logs that its release is too old", func() bool {
-		return strings.Contains(n.Log(), fmt.Sprintf(", and the cluster is at %d", consensus.FeatureLevel))
-	}))
+	u.waitRefused(id)
 	if _, err := n.Stop(); err != nil {
 		u.Fatal(err)
 	}
@@ -203,7 +194,7 @@ func (u *upgrade) restartWith(i int, bin string) {
 }
 
 // checkLateDowngrade restarts a node with a binary below the cluster's feature level. That release
-// does not know the format of the store, so it must report that and exit.
+// cannot prove the secret, so it must get no further changes.
 func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 	u.Helper()
 	_, err := n.Stop()
@@ -213,8 +204,16 @@ func (u *upgrade) checkLateDowngrade(n *eidertest.Node, bin string) {
 	u.must(n.Start())
 	u.line(u.c.Nodes[0], "ADD: after.up.test A 192.0.2.2")
 
-	u.must(eidertest.Until("the downgraded node exits", func() bool { return !n.Running() }))
-	assert.Contains(u, tail(n.Log()), "the store's file has a format this release does not support")
+	u.waitRefused(n.ID)
+	assert.Empty(u, n.Data("after.up.test.", dns.TypeA), "the downgraded node has got a change")
+}
+
+// waitRefused waits until node 0 logs that the release of another node cannot prove the secret.
+func (u *upgrade) waitRefused(id string) {
+	u.Helper()
+	u.must(eidertest.Until("node "+id+" is refused", func() bool {
+		return strings.Contains(u.c.Nodes[0].Log(), fmt.Sprintf(`node \"%s\": a node without a certificate must prove`, id))
+	}))
 }
 
 // load runs one writer and one query client per node until stop is called.
