@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/internal/zoneimport"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/api/web"
@@ -33,7 +34,7 @@ type Server struct {
 	mux          *http.ServeMux
 	forOperators capacity
 	forOthers    capacity
-	importSlot   chan struct{} // one zone file at a time
+	importer     *zoneimport.Importer
 	events       eventHub
 	limiter      rateLimiter
 	openAPI      func() []byte
@@ -65,7 +66,7 @@ func Routes() []*route.Route {
 func New(o Options) *Server {
 	s := &Server{
 		Options: o, mux: http.NewServeMux(),
-		forOperators: newCapacity(), forOthers: newCapacity(), importSlot: make(chan struct{}, 1),
+		forOperators: newCapacity(), forOthers: newCapacity(), importer: zoneimport.New(checkImportedName),
 	}
 
 	s.env = endpoint.NewEnv(&s.Options)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/api/endpoint"
+	"github.com/eider-dns/eider/cluster/api/internal/zoneimport"
 	"github.com/eider-dns/eider/cluster/api/powerdns"
 	"github.com/eider-dns/eider/cluster/api/signin"
 	"github.com/eider-dns/eider/cluster/client"
@@ -98,7 +99,7 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 		endpoint.NewRoute(patch, eiderZonePath+"/settings", adminRole, "change settings of a zone; an empty value removes a setting",
 			endpoint.ChangeParameters, map[string]string{}, endpoint.ChangeResult{}, 200, patchSettings),
 		endpoint.NewRoute(post, eiderZonePath+"/import", adminRole, "import a zone file from the body; only differences are applied",
-			importParameters, route.Body{Type: "text/dns", Max: maxImportSize}, importResult{}, 200, s.postImport),
+			zoneimport.Parameters, route.Body{Type: "text/dns", Max: zoneimport.MaxSize}, zoneimport.Result{}, 200, s.importer.Post),
 		endpoint.Handle(client.RouteSyncState, getSyncState).AllowRepeated("zone", "target"),
 
 		endpoint.NewRoute(get, endpoint.EiderPath+"/export", readRole, "download the zone files of all zones as a ZIP archive",
@@ -111,10 +112,10 @@ func (s *Server) eiderRoutes() []*endpoint.Route {
 			getQueryCount),
 
 		endpoint.Handle(client.RouteExplain.Route, getExplanation),
-		endpoint.Handle(client.RouteViews.Route, endpoint.OnView(getViews)),
-		endpoint.Handle(client.RouteView.Route, endpoint.OnView(getView)),
-		handleAction(*client.RouteSetView.Route, saveView).WithSandbox().WithConsent(), // it also accepts an item of the list
-		declaredAction(client.RouteRemoveView, removeView).WithSandbox().WithConsent(),
+		endpoint.Handle(client.RouteViews.Route, endpoint.OnView(getClientViews)),
+		endpoint.Handle(client.RouteView.Route, endpoint.OnView(getClientView)),
+		handleAction(*client.RouteSetView.Route, saveClientView).WithSandbox().WithConsent(), // it also accepts an item of the list
+		declaredAction(client.RouteRemoveView, removeClientView).WithSandbox().WithConsent(),
 		endpoint.Handle(client.RouteGeoIP.Route, endpoint.OnView(getGeoIP)),
 		s.setGeoIPRoute(),
 		endpoint.Handle(client.RouteRemoveGeoIP.Route, deleteGeoIP),

@@ -43,7 +43,7 @@ func getGeoIP(c *endpoint.Call, view store.Reader) error {
 }
 
 func (s *Server) putGeoIP(c *endpoint.Call) error {
-	release, err := s.acquireImportSlot(c.R.Context())
+	release, err := s.importer.AcquireSlot(c.R.Context())
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/eider-dns/eider/cluster/api/internal/zoneimport"
 	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
@@ -22,7 +23,7 @@ func TestLargeImport(t *testing.T) {
 
 	const head = "$ORIGIN example.org.\n$TTL 60\n@ SOA ns. h. 1 2 3 4 5\n"
 	var records strings.Builder
-	for i := 0; records.Len() < maxImportInMemory; i++ {
+	for i := 0; records.Len() < zoneimport.MaxInMemory; i++ {
 		fmt.Fprintf(&records, "n%d A 10.%d.%d.%d\n@ TXT \"%d\"\n", i, i>>16, i>>8&255, i&255, i%9)
 	}
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/eider-dns/eider/cluster/api/internal/zoneimport"
 	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/storetest"
 )
@@ -16,7 +17,7 @@ var wrongDigest = "@ ZONEMD 1 1 1 " + strings.Repeat("00", 48) + "\n"
 
 func TestEveryImportChecksItsFile(t *testing.T) {
 	t.Parallel()
-	padding := strings.Repeat("; "+strings.Repeat("x", 1022)+"\n", maxImportInMemory>>10)
+	padding := strings.Repeat("; "+strings.Repeat("x", 1022)+"\n", zoneimport.MaxInMemory>>10)
 	for _, tt := range []struct {
 		rule, records, says string
 		isRefused           bool

@@ -16,11 +16,11 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-func getViews(c *endpoint.Call, state store.Reader) error {
-	return c.WriteJSON(http.StatusOK, zoneconfig.CountedViews(state))
+func getClientViews(c *endpoint.Call, state store.Reader) error {
+	return c.WriteJSON(http.StatusOK, zoneconfig.CountedClientViews(state))
 }
 
-func findView(state store.Reader, name string) (record.ClientView, bool) {
+func findClientView(state store.Reader, name string) (record.ClientView, bool) {
 	for _, v := range zoneconfig.ClientViews(state) {
 		if v.Name == name {
 			return v, true
@@ -29,13 +29,13 @@ func findView(state store.Reader, name string) (record.ClientView, bool) {
 	return record.ClientView{}, false
 }
 
-func getView(c *endpoint.Call, state store.Reader) error {
+func getClientView(c *endpoint.Call, state store.Reader) error {
 	name := c.R.PathValue("name")
-	view, ok := findView(state, name)
+	view, ok := findClientView(state, name)
 	if !ok {
 		return endpoint.Errorf(http.StatusNotFound, "view %s does not exist", name)
 	}
-	out := zoneconfig.ViewRecords{ClientView: view, Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
+	out := zoneconfig.ClientViewRecords{ClientView: view, Records: zoneconfig.ListViewRecords(state, name, zoneconfig.MaxViewRecords+1)}
 	out.More = len(out.Records) > zoneconfig.MaxViewRecords
 	if out.More {
 		out.Records = out.Records[:zoneconfig.MaxViewRecords]
@@ -43,21 +43,21 @@ func getView(c *endpoint.Call, state store.Reader) error {
 	return c.WriteJSON(http.StatusOK, out)
 }
 
-// viewBody is the request to create or replace a view. It accepts the format that getViews returns, so that
-// clients can send back what they read.
+// viewBody is the request to create or replace a view. It accepts the format that getClientViews
+// returns, so that clients can send back what they read.
 type viewBody struct {
-	zoneconfig.CountedView
-	Expect *zoneconfig.CountedView `json:"expect,omitempty"` // the view as it was listed, or {} for a new one; 412 if it differs
+	zoneconfig.CountedClientView
+	Expect *zoneconfig.CountedClientView `json:"expect,omitempty"` // the view as it was listed, or {} for a new one; 412 if it differs
 }
 
-func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.ClientView, error) {
+func saveClientView(ctx context.Context, c *endpoint.Call, in viewBody) (record.ClientView, error) {
 	var expected *record.ClientView
 	if in.Expect != nil {
 		expected = &in.Expect.ClientView // a change of its records is not a conflict
 	}
 
 	return in.ClientView, c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
-		current, _ := findView(state, in.Name)
+		current, _ := findClientView(state, in.Name)
 		if err := checkExpected("view "+phrase.Truncate(in.Name), expected, current); err != nil {
 			return record.Change{}, err
 		}
@@ -65,7 +65,7 @@ func saveView(ctx context.Context, c *endpoint.Call, in viewBody) (record.Client
 	})
 }
 
-func removeView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
+func removeClientView(ctx context.Context, c *endpoint.Call, _ noBody) (noBody, error) {
 	return noBody{}, c.EditVersioned(ctx, "views", func(state store.Reader) (record.Change, error) {
 		return zoneconfig.RemoveClientView(state, c.R.PathValue("name"))
 	})

@@ -49,8 +49,8 @@ var (
 
 // Routes for views, the GeoIP database and templates.
 var (
-	RouteViews      = read[[]zoneconfig.CountedView]("/views", "list views, which give some clients other responses")
-	RouteView       = read[zoneconfig.ViewRecords]("/views/{name}", "show a view and its records")
+	RouteViews      = read[[]zoneconfig.CountedClientView]("/views", "list views, which give some clients other responses")
+	RouteView       = read[zoneconfig.ClientViewRecords]("/views/{name}", "show a view and its records")
 	RouteSetView    = action[record.ClientView, record.ClientView](post, "/views", "create or replace a view").oneChange("")
 	RouteRemoveView = removal("/views/{name}", "remove a view that has no records").oneChange("")
 

@@ -81,7 +81,7 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	if accepted := operator.AcceptedHazards(ctx); len(accepted) > 0 {
 		req.Header.Set(operator.ConsentHeader, operator.FormatHazards(accepted))
 	}
-	if operator.IsZoneFile(ctx) {
+	if operator.InputOf(ctx).IsZoneFile {
 		req.Header.Set(operator.ZoneFileHeader, "1")
 	}
 	warnings := operator.WarningsOf(ctx)

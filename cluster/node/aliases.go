@@ -171,7 +171,7 @@ func (v aliasView) As(view string) lookup.Reader {
 }
 
 func (v aliasView) MayQuery(a record.Audience, apexKey []byte) bool {
-	rules := accessGuards(v.View)
+	rules := queryRestrictions(v.View)
 	if rules.OpenTo(nil, apexKey) {
 		return true
 	}

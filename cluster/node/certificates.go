@@ -87,28 +87,29 @@ func (c *certificateFiles) close() {
 	}
 }
 
-// metricsGuard returns the TLS configuration and the access check for metrics. By default metrics
+// metricsSecurity returns the TLS configuration and the access check for metrics. By default metrics
 // are public over plain HTTP.
-func (n *Node) metricsGuard() *metrics.Guard {
-	var guard *metrics.Guard
+func (n *Node) metricsSecurity() *metrics.Security {
+	var security *metrics.Security
 	if n.settings.Config.HTTPAuth {
-		guard = &metrics.Guard{TLS: n.certs.keys.AdminServer(), Allow: n.admin.AuthorizeMetrics}
+		security = &metrics.Security{TLS: n.certs.keys.AdminServer(), Allow: n.admin.AuthorizeMetrics}
 	}
 
 	if n.certs.httpCert != nil {
-		if guard == nil {
-			guard = &metrics.Guard{TLS: &tls.Config{NextProtos: []string{"http/1.1"}}}
+		if security == nil {
+			security = &metrics.Security{TLS: &tls.Config{NextProtos: []string{"http/1.1"}}}
 		}
 
 		// For browsers and HTTP libraries.
-		guard.TLS.MinVersion = tls.VersionTLS12
-		guard.TLS.GetCertificate = n.certs.httpCert.Get
+		security.TLS.MinVersion = tls.VersionTLS12
+		security.TLS.GetCertificate = n.certs.httpCert.Get
 	}
 
-	if guard != nil {
-		guard.TLS.NextProtos = append(guard.TLS.NextProtos, "http/1.0") // the handshake fails if a client offers only unknown protocols
+	if security != nil {
+		// The handshake fails if a client offers only unknown protocols.
+		security.TLS.NextProtos = append(security.TLS.NextProtos, "http/1.0")
 	}
-	return guard
+	return security
 }
 
 // webURL returns the URL of the web interface, with the name in the certificate, if there is one.

@@ -19,10 +19,13 @@ import (
 // newChecker returns the component that checks the health of pool addresses. The leader collects
 // the results of all nodes.
 func (n *Node) newChecker() *poolcheck.Checker {
-	guard := &poolcheck.Guard{Allow: func() []config.CheckTarget { return n.activeConfig().config.CheckAllow }, Own: n.ownAddresses.get}
+	policy := &poolcheck.TargetPolicy{
+		Allow: func() []config.CheckTarget { return n.activeConfig().config.CheckAllow },
+		Own:   n.ownAddresses.get,
+	}
 	return poolcheck.New(poolcheck.Options{
 		ID: n.settings.Node.ID, Labels: func() map[string]string { return n.activeConfig().node.Labels },
-		Prober: &poolcheck.Prober{Guard: guard, Dial: poolcheck.Dial, Node: n.settings.Node.ID, Resolve: n.resolveAddresses},
+		Prober: &poolcheck.Prober{Policy: policy, Dial: poolcheck.Dial, Node: n.settings.Node.ID, Resolve: n.resolveAddresses},
 		View: func() poolcheck.View {
 			v := n.store.View()
 			if !v.Resident() { // the store is still being loaded, so there is no leader

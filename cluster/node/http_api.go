@@ -40,7 +40,7 @@ func (n *Node) listenDynDNS(s *api.Server) (err error) {
 		return nil
 	}
 	listen := func(address string) (*metrics.Listener, error) {
-		return metrics.ListenFor(address, s.DynDNS(), n.metricsGuard(), n.log)
+		return metrics.ListenFor(address, s.DynDNS(), n.metricsSecurity(), n.log)
 	}
 	if err = n.http.bind(n.names, "dyndns_loc", n.settings.Node.DynDNSLoc, listen); err != nil {
 		return fmt.Errorf("dyndns_loc: %w", err)
@@ -50,7 +50,7 @@ func (n *Node) listenDynDNS(s *api.Server) (err error) {
 
 // httpHandlers returns the handlers of http_loc that authenticate clients themselves, by path.
 func (n *Node) httpHandlers(s *api.Server, sources metrics.Sources) map[string]http.Handler {
-	direct := n.metricsGuard().Wrap(metrics.Handler(sources, n.reporter.readinessForBalancers))
+	direct := n.metricsSecurity().Wrap(metrics.Handler(sources, n.reporter.readinessForBalancers))
 	monitoring := s.SplitForwarded(direct, n.publicMonitoring(sources))
 
 	out := map[string]http.Handler{"/metrics": monitoring, "/ready": monitoring}
@@ -71,7 +71,7 @@ func (n *Node) publicMonitoring(sources metrics.Sources) http.Handler {
 	}
 
 	handler := sync.OnceValue(func() http.Handler {
-		return (&metrics.Guard{Allow: n.admin.AuthorizeMetrics}).Wrap(metrics.Handler(sources, ready))
+		return (&metrics.Security{Allow: n.admin.AuthorizeMetrics}).Wrap(metrics.Handler(sources, ready))
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handler().ServeHTTP(w, r) })
 }

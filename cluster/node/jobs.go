@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/node/internal/tuning"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/util/scheduling"
 )
@@ -30,7 +31,7 @@ func (n *Node) backgroundJobs() []loop {
 		n.followClockSteps,
 		n.appliedSurvey.run,
 		n.stale.awaitEarlierCommits,
-		func(ctx context.Context) { tendRuntime(ctx, n.store.ReleaseMemory) },
+		func(ctx context.Context) { tuning.TendRuntime(ctx, n.store.ReleaseMemory) },
 		processMemory.followLimit,
 		n.ifOnline(n.alerts.Run),
 

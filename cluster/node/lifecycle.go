@@ -13,6 +13,7 @@ import (
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 	"github.com/eider-dns/eider/cluster/consensus/raftlog"
+	"github.com/eider-dns/eider/cluster/node/internal/tuning"
 	"github.com/eider-dns/eider/store"
 )
 
@@ -67,7 +68,7 @@ func (n *Node) start(ctx context.Context) error {
 	}
 
 	if n.settings.Node.Witness {
-		go unmapUnusedPages()
+		go tuning.UnmapUnusedPages()
 	}
 	return nil
 }
@@ -166,14 +167,6 @@ func (n *Node) waitForData(ctx context.Context) error {
 	return nil
 }
 
-// unmapUnusedPages calls unmapStartupPages for the lifetime of the process, since rarely used code
-// maps its pages again.
-func unmapUnusedPages() {
-	for ; ; time.Sleep(10 * time.Second) {
-		unmapStartupPages()
-	}
-}
-
 // cleanUp stops a node that failed to start. If it was only interrupted, the stop is recorded as
 // clean.
 func (n *Node) cleanUp(why error) error {
@@ -194,7 +187,7 @@ func (n *Node) serve() {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	go watchQueryActivity(ctx, n.dns.Stats, n.settings.Config.Limits.TuneThreads)
+	go tuning.WatchQueryActivity(ctx, n.dns.Stats, n.settings.Config.Limits.TuneThreads)
 	if err := n.dns.Serve(); err != nil {
 		n.log.Error("query server stopped", slog.Any("err", err))
 	}

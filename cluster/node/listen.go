@@ -47,7 +47,7 @@ func (n *Node) listenInterfaces(context.Context) error {
 	}
 	return n.http.bind(n.names, "http_loc", own.HTTPLoc, func(address string) (*metrics.Listener, error) {
 		isReady := n.reporter.readinessForBalancers
-		return metrics.ListenBeside(address, n.metrics, isReady, n.metricsGuard(), n.httpHandlers(n.api, n.metrics))
+		return metrics.ListenBeside(address, n.metrics, isReady, n.metricsSecurity(), n.httpHandlers(n.api, n.metrics))
 	})
 }
 
@@ -72,37 +72,37 @@ func (n *Node) newQueryServer() (*server.Server, error) {
 	s := n.settings
 	reloadable := nameserverOptions(n.activeConfig())
 	return server.New(server.Options{
-		Addrs:           s.Node.QueryLoc,
-		TLSAddrs:        s.Node.QueryTLSLoc,
-		QUICAddrs:       s.Node.QueryQUICLoc,
-		QUICReset:       n.quicResetKey(),
-		HTTPSAddrs:      s.Node.QueryHTTPSLoc,
-		BindName:        n.bindQueries,
-		Certificate:     n.queryCertificate(),
-		View:            func() server.View { return n.store.View() },
-		ProbeName:       n.directory.ProbeName(),
-		Identity:        s.Node.ID,
-		Version:         n.settings.version(),
-		MaxUDP:          s.Config.Limits.UDPSize,
-		UDPWorkers:      s.Config.Limits.Workers,
-		WorkerNice:      s.Config.Limits.WorkerNice,
-		PlainThreads:    !s.Config.Limits.TuneThreads,
-		XDP:             s.Node.QueryXDP,
-		MaxTCP:          reloadable.MaxTCP,
-		MaxTCPPerPrefix: reloadable.MaxTCPPerPrefix,
-		RateLimit:       reloadable.RateLimit,
-		Allow:           reloadable.Allow,
-		Deny:            reloadable.Deny,
-		ProxyFrom:       reloadable.ProxyFrom,
-		Stale:           reloadable.Stale,
-		Guards:          accessGuards,
-		Views:           clientViews,
-		Access:          n.currentAccess,
-		CatchUp:         n.barrier.catchUpForQuery,
-		Transfer:        n.transfers.Handle,
-		Update:          n.updates.Handle,
-		Negotiator:      n.kerberos,
-		FindContext:     n.kerberos.QueryContext,
+		Addrs:             s.Node.QueryLoc,
+		TLSAddrs:          s.Node.QueryTLSLoc,
+		QUICAddrs:         s.Node.QueryQUICLoc,
+		QUICReset:         n.quicResetKey(),
+		HTTPSAddrs:        s.Node.QueryHTTPSLoc,
+		BindName:          n.bindQueries,
+		Certificate:       n.queryCertificate(),
+		View:              func() server.View { return n.store.View() },
+		ProbeName:         n.directory.ProbeName(),
+		Identity:          s.Node.ID,
+		Version:           n.settings.version(),
+		MaxUDP:            s.Config.Limits.UDPSize,
+		UDPWorkers:        s.Config.Limits.Workers,
+		WorkerNice:        s.Config.Limits.WorkerNice,
+		PlainThreads:      !s.Config.Limits.TuneThreads,
+		XDP:               s.Node.QueryXDP,
+		MaxTCP:            reloadable.MaxTCP,
+		MaxTCPPerPrefix:   reloadable.MaxTCPPerPrefix,
+		RateLimit:         reloadable.RateLimit,
+		Allow:             reloadable.Allow,
+		Deny:              reloadable.Deny,
+		ProxyFrom:         reloadable.ProxyFrom,
+		Stale:             reloadable.Stale,
+		QueryRestrictions: queryRestrictions,
+		ClientViews:       clientViews,
+		Access:            n.currentAccess,
+		CatchUp:           n.barrier.catchUpForQuery,
+		Transfer:          n.transfers.Handle,
+		Update:            n.updates.Handle,
+		Negotiator:        n.kerberos,
+		FindContext:       n.kerberos.QueryContext,
 		Notify: func(packet []byte, from netip.AddrPort, t server.Transport) []byte {
 			return n.transfersIn.Notify(packet, from, t)
 		},

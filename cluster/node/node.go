@@ -13,6 +13,7 @@ import (
 
 	"github.com/eider-dns/eider/cluster/admin/console"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/node/internal/tuning"
 	"github.com/eider-dns/eider/cluster/node/narration"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/util/scheduling"
@@ -56,7 +57,7 @@ var ErrRestartRequired = errors.New("the node has to restart")
 // after a clean stop, files are not verified before.
 func Start(ctx context.Context, s Settings) (*Node, error) {
 	s.Log = slog.New(newRepeatFilter(s.Log.Handler()))
-	tuneGC(s.Node.Witness)
+	tuning.TuneGC(s.Node.Witness)
 	processMemory.applyLimit()
 	if s.Config.Limits.TuneThreads {
 		if err := scheduling.RelaxMonitor(); err != nil {

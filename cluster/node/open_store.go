@@ -235,7 +235,7 @@ type viewAttacher struct {
 	mu   sync.Mutex      // needed for the last view of a closed store
 	last *viewAttachment // nil before the first state
 
-	// The sources of last.guards.
+	// The sources of last.restrictions.
 	rules           *access.Snapshot
 	catalogs        []record.Name
 	catalogsVersion uint64 // of catalogs
@@ -257,37 +257,37 @@ func (a *viewAttacher) attach(v *store.View) any {
 
 	rules := a.files.access.At(v)
 	viewsVersion := v.Setting(record.SettingViews)
-	keepsGuards := !isFirst && a.areGuardsCurrent(v, rules)
+	keepsRestrictions := !isFirst && a.areRestrictionsCurrent(v, rules)
 	keepsViews := !isFirst && bytes.Equal(viewsVersion, a.viewsVersion)
 	a.settingsVersion = v.Settings()
-	if keepsGuards && keepsViews {
+	if keepsRestrictions && keepsViews {
 		return a.last
 	}
 
-	if !keepsGuards {
+	if !keepsRestrictions {
 		if isFirst || v.Catalogs() != a.catalogsVersion {
 			a.catalogs = catalogsIn(v)
 		}
 		a.rules = rules
 		a.catalogsVersion = v.Catalogs()
-		next.guards = rules.GuardsIn(v, a.catalogs, sendersOf)
+		next.restrictions = rules.QueryRestrictionsIn(v, a.catalogs, sendersOf)
 	}
 
 	if !keepsViews {
 		a.viewsVersion = bytes.Clone(viewsVersion)
-		next.views = a.files.viewTable(v)
+		next.views = a.files.clientViewTable(v)
 	}
 
 	a.last = &next
 	return a.last
 }
 
-// areGuardsCurrent reports whether the guards of the last attachment are also those of v.
-func (a *viewAttacher) areGuardsCurrent(v *store.View, rules *access.Snapshot) bool {
+// areRestrictionsCurrent reports whether the query restrictions of the last attachment are also those of v.
+func (a *viewAttacher) areRestrictionsCurrent(v *store.View, rules *access.Snapshot) bool {
 	if rules != a.rules || v.Catalogs() != a.catalogsVersion {
 		return false
 	}
-	return v.Settings() == a.settingsVersion || a.last.guards.MatchesSettings(v)
+	return v.Settings() == a.settingsVersion || a.last.restrictions.MatchesSettings(v)
 }
 
 // reportPanic logs that a change was refused because of a bug.
@@ -295,8 +295,8 @@ func (d *dataFiles) reportPanic(reason string, stack []byte) {
 	d.log.Error("change refused because of a bug; please report it", slog.String("reason", reason), slog.String("stack", string(stack)))
 }
 
-// viewTable returns the table that assigns clients to views.
-func (d *dataFiles) viewTable(v *store.View) *views.Table {
+// clientViewTable returns the table that assigns clients to views.
+func (d *dataFiles) clientViewTable(v *store.View) *views.Table {
 	list := v.ClientViews()
 	if !slices.ContainsFunc(list, func(v record.ClientView) bool { return v.HasLocations() }) {
 		return views.New(list, nil)
@@ -318,8 +318,8 @@ var _ interface {
 
 // viewAttachment is attached to each state of the store. It is immutable.
 type viewAttachment struct {
-	guards *access.Guards // nil if everything is public
-	views  *views.Table   // nil if there are no views
+	restrictions *access.QueryRestrictions // nil if everything is public
+	views        *views.Table              // nil if there are no views
 }
 
 func attachmentOf(v server.View) viewAttachment {
@@ -331,8 +331,8 @@ func attachmentOf(v server.View) viewAttachment {
 	return viewAttachment{}
 }
 
-// accessGuards and clientViews return the attachments of a state, or nil.
-func accessGuards(v server.View) *access.Guards { return attachmentOf(v).guards }
+// queryRestrictions and clientViews return the attachments of a state, or nil.
+func queryRestrictions(v server.View) *access.QueryRestrictions { return attachmentOf(v).restrictions }
 
 func clientViews(v server.View) *views.Table { return attachmentOf(v).views }
 

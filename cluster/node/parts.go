@@ -221,7 +221,7 @@ func (n *Node) constructBasics() {
 func (n *Node) constructWritePath() {
 	n.validator = n.newValidator()
 	n.ownAddresses = &ownAddresses{settings: n.settings, raft: n.raft, names: n.names, directory: n.directory}
-	pools := &poolGuard{
+	pools := &poolPolicy{
 		settings:      n.settings,
 		store:         n.store,
 		ownAddresses:  n.ownAddresses,

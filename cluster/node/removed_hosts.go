@@ -31,7 +31,7 @@ func (h harmedHost) String() string {
 // refuseRemovedHosts adds the changes to refused that replace a zone by a file, and would remove or change
 // DHCP hosts without overriding owners.
 func (w *writePath) refuseRemovedHosts(ctx context.Context, to destination, changes []record.Change, refused refusals) {
-	if !operator.IsZoneFile(ctx) {
+	if !operator.InputOf(ctx).IsZoneFile {
 		return
 	}
 	view := to.view()

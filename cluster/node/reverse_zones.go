@@ -11,7 +11,7 @@ import (
 // leader.
 func (n *Node) newReverseMaintainer() *reverse.Maintainer {
 	return reverse.New(reverse.Options{
-		View: n.store.View, Guards: func(v *store.View) *access.Guards { return accessGuards(v) },
+		View: n.store.View, QueryRestrictions: func(v *store.View) *access.QueryRestrictions { return queryRestrictions(v) },
 		Propose: n.proposer.Propose, Leading: n.raft.isLeader, Log: n.log,
 		Jobs: n.settings.Jobs,
 	})
@@ -21,5 +21,5 @@ func (n *Node) newReverseMaintainer() *reverse.Maintainer {
 func (n *Node) previewPTRs(before, after *store.View) []record.Op {
 	current := n.store.View()
 	defer current.Close()
-	return reverse.Preview(before, after, accessGuards(current))
+	return reverse.Preview(before, after, queryRestrictions(current))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/eider-dns/eider/cluster/admin"
 	"github.com/eider-dns/eider/cluster/autorecords/leases"
 	"github.com/eider-dns/eider/cluster/monitor"
+	"github.com/eider-dns/eider/cluster/node/internal/tuning"
 	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/nameserver/signing/validation"
@@ -32,7 +33,7 @@ func (n *Node) newSigner() *signer.Signer {
 		Applied:   n.appliedSurvey.hasApplied,
 		HandOver:  n.survey.transferToSigner,
 		Ahead:     n.survey.clockOffset,
-		QueryLoad: queryLoad,
+		QueryLoad: tuning.QueryLoad,
 		Resolvers: n.resolvers,
 		Log:       n.log,
 		Offline:   n.settings.offline,

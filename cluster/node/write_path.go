@@ -46,7 +46,7 @@ type writePath struct {
 	clock      *leases.Clock
 	validator  *validation.Validator
 	adviser    *adviser
-	pools      *poolGuard
+	pools      *poolPolicy
 	gate       *gate
 	memory     *loadMemoryCheck
 	signatures *soaSignatureCheck

@@ -102,7 +102,7 @@ type Client struct {
 	TLS    bool // the connection is encrypted (Transport.Encrypted)
 	// Principal is the client that signed the message with GSS-TSIG, in its canonical form.
 	Principal Principal
-	// View is the view that the client updates (Snapshot.UpdateView). Only rules with that view allow
+	// View is the view that the client updates ([Snapshot.ClientViewToUpdate]). Only rules with that view allow
 	// updates, so a rule with a view never allows a change of the default records.
 	View string
 }
@@ -172,9 +172,9 @@ func (s *Snapshot) rulesOf(zone record.Name) []*Rule {
 	return slices.Concat(s.rules[zone.Lower()].list(), s.rules[EveryZone].list())
 }
 
-// ViewFor returns the DNS view (split horizon) whose records a client gets by a zone transfer;
+// ClientViewFor returns the DNS view (split horizon) whose records a client gets by a zone transfer;
 // empty for the default records.
-func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
+func (s *Snapshot) ClientViewFor(client Client, zone record.Name) string {
 	selectsView := func(r *Rule) bool { return r.selectsView(client, zone) }
 	for _, apex := range [...]record.Name{zone.Lower(), EveryZone} {
 		if rules := s.rules[apex].matching(&client, selectsView); len(rules) > 0 {
@@ -184,11 +184,11 @@ func (s *Snapshot) ViewFor(client Client, zone record.Name) string {
 	return ""
 }
 
-// MissingView returns a view that does not exist, although a rule for the client's transfers of a zone names
+// MissingClientView returns a view that does not exist, although a rule for the client's transfers of a zone names
 // it; empty if there is none. Such a client gets no transfer, since other records may be those that the view hides.
-func (s *Snapshot) MissingView(client Client, state Reader, zone record.Name) (name string) {
+func (s *Snapshot) MissingClientView(client Client, state Reader, zone record.Name) (name string) {
 	s.anyRule(&client, zone, func(r *Rule) bool {
-		if r.selectsView(client, zone) && !hasView(state, r.View) {
+		if r.selectsView(client, zone) && !hasClientView(state, r.View) {
 			name = r.View
 		}
 		return name != ""
@@ -201,7 +201,7 @@ func (r *Rule) selectsView(client Client, zone record.Name) bool {
 	return r.View != "" && r.allowsClient(client, Transfer) && r.appliesToZone(zone)
 }
 
-func hasView(state Reader, name string) bool {
+func hasClientView(state Reader, name string) bool {
 	for i := range record.Setting(record.MaxViews) {
 		if view, ok := record.DecodeClientView(state.Setting(record.SettingView + i)); ok && view.Name == name {
 			return true

@@ -406,7 +406,7 @@ func TestRuleWithTLS(t *testing.T) {
 		for _, op := range []Operation{Update, Transfer, Notify} {
 			assert.Equal(t, overTLS, s.Allows(client, op, zone, "", 0), "%v", op.Names())
 		}
-		assert.Equal(t, overTLS, s.Guards(nil).MayQuery(client, zone.Key()))
+		assert.Equal(t, overTLS, s.QueryRestrictions(nil).MayQuery(client, zone.Key()))
 	}
 }
 
@@ -438,8 +438,8 @@ func TestOperations(t *testing.T) {
 	)
 
 	s := f.current()
-	guards := s.Guards(nil)
-	require.NotNil(t, guards, "queries are not restricted")
+	restrictions := s.QueryRestrictions(nil)
+	require.NotNil(t, restrictions, "queries are not restricted")
 	near := netip.MustParseAddr("192.0.2.1")
 	far := netip.MustParseAddr("198.51.100.1")
 
@@ -455,7 +455,7 @@ func TestOperations(t *testing.T) {
 				} {
 					assert.Equal(t, want, s.Allows(client, op, z, "", 0), "%v from %v with %q in %v", op.Names(), from, key, z)
 				}
-				assert.Equal(t, z != zone || hasKey, guards.MayQuery(client, z.Key()), "query from %v with %q in %v", from, key, z)
+				assert.Equal(t, z != zone || hasKey, restrictions.MayQuery(client, z.Key()), "query from %v with %q in %v", from, key, z)
 			}
 		}
 	}
@@ -471,7 +471,7 @@ func TestUnreadableQueryRuleKeepsItsZoneClosed(t *testing.T) {
 	f.makeRuleUnreadable()
 
 	s := f.current()
-	assert.False(t, s.Guards(nil).MayQuery(client, zone.Key()))
+	assert.False(t, s.QueryRestrictions(nil).MayQuery(client, zone.Key()))
 	assert.False(t, s.Allows(client, Transfer, zone, "", 0))
 }
 
@@ -487,7 +487,7 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 		Rule{Zone: cat, Prefixes: prefixList("192.0.2.0/24"), Allow: Query},
 		Rule{Zone: cat, Prefixes: prefixList("198.51.100.0/24"), Allow: Notify | Update},
 	)
-	g := f.current().Guards([]record.Name{cat, bare})
+	restrictions := f.current().QueryRestrictions([]record.Name{cat, bare})
 
 	tests := []struct {
 		name      string
@@ -510,13 +510,13 @@ func TestCatalogZonesAreRestricted(t *testing.T) {
 				client.Key = record.MustName(tt.key)
 			}
 
-			assert.Equal(t, tt.want, g.MayQuery(client, tt.zone.Key()))
+			assert.Equal(t, tt.want, restrictions.MayQuery(client, tt.zone.Key()))
 		})
 	}
 }
 
 func TestQueriesAreUnrestrictedWithoutRulesAndCatalogs(t *testing.T) {
-	assert.Nil(t, new(Snapshot).Guards(nil))
+	assert.Nil(t, new(Snapshot).QueryRestrictions(nil))
 }
 
 // A rule for all zones applies in addition to the rules of a zone, and never restricts queries.
@@ -554,17 +554,17 @@ func TestEveryZone(t *testing.T) {
 	}
 
 	t.Run("queries are not restricted", func(t *testing.T) {
-		assert.Nil(t, s.Guards(nil))
+		assert.Nil(t, s.QueryRestrictions(nil))
 
 		_, _, err := f.AddRule(t.Context(), Rule{Zone: EveryZone, Key: record.MustName("k."), Allow: Query})
 		assert.ErrorContains(t, err, "query_acl")
 	})
 
 	t.Run("a catalog is open to clients that may transfer all zones", func(t *testing.T) {
-		g := s.Guards([]record.Name{other})
+		restrictions := s.QueryRestrictions([]record.Name{other})
 
-		assert.True(t, g.MayQuery(key, other.Key()))
-		assert.False(t, g.MayQuery(addr, other.Key()))
+		assert.True(t, restrictions.MayQuery(key, other.Key()))
+		assert.False(t, restrictions.MayQuery(addr, other.Key()))
 	})
 }
 

@@ -72,7 +72,7 @@ func TestChangeOfAccessAllocatesNothingForOtherEntries(t *testing.T) {
 			name := fmt.Sprintf("k%d.test.", added)
 			f.addKeys(t, name)
 			f.addRules(t, Rule{Zone: record.MustName(name), Key: record.MustName(name), Allow: Update, Own: true})
-			f.snapshot(cache).Guards(nil)
+			f.snapshot(cache).QueryRestrictions(nil)
 		}
 
 		for range entries {

@@ -38,8 +38,8 @@ type Sender struct {
 	Key  record.Name // empty if its messages are unsigned
 }
 
-// guardedSettings contains the settings of guarded zones on which Guards depend.
-type guardedSettings struct {
+// restrictionSettings contains the settings of restricted zones on which [QueryRestrictions] depend.
+type restrictionSettings struct {
 	values    map[settingKey]string
 	primaries map[string][]Sender // of catalogs, by apex key
 }
@@ -50,29 +50,31 @@ type settingKey struct {
 }
 
 // ZoneSetting returns a copied setting. s may be nil.
-func (s *guardedSettings) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
+func (s *restrictionSettings) ZoneSetting(apex record.Name, n record.ZoneSetting) []byte {
 	if s == nil || s.values[settingKey{apex.Lower(), n}] == "" {
 		return nil
 	}
 	return []byte(s.values[settingKey{apex.Lower(), n}])
 }
 
-// GuardsIn is like Guards, and also considers the primaries of the catalogs, and the catalogs of
-// closed zones. primaries decodes a value of record.ZoneSecondary.
-func (s *Snapshot) GuardsIn(state record.ZoneSettingReader, catalogs []record.Name, primaries func([]byte) []Sender) *Guards {
-	g := s.Guards(catalogs)
-	if g == nil {
+// QueryRestrictionsIn is like [Snapshot.QueryRestrictions], and also considers the primaries of the
+// catalogs, and the catalogs of closed zones. primaries decodes a value of record.ZoneSecondary.
+func (s *Snapshot) QueryRestrictionsIn(
+	state record.ZoneSettingReader, catalogs []record.Name, primaries func([]byte) []Sender,
+) *QueryRestrictions {
+	q := s.QueryRestrictions(catalogs)
+	if q == nil {
 		return nil
 	}
-	g.settings = &guardedSettings{values: map[settingKey]string{}, primaries: map[string][]Sender{}}
+	q.settings = &restrictionSettings{values: map[settingKey]string{}, primaries: map[string][]Sender{}}
 	read := func(apex record.Name, n record.ZoneSetting) []byte {
 		value := state.ZoneSetting(apex, n)
-		g.settings.values[settingKey{apex.Lower(), n}] = string(value)
+		q.settings.values[settingKey{apex.Lower(), n}] = string(value)
 		return value
 	}
 	for _, apex := range catalogs {
 		if value := read(apex, record.ZoneSecondary); value != nil {
-			g.settings.primaries[string(apex.Key())] = primaries(value)
+			q.settings.primaries[string(apex.Key())] = primaries(value)
 		}
 	}
 	if s.hasMemberRules {
@@ -81,15 +83,16 @@ func (s *Snapshot) GuardsIn(state record.ZoneSettingReader, catalogs []record.Na
 			read(rules.apex, record.ZoneOrigin)
 		}
 	}
-	return g
+	return q
 }
 
-// MatchesSettings reports whether a state has the settings that GuardsIn has read. g may be nil.
-func (g *Guards) MatchesSettings(state record.ZoneSettingReader) bool {
-	if g == nil || g.settings == nil {
+// MatchesSettings reports whether a state has the settings that [Snapshot.QueryRestrictionsIn]
+// has read. q may be nil.
+func (q *QueryRestrictions) MatchesSettings(state record.ZoneSettingReader) bool {
+	if q == nil || q.settings == nil {
 		return true
 	}
-	for k, value := range g.settings.values {
+	for k, value := range q.settings.values {
 		if string(state.ZoneSetting(k.apex, k.n)) != value {
 			return false
 		}
@@ -100,12 +103,12 @@ func (g *Guards) MatchesSettings(state record.ZoneSettingReader) bool {
 // IsPrimaryOf reports whether a client is a primary of the catalog with this apex key. It may query the
 // SOA record, to learn whether a version has arrived. A key suffices, since the leader of another
 // cluster may not be listed. IsPrimaryOf does not allocate.
-func (g *Guards) IsPrimaryOf(client Client, apexKey []byte) bool {
-	if g.settings == nil {
+func (q *QueryRestrictions) IsPrimaryOf(client Client, apexKey []byte) bool {
+	if q.settings == nil {
 		return false
 	}
 
-	for _, p := range g.settings.primaries[string(apexKey)] {
+	for _, p := range q.settings.primaries[string(apexKey)] {
 		matchesKey := p.Key != "" && p.Key == client.Key
 		matchesAddress := p.Key == "" && p.From == client.From
 		if matchesKey || matchesAddress {

@@ -14,8 +14,9 @@ func TestPrimaryOfACatalogIsRecognizedByItsKeyOrElseItsAddress(t *testing.T) {
 	signed := Sender{From: netip.MustParseAddr("192.0.2.2"), Key: record.MustName("k.")}
 	elsewhere := netip.MustParseAddr("192.0.2.3")
 
-	state := &guardedSettings{values: map[settingKey]string{{catalog, record.ZoneSecondary}: "primaries"}}
-	guards := newSnapshot(nil).GuardsIn(state, []record.Name{catalog, other}, func([]byte) []Sender { return []Sender{unsigned, signed} })
+	state := &restrictionSettings{values: map[settingKey]string{{catalog, record.ZoneSecondary}: "primaries"}}
+	primaries := func([]byte) []Sender { return []Sender{unsigned, signed} }
+	restrictions := newSnapshot(nil).QueryRestrictionsIn(state, []record.Name{catalog, other}, primaries)
 
 	for _, tt := range []struct {
 		rule   string
@@ -29,7 +30,7 @@ func TestPrimaryOfACatalogIsRecognizedByItsKeyOrElseItsAddress(t *testing.T) {
 		{"another address", Client{From: elsewhere}, catalog, false},
 		{"another catalog", Client{From: unsigned.From}, other, false},
 	} {
-		if got := guards.IsPrimaryOf(tt.client, tt.zone.Key()); got != tt.want {
+		if got := restrictions.IsPrimaryOf(tt.client, tt.zone.Key()); got != tt.want {
 			t.Errorf("%s: got %t, want %t", tt.rule, got, tt.want)
 		}
 	}

@@ -17,13 +17,13 @@ func (s *Snapshot) RestrictClone(view Reader, original, clone record.Name, isCat
 		catalogs = append(catalogs, original)
 	}
 
-	guards := s.Guards(catalogs)
-	if guards.OpenTo(nil, original.Key()) {
+	restrictions := s.QueryRestrictions(catalogs)
+	if restrictions.OpenTo(nil, original.Key()) {
 		return unchanged, nil
 	}
 
 	var rules []Rule
-	for _, r := range guards.zones[string(original.Key())].list() {
+	for _, r := range restrictions.zones[string(original.Key())].list() {
 		query := r.QueryPart().WithZones(clone)
 		if query.Check() == nil { // it fails for a rule of a newer release
 			rules = append(rules, query)

@@ -11,8 +11,8 @@ import (
 
 // IsClosed reports whether some clients may not query a zone.
 func (s *Snapshot) IsClosed(zone record.Name) bool {
-	rules, guarded := s.queryRules[string(zone.Key())]
-	return guarded && !admitAll(&Rule{}, rules)
+	rules, isRestricted := s.queryRules[string(zone.Key())]
+	return isRestricted && !admitAll(&Rule{}, rules)
 }
 
 // HasQueryRules reports whether a zone has a rule for queries, even one that admits all clients.
@@ -60,13 +60,13 @@ func (s *Snapshot) IsNameClosedTo(client Client, name, apex record.Name) bool {
 // OpenToAliasWriters reports whether all tokens, users and groups that may write an ALIAS in a zone
 // may read the zone with this apex key. They choose the target and see its addresses over HTTP. An
 // empty zone means all zones.
-func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
+func (q *QueryRestrictions) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 	source, _ := record.NameFromKey(apexKey)
-	if g.OpenTo(nil, apexKey) || zone.Equal(source) {
+	if q.OpenTo(nil, apexKey) || zone.Equal(source) {
 		return true
 	}
 
-	for apex, rules := range g.rules.rules {
+	for apex, rules := range q.rules.rules {
 		if zone != "" && apex != EveryZone && !apex.Equal(zone) {
 			continue
 		}
@@ -78,7 +78,7 @@ func (g *Guards) OpenToAliasWriters(zone record.Name, apexKey []byte) bool {
 			}
 
 			writesInZone := zone == "" || r.appliesToZone(zone)
-			if writesInZone && !g.rules.principalMayRead(r, source) {
+			if writesInZone && !q.rules.principalMayRead(r, source) {
 				return false
 			}
 		}

@@ -148,12 +148,12 @@ func OpenedZones(before, after Reader) []record.Name {
 }
 
 func openedZones(before, after []*slotEntry) (zones []record.Name) {
-	guardsBefore := guardsOfEntries(before)
-	guardsAfter := guardsOfEntries(after)
+	restrictedBefore := restrictionsOfEntries(before)
+	restrictedAfter := restrictionsOfEntries(after)
 	for _, zone := range slices.Sorted(maps.Keys(restrictedZones(before))) {
 		isOpened := func(family netip.Prefix) bool {
 			clients := []netip.Prefix{family}
-			return guardsAfter.OpenTo(clients, zone.Key()) && !guardsBefore.OpenTo(clients, zone.Key())
+			return restrictedAfter.OpenTo(clients, zone.Key()) && !restrictedBefore.OpenTo(clients, zone.Key())
 		}
 		if zone != "" && slices.ContainsFunc(allAddresses, isOpened) {
 			zones = append(zones, zone)
@@ -162,12 +162,12 @@ func openedZones(before, after []*slotEntry) (zones []record.Name) {
 	return zones
 }
 
-func guardsOfEntries(entries []*slotEntry) *Guards {
+func restrictionsOfEntries(entries []*slotEntry) *QueryRestrictions {
 	var rules []*Rule
 	for i, e := range entries {
 		if e.restrictsQueries {
 			rules = append(rules, decodeEffectiveRule(i, e.value))
 		}
 	}
-	return newSnapshot(rules).Guards(nil)
+	return newSnapshot(rules).QueryRestrictions(nil)
 }

@@ -95,10 +95,10 @@ func TestCostIsIndependentOfOtherRules(t *testing.T) {
 		assert.Equal(t, 1, visited, "%+v", client)
 	}
 
-	guards := s.Guards(nil)
+	restrictions := s.QueryRestrictions(nil)
 	key := zone.Key()
-	assert.Zero(t, testing.AllocsPerRun(10, func() { guards.MayQuery(clients[3], key) }))
-	assert.True(t, guards.MayQuery(clients[3], key))
+	assert.Zero(t, testing.AllocsPerRun(10, func() { restrictions.MayQuery(clients[3], key) }))
+	assert.True(t, restrictions.MayQuery(clients[3], key))
 }
 
 func TestNarrowRuleNeedsATokenAndASingleName(t *testing.T) {
@@ -137,11 +137,11 @@ func BenchmarkMayQuery(b *testing.B) {
 			rules = append(rules, &Rule{Zone: zone, Allow: Query, Prefixes: []netip.Prefix{netip.PrefixFrom(last.From, 24)}})
 		}
 
-		guards := newSnapshot(rules).Guards(nil)
+		restrictions := newSnapshot(rules).QueryRestrictions(nil)
 		key := zone.Key()
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
-				if !guards.MayQuery(last, key) {
+				if !restrictions.MayQuery(last, key) {
 					b.Fatal("the query is denied")
 				}
 			}

@@ -11,10 +11,10 @@ import (
 // UpdatesView reports whether the rule allows updates into a view.
 func (r *Rule) UpdatesView() bool { return r.Allow&Update != 0 && r.View != "" }
 
-// UpdateView returns the view that a client's DNS UPDATE of a zone changes; empty for the default
+// ClientViewToUpdate returns the view that a client's DNS UPDATE of a zone changes; empty for the default
 // records. Rules for its key or principal decide before those with only prefixes, so that a new rule for
 // a network diverts no signed updates. It fails if the deciding rules disagree.
-func (s *Snapshot) UpdateView(client Client, zone record.Name) (string, error) {
+func (s *Snapshot) ClientViewToUpdate(client Client, zone record.Name) (string, error) {
 	matches := func(r *Rule) bool {
 		inView := client
 		inView.View = r.View

@@ -44,7 +44,7 @@ func TestOneOwnRuleLimitsAllRulesOfTheZone(t *testing.T) {
 			t.Errorf("%+v in %v: got %+v, want %q", tt.client, tt.zone, got, tt.want)
 		}
 	}
-	if s.Guards([]record.Name{a}).MayQuery(Client{Key: key, TLS: true, From: netip.MustParseAddr("192.0.2.1")}, a.Key()) {
+	if s.QueryRestrictions([]record.Name{a}).MayQuery(Client{Key: key, TLS: true, From: netip.MustParseAddr("192.0.2.1")}, a.Key()) {
 		t.Error("a limited key can query a catalog zone")
 	}
 }

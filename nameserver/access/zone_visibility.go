@@ -15,60 +15,60 @@ var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 
 // OpenTo reports whether all clients in the given networks may query the zone with this apex key.
 // Without networks, it checks all clients.
-func (g *Guards) OpenTo(from []netip.Prefix, apexKey []byte) bool {
-	if g == nil {
+func (q *QueryRestrictions) OpenTo(from []netip.Prefix, apexKey []byte) bool {
+	if q == nil {
 		return true
 	}
-	rules, guarded := g.zones[string(apexKey)]
-	return !guarded || admitAll(&Rule{Prefixes: from}, rules)
+	rules, isRestricted := q.zones[string(apexKey)]
+	return !isRestricted || admitAll(&Rule{Prefixes: from}, rules)
 }
 
 // OpenToAllOf reports whether all clients of the first zone, including its secondaries, may read
 // the second. Both arguments are apex keys.
-func (g *Guards) OpenToAllOf(zone, apexKey []byte) bool {
-	if g.OpenTo(nil, apexKey) {
+func (q *QueryRestrictions) OpenToAllOf(zone, apexKey []byte) bool {
+	if q.OpenTo(nil, apexKey) {
 		return true
 	}
 	apex, _ := record.NameFromKey(zone)
-	return g.OpenToAudience(record.Audience{Zone: apex}, nil, apexKey)
+	return q.OpenToAudience(record.Audience{Zone: apex}, nil, apexKey)
 }
 
 // OpenToAudience reports whether all clients that get the records of an audience, by queries or by
 // transfers, may read the zone with this apex key. viewPrefixes are the networks of the audience's
 // view; nil if any client may be in it.
-func (g *Guards) OpenToAudience(a record.Audience, viewPrefixes []netip.Prefix, apexKey []byte) bool {
-	if g.OpenTo(nil, apexKey) || (a.Zone != "" && string(a.Zone.Key()) == string(apexKey)) {
+func (q *QueryRestrictions) OpenToAudience(a record.Audience, viewPrefixes []netip.Prefix, apexKey []byte) bool {
+	if q.OpenTo(nil, apexKey) || (a.Zone != "" && string(a.Zone.Key()) == string(apexKey)) {
 		return true
 	}
-	return (g.OpenTo(viewPrefixes, apexKey) || g.openToQueryClients(a.Zone, apexKey)) && g.openToSecondaries(a, apexKey)
+	return (q.OpenTo(viewPrefixes, apexKey) || q.openToQueryClients(a.Zone, apexKey)) && q.openToSecondaries(a, apexKey)
 }
 
 // openToQueryClients reports whether a zone is restricted to clients that may also query the zone
 // with this apex key.
-func (g *Guards) openToQueryClients(zone record.Name, apexKey []byte) bool {
+func (q *QueryRestrictions) openToQueryClients(zone record.Name, apexKey []byte) bool {
 	if zone == "" {
 		return false
 	}
-	rules, guarded := g.zones[string(zone.Key())]
-	return guarded && !slices.ContainsFunc(rules.list(), func(r *Rule) bool { return !admitAll(r, g.zones[string(apexKey)]) })
+	rules, isRestricted := q.zones[string(zone.Key())]
+	return isRestricted && !slices.ContainsFunc(rules.list(), func(r *Rule) bool { return !admitAll(r, q.zones[string(apexKey)]) })
 }
 
 // openToSecondaries reports whether all clients whose transfers contain the records of an audience
 // may query or transfer the zone with this apex key.
-func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
+func (q *QueryRestrictions) openToSecondaries(a record.Audience, apexKey []byte) bool {
 	source, _ := record.NameFromKey(apexKey)
-	secondaries := g.transferRules(a.Zone)
+	secondaries := q.transferRules(a.Zone)
 	if len(secondaries) == 0 {
 		return true
 	}
-	queries := g.zones[string(apexKey)]
-	transfers := newRuleSet(g.transferRules(source), func(*Rule) bool { return true })
+	queries := q.zones[string(apexKey)]
+	transfers := newRuleSet(q.transferRules(source), func(*Rule) bool { return true })
 	for _, r := range secondaries {
 		allowed := []*ruleSet{queries, transfers}
 		if a.View != "" && r.View != a.View {
 			continue
 		}
-		if g.rules.Writer(Client{Key: r.Key}, source).Limited {
+		if q.rules.Writer(Client{Key: r.Key}, source).Limited {
 			allowed = allowed[:1]
 		}
 		if !admitAll(r, allowed...) {
@@ -80,11 +80,11 @@ func (g *Guards) openToSecondaries(a record.Audience, apexKey []byte) bool {
 
 // transferRules returns the rules that allow transfers of all records of a zone, or of any zone if
 // zone is empty. Generated records belong to no key, so rules with Own do not reveal them.
-func (g *Guards) transferRules(zone record.Name) (out []*Rule) {
-	s := g.rules
+func (q *QueryRestrictions) transferRules(zone record.Name) (out []*Rule) {
+	s := q.rules
 	rules := s.list
 	if zone != "" {
-		rules = append(s.rulesOf(zone), s.memberRules(g.settings, zone)...)
+		rules = append(s.rulesOf(zone), s.memberRules(q.settings, zone)...)
 	}
 	for _, r := range rules {
 		if r.Allow&Transfer == 0 || r.Own {

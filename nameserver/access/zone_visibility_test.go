@@ -56,11 +56,11 @@ func TestCopiedDataReachesOnlyClientsOfItsZone(t *testing.T) {
 			f.addRules(t, tt.rules...)
 			f.addRules(t, Rule{Zone: source, Prefixes: office, Allow: Query}, Rule{Zone: copied, Prefixes: office, Allow: Query})
 
-			g := f.current().Guards(nil)
+			restrictions := f.current().QueryRestrictions(nil)
 
-			assert.Equal(t, tt.common, g.OpenToAllOf(copied.Key(), source.Key()), "for the common records")
+			assert.Equal(t, tt.common, restrictions.OpenToAllOf(copied.Key(), source.Key()), "for the common records")
 			for _, zone := range []record.Name{copied, ""} {
-				assert.Equal(t, tt.view, g.OpenToAudience(record.Audience{View: "office", Zone: zone}, office, source.Key()),
+				assert.Equal(t, tt.view, restrictions.OpenToAudience(record.Audience{View: "office", Zone: zone}, office, source.Key()),
 					"for the view, in the zone %q", zone)
 			}
 		})
@@ -71,7 +71,7 @@ func TestUnreadableQueryRuleOpensZoneToNoClient(t *testing.T) {
 	zone := record.MustName("source.test.")
 	s := newSnapshot([]*Rule{{Zone: zone, Allow: Query}}) // as from denyQueriesRule
 
-	assert.False(t, s.Guards(nil).OpenTo(nil, zone.Key()), "the zone is open to all clients")
+	assert.False(t, s.QueryRestrictions(nil).OpenTo(nil, zone.Key()), "the zone is open to all clients")
 }
 
 func TestZoneIsClosedToClientsThatCannotReadAllOfIt(t *testing.T) {

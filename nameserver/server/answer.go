@@ -33,13 +33,13 @@ const (
 // It also carries the state of a message from step to step, so that the query path allocates nothing.
 // The fields are grouped by the step that sets them.
 type scratch struct {
-	query      message.Query   // the parsed message, from classify
-	answer     lookup.Answer   // from resolve
-	clientView clientView      // used during resolve
-	message    message.Builder // the reply. UDP workers point its Buf at the memory from which they send
-	options    []byte          // encoded EDNS options of the reply
-	outgoing   []byte          // replies to be written to a connection in one call
-	counts     *counters
+	query        message.Query   // the parsed message, from classify
+	answer       lookup.Answer   // from resolve
+	clientReader clientReader    // used during resolve
+	message      message.Builder // the reply. UDP workers point its Buf at the memory from which they send
+	options      []byte          // encoded EDNS options of the reply
+	outgoing     []byte          // replies to be written to a connection in one call
+	counts       *counters
 
 	// Set by the transport before it calls answer.
 	policy  *policy // fixed while a message is handled
@@ -102,7 +102,7 @@ func (r *responder) answer(s *scratch, packet []byte, from netip.Addr, t Transpo
 	s.from = from
 	s.kind = msgNone
 	s.signature = verifiedTSIG{}
-	s.clientView.hidden = false
+	s.clientReader.hidden = false
 	s.subnet = nil
 
 	defer func() {
@@ -232,7 +232,7 @@ func (r *responder) answerQuery(s *scratch, packet []byte, t Transport) []byte {
 		ede = edeInvalidData
 	}
 	if code == message.Refused || code == message.ServFail {
-		if code == message.Refused && s.clientView.hidden {
+		if code == message.Refused && s.clientReader.hidden {
 			ede = edeProhibited
 		}
 		return r.emptyReply(s, packet, t, code, ede)

@@ -123,8 +123,8 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 	rules := withKeys(t,
 		access.Rule{Zone: record.MustName("child.example."), Prefixes: cidrs("192.0.2.0/24", "2001:db8::/32"), Allow: access.Query},
 		access.Rule{Zone: record.MustName("elsewhere.test."), Key: record.MustName("good."), Allow: access.Query})
-	guards := rules().Guards(nil)
-	s.options.Guards = func(View) *access.Guards { return guards }
+	restrictions := rules().QueryRestrictions(nil)
+	s.options.QueryRestrictions = func(View) *access.QueryRestrictions { return restrictions }
 	s.SetExpiredZones(map[uint32]struct{}{1 << 20: {}})
 	w := s.responder.newWorkerScratch()
 
@@ -133,7 +133,7 @@ func TestAccessRulesDoNotAllocate(t *testing.T) {
 		m, transport := parseQuestion(t, q)
 		for _, from := range []string{"192.0.2.1", "198.51.100.1", "2001:db8::1"} {
 			assert.Zero(t, allocationsPerAnswer(s, w, packed(t, m), from, transport), "%s from %s", q, from)
-			if w.clientView.hidden {
+			if w.clientReader.hidden {
 				hidden++
 			}
 		}

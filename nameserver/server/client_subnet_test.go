@@ -58,7 +58,7 @@ func geoServer(tb testing.TB) *Server {
 	m, err := geoip.Read(b.Pack())
 	require.NoError(tb, err)
 	table := views.New(list, m)
-	server, err := New(Options{View: func() View { return s.View() }, Views: func(View) *views.Table { return table }})
+	server, err := New(Options{View: func() View { return s.View() }, ClientViews: func(View) *views.Table { return table }})
 	require.NoError(tb, err)
 	return server
 }

@@ -15,30 +15,30 @@ import (
 // lookup.Resolve knows nothing about clients. It reads through a stack of lookup.Readers instead, in
 // which each layer is present only if the query needs it:
 //
-//	clientView        hides denied zones, marks expired ones
+//	clientReader      hides denied zones, marks expired ones
 //	views.PoolReader  selects one address from each weighted pool
 //	views.Reader      adds the records of the client's DNS view
 //	View              the snapshot
 //
 // The layers are fields of the scratch, so that building the stack allocates nothing.
 
-// clientView shows the zones as one client sees them. It hides the zones that access rules deny to
+// clientReader shows the zones as one client sees them. It hides the zones that access rules deny to
 // the client and marks expired ones, including those that an alias or the name of a name server
 // leads to.
-type clientView struct {
+type clientReader struct {
 	lookup.Reader                  // the store snapshot, or one of the following on top of it
 	records       views.Reader     // adds the records of the client's DNS view (split horizon)
 	pools         views.PoolReader // selects one address from each weighted pool
 
-	expired zoneset.Set    // IDs of expired secondary zones
-	rules   *access.Guards // nil: the client may query all zones
+	expired zoneset.Set               // IDs of expired secondary zones
+	rules   *access.QueryRestrictions // nil: the client may query all zones
 	client  access.Client
 	isSOA   bool // the query is for an SOA record, which the primaries of a catalog may read despite the rules
 	hidden  bool // a zone was hidden; answerQuery then explains a REFUSED with edeProhibited
 }
 
 // Zone returns the zone of a name that is visible to the client.
-func (c *clientView) Zone(key []byte) (ref record.ZoneRef, ok bool) {
+func (c *clientReader) Zone(key []byte) (ref record.ZoneRef, ok bool) {
 	if c.rules == nil || (c.isSOA && c.rules.IsPrimaryOf(c.client, key)) {
 		ref, ok = c.Reader.Zone(key)
 	} else {
@@ -61,7 +61,7 @@ func (r *responder) resolve(s *scratch, snapshot View, t Transport) bool {
 		return false
 	}
 
-	c := &s.clientView
+	c := &s.clientReader
 	question := &s.query.Question
 	reader := lookup.Reader(snapshot)
 	if viewName != "" || alternatives != nil {
@@ -79,7 +79,7 @@ func (r *responder) resolve(s *scratch, snapshot View, t Transport) bool {
 		}
 	}
 
-	if rules := r.options.Guards(snapshot); rules != nil || s.policy.expired.Len() > 0 {
+	if rules := r.options.QueryRestrictions(snapshot); rules != nil || s.policy.expired.Len() > 0 {
 		c.Reader = reader
 		c.rules = rules
 		c.expired = s.policy.expired
@@ -115,11 +115,11 @@ func (r *responder) resolve(s *scratch, snapshot View, t Transport) bool {
 func (r *responder) clientViewName(s *scratch, v View) (name string, alternatives []string, ok bool) {
 	option := s.query.Subnet
 	s.scope = 0
-	if r.options.Views == nil {
+	if r.options.ClientViews == nil {
 		return "", nil, true
 	}
 
-	table := r.options.Views(v)
+	table := r.options.ClientViews(v)
 	if table == nil || !s.from.IsValid() {
 		return "", nil, true
 	}

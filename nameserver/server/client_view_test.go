@@ -49,7 +49,7 @@ func clientViewServer(tb testing.TB, withViews bool) *Server {
 		}
 
 		table := views.New(list, nil)
-		o.Views = func(View) *views.Table { return table }
+		o.ClientViews = func(View) *views.Table { return table }
 	}
 
 	server, err := New(o)

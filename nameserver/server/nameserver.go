@@ -41,7 +41,7 @@ import (
 // and counters, and must never wait for one client or for the cluster.
 
 // View is an immutable snapshot of all zones in the store. It is unrelated to DNS views (split
-// horizon), which Options.Views configures.
+// horizon), which [Options.ClientViews] configures.
 type View interface {
 	lookup.Reader
 	// Warm prefetches the data of the names that a batch of queries asks for. It is called before
@@ -112,14 +112,14 @@ type Options struct {
 	// everywhere except in connection limits. Headers from other addresses are rejected.
 	ProxyFrom []netip.Prefix
 
-	// Guards returns the access rules of a store snapshot, or nil if every client may query
-	// everything. It runs in the query path, so it must not lock. If Guards is nil, there are no
+	// QueryRestrictions returns the access rules of a store snapshot, or nil if every client may query
+	// everything. It runs in the query path, so it must not lock. If QueryRestrictions is nil, there are no
 	// access rules.
-	Guards func(v View) *access.Guards
-	// Views returns the table that assigns clients to DNS views (split horizon), or nil if all
-	// clients see the same records. It runs in the query path, so it must not lock. If Views is
+	QueryRestrictions func(v View) *access.QueryRestrictions
+	// ClientViews returns the table that assigns clients to DNS views (split horizon), or nil if all
+	// clients see the same records. It runs in the query path, so it must not lock. If ClientViews is
 	// nil, there are no DNS views.
-	Views func(v View) *views.Table
+	ClientViews func(v View) *views.Table
 	// Access returns the current TSIG keys and access rules. If it is nil or returns nil, no
 	// signature is valid.
 	Access func() *access.Snapshot
@@ -262,8 +262,8 @@ func (o *Options) setDefaults() {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	if o.Guards == nil {
-		o.Guards = func(View) *access.Guards { return nil }
+	if o.QueryRestrictions == nil {
+		o.QueryRestrictions = func(View) *access.QueryRestrictions { return nil }
 	}
 }
 

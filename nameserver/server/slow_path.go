@@ -98,7 +98,7 @@ func (s *slowPath) hasValidTSIG(w *scratch, packet []byte) bool {
 func (s *slowPath) answer(w *scratch, packet []byte, from netip.AddrPort, t Transport, send func(message []byte) error) (err error) {
 	w.from = from.Addr()
 	w.signature = verifiedTSIG{}
-	w.clientView.hidden = false
+	w.clientReader.hidden = false
 	w.subnet = nil
 
 	if s.responder.taps.HasSubscribers() {

@@ -232,13 +232,13 @@ func TestAccessRules(t *testing.T) {
 		access.Rule{Zone: record.MustName("hidden.outer.test."), Key: record.MustName("good."), Allow: access.Query},
 		access.Rule{Zone: record.MustName("outer.test."), Key: record.MustName("good."), Allow: access.Transfer})
 
-	var guards atomic.Pointer[access.Guards]
-	guards.Store(rules().Guards(nil))
+	var restrictions atomic.Pointer[access.QueryRestrictions]
+	restrictions.Store(rules().QueryRestrictions(nil))
 	s, addrs := serve(t, Options{
-		Addrs:  []string{"127.0.0.1:0"},
-		View:   func() View { return st.View() },
-		Access: rules,
-		Guards: func(View) *access.Guards { return guards.Load() },
+		Addrs:             []string{"127.0.0.1:0"},
+		View:              func() View { return st.View() },
+		Access:            rules,
+		QueryRestrictions: func(View) *access.QueryRestrictions { return restrictions.Load() },
 	})
 
 	tests := []struct {
@@ -280,7 +280,7 @@ func TestAccessRules(t *testing.T) {
 	}
 
 	t.Run("without rules", func(t *testing.T) {
-		guards.Store(nil)
+		restrictions.Store(nil)
 
 		r := unpacked(t, s.Handle(mustPack(t, "www.inner.test."), nil, UDP))
 

@@ -31,7 +31,7 @@ func weightedServer(tb testing.TB, weights bool) *Server {
 	}
 	s.LoadText(zone)
 	table := views.New([]record.ClientView{{Name: "office", Prefixes: cidrs("10.0.0.0/8")}}, nil)
-	server, err := New(Options{View: func() View { return s.View() }, Views: func(View) *views.Table { return table }})
+	server, err := New(Options{View: func() View { return s.View() }, ClientViews: func(View) *views.Table { return table }})
 	if err != nil {
 		tb.Fatal(err)
 	}

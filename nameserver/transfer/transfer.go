@@ -224,7 +224,7 @@ func (s *Server) Handle(msg []byte, from netip.AddrPort, t access.Transport, sen
 	}
 
 	// The state that provides the records decides. It may be newer than the authorized one.
-	if name := s.options.Access.At(view).MissingView(a.client, view, zone.Apex); name != "" {
+	if name := s.options.Access.At(view).MissingClientView(a.client, view, zone.Apex); name != "" {
 		a.logRefusal(from, a.client.Key, fmt.Sprintf("its access rule names the view %s, which does not exist", name))
 		s.counters.refused.Add(1)
 		return a.sendError(refused)
@@ -327,7 +327,7 @@ func (s *session) respond(view store.Reader, zone record.Zone) error {
 		diffs, _ = view.Journal(zone.Apex, s.req.serial)
 	}
 
-	s.viewName = rules.ViewFor(s.client, zone.Apex)
+	s.viewName = rules.ClientViewFor(s.client, zone.Apex)
 	if s.viewName != "" {
 		diffs = nil // the journal contains the changes for default clients
 	}

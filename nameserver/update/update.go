@@ -309,7 +309,7 @@ func (req *request) check(view View) (code rcode, decided bool) {
 		return notAuth, true
 	}
 
-	req.client.View, req.refusal = req.snapshot.UpdateView(req.client, req.message.zone)
+	req.client.View, req.refusal = req.snapshot.ClientViewToUpdate(req.client, req.message.zone)
 	if req.refusal != nil || !req.snapshot.Allows(req.client, access.Update, req.message.zone, "", 0) {
 		req.mayBeOutdated = true
 		return refused, true

@@ -193,8 +193,8 @@ func (r *recorder) editTemplatesAndViews(names ...string) {
 	r.apply(zoneconfig.SetTemplate(r.view(), zoneconfig.Template{Name: "Zürich"}))
 	r.apply(zoneconfig.RemoveClientView(r.view(), names[0]))
 	r.apply(zoneconfig.SetClientView(r.view(), record.ClientView{Name: names[1], Continents: []string{"eu"}}))
-	r.apply(zoneconfig.SetPrefixView(r.view(), prefix(2), "from-"+names[2]))
-	r.apply(zoneconfig.SetPrefixView(r.view(), prefix(9), ""))
+	r.apply(zoneconfig.SetClientViewOfPrefix(r.view(), prefix(2), "from-"+names[2]))
+	r.apply(zoneconfig.SetClientViewOfPrefix(r.view(), prefix(9), ""))
 	r.apply(zoneconfig.SetGeoIP(r.view(), nil, []byte("map")))
 	r.apply(zoneconfig.SetGeoIP(r.view(), []byte("map"), nil))
 }

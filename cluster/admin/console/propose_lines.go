@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/operator"
-	"github.com/eider-dns/eider/cluster/zones/diagnose"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
 )
@@ -133,7 +132,7 @@ func (c *Console) proposeOnce(ctx context.Context, groups []changeGroup) (retry 
 	ctx = operator.WithCaller(ctx, caller)
 
 	// In a node, the Proposer is the deferredProposer of package cluster/node.
-	results, err := c.Proposer.Propose(diagnose.WithLineNotes(ctx, notesOf(proposed)), changes)
+	results, err := c.Proposer.Propose(operator.WithLines(ctx, notesOf(proposed)), changes)
 
 	created := createdZones{console: c}
 	defer created.close()

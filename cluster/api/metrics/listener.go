@@ -49,24 +49,24 @@ type Listener struct {
 	done   chan struct{}
 }
 
-// Guard configures TLS and access control.
-type Guard struct {
+// Security configures TLS and access control.
+type Security struct {
 	TLS   *tls.Config
 	Allow func(*http.Request) error // returns an error if the client may not read metrics; nil: every client may
 
 	MaxPerClient int // connections from one IPv4 address or IPv6 /56; 0: no limit, as a proxy needs
 }
 
-// Listen opens addr, a host:port, and serves it until Close. Without a guard it responds to every
-// client. With one, only /health and /ready do.
-func Listen(addr string, sources Sources, ready Ready, guard *Guard) (*Listener, error) {
-	return ListenBeside(addr, sources, ready, guard, nil)
+// Listen opens addr, a host:port, and serves it until Close. If security is nil, it responds to
+// every client. Otherwise only /health and /ready do.
+func Listen(addr string, sources Sources, ready Ready, security *Security) (*Listener, error) {
+	return ListenBeside(addr, sources, ready, security, nil)
 }
 
 // ListenBeside is like Listen, with additional handlers by path. They authenticate clients
-// themselves, even if there is a guard.
-func ListenBeside(addr string, sources Sources, ready Ready, guard *Guard, handlers map[string]http.Handler) (*Listener, error) {
-	listener, err := ListenFor(addr, routeByPath(handlers, guard.Wrap(Handler(sources, ready))), guard, sources.Log)
+// themselves, even if security is set.
+func ListenBeside(addr string, sources Sources, ready Ready, security *Security, handlers map[string]http.Handler) (*Listener, error) {
+	listener, err := ListenFor(addr, routeByPath(handlers, security.Wrap(Handler(sources, ready))), security, sources.Log)
 	if err != nil {
 		return nil, fmt.Errorf("http_loc: %w", err)
 	}
@@ -74,19 +74,19 @@ func ListenBeside(addr string, sources Sources, ready Ready, guard *Guard, handl
 }
 
 // ListenFor is like Listen, but serves only handler, which authenticates clients itself.
-func ListenFor(addr string, handler http.Handler, guard *Guard, panicLog *slog.Logger) (*Listener, error) {
+func ListenFor(addr string, handler http.Handler, security *Security, panicLog *slog.Logger) (*Listener, error) {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	return Serve(l, handler, guard, panicLog), nil
+	return Serve(l, handler, security, panicLog), nil
 }
 
 // Serve is like ListenFor, for an open socket.
-func Serve(l net.Listener, handler http.Handler, guard *Guard, panicLog *slog.Logger) *Listener {
+func Serve(l net.Listener, handler http.Handler, security *Security, panicLog *slog.Logger) *Listener {
 	perClient := maxConns
-	if guard != nil && guard.MaxPerClient > 0 {
-		perClient = guard.MaxPerClient
+	if security != nil && security.MaxPerClient > 0 {
+		perClient = security.MaxPerClient
 	}
 	listener := &Listener{socket: server.LimitListener(l, maxConns, perClient), done: make(chan struct{})}
 	listener.http = &http.Server{
@@ -107,7 +107,7 @@ func Serve(l net.Listener, handler http.Handler, guard *Guard, panicLog *slog.Lo
 	go func() {
 		defer close(listener.done)
 		// Returns only after Close.
-		_ = listener.http.Serve(guard.listener(listener.socket))
+		_ = listener.http.Serve(security.listener(listener.socket))
 	}()
 	return listener
 }
@@ -135,21 +135,21 @@ func routeByPath(paths map[string]http.Handler, next http.Handler) http.Handler 
 }
 
 // listener adds TLS to l. The timeout of the request header includes the handshake.
-func (g *Guard) listener(l net.Listener) net.Listener {
-	if g == nil {
+func (s *Security) listener(l net.Listener) net.Listener {
+	if s == nil {
 		return l
 	}
-	return tls.NewListener(l, g.TLS)
+	return tls.NewListener(l, s.TLS)
 }
 
 // Wrap requires access to all paths except those used by load balancers.
-func (g *Guard) Wrap(next http.Handler) http.Handler {
-	if g == nil || g.Allow == nil {
+func (s *Security) Wrap(next http.Handler) http.Handler {
+	if s == nil || s.Allow == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/health" && r.URL.Path != "/ready" {
-			switch err := g.Allow(r); {
+			switch err := s.Allow(r); {
 			case errors.Is(err, callers.ErrUnconfirmed):
 				w.Header().Set("Retry-After", "1")
 				writeText(w, http.StatusServiceUnavailable, err.Error())

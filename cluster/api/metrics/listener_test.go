@@ -26,7 +26,7 @@ func TestOnlyBusyConnectionsSurviveAFullListener(t *testing.T) {
 		fairshare.SetBusy(r.Context(), r.URL.Path == "/busy")
 		started <- struct{}{}
 		<-finish
-	}), &Guard{TLS: source.TLS, MaxPerClient: 2}, slog.Default())
+	}), &Security{TLS: source.TLS, MaxPerClient: 2}, slog.Default())
 	require.NoError(t, err)
 	defer l.Close()
 

@@ -9,9 +9,9 @@ import (
 )
 
 func TestUnconfirmedTokenMayBeRepeated(t *testing.T) {
-	guard := &Guard{Allow: func(*http.Request) error { return callers.ErrUnconfirmed }}
+	security := &Security{Allow: func(*http.Request) error { return callers.ErrUnconfirmed }}
 	w := httptest.NewRecorder()
-	guard.Wrap(nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
+	security.Wrap(nil).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", http.NoBody))
 	if w.Code != http.StatusServiceUnavailable || w.Header().Get("Retry-After") == "" {
 		t.Errorf("status %d with the header %v, want 503 with Retry-After", w.Code, w.Header())
 	}

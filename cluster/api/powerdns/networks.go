@@ -102,7 +102,7 @@ func putNetwork(c *endpoint.Call) error {
 				oldView = n.View
 			}
 		}
-		return zoneconfig.SetPrefixView(state, p, *body.View)
+		return zoneconfig.SetClientViewOfPrefix(state, p, *body.View)
 	})
 	if err != nil {
 		return endpoint.AccessError(err)

@@ -244,7 +244,7 @@ func (b *zoneBody) createVariant(
 	} else {
 		ops, err = edit.patch(sets)
 	}
-	if err != nil || hasView(state, viewName) {
+	if err != nil || hasClientView(state, viewName) {
 		return addContentOps(change, z, ops), err
 	}
 

@@ -51,11 +51,11 @@ func checkVariant(state store.Reader, z record.Zone, viewName string) error {
 // hasVariant reports whether the view exists, and either has its own records in the zone or a client
 // has created the variant.
 func hasVariant(state store.Reader, z record.Zone, viewName string) bool {
-	return hasView(state, viewName) &&
+	return hasClientView(state, viewName) &&
 		(apiClientDataOf(state, z.Apex).Variants[viewName].Created || zoneconfig.HasViewRecords(endpoint.Unrestricted(state), z, viewName))
 }
 
-func hasView(state store.Reader, name string) bool {
+func hasClientView(state store.Reader, name string) bool {
 	return slices.ContainsFunc(zoneconfig.ClientViews(state), func(v record.ClientView) bool { return v.Name == name })
 }
 
@@ -64,7 +64,7 @@ func hasView(state store.Reader, name string) bool {
 // ones.
 func createdVariants(state store.Reader, z record.Zone) (list []string) {
 	for viewName, v := range apiClientDataOf(state, z.Apex).Variants {
-		if v.Created && hasView(state, viewName) {
+		if v.Created && hasClientView(state, viewName) {
 			list = append(list, viewName)
 		}
 	}

@@ -44,7 +44,7 @@ func viewNotFound(name string) error {
 }
 
 func getViewZones(c *endpoint.Call, state store.Reader) error {
-	if !hasView(state, viewParam(c)) {
+	if !hasClientView(state, viewParam(c)) {
 		return viewNotFound(viewParam(c))
 	}
 	return c.WriteJSON(http.StatusOK, viewZones{viewZoneNames(state, viewParam(c))})
@@ -92,7 +92,7 @@ func postViewZone(c *endpoint.Call) error {
 			body.Name, viewName, variantName(apex, viewName))
 	}
 	_, err = editOpenedZone(c, zoneOpener(c, apex), func(state store.Reader, z record.Zone) (change record.Change, err error) {
-		if !hasView(state, viewName) {
+		if !hasClientView(state, viewName) {
 			if change, err = zoneconfig.SetClientView(state, record.ClientView{Name: viewName}); err != nil {
 				return change, endpoint.Invalidf("%v", err)
 			}

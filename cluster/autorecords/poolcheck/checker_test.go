@@ -80,8 +80,8 @@ func (tc *testCluster) start(ids ...string) {
 		c := Open(Options{
 			ID: id, Labels: func() map[string]string { return nil },
 			Prober: &Prober{
-				Guard: &Guard{},
-				Dial:  func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return tc.dial(id, to.Addr()) },
+				Policy: &TargetPolicy{},
+				Dial:   func(_ context.Context, to netip.AddrPort) (net.Conn, error) { return tc.dial(id, to.Addr()) },
 			},
 			View:    func() View { return testView{tc} },
 			Leading: func() bool { tc.mu.Lock(); defer tc.mu.Unlock(); return tc.leader == id },

@@ -67,7 +67,7 @@ func parseRedirect(current *url.URL, location string) (next *url.URL, ok bool) {
 	return next, isHTTP && next.Hostname() != "" && portOf(next) != 0
 }
 
-// resolveRedirect returns the first address of the host of a redirect that the guard allows.
+// resolveRedirect returns the first address of the host of a redirect that the policy allows.
 func (p *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, Outcome) {
 	var found []netip.Addr
 	if a, err := netip.ParseAddr(u.Hostname()); err == nil {
@@ -78,7 +78,7 @@ func (p *Prober) resolveRedirect(ctx context.Context, u *url.URL) (netip.Addr, O
 		}
 	}
 	for _, a := range found {
-		if shouldProbe, err := p.Guard.ShouldProbe(netip.AddrPortFrom(a, portOf(u))); err == nil && shouldProbe {
+		if shouldProbe, err := p.Policy.ShouldProbe(netip.AddrPortFrom(a, portOf(u))); err == nil && shouldProbe {
 			return a, healthy
 		}
 	}

@@ -44,13 +44,13 @@ func TestHTTPSCheckAcceptsOldServers(t *testing.T) {
 			data := fmt.Sprintf("127.0.0.1 check=https:%d/", server.Listener.Addr().(*net.TCPAddr).Port)
 			pool, err := record.ParsePool(string(record.WithServerName(record.MustName("www.example.org."), record.TypePool, []byte(data))))
 			require.NoError(t, err)
-			prober := Prober{Guard: &Guard{Allow: allow(t, "127.0.0.0/8")}, Dial: Dial}
+			prober := Prober{Policy: &TargetPolicy{Allow: allow(t, "127.0.0.0/8")}, Dial: Dial}
 			assert.Equal(t, tt.want, prober.Probe(t.Context(), pool.Groups[0][0], &pool.Check))
 		})
 	}
 }
 
-// A check follows redirects up to its limit, and only to addresses that the guard allows.
+// A check follows redirects up to its limit, and only to addresses that the policy allows.
 func TestCheckFollowsRedirects(t *testing.T) {
 	pages := http.NewServeMux()
 	pages.HandleFunc("/health", func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "well at "+r.Host) })
@@ -110,7 +110,7 @@ func TestCheckFollowsRedirects(t *testing.T) {
 			var mu sync.Mutex
 			last := ""
 
-			prober := Prober{Guard: &Guard{}, Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+			prober := Prober{Policy: &TargetPolicy{}, Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 				mu.Lock()
 				defer mu.Unlock()
 				last = to.String()

@@ -120,7 +120,7 @@ func (c *Checker) newAddress(state *poolState, s record.Subject, names []poolNam
 	}
 
 	if a, k, _, err := s.Split(); err == nil && k.Kind != "" {
-		if shouldProbe, err := c.o.Prober.Guard.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
+		if shouldProbe, err := c.o.Prober.Policy.ShouldProbe(netip.AddrPortFrom(a, k.Port)); err != nil {
 			out.Note = err.Error()
 		} else if !shouldProbe {
 			out.Note = "documentation addresses are considered healthy"

@@ -25,7 +25,7 @@ func (v viewWithAlias) EachAddressSource(yield func(AddressSource) bool) {
 
 func TestAliasTargetIsNotListedAsAddress(t *testing.T) {
 	tc := newTestCluster(t, map[string]string{"www.example.org.": "9.9.9.9 9.9.9.10 check=https:/"})
-	prober := &Prober{Guard: &Guard{}}
+	prober := &Prober{Policy: &TargetPolicy{}}
 	c := &Checker{
 		o: Options{
 			View:   func() View { return viewWithAlias{testView{tc}} },

@@ -60,11 +60,11 @@ func shouldReach(source, target netip.Addr) bool {
 
 func isPrivate(addr netip.Addr) bool { return findRange(privateRanges, addr.Unmap()) != nil }
 
-// Prober probes addresses that its Guard allows.
+// Prober probes addresses that its Policy allows.
 type Prober struct {
-	Guard *Guard
-	Dial  Dialer
-	Node  string // ID of the node, for the logs of web servers
+	Policy *TargetPolicy
+	Dial   Dialer
+	Node   string // ID of the node, for the logs of web servers
 	// Resolve returns the addresses of the host name in a redirect; nil: redirects to other host
 	// names fail.
 	Resolve func(ctx context.Context, name string) ([]netip.Addr, error)
@@ -87,7 +87,7 @@ const (
 	badStatus                   // unexpected HTTP status
 	textMissing                 // the response does not contain the expected text
 	localFailure                // this node has no network for the address, or no free sockets
-	forbidden                   // the Guard of this node does not allow the address
+	forbidden                   // the [TargetPolicy] of this node does not allow the address
 	badRedirect                 // a redirect that cannot be followed; the address is unhealthy
 	lookupFailed                // the resolvers did not answer for the host of a redirect
 	outcomeCount                // number of outcomes
@@ -122,10 +122,10 @@ func (o Outcome) health() (isHealthy, conclusive bool) {
 	return o == healthy, (o > notProbed && o < localFailure) || o == badRedirect
 }
 
-// connect opens all connections of this package. It asks the Guard about the exact address
+// connect opens all connections of this package. It asks the policy about the exact address
 // immediately before.
 func (p *Prober) connect(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	shouldProbe, err := p.Guard.ShouldProbe(to)
+	shouldProbe, err := p.Policy.ShouldProbe(to)
 	if err != nil {
 		return nil, err
 	}

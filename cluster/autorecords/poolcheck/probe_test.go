@@ -138,7 +138,7 @@ func TestProbe(t *testing.T) {
 			var octets atomic.Int64
 
 			prober := Prober{
-				Guard: &Guard{Allow: allow(t, "127.0.0.0/8")},
+				Policy: &TargetPolicy{Allow: allow(t, "127.0.0.0/8")},
 				Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 					conn, err := Dial(ctx, to)
 					return countingConn{Conn: conn, size: &octets}, err
@@ -172,7 +172,7 @@ func TestConnectOutcome(t *testing.T) {
 		{"local firewall", syscall.EPERM, localFailure},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
-			prober := Prober{Guard: &Guard{}, Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+			prober := Prober{Policy: &TargetPolicy{}, Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
 				return nil, &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", tt.err)}
 			}}
 			got := prober.Probe(t.Context(), netip.MustParseAddr("8.8.8.8"), &record.Check{Kind: record.CheckTCP, Port: 443})
@@ -206,7 +206,7 @@ func TestUnreachableNetworkCountsOnlyIfTheSourceShouldReachIt(t *testing.T) {
 // A probe ends before the next one is due, and after maxProbeTime at the latest.
 func TestProbeTimeout(t *testing.T) {
 	for every, most := range map[time.Duration]time.Duration{record.MinEvery: record.MinEvery / 2, time.Minute: maxProbeTime} {
-		prober := Prober{Guard: &Guard{}, Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
+		prober := Prober{Policy: &TargetPolicy{}, Dial: func(ctx context.Context, _ netip.AddrPort) (net.Conn, error) {
 			end, ok := ctx.Deadline()
 			assert.True(t, ok, "a probe has no deadline")
 			assert.LessOrEqual(t, time.Until(end), most, "with a probe every %v", every)

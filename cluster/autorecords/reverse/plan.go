@@ -104,7 +104,7 @@ func (t *tracker) eligibleSet(z *zone, h host, addr netip.Addr) record.Set {
 	if !exists || h.name.Wildcard() || !isAuthoritative(v, source, key) {
 		return nil
 	}
-	if v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || isExcluded(v, h.zone) || !t.guards.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
+	if v.ZoneSetting(h.zone, record.ZoneCatalog) != nil || isExcluded(v, h.zone) || !t.restrictions.OpenToAllOf(z.apex.Key(), h.zone.Key()) {
 		return nil
 	}
 	for generator := range v.AddressSourcesAt(source, h.name) {
@@ -144,8 +144,8 @@ func isAuthoritative(v *store.View, z record.Zone, key []byte) bool {
 
 // Preview returns the ops with which a Maintainer would follow the change from one resident view to
 // another. If a zone has the setting Auto, it reads all forward zones.
-func Preview(before, after *store.View, guards *access.Guards) (ops []record.Op) {
-	t := tracker{zones: readZones(after, zoneSet{}), view: after, guards: guards}
+func Preview(before, after *store.View, restrictions *access.QueryRestrictions) (ops []record.Op) {
+	t := tracker{zones: readZones(after, zoneSet{}), view: after, restrictions: restrictions}
 	if len(t.zones.byApex) == 0 {
 		return nil
 	}

@@ -30,11 +30,11 @@ const (
 
 // Options are the options of a Maintainer. Only Propose may block.
 type Options struct {
-	View    func() *store.View
-	Guards  func(*store.View) *access.Guards // returns the same pointer while the access rules are unchanged
-	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
-	Leading func() bool // reports whether this node is the leader
-	Log     *slog.Logger
+	View              func() *store.View
+	QueryRestrictions func(*store.View) *access.QueryRestrictions // returns the same pointer while the access rules are unchanged
+	Propose           func(ctx context.Context, changes []record.Change) ([]record.Result, error)
+	Leading           func() bool // reports whether this node is the leader
+	Log               *slog.Logger
 
 	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
 }
@@ -126,7 +126,7 @@ func (m *Maintainer) round(term context.Context, now time.Time) (more bool) {
 	v := m.options.View()
 	defer v.Close() // a resident view remains valid
 	if v.Resident() {
-		t.advance(v, m.options.Guards(v))
+		t.advance(v, m.options.QueryRestrictions(v))
 	}
 	if t.view == nil {
 		clear(m.failing)

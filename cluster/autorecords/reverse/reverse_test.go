@@ -54,7 +54,7 @@ func newFixture(t *testing.T, zones ...string) *fixture {
 // elect replaces the Maintainer with that of a new leader.
 func (f *fixture) elect() {
 	f.m = &Maintainer{failing: map[*zone]bool{}, options: Options{
-		View: f.View, Guards: func(*store.View) *access.Guards { return nil }, Leading: func() bool { return true },
+		View: f.View, QueryRestrictions: func(*store.View) *access.QueryRestrictions { return nil }, Leading: func() bool { return true },
 		Propose: f.propose, Log: slog.New(slog.NewTextHandler(&f.log, nil)),
 	}}
 }

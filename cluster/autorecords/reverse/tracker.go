@@ -31,10 +31,10 @@ type tracker struct {
 	zones   zoneSet
 
 	// The following fields are zero unless a zone has automatic PTR records.
-	view   *store.View
-	guards *access.Guards
-	index  addressIndex // only the addresses that zones covers
-	tasks  []task       // a stack, so that a backlog does not delay new changes; may have duplicates
+	view         *store.View
+	restrictions *access.QueryRestrictions
+	index        addressIndex // only the addresses that zones covers
+	tasks        []task       // a stack, so that a backlog does not delay new changes; may have duplicates
 
 	// mailServers is the number of MX records in forward zones without Exclude, by their target in
 	// lower case.
@@ -45,8 +45,8 @@ type tracker struct {
 	written []task
 }
 
-// advance moves to a later view, which must be resident. guards are its access rules for queries.
-func (t *tracker) advance(v *store.View, guards *access.Guards) {
+// advance moves to a later view, which must be resident. restrictions are its access rules for queries.
+func (t *tracker) advance(v *store.View, restrictions *access.QueryRestrictions) {
 	before := t.view
 	backlog := len(t.tasks) // the tasks from earlier views, which keep their order
 
@@ -64,9 +64,9 @@ func (t *tracker) advance(v *store.View, guards *access.Guards) {
 		return
 	}
 
-	checkAll := settingsChanged || guards != t.guards || v.Catalogs() != before.Catalogs()
+	checkAll := settingsChanged || restrictions != t.restrictions || v.Catalogs() != before.Catalogs()
 	t.view = v
-	t.guards = guards
+	t.restrictions = restrictions
 	t.tasks = append(t.tasks, t.written...)
 	t.written = nil
 

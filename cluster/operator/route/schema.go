@@ -53,8 +53,6 @@ var schemaNames = map[string]string{
 	"accounts.NewUser":             "NewPerson",
 	"admin.SigningActions":         "SigningNeeds",
 	"admin.ZoneActions":            "ZoneNeeds",
-	"api.importResult":             "importDone",
-	"api.importWarning":            "importFinding",
 	"api.opBody":                   "stepBody",
 	"api.permissionRule":           "mayRule",
 	"api.poolInfo":                 "poolLine",
@@ -98,6 +96,10 @@ var schemaNames = map[string]string{
 	"tail.QueryCounts":             "Asked",
 	"tail.TopEntry":                "TopOne",
 	"tokens.User":                  "Person",
+	"zoneconfig.ClientViewRecords": "ViewRecords",
+	"zoneconfig.CountedClientView": "CountedView",
+	"zoneimport.Result":            "importDone",
+	"zoneimport.importWarning":     "importFinding",
 	"ClientKey":                    "AdminKey",
 }
 

@@ -35,7 +35,7 @@ type File struct {
 	owner record.OwnerID
 	zones []zone
 	keys  []key
-	views []view
+	views []clientView
 	rules []rule
 
 	text     []byte // without comments
@@ -58,7 +58,7 @@ type key struct {
 	file, env string // one is the source of its secret
 }
 
-type view struct {
+type clientView struct {
 	record.ClientView
 	offset int
 }
@@ -367,7 +367,7 @@ func (f *File) readAlgorithm(value jsonValue, what string) string {
 
 func (f *File) readView(name, list jsonValue) {
 	what := "view " + phrase.Truncate(name.text)
-	v := view{ClientView: record.ClientView{Name: name.text}, offset: name.offset}
+	v := clientView{ClientView: record.ClientView{Name: name.text}, offset: name.offset}
 	if err := zoneconfig.NormalizeClientView(&v.ClientView); err != nil {
 		f.problemf(name, "%v", err)
 		v.Name = "invalid" // for the checks of its clients

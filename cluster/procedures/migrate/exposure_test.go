@@ -172,7 +172,7 @@ func TestNewViewTakesNoRecordsFromClients(t *testing.T) {
 			importer := importerOf(nil)
 			importer.tasks[0].zone.InViews = []plan.InView{{View: "lab"}}
 
-			err := importer.checkSeparate(lab, zoneconfig.CountedView{ClientView: office, Names: tt.names})
+			err := importer.checkSeparate(lab, zoneconfig.CountedClientView{ClientView: office, Names: tt.names})
 
 			assert.Equal(t, tt.isRefused, err != nil, "error: %v", err)
 		})

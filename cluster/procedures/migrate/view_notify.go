@@ -60,7 +60,7 @@ func (r *viewResolver) read(ctx context.Context, z *plan.Zone) *serverData {
 }
 
 // serversOf returns the addresses that the name servers of a zone have in a view.
-func (r *viewResolver) serversOf(ctx context.Context, z *plan.Zone, view *plan.View) (addresses []netip.Addr) {
+func (r *viewResolver) serversOf(ctx context.Context, z *plan.Zone, view *plan.ClientView) (addresses []netip.Addr) {
 	for _, server := range r.read(ctx, z).servers {
 		if enclosing := view.ZoneOf(server); enclosing != nil {
 			addresses = append(addresses, r.read(ctx, enclosing).addresses[server]...)
@@ -128,7 +128,7 @@ func (im *Importer) reachesOtherViews(ctx context.Context, z *plan.Zone, resolve
 
 	isStranger := func(addr netip.Addr) bool {
 		isCovered := slices.ContainsFunc(z.Rules, func(r access.Rule) bool { return r.Key != "" && hasAddress(r.Prefixes, addr) })
-		isClient := slices.ContainsFunc(z.Versions, func(version plan.ViewVersion) bool { return version.View.Clients.Contains(addr) })
+		isClient := slices.ContainsFunc(z.Versions, func(version plan.ClientViewVersion) bool { return version.View.Clients.Contains(addr) })
 		return isCovered && !isClient && !slices.ContainsFunc(notified, func(t notify.Target) bool { return t.Addr.Addr() == addr })
 	}
 

@@ -36,7 +36,7 @@ func (im *Importer) compareViews(ctx context.Context) error {
 	if len(im.Plan.Views) == 0 {
 		return nil
 	}
-	var existing []zoneconfig.CountedView
+	var existing []zoneconfig.CountedClientView
 	if im.Node != nil {
 		var err error
 		if existing, err = client.RouteViews.Call(ctx, im.Node, nil, client.NoBody{}); err != nil {
@@ -46,7 +46,7 @@ func (im *Importer) compareViews(ctx context.Context) error {
 
 	for _, v := range im.Plan.Views {
 		v.Keys = slices.DeleteFunc(slices.Clone(v.Keys), im.isConflictingViewKey)
-		at := slices.IndexFunc(existing, func(other zoneconfig.CountedView) bool { return other.Name == v.Name })
+		at := slices.IndexFunc(existing, func(other zoneconfig.CountedClientView) bool { return other.Name == v.Name })
 		im.views = append(im.views, viewTask{ClientView: v, exists: at >= 0})
 		if at >= 0 {
 			im.blocker = cmp.Or(im.blocker, im.checkSameClients(v, existing[at].ClientView), im.checkSameKeys(v, existing[at].ClientView))
@@ -112,7 +112,7 @@ func (im *Importer) addsRecordsTo(view string) bool {
 
 // checkSeparate returns an error if a new view and an existing one compete for clients. A client is in
 // one view for all zones, so it would lose the records of the view with the shorter prefix.
-func (im *Importer) checkSeparate(v record.ClientView, existing zoneconfig.CountedView) error {
+func (im *Importer) checkSeparate(v record.ClientView, existing zoneconfig.CountedClientView) error {
 	for _, location := range v.Locations() {
 		if slices.Contains(existing.Locations(), location) {
 			return viewConflict(location, existing.Name, v.Name)

@@ -112,7 +112,7 @@ func (r *rescueSteps) setSkippedZonesAside(ctx context.Context) error {
 			continue
 		}
 
-		if zonecopy.HasViews(r.view, zone.Zone) { // the placeholder must not join a catalog that leaves the zone out
+		if zonecopy.HasClientViews(r.view, zone.Zone) { // the placeholder must not join a catalog that leaves the zone out
 			delete(r.keptMembers, zone.Apex.Lower())
 		}
 		create := record.CreateZoneOp(zone.Apex, 0, [][]byte{[]byte(record.SkippedSOA), []byte(record.Root)})
@@ -160,7 +160,7 @@ func (r *rescueSteps) findCopies(current *store.View, early bool) (byZone [][]*z
 		var copies []*zoneCopy
 		for i, at := range targets {
 			if !slices.Contains(targets[:i], at) {
-				copies = append(copies, &zoneCopy{zone: zone, at: at, isView: zonecopy.GetsView(r.view, rules, zone.Zone, at)})
+				copies = append(copies, &zoneCopy{zone: zone, at: at, isView: zonecopy.GetsClientView(r.view, rules, zone.Zone, at)})
 			}
 		}
 		if len(copies) > 0 {

@@ -92,8 +92,8 @@ func ExplainWithExpired(
 		if shares := new(views.PoolReader); shares.Reset(reader, state, out.View, from, t) {
 			reader = shares
 		}
-		if visible.guards != nil { // also restricts the zones of ALIAS targets
-			reader = guardedReader{reader, visible.guards, visible.client}
+		if visible.restrictions != nil { // also restricts the zones of ALIAS targets
+			reader = restrictedReader{reader, visible.restrictions, visible.client}
 		}
 
 		var a lookup.Answer
@@ -165,16 +165,16 @@ func (r expiryReader) Zone(key []byte) (record.ZoneRef, bool) {
 	return ref, ok
 }
 
-// guardedReader is a lookup.Reader restricted to the zones that a client may query.
-type guardedReader struct {
+// restrictedReader is a lookup.Reader restricted to the zones that a client may query.
+type restrictedReader struct {
 	lookup.Reader
-	guards *access.Guards
-	client access.Client
+	restrictions *access.QueryRestrictions
+	client       access.Client
 }
 
 // Zone returns the zone with an apex if the client may query it.
-func (r guardedReader) Zone(key []byte) (record.ZoneRef, bool) {
-	ref, ok, _ := r.guards.Zone(r.client, r.Reader, key)
+func (r restrictedReader) Zone(key []byte) (record.ZoneRef, bool) {
+	ref, ok, _ := r.restrictions.Zone(r.client, r.Reader, key)
 	return ref, ok
 }
 

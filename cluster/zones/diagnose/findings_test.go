@@ -645,7 +645,7 @@ func TestResultDoesNotRepeatTheNotesOfLines(t *testing.T) {
 		}
 	}
 
-	found := s.change(WithLineNotes(t.Context(), notes), ops)
+	found := s.change(operator.WithLines(t.Context(), notes), ops)
 
 	assert.Len(t, notes, 1)
 	require.Len(t, found, 1)

@@ -34,9 +34,9 @@ func ExplainRefusal(data store.Reader, name record.Name, t record.Type, from net
 
 // clientAccess determines the zones that a client without a TSIG key may query.
 type clientAccess struct {
-	state  *store.View
-	guards *access.Guards // nil: all zones
-	client access.Client
+	state        *store.View
+	restrictions *access.QueryRestrictions // nil: all zones
+	client       access.Client
 }
 
 func newClientAccess(state *store.View, from netip.Addr) clientAccess {
@@ -44,14 +44,15 @@ func newClientAccess(state *store.View, from netip.Addr) clientAccess {
 	for zone := range state.ZoneSettings(record.ZoneCatalog) {
 		catalogs = append(catalogs, zone.Apex)
 	}
-	return clientAccess{state, access.NewCache(access.NewSecret("")).At(state).Guards(catalogs), access.Client{From: from.Unmap()}}
+	restrictions := access.NewCache(access.NewSecret("")).At(state).QueryRestrictions(catalogs)
+	return clientAccess{state, restrictions, access.Client{From: from.Unmap()}}
 }
 
 // zoneOf returns the zone of a name, or the parent zone that answers in place of a hidden one.
 func (a clientAccess) zoneOf(name record.Name) (record.Zone, bool) {
-	if a.guards != nil {
+	if a.restrictions != nil {
 		key := name.Key()
-		if ref, ok, _ := a.guards.Zone(a.client, a.state, key); ok {
+		if ref, ok, _ := a.restrictions.Zone(a.client, a.state, key); ok {
 			name, _ = record.NameFromKey(key[:ref.KeyLen])
 		}
 	}
@@ -60,10 +61,10 @@ func (a clientAccess) zoneOf(name record.Name) (record.Zone, bool) {
 
 func (a clientAccess) refusal(name record.Name, t record.Type) *Refusal {
 	zone, ok := record.ZoneFor(a.state, name, t)
-	if !ok || a.guards == nil || a.guards.MayQuery(a.client, zone.Apex.Key()) {
+	if !ok || a.restrictions == nil || a.restrictions.MayQuery(a.client, zone.Apex.Key()) {
 		return nil
 	}
-	r := &Refusal{Zone: zone.Apex.String(), Rules: a.guards.RuleIDs(zone.Apex.Key())}
+	r := &Refusal{Zone: zone.Apex.String(), Rules: a.restrictions.RuleIDs(zone.Apex.Key())}
 	switch len(r.Rules) {
 	case 0:
 		r.Text = fmt.Sprintf("%s is a catalog zone, and no access rule allows queries or transfers of it", r.Zone)

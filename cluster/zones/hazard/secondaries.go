@@ -96,7 +96,7 @@ func (s *Side) obstacle(addr netip.AddrPort, keys []record.Name, apex record.Nam
 
 		if s.Rules.Writer(client, apex).Limited {
 			why = fmt.Sprintf("gets only the records of its key %v, which a rule with --own limits in", key)
-		} else if view := s.Rules.MissingView(client, s, apex); view != "" {
+		} else if view := s.Rules.MissingClientView(client, s, apex); view != "" {
 			why = fmt.Sprintf("gets no transfers without the view %s, which its rule names for", view)
 		} else {
 			return ""

@@ -8,8 +8,8 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// ViewRecords is a view with the records that only its clients get.
-type ViewRecords struct {
+// ClientViewRecords is a view with the records that only its clients get.
+type ClientViewRecords struct {
 	record.ClientView
 	Records []string `json:"records"` // in zone file format
 	More    bool     `json:"more"`    // the list is incomplete
@@ -43,14 +43,14 @@ func viewRecords(view store.Reader) iter.Seq2[record.Name, record.InView] {
 	}
 }
 
-// CountedView is a view with the number of names that have view-specific records.
-type CountedView struct {
+// CountedClientView is a view with the number of names that have view-specific records.
+type CountedClientView struct {
 	record.ClientView
 	Names int `json:"names"` // ignored in requests
 }
 
-// CountedViews returns all views, sorted by name.
-func CountedViews(view store.Reader) []CountedView {
+// CountedClientViews returns all views, sorted by name.
+func CountedClientViews(view store.Reader) []CountedClientView {
 	names := map[string]int{}
 	lastOwner := map[string]record.Name{}
 	for owner, v := range viewRecords(view) {
@@ -59,9 +59,9 @@ func CountedViews(view store.Reader) []CountedView {
 			names[v.View]++
 		}
 	}
-	list := []CountedView{}
+	list := []CountedClientView{}
 	for _, v := range ClientViews(view) {
-		list = append(list, CountedView{v, names[v.Name]})
+		list = append(list, CountedClientView{v, names[v.Name]})
 	}
 	return list
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-var viewList = settinglist.Declare(settinglist.List[record.ClientView]{
+var clientViewList = settinglist.Declare(settinglist.List[record.ClientView]{
 	Kind: settinglist.Kind{
 		Name: "view", Plural: "views", First: record.SettingView, Limit: record.MaxViews,
 		Counter: settinglist.Counter{Setting: record.SettingViews}, ValueLevel: viewLevel, Restore: settinglist.BeforeZones,
@@ -28,7 +28,7 @@ var viewList = settinglist.Declare(settinglist.List[record.ClientView]{
 })
 
 // ClientViews returns all client views, sorted by name.
-func ClientViews(view store.Reader) []record.ClientView { return viewList.Sorted(view) }
+func ClientViews(view store.Reader) []record.ClientView { return clientViewList.Sorted(view) }
 
 // SetClientView returns the change that creates or replaces client views. The change is refused if
 // any client view has changed since the view of the data (record.Edit).
@@ -57,7 +57,7 @@ func SetClientView(view store.Reader, list ...record.ClientView) (record.Change,
 
 // NormalizeClientView gives a view the form in which it is stored. It makes the checks that need no data.
 func NormalizeClientView(v *record.ClientView) error {
-	if err := CheckTypedView(v); err != nil {
+	if err := CheckTypedClientView(v); err != nil {
 		return err
 	}
 	if err := normalizeLocations(v); err != nil {
@@ -71,7 +71,7 @@ func NormalizeClientView(v *record.ClientView) error {
 
 // setClientViews is like SetClientView, but only checks the prefixes.
 func setClientViews(view store.Reader, list ...record.ClientView) (record.Change, error) {
-	edit := viewList.Edit(view)
+	edit := clientViewList.Edit(view)
 	for i := range list {
 		if err := normalizePrefixes(&list[i]); err != nil {
 			return record.Change{}, err
@@ -80,10 +80,10 @@ func setClientViews(view store.Reader, list ...record.ClientView) (record.Change
 			err := fmt.Errorf("view %s has too many keys: its clients may take up to %d bytes", list[i].Name, record.MaxSetting)
 			return record.Change{}, operator.InField("keys", err)
 		}
-		viewList.Put(edit, list[i])
+		clientViewList.Put(edit, list[i])
 	}
 
-	for _, other := range viewList.All(edit) {
+	for _, other := range clientViewList.All(edit) {
 		for _, v := range list {
 			if v.Name == other.Name {
 				continue
@@ -294,10 +294,10 @@ func checkCountriesExist(view store.Reader, v *record.ClientView) error {
 	return nil
 }
 
-// SetPrefixView returns the change that moves a prefix to a client view, which is created if
+// SetClientViewOfPrefix returns the change that moves a prefix to a client view, which is created if
 // necessary. If name is empty, the prefix is removed from its view. A change without ops means that
 // there is nothing to do.
-func SetPrefixView(view store.Reader, p netip.Prefix, name string) (record.Change, error) {
+func SetClientViewOfPrefix(view store.Reader, p netip.Prefix, name string) (record.Change, error) {
 	var list []record.ClientView
 	next := record.ClientView{Name: name}
 	for _, v := range ClientViews(view) {
@@ -321,9 +321,9 @@ func SetPrefixView(view store.Reader, p netip.Prefix, name string) (record.Chang
 // RemoveClientView returns the change that removes client views, with the same precondition. It
 // fails if there are records for one of them.
 func RemoveClientView(view store.Reader, names ...string) (record.Change, error) {
-	edit := viewList.Edit(view)
+	edit := clientViewList.Edit(view)
 	for _, name := range names {
-		if err := viewList.Remove(edit, name, &access.NotFoundError{What: "view " + phrase.Truncate(name)}); err != nil {
+		if err := clientViewList.Remove(edit, name, &access.NotFoundError{What: "view " + phrase.Truncate(name)}); err != nil {
 			return record.Change{}, err
 		}
 		if len(ListViewRecords(view, name, 2)) > 0 {
@@ -340,7 +340,7 @@ func SetGeoIP(view store.Reader, previous, next []byte) (record.Change, error) {
 	if !bytes.Equal(view.Setting(record.SettingMap), previous) {
 		return record.Change{}, geoip.ErrSuperseded
 	}
-	edit := viewList.Edit(view)
+	edit := clientViewList.Edit(view)
 	edit.Write(record.SettingMap, next)
 	c, err := edit.Change()
 	c.Pre = append(c.Pre, GeoIPUnchanged(previous))

@@ -23,8 +23,8 @@ func checkTypedPrefix(p netip.Prefix) error {
 		p, stored.Masked())
 }
 
-// CheckTypedView refuses a view in which a prefix, also that of a key, has bits beyond its length.
-func CheckTypedView(v *record.ClientView) error {
+// CheckTypedClientView refuses a view in which a prefix, also that of a key, has bits beyond its length.
+func CheckTypedClientView(v *record.ClientView) error {
 	for _, p := range v.Prefixes {
 		if err := checkTypedPrefix(p); err != nil {
 			return operator.InField("prefixes", err)

@@ -23,14 +23,14 @@ func Holders(view *store.View, zone record.Zone, find TargetFinder) []notify.Tar
 	return append(targets, notify.TargetsNotIn(notify.Configured(view, member.Catalog).Targets, targets)...)
 }
 
-// GetsView reports whether the transfers to a secondary contain other records than the default ones.
-func GetsView(view *store.View, rules *access.Cache, zone record.Zone, to notify.Target) bool {
+// GetsClientView reports whether the transfers to a secondary contain other records than the default ones.
+func GetsClientView(view *store.View, rules *access.Cache, zone record.Zone, to notify.Target) bool {
 	requester := access.Client{From: to.Addr.Addr(), Key: to.Key}
-	return HasViews(view, zone) && rules.At(view).ViewFor(requester, zone.Apex) != ""
+	return HasClientViews(view, zone) && rules.At(view).ClientViewFor(requester, zone.Apex) != ""
 }
 
-// HasViews reports whether a zone has records for views.
-func HasViews(view *store.View, zone record.Zone) bool {
+// HasClientViews reports whether a zone has records for views.
+func HasClientViews(view *store.View, zone record.Zone) bool {
 	for range view.InViewsOf(zone) {
 		return true
 	}

@@ -161,7 +161,7 @@ func (a *attempt) warnAboutUnequalMembers(view store.Reader) {
 	var withViews, followers []record.Name
 	isMember := func(apex record.Name) bool { return slices.Contains(record.CatalogsOf(view, apex), a.names[0]) }
 	for zone := range view.Zones() {
-		if hasViews(view, zone) && isMember(zone.Apex) {
+		if hasClientViews(view, zone) && isMember(zone.Apex) {
 			withViews = append(withViews, zone.Apex)
 		}
 		if a.isPrimaryOf(view, zone.Apex) && isMember(zone.Apex) {
@@ -191,7 +191,7 @@ func (a *attempt) warnAboutMembers(view store.Reader) {
 			continue
 		}
 		isMember := slices.Contains(record.CatalogsOf(view, zone.Apex), catalog)
-		if !isMember && (!a.allZones || filter.Excludes(zone.Apex, hasViews(view, zone)) != "") {
+		if !isMember && (!a.allZones || filter.Excludes(zone.Apex, hasClientViews(view, zone)) != "") {
 			continue
 		}
 
@@ -256,7 +256,7 @@ func (r *request) isPrimaryOf(view store.Reader, apex record.Name) bool {
 	return slices.ContainsFunc(primaries, func(p secondary.Primary) bool { return p.Addr == r.secondary })
 }
 
-func hasViews(view store.Reader, zone record.Zone) bool {
+func hasClientViews(view store.Reader, zone record.Zone) bool {
 	for range view.InViewsOf(zone) {
 		return true
 	}
@@ -341,7 +341,7 @@ func planBatch(view store.Reader, after record.Name, out *client.Connection) (c 
 		if zone.Apex.Equal(catalog) || staysIn(view, zone.Apex, catalog) {
 			continue
 		}
-		if why := filter.Excludes(zone.Apex, hasViews(view, zone)); why != "" {
+		if why := filter.Excludes(zone.Apex, hasClientViews(view, zone)); why != "" {
 			out.LeftOut = append(out.LeftOut, client.LeftOut{Zone: zone.Apex.String(), Reason: string(why)})
 			continue
 		}

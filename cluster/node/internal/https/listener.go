@@ -22,7 +22,7 @@ func (l listeners) open(ctx context.Context, s *Service, conf *settings) (failur
 	if conf.serve == serveDynDNS {
 		handler = s.DynDNS
 	}
-	guard := &metrics.Guard{MaxPerClient: maxConnsPerClient, TLS: &tls.Config{
+	security := &metrics.Security{MaxPerClient: maxConnsPerClient, TLS: &tls.Config{
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: s.listenerCertificate,
 	}}
 	addrs := s.ListenAddrs(ctx)
@@ -42,7 +42,7 @@ func (l listeners) open(ctx context.Context, s *Service, conf *settings) (failur
 			failure = err.Error()
 			continue
 		}
-		l[addr] = metrics.Serve(&clientFilter{socket, conf.allowed()}, handler, guard, s.Log)
+		l[addr] = metrics.Serve(&clientFilter{socket, conf.allowed()}, handler, security, s.Log)
 	}
 	return failure
 }

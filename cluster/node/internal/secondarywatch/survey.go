@@ -223,7 +223,7 @@ func (s *Survey) addLeftOut(list *findingList, view *store.View, rules *access.S
 			continue
 		}
 		closed.Closed[zone.Apex.Lower()] = len(rules.RulesNaming(zone.Apex, access.Query)) > 0
-		list.add("zone_left_out", describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, zonecopy.HasViews(view, zone))))
+		list.add("zone_left_out", describeLeftOut(zone.Apex, catalog, filter.Excludes(zone.Apex, zonecopy.HasClientViews(view, zone))))
 	}
 }
 

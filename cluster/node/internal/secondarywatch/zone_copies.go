@@ -275,7 +275,7 @@ func (c ZoneComparer) judgeCopy(
 		return copyAwaited
 	case *status.Serial != zone.Serial:
 		return copyDifferent
-	case zonecopy.GetsView(view, c.Access, zone, to):
+	case zonecopy.GetsClientView(view, c.Access, zone, to):
 		return copyUnreadable
 	}
 

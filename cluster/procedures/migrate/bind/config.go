@@ -68,7 +68,7 @@ type reader struct {
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
 
-	destinationViews []destinationView // only if merged
+	destinationViews []destinationClientView // only if merged
 
 	viewClients clientFilter     // clients that reach the zones
 	viewAt      plan.Location    // location of the view

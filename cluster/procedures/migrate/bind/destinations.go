@@ -19,8 +19,8 @@ var (
 	transferOptions = []string{"allow-transfer", "allow-notify"}
 )
 
-// destinationView is a view with match-destinations that precedes the one being read.
-type destinationView struct {
+// destinationClientView is a view with match-destinations that precedes the one being read.
+type destinationClientView struct {
 	name     string
 	others   []plan.Match           // the clients that it does not match, or whose key is for the later view
 	zones    map[record.Name]*scope // by apex in lower case
@@ -34,7 +34,8 @@ func (r *reader) findDestinationViews(earlier []*statement, current *statement) 
 			continue
 		}
 
-		view := destinationView{name: v.text(1), zones: map[record.Name]*scope{}, resolves: allowsRecursion(newScope(v.block(), r.global))}
+		resolves := allowsRecursion(newScope(v.block(), r.global))
+		view := destinationClientView{name: v.text(1), zones: map[record.Name]*scope{}, resolves: resolves}
 		if clients, _ := r.splitRegions(newScope(v.block(), nil).find("match-clients")); clients != nil {
 			view.others = []plan.Match{{Not: true, List: r.elements(clients)}, {}}
 		}
@@ -67,7 +68,7 @@ func (r *reader) selectingKeys(view *statement) []record.Name {
 
 // earlierViewsResolve reports whether all clients that come from views with match-destinations had recursion.
 func (r *reader) earlierViewsResolve() bool {
-	return !slices.ContainsFunc(r.destinationViews, func(v destinationView) bool { return !v.resolves })
+	return !slices.ContainsFunc(r.destinationViews, func(v destinationClientView) bool { return !v.resolves })
 }
 
 // zoneClients returns the clients that reach a zone, without those whose own view lacks it, or has other

@@ -43,7 +43,7 @@ func (r *reader) selectView(views []*statement) (view *statement, err error) {
 
 // readAllViews reads the configuration once per view and merges the plans.
 func (r *reader) readAllViews(all []statement, views []*statement, global *scope) error {
-	parts := make([]plan.View, len(views))
+	parts := make([]plan.ClientView, len(views))
 	r.byCountry = r.hasCatchAll(views)
 	for i, v := range views {
 		o := r.Options
@@ -55,7 +55,7 @@ func (r *reader) readAllViews(all []statement, views []*statement, global *scope
 		if err := sub.read(all); err != nil {
 			return err
 		}
-		parts[i] = plan.View{
+		parts[i] = plan.ClientView{
 			Plan:     sub.plan,
 			At:       v.at,
 			Name:     o.View,

@@ -17,7 +17,7 @@ func (z *Zone) Notify() (setting notify.Setting) {
 }
 
 // NotifyTarget returns the target for a name server that the old server notifies in the view.
-func (v *View) NotifyTarget(addr netip.Addr) notify.Target {
+func (v *ClientView) NotifyTarget(addr netip.Addr) notify.Target {
 	target := notify.Target{Addr: netip.AddrPortFrom(addr, dnsPort)}
 	if v.KeyOfServer != nil {
 		target.Key = v.KeyOfServer(addr)

@@ -76,7 +76,7 @@ type Plan struct {
 	// Views defines the clients of the views in Zone.InViews.
 	Views []record.ClientView
 	// Merged are the views of the old server, if the plan is merged from several.
-	Merged []*View
+	Merged []*ClientView
 	// Host has the known addresses of the old host, except for 127.0.0.1 and ::1. Only some readers set it.
 	Host []netip.Addr
 
@@ -128,7 +128,7 @@ type Zone struct {
 	// InViews are the versions of the zone in other views.
 	InViews []InView
 	// Versions are all versions from which the zone is merged, whether or not they differ.
-	Versions []ViewVersion
+	Versions []ClientViewVersion
 	// Private means that no view of the zone serves the Internet. InViews then has all versions, and
 	// an unsigned zone has only the default records that it needs to exist.
 	Private bool

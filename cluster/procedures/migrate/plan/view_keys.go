@@ -16,7 +16,7 @@ import (
 
 // clientsWith returns the addresses from which a request with a key selects the view. key is empty for
 // unsigned requests.
-func (v *View) clientsWith(key record.Name) *netipx.IPSet {
+func (v *ClientView) clientsWith(key record.Name) *netipx.IPSet {
 	if clients, ok := v.ClientsByKey[key]; ok {
 		return clients
 	}

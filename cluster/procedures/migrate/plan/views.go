@@ -15,8 +15,8 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// View is the plan for one view of a configuration.
-type View struct {
+// ClientView is the plan for one view of a configuration.
+type ClientView struct {
 	*Plan // its rules allow only clients of the view
 	At    Location
 	Name  string
@@ -32,7 +32,7 @@ type View struct {
 }
 
 // ZoneOf returns the zone of the view that contains a name, or nil.
-func (v *View) ZoneOf(name record.Name) *Zone {
+func (v *ClientView) ZoneOf(name record.Name) *Zone {
 	for name = name.Lower(); ; name = name.Parent() {
 		if at, ok := v.zoneIndex[name]; ok {
 			return &v.Zones[at]
@@ -43,9 +43,9 @@ func (v *View) ZoneOf(name record.Name) *Zone {
 	}
 }
 
-// ViewVersion is a zone as a view of the old server has it.
-type ViewVersion struct {
-	View *View
+// ClientViewVersion is a zone as a view of the old server has it.
+type ClientViewVersion struct {
+	View *ClientView
 	Zone *Zone
 }
 
@@ -54,7 +54,7 @@ type Places struct{ Countries, Continents []string }
 
 // RestrictToClients limits the access rules of all zones to the clients of the view. It is for
 // readers that build the rules without regard to views.
-func (v *View) RestrictToClients() {
+func (v *ClientView) RestrictToClients() {
 	for i := range v.Zones {
 		z := &v.Zones[i]
 		var rules []access.Rule
@@ -89,14 +89,14 @@ func (z *Zone) UpdatesView(view string) bool {
 
 // Merge adds the plans of all views to p. The view that serves the Internet becomes the default; the
 // versions of zones in other views go to Zone.InViews.
-func (p *Plan) Merge(views []View) error {
+func (p *Plan) Merge(views []ClientView) error {
 	m := merger{
 		p: p, views: views, configured: len(views), reported: map[int]bool{},
 		queryClientCache: map[string]queryClients{},
 		queryRuleCache:   map[string][]access.Rule{},
 		unionCache:       map[[2]*netipx.IPSet]*netipx.IPSet{},
 	}
-	m.defaultView = slices.IndexFunc(views, View.ServesInternet)
+	m.defaultView = slices.IndexFunc(views, ClientView.ServesInternet)
 	if m.defaultView < 0 {
 		m.defaultView = len(views)
 		m.views = append(slices.Clip(views), viewOfOthers(views))
@@ -128,13 +128,13 @@ func (p *Plan) Merge(views []View) error {
 }
 
 // ServesInternet reports whether a view has most of all addresses. At most one view does.
-func (v View) ServesInternet() bool {
+func (v ClientView) ServesInternet() bool {
 	return compareSize(v.Clients, Addresses(netip.MustParsePrefix("0.0.0.0/1"), netip.MustParsePrefix("::/0"))) > 0
 }
 
 // viewOfOthers returns a view without zones for the addresses that no view has.
-func viewOfOthers(views []View) View {
-	others := View{Plan: &Plan{}, At: views[0].At, Name: "others", Clients: AllAddresses}
+func viewOfOthers(views []ClientView) ClientView {
+	others := ClientView{Plan: &Plan{}, At: views[0].At, Name: "others", Clients: AllAddresses}
 	for i := range views {
 		others.Clients = subtract(others.Clients, views[i].Clients)
 	}
@@ -189,7 +189,7 @@ func RefusedKeyRemark(key record.Name) Remark {
 // merger holds the state of Merge.
 type merger struct {
 	p              *Plan
-	views          []View
+	views          []ClientView
 	configured     int           // number of views without viewOfOthers
 	names          []string      // view names in the cluster; empty for the default view, unless it needs one
 	defaultView    int           // index of the view that serves the Internet
@@ -218,7 +218,7 @@ func (m *merger) assignClients() error {
 			viewOf = append(viewOf, i)
 		}
 	}
-	tooMany := func(v *View, n int) error {
+	tooMany := func(v *ClientView, n int) error {
 		return fmt.Errorf("%s: view %q needs %d prefixes, but the limit is %d; "+
 			"use larger networks, or import each view into its own cluster with --view NAME",
 			v.At, v.Name, n, record.MaxViewPrefixes)
@@ -285,7 +285,7 @@ func (m *merger) addView(index int, view record.ClientView, isEmpty bool) {
 }
 
 // hasDifferingZone reports whether a primary zone has other records in one view than in another.
-func hasDifferingZone(views []View) bool {
+func hasDifferingZone(views []ClientView) bool {
 	primaries := map[record.Name]*Zone{}
 	for _, v := range views {
 		for i := range v.Zones {
@@ -336,7 +336,7 @@ func (m *merger) mergeKeys() {
 
 // dropRulesOf removes the rules of a key whose name another view has taken for a different secret. They
 // would grant access to the clients of that view. For the same reason, the key adds no clients to the view.
-func (v *View) dropRulesOf(key record.Name) {
+func (v *ClientView) dropRulesOf(key record.Name) {
 	if _, ok := v.ClientsByKey[key]; ok {
 		v.ClientsByKey[key] = Intersect(v.ClientsByKey[key], v.Clients)
 	}
@@ -443,7 +443,7 @@ func (m *merger) mergeZone(list []viewZone) Zone {
 
 	for _, version := range list {
 		z.Closed &= version.Closed // the rules of each version already exclude its closed operations
-		z.Versions = append(z.Versions, ViewVersion{View: &m.views[version.view], Zone: version.Zone})
+		z.Versions = append(z.Versions, ClientViewVersion{View: &m.views[version.view], Zone: version.Zone})
 
 		view := ""
 		switch isSame := sameContent(first.Zone, version.Zone); {
@@ -543,7 +543,7 @@ func (m *merger) mirrorsOwnServer(z *Zone) bool {
 }
 
 // possibleClients returns the addresses from which the old server may select the view.
-func (v *View) possibleClients() *netipx.IPSet {
+func (v *ClientView) possibleClients() *netipx.IPSet {
 	if len(v.Clients.Ranges()) == 0 || len(v.Countries)+len(v.Continents) > 0 { // more than the address selects it
 		return AllAddresses
 	}
@@ -597,7 +597,7 @@ func (m *merger) reportMissing(list []viewZone) {
 }
 
 // isRegional reports whether the view matches clients only by country or continent.
-func (v *View) isRegional() bool {
+func (v *ClientView) isRegional() bool {
 	return len(v.Countries)+len(v.Continents) > 0 && len(v.Clients.Prefixes()) == 0
 }
 

@@ -29,7 +29,7 @@ func TestSecondaryVersionIsLostUnlessItMirrorsTheServer(t *testing.T) {
 			public := &Plan{Zones: []Zone{{Apex: apex, File: "z"}}}
 
 			var merged Plan
-			err := merged.Merge([]View{
+			err := merged.Merge([]ClientView{
 				{Plan: inner, Name: "office", Clients: office},
 				{Plan: public, Name: "public", Clients: Addresses(netip.MustParsePrefix("128.0.0.0/1"))},
 			})

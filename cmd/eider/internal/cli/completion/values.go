@@ -32,7 +32,7 @@ var namedThings = map[string]valueSource{
 	"key":      listedBy((*client.Client).Keys, func(k access.KeyInfo) string { return k.Name }),
 	"token":    listedBy((*client.Client).Tokens, func(t tokens.Token) string { return t.Name }),
 	"user":     listedBy((*client.Client).Users, func(u tokens.User) string { return u.Name }),
-	"view":     listedBy(getList(client.RouteViews), func(v zoneconfig.CountedView) string { return v.Name }),
+	"view":     listedBy(getList(client.RouteViews), func(v zoneconfig.CountedClientView) string { return v.Name }),
 	"template": listedBy(getList(client.RouteTemplates), func(t zoneconfig.Template) string { return t.Name }),
 }
 

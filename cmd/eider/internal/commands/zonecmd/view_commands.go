@@ -16,7 +16,7 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-func View() *cli.Command {
+func ClientView() *cli.Command {
 	return command.Group("view", "manage views, which vary answers by client",
 		command.Client(command.ChangesZones, "set", "define the clients of a view", "NAME PREFIX|country=DE|continent=EU|key=KEY...",
 			command.Help("Clients of a view receive its specific records where a name has some. "+
@@ -62,7 +62,7 @@ func parseView(c *cli.Context) (v record.ClientView, err error) {
 		}
 	}
 
-	if err := zoneconfig.CheckTypedView(&v); err != nil {
+	if err := zoneconfig.CheckTypedClientView(&v); err != nil {
 		return v, cmdline.Errorf(c, "%w", err)
 	}
 	return v, nil

@@ -1,4 +1,4 @@
-package node
+package tuning
 
 import (
 	"context"
@@ -82,8 +82,8 @@ func gcPercent(headroom, liveHeap uint64, minPercent int) int {
 	return max(minPercent, int(min(maxPercent, percentOfHeap(headroom))))
 }
 
-// tuneGC adjusts GOGC after each collection, for the lifetime of the process.
-func tuneGC(witness bool) {
+// TuneGC adjusts GOGC after each collection, for the lifetime of the process.
+func TuneGC(witness bool) {
 	if witness {
 		scheduling.TuneGC(witnessGCPercent, func(scheduling.Collection) int { return witnessGCPercent })
 		return
@@ -125,8 +125,8 @@ func (b *allocationBurst) hasEnded(total, live uint64) bool {
 	return b.bytes == 0 && burst >= max(minBurstBytes, live/8)
 }
 
-// tendRuntime calls releaseMemory after each burst, and corrects the timers of new threads, until ctx ends.
-func tendRuntime(ctx context.Context, releaseMemory func()) {
+// TendRuntime calls releaseMemory after each burst, and corrects the timers of new threads, until ctx ends.
+func TendRuntime(ctx context.Context, releaseMemory func()) {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var burst allocationBurst
 	for range scheduling.Ticks(ctx, tendInterval) {

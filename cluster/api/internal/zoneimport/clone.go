@@ -1,4 +1,4 @@
-package api
+package zoneimport
 
 import (
 	"net/url"

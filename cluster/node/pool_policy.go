@@ -23,9 +23,9 @@ import (
 // ownAddressInterval is the interval between lookups of the nodes' own addresses, which may change.
 const ownAddressInterval = 30 * time.Second
 
-// poolGuard checks the pools in changes against the targets that health checks may contact. Probes
-// have their own poolcheck.Guard (newChecker), with the same rules and the same ownAddresses.
-type poolGuard struct {
+// poolPolicy checks the pools in changes against the targets that health checks may contact. Probes
+// have their own [poolcheck.TargetPolicy] (newChecker), with the same rules and the same ownAddresses.
+type poolPolicy struct {
 	settings      *Settings
 	store         *store.Store
 	ownAddresses  *ownAddresses
@@ -35,22 +35,22 @@ type poolGuard struct {
 
 // poolCheck returns a function that fails for a pool that the settings of a state do not allow. In a
 // dry run, these are not the active ones.
-func (g *poolGuard) poolCheck(state func() *store.View) func(*record.Pool) error {
-	var guard *poolcheck.Guard
+func (pp *poolPolicy) poolCheck(state func() *store.View) func(*record.Pool) error {
+	var policy *poolcheck.TargetPolicy
 	return func(p *record.Pool) error {
-		if g.settings.offline { // it probes nothing, and does not know the check_allow of the cluster
+		if pp.settings.offline { // it probes nothing, and does not know the check_allow of the cluster
 			return nil
 		}
 
-		if guard == nil {
-			allowed := g.activeConfig().at(state).config.CheckAllow
-			guard = &poolcheck.Guard{Allow: func() []config.CheckTarget { return allowed }, Own: g.ownAddresses.get}
+		if policy == nil {
+			allowed := pp.activeConfig().at(state).config.CheckAllow
+			policy = &poolcheck.TargetPolicy{Allow: func() []config.CheckTarget { return allowed }, Own: pp.ownAddresses.get}
 		}
 
-		if err := guard.CheckPool(p); err != nil {
+		if err := policy.CheckPool(p); err != nil {
 			return err
 		}
-		return g.checkCapacity(p)
+		return pp.checkCapacity(p)
 	}
 }
 
@@ -179,14 +179,14 @@ func checkChangedPools(checkPool func(*record.Pool) error, c *record.Change) err
 
 // noteRestoredZones adds a note to the result of each change that restored a version of a zone with
 // a pool that is not allowed. A refusal would lose the zone, whose records cannot be edited before.
-func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change, results []record.Result) []record.Result {
+func (pp *poolPolicy) noteRestoredZones(view *store.View, changes []record.Change, results []record.Result) []record.Result {
 	for i := range results {
 		for _, op := range changes[i].Ops {
 			if (op.Kind != record.OpZoneUndelete && op.Kind != record.OpZoneReturn) || results[i].Status != record.OK {
 				continue
 			}
 			if zone, ok := view.FindZone(op.Name); ok {
-				if err := g.checkZonePools(view, zone); err != nil {
+				if err := pp.checkZonePools(view, zone); err != nil {
 					results = slices.Clone(results) // other goroutines may use the results
 					diagnose.AddNote(&results[i], err.Error())
 				}
@@ -197,8 +197,8 @@ func (g *poolGuard) noteRestoredZones(view *store.View, changes []record.Change,
 }
 
 // checkZonePools returns an error for the first pool of a zone that is not allowed.
-func (g *poolGuard) checkZonePools(view *store.View, zone record.Zone) error {
-	checkPool := g.poolCheck(g.store.View)
+func (pp *poolPolicy) checkZonePools(view *store.View, zone record.Zone) error {
+	checkPool := pp.poolCheck(pp.store.View)
 	for source := range view.AddressSourcesOf(zone) {
 		if source.Type != record.TypePool {
 			continue

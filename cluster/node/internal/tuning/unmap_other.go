@@ -1,5 +1,5 @@
 //go:build !linux
 
-package node
+package tuning
 
 func unmapStartupPages() {}

@@ -12,14 +12,14 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// ErrForbidden: the Guard does not allow connections to the address.
+// ErrForbidden means that the [TargetPolicy] does not allow connections to the address.
 var ErrForbidden = errors.New("health checks are not allowed")
 
-// Guard decides which addresses may be probed. Health checks make nodes connect to addresses that
-// users enter. Therefore the Guard is asked both when a pool is added and immediately before each
+// TargetPolicy decides which addresses may be probed. Health checks make nodes connect to addresses that
+// users enter. Therefore the policy is asked both when a pool is added and immediately before each
 // connection: the configuration and the addresses of nodes can differ and change. The zero value
 // allows no additional addresses and knows no nodes. It is safe for concurrent use.
-type Guard struct {
+type TargetPolicy struct {
 	// Allow returns check_allow of the configuration; may be nil.
 	Allow func() []config.CheckTarget
 	// Own returns the addresses of the cluster's nodes and their ports; may be nil.
@@ -101,7 +101,7 @@ func IsPublic(addr netip.Addr) bool {
 
 // ShouldProbe reports whether an address must be probed. Documentation addresses are healthy
 // without a probe. The error, an ErrForbidden, contains the reason and how to allow the address.
-func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error) {
+func (tp *TargetPolicy) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error) {
 	if !target.Addr().IsValid() || target.Port() == 0 {
 		return false, fmt.Errorf("%v: %w: invalid address or port", target, ErrForbidden)
 	}
@@ -122,11 +122,11 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 	}
 
 	var own NodeAddresses
-	if g.Own != nil {
-		own = g.Own()
+	if tp.Own != nil {
+		own = tp.Own()
 	}
 	for _, a := range targets {
-		if err := g.checkAddress(target, a, own); err != nil {
+		if err := tp.checkAddress(target, a, own); err != nil {
 			return false, err
 		}
 	}
@@ -135,13 +135,13 @@ func (g *Guard) ShouldProbe(target netip.AddrPort) (shouldProbe bool, err error)
 
 // checkAddress returns an error if a must not be probed at the port of target. a is one of the
 // addresses to which a connection to target may lead.
-func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
+func (tp *TargetPolicy) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddresses) error {
 	isOwn := slices.Contains(own.Addresses, a)
 	if (isOwn || a.IsLoopback()) && slices.Contains(own.Ports, target.Port()) {
 		return fmt.Errorf("%s port %d: %w: a node of this cluster uses this port",
 			describeAddress(target.Addr(), a), target.Port(), ErrForbidden)
 	}
-	if g.isAllowed(a, target.Port()) {
+	if tp.isAllowed(a, target.Port()) {
 		return nil
 	}
 
@@ -152,22 +152,22 @@ func (g *Guard) checkAddress(target netip.AddrPort, a netip.Addr, own NodeAddres
 		description = special.kind
 	case isOwn:
 		description = "an address of a node of this cluster"
-	case !slices.Contains(standardPorts, target.Port()) && !g.isAllowed(netip.Addr{}, target.Port()):
+	case !slices.Contains(standardPorts, target.Port()) && !tp.isAllowed(netip.Addr{}, target.Port()):
 		return fmt.Errorf("%s port %d: %w unless check_allow contains the port: only 80 and 443 need no entry; %s",
-			target.Addr(), target.Port(), ErrForbidden, g.advice(config.CheckTarget{Port: target.Port()}))
+			target.Addr(), target.Port(), ErrForbidden, tp.advice(config.CheckTarget{Port: target.Port()}))
 	default:
 		return nil
 	}
 	return fmt.Errorf("%s: %w unless check_allow contains it: it is %s; %s",
-		describeAddress(target.Addr(), a), ErrForbidden, description, g.advice(config.CheckTarget{Prefix: netip.PrefixFrom(a, a.BitLen())}))
+		describeAddress(target.Addr(), a), ErrForbidden, description, tp.advice(config.CheckTarget{Prefix: netip.PrefixFrom(a, a.BitLen())}))
 }
 
 // advice returns the command that allows a further target. It repeats the current list, which it replaces.
-func (g *Guard) advice(missing config.CheckTarget) string {
+func (tp *TargetPolicy) advice(missing config.CheckTarget) string {
 	const maxList = 150 // bytes; the reason of a refusal is limited
 	list := ""
-	if g.Allow != nil {
-		for _, t := range g.Allow() {
+	if tp.Allow != nil {
+		for _, t := range tp.Allow() {
 			list += t.String() + ","
 			if len(list) > maxList {
 				list = "CURRENT_LIST,"
@@ -180,11 +180,11 @@ func (g *Guard) advice(missing config.CheckTarget) string {
 
 // isAllowed reports whether check_allow contains an address and port. If a is invalid, it reports
 // whether the port is allowed for all unrestricted addresses.
-func (g *Guard) isAllowed(a netip.Addr, port uint16) bool {
-	if g.Allow == nil {
+func (tp *TargetPolicy) isAllowed(a netip.Addr, port uint16) bool {
+	if tp.Allow == nil {
 		return false
 	}
-	return slices.ContainsFunc(g.Allow(), func(t config.CheckTarget) bool {
+	return slices.ContainsFunc(tp.Allow(), func(t config.CheckTarget) bool {
 		if t.Port != 0 && t.Port != port {
 			return false
 		}
@@ -204,13 +204,13 @@ func describeAddress(entered, target netip.Addr) string {
 }
 
 // CheckPool returns an error if a pool contains an address that nodes must not probe.
-func (g *Guard) CheckPool(p *record.Pool) error {
+func (tp *TargetPolicy) CheckPool(p *record.Pool) error {
 	if p.Check.Kind == "" {
 		return nil
 	}
 	for _, group := range p.Groups {
 		for _, a := range group {
-			if _, err := g.ShouldProbe(netip.AddrPortFrom(a, p.Check.Port)); err != nil {
+			if _, err := tp.ShouldProbe(netip.AddrPortFrom(a, p.Check.Port)); err != nil {
 				return err
 			}
 		}

@@ -23,7 +23,7 @@ func TestProposeChecked(t *testing.T) {
 
 	loopback, err := config.ParseCheckTarget("127.0.0.0/8")
 	require.NoError(t, err)
-	g := &poolcheck.Guard{
+	policy := &poolcheck.TargetPolicy{
 		Allow: func() []config.CheckTarget { return []config.CheckTarget{loopback} },
 		Own:   func() poolcheck.NodeAddresses { return *own },
 	}
@@ -54,7 +54,7 @@ func TestProposeChecked(t *testing.T) {
 
 	for _, tt := range tests {
 		t.Run(tt.rule, func(t *testing.T) {
-			check := func(c *record.Change) error { return checkChangedPools(g.CheckPool, c) }
+			check := func(c *record.Change) error { return checkChangedPools(policy.CheckPool, c) }
 			refused := refusalsOf(check, changes)
 
 			var got []string

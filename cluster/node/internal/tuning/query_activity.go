@@ -1,4 +1,4 @@
-package node
+package tuning
 
 import (
 	"context"
@@ -28,8 +28,8 @@ var hasUDPQueries atomic.Bool
 // udpRate is the number of UDP responses in the last second.
 var udpRate atomic.Uint64
 
-// queryLoad classifies the current rate of queries for the signer.
-func queryLoad() signer.QueryLoad {
+// QueryLoad classifies the current rate of queries for the signer.
+func QueryLoad() signer.QueryLoad {
 	switch {
 	case udpRate.Load() >= minHighRate:
 		return signer.ManyQueries
@@ -64,9 +64,9 @@ func (a *queryActivity) update(answers uint64) (changed bool) {
 	return changed
 }
 
-// watchQueryActivity updates hasUDPQueries until ctx ends. If tune is set, it raises GOMAXPROCS
+// WatchQueryActivity updates hasUDPQueries until ctx ends. If tune is set, it raises GOMAXPROCS
 // while there are queries, unless the environment sets GOMAXPROCS.
-func watchQueryActivity(ctx context.Context, stats func() server.Stats, tune bool) {
+func WatchQueryActivity(ctx context.Context, stats func() server.Stats, tune bool) {
 	tune = tune && os.Getenv("GOMAXPROCS") == ""
 	tick := scheduling.NewTicker(time.Second)
 	defer tick.Stop()

@@ -40,7 +40,7 @@ func (m *mockDialer) dial(context.Context, netip.AddrPort) (net.Conn, error) {
 // allAddresses is the most permissive check_allow.
 var allAddresses = []string{"0.0.0.0/0", "::/0"}
 
-func TestGuard(t *testing.T) {
+func TestTargetPolicy(t *testing.T) {
 	own := func() NodeAddresses {
 		return NodeAddresses{
 			Addresses: []netip.Addr{netip.MustParseAddr("9.9.9.1"), netip.MustParseAddr("2a00::1")},
@@ -127,9 +127,9 @@ func TestGuard(t *testing.T) {
 		t.Run(tt.rule, func(t *testing.T) {
 			at := netip.MustParseAddrPort(tt.at)
 			m := &mockDialer{}
-			g := &Guard{Allow: allow(t, tt.allow...), Own: own}
+			policy := &TargetPolicy{Allow: allow(t, tt.allow...), Own: own}
 
-			shouldProbe, err := g.ShouldProbe(at)
+			shouldProbe, err := policy.ShouldProbe(at)
 
 			got := probed
 			switch {
@@ -144,7 +144,7 @@ func TestGuard(t *testing.T) {
 			}
 			assert.Equal(t, tt.want, got)
 
-			prober := Prober{Guard: g, Dial: m.dial}
+			prober := Prober{Policy: policy, Dial: m.dial}
 			for _, kind := range []string{record.CheckTCP, record.CheckHTTP, record.CheckHTTPS} {
 				prober.Probe(t.Context(), at.Addr(), &record.Check{Kind: kind, Port: at.Port(), Path: "/"})
 			}
@@ -155,7 +155,7 @@ func TestGuard(t *testing.T) {
 
 // Whatever check_allow contains, and whatever the form of the address, there is no connection to a
 // forbidden address.
-func TestGuardRejectsAllAddressForms(t *testing.T) {
+func TestTargetPolicyRejectsAllAddressForms(t *testing.T) {
 	bad := []netip.Prefix{
 		netip.MustParsePrefix("169.254.0.0/16"),
 		netip.MustParsePrefix("224.0.0.0/4"),
@@ -169,7 +169,7 @@ func TestGuardRejectsAllAddressForms(t *testing.T) {
 		func(b [4]byte) netip.Addr { return within("2002::1", b, 2, 3, 4, 5) },
 		func(b [4]byte) netip.Addr { return within("2a00::5efe:0:0", b, 12, 13, 14, 15) },
 	}
-	guard := &Guard{Allow: allow(t, allAddresses...)}
+	policy := &TargetPolicy{Allow: allow(t, allAddresses...)}
 	rapid.Check(t, func(t *rapid.T) {
 		p := rapid.SampledFrom(bad).Draw(t, "prefix")
 		v4 := p.Addr().As4()
@@ -184,7 +184,7 @@ func TestGuardRejectsAllAddressForms(t *testing.T) {
 		}
 		a := rapid.SampledFrom(forms).Draw(t, "form")(v4)
 		m := &mockDialer{}
-		prober := Prober{Guard: guard, Dial: m.dial}
+		prober := Prober{Policy: policy, Dial: m.dial}
 		got := prober.Probe(context.Background(), a, &record.Check{Kind: record.CheckTCP, Port: rapid.Uint16Min(1).Draw(t, "port")})
 		require.Equal(t, forbidden, got, "%v", a)
 		require.Zero(t, m.called.Load(), "%v", a)

@@ -1,4 +1,12 @@
-package api
+// Package zoneimport handles the route that creates or changes a zone from an uploaded zone file.
+//
+// [Importer.Post] receives the file and parses it once (file.go). It can put other name servers in
+// place of those in the file (servers.go). Each attempt then builds a change against the current
+// zone, which replaces its records or adds to them (merge.go). A copy of a private zone also gets
+// access rules (clone.go).
+//
+// The tests send HTTP requests, and are therefore in package api.
+package zoneimport
 
 import (
 	"bytes"
@@ -23,13 +31,14 @@ import (
 )
 
 const (
-	// maxImportSize is the maximum size of an imported zone file in bytes.
-	maxImportSize = 64 << 20
-	// maxImportInMemory is the size in bytes above which an imported file is copied to a temporary file.
-	maxImportInMemory = 8 << 20
+	// MaxSize is the maximum size of an imported zone file in bytes.
+	MaxSize = 64 << 20
+	// MaxInMemory is the size in bytes above which an imported file is copied to a temporary file.
+	MaxInMemory = 8 << 20
 )
 
-var importParameters = append([]endpoint.Parameter{
+// Parameters are the query parameters of the route.
+var Parameters = append([]endpoint.Parameter{
 	{
 		"mode",
 		"replace (default): replace all records of the zone; merge: add the records of the file to the zone; " +
@@ -43,8 +52,8 @@ var importParameters = append([]endpoint.Parameter{
 	{"ns", "name servers in place of those in the file: NAME[=ADDRESS,...], separated by spaces"},
 }, endpoint.ChangeParameters...)
 
-// importResult is the response to an import or to its dry run.
-type importResult struct {
+// Result is the response to an import or to its dry run.
+type Result struct {
 	endpoint.ChangeResult
 	Whole    bool            `json:"whole,omitempty"` // the zone was replaced instead of changed; secondaries need a full transfer
 	Warnings []importWarning `json:"warnings"`
@@ -52,7 +61,7 @@ type importResult struct {
 
 // addReportWarnings appends the warnings about the change to r.Warnings, those about the file. In JSON,
 // that field hides the one of the embedded report.
-func (r *importResult) addReportWarnings() {
+func (r *Result) addReportWarnings() {
 	inFile := r.Warnings
 	for _, w := range r.Report.Warnings {
 		if !slices.ContainsFunc(inFile, func(known importWarning) bool { return known.Text == w.Text }) {
@@ -82,9 +91,20 @@ func (w importWarning) withCode(code string) importWarning {
 // importAuthor describes an import in the history.
 const importAuthor = "import"
 
-// postImport creates or changes a zone from the zone file in the body. It parses the file once; each
+// Importer imports one file at a time, to limit memory use. It is safe for concurrent use.
+type Importer struct {
+	slot      chan struct{} // holds a value while an import is in progress
+	checkName func(c *endpoint.Call, apex record.Name) error
+}
+
+// New returns an Importer. checkName returns an error if no file may be imported as that zone.
+func New(checkName func(c *endpoint.Call, apex record.Name) error) *Importer {
+	return &Importer{slot: make(chan struct{}, 1), checkName: checkName}
+}
+
+// Post creates or changes a zone from the zone file in the body. It parses the file once; each
 // attempt then builds the change against the current zone.
-func (s *Server) postImport(c *endpoint.Call) error {
+func (im *Importer) Post(c *endpoint.Call) error {
 	q := c.R.URL.Query()
 	mode := q.Get("mode")
 	if !slices.Contains([]string{"", "replace", "merge", "create"}, mode) {
@@ -95,7 +115,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := checkImportedName(c, apex); err != nil {
+	if err := im.checkName(c, apex); err != nil {
 		return err
 	}
 
@@ -108,7 +128,7 @@ func (s *Server) postImport(c *endpoint.Call) error {
 		return err
 	}
 
-	release, err := s.acquireImportSlot(c.R.Context())
+	release, err := im.AcquireSlot(c.R.Context())
 	if err != nil {
 		return err
 	}
@@ -145,12 +165,12 @@ func (s *Server) postImport(c *endpoint.Call) error {
 	return c.Retry(hasSerial, submit)
 }
 
-// acquireImportSlot waits until no other import is in progress, to limit memory use. The caller must
-// call release at the end.
-func (s *Server) acquireImportSlot(ctx context.Context) (release func(), err error) {
+// AcquireSlot waits until no other import is in progress. Other large uploads take the same slot.
+// The caller must call release at the end.
+func (im *Importer) AcquireSlot(ctx context.Context) (release func(), err error) {
 	select {
-	case s.importSlot <- struct{}{}:
-		return func() { <-s.importSlot }, nil
+	case im.slot <- struct{}{}:
+		return func() { <-im.slot }, nil
 	case <-time.After(endpoint.WriteLeaderWait):
 		return nil, endpoint.Errorf(http.StatusTooManyRequests, "this node is importing another file; try again later")
 	case <-ctx.Done():
@@ -167,7 +187,7 @@ func applyImport(c *endpoint.Call, file *importFile, serial uint32, hasSerial bo
 	}
 	defer view.Close()
 
-	options, _ := c.ChangeOptions() // postImport has reported the error
+	options, _ := c.ChangeOptions() // Post has reported the error
 	if options.Owner, err = c.Caller.ResolveOwner(options.Owner); err != nil {
 		return endpoint.Invalidf("%v", err)
 	}
@@ -209,7 +229,7 @@ func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file
 	ctx, cancel := context.WithTimeout(operator.WithZoneFile(c.R.Context()), endpoint.WholeZoneTimeout)
 	defer cancel()
 	marks := file.marks
-	response := importResult{Warnings: slices.Clip(append(file.serverWarnings(c, view), file.warnings...))}
+	response := Result{Warnings: slices.Clip(append(file.serverWarnings(c, view), file.warnings...))}
 
 	// attempt commits the import to a preview: for a dry run, and to find the overrides of a refused one.
 	attempt := func(p *admin.Preview, o operator.ChangeOptions) (res record.Result, err error) {
@@ -257,11 +277,11 @@ func commitImport(c *endpoint.Call, view store.Reader, change *draft.Draft, file
 func importBody(c *endpoint.Call, file *importFile) error {
 	const expected, alternative = "a zone file", "load the zone with `eider zone load`"
 	body := c.NewBodyStream()
-	text, err := io.ReadAll(io.LimitReader(body, maxImportInMemory+1))
+	text, err := io.ReadAll(io.LimitReader(body, MaxInMemory+1))
 	if err != nil || len(text) == 0 {
 		return c.BodyError(err, expected, alternative)
 	}
-	if len(text) <= maxImportInMemory {
+	if len(text) <= MaxInMemory {
 		return file.read(c, bytes.NewReader(text))
 	}
 
