@@ -10,11 +10,11 @@ package hosts
 
 import (
 	"iter"
-	"regexp"
 	"slices"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
+	"github.com/eider-dns/eider/store/util/lazy"
 )
 
 // Zone identifies the hosts in one version of a zone. Finder returns it.
@@ -121,11 +121,11 @@ func (z Zone) CoversInView(name record.Name, view string, t record.Type) bool {
 
 // dhcpdMarker matches the data of the TXT record that ISC dhcpd writes with `ddns-update-style interim`: one
 // string of 34 bytes, with the kind of the client's identifier and its MD5 digest.
-var dhcpdMarker = regexp.MustCompile(`^\x22(00|02|31)[0-9a-fA-F]{32}$`)
+var dhcpdMarker = lazy.Regexp(`^\x22(00|02|31)[0-9a-fA-F]{32}$`)
 
 // IsMarker reports whether a record identifies a DHCP client: a DHCID record (RFC 4701), or the TXT record of ISC dhcpd.
 func IsMarker(r record.InView) bool {
-	return r.Type == record.TypeDHCID || (r.Type == record.TypeTXT && dhcpdMarker.Match(r.RData))
+	return r.Type == record.TypeDHCID || (r.Type == record.TypeTXT && dhcpdMarker().Match(r.RData))
 }
 
 // isHostData reports whether a record belongs to the host if its name has a marker.
