@@ -29,6 +29,7 @@ type Reader interface {
 
 	Get(zone uint32, key []byte, t record.Type) record.Set
 	RRsets(zone uint32, from record.Name) iter.Seq[record.RRset]
+	Candidates(z record.Zone, from record.Name, mayMatch func(name []byte, t record.Type, set record.Set) bool) iter.Seq[record.RRset]
 	CountRRsets(zone uint32) (int, bool)
 	EachSet(zone uint32, fn func(name []byte, t record.Type, set record.Set) bool)
 	EachInView(zone uint32, view string, fn func(name []byte, t record.Type, set record.Set) bool)

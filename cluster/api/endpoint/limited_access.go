@@ -97,6 +97,11 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 	return AtName(v, name).RRsets(zone, name)
 }
 
+// Candidates ignores the filter, which would see the RRsets that the caller may not read.
+func (v *restrictedView) Candidates(z record.Zone, from record.Name, _ func([]byte, record.Type, record.Set) bool) iter.Seq[record.RRset] {
+	return v.RRsets(z.ID, from)
+}
+
 // apexOf returns the apex of a zone, or "" if it does not exist.
 func (v *restrictedView) apexOf(zone uint32) record.Name {
 	for soa := range v.all.RRsets(zone, "") { // without a start name, the SOA comes first
