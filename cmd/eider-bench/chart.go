@@ -32,6 +32,10 @@ var chartGroups = []chartGroup{
 		figure: figureName("saturation", cpuPerQuery),
 	},
 	{
+		title: "UDP queries, Eider with AF_XDP", quantity: "CPU time per query", unit: "µs",
+		figure: figureName(xdpWorkload, cpuPerQuery),
+	},
+	{
 		title: "2,000 UDP queries per second", quantity: "CPU time per query", unit: "µs",
 		figure: figureName("rate-2000", cpuPerQuery),
 	},

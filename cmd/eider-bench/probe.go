@@ -2,12 +2,14 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net/netip"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -55,8 +57,11 @@ func sendPaced(port int, list []query, do bool, rate int, d time.Duration) (pace
 	return probeRun{port: port, rate: rate, arrivals: steadyArrivals}.send(list, do, int(float64(rate)*d.Seconds()))
 }
 
+var loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
 // probeRun holds the parameters of a probe process.
 type probeRun struct {
+	host       netip.Addr // zero means loopback
 	port, rate int
 	arrivals   string
 	within     []string // command prefix
@@ -81,7 +86,8 @@ func (run probeRun) send(list []query, do bool, count int) (pacedResult, error) 
 	if err != nil {
 		return pacedResult{}, err
 	}
-	args := slices.Concat(run.within, []string{self, probeCommand, strconv.Itoa(run.port), strconv.Itoa(run.rate), run.arrivals})
+	server := netip.AddrPortFrom(cmp.Or(run.host, loopback), uint16(run.port))
+	args := slices.Concat(run.within, []string{self, probeCommand, server.String(), strconv.Itoa(run.rate), run.arrivals})
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin = &in
 	cmd.Stderr = os.Stderr
@@ -114,10 +120,10 @@ func (o *probeOutput) summarize() pacedResult {
 	return p
 }
 
-// probeMain is the probe's entry point. Arguments: PORT RATE ARRIVALS. It reads the messages from
+// probeMain is the probe's entry point. Arguments: ADDRESS:PORT RATE ARRIVALS. It reads the messages from
 // standard input.
 func probeMain(args []string) {
-	port, err := strconv.Atoi(args[0])
+	server, err := netip.ParseAddrPort(args[0])
 	rate := 0
 	if err == nil {
 		rate, err = strconv.Atoi(args[1])
@@ -131,14 +137,14 @@ func probeMain(args []string) {
 	case err != nil:
 	case args[2] == randomArrivals:
 		debug.SetGCPercent(-1) // the process runs for only seconds
-		o, err = probe(port, randomSchedule(len(packets), rate), true, packets)
+		o, err = probe(server, randomSchedule(len(packets), rate), true, packets)
 	case args[2] == saturatingArrivals:
-		o, err = saturate(port, packets)
+		o, err = saturate(server, packets)
 	default:
 		if e := enterRealTime(); e != nil {
 			fmt.Fprintln(os.Stderr, "eider-bench: probe: no real-time priority, so its queries may be late:", e)
 		}
-		o, err = probe(port, steadySchedule(len(packets), rate), false, packets)
+		o, err = probe(server, steadySchedule(len(packets), rate), false, packets)
 	}
 	if err == nil {
 		err = json.NewEncoder(os.Stdout).Encode(&o)

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -36,7 +37,7 @@ func enterRealTime() error {
 }
 
 // dialProbe returns a connected UDP socket with receive timestamps.
-func dialProbe(port int) (int, error) {
+func dialProbe(server netip.AddrPort) (int, error) {
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return 0, err
@@ -47,7 +48,7 @@ func dialProbe(port int) (int, error) {
 	if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_TIMESTAMPNS, 1); err != nil {
 		return 0, errors.Join(fmt.Errorf("enable packet timestamps: %w", err), unix.Close(fd))
 	}
-	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: port, Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+	if err := unix.Connect(fd, &unix.SockaddrInet4{Port: int(server.Port()), Addr: server.Addr().As4()}); err != nil {
 		return 0, errors.Join(err, unix.Close(fd))
 	}
 	return fd, nil
@@ -55,8 +56,8 @@ func dialProbe(port int) (int, error) {
 
 // saturate keeps the server's queue from running empty. A client that sends single packets over
 // loopback is too slow for that, so the kernel splits one buffer into packets, which must have one size.
-func saturate(port int, packets [][]byte) (o probeOutput, err error) {
-	fd, err := dialProbe(port)
+func saturate(server netip.AddrPort, packets [][]byte) (o probeOutput, err error) {
+	fd, err := dialProbe(server)
 	if err != nil {
 		return o, err
 	}
@@ -85,8 +86,8 @@ func saturate(port int, packets [][]byte) (o probeOutput, err error) {
 
 // probe sends the packets from one thread, at the times in schedule. A latency runs from the actual
 // send time to the kernel's receive timestamp (SO_TIMESTAMPNS), so it excludes the probe's own wake-up.
-func probe(port int, schedule []time.Duration, spin bool, packets [][]byte) (o probeOutput, err error) {
-	fd, err := dialProbe(port)
+func probe(server netip.AddrPort, schedule []time.Duration, spin bool, packets [][]byte) (o probeOutput, err error) {
+	fd, err := dialProbe(server)
 	if err != nil {
 		return o, err
 	}

@@ -4,15 +4,16 @@ package main
 
 import (
 	"errors"
+	"net/netip"
 	"time"
 )
 
 func enterRealTime() error { return nil }
 
-func probe(int, []time.Duration, bool, [][]byte) (probeOutput, error) {
+func probe(netip.AddrPort, []time.Duration, bool, [][]byte) (probeOutput, error) {
 	return probeOutput{}, errors.New("packet timestamps are supported only on Linux")
 }
 
-func saturate(port int, packets [][]byte) (probeOutput, error) {
-	return probe(port, nil, true, packets)
+func saturate(server netip.AddrPort, packets [][]byte) (probeOutput, error) {
+	return probe(server, nil, true, packets)
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/binary"
 	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"testing"
@@ -37,7 +38,7 @@ func TestProbe(t *testing.T) {
 	var o probeOutput
 	for try := 1; try == 1 || (o.summarize().lost > 1 && try <= 5); try++ { // retry if the server got no CPU for probeTimeout
 		var err error
-		o, err = probe(port, steadySchedule(len(packets), 10_000), false, packets)
+		o, err = probe(netip.AddrPortFrom(loopback, uint16(port)), steadySchedule(len(packets), 10_000), false, packets)
 		require.NoError(t, err)
 	}
 
@@ -68,7 +69,7 @@ func TestSaturate(t *testing.T) {
 	}
 	port := serveAnswers(t, func(uint16) bool { return true })
 	err := eidertest.Until("all queries are answered", func() bool { // the server may get no CPU for probeTimeout
-		o, err := saturate(port, packets)
+		o, err := saturate(netip.AddrPortFrom(loopback, uint16(port)), packets)
 		return err == nil && len(o.summarize().latency) == len(packets)
 	})
 	require.NoError(t, err)

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -30,6 +29,7 @@ var workloads = []workload{
 	{"rate-20000", "100k", []share{{positive, 100}}, "udp", false},
 	{"rate-60000", "100k", []share{{positive, 100}}, "udp", false},
 	{"saturation", "100k", []share{{positive, 100}}, "udp", false},
+	{xdpWorkload, vethData, []share{{positive, 100}}, "udp", false},
 	{"mixed-100k", "100k", mixed, "udp", false},
 	{"nxdomain-100k", "100k", []share{{nxdomain, 100}}, "udp", false},
 	{"referral-100k", "100k", []share{{referral, 100}}, "udp", false},
@@ -90,7 +90,7 @@ func (q *querySession) dataset(name string) (d *dataset, err error) {
 		d.zones, err = z.writeDir(d.dir, z.write)
 	} else {
 		const file = "bench.test.zone"
-		hosts := map[string]int{"100k": 100_000, "1m": 1_000_000, "nsec": signedHosts, "nsec3": signedHosts}[name]
+		hosts := map[string]int{"100k": 100_000, vethData: 100_000, "1m": 1_000_000, "nsec": signedHosts, "nsec3": signedHosts}[name]
 		z := bigZone{"bench.test.", max(10, q.scaled(hosts)/10*10)}
 		d.query = z.query
 		d.count = max(100_000, z.hosts)
@@ -203,7 +203,11 @@ func (q *querySession) selectAvailable() error {
 		return err
 	}
 	if slices.Contains(q.workloads, allRates) {
-		q.workloads = slices.AppendSeq(q.workloads, maps.Keys(arrivalRates))
+		q.workloads = append(q.workloads, "rate-2000", "rate-20000", "rate-60000", "saturation")
+	}
+	if err := checkVeth(); err != nil && slices.Contains(q.workloads, xdpWorkload) {
+		q.note(xdpWorkload, "skipped: %v", err)
+		q.workloads = slices.DeleteFunc(q.workloads, func(w string) bool { return w == xdpWorkload })
 	}
 	wanted, err := parseSelection(q.session.servers, serverNames, "server")
 	if err != nil {
@@ -248,8 +252,11 @@ func (q *querySession) compareServers(data string) error {
 		return fmt.Errorf("generate the zones of %s: %w", data, err)
 	}
 
-	lacksDNSSEC := func(server string) bool { return server == "gdnsd" && strings.HasPrefix(data, "nsec") }
-	return q.compare(slices.DeleteFunc(slices.Clone(q.servers), lacksDNSSEC), func(r *round) error {
+	isUnsuitable := func(server string) bool {
+		lacksDNSSEC := server == "gdnsd" && strings.HasPrefix(data, "nsec")
+		return lacksDNSSEC || (data == vethData && !slices.Contains(vethServers, server))
+	}
+	return q.compare(slices.DeleteFunc(slices.Clone(q.servers), isUnsuitable), func(r *round) error {
 		own := *q
 		own.session = r.session
 		return own.measureRound(r, d)

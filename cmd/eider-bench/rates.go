@@ -7,10 +7,12 @@ import (
 )
 
 // arrivalRates has the workloads whose queries come from the probe, with their queries per second.
-var arrivalRates = map[string]int{"rate-2000": 2_000, "rate-20000": 20_000, "rate-60000": 60_000, "saturation": saturation}
+var arrivalRates = map[string]int{
+	"rate-2000": 2_000, "rate-20000": 20_000, "rate-60000": 60_000, "saturation": saturation, xdpWorkload: saturation,
+}
 
 const (
-	// allRates selects all workloads of arrivalRates.
+	// allRates selects the workloads of arrivalRates that use loopback.
 	allRates = "rates"
 	// saturation is the rate that means "as fast as the server answers". A turn then has saturationTurn queries.
 	saturation, saturationTurn = 0, 8_000
@@ -67,6 +69,11 @@ func (q *querySession) runRate(r *round, workload string, running []*instance, l
 
 	for _, in := range running {
 		r.noteCount(in.name, workload, "lost", lost[in.name])
+		if workload == xdpWorkload {
+			if err := in.checkUsesXDP(); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
@@ -76,6 +83,10 @@ func (q *querySession) takeTurn(in *instance, list []query, rate, turn int) (pac
 	run := probeRun{port: in.port, rate: rate, arrivals: randomArrivals, pids: in.pids}
 	if q.pinned {
 		run.within = []string{"taskset", "-c", loadCore}
+	}
+	if in.link != nil {
+		run.host = in.link.server
+		run.within = append(run.within, in.link.enterClient()...)
 	}
 
 	count := int(float64(rate) * probeTurnTime.Seconds())

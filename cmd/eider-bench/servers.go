@@ -41,6 +41,7 @@ type instance struct {
 	port  int
 	other *otherservers.Server
 	nodes *eidertest.Cluster // eider
+	link  *vethLink          // nil if the probe uses loopback
 
 	FirstAnswer time.Duration
 	FullSpeed   time.Duration // eider: until everything is in memory
@@ -79,6 +80,12 @@ func (q *querySession) start(name string, d *dataset) (*instance, error) {
 	if err != nil {
 		return nil, err
 	}
+	if d.name == vethData {
+		if in.link, err = newVethLink(name); err != nil {
+			return nil, err
+		}
+	}
+
 	if isEider(name) {
 		err = q.startEider(in, dir, d)
 	} else {
@@ -88,7 +95,16 @@ func (q *querySession) start(name string, d *dataset) (*instance, error) {
 		in.stop()
 		return nil, fmt.Errorf("%s with %s: %w", name, d.name, err)
 	}
+
 	in.pids = processTree(in.pid())
+	if in.link != nil {
+		receiver, err := in.link.startReceiver()
+		if err != nil {
+			in.stop()
+			return nil, err
+		}
+		in.pids = append(in.pids, receiver)
+	}
 	if err := q.pin(in.pids); err != nil {
 		in.stop()
 		return nil, err
@@ -121,6 +137,9 @@ func (in *instance) stop() {
 	if in.other != nil {
 		in.other.Stop()
 	}
+	if in.link != nil {
+		in.link.close()
+	}
 }
 
 // startEider loads the zones into a single node with one UDP worker and no rate limit, then
@@ -144,6 +163,11 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 	}
 	if in.ports != nil {
 		if err := n.Own(in.nodeConfig()); err != nil {
+			return err
+		}
+	}
+	if in.link != nil {
+		if err := n.Own(map[string]any{"query_loc": fmt.Sprint("0.0.0.0:", in.port), "query_xdp": []string{in.link.name}}); err != nil {
 			return err
 		}
 	}
@@ -228,6 +252,9 @@ func (q *querySession) startOther(in *instance, dir string, d *dataset) error {
 		s.Dir = dir
 		s.Port = in.port
 		s.Quiet = true
+		if in.link != nil {
+			s.Addr = "0.0.0.0" // the responses are verified over loopback
+		}
 		in.configure(in.name, &s)
 		for _, z := range d.zones {
 			s.Zones = append(s.Zones, otherservers.Zone{Apex: z.apex, File: z.file})

@@ -32,6 +32,7 @@ type summaryPart struct {
 
 var summaryParts = []summaryPart{
 	{name: "queries", run: queries, workloads: "rate-2000,saturation,tcp-reused", servers: "eider,gdnsd,nsd,knot,bind", eachFactor: 0.5},
+	{name: xdpWorkload, run: queries, workloads: xdpWorkload, servers: "eider,knot", eachFactor: 0.5},
 	{name: "updates", run: updates, workloads: "1x1-leader,64x1", eachFactor: 0.75},
 	{name: "etcd", run: updates, workloads: "etcd-1,etcd-64", eachFactor: 0.75},
 	{name: "sign", run: signingBench, workloads: "sign", halfRounds: true, withoutBase: true},
