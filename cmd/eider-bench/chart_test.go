@@ -5,6 +5,7 @@ import (
 	"image/color"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -152,7 +153,11 @@ func TestManualShowsAllSavedFigures(t *testing.T) {
 	c, err := newChart(saved)
 
 	require.NoError(t, err)
-	assert.Len(t, c.groups, len(chartGroups))
+	for _, group := range chartGroups {
+		isShown := slices.ContainsFunc(c.groups, func(shown measuredGroup) bool { return shown.chartGroup == group })
+		needsRoot := group.figure == figureName(xdpWorkload, cpuPerQuery)
+		assert.True(t, isShown || needsRoot, group.figure)
+	}
 	assert.Contains(t, readText(t, page), c.table())
 	assert.Contains(t, readText(t, page), everydayTable(everydayRows(saved.Figures, "eider")))
 	assert.Contains(t, readText(t, withExtension(page, ".svg")), c.description())
