@@ -9,3 +9,6 @@ var (
 
 // UnarchivedAuthors is for the test that pins this list.
 var UnarchivedAuthors = unarchivedAuthors
+
+// ContainsName is for the test that compares it with a plain search.
+var ContainsName = containsName

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/store/internal/codec"
 	"github.com/eider-dns/eider/store/internal/keyformat"
@@ -132,14 +131,20 @@ func (gk *grantKeeper) adaptRules() error {
 
 // suspendGrants makes the grants for a deleted zone dormant.
 func (gk *grantKeeper) suspendGrants(apex record.Name) error {
+	rules := gk.rulesNaming(apex, anyValue)
+
 	// A restore can add dormant grants to the name of an existing zone. They must not wake with that zone.
-	for _, r := range gk.dormantRules(apex) {
-		if err := gk.dropGrant(&r, apex); err != nil {
-			return err
+	isDormant := func(r ruleValue) bool { return slices.Contains(r.Dormant, apex) }
+	if slices.ContainsFunc(rules, isDormant) {
+		for _, r := range gk.dormantRules(apex) {
+			if err := gk.dropGrant(&r, apex); err != nil {
+				return err
+			}
 		}
+		rules = gk.rulesNaming(apex, anyValue)
 	}
 
-	for _, r := range gk.rulesNaming(apex, anyValue) {
+	for _, r := range rules {
 		if slices.ContainsFunc(r.Allow, func(operation string) bool { return operation != "query" }) {
 			gk.writeRule(r.setting, r.withZones(r.Zones, append(r.Dormant, apex)))
 		}
@@ -224,15 +229,36 @@ func (gk *grantKeeper) dormantRules(apex record.Name) []ruleValue {
 // rulesNaming returns the rules that list a zone, among those whose values match. It decodes only
 // those that may have its name.
 func (gk *grantKeeper) rulesNaming(apex record.Name, matches func(value []byte) bool) []ruleValue {
-	text := apex.WithoutDot()
-	hasEscapes := strings.Contains(text, `\`)
+	text := []byte(apex.WithoutDot())
+	hasEscapes := bytes.IndexByte(text, '\\') >= 0
 	rules := gk.rulesWith(func(value []byte) bool {
 		if !matches(value) {
 			return false
 		}
-		return hasEscapes || bytes.Contains(value, []byte(`\`)) || bytes.Contains(bytes.ToLower(value), []byte(text))
+		return hasEscapes || bytes.IndexByte(value, '\\') >= 0 || containsName(value, text)
 	})
 	return slices.DeleteFunc(rules, func(r ruleValue) bool { return !slices.Contains(r.Zones, apex) })
+}
+
+// containsName reports whether a value contains the text of a name, in any case. The text is ASCII, in
+// lower case. Each deletion of a zone calls it for all rules, so it compares only at the few dots of a value.
+func containsName(value, text []byte) bool {
+	firstDot := bytes.IndexByte(text, '.')
+	if firstDot < 0 {
+		return bytes.Contains(bytes.ToLower(value), text)
+	}
+
+	for len(value) >= len(text) {
+		start := bytes.IndexByte(value[firstDot:], '.')
+		if start < 0 || start+len(text) > len(value) {
+			return false
+		}
+		if bytes.EqualFold(value[start:start+len(text)], text) {
+			return true
+		}
+		value = value[start+1:]
+	}
+	return false
 }
 
 // rulesWith returns the valid rules whose values match, in the order of their IDs.

@@ -129,6 +129,12 @@ func (c *Cursor) AppendKey(dst []byte) []byte {
 	return append(append(dst, c.p.prefix()...), suffix...)
 }
 
+// AppendEntry is AppendKey and Val, but locates the entry in its page only once.
+func (c *Cursor) AppendEntry(dst []byte) (key, val []byte) {
+	suffix, val := c.p.at(c.i)
+	return append(append(dst, c.p.prefix()...), suffix...), val
+}
+
 // HasPrefix reports whether the current key starts with b.
 func (c *Cursor) HasPrefix(b []byte) bool {
 	pl := c.p.prefixLen()

@@ -64,13 +64,30 @@ func (r Reader) Prefix(prefix []byte) iter.Seq2[[]byte, []byte] { return r.From(
 // From is Prefix for the keys that do not sort before start.
 func (r Reader) From(start, prefix []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, val []byte) bool) {
-		var c cursor
-		var key []byte
-		for ok := c.Seek(r, start, prefix); ok; ok = c.Next(prefix) {
-			key = c.AppendKey(key[:0])
-			if !yield(key, c.Val()) {
+		if r.File != nil {
+			r.eachInFile(start, prefix, yield)
+			return
+		}
+
+		var c btree.Cursor
+		var key, val []byte
+		for ok := c.Seek(r.Root, start); ok; ok = c.Next() {
+			key, val = c.AppendEntry(key[:0])
+			if !bytes.HasPrefix(key, prefix) || !yield(key, val) {
 				return
 			}
+		}
+	}
+}
+
+// eachInFile is From for a state in the file. It copies the keys, since a caller may append to them.
+func (r Reader) eachInFile(start, prefix []byte, yield func(key, val []byte) bool) {
+	var c cursor
+	var key []byte
+	for ok := c.Seek(r, start, prefix); ok; ok = c.Next(prefix) {
+		key = c.AppendKey(key[:0])
+		if !yield(key, c.Val()) {
+			return
 		}
 	}
 }
