@@ -3,6 +3,7 @@ package draft
 import (
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/eider-dns/eider/store/record"
 )
@@ -27,6 +28,29 @@ func OnSource(view View, apex record.Name, next Source, flags uint8) (*Draft, er
 	d.Diff = compare(d.apex, view.RRsets(zone.ID, zone.Apex), next.rrsets(d.apex, &failed), generated, flags, false, record.MaxOps)
 	d.Pre = []record.Precondition{{Kind: record.PreSerialIs, Name: d.apex, Serial: zone.Serial}}
 	return d, failed
+}
+
+// OnChangedNames is OnSource for an existing zone that next changes only at some names. changed has the
+// records of next at these names, of which none loses all its records. The other names are read only if the
+// whole zone must be loaded.
+func OnChangedNames(view View, zone record.Zone, next, changed Source, flags uint8) (*Draft, error) {
+	apex := zone.Apex.Lower()
+	generated := GeneratedIn(view, zone.Apex)
+
+	diff := &Diff{Apex: apex}
+	var failed error
+	for sets := range byOwner(changed.rrsets(apex, &failed)) {
+		before := slices.Collect(generated.Without(apex, RRsetsAt(view, zone.ID, sets[0].Name)))
+		after := slices.Collect(generated.Without(apex, slices.Values(sets)))
+		diff.compareOwner(before, after, generated, flags, false)
+		if diff.countOps() > record.MaxOps {
+			diff = nil
+			break
+		}
+	}
+
+	pre := []record.Precondition{{Kind: record.PreSerialIs, Name: apex, Serial: zone.Serial}}
+	return &Draft{Diff: diff, Source: next, apex: apex, Flags: flags, Pre: pre}, failed
 }
 
 // SetSource replaces Whole by RRsets in canonical order, over which Commit may iterate repeatedly.

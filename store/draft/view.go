@@ -47,16 +47,24 @@ type filteredView interface {
 	RRsetsAt(zone uint32, name record.Name) iter.Seq[record.RRset]
 }
 
+// RRsetsAt iterates over the RRsets of one name in a zone content.
+func RRsetsAt(view View, content uint32, owner record.Name) iter.Seq[record.RRset] {
+	return func(yield func(record.RRset) bool) {
+		sets := view.RRsets
+		if v, ok := view.(filteredView); ok {
+			sets = v.RRsetsAt
+		}
+		for set := range sets(content, owner) {
+			if !set.Name.Equal(owner) || !yield(set) {
+				return
+			}
+		}
+	}
+}
+
 // RRsetIn returns an RRset of a zone content. It has no data if it does not exist.
 func RRsetIn(view View, content uint32, owner record.Name, t record.Type) record.RRset {
-	sets := view.RRsets
-	if v, ok := view.(filteredView); ok {
-		sets = v.RRsetsAt
-	}
-	for set := range sets(content, owner) {
-		if !set.Name.Equal(owner) {
-			break
-		}
+	for set := range RRsetsAt(view, content, owner) {
 		if set.Type == t {
 			return set
 		}

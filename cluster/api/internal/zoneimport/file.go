@@ -250,11 +250,14 @@ func draftRecord(rr *zonefile.RR) draft.Record {
 // draftOnSource is draft.OnSource for a view that stays open until the draft is committed.
 func draftOnSource(view draft.View, apex record.Name, next draft.Source, flags uint8) (*draft.Draft, error) {
 	d, err := draft.OnSource(view, apex, next, flags)
-	zone, exists := record.ZoneAt(view, apex)
-	if err != nil || !exists {
-		return d, err
+	if zone, exists := record.ZoneAt(view, apex); exists {
+		addStoredRecords(d, view, zone)
 	}
+	return d, err
+}
 
+// addStoredRecords lets a draft look up the records that its zone has in a view.
+func addStoredRecords(d *draft.Draft, view draft.View, zone record.Zone) {
 	var last record.RRset // the records of an RRset are consecutive
 	stored := func(r draft.Record) *record.RRset {
 		if last.Type != r.Type || !last.Name.Equal(r.Name) {
@@ -264,5 +267,4 @@ func draftOnSource(view draft.View, apex record.Name, next draft.Source, flags u
 	}
 	d.IsStored = func(r draft.Record) bool { return record.HasRData(r.Type, stored(r).Data, r.Data) }
 	d.StoredName = func(r draft.Record) record.Name { return stored(r).Name }
-	return d, nil
 }

@@ -34,12 +34,13 @@ type addedRRset struct {
 
 // change returns the change that applies the merge. It may add warnings to the file.
 func (m *importMerge) change(flags uint8, options operator.ChangeOptions) (*draft.Draft, error) {
-	// The check needs its own pass, since OnSource stops reading once the difference exceeds a change.
+	// The check needs its own pass, since OnChangedNames stops reading once the difference exceeds a change.
 	if err := m.eachName(m.check); err != nil {
 		return nil, err
 	}
 
-	d, err := draftOnSource(m.view, m.zone.Apex, m.content, flags)
+	d, err := draft.OnChangedNames(m.view, m.zone, m.content, m.changedNames, flags)
+	addStoredRecords(d, m.view, m.zone)
 	if err != nil || (options.Owner == "" && options.Expires == 0) {
 		return d, err
 	}
@@ -219,6 +220,15 @@ func (m *importMerge) content(fn func(draft.Record) error) error {
 		return err
 	}
 	return stored.copyRest(fn)
+}
+
+// changedNames is content for the names of the file.
+func (m *importMerge) changedNames(fn func(draft.Record) error) error {
+	generated := draft.GeneratedIn(m.view, m.zone.Apex)
+	return m.eachName(func(added []addedRRset) error {
+		stored := generated.WithoutAutomaticPTRs(draft.RRsetsAt(m.view, m.zone.ID, added[0].Name))
+		return m.combine(slices.Collect(generated.Without(m.zone.Apex, stored)), added, fn)
+	})
 }
 
 // combine passes the existing and the added records of a name to fn.
