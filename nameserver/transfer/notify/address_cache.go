@@ -21,7 +21,7 @@ const (
 // lookupResult is what is known about the addresses of a name.
 type lookupResult struct {
 	addrs     []netip.Addr
-	err       error // of the last lookup; addrs then includes the earlier ones
+	err       error // the error of the last lookup; addrs then includes the earlier addresses
 	isPending bool  // a lookup is running, or waits for its turn
 	expires   time.Time
 }

@@ -13,7 +13,9 @@ import (
 )
 
 // The audit finds secondaries that have lost a zone, or returned to an old copy, while the zone did
-// not change. It only creates jobs, which then notify and report as they do after a change.
+// not change. A *round* visits all zones in small steps, and creates a job with an SOA query for
+// each configured target. If the serial is wrong, the job notifies and reports as it does after a
+// change.
 
 const (
 	// auditInterval is the minimum time between the starts of two rounds.
@@ -45,20 +47,20 @@ type audit struct {
 
 	Secondaries map[netip.AddrPort]auditedSecondary `json:"secondaries,omitempty"`
 
-	startedAt time.Time     // of the last round
+	startedAt time.Time     // start of the last round
 	isDue     bool          // a new round starts at once
 	joined    []record.Name // zones that have new targets through a catalog; they go first
 }
 
-// auditedSecondary is the experience with the SOA queries to an address.
+// auditedSecondary records whether an address answers SOA queries with a serial.
 type auditedSecondary struct {
 	Answers bool   `json:"answers,omitempty"` // it has shown a serial
-	Zone    string `json:"zone,omitempty"`    // otherwise, the last zone for which it has not
+	Zone    string `json:"zone,omitempty"`    // unless Answers: the last zone for which it showed none
 	IsSeen  bool   `json:"seen,omitempty"`    // it was a target since the start of the last round
 }
 
-// resumeAudit returns the audit of a new leader. Without that of the previous one, the first round can
-// wait, since the new leader then queries all secondaries anyway.
+// resumeAudit returns the audit of a new leader, which continues that of the previous one. If that
+// is unknown, the first round can wait, since the new leader then queries all secondaries anyway.
 func resumeAudit(from *lag, now time.Time) audit {
 	if from == nil || from.Audit == nil {
 		return audit{startedAt: now}
@@ -100,13 +102,13 @@ func (a *audit) markAnswering(addr netip.AddrPort) {
 // nothing else would show that these secondaries lack them.
 type targetWatcher struct {
 	zones    store.ZoneWatcher
-	previous store.Reader // closed, and only read if zones confirms that it is in memory
+	previous store.Reader // the view of the last call; closed, and only read if zones confirms that it is in memory
 
-	abandoned []jobKey // since previous
+	abandoned []jobKey // jobs that were removed since that call because their target was gone
 }
 
-// auditReturnedTargets lets the audit continue with the zones of abandoned jobs whose target is back.
-// Two views do not show a target that was removed and added again between them.
+// auditReturnedTargets queues the zones of abandoned jobs for the audit if their target is back. A
+// comparison of two views misses a target that was removed and added again between them.
 func (au *auditor) auditReturnedTargets(view store.Reader) {
 	for _, k := range au.watcher.abandoned {
 		_, exists := view.FindZone(k.apex)
@@ -117,7 +119,8 @@ func (au *auditor) auditReturnedTargets(view store.Reader) {
 	au.watcher.abandoned = nil
 }
 
-// auditNewTargets lets the audit continue with the zones that have new targets since the last call.
+// auditNewTargets queues the zones that have new targets since the last call. If a catalog that
+// passes its targets on has a new one, it starts a whole round.
 func (au *auditor) auditNewTargets() {
 	view := au.view()
 	defer view.Close()
@@ -152,8 +155,9 @@ func (au *auditor) auditNewTargets() {
 	})
 }
 
-// auditUnnotified lets the audit continue with new content that a target has not heard of. A restore
-// loads a zone before it adds it to its catalog, and two views may not show the state in between.
+// auditUnnotified queues a member zone with new content if a target has neither a job for it nor
+// confirmed its serial. A restore loads a zone before it adds it to its catalog, and two views may
+// not show the state in between.
 func (au *auditor) auditUnnotified(view store.Reader, zone record.Zone) {
 	if view.ZoneSetting(zone.Apex, record.ZoneMember) == nil || len(au.progress.joined) >= maxRecent {
 		return
@@ -233,8 +237,8 @@ func (au *auditor) auditStep(now time.Time) {
 	maps.DeleteFunc(a.Secondaries, func(_ netip.AddrPort, s auditedSecondary) bool { return !s.IsSeen })
 }
 
-// auditSecondary schedules a query for a zone, and reports whether one is needed. The jobs of a
-// secondary that is silent or has too many of them already report it.
+// auditSecondary schedules an SOA query for a zone, and reports whether it did. It skips an address
+// that is silent or has too many jobs, since its existing jobs already report it.
 func (au *auditor) auditSecondary(view store.Reader, zone record.Zone, to Target, now time.Time) bool {
 	au.progress.set(to.Addr, au.progress.Secondaries[to.Addr])
 
@@ -267,7 +271,7 @@ type UnauditedSecondary struct {
 	Zone      string `json:"zone"`      // one of its zones
 }
 
-// unaudited returns the first such secondaries that are still targets.
+// unaudited returns the configured targets that have never shown a serial, sorted by address.
 func (au *auditor) unaudited() (out []UnauditedSecondary) {
 	view := au.view()
 	defer view.Close()

@@ -16,16 +16,17 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// A connected secondary consists of parts that other commands can change separately: a TSIG key, an
-// access rule, a target in the setting notify of its zone or catalog, and the setting feed of that
-// catalog. The parts alone decide what the secondary gets. A stored list only records that they
-// belong together, so that the loss of one is noticed.
+// A *connected secondary* is one that `eider connect` has set up. It consists of parts that other
+// commands can change separately: a TSIG key, an access rule, a target in the setting notify of its
+// zone or catalog, and the setting feed of that catalog. The parts alone decide what the secondary
+// gets. A stored list only records that they belong together, so that the loss of one is noticed.
 //
 // For example, `eider zone list | eider zone set - notify=` also empties the list of the catalog.
-// No NOTIFY is sent any more. Connections reports the missing target, so that --wait fails, health
-// warns, and both name the command that repairs it.
+// No NOTIFY is sent any more. [Connections] reports the missing target, so that --wait fails,
+// health warns, and both name the command that repairs it.
 //
-// Secondaries that were connected before release 1.3.0 are not listed, and are recognized by their parts.
+// Secondaries that were connected before release 1.3.0 are not listed, and are recognized by their
+// parts.
 
 // Connection is a secondary that `eider connect` has set up.
 type Connection struct {
@@ -37,7 +38,7 @@ type Connection struct {
 	AllZones bool             // Zone is meant to be the catalog of all zones
 	Lacks    []string         // names of the missing parts
 
-	keyRules, keylessRules []*access.Rule // those for transfers, of any zone
+	keyRules, keylessRules []*access.Rule // the rules for transfers of any zone, with its key and without a key
 }
 
 // The parts of a Connection.
@@ -50,7 +51,7 @@ const (
 
 // storedConnection is the format of a Connection in the stored list.
 type storedConnection struct {
-	Name     string           `json:"name"` // of the key
+	Name     string           `json:"name"` // name of the TSIG key
 	Zone     string           `json:"zone"`
 	Client   string           `json:"client,omitempty"`
 	Addrs    []netip.AddrPort `json:"addrs,omitempty"`

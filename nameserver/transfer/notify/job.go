@@ -12,6 +12,18 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A job ensures that one target gets the current version of one zone. It always has one next
+// action, and a time at which that is due. For example, after a change:
+//
+//  1. The job is *held* until all nodes serve the change, since the secondary may contact any of
+//     them.
+//  2. It sends a NOTIFY, and repeats it until the secondary responds.
+//  3. It queries the SOA record. If the secondary shows the notified serial, the job ends.
+//  4. Otherwise that *round* has failed, and the next one begins with another NOTIFY.
+//
+// A further change of the zone updates the existing job. Scans of the journals (journal_scan.go),
+// the audit and waiting callers also create jobs, most of which begin at step 3.
+
 // jobKey identifies a secondary of a zone.
 type jobKey struct {
 	apex record.Name // lower case
@@ -24,7 +36,7 @@ type job struct {
 	jobKey
 	due         time.Time
 	action      action
-	timer, rank due.Item[*job] // see sendQueue
+	timer, rank due.Item[*job] // its places in jobQueue.timers or sendQueue.oldest, and in sendQueue.urgent
 	changedAt   time.Time      // when the leader learned of the last change; zero for the jobs of a scan
 	isBulk      bool           // that change is one of many (bulkDetector)
 	isMember    bool           // a catalog lists the zone, so the secondary may not know it yet
@@ -38,21 +50,21 @@ type job struct {
 	notifiedSerial         uint32                 // serial in the last NOTIFY
 	tries                  int                    // number of NOTIFYs since the last response
 	failedRounds           int                    // number of times the secondary responded, but remained outdated
-	inconclusiveRounds     int                    // number of these in a row in which it refused the NOTIFY or did not show an older serial
-	messageID              uint16                 // of the last message
+	inconclusiveRounds     int                    // consecutive failed rounds with a refused NOTIFY or without an older serial
+	messageID              uint16                 // ID of the last message
 	sentNotify             bool                   // the last message was a NOTIFY, not a query
-	signed                 *tsig.ResponseVerifier // of the last message, if it was signed
+	signed                 *tsig.ResponseVerifier // checks the response to the last message; nil if that was not signed
 	badReply               error                  // why the last response was invalid
 
 	behindSince time.Time // time of the first change that the secondary may lack
 	createdAt   time.Time // time of creation of the job
 	queriedAt   time.Time // time of the last SOA query
-	changeIndex uint64    // the change is not in an earlier log entry
+	changeIndex uint64    // the secondary may lack changes from this log index on
 	speculative bool      // the secondary probably has the zone, and is only queried to confirm that
-	status      soaStatus // according to the last response
-	notifyRcode uint8     // of the last response to a NOTIFY
+	status      soaStatus // the result of the last SOA query, or why there is none
+	notifyRcode uint8     // rcode of the last response to a NOTIFY
 
-	milestones []milestone // those that the secondary has not reached, oldest first
+	milestones []milestone // serials that the secondary has not reached, oldest first (progress.go)
 }
 
 // action is the next action of a job.
@@ -70,7 +82,7 @@ func (j *job) isNotify() bool { return j.action == actionNotify || j.action == a
 
 // addressHealth tracks an address that has not responded successfully since its last message.
 type addressHealth struct {
-	unanswered  int           // number of messages
+	unanswered  int           // number of messages since its last response
 	nextAttempt time.Time     // earliest time of the next message, once unanswered has reached maxUnanswered
 	pause       time.Duration // pause before the message after that
 	logged      bool          // the failure was logged
@@ -104,7 +116,8 @@ func (st *senderState) scheduleZone(view store.Reader, zone record.Zone, now tim
 	st.awaitLookups(apex, &r, now.Add(unprovenTime))
 }
 
-// scheduleTargets is scheduleZone for some targets, which may be among the unproven ones.
+// scheduleTargets creates or updates the jobs of a changed zone for the given targets. unproven
+// lists those of them that are not known to be secondaries.
 func (st *senderState) scheduleTargets(view store.Reader, zone record.Zone, targets, unproven []Target, now time.Time, isBulk func() bool) {
 	_, soa := soaOf(view, zone)
 	numbers, ok := record.ParseSOA(soa)
@@ -353,7 +366,7 @@ func (st *senderState) sendQuery(j *job, now time.Time) {
 	st.queue.schedule(j, actionTimeout, now.Add(queryTimeout))
 }
 
-// runDueJobs runs the jobs that are due, until each queue reaches its rate limit.
+// runDueJobs runs the jobs that are due, as far as the rate limits allow.
 func (st *senderState) runDueJobs(now time.Time) {
 	for j := st.queue.dueJob(now); j != nil; j = st.queue.dueJob(now) {
 		st.runJob(j, now)

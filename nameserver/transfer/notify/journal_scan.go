@@ -9,17 +9,22 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Some changes have no job: a new leader inherits none, and the number of jobs is limited. For
+// those changes, the leader only knows a log index from which on they may be missing (a [lag]). A
+// *scan* reads the journals backwards to that index, and creates jobs for the zones that it finds.
+// A check that waits for a scan is *deferred*.
+
 const (
-	// scanInterval is the interval between two steps of a scan, scanStepSize the number of changes
-	// or zones checked in a step, and scanAhead how far in advance jobs are created: new changes go
-	// first.
+	// scanInterval is the interval between two steps of a scan, and scanStepSize the number of
+	// changes or zones that a step checks. A scan creates jobs at most scanAhead before they are
+	// due, so that new changes go first.
 	scanInterval = 10 * time.Millisecond
 	scanStepSize = 500
 	scanAhead    = time.Second
 	// maxJobsPerAddress limits the jobs of one address. Further zones are deferred until half of
 	// the jobs are done.
 	maxJobsPerAddress = maxJobs / 4
-	// reservedJobs is the same limit while there are more than maxJobs.
+	// reservedJobs replaces maxJobsPerAddress once all addresses together have [maxJobs] jobs.
 	reservedJobs = 2000
 )
 
@@ -28,10 +33,10 @@ const (
 // It runs in steps and creates jobs only shortly before they are due.
 type journalScan struct {
 	lag
-	before       uint64 // sequence number; the next change is before it
-	incomplete   bool   // the journals lack changes that are in the range of the scan
-	journalsDone bool   // all journals were read; the zones without one follow
-	after        record.Name
+	before       uint64                       // sequence number; the next change is before it
+	incomplete   bool                         // the journals lack changes that are in the range of the scan
+	journalsDone bool                         // all journals were read; the zones without one follow
+	after        record.Name                  // the last zone that scanZonesWithoutHistory has visited
 	next         time.Time                    // time of the next step
 	nextJob      map[netip.AddrPort]time.Time // time of the next job of each address
 	lastJob      time.Time                    // the latest of these
@@ -128,8 +133,8 @@ func (st *senderState) isFull(now time.Time) bool {
 	return st.scan.lastJob.Sub(now) > scanAhead || isLate || st.queue.jobLimit() == 0
 }
 
-// scanPreviousChange checks the next change in the journals. It returns false if the remaining ones
-// have arrived.
+// scanPreviousChange checks the next older change in the journals. It returns false if there is
+// none, or if that change is older than all that a secondary may lack.
 func (st *senderState) scanPreviousChange(view store.Reader, now time.Time) bool {
 	scan := st.scan
 	zone, at, index, when, ok := view.ChangeBefore(scan.before)

@@ -22,8 +22,8 @@ const noIndex = math.MaxUint64
 // lag records from which Raft log index on changes may be missing at secondaries. A new leader uses
 // it to continue the work of the previous one.
 type lag struct {
-	All         uint64                    `json:"all"`             // at any secondary
-	ByAddress   map[netip.AddrPort]uint64 `json:"of,omitempty"`    // at single secondaries, if earlier than All
+	All         uint64                    `json:"all"`             // changes from this index on may be missing at any secondary
+	ByAddress   map[netip.AddrPort]uint64 `json:"of,omitempty"`    // the same for single addresses, if earlier than All
 	Unsent      uint64                    `json:"told"`            // changes from this index on may not have been notified
 	Speculative bool                      `json:"doubt,omitempty"` // All is unknown: most changes have arrived
 
@@ -71,7 +71,7 @@ func (l *lag) merge(o *lag) {
 	}
 }
 
-// currentLag returns what the next leader needs to know.
+// currentLag returns the lag from which the next leader would continue.
 func (st *senderState) currentLag(now time.Time) *lag {
 	out := &lag{All: st.recordedIndex + 1, Unsent: st.recordedIndex + 1, Audit: st.auditor.progress.snapshot(now)}
 	if st.scan != nil {

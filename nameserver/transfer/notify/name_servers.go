@@ -40,14 +40,14 @@ type furtherServer struct {
 	name     record.Name
 	addr     netip.Addr
 	isProven bool
-	why      string // if addr is invalid
+	why      string // the reason why it gets no NOTIFY; only used if addr is invalid
 }
 
 func (f furtherServer) target() Target { return Target{Addr: netip.AddrPortFrom(f.addr, dnsPort)} }
 
 // recipients are the servers that get the NOTIFYs of a zone.
 type recipients struct {
-	counted  []Target // including the proven servers
+	counted  []Target // the listed targets and the proven servers
 	unproven []Target
 	further  []furtherServer
 
@@ -82,7 +82,7 @@ func (s *Sender) findRecipients(view store.Reader, zone record.Zone, lookUp func
 		addrs := localAddresses(view, name)
 		why := "it has no address"
 		if len(addrs) > 0 && len(s.usableAddresses(addrs, s.isExcluded)) == 0 {
-			continue // a node, or an example
+			continue // its addresses belong to nodes, or are reserved for documentation
 		}
 
 		if len(addrs) == 0 {
@@ -123,7 +123,8 @@ func (s *Sender) findRecipients(view store.Reader, zone record.Zone, lookUp func
 	return r
 }
 
-// judgeAddresses returns the addresses of a further server that may get messages, or none for a node.
+// judgeAddresses returns the addresses of a further server that may get messages. It returns nil if
+// the server is a node of this cluster.
 func (s *Sender) judgeAddresses(name record.Name, addrs []netip.Addr, rules []*access.Rule, proven []netip.Addr) (out []furtherServer) {
 	if slices.ContainsFunc(addrs, func(addr netip.Addr) bool { return s.isOwn(netip.AddrPortFrom(addr, dnsPort)) }) {
 		return nil
@@ -302,8 +303,8 @@ func (st *senderState) awaitLookups(apex record.Name, r *recipients, until time.
 	}
 }
 
-// resumeAfterLookups notifies the recipients that were found after a change. It visits a limited number
-// of zones, which the order of the map varies.
+// resumeAfterLookups notifies the recipients whose addresses were found after a change. Each call
+// visits up to [scanStepSize] zones. The random order of the map gives every zone its turn.
 func (st *senderState) resumeAfterLookups(now time.Time) {
 	view := st.sender.options.View()
 	defer view.Close()
@@ -341,8 +342,9 @@ type UnprovenServer struct {
 	Why     string  `json:"why"`
 }
 
-// Unproven returns the name servers of a zone that Where omits, except for the nodes, and queries them
-// for their serial. A zone that allows no transfers, or notifies no name servers, has none.
+// Unproven returns the name servers of a zone that [Sender.QuerySecondaries] omits, except for the
+// nodes, and queries them for their serial. A zone that allows no transfers, or notifies no name
+// servers, has none.
 func (s *Sender) Unproven(ctx context.Context, apex record.Name) []UnprovenServer {
 	select {
 	case s.statusSlots <- struct{}{}:

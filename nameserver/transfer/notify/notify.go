@@ -5,6 +5,17 @@
 // the previous one stopped. Changes in quick succession share a NOTIFY, which is sent when all
 // nodes serve them, and repeated until the secondary has transferred the zone.
 //
+// The package uses these terms:
+//
+//   - A *target* is an address that gets the NOTIFYs of a zone, with its TSIG key (targets.go).
+//   - A *job* tracks one zone at one target that may lack its current version. It sends NOTIFYs and
+//     SOA queries until the target shows the current serial (job.go).
+//   - A target is *unproven* while it is not known to be a secondary. It gets NOTIFYs, but is not
+//     reported as behind. A transfer of the zone is the *proof* (name_servers.go).
+//   - An address is *paused* after [maxUnanswered] messages without a response. It then gets one
+//     message at a time, at growing intervals (replies.go).
+//   - The *audit* queries the serials of zones that have not changed (audit.go).
+//
 // It must not depend on how the cluster reaches consensus, or on how NOTIFYs are received.
 package notify
 
@@ -33,15 +44,16 @@ const (
 	// 3.6), up to maxRetryDelay.
 	firstRetry    = time.Second
 	maxRetryDelay = 10 * time.Minute
-	// maxProbeDelay is the longest interval between messages to an address that gets only one at a
-	// time, which limits the time until its recovery is detected.
+	// maxProbeDelay is the longest interval between messages to a paused address. It limits the
+	// time until the recovery of that address is detected.
 	maxProbeDelay = time.Minute
-	// logAfterTries is the number of unanswered NOTIFYs, within a minute, before a failure is
-	// logged.
+	// logAfterTries is the number of NOTIFYs without any response after which a failure is logged.
+	// They take about a minute.
 	logAfterTries = 7
-	// transferTime is how long a secondary that responded may take for the transfer before it gets
-	// another NOTIFY; it doubles each time, up to maxRetryDelay. With at most fewJobs jobs, the
-	// first SOA query is sent after minQueryDelay, since a user may be waiting for the result.
+	// transferTime is the time that a secondary gets for the transfer after it has responded to a
+	// NOTIFY. Then it gets another NOTIFY, and the time doubles, up to [maxRetryDelay]. While the
+	// Sender has at most fewJobs jobs, the first SOA query follows after only minQueryDelay, since
+	// a user may be waiting for the result.
 	transferTime  = 2 * time.Second
 	minQueryDelay = 200 * time.Millisecond
 	fewJobs       = 100
@@ -59,8 +71,9 @@ const (
 	maxServedWait = 5 * time.Second
 	// servedCheckInterval is the minimum interval between checks whether all nodes serve a change.
 	servedCheckInterval = 50 * time.Millisecond
-	// repeatFactor is the interval between repeated NOTIFYs to an address, as a multiple of that for
-	// new changes. queryInterval is the interval for SOA queries, which cost little.
+	// repeatFactor slows down repeated NOTIFYs: an address gets them at its rate for new changes
+	// ([Sender.SetRate]) divided by this factor. queryInterval is the minimum interval between SOA
+	// queries to one address, for all zones together, unless NOTIFYs have a shorter one.
 	repeatFactor  = 4
 	queryInterval = time.Millisecond
 	// totalFactor is the rate for all addresses together, as a multiple of that for one.
@@ -68,23 +81,25 @@ const (
 	// maxCatchUp is the delay that may be made up for by sending messages without a pause, since
 	// timers fire only about a thousand times per second.
 	maxCatchUp = 10 * time.Millisecond
-	// recheckInterval is the minimum interval between two calls of recheckAddress for an address,
-	// and between two pauses that its transfer requests end.
+	// recheckInterval is the minimum interval, for one address, between two runs of either action
+	// that makes its waiting jobs due at once: [senderState.recheckAddress] after a missing zone
+	// has arrived, and [senderState.resumeRequesters] after a transfer request.
 	recheckInterval = 10 * time.Second
 	// maxRepeats limits the repeated NOTIFYs that wait for an address. Further zones get an SOA query
 	// instead, which is faster.
 	maxRepeats = 500
-	// logAfterRounds is the number of unsuccessful NOTIFYs, about a minute, before a failure is
-	// logged.
+	// logAfterRounds is the number of NOTIFYs that a secondary answers without transferring the
+	// zone before a failure is logged. They take about a minute.
 	logAfterRounds = 5
-	// maxUnanswered is the number of consecutive messages, for all zones, that an address may
-	// ignore or refuse before it gets only one at a time.
+	// maxUnanswered is the number of consecutive messages without a response, for all zones
+	// together, after which an address is paused.
 	maxUnanswered = 100
 	// recentTime is how long a change is recorded for the case that this node becomes the leader.
 	recentTime = time.Minute
 	// maxRecent limits the recorded changes and the tracked addresses.
 	maxRecent = 10_000
-	// maxJobs is the number of jobs from which an address gets only few more (jobLimit).
+	// maxJobs is the number of jobs of all addresses together from which the limit for each address
+	// drops to [reservedJobs]. At twice as many, no address gets more ([jobQueue.jobLimit]).
 	maxJobs = 100_000
 	// pollInterval is the interval at which the leadership is checked, the same as for other tasks
 	// of a node.
@@ -111,22 +126,24 @@ type Options struct {
 	Leader func(ctx context.Context, question []byte) ([]byte, error)
 	Log    *slog.Logger
 
-	// HeldCatalogs returns the catalogs that the cluster refuses to transfer, by apex in lower case,
-	// with the secondaries that do not get them. Tally omits the lag that this causes. It may be nil.
+	// HeldCatalogs returns the catalogs that the cluster refuses to transfer because a secondary
+	// would then delete zones. It maps each apex, in lower case, to the secondaries that do not get
+	// the catalog. [Sender.Tally] omits the lag that this causes. It may be nil.
 	HeldCatalogs func() map[record.Name][]netip.AddrPort
 
 	// LookUp returns the addresses of an absolute name. Without it, only the zones of the cluster have any.
 	LookUp func(ctx context.Context, name string) ([]netip.Addr, error)
 	// IsPublic reports whether an address is on the Internet. Without it, none is.
 	IsPublic func(netip.Addr) bool
-	// Propose stores which name servers have proved to be secondaries. It may be nil.
+	// Propose commits the changes that record that a name server has transferred a zone, and thus
+	// is its secondary (proofs.go). It may be nil.
 	Propose func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 
 	Sources []netip.Addr // source addresses, at most one per family; by default the system selects them
 
 	Offline bool // no sockets are opened; Leading must return false
 
-	Jobs *scheduling.Jobs // reports background work that fails or hangs; may be nil
+	Jobs *scheduling.Jobs // monitors the goroutine of the Sender, not its single jobs; may be nil
 }
 
 // Sender notifies secondaries. It is safe for concurrent use.
@@ -146,12 +163,12 @@ type Sender struct {
 
 	isStoringProofs atomic.Bool
 
-	mu          sync.Mutex // guards the fields below
-	changed     map[record.Name]struct{}
-	moreChanged bool
-	leading     bool                    // Changed wakes run; otherwise run polls
-	requesters  map[netip.Addr]struct{} // addresses of recent transfer requests (replies.go)
-	proofs      map[proof]time.Time     // not stored yet, with the time of the observation
+	mu          sync.Mutex               // guards the fields below
+	changed     map[record.Name]struct{} // apexes in lower case that run has not processed yet
+	moreChanged bool                     // further zones have changed, which changed does not list
+	leading     bool                     // Changed wakes run; otherwise run polls
+	requesters  map[netip.Addr]struct{}  // addresses of recent transfer requests (replies.go)
+	proofs      map[proof]time.Time      // transfers that may prove a server, with their time (proofs.go)
 }
 
 // NewSender returns a Sender that does no background work until Start.
@@ -179,7 +196,8 @@ func NewSender(o Options) *Sender {
 	return s
 }
 
-// Start starts sending; reports wait for it. Call it at most once, before Close.
+// Start starts sending. Calls that need the state of the jobs, such as [Sender.Tally], block until
+// then. Call it at most once, before [Sender.Close].
 func (s *Sender) Start() {
 	s.running.Go(func() { s.run(s.ctx) })
 }
@@ -200,8 +218,8 @@ func (s *Sender) Close() {
 	s.running.Wait()
 }
 
-// Changed reports zones that have changed in the current view. more means that there are others. It
-// never blocks.
+// Changed reports zones that have changed in the current view. If more is set, other zones have
+// changed, too. It never blocks.
 func (s *Sender) Changed(zones []record.ZoneSerial, more bool) {
 	if len(zones) == 0 && !more {
 		return
@@ -229,11 +247,11 @@ func (s *Sender) Changed(zones []record.ZoneSerial, more bool) {
 // Stats are statistics since the start of a Sender.
 type Stats struct {
 	Sent     uint64 // NOTIFYs, including repeated ones
-	Answered uint64 // with NOERROR
-	Refused  uint64 // answered with an error
-	Failed   uint64 // not answered for a minute
-	Dropped  uint64 // postponed since there were too many jobs
-	Waiting  int64  // to be sent or answered
+	Answered uint64 // NOTIFYs that were answered with NOERROR
+	Refused  uint64 // NOTIFYs that were answered with an error
+	Failed   uint64 // jobs that got no response for a minute, or lack their TSIG key
+	Dropped  uint64 // NOTIFYs that were postponed since there were too many jobs
+	Waiting  int64  // NOTIFYs that wait to be sent or answered
 }
 
 type counters struct {

@@ -17,7 +17,8 @@ import (
 const (
 	// milestoneInterval is the minimum time between two milestones of a job.
 	milestoneInterval = time.Second
-	// maxMilestones cover behindAfter. A secondary that has not reached the oldest one is behind anyway.
+	// maxMilestones is the number of milestones that span [behindAfter]. A secondary that has not
+	// reached the oldest one is behind anyway.
 	maxMilestones = int(behindAfter/milestoneInterval) + 1
 )
 

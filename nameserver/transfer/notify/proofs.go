@@ -12,11 +12,12 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A further server (name_servers.go) is a secondary if it transfers the zone from its own address. An
-// equal serial proves nothing, since two providers may load the same file.
+// The NS records of a zone may name servers that are not its secondaries (name_servers.go). Such a
+// server proves to be a secondary by transferring the zone from its own address. An equal serial
+// proves nothing, since two providers may load the same file.
 //
-// The node that serves the transfer stores this proof in record.ZoneProvenServers, so that later leaders
-// and backups have it. This takes one change for each zone and server.
+// The node that serves the transfer stores this *proof* in [record.ZoneProvenServers], so that
+// later leaders and backups have it. This takes one change for each zone and server.
 
 // proofTimeout is the timeout for storing proofs, which includes an election.
 const proofTimeout = 10 * time.Second
@@ -86,7 +87,7 @@ func (st *senderState) storeProofs(ctx context.Context) {
 		if changes := s.verifyProofs(ctx, s.newProofs(proofs)); len(changes) > 0 {
 			ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 			defer cancel()
-			_, _ = s.options.Propose(ctx, changes) // see newProof
+			_, _ = s.options.Propose(ctx, changes) // the proofs stay reported, so a failed change is repeated
 		}
 	})
 }
@@ -98,7 +99,7 @@ type newProof struct {
 	seenAt time.Time
 	zone   record.Zone
 	to     Target
-	change record.Change // stores it
+	change record.Change // the change that stores the proof
 }
 
 // newProofs returns the proofs that concern an unproven server, at most one for each zone.

@@ -15,6 +15,14 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file handles the responses of secondaries, and their absence. A response to a NOTIFY only
+// shows that the message has arrived, so an SOA query follows it. The response to that query ends
+// the job or starts another round (job.go).
+//
+// Failures are also counted for each address ([addressHealth]), so that a secondary that is down
+// does not get messages for thousands of zones. Such an address is paused. Any response ends the
+// pause, and a transfer request from the address shortens it.
+
 // newID assigns a new ID to the next message of a job, whose reply is awaited.
 func (st *senderState) newID(j *job) uint16 {
 	st.forgetMessage(j)
@@ -70,7 +78,7 @@ func (st *senderState) health(addr netip.AddrPort) *addressHealth {
 	return health
 }
 
-// markResponsive is called when an address responds successfully.
+// markResponsive forgets the failures of an address that has responded with NOERROR.
 func (st *senderState) markResponsive(addr netip.AddrPort, now time.Time) {
 	health := st.failing[addr]
 	delete(st.failing, addr)
@@ -363,8 +371,9 @@ func (s *Sender) takeRequesters() []netip.Addr {
 	return requesters
 }
 
-// resumeRequesters ends the pause of the silent targets at these addresses. They still get one
-// message at a time until they reply, since a firewall may pass their requests only.
+// resumeRequesters ends the current pause of the silent targets whose addresses have requested a
+// transfer. They still get one message at a time until they reply, since a firewall may pass their
+// requests only.
 func (st *senderState) resumeRequesters(requesters []netip.Addr, now time.Time) {
 	if len(requesters) == 0 {
 		return
@@ -379,8 +388,9 @@ func (st *senderState) resumeRequesters(requesters []netip.Addr, now time.Time) 
 	}
 }
 
-// endAuditQuery handles a query of the audit that has shown no serial. That only means that the zone is
-// missing if the secondary answers such queries.
+// endAuditQuery handles an SOA query of the audit that got no serial. If the address has shown
+// serials before, it lacks the zone, and the job continues with a NOTIFY. Otherwise it may refuse
+// all queries: the job ends, and the address is listed as unaudited.
 func (st *senderState) endAuditQuery(j *job, now time.Time) {
 	if !st.auditor.progress.Secondaries[j.to.Addr].Answers {
 		st.auditor.progress.set(j.to.Addr, auditedSecondary{Zone: j.apex.String()})

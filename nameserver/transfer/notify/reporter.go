@@ -90,6 +90,7 @@ func (r reporter) isComplete(now time.Time) bool {
 	return !r.isScanning && r.deferred.lowestIndex() == noIndex
 }
 
+// behind returns up to limit rows for [Sender.Behind], whose keys follow after.
 func (r reporter) behind(after string, limit int, now time.Time) []SecondaryStatus {
 	var late []*job
 	for j := range r.queue.allJobs() {
@@ -114,7 +115,7 @@ func (r reporter) behind(after string, limit int, now time.Time) []SecondaryStat
 type zonesBehind struct {
 	zones []record.Name
 	first []record.Name // sorted; at most maxLateZones
-	worst *job          // the one that has been behind for the longest time
+	worst *job          // the job that has been behind for the longest time
 }
 
 func (b *zonesBehind) add(j *job) {
@@ -152,8 +153,9 @@ func (held heldCatalogs) explainsLag(view store.Reader, j *job) bool {
 	return isHeld(j.apex)
 }
 
-// followsOldPrimary reports whether a secondary still belongs to the server that its zone follows in a
-// migration. It need not know the nodes, and a signed zone has other serials there.
+// followsOldPrimary reports whether a secondary still transfers a zone from the server that this
+// cluster is replacing. The cluster follows that server until the migration ends. Such a secondary
+// need not know the nodes, and it has other serials of a signed zone.
 func followsOldPrimary(view store.Reader, j *job) bool {
 	isMigrating := view.ZoneSetting(j.apex, record.ZoneMigrated) != nil && view.ZoneSetting(j.apex, record.ZoneSecondary) != nil
 	return isMigrating && (j.to.Key == "" || !connectionList.Has(view, j.to.Key.String()))

@@ -24,6 +24,13 @@ import (
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
+// This file serves callers that need the state of secondaries now. [Sender.QuerySecondaries] sends
+// its own SOA queries from any node. [Sender.WaitForSecondaries] polls the leader instead, whose
+// jobs send them.
+//
+// Some servers refuse an SOA query over UDP although they have the zone. A *fallback query* then
+// tries other ways to get the serial ([Sender.exchangeFallback]).
+
 const (
 	// statusTries is the number of queries to a secondary, and statusTimeout the timeout for each.
 	statusTries   = 2
@@ -74,7 +81,7 @@ func (s *Sender) QuerySecondaries(ctx context.Context, apex record.Name) ([]Seco
 		return status.Has != known[status.Secondary].Has && status.Cause != CauseNoResponse.String()
 	}
 	if err == nil && slices.ContainsFunc(out, differsFromLeader) {
-		// Makes the leader query them, too.
+		// This request makes the leader query these secondaries, too.
 		_, _ = queryLeader[[]SecondaryStatus](ctx, s, leaderQuery{Want: []wantedZone{{zone.Apex.String(), zone.Serial}}})
 	}
 
@@ -93,7 +100,8 @@ func hasReusedSerial(state record.ZoneSettingReader, zone record.Zone) bool {
 	return isUsed && highest == zone.Serial
 }
 
-// reusedSerialStatus returns the status of a secondary that shows such a serial.
+// reusedSerialStatus returns the status of a secondary that shows a reused serial
+// ([hasReusedSerial]).
 func reusedSerialStatus(zone record.Zone, to Target) SecondaryStatus {
 	return SecondaryStatus{
 		Zone: zone.Apex.String(), Secondary: to.String(), Serial: &zone.Serial, Cause: CauseOldSerial.String(),
@@ -302,7 +310,7 @@ func (s *Sender) WaitForSecondaries(ctx context.Context, zones []record.ZoneSeri
 	return lacking, err
 }
 
-// HasSecondaries reports whether WaitForSecondaries has anybody to wait for.
+// HasSecondaries reports whether any of the zones has a target that counts as its secondary.
 func (s *Sender) HasSecondaries(zones []record.ZoneSerial) bool {
 	view := s.options.View()
 	defer view.Close()

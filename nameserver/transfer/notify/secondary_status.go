@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// behindAfter is the time after which a secondary without a change is reported as behind: most
-	// need a second or two.
+	// behindAfter is the time for which a secondary may lack a change before it is reported as
+	// behind. Most need a second or two.
 	behindAfter = 10 * time.Second
 	// maxConfirmationAge is how old a confirmation that a secondary has a zone may be when a caller
 	// starts to wait: after that it may have lost the zone.
@@ -23,8 +23,8 @@ const (
 	MaxBehindRows = 10_000
 	// maxLateZones limits the zones in a LaggingSecondary.
 	maxLateZones = 5
-	// summaryAge is how long a LagSummary is cached, and longSummaryAge the same if there are many
-	// jobs.
+	// summaryAge is the time for which a [LagSummary] is cached. longSummaryAge replaces it if
+	// there are more than [fewJobs] jobs.
 	summaryAge     = 200 * time.Millisecond
 	longSummaryAge = 2 * time.Second
 )
@@ -45,11 +45,11 @@ type LaggingSecondary struct {
 	Secondary string    `json:"secondary"`
 	Zones     int       `json:"zones"`
 	More      bool      `json:"more,omitempty"` // there may be others, which are not tracked individually
-	First     []string  `json:"first"`          // up to maxLateZones of them
+	First     []string  `json:"first"`          // up to maxLateZones of these zones
 	Since     time.Time `json:"since"`          // the earliest time since when one of them is behind
 	Why       string    `json:"why"`            // description for that zone
 
-	Apexes []record.Name `json:"-"` // of all these zones, in any order
+	Apexes []record.Name `json:"-"` // the apexes of all these zones, in any order
 }
 
 // BehindPage is one page of the list of secondaries that are behind.
@@ -175,11 +175,11 @@ func (st *senderState) unconfirmedSecondaries(apex record.Name, serial uint32, n
 		confirmed, isConfirmed := st.confirmed.byJob[k]
 		isConfirmed = isConfirmed && !record.SerialLess(confirmed.serial, serial) && !record.SerialLess(zone.Serial, confirmed.serial)
 		j := st.queue.findJob(k)
-		if j != nil && j.isAudit { // it would end without a result
+		if j != nil && j.isAudit { // an audit job may end unanswered, and is not reported
 			st.removeJob(j)
 			j = nil
 		}
-		if j != nil && j.isBulk { // a caller waits for it
+		if j != nil && j.isBulk { // it is urgent now, since a caller waits for it
 			j.isBulk = false
 			st.queue.reschedule(j, j.due)
 		}

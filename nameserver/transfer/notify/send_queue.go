@@ -14,8 +14,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// A job waits in jobQueue.timers until it is due, and then in the sendQueue of its address for its
-// type of message. Each queue has its own rate, so neither addresses nor types delay each other.
+// This file decides when each job runs. A job waits in [jobQueue.timers] until it is due. It then
+// waits in a [sendQueue], of which each address has one for each type of message. Each queue has
+// its own rate, so neither addresses nor types delay each other. The queues of one type form a
+// [lane], which limits their total rate.
 
 // jobQueue contains all jobs, and decides which one runs next. It sends nothing.
 type jobQueue struct {
@@ -72,9 +74,9 @@ type addressJobs struct {
 
 // sendQueue contains the due jobs of one address and type of message.
 type sendQueue struct {
-	oldest   due.Queue[*job]      // all of them
-	urgent   due.Queue[*job]      // those with a NOTIFY about a new change, in the order of job.urgency
-	turn     due.Item[*sendQueue] // in its lane while it has jobs
+	oldest   due.Queue[*job]      // all its jobs, by the time at which they became due
+	urgent   due.Queue[*job]      // the jobs with a NOTIFY about a new change, in the order of jobQueue.urgency
+	turn     due.Item[*sendQueue] // its place in lane.queues, while it has jobs
 	nextSend time.Time            // earliest time of the next message
 	sent     int                  // number of messages so far; see oldestEvery
 	count    int                  // number of jobs of this type, including those that are not due
@@ -87,7 +89,7 @@ type lane struct {
 	count    int       // as in sendQueue, for all addresses
 }
 
-// oldestEvery is the number of messages of which one is for the job that has waited longest, so that
+// oldestEvery makes every fourth message of a queue go to the job that has waited longest, so that
 // new changes do not starve it.
 const oldestEvery = 4
 
@@ -99,7 +101,7 @@ func (q *sendQueue) next() *job {
 	return q.oldest.First().Value
 }
 
-// bulkDelay is the time by which other changes precede a bulk change.
+// bulkDelay is added to the position of a bulk change, which sorts it after all single changes.
 const bulkDelay = 365 * 24 * time.Hour
 
 // urgency returns the position of a job in sendQueue.urgent: single changes come before bulk changes,
@@ -123,7 +125,7 @@ func (jq *jobQueue) queueOf(j *job) *sendQueue {
 	return &jq.addresses[j.to.Addr].queues[j.action.messageType()]
 }
 
-// countMessage delays the messages that follow that of a job.
+// countMessage charges the message of a job to the rate limits of its queue and its lane.
 func (jq *jobQueue) countMessage(j *job, now time.Time) {
 	t := j.action.messageType()
 	q := jq.queueOf(j)
@@ -149,8 +151,8 @@ func (jq *jobQueue) findJob(k jobKey) *job {
 	return nil
 }
 
-// jobLimit returns the number of jobs up to which an address gets further ones. Addresses that do not
-// respond keep theirs, but cannot take the reserve of the others.
+// jobLimit returns the current maximum number of jobs for one address. It drops as the total grows.
+// Addresses that do not respond keep their jobs, but leave room for the jobs of the others.
 func (jq *jobQueue) jobLimit() int {
 	switch count := jq.jobCount(); {
 	case count < maxJobs:
@@ -199,7 +201,7 @@ func (jq *jobQueue) scheduleEarliestNotify(j *job, now time.Time) {
 		jq.schedule(j, actionNotify, earliest)
 		return
 	}
-	jq.reschedule(j, j.due) // for its new urgency
+	jq.reschedule(j, j.due) // its urgency may have changed
 }
 
 // remove is the inverse of addJob.
@@ -332,14 +334,16 @@ const (
 	bulkWindow = time.Second
 )
 
-// bulkDetector tells bulk changes from single changes and failovers, whose NOTIFYs go first.
+// bulkDetector distinguishes bulk changes from single changes and failovers, whose NOTIFYs go
+// first.
 type bulkDetector struct {
 	since  time.Time
 	counts map[string]int // zones that were changed a few at a time, by author
 }
 
-// classifier returns a function that reports whether the last change of one of the zones, which have
-// changed together, is part of a bulk change. Without a call, it reads nothing.
+// classifier takes zones that have changed together. It returns a function that reports whether the
+// last change of one of them is part of a bulk change. The view is not read until that function is
+// called.
 func (d *bulkDetector) classifier(view store.Reader, zones []record.Name, now time.Time) func(record.Name) bool {
 	classify := sync.OnceValue(func() map[record.Name]bool {
 		if now.Sub(d.since) >= bulkWindow {

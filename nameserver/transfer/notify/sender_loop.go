@@ -16,6 +16,12 @@ import (
 	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
+// One goroutine, [Sender.run], owns all jobs. It runs on every node. On a follower, it only records
+// recent changes, fetches the [lag] from the leader, and stores proofs. When the node is elected,
+// it uses the changes and the lag to continue the work of the previous leader
+// ([senderState.takeOver]). Work that waits for the network runs in the background, and returns its
+// result through a channel.
+
 // senderState sends the messages of the jobs in its queue, and handles the responses. Only the
 // goroutine of run accesses it, its queue, its auditor and its reporter.
 type senderState struct {
@@ -41,20 +47,20 @@ type senderState struct {
 	recordedIndex uint64          // log index up to which all changes are recorded
 	lastIndex     uint64          // log index at the last poll
 	polledAt      time.Time       // time of the last poll
-	deferred      lag             // changes without a job
+	deferred      lag             // changes that got no job since there were too many
 	scan          *journalScan    // nil if none is running
 	fetchingLag   bool            // a request to the leader is running
 	lagFetchedAt  time.Time       // time of the last request
-	lagReplies    chan *lag       // its result; nil if it failed
+	lagReplies    chan *lag       // the result of that request; nil if it failed
 	previousLag   *lag            // last known lag of the previous leader; nil if unknown
 
 	fallbacks       int                 // number of running fallback queries
-	fallbackResults chan fallbackResult // their results
+	fallbackResults chan fallbackResult // the results of these queries
 	servedIndex     uint64              // all reachable nodes have applied this log index
-	held            []*job              // jobs that wait for a later one
+	held            []*job              // jobs that wait until all nodes have applied a later index
 	checkingServed  bool                // a check of the nodes is running
 	servedCheckedAt time.Time           // time of the last check
-	servedResults   chan uint64         // its result
+	servedResults   chan uint64         // the log index that this check has waited for
 }
 
 // recentChange is a change recorded for the case that this node becomes the leader.

@@ -16,6 +16,17 @@ import (
 	"github.com/eider-dns/eider/store/util/usertext"
 )
 
+// This file finds the targets of a zone. They have three sources:
+//
+//  1. The setting notify of the zone and of its catalogs names the *configured* targets.
+//  2. The NS records of the zone name servers whose addresses may be in zones of this cluster.
+//     Together with the configured targets, these are the *listed* targets.
+//  3. All other name servers get NOTIFYs, too, but are *unproven* until they have transferred the
+//     zone (name_servers.go).
+//
+// Listed and proven targets *count* as secondaries: the leader queries their serials and reports
+// them if they are behind, and callers can wait for them.
+
 const (
 	// MaxTargets limits the targets of a zone.
 	MaxTargets = 32
@@ -155,7 +166,7 @@ func Decode(value []byte) (s Setting, err error) {
 	return s, nil
 }
 
-// targets returns the secondaries that count for a zone. It starts no lookups.
+// targets returns the listed and the proven targets of a zone. It starts no lookups.
 func (s *Sender) targets(view store.Reader, zone record.Zone, soa []byte) []Target {
 	if view.ZoneSetting(zone.Apex, record.ZoneProvenServers) == nil {
 		return s.listedTargets(view, zone, soa)
@@ -163,15 +174,17 @@ func (s *Sender) targets(view store.Reader, zone record.Zone, soa []byte) []Targ
 	return s.findRecipients(view, zone, s.addresses.peek).counted
 }
 
-// listedTargets returns the targets that need no proof. Those with a key that is limited to
-// its own records get none, because a serial does not identify the content of their transfers.
+// listedTargets returns the listed targets of a zone. It omits a target if the access rules limit
+// its TSIG key to the records that this key owns. Such a secondary transfers only a part of the
+// zone, which a serial does not identify.
 func (s *Sender) listedTargets(view store.Reader, zone record.Zone, soa []byte) []Target {
 	return slices.DeleteFunc(s.candidates(view, zone, soa, MaxTargets), func(t Target) bool {
 		return t.Key != "" && s.options.Access != nil && s.options.Access().Writer(access.Client{Key: t.Key}, zone.Apex).Limited
 	})
 }
 
-// Targets returns the secondaries that get the NOTIFY messages of a zone, without the unproven ones.
+// Targets returns the targets that count as secondaries of a zone. It omits the unproven servers,
+// although they get NOTIFYs, too.
 func (s *Sender) Targets(view store.Reader, zone record.Zone) []Target {
 	_, soa := soaOf(view, zone)
 	return s.targets(view, zone, soa)
@@ -180,14 +193,15 @@ func (s *Sender) Targets(view store.Reader, zone record.Zone) []Target {
 // TargetFinder returns Sender.Targets for programs other than nodes. own are the addresses of the nodes.
 func TargetFinder(rules *access.Snapshot, own []netip.AddrPort) func(store.Reader, record.Zone) []Target {
 	s := &Sender{options: Options{Own: own, Access: func() *access.Snapshot { return rules }}}
-	s.options.IsPublic = func(netip.Addr) bool { return true } // it only finds proven servers, whose addresses a node has checked
+	s.options.IsPublic = func(netip.Addr) bool { return true } // a node has checked the addresses of proven servers
 	return s.Targets
 }
 
-// Configured returns the setting of a zone, with the targets of its catalogs that have record.Feed.
-// Its own entry for an address takes precedence, and so do "off" and "only:". But an entry without a
-// key gets that of the catalog, since a connected secondary refuses unsigned messages. An invalid
-// setting counts as "off".
+// Configured returns the setting notify of a zone, with the targets that it inherits from its
+// catalogs ([Inherited]). The zone's own entry for an address takes precedence, and so do "off" and
+// "only:". But an entry without a key gets the key that a catalog has for that address, since a
+// secondary that `eider connect` has set up refuses unsigned messages. An invalid setting counts as
+// "off".
 func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	setting, err := Decode(state.ZoneSetting(apex, record.ZoneNotify))
 	if err != nil || setting.Off {
@@ -202,7 +216,8 @@ func Configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	return setting
 }
 
-// Inherited returns the targets of those catalogs of a zone that have record.Feed.
+// Inherited returns the targets that a zone inherits from the catalogs that list it. A catalog
+// passes its targets on if its setting feed says so ([record.Feed.Notifies]).
 func Inherited(state record.ZoneSettingReader, apex record.Name) (targets []Target) {
 	for _, catalog := range record.CatalogsOf(state, apex) {
 		if !record.Feed(state.ZoneSetting(catalog, record.ZoneFeed)).Notifies() {
@@ -216,7 +231,7 @@ func Inherited(state record.ZoneSettingReader, apex record.Name) (targets []Targ
 	return targets
 }
 
-// addKeys gives each target without a key that of one of the others with its address.
+// addKeys gives each target without a key the key that others has for the same address.
 func addKeys(targets, others []Target) {
 	for _, to := range others {
 		unsigned := slices.Index(targets, Target{Addr: to.Addr})
@@ -226,14 +241,16 @@ func addKeys(targets, others []Target) {
 	}
 }
 
-// configured is Configured without the nodes, which an import copies from the old primary.
+// configured is like [Configured], but omits the addresses of the cluster's nodes. The setting can
+// list them if an import has copied it from the old primary.
 func (s *Sender) configured(state record.ZoneSettingReader, apex record.Name) Setting {
 	setting := Configured(state, apex)
 	setting.Targets = slices.DeleteFunc(setting.Targets, func(to Target) bool { return s.isOwn(to.Addr) })
 	return setting
 }
 
-// checkAllNotified returns an error if a zone has more secondaries than get its NOTIFY messages.
+// checkAllNotified returns an error if a zone has more than [MaxTargets] listed targets, so that
+// some get no NOTIFY.
 func (s *Sender) checkAllNotified(view store.Reader, zone record.Zone) error {
 	_, soa := soaOf(view, zone)
 	if len(s.candidates(view, zone, soa, MaxTargets+1)) <= MaxTargets {

@@ -58,6 +58,7 @@ func (ix *Indexer) addEntry(id uint32, name []byte, sets []record.TypeSet) {
 	}
 }
 
+// putEntries inserts the entries of the batch in bucket order, and empties the batch.
 func (ix *Indexer) putEntries() {
 	b := &ix.batch
 	slices.Sort(b.order)

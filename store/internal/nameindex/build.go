@@ -13,6 +13,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file builds an index from scratch, for a whole tree or for one large content. Inserting the
+// names one by one would copy and split each bucket many times. So a build reads the tree twice: it
+// first measures all buckets, then allocates them in the blocks of their chunks, and fills them in
+// place.
+
 // EachNameOf iterates over all names of a content in a frozen root, in key order, including the
 // empty non-terminals from the apex down. apex is the length of the key of the apex. The yielded
 // slices are valid until the next iteration.
@@ -30,7 +35,7 @@ func EachNameOf(root *btree.Node, id uint32, apex int) iter.Seq2[[]byte, []recor
 type nameWalker struct {
 	c     btree.Cursor
 	key   []byte // key of the current RRset
-	id    uint32 // its content ID
+	id    uint32 // content ID of the current RRset
 	valid bool   // false: the cursor is past all contents
 	last  []byte // key prefix of the previous name, including the content ID
 	sets  []record.TypeSet
@@ -133,8 +138,8 @@ func build(root *btree.Node, stop func() bool) *Indexer {
 // entryFunc receives an entry, which is only valid during the call.
 type entryFunc func(id uint32, key, e []byte)
 
-// fillFrom fills an empty index. It calls each twice, first to measure the buckets, so that they
-// are packed and need little temporary memory. The number of buckets allows for extraBytes more.
+// fillFrom fills an empty index with the entries that each yields. It calls each twice: to measure
+// the buckets, and to fill them. The table gets enough buckets for extraBytes of further entries.
 // fillFrom stops if each reports an incomplete iteration.
 func (ix *Indexer) fillFrom(extraBytes int, each func(fn entryFunc) (complete bool)) {
 	type measured struct{ hash, size uint32 } // bucketIndex uses 32 bits of a hash
@@ -244,6 +249,7 @@ func (f *fillBatch) add(h uint64, e []byte) bool {
 	return f.n == maxWarm
 }
 
+// fill writes the entries of a batch to their planned buckets, and empties the batch.
 func (ix *Indexer) fill(f *fillBatch, plan []bucketPlan) {
 	var addrs [2 * maxWarm]unsafe.Pointer
 	var plans [maxWarm]*bucketPlan

@@ -7,6 +7,13 @@ import (
 	"github.com/eider-dns/eider/store/internal/btree"
 )
 
+// A large index has millions of small buckets. If each were an allocation, Go's garbage collector
+// would have to mark them all. So a *chunk* stores 64 buckets in one allocation, its *block*, and a
+// *directory* points to 64 chunks. [Index.dirs] lists the directories.
+//
+// Queries may be reading a block, so a changed bucket is not written there. It stays *loose*, in an
+// allocation of its own, until the chunk is *packed*: all its buckets are copied to a new block.
+
 const (
 	// chunkSize is the number of buckets per chunk, and dirSize the number of chunks per directory.
 	// A changed name copies a chunk without its block. A commit also copies the directories that it
@@ -22,13 +29,12 @@ const (
 	emptyAt = bucketAlignment / 2
 )
 
-// chunk holds consecutive buckets in one block, so that the garbage collector has few objects to
-// mark. A published block is immutable: a changed bucket is loose, which means allocated separately,
-// until the chunk is packed into a new block.
+// chunk holds consecutive buckets. Each is either in its block or loose. A published block is
+// immutable.
 type chunk struct {
 	generation uint64  // the generation that may modify it in place
 	block      []byte  // starts with a bucket of zero bytes
-	loose      []*byte // never point into a block, which they would keep alive
+	loose      []*byte // the loose buckets; none points into a block, which it would keep alive
 	// The offset of each bucket in block, 0 for an unused one, or the complement of its index in loose.
 	at [chunkSize]int32
 }
@@ -86,7 +92,7 @@ func (c *chunk) pack() {
 	}
 }
 
-// set stores bucket b. p must be nil or come from newBucket.
+// set stores p as the loose bucket with the number b. p must be nil or come from [newBucket].
 func (ix *Indexer) set(b uint32, p bucket) {
 	c := ix.writableChunk(b)
 	i := b % chunkSize
@@ -102,7 +108,8 @@ func (ix *Indexer) set(b uint32, p bucket) {
 	}
 }
 
-// packChunks packs the chunks that wait for it, the most recent first, until keep remain.
+// packChunks packs the chunks in [Indexer.unpacked], the most recent first, until keep of them
+// remain.
 func (ix *Indexer) packChunks(keep int) {
 	for len(ix.unpacked) > max(keep, 0) {
 		last := len(ix.unpacked) - 1

@@ -1,6 +1,6 @@
 // Package nameindex finds the zone of a name and the RRsets of that name, for queries.
 //
-// It maintains a hash table of all names in all zones, which is derived from the tree.
+// It maintains a hash table of all names in all zones, derived from the *tree*: the B-tree with the state of the store.
 // The package does not depend on the rules for changes or on the store file.
 //
 // # Data flow

@@ -39,11 +39,12 @@ type listedZone struct {
 	ref record.ZoneRef
 }
 
-// bucket holds the entries with one hash value:
+// bucket holds the entries whose hashes select it ([bucketIndex]). Everything before the entries is
+// its *head*. The numbers are offsets in bytes:
 //
 //	0  count u16
 //	2  size  u16, in units of four bytes
-//	4  tags: 16 bits of the hash of each entry, then three of padding
+//	4  tags: 16 bits of the hash of each entry, then three tags of padding
 //	   slots: the offset of each entry, u16, in units of four bytes
 //	   the entries, each aligned to four bytes
 //
@@ -51,11 +52,11 @@ type listedZone struct {
 //
 //	0  zone  u32  content ID; 0 for the entry of a zone
 //	4  key   u16  length of the key
-//	6  sets  u16  number of RRsets, and moreInTree
+//	6  sets  u16  number of RRsets, and the flag moreInTree
 //	8  the key; for each set its type u16 and length u16; the sets
 //
 // A set of length 0 is too large and is only in the tree. Instead of sets, the entry of a zone has
-// its content ID (u32) and its Depths.
+// its content ID (u32) and its [record.Depths].
 type bucket []byte
 
 const (
@@ -64,7 +65,7 @@ const (
 	maxBucket   = slotUnit * (1<<16 - 1)
 
 	moreInTree     = 1 << 15
-	maxIndexedSets = 1 << 8 // per entry; the sets of a name with more are only in the tree
+	maxIndexedSets = 1 << 8 // if a name has more RRsets, all of them are only in the tree
 
 	// maxIndexedSet and maxEntry keep buckets cheap to copy. Sets that exceed these sizes in bytes
 	// are only in the tree.
@@ -74,8 +75,9 @@ const (
 
 var nameSeed = maphash.MakeSeed()
 
-// hashName does not include the zone, so a bucket can be prefetched before the zone is known. A
-// name is only in a few zones. The random seed prevents deliberate collisions.
+// hashName returns the hash of a key. It does not include the zone, so a bucket can be prefetched
+// before the zone is known. A name is only in a few zones. The random seed prevents deliberate
+// collisions.
 func hashName(key []byte) uint64 { return maphash.Bytes(nameSeed, key) }
 
 // bucketIndex returns the bucket for a hash in a table of n buckets (linear hashing).

@@ -12,13 +12,18 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The Index is a hash table of the zones and names in the tree. It grows and shrinks by one bucket
-// at a time (linear hashing). Terms:
+// This file keeps the [Index] up to date. The Index is a hash table of the zones and names in the
+// tree. It grows and shrinks by one bucket at a time (linear hashing). Queries read it without
+// locks, so a published bucket is never modified, but replaced by a copy. Terms:
 //
-//   - A content is the set of RRsets under one ID. A zone refers to one content, and a load fills a
-//     new one. Parameters named zone hold this ID; 0 marks the entry of a zone itself.
-//   - A generation is the time between two calls of Freeze.
-//   - An entry is garbage if its content is in dead or deadNext.
+//   - A *content* is the set of RRsets under one ID. A zone refers to one content, and a load fills
+//     a new one. Parameters named zone hold this ID; 0 marks the entry of a zone itself.
+//   - A *generation* is the time between two calls of [Indexer.Freeze].
+//   - An entry is *garbage* if its content is in dead or deadNext. The *sweep* removes such
+//     entries, a few buckets at a time.
+//   - A *chunk* stores consecutive buckets in one allocation, its *block*. The copy that replaces a
+//     bucket is *loose*: it has its own allocation. *Packing* a chunk copies all its buckets to a
+//     new block, so that Go's garbage collector has fewer objects to mark (chunk.go).
 
 // Indexer keeps an Index consistent with the tree. Only the goroutine of the state machine may use
 // it.
@@ -28,8 +33,8 @@ import (
 type Indexer struct {
 	Index
 	generation uint64
-	dirsCopied bool                   // top was copied in this generation
-	unpacked   []uint32               // numbers of the chunks with more than maxLoose loose buckets
+	dirsCopied bool                   // Index.dirs was copied in this generation
+	unpacked   []uint32               // numbers of the chunks that wait to be packed
 	size       int                    // total size of the buckets in bytes
 	contents   map[uint32]contentInfo // the contents that zones refer to; no others are indexed
 
@@ -50,9 +55,9 @@ type Indexer struct {
 
 // contentInfo describes a content that is indexed or being indexed.
 type contentInfo struct {
-	apex       int    // length of the key of the apex
-	completeIn uint64 // the generation that inserted all its names; 0 if old entries may exist or names are pending
-	depths     record.Depths
+	apex       int           // length of the key of the apex
+	completeIn uint64        // the generation that inserted all its names; 0 if old entries may exist or names are pending
+	depths     record.Depths // the label counts at which it may have zone cuts, DNAMEs and wildcards
 }
 
 const (
@@ -68,8 +73,9 @@ const (
 	// that is replaced repeatedly leaves entries in the same buckets faster than the sweep removes
 	// them.
 	bucketCrowded = 64 * bucketSize
-	// bucketFull is the size above which RRsets are left in the tree only. A name may be in one
-	// content per ancestor, and also in loads.
+	// bucketFull is the size of a bucket above which further entries omit their RRsets, which are
+	// then read from the tree. Hashing cannot prevent such a bucket: the hash ignores the content,
+	// and one name may occur in the zone of each of its ancestors.
 	bucketFull = maxBucket / 8
 	// sweepStep is the number of buckets that a commit sweeps, plus one per changed or loaded name.
 	sweepStep = 64
@@ -105,13 +111,15 @@ type Written struct {
 	list    [][]byte // scratch
 }
 
-// movedContent is a content that may have been retained or restored (store/apply/retention.go).
+// movedContent is a content that may have entered or left the list of retained versions. The store
+// retains the content of a deleted or replaced zone for a while, so that it can be restored
+// (store/apply/retention.go). A retained content keeps its keys, but is not indexed.
 type movedContent struct {
 	id   uint32
 	apex []byte // key
 }
 
-// Record records a written key. For an RRset it records the name.
+// Record notes a written key of the tree. For an RRset, it only keeps the content ID and the name.
 func (w *Written) Record(key []byte) {
 	switch {
 	case len(key) >= keyformat.IDLen+3 && key[0] == keyformat.RRset:
@@ -143,7 +151,7 @@ func (w *Written) add(key []byte) {
 	w.ends = append(w.ends, len(w.keys))
 }
 
-// RecordLoaded records that a number of keys were written to the load.
+// RecordLoaded counts keys that were written to the load, without keeping them.
 func (w *Written) RecordLoaded(keys int) { w.loaded += keys }
 
 // Loading records that further writes to the content id belong to a load.
@@ -152,7 +160,8 @@ func (w *Written) Loading(id uint32) { w.load = id }
 // Drop records that a content may have been dropped.
 func (w *Written) Drop(id uint32) { w.dropped = append(w.dropped, id) }
 
-// Move records that a content may have been retained or restored. apex is the key of its zone.
+// Move records that a content may have entered or left the list of retained versions
+// ([movedContent]). apex is the key of its zone.
 func (w *Written) Move(id uint32, apex []byte) {
 	w.moved = append(w.moved, movedContent{id, bytes.Clone(apex)})
 }
@@ -189,7 +198,9 @@ func (ix *Indexer) Update(root *btree.Node, w *Written) {
 	if ix.deferWrites(root, w) {
 		return
 	}
-	defer ix.packChunks(len(ix.unpacked)) // those of an earlier merge are left to Sweep
+	// Pack only the chunks that this update adds to the list. Those that already wait come from
+	// [Indexer.TakeBuilt], may be the whole index, and are left to [Indexer.Sweep].
+	defer ix.packChunks(len(ix.unpacked))
 
 	for _, id := range w.dropped {
 		ix.drop(root, id)
@@ -218,7 +229,9 @@ func (ix *Indexer) Update(root *btree.Node, w *Written) {
 	for _, key := range zones {
 		ix.updateZone(root, key)
 	}
-	for _, m := range w.moved { // last, so that the remaining entries of a content match its data
+	// This must follow the update of the names. If the content is restored before the sweep has
+	// removed its entries, they are used again, and must match its data.
+	for _, m := range w.moved {
 		if !isReferenced(root, m) {
 			ix.forget(m.id)
 		}
@@ -460,7 +473,7 @@ func (ix *Indexer) split() {
 
 	leave := b.filter(func(h uint64, zone uint32) bool { return bucketIndex(h, n+1) == n && !ix.dead[zone] })
 	if len(leave) == len(b) {
-		leave = b.concat(emptyBucket) // a copy, since b may be part of a block
+		leave = b.concat(emptyBucket) // set needs a loose bucket, and b may be in the block of a chunk
 	}
 	ix.set(from, stay)
 	ix.set(n, leave)
@@ -484,8 +497,9 @@ func (ix *Indexer) join() {
 	}
 }
 
-// Sweep removes entries of deleted contents from the next buckets, and packs as many of the buckets
-// that TakeBuilt has left loose. It reports whether there may be more.
+// Sweep does a limited amount of the work that commits leave. It removes the garbage from the given
+// number of buckets, and packs waiting chunks with about as many buckets. It reports whether work
+// may remain.
 func (ix *Indexer) Sweep(buckets int) (more bool) {
 	keep := len(ix.unpacked) - max(1, buckets/chunkSize)
 	ix.collect(buckets)
@@ -534,7 +548,7 @@ func newBucket(count, size int) bucket {
 	return b
 }
 
-// setHeader writes the number of entries and the size of b in slotUnits, with two bytes each.
+// setHeader writes the number of entries and the size of b in units of [slotUnit], with two bytes each.
 func (b bucket) setHeader(count int) {
 	binary.LittleEndian.PutUint16(b, uint16(count))
 	binary.LittleEndian.PutUint16(b[2:], uint16(len(b)/slotUnit))
@@ -626,8 +640,8 @@ func (b bucket) concat(q bucket) bucket {
 	return out
 }
 
-// MakeLarge enables background indexing for contents with at least from pages. begin is called to
-// start each build.
+// MakeLarge enables background indexing for contents that occupy at least from pages of the tree
+// (large_content.go). begin is called to start each build.
 func (ix *Indexer) MakeLarge(from int, begin func(l *Large)) {
 	ix.largeFrom = from
 	ix.startBuild = begin

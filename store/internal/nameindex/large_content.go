@@ -11,9 +11,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The names of a large content are indexed in the background. A goroutine builds a separate index
-// from the tree as it was when a zone first referred to the content. Until that is merged, views
-// use the tree, which is slower, and writes to the content are recorded.
+// Indexing all names of a large content at once would stall the state machine, so they are indexed
+// in the background. A goroutine builds a separate index from the tree as it was when a zone first
+// referred to the content. Until that index is merged into the main one, views use the tree, which
+// is slower, and writes to the content are recorded.
 
 const (
 	// LargeFrom is the number of tree pages from which a content is large, about 50,000 names.
@@ -27,7 +28,7 @@ const (
 // Large is a background build of the index of one content.
 type Large struct {
 	id         uint32
-	apex       []byte      // key
+	apex       []byte      // key of the apex
 	root       *btree.Node // the source of the build
 	extraBytes int         // size in bytes of the main index
 	pending    Written     // names written during the build
@@ -86,7 +87,8 @@ func (l *Large) build(stop func() bool) {
 func (l *Large) Drop() { l.once.Do(func() {}) }
 
 // TakeBuilt merges a finished build into the main index, and reports whether it was still needed.
-// Call Sweep afterwards: packing all changed chunks at once could copy the whole index.
+// The merge leaves many buckets loose, since packing them all at once could copy the whole index.
+// Call [Indexer.Sweep] afterwards, which packs them in steps.
 func (ix *Indexer) TakeBuilt(root *btree.Node, l *Large) bool {
 	wanted := ix.large[l.id] == l && l.result != nil
 	if wanted {

@@ -6,6 +6,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file looks up zones and names in the tree, without the hash table. That is needed for
+// ordered lookups, for RRsets that are too large for a bucket, and while the index is being built.
+
 // ZoneIn returns the closest zone in root that encloses the name of key.
 func ZoneIn(root *btree.Node, key []byte) (record.ZoneRef, bool) {
 	var buf [keyformat.MaxKey]byte

@@ -11,8 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// viewFilter is a Bloom filter of the names that differ in some view, so that most queries can skip
-// the lookup. The state machine only ever sets bits, before it publishes the state that needs them,
+// viewFilter is a Bloom filter of the names that have other records in some client view
+// (split-horizon DNS), or weighted addresses. Most queries can thus skip the search for these in
+// the tree. The state machine only ever sets bits, before it publishes the state that needs them,
 // so readers of older states can share the filter.
 type viewFilter struct {
 	bits   []atomic.Uint64 // the length is a power of two
@@ -35,11 +36,12 @@ type filterKind uint64
 
 const (
 	kindName          filterKind = iota // the name differs in some view
-	kindDescendant                      // a descendant does
+	kindDescendant                      // a descendant of the name differs in some view
 	kindWeighted                        // the name has weighted addresses
 	kindOwnDescendant                   // a descendant differs in the view that zoneInView has mixed into the zone
 )
 
+// zoneInView mixes the name of a view into a content ID, for a fact that concerns only this view.
 func zoneInView(zone uint32, view string) uint32 {
 	return zone ^ uint32(maphash.String(nameSeed, view))
 }
