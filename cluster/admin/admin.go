@@ -60,10 +60,10 @@ type Options struct {
 	// nil without an identity provider.
 	SSORole func(groups []string) (role callers.Role, basis []string, life time.Duration)
 	Cluster string // cluster name, shown by authenticator apps
-	// Verifies operator certificates at http_loc; nil: these are not accepted.
+	// Keys verifies operator certificates at http_loc. If it is nil, these are not accepted.
 	Keys *pki.Keeper
-	// URL of this node's web interface, for example "https://ns1.example.org:8080"; empty:
-	// disabled.
+	// WebURL is the URL of this node's web interface, for example "https://ns1.example.org:8080".
+	// It is empty if that is disabled.
 	WebURL        string
 	HTTPSURL      func() string                                    // see accounts.Options
 	Audit         *audit.Log                                       // audit log; nil: disabled
@@ -87,9 +87,9 @@ type Options struct {
 
 	WaitForData func(context.Context) error // see console.Console; may be nil
 
-	Version  string        // of Eider
+	Version  string        // version of Eider
 	AutoZone bool          // create a zone when a record is added outside all zones
-	Timeout  time.Duration // of a change; 0: DefaultTimeout
+	Timeout  time.Duration // timeout of a change; 0: DefaultTimeout
 	// ScaleTimeout scales a timeout that suits nodes on one site to the latency between the nodes of
 	// this cluster; nil: timeouts are not scaled.
 	ScaleTimeout func(near time.Duration) time.Duration

@@ -12,6 +12,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A change of a signed zone carries the signatures that it needs, and their number is limited. A
+// change that needs more is refused as too large. This file then reaches the same result with a
+// *load*, which replaces the whole content of the zone and is signed in steps: it previews the
+// change, and loads the content that the preview shows.
+
 // doOrLoad is like Do, but loads the resulting zone (DoWhole) if the change needs too many
 // signatures.
 func (o *changeOps) doOrLoad(ctx context.Context, caller operator.Caller, c record.Change) (record.Result, error) {

@@ -19,6 +19,12 @@ import (
 	"github.com/eider-dns/eider/cluster/operator/route"
 )
 
+// This file authenticates the remote clients of operator_loc, by an operator certificate or a
+// token. Clients of the admin socket need neither. A credential can be revoked while its connection
+// is open, so it is checked again for each request and each read. For some routes, the node first
+// catches up with the leader, since it may not have applied the revocation yet
+// ([authenticator.ConfirmCaller]).
+
 // RequestCaller returns the caller of a request at the admin socket or operator_loc. err is set if
 // the caller's credentials are no longer valid. For other requests, known is false.
 func (a *authenticator) RequestCaller(r *http.Request) (caller operator.Caller, known bool, err error) {
@@ -43,8 +49,8 @@ func (a *authenticator) authenticate(r *http.Request) (operator.Caller, error) {
 	return a.accounts.AuthenticateToken(text, c.From)
 }
 
-// checkRole reports whether the caller's role allows a request. The role "read" also allows GET
-// requests to unknown paths, which return 404.
+// checkRole returns an error unless the caller's role allows a request. The role "read" also allows
+// GET requests to unknown paths, which return 404.
 func checkRole(c operator.Caller, r *http.Request) error {
 	if c.Role == callers.Admin {
 		return nil

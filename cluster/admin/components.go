@@ -22,8 +22,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// The components of a Server. Each has the options and the components that it needs, which are declared
-// before it and do not change after New, followed by its own state. README.md has the order of their locks.
+// This file declares the components of a [Server]. Each first lists the options and the components
+// that it needs, and then its own state. It needs only components that are declared before it, and
+// these fields do not change after [New]. README.md has the order of their locks.
 
 // backend reads the state and proposes changes. In a sandbox, it reaches only the private copy.
 type backend struct {
@@ -155,7 +156,7 @@ type sandboxTable struct {
 	catalogs      Catalogs
 	sandboxServer SandboxServer
 
-	byID sync.Map // of *Sandbox
+	byID sync.Map // maps each ID to its *Sandbox
 }
 
 // socketServer accepts, limits and serves connections. Work is added to running only while mu is held
@@ -175,7 +176,7 @@ type socketServer struct {
 
 	mu         sync.Mutex
 	listeners  []net.Listener
-	conns      map[net.Conn]struct{} // by accepted connection
+	conns      map[net.Conn]struct{} // the open connections, as they were accepted
 	localConns int                   // number of conns at admin sockets
 	closed     bool
 }

@@ -17,8 +17,9 @@ import (
 	"github.com/eider-dns/eider/store/settinglist"
 )
 
-// This file applies the steps of `eider sync`. Each changes objects, and then the list of their owners, so it
-// runs within InOneChange.
+// This file applies the steps of `eider sync`, whose file *declares* TSIG keys, views and access
+// rules. A stored list records the owner of each such object (package declared). A step changes
+// objects, and then that list. It runs within [InOneChange], so that both are committed together.
 
 // CompareDeclaredKeys returns what the sync of an owner would do to the keys that differ from a view.
 func (o *accessOps) CompareDeclaredKeys(view store.Reader, owner record.OwnerID, in []client.Key) (out []client.KeyComparison, _ error) {
@@ -95,7 +96,8 @@ func (o *accessOps) EditDeclared(ctx context.Context, in *client.DeclaredEdit, d
 		return err
 	}
 
-	// An adoption writes no object, but is only right as long as the objects stay as they are.
+	// If the owner only adopts existing objects, the step writes none of them. The preconditions
+	// ensure that they are still those that it has compared.
 	return o.commitInSandbox(ctx, func(now store.Reader) (record.Change, error) {
 		change, err := list.Change()
 		for _, counter := range []record.Setting{record.SettingAccess, record.SettingViews} {
@@ -258,7 +260,7 @@ func (o *accessOps) AuditDeclared(ctx context.Context, in *client.DeclaredEdit, 
 		add("removed", client.KindRule, name)
 	}
 
-	const opsPerObject = 2 // the object and its entry
+	const opsPerObject = 2 // the object, and its entry in the list of owners
 	if o.audit == nil || (len(lines)*opsPerObject <= audit.MaxNamedOps && len(in.RemoveKeys) == 0) {
 		return
 	}

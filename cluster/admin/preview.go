@@ -16,6 +16,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// A *preview* evaluates changes on a private copy of the state, for dry runs. It takes the steps of
+// a real change: the checks of the node's write path ([DryRun]), those of the signer, and the state
+// machine. Only Raft is replaced, by a [previewApplier].
+
 // PreviewChange returns the result that Do would return for a change, and the differences it would
 // cause. It evaluates the change on the view with the code of the state machine. It needs no
 // leader. Errors are the same as those of Do.
@@ -272,7 +276,8 @@ func (pv *previewer) ChangesOf(res record.Result) []history.ChangeEntry {
 	return out
 }
 
-// keepsSOA reports whether a change adds the SOA record that it requires to exist, which only sets its TTL.
+// keepsSOA reports whether a change writes the same SOA record that it requires to exist. Such a
+// change only sets its TTL.
 func keepsSOA(c *record.Change) bool {
 	return slices.ContainsFunc(c.Pre, func(pre record.Precondition) bool {
 		return pre.Type == record.TypeSOA && slices.ContainsFunc(c.Ops, func(op record.Op) bool {

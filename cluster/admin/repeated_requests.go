@@ -13,6 +13,11 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// If a command loses its connection, it does not know whether its change was applied. It may then
+// repeat its request on another node, with the same ID. Before a node serves such a request, it
+// *settles* it: it finds out whether an earlier attempt was applied. If so, it responds with that
+// result.
+
 // settle returns the result of an earlier attempt of a request, or nil if none was applied.
 func (s *socketServer) settle(ctx context.Context, request operator.Request) (*record.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.changeTimeout())

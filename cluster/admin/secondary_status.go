@@ -59,11 +59,12 @@ func (w *propagationWatcher) unprovenServers(ctx context.Context, apex record.Na
 	return nil
 }
 
-// maxComparisonTime is the time for which Propagation reads these copies. A firewall may drop TCP, and
-// commands give up after 5 seconds.
+// maxComparisonTime limits the time for which [propagationWatcher.Propagation] reads the
+// secondaries' copies of a catalog. A firewall may drop TCP, and commands give up after 5 seconds.
 const maxComparisonTime = 4 * time.Second
 
-// compareCatalog returns the copies of a catalog of the cluster, and nil for other zones.
+// compareCatalog compares a catalog of the cluster with the copies that its secondaries have. It
+// returns nil for other zones.
 func (w *propagationWatcher) compareCatalog(ctx context.Context, zone record.Zone) *client.CatalogCopies {
 	comparer, ok := w.status.secondaries.(catalogComparer)
 	if !ok {

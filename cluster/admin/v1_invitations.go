@@ -10,7 +10,11 @@ import (
 	"github.com/eider-dns/eider/cluster/consensus/invitation"
 )
 
-// inviter is a Membership that supports invitations.
+// This file has the routes for invitations and rekeys. An *invitation* lets the host of a new node
+// fetch its files from this node, with a token (package invitation). A *rekey* replaces the CA and
+// the secret of the cluster, for example after a host was stolen ([consensus.Rekey]).
+
+// inviter is a [Membership] that supports invitations and rekeys.
 type inviter interface {
 	Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error)
 	Invitations(ctx context.Context) (invitation.List, error)
@@ -29,6 +33,8 @@ func withInviter(next func(*Server, context.Context, inviter, *request) (any, er
 	})
 }
 
+// postInvitation opens an invitation. When a host uses it, it fails if its author has lost access,
+// or if the cluster has switched to a secret that its files lack.
 func (s *Server) postInvitation(ctx context.Context, node inviter, r *request) (any, error) {
 	var offer invitation.Offer
 	if err := r.decode(&offer); err != nil {
@@ -48,7 +54,9 @@ func (s *Server) postInvitation(ctx context.Context, node inviter, r *request) (
 	})
 }
 
-// postRekey is only for the host itself: until a rekey is finished, a thief can obtain any other credential.
+// postRekey stores the progress of a rekey. It accepts only clients of the admin socket. A stolen
+// host may have the key of the old CA, with which its thief can issue operator certificates, and
+// then create tokens. So no remote client can be trusted until the rekey is finished.
 func (s *Server) postRekey(ctx context.Context, node inviter, r *request) (any, error) {
 	if _, isRemote := r.Context().Value(connKey{}).(*adminConn); isRemote {
 		return nil, &StatusError{http.StatusForbidden, "a rekey needs the admin socket; run `eider cluster rekey` on the host of a voter"}

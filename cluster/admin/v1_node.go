@@ -78,7 +78,7 @@ func (o *nodeOps) getBackup(r *request) (any, error) {
 	return nil, withStatus(http.StatusInternalServerError, err)
 }
 
-// RecordSavedBackup makes the present time that of the last backup in the status of this node.
+// RecordSavedBackup records that a client has saved a backup now, for the status of this node.
 func (o *nodeOps) RecordSavedBackup() {
 	if o.backupSent != nil {
 		o.backupSent()

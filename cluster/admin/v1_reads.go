@@ -82,14 +82,15 @@ func (o *zoneOps) getChanges(r *request, view store.Reader) (any, error) {
 	return writeChanges(r, view, f, entries)
 }
 
-// writeChanges sends the entries that match a filter, and then the zones whose journals do not cover their period.
+// writeChanges sends the entries that match a filter. Its last line lists the zones whose journals
+// do not reach back to the start of the requested period.
 func writeChanges(r *request, view store.Reader, f history.Filter, entries iter.Seq[history.ChangeEntry]) (any, error) {
 	counted := func(yield func(history.ChangeEntry) bool) {
 		count := uint32(0)
 		for e := range entries {
 			count++
 			if count == f.Limit {
-				f.Since = e.Time // the limit has ended the period
+				f.Since = e.Time // the list ends here, so older gaps do not matter
 			}
 			if !yield(e) {
 				return

@@ -19,8 +19,13 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// This file has the routes for the secret with which the cluster encrypts its stored keys. Each node
-// reads the secret from its secret_file, and may have further secrets in files next to it.
+// This file has the routes for the *secret* with which the cluster encrypts its stored keys. Each
+// node reads the secret from its secret_file, and may have further secrets in files next to it. The
+// cluster can *switch* to one of these, and re-encrypts its keys. It can then *retire* the previous
+// secrets. If the secret is lost, it can *adopt* another one for new keys.
+//
+// A *rekey* replaces the CA and the secret, for example after a host was stolen. A secret is
+// *superseded* if the thief may have it, and the cluster never switches to it.
 
 // peerUIDKey is the context key of the user ID of a client of the Unix socket.
 type peerUIDKey struct{}

@@ -137,8 +137,9 @@ func (w *propagationWatcher) acknowledgedIndex(ctx context.Context, status monit
 	return w.readIndex(ctx)
 }
 
-// Interval between requests for the status of all nodes. It starts short, since most nodes apply a
-// change within a millisecond.
+// minServedInterval and maxServedInterval limit the interval at which [propagationWatcher.Served]
+// requests the status of all nodes. It starts short, since most nodes apply a change within a
+// millisecond.
 const (
 	minServedInterval = 2 * time.Millisecond
 	maxServedInterval = 50 * time.Millisecond

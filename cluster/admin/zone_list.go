@@ -38,18 +38,20 @@ type ZoneLine struct {
 	Name      string    `json:"name"`
 	Serial    uint32    `json:"serial"`
 	Secondary bool      `json:"secondary,omitempty"` // transferred from primaries
-	Expired   bool      `json:"expired,omitempty"`   // the primaries were unreachable for the expiration time, or ever
-	Signed    bool      `json:"signed,omitempty"`    // by this cluster, or scheduled
+	Expired   bool      `json:"expired,omitempty"`   // no primary was reached within the expiration time, or none ever
+	Signed    bool      `json:"signed,omitempty"`    // this cluster signs it, or is about to
 	Unsigning string    `json:"unsigning,omitempty"` // the setting dnssec, while signing is being disabled
 	Catalog   bool      `json:"catalog,omitempty"`   // a catalog zone, as producer or consumer
 	RRsets    int       `json:"rrsets"`              // 0 while the node is starting
 	Changed   time.Time `json:"changed,omitzero"`    // time of the last change; zero if the journal does not contain it
 	By        string    `json:"by,omitempty"`
 
-	Parent  string             `json:"parent,omitempty"`  // with states=1: the zone setting, except for the role rules
-	Private bool               `json:"private,omitempty"` // with states=1, except for the role rules: some clients may not query it
-	Records int                `json:"records,omitempty"` // with states=1: the records of users, without signatures and generated addresses
-	States  monitor.ZoneStates `json:"states,omitzero"`   // with states=1, except for the role rules
+	// The following fields are only set with the parameter states=1. Callers with the role "rules"
+	// get only Records.
+	Parent  string             `json:"parent,omitempty"`  // the zone setting parent
+	Private bool               `json:"private,omitempty"` // some clients may not query it
+	Records int                `json:"records,omitempty"` // number of records of users, without signatures and generated addresses
+	States  monitor.ZoneStates `json:"states,omitzero"`
 }
 
 // zoneInfo returns the list entry of a zone.

@@ -21,10 +21,11 @@ type adviser struct {
 	activeConfig func() *activeConfig
 	isNode       func(netip.AddrPort) bool // see hazard.Side
 
-	credentials tokens.Store // read-only, for conditions
+	credentials tokens.Store // only used to read tokens and revocations
 }
 
-// rulesOf returns the cache for the access rules of a destination.
+// rulesOf returns the cache for the access rules of a [destination]. A dry run gets an empty one,
+// since the cache of the node must not see its state.
 func (a *adviser) rulesOf(to destination) *access.Cache {
 	if to.isDryRun {
 		return access.NewCache(a.secret)
@@ -78,7 +79,8 @@ func (a *adviser) watchWarnings(ctx context.Context, to destination, changes []r
 	}
 }
 
-// maxListedRules is the maximum number of proxyRules in the status of a node.
+// maxListedRules is the maximum number of rules that [adviser.proxyRules] lists in the status of a
+// node.
 const maxListedRules = 20
 
 // unmatchableRules returns the access rules that cannot work.
@@ -94,7 +96,7 @@ func (a *adviser) unmatchableRules() (list []monitor.UnmatchableRule) {
 
 // proxyRules returns the numbers of the first access rules that match all clients of a reverse proxy.
 func (a *adviser) proxyRules() (ids []int) {
-	// Without these keys, proxy_from probably lists only proxies for DNS.
+	// Without external_url and http_plaintext, proxy_from probably lists only proxies for DNS.
 	active := a.activeConfig()
 	if active.node.ExternalURL == "" && !active.config.HTTPPlaintext {
 		return nil

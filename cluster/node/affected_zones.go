@@ -8,7 +8,8 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// nameAffectedZones adds the zones and pools that c counts. It reads only what has a problem.
+// nameAffectedZones adds the names of the zones and pools that have the problems in c. Where c has
+// a count, it searches only if that is not zero.
 func (cc *conditionCollector) nameAffectedZones(c *monitor.Conditions) {
 	view := cc.store.View()
 	defer view.Close()

@@ -16,17 +16,17 @@ const (
 	surveyPauseFactor = 10
 )
 
-// appliedSurvey tells the signer whether all nodes have applied an index. The signer asks in its loops
-// over all zones, and a silent member makes a survey last until its timeout. So one survey answers for
-// many zones, and while a member is unreachable, run repeats it in the background.
-// It is safe for concurrent use.
+// appliedSurvey tells the signer whether all nodes have applied an index. A *survey* requests the
+// status of all nodes, and lasts until its timeout if one is silent. The signer needs the answer in
+// its loops over all zones. So one survey answers for many zones, and while a member is
+// unreachable, [appliedSurvey.run] repeats it in the background. It is safe for concurrent use.
 type appliedSurvey struct {
 	nodes  func(context.Context) []monitor.NodeStatus
 	repeat chan struct{} // wakes run
 
 	mu            sync.Mutex
 	lowest        uint64    // the lowest applied index in the last survey
-	validUntil    time.Time // of lowest
+	validUntil    time.Time // time until which lowest may be used
 	pausedUntil   time.Time // before this time, hasApplied starts no survey
 	isUnreachable bool      // the last survey has missed a member
 }

@@ -142,11 +142,11 @@ type backupSchedule struct {
 	pruning          *scheduling.Job // records the deletion of old backups
 	warned           atomic.Bool     // a warning about backups with a future time was logged
 	stopped          chan struct{}   // closed after this schedule and all previous ones have finished writing
-	wake             chan struct{}   // see replan
+	wake             chan struct{}   // ends the wait for the next backup (replan)
 	cancel           context.CancelFunc
 
 	writing sync.Mutex               // held while a backup is written, and by keepReserve
-	kept    atomic.Pointer[[]string] // see findKept
+	kept    atomic.Pointer[[]string] // paths of the backups with lost data (kept_backups.go)
 }
 
 // replan makes the schedule determine the time of the next backup again. It does not block.

@@ -30,7 +30,8 @@ type fileState struct {
 // checksumBytes is the number of bytes that fileState.Checksum covers.
 const checksumBytes = 64 << 10
 
-// identityChecksum returns fileState.Checksum.
+// identityChecksum returns the [fileState.Checksum] of a file, or 0 if it needs none or cannot be
+// opened.
 func identityChecksum(path string) uint32 {
 	if name := filepath.Base(path); name != datadir.IdentityFile && name != raftlog.File {
 		return 0

@@ -13,6 +13,10 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 )
 
+// The ordinary status of a node lists only the first zones that have each problem. Alerts and the
+// list of the zones with a problem need all of them. The *complete status* has these lists without
+// a limit.
+
 // completeStatusRequest starts a request for a status with all problems of some codes, which follow,
 // separated by spaces. The response is JSON, compressed with gzip to fit into one message.
 const completeStatusRequest = 'c'
@@ -24,8 +28,8 @@ const (
 	maxCompleteStatus = 256 << 20
 )
 
-// completeStatus returns the status of this node with all that its components have found. For code, see
-// the method CompleteStatus of the admin server.
+// completeStatus returns the complete status of this node. If code is that of a finding about
+// records, it also examines the zones that the leader's scan has not reached.
 func (sr *statusReporter) completeStatus(code string) (monitor.NodeStatus, error) {
 	st, err := sr.admin().CompleteStatus(code)
 	if err != nil {

@@ -29,6 +29,11 @@ import (
 	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
+// The *conditions* of a node are the facts from which `eider cluster health` derives problems, such
+// as free disk space, expiring certificates and expired zones ([monitor.Conditions]). Collecting
+// them reads the disk and most components, any of which may hang. So the collection runs in the
+// background, and the status uses its latest result, the *sample*.
+
 // Limits of the time for which expensive results are reused.
 const (
 	conditionsMaxAge = 10 * time.Second
@@ -51,8 +56,7 @@ func (sr *statusReporter) problems() []monitor.Problem {
 	return monitor.Problems(sr.admin().Cluster(context.Background()), time.Now())
 }
 
-// conditionCollector gathers the facts from which problems are derived. The status reads a sample of them, so
-// that a component that hangs does not block it.
+// conditionCollector collects the conditions of this node.
 type conditionCollector struct {
 	settings    *Settings
 	raft        *deferredRaft
@@ -81,7 +85,7 @@ type conditionCollector struct {
 
 	sampler     monitor.Sampler[monitor.Conditions]
 	secondaries secondarywatch.Survey
-	descriptors scheduling.Job // see probeDescriptors
+	descriptors scheduling.Job // records a lack of file descriptors (probeDescriptors)
 }
 
 // collect reads the components for the list of problems. It may block on a hung disk.
@@ -154,7 +158,7 @@ func (cc *conditionCollector) addWorkerConditions(c *monitor.Conditions) {
 	c.BlockedCatalogs = catalogs.Broken + catalogs.Held + catalogs.Clashes + catalogs.Refused
 
 	pools := cc.checks.Stats()
-	c.PoolsInLastGroup = pools.Pools["last"] // those that answer with the last of several groups
+	c.PoolsInLastGroup = pools.Pools["last"] // the pools that answer with the last of several groups
 	c.DisputedChecks = pools.Disputed
 
 	signing := cc.signer.Stats()

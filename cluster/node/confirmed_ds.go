@@ -13,8 +13,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// `eider dnssec ds-seen` confirms only a key tag, so a mistyped digest would go unnoticed. The node that
-// gets the command therefore asks the leader to verify the delegation once.
+// With `eider dnssec ds-seen`, a user *confirms* that the parent zone has the DS record of a key.
+// The command names only a key tag, so a digest that was mistyped at the registrar would go
+// unnoticed. The node that gets the command therefore asks the leader to verify the delegation once
+// (delegation_watch.go).
 
 // confirmedDSMessage starts a message that makes the leader verify a delegation; the apex follows.
 const confirmedDSMessage = 'v'
@@ -27,7 +29,8 @@ const confirmationDelay = 5 * time.Second
 // from being compared with the public DNS.
 const noSystemResolversEnv = "EIDER_DS_SEEN_NO_SYSTEM_RESOLVERS"
 
-// verifyingSigner is the signer of the admin server. Dry runs have another one, and thus send nothing.
+// verifyingSigner is the signer of the admin server. It requests a verification after each
+// confirmation. Dry runs use another signer, and thus request none.
 type verifyingSigner struct {
 	*signer.Signer
 	log       *slog.Logger
@@ -52,6 +55,8 @@ func (s verifyingSigner) SawDS(ctx context.Context, apex record.Name, tags []uin
 	return nil
 }
 
+// mayVerify reports whether a confirmed zone may be verified. It is false only in tests
+// ([noSystemResolversEnv]).
 func mayVerify(state *store.Store, resolvers resolver.Servers, apex record.Name) bool {
 	view := state.View()
 	defer view.Close()
@@ -71,7 +76,7 @@ func (n *Node) verifyEarlierConfirmation(apex record.Name) {
 // confirmation is a request to verify a zone whose DS records a user has confirmed.
 type confirmation struct {
 	apex record.Name
-	due  time.Time // on the local clock
+	due  time.Time // the earliest time of the verification, on the local clock
 }
 
 // confirmationQueue contains confirmations in the order of their arrival. It is safe for concurrent use.

@@ -17,12 +17,14 @@ import (
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
-// The leader verifies a delegation daily once a verification has not found it wrong, since registrations
-// expire and glue ages. It verifies a zone with a problem more often, to notice the correction. Other
-// zones may be private, so their names are sent nowhere.
+// This file decides when the leader verifies the delegation of each zone (delegation_watch.go). A
+// zone is *watched* if the leader does so regularly. Once a verification has found a delegation not
+// to be wrong, it is verified daily, since registrations expire and glue ages. A zone with a
+// problem is *urgent*, and is verified more often, to notice the correction. Other zones may be
+// private, so their names are sent nowhere.
 //
-// Equal results are not stored, so only the leader knows when it last verified a zone. Its successor
-// starts from the stored time, and therefore rather verifies a zone early than never.
+// Equal results are not stored, so only the leader knows when it last verified a zone. Its
+// successor starts from the stored time. It may thus verify a zone early, but skips none.
 
 const (
 	// dailyInterval is the interval between two verifications of a zone without a problem.
@@ -99,7 +101,7 @@ func (z *scheduledZone) plan(view *store.View, now time.Time) {
 type delegationSchedule struct {
 	queue     []*scheduledZone // a zone moves to the end when it is verified
 	byApex    map[record.Name]*scheduledZone
-	wasUrgent bool // of the previous zone
+	wasUrgent bool // the zone that was verified last was urgent
 }
 
 // update plans some zones again, and drops those that are no longer watched.
@@ -155,7 +157,8 @@ func (w *delegationWatch) lead(term context.Context) {
 
 	for term.Err() == nil {
 		if !time.Now().Before(nextUpdate) {
-			// Reading all zones daily is in time for those that were found right in the meantime.
+			// A zone that was found right since the last full update is not due before the next
+			// one.
 			isFull := w.hasClockStepped.Swap(false) || time.Since(lastFullUpdate) >= dailyInterval-maxWrongInterval
 			if isFull {
 				lastFullUpdate = time.Now()

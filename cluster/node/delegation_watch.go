@@ -21,34 +21,41 @@ import (
 const wrongDSMessage = "d"
 
 const (
-	// minObservationAge is the age from which a stored result is replaced by an equal one, which limits
-	// the log entries that readers can cause. minWrongDSAge replaces it for a result that the leader repeats.
+	// minObservationAge is the age from which a stored result is replaced by an equal one, which
+	// limits the log entries that readers can cause. minWrongDSAge is that age for a result with a
+	// wrong DS record, which the leader verifies at least every minute.
 	minObservationAge, minWrongDSAge = time.Minute, time.Hour
-	// observationTimeout limits the wait for a quorum, since a verification needs none.
+	// observationTimeout limits the time to store a result. The verification itself needs no
+	// quorum, so it must not hang without one.
 	observationTimeout = 5 * time.Second
 	// maxSaveAttempts limits the attempts to store a result while other verifications store theirs.
 	maxSaveAttempts = 3
 )
 
-// A verification compares the NS records, glue and DS records in the parent zone with a zone. Its
-// result, a parent.Observation, is stored in the zone setting record.ZoneDelegation. The verdict,
-// signer.JudgeParent, combines it with what the signer has seen.
+// A *verification* compares the NS records, glue and DS records in the parent zone with a zone. Its
+// *result*, a [parent.Observation], is stored in the zone setting [record.ZoneDelegation]. The
+// *verdict*, [signer.JudgeParent], combines it with what the signer has seen.
 //
 // Any node verifies on request, and stores the result itself. After a problem, it sends
-// wrongDSMessage, so that the leader repeats the verification.
+// [wrongDSMessage], so that the leader repeats the verification (delegation_schedule.go).
+//
+// A *confirmation* is a statement that the parent zone has the DS records of some keys, such as
+// that of a user with `eider dnssec ds-seen`. It may be mistaken, so the leader verifies the zone
+// afterwards (confirmed_ds.go). The verdict depends on which is later, the confirmation or the
+// result. So the first result after a confirmation is always stored, even if only its time is new.
 
 // delegationWatch stores the results of verifying delegations. On the leader, it repeats them (lead).
 type delegationWatch struct {
 	view         func() *store.View
 	propose      func(context.Context, []record.Change) ([]record.Result, error)
-	verify       func(context.Context, *inspect.ChildZone) (inspect.DelegationReport, error) // calls save
+	verify       func(context.Context, *inspect.ChildZone) (inspect.DelegationReport, error) // runs a verification, which calls save
 	sendToLeader func(context.Context, []byte) error
 	now          func() time.Time
 	log          *slog.Logger
-	wakeups      chan struct{} // with a buffer of one
+	wakeups      chan struct{} // wakes lead; it has a buffer of one
 
-	hasClockStepped atomic.Bool
-	confirmed       confirmationQueue
+	hasClockStepped atomic.Bool                 // lead must plan all zones again
+	confirmed       confirmationQueue           // zones to verify after a confirmation
 	wrong           zoneindex.Index[judgedZone] // see findUrgent
 }
 
@@ -56,9 +63,9 @@ type delegationWatch struct {
 type storeMode int
 
 const (
-	storeIfOld   storeMode = iota // for verifications of users, and those of a wrong DS record
-	storeChanged                  // never stores an equal result; for the other verifications of the leader
-	storeAlways                   // for the verification of a confirmed DS record
+	storeIfOld   storeMode = iota // stores it if the stored one is old; for verifications of users, and of a wrong DS record
+	storeChanged                  // never stores it; for the other scheduled verifications
+	storeAlways                   // always stores it; for the first verification after a confirmation
 )
 
 type storeModeKey struct{}
@@ -105,7 +112,7 @@ func (w *delegationWatch) save(request context.Context, apex record.Name, seen p
 func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen parent.Observation, mode storeMode) error {
 	view := w.view()
 	previous := bytes.Clone(view.ZoneSetting(apex, record.ZoneDelegation))
-	if signer.JudgeParent(view, apex).IsUnverified { // an equal result may contradict the confirmation
+	if signer.JudgeParent(view, apex).IsUnverified { // only a result that is later than the confirmation can overrule it
 		mode = storeAlways
 	}
 	view.Close()
@@ -131,14 +138,16 @@ func (w *delegationWatch) trySave(ctx context.Context, apex record.Name, seen pa
 	return nil
 }
 
-// keepUnrefuted returns a result with the stored findings about which it says nothing. Otherwise, a
-// resolver that fails would end a problem.
+// keepUnrefuted returns the new result seen, with those stored problems that it could not check.
+// Otherwise a resolver that fails would end a problem.
 func keepUnrefuted(seen, stored parent.Observation) parent.Observation {
 	if seen.Servers != stored.Servers {
 		return seen
 	}
 
-	// If the delegation lists other servers beside those of the zone, the one that lacks the keys may just have been silent.
+	// A delegation is mixed if it leads to this cluster, but also lists other servers. That the
+	// keys were served then proves nothing: a server that lacked them earlier may just not have
+	// responded.
 	isMixed := seen.IsWrong && seen.Leads == "" && seen.Keys == parent.KeysServed
 	isInconclusive := seen.Keys == parent.KeysUnknown || isMixed
 
@@ -175,8 +184,8 @@ func (s storeMode) replacesEqual(stored parent.Observation, now time.Time) bool 
 	return now.Sub(stored.Checked).Abs() >= minAge
 }
 
-// replaceResult stores a result in place of the value previous. Without that precondition, a node that lags
-// could erase that the delegation was right.
+// replaceResult stores a result, provided that the stored value is still previous. Without that
+// precondition, a node that lags could erase [parent.Observation.WasRight].
 func (w *delegationWatch) replaceResult(ctx context.Context, apex record.Name, previous []byte, seen parent.Observation) error {
 	value, err := json.Marshal(seen)
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// For a renewal, Kea removes the records of its client, and adds them again only if the name has no
-// others (RFC 4703 section 5.3). Another record at that name therefore takes the address of the client
-// out of DNS permanently, like a forced removal.
+// When the DHCP server Kea renews a lease, it removes the records of its client, and adds them
+// again only if the name has no others (RFC 4703 section 5.3). Another record at that name
+// therefore takes the address of the client out of DNS permanently, like a forced removal.
 
 // refuseAtDHCPNames adds the changes to refused that put a record at the name of a DHCP client without
 // overriding its owner. It only concerns callers who edit single records.
@@ -61,7 +61,8 @@ func findDHCPNames(view *store.View, c *record.Change) (violations []store.Viola
 			continue
 		}
 
-		// An existing RRset is either the client's, which the state machine protects, or in its way already.
+		// An existing RRset either belongs to the client, and the state machine protects it, or
+		// already blocks the renewal.
 		if len(operator.ReadRRset(view, zone, op.Name, op.Type).Data) > 0 {
 			continue
 		}

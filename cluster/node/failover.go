@@ -11,6 +11,12 @@ import (
 	"github.com/eider-dns/eider/store/view"
 )
 
+// This file connects the two components of package failover to the node. The [failover.NameKeeper]
+// keeps the addresses of the nodes that *work* at their DNS names; a node works if it is current
+// and can take changes. The [failover.HandOver] passes the leadership on if the leader fails at
+// *tasks*, which are zone transfers and lookups of ALIAS targets, and another node succeeds at
+// them.
+
 const (
 	// worksRequest asks a member whether it works. The response is worksResponse, or empty.
 	worksRequest  = 'W'
@@ -114,7 +120,8 @@ func (n *Node) canTakeOver() bool {
 	return n.raft.get().Status().Voter && n.signer.UndecryptableZones() == 0
 }
 
-// isRekeying reports whether a rekey is unfinished. A stolen node may then still be a voter.
+// isRekeying reports whether the replacement of the CA and the secret ([consensus.Rekey]) is
+// unfinished. A stolen node may then still be a voter.
 func (r *deferredRaft) isRekeying() bool {
 	c := r.get()
 	if c == nil {

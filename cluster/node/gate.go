@@ -196,8 +196,9 @@ func (g *gate) reportAccepted(ctx context.Context, to destination, harms []opera
 	}
 }
 
-// mayConcernAccess reports whether the gate must look at a change. This loop is all that a change of
-// records costs. Independent ops only change records, or import zones that get no settings.
+// mayConcernAccess reports whether the gate must look at a change. This loop is all that a change
+// of records costs. A change with [record.Change.Independent] set is exempt: it only changes
+// records, or imports zones that get no settings.
 func mayConcernAccess(c record.Change) bool {
 	for i := range c.Ops {
 		if op := &c.Ops[i]; writesAccess(op) || setsAccessOfZone(op) || hazard.ArrivingZone(op) != "" {

@@ -90,7 +90,7 @@ type checksView struct{ *store.View }
 
 func (v checksView) Applied() uint64 { return v.Index() }
 
-// Same reports whether the POOL and ALIAS records (makers) and the observations are unchanged.
+// Same reports whether the POOL and ALIAS records are unchanged (makers), and whether the observations are.
 func (v checksView) Same(before poolcheck.View) (makers, observations bool) {
 	if last, ok := before.(checksView); ok {
 		return v.SameAddressSources(last.View), v.SameObservations(last.View)

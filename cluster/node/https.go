@@ -77,7 +77,8 @@ func (n *Node) httpsAddrs(ctx context.Context) (addrs []netip.Addr) {
 	return addrs
 }
 
-// publicAddrsByMember omits members without public addresses, such as witnesses.
+// publicAddrsByMember returns the addresses at which clients query each member, by its ID. It omits
+// members without any, such as witnesses.
 func (n *Node) publicAddrsByMember() map[string][]netip.AddrPort {
 	byID := map[string][]netip.AddrPort{}
 	if c := n.raft.get(); c != nil {

@@ -160,8 +160,8 @@ func (il *importLog) record(l zoneload.Loaded) {
 	}
 }
 
-// warnAboutMixedRRsets logs the records that a file has put beside typed ones, which a SET line would
-// have replaced.
+// warnAboutMixedRRsets logs the records that a zone file has added to an RRset with records from
+// input lines. A SET line would have replaced the records of the file.
 func (il *importLog) warnAboutMixedRRsets(l *zoneload.Loaded) {
 	file := slog.String("file", l.Source.Path)
 	for _, rr := range l.Mixed {

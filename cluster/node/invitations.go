@@ -9,7 +9,12 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
-// Invite opens an invitation.
+// An *invitation* lets the host of a new node fetch its files from a member, with a token (package
+// invitation). A *rekey* replaces the CA and the secret of the cluster, for example after a host
+// was stolen ([consensus.Rekey]). The methods in this file pass both to the consensus node, and
+// record each change in the audit log.
+
+// Invite opens an invitation for a node.
 func (m *membership) Invite(ctx context.Context, o invitation.Offer, verify func() error) (invitation.Receipt, error) {
 	n, err := m.raft.wait(ctx)
 	if err != nil {
@@ -42,7 +47,7 @@ func (m *membership) CancelInvitation(ctx context.Context, id string) (invitatio
 	return list, err
 }
 
-// SetRekey records a step of a rekey.
+// SetRekey stores the progress of a rekey in the cluster.
 func (m *membership) SetRekey(ctx context.Context, r consensus.Rekey) error {
 	n, err := m.raft.wait(ctx)
 	if err != nil {
@@ -66,7 +71,9 @@ func (m *membership) SetRekey(ctx context.Context, r consensus.Rekey) error {
 	return err
 }
 
-// FoundingIn returns the founding in the checkpoint of a stopped node, or "" if it is unknown.
+// FoundingIn returns the founding in the checkpoint of a stopped node, or "" if it is unknown. The
+// *founding* is a random ID that the first leader of a cluster draws. With it, `eider setup`
+// notices that an invitation comes from another cluster than the data of its host.
 func FoundingIn(dir string) string {
 	st, err := openCheckpoint(dir)
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 // loop works in the background until ctx ends.
 type loop = func(ctx context.Context)
 
-// backgroundJobs returns the jobs that need no step of their own. They start and stop together.
+// backgroundJobs returns the jobs that need no [step] of their own in [Node.orderedSteps]. They
+// start and stop together.
 func (n *Node) backgroundJobs() []loop {
 	deletedZones := &deletedZoneKeeper{settings: n.settings, log: n.log, store: n.store, clock: n.clock, proposer: n.proposer}
 	unconfirmed := &unconfirmedChanges{settings: n.settings, log: n.log, clock: n.clock, admin: n.admin}

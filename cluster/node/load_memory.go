@@ -15,13 +15,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Every node holds all zones in memory. A load that exceeds their limits would therefore kill all nodes at once,
-// and again when they replay it. The state machine must not look at memory, since that differs between nodes. So
-// the node that receives a load estimates, before each part, what the voters need once the load is committed. The
-// client aborts a load of which a part is refused.
+// Every node holds all zones in memory. A load that exceeds their limits would therefore kill all
+// nodes at once, and again when they replay it. The state machine must not look at memory, since
+// that differs between nodes. So the node that receives a load estimates, before each part, what
+// the voters need once the load is committed. The client aborts a load of which a part is refused.
 //
-// All nodes have the same data. This node thus takes its own heap, which is current, for that of every voter,
-// unless a voter has reported more.
+// All nodes have the same data. This node thus assumes that every voter uses as much memory as it
+// does itself, unless a voter has reported more.
 
 // These estimates are in bytes of memory. They are rounded up from the peaks of large loads.
 const (

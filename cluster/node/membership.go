@@ -57,7 +57,7 @@ func (m *membership) Leave(ctx context.Context) (uint64, error) {
 	return index, err
 }
 
-// Disks returns the state of all reachable disks.
+// Disks returns the state of the data directory of each reachable node.
 func (m *membership) Disks(ctx context.Context) []consensus.Disk {
 	n, err := m.raft.wait(ctx)
 	if err != nil {

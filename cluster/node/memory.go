@@ -81,8 +81,8 @@ func currentMemoryUse(isExact bool) uint64 {
 // memoryUse is the memory of the Go runtime in bytes, without what it can reuse. Cached files never count.
 type memoryUse struct {
 	outsideHeap uint64 // stacks, and the data of the runtime itself
-	heap        uint64 // with garbage
-	liveHeap    uint64 // at the last collection
+	heap        uint64 // all objects, including garbage
+	liveHeap    uint64 // the objects that survived the last collection
 }
 
 func readMemoryUse() memoryUse {

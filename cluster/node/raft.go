@@ -17,10 +17,10 @@ import (
 // deferredRaft is the access to Raft, which starts last. Until then, calls wait or fail, so that the
 // admin socket can respond while a large store is still being loaded. It is safe for concurrent use.
 type deferredRaft struct {
-	id      string          // of this node
+	id      string          // ID of this node
 	node    *consensus.Node // set before ready is closed
 	ready   chan struct{}   // closed once Raft has started
-	serving chan struct{}   // closed once the store is not withheld
+	serving chan struct{}   // closed once the store is complete, and visible to readers (lifecycle.go)
 
 	fsm atomic.Pointer[checkpoint.FSM] // nil until the store is loaded
 }
@@ -68,7 +68,7 @@ func (r *deferredRaft) set(n *consensus.Node) {
 	close(r.ready)
 }
 
-// get returns nil before set was called.
+// get returns the consensus node, or nil before Raft has started.
 func (r *deferredRaft) get() *consensus.Node {
 	select {
 	case <-r.ready:

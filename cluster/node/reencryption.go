@@ -12,6 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
+// The cluster stores its keys encrypted with a *secret*, which each node reads from a file. After
+// the cluster has switched to another secret, the stored values still need the previous one. The
+// leader searches for such values, and proposes them again, encrypted with the current secret.
+
 const (
 	// reencryptionPause is the minimum time between two searches for values with a previous secret.
 	reencryptionPause = 500 * time.Millisecond
@@ -22,8 +26,8 @@ const (
 	reencryptionRetry = 10 * time.Second
 )
 
-// reencryption encrypts stored values with the secret to which the cluster has switched. It continues
-// after the replacement, since a restore or a lagging node can store further values.
+// reencryption encrypts stored values with the current secret. It keeps searching after it has
+// found none, since a restore or a lagging node can store further values with a previous secret.
 type reencryption struct {
 	secret   *access.Secret
 	view     func() access.View
@@ -33,7 +37,8 @@ type reencryption struct {
 	log      *slog.Logger
 }
 
-// lead runs for one term. It stores no progress: the values show what remains.
+// lead re-encrypts values for one term. It stores no progress, since each value shows which secret
+// it has.
 func (r reencryption) lead(term context.Context) {
 	job := r.jobs.Add("re-encrypting keys") // works on the leader
 	defer job.End()

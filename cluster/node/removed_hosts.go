@@ -12,6 +12,11 @@ import (
 	"github.com/eider-dns/eider/store/util/phrase"
 )
 
+// A DHCP server registers its clients, the *hosts*, by DNS UPDATE. A zone file usually lacks them,
+// so replacing a zone by its file would remove them. The write path therefore previews such a
+// replacement, and refuses it if it *harms* a host: if it removes or changes its records. A change
+// that overrides owners passes.
+
 // maxNamedHosts is the maximum number of hosts that a refusal names. A dry run lists more.
 const maxNamedHosts = 50
 
@@ -122,7 +127,7 @@ func namesAtRisk(view *store.View, finder *hosts.Finder, zone record.Zone, c *re
 		}
 		isKnown[name.Lower()] = true
 
-		if len(z.Harmed(name, hosts.WrittenAt(view, zone, name), nil)) > 0 { // if it lost all its records
+		if len(z.Harmed(name, hosts.WrittenAt(view, zone, name), nil)) > 0 { // nil stands for the loss of all records of the name
 			names = append(names, name)
 		}
 	}

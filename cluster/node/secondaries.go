@@ -52,8 +52,9 @@ func (cc *conditionCollector) secondaryNotices() []monitor.SecondaryFinding {
 	return slices.Concat(cc.secondaries.Notices(view, rules), cc.secondaries.WaitingMoves(view, rules, cc.moves))
 }
 
-// addSecondaryWarnings adds the other findings. They are not sampled, so that health shows the
-// effect of a command at once.
+// addSecondaryWarnings adds the findings about secondaries that
+// [conditionCollector.secondaryNotices] omits. They are computed for each status instead of being
+// sampled, so that health shows the effect of a command at once.
 func (cc *conditionCollector) addSecondaryWarnings(c *monitor.Conditions) {
 	if !cc.raft.isLeader() {
 		return

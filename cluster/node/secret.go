@@ -26,6 +26,11 @@ import (
 	"github.com/eider-dns/eider/store/zoneindex"
 )
 
+// The *secret* of the cluster encrypts the keys in its store. Each node reads it from its
+// secret_file, and reports its *fingerprint* to the others. A value that the secret encrypts is
+// *sealed*. This file tells package access where the sealed values are and which secret the other
+// members have, and creates the file for a new single node.
+
 // secretSetup connects the cluster secret to the store and the members. prepare runs before this node
 // proposes a change.
 type secretSetup struct {
@@ -35,7 +40,7 @@ type secretSetup struct {
 	view     func() *store.View
 
 	secret        *access.Secret
-	unsettledKeys zoneindex.Index[record.Name] // see unsettledValues
+	unsettledKeys zoneindex.Index[record.Name] // the zones whose keys unsettledValues cannot skip
 }
 
 func newSecretSetup(s *Settings, log *slog.Logger, raft *deferredRaft, view func() *store.View) *secretSetup {
@@ -61,8 +66,9 @@ func (ss *secretSetup) sealedValues(yield func(settinglist.Sealed) bool) {
 	eachSealed(view, func() bool { return signer.EachSealed(view, yield) }, yield)
 }
 
-// unsettledValues is sealedValues without the keys of the zones in which isSettled is true for all.
-// It remembers those zones while they and basis stay the same (access.Secret.SkipSettled).
+// unsettledValues is like [secretSetup.sealedValues], but skips each zone for all of whose keys
+// isSettled returns true. It examines such a zone again only when the zone or basis changes
+// ([access.Secret.SkipSettled]).
 func (ss *secretSetup) unsettledValues(basis string, isSettled func(settinglist.Sealed) bool) iter.Seq[settinglist.Sealed] {
 	return func(yield func(settinglist.Sealed) bool) {
 		view := ss.view()

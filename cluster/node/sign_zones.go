@@ -139,7 +139,7 @@ func (m *memberSurvey) transferToSigner(ctx context.Context) error {
 // zones as this one. Otherwise, it would return the leadership (transferToSigner).
 func (n *Node) canSignAsWell(report []byte) bool {
 	st, err := monitor.DecodeReport(report)
-	return err != nil || st.KeysClosed <= n.signer.UndecryptableZones() // KeysClosed is the same count
+	return err != nil || st.KeysClosed <= n.signer.UndecryptableZones() // KeysClosed is its number of undecryptable zones
 }
 
 var _ admin.Signer = (*signer.Signer)(nil)

@@ -20,8 +20,8 @@ import (
 // staleInterval is the interval between measurements. The minimum of the limits is one second.
 const staleInterval = 250 * time.Millisecond
 
-// stalenessMonitor passes the staleness of the node to the nameserver, so that queries need not
-// read the clock.
+// stalenessMonitor passes the *staleness* of the node to the nameserver, so that queries need not
+// read the clock. The staleness is the time since the node was last known to be up to date.
 type stalenessMonitor struct {
 	settings     *Settings
 	raft         *deferredRaft
@@ -137,7 +137,7 @@ func (m *stalenessMonitor) hasExpiredZone(age time.Duration) bool {
 // duration of the scan.
 type minExpireCache struct {
 	known     bool
-	index     uint64 // of the view
+	index     uint64 // index of the view that was scanned
 	expire    time.Duration
 	notBefore time.Time // earliest time of the next scan
 }

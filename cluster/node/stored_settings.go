@@ -12,6 +12,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// The cluster stores the settings of `eider config set`, so that they apply to all nodes. Each node
+// combines them with its own file into its [activeConfig]. The [settingsFollower] repeats that
+// whenever either changes, and passes the result to the components.
+
 // newActiveConfig combines the file of a node with the settings that its cluster stores. previous is an
 // earlier entry of the node.
 func newActiveConfig(file *config.Config, previous config.Node, stored map[string]string) *activeConfig {
@@ -57,7 +61,7 @@ type settingsFollower struct {
 
 	mu        sync.Mutex             // held while a configuration is derived from the active one and applied
 	isRunning bool                   // false before start, and after the node has begun to stop
-	version   atomic.Pointer[string] // of the stored settings in effect; nil before start
+	version   atomic.Pointer[string] // version of the stored settings in effect; nil before start
 }
 
 // start applies the changes since the components were created, and from then on all others.
@@ -86,7 +90,9 @@ func (f *settingsFollower) isBehind() bool {
 	return *version != string(view.Setting(record.SettingConfigs))
 }
 
-// stateChanged does not block. A replaced state may have other settings of the same version.
+// stateChanged activates the stored settings in the background if they may have changed.
+// mayBeReplaced means that the whole state may be new, and thus have other settings of the same
+// version.
 func (f *settingsFollower) stateChanged(mayBeReplaced bool) {
 	if mayBeReplaced || f.isBehind() {
 		go f.refresh()
@@ -129,8 +135,8 @@ func (f *settingsFollower) activateWith(state func() *store.View, release func()
 	release()
 }
 
-// report returns the report of this node. A node that has answered with it follows all settings up to
-// its applied index, on which `eider config set` relies.
+// report returns which settings this node has in its file, and which stored ones it ignores. It
+// first activates all settings up to its applied index, on which `eider config set` relies.
 func (f *settingsFollower) report() *config.SettingsReport {
 	if f.isBehind() {
 		f.refresh()

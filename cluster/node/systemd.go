@@ -31,7 +31,7 @@ type systemdNotifier struct {
 
 func (s *systemdNotifier) start() { s.stopStatus = s.startStatus() }
 
-// stop may be called repeatedly.
+// stop ends the status reports. It may be called repeatedly.
 func (s *systemdNotifier) stop() { s.stopStatus() }
 
 // startStatus reports to systemd that the node is ready, and then each change of its readiness

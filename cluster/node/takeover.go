@@ -36,7 +36,8 @@ func withSerialJumps(open func() *store.View, changes []record.Change) []record.
 	return completed
 }
 
-// mayTakeOver excludes a change with a load, as in a restore, which chooses its serial.
+// mayTakeOver reports whether a change may be a takeover. A change that commits a load, as in a
+// restore, is excluded, since it chooses its own serial.
 func mayTakeOver(c record.Change) bool {
 	hasTrigger := slices.ContainsFunc(c.Ops, func(op record.Op) bool { return isPromotion(op) || setsSigning(op) })
 	return hasTrigger && !c.Independent && !commitsLoad(&c)

@@ -15,9 +15,11 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// The access rules of a name can change while its zone is deleted. They may be those of a later zone by
-// the time that the zone is undeleted, or no longer restrict its queries. The gate cannot see either,
-// since it compares only the states directly before and after a change.
+// An *undelete* restores a deleted zone. The access rules of its name can have changed in the
+// meantime: they may now be those of a later zone of that name, or no longer restrict its queries.
+// The gate cannot see either, since it compares only the states directly before and after a change.
+// So this file compares the rules with those at the deletion. If the zone was private, it first
+// *closes* its name: it adds a rule for queries that admits no client.
 
 func isUndelete(op record.Op) bool { return op.Kind == record.OpZoneUndelete }
 
@@ -64,7 +66,8 @@ func (w *writePath) prepareUndelete(ctx context.Context, to destination, c *reco
 			return record.Result{}, err
 		}
 
-		// The rule precedes its zone, so the node would advise to remove it.
+		// This write gets its own list of warnings, which is dropped. The rule precedes its zone,
+		// so the node would advise to remove it.
 		results, err := w.write(operator.WithWarnings(ctx), to, []record.Change{closing})
 		if err != nil {
 			return record.Result{}, err

@@ -162,7 +162,7 @@ func (w *writePath) notifyNewSecondaries(ctx context.Context, changes []record.C
 		for _, op := range changes[i].Ops {
 			admitsSecondaries := op.IsZoneSetting(record.ZoneNotify) || op.IsZoneSetting(record.ZoneConfirmed)
 			if admitsSecondaries && results[i].Status == record.OK {
-				_ = w.raft.notifySecondaries(ctx, op.Name) // they are notified of the next change
+				_ = w.raft.notifySecondaries(ctx, op.Name) // after a failure, they are notified of the next change
 			}
 		}
 	}

@@ -125,7 +125,8 @@ func (b *allocationBurst) hasEnded(total, live uint64) bool {
 	return b.bytes == 0 && burst >= max(minBurstBytes, live/8)
 }
 
-// TendRuntime calls releaseMemory after each burst, and corrects the timers of new threads, until ctx ends.
+// TendRuntime calls releaseMemory after each burst, until ctx ends. It also resets the timer slack
+// that new threads inherit, which would delay their timers ([scheduling.ResetInheritedSlack]).
 func TendRuntime(ctx context.Context, releaseMemory func()) {
 	sample := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
 	var burst allocationBurst
