@@ -14,6 +14,18 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// This file translates the steps of a transaction (changes.go) that affect the [record.Annotation]
+// of an RRset: its comments, and its *disabled* records, which are stored but not served.
+//
+//	disable          moves served records to the annotation
+//	enable           moves them back
+//	remove-disabled  deletes them from the annotation
+//	comment          replaces the comments
+//
+// The state machine has no op that moves a record. For example, disabling www A 192.0.2.1 takes two
+// ops: one removes the record from the RRset, and one adds it to the annotation. These ops depend
+// on the stored RRset, so the change requires it to be unchanged ([opBody.expectUnchanged]).
+
 // disablingOps returns the ops of a step that disables or enables records, or removes disabled ones.
 // The records keep their owners and leases.
 func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op, error) {
@@ -78,7 +90,8 @@ func (b *opBody) disablingOps(c *endpoint.Call, view store.Reader) ([]record.Op,
 	return ops, nil
 }
 
-// useStoredForms gives the records of op the form in which they are stored, as served or disabled records.
+// useStoredForms replaces each record of op by the form in which it is stored, served or disabled.
+// The two can differ for a POOL record ([record.StoredForms]).
 func useStoredForms(op *record.Op, stored *operator.StoredRRset) {
 	isStored := func(data []byte) bool {
 		return record.HasRData(op.Type, stored.Data, data) || record.HasRData(op.Type, stored.Annotation.Disabled, data)
@@ -127,7 +140,8 @@ func (b *opBody) expectUnchanged(c *endpoint.Call, view store.Reader) []record.P
 }
 
 // commentOp returns the op of a comment step. Comments that exist already keep their time and
-// author. isCreated is true if another step adds records to the RRset.
+// author. It also keeps the hidden comments in which the PowerDNS API stores the original texts of
+// records. isCreated is true if another step adds records to the RRset.
 func commentOp(c *endpoint.Call, view store.Reader, b *opBody, isCreated bool) (op record.Op, err error) {
 	if op, err = b.target(); err != nil {
 		return op, err
@@ -135,7 +149,7 @@ func commentOp(c *endpoint.Call, view store.Reader, b *opBody, isCreated bool) (
 
 	owner := op.Name
 	t := op.Type
-	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // if it does not exist and no step creates it, the state machine rejects the change
+	z := operator.ZoneOfRRset(view, op.Zone, owner, t) // the state machine refuses a missing zone, unless another step creates it
 	set := operator.ReadRRset(endpoint.WithWriters(view), z, owner, t)
 	comments := set.Annotation
 	visible, originals := powerdns.SplitComments(comments.Comments)

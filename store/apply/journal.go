@@ -13,6 +13,25 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// Incremental transfers (IXFR), the history and undo all need the recent changes of a zone. All of
+// them are held in memory, so they need limits. This file stores and drops them:
+//
+//   - A *diff* has the records that one change has removed from a zone and added to it. Its
+//     *sequence number* comes from one counter for all zones.
+//   - The *journal* of a zone is its diffs in that order. Its *head* has their number and size.
+//   - The *attribute journal* has the diffs that change no serial, only attributes such as owners
+//     and comments (attribute_journal.go).
+//   - The *archive* keeps dropped diffs of users, but only to list them (journal_archive.go).
+//
+// A limit that a zone has set is strict. A default limit drops old diffs only once the journal has
+// outgrown its share of [sharedJournalRoom]. For example, if all other journals have 12 MiB, a zone
+// without the setting may keep (32 - 12) / 2 = 10 MiB instead of 1 MiB ([JournalShare]). While any
+// change is unconfirmed, [unconfirmedJournal] replaces the limits of all zones. [MaxJournal] always
+// applies.
+//
+// A journal has no gaps, and ends at the current serial, since an IXFR needs every diff. So diffs
+// are dropped oldest first, and a diff that is too large to be stored empties its journal.
+
 // Limits of the journal. A secondary with an older serial must transfer the whole zone.
 const (
 	// MaxZoneDiffs is the default number of diffs in the journal of a zone.
@@ -31,8 +50,8 @@ const (
 	sharedJournalRoom = MaxJournal / 2
 )
 
-// journalLimits are the limits of a journal. Those that the zone has set always apply. The others
-// apply only if the shared room is used up, and the diffs that they drop may be archived.
+// journalLimits are the limits of a journal. isCountSet and isSizeSet distinguish those that the
+// zone has set from the defaults. Only diffs that a default limit drops may be archived.
 type journalLimits struct {
 	record.JournalBounds
 	isCountSet bool
@@ -46,8 +65,8 @@ func JournalShare(others uint64) uint64 {
 }
 
 // journalStore stores the diffs of all zones within their limits. Each diff also has a key in
-// keyformat.Order, and the heads and counters hold the sums of their sizes. Diffs are dropped oldest
-// first, so a journal always ends at the current serial. Only a savepoint can revert its writes.
+// [keyformat.Order], which lists the diffs of all zones by age. Each head holds the size of its
+// journal, and counters.JournalBytes the total. Only a savepoint can revert its writes.
 type journalStore struct {
 	*transaction
 	ch *changeState
@@ -73,8 +92,8 @@ func (js *journalStore) appendDiff(z *zoneState, w *journal.Writer) {
 	js.appendDiffTo(z.id, js.bounds(z.apexKey), w)
 }
 
-// appendDiffTo appends a diff to the journal of a zone id. A diff that exceeds the limits replaces
-// the journal with an empty one.
+// appendDiffTo is like [journalStore.appendDiff] for a content ID and its limits. A diff that alone
+// exceeds the size limit is not stored, and empties the journal.
 func (js *journalStore) appendDiffTo(zone uint32, bounds journalLimits, w *journal.Writer) {
 	h := js.head(zone)
 	js.val = w.Append(js.val[:0])
@@ -163,7 +182,7 @@ func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds journa
 
 		switch {
 		case exceedsSetSize || js.isOldestTooOld(keyformat.Journal, zone, bounds):
-			js.dropArchive(zone) // it has even older diffs
+			js.dropArchive(zone) // the archive has even older diffs
 		case (hasTooMany || isTooLarge) && !js.hasRoom(h):
 			js.archive(zone, js.oldestDiff(keyformat.Journal, zone))
 		default:
@@ -173,7 +192,8 @@ func (js *journalStore) trimToBounds(zone uint32, h *journal.Head, bounds journa
 	}
 }
 
-// hasRoom reports whether a journal may exceed the defaults.
+// hasRoom reports whether a journal is within its share of [sharedJournalRoom], and may therefore
+// exceed the default limits.
 func (js *journalStore) hasRoom(h *journal.Head) bool {
 	return js.level >= record.JournalArchiveLevel && h.Bytes <= JournalShare(js.counters.JournalBytes-h.Bytes)
 }
@@ -250,7 +270,8 @@ func (js *journalStore) drop(zone uint32, withArchive bool) {
 	js.dropAttributeDiffsBefore(zone, math.MaxUint64)
 }
 
-// move moves the journals of one content to another without journals.
+// move moves the journal, the archive and the attribute journal of one content to another content,
+// which must have none.
 func (js *journalStore) move(from, to uint32) {
 	if h := js.head(from); h.Count > 0 {
 		js.moveDiffs(keyformat.Journal, from, to)
@@ -308,7 +329,8 @@ func (js *journalStore) hasUnconfirmed() bool {
 		bytes.Compare(c.AppendKey(nil), codec.AppendSettingKey(end[:0], record.SettingUnconfirmed+record.MaxUnconfirmed)) < 0
 }
 
-// extendIfUnconfirmed returns the current limits of a journal.
+// extendIfUnconfirmed returns [unconfirmedJournal] while any change is unconfirmed, and otherwise
+// bounds.
 func (js *journalStore) extendIfUnconfirmed(bounds journalLimits) journalLimits {
 	if js.ch.unconfirmed || js.hasUnconfirmed() {
 		return unconfirmedJournal
@@ -317,8 +339,9 @@ func (js *journalStore) extendIfUnconfirmed(bounds journalLimits) journalLimits 
 }
 
 // changeNumber returns the number under which the history lists the change that was just applied,
-// given the sequence number of its first diff. It returns 0 if no single undo can reverse the change:
-// it has no diff, one was dropped, its diffs are independent, or they lack some of its effects.
+// given the sequence number of its first diff. It returns 0 if no single undo can reverse the
+// change: it has no diff, one of its diffs was dropped, it has several diffs of independent ops, or
+// its diffs lack some of its effects.
 func (js *journalStore) changeNumber(first uint64) uint64 {
 	end := js.counters.NextDiff
 	if js.level < record.ChangeNumberLevel || end == first {

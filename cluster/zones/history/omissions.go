@@ -9,6 +9,19 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// An undo or a rollback restores what it safely can, and must tell the user about the rest. An
+// *omission* is an RRset, a setting or a zone that it leaves as it is: because a later change has
+// written it, or because the cluster would refuse to restore it. Some records are only counted:
+// those of other owners and of DHCP hosts, and those whose leases have ended.
+//
+// For example, change 7 has set the addresses of www and mail, and change 8 has set that of www
+// again. The undo of change 7 restores mail. Its result has a note that www was not reverted. If
+// change 8 had set both, nothing would be left to restore, and the undo would fail with
+// [ErrConflict].
+//
+// An omission can name data and authors that a restricted caller may not see. So [Omissions] also
+// keeps the parts of its texts, from which [Visibility.Omissions] builds a filtered copy.
+
 // Omissions describes what an undo or a rollback does not restore.
 type Omissions struct {
 	NotUndone   []string `json:"not_undone,omitempty"`   // RRsets and settings that stay as they are because of later changes
@@ -20,14 +33,14 @@ type Omissions struct {
 
 	Refused []refusedItem `json:"refused,omitempty"` // the items of NotUndone that the cluster would refuse to restore
 
-	items []omission     // the fields of NotUndone
-	ended []endedLeases  // the parts of EndedLeases in an undo, which may have several zones
-	owner record.OwnerID // as which the undone change was made
+	items []omission     // the source of each text in NotUndone
+	ended []endedLeases  // EndedLeases by zone, in an undo, which may have several zones
+	owner record.OwnerID // the owner on whose behalf the undone change was made
 }
 
 // refusedItem is the reason why an RRset, a setting or a zone cannot be restored.
 type refusedItem struct {
-	Item   string `json:"item"` // as in not_undone
+	Item   string `json:"item"` // its text in Omissions.NotUndone
 	Reason string `json:"reason"`
 }
 
@@ -37,14 +50,15 @@ type endedLeases struct {
 	count int
 }
 
-// omission is a part of a zone that stays as it is. The history stores it (undoDetails).
+// omission is an RRset, a setting or a zone that stays as it is. The history stores it with the
+// undo ([undoDetails]).
 type omission struct {
 	Zone    string         `json:"zone"`
 	Subject string         `json:"subject"`         // an RRset, a setting or the zone, for display
 	By      string         `json:"by,omitempty"`    // the author and the reason of the later change
-	Owner   record.OwnerID `json:"owner,omitempty"` // as which that change was made
+	Owner   record.OwnerID `json:"owner,omitempty"` // the owner on whose behalf the later change was made
 
-	refusal string // why the cluster would refuse to restore it
+	refusal string // why the cluster would refuse to restore it; empty if that is not the reason
 }
 
 func (o omission) String() string {
@@ -58,7 +72,7 @@ func (om *Omissions) add(items ...omission) {
 	for _, o := range items {
 		om.items = append(om.items, o)
 		om.NotUndone = append(om.NotUndone, o.String())
-		if reason := record.ParseMessage(o.refusal).Detail; reason != "" { // the advice is for an ordinary change
+		if reason := record.ParseMessage(o.refusal).Detail; reason != "" { // omits the advice, which would not fit an undo
 			om.Refused = append(om.Refused, refusedItem{o.String(), reason})
 		}
 	}
@@ -71,7 +85,7 @@ func (om *Omissions) addEndedLeases(zone record.Name, count int) {
 	}
 }
 
-// clipped returns a copy of om to which later additions do not write.
+// clipped returns a copy of om. Later additions to either do not affect the other.
 func (om *Omissions) clipped() Omissions {
 	out := *om
 	out.items = slices.Clip(om.items)
@@ -83,7 +97,7 @@ func (om *Omissions) clipped() Omissions {
 
 // Annotate returns the result of the change with a note about the omissions.
 func (om *Omissions) Annotate(res record.Result) record.Result {
-	if res.HasSerialWarning() { // an earlier serial is never restored
+	if res.HasSerialWarning() { // this warning is expected, since an earlier serial is never restored
 		res.Reason = ""
 	}
 	if note := om.note(); note != "" && res.Status != record.Refused {
@@ -112,7 +126,8 @@ func listItems(items []string, more int) string {
 	return strings.Join(listed, ", ")
 }
 
-// explainNotUndone returns why the items of NotUndone stay, to follow "since it".
+// explainNotUndone returns the end of a sentence, such as "was changed again: ...". It lists the
+// items of NotUndone, and the reasons why they stay.
 func (om *Omissions) explainNotUndone() string {
 	var refusals []string
 	for _, r := range om.Refused {
@@ -126,6 +141,7 @@ func (om *Omissions) explainNotUndone() string {
 	return "was changed again or cannot be restored: " + om.listNotUndone() + "; " + strings.Join(refusals, "; ")
 }
 
+// note describes all omissions for the user. It returns "" if there are none.
 func (om *Omissions) note() string {
 	var notes []string
 	if len(om.NotUndone) > 0 {
@@ -153,7 +169,8 @@ func (om *Omissions) note() string {
 // ErrConflict is wrapped by the error of an undo that later changes prevent.
 var ErrConflict = errors.New("later changes prevent the undo")
 
-// conflictError is an ErrConflict. It has the omissions in fields for Visibility.Error.
+// conflictError is an [ErrConflict]. It keeps the omissions, and formats its text on demand, so
+// that [Visibility.Error] can remove those that a caller may not see.
 type conflictError struct {
 	Omissions
 	format func(*Omissions) error

@@ -1,5 +1,5 @@
 // Package validation validates new versions of zones that other servers sign, before they are
-// proposed: those of primary zones by default, and others according to record.ZoneValidation.
+// proposed: those of primary zones by default, and others according to [record.ZoneValidation].
 package validation
 
 import (
@@ -19,12 +19,30 @@ import (
 	"github.com/eider-dns/eider/store/zoneindex"
 )
 
+// The cluster cannot repair a bad signature in a zone that another server signs. If it served that
+// signature, validating resolvers would reject the answer. It can only keep the last valid version.
+// This file judges one version:
+//
+//   - A *version* is the content of a zone at one serial. Queries get the *served* version. The
+//     *next* one comes from a transfer (transfers.go) or from a change (proposals.go).
+//   - The [Policy] of a zone decides whether an invalid version is refused, or only reported.
+//   - The [state] of a zone stores the results for its served version, and the last refusal. A
+//     [Verdict] holds the new state.
+//   - A validation is *incremental* if it relies on the result for the served version, and checks
+//     only what the differences affect. That requires a served version that is known to be valid.
+//
+// For example, a secondary zone with the policy [Enforce] serves the valid serial 7:
+//
+//  1. Its primary sends serial 8, in which one signature is wrong. The validation finds that.
+//  2. The verdict refuses serial 8. Its state records the problem, and serial 7 stays.
+//  3. Serial 9 is valid. It is stored together with a state that has no refusal.
+
 // Options are the dependencies of a Validator. All are required.
 type Options struct {
 	View      func() *store.View
 	CatchUp   func(ctx context.Context) error // waits until this node has applied all committed changes
 	Leading   func() bool                     // reports whether this node is the leader
-	Resolvers func() resolver.Servers         // find the name servers of parent zones
+	Resolvers func() resolver.Servers         // the resolvers that find the name servers of parent zones
 	Log       *slog.Logger
 	Offline   bool // parent zones on other servers count as unreachable
 }
@@ -34,18 +52,19 @@ type Validator struct {
 	options Options
 	ctx     context.Context
 	cancel  context.CancelFunc
-	parents sync.Map // parentQuery to *parentResponse
+	parents sync.Map // caches the DS records of parent zones: parentQuery to *parentResponse
 
 	isDryRun bool // see DryRun
 
+	// These count the versions by their result, the verified signatures, and the time spent.
 	valid, invalid, unverifiable, signatures atomic.Uint64
 	nanoseconds                              atomic.Int64
 
-	unusedAt atomic.Uint64 // View.Validations when no zone had a policy
+	unusedAt atomic.Uint64 // the value of View.Validations at which a search found no zone with a policy
 	noSearch atomic.Bool   // the search for a zone with a policy is running, or has found one
 
-	mu      sync.Mutex // guards jobs and the start of goroutines
-	jobs    map[record.RequestID]*job
+	mu      sync.Mutex                // guards jobs and the start of goroutines
+	jobs    map[record.RequestID]*job // validations of changes, which a repeated request joins (proposals.go)
 	running sync.WaitGroup
 
 	reported zoneindex.Index[failedZone] // the failed zones, and those with unverified signatures
@@ -58,7 +77,7 @@ func New(o Options) *Validator {
 	return v
 }
 
-// Close stops the validation of loads.
+// Close cancels the running validations of changes, and waits until they have ended.
 func (v *Validator) Close() {
 	v.mu.Lock()
 	v.cancel()
@@ -66,8 +85,9 @@ func (v *Validator) Close() {
 	v.running.Wait()
 }
 
-// isUnused reports whether it is known that no zone has a stored policy. It searches the settings once
-// after the store is loaded or restored, and returns false for good after it has found a policy.
+// isUnused reports whether it is known that no zone has a stored policy, which saves reading that
+// setting for each change. It searches the zones again whenever [store.View.Validations] has
+// changed. Once it has found a policy, it always returns false.
 func (v *Validator) isUnused(view *store.View) bool {
 	switch number := view.Validations(); {
 	case number != 0 && number == v.unusedAt.Load():
@@ -95,32 +115,35 @@ type Verdict struct {
 	state  state
 }
 
-// Op returns the op that stores the verdict: with the version if that is accepted, otherwise in a
-// change that requires the served serial.
+// Op returns the op that stores the verdict. If the version is accepted, propose the op together
+// with it or after it. Otherwise propose the op in a change that requires the serial of the served
+// version.
 func (v *Verdict) Op() record.Op { return v.state.op(v.apex) }
 
 // version is a candidate for the next version of a zone.
 type version struct {
 	serial      uint32
 	content     validator.Content
-	settings    zoneSettings // that apply to it
+	settings    zoneSettings // the settings that the zone has once this version is served
 	policy      Policy
-	restored    state // of a deleted zone with this content, or zero
-	incremental bool  // touched lists the RRsets that differ from the served version
-	touched     []validator.Touched
-	primary     string // its source; empty for a load
-	isServed    bool   // it is the served version, which cannot be refused
+	restored    state               // if the version restores a deleted zone, the state that this zone had; otherwise zero
+	incremental bool                // the differences from the served version are known
+	touched     []validator.Touched // if incremental: the RRsets that differ
+	primary     string              // the primary that has sent it; empty unless it comes from a transfer
+	isServed    bool                // it is the served version, which cannot be refused
 }
 
-// A signer that replaces signatures with more than longValidity left by ones with less than
-// shortValidity has a wrong clock or configuration, and no operator could react in time.
+// If the served signatures have more than longValidity left, new ones must have at least
+// shortValidity. Otherwise their signer has a wrong clock or configuration, and no operator could
+// react before they expire.
 const (
 	longValidity  = 24 * time.Hour
 	shortValidity = 2 * time.Hour
 )
 
-// validate validates the next version of a zone in view, whose ID is 0 if it does not exist yet. It
-// returns an error only if ctx is done.
+// validate judges the next version of a zone, given its served version in view. zone.ID is 0 if the
+// zone does not exist yet. An invalid version yields a verdict; validate returns an error only if
+// ctx is done.
 func (v *Validator) validate(ctx context.Context, view *store.View, zone record.Zone, next *version) (*Verdict, error) {
 	s := stateOf(view, zone)
 	served := view.Content(zone.ID)
@@ -134,11 +157,13 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 		s.ignoreForeignDS(zone.Apex, servedKeys)
 	}
 	if s.Refused != nil && !s.hasSameDS(&stored) {
-		s.Refused.Offers = nil // they may be valid now
+		s.Refused.Offers = nil // with other DS records, the refused versions may be valid
 	}
 
 	now := time.Now()
-	if s.Expires != 0 && s.Expires < now.Unix() { // incremental validation never raises it
+	// An incremental validation never raises Expires, so it may have passed although the signatures
+	// were renewed.
+	if s.Expires != 0 && s.Expires < now.Unix() {
 		s.Expires = firstExpiration(view, zone, now)
 	}
 
@@ -147,7 +172,7 @@ func (v *Validator) validate(ctx context.Context, view *store.View, zone record.
 		Incremental: next.incremental && s.isValid(now), Touched: next.touched,
 	}
 	previousExpires := s.Expires
-	if next.restored.isValid(now) { // only the DS records may have changed
+	if next.restored.isValid(now) { // this content was valid when it was deleted, and only the DS records may have changed
 		check.Previous = next.content
 		check.Incremental = true
 		check.Touched = nil
