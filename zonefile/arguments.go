@@ -47,7 +47,7 @@ type ArgRecords struct {
 	IfAbsolute  record.Name   // what a relative owner would be as an absolute name, if it looks like one and has no note
 }
 
-// NameWord returns the owner and the view as a word of a line.
+// NameWord returns the name and the view as a word of a line.
 func (r *ArgRecords) NameWord() string {
 	name := string(appendNameText(nil, r.Name))
 	if r.View != "" {

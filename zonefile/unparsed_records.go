@@ -16,7 +16,7 @@ type Unread struct {
 	Words  []string    // the type and the rdata as written in the file, including quotes
 }
 
-// Describe returns the owner and type of the record, as far as they can be parsed.
+// Describe returns the name and type of the record, as far as they can be parsed.
 func (u *Unread) Describe() string {
 	switch {
 	case u.Name != "" && len(u.Words) > 0:

@@ -33,7 +33,7 @@ func getCluster(c *endpoint.Call) error {
 	return c.WriteJSON(http.StatusOK, newClusterBody(st))
 }
 
-// restrictedStatus returns the part of the status that callers of role rules may see: the nodes,
+// restrictedStatus returns the part of the status that callers with the role "rules" may see: the nodes,
 // the leader and the replication lag, but no numbers of zones or queries.
 func restrictedStatus(st monitor.ClusterStatus) clusterBody {
 	out := clusterBody{monitor.ClusterStatus{Responder: st.Responder, Nodes: make([]monitor.NodeStatus, 0, len(st.Nodes))}, []string{}, nil}

@@ -66,8 +66,8 @@ func postExports(c *endpoint.Call) error {
 	return writeArchive(c, view, slices.Values(zones))
 }
 
-// writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, so the
-// memory it needs does not depend on their number.
+// writeArchive sends a ZIP file with one zone file for each zone. It streams the zones, and keeps
+// only the list of files in memory.
 func writeArchive(c *endpoint.Call, view store.Reader, zones iter.Seq[record.Zone]) error {
 	h := c.W.Header()
 	h.Set("Content-Type", "application/zip")

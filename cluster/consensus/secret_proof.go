@@ -22,8 +22,9 @@ import (
 //   - A node that has applied no level cannot know whether its cluster has nodes of an earlier release. It offers a
 //     proof, so that the first connections of a new cluster stay valid, but also works without one.
 
-// SecretKeys returns a key for each secret of a node that the cluster has not retired. hasSecret is also true if
-// the node has only retired ones, or a file that it cannot use: a wrong mode must not open the cluster port.
+// SecretKeys returns a key for each secret of a node that the cluster has not retired. hasSecret is
+// also true if the node has only retired ones, or a file that it cannot use: wrong permissions of
+// that file must not open the cluster port.
 type SecretKeys func() (keys [][]byte, hasSecret bool)
 
 // secretProof decides about the proofs of a node.

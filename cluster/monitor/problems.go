@@ -221,7 +221,7 @@ func (l problemList) groupByCause() {
 // Affected is a zone, or a pool in it.
 type Affected = nodestatus.Affected
 
-// zoneCondition describes the problems for an nodestatus.AffectedList.
+// zoneCondition describes the problems for a [nodestatus.AffectedList].
 type zoneCondition struct {
 	code    code
 	kind    string

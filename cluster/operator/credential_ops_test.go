@@ -36,7 +36,7 @@ func (n storeNode) withToken(ctx context.Context) context.Context {
 	}})
 }
 
-// independentChanges returns changes with Independent whose ops have all kinds of outcomes.
+// independentChanges returns changes whose independent ops have all kinds of outcomes.
 func independentChanges(t *testing.T) []record.Change {
 	op := func(kind record.OpKind, name string, rrType record.Type, text string) record.Op {
 		rr, err := zonefile.ParseRR(name+" 60 IN "+rrType.String()+" "+text, zonefile.LineOptions{})
@@ -64,7 +64,7 @@ func independentChanges(t *testing.T) []record.Change {
 	}
 }
 
-// Changes with Independent have the same outcomes for a caller with a credential, also when repeated.
+// Independent ops have the same outcomes for a caller with a credential, also when repeated.
 func TestIndependentOpsWithCredential(t *testing.T) {
 	plain := storetest.New(t)
 	node := storeNode{Store: storetest.New(t)}

@@ -103,7 +103,7 @@ func (pv *Preview) applyEncoded(encoded []byte) record.Result {
 	pv.restores = pv.restores || ch.restoring
 	ch.reset()
 
-	for _, z := range results[0].Zones { // a change with Independent has reset the list of zones
+	for _, z := range results[0].Zones { // a change of independent ops has reset the list of zones
 		pv.zones = append(pv.zones, string(z.Zone.Key()))
 	}
 	return record.FormatReasons(results)[0]

@@ -22,9 +22,9 @@ const maxAttribution = 1 + 6*binary.MaxVarintLen16 + MaxBy + MaxChangeReason + M
 type Attribution struct {
 	Author        string  // the user, token, key or part of the cluster that made the change
 	Reason        string  // text from the client, which is only displayed
-	Owner         OwnerID // as which the change was made (Writer)
+	Owner         OwnerID // the owner on whose behalf the change was made (Writer)
 	UnconfirmedID string  // ID of the change, if it needed confirmation
-	Undoes        string  // the change that this one undoes: a UnconfirmedID or a ChangeRef
+	Undoes        string  // the change that this one undoes: an Unconfirmed.ID or a ChangeRef
 	Partly        bool    // with Undoes: some of its effects remain
 
 	// Details describes an undo, as encoded by cluster/zones/history, from UndoLevel on. It names other changes

@@ -1,8 +1,8 @@
 package record
 
-// A write travels as a Change: preconditions, and ops (op.go) that are applied together. The leader
-// packs encoded changes into an Entry of the Raft log. Independent node applies the entry, and computes the
-// same Result (result.go) for each change.
+// A write travels as a [Change]: preconditions, and ops (op.go) that are applied together. The
+// leader packs encoded changes into an [Entry] of the Raft log. Each node applies the entry, and
+// computes the same [Result] (result.go) for each change.
 
 // PreKind is the kind of a Precondition.
 type PreKind uint8
@@ -22,8 +22,9 @@ const (
 	PreRRsetAndTTL                       // like PreRRsetEquals, and its TTL is Serial; the serial of an SOA is ignored
 	PreNamesUnchanged                    // see NamesUnchanged
 	PreRRsetDigest                       // Data holds the RRsetDigest of Name/Type, without generated addresses
-	// PreInView makes the change a DNS UPDATE of the view in Data, in the unsigned zone with apex Name.
-	// The later preconditions see what its clients see. Independent op adds or removes one VIEW record.
+	// PreInView makes the change a DNS UPDATE of the view in Data, in the unsigned zone with apex
+	// Name. The later preconditions see what its clients see. Each op adds or removes one VIEW
+	// record.
 	PreInView
 	preKinds
 )
@@ -47,7 +48,7 @@ type Change struct {
 	Independent bool // the ops succeed or fail independently (independent_ops.go)
 
 	Reason string // text about the change in UTF-8, for the history
-	Undoes string // the change that this one undoes: a UnconfirmedID (UndoReason) or a ChangeRef
+	Undoes string // the change that this one undoes: an Unconfirmed.ID (UndoReason) or a ChangeRef
 	Partly bool   // with Undoes: some of its effects remain
 
 	Details string // with Undoes: see Attribution; it requires UndoLevel

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// A change with Independent combines independent ops on RRsets at the cost of one change: one ID, and one
-// serial and diff per zone. The ops are applied in order, and each succeeds or fails separately.
-// Its preconditions can only be PreSettingIs, and apply to all ops.
+// A change with [Change.Independent] set combines independent ops on RRsets at the cost of one
+// change: one ID, and one serial and diff per zone. The ops are applied in order, and each succeeds
+// or fails separately. Its preconditions can only be [PreSettingIs], and apply to all ops.
 
-// MaxIndependentOps is the maximum number of ops in a change with Independent.
+// MaxIndependentOps is the maximum number of ops in a change with [Change.Independent] set.
 const MaxIndependentOps = 1024
 
-// eachMark is added to the number of preconditions in a change with Independent. No other change has that
-// many.
+// eachMark is added to the encoded number of preconditions if [Change.Independent] is set. No other
+// change has that many.
 const eachMark = 1 << 15
 
 // preconditionCount returns the encoded number of preconditions.
@@ -39,8 +39,8 @@ func cutEachMark(count uint16, version byte) (preconditions uint16, each bool) {
 	return count, false
 }
 
-// hasValidPreconditions reports whether the number of preconditions differs from eachMark, and a
-// change with Independent has only PreSettingIs.
+// hasValidPreconditions reports whether the number of preconditions is below [eachMark], and a
+// change of independent ops has only [PreSettingIs].
 func (c *Change) hasValidPreconditions() bool {
 	isOtherKind := func(p Precondition) bool { return p.Kind != PreSettingIs }
 	return len(c.Pre) < eachMark && (!c.Independent || !slices.ContainsFunc(c.Pre, isOtherKind))

@@ -26,7 +26,7 @@ func (c *Change) AppendProposal(dst []byte) ([]byte, error) {
 }
 
 // proposal returns c with a placeholder in front of each signature that covers NS and is the first of
-// its op. The change removes its placeholders again. A change with Independent has no signatures.
+// its op. The change removes its placeholders again. A change of independent ops has no signatures.
 func (c *Change) proposal() Change {
 	p := *c
 	if c.Independent || !slices.ContainsFunc(c.Ops, func(o Op) bool { return o.beginsWithNSSignature() }) {

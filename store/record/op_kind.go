@@ -67,7 +67,7 @@ const (
 	OpTouch
 	// OpZoneImport creates the zone with apex Name and all its records (ImportZone), if the zone
 	// has never existed. Otherwise it is refused, or ignored with OpIfAbsent. It is only valid in
-	// changes with Independent that have no other kind of op.
+	// changes with [Change.Independent] set that have no other kind of op.
 	OpZoneImport
 	// OpLoadSets adds RRsets to the load Load of the zone with apex Name. It equals one OpLoadAdd
 	// per RRset, but is much cheaper if they are in canonical order. Data holds one ImportedSet per

@@ -66,7 +66,7 @@ type Result struct {
 	Zones    []ZoneSerial
 	Reason   string      // the reason for a refusal, or a warning; empty if Coded is set
 	Coded    string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
-	Outcomes []OpOutcome // for a change with Outcomes: the ops with a status other than OK, or with a warning
+	Outcomes []OpOutcome // if Change.Independent is set: the ops with a status other than OK, or with a warning
 	Change   uint64      // number of the change in the history, from ChangeNumberLevel on; 0: it has none, or several
 }
 

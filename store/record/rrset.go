@@ -84,7 +84,7 @@ func (s Set) Count() int { return int(binary.BigEndian.Uint16(s[5:])) }
 // SigCount returns the number of RRSIGs.
 func (s Set) SigCount() int { return int(binary.BigEndian.Uint16(s[7:])) }
 
-// Name returns the owner in its original case. lower must be the owner in lower case.
+// Name returns the name of the RRset in its original case. lower must be that name in lower case.
 func (s Set) Name(lower Name) Name {
 	if s[0]&setFlagOwner == 0 {
 		return lower

@@ -18,12 +18,12 @@ const (
 	MaxConfirmTime = 24 * time.Hour
 )
 
-// IsUnconfirmedSetting reports whether a setting holds a Unconfirmed.
+// IsUnconfirmedSetting reports whether a setting holds an [Unconfirmed].
 func IsUnconfirmedSetting(n Setting) bool {
 	return n >= SettingUnconfirmed && n < SettingUnconfirmed+MaxUnconfirmed
 }
 
-// IsPartlyUndoneSetting reports whether a setting holds a Unconfirmed that was partly undone.
+// IsPartlyUndoneSetting reports whether a setting holds an [Unconfirmed] that was partly undone.
 func IsPartlyUndoneSetting(n Setting) bool {
 	return n >= SettingPartlyUndone && n < SettingPartlyUndone+MaxPartlyUndone
 }
@@ -34,8 +34,8 @@ type Unconfirmed struct {
 	ID     string            `json:"id"`
 	By     string            `json:"by,omitempty"`     // the author and the reason, for display
 	Author string            `json:"author,omitempty"` // set from AttributionLevel on
-	Owner  OwnerID           `json:"owner,omitempty"`  // as which the change was made (Writer)
-	Index  uint64            `json:"index"`            // of the log entry
+	Owner  OwnerID           `json:"owner,omitempty"`  // the owner on whose behalf the change was made (Writer)
+	Index  uint64            `json:"index"`            // index of its log entry
 	Until  int64             `json:"until"`            // Unix nanoseconds
 	Zones  []UnconfirmedZone `json:"zones"`
 

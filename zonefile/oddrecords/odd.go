@@ -39,7 +39,7 @@ func (f Form) String() string {
 	return fmt.Sprintf("%s %v %x (%s)", f.Name, f.Type, f.Data, f.What)
 }
 
-// Name is the default owner name.
+// Owner is the default name of the records.
 const Owner = "odd"
 
 // piece is a described value of a field or of the whole RDATA.

@@ -74,8 +74,9 @@ func zoneNameInView(state store.Reader, z record.Zone, viewName string) string {
 	return ""
 }
 
-// postViewZone adds a zone to a view. The variant of the zone follows from the VIEW records, so
-// this only stores what later requests return.
+// postViewZone adds a zone to a view. The answers for the clients of a view follow from the zone's
+// records of type VIEW, which this request does not change. It only stores how the PowerDNS API
+// lists the zone in that view, and creates the view if necessary.
 func postViewZone(c *endpoint.Call) error {
 	var body viewZone
 	if err := c.ReadJSON(&body); err != nil {

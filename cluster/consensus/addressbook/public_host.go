@@ -11,7 +11,7 @@ const maxOtherAddrs = 256
 
 // Host contains the facts from which the public addresses of a member follow.
 type Host struct {
-	RaftLoc, RaftListen string
+	RaftLoc, RaftListen string           // the address at which peers reach its cluster port, and the one that it binds
 	Configured          []netip.AddrPort // public_addrs
 	Listeners           []netip.AddrPort // for DNS
 	Resolved            []netip.Addr     // addresses of the host of RaftLoc, if that is a name
@@ -116,7 +116,8 @@ func (h *Host) Resolve(lookup func(host string) []netip.Addr, peers []string) {
 	}
 }
 
-// isTranslated reports whether NAT maps the addresses outside, which are those of RaftLoc, to a listener.
+// isTranslated reports whether NAT forwards the addresses of RaftLoc, which are passed as outside,
+// to a listener.
 func (h Host) isTranslated(listener netip.Addr, outside []netip.AddrPort) bool {
 	if h.RaftListen == "" || len(outside) == 0 || !listener.IsGlobalUnicast() {
 		return false

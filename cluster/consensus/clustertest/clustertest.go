@@ -41,7 +41,7 @@ type Options struct {
 	Factory  Factory // default: NewLedger
 	Tuning   consensus.Tuning
 	Timeouts config.Timeouts // the default avoids elections on a busy host
-	Log      *slog.Logger    // default: the output of the test with -v
+	Log      *slog.Logger    // default: none, or standard error with -v and EIDER_TEST_LOG
 	Report   func(i int) func() []byte
 	TLS      bool   // use mutual TLS between the nodes; see Keys
 	LogStore string // log_store of all nodes; overrides LogStoreEnv

@@ -221,7 +221,7 @@ func (l *Log) Hanging() (d time.Duration, hangs bool) {
 	return d, d >= minHang
 }
 
-// LogChanges logs each change that was proposed through this node. Ops of changes with Independent set are
+// LogChanges logs each change that was proposed through this node. Independent ops are
 // logged separately.
 func (l *Log) LogChanges(ctx context.Context, changes []record.Change, results []record.Result, err error) {
 	for i := range changes {

@@ -24,7 +24,7 @@ type content struct {
 	next    cursor
 	hasNext bool
 
-	dnameOwner []byte // of the last other DNAME lookup, usually the apex
+	dnameOwner []byte // name of the last DNAME lookup that sets could not answer, usually the apex
 	dname      record.Set
 
 	nsec, nsec3, inView presence

@@ -1,7 +1,7 @@
 // Package declared stores which owner declares a TSIG key, a view or an access rule in a file of
 // `eider sync`, and decides what a sync may do to such an object. It proposes nothing.
 //
-// An *entry* names an object and its owner. People can still remove or change the object, and the entry then
+// An *entry* names an object and its owner. Users can still remove or change the object, and the entry then
 // stays: the next sync restores the object, or drops the entry. The list needs no feature level, since
 // the state machine does not interpret it.
 package declared

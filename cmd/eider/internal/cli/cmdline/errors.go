@@ -18,12 +18,12 @@ type Error struct {
 func (e *Error) Error() string { return e.Err.Error() }
 func (e *Error) Unwrap() error { return e.Err }
 
-// NewError returns a Error that suggests the help of a command, for example "record add".
+// NewError returns an [Error] that suggests the help of a command, for example "record add".
 func NewError(command string, err error) error {
 	return &Error{Err: fmt.Errorf("%s: %w", command, err), HelpCommand: "eider " + command}
 }
 
-// Errorf returns a Error for the command of c.
+// Errorf returns an [Error] for the command of c.
 func Errorf(c *cli.Context, format string, a ...any) error {
 	if words := CommandName(c); words != "" {
 		return NewError(words, fmt.Errorf(format, a...))
