@@ -214,3 +214,34 @@ func checkReplaced(t *testing.T, body []byte, now []rrset) {
 		}
 	}
 }
+
+func TestErrorsInsideListsNameTheirPlace(t *testing.T) {
+	s := newServer(t, storetest.New(t))
+	zoneWith := func(records string) string {
+		return `{"name":"a.test.","nameservers":["ns."],"rrsets":[{"name":"a.test.","type":"A","ttl":60,"records":` + records + `}]}`
+	}
+	const changes = "/eider/v1/changes"
+	tests := []struct{ rule, path, body, want string }{
+		{rule: "an element", path: powerDNSZones, body: zoneWith(`["192.0.2.1"]`), want: "rrsets.0.records.0: unexpected JSON string"},
+		{rule: "no list", path: powerDNSZones, body: zoneWith(`{}`), want: "rrsets.0.records: unexpected JSON object"},
+		{rule: "a member of a later step", path: changes, body: `{"ops":[{},{"name":1}]}`, want: "ops.1.name: unexpected JSON number"},
+		{rule: "an unknown member of a step", path: changes, body: `{"ops":[{"nmae":"a"}]}`, want: "unknown member"},
+		{rule: "an unknown member of a condition", path: changes, body: `{"expect":[{"nmae":"a"}]}`, want: "unknown member"},
+		{rule: "an unknown member of a record", path: "/eider/v1/parse", body: `{"records":[{"nmae":"a"}]}`, want: "unknown member"},
+	}
+
+	for _, tt := range tests {
+		t.Run(tt.rule, func(t *testing.T) {
+			response := serveRequest(s, "POST", tt.path, tt.body)
+
+			assert.Equal(t, http.StatusUnprocessableEntity, response.Code)
+			assert.Contains(t, response.Body.String(), tt.want)
+		})
+	}
+
+	t.Run("the PowerDNS API ignores unknown members", func(t *testing.T) {
+		response := serveRequest(s, "POST", powerDNSZones, zoneWith(`[{"content":"192.0.2.1","priority":0}]`))
+
+		assert.Equal(t, http.StatusCreated, response.Code, response.Body.String())
+	})
+}

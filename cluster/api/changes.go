@@ -31,9 +31,6 @@ type changesBody struct {
 // opBody is one operation of a transaction.
 type opBody client.Step
 
-// RejectUnknownMembers makes endpoint.BoundedList decode steps strictly.
-func (opBody) RejectUnknownMembers() {}
-
 // opMembers lists the members that each operation has besides do and name.
 var opMembers = map[string][]string{
 	"replace":         {"zone", "type", "ttl", "records", "expires"},
@@ -457,9 +454,6 @@ type preconditionBody struct {
 	ReadableDisabled []string `json:"readable_disabled,omitempty"`
 	PreviousVersion  string   `json:"previous_version,omitempty"`
 }
-
-// RejectUnknownMembers makes endpoint.BoundedList decode preconditions strictly.
-func (preconditionBody) RejectUnknownMembers() {}
 
 // preconditions returns the preconditions for a condition on settings, on a serial, or on an RRset.
 func (b *preconditionBody) preconditions(c *endpoint.Call, view store.Reader) ([]record.Precondition, error) {

@@ -58,9 +58,6 @@ type fieldsBody struct {
 	Parts []string `json:"parts"` // instead of data, as listed by /types
 }
 
-// RejectUnknownMembers makes endpoint.BoundedList decode records strictly.
-func (fieldsBody) RejectUnknownMembers() {}
-
 // parseResult contains the canonical form of typed records.
 type parseResult struct {
 	Zones    []parsedZone   `json:"zones"`

@@ -3,15 +3,18 @@ package config
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
-	"sort"
 	"strings"
 )
 
 // maxDepth is the maximum nesting depth. A valid file needs five levels.
 const maxDepth = 16
+
+// whiteSpace contains the characters that JSON allows between tokens.
+const whiteSpace = " \t\r\n"
 
 // object is a JSON object with ordered keys. Unlike encoding/json, the parser detects duplicates.
 type object struct {
@@ -48,69 +51,64 @@ func (o *object) put(v any, path ...string) {
 // parseTree parses one JSON value and calls dup with the path of each duplicate key. Syntax errors
 // include the line and column.
 func parseTree(data []byte, dup func(path string)) (any, error) {
-	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.UseNumber()
+	// Invalid UTF-8 in a file is reported earlier, with advice on its encoding.
+	dec := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	v, err := parseValue(dec, "", 0, dup)
-	if err == nil {
-		if _, more := dec.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("unexpected data after the closing brace")
-		}
-	}
 	if err != nil {
-		offset := dec.InputOffset()
-		if _, ok := errors.AsType[*json.SyntaxError](err); ok {
-			offset = syntaxErrorOffset(data)
-			if offset == int64(len(data)) {
-				err = io.ErrUnexpectedEOF
-			}
-		}
-		line, column := position(data, offset)
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = errors.New("unexpected end of file")
-		}
-		return nil, fmt.Errorf("line %d, column %d: invalid JSON: %w", line, column, err)
+		return nil, invalidJSON(data, dec.InputOffset(), err)
+	}
+
+	if _, err := dec.ReadToken(); !errors.Is(err, io.EOF) {
+		return nil, invalidJSON(data, dec.InputOffset(), errors.New("unexpected data after the closing brace"))
 	}
 	return v, nil
 }
 
-// syntaxErrorOffset returns the offset of the first byte that cannot continue the JSON text before
-// it, or len(data) if the text is only incomplete. The meaning of json.SyntaxError.Offset depends on
-// the kind of token and on the version of Go.
-func syntaxErrorOffset(data []byte) int64 {
-	return int64(sort.Search(len(data), func(last int) bool {
-		err := json.NewDecoder(bytes.NewReader(data[:last+1])).Decode(new(json.RawMessage))
-		var syntax *json.SyntaxError
-		return errors.As(err, &syntax)
-	}))
+// invalidJSON returns err with its line and column. offset is the end of the last valid token, and
+// applies unless err has a position of its own.
+func invalidJSON(data []byte, offset int64, err error) error {
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		offset = syntax.ByteOffset
+		err = syntax.Err
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		offset = int64(len(bytes.TrimRight(data, whiteSpace)))
+		err = errors.New("unexpected end of file")
+	}
+
+	line, column := position(data, offset)
+	return fmt.Errorf("line %d, column %d: invalid JSON: %w", line, column, err)
 }
 
-func parseValue(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
+func parseValue(dec *jsontext.Decoder, path string, depth int, dup func(string)) (any, error) {
 	if depth > maxDepth {
 		return nil, fmt.Errorf("nested deeper than %d", maxDepth)
 	}
 
-	token, err := dec.Token()
+	token, err := dec.ReadToken()
 	if err != nil {
 		return nil, err
 	}
-	delim, ok := token.(json.Delim)
-	if !ok {
-		return token, nil
-	}
 
-	switch delim {
+	switch token.Kind() {
 	case '[':
 		return parseArray(dec, path, depth, dup)
 	case '{':
 		return parseObject(dec, path, depth, dup)
+	case '"':
+		return token.String(), nil
+	case '0':
+		return json.Number(token.String()), nil
+	case 't', 'f':
+		return token.Bool(), nil
 	}
-	return nil, fmt.Errorf("unexpected %q", delim.String())
+	return nil, nil // null; the decoder refuses a closing bracket or brace in place of a value
 }
 
 // parseArray parses the rest of an array after its opening bracket.
-func parseArray(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
+func parseArray(dec *jsontext.Decoder, path string, depth int, dup func(string)) (any, error) {
 	list := []any{}
-	for dec.More() {
+	for dec.PeekKind() != ']' {
 		v, err := parseValue(dec, fmt.Sprintf("%s[%d]", path, len(list)), depth+1, dup)
 		if err != nil {
 			return nil, err
@@ -118,22 +116,18 @@ func parseArray(dec *json.Decoder, path string, depth int, dup func(string)) (an
 		list = append(list, v)
 	}
 
-	_, err := dec.Token() // the closing bracket
+	_, err := dec.ReadToken() // the closing bracket
 	return list, err
 }
 
 // parseObject parses the rest of an object after its opening brace. If a key is repeated, it keeps
 // the first value and calls dup with the path.
-func parseObject(dec *json.Decoder, path string, depth int, dup func(string)) (any, error) {
+func parseObject(dec *jsontext.Decoder, path string, depth int, dup func(string)) (any, error) {
 	o := &object{values: map[string]any{}}
-	for dec.More() {
-		token, err := dec.Token()
+	for dec.PeekKind() != '}' {
+		key, err := parseKey(dec)
 		if err != nil {
 			return nil, err
-		}
-		key, ok := token.(string)
-		if !ok {
-			return nil, fmt.Errorf("expected a string as key, got %v", token)
 		}
 
 		v, err := parseValue(dec, join(path, key), depth+1, dup)
@@ -149,8 +143,21 @@ func parseObject(dec *json.Decoder, path string, depth int, dup func(string)) (a
 		o.values[key] = v
 	}
 
-	_, err := dec.Token() // the closing brace
+	_, err := dec.ReadToken() // the closing brace
 	return o, err
+}
+
+// parseKey parses the key of a member. The error about a key without quotes points at its first
+// letter; the decoder would take `nodes` for a misspelled null, and point at the second.
+func parseKey(dec *jsontext.Decoder) (string, error) {
+	if kind := dec.PeekKind(); kind != '"' && kind != jsontext.KindInvalid {
+		rest := dec.UnreadBuffer()
+		skipped := len(rest) - len(bytes.TrimLeft(rest, whiteSpace+","))
+		return "", &jsontext.SyntacticError{ByteOffset: dec.InputOffset() + int64(skipped), Err: jsontext.ErrNonStringName}
+	}
+
+	token, err := dec.ReadToken()
+	return token.String(), err
 }
 
 func join(path, key string) string {

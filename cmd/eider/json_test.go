@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
@@ -70,6 +71,8 @@ func TestEmptyListsAreNeverNull(t *testing.T) {
 		{map[string]any{"a": inner{}, "b": []int(nil), "c": nil}, `{"a":{"List":[]},"b":[],"c":null}`},
 		{&outer{Pointer: shared}, `{"List":[],"Pointer":{"List":[]},"Absent":null,"Map":{},"Address":""}`},
 		{[]json.RawMessage{nil}, `[null]`},
+		{[][]byte{nil, {}, {1}}, `[null,"","AQ=="]`},
+		{[]any{time.Second, [2]byte{1, 2}, "\xff\u2028"}, "[1000000000,[1,2],\"\ufffd\\u2028\"]"},
 	} {
 		var out strings.Builder
 		if err := output.EncodeJSON(&out, tt.value); err != nil || out.String() != tt.want+"\n" {

@@ -3,6 +3,8 @@ package access
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -45,14 +47,15 @@ type ruleJSON struct {
 	Dormant []string `json:"dormant,omitempty"` // needs record.DormantGrantsLevel; the state machine writes it last
 }
 
-// JSONType returns the type that MarshalJSON encodes, for the OpenAPI document.
+// JSONType returns the type that MarshalJSONTo encodes, for the OpenAPI document.
 func (Rule) JSONType() reflect.Type { return reflect.TypeFor[ruleJSON]() }
 
-// MarshalJSON returns the format that UnmarshalJSON parses.
-func (r Rule) MarshalJSON() ([]byte, error) {
+// MarshalJSONTo writes the format that UnmarshalJSON parses. The encoder only decides about errors,
+// such as invalid UTF-8. Its other options have no effect, so that a rule always has its stored bytes.
+func (r Rule) MarshalJSONTo(enc *jsontext.Encoder) error {
 	for _, name := range slices.Concat([]record.Name{r.Zone, r.Key, r.Name}, r.Zones, r.ExceptKeys) {
 		if name != "" && !name.Valid() { // its text would be empty, and the rule would allow more
-			return nil, fmt.Errorf("the name %q is not in wire format; use record.ParseName", string(name))
+			return fmt.Errorf("the name %q is not in wire format; use record.ParseName", string(name))
 		}
 	}
 	j := ruleJSON{
@@ -93,7 +96,11 @@ func (r Rule) MarshalJSON() ([]byte, error) {
 	for _, t := range r.Types {
 		j.Types = append(j.Types, t.String())
 	}
-	return json.Marshal(j)
+
+	allowsInvalidUTF8, _ := jsonv2.GetOption(enc.Options(), jsontext.AllowInvalidUTF8)
+	hasLegacyErrors, _ := jsonv2.GetOption(enc.Options(), json.ReportErrorsWithLegacySemantics)
+	return jsonv2.MarshalEncode(enc, j,
+		json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(allowsInvalidUTF8), json.ReportErrorsWithLegacySemantics(hasLegacyErrors))
 }
 
 // UnmarshalJSON refuses unknown fields, because a rule that is not fully understood must not allow

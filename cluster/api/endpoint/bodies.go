@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"net/http"
@@ -69,31 +71,35 @@ const UploadAdvice = "upload its zone file with a POST to " + EiderPath + "/zone
 const partsOrUpload = "send it in parts; for a whole zone, " + UploadAdvice
 
 // BoundedList is a list in a request body with at most record.MaxOps elements, the limit of a
-// change. Decoding stops there, since short elements need 30 times the memory of their text. Unknown
-// members are an error if T has the method RejectUnknownMembers.
+// change. Decoding stops there, since short elements need 30 times the memory of their text.
 type BoundedList[T any] []T
 
-// UnmarshalJSON returns an error if the list is too long.
-func (l *BoundedList[T]) UnmarshalJSON(b []byte) error {
-	dec := json.NewDecoder(bytes.NewReader(b))
-	if begin, err := dec.Token(); err != nil || begin != json.Delim('[') {
-		return json.Unmarshal(b, (*[]T)(l)) // null, or not a list
+// UnmarshalJSONFrom returns an error if the list is too long. The elements are read with the decoder
+// of the whole body, so its options apply to them, and an error names their path in the body.
+func (l *BoundedList[T]) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	if dec.PeekKind() != '[' {
+		return errors.ErrUnsupported // selects the default decoding, which accepts only null
 	}
-	if _, strict := any(*new(T)).(interface{ RejectUnknownMembers() }); strict {
-		dec.DisallowUnknownFields() // like ReadJSON
+	if _, err := dec.ReadToken(); err != nil {
+		return err
 	}
-	for *l = (BoundedList[T]{}); dec.More(); {
+
+	*l = BoundedList[T]{}
+	for dec.PeekKind() != ']' {
 		if len(*l) == record.MaxOps {
 			return Errorf(http.StatusRequestEntityTooLarge, "a list in the body has more than %d elements, the limit of a change; %s",
 				record.MaxOps, partsOrUpload)
 		}
+
 		var element T
-		if err := dec.Decode(&element); err != nil {
+		if err := jsonv2.UnmarshalDecode(dec, &element); err != nil {
 			return err
 		}
 		*l = append(*l, element)
 	}
-	return nil
+
+	_, err := dec.ReadToken() // the closing bracket
+	return err
 }
 
 // BodyStream reads the body of a request.

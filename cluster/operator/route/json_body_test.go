@@ -3,11 +3,14 @@ package route
 import (
 	"encoding/hex"
 	"encoding/json"
+	"io"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/record"
@@ -58,6 +61,52 @@ func TestJSONReader(t *testing.T) {
 	}
 }
 
+// The rest of such a body has not been checked, so the decoder must not get it.
+func TestJSONReaderEndsAtAFailedRead(t *testing.T) {
+	source := iotest.TimeoutReader(io.MultiReader(strings.NewReader(`{"a": 1,`), strings.NewReader(`"a": 2}`)))
+
+	err := json.NewDecoder(NewJSONReader(source)).Decode(new(any))
+
+	assert.ErrorIs(t, err, iotest.ErrTimeout)
+}
+
+func TestJSONReaderPassesOnWhatFollowsTheValue(t *testing.T) {
+	body := `{"a": 1}` + strings.Repeat(" ", 10_000) + "rest"
+
+	assert.NoError(t, iotest.TestReader(NewJSONReader(strings.NewReader(body)), []byte(body)))
+}
+
+func TestMarshalWritesTheBytesOfEncodingJSON(t *testing.T) {
+	body := struct {
+		Text        string
+		List        []string
+		Bytes       []byte
+		Map         map[string]int
+		Zero        int `json:",omitempty"`
+		Duration    time.Duration
+		Fingerprint [2]byte
+	}{Text: "<a&b>\u2028", Map: map[string]int{"b": 1, "a": 2}, Duration: time.Second}
+
+	b, err := MarshalValidUTF8(body)
+
+	require.NoError(t, err)
+	const want = `{"Text":"\u003ca\u0026b\u003e\u2028","List":null,"Bytes":null,"Map":{"a":2,"b":1},` +
+		`"Duration":1000000000,"Fingerprint":[0,0]}`
+	assert.Equal(t, []byte(want), b)
+}
+
+func TestMarshalNamesTheMemberWithInvalidUTF8(t *testing.T) {
+	_, err := MarshalValidUTF8(map[string]any{"rules": []access.Rule{{Zone: record.Root, Group: "Gr\xfcn"}}})
+
+	assert.EqualError(t, err, `cannot send invalid UTF-8 in "/rules/0/group"; save or enter the text as UTF-8`)
+}
+
+func TestMarshalPassesOnOtherErrors(t *testing.T) {
+	_, err := MarshalValidUTF8(access.Rule{Zone: "a.test"})
+
+	assert.ErrorContains(t, err, "not in wire format")
+}
+
 func TestMarshalText(t *testing.T) {
 	for text, ok := range map[string]bool{
 		"Grüße": true, "\ufffd": true, `\ufffd`: true, `\\ufffd`: true, "Gr\xfc\xdfe": false, "\\\xfc": false, "\ufffd\xfc": false,
@@ -93,7 +142,7 @@ func TestMarshalChecksExactlyTheEncodedStrings(t *testing.T) {
 		"an access rule":      access.Rule{Zone: binaryName, Group: latin1},
 	} {
 		b, err := MarshalValidUTF8(v)
-		assert.ErrorContains(t, err, `invalid UTF-8 after "Gr"`, "%s: got %s, %v; want an error about UTF-8", name, b, err)
+		assert.ErrorContains(t, err, "cannot send invalid UTF-8", "%s: got %s, %v; want an error about UTF-8", name, b, err)
 	}
 
 	for name, v := range map[string]any{

@@ -3,7 +3,7 @@ package route
 import (
 	"cmp"
 	"encoding"
-	"encoding/json"
+	"encoding/json/v2"
 	"path"
 	"reflect"
 	"strings"
@@ -26,7 +26,7 @@ type SchemaProvider interface {
 	Form(direction Direction) Object
 }
 
-// encodedAsOther is implemented by types whose method MarshalJSON encodes a value of another type.
+// encodedAsOther is implemented by types whose method MarshalJSONTo encodes a value of another type.
 type encodedAsOther interface {
 	JSONType() reflect.Type
 }
@@ -109,6 +109,7 @@ func (s schemas) value(v any, direction Direction) Object {
 
 var (
 	marshalerType     = reflect.TypeFor[json.Marshaler]()
+	marshalerToType   = reflect.TypeFor[json.MarshalerTo]()
 	textMarshalerType = reflect.TypeFor[encoding.TextMarshaler]()
 )
 
@@ -127,7 +128,7 @@ func (s schemas) schema(t reflect.Type, direction Direction) Object {
 	if custom, ok := reflect.Zero(t).Interface().(encodedAsOther); ok && direction == Responses {
 		return s.schema(custom.JSONType(), direction)
 	}
-	if t.Implements(marshalerType) {
+	if t.Implements(marshalerType) || t.Implements(marshalerToType) {
 		return Object{} // unknown encoding
 	}
 	typed := func(name string) Object {
