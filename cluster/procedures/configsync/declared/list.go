@@ -1,9 +1,15 @@
-// Package declared stores which owner declares a TSIG key, a view or an access rule in a file of
-// `eider sync`, and decides what a sync may do to such an object. It proposes nothing.
+// Package declared stores which file of `eider sync` manages a TSIG key, a view or an access rule,
+// and decides what a sync may do to it. The package builds changes, but does not propose them.
 //
-// An *entry* names an object and its owner. Users can still remove or change the object, and the entry then
-// stays: the next sync restores the object, or drops the entry. The list needs no feature level, since
-// the state machine does not interpret it.
+// It uses these terms:
+//   - An *object* is a TSIG key, a view or an access rule.
+//   - A *sync* is a run of `eider sync`, which makes the cluster match a file. The file *declares*
+//     objects, and states a name such as "git" as their *owner*.
+//   - An *entry* stores the owner of one object. All entries form one replicated list ([List]).
+//
+// Users can still remove or change a declared object, and its entry then stays. The next sync
+// restores the object, or drops the entry. The list needs no feature level, since the state machine
+// does not interpret it.
 package declared
 
 import (
@@ -25,21 +31,23 @@ import (
 // Plural names the entries in messages.
 const Plural = "declared objects"
 
-// entry is an element of the list. Copies share their rule and their slice, which are never modified.
+// entry stores the owner of an object. Copies of an entry share Rule and Withdrawn, so neither may
+// be modified in place.
 type entry struct {
 	Kind  string         `json:"kind"`
 	Name  string         `json:"name,omitempty"`  // of a key or view
-	Rule  *access.Rule   `json:"rule,omitempty"`  // in canonical form
-	Owner record.OwnerID `json:"owner,omitempty"` // empty for a key that has left its file
+	Rule  *access.Rule   `json:"rule,omitempty"`  // as [CanonicalRule] returns it
+	Owner record.OwnerID `json:"owner,omitempty"` // empty for a key that its file no longer declares
 
-	// These are explained in secrets.go.
+	// Only keys have these hashes. Applied is that of the secret that the last sync has stored.
+	// Withdrawn has those of the secrets that no sync may store again (secrets.go).
 	Applied   secretHash   `json:"applied,omitempty"`
 	Withdrawn []secretHash `json:"withdrawn,omitempty"` // oldest first
 
 	id objectID
 }
 
-// objectID identifies an object. The name of a rule is its canonical text.
+// objectID identifies an object. The name of a rule is the result of [RuleName].
 type objectID struct{ kind, name string }
 
 func (id objectID) String() string { return id.kind + " " + id.name }
@@ -72,7 +80,8 @@ func decodeEntry(value []byte) (e entry, ok bool) {
 	return e, (e.Kind == client.KindRule) == (e.Rule != nil)
 }
 
-// List is the list in one state of the cluster, with the edits so far. Use it from one goroutine.
+// List holds the entries in one state of the cluster. Its methods edit them in memory, and
+// [List.Change] returns the change that stores the edits. Use it from one goroutine.
 type List struct {
 	view    settinglist.Reader
 	edit    *settinglist.Edit
@@ -80,7 +89,7 @@ type List struct {
 	slots   map[objectID]int
 }
 
-// Read returns the list in a view, which must stay open while the list is used.
+// Read returns the entries in a view of the store, which must stay open while the list is used.
 func Read(view settinglist.Reader) *List {
 	used := entryList.Used(view)
 	l := &List{view: view, edit: entryList.Edit(view), entries: make(map[objectID]entry, used), slots: make(map[objectID]int, used)}
@@ -91,7 +100,8 @@ func Read(view settinglist.Reader) *List {
 	return l
 }
 
-// put stores an entry. It removes that of a key with neither an owner nor withdrawn secrets.
+// put stores an entry. If it is for a key, and has neither an owner nor withdrawn secrets, put
+// removes it instead.
 func (l *List) put(e entry) {
 	slot, exists := l.slots[e.id]
 	switch {
@@ -118,13 +128,14 @@ func (l *List) remove(id objectID) {
 	}
 }
 
-// Change returns the edits so far. Without edits, it has no ops.
+// Change returns the change that stores the edits so far. Without edits, it has no ops.
 func (l *List) Change() (record.Change, error) {
 	l.edit.SkipUnchanged()
 	return l.edit.Change()
 }
 
-// Objects returns all keys, views and rules of a state, and the missing ones that have an owner.
+// Objects returns all keys, views and rules of a state, with their owners. It includes the objects
+// that have an owner but no longer exist, and marks them as missing.
 func Objects(view store.Reader) []client.DeclaredObject {
 	l := Read(view)
 	objects := make(map[objectID]client.DeclaredObject, len(l.entries))
@@ -165,7 +176,8 @@ func Objects(view store.Reader) []client.DeclaredObject {
 	return list
 }
 
-// ruleObject returns the fields of an object that describe a rule, which may be nil.
+// ruleObject returns an object in which only the fields that describe a rule are set. If r is nil,
+// the object is zero.
 func ruleObject(r *access.Rule) (object client.DeclaredObject) {
 	if r == nil {
 		return object

@@ -17,12 +17,13 @@ type Action string
 const (
 	Add    Action = "add"
 	Change Action = "change"
-	Adopt  Action = "adopt" // only the list changes
+	Adopt  Action = "adopt" // the object stays as it is, and only its entry is written
 	Remove Action = "remove"
 )
 
-// Decide returns what the sync of an owner does to an object that its file declares. isSame reports whether
-// the present object has the declared value. An error is a conflict.
+// Decide returns what the sync of an owner does to an object that its file declares. present is the
+// object in the cluster, and isSame reports whether it has the declared value. Decide returns an
+// error if the object has another owner, or if it has no owner and differs from the file.
 func Decide(owner record.OwnerID, present client.DeclaredObject, isSame bool) (Action, error) {
 	switch {
 	case present.Owner != "" && present.Owner != owner:
@@ -49,12 +50,12 @@ func otherOwnerError(id objectID, holder record.OwnerID) error {
 	return fmt.Errorf("the %v belongs to the owner %q; declare it in only one file", id, holder)
 }
 
-// present returns an object as Decide needs it.
+// present describes an object in the cluster, as the argument of [Decide].
 func (l *List) present(id objectID, exists bool) client.DeclaredObject {
 	return client.DeclaredObject{Kind: id.kind, Name: id.name, Owner: l.entries[id].Owner, Missing: !exists}
 }
 
-// owns reports whether an owner has an object. It returns an error if another one has it.
+// owns reports whether an object belongs to owner. It returns an error if it has another owner.
 func (l *List) owns(owner record.OwnerID, id objectID) (bool, error) {
 	holder := l.entries[id].Owner
 	if holder != "" && holder != owner {
@@ -63,8 +64,8 @@ func (l *List) owns(owner record.OwnerID, id objectID) (bool, error) {
 	return holder == owner, nil
 }
 
-// DeclareView gives a view to an owner. wanted is normalized, and current has all views. It reports whether
-// the caller must store the view.
+// DeclareView records owner as the owner of the view wanted, which must be normalized. current has
+// all views of the cluster. DeclareView reports whether the caller must store the view.
 func (l *List) DeclareView(owner record.OwnerID, wanted *record.ClientView, current []record.ClientView) (bool, error) {
 	id := objectID{client.KindView, wanted.Name}
 	at := slices.IndexFunc(current, func(v record.ClientView) bool { return v.Name == wanted.Name })
@@ -77,10 +78,11 @@ func (l *List) DeclareView(owner record.OwnerID, wanted *record.ClientView, curr
 	return !isSame, nil
 }
 
-// HaveSameClients compares two normalized views.
+// HaveSameClients reports whether two normalized views list the same clients.
 func HaveSameClients(a, b *record.ClientView) bool { return slices.Equal(a.Clients(), b.Clients()) }
 
-// ReleaseView drops the entry of a view. It reports whether the owner had the view, which the caller must then remove.
+// ReleaseView drops the entry of a view that the file of owner no longer declares. It reports
+// whether the view belonged to owner. The caller must then remove the view.
 func (l *List) ReleaseView(owner record.OwnerID, name string) (bool, error) {
 	id := objectID{client.KindView, name}
 	isOwn, err := l.owns(owner, id)
@@ -90,7 +92,8 @@ func (l *List) ReleaseView(owner record.OwnerID, name string) (bool, error) {
 	return isOwn, err
 }
 
-// ParseOwner parses the owner of a file. It must not depend on the caller, who may only plan.
+// ParseOwner parses the owner that a file states. It rejects [operator.OwnerSelf]: the file must
+// have the same owner for all callers, also for one that may only plan a sync.
 func ParseOwner(text string) (record.OwnerID, error) {
 	owner, err := operator.ParseOwner(text)
 	if owner == operator.OwnerSelf {

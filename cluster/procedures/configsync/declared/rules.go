@@ -11,12 +11,16 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Rules have no names, and their numbers are reused, so an entry identifies its rule by its content. A rule
-// can lose zones: by `acl remove --zone`, or if a zone is deleted and created again. Its *remains* are the
-// rules that differ from it only by having fewer zones, and that no entry names.
+// This file matches the access rules of the cluster with the entries that store their owners. Rules
+// have no names, and their numbers are reused, so an entry identifies its rule by its content.
+//
+// That content can change without a sync. A rule loses a zone by `acl remove --zone`, or if the
+// zone is deleted and created again. The *remains* of a declared rule are the rules that differ
+// from it only by having fewer zones, and that have no entry. A rule is *dormant* while one of its
+// zones is deleted ([access.Rule.Dormant]), and otherwise *awake*.
 
-// CanonicalRule returns a form that is equal for rules that differ only in the order of their lists, in
-// the case of names, or in being dormant.
+// CanonicalRule returns r in a form for comparisons. Rules have the same form if they differ only
+// in their IDs, in the order of their lists, in the case of names, or in being dormant.
 func CanonicalRule(r access.Rule) access.Rule {
 	r.ID = 0
 	r.Dormant = nil
@@ -52,15 +56,16 @@ func sortedSet[T record.Type | record.Name](list []T) []T {
 // RuleName returns the text that identifies a rule.
 func RuleName(r access.Rule) string { return audit.RuleText(new(CanonicalRule(r))) }
 
-// LimitsOtherRules reports whether a rule takes permissions from the other rules of its clients.
+// LimitsOtherRules reports whether a rule limits its clients to their own records or to a view.
+// Such a limit also reduces what their other rules allow.
 func LimitsOtherRules(r *access.Rule) bool { return r.Own || r.View != "" }
 
 // ruleIndex finds the stored rules that belong to entries.
 type ruleIndex struct {
 	list   *List
-	byText map[string][]access.Rule // by RuleName
+	byText map[string][]access.Rule // all rules, by [RuleName]
 
-	undeclared map[string][]access.Rule // by nameWithoutZones; nil until its first use
+	undeclared map[string][]access.Rule // rules without an entry, by [nameWithoutZones]; nil until its first use
 }
 
 func (l *List) indexRules() *ruleIndex { return l.indexRulesIn(l.view) }
@@ -77,7 +82,8 @@ func (l *List) indexRulesIn(view access.Reader) *ruleIndex {
 
 func nameWithoutZones(r *access.Rule) string { return RuleName(r.WithZones(record.Root)) }
 
-// rulesOf returns the rules that are equal to that of an entry, or else its remains.
+// rulesOf returns the stored rules that equal the rule of an entry. If there are none, it returns
+// the remains of that rule.
 func (x *ruleIndex) rulesOf(e *entry) (rules []access.Rule) {
 	if equal := x.byText[e.id.name]; len(equal) > 0 || len(e.Rule.Zones) == 0 {
 		return equal
@@ -113,8 +119,9 @@ func appendIDs(ids []int, rules []access.Rule) []int {
 	return ids
 }
 
-// DeclareRules gives rules to an owner. It returns those that the caller must add, and the IDs of the
-// dormant rules and the remains that they replace.
+// DeclareRules records owner as the owner of the wanted rules. It returns the rules that the caller
+// must add, and the IDs of those that it must remove: the dormant rules and the remains that the
+// added ones replace.
 func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added []access.Rule, replaced []int, err error) {
 	index := l.indexRules()
 	var damaged []entry
@@ -148,14 +155,16 @@ func (l *List) DeclareRules(owner record.OwnerID, wanted []access.Rule) (added [
 		}
 	}
 
-	// Remains are searched last, since a later one of the wanted rules may have adopted them.
+	// Remains are searched after all entries are written. A rule with fewer zones may itself be a
+	// wanted one, and must then stay.
 	for i := range damaged {
 		replaced = appendIDs(replaced, index.rulesOf(&damaged[i]))
 	}
 	return added, replaced, nil
 }
 
-// ReleaseRules drops the entries of rules, and returns the IDs of the rules that the caller must remove.
+// ReleaseRules drops the entries of rules that the file of owner no longer declares. names are
+// results of [RuleName]. It returns the IDs of the rules that the caller must remove.
 func (l *List) ReleaseRules(owner record.OwnerID, names []string) (removed []int, err error) {
 	index := l.indexRules()
 	for _, name := range names {
