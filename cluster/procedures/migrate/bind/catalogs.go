@@ -13,6 +13,10 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// The option catalog-zones lists catalog zones (RFC 9432), whose members named serves as secondary
+// zones. If named transfers a catalog, the cluster can become its consumer ([reader.setPrimaries]).
+// If named reads it from a file, its members can be imported one by one ([reader.addLocalMembers]).
+
 // findCatalogs records the zones listed in catalog-zones. view may be nil.
 func (r *reader) findCatalogs(in *scope, view *statement) {
 	s := in.find("catalog-zones")
@@ -28,7 +32,7 @@ func (r *reader) findCatalogs(in *scope, view *statement) {
 		return
 	}
 
-	// A catalog has members only in the view that defines it.
+	// A catalog has members only in the view that defines it, not in one that refers to it by in-view.
 	for _, zone := range view.block() {
 		isReference := zone.name() == "zone" && newScope(zone.block(), nil).find("in-view") != nil
 		if apex, err := record.ParseName(zone.text(1)); err == nil && isReference {
@@ -37,7 +41,8 @@ func (r *reader) findCatalogs(in *scope, view *statement) {
 	}
 }
 
-// defaultPrimaries returns that option of an entry of catalog-zones as a primaries statement, or nil.
+// defaultPrimaries returns the option default-primaries of an entry of catalog-zones, converted to a
+// primaries statement. It returns nil if the entry lacks that option.
 func defaultPrimaries(entry statement) *statement {
 	at := slices.IndexFunc(entry.words, func(w word) bool { return w.is("default-primaries") || w.is("default-masters") })
 	if at < 0 {
@@ -46,8 +51,8 @@ func defaultPrimaries(entry statement) *statement {
 	return &statement{at: entry.at, words: append([]word{{text: "primaries"}}, entry.words[at+1:]...)}
 }
 
-// addLocalMembers adds the members of the catalogs that named reads from files, as secondary zones. The
-// configured zones take precedence, even those that are not imported.
+// addLocalMembers adds the members of the catalogs that named reads from files, as secondary zones.
+// It skips a member that has the name of a configured zone, even if that zone is not imported.
 func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
 	isConfigured := map[record.Name]bool{}
 	for _, z := range configured {
@@ -88,8 +93,8 @@ func (r *reader) addLocalMembers(in *scope, configured []scopedZone) error {
 	return nil
 }
 
-// plainMembers returns the members of a catalog. ok is false if it is unreadable or broken, or has records that
-// give members their own primaries or access lists.
+// plainMembers returns the members of a catalog. ok is false if the catalog is unreadable or
+// invalid, or has records that give members their own primaries or access lists.
 func plainMembers(zone *plan.Zone) (members []catalog.Member, ok bool) {
 	options := zonefile.Options{Name: zone.Source(), Form: zonefile.RFC1035, Origin: zone.Apex, Include: zone.Include}
 	if zone.File == "" {

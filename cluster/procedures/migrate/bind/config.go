@@ -1,7 +1,9 @@
-// Package bind reads BIND's named.conf into a plan.
+// Package bind reads the configuration of named, the server of BIND, for an import into Eider. The
+// result is a [plan.Plan]: the zones, TSIG keys and access rules to create, and *remarks*, which
+// show the operator what is not imported or behaves differently.
 //
-// It implements the grammar, defaults and inheritance of the statements, and runs BIND's tools for
-// files in binary formats. It must not depend on nodes or on other servers.
+// The package implements the grammar, defaults and inheritance of the statements in named.conf, and
+// runs BIND's tools for files in binary formats. It must not depend on nodes or on other servers.
 package bind
 
 import (
@@ -42,7 +44,7 @@ func (s *scope) find(names ...string) *statement {
 	return nil
 }
 
-// value returns the first argument of that statement in lower case, or "".
+// value returns the first argument of the statement that [scope.find] returns, in lower case, or "".
 func (s *scope) value(names ...string) string {
 	if st := s.find(names...); st != nil {
 		return strings.ToLower(st.text(1))
@@ -50,7 +52,8 @@ func (s *scope) value(names ...string) string {
 	return ""
 }
 
-// reader builds the plan for one configuration or view.
+// reader builds the plan for a configuration without views, or for one view. The plans of several
+// views are merged afterwards ([reader.readAllViews]).
 type reader struct {
 	plan.Options
 	plan *plan.Plan
@@ -63,17 +66,17 @@ type reader struct {
 	policies     map[string][]statement // dnssec-policy statements
 	templates    map[string]*statement  // zone templates
 	peers        []peer                 // server statements with a key
-	peerSources  string                 // the transferSources of all server statements
-	rules        map[any]cachedRules    // by a ruleKey, or the text of an operation and a list
+	peerSources  string                 // the source addresses in all server statements ([transferSources])
+	rules        map[any]cachedRules    // converted lists, by a [ruleKey] or by their text ([reader.cached])
 	catalogZones map[record.Name]statement
 	refusedKeys  map[record.Name]bool // keys that grant no access, in lower case
 
-	destinationViews []destinationClientView // only if merged
+	destinationViews []destinationClientView // earlier views with match-destinations; empty unless merged is set
 
 	viewClients clientFilter     // clients that reach the zones
 	viewAt      plan.Location    // location of the view
 	closed      access.Operation // operations denied in all zones
-	budget      int              // remaining number of elements for the current list
+	budget      int              // number of elements to which the current list may still expand
 	merged      bool             // the plan will be merged with those of other views
 	byCountry   bool             // views may match clients by country
 }
@@ -110,8 +113,9 @@ func newReader(o plan.Options) *reader {
 	}
 }
 
-// parse parses a file and its includes. Like named, it resolves them against the directory option;
-// before that option, against the including file. isInBlock is set for a file that a block includes.
+// parse parses a file and the files that it includes. Their paths are relative to the directory
+// option, as in named. Until that option has been read, they are relative to the including file.
+// isInBlock is set for a file that is included inside a block.
 func (r *reader) parse(path string, text []byte, depth int, isInBlock bool) ([]statement, error) {
 	p := parser{file: path, text: text, isInBlock: isInBlock, ignored: r.Ignore, onTopLevel: func(s *statement) {
 		if s.name() == "options" {
@@ -160,7 +164,7 @@ func (r *reader) read(all []statement) error {
 		return err
 	}
 	if view != nil {
-		r.View = view.text(1) // the names of files contain it, also if it is the only view
+		r.View = view.text(1) // file names can contain the name of the view, even if it is the only one
 	}
 
 	var zones []scopedZone
@@ -214,7 +218,9 @@ func (r *reader) read(all []statement) error {
 	}
 
 	configured := slices.Concat(added, zones)
-	if r.merged { // a secondary zone would displace the version of another view
+	// The zones of all views count as configured. Otherwise a member of a catalog would become a
+	// secondary zone, and displace the zone of the same name in another view.
+	if r.merged {
 		for _, v := range views {
 			configured = append(configured, r.viewZones(views, v, global)...)
 		}
@@ -259,7 +265,7 @@ func (r *reader) define(s *statement) bool {
 	case "template":
 		r.templates[name] = s
 	case "dnssec-policy":
-		if !s.hasBlock() { // a view refers to a policy
+		if !s.hasBlock() { // it selects a policy for a view, and defines none
 			return false
 		}
 		r.policies[name] = s.block()

@@ -8,11 +8,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Eider cannot select a view by the address of the server. The clients of a view with match-destinations
-// therefore reach later views, although they may be unable to reach those in BIND. So that this reveals
-// nothing, they get access to a zone there only if their own view defines it in the same way.
+// match-destinations selects a view by the address to which a client sends its query. Eider cannot
+// do that. The clients of such a view therefore reach later views, although they may be unable to
+// reach those in BIND. So that this reveals nothing, they get access to a zone of a later view only
+// if their own view defines that zone in the same way.
 
-// The options in which two views must agree for queries, and in addition for the other operations.
+// These are the options in which the two definitions of a zone must agree. Queries require
+// queryOptions. Updates also require updateOptions, and transfers and NOTIFY also transferOptions.
 var (
 	queryOptions    = []string{"file", "primaries", "masters", "allow-query", "allow-query-on", "catalog-zones"}
 	updateOptions   = []string{"allow-update", "update-policy"}
@@ -22,9 +24,9 @@ var (
 // destinationClientView is a view with match-destinations that precedes the one being read.
 type destinationClientView struct {
 	name     string
-	others   []plan.Match           // the clients that it does not match, or whose key is for the later view
+	others   []plan.Match           // the clients that it does not match, or whose key selects only the later view
 	zones    map[record.Name]*scope // by apex in lower case
-	resolves bool
+	resolves bool                   // it allows recursion
 }
 
 // findDestinationViews sets r.destinationViews from the views that precede the one being read.
@@ -40,7 +42,7 @@ func (r *reader) findDestinationViews(earlier []*statement, current *statement) 
 			view.others = []plan.Match{{Not: true, List: r.elements(clients)}, {}}
 		}
 
-		// A key that selects only the later view was handed out to reach it.
+		// A client with a key that selects only the later view is meant to reach that view.
 		for _, key := range r.selectingKeys(current) {
 			if !slices.Contains(r.selectingKeys(v), key) {
 				view.others = slices.Insert(view.others, 0, plan.Match{Key: key})
@@ -57,7 +59,8 @@ func (r *reader) findDestinationViews(earlier []*statement, current *statement) 
 	}
 }
 
-// selectingKeys returns the keys with which further clients match a view.
+// selectingKeys returns the TSIG keys with which a client can match a view that it does not match
+// without a key.
 func (r *reader) selectingKeys(view *statement) []record.Name {
 	clients, _ := r.splitRegions(newScope(view.block(), nil).find("match-clients"))
 	if clients == nil {
@@ -66,13 +69,14 @@ func (r *reader) selectingKeys(view *statement) []record.Name {
 	return plan.KeysThatExtendAccess(r.elements(clients))
 }
 
-// earlierViewsResolve reports whether all clients that come from views with match-destinations had recursion.
+// earlierViewsResolve reports whether all earlier views with match-destinations allow recursion.
 func (r *reader) earlierViewsResolve() bool {
 	return !slices.ContainsFunc(r.destinationViews, func(v destinationClientView) bool { return !v.resolves })
 }
 
-// zoneClients returns the clients that reach a zone, without those whose own view lacks it, or has other
-// values for the options.
+// zoneClients returns the clients that reach a zone of the view being read. It excludes the clients
+// of an earlier view with match-destinations if that view lacks the zone, or has other values for
+// the options.
 func (r *reader) zoneClients(apex record.Name, in *scope, options ...[]string) clientFilter {
 	clients := r.viewClients
 	for _, view := range r.destinationViews {

@@ -8,8 +8,9 @@ import (
 	"github.com/eider-dns/eider/nameserver/views/geoip"
 )
 
-// An element such as `geoip country DE` in match-clients becomes a region of the view. This
-// requires another view that matches all remaining clients.
+// This file converts elements such as `geoip country DE` in match-clients. They become the regions
+// of the view: the countries and continents whose clients it matches. They are converted only if
+// some view matches all clients ([reader.hasCatchAll]).
 
 // hasCatchAll reports whether some view matches all clients.
 func (r *reader) hasCatchAll(views []*statement) bool {
@@ -20,7 +21,8 @@ func (r *reader) hasCatchAll(views []*statement) bool {
 	})
 }
 
-// splitRegions separates the geoip elements from match-clients, if views may match by country.
+// splitRegions returns a match-clients statement without its geoip elements, and the regions that
+// these name. Unless r.byCountry is set, it returns the statement unchanged.
 func (r *reader) splitRegions(clients *statement) (rest *statement, regions plan.Places) {
 	if clients == nil || !r.byCountry {
 		return clients, regions

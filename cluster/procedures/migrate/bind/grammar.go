@@ -9,6 +9,10 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
+// The parser accepts any sequence of words as a statement. A stray word or a missing semicolon would
+// therefore turn the next statement into arguments, and the import would ignore it, although it
+// might restrict access. The checks in this file reject such a configuration.
+
 // topLevelNames are the names of top-level statements.
 var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http include key key-store logging managed-keys options " +
 	"parental-agents plugin primaries masters remote-servers server statistics-channels template tls trust-anchors trusted-keys view zone")
@@ -16,8 +20,8 @@ var topLevelNames = strings.Fields("acl controls dlz dnssec-policy dyndb http in
 // inlineKeywords are statement names that also occur inside other statements.
 var inlineKeywords = strings.Fields("port tls http dscp dnsrps-enable")
 
-// checkTopLevelName returns an error for a top-level statement that named does not know. A stray word, such
-// as a pasted prompt, turns the next statement into its arguments, and that one might restrict access.
+// checkTopLevelName returns an error for a top-level statement that named does not know, or that
+// starts with a stray word, such as a pasted prompt.
 func (p *parser) checkTopLevelName(s *statement, depth int) error {
 	isKnown := func(name string) bool { return slices.Contains(topLevelNames, name) }
 	isTopLevel := depth == 0 && !p.isInBlock
@@ -41,7 +45,7 @@ func (p *parser) checkTopLevelName(s *statement, depth int) error {
 }
 
 // checkOptionNames returns an error if stray text hides a statement of an options, view or zone block.
-// Other unknown options get a remark.
+// Other unknown options are accepted here, and get a remark from [reader.checkOptions].
 func checkOptionNames(block []statement) error {
 	isKnown := func(name string) bool {
 		_, ok := blockOptions[name]
@@ -76,8 +80,10 @@ func checkStrayWords(s *statement, isKnown func(name string) bool) error {
 var namingStatements = strings.Fields("acl disable-algorithms disable-ds-digests dlz dnssec-lookaside dnssec-must-be-secure " +
 	"dnssec-policy dyndb http key key-store masters parental-agents primaries remote-servers template tkey-dhkey tls view zone")
 
-// checkStrayName returns an error if the known name of s is a stray word, since the rest is a statement of
-// its own. Where that could also be a name, as in `key zone { ... };`, its place and its next word decide.
+// checkStrayName returns an error if the first word of s is stray although it is a known name: the
+// second word is a known name, too, and starts the real statement. That word can also be a name
+// that the user has chosen, as in `key zone { ... };`. It counts as one if it follows one of the
+// [namingStatements] in the same line, and no quoted name follows it.
 func checkStrayName(s *statement, isKnown func(name string) bool) error {
 	if len(s.words) < 3 { // no statement consists of one word
 		return nil
@@ -89,7 +95,7 @@ func checkStrayName(s *statement, isKnown func(name string) bool) error {
 		return nil
 	}
 
-	hasOwnName := s.words[2].quoted && s.name() != "dyndb" // whose name precedes a path
+	hasOwnName := s.words[2].quoted && s.name() != "dyndb" // in dyndb, the quoted word after the name is a path
 	isName := slices.Contains(namingStatements, s.name()) && next.line == s.words[0].line && !hasOwnName
 	if isName {
 		return nil
@@ -97,7 +103,8 @@ func checkStrayName(s *statement, isKnown func(name string) bool) error {
 	return strayWordError(s, next)
 }
 
-// strayWordError returns the error for the words of s before hidden, the name of a statement.
+// strayWordError returns the error for stray words at the start of s. hidden is the first word of
+// the statement that they hide.
 func strayWordError(s *statement, hidden *word) error {
 	return s.errorf("stray word %q before the %q statement in line %d; delete the text up to that statement",
 		plan.Truncate(s.words[0].label()), hidden.text, hidden.line)

@@ -11,10 +11,15 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// hintKerberos is the alternative to a grant for Kerberos clients.
+// This file converts the statements of update-policy for Kerberos clients (GSS-TSIG, RFC 3645). Such
+// a statement either names a principal, or has a *machine kind*: a rule type ms-* or krb5-*, which
+// applies to the machine accounts or host principals of a realm.
+
+// hintKerberos is the advice in the remark about a grant for Kerberos clients that is not imported.
 const hintKerberos = "`eider acl add --zone ZONE --principal PRINCIPAL --allow update`, with --name and --type"
 
-// anyRealm is the Realm of a rule for a deny that may apply to any principal.
+// anyRealm is the [access.Rule.Realm] that marks a converted deny statement as applying to any
+// principal. Such a rule is only compared with grants ([clientsOverlap]), and never imported.
 const anyRealm = "ANY"
 
 var errNoKerberos = errors.New("named accepts no Kerberos clients without `tkey-gssapi-keytab`")
@@ -34,7 +39,7 @@ func (r *reader) readKeytab(global *scope) {
 	}
 }
 
-// hintFor returns the alternative to a statement of update-policy.
+// hintFor returns the advice in the remark about a statement of update-policy that is not imported.
 func hintFor(s *statement) string {
 	if _, _, ok := splitMachineKind(strings.ToLower(s.text(2))); ok || isPrincipal(s.text(1)) {
 		return hintKerberos
@@ -42,8 +47,9 @@ func hintFor(s *statement) string {
 	return hintUseKey
 }
 
-// splitMachineKind splits a rule type such as ms-self into the pattern of its principals, without a
-// realm, and the variant after the prefix. ok is false for other rule types.
+// splitMachineKind splits a rule type such as ms-self. pattern matches the principals that its
+// prefix ms or krb5 selects, without a realm. variant is the rest, such as "self". ok is false for
+// other rule types.
 func splitMachineKind(kind string) (pattern, variant string, ok bool) {
 	prefix, variant, _ := strings.Cut(kind, "-")
 	pattern = map[string]string{"ms": access.AnyMachineAccount, "krb5": access.AnyHostPrincipal}[prefix]
@@ -92,8 +98,8 @@ func (r *reader) grantPrincipal(p *policyRule) ([]access.Rule, error) {
 	return []access.Rule{rule}, err
 }
 
-// grantMachines converts a grant of type ms-* or krb5-*. Its identity is the realm, which named
-// compares with case.
+// grantMachines converts a grant of type ms-* or krb5-*. Its identity is the realm, which is
+// case-sensitive in named.
 func (r *reader) grantMachines(p *policyRule) ([]access.Rule, error) {
 	if !r.plan.AcceptsKerberos {
 		return nil, errNoKerberos
@@ -155,7 +161,8 @@ func (r *reader) denyMachines(p *policyRule) []access.Rule {
 	return rules
 }
 
-// denyPrincipals returns rules that cover the principals of a deny with one of the signerKinds.
+// denyPrincipals returns rules that cover the Kerberos principals of a deny statement whose rule
+// type is one of the [signerKinds].
 func denyPrincipals(p *policyRule) []access.Rule {
 	if !isPrincipal(p.identity) && !isWildcard(p.identity) {
 		return nil

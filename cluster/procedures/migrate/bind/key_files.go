@@ -39,7 +39,7 @@ func (r *reader) keyDirectory(apex record.Name, in *scope) keyDirectory {
 
 // privateFiles returns the paths of the K*.private files.
 func (d keyDirectory) privateFiles() []string {
-	// `eider dnssec export` of earlier releases wrote a slash as in zone files.
+	// In the file names from `eider dnssec export` of earlier releases, a slash is escaped as \047.
 	exported := "K" + strings.ReplaceAll(d.apex.Lower().String(), "/", `\047`)
 
 	for _, prefix := range slices.Compact([]string{dnssec.BINDPrefix(d.apex), exported}) {
@@ -51,7 +51,9 @@ func (d keyDirectory) privateFiles() []string {
 	return nil
 }
 
-// keys implements plan.Zone.Keys.
+// keys returns the DNSSEC keys of the zone from its key files ([plan.Zone.Keys]). published is the
+// RDATA of the zone's DNSKEY records, and selects the keys. If it is empty, keys returns those that
+// are published according to their files.
 func (d keyDirectory) keys(published [][]byte) (keys []dnssec.Key, err error) {
 	paths := d.privateFiles()
 	if len(paths) == 0 {
@@ -98,7 +100,7 @@ func mayBeAmong(path string, published [][]byte) bool {
 // keyState is the use of a key according to its files.
 type keyState struct {
 	isPublished bool
-	isActive    bool // it signs the zone, if it is a ZSK
+	isActive    bool // the key signs the zone, provided that it is a ZSK
 }
 
 // readKeyState returns the state of the key with this K*.private file.
@@ -125,8 +127,9 @@ func readKeyState(path string, now time.Time) keyState {
 	}
 }
 
-// readKeyFields returns the first word of each line NAME: VALUE of a key file. It returns none for an
-// unreadable file; the key then counts as published, and parsing it reports the error.
+// readKeyFields reads the lines NAME: VALUE of a key file, and returns the first word of each value
+// by its name. If the file is unreadable, the map is empty. The key then counts as published, and
+// parsing it reports the error.
 func readKeyFields(path string) map[string]string {
 	content, _ := usertext.ReadFile(path, dnssec.MaxKeyFile)
 

@@ -9,6 +9,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file finds the TSIG keys that must not be imported. In named, a list can deny a key, and a
+// key can be unable to reach a view. If such a key has no other use, the import omits it, unless it
+// merges several views. The cluster then refuses the requests that are signed with that key.
+
 // keyUsage records how a configuration uses its TSIG keys, by lower-case name.
 type keyUsage struct {
 	acls     map[string]*statement
@@ -22,11 +26,11 @@ func (r *reader) newKeyUsage() keyUsage {
 	return keyUsage{r.acls, map[string]bool{}, map[record.Name]bool{}, map[record.Name]bool{}, map[record.Name]bool{}}
 }
 
-// refuseUselessKeys removes the keys that grant no access: those that are only denied, and those
-// that do not match the view. Requests with an unknown key are refused, as they were before. enter
-// computes r.viewClients; it runs again after the removal.
+// refuseUselessKeys removes from the plan the keys that are only denied, and those that do not match
+// the view. A key stays if it signs requests to other servers. enter must compute r.viewClients; it
+// runs again after the removal.
 func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func()) {
-	if r.merged { // other views may need the key, so the rules except it
+	if r.merged { // other views may need the keys, so they stay, and the access rules exclude them
 		enter()
 		return
 	}
@@ -62,7 +66,7 @@ func (r *reader) refuseUselessKeys(all []statement, view *statement, enter func(
 	enter()
 }
 
-// scan records the keys in block. not means that the block is negated.
+// scan records the keys in block. The parameter `not` means that the block is negated.
 func (u *keyUsage) scan(block []statement, not bool) {
 	for i := range block {
 		s := &block[i]

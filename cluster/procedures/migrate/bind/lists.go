@@ -12,6 +12,13 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// This file converts two kinds of lists:
+//   - An *address match list*, as in allow-query, selects clients. It becomes a slice of
+//     [plan.Match], and then access rules.
+//   - A *server list*, as in primaries or also-notify, becomes a slice of [remote].
+//
+// Both can refer to named lists, so the depth and the size of their expansion are limited.
+
 const (
 	// maxLists is the maximum nesting depth of lists.
 	maxLists = 32
@@ -69,7 +76,8 @@ type cachedRules struct {
 	remarks []plan.Remark
 }
 
-// cached calls build once for each key. Later calls repeat its remarks, since they concern each zone.
+// cached returns the result of build, which it calls only once for each key. Later calls add the
+// remarks of build to the plan again, since these concern each zone that uses the list.
 func (r *reader) cached(key any, build func() []access.Rule) []access.Rule {
 	if c, ok := r.rules[key]; ok {
 		r.plan.Remarks = append(r.plan.Remarks, c.remarks...)
@@ -157,9 +165,10 @@ func (r *reader) matches(block []statement, depth int) []plan.Match {
 	return applyLaterNegations(list)
 }
 
-// applyLaterNegations denies a prefix at its first position if a later negated list repeats it.
-// named inlines nested lists without negations, and the later "!" then overrides the same prefix: {
-// office; !blocked; } denies prefixes that are in both.
+// applyLaterNegations handles an exception to the rule that the first matching element decides.
+// named inlines a nested list that has no negations itself. If that list is negated, its prefixes
+// then override equal prefixes of earlier elements. For example, `{ office; !blocked; }` denies a
+// prefix that is in both lists. So the result denies such a prefix before the earlier element.
 func applyLaterNegations(list []plan.Match) []plan.Match {
 	out := []plan.Match{} // in reverse order; a nil list would match any client
 	later := make(map[netip.Prefix]bool)
@@ -227,7 +236,7 @@ func (r *reader) match(at plan.Location, words []word, depth int) plan.Match {
 		return plan.MatchNone()
 	}
 	if len(words) > 1 {
-		return unknown // geoip
+		return unknown // for example, a geoip element
 	}
 	if acl := r.acls[text]; acl != nil {
 		return r.nestedList(acl.block(), depth)
@@ -378,7 +387,8 @@ func (r *reader) peerKey(addr netip.Addr) (key string) {
 	return key
 }
 
-// keyOfServer is peerKey for a key of the plan, which it returns in lower case.
+// keyOfServer is like [reader.peerKey], but returns "" unless the plan has the key. The name is in
+// lower case.
 func (r *reader) keyOfServer(addr netip.Addr) record.Name {
 	if key, ok := r.plan.UseKey(r.peerKey(addr)); ok {
 		return key

@@ -7,9 +7,11 @@ import (
 	"github.com/eider-dns/eider/cluster/procedures/migrate/plan"
 )
 
-// In named, "localhost" matches all addresses of its host. That host is to be retired, so the import grants
-// only loopback addresses what it had. But whatever "localhost" denies stays denied to the other addresses,
-// and that includes the views after one that it selects.
+// In named, the element "localhost" matches all addresses of its host. That host is to be retired,
+// so the import treats the element in two ways:
+//   - Where it allows access, only 127.0.0.1 and ::1 get that access.
+//   - Where it denies access, all known addresses of the host are denied. This includes a view that
+//     it selects: its clients do not reach the later views.
 
 // loopback contains the addresses that every host has.
 var loopback = plan.Addresses(netip.MustParsePrefix("127.0.0.1/32"), netip.MustParsePrefix("::1/128"))
@@ -20,7 +22,8 @@ var ownAddressOptions = []string{
 	"query-source", "query-source-v6",
 }
 
-// findHostAddresses sets plan.Plan.Host to the addresses in the options, and those that the configuration reveals.
+// findHostAddresses sets [plan.Plan.Host] to the known addresses of the old host: those in
+// [plan.Options.Addresses], and those that the configuration reveals.
 func (r *reader) findHostAddresses(all []statement) {
 	r.plan.Host = nil
 	for _, addr := range slices.Concat(r.Addresses, configuredAddresses(all, false)) {
@@ -32,7 +35,8 @@ func (r *reader) findHostAddresses(all []statement) {
 	}
 }
 
-// configuredAddresses returns the addresses in ownAddressOptions, at any depth. isOwn means that block is part of one.
+// configuredAddresses returns the addresses that the [ownAddressOptions] in block have, at any
+// depth. isOwn means that block is itself part of such an option.
 func configuredAddresses(block []statement, isOwn bool) (addresses []netip.Addr) {
 	for i := range block {
 		isOwn := isOwn || slices.Contains(ownAddressOptions, block[i].name())

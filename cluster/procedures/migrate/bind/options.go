@@ -10,7 +10,11 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 )
 
-// Closest equivalents that several statements share.
+// This file classifies the statements of named.conf for [plan.Plan.CheckOption]. A statement that is
+// not supported gets a remark with a *hint*, which names its closest equivalent in Eider. If the
+// statement restricts access, the affected operations are also denied to all clients.
+
+// Several statements share these hints.
 const (
 	hintResolver = "a separate resolver, such as Unbound or BIND"
 	hintHTTPS    = "`query_https_loc` of each node in the configuration"
@@ -34,7 +38,7 @@ const supportedNames = `options directory recursion type file zone view include 
 	acache-cleaning-interval max-acache-size cleaning-interval statistics-interval dnssec-enable provide-zoneversion
 	request-zoneversion request-ixfr-max-diffs tkey-gssapi-credential tkey-gssapi-keytab`
 
-// unrestrictiveNames are unsupported statements that do not restrict access, by closest equivalent.
+// unrestrictiveNames are unsupported statements that do not restrict access, grouped by their hint.
 var unrestrictiveNames = map[string]string{
 	hintResolver: `allow-recursion allow-recursion-on allow-query-cache allow-query-cache-on attach-cache forward
 		forwarders dual-stack-servers dnssec-validation dnssec-accept-expired dnssec-must-be-secure dnssec-lookaside
@@ -87,7 +91,8 @@ var unrestrictiveNames = map[string]string{
 
 const hintFilter = "a view without the filtered addresses"
 
-// blockOptions are the statements in options, view and zone blocks. See also hasEffect.
+// blockOptions are the statements in options, view and zone blocks. Some of them count only with
+// certain values ([reader.hasEffect]).
 var blockOptions = plan.NewOptionTable(supportedNames, unrestrictiveNames, plan.OptionTable{
 	"allow-query-on":       plan.Restrictive(access.Query|access.Update, hintAccess+"; `query_loc` sets the listen addresses"),
 	"match-destinations":   plan.Restrictive(plan.AllOperations, hintAccess+"; `query_loc` sets the listen addresses"),
@@ -111,7 +116,8 @@ var topLevelOptions = plan.NewOptionTable("options view include dnssec-policy", 
 	hintResolver:     "trusted-keys managed-keys trust-anchors",
 }, plan.OptionTable{"plugin": blockOptions["plugin"], "dlz": blockOptions["dlz"], "dyndb": blockOptions["dyndb"]})
 
-// checkOptions calls plan.Plan.CheckOption for each statement and returns the operations to deny.
+// checkOptions adds remarks about the unsupported statements in a block, and returns the operations
+// that must be denied to all clients because of them. where names the block in the remarks.
 func (r *reader) checkOptions(block []statement, where string) (closed access.Operation) {
 	if r.ZonesOnly {
 		return 0
@@ -126,8 +132,9 @@ func (r *reader) checkOptions(block []statement, where string) (closed access.Op
 	return closed
 }
 
-// hasEffect reports whether s needs checking, which a disabled feature does not. For recursion, it
-// adds the remark itself.
+// hasEffect reports whether s must be looked up in [blockOptions]. That is not necessary if its value
+// disables the feature or restricts nothing. For the option recursion and for some plugins,
+// hasEffect adds the remark itself, and returns false.
 func (r *reader) hasEffect(s *statement) bool {
 	off := !isYes(s.text(1))
 	switch s.name() {
@@ -151,8 +158,8 @@ func (r *reader) hasEffect(s *statement) bool {
 	return true
 }
 
-// skipUnrestrictivePlugin reports whether s loads a plugin that changes responses, but denies no client its
-// queries, and then adds a remark.
+// skipUnrestrictivePlugin reports whether s loads a plugin that changes responses, but does not
+// restrict access. If so, it adds a remark.
 func (r *reader) skipUnrestrictivePlugin(s *statement) bool {
 	if s.name() != "plugin" {
 		return false
@@ -181,9 +188,10 @@ func isNo(text string) bool {
 	return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(text))
 }
 
-// isAny and isNone report whether a list is just `any`, or empty or just `none`.
+// isAny reports whether the list in s has only the element `any`.
 func (r *reader) isAny(s *statement) bool { return isOnly(s.block(), "any") }
 
+// isNone reports whether the list in s is empty, or has only the element `none`.
 func (r *reader) isNone(s *statement) bool {
 	return (s.hasBlock() && len(s.block()) == 0) || isOnly(s.block(), "none")
 }
@@ -192,7 +200,8 @@ func isOnly(block []statement, word string) bool {
 	return len(block) == 1 && len(block[0].words) == 1 && strings.EqualFold(block[0].text(0), word)
 }
 
-// reportSource adds a remark if an option of single servers sets the source of NOTIFY or transfers.
+// reportSource adds a remark if name is an option that sets the source address of NOTIFY messages or
+// transfers. section is the server statement or the server list that has the option.
 func (r *reader) reportSource(at plan.Location, name, section string) {
 	switch name {
 	case "source", "source-v6", "transfer-source", "transfer-source-v6", "notify-source", "notify-source-v6":

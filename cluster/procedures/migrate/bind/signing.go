@@ -12,7 +12,16 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// signs reports whether named signs the zone.
+// This file finds out whether and how named, the server of BIND, signs a zone, so that the cluster
+// can continue with the same keys. There are two cases:
+//   - The configuration makes named sign the zone ([reader.signs]).
+//   - It does not, but the zone accepts dynamic updates ([signsUpdates]). If such a zone already has
+//     signatures, named signs the updated records.
+//
+// The parameter `in` has the statements of a zone block, and inherits those of its view and of the
+// global options.
+
+// signs reports whether the configuration makes named sign the zone.
 func (r *reader) signs(in *scope) bool {
 	policy := in.value("dnssec-policy")
 	if r.ZonesOnly {
@@ -41,13 +50,16 @@ func signsUpdates(in *scope) bool {
 	return definesAny(in, "update-policy")
 }
 
-// updateKeys returns plan.Zone.UpdateKeys.
+// updateKeys returns the function that finds the DNSSEC keys with which named signs the dynamic
+// updates of a zone ([plan.Zone.UpdateKeys]). That function gets the RDATA of the zone's DNSKEY
+// records, and returns the matching keys from the key files.
 func (r *reader) updateKeys(apex record.Name, in *scope) func([][]byte) ([]dnssec.Key, error) {
 	if in.value("dnssec-policy") != "insecure" {
 		return r.keyDirectory(apex, in).keys
 	}
 
-	// With these keys, the cluster would request the DS record again.
+	// The policy "insecure" makes the zone unsigned, so its keys are not imported. With them, the
+	// cluster would sign the zone, and request a DS record in the parent zone again.
 	return func([][]byte) ([]dnssec.Key, error) { return nil, errors.New("the zone is becoming unsigned") }
 }
 
@@ -76,14 +88,15 @@ func (r *reader) dnssecSetting(in *scope) string {
 	return setting
 }
 
-// definesAny reports whether the zone itself has one of the statements. An inherited policy applies
-// to a secondary zone only if key files show that named signs it.
+// definesAny reports whether the zone itself has one of the statements, without inheriting it.
 func definesAny(in *scope, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return in.statements[name] != nil })
 }
 
-// signedSerial returns the function for plan.Zone.Serial. It reads the .signed file of a secondary
-// zone.
+// signedSerial returns the function that reads the serial of a secondary zone that named signs
+// ([plan.Zone.Serial]), or nil if the zone has no file. named stores the signed version in a .signed
+// file, with another serial than that of the primary. Downstream secondaries have this serial, so
+// the imported zone must continue from it. The function returns 0 if it cannot read the file.
 func (r *reader) signedSerial(apex record.Name, in *scope) func(context.Context) uint32 {
 	file := firstArgument(in.statements["file"])
 	if file == "" {

@@ -12,8 +12,15 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-// updateRules returns the rules for dynamic updates. named also requires that the client may query
-// the zone.
+// This file converts allow-update and update-policy to access rules. Each statement of update-policy
+// grants or denies updates to an *identity*: the name of a TSIG key, a Kerberos principal or a realm.
+// Its *rule type*, such as zonesub or self, determines the names that it covers.
+//
+// In named, the first matching statement decides. Access rules can only allow, so the rule for a
+// grant is not imported if it may overlap an earlier deny.
+
+// updateRules returns the rules for dynamic updates. They allow only clients that may also query the
+// zone, since named requires that.
 func (r *reader) updateRules(apex record.Name, in *scope) []access.Rule {
 	policy := in.statements["update-policy"]
 	list := in.find("allow-update")
@@ -68,7 +75,8 @@ func statementText(s *statement) string {
 	return strings.TrimSuffix(b.String(), " ; ")
 }
 
-// hintUseKey is the alternative to identities that are not TSIG keys.
+// hintUseKey is the advice in the remark about a statement of update-policy that is not imported,
+// unless it is for Kerberos clients.
 const hintUseKey = "`eider acl add --zone ZONE --key KEY --allow update`, with a TSIG key for each client"
 
 // commonTypes are the types of a grant without a type list. BIND allows all but SOA, NS and DNSSEC
@@ -97,7 +105,8 @@ type policyRule struct {
 var signerKinds = []string{"zonesub", "name", "subdomain", "wildcard", "self", "selfsub", "selfwild"}
 
 // grant converts a statement of update-policy to one rule per matching key or principal. The rules
-// for a deny may cover more than the statement; they are only for firstOverlap.
+// for a deny may cover more than the statement. They are never imported, and only passed to
+// [firstOverlap].
 func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err error) {
 	p := policyRule{statement: s, apex: apex, identity: s.text(1), kind: strings.ToLower(s.text(2)), name: s.text(3)}
 	p.isDeny = s.name() == "deny"
@@ -135,7 +144,7 @@ func (r *reader) grant(apex record.Name, s *statement) (rules []access.Rule, err
 	return rules, err
 }
 
-// convertSigners converts a statement with one of the signerKinds.
+// convertSigners converts a statement whose rule type is one of the [signerKinds].
 func (r *reader) convertSigners(p *policyRule) (rules []access.Rule, err error) {
 	keys := r.identities(p.identity)
 	switch {
@@ -166,7 +175,8 @@ func (r *reader) convertSigners(p *policyRule) (rules []access.Rule, err error) 
 	return rules, nil
 }
 
-// ownerText returns the names that one of the signerKinds covers, for access.ParseOwner.
+// ownerText describes the record names that p covers for a key, in the syntax of
+// [access.ParseOwner]. The rule type must be one of the [signerKinds]. "" means the whole zone.
 func (p *policyRule) ownerText(key record.Name) string {
 	switch p.kind {
 	case "name":
@@ -261,8 +271,8 @@ func firstOverlap(rules []access.Rule, rule access.Rule) int {
 	return -1
 }
 
-// ownerRoot returns the common ancestor of all owners that r matches, or "" for any owner. For
-// machines, MatchSelf can mean any name.
+// ownerRoot returns the common ancestor of all record names that r matches, or "" if it may match
+// any name. That includes [access.MatchSelf] for Kerberos clients, whose names are not known.
 func ownerRoot(r *access.Rule) record.Name {
 	switch {
 	case r.Match != access.MatchSelf:

@@ -11,6 +11,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
+// named answers a client from the first view that matches it. A [reader] converts one view, and
+// limits the access rules of its zones to the clients that reach this view. If the configuration has
+// several views and the user has selected none, each gets its own reader, and the plans are merged.
+
 // clientFilter is an address match list that clients must match in addition to the list of an
 // operation: that of their view, and possibly allow-query.
 type clientFilter struct {
@@ -26,7 +30,7 @@ func (f clientFilter) and(text string, list []plan.Match) clientFilter {
 	return clientFilter{text: f.text + text + "\n", list: plan.MatchBoth(f.list, list)}
 }
 
-// selectView returns the view named in the options, the only view, or nil.
+// selectView returns the view that [plan.Options.View] names, or else the only view, or nil.
 func (r *reader) selectView(views []*statement) (view *statement, err error) {
 	var names []string
 	for _, v := range views {
@@ -90,7 +94,8 @@ func allowsRecursion(in *scope) bool {
 const hintSeparateViews = "separate the views by `match-clients` in a copy of the configuration; or import one with `--view NAME`, " +
 	"and `--ignore match-destinations` or `--ignore match-recursive-only`"
 
-// dependsOn reports whether an option selects a view, and is not listed in --ignore.
+// dependsOn reports whether a view has an option, such as match-destinations, that restricts which
+// queries it matches. An option that is listed in --ignore does not count.
 func (r *reader) dependsOn(view *statement, option string) bool {
 	s := newScope(view.block(), nil).find(option)
 	return s != nil && r.hasEffect(s) && !slices.Contains(r.Ignore, option)
@@ -121,7 +126,7 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 		in := newScope(v.block(), nil)
 		clients, _ := r.splitRegions(in.find("match-clients"))
 		fallsThrough := r.ignored(in, "match-destinations", "match-recursive-only")
-		if r.merged { // see destinations.go
+		if r.merged { // the clients of such a view reach the later views (destinations.go)
 			fallsThrough = r.dependsOn(v, "match-recursive-only") || r.dependsOn(v, "match-destinations")
 		}
 
@@ -148,9 +153,10 @@ func (r *reader) computeViewClients(global *scope, views []*statement, view *sta
 	}
 }
 
-// denyKeysOf removes the keys that only other views define from r.viewClients, if they may select a view.
-// The cluster knows them in all views. Any other key leaves a client in the view of its address, and
-// gets what that address gets unsigned.
+// denyKeysOf excludes from r.viewClients the keys that only other views define, and that occur in
+// some match-clients. named knows such a key only in its own view, but the cluster knows it in all
+// views. Other keys need no exclusion: they select no view, so a client with one of them gets the
+// same access as without it.
 func (r *reader) denyKeysOf(views []*statement) {
 	u := r.newKeyUsage()
 	for _, v := range views {

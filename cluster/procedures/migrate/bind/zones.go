@@ -20,6 +20,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
+// This file converts a zone statement to a [plan.Zone]: the source of its records or its primaries,
+// its settings, and its access rules. It also finds the zones that `rndc addzone` has created.
+
 // addZone adds a zone statement to the plan.
 func (r *reader) addZone(s *statement, parent *scope) error {
 	apex, err := record.ParseName(s.text(1))
@@ -59,6 +62,7 @@ func (r *reader) addZone(s *statement, parent *scope) error {
 		if !r.setPrimaries(&z, in) {
 			return nil
 		}
+		// If a secondary zone only inherits its DNSSEC policy, key files must show that named signs it.
 		keys := r.keyDirectory(apex, in)
 		isSigned := r.signs(in) && (definesAny(in, "dnssec-policy", "inline-signing", "auto-dnssec") || len(keys.privateFiles()) > 0)
 		if isSigned && !r.Unsigned {
@@ -98,7 +102,7 @@ func (r *reader) withTemplate(s *statement) (block []statement, ok bool) {
 
 // addRules adds the access rules of a zone.
 func (r *reader) addRules(z *plan.Zone, in *scope) {
-	// add also names the zone and the operation in the remarks that build adds.
+	// add appends the rules from build, and names the zone and the operation in its remarks.
 	add := func(op access.Operation, build func() []access.Rule) {
 		earlier := len(r.plan.Remarks)
 		z.Rules = append(z.Rules, build()...)
@@ -153,7 +157,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 		r.plan.SkipZone(z.At, z.Apex.String(), plan.HintTransfer, "no zone file is configured")
 		return false
 	}
-	// Variables of templates.
+	// A file name can contain variables, so that the zones of a template get different files.
 	file = strings.NewReplacer("$name", strings.TrimSuffix(z.Apex.Lower().String(), "."), "$view",
 		cmp.Or(r.View, "_default"), "$type", firstArgument(in.statements["type"])).Replace(file)
 	path := r.Files.Path(r.dir, file)
@@ -172,7 +176,8 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 			z.DNSSEC = r.dnssecSetting(in)
 		}
 
-		// With inline signing, named serves this file. It remains if the zone is later signed in place.
+		// With inline signing, named serves the .signed file. That file remains if inline signing is
+		// turned off later, so its existence does not show that named uses it.
 		signed := r.Files.Path(r.dir, file+".signed")
 		isInline := in.value("inline-signing") == "" || isYes(in.value("inline-signing"))
 		if exists(signed) && isInline {
@@ -187,7 +192,7 @@ func (r *reader) setContent(z *plan.Zone, in *scope) bool {
 
 	c := jobs[0]
 	z.File = c.plainFile()
-	z.Text = c.text // with a file, Text is only the fallback
+	z.Text = c.text // if File is set, Text is only the fallback
 	if z.File != "" {
 		return true
 	}
@@ -234,7 +239,7 @@ const compileProgram = "named-compilezone"
 type compileJob struct {
 	apex                       record.Name
 	path, format, journal, dir string
-	include                    func(name string) string // resolves $INCLUDE; nil: the program does
+	include                    func(name string) string // resolves the paths in $INCLUDE lines; if nil, the program resolves them
 }
 
 // plainFile returns the path of the file if it can be read without the program, and otherwise "".
@@ -247,12 +252,12 @@ func (c compileJob) plainFile() string {
 
 // text returns the zone in zone file format, with the journal applied.
 func (c compileJob) text(ctx context.Context) ([]byte, error) {
-	if _, err := os.Stat(c.path); err != nil { // callers could not recognize it in the output of the program
+	if _, err := os.Stat(c.path); err != nil { // callers could not recognize a missing file in the program's output
 		return nil, err
 	}
 
-	// A copy of a server's files may lack its empty working directory. The program needs one, and
-	// must not find the files of $INCLUDE lines in ours, or elsewhere outside the copy.
+	// The program needs a working directory, which a copy of a server's files may lack. A new, empty
+	// one also keeps it from finding a file for an $INCLUDE line outside the copy.
 	includes := includeRewriter{resolve: c.include, copies: map[string]string{}}
 	if c.include != nil || !exists(c.dir) {
 		empty, err := os.MkdirTemp("", "eider-import-")
@@ -472,7 +477,8 @@ func (r *reader) transferRules(in *scope, clients clientFilter) []access.Rule {
 	return r.buildRules(also, plan.MatchBoth(clients.list, list), access.Transfer)
 }
 
-// reportClosedTransfers adds the remark for a zone without allow-transfer. plan.Plan.Merge completes its command.
+// reportClosedTransfers adds the remark for a zone without allow-transfer. outcome describes the
+// transfers that Eider allows. If views are merged, [plan.Plan.Merge] completes the suggested command.
 func (r *reader) reportClosedTransfers(outcome string) {
 	remark := plan.Remark{
 		Code:    "transfers_closed",
@@ -495,8 +501,9 @@ func (r *reader) reportClosedTransfers(outcome string) {
 // nzdProgram converts BIND's database of added zones to text.
 const nzdProgram = "named-nzd2nzf"
 
-// addedZonesBase returns the path of the file of `rndc addzone`, without its suffix. BIND uses a hash in
-// place of a view's name that has capitals or a slash.
+// addedZonesBase returns the path of the file in which named stores the zones from `rndc addzone`,
+// without its suffix. The file has the name of the view, or a hash of that name if it has capitals
+// or a slash.
 func (r *reader) addedZonesBase(dir string) string {
 	name := cmp.Or(r.View, "_default")
 	hash := fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
