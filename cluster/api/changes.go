@@ -31,7 +31,7 @@ type changesBody struct {
 // opBody is one operation of a transaction.
 type opBody client.Step
 
-// opMembers lists the members that each operation has besides do and name.
+// opMembers lists the members that each operation has in addition to do and name.
 var opMembers = map[string][]string{
 	"replace":         {"zone", "type", "ttl", "records", "expires"},
 	"add":             {"zone", "type", "ttl", "records", "expires", "succeeds", "as_new"},
@@ -217,7 +217,8 @@ func (b *changesBody) stepOps(c *endpoint.Call, view store.Reader, step *opBody,
 	return append(ops, ownerships...), err
 }
 
-// submitAndRespond submits a change of one zone and responds with the result.
+// submitAndRespond submits a change and responds with the result. apex is the zone to which If-Match
+// refers. It may be empty if the request lacks that header.
 func submitAndRespond(c *endpoint.Call, apex record.Name, change record.Change) error {
 	res, err := c.SubmitForZone(apex, change)
 	if err != nil {
@@ -437,7 +438,7 @@ type preconditionBody struct {
 	Type    string    `json:"type"`
 	Records *[]string `json:"records"`           // null or empty: the RRset must not exist
 	TTL     *uint32   `json:"ttl,omitempty"`     // of the records
-	Version string    `json:"version,omitempty"` // from a list with details; the records and the TTL are then not compared
+	Version string    `json:"version,omitempty"` // from GET rrsets?details=1; the records and the TTL are then not compared
 
 	Settings map[string]string `json:"settings,omitempty"` // of the zone, as they are listed; empty for one that is not set
 

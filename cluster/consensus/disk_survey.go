@@ -13,12 +13,19 @@ import (
 	"github.com/eider-dns/eider/cluster/consensus/datadir"
 )
 
-// Before a recovery, a node compares its disk with those of all running nodes. The status of the members is
-// not enough, since an outdated node has an outdated list of them. For example, E is down while D gets a new
-// disk and acknowledges a change. A, B and C are then lost. E refuses D's new disk, although only that has
-// the change. So the survey uses hellos, which need neither a membership nor a running Raft.
+// If a cluster has lost its quorum, a recovery restarts it from the disk of one node, in a new
+// *epoch*. Before that, a node compares its disk with those of all running nodes (the *survey*).
+//
+// It is not enough to query the status of the members. A member is a particular disk, not only an
+// ID, and an outdated node refuses the disks that it does not know. For example:
+//  1. E is down while D gets a new disk and acknowledges a change.
+//  2. A, B and C are lost, so only D's new disk has that change.
+//  3. E returns. It knows only D's old disk, and refuses the new one.
+//
+// So the survey uses *hellos* ([callHello]), in which two nodes describe themselves. A hello needs
+// neither a membership nor a running Raft.
 
-// removedDiskText is the Disk.Error of a fenced disk.
+// removedDiskText is the [Disk.Error] of a *fenced* disk: one that was removed from the cluster.
 const removedDiskText = "its disk was removed from the cluster"
 
 // Disks returns the disks of this node, its members, and all other nodes that respond, sorted by ID. Those
@@ -45,7 +52,9 @@ func (n *Node) Disks(ctx context.Context) []Disk {
 
 	byID := map[string][]Disk{n.id: {own}} // a replaced host has the ID of its successor
 	for _, peer := range peers {
-		if peer.Disk == nil { // it has removed this node, in an earlier epoch
+		// A peer does not describe its disk to a node that it regards as removed. That removal belongs
+		// to an earlier epoch, since [findExclusion] has not reported it.
+		if peer.Disk == nil {
 			continue
 		}
 

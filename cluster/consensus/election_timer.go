@@ -186,7 +186,9 @@ func (e *electionTimer) startLibraryElection() {
 // untilStallCheck returns the time until a leader looks for a stalled write. A write that has not
 // begun cannot count as stalled before that.
 func (r *raftInstance) untilStallCheck() time.Duration {
-	if r.logs.IsWriting() || r.applied() < r.logs.ToApply() { // the commit hint is written before entries are applied
+	// Unapplied entries also lead to a write: before a node applies them, it stores their index in a
+	// file, the commit hint (package raftlog).
+	if r.logs.IsWriting() || r.applied() < r.logs.ToApply() {
 		return idleCheckInterval
 	}
 	return min(scheduling.UntilNextTick(time.Second), max(r.tuning.StallAfter, idleCheckInterval))

@@ -141,7 +141,10 @@ func (n *Node) openDirectories(o *Options) (err error) {
 	if n.identity, err = n.inspection.OpenIdentity(n.id, n.config, n.log); err != nil {
 		return err
 	}
-	n.secondCluster.refuseFor(n.identity.Get().LargerCluster) // before the first change can arrive
+
+	// A node that has yielded to a larger cluster with the same name refuses changes (second_cluster.go).
+	// After a restart, that refusal must be in place again before the first change can arrive.
+	n.secondCluster.refuseFor(n.identity.Get().LargerCluster)
 	return nil
 }
 
@@ -232,7 +235,9 @@ func (n *Node) prepare(o *Options) (*raftInstance, error) {
 		return nil, errors.Join(err, r.close())
 	}
 
-	// While the node holds its files, it has no log, and LostLogID is the ID of its last one.
+	// If its identity or its log is missing or foreign, a node leaves these files untouched until a
+	// leader admits it again ([datadir.Inspection.Held]). Until then it has no open log, so the commit
+	// hint, which stores the applied index, is opened with the ID of the lost log.
 	logID := n.identity.Get().LostLogID
 	if r.logs != nil {
 		if logID, err = n.logFiles.adopt(r.logs, sm); err != nil {
@@ -288,8 +293,8 @@ func (n *Node) checkStateCluster(sm StateMachine) error {
 		ErrForeign, n.dir, stateCluster, id.Cluster)
 }
 
-// restoreState replays the log as far as it is usable, and returns the instance to continue with. A log
-// with which Raft cannot run is no error: the node answers queries, and its state is stateFailed.
+// restoreState replays the log as far as it is usable, and returns the instance to continue with. If Raft
+// cannot run with the log, it still succeeds: the node answers queries, and its state is [stateFailed].
 func (n *Node) restoreState(r *raftInstance) (*raftInstance, error) {
 	sm := n.fsm.sm
 	r, err := n.logFiles.ensureUsable(r)

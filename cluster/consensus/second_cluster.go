@@ -174,7 +174,8 @@ func (sc *secondClusterResolver) hasAlwaysBeenAlone() bool {
 		return false
 	}
 
-	// The index of the configuration is no sign of other members, since a binding changes it, too.
+	// The index of the Raft configuration does not show whether there were other members. It also
+	// changes when the leader adds the ID of a disk to the address of a server (bound_disks.go).
 	t := n.settings.table()
 	return t == nil || (len(t.table.Nodes) <= 1 && len(t.table.Fenced) == 0)
 }

@@ -29,7 +29,7 @@ type Settings struct {
 	Again   func() (*config.Config, error)
 	Zones   []string     // zone files to load once: FILE, ZONE=FILE or a directory
 	Include []string     // directories from which zone files may include others
-	Silent  bool         // do not answer successful lines
+	Silent  bool         // write no response to the input lines that succeed ([Node.Run])
 	Strict  bool         // exit on an invalid zone file
 	Lenient bool         // accept zone files that violate some DNS rules
 	Version string       // of this program
@@ -44,7 +44,9 @@ type Settings struct {
 
 	CreateSecret bool // create Config.SecretFile if this is a single node without keys
 
-	offline bool // the node contacts no other server, and does not follow stored settings; see StartTemporary
+	// offline is set by [StartTemporary]. Such a node contacts no other server. It also keeps its
+	// configuration when the settings of `eider config set` change in its store.
+	offline bool
 }
 
 // ErrRestartRequired is returned by Run if the process has to be restarted. The new process quarantines
@@ -52,9 +54,10 @@ type Settings struct {
 var ErrRestartRequired = errors.New("the node has to restart")
 
 // Start starts a node. When it returns, the node answers queries, unless ctx has ended. Only one
-// node per process is supported, since Start tunes garbage collection and threads. If the store
-// turns out to be damaged while it is loaded, its file is quarantined and the start is repeated;
-// after a clean stop, files are not verified before.
+// node per process is supported, since Start tunes garbage collection and threads.
+//
+// After a clean stop, the files are not verified in advance, so the store may turn out to be damaged
+// while it is loaded. Start then quarantines its file, and starts the node again.
 func Start(ctx context.Context, s Settings) (*Node, error) {
 	s.Log = slog.New(newRepeatFilter(s.Log.Handler()))
 	tuning.TuneGC(s.Node.Witness)

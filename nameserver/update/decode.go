@@ -45,11 +45,13 @@ type updateMessage struct {
 	lease         lease                 // granted for the Update Lease option
 	pre           []record.Precondition // from the prerequisite section
 	ops           []record.Op           // from the update section
-	replacesPTR   bool                  // the first op has record.Grant.ReplacesPTR
+	replacesPTR   bool                  // the first op removes a PTR RRset, with the records of others ([record.Grant.ReplacesPTR])
 	rrsetIndex    map[rrsetKey]int      // indexes in pre, until it is sorted
 	invalidRecord error                 // reason why secondaries would refuse the zone with an added record
 
-	denied []deniedOp // the ops that the state machine must skip with their names
+	// denied lists the ops that no access rule allows, but that stay in the change (denied_names.go).
+	// The state machine skips each of them, and all other ops at the same name.
+	denied []deniedOp
 }
 
 type rrsetKey struct {

@@ -23,7 +23,7 @@ const edeProhibited = 18
 type Stats struct {
 	Partial   uint64 // of a limited key, answered with NOERROR although updates were skipped
 	Conflicts uint64 // of a limited key, refused because updates conflict and the others have no effect
-	Protected uint64 // refused because of a guard, or of the owner of a record
+	Protected uint64 // refused because of a guard (a condition that the zone enforces), or of the owner of a record
 	Leases    uint64 // answered with a lease
 }
 

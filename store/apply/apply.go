@@ -61,7 +61,8 @@ func (b *batchState) run(batch []Entry, applied uint64) (results [][]record.Resu
 
 		results[i] = make([]record.Result, len(e.Changes))
 		for j, encoded := range e.Changes {
-			// The preview of an entry stops once the signer has enough work for one entry.
+			// To learn what it must sign, the leader first applies changes to a copy of the state
+			// ([Machine.PreviewEntry]). That run stops once the signer has enough work for one entry.
 			if b.signed.scope != nil && !b.signed.scope.startChange() {
 				break
 			}
@@ -172,7 +173,8 @@ func (b *batchState) applyAndCheck(c *record.Change) error {
 	// The ops may end the signing of the last signed zone, which still needs a signing change.
 	hadSignedZones := b.counters.Signed > 0
 
-	// Such a change may be refused after finish, whose writes only a savepoint can revert.
+	// An unconfirmed change may be refused after finish. So may any change of an entry that runs again
+	// because it left a zone without signatures. Only a savepoint can revert the writes of finish.
 	var rootBefore *btree.Node
 	if len(b.signed.unsignable) > 0 || ch.unconfirmed {
 		rootBefore = b.savepoint()
@@ -479,8 +481,8 @@ func (b *batchState) checkOwnersAndGuards() error {
 	return nil
 }
 
-// writeVersions writes the serials and diffs of the changed zones, and the progress of open loads.
-// Most of these writes bypass the undo log.
+// writeVersions writes the serials and diffs of the changed zones. It also writes the progress of
+// open loads, which upload a whole zone in several changes. Most of these writes bypass the undo log.
 func (b *batchState) writeVersions() {
 	ch := &b.ch
 	for i := range ch.zones {

@@ -10,9 +10,10 @@ import (
 	"github.com/eider-dns/eider/store/record"
 )
 
-// From level 7 on, a record is one value with its attributes. Ops write records and attributes
-// separately. At the end of a change, settleAttributes makes them agree, and checks the owners
-// against the net effect.
+// The *attributes* of an RRset are the owners and leases of its records, its comments, and its
+// disabled records. They are stored apart from the served records, and ops write the two separately.
+// At the end of a change, [attributeRules.settleAttributes] makes them agree, and checks the net
+// effect against the owners. This applies from the feature level [record.AttributesLevel] on.
 
 // storedRRset is an RRset with its attributes at one time.
 type storedRRset struct {
@@ -54,12 +55,14 @@ func (r *decodedRRset) servesUserData() bool {
 
 func (r *decodedRRset) hasRecords() bool { return len(r.served)+len(r.Annotation.Disabled) > 0 }
 
-// storedIn returns an RRset of some content, with its attributes under an attributes ID.
+// storedIn reads an RRset and its attributes from the tree. A zone has two IDs in its keys: content
+// for its records, and attributesID for their attributes ([record.ZoneAttributesID]).
 func storedIn(root *btree.Node, content, attributesID uint32, name []byte, t record.Type) *storedRRset {
 	return &storedRRset{name, t, nameindex.SetIn(root, content, name, t), journal.AttributesIn(root, attributesID, name, t)}
 }
 
-// settleAttributes is checkOwners from level 7 on.
+// settleAttributes calls [attributeRules.settleRRset] for each RRset of z that the change has written
+// or replaced. It is the main step of [attributeRules.checkOwners].
 func (ar *attributeRules) settleAttributes(z *zoneState) error {
 	if ar.attributes.idOf(z) == 0 {
 		return nil
@@ -150,8 +153,9 @@ func (r *decodedRRset) alignAttributes(z *zoneState) {
 	r.Ownerships = slices.DeleteFunc(slices.Clone(r.Ownerships), func(c record.Ownership) bool { return !r.has(c.RData) })
 }
 
-// checkSettled checks the net effect on an RRset against its owners. Of the guard of its zone, it
-// only checks new leases of disabled records; guardRules.check does the rest.
+// checkSettled checks the net effect on an RRset against its owners. If the zone has guards, which
+// are conditions that its records must meet, it also refuses new leases of disabled records.
+// [guardRules.check] checks the guards in all other respects.
 func (ar *attributeRules) checkSettled(ref rrsetRef, was, is *decodedRRset) error {
 	// Owners are not protected against the signer and the primary.
 	byClient := ref.z.writes.has(clientRecords | clientAttributes)

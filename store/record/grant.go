@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// Grant holds the terms that access rules set for one op of a limited writer.
+// Grant holds the terms that access rules set for one op of a limited writer: a client that may
+// change only the records that it owns ([Writer.Limited]).
 type Grant struct {
 	Shared bool         // the op may add records next to those of others
-	Denied bool         // no rule allows the type of the op, which is a conflict of its name
+	Denied bool         // no rule allows the type of the op, so all ops at its name are skipped ([Conflict])
 	Leases []LeaseLimit // for the writer's records at the name of the op
 
 	// ReplacesPTR lets an OpRemoveRRset of PTR records remove those of others, before all other ops.
@@ -41,8 +42,9 @@ func ShorterLease(a, b uint32) uint32 {
 	return min(a, b)
 }
 
-// Grants is the encoding of one Grant for each op of a change that is not a marker: the distinct
-// grants, and then an index for each op. It is empty if all of them are zero.
+// Grants is the encoding of one [Grant] for each op of a change: the distinct grants, and then an
+// index for each op. It is empty if all grants are zero. Ops that only set options of the whole
+// change ([OpKind.Marker]) have no grant.
 type Grants string
 
 const (

@@ -53,7 +53,7 @@ type OpOutcome struct {
 	Status Status
 	Cause  Cause
 	Reason string
-	Coded  string // as in Result
+	Coded  string // the reason in encoded form ([EncodeReason]); if it is set, Reason is empty
 }
 
 // hasReason reports whether the outcome has a warning or the reason of a refusal.
@@ -170,7 +170,8 @@ func (res *Result) Slots() uint64 {
 	return 1 + uint64(size/MaxReason)
 }
 
-// IsIndependent reports whether an encoded change has Each. The result is arbitrary for invalid input.
+// IsIndependent reports whether an encoded change has [Change.Independent] set. The result is
+// arbitrary for invalid input.
 func IsIndependent(encoded []byte) bool {
 	_, each := countIndependentOps(encoded)
 	return each

@@ -62,7 +62,7 @@ const (
 
 // Features of level 4.
 const (
-	// IndependentOpsLevel is the feature level that Each requires.
+	// IndependentOpsLevel is the feature level that [Change.Independent] requires.
 	IndependentOpsLevel = Level4
 	// CommentsLevel is the feature level that comments and disabled records require.
 	CommentsLevel = Level4
@@ -95,7 +95,7 @@ const (
 
 // Features of level 7.
 const (
-	// ConditionalIndependentOpsLevel is the feature level that Each with preconditions requires.
+	// ConditionalIndependentOpsLevel is the feature level that [Change.Independent] with preconditions requires.
 	ConditionalIndependentOpsLevel = Level7
 	// AttributesLevel is the feature level from which on the history stores the attributes of records.
 	AttributesLevel = Level7

@@ -28,7 +28,7 @@ type Error struct {
 	field      string            // the parameter or member that is wrong; may be empty
 	cause      record.Cause      // of a refusal with status 412
 	problems   Problems          // details, with their positions as members
-	overrides  []dryrun.Override // the owners, guards and harms that refuse a change
+	overrides  []dryrun.Override // the obstacles to a change that the parameter force can override
 	preview    *ChangeResult     // in a dry run: the result if these are overridden
 	NeedsCode  bool              // the sign-in requires a code of the second factor
 	RetryAfter int               // seconds, with status 429 or 503; 0: one second
@@ -115,17 +115,18 @@ type ErrorBody struct {
 	Error  string        `json:"error"`
 	Errors []string      `json:"errors,omitempty"` // each with its position in the body, such as ops[2]
 	Now    *currentState `json:"now,omitempty"`    // with 412: the current state, where it differs from the expected one
-	// With 409: a guard of the zone, the owner of a record or a hazard rejected the change; the
-	// parameter force takes the kinds of the overrides.
+	// Rule is set with status 409 if the parameter force can override the refusal. The obstacle is the
+	// owner of a record, a guard (a condition that the zone enforces), or a harm that needs consent,
+	// such as publishing private records ([operator.Hazard]).
 	Rule bool `json:"rule,omitempty"`
 	Code bool `json:"code,omitempty"` // a code of the second factor is required, or the code was wrong
 
 	ErrorCode string    `json:"error_code,omitempty"` // the kind of the error, which unlike its text never changes
-	Message   string    `json:"message,omitempty"`    // the text without status, field and commands, if that differs
+	Message   string    `json:"message,omitempty"`    // Error without its label and suggested CLI commands, if that differs
 	Field     string    `json:"field,omitempty"`      // the parameter or member that is wrong, if known
 	Problems  []Problem `json:"problems,omitempty"`   // the same as errors, with positions as members
 
-	Overrides []dryrun.Override `json:"overrides,omitempty"` // with rule: all owners, guards and harms in the way
+	Overrides []dryrun.Override `json:"overrides,omitempty"` // with rule: all obstacles, whose kinds are the values for force
 	Preview   *ChangeResult     `json:"preview,omitempty"`   // with rule and dry_run: the result if they are overridden
 }
 

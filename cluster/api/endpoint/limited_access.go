@@ -27,7 +27,8 @@ import (
 // The methods here also apply two other filters of a restrictedView:
 //   - Narrow rules hide all names except those of the rules (narrow_access.go).
 //   - Automatic PTR records and the addresses of ALIAS records are hidden if they come from a zone that
-//     is closed to the caller (closed_names.go, closed_addresses.go).
+//     restricts queries (a *closed* zone), and that the caller may not read (closed_names.go,
+//     closed_addresses.go).
 
 // IsLimited reports whether the view contains only the caller's own records of a zone.
 func IsLimited(view store.Reader, apex record.Name) bool {
@@ -97,7 +98,8 @@ func (v *restrictedView) RRsetsAt(zone uint32, name record.Name) iter.Seq[record
 	return AtName(v, name).RRsets(zone, name)
 }
 
-// Candidates ignores the filter, which would see the RRsets that the caller may not read.
+// Candidates iterates over the RRsets for a search, and may omit those that a filter rejects. This
+// implementation omits none, since the filter would see the RRsets that the caller may not read.
 func (v *restrictedView) Candidates(z record.Zone, from record.Name, _ func([]byte, record.Type, record.Set) bool) iter.Seq[record.RRset] {
 	return v.RRsets(z.ID, from)
 }

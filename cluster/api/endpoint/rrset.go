@@ -33,7 +33,7 @@ type currentState struct {
 // currentRRset is an RRset that another client has changed. It has no records if the RRset does not
 // exist.
 type currentRRset struct {
-	Zone string `json:"zone,omitempty"` // if the precondition names a zone or a version
+	Zone string `json:"zone,omitempty"` // set if the precondition names the zone, or expects a version of the RRset
 	RRset
 	By   string    `json:"by,omitempty"` // author and time of the last change, if it is in the journal
 	Time time.Time `json:"time,omitzero"`

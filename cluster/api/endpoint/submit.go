@@ -76,7 +76,9 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	if err != nil {
 		return res, err
 	}
-	if res.HasConflict() || (res.Status != record.Refused && res.Reason != "") { // responses of the PowerDNS API have no note
+
+	// The responses of the PowerDNS API have no field for a warning, so it goes into a header.
+	if res.HasConflict() || (res.Status != record.Refused && res.Reason != "") {
 		c.SetWarning(res.Reason)
 	}
 	if !res.HasConflict() {
@@ -84,7 +86,7 @@ func (c *Call) Submit(change record.Change) (record.Result, error) {
 	}
 
 	err = c.CheckResult(change.Pre, res, nil)
-	change.ID = record.RequestID{} // its result is stored
+	change.ID = record.RequestID{} // with the same ID, a further attempt would only get the stored result
 	c.ListOverrides(err, c.attemptChange(change), options)
 	return res, err
 }
@@ -98,8 +100,9 @@ func (c *Call) ChangeOptions() (operator.ChangeOptions, error) {
 	return options, err
 }
 
-// warnAboutRecords adds the first warning about the records of ops to the header Eider-Warning. The
-// warnings of the write path go to the body of the response, and do not reach that header.
+// warnAboutRecords adds the first warning about the records of ops to the header Eider-Warning. It
+// checks the records itself: the warnings that the node finds while it proposes the change
+// ([Call.Warnings]) usually go only to the body of the response.
 func (c *Call) warnAboutRecords(ops []record.Op) {
 	view, err := c.Admin.LocalView()
 	if err != nil {

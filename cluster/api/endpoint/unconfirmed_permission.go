@@ -95,7 +95,9 @@ func (c *Call) unconfirmedRRsets(view store.Reader, change *history.UnconfirmedC
 		case op.Kind.Marker(), op.Kind == record.OpTouch, history.EndsUnconfirmed(op):
 			// These need no rule for an RRset.
 		case affectsWholeZone && !isUndo:
-			// A large change of a signed zone was applied as a load.
+			// A large change of records in a signed zone was applied as a load, which replaces the whole
+			// zone, so its reverse affects the whole zone, too. Confirming does not apply the reverse, and
+			// [Call.checkUnconfirmedZones] still requires a rule for the zone.
 		case isRecordOp(op):
 			sets = append(sets, rrsetsToAuthorize(view, op)...)
 			if op.Type.IsAddressSource() {

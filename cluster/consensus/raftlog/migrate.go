@@ -20,8 +20,8 @@ const (
 	copyBatchBytes   = 1 << 20
 )
 
-// migrateToSegments copies the entries of raft.db to segments. If the process stops before the tag
-// is written, the next start ignores the segments.
+// migrateToSegments copies the entries of raft.db to segments. The [storageTag] records which of
+// the two has the log. If the process stops before it is written, the next start ignores the segments.
 func (st *Store) migrateToSegments(id [16]byte) (err error) {
 	start := time.Now()
 	st.removeSegments()

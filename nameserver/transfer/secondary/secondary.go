@@ -71,8 +71,9 @@ type Options struct {
 	Propose      func(ctx context.Context, changes []record.Change) ([]record.Result, error)
 	Leading      func() bool                                     // reports whether this node is the leader, which transfers the zones
 	SendToLeader func(ctx context.Context, message []byte) error // calls Refresher.OnMessage on the leader; nil if there is no other node
-	// Receives the IDs of expired zone contents, which must not be served; may be nil or empty.
-	// Each call copies all of them, unlike one of ExpiredSet. Either function may be nil.
+	// Expired and ExpiredSet receive the content IDs of the expired zones, which must not be served.
+	// The map of Expired is a new copy for each call, and may be nil or empty. ExpiredSet needs no
+	// copy. Either function may be nil.
 	Expired    func(zones map[uint32]struct{})
 	ExpiredSet func(zones zoneset.Set)
 
@@ -91,7 +92,7 @@ type Options struct {
 	// not wait. nil means Now.
 	AgreedTime func() time.Time
 
-	Roots  func() (*x509.CertPool, error) // as in Client
+	Roots  func() (*x509.CertPool, error) // returns the CAs for primaries over TLS ([Client.Roots]); nil selects those of the system
 	Limits Limits
 	Memory int              // limit for the memory of all transfers in bytes; 0 means DefaultMemory
 	Now    func() time.Time // nil means time.Now
@@ -162,7 +163,7 @@ type Refresher struct {
 	emptyPrimaries   int
 	expirySettings   uint64 // View.Settings when the lifetimes were read
 	expiryStale      bool   // zones may have changed without a change of View.Settings
-	fileIndex        uint64 // log index of the view that the lifetimes were read from, if that was on the file
+	fileIndex        uint64 // log index of the view that the lifetimes were read from, if it read store.db and not memory; else 0
 	expired          zoneset.Set
 	isUnpublished    bool // expired has changed since it was passed to the Options
 	isSendingPending bool
@@ -236,6 +237,8 @@ func (rf *Refresher) run() {
 	defer t.Stop()
 	var leading leadership
 	defer leading.stop()
+
+	// Only the leader transfers zones, but each node determines which of them have expired.
 	job := rf.options.Jobs.Add("refreshing secondary zones") // works on the leader, and partly each node
 	defer job.End()
 	for {
@@ -515,8 +518,9 @@ func (rf *Refresher) startRefresh(ctx context.Context, z *task, s *slot) {
 // could accept a version that the user has never seen.
 const maxForcedRetries = 3
 
-// keepForcedMode makes the next refresh repeat a forced one that has failed. It overrides no guard, since
-// the primary may have another version by then.
+// keepForcedMode makes the next refresh repeat a forced one that has failed. A user can also force a
+// refresh past the guards of the zone, the conditions that its records must meet ([refreshOverride]).
+// The repetition does not inherit that, since the primary may have another version by then.
 func (t *task) keepForcedMode(mode refreshMode, err error) {
 	if err == nil || mode == refreshNormal || t.forcedRetries == maxForcedRetries {
 		t.forcedRetries = 0
