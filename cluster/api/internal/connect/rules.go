@@ -3,8 +3,8 @@ package connect
 import (
 	"slices"
 
-	"github.com/eider-dns/eider/cluster/monitor/audit"
 	"github.com/eider-dns/eider/cluster/operator"
+	"github.com/eider-dns/eider/cluster/procedures/configsync/declared"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/record"
@@ -122,7 +122,8 @@ func (r *request) matchRules(view store.Reader, wanted []access.Rule, isConnecte
 		}
 
 		stored.Narrow = stored.Narrow || wanted[0].Narrow
-		i := slices.IndexFunc(wanted, func(rule access.Rule) bool { return audit.RuleText(&rule) == audit.RuleText(&stored) })
+		name := declared.RuleName(stored) // the order of its types does not count
+		i := slices.IndexFunc(wanted, func(rule access.Rule) bool { return declared.RuleName(rule) == name })
 		if i >= 0 && isNewHolder {
 			r.formerRules = append(r.formerRules, stored.ID)
 			continue
