@@ -73,7 +73,8 @@ func TestConnectedKeysAreRefusedElsewhere(t *testing.T) {
 	}
 
 	for client, allowed := range map[string]string{
-		"certbot": challenge, "lego": challenge, "cert-manager": challenge, "external-dns": service, "bind": "", "knot": "", "nsd": "",
+		"certbot": challenge, "lego": challenge, "cert-manager": challenge, "external-dns": service,
+		"bind": "", "knot": "", "nsd": "",
 	} {
 		args := []string{client, "--credential", client, "app.zone.test"}
 		if allowed == "" {

@@ -18,6 +18,7 @@ type Client struct {
 const (
 	forCertificates = "certificates" // an ACME client, which writes challenge records
 	forServices     = "services"     // external-dns, which writes the records below a name
+	forRecords      = "records"      // Terraform, which writes more types below a name, and needs no transfers
 	forAddress      = "address"      // a router, which updates the addresses of one name
 	forSecondary    = "secondary"    // a name server that transfers zones
 	forColleague    = "colleague"    // a user who changes the records below some names
@@ -39,12 +40,16 @@ var Clients = []Client{
 	{
 		"cert-manager", "cert-manager", forCertificates,
 		"pass the text to `kubectl apply -f -` in the namespace of your Certificate, and name this Issuer in its issuerRef; " +
-			"the controller needs the flags in the text",
+			"before cert-manager 1.21, follow the comment in the text",
 	},
 	{
 		"external-dns", "external-dns", forServices,
 		"store the text with `kubectl create secret generic eider --from-env-file FILE`, and name that secret in the envFrom of " +
 			"external-dns, whose arguments must not select another provider or registry; its Helm chart needs the values in the text",
+	},
+	{
+		"terraform", "Terraform or OpenTofu", forRecords,
+		"save the text as eider.tf with mode 600 next to your resources of the provider dns, and keep it out of git",
 	},
 	{
 		"router", "Router or inadyn (DynDNS2)", forAddress,
@@ -87,6 +92,13 @@ var grants = map[string]struct {
 	forServices: {kindKey, access.Rule{
 		Allow: access.Update | access.Transfer, Match: access.MatchSubtree, Own: true,
 		Types: []record.Type{record.TypeA, record.TypeAAAA, record.TypeCNAME},
+	}},
+	// These are the types of the provider's resources, except NS, which would delegate the names of others.
+	forRecords: {kindKey, access.Rule{
+		Allow: access.Update, Match: access.MatchSubtree, Own: true,
+		Types: []record.Type{
+			record.TypeA, record.TypeAAAA, record.TypeCNAME, record.TypeMX, record.TypePTR, record.TypeSRV, record.TypeTXT,
+		},
 	}},
 	// Without Own, a router can replace an address that a user has entered.
 	forAddress: {kindToken, access.Rule{

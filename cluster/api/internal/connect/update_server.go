@@ -53,7 +53,7 @@ type challenge struct {
 
 // sendsUpdates reports whether the client uses DNS UPDATE.
 func (r *request) sendsUpdates() bool {
-	return r.Purpose == forCertificates || r.Purpose == forServices
+	return r.Purpose == forCertificates || r.Purpose == forServices || r.Purpose == forRecords
 }
 
 // hostName matches the names that need no quotes in any configuration. The last label of a host name
@@ -69,7 +69,7 @@ func (r *request) parseServer(in client.ConnectRequest) error {
 	case in.Server == "":
 		return nil
 	case !r.sendsUpdates() && r.Purpose != forAddress:
-		return invalid("server", "only ACME clients, external-dns and routers take a server; omit --server")
+		return invalid("server", "only ACME clients, external-dns, Terraform and routers take a server; omit --server")
 	}
 
 	r.server.Port = dnsPort

@@ -24,6 +24,8 @@ func TestServerOfAClientThatSendsUpdates(t *testing.T) {
 		{in{Client: "lego"}, shared, name, "RFC2136_NAMESERVER=all.z.test:5353\n"},
 		{in{Client: "lego"}, shared + " 192.0.2.1:53 192.0.2.2:53", name, "RFC2136_NAMESERVER=all.z.test:53\n"},
 		{in{Client: "cert-manager"}, shared, name, `nameserver: "all.z.test:5353"`},
+		{in{Client: "cert-manager"}, shared, name, "\n        waitInsteadOfSelfCheck: 10s\n"},
+		{in{Client: "terraform"}, shared, name, "server        = \"all.z.test\"\n    port          = 5353\n"},
 		{in{Client: "external-dns"}, shared, name, "HOST=all.z.test\nEXTERNAL_DNS_RFC2136_PORT=5353\n"},
 		{in{Client: "lego"}, mixed, name, "RFC2136_NAMESERVER=192.0.2.1:53\n"},
 		{in{Client: "lego"}, mixed, name, "needs a DNS port that they share"},

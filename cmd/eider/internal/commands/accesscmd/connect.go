@@ -30,18 +30,19 @@ func Connect() *cli.Command {
 			"Only the text for the client goes to standard output. A repetition prints the same key.\n"+
 			"An existing key that no rule, view or zone setting names, as after the deletion of its zone, gets a new secret.\n"+
 			"Each instance of external-dns needs its own key, so once the key owns records, a repetition needs --credential.\n"+
-			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns, with the name\n"+
+			"CLIENT is certbot, lego or cert-manager, with the names of a certificate; external-dns or terraform, with the name\n"+
 			"at and below which it may write; colleague, with such names; router, with its host name; "+
 			"or bind, knot or nsd as a secondary, with a zone.\n"+
 			"The text for a secondary of a private zone restricts queries to the prefixes of its rules.\n"+
 			"If a colleague is already a user with the role rules, the command only adds the access rules.\n"+
-			"lego, cert-manager and external-dns get the name of the working nodes, if `eider zone mname --follow-nodes` or\n"+
+			"lego, cert-manager, external-dns and terraform get the name of the working nodes, if `eider zone mname --follow-nodes` or\n"+
 			"`eider https enable` has created one. certbot's plug-in takes only one address; with --hooks, certbot tries all nodes.\n"+
 			"With --all-zones, a secondary follows a catalog of all current and future zones. Zones with rules for queries or views,\n"+
 			"members of other catalogs, zones with feed=off and those that follow the secondary are left out and named.",
 			"eider connect certbot example.org www.example.org > rfc2136.ini",
 			"eider connect certbot example.org --hooks > eider-hook.sh",
 			"eider connect external-dns example.org --server eider.dns.svc",
+			"eider connect terraform example.org > eider.tf",
 			"eider connect colleague example.org example.net --credential bob@example.org",
 			"eider connect router home.example.org",
 			"eider connect knot example.org --address 192.0.2.53",
