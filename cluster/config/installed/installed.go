@@ -40,6 +40,16 @@ func HasService() bool {
 // can see it.
 func HasDataDir() bool { return exists(DataDir()) }
 
+// PodConfigVariable is set by the Helm chart. Its value is the configuration file of the node in the pod.
+const PodConfigVariable = "EIDER_POD_CONFIG"
+
+// PodConfig returns the configuration file of the node in a pod of the Helm chart, and "" anywhere else. The
+// file in [ConfigDir] is then that of the image, which describes a single node.
+func PodConfig() string { return os.Getenv(PodConfigVariable) }
+
+// IsInPod reports whether this process runs in a pod of the Helm chart.
+func IsInPod() bool { return PodConfig() != "" }
+
 // HasSystemd reports whether systemd manages this host.
 func HasSystemd() bool { return exists(filepath.Join(Root, "run/systemd/system")) }
 

@@ -24,7 +24,7 @@ var sbin = []string{"/usr/local/sbin", "/usr/sbin", "/sbin"}
 // of commands.
 var userVariables = []string{
 	"EIDER_SOCKET", "EIDER_CONTEXT", "EIDER_CA", "EIDER_CERT", "EIDER_CERT_KEY", "EIDER_TOKEN", "EIDER_TOKEN_FILE",
-	"NOTIFY_SOCKET", "SUDO_USER", "SUDO_HOME", "SUDO_COMMAND", "KUBERNETES_SERVICE_HOST", "VISUAL",
+	"NOTIFY_SOCKET", "SUDO_USER", "SUDO_HOME", "SUDO_COMMAND", "KUBERNETES_SERVICE_HOST", "EIDER_POD_CONFIG", "VISUAL",
 }
 
 // socketRoom is the maximum length of an admin socket's path below the temporary directory: the

@@ -23,7 +23,6 @@ import (
 	"github.com/eider-dns/eider/cluster/config/pki"
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
-	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/option"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/output"
 )
@@ -100,7 +99,7 @@ func ParseTarget(c *cli.Context) (*Target, error) {
 		}
 
 		isSelectedByFlag := c.IsSet("socket") || c.IsSet(option.DataDir) || c.IsSet(option.Config)
-		if isSelectedByFlag || cmdline.FileExists(option.DefaultConfig) {
+		if isSelectedByFlag || selectsInDefaultConfig(c) {
 			t.NodeID = "" // these have selected the node
 		}
 		if !isSelectedByFlag && os.Getenv(option.SocketVariable) == "" {

@@ -130,7 +130,7 @@ func CurrentContextOverride(given Credentials) string {
 	return ""
 }
 
-const LocalConfigName = option.DefaultConfig + " in the working directory"
+const LocalConfigName = config.FileName + " in the working directory"
 
 // overriddenContextHint returns a further line of advice if the configuration in the working directory
 // takes precedence over the current context, or "".

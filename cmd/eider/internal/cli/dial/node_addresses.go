@@ -29,7 +29,7 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 	switch {
 	case c.String("socket") != "":
 		return []nodeAddress{{c.String("socket"), "--socket"}}, nil
-	case c.IsSet(option.Config) || (c.IsSet(option.Node) && cmdline.FileExists(option.DefaultConfig)):
+	case c.IsSet(option.Config) || selectsInDefaultConfig(c):
 		path := c.String(option.Config)
 		if path == "" {
 			path = option.DefaultConfig
@@ -69,6 +69,22 @@ func NodeAddresses(c *cli.Context, remote bool) ([]nodeAddress, error) {
 		}
 	}
 	return places, nil
+}
+
+// selectsInDefaultConfig reports whether -n refers to the configuration in the working directory.
+//
+// A container has the configuration of its image there, even if its node was started with another one. So if
+// that file lacks the node, -n refers to the socket in the environment.
+func selectsInDefaultConfig(c *cli.Context) bool {
+	if !c.IsSet(option.Node) || !cmdline.FileExists(option.DefaultConfig) {
+		return false
+	}
+	if os.Getenv(option.SocketVariable) == "" || c.IsSet(option.DataDir) {
+		return true
+	}
+
+	conf, err := config.Load(option.DefaultConfig)
+	return err != nil || slices.Contains(conf.IDs(), c.String(option.Node))
 }
 
 // LocalQueryAddress returns an address at which the node of the working directory or the local service

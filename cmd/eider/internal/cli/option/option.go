@@ -5,15 +5,18 @@
 package option
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/config/installed"
 )
 
-// DefaultConfig is the configuration file that is used if it exists and no other is named.
-const DefaultConfig = config.FileName
+// DefaultConfig is the configuration file that is used if it exists and no other is named. It is in the
+// working directory, except in a pod of the Helm chart.
+var DefaultConfig = cmp.Or(installed.PodConfig(), config.FileName)
 
 // Names of the flags of `eider node`.
 const (
