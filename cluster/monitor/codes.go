@@ -169,4 +169,6 @@ var (
 	codeFormerNameServer   = declare("former_name_server", Warning)
 	codeMovedNameServer    = declare("moved_name_server", Warning)
 	codeMNAMEOutdated      = declare("mname_outdated", Notice)
+
+	codePublicAddressMissing = declare("public_address_missing", Warning)
 )

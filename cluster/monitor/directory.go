@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/config/installed"
 	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/consensus/addressbook"
 )
@@ -65,6 +66,9 @@ func (d *Directory) Public(id string) []netip.AddrPort { return d.book.Public(id
 // IsMemberAddress reports whether a current member answers queries at an address.
 func (d *Directory) IsMemberAddress(at netip.AddrPort) bool { return d.book.IsMemberAddress(at) }
 
+// IsPod reports whether a member has announced only the address of its pod, which clients must not get.
+func (d *Directory) IsPod(id string) bool { return d.book.IsPod(id) }
+
 // Listeners returns the listeners that the members have announced.
 func (d *Directory) Listeners() (locs []string) { return d.book.Listeners() }
 
@@ -113,6 +117,7 @@ func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announ
 
 	a := host.Announcement(self.ID)
 	a.NoDNS = len(self.QueryLoc) == 0
+	a.IsPod = installed.IsInPod() && len(self.PublicAddrs) == 0 && !a.NoDNS
 	a.Proxies = self.ProxyFrom
 	a.Listeners = slices.Concat([]string{self.OperatorLoc}, self.QueryLoc, self.QueryTLSLoc, self.QueryQUICLoc, self.QueryHTTPSLoc)
 	return a
@@ -121,6 +126,7 @@ func (o *DirectoryOptions) ownAnnouncement(lookup lookupFunc) addressbook.Announ
 // Fill adds the findings of the directory to the status of this node.
 func (d *Directory) Fill(st *NodeStatus) {
 	st.PublicAddrs = formatAddrs(d.Public(st.ID))
+	st.HasOnlyPodAddress = d.book.IsPod(st.ID)
 	st.SilentPorts = d.book.SilentPorts()
 
 	st.Left, st.Moved = d.book.Former(st.Left)
@@ -134,6 +140,7 @@ func (d *Directory) Complete(nodes []NodeStatus) {
 	for i := range nodes {
 		if st := &nodes[i]; len(st.PublicAddrs) == 0 {
 			st.PublicAddrs = formatAddrs(d.Public(st.ID))
+			st.HasOnlyPodAddress = st.HasOnlyPodAddress || d.book.IsPod(st.ID)
 		}
 	}
 }

@@ -3,12 +3,15 @@ package node
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/eider-dns/eider/cluster/client"
 	"github.com/eider-dns/eider/cluster/config"
+	"github.com/eider-dns/eider/cluster/config/installed"
 	"github.com/eider-dns/eider/store/util/scheduling"
 )
 
@@ -21,6 +24,7 @@ type configWatch struct {
 	settings     *Settings
 	raft         *deferredRaft
 	activeConfig func() *activeConfig
+	reload       func() (client.Reloaded, error)
 
 	mu         sync.Mutex             // held during a check, so that the latest result is stored last
 	difference atomic.Pointer[string] // nil or empty if there is none
@@ -50,10 +54,32 @@ func (w *configWatch) run(ctx context.Context) {
 		// Without a stamp, the file is unreadable, and the reason may have changed.
 		if now != seen || now == (stamp{}) {
 			seen = now
+			if err := w.followPublicAddrs(); err != nil {
+				seen = stamp{} // the node may still be starting
+			}
 			w.check()
 		}
 		job.End()
 	}
+}
+
+// followPublicAddrs reloads the file of a pod if only public_addrs has changed. The Helm chart restarts the pods
+// for any other change, but not for this one, which accompanies each new replica.
+func (w *configWatch) followPublicAddrs() error {
+	if !installed.IsInPod() {
+		return nil
+	}
+	file, err := w.readConfigFile()
+	if err != nil {
+		return err
+	}
+
+	id := w.settings.Node.ID
+	keys := differenceKeys(config.Differences(w.activeConfig().file, file, id))
+	if slices.Equal(keys, []string{"nodes." + id + ".public_addrs"}) {
+		_, err = w.reload()
+	}
+	return err
 }
 
 // check reads the file and compares it with the active configuration.

@@ -204,7 +204,7 @@ func (n *Node) constructBasics() {
 	}
 
 	n.follower = &settingsFollower{view: n.store.View, active: n.activeConfig, apply: n.applyConfig, log: n.log}
-	n.configWatch = &configWatch{settings: n.settings, raft: n.raft, activeConfig: n.activeConfig}
+	n.configWatch = &configWatch{settings: n.settings, raft: n.raft, activeConfig: n.activeConfig, reload: n.Reload}
 	n.reloader = &reloader{
 		settings:     n.settings,
 		log:          n.log,
@@ -365,6 +365,7 @@ func (n *Node) constructStatus() {
 		checks:         n.checks,
 		alerts:         n.alerts,
 		reverse:        n.reverse,
+		nameKeeper:     n.nameKeeper,
 		conditions:     n.conditions,
 		activeConfig:   n.activeConfig,
 		adminView:      n.adminView,

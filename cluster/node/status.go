@@ -15,6 +15,7 @@ import (
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cluster/monitor/alerts"
 	"github.com/eider-dns/eider/cluster/monitor/audit"
+	"github.com/eider-dns/eider/cluster/node/internal/failover"
 	"github.com/eider-dns/eider/cluster/node/internal/hostnames"
 	"github.com/eider-dns/eider/cluster/node/internal/https"
 	"github.com/eider-dns/eider/nameserver/access"
@@ -48,6 +49,7 @@ type statusReporter struct {
 	checks         *poolcheck.Checker
 	alerts         *alerts.Service
 	reverse        *reverse.Maintainer
+	nameKeeper     *failover.NameKeeper
 	conditions     *conditionCollector
 	activeConfig   func() *activeConfig
 	adminView      func() store.Reader
@@ -142,6 +144,10 @@ func (sr *statusReporter) addWorkers(st *monitor.NodeStatus) {
 	st.ReverseFailed = len(st.ReverseErrors)
 
 	st.Alerts = sr.alerts.Status()
+
+	if name := sr.nameKeeper.AnyName(); name != "" && slices.ContainsFunc(sr.raft.memberIDs(), sr.directory.IsPod) {
+		st.IncompleteName = name.String()
+	}
 }
 
 // addCertificates adds the state of all certificates of this node.

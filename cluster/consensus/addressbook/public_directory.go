@@ -19,6 +19,18 @@ type Announcement struct {
 	Listeners []string         `json:"listeners,omitempty"` // host:port of its services, which health checks must not probe
 	ProbeName string           `json:"probe,omitempty"`     // see Directory.ProbeName
 	Proxies   []netip.Prefix   `json:"proxies,omitempty"`   // sources from which it drops plain queries
+
+	// IsPod means that Public has only the address of a Kubernetes pod. Members can query it there, but
+	// clients must not get it: it changes with each restart, and is unreachable from outside.
+	IsPod bool `json:"pod,omitempty"`
+}
+
+// forClients returns the addresses that clients may get.
+func (a Announcement) forClients() []netip.AddrPort {
+	if a.IsPod {
+		return nil
+	}
+	return a.Public
 }
 
 func (a Announcement) answersAt(at netip.AddrPort) bool {
@@ -66,7 +78,10 @@ func NewDirectory(self string, configured map[string]Announcement, cluster func(
 func (d *Directory) ProbeName() string { return d.probeName }
 
 // Public returns the public addresses of a member, or nil if they are unknown. The result is read-only.
-func (d *Directory) Public(id string) []netip.AddrPort { return d.find(id, d.stored()).Public }
+func (d *Directory) Public(id string) []netip.AddrPort { return d.find(id, d.stored()).forClients() }
+
+// IsPod reports whether a member has announced only the address of its pod; see [Announcement.IsPod].
+func (d *Directory) IsPod(id string) bool { return d.find(id, Stored{}).IsPod }
 
 // IsMemberAddress reports whether a current member answers queries at an address.
 func (d *Directory) IsMemberAddress(at netip.AddrPort) bool {

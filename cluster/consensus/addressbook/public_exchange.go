@@ -140,7 +140,7 @@ func (d *Directory) confirmedAddrs(stored Stored, responses map[string]Announcem
 	for id := range d.members() {
 		public[id] = stored.Members[id]
 		if _, hasResponded := responses[id]; hasResponded || id == d.self {
-			public[id] = d.find(id, stored).Public
+			public[id] = d.find(id, stored).forClients()
 		}
 	}
 	return public

@@ -126,6 +126,10 @@ type NodeStatus struct {
 	DynDNS string `json:"dyndns,omitempty"` // URL of dyndns_loc
 
 	PublicAddrs []string `json:"public_addrs,omitempty"` // at which clients query it; also known for most unreachable nodes
+	// HasOnlyPodAddress means that it runs in a pod of the Helm chart, whose values give it no public address.
+	HasOnlyPodAddress bool `json:"only_pod_address,omitempty"`
+	// IncompleteName is a name that follows the nodes, although some have only the address of a pod. The leader reports it.
+	IncompleteName string `json:"incomplete_name,omitempty"`
 	// SilentPorts contains the public addresses of other nodes that no longer answer its queries, by node ID.
 	SilentPorts map[string][]string `json:"silent_ports,omitempty"`
 	// Links contains the connections of a voter to the other voters, only in the status of the whole cluster.
@@ -226,7 +230,7 @@ func (n *NodeStatus) RaftHost() string {
 // ClientAddrs returns the public addresses of the node. A status from an older release lacks them.
 // They then follow from the listeners, and from host: the addresses of RaftHost, if that is a name.
 func (n *NodeStatus) ClientAddrs(host ...netip.Addr) []netip.AddrPort {
-	if len(n.PublicAddrs) > 0 {
+	if len(n.PublicAddrs) > 0 || n.HasOnlyPodAddress {
 		return addressbook.ParseListeners(n.PublicAddrs)
 	}
 	return addressbook.Host{RaftLoc: n.RaftAddr, Resolved: host, Listeners: addressbook.ParseListeners(n.QueryAddrs)}.Public()

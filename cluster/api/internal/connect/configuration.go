@@ -100,11 +100,18 @@ func servers(nodes []monitor.NodeStatus, secondary netip.Addr) ([]netip.AddrPort
 		}
 	}
 
-	const advice = `set "public_addrs" in the configuration of the nodes`
+	advice := `set "public_addrs" in the configuration of the nodes`
+	if slices.ContainsFunc(nodes, func(n monitor.NodeStatus) bool { return n.HasOnlyPodAddress }) {
+		advice = monitor.PodAddressAdvice
+		if !secondary.IsValid() {
+			advice += ", or name a Service with --server"
+		}
+	}
+
 	switch all := slices.Concat(ipv4, ipv6, unreachable); {
 	case len(all) > 0:
 		return all, nil
-	case secondary.IsValid():
+	case secondary.IsValid() && slices.ContainsFunc(nodes, func(n monitor.NodeStatus) bool { return len(n.ClientAddrs()) > 0 }):
 		return nil, invalid("address", "no node has a public address of the same family as %v; use another address, or %s",
 			secondary, advice)
 	default:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/monitor"
@@ -37,6 +38,16 @@ type NameKeeper struct {
 	Works   func(ctx context.Context, id string) bool
 	Propose func(context.Context, []record.Change) ([]record.Result, error)
 	Jobs    *scheduling.Jobs
+
+	anyName atomic.Pointer[record.Name]
+}
+
+// AnyName returns one of the names that follow the nodes. It returns "" if there is none, or if this node does not lead.
+func (k *NameKeeper) AnyName() record.Name {
+	if name := k.anyName.Load(); name != nil {
+		return *name
+	}
+	return ""
 }
 
 // followingName is a name at which an owner has addresses of the nodes.
@@ -62,6 +73,7 @@ type keeperState struct {
 func (k *NameKeeper) Lead(term context.Context) {
 	job := k.Jobs.Add("updating the addresses of the nodes") // works on the leader
 	defer job.End()
+	defer k.anyName.Store(nil)
 
 	state := k.newState()
 	for now := range scheduling.Ticks(term, pollInterval) {
@@ -80,6 +92,7 @@ func (k *NameKeeper) newState() *keeperState {
 // the last refusal.
 func (s *keeperState) update(ctx context.Context, now time.Time) (refusal error) {
 	s.searchNames(now)
+	s.anyName.Store(s.firstWithAddresses())
 	if len(s.names) == 0 {
 		clear(s.members)
 		return nil
@@ -110,6 +123,20 @@ func (s *keeperState) update(ctx context.Context, now time.Time) (refusal error)
 		}
 	}
 	return refusal
+}
+
+// firstWithAddresses returns the first of s.names at which its owner has addresses, or nil. The name of
+// `eider https` has none if the operator manages it.
+func (s *keeperState) firstWithAddresses() *record.Name {
+	v := s.View()
+	defer v.Close()
+
+	for _, n := range s.names {
+		if at, err := ReadAddresses(v, n.name, n.owner); err == nil && len(at.Owned) > 0 {
+			return &n.name
+		}
+	}
+	return nil
 }
 
 // searchNames updates s.names if a change may have affected them. It then reads the owners of all zones.

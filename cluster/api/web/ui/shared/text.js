@@ -859,6 +859,7 @@ export const t = {
   connectPurposes: {
     certificates: ['Certificates', 'Names of the certificate', 'The client can only write their ACME challenges', 'www.example.org'],
     services: ['Kubernetes', 'Domain', 'The client manages its own addresses and aliases at and below this name', 'k8s.example.org'],
+    records: ['Infrastructure', 'Domain', 'The client manages its own records at and below this name', 'example.org'],
     address: ['Changing address', 'Host name', 'The client can only change the addresses of this name', 'home.example.org'],
     secondary: ['Secondary', 'Zone', 'The server can transfer this zone, and is notified of its changes', 'example.org'],
     colleague: ['User', 'Zones or names', 'The user can change records at and below these names', 'example.org'],
@@ -1083,6 +1084,7 @@ export const t = {
     former_name_server: 'lists a removed node as its name server',
     moved_name_server: 'lists the old address of a node',
     mname_outdated: 'has a primary in its SOA record that differs from the nodes',
+    public_address_missing: 'lacks the public addresses of its pods',
   },
   /** @type {Record<string, string>} */
   openPlace: {

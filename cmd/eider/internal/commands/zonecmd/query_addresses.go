@@ -28,6 +28,8 @@ func queryAddresses[A comparable](
 		switch {
 		case n.Witness:
 			continue
+		case n.HasOnlyPodAddress:
+			return nil, fmt.Errorf("node %s has only the address of its pod, which changes; %s", n.ID, monitor.PodAddressAdvice)
 		case len(n.PublicAddrs) > 0:
 		case n.AnsweringSince.IsZero() && len(n.QueryAddrs) == 0:
 			return nil,
