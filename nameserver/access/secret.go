@@ -59,6 +59,11 @@ func Init(path string) error {
 	return writeSecret(path, randomSecret())
 }
 
+// NewSecretText returns the content of a new secret file.
+func NewSecretText() []byte { return secretText(randomSecret()) }
+
+func secretText(secret []byte) []byte { return []byte(hex.EncodeToString(secret) + "\n") }
+
 func randomSecret() []byte {
 	b := make([]byte, secretSize)
 	rand.Read(b) //nolint:errcheck // never returns an error
@@ -109,7 +114,7 @@ func writeSecret(path string, b []byte) error {
 	if err := atomicfile.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	err := atomicfile.Create(path, []byte(hex.EncodeToString(b)+"\n"), 0o600)
+	err := atomicfile.Create(path, secretText(b), 0o600)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists; overwriting it would make the keys encrypted with it unusable", path)
 	}

@@ -24,6 +24,9 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
+// secretSize is the length of a secret in bytes.
+const secretSize = 32
+
 // inOrder returns the configuration last, so that it exists only if all other files do.
 func (f *Files) inOrder() []file {
 	return append(slices.Clone(f.others), file{config.FileName, f.ConfigText, publicMode})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
-	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -22,9 +21,6 @@ import (
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/store/util/suggest"
 )
-
-// secretSize is the length of a secret in bytes.
-const secretSize = 32
 
 // Read returns the existing files of a node of a configuration, or of one that was invited in its directory.
 func Read(configPath, id string) (*Files, error) {
@@ -179,9 +175,7 @@ func (iss *Issuer) Complete(f *Files, withCAKey bool) error {
 func (f *Files) Found(dir, secretFile string) error {
 	own := Resolve(dir, f.Config.SecretFile)
 	if secretFile == "" && !exists(access.SecretFiles(own)[0]) {
-		var secret [secretSize]byte
-		_, _ = rand.Read(secret[:]) // never fails
-		f.add(f.Config.SecretFile, fmt.Appendf(nil, "%x\n", secret), privateMode)
+		f.add(f.Config.SecretFile, access.NewSecretText(), privateMode)
 	} else if err := f.AddSecrets(cmp.Or(secretFile, own)); err != nil {
 		return fmt.Errorf("read the secret: %w", err)
 	}
@@ -209,17 +203,13 @@ func Issue(ca *pki.CA, name pki.Name, hosts []string, life time.Duration) (*x509
 // addCertificate adds a new certificate that expires with the CA, its key, and with withCAKey the CA key.
 func (f *Files) addCertificate(ca *pki.CA, withCAKey bool) error {
 	name := pki.Name{Cluster: f.Config.Cluster, Role: pki.RoleNode, ID: f.Node.ID}
-	cert, key, err := Issue(ca, name, CertificateHosts(f.Node), time.Until(ca.Cert.NotAfter))
-	if err != nil {
-		return err
-	}
-	keyText, err := pki.EncodeKey(key)
+	certText, keyText, err := issueLasting(ca, name, CertificateHosts(f.Node))
 	if err != nil {
 		return err
 	}
 
 	f.add(f.Node.KeyFile, keyText, privateMode)
-	f.add(f.Node.CertFile, encodeCertificate(cert), publicMode)
+	f.add(f.Node.CertFile, certText, publicMode)
 	if withCAKey {
 		f.caKey, err = ca.EncodeKey()
 	}

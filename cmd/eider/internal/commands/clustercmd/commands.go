@@ -35,6 +35,7 @@ func Cluster() *cli.Command {
 		upgradeCommand(),
 		recoverCommand(),
 		rotateCookiesCommand(),
+		prepareChartCommand(),
 	)
 }
 
@@ -128,6 +129,7 @@ func waitCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "index", Usage: "the node (with --all every node) has applied index `N`"},
 			option.ZoneNameFlag("the node (with --all every node) has `ZONE`"),
 			option.BoolFlag("can-stop", "stopping the node does not cost the cluster its quorum or its secret"),
+			&cli.BoolFlag{Name: "upgraded", Hidden: true, Usage: "all reachable nodes have the features of this release"},
 			&cli.DurationFlag{Name: "delay", DefaultText: "none", Usage: "wait another `DURATION` after the state is reached"},
 			option.TimeoutFlag(30*time.Second), option.JSONFlag()),
 		waitForCluster)

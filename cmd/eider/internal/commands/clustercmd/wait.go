@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/consensus"
 	"github.com/eider-dns/eider/cluster/monitor"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/cmdline"
 	"github.com/eider-dns/eider/cmd/eider/internal/cli/dial"
@@ -17,8 +18,12 @@ import (
 	"github.com/eider-dns/eider/store/util/sleep"
 )
 
-// waitPollInterval is the interval between connection attempts while waiting for a node.
-const waitPollInterval = 50 * time.Millisecond
+const (
+	// waitPollInterval is the interval between connection attempts while waiting for a node.
+	waitPollInterval = 50 * time.Millisecond
+	// upgradePollInterval replaces it for --upgraded, where each attempt queries all nodes.
+	upgradePollInterval = time.Second
+)
 
 func waitForCluster(c *cli.Context) error {
 	if err := cmdline.CheckArgs(c, 0, 0, "no argument"); err != nil {
@@ -36,7 +41,11 @@ func waitForCluster(c *cli.Context) error {
 
 	// check reads f when it runs, so it sees the default condition that is set below.
 	check := func(ctx context.Context, node *client.Client) (monitor.ClusterStatus, error) {
-		return node.Wait(ctx, f)
+		status, err := node.Wait(ctx, f)
+		if err == nil && c.Bool("upgraded") {
+			err = checkUpgraded(ctx, node)
+		}
+		return status, err
 	}
 	switch hasCondition := f != (client.WaitFor{}); {
 	case c.Bool("can-stop") && hasCondition:
@@ -54,6 +63,9 @@ func waitForCluster(c *cli.Context) error {
 	defer cancel()
 	tick := time.NewTicker(waitPollInterval)
 	defer tick.Stop()
+	if c.Bool("upgraded") {
+		tick.Reset(upgradePollInterval)
+	}
 	for {
 		st, err := waitOnce(ctx, c, check)
 		var answered *client.RequestError
@@ -81,6 +93,18 @@ func waitForCluster(c *cli.Context) error {
 		case <-tick.C:
 		}
 	}
+}
+
+// checkUpgraded returns an error while a reachable node lacks features of this release. Helm does not wait for
+// a rolling upgrade, so the chart uses this to keep its sync away from the pods of the previous release.
+func checkUpgraded(ctx context.Context, node *client.Client) error {
+	status, err := node.Cluster(ctx)
+	for _, n := range status.Nodes {
+		if n.Role != monitor.RoleUnreachable && n.Level < consensus.FeatureLevel {
+			return fmt.Errorf("node %s still runs the release %s", n.ID, n.Version)
+		}
+	}
+	return err
 }
 
 // isRefusal reports whether a node has rejected the request itself, for example because of its token.

@@ -1,0 +1,171 @@
+package chart
+
+import (
+	"context"
+	"encoding/json/v2"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+)
+
+// fakeKubernetes is the namespace of an API server. It has no route to read or replace a Secret.
+type fakeKubernetes struct {
+	replicas   int // 0: there is no StatefulSet
+	claims     []string
+	claimUsers map[string]string // the claim of each pod
+	secrets    map[string]map[string][]byte
+}
+
+func (f *fakeKubernetes) handler(t *testing.T) http.Handler {
+	t.Helper()
+	type fields = map[string]any
+	respond := func(w http.ResponseWriter, status int, body any) {
+		w.WriteHeader(status)
+		assert.NoError(t, json.MarshalWrite(w, body))
+	}
+
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /apis/apps/v1/namespaces/dns/statefulsets/eider", func(w http.ResponseWriter, _ *http.Request) {
+		if f.replicas == 0 {
+			respond(w, http.StatusNotFound, apiError{Reason: "NotFound"})
+			return
+		}
+		respond(w, http.StatusOK, fields{"spec": fields{"replicas": f.replicas}})
+	})
+
+	mux.HandleFunc("GET /api/v1/namespaces/dns/pods", func(w http.ResponseWriter, _ *http.Request) {
+		var items []fields
+		for pod, claim := range f.claimUsers {
+			volume := fields{"persistentVolumeClaim": fields{"claimName": claim}}
+			items = append(items, fields{"metadata": fields{"name": pod}, "spec": fields{"volumes": []fields{volume}}})
+		}
+		respond(w, http.StatusOK, fields{"items": items})
+	})
+
+	mux.HandleFunc("GET /api/v1/namespaces/dns/persistentvolumeclaims", func(w http.ResponseWriter, _ *http.Request) {
+		var items []fields
+		for _, claim := range f.claims {
+			items = append(items, fields{"metadata": fields{"name": claim}})
+		}
+		respond(w, http.StatusOK, fields{"items": items})
+	})
+
+	mux.HandleFunc("DELETE /api/v1/namespaces/dns/persistentvolumeclaims/{name}", func(w http.ResponseWriter, r *http.Request) {
+		f.claims = slices.DeleteFunc(f.claims, func(name string) bool { return name == r.PathValue("name") })
+		respond(w, http.StatusOK, fields{})
+	})
+
+	mux.HandleFunc("POST /api/v1/namespaces/dns/secrets", func(w http.ResponseWriter, r *http.Request) {
+		var secret struct {
+			object
+			Data map[string][]byte `json:"data"`
+		}
+		assert.NoError(t, json.UnmarshalRead(r.Body, &secret))
+
+		if _, exists := f.secrets[secret.Metadata.Name]; exists {
+			respond(w, http.StatusConflict, apiError{Reason: "AlreadyExists"})
+			return
+		}
+		if !r.URL.Query().Has("dryRun") {
+			f.secrets[secret.Metadata.Name] = secret.Data
+		}
+		respond(w, http.StatusCreated, fields{})
+	})
+	return mux
+}
+
+// fakeCluster is a cluster with the members that a test gives it.
+type fakeCluster struct {
+	members     []string
+	expected    []string // admitted, but not in the configuration of Raft, as after a recovery
+	left        map[string]string
+	hasNoLeader bool
+	refuses     string // the ID of a node that it does not remove
+	failsLate   bool   // each removal reports an error after it has happened
+
+	removed []string
+}
+
+func (f *fakeCluster) Close() {}
+
+func (f *fakeCluster) Wait(context.Context, client.WaitFor) (client.ClusterStatus, error) {
+	if f.hasNoLeader {
+		return client.ClusterStatus{}, errors.New("timeout")
+	}
+	return client.ClusterStatus{}, nil
+}
+
+func (f *fakeCluster) Status(context.Context) (client.NodeStatus, error) {
+	return client.NodeStatus{Left: f.left}, nil
+}
+
+func (f *fakeCluster) Members(context.Context) (members client.Members, err error) {
+	for _, id := range slices.Concat(f.members, f.expected) {
+		members.Nodes = append(members.Nodes, clusterinfo.Member{ID: id, In: slices.Contains(f.members, id)})
+	}
+	return members, nil
+}
+
+func (f *fakeCluster) ChangeMembers(_ context.Context, op client.MemberOp) (client.MemberResult, error) {
+	if op.Kind != clusterinfo.MemberRemove || op.ID == f.refuses {
+		return client.MemberResult{}, errors.New("no majority would remain")
+	}
+
+	f.members = slices.DeleteFunc(f.members, func(id string) bool { return id == op.ID })
+	f.removed = append(f.removed, op.ID)
+	if f.failsLate {
+		return client.MemberResult{}, errors.New("the leader has changed")
+	}
+	return client.MemberResult{}, nil
+}
+
+// newPreparer returns the Job of the release eider in the namespace dns, without a mounted Secret. If cluster
+// is nil, a connection fails the test.
+func newPreparer(t *testing.T, replicas int, kubernetes *fakeKubernetes, cluster *fakeCluster) *Preparer {
+	t.Helper()
+	if kubernetes.secrets == nil {
+		kubernetes.secrets = map[string]map[string][]byte{}
+	}
+	server := httptest.NewServer(kubernetes.handler(t))
+	t.Cleanup(server.Close)
+
+	return &Preparer{
+		Release:    Release{Name: "eider", Namespace: "dns", Cluster: "prod", Replicas: replicas},
+		Kubernetes: &Kubernetes{URL: server.URL, Namespace: "dns", Client: server.Client()},
+		TLSDir:     t.TempDir(),
+		Printf:     t.Logf,
+		Connect: func(context.Context, []string) (Cluster, error) {
+			require.NotNil(t, cluster, "the Job connects to the cluster")
+			return cluster, nil
+		},
+	}
+}
+
+// newRunningPreparer is like newPreparer, for a release whose supplied Secret has all certificates.
+func newRunningPreparer(t *testing.T, replicas int, kubernetes *fakeKubernetes, cluster *fakeCluster) *Preparer {
+	t.Helper()
+	p := newPreparer(t, replicas, kubernetes, cluster)
+	p.SuppliedSecret = "own"
+
+	files, _, err := p.newCertificates()
+	require.NoError(t, err)
+	writeFiles(t, p.TLSDir, files)
+	return p
+}
+
+func writeFiles(t *testing.T, dir string, files map[string][]byte) {
+	t.Helper()
+	for name, text := range files {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), text, 0o600))
+	}
+}

@@ -1,0 +1,97 @@
+package chart
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+
+	"github.com/eider-dns/eider/cluster/client"
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
+)
+
+// operatorPort is the port of operator_loc in each pod.
+const operatorPort = "8053"
+
+// Cluster is the part of [client.Client] that the Job needs.
+type Cluster interface {
+	Wait(ctx context.Context, f client.WaitFor) (client.ClusterStatus, error)
+	Status(ctx context.Context) (client.NodeStatus, error)
+	Members(ctx context.Context) (client.Members, error)
+	ChangeMembers(ctx context.Context, op client.MemberOp) (client.MemberResult, error)
+	Close()
+}
+
+// connect returns a client for the pods below an ordinal. purpose is what needs it.
+func (p *Preparer) connect(ctx context.Context, pods int, purpose string) (Cluster, error) {
+	if err := p.checkOperator(purpose); err != nil {
+		return nil, err
+	}
+
+	var addresses []string
+	for ordinal := range pods {
+		addresses = append(addresses, net.JoinHostPort(p.host(ordinal), operatorPort))
+	}
+	return p.Connect(ctx, addresses)
+}
+
+// currentMembers returns the members as a leader with a quorum has them.
+func currentMembers(ctx context.Context, cluster Cluster) ([]clusterinfo.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	if _, err := cluster.Wait(ctx, client.WaitFor{Leader: true}); err != nil {
+		return nil, fmt.Errorf("the cluster has no leader: %w", err)
+	}
+
+	members, err := cluster.Members(ctx)
+	return members.Nodes, err
+}
+
+// removeMembers removes the nodes whose pods Helm is about to delete. Otherwise they would count as failed
+// voters, and could cost the quorum. Their claims stay.
+func (p *Preparer) removeMembers(ctx context.Context) error {
+	cluster, err := p.connect(ctx, p.Replicas, "lowering replicas")
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+
+	var refusal error
+	var refused string
+	for {
+		members, err := currentMembers(ctx, cluster)
+		if err != nil {
+			return fmt.Errorf("cannot remove the nodes beyond %d replicas: %w; repair the pods, and try again", p.Replicas, err)
+		}
+
+		// A removal can succeed although it reports an error, as when it ends the term of the leader.
+		id, found := p.highestSurplusMember(members)
+		switch {
+		case !found:
+			return nil
+		case id == refused:
+			return fmt.Errorf("the cluster refuses to remove node %s: %w; repair the pods, and try again", id, refusal)
+		}
+
+		if _, refusal = cluster.ChangeMembers(ctx, client.MemberOp{Kind: clusterinfo.MemberRemove, ID: id}); refusal != nil {
+			refused = id
+			continue
+		}
+		p.Printf("removed node %s from the cluster; its volume stays", id)
+	}
+}
+
+// highestSurplusMember returns the member with the highest ordinal that the new number of replicas excludes.
+func (r *Release) highestSurplusMember(members []clusterinfo.Member) (id string, found bool) {
+	var surplus []int
+	for _, member := range members {
+		if ordinal, isPod := r.ordinalOfPod(member.ID); isPod && ordinal >= r.Replicas {
+			surplus = append(surplus, ordinal)
+		}
+	}
+
+	if len(surplus) == 0 {
+		return "", false
+	}
+	return r.pod(slices.Max(surplus)), true
+}
