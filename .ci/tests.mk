@@ -1,6 +1,6 @@
 # The tests beyond make test. Included by the Makefile; docs/project/development.md explains them.
 
-.PHONY: test-rest test-periphery test-units test-shortened test-processes test-long test-browser test-tour test-user
+.PHONY: test-rest test-periphery test-units test-shortened test-processes test-long test-kubernetes test-browser test-tour test-user
 .PHONY: race race-core race-build race-core-build skips
 
 # Random tests have fixed seeds, unless SEED is set. RAPID_SEED=0 selects a random one for the property tests.
@@ -59,7 +59,10 @@ test-processes:
 	@$(TEST) -timeout 45m -p 2 -parallel 4 -run . -skip '^TestLong' $(call except,$(PROCESSES),$(CORE))
 
 test-long: ## fault injection, wrong clocks, rolling upgrades, damaged data directories
-	$(TEST) -timeout 1h -p 2 -parallel 5 $(filter-out $(BROWSER)/,$(call tests,Long))
+	$(TEST) -timeout 1h -p 2 -parallel 5 -skip '^TestLongKubernetes$$' $(filter-out $(BROWSER)/,$(call tests,Long))
+
+test-kubernetes: $(BIN)/kubernetes ## the Helm chart on a real kubelet; needs root and cgroup v1
+	$(TEST) -timeout 1h -run '^TestLongKubernetes$$' ./cmd/eidertest/deployment
 
 test-browser: $(BIN)/node_modules ## the web interface in Chromium
 	$(TEST) -timeout 90m -parallel 3 -run '^TestLong' $(BROWSER)

@@ -47,3 +47,7 @@ $(BIN)/pebble:
 
 $(BIN)/external-dns:
 	$(call install,sigs.k8s.io/external-dns@$(EXTERNAL_DNS))
+
+# The programs of TestLongKubernetes, from Debian and conda-forge.
+$(BIN)/kubernetes:
+	bash cmd/eidertest/deployment/testdata/kubernetes/cluster.sh $@ install || { rm -rf $@; exit 1; }

@@ -23,7 +23,7 @@ jobs:
         # The tiers of .ci/stages.mk
         stage: >-
           ${{ fromJSON(inputs.tier == 'all'
-          && '["source", "test", "rest", "long", "browser", "race", "user", "fuzz", "faults", "mutants", "arm64"]'
+          && '["source", "test", "rest", "long", "kubernetes", "browser", "race", "user", "fuzz", "faults", "mutants", "arm64"]'
           || '["source", "test", "rest", "tour", "race-core"]') }}
     container:
       image: golang:1.27-bookworm

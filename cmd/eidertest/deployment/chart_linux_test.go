@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -40,11 +41,14 @@ func renderChart(t *testing.T, release, values string) (objects, helmError strin
 }
 
 // kubecheckErrors returns the reasons why an API server would reject the objects, or "" if there
-// are none.
+// are none. It omits the hooks, which [TestLongKubernetes] runs.
 func kubecheckErrors(t *testing.T, objects string) string {
 	t.Helper()
+	const separator = "\n---\n"
+	isHook := func(object string) bool { return strings.Contains(object, "helm.sh/hook:") }
+
 	cmd := exec.Command(chartTool(t, "kubecheck"))
-	cmd.Stdin = strings.NewReader(objects)
+	cmd.Stdin = strings.NewReader(strings.Join(slices.DeleteFunc(strings.Split(objects, separator), isHook), separator))
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
 	if err != nil {
@@ -59,13 +63,13 @@ func kubecheckErrors(t *testing.T, objects string) string {
 	return string(out)
 }
 
-const minimalChartValues = "image: {repository: registry.example.org/eider}\ncertificates: {nodes: eider-nodes}\n"
+const minimalChartValues = "image: {repository: registry.example.org/eider}\n"
 
 // An API server accepts all objects of the chart, and eider accepts each generated configuration.
 func TestChart(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command(chartTool(t, "helm"), "lint", "--strict", chartDir,
-		"--set", "image.repository=eider,certificates.nodes=x").CombinedOutput()
+		"--set", "image.repository=eider").CombinedOutput()
 	assert.NoError(t, err, "helm lint:\n%s", out)
 
 	tests := []struct {
@@ -77,8 +81,13 @@ func TestChart(t *testing.T) {
 			values: minimalChartValues,
 			wants: []string{
 				"replicas: 3", "whenScaled: Retain", "startupProbe:", "targetPort: dns-tls", "targetPort: dns-quic",
-				`image: "registry.example.org/eider:0.0.0"`,
+				`image: "registry.example.org/eider:0.0.0"`, `secretName: "eider-nodes"`, "resources: [secrets], verbs: [create]",
 			},
+		},
+		{
+			name:   "zones and keys as in the manual",
+			values: kubernetesBlock(t, "values") + "syncForce: [exposure]\n",
+			wants:  []string{"example.org.zone: |", "--key-secret=eider-key-external-dns", "- --force=exposure"},
 		},
 		{
 			name: "a proxy and a private CA",
@@ -92,8 +101,8 @@ env: [{name: HTTPS_PROXY, value: "http://proxy.example.org:3128"}]
 		{name: "one node", values: minimalChartValues + "replicas: 1\nnetworkPolicy: false\n", wants: nil},
 		{
 			name:   "public addresses as in the manual",
-			values: minimalChartValues + ManualBlocks(t, "kubernetes: addresses")[0],
-			wants:  []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3"},
+			values: minimalChartValues + kubernetesBlock(t, "addresses"),
+			wants:  []string{`name: "eider-2"`, "metallb.io/loadBalancerIPs: 192.0.2.3", "\"public_addrs\": [\n            \"192.0.2.3\""},
 		},
 		{
 			name: "all certificates, a port for each protocol",
@@ -104,10 +113,14 @@ dnsOver: [tls, quic, https]
 service: {type: LoadBalancer, perNode: true, split: true, externalTrafficPolicy: Cluster, annotations: {a: b},
   spec: {loadBalancerClass: example.org/internal}}
 api: {type: LoadBalancer, annotations: {a: b}}
-metrics: {annotations: false, serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}}
+metrics:
+  annotations: false
+  serviceMonitor: {enabled: true, labels: {release: prometheus}, endpoint: {interval: 10s}}
+  prometheusRule: {enabled: true, labels: {release: prometheus}}
 `,
 			wants: []string{
 				`name: "eider-2-tcp"`, "name: dns-quic", "query_https_loc", "port: 853", "scheme: HTTPS", "insecureSkipVerify: true",
+				`expr: up{job="eider-api",namespace="dns"} == 0`, "{{ $labels.instance }} has no leader",
 			},
 		},
 		{
@@ -126,6 +139,8 @@ nodeConfig: {stale_limit: 24h, labels: {site: "north & south"}}
 backupVolume: {persistentVolumeClaim: {claimName: dns-backups}}
 storage: {size: 10Gi, className: "on"}
 args: [--log-level, debug]
+extraVolumes: [{name: geoip, configMap: {name: countries}}]
+extraVolumeMounts: [{name: geoip, mountPath: /etc/geoip}]
 podAnnotations: {a: b}
 podLabels: {c: d}
 nodeSelector: {disk: ssd}
@@ -137,7 +152,7 @@ fullnameOverride: "no"
 `,
 			wants: []string{
 				"no-4.json: |", `"cluster": "prod"`, `"auto_join": false`, `"dir": "/var/backups/eider"`,
-				`"transfer_rate": 67108864`, `storageClassName: "on"`,
+				`"transfer_rate": 67108864`, `storageClassName: "on"`, "mountPath: /etc/geoip", "name: countries",
 			},
 		},
 	}
@@ -169,7 +184,7 @@ fullnameOverride: "no"
 func podConfigs(t *testing.T, objects string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^  (\S+)\.json: \|\n((?:    .*\n)+)`).FindAllStringSubmatch(objects, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  (\S+-\d+)\.json: \|\n((?:    .*\n)+)`).FindAllStringSubmatch(objects, -1) {
 		found[m[1]] = strings.ReplaceAll(m[2], "\n    ", "\n")
 	}
 	require.NotEmpty(t, found, "no configurations in\n%s", objects)
@@ -187,7 +202,35 @@ func TestChartRestartsPodsOnConfigChange(t *testing.T) {
 	}
 	three := checksum("replicas: 3\n")
 	assert.Equal(t, three, checksum("replicas: 5\n"), "scaling from three to five replicas restarts the existing pods")
+	assert.Equal(t, three, checksum(kubernetesBlock(t, "addresses")), "public addresses restart the pods")
 	assert.NotEqual(t, three, checksum("config: {auto_zone: true}\n"), "a configuration change does not restart the pods")
+}
+
+// Argo CD renders the chart again and again, and applies each difference.
+func TestChartIsDeterministic(t *testing.T) {
+	t.Parallel()
+	const keys = `
+sync:
+  owner: chart
+  keys: {a: {}, b: {}, c: {secretName: own}, d: {}}
+  zones: {a.test: {records: first}, 0/25.test: {records: second}}
+`
+	first, helmError := renderChart(t, "eider", minimalChartValues+keys)
+	require.Empty(t, helmError)
+
+	second, _ := renderChart(t, "eider", minimalChartValues+keys)
+	assert.Equal(t, first, second)
+}
+
+// An empty list of names in a Role would allow all claims of the namespace.
+func TestChartWithOneReplicaMayDeleteNothing(t *testing.T) {
+	t.Parallel()
+	objects, helmError := renderChart(t, "eider", minimalChartValues+"replicas: 1\ncertificates: {nodes: own}\n")
+	require.Empty(t, helmError)
+
+	require.Contains(t, objects, "verbs: [list]")
+	assert.NotContains(t, objects, "verbs: [delete]")
+	assert.NotContains(t, objects, "resources: [secrets]")
 }
 
 // Invalid values are rejected with a message that explains the fix.
@@ -195,8 +238,13 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ release, values, want string }{
 		{"eider", "", "--set image.repository=registry.example.org/eider"},
-		{"eider", "", "eider cluster init eider-cluster --cluster eider --node eider-0=eider-0.eider-nodes.dns.svc"},
-		{"eider", "", "kubectl -n dns create secret generic eider-nodes --from-file=eider-cluster/secret.key"},
+		{"eider", minimalChartValues + "sync: {zones: {a.test: {}}}\n", "sync.owner is not set"},
+		{"eider", minimalChartValues + "sync: {owner: a, zones: {a.test: {dnssec: on}}}\n", "dnssec"},
+		{"eider", minimalChartValues + "sync: {owner: a, zones: {a.test: {file: a.zone}}}\n", `Give its text as "records"`},
+		{"eider", minimalChartValues + "sync: {owner: a, keys: {dhcp_key: {}}}\n", "give it a secretName"},
+		{"eider", minimalChartValues + "service: {publicAddresses: [192.0.2.1, 192.0.2.2]}\n", "all pods share one Service"},
+		{"eider", minimalChartValues + "service: {publicAddresses: [192.0.2.256]}\n", "publicAddresses"},
+		{"eider", minimalChartValues + "metrics: {prometheusRule: {enabled: true}}\n", "metrics.serviceMonitor.enabled=true"},
 		{"eider", minimalChartValues + "replicas: 4\n", "4 nodes tolerate no more failures than 3. Use 3 or 5."},
 		{"eider", minimalChartValues + "replicas: 0\n", "replicas"},
 		{"eider", minimalChartValues + "replica: 3\n", "replica"},
@@ -250,7 +298,7 @@ func TestLongAPIServer(t *testing.T) {
 	script := `
 kubectl create namespace dns
 kubectl label namespace dns pod-security.kubernetes.io/enforce=restricted
-base="-n dns --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
+base="-n dns --no-hooks --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
 helm install eider "$CHART" $base
 helm upgrade eider "$CHART" $base --set certificates.dns=ns
 helm upgrade eider "$CHART" $base --set certificates.dns=ns --set 'dnsOver={tls,quic,https}' \
@@ -279,9 +327,9 @@ echo pod: $(kubectl -n dns get statefulset eider -o jsonpath="${ports/.ports/.sp
 	}
 }
 
-// runKubernetesManual runs the commands of docs/containers.md. The cluster starts, renews its
-// certificates, grows, restarts pod by pod for a new configuration while it receives changes, and
-// shrinks. No change is lost.
+// runKubernetesManual runs those commands of docs/containers.md that need no Job. The cluster starts,
+// renews its certificates, grows, restarts pod by pod for a new configuration while it receives changes,
+// and pauses. No change is lost.
 func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	t.Helper()
 	RequireTools(t, "ip", "setpriv", "nsenter", "unshare", "curl")
@@ -292,19 +340,17 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	}
 
 	dir := t.TempDir()
-	out, err := exec.Command("make", "-C", "../../..", "chart", "VERSION=v1.7.0", "DIST="+dir).CombinedOutput()
-	require.NoError(t, err, "make chart:\n%s", out)
+	makeChart(t, dir)
 
-	block := func(name string) string {
-		found := ManualBlocks(t, "kubernetes: "+name)
-		require.Len(t, found, 1, "%q", name)
-		return found[0]
-	}
+	block := func(name string) string { return kubernetesBlock(t, name) }
+	const rollout = "kubectl -n dns rollout status statefulset/eider"
+	upgrade := block("upgrade") + rollout
 
-	grow := block("more nodes")
-	upgrade := strings.Join(strings.SplitAfter(grow, "\n")[:2], "")
 	script := strings.Join([]string{
-		block("files"), block("start"), block("first zone"),
+		block("files"),
+		"cat > values.yaml <<'END'\n" + minimalChartValues + block("own secret") + "END",
+		"helm install eider " + chartArchive + " -n dns -f values.yaml", rollout,
+		block("first zone"),
 		tour(t, shippedNode{
 			exec: "kubectl -n dns exec eider-0 --", query: "10.99.0.10:10053", secret: "/etc/eider/tls/secret.key",
 			restart: "kubelet stop eider-0; kubelet start eider-0 /run/chart",
@@ -314,20 +360,18 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 		block("certificates"),
 		"for pod in eider-0 eider-1 eider-2; do " +
 			`timeout 120 sh -c "until grep -q 'certificates reloaded' /run/pods/$pod/log; do sleep 0.1; done"; done`,
-		"echo 'replicas: 5' >> values.yaml", grow,
+		"echo 'replicas: 5' >> values.yaml", upgrade,
 		"kubectl -n dns exec eider-0 -- eider config reload", // the file now expects five nodes, which only matters for bootstrapping
 		"echo five: $(kubectl -n dns exec eider-4 -- eider query @127.0.0.1:10053 a.example.com A | grep -c 192.0.2.11)",
 		// Add records until the upgrade is done. If a node is restarting, try the next one.
 		"(set +x; n=0; until [ -e upgraded ]; do n=$((n+1)); for pod in eider-0 eider-1 eider-2; do kubectl -n dns exec $pod -- eider " +
-			"record add r$n.example.org A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
+			"record add r$n.example.net A 192.0.2.1 && break; done && echo $n >> added; done) > log 2>&1 & adds=$!",
 		"echo 'config: {auto_zone: true}' >> values.yaml", upgrade,
 		"touch upgraded; wait $adds",
-		block("fewer nodes"),
-		"sed -i 's/replicas: 5/replicas: 3/' values.yaml", block("volumes"),
-		block("pause"), "kubectl -n dns rollout status statefulset/eider",
+		strings.ReplaceAll(block("pause"), "--replicas=3", "--replicas=5"), rollout,
 		"kubectl -n dns exec eider-0 -- eider cluster wait --all --timeout 60s",
 		"for pod in eider-0 eider-1 eider-2; do echo $pod misses " +
-			"$(($(wc -l < added) - $(kubectl -n dns exec $pod -- eider zone dump example.org | grep -c '^r[0-9]'))); done",
+			"$(($(wc -l < added) - $(kubectl -n dns exec $pod -- eider zone dump example.net | grep -c '^r[0-9]'))); done",
 		"wc -l added",
 		"kubectl -n dns exec eider-0 -- eider cluster members",
 	}, "\n")
@@ -338,7 +382,7 @@ func runKubernetesManual(t *testing.T, hostsScript string, env ...string) {
 	cmd.Dir = dir
 	cmd.Stdin = strings.NewReader(script)
 	cmd.Env = append(append(os.Environ(), "EIDER="+Binary), env...)
-	out, err = cmd.CombinedOutput()
+	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "the commands of the manual failed:\n%s", out)
 
 	for _, want := range []string{

@@ -19,7 +19,7 @@ kubectl create namespace dns
 eider cluster init eider-cluster --cluster eider $(for n in 0 1 2; do echo --node eider-$n=eider-$n.eider-nodes.dns.svc; done) > /dev/null
 kubectl -n dns create secret generic eider-nodes --from-file=eider-cluster/secret.key \
 	$(printf -- '--from-file=%s ' eider-cluster/tls/ca.pem eider-cluster/tls/node-*)
-release="eider $CHART -n dns --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
+release="eider $CHART -n dns --no-hooks --set image.repository=registry.example.org/eider,certificates.nodes=eider-nodes"
 rollout() { kubectl -n dns rollout status statefulset/eider --timeout 4m; }
 await() { kubectl -n dns wait --timeout 4m "$@"; }
 run() { within "$@" < /dev/null; }

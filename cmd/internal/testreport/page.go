@@ -51,6 +51,10 @@ var guarantees = []struct {
 			{"long", "TestLongRollingUpgrade"},
 		},
 	},
+	{
+		"on a real Kubernetes, the chart installs, scales and is restored without losing an acknowledged change",
+		[]ciTest{{"kubernetes", "TestLongKubernetes"}},
+	},
 	{"under qemu-user, the arm64 binary responds like NSD, Knot and BIND", []ciTest{{stage: "arm64"}}},
 	{"no fuzz target fails on thousands of new inputs", []ciTest{{stage: "fuzz"}}},
 }

@@ -1,10 +1,11 @@
 # See docs/containers.md for a walkthrough and a description of each key.
 
 # Number of nodes. 3 accept changes with one node down, 5 with two. Change it here, not with `kubectl scale`:
-# each pod needs its configuration.
+# the chart gives new pods their configuration, and removes the nodes of deleted pods from the cluster.
 replicas: 3
 
-# `helm upgrade` is refused if pods are down and restarting another one would cost the quorum. true skips this check.
+# `helm upgrade` is refused if pods are down and restarting another one would cost the quorum. true skips this check,
+# and changes `replicas` without removing nodes from the cluster. Use it only for a repair.
 allowQuorumLoss: false
 
 image:
@@ -14,10 +15,33 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []             # [{name: registry}]
 
+# Zones, TSIG keys, views and access rules, as in the file of `eider sync` (see docs/git.md). A Job applies them after each
+# installation, upgrade and rollback, and no pod restarts. Keys, views and rules that leave this value leave the cluster.
+sync: {}
+#  owner: chart               # required; with only the owner, all its keys, views and rules are removed
+#  zones:
+#    example.org:
+#      dnssec: "on"           # any setting of `eider zone set`; quote values such as "on", and numbers
+#      records: |             # a zone file
+#        $TTL 1h
+#        @   SOA ns1 hostmaster 1 2h 15m 2w 5m
+#        @   NS  ns1
+#        ns1 A   192.0.2.1
+#  keys:
+#    external-dns: {}         # the chart generates the Secret NAME-key-external-dns, with the item "secret"
+#    ns2: {secretName: ns2-tsig, algorithm: hmac-sha512}   # your own Secret, with that item
+#  views:
+#    office: [10.0.0.0/8]
+#  rules:
+#    - --zone example.org --key external-dns --allow update,transfer --own --type A,AAAA,CNAME
+
+# Consents for `eider sync --force`, such as [exposure]. Pass them to one upgrade: --set 'syncForce={exposure}'.
+syncForce: []
+
 # Names of Secrets in the namespace of the release. Pods load renewed certificates within two minutes, without a restart.
 certificates:
-  # Required: ca.pem, secret.key, and node-POD.pem and node-POD.key for each pod, from `eider cluster init`. If it is not set,
-  # `helm install` prints the commands that create it. All files of the Secret are mounted at /etc/eider/tls.
+  # By default, the installation generates the Secrets NAME-nodes and NAME-ca. Your own Secret needs ca.pem, secret.key,
+  # operator-chart.pem and its key, and node-POD.pem and its key for each pod. All its files are mounted at /etc/eider/tls.
   nodes: ""
   # A Secret of type kubernetes.io/tls for encrypted DNS, for example from cert-manager; see dnsOver. Without it, the Services
   # still have port 853, but connections are refused.
@@ -63,6 +87,10 @@ service:
   # With perNode: additional annotations for the Service of each pod, in order. Most load balancers accept a fixed address here:
   #   [{metallb.io/loadBalancerIPs: 192.0.2.1}, {metallb.io/loadBalancerIPs: 192.0.2.2}, {metallb.io/loadBalancerIPs: 192.0.2.3}]
   nodeAnnotations: []
+  # The addresses at which clients reach the Services. `eider connect` and `--follow-nodes` need them. With perNode, give one
+  # item for each pod, in order; otherwise one item. An item can be a list: [192.0.2.1, [192.0.2.2, "2001:db8::2"], 192.0.2.3]
+  # The pods take a change within two minutes, without a restart.
+  publicAddresses: []
   # Additional keys for the spec of the Services: {loadBalancerClass: example.org/internal}
   spec: {}
 
@@ -81,17 +109,23 @@ metrics:
     labels: {}                # labels that your Prometheus selects: {release: prometheus}
     # Additional keys for the endpoint. config.http_auth requires a token: {authorization: {credentials: {name: eider, key: token}}}
     endpoint: {interval: 30s}
+  # Create a PrometheusRule with the alerts of docs/reference/alerts.md. It requires the ServiceMonitor.
+  prometheusRule:
+    enabled: false
+    labels: {}                # labels that your Prometheus selects
 
 # Allow only pods of this release to reach the cluster port. The port grants full control; it is also protected by certificates.
 networkPolicy: true
 
 # The request covers an office with one zone that DHCP keeps busy; with many busy zones, add 128Mi for their history.
-# A million names need 270 MB, and up to 1 GB while loading. A CPU limit adds latency.
+# A million names need 270 MB, and up to 1 GB while loading. A CPU limit adds latency. The Jobs get the same values.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
 
 args: []                      # additional arguments for `eider node`: [--log-level, debug]
 env: []                       # additional environment variables: [{name: HTTPS_PROXY, value: "http://proxy.example.org:3128"}]
+extraVolumes: []              # additional volumes of the pods: [{name: geoip, persistentVolumeClaim: {claimName: geoip}}]
+extraVolumeMounts: []         # and their mounts: [{name: geoip, mountPath: /etc/geoip, readOnly: true}]
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

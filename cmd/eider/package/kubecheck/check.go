@@ -70,7 +70,7 @@ func check(o runtime.Object) error {
 			return err
 		}
 		return networkingcheck.ValidateNetworkPolicy(&in, networkingcheck.NetworkPolicyValidationOptions{}).ToAggregate()
-	case *monitoring.ServiceMonitor:
+	case *monitoring.ServiceMonitor, *monitoring.PrometheusRule:
 		return nil // the keys were checked when decoding; the operator validates the rest
 	default:
 		return fmt.Errorf("unsupported kind %T", o)

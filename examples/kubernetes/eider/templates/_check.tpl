@@ -29,21 +29,20 @@
       "  helm ... --set image.repository=registry.example.org/eider") .Chart.AppVersion .Chart.AppVersion) }}
 {{- end }}
 
-{{- if not $v.certificates.nodes }}
-  {{- $nodes := "" }}
-  {{- range $i := until (max 5 $replicas | int) }}{{ $nodes = printf "%s --node %s-%d=%s-%d.%s" $nodes $name $i $name $i (include "eider.nodes" $) }}{{ end }}
-  {{- $dir := printf "%s-cluster" $name }}
-  {{- $init := printf "eider cluster init %s --cluster %s%s" $dir ($v.config.cluster | default $name) $nodes }}
-  {{- $create := printf
-      "kubectl -n %s create secret generic %s-nodes --from-file=%s/secret.key $(printf -- '--from-file=%%s ' %s/tls/ca.pem %s/tls/node-*)"
-      .Release.Namespace $name $dir $dir $dir }}
-  {{- $errors = append $errors (printf (print
-      "The nodes need certificates. Create them once and store them in a Secret in the namespace %s, "
-      "which must exist:\n\n"
-      "  %s\n"
-      "  %s\n"
-      "  helm ... --set certificates.nodes=%s-nodes\n\n"
-      "Keep the directory %s: it contains the only copy of the CA key.") .Release.Namespace $init $create $name $dir) }}
+{{- if and $v.sync (not $v.sync.owner) }}
+  {{- $errors = append $errors "sync.owner is not set. Add for example: sync: {owner: chart}" }}
+{{- end }}
+{{- range $zone, $settings := dig "sync" "zones" dict $v.AsMap }}
+  {{- if hasKey $settings "file" }}
+    {{- $errors = append $errors (printf
+        "sync.zones: the zone %s has a file, which no pod can read. Give its text as \"records\", for example with --set-file." $zone) }}
+  {{- end }}
+{{- end }}
+{{- range $key, $secret := include "eider.keySecrets" . | fromJson }}
+  {{- if or (gt (len $secret) 253) (not (regexMatch "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$" $secret)) }}
+    {{- $errors = append $errors (printf
+        "sync.keys: the key %q cannot have the Secret %q, whose name is invalid. Rename the key, or give it a secretName." $key $secret) }}
+  {{- end }}
 {{- end }}
 
 {{- range $key := list "nodes" "join" "expect" "tls" "secret_file" "plaintext" }}
@@ -68,9 +67,20 @@
 
 {{- if and $v.service.nodeAnnotations (not $v.service.perNode) }}
   {{- $errors = append $errors "service.nodeAnnotations requires a Service for each node. Add --set service.perNode=true." }}
-{{- else if gt (len $v.service.nodeAnnotations) $replicas }}
-  {{- $errors = append $errors (printf "service.nodeAnnotations has %d items, but replicas is %d. Use at most one item per node."
-      (len $v.service.nodeAnnotations) $replicas) }}
+{{- end }}
+
+{{- $addresses := $v.service.publicAddresses | default list }}
+{{- if and $addresses (hasKey $v.nodeConfig "public_addrs") }}
+  {{- $errors = append $errors "service.publicAddresses and nodeConfig.public_addrs exclude each other. Remove the second." }}
+{{- else if and (gt (len $addresses) 1) (not $v.service.perNode) }}
+  {{- $errors = append $errors (printf (print
+      "service.publicAddresses has %d items, but all pods share one Service. Add --set service.perNode=true, "
+      "or give the addresses of that Service as one item: [[192.0.2.1, \"2001:db8::1\"]].") (len $addresses)) }}
+{{- end }}
+
+{{- if and (dig "metrics" "prometheusRule" "enabled" false $v.AsMap) (not $v.metrics.serviceMonitor.enabled) }}
+  {{- $errors = append $errors
+      "metrics.prometheusRule needs the job of the ServiceMonitor. Add --set metrics.serviceMonitor.enabled=true." }}
 {{- end }}
 
 {{- if $errors }}{{ fail (printf "\n\n%s\n" (join "\n\n" $errors)) }}{{ end }}

@@ -1,6 +1,5 @@
 {{- /*
-The cluster-config.json of a pod; the argument is (list CHART ORDINAL). It omits "expect", because its checksum triggers
-restarts, and adding replicas must not restart the existing pods.
+The part of a pod's cluster-config.json whose change restarts the pods; the argument is (list CHART ORDINAL).
 */ -}}
 {{- define "eider.config" -}}
 {{- $chart := index . 0 }}
@@ -22,4 +21,22 @@ restarts, and adding replicas must not restart the existing pods.
 {{- $own := dict "join" (list (printf "%s:4321" $nodes)) "tls" (dict "ca_file" "/etc/eider/tls/ca.pem")
     "secret_file" "/etc/eider/tls/secret.key" "nodes" (dict $pod (merge $node $chart.Values.nodeConfig)) }}
 {{- mergeOverwrite $config (deepCopy $chart.Values.config) $own | toJson }}
+{{- end }}
+
+{{- /*
+The whole cluster-config.json of a pod, with the same argument. The keys that it adds change with the number of replicas, which
+must not restart the existing pods. A node no longer needs "expect" once it has joined, and it reloads "public_addrs" by itself.
+*/ -}}
+{{- define "eider.podConfig" -}}
+{{- $chart := index . 0 }}
+{{- $ordinal := index . 1 }}
+{{- $config := include "eider.config" . | fromJson | merge (dict "expect" (int $chart.Values.replicas)) }}
+{{- $addresses := $chart.Values.service.publicAddresses | default list }}
+{{- $item := $chart.Values.service.perNode | ternary $ordinal 0 }}
+{{- if lt $item (len $addresses) }}
+  {{- with index $addresses $item }}
+    {{- $_ := set (values $config.nodes | first) "public_addrs" (kindIs "string" . | ternary (list .) .) }}
+  {{- end }}
+{{- end }}
+{{- toPrettyJson $config }}
 {{- end }}

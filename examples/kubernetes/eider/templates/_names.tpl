@@ -11,6 +11,26 @@
 {{ include "eider.name" . }}-nodes.{{ .Release.Namespace }}.svc
 {{- end }}
 
+{{- /* The Secret with the certificates of the nodes. */ -}}
+{{- define "eider.nodeSecret" -}}
+{{ .Values.certificates.nodes | default (printf "%s-nodes" (include "eider.name" .)) }}
+{{- end }}
+
+{{- /* The Secret of each key of the value sync, by the name of the key. */ -}}
+{{- define "eider.keySecrets" -}}
+{{- $secrets := dict }}
+{{- range $key, $source := dig "sync" "keys" dict .Values.AsMap }}
+  {{- $generated := printf "%s-key-%s" (include "eider.name" $) (lower $key | trimSuffix ".") }}
+  {{- $_ := set $secrets $key ($source.secretName | default $generated) }}
+{{- end }}
+{{- toJson $secrets }}
+{{- end }}
+
+{{- define "eider.image" -}}
+image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end }}
+
 {{- define "eider.selector" -}}
 app.kubernetes.io/name: eider
 app.kubernetes.io/instance: {{ .Release.Name | quote }}

@@ -7,5 +7,5 @@ metadata:
 data:
   {{- range $i := until (int .Values.replicas) }}
   {{ include "eider.name" $ }}-{{ $i }}.json: |
-    {{- include "eider.config" (list $ $i) | fromJson | merge (dict "expect" (int $.Values.replicas)) | toPrettyJson | nindent 4 }}
+    {{- include "eider.podConfig" (list $ $i) | nindent 4 }}
   {{- end }}

@@ -34,15 +34,9 @@ spec:
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 330 # the preStop hook, and 30 s for the node
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        {{- include "eider.podSecurity" . | nindent 8 }}
         {{- if .Values.api.https }}
         sysctls: [{name: net.ipv4.ip_unprivileged_port_start, value: "443"}]
         {{- end }}
@@ -54,29 +48,19 @@ spec:
           labelSelector:
             matchLabels: {{- include "eider.selector" $ | nindent 14 }}
         {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "eider.placement" . | nindent 6 }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . | quote }}
-      {{- end }}
       containers:
         - name: eider
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "eider.image" . | nindent 10 }}
           args: {{- concat (list "node" "--node" "$(POD)" "--config" "/etc/eider/nodes/$(POD).json" "--log-format" "json") .Values.args | toYaml | nindent 12 }}
           env:
             - name: POD
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Commands in the pod read this file, and not that of the image.
+            - {name: EIDER_POD_CONFIG, value: /etc/eider/nodes/$(POD).json}
             {{- if .Values.certificates.extraCA }}
             - {name: EIDER_EXTRA_CA_FILE, value: /etc/eider/extra-ca/ca.crt}
             {{- end }}
@@ -116,10 +100,7 @@ spec:
             # once, the delay also lets each of them finish its check before the first one exits.
             preStop:
               exec: {command: [eider, cluster, wait, --can-stop, --timeout, 5m, --delay, 5s]}
-          securityContext:
-            readOnlyRootFilesystem: true
-            allowPrivilegeEscalation: false
-            capabilities: {drop: [ALL]}
+          securityContext: {{- include "eider.containerSecurity" . | nindent 12 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/eider}
@@ -138,13 +119,14 @@ spec:
             {{- if .Values.backupVolume }}
             - {name: backup, mountPath: /var/backups/eider}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: tmp
           emptyDir: {}
         - name: config
           configMap: {name: {{ $name | quote }}}
         - name: tls
-          secret: {secretName: {{ .Values.certificates.nodes | quote }}, defaultMode: 0440}
+          secret: {secretName: {{ include "eider.nodeSecret" . | quote }}, defaultMode: 0440}
         {{- with .Values.certificates.dns }}
         - name: dns
           secret: {secretName: {{ . | quote }}, defaultMode: 0440}
@@ -161,6 +143,7 @@ spec:
         - name: backup
           {{- toYaml . | nindent 10 }}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -83,7 +83,7 @@ cat > /run/tools/within <<'END'
 #!/bin/bash
 pod=$1; shift
 [ ! -p /dev/stdin ] || chown 65532 /dev/stdin
-exec env -i PATH=/usr/bin EIDER_SOCKET=/var/lib/eider/admin.sock EIDER_IGNORE_LOW_DISK=1 \
+exec env -i PATH=/usr/bin EIDER_SOCKET=/var/lib/eider/admin.sock EIDER_POD_CONFIG=/etc/eider/nodes/$pod.json EIDER_IGNORE_LOW_DISK=1 \
 	nsenter --net=/run/netns/$pod setpriv --no-new-privs \
 	/usr/sbin/chroot --userspec=65532:65532 --groups=$(cat /run/pods/$pod/group) /run/pods/$pod/root /usr/bin/eider "$@"
 END

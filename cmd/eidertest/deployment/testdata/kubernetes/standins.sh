@@ -1,5 +1,5 @@
 # Runs the script on standard input with stubs for kubectl and helm that implement the commands of docs/containers.md
-# without a server. HELM is the path of the real helm, which renders the objects.
+# without a server. HELM is the path of the real helm, which renders the objects. The Jobs of the chart do not run.
 . "$(dirname "$0")/kubelet.sh"
 mkdir /run/secrets
 
@@ -29,7 +29,6 @@ case "$*" in
 		elif [ ! -e /run/pods/$pod/pid ]; then kubelet start $pod /run/chart
 		fi
 	done ;;
-"delete pvc "*) for volume in "${@:3}"; do kubelet clear ${volume#data-}; done ;;
 "exec -i "*" -- eider "*) exec within $3 "${@:6}" ;;
 "exec "*" -- eider "*) exec within $2 "${@:5}" < /dev/null ;;
 *) echo "kubectl $*: not implemented by this stub" >&2; exit 1 ;;
@@ -42,7 +41,7 @@ set -euo pipefail
 case $1 in install|upgrade) ;; *) echo "helm $*: not implemented by this stub" >&2; exit 1 ;; esac
 new=/run/chart.new
 mkdir -p $new/nodes
-"$HELM" template "${@:2}" --kube-version 1.30.0 > $new/objects
+"$HELM" template "${@:2}" --kube-version 1.30.0 --no-hooks > $new/objects
 sed -n '/^ *args:$/,/^ *env:$/s/^ *- //p' $new/objects > $new/args
 sed -n 's/^ *checksum\/config: //p' $new/objects > $new/checksum
 sed -n 's/^ *fsGroup: //p' $new/objects > $new/group
