@@ -25,15 +25,11 @@ func Stream[T any](
 	w := c.App.Writer
 	if c.Bool("json") {
 		w = Unescaped(w)
+		show = func(w io.Writer, item T) error { return EncodeJSON(w, item) }
 	}
 
 	out := bufio.NewWriterSize(w, streamBufferSize)
-	index, err := list(func(item T) error {
-		if c.Bool("json") {
-			return EncodeJSON(out, item)
-		}
-		return show(out, item)
-	})
+	index, err := list(func(item T) error { return show(out, item) })
 
 	Index(c, out, index, err)
 	flushErr := out.Flush()
