@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 
@@ -56,8 +57,14 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 		op = record.ReplaceOp(load.Name, set.Name, set.Type, set.TTL, set.Data...)
 		e.locate(&op)
 		e.additions = additionCounts{} // the op has the whole RRset
+
+		places := ofRecords | inLoads
+		if hasSameRecords(e.storedAtOwner(&op, op.Type), op.Data) { // the checks ofRecords judge only additions
+			places = inLoads
+		}
+
 		for k := range checks {
-			if checks[k].places&(ofRecords|inLoads) == 0 {
+			if checks[k].places&places == 0 {
 				continue
 			}
 			focus, ok := checks[k].trigger(e, &op)
@@ -75,6 +82,20 @@ func (w *Watch) watchLoadedRecords(change, commit int) {
 			}
 		}
 	}
+}
+
+// hasSameRecords reports whether a stored RRset, which may be nil, has exactly these records, in this order.
+func hasSameRecords(stored record.Set, list [][]byte) bool {
+	if stored == nil || stored.Count() != len(list) {
+		return false
+	}
+
+	for i, records := 0, stored.Data(); records.Next(); i++ {
+		if !bytes.Equal(records.RData(), list[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // loadedRRsets iterates over the content of a load that the current change commits. A large load is
