@@ -318,6 +318,17 @@ func (c *Content) AtApex(t record.Type) record.RRset {
 	return record.RRset{}
 }
 
+// TypesAt returns the types of the RRsets at a name. It takes logarithmic time, once c is sorted.
+func (c *Content) TypesAt(name record.Name) (types []record.Type) {
+	c.sort()
+	key := name.Key()
+	first, _ := slices.BinarySearchFunc(c.entries, key, func(e entry, key []byte) int { return bytes.Compare(c.key(&e), key) })
+	for i := first; i < len(c.entries) && bytes.Equal(c.key(&c.entries[i]), key); i++ {
+		types = append(types, c.entries[i].t)
+	}
+	return slices.Compact(types)
+}
+
 // IsSealed reports whether a zone gets the signatures or the digest of c, which are only valid with all
 // its records.
 func (c *Content) IsSealed(generated Generated) bool {

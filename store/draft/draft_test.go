@@ -297,3 +297,17 @@ func TestContentRefusesInvalidRecords(t *testing.T) {
 func TestContentNeedsAnSOA(t *testing.T) {
 	assert.ErrorIs(t, draft.New(apex, draft.Bounds{}).Check(), draft.ErrContent)
 }
+
+func TestTypesAtFindsOnlyTheNameItself(t *testing.T) {
+	c := draft.New(record.MustName("example."), draft.Bounds{})
+	lines := []string{"b.example. 60 TXT x", "a.c.example. 60 TXT x", "B.example. 60 A 192.0.2.2", "b.example. 60 A 192.0.2.1"}
+	for _, line := range lines {
+		op := storetest.Op(t, record.OpAdd, line)
+		require.NoError(t, c.Add(op.Name, op.Type, op.TTL, op.Data[0]))
+	}
+
+	assert.Equal(t, []record.Type{record.TypeA, record.TypeTXT}, c.TypesAt(record.MustName("b.Example.")))
+	for _, name := range []string{"example.", "c.example.", "a.b.example.", "z.example."} {
+		assert.Empty(t, c.TypesAt(record.MustName(name)), name)
+	}
+}

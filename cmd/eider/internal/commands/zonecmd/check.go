@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
@@ -145,8 +144,7 @@ func printFindings(c *cli.Context, path string, report zonefile.Report, err erro
 // warnLikelyMistakes prints warnings about likely mistakes in the records that a change adds. next is
 // the content of the zone after the change. It returns the warnings, which the node may send again.
 func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (warnings []string) {
-	check := sync.OnceValue(func() func(record.Name) bool { return existenceCheck(next) }) // few types need it
-	exists := func(name record.Name) bool { return check()(name) }
+	exists := func(name record.Name) bool { return mayExist(next, name) }
 
 	for i := range d.Added {
 		set := &d.Added[i]
@@ -160,30 +158,22 @@ func warnLikelyMistakes(c *cli.Context, d *draft.Diff, next *draft.Content) (war
 	return warnings
 }
 
-// existenceCheck returns a function that reports whether a name has records in a zone, or may exist
-// because of a delegation or a wildcard below the apex.
-func existenceCheck(zone *draft.Content) func(record.Name) bool {
-	apex := zone.Apex()
-	isDelegated := map[record.Name]bool{} // has an entry for each name with records, in lower case
-	for set := range zone.RRsets() {
-		name := set.Name.Lower()
-		isDelegated[name] = isDelegated[name] || (set.Type == record.TypeNS && !name.Equal(apex))
+// mayExist reports whether a name has records in a zone, or may exist because of a delegation or a
+// wildcard below the apex.
+func mayExist(zone *draft.Content, name record.Name) bool {
+	if len(zone.TypesAt(name)) > 0 {
+		return true
 	}
 
-	return func(name record.Name) bool {
-		name = name.Lower()
-		if _, ok := isDelegated[name]; ok {
+	for ancestor := name; !ancestor.Equal(zone.Apex()) && ancestor != record.Root; ancestor = ancestor.Parent() {
+		if slices.Contains(zone.TypesAt(ancestor), record.TypeNS) {
 			return true
 		}
-
-		for ancestor := name; ancestor != apex.Lower() && ancestor != record.Root; ancestor = ancestor.Parent() {
-			_, hasWildcard := isDelegated["\x01*"+ancestor]
-			if isDelegated[ancestor] || (hasWildcard && ancestor != name) {
-				return true
-			}
+		if ancestor != name && len(zone.TypesAt("\x01*"+ancestor)) > 0 {
+			return true
 		}
-		return false
 	}
+	return false
 }
 
 // omitWarnings returns a context that collects the node's warnings, and a function that passes those
