@@ -167,7 +167,7 @@ func (q *querySession) startEider(in *instance, dir string, d *dataset) error {
 		}
 	}
 	if in.link != nil {
-		if err := n.Own(map[string]any{"query_loc": fmt.Sprint("0.0.0.0:", in.port), "query_xdp": []string{in.link.name}}); err != nil {
+		if err := in.enableXDP(dir); err != nil {
 			return err
 		}
 	}
@@ -214,9 +214,12 @@ func withoutNice(dir, bin string) (string, error) {
 		return bin, nil
 	}
 	path := filepath.Join(dir, noNiceName)
-	script := "#!/bin/sh\nexec setpriv --bounding-set=-sys_nice '" + strings.ReplaceAll(bin, "'", `'\''`) + "' \"$@\"\n"
+	script := "#!/bin/sh\nexec setpriv --bounding-set=-sys_nice " + shellQuote(bin) + " \"$@\"\n"
 	return path, os.WriteFile(path, []byte(script), 0o755)
 }
+
+// shellQuote returns text as one word for sh.
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // allInMemory waits until a restarted node has loaded its store into memory and returns the time
 // since begin. It skips the first logged bytes of the log, which earlier processes wrote.

@@ -29,6 +29,10 @@ const (
 	vethData = "veth"
 )
 
+// mountSysfs is the command that shows the links in /sys, which otherwise has the interfaces of the host. It
+// runs in a mount namespace of its own.
+const mountSysfs = "mount -t sysfs sysfs /sys"
+
 // vethServers are the servers that take part in xdpWorkload.
 var vethServers = []string{"eider", baseName, "knot"}
 
@@ -121,8 +125,7 @@ func (l *vethLink) close() {
 // startReceiver starts the receiving thread of the server's end, and returns its PID. Call it after the server has
 // started, since attaching an XDP program can replace the thread.
 func (l *vethLink) startReceiver() (pid int, err error) {
-	// The inherited /sys has the interfaces of the host.
-	script := "mount -t sysfs sysfs /sys && echo 1 > /sys/class/net/" + l.name + "/threaded"
+	script := mountSysfs + " && echo 1 > /sys/class/net/" + l.name + "/threaded"
 	if _, _, err := runCommand(exec.Command("unshare", "--mount", "sh", "-c", script)); err != nil {
 		return 0, err
 	}
@@ -134,6 +137,18 @@ func (l *vethLink) startReceiver() (pid int, err error) {
 		}
 	}
 	return 0, fmt.Errorf("the receiving thread of %s is not in /proc; run the benchmark outside of a container", l.name)
+}
+
+// enableXDP makes a node, which has not started yet, serve the link of in with AF_XDP. It also listens on
+// loopback, where its responses are verified.
+func (in *instance) enableXDP(dir string) error {
+	node := in.nodes.Nodes[0]
+	node.Bin = filepath.Join(dir, "eider-with-sysfs") // it finds the receive queues there
+	command := fmt.Sprintf(`unshare --mount sh -c '%s && exec "$@"' sh %s "$@"`, mountSysfs, shellQuote(in.nodes.Bin))
+	if err := os.WriteFile(node.Bin, []byte("#!/bin/sh\nexec "+command+"\n"), 0o755); err != nil {
+		return err
+	}
+	return node.Own(map[string]any{"query_loc": fmt.Sprint("0.0.0.0:", in.port), "query_xdp": []string{in.link.name}})
 }
 
 // checkUsesXDP fails if a node behind a link has fallen back to sockets.
