@@ -77,7 +77,8 @@ func AppendResultFrames(dst []byte, n int, results []record.Result, err error) [
 		dst = append(dst, frameResult, 0, 0, 0, 0) // the kind, and room for the length
 
 		if i < len(results) && results[i].Status != 0 {
-			dst, _ = results[i].AppendBinary(dst) // never fails
+			result := results[i].WithoutCodes()
+			dst, _ = result.AppendBinary(dst) // never fails
 		} else {
 			if err == nil {
 				err = operator.ErrNoResult

@@ -101,10 +101,3 @@ func checkArguments(t *testing.T, name string, number record.ReasonNumber, count
 		}
 	}
 }
-
-// Clients hide this note, and recognize it only by its text.
-func TestReleasedNoteAboutTheSerialIsRecognized(t *testing.T) {
-	result := record.Result{Reason: apply.ReleasedTexts[record.ReasonWarnSerial]}
-
-	assert.True(t, result.HasSerialWarning())
-}

@@ -42,11 +42,40 @@ func TestRefusalsHaveCommandsOnlyInTheirAdvice(t *testing.T) {
 	}
 }
 
-// The text is the only thing that distinguishes an owner from a guard, so a new wording must keep it.
+// For a client, only the text distinguishes an owner from a guard, so a new wording must keep it.
 func TestOnlyTheOwnerOfARecordIsRecognizedAsOwner(t *testing.T) {
 	for number := ReasonNumber(1); int(number) < len(reasons); number++ {
 		res := Result{Status: Refused, Cause: number.Cause(), Reason: reasons[number].text}
 		assert.Equal(t, number == ReasonOtherOwner, res.IsRefusedByOwner(), res.Reason)
+	}
+}
+
+func TestCodeIdentifiesAReasonUntilItsMessageIsChanged(t *testing.T) {
+	formatted := func(n ReasonNumber, args ...any) Result {
+		return FormatReasons([]Result{{Cause: n.Cause(), Coded: EncodeReason(NewReason(n, args...))}})[0]
+	}
+	serial := formatted(ReasonWarnSerial)
+	noted := serial
+	noted.Reason += "; the record is malformed"
+	owned := formatted(ReasonOtherOwner, Root, TypeA, "git")
+	guarded := formatted(ReasonGuardDelete, Root, "; override the owner", "; override the owner")
+
+	for _, tt := range []struct {
+		rule   string
+		result Result
+		want   ReasonNumber
+	}{
+		{rule: "no reason", result: Result{Status: OK}},
+		{rule: "a coded warning", result: serial, want: ReasonWarnSerial},
+		{rule: "the warning at a client", result: serial.WithoutCodes(), want: ReasonWarnSerial},
+		{rule: "the warning with a note", result: noted},
+		{rule: "a coded refusal", result: owned, want: ReasonOtherOwner},
+		{rule: "the refusal at a client", result: owned.WithoutCodes(), want: ReasonOtherOwner},
+		{rule: "arguments do not mislead", result: guarded, want: ReasonGuardDelete},
+	} {
+		t.Run(tt.rule, func(t *testing.T) {
+			assert.Equal(t, tt.want, tt.result.reasonNumber())
+		})
 	}
 }
 

@@ -2,34 +2,53 @@ package record
 
 import "strings"
 
-// This file holds the functions that read the message of a Result. The released encoding that clients
-// receive has one text for the detail and the advice, without the ReasonNumber. That text is also all
-// that is known of a result below CorrectedLevel, and of a Refusal by the leader.
+// The state machine returns a refusal or a warning as a number with arguments (Result.Coded), and
+// FormatReasons adds the message. Within the node, the code therefore says which reason a result has.
+// Only the message is known
+//   - of a Refusal by the leader, which never reaches the state machine,
+//   - of a result that a client has received (Result.WithoutCodes), and
+//   - after a node has reworded a reason or added a note to it.
 //
-// The answers affect only what is displayed. Decide everything else by Status and Cause.
+// ParseMessage reads such a message. Its answers affect only what is displayed. Decide everything else by
+// Status and Cause.
 
-// HasSerialWarning reports whether Reason is ReasonWarnSerial. Callers that write an SOA record without
+// HasSerialWarning reports whether the reason is [ReasonWarnSerial]. Callers that write an SOA record without
 // choosing its serial expect this note, and hide it.
-func (r Result) HasSerialWarning() bool {
-	const belowCorrectedLevel = "the serial given is not after the zone's, which was counted up instead"
-	return r.Reason == belowCorrectedLevel || r.Reason == NewReason(ReasonWarnSerial).Error()
-}
+func (r Result) HasSerialWarning() bool { return r.reasonNumber() == ReasonWarnSerial }
 
 // IsRefusedByOwner reports whether a change was refused because a record has another owner
-// (ReasonOtherOwner). Guards have the same Cause.
+// ([ReasonOtherOwner]). Guards have the same Cause.
 func (r Result) IsRefusedByOwner() bool {
-	return r.Cause == CauseGuard && strings.Contains(r.Reason, "override the owner")
+	return r.Cause == CauseGuard && r.reasonNumber() == ReasonOtherOwner
+}
+
+// reasonNumber returns the number of the reason, or 0 if there is none or it is unknown.
+func (r Result) reasonNumber() ReasonNumber {
+	// If a node has changed the message, the code no longer describes it. A caller that hides the
+	// warning about the serial must not hide a note that has replaced it.
+	if r.Coded != "" && r.Reason == formatCoded(r.Cause, r.Coded) {
+		return decodeReason(r.Coded).Number
+	}
+	return ParseMessage(r.Reason).Number
 }
 
 // Message contains the parts of a text of the form "what is wrong; how to fix it".
 type Message struct {
-	Detail string // what was attempted, and what is wrong
-	Advice string // for the author of the change; may be empty
+	Detail string       // what was attempted, and what is wrong
+	Advice string       // for the author of the change; may be empty
+	Number ReasonNumber // [ReasonWarnSerial] or [ReasonOtherOwner], which clients must recognize; otherwise 0
 }
 
-// ParseMessage splits the reason of a refusal.
+// ParseMessage returns the parts of the message of a refusal or a warning.
 func ParseMessage(text string) (m Message) {
 	m.Detail, m.Advice, _ = strings.Cut(text, "; ")
+
+	switch {
+	case text == reasons[ReasonWarnSerial].text:
+		m.Number = ReasonWarnSerial
+	case strings.Contains(m.Advice, "override the owner"):
+		m.Number = ReasonOtherOwner
+	}
 	return m
 }
 

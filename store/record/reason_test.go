@@ -42,7 +42,7 @@ func TestUnknownReasonIsShown(t *testing.T) {
 	if want := "refused because of a guard of the zone: reason 60000 of a newer release, about [example.org. 5]"; res.Reason != want {
 		t.Errorf("%s, want %s", res.Reason, want)
 	}
-	if want := "reason 60000 of a newer release, about [example.org. 5]"; res.Outcomes[0].Reason != want || res.isCoded() {
+	if want := "reason 60000 of a newer release, about [example.org. 5]"; res.Outcomes[0].Reason != want {
 		t.Errorf("%+v, want %s", res, want)
 	}
 }

@@ -1,6 +1,9 @@
 package record
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Status is the outcome of a change.
 type Status uint8
@@ -64,10 +67,21 @@ type Result struct {
 	Cause    Cause
 	Index    uint64 // index of the log entry that contains the change
 	Zones    []ZoneSerial
-	Reason   string      // the reason for a refusal, or a warning; empty if Coded is set
-	Coded    string      // the encoded reason (EncodeReason), from CorrectedLevel on; FormatReasons replaces it
+	Reason   string      // the reason for a refusal, or a warning; with Coded, it is empty until FormatReasons
+	Coded    string      // the encoded reason (EncodeReason) of the state machine, from CorrectedLevel on
 	Outcomes []OpOutcome // if Change.Independent is set: the ops with a status other than OK, or with a warning
 	Change   uint64      // number of the change in the history, from ChangeNumberLevel on; 0: it has none, or several
+}
+
+// WithoutCodes returns a formatted result as clients get it. The encoding has either codes or messages, and
+// only the messages have the notes of the node.
+func (r Result) WithoutCodes() Result {
+	r.Coded = ""
+	r.Outcomes = slices.Clone(r.Outcomes)
+	for i := range r.Outcomes {
+		r.Outcomes[i].Coded = ""
+	}
+	return r
 }
 
 // Refusal is an error that refuses a change before it is proposed. The change gets a Result with
