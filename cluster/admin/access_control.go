@@ -196,10 +196,11 @@ func expectedRule(q url.Values) (func(*access.Rule) bool, error) {
 		expected = audit.RuleText(&rule)
 	}
 
-	// A script may delete a zone between listing its rules and removing them. Clients of 1.6.0 list no --narrow=false.
+	// A script may delete a zone between listing its rules and removing them. Commands of release 1.7.0 list
+	// --name as --owner.
 	essence := func(text string) string {
 		text, _, _ = strings.Cut(text, audit.DormantMark)
-		return strings.ReplaceAll(text, " --narrow=false", "")
+		return strings.ReplaceAll(text, " --owner ", " --name ")
 	}
 	expected = essence(expected)
 

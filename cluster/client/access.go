@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/eider-dns/eider/cluster/auth/accounts"
@@ -33,7 +34,7 @@ func (c *Client) AddKey(ctx context.Context, k Key) (Changed, error) {
 	return v1AddKey.call(ctx, c, nil, k)
 }
 
-// AddKeys adds all keys, or none. It needs a node of release 1.7.0 or later.
+// AddKeys adds all keys, or none.
 func (c *Client) AddKeys(ctx context.Context, keys []Key) (Changed, error) {
 	return RouteImportKeys.Call(ctx, c, nil, KeyList{keys})
 }
@@ -58,7 +59,7 @@ func (c *Client) AddRule(ctx context.Context, r access.Rule) (Changed, error) {
 	return v1AddRule.call(ctx, c, forceOfRule(ctx), r)
 }
 
-// AddRules adds all access rules in their order, or none. It needs a node of release 1.7.0 or later.
+// AddRules adds all access rules in their order, or none.
 func (c *Client) AddRules(ctx context.Context, rules []access.Rule) (Changed, error) {
 	return RouteImportRules.Call(ctx, c, nil, RuleList{rules})
 }
@@ -91,14 +92,15 @@ func (c *Client) RemoveRuleWith(ctx context.Context, id int, o RuleRemoval) (Cha
 		q.Set("zone", nameText(o.Zone))
 	}
 	if o.Expected != "" {
-		q.Set("expect", o.Expected)
+		// A node of release 1.7.0 knows the text of a rule only with --owner. Later ones accept both flags.
+		q.Set("expect", strings.ReplaceAll(o.Expected, " --name ", " --owner "))
 	}
 	return v1RemoveRule.call(ctx, c, q, NoBody{})
 }
 
 // Rules lists the access rules.
 func (c *Client) Rules(ctx context.Context) ([]access.Rule, error) {
-	return v1Rules.call(ctx, c, url.Values{"level": {"10"}}, NoBody{}) // otherwise release 1.6.0 omits members of a rule
+	return v1Rules.call(ctx, c, nil, NoBody{})
 }
 
 // AddToken creates a token. If lifetime is 0, it does not expire.

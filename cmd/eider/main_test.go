@@ -195,7 +195,6 @@ func TestMisleadingArgumentsAreReported(t *testing.T) {
 		"acl create --key k --prefix ''":             "--prefix is empty",
 		"acl add --type , --type ''":                 "--type is empty",
 		"acl add --key k --name a --name ''":         "--name is empty",
-		"acl add --key k --owner ''":                 "--owner is empty",
 		"acl remove 1 --zone ''":                     "--zone is empty",
 		"owner release --zone a.test --type ''":      "--type is empty",
 		"certificate revoke ann --file ''":           "--file is empty",

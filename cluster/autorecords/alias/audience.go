@@ -22,12 +22,10 @@ type Alias struct {
 	Types  []record.Type // the address types that their names have
 }
 
-// Audiences is a store snapshot of a cluster that stores the addresses of a target per audience
-// (feature level 6).
+// Audiences is a store snapshot that knows the audiences of its ALIAS records.
 type Audiences interface {
 	View
-	// Aliases returns the targets of all ALIAS records, each once per view. It returns nil if the
-	// cluster stores a single list of addresses for each target.
+	// Aliases returns the targets of all ALIAS records, each once per view.
 	Aliases() []Alias
 	// As returns the zones as the clients of a DNS view see them.
 	As(view string) lookup.Reader
@@ -40,10 +38,7 @@ type Audiences interface {
 // aliases returns the targets of all ALIAS records in all views.
 func aliases(view View) (list []Alias) {
 	if v, ok := view.(Audiences); ok {
-		list = v.Aliases()
-		if list != nil {
-			return list
-		}
+		return v.Aliases()
 	}
 	for _, name := range view.Targets() {
 		list = append(list, Alias{Target: name})

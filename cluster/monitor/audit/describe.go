@@ -239,7 +239,7 @@ func permissionFlags(r *access.Rule, nameFlag func(flag, name string) string) []
 	}
 
 	if r.Match != access.MatchAny {
-		flags = append(flags, nameFlag("--owner", r.OwnerText()))
+		flags = append(flags, nameFlag("--name", r.OwnerText()))
 	}
 	for _, t := range r.Types {
 		flags = append(flags, "--type", zonefile.TypeString(t))

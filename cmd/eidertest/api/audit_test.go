@@ -44,7 +44,7 @@ func TestMembershipOperationsAreAudited(t *testing.T) {
 		what, outcome string
 		args          []string
 	}{
-		{what: "member join 9", outcome: "OK", args: []string{"cluster", "admit", "9", "--no-vote"}},
+		{what: "member join 9", outcome: "OK", args: []string{"cluster", "admit", "9", "--non-voter"}},
 		{what: "member remove 9", outcome: "OK", args: []string{"cluster", "remove", "9"}},
 		{what: "member remove 7", outcome: "FAILED", args: []string{"cluster", "remove", "7"}},
 		{what: "member demote " + other.ID, outcome: "OK", args: []string{"cluster", "demote", other.ID}},

@@ -84,7 +84,7 @@ func TestDynDNS(t *testing.T) {
 	for name, role := range roles {
 		tokens[name] = APIToken(t, c, name, role)
 	}
-	out := Run(t, c, strings.Fields("acl add --zone zone.test --token * --owner self --allow update --type A,AAAA --own --expires 1d")...)
+	out := Run(t, c, strings.Fields("acl add --zone zone.test --token * --name self --allow update --type A,AAAA --own --expires 1d")...)
 	assert.Contains(t, out, "2 existing tokens: home.zone.test www.zone.test", "no warning about existing tokens")
 
 	RunLines(t, c, "zone create other.test", "zone create child.zone.test", "record add alias.zone.test CNAME www.zone.test.",

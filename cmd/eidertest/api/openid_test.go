@@ -170,7 +170,7 @@ func TestOpenIDGroups(t *testing.T) {
 	c, p, openid := openIDCluster(t, 2)
 	Run(t, c, "zone", "create", secretWord+".test", "-n", "0")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--group", "web", "--allow", "update",
-		"--owner", "www.zone.test", "--type", "A", "-n", "0")
+		"--name", "www.zone.test", "--type", "A", "-n", "0")
 
 	p.Is(map[string]any{"preferred_username": "bob", "groups": []string{"web"}})
 	v := newRedirectClient(t)

@@ -406,10 +406,10 @@ func TestVariantConditionalRequests(t *testing.T) {
 	out := Run(t, c, "token", "add", "few", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	restricted := APIClient{T: t, Node: c.Nodes[0], Token: token}
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--owner", "www.zone.test", "--type", "A")
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--name", "www.zone.test", "--type", "A")
 	expect(restricted, "PATCH", zones+"/zone.test..office",
 		rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.13")), 403, "www.zone.test. VIEW")
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--owner", "www.zone.test", "--type", "VIEW")
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "few", "--allow", "update", "--name", "www.zone.test", "--type", "VIEW")
 	expect(restricted, "PATCH", zones+"/zone.test..office", rrsetPatch(replaceRRsetJSON("www.zone.test.", "A", "10.0.0.13")), 204, "")
 	expect(restricted, "PATCH", zones+"/zone.test..office",
 		rrsetPatch(replaceRRsetJSON("x.zone.test.", "A", "10.0.0.13")), 403, "x.zone.test. VIEW")

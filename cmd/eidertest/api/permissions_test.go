@@ -58,12 +58,12 @@ func TestRoutePermissions(t *testing.T) {
 	restricted := signInNewUser(t, c, "carol", "rules")
 	anonymous := &browser{T: t, cookies: map[string]string{}}
 	signInNewUser(t, c, "alice", "admin")
-	Run(t, c, "acl", "add", "--zone", "zone.test", "--person", "carol", "--allow", "update",
-		"--owner", "www.zone.test", "--type", "A", "-n", "0")
+	Run(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update",
+		"--name", "www.zone.test", "--type", "A", "-n", "0")
 	out := Run(t, c, "token", "add", "robot", "--role", "rules", "-n", "0")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "robot", "--allow", "update",
-		"--owner", "www.zone.test", "--type", "A", "--narrow=false", "-n", "0")
+		"--name", "www.zone.test", "--type", "A", "--narrow=false", "-n", "0")
 
 	// The role read sees settings, but nothing about access.
 	for _, path := range []string{"/eider/v1/changes?all=1", "/eider/v1/zones/zone.test/history?all=1"} {

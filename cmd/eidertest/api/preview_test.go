@@ -35,7 +35,7 @@ func TestPreviewOfLimitedToken(t *testing.T) {
 	Run(t, c, "record", "add", "www.a.test", "TXT", secretWord)
 	out := Run(t, c, "token", "add", "robot", "--role", "rules")
 	token, _, _ := strings.Cut(out[strings.Index(out, "eider_"):], "\n")
-	Run(t, c, "acl", "add", "--zone", "a.test", "--token", "robot", "--allow", "update", "--owner", "any", "--own", "--shared")
+	Run(t, c, "acl", "add", "--zone", "a.test", "--token", "robot", "--allow", "update", "--name", "any", "--own", "--shared")
 	const body = `{"ops":[{"do":"add","name":"www.a.test.","type":"TXT","records":["\"mine\""]}],
 		"expect":[{"name":"www.a.test.","type":"TXT","version":"none"}]}`
 	status, got, _ := APIClient{T: t, Node: c.Nodes[0], Token: token}.Do("POST", "/eider/v1/changes?dry_run=1", body)

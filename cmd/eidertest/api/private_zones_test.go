@@ -31,7 +31,7 @@ func TestOnlyNewRulesAreNarrowByDefault(t *testing.T) {
 	}
 
 	WantTexts(t, Run(t, c, "acl", "list"),
-		"--narrow --owner exact:default", "--narrow=false --owner exact:wide", "--narrow=false --owner exact:replaced")
+		"--narrow --name exact:default", "--narrow=false --name exact:wide", "--narrow=false --name exact:replaced")
 }
 
 func TestCloneOfPrivateZoneIsPrivate(t *testing.T) {

@@ -104,7 +104,7 @@ func startZonePrograms(t *testing.T, c *eidertest.Cluster) (programs []*zoneProg
 		var apexRule []string
 		if registry == "noop" { // the marker of the apex would be outside the zone
 			p.apexType = "A"
-			apexRule = []string{own + " --shared --owner zone.test --type A,AAAA"}
+			apexRule = []string{own + " --shared --name zone.test --type A,AAAA"}
 		}
 		token := APIToken(t, c, "api-"+registry, "rules")
 		key := "update-" + registry

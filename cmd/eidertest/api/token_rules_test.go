@@ -21,7 +21,7 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 	}
 	token := APIToken(t, c, "acme", "rules")
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update",
-		"--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT", "-n", "1")
+		"--name", "subtree:_acme-challenge.zone.test", "--type", "TXT", "-n", "1")
 
 	const zones = "/api/v1/servers/localhost/zones"
 	patch := func(name, typ, data string) string {
@@ -67,7 +67,7 @@ func TestTokenRestrictedByAccessRule(t *testing.T) {
 	}
 	a := APIClient{T: t, Node: c.Nodes[2], Token: token}
 	_, text, _ := a.Do("GET", "/eider/v1/session", "")
-	if !strings.Contains(text, "--owner subtree:_acme-challenge.zone.test. --type TXT") {
+	if !strings.Contains(text, "--name subtree:_acme-challenge.zone.test. --type TXT") {
 		t.Errorf("the session does not list the token's rule: %s", text)
 	}
 	for _, path := range []string{zones, "/eider/v1/zones"} {

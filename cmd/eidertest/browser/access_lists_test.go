@@ -69,7 +69,7 @@ func TestLongManyAccessEntries(t *testing.T) {
 	admin.inspect("many-access-entries")
 	out := runEider(t, c, "acl", "list")
 	assert.Contains(t, out, "--zone a.test.,b.test.,c.test.,"+last+".test. --token '*'", "the rule is missing")
-	assert.Contains(t, out, "--token '*' --allow update --narrow --owner self")
+	assert.Contains(t, out, "--token '*' --allow update --narrow --name self")
 
 	admin.wantNoErrors()
 }

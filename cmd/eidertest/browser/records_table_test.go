@@ -164,7 +164,7 @@ func TestLongRecordsTable(t *testing.T) {
 	p.wantNoErrors("404", "409", "412")
 
 	link := invite(t, c, "carol", "rules")
-	runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A")
+	runEider(t, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--name", "www.zone.test", "--type", "A")
 	carol := openTab(t, b, c.Nodes[0], link)
 	carol.acceptInvite()
 

@@ -191,9 +191,9 @@ func fillClusterForTour(t *testing.T, c *eidertest.Cluster) {
 	run("token", "add", "acme", "--role", "rules")
 	run("key", "add", "ddns-key")
 	run("acl", "add", "--zone", "zone.test", "--key", "ddns-key", "--allow", "update",
-		"--owner", "subtree:dyn.zone.test", "--type", "A,AAAA")
+		"--name", "subtree:dyn.zone.test", "--type", "A,AAAA")
 	run("acl", "add", "--zone", "zone.test", "--token", "acme", "--allow", "update",
-		"--owner", "subtree:_acme-challenge.zone.test", "--type", "TXT")
+		"--name", "subtree:_acme-challenge.zone.test", "--type", "TXT")
 }
 
 // The tour inspects every page and dialog: empty, with data, with invalid input, without a quorum,
@@ -302,7 +302,7 @@ func TestLongTour(t *testing.T) {
 		{name: "history", hash: "#/history", want: "No changes to show"},
 	})
 
-	run("acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--owner", "www.zone.test", "--type", "A,AAAA")
+	run("acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update", "--name", "www.zone.test", "--type", "A,AAAA")
 
 	const home = "#/zones/zone.test."
 	pages := []stop{

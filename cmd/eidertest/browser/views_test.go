@@ -251,7 +251,7 @@ func TestLongViews(t *testing.T) {
 		carol := openTab(p.T, b, c.Nodes[0], invite(p.T, c, "carol", "rules"))
 		carol.acceptInvite()
 		runEider(p.T, c, "acl", "add", "--zone", "zone.test", "--user", "carol", "--allow", "update",
-			"--owner", "www.zone.test", "--type", "VIEW")
+			"--name", "www.zone.test", "--type", "VIEW")
 		carol.run(chromedp.Reload())
 
 		carol.navigate("#/zones/zone.test.")

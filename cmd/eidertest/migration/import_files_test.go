@@ -146,7 +146,7 @@ func TestImportResumesAfterCrash(t *testing.T) {
 	result := make(chan string, 1)
 
 	go func() {
-		out, err := c.Run("import", "-c", c.Config, conf, "--yes", "--patience", "5s")
+		out, err := c.Run("import", "-c", c.Config, conf, "--yes", "--retry-for", "5s")
 		if err == nil {
 			out = "it did not fail"
 		}

@@ -50,9 +50,9 @@ zone 2.0.192.in-addr.arpa { type primary; file "z"; update-policy { grant AD.TES
 	WantTexts(t, runImport(t, c, false, "--yes", conf),
 		"Keytab entries to add: 1\n   DNS/ns1.ad.test@AD.TEST kvno 2",
 		"Existing keytab entries (unchanged): 1\n   DNS/ns1.ad.test@AD.TEST kvno 1",
-		"--zone ad.test. --principal '*$@AD.TEST' --allow update --owner self --type A --type AAAA",
+		"--zone ad.test. --principal '*$@AD.TEST' --allow update --name self --type A --type AAAA",
 		"--zone ad.test. --principal 'DC1$@AD.TEST' --allow update --type A",
-		"--zone 2.0.192.in-addr.arpa. --principal '*$@AD.TEST' --allow update --owner self --type PTR",
+		"--zone 2.0.192.in-addr.arpa. --principal '*$@AD.TEST' --allow update --name self --type PTR",
 		"Imported 0 keys, 1 keytab, 3 access rules and 2 zones")
 	WantTexts(t, Run(t, c, "acl", "list"), "*$@AD.TEST", "DC1$@AD.TEST")
 	WantTexts(t, runImport(t, c, false, "--yes", conf), "Existing keytab entries (unchanged): 2", "Nothing to import.")

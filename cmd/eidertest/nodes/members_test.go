@@ -130,7 +130,7 @@ func TestPromoteDemoteTransfer(t *testing.T) {
 	load := startWorkload(t, c.Nodes...)
 
 	nonVoter := AddNode(t, c, "read", nil, c.Nodes[0])
-	RunEider(t, c, "cluster", "admit", "read", "--no-vote", "--wait", SocketOption(c.Nodes[1]))
+	RunEider(t, c, "cluster", "admit", "read", "--non-voter", "--wait", SocketOption(c.Nodes[1]))
 	WaitData(t, nonVoter, "www.zone.test.", dns.TypeA, "192.0.2.80")
 	load.Add(nonVoter)
 	WantLine(t, nonVoter, "ADD: at-reader.zone.test A 192.0.2.3", "OK")

@@ -216,7 +216,7 @@ func TestSecondariesOverTLS(t *testing.T) {
 	for i := range 1200 {
 		fmt.Fprintf(&many, "t%d.zone.test. 300 TXT \"%s\"\n", i, strings.Repeat("t", 230))
 	}
-	Run(t, c, "record", "add", "--in-parts", "-f", WriteFile(t, filepath.Join(t.TempDir(), "many"), many.String()))
+	Run(t, c, "record", "add", "--split", "-f", WriteFile(t, filepath.Join(t.TempDir(), "many"), many.String()))
 
 	for _, tool := range tlsSecondaries {
 		t.Run(tool.Name, func(t *testing.T) {

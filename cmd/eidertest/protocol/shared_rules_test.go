@@ -43,7 +43,7 @@ func TestRulesShareNamesAndImposeLeases(t *testing.T) {
 	assert.NotContains(t, Run(t, c, "cluster", "status"), warning, "the status has the resolved conflict")
 	dhcp.Update(nil, dns.RcodeRefused, "has records of others", "+www AAAA 2001:db8::1")
 
-	Run(t, c, strings.Fields(rule+"--own --expires 1s --owner short.zone.test")...)
+	Run(t, c, strings.Fields(rule+"--own --expires 1s --name short.zone.test")...)
 	dhcp.Update(nil, dns.RcodeSuccess, "", "+short A 192.0.2.1")
 	testenv.Until(t, "the record expires", func() bool {
 		return !strings.Contains(Run(t, c, "record", "list", "--zone", "zone.test"), "short")
@@ -56,7 +56,7 @@ func TestLimitedTokenSkipsAliasesAndHasNoNotesOfOthers(t *testing.T) {
 	limited := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "k8s", "rules")}
 	admin := APIClient{T: t, Node: c.Nodes[0], Token: APIToken(t, c, "all", "admin")}
 	Run(t, c, "acl", "add", "--zone", "zone.test", "--token", "k8s", "--allow", "update", "--own",
-		"--owner", "subtree:k.zone.test", "-n", "0")
+		"--name", "subtree:k.zone.test", "-n", "0")
 	set := func(name, typ, content string) string {
 		return fmt.Sprintf(`{"name":"%s.zone.test.","type":%q,"ttl":60,"changetype":"REPLACE","records":[{"content":%q}]}`,
 			name, typ, content)

@@ -631,7 +631,7 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{"key export k9", false, "not found: key k9."},
 		{"acl add --zone zone.test --key k1 --allow update", true, "rule=1"},
 		{
-			"acl add --zone zone.test --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test --type A,CAA --json",
+			"acl add --zone zone.test --prefix 192.0.2.0/24 --allow update --name subtree:dyn.zone.test --type A,CAA --json",
 			true, `"rule":2`,
 		},
 		{"acl add --zone zone.test --key k1 --allow cook", false, "valid operations: update"},
@@ -655,7 +655,7 @@ func TestRacedKeyAndACLCommands(t *testing.T) {
 		{
 			"acl list", true,
 			"1\t--zone zone.test. --key k1. --allow update\n" +
-				"2\t--zone zone.test. --prefix 192.0.2.0/24 --allow update --owner subtree:dyn.zone.test. --type A --type CAA\n",
+				"2\t--zone zone.test. --prefix 192.0.2.0/24 --allow update --name subtree:dyn.zone.test. --type A --type CAA\n",
 		},
 		{"key remove k1", false, "acl remove 1"},
 		{"acl remove 1", true, "OK index="},

@@ -217,14 +217,14 @@ func TestRead(t *testing.T) {
 			"update-policy: names",
 			zone("update-policy { grant a name h.z.test A; grant a wildcard *.z.test ANY; grant a self . TXT; " +
 				"grant a selfsub . TXT; grant b zonesub TXT; };"),
-			"z.test. z\n  --key a. --allow update --owner exact:h.z.test. --type A\n" +
-				"  --key a. --allow update --owner wildcard:*.z.test.\n  --key a. --allow update --owner self --type TXT\n" +
+			"z.test. z\n  --key a. --allow update --name exact:h.z.test. --type A\n" +
+				"  --key a. --allow update --name wildcard:*.z.test.\n  --key a. --allow update --name self --type TXT\n" +
 				"  --key b. --allow update --type TXT\n!4 \"grant a selfsub . TXT\": the owner a. is not in the zone z.test.\n",
 		},
 		{
 			"update-policy: a grant without types excludes NS and SOA",
 			zone("update-policy { deny b name x.z.test; grant a name z.test; };"),
-			"z.test. z\n  --key a. --allow update --owner exact:z.test. --type A --type AAAA --type AFSDB --type APL --type CAA --type " +
+			"z.test. z\n  --key a. --allow update --name exact:z.test. --type A --type AAAA --type AFSDB --type APL --type CAA --type " +
 				"CERT --type CNAME --type CSYNC --type DHCID --type DNAME --type DS --type EUI48 --type EUI64 --type HINFO --type HIP " +
 				"--type HTTPS --type IPSECKEY --type KX --type L32 --type L64 --type LOC --type LP --type MX --type NAPTR --type NID " +
 				"--type OPENPGPKEY --type PTR --type RP --type RT --type SMIMEA --type SPF --type SRV --type SSHFP --type SVCB --type " +

@@ -49,27 +49,27 @@ func TestKerberosGrants(t *testing.T) {
 	)
 
 	tests := []struct{ zone, policy, rule, remark string }{
-		{zone: forward, policy: "grant R ms-self * A AAAA", rule: machines + "--owner self --type A --type AAAA"},
-		{zone: forward, policy: "grant R. krb5-self . ANY", rule: hosts + "--owner self"},
-		{zone: forward, policy: "grant r ms-self . A", rule: "'*$@r' --allow update --owner self --type A"},
+		{zone: forward, policy: "grant R ms-self * A AAAA", rule: machines + "--name self --type A --type AAAA"},
+		{zone: forward, policy: "grant R. krb5-self . ANY", rule: hosts + "--name self"},
+		{zone: forward, policy: "grant r ms-self . A", rule: "'*$@r' --allow update --name self --type A"},
 		{zone: forward, policy: "grant * ms-self . A", remark: "invalid principal"},
 		{zone: forward, policy: "grant X@R krb5-self . A", remark: "invalid principal"},
 		{
 			zone:   forward,
 			policy: "grant R ms-selfsub . A",
-			rule:   machines + "--owner self --type A",
+			rule:   machines + "--name self --type A",
 			remark: "names below the name of a machine",
 		},
 		{zone: reverse, policy: "grant R ms-self . PTR", remark: "grants nothing for reverse names"},
 		{zone: reverse, policy: "grant R krb5-selfsub . ANY", remark: "grants nothing for reverse names"},
 		{zone: "arpa", policy: "grant R krb5-self . ANY", remark: "grants nothing for reverse names"},
-		{zone: forward, policy: "grant R ms-subdomain dyn.z.test A", rule: machines + "--owner subtree:dyn.z.test. --type A"},
+		{zone: forward, policy: "grant R ms-subdomain dyn.z.test A", rule: machines + "--name subtree:dyn.z.test. --type A"},
 		{zone: reverse, policy: "grant R krb5-subdomain in-addr.arpa PTR", rule: hosts + "--type PTR"},
-		{zone: reverse, policy: "grant R ms-subdomain-self-rhs . PTR", rule: machines + "--owner self --type PTR"},
+		{zone: reverse, policy: "grant R ms-subdomain-self-rhs . PTR", rule: machines + "--name self --type PTR"},
 		{
 			zone:   reverse,
 			policy: "grant R krb5-subdomain-self-rhs " + reverse,
-			rule:   hosts + "--owner self --type PTR",
+			rule:   hosts + "--name self --type PTR",
 			remark: "SRV and other types",
 		},
 		{zone: reverse, policy: "grant R ms-subdomain-self-rhs 1." + reverse + " PTR", remark: unsupportedRHS},
@@ -78,26 +78,26 @@ func TestKerberosGrants(t *testing.T) {
 
 		{zone: forward, policy: "grant dc1$@samdom.test wildcard * A", rule: "'DC1$@SAMDOM.TEST' --allow update --type A"},
 		{zone: forward, policy: "grant dc1$@mixed.test zonesub A", rule: "'DC1$@Mixed.Test' --allow update --type A"},
-		{zone: forward, policy: "grant Admin@R wildcard *.z.test A", rule: "Admin@R --allow update --owner wildcard:*.z.test. --type A"},
+		{zone: forward, policy: "grant Admin@R wildcard *.z.test A", rule: "Admin@R --allow update --name wildcard:*.z.test. --type A"},
 		{zone: forward, policy: `grant DNS\047ipa.z.test@R zonesub A`, rule: "DNS/ipa.z.test@R --allow update --type A"},
 		{zone: forward, policy: `grant "DNS\047ipa.z.test@R" zonesub A`, rule: "DNS/ipa.z.test@R --allow update --type A"},
 		{zone: forward, policy: "grant *$@R zonesub A", remark: "literal character"},
 		{zone: forward, policy: "grant pc$@R self . A", remark: "unsupported rule type"},
 
 		{zone: forward, policy: "deny R ms-self . A; grant R ms-subdomain z.test A", remark: overlap},
-		{zone: forward, policy: "deny R ms-self . TXT; grant R ms-self . A", rule: machines + "--owner self --type A"},
+		{zone: forward, policy: "deny R ms-self . TXT; grant R ms-self . A", rule: machines + "--name self --type A"},
 		{
 			zone:   forward,
 			policy: "deny R ms-subdomain a.z.test; grant R ms-subdomain b.z.test A",
-			rule:   machines + "--owner subtree:b.z.test. --type A",
+			rule:   machines + "--name subtree:b.z.test. --type A",
 		},
 		{zone: forward, policy: "deny * name www.z.test; grant R ms-self . A", remark: overlap},
 		{zone: forward, policy: "deny *.test wildcard *; grant u@R.TEST zonesub A", remark: overlap},
 		{zone: forward, policy: "deny pc$@r zonesub; grant R ms-self . A", remark: overlap},
 		{zone: forward, policy: `deny "host\047pc@R" zonesub; grant R krb5-self . A`, remark: overlap},
 		{zone: forward, policy: "deny U@r zonesub; grant u@R zonesub A", remark: overlap},
-		{zone: forward, policy: "deny guest@R zonesub; grant R ms-self . A", rule: machines + "--owner self --type A"},
-		{zone: forward, policy: "deny key zonesub; grant R ms-self . A", rule: machines + "--owner self --type A"},
+		{zone: forward, policy: "deny guest@R zonesub; grant R ms-self . A", rule: machines + "--name self --type A"},
+		{zone: forward, policy: "deny key zonesub; grant R ms-self . A", rule: machines + "--name self --type A"},
 		{zone: forward, policy: `deny "local:/socket" external . A; grant R ms-self . A`, remark: "the rest of `update-policy` is skipped"},
 		{zone: reverse, policy: "deny * name 1." + reverse + " PTR; grant R ms-subdomain-self-rhs . PTR", remark: overlap},
 	}
@@ -123,7 +123,7 @@ func TestKerberosGrants(t *testing.T) {
 func TestKeytab(t *testing.T) {
 	const (
 		policyZone = `zone z.test { type primary; file "z"; update-policy { grant R ms-self . A; }; };`
-		rule       = "  --principal '*$@R' --allow update --owner self --type A\n"
+		rule       = "  --principal '*$@R' --allow update --name self --type A\n"
 		views      = "view a { match-clients { 10/8; }; " + policyZone + " }; view b { " + policyZone + " };"
 	)
 

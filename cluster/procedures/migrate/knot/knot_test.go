@@ -54,8 +54,8 @@ func TestRead(t *testing.T) {
 			"updates by name, relative to the zone",
 			"acl:\n  - id: a\n    key: k\n    action: update\n    update-type: [A, AAAA]\n    update-owner: name\n" +
 				"    update-owner-match: sub\n    update-owner-name: [dyn, h.z.]\nzone:\n  - domain: z\n    acl: a\n",
-			"z. z.zone\n  --key k. --allow update --owner wildcard:*.dyn.z. --type A --type AAAA\n" +
-				"  --key k. --allow update --owner wildcard:*.h.z. --type A --type AAAA\n",
+			"z. z.zone\n  --key k. --allow update --name wildcard:*.dyn.z. --type A --type AAAA\n" +
+				"  --key k. --allow update --name wildcard:*.h.z. --type A --type AAAA\n",
 		},
 		{
 			"a remote in an acl", "acl:\n  - id: a\n    remote: one\n    action: transfer\nzone:\n  - domain: z\n    acl: a\n",
@@ -129,13 +129,13 @@ func TestRead(t *testing.T) {
 			"owner names of a shared acl",
 			"acl:\n  - id: a\n    key: k\n    action: update\n    update-owner: name\n" +
 				"    update-owner-name: [a.z., y.]\nzone:\n  - domain: z\n    acl: a\n  - domain: b.y\n    acl: a\n",
-			"z. z.zone\n  --key k. --allow update --owner subtree:a.z.\nb.y. b.y.zone\n  --key k. --allow update\n",
+			"z. z.zone\n  --key k. --allow update --name subtree:a.z.\nb.y. b.y.zone\n  --key k. --allow update\n",
 		},
 		{
 			"owner patterns are unsupported",
 			"acl:\n  - id: a\n    key: k\n    action: update\n    update-owner: name\n    update-owner-match: pattern\n" +
 				"    update-owner-name: [_acme-challenge.*, one]\nzone:\n  - domain: z\n    acl: a\n",
-			"z. z.zone\n  --key k. --allow update --owner exact:one.z.\n" +
+			"z. z.zone\n  --key k. --allow update --name exact:one.z.\n" +
 				"!14 acl \"a\" in zone z.: the owner pattern _acme-challenge.*.z. has no equivalent access rule\n",
 		},
 		{

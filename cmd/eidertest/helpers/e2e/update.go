@@ -130,7 +130,7 @@ func StartUpdateCluster(t *testing.T) *eidertest.Cluster {
 		"key add ddns --secret " + UpdateSecret,
 		"key add acme --algorithm hmac-sha512 -n 1",
 		"acl add --zone zone.test --key ddns --allow update",
-		"acl add --zone zone.test --key acme --allow update --owner subtree:_acme-challenge.zone.test --type TXT -n 2",
+		"acl add --zone zone.test --key acme --allow update --name subtree:_acme-challenge.zone.test --type TXT -n 2",
 	} {
 		Run(t, c, strings.Fields(args)...)
 	}

@@ -84,22 +84,17 @@ func TimeoutFlag(value time.Duration) cli.Flag {
 }
 
 func RetryFlag(value time.Duration) cli.Flag {
-	return &cli.DurationFlag{
-		Name:    RetryFor,
-		Aliases: []string{"patience"},
-		Value:   value,
-		Usage:   "retry for `DURATION` if there is no leader",
-	}
+	return &cli.DurationFlag{Name: RetryFor, Value: value, Usage: "retry for `DURATION` if there is no leader"}
 }
 
 func ZoneNameFlag(usage string) cli.Flag { return &cli.StringFlag{Name: "zone", Usage: usage} }
 
-func BoolFlag(name, usage string, formerNames ...string) cli.Flag {
-	return &cli.BoolFlag{DisableDefaultText: true, Name: name, Aliases: formerNames, Usage: usage}
+func BoolFlag(name, usage string, shortNames ...string) cli.Flag {
+	return &cli.BoolFlag{DisableDefaultText: true, Name: name, Aliases: shortNames, Usage: usage}
 }
 
-func StringFlag(name, usage string, formerNames ...string) cli.Flag {
-	return &cli.StringFlag{Name: name, Aliases: formerNames, Usage: usage}
+func StringFlag(name, usage string, shortNames ...string) cli.Flag {
+	return &cli.StringFlag{Name: name, Aliases: shortNames, Usage: usage}
 }
 
 // DefaultHistoryLimit is the number of changes that fit on a screen.

@@ -111,7 +111,6 @@ func ACL() *cli.Command {
 				"--name is NAME, subtree:NAME, wildcard:*.NAME (all names below NAME), label:LABEL (all names with that first label),\n"+
 				"self (the name of the key) or any.\n"+
 				"For Kerberos, self means the name of a machine, and the PTR records that point to it.\n"+
-				"--owner is another spelling of --name, which `eider acl list` prints.\n"+
 				"With --type, a client may delete a whole name only if its rules cover the types of all records at that name.\n"+
 				"With --own, the key, token or user owns the records that it adds. "+
 				"It cannot change other records or use names that have them,\n"+
@@ -164,7 +163,7 @@ func ruleFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "zone", Usage: "`ZONE`s that the rule applies to, comma-separated; * for all (not for query)"},
 		option.StringFlag("key", "`NAME` of the TSIG key that must sign the message"),
 		option.StringFlag("token", "`NAME` of the token with role rules that authenticates HTTP requests; * for all, with self"),
-		option.StringFlag("user", "`NAME` of a user of the web interface with the role rules", "person"),
+		option.StringFlag("user", "`NAME` of a user of the web interface with the role rules"),
 		option.StringFlag("group", "`NAME` of a group at the identity provider"),
 		option.StringFlag("principal",
 			"Kerberos client `NAME` with its realm; or '*$@REALM' or 'host/*@REALM' for all such machines"),
@@ -186,7 +185,7 @@ func ruleFlags() []cli.Flag {
 		option.BoolFlag("replace-ptr",
 			"with --own and self: let a machine replace the PTR records of the address that it connects from"),
 		option.StringFlag("expires", "with --own: default and maximum lease `DURATION` of the records, for example 8d"),
-		&cli.StringFlag{Name: "name", Aliases: []string{"owner"}, Value: "any", Usage: "`NAMES` that may be updated"},
+		&cli.StringFlag{Name: "name", Value: "any", Usage: "`NAMES` that may be updated"},
 		&cli.StringSliceFlag{
 			Name: "type",
 			Usage: "record `TYPE`s that may be updated, for example A,AAAA; repeatable; " +

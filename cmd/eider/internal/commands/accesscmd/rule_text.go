@@ -25,7 +25,7 @@ type ruleOptions interface {
 	StringSlice(name string) []string
 }
 
-// ruleValues implements ruleOptions for a text. It has the values of each flag by its first name.
+// ruleValues implements ruleOptions for a text. It has the values of each flag by its name.
 type ruleValues map[string][]string
 
 func (v ruleValues) IsSet(name string) bool           { return len(v[name]) > 0 }
@@ -45,10 +45,8 @@ func newRuleParser() configsync.RuleParser {
 	for _, f := range ruleFlags() {
 		_, isBool := f.(*cli.BoolFlag)
 		_, isList := f.(*cli.StringSliceFlag)
-		names := f.Names()
-		for _, name := range names {
-			flags["--"+name] = ruleFlag{name: names[0], isBool: isBool, isList: isList}
-		}
+		name := f.Names()[0]
+		flags["--"+name] = ruleFlag{name: name, isBool: isBool, isList: isList}
 	}
 	delete(flags, "--force") // it belongs to the command
 

@@ -13,9 +13,9 @@ import (
 var listedRules = []string{
 	`--zone '*' --key ns2. --allow transfer`,
 	`--zone a\044b.test.,c.test. --prefix 10.0.0.0/8 --prefix ::1/128 --except-key k. --tls --allow transfer`,
-	`--zone a.test. --group 'DNS admins' --allow update --owner subtree:a.test. --type A --type TXT`,
+	`--zone a.test. --group 'DNS admins' --allow update --name subtree:a.test. --type A --type TXT`,
 	`--zone a.test. --principal 'DC1$@EXAMPLE.COM' --allow update --own --shared --expires 8d`,
-	`--zone a.test. --token acme --allow update --narrow=false --owner exact:www.a.test.`,
+	`--zone a.test. --token acme --allow update --narrow=false --name exact:www.a.test.`,
 	`--zone a.test. --group $'it\047s #1' --allow update`,
 }
 

@@ -144,7 +144,7 @@ func admitCommand() *cli.Command {
 			"eider cluster admit 3",
 			"eider cluster admit 3 --wait                             (wait until it is a voter)",
 			"eider cluster admit read-7 --non-voter                   (answers queries but never votes)"),
-		option.ConnectionFlags(option.BoolFlag("non-voter", "admit the node as a permanent non-voter", "no-vote"),
+		option.ConnectionFlags(option.BoolFlag("non-voter", "admit the node as a permanent non-voter"),
 			option.BoolFlag("wait", "wait until the node has joined and, unless it is a non-voter, votes"),
 			option.TimeoutFlag(catchUpTimeout), option.JSONFlag()),
 		nodeIDArg, joinNode)
@@ -250,7 +250,7 @@ Make sure that the lost nodes are off: changes that they still commit would be l
 			"eider cluster recover --yes eider-data/0 eider-data/2"),
 		option.ConnectionFlags(option.BoolFlag("yes", "recover the cluster; without it, nothing changes", "y"),
 			option.BoolFlag("force",
-				"with --yes: continue even if another data directory is more recent; its extra changes are lost", "anyway"),
+				"with --yes: continue even if another data directory is more recent; its extra changes are lost"),
 			option.StringFlag(option.RaftDir, "log `DIR` of the one data directory; with --yes, the command writes to it"),
 			option.JSONFlag(), option.TimeoutFlag(30*time.Second)),
 		recoverCluster)

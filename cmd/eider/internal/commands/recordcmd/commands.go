@@ -35,7 +35,7 @@ func Record() *cli.Command {
 				option.ExpiresFlag(),
 				&cli.StringFlag{Name: "file", Aliases: []string{"f"}, Usage: "add all records of `FILE`; - for standard input"},
 				zoneFlag(),
-				option.BoolFlag("split", "with --file: use several changes if there are too many records for one", "in-parts"),
+				option.BoolFlag("split", "with --file: use several changes if there are too many records for one"),
 				option.TimeoutFlag(option.DefaultTimeout), option.JSONFlag())...),
 			addRecords),
 
