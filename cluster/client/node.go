@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -65,20 +66,33 @@ func (c *Client) Wait(ctx context.Context, f WaitFor) (ClusterStatus, error) {
 }
 
 const (
-	// featureLevelTimeout is the maximum time for the leader of a new cluster to determine the feature
-	// level. Releases without feature levels never report one.
+	// featureLevelTimeout is the maximum time for a leader to set the first feature level, or [clusterinfo.MinLevel].
 	featureLevelTimeout      = 10 * time.Second
 	featureLevelPollInterval = 20 * time.Millisecond
 )
 
 // FeatureLevel returns the feature level of the cluster. In a new cluster, it waits until the level
-// is set. It returns 0 if the leader does not report one.
+// is set, and returns 0 if that takes too long. It fails for a level below [clusterinfo.MinLevel], since
+// this release builds no changes for such a cluster.
 func (c *Client) FeatureLevel(ctx context.Context) (uint16, error) {
-	for deadline := time.Now().Add(featureLevelTimeout); ; {
+	deadline := time.Now().Add(featureLevelTimeout)
+	for {
 		st, err := c.Status(ctx)
-		if err != nil || st.ClusterLevel > 0 || time.Now().After(deadline) {
+		if err != nil || st.ClusterLevel >= clusterinfo.MinLevel {
 			return st.ClusterLevel, err
 		}
+
+		isNew := st.ClusterLevel == 0
+		isLate := time.Now().After(deadline)
+		risesAutomatically := st.Level > clusterinfo.MinLevel
+		switch {
+		case isNew && isLate:
+			return 0, nil
+		case !isNew && (isLate || !risesAutomatically):
+			return 0, fmt.Errorf("the cluster is at feature level %d, but this command needs %d; "+
+				"upgrade all nodes, and run `eider cluster upgrade finish`", st.ClusterLevel, clusterinfo.MinLevel)
+		}
+
 		if !sleep.For(ctx, featureLevelPollInterval) {
 			return 0, ctx.Err()
 		}

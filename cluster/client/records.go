@@ -176,8 +176,8 @@ type Transaction struct {
 	Ops []Step `json:"ops"`
 }
 
-// Step is one operation of a Transaction. Unused members are omitted, since older nodes reject
-// those that they do not know.
+// Step is one operation of a Transaction. Unused members are omitted, since a node of the previous
+// release rejects those that it does not know.
 type Step struct {
 	Do      string   `json:"do"`               // for example add, replace, remove or comment
 	Zone    string   `json:"zone,omitzero"`    // of the RRset; empty: the closest one

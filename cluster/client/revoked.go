@@ -13,7 +13,7 @@ import (
 )
 
 // A revoked node would not report its own revocation, so each user has a list, with one certificate in
-// each line. It is a file of its own, since older releases reject unknown keys in that of the contexts.
+// each line.
 
 func revokedLine(c *NodeCertificate) string { return c.CA + ":" + c.Serial }
 

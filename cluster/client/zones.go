@@ -377,7 +377,7 @@ type ZoneHeader struct {
 	Signed    bool   `json:"signed,omitempty"` // the cluster generates its DNSSEC records
 	Digest    bool   `json:"digest,omitempty"` // the cluster generates its ZONEMD record
 
-	KeepsGenerated bool `json:"keeps_generated,omitempty"` // always true; commands of release 1.6.0 read it
+	KeepsGenerated bool `json:"keeps_generated,omitempty"` // always true; a response of /v1 never loses a member
 
 	Updatable []UpdateScope `json:"updatable,omitempty"` // decides which records of a file are DHCP hosts
 }

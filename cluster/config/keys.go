@@ -31,7 +31,6 @@ func (c *Config) fields(shared *Node) fields {
 		{"nodes", nodesValue(&c.Nodes).required(nodesExample)},
 		{"auto_zone", c.autoZoneValue()},
 		{"auto_join", boolValue(&c.AutoJoin, "true").omitEmpty()},
-		// The default is omitted, so that older releases can read the output.
 		{"upgrade_after", durationUpTo(&c.UpgradeAfter, maxUpgradeAfter, "168h").omitIf(c.UpgradeAfter == DefaultUpgradeAfter)},
 		{"plaintext", boolValue(&c.Plaintext, "false")},
 		{"tls", objectValue(tlsExample, fields{
@@ -197,8 +196,7 @@ const (
 	maxLease           = 365 * 24 * time.Hour
 )
 
-// leaseValue binds a limit for leases. The default is omitted, so that older releases can read the
-// output.
+// leaseValue binds a limit for leases. The output omits its default.
 func leaseValue(to *time.Duration, byDefault time.Duration) value {
 	return durationIn(to, time.Second, maxLease,
 		fmt.Sprintf(`not a duration from 1s to %s; for example "1h"`, maxLease)).omitIf(*to == byDefault)

@@ -107,7 +107,7 @@ func NormalizeSetting(key, text string) (string, error) {
 	s, err := findSetting(key)
 	text = formatText(s.parseText(text))
 	if s.traits&isDuration != 0 {
-		text = usertext.WithoutDays(text) // release 1.1.0 does not read days
+		text = usertext.WithoutDays(text)
 	}
 	return text, err
 }

@@ -147,7 +147,7 @@ func (n *Node) ProposeAtAnyLevel(ctx context.Context, c record.Change) error {
 
 // RequestMinLevel sends the request of a follower that has not applied MinLevel.
 func (n *Node) RequestMinLevel(ctx context.Context) error {
-	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: MemberUpgrade}, IsForMinLevel: true})
+	_, err := n.requestMemberOp(ctx, memberRequest{MemberOp: MemberOp{Kind: MemberUpgrade}, UpToLevel: MinLevel})
 	return err
 }
 

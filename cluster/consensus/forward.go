@@ -124,7 +124,7 @@ func (p *proposer) onPropose(ctx context.Context, payload []byte) ([]byte, error
 		result.leader, _ = p.state.knownLeader()
 		return appendForwardResult(nil, result), nil
 	}
-	if err := p.settings.checkAcceptsChanges(); err != nil { // release 1.6.0 does not wait for MinLevel
+	if err := p.settings.checkAcceptsChanges(); err != nil { // release 1.7.0 forwards changes below MinLevel
 		return appendForwardResult(nil, failedOutcome(err)), nil
 	}
 

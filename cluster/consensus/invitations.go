@@ -182,7 +182,7 @@ func (in *invitations) admit(ctx context.Context, t invitation.Terms, from strin
 
 	if t.Role != invitation.Member {
 		op := memberRequest{MemberOp: MemberOp{Kind: MemberJoin, ID: t.ID, By: t.Replaces, Vote: t.Role != invitation.NonVoter}}
-		op.Invitation.NoCAKey = t.NoCAKey // recordStep does nothing during an upgrade
+		op.Invitation.NoCAKey = t.NoCAKey // the node is never expected without it, even if recordStep fails
 		_, err = in.node.requestMemberOp(ctx, op)
 	}
 	if err == nil {

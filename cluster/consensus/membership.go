@@ -64,9 +64,15 @@ type JoinRequest = clusterinfo.JoinRequest
 type memberRequest struct {
 	MemberOp
 	Invitation invitationStep `json:"invitation,omitzero"`
-	// IsForMinLevel marks a MemberUpgrade of requestMinLevel. Release 1.6.0 ignores the mark, and finishes its
-	// upgrade. Later releases ignore the request, which must not finish their own upgrade.
-	IsForMinLevel bool `json:"min_level,omitempty"`
+	// UpToLevel is the highest feature level that a MemberUpgrade may set, or 0 for any. A leader that supports
+	// more ignores the request, which would end the return to the previous release. For a leader of release
+	// 1.7.0, which does not know this field, the request is a plain one.
+	UpToLevel uint16 `json:"up_to_level,omitempty"`
+}
+
+// isForEarlierRelease reports whether only a leader of an earlier release may perform the request.
+func (op *memberRequest) isForEarlierRelease() bool {
+	return op.UpToLevel != 0 && op.UpToLevel < FeatureLevel
 }
 
 // memberResult is the response of callMember.
@@ -179,7 +185,7 @@ func (n *Node) onMember(ctx context.Context, from peerconn.Hello, payload []byte
 		return json.Marshal(memberResult{Retry: true, Error: fmt.Sprintf("node %s is not the leader", n.id)})
 	}
 
-	if op.Kind != memberList && !op.IsForMinLevel {
+	if op.Kind != memberList && !op.isForEarlierRelease() {
 		n.log.Info("received a membership change",
 			slog.String("by", from.ID), slog.String("kind", string(op.Kind)), slog.String("peer", op.ID))
 	}
@@ -195,8 +201,8 @@ func (m *memberManager) handle(ctx context.Context, r *raftInstance, op memberRe
 		list := m.list()
 		return memberResult{Members: &list}
 	}
-	if op.IsForMinLevel {
-		return memberResult{} // see raiseToMinLevel
+	if op.isForEarlierRelease() {
+		return memberResult{} // this leader needs no request: see raiseToMinLevel
 	}
 
 	index, err := m.execute(WithMemberAuthor(ctx, op.Author, op.Reason), r, op)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/eider-dns/eider/cluster/consensus/clusterinfo"
 	"github.com/eider-dns/eider/store/record"
 )
 
@@ -14,16 +15,16 @@ import (
 // and checks changes knows only the levels from MinLevel on. So a cluster below MinLevel accepts no change,
 // except those of its members, and rises as soon as every member supports MinLevel.
 //
-// For example, A, B and C run release 1.6.0, and are still at level 13:
+// For example, A, B and C run release 1.7.0, and are still at level 14:
 //  1. A is upgraded. Its changes wait (WaitFirstLevel).
 //  2. A asks the leader B to finish its upgrade (requestMinLevel). If A leads, it raises the level itself.
-//  3. The cluster is at exactly MinLevel, so A can still return to 1.6.0. Later levels follow as in upgrade.go.
+//  3. The cluster is at exactly MinLevel, so A can still return to 1.7.0. Later levels follow as in upgrade.go.
 //
 // A majority is not enough: below record.BoundDiskLevel, the leader needs every member's list of disks
 // (checkListsAgree). A member that is down thus stops all changes until it starts or is removed.
 
-// MinLevel is the lowest feature level at which a cluster accepts changes. It is that of release 1.6.0.
-const MinLevel = record.Level14
+// MinLevel is the lowest feature level at which a cluster accepts changes. It is that of release 1.7.0.
+const MinLevel = clusterinfo.MinLevel
 
 // acceptsChanges reports whether this node has applied MinLevel. A positive result is final.
 func (a *appliedSettings) acceptsChanges() bool { return a.level() >= MinLevel }
@@ -83,7 +84,7 @@ func (m *memberManager) raiseToMinLevel(r *raftInstance, servers []raft.Server, 
 }
 
 // requestMinLevel asks the leader to finish the upgrade to MinLevel, if all members support that level.
-// A leader of release 1.6.0 would otherwise wait for upgrade_after. Followers call it at each poll interval.
+// A leader of release 1.7.0 would otherwise wait for upgrade_after. Followers call it at each poll interval.
 func (n *Node) requestMinLevel(ctx context.Context) {
 	if n.settings.acceptsChanges() || n.settings.isNewCluster() || !n.HasLeader() {
 		return
@@ -95,7 +96,7 @@ func (n *Node) requestMinLevel(ctx context.Context) {
 		return
 	}
 
-	request := memberRequest{MemberOp: MemberOp{Kind: MemberUpgrade}, IsForMinLevel: true}
+	request := memberRequest{MemberOp: MemberOp{Kind: MemberUpgrade}, UpToLevel: MinLevel}
 	if result, err := n.requestMemberOpOnce(ctx, request); err != nil || result.Error != "" {
 		n.log.Debug("the leader has not raised the feature level", slog.Any("err", err), slog.String("reason", result.Error))
 	}

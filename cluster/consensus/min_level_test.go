@@ -21,10 +21,10 @@ func TestNoChangeIsAcceptedBelowMinLevel(t *testing.T) {
 		for i := range 2 {
 			_, err := c.Node(i).Propose(t.Context(), []record.Change{newChange()})
 			assert.ErrorIs(t, err, consensus.ErrNoLeader)
-			assert.ErrorContains(t, err, "every member is running release 1.6.0 or later")
+			assert.ErrorContains(t, err, "every member is running release 1.7.0 or later")
 		}
 
-		// Release 1.6.0 forwards its changes without waiting.
+		// Release 1.7.0 forwards its changes without waiting.
 		_, err, _ := c.Node(1).CallAsMember(t.Context(), "0", newChange())
 		assert.ErrorContains(t, err, "the cluster is at feature level 10")
 		assert.Equal(t, before, c.Ledger(0).Count())

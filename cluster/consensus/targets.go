@@ -26,8 +26,6 @@ type leaderTarget struct {
 	// Target is the index that a current node has applied, unless IsWithheld is set.
 	Target     uint64 `json:"target,omitempty"`
 	IsWithheld bool   `json:"no_quorum,omitempty"`
-	// IsSeparate is always true. Without it, release 1.6.0 would take any contact for progress.
-	IsSeparate bool `json:"separate,omitempty"`
 
 	// Only callTarget has these. MaySilence is a progress.Permit, and HasOutdated means that some member is outdated.
 	MaySilence  bool `json:"may_silence,omitempty"`
@@ -45,7 +43,7 @@ type targetAnswer struct {
 
 // target returns the current target. A leader without a quorum withholds it.
 func (r *raftInstance) target() leaderTarget {
-	return leaderTarget{Term: r.raft.CurrentTerm(), Target: r.position().Target(), IsWithheld: !r.leadsQuorum(), IsSeparate: true}
+	return leaderTarget{Term: r.raft.CurrentTerm(), Target: r.position().Target(), IsWithheld: !r.leadsQuorum()}
 }
 
 // sendTargets sends the target to all followers while this node is the leader, until r is closed.
@@ -78,15 +76,26 @@ func (r *raftInstance) sendTargets() {
 
 		permitted, hasOutdated := r.decideSilence(followers, answers)
 		for _, id := range idle {
-			target := r.target()
-			target.MaySilence = permitted[string(id)] && !target.IsWithheld
-			target.HasOutdated = hasOutdated
-			target.IsWithheld = target.IsWithheld || r.members.hasDiverged(string(id)) // only a poll informs the node
-
-			answer, previous := latest[id], answers[id]
+			target := r.targetFor(id, permitted[string(id)], hasOutdated)
+			answer := latest[id]
+			previous := answers[id]
 			r.wg.Go(func() { answer <- r.sendTarget(id, target, previous) })
 		}
 	}
+}
+
+// targetFor returns the request of callTarget for one follower. maySilence and hasOutdated are the results
+// of decideSilence.
+func (r *raftInstance) targetFor(id raft.ServerID, maySilence, hasOutdated bool) leaderTarget {
+	target := r.target()
+	hasQuorum := !target.IsWithheld
+
+	target.MaySilence = maySilence && hasQuorum
+	target.HasOutdated = hasOutdated
+	if r.members.hasDiverged(string(id)) { // only a poll informs the node
+		target.IsWithheld = true
+	}
+	return target
 }
 
 // sendTarget returns the response of a follower, or the previous one after a failure.

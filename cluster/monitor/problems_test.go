@@ -67,14 +67,14 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 		want string
 	}{
 		{
-			"one node is not upgraded yet", 14,
-			"feature level 14: node 1 runs an older release (v1.6.0), which supports up to 14; " +
-				"features of level 15 are unavailable until it is upgraded",
+			"one node is not upgraded yet", 15,
+			"feature level 15: node 1 runs an older release (v1.7.0), which supports up to 15; " +
+				"features of level 16 are unavailable until it is upgraded",
 		},
-		{"one node was downgraded too late", 15, ""},
+		{"one node was downgraded too late", 16, ""},
 	} {
 		st := ClusterStatus{Nodes: []NodeStatus{
-			{ID: "0", Level: 15, ClusterLevel: tt.used}, {ID: "1", Version: "v1.6.0", Level: 14, ClusterLevel: tt.used},
+			{ID: "0", Level: 16, ClusterLevel: tt.used}, {ID: "1", Version: "v1.7.0", Level: 15, ClusterLevel: tt.used},
 		}}
 		assert.Equal(t, tt.want, strings.Join(UpgradeWarnings(st), "\n"), tt.rule)
 	}
@@ -85,9 +85,9 @@ func TestWarningsAboutOlderReleases(t *testing.T) {
 func TestWarningsAboutUpgrades(t *testing.T) {
 	t.Parallel()
 	u := &consensus.Upgrade{
-		From:   14,
-		To:     15,
-		BackTo: "dc8b454c",
+		From:   15,
+		To:     16,
+		BackTo: "4803a595",
 		Ends:   time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC),
 		Waits:  []string{"one thing", "another"},
 	}
@@ -98,7 +98,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 	}{
 		{
 			"the upgrade is unfinished", nil, u,
-			"each node can go back to release 1.6.0 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
+			"each node can go back to release 1.7.0 until `eider cluster upgrade finish`, or until 2027-01-02T03:04:05Z\n" +
 				"unavailable until then: one thing; another",
 		},
 		{"it is finished, and one node lags behind", u, nil, ""},
@@ -112,7 +112,7 @@ func TestWarningsAboutUpgrades(t *testing.T) {
 // finished, even before the leader has recorded the upgrade.
 func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 	t.Parallel()
-	upgraded := NodeStatus{ID: "0", Role: "leader", Level: 15, ClusterLevel: 14}
+	upgraded := NodeStatus{ID: "0", Role: "leader", Level: 16, ClusterLevel: 15}
 	for _, tt := range []struct {
 		rule   string
 		second NodeStatus
@@ -120,11 +120,11 @@ func TestUpgradeWarningsBeforeLeaderRecordsUpgrade(t *testing.T) {
 	}{
 		{
 			"all nodes run the later release",
-			NodeStatus{ID: "1", Role: "follower", Level: 15, ClusterLevel: 14},
-			"each node can go back to release 1.6.0 until `eider cluster upgrade finish`",
+			NodeStatus{ID: "1", Role: "follower", Level: 16, ClusterLevel: 15},
+			"each node can go back to release 1.7.0 until `eider cluster upgrade finish`",
 		},
 		{"one node does not answer", NodeStatus{ID: "1", Role: RoleUnreachable}, ""},
-		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 15, ClusterLevel: 15}, ""},
+		{"the upgrade has ended", NodeStatus{ID: "1", Role: "follower", Level: 16, ClusterLevel: 16}, ""},
 	} {
 		got, _, _ := strings.Cut(strings.Join(UpgradeWarnings(ClusterStatus{Nodes: []NodeStatus{upgraded, tt.second}}), "\n"), "\n")
 		assert.Equal(t, tt.want, got, tt.rule)

@@ -39,7 +39,7 @@ func (n *Node) resolvers() resolver.Servers { return n.activeConfig().config.Res
 type targets struct {
 	view    *store.View
 	names   []record.Name
-	aliases []alias.Alias // nil below feature level 6
+	aliases []alias.Alias
 }
 
 // aliasView provides a view of the store to package alias.
@@ -68,7 +68,7 @@ func (v aliasView) refreshTargets() *targets {
 	slices.Sort(v.known.names)
 	v.known.names = slices.Compact(v.known.names)
 
-	v.known.aliases = slices.AppendSeq([]alias.Alias{}, maps.Values(byUse))
+	v.known.aliases = slices.Collect(maps.Values(byUse))
 	return v.known
 }
 

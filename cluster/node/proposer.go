@@ -23,7 +23,7 @@ func (p *deferredProposer) Propose(ctx context.Context, changes []record.Change)
 		return nil, err
 	}
 
-	// The checks of the write path depend on the feature level.
+	// The checks of the write path assume at least consensus.MinLevel.
 	if len(changes) > 0 {
 		if err := n.WaitFirstLevel(ctx); err != nil {
 			return nil, err

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/eider-dns/eider/cluster/autorecords/reverse"
-	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 	"github.com/eider-dns/eider/nameserver/access"
 	"github.com/eider-dns/eider/nameserver/signing/signer"
 	"github.com/eider-dns/eider/store"
@@ -15,7 +14,7 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// findRefusals runs the checks that need the configuration or the feature level.
+// findRefusals runs the checks that the state machine cannot make, such as those that need the configuration.
 func (w *writePath) findRefusals(to destination, changes []record.Change) refusals {
 	checkPool := w.pools.poolCheck(to.view)
 	rules := w.adviser.rulesOf(to)
@@ -29,7 +28,7 @@ func (w *writePath) findRefusals(to destination, changes []record.Change) refusa
 		if err := checkNewCatalogs(to.view, c); err != nil {
 			return err
 		}
-		return cmp.Or(reverse.CheckChange(to.view, c), zoneconfig.CheckLevel(to.view, c), checkSkippedZones(to.view, c))
+		return cmp.Or(reverse.CheckChange(to.view, c), checkSkippedZones(to.view, c))
 	}
 
 	return refusalsOf(check, changes)

@@ -62,7 +62,7 @@ func (w *writePath) write(ctx context.Context, to destination, changes []record.
 	// 7. Findings, warnings, the audit log and NOTIFY. They also follow an error: the audit log records
 	// failed attempts, and the first changes may have been applied.
 	results = withAllZones(to.view, completed, results)
-	results = addWarnings(operator.CorrectedReasons(results))
+	results = addWarnings(results)
 	if to.isDryRun {
 		return results, err
 	}

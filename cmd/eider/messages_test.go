@@ -6,14 +6,12 @@ import (
 	"go/token"
 	"go/types"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/zones/zoneconfig"
 )
 
@@ -62,9 +60,6 @@ func TestLintCommandsInMessages(t *testing.T) {
 		text, ok := stringLiteral(n)
 		if !ok {
 			return
-		}
-		if strings.HasPrefix(filepath.ToSlash(at.Filename), "../../store/") {
-			text = operator.CorrectedReason(text) // as users see it
 		}
 		for _, m := range commandInMessage.FindAllStringSubmatch(text, -1) {
 			checked++

@@ -11,30 +11,30 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// knowsOldLevels selects the code that may depend on a feature level below that of release 1.6.0. All
+// knowsOldLevels selects the code that may depend on a feature level up to that of release 1.7.0. All
 // other code can assume that level, since a cluster accepts no change before.
 var knowsOldLevels = patterns{
 	// Log entries and stored data keep the rules and the format of their level.
 	"store/record", "store/apply", "store/view", "store/apply/addresses", "store/storetest",
-	"cluster/config/replicated/stored.go",
+	"cluster/config/replicated/stored.go", "nameserver/access/dormant.go",
 	// Members are changed at any level, so that a dead one can be removed.
 	"cluster/consensus/internal/batch/pending_entries.go",
 	"cluster/consensus/binding.go", "cluster/consensus/member_table.go",
 	// The leader raises the level from any earlier one, and trims entries of old levels from the log.
-	"cluster/consensus/feature_level.go",
+	"cluster/consensus/feature_level.go", "cluster/consensus/clusterinfo/status.go",
 }
 
-// oldLevelNames returns the constants of package record for the feature levels 1 to 13.
+// oldLevelNames returns the constants of package record for the feature levels 1 to 15.
 func oldLevelNames(t *testing.T) map[string]bool {
 	source, err := os.ReadFile("../../store/record/levels.go")
 	require.NoError(t, err)
 
 	names := map[string]bool{}
-	declaration := regexp.MustCompile(`(?m)^\t(\w+) = (?:Level)?(?:[1-9]|1[0-3])$`)
+	declaration := regexp.MustCompile(`(?m)^\t(\w+) = (?:Level)?(?:[1-9]|1[0-5])$`)
 	for _, match := range declaration.FindAllSubmatch(source, -1) {
 		names[string(match[1])] = true
 	}
-	require.True(t, names["Level13"] && names["OwnerLevel"], "the declarations have another form")
+	require.True(t, names["Level15"] && names["OwnerLevel"], "the declarations have another form")
 	return names
 }
 

@@ -305,8 +305,7 @@ const (
 	MatchLabel    Match = "label"    // all names with this first label; the owner is a name of that one label
 )
 
-// EveryZone is the zone of a rule that applies to all zones, including future ones; it is written
-// "*". Older releases treat it as the name of a zone, so the rule allows nothing there.
+// EveryZone is the zone of a rule that applies to all zones, including future ones; it is written "*".
 const EveryZone record.Name = "\x01*\x00"
 
 // Rule allows operations. If it has Prefixes and also a Key, Token, user, Group, Principal or
@@ -363,6 +362,7 @@ func (r *Rule) Check() error {
 	}
 
 	isPlainTransfer := r.Allow == Transfer && !r.Own && r.View == ""
+	mayUpdateView := r.Zone != EveryZone && !r.OverHTTP() && !r.UsesKerberos()
 	updatesOwnRecords := r.Own && r.Allow&Update != 0
 	hasNamedClient := r.Key != "" || r.Token != "" || r.UsesKerberos()
 
@@ -379,7 +379,7 @@ func (r *Rule) Check() error {
 			"to allow all clients, use --prefix 0.0.0.0/0 and --prefix ::/0")
 	case r.View != "" && (r.Allow&^(Update|Transfer) != 0 || !record.ValidViewName(r.View)):
 		return fmt.Errorf("invalid view, or not a rule for transfers or updates; for example --allow transfer --view office")
-	case r.UpdatesView() && (r.Zone == EveryZone || r.OverHTTP() || r.UsesKerberos()):
+	case r.UpdatesView() && !mayUpdateView:
 		return fmt.Errorf("a rule for updates into a view must name its zones, and a key or prefixes; " +
 			"for example --zone example.com --key dhcp --allow update --view office")
 	case r.Members && (!isPlainTransfer || r.Zone == EveryZone):

@@ -460,7 +460,7 @@ var keyList = settinglist.Declare(settinglist.List[sealedKey]{
 
 var ruleList = settinglist.Declare(settinglist.List[Rule]{Kind: settinglist.Kind{
 	Name: "rule", Plural: "access rules", First: record.SettingRules, Limit: record.MaxCredentials,
-	Counter: counter, Position: 1, ValueLevel: ruleLevel, Restore: settinglist.WithZones,
+	Counter: counter, Position: 1, Restore: settinglist.WithZones,
 }, Size: ruleSize, Clone: cloneRule})
 
 func cloneRule(r Rule) Rule {
@@ -477,23 +477,6 @@ func ruleSize(r Rule) int {
 	r.Dormant = nil
 	value, _ := json.Marshal(r) // the caller encodes it, too
 	return len(value)
-}
-
-// ruleLevel returns the feature level of a rule that release 1.6.0 cannot parse. It ignores such a
-// rule, and thus also its limit to own records and its restriction of queries.
-func ruleLevel(value []byte) uint16 {
-	var r Rule
-	switch err := json.Unmarshal(value, &r); {
-	case err != nil:
-		return 0
-	case r.Match == MatchLabel:
-		return record.Level15
-	case len(r.Dormant) > 0:
-		return record.DormantGrantsLevel
-	case len(r.ExceptKeys) > 0 && r.Allow&Query != 0:
-		return record.ViewKeysLevel
-	}
-	return 0
 }
 
 // RulesIn returns the rules of a view in the order of their IDs.
@@ -563,7 +546,9 @@ func Replace(view Reader, remove func(*Rule) bool, next []Rule) (record.Change, 
 func RemoveRulesOf(view Reader, client Client) (record.Change, error) {
 	edit := ruleList.Edit(view)
 	for slot, r := range ruleList.All(view) {
-		if (r.Token != "" && r.Token == client.Token) || (r.User != "" && r.User == client.User) {
+		namesToken := r.Token != "" && r.Token == client.Token
+		namesUser := r.User != "" && r.User == client.User
+		if namesToken || namesUser {
 			edit.Write(ruleList.Setting(slot), nil)
 		}
 	}

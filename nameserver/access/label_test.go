@@ -19,7 +19,6 @@ func TestLabelMatchesOnlyTheFirstLabel(t *testing.T) {
 	encoded, err := json.Marshal(r)
 	require.NoError(t, err)
 	assert.JSONEq(t, stored, string(encoded))
-	assert.EqualValues(t, record.Level15, ruleLevel(encoded))
 
 	for name, want := range map[string]bool{
 		"_acme-challenge.a.test.":     true,

@@ -5,23 +5,19 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
 )
 
-// Older nodes would take a rule for a view for one about the default records, or ignore its exceptions.
-func TestFormsAndLevelsOfRulesForViews(t *testing.T) {
+func TestFormsOfRulesForViews(t *testing.T) {
 	const network = `"zone":"a.test.","prefixes":["10.0.0.0/8"],`
 	const intoView = `"allow":["update"],"view":"office"`
-	tests := []struct {
-		members, problem string
-		level            uint16
-	}{
+	tests := []struct{ members, problem string }{
 		{members: network + intoView},
 		{members: network + `"allow":["update","transfer"],"view":"office"`},
 		{members: `"zones":["a.test.","b.test."],"key":"k.",` + intoView},
 		{members: network + `"allow":["transfer"],"except_keys":["k."]`},
+		{members: network + `"allow":["query"],"except_keys":["k."]`},
 		{members: network + `"allow":["transfer"],"view":"office"`},
 
 		{members: network + `"allow":["update","query"],"view":"office"`, problem: "not a rule for transfers or updates"},
@@ -30,7 +26,6 @@ func TestFormsAndLevelsOfRulesForViews(t *testing.T) {
 		{members: `"zone":"a.test.","person":"p",` + intoView, problem: "a key or prefixes"},
 		{members: `"zone":"a.test.","realm":"A.TEST",` + intoView, problem: "a key or prefixes"},
 		{members: `"zone":"a.test.","key":"k.","own":true,` + intoView, problem: "--own"},
-		{members: network + `"allow":["query"],"except_keys":["k."]`, level: record.ViewKeysLevel},
 	}
 
 	for _, tt := range tests {
@@ -41,11 +36,7 @@ func TestFormsAndLevelsOfRulesForViews(t *testing.T) {
 				assert.ErrorContains(t, err, tt.problem)
 				return
 			}
-			require.NoError(t, err)
-
-			stored, err := json.Marshal(r)
-			require.NoError(t, err)
-			assert.Equal(t, tt.level, ruleLevel(stored))
+			assert.NoError(t, err)
 		})
 	}
 }

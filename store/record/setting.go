@@ -45,8 +45,7 @@ const (
 	SettingMap Setting = 11
 	// SettingSessions is the version counter of sessions.
 	SettingSessions Setting = 12
-	// SettingGrace is the time before which no lease ends, as encoded by cluster/autorecords/leases. Releases up
-	// to 0.4.0 store and ignore it.
+	// SettingGrace is the time before which no lease ends, as encoded by cluster/autorecords/leases.
 	SettingGrace Setting = 13
 	// SettingRevocations is the version counter of revoked operator certificates.
 	SettingRevocations Setting = 14
@@ -89,7 +88,7 @@ const (
 	// current one, and one that is being uploaded.
 	SettingMapParts Setting = 0x9000
 	// SettingSession is the first of MaxSessions settings, each of which describes a browser
-	// session (cluster/auth/tokens). Releases up to 0.3.0 store and ignore them.
+	// session (cluster/auth/tokens).
 	SettingSession Setting = 0xA000
 	// SettingRevocation is the first of MaxRevocations settings, each of which revokes certificates of
 	// an operator (cluster/auth/tokens).

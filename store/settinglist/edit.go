@@ -208,9 +208,7 @@ func (e *Edit) Change() (record.Change, error) {
 	if err != nil || (len(c.Ops) == 0 && bytes.Equal(e.next, previous)) {
 		return record.Change{Pre: c.Pre}, err
 	}
-	for _, op := range c.Ops {
-		c.Level = max(c.Level, statedLevel(&op))
-	}
+
 	version := binary.BigEndian.Uint64(e.next) + 1
 	at := len(c.Ops)
 	if e.counter.Lists == 0 { // as in the releases: this format starts at version 0, and is the second op
@@ -225,17 +223,9 @@ func (e *Edit) Change() (record.Change, error) {
 
 	c.Pre = append(c.Pre, e.included.Pre...)
 	c.Ops = append(c.Ops, e.included.Ops...)
-	c.Level = max(c.Level, e.included.Level)
+	c.Level = e.included.Level
 	e.included = record.Change{}
 	return c, nil
-}
-
-// statedLevel returns the record.Change.Level that a write requires.
-func statedLevel(op *record.Op) uint16 {
-	if k := KindOf(op.Type); k != nil && k.ValueLevel != nil && !op.DeletesSetting() {
-		return k.ValueLevel(op.SettingValue())
-	}
-	return 0
 }
 
 // Cluster gives access to the replicated state, on any node. See record.Edit for Propose and CatchUp.

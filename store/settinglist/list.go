@@ -16,15 +16,14 @@ import (
 
 // Kind is the part of a list that does not depend on the type of its entries.
 type Kind struct {
-	Name       string         // of an entry, in the audit log
-	Plural     string         // of the entries, in messages
-	First      record.Setting // holds slot 0
-	Rest       record.Setting // holds the slot after the highest setting, if Limit reaches that far
-	Limit      int            // number of slots
-	Counter    Counter
-	Position   int                       // among the Counter.Lists
-	ValueLevel func(value []byte) uint16 // returns the feature level of a value that needs a new one; may be nil
-	Restore    RestoreStep
+	Name     string         // of an entry, in the audit log
+	Plural   string         // of the entries, in messages
+	First    record.Setting // holds slot 0
+	Rest     record.Setting // holds the slot after the highest setting, if Limit reaches that far
+	Limit    int            // number of slots
+	Counter  Counter
+	Position int // among the Counter.Lists
+	Restore  RestoreStep
 
 	Content // set by Declare
 }
@@ -141,12 +140,6 @@ func (k *Kind) slotOf(id record.Setting) int {
 		return k.consecutiveSlots() + int(id-k.Rest)
 	}
 	return k.Limit
-}
-
-// IsBelowLevel reports whether a view has a feature level, which is lower than level.
-func IsBelowLevel(view Reader, level uint16) bool {
-	current := record.ClusterLevel(view)
-	return current != 0 && current < level
 }
 
 // Values iterates over the slots and their values, including invalid ones.

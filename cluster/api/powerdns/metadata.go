@@ -227,7 +227,7 @@ func (data apiClientData) saveChange(state store.Reader, apex record.Name) (reco
 		op = record.SetZoneSettingOp(apex, record.ZoneClient, value)
 	}
 
-	handover := zoneconfig.HandoverOps(apex, zoneconfig.AccountOf(state, apex), data.Account, record.ClusterLevel(state))
+	handover := zoneconfig.HandoverOps(apex, zoneconfig.AccountOf(state, apex), data.Account)
 	c.Ops = append([]record.Op{op}, handover...)
 	return c, nil
 }

@@ -146,7 +146,7 @@ func (c *Checker) collectResults(ctx context.Context) map[string][]NodeResult {
 			b, err := c.o.Request(ctx, id, request)
 			var r report
 			if err != nil || json.Unmarshal(b, &r) != nil {
-				return // unavailable, or running an earlier release
+				return // the node is unavailable
 			}
 
 			mu.Lock()

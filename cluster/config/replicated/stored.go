@@ -58,7 +58,7 @@ var list = settinglist.Declare(settinglist.List[entry]{
 // record.ConfigLevel, since the releases of that time let tokens write to the slots.
 func Read(view settinglist.Reader) map[string]string {
 	values := map[string]string{}
-	if settinglist.IsBelowLevel(view, record.ConfigLevel) {
+	if level := record.ClusterLevel(view); level != 0 && level < record.ConfigLevel {
 		return values
 	}
 	entries := list.Sorted(view)

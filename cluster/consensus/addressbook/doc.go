@@ -19,8 +19,6 @@
 //     addresses.
 //   - Votes are stored by ID (cluster/consensus/internal/replication/transport.go). The library uses
 //     addresses, and could vote twice in a term after a swap.
-//   - Releases up to 1.0 do not verify the ID. A node refuses them at the address of another member
-//     (cluster/consensus/peer_admission.go).
 //   - A duplicate reports itself (cluster/consensus/duplicates.go). A member that sees two processes in turn
 //     cannot distinguish them from a restart.
 //   - A candidate that no member has dialed yet asks each voter for its original first. A copy may have
@@ -34,8 +32,8 @@
 // a minute, voters repeat the exchange with every member, and non-voters with the leader. monitor.Directory
 // connects this to a node.
 //
-//   - The leader stores them in the table of members, from feature level 9 on. They are then known while a
-//     member is down, and after it has moved.
+//   - The leader stores them in the table of members. They are then known while a member is down, and after
+//     it has moved.
 //   - A DNS port is queried only after a successful exchange, so a stopped node is not reported twice.
 //
 // # Limits
@@ -43,7 +41,6 @@
 //   - A copy of a data directory whose original is unreachable counts as the member.
 //   - At their first contact, nodes of two clusters with the same configuration accept each other if neither
 //     can query the other's founding.
-//   - A copy that runs release 1.0 stops itself, but does not report to the members.
 //   - DNS ports are queried only over UDP, since a TCP connection would appear in the statistics. Shared
 //     addresses are not queried.
 package addressbook

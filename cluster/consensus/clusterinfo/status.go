@@ -67,6 +67,9 @@ func (a *AbsentVoters) Remedy() string {
 	return "start node " + strings.Join(a.Stopped, " and node ")
 }
 
+// MinLevel is the lowest feature level at which a cluster accepts changes.
+const MinLevel = record.Level15
+
 // Upgrade describes an unfinished upgrade: all nodes support a higher feature level than the
 // cluster uses.
 type Upgrade struct {

@@ -12,7 +12,7 @@ type Member struct {
 	ID      string
 	IsVoter bool
 
-	Release     string // "" if it did not respond, or its release compares no data
+	Release     string // "" if it did not respond
 	IsRepairing bool   // it is replacing its store
 	WasDiverged bool   // it differed from a majority in an earlier comparison
 	Obstacle    string // its own reason against a repair, or ""
@@ -116,7 +116,7 @@ func (r Result) Obstacle(m Member) string {
 	for _, other := range r.Members {
 		switch {
 		case other.Release == "":
-			return fmt.Sprintf("node %s does not respond or runs an older release", other.ID)
+			return fmt.Sprintf("node %s does not respond", other.ID)
 		case other.Release != m.Release:
 			return fmt.Sprintf("node %s runs another release", other.ID)
 		}

@@ -62,8 +62,7 @@ func (n *NodeStatus) AwaitsAdmission() bool {
 	return n.NeedsAdmission && n.Failure == clusterinfo.FailureHandshake
 }
 
-// Applied returns the highest applied index of all nodes. Nodes below feature level 6 may include
-// entries that are not passed to the state machine, and other nodes may never reach that index.
+// Applied returns the highest applied index of all nodes.
 func (c ClusterStatus) Applied() (index uint64) {
 	for _, n := range c.Nodes {
 		if !n.HoldsLostChanges { // its indexes belong to another history

@@ -16,7 +16,7 @@ import (
 // MaxAffected is the maximum number of zones or pools with one condition in a short status.
 const MaxAffected = 20
 
-// AffectedZones names the zones and pools behind the numbers in Conditions. Release 1.0.0 omits it.
+// AffectedZones names the zones and pools behind the numbers in Conditions.
 type AffectedZones struct {
 	Standby   AffectedList `json:"standby,omitzero"`
 	Disputed  AffectedList `json:"disputed,omitzero"`
@@ -34,8 +34,8 @@ type AffectedZones struct {
 	Unprobed        AffectedList `json:"unprobed,omitzero"`         // has none either
 	Unfinished      AffectedList `json:"unfinished,omitzero"`       // by a restore; has none either
 
-	// Refused has the zones whose new versions are refused, if their signatures expire soon. Releases up to
-	// 1.3.0 name only the first one, in LastValid.
+	// Refused has the zones whose new versions are refused, if their signatures expire soon. LastValid
+	// names the first of them.
 	Refused AffectedList `json:"refused,omitzero"`
 }
 
@@ -59,7 +59,7 @@ type Conditions struct {
 	Pending bool `json:"pending,omitempty"`
 
 	FullDisks          []FullDisk `json:"full_disks,omitempty"`
-	LowDisks           []FullDisk `json:"low_disks,omitempty"`          // not yet full; earlier releases ignore them
+	LowDisks           []FullDisk `json:"low_disks,omitempty"`          // not yet full
 	BackupError        string     `json:"backup_error,omitempty"`       // of the last scheduled backup
 	KeptBackups        []string   `json:"kept_backups,omitempty"`       // paths of backups with data that the node had lost
 	CertificateErrors  []string   `json:"certificate_errors,omitempty"` // why certificate files are not in use
@@ -76,7 +76,7 @@ type Conditions struct {
 	// OperatorsDue contains the earliest time at which each of these is reported.
 	OperatorsDue map[string]time.Time `json:"operators_due,omitempty"`
 
-	Settings *config.SettingsReport `json:"settings,omitempty"` // nil for a node of an earlier release
+	Settings *config.SettingsReport `json:"settings,omitempty"`
 
 	UnmatchableRules     []UnmatchableRule `json:"unmatchable_rules,omitempty"`
 	MoreUnmatchableRules int               `json:"more_unmatchable_rules,omitempty"`

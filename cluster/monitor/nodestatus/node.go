@@ -49,7 +49,7 @@ type NodeStatus struct {
 	LeftBehind uint64 `json:"left_behind,omitempty"` // epoch of a recovery that excluded this node; it serves older data
 	// First known index at which its data differs from that of other nodes.
 	Diverged uint64 `json:"diverged,omitempty"`
-	// Highest supported feature level; 0: a release without feature levels.
+	// Highest supported feature level; 0: unknown.
 	Level        uint16               `json:"level,omitempty"`
 	ClusterLevel uint16               `json:"cluster_level,omitempty"` // feature level of the cluster
 	Upgrade      *clusterinfo.Upgrade `json:"upgrade,omitempty"`       // unfinished upgrade, or nil
@@ -227,8 +227,8 @@ func (n *NodeStatus) RaftHost() string {
 	return host
 }
 
-// ClientAddrs returns the public addresses of the node. A status from an older release lacks them.
-// They then follow from the listeners, and from host: the addresses of RaftHost, if that is a name.
+// ClientAddrs returns the public addresses of the node. If the status lacks them,
+// they follow from the listeners, and from host: the addresses of RaftHost, if that is a name.
 func (n *NodeStatus) ClientAddrs(host ...netip.Addr) []netip.AddrPort {
 	if len(n.PublicAddrs) > 0 || n.HasOnlyPodAddress {
 		return addressbook.ParseListeners(n.PublicAddrs)

@@ -72,8 +72,6 @@ func hasRealm(entries []gss.KeytabEntry, realm string) bool {
 	return slices.ContainsFunc(entries, func(e gss.KeytabEntry) bool { return access.Principal(e.Principal).Realm() == realm })
 }
 
-func (s State) level() uint16 { return record.ClusterLevel(s.View) }
-
 func (s State) hasZone(apex record.Name) bool {
 	_, ok := s.View.FindZone(apex)
 	return ok

@@ -28,7 +28,7 @@ func rulesWrittenBy(ops []record.Op) (written []ruleChange) {
 	return written
 }
 
-// warnChangedZones warns about ops that create or delete zones, or change their settings.
+// warnChangedZones warns about ops that create zones, or change their settings.
 func warnChangedZones(ctx context.Context, s State, ops []record.Op, status record.Status) {
 	if status == record.Refused || status == record.NotFound {
 		return
@@ -50,13 +50,9 @@ func warnChangedZones(ctx context.Context, s State, ops []record.Op, status reco
 		switch op := &ops[i]; {
 		case op.Kind == record.OpZoneCreate:
 			if status == record.OK {
-				warnZoneRules(ctx, earlier(), op.Name, "already existed and will apply to it")
+				warnZoneRules(ctx, earlier(), op.Name)
 			}
 			warnNewZone(ctx, s, op)
-		case op.Kind == record.OpZoneDelete:
-			if s.level() < record.DormantGrantsLevel {
-				warnZoneRules(ctx, s.Rules(), op.Name, "will remain and would apply to a new zone of that name")
-			}
 		case op.IsZoneSetting(record.ZoneNotify):
 			warnLimitedTargets(ctx, s, op.Name)
 		}
@@ -84,8 +80,8 @@ func warnNewZone(ctx context.Context, s State, create *record.Op) {
 	}
 }
 
-// warnZoneRules warns of the access rules that name a zone.
-func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, outcome string) {
+// warnZoneRules warns of the access rules that name a new zone.
+func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name) {
 	var ids []string
 	remove := "eider acl remove NUMBER"
 	for _, r := range rules {
@@ -98,8 +94,9 @@ func warnZoneRules(ctx context.Context, rules []*access.Rule, apex record.Name, 
 		}
 	}
 	if len(ids) > 0 {
-		code("existing_rules").warnf(ctx, "%s for %s %s; `eider acl list` shows them, `%s` removes an unwanted one: %s",
-			phrase.Count(len(ids), "access rule"), apex, outcome, remove, listSome(ids))
+		code("existing_rules").warnf(ctx,
+			"%s for %s already existed and will apply to it; `eider acl list` shows them, `%s` removes an unwanted one: %s",
+			phrase.Count(len(ids), "access rule"), apex, remove, listSome(ids))
 	}
 }
 

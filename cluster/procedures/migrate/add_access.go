@@ -53,7 +53,7 @@ func (im *Importer) addRules(ctx context.Context) error {
 }
 
 // addInBatches adds items in their order, and returns the number that precede an error. If the node refuses
-// a batch, it adds those items one by one. That finds the refused item, and works with nodes of release 1.6.0.
+// a batch, it adds those items one by one. That finds the refused item.
 func addInBatches[T client.Key | access.Rule](
 	ctx context.Context, im *Importer, items []T,
 	addAll func(context.Context, []T) (client.Changed, error), addOne func(context.Context, T) (client.Changed, error),

@@ -39,9 +39,6 @@ func (im *Importer) planDefaults(ctx context.Context, existingRules []access.Rul
 	switch {
 	case invalid != nil:
 		im.Plan.NotImported(at, "`eider template set '*' FILE`", "%s are invalid: %v", what, invalid)
-	case im.level < zoneconfig.DefaultTemplateLevel:
-		im.Plan.NotImported(at, "upgrade all nodes, run `eider cluster upgrade finish`, and repeat the import",
-			"%s need feature level %d", what, zoneconfig.DefaultTemplateLevel)
 	case existing.Name == "":
 		im.defaults = &t
 		notifies := im.Plan.DefaultNotify != "" && im.Plan.DefaultNotify != "off"

@@ -74,38 +74,6 @@ func TestExistingRuleThatAdmitsAnExceptedKeyClosesTheImport(t *testing.T) {
 	assert.ErrorContains(t, importer.tasks[0].err, "allows clients that the old server denies")
 }
 
-func TestKeysExceptedFromQueriesNeedTheirFeatureLevel(t *testing.T) {
-	office := prefixList("10.0.0.0/8")
-	importer := importerOf([]access.Rule{{Prefixes: office, ExceptKeys: []record.Name{clientKey}, Allow: access.Query}})
-	importer.level = record.ViewKeysLevel - 1
-
-	require.NoError(t, importer.planRules(nil))
-
-	assert.ErrorContains(t, importer.CheckPrerequisites(), "upgrade finish")
-}
-
-func TestKeysOfQueriesNeedTheirFeatureLevel(t *testing.T) {
-	t.Run("in a view", func(t *testing.T) {
-		importer := importerOf(nil)
-		importer.Plan.Views = []record.ClientView{{Name: "world", Keys: []string{"client."}}}
-		importer.level = record.ViewKeysLevel - 1
-
-		require.NoError(t, importer.compareViews(t.Context()))
-
-		assert.ErrorContains(t, importer.CheckPrerequisites(), "views that a key selects need feature level 15")
-	})
-
-	t.Run("in a rule", func(t *testing.T) {
-		rule := access.Rule{Prefixes: prefixList("10.0.0.0/8"), ExceptKeys: []record.Name{clientKey}, Allow: access.Query}
-		importer := importerOf([]access.Rule{rule})
-		importer.level = record.ViewKeysLevel - 1
-
-		require.NoError(t, importer.planRules(nil))
-
-		assert.ErrorContains(t, importer.CheckPrerequisites(), "except a key need feature level 15")
-	})
-}
-
 func TestConflictingKeySelectsNoView(t *testing.T) {
 	importer := importerOf(nil)
 	importer.Plan.Views = []record.ClientView{{Name: "office", Keys: []string{"client.", "other."}}}

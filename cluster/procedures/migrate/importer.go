@@ -177,12 +177,6 @@ func (im *Importer) readCluster(ctx context.Context) (map[record.Name]client.Zon
 	return zones, rules, err
 }
 
-// levelError returns the blocker for features that the cluster lacks at its level.
-func levelError(features string, required, level uint16) error {
-	return fmt.Errorf("%s need feature level %d, and the cluster is at %d; upgrade all nodes, then run `eider cluster upgrade finish`",
-		features, required, max(level, 1))
-}
-
 // createTasks creates a task for each zone of the plan, and sets im.otherZones to the existing zones
 // that the plan lacks.
 func (im *Importer) createTasks(existing map[record.Name]client.ZoneInfo) {

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,11 +55,6 @@ func (im *Importer) planRules(existing []access.Rule) error {
 	if n := len(existing) + len(p.rules); err == nil && len(p.rules) > manyRules && n > limit*3/4 {
 		im.Plan.Difference(plan.Location{File: "the cluster"}, "one rule with `--zone '*'`, if it suits all zones",
 			"after the import, %d of at most %d access rules are in use", n, limit)
-	}
-
-	exceptsKeysFromQueries := func(r access.Rule) bool { return len(r.ExceptKeys) > 0 && r.Allow&access.Query != 0 }
-	if im.level < record.ViewKeysLevel && slices.ContainsFunc(p.rules, exceptsKeysFromQueries) {
-		im.blocker = cmp.Or(im.blocker, levelError("access rules for queries that except a key", record.ViewKeysLevel, im.level))
 	}
 
 	im.rules = p.rules

@@ -53,9 +53,6 @@ func (im *Importer) compareViews(ctx context.Context) error {
 			continue
 		}
 
-		if len(v.Keys) > 0 && im.level < record.ViewKeysLevel {
-			im.blocker = cmp.Or(im.blocker, levelError("views that a key selects", record.ViewKeysLevel, im.level))
-		}
 		for _, other := range existing {
 			im.blocker = cmp.Or(im.blocker, im.checkSeparate(v, other))
 		}

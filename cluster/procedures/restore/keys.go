@@ -221,7 +221,7 @@ func (c *keyChecks) inspectSecretOfKeys(ctx context.Context, keys []access.KeyIn
 	if err != nil {
 		return err
 	}
-	ours := cmp.Or(st.SecretID, access.KeysFingerprint(current)) // older nodes report no SecretID
+	ours := cmp.Or(st.SecretID, access.KeysFingerprint(current))
 	if ours == "" || ours == theirs || slices.Contains(st.SecretFiles, theirs) {
 		return c.findForeignKeys(ctx, current)
 	}

@@ -22,7 +22,7 @@ func (s *attributeSteps) readClocks(ctx context.Context) error {
 			s.clocks.Clocks = append(s.clocks.Clocks, clock)
 		}
 	}
-	if len(s.clocks.Clocks) == 0 { // older nodes do not report it
+	if len(s.clocks.Clocks) == 0 { // the comparison needs at least one
 		s.clocks.Clocks = []time.Time{s.clocks.End}
 	}
 	s.startTime = s.clocks.Now().Latest

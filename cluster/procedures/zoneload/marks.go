@@ -110,7 +110,7 @@ func (t *Traits) PlanMarks(zone *Target, options MarkOptions) *MarkPlan {
 	plan.warnOf("these records get no lease, since their removal would invalidate the signatures of the file: %s", permanent)
 	plan.warnOf("ignored marks that may remain from deleted lines, since the RRset has no record with a lease or that owner: %s", misplaced)
 	plan.warnOf("these records get no owner or lease, since the mark above them belongs to a later line: %s", displaced)
-	plan.planOwnerships(added, zone.Level)
+	plan.planOwnerships(added)
 	return plan
 }
 
@@ -143,13 +143,13 @@ func (p *MarkPlan) adopt(marked markedRecord, current record.Ownership) {
 	}
 }
 
-// planOwnerships plans the ownerships of the added records, in a cluster at a feature level.
-func (p *MarkPlan) planOwnerships(added []markedRecord, level uint16) {
+// planOwnerships plans the ownerships of the added records.
+func (p *MarkPlan) planOwnerships(added []markedRecord) {
 	size := 0
 	for i, r := range added {
 		op := record.OwnershipIfNew(p.apex, r.name, r.t, r.Ownership)
 		size += opSize(&op)
-		if size > maxOwnershipBytes || level < record.OwnershipIfNewLevel {
+		if size > maxOwnershipBytes {
 			p.later = append(p.later, added[i:]...)
 			break
 		}
@@ -209,7 +209,7 @@ func (p *MarkPlan) AddTo(d *draft.Draft) {
 func (p *MarkPlan) NeedsFurtherChanges() bool { return len(p.later) > 0 }
 
 // Finish sets the owners and leases that the change which has replaced the zone could not carry: there
-// were too many, or the cluster is being upgraded. to must not add options to changes.
+// were too many. to must not add options to changes.
 func (p *MarkPlan) Finish(ctx context.Context, to operator.Proposer) error {
 	// The leases come first, since a caller may lack the permission for the owners.
 	var leases []record.Op

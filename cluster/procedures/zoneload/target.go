@@ -19,7 +19,6 @@ import (
 // Target is the zone that a file with marks replaces. It need not exist.
 type Target struct {
 	Apex      record.Name
-	Level     uint16 // feature level of the cluster
 	Generated draft.Generated
 
 	// Records returns the records that the zone has in an RRset, each with its owner and lease, if any.
@@ -39,7 +38,7 @@ func TargetIn(view store.Reader, apex record.Name) *Target {
 		}
 		return list
 	}
-	return &Target{Apex: apex, Level: record.ClusterLevel(view), Generated: draft.GeneratedIn(view, apex), Records: records}
+	return &Target{Apex: apex, Generated: draft.GeneratedIn(view, apex), Records: records}
 }
 
 // FetchTarget reads a zone from a node. Its Records knows only the marked RRsets of file.
@@ -57,9 +56,6 @@ func FetchTarget(ctx context.Context, node *client.Client, apex record.Name, fil
 	target := &Target{Apex: apex, Records: func(name record.Name, t record.Type) []record.Ownership { return existing[keyOf(name, t)] }}
 
 	var err error
-	if target.Level, err = node.FeatureLevel(ctx); err != nil {
-		return nil, err
-	}
 	if target.Generated, err = node.GeneratedRecords(ctx, apex); err != nil {
 		return target, unlessNotFound(err)
 	}

@@ -26,7 +26,7 @@ func (r *Restorer) newProbe() probe {
 // probeChange returns the change with which a probe applies ops.
 func (r *Restorer) probeChange(ops []record.Op) record.Change {
 	c := record.Change{Ops: append(slices.Clip(ops), record.OverrideAllOp(), record.Restoring())}
-	c, _ = c.AtLevel(featureLevel(r.View))
+	c, _ = c.AtLevel(record.ClusterLevel(r.View))
 	return c
 }
 

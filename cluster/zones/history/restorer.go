@@ -69,11 +69,6 @@ func (p *Plan) checkSize() error {
 	return nil
 }
 
-// featureLevel returns the feature level of the cluster, or 0 if it is unknown.
-func featureLevel(view store.Reader) uint16 {
-	return record.ClusterLevel(view)
-}
-
 // finish appends the marker record.OpRestoring to a plan that has operations.
 func (r *Restorer) finish(p *Plan) {
 	if len(p.Change.Ops) == 0 {
@@ -81,7 +76,7 @@ func (r *Restorer) finish(p *Plan) {
 	}
 
 	p.Change.Ops = append(p.Change.Ops, record.Restoring())
-	if len(p.addedFor) == 0 || featureLevel(r.View) < record.OwnershipIfNewLevel {
+	if len(p.addedFor) == 0 {
 		return
 	}
 

@@ -10,15 +10,6 @@ import (
 	"github.com/eider-dns/eider/store/util/suggest"
 )
 
-// viewLevel returns the feature level of a stored view. Nodes below it would ignore its keys, and
-// answer signed queries from another view.
-func viewLevel(value []byte) uint16 {
-	if v, _ := record.DecodeClientView(value); len(v.Keys) > 0 {
-		return record.ViewKeysLevel
-	}
-	return 0
-}
-
 // describeView returns the text for the audit log, which names the keys of a view like those of access rules.
 func describeView(label string, v record.ClientView) string {
 	for _, key := range v.Keys {

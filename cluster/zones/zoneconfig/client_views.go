@@ -21,7 +21,7 @@ import (
 var clientViewList = settinglist.Declare(settinglist.List[record.ClientView]{
 	Kind: settinglist.Kind{
 		Name: "view", Plural: "views", First: record.SettingView, Limit: record.MaxViews,
-		Counter: settinglist.Counter{Setting: record.SettingViews}, ValueLevel: viewLevel, Restore: settinglist.BeforeZones,
+		Counter: settinglist.Counter{Setting: record.SettingViews}, Restore: settinglist.BeforeZones,
 	},
 	Key: func(v record.ClientView) string { return v.Name }, Decode: record.DecodeClientView, Merge: mergeClientViews,
 	Describe: describeView,

@@ -2,7 +2,6 @@ package zoneconfig
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -11,21 +10,9 @@ import (
 	"github.com/eider-dns/eider/zonefile"
 )
 
-const (
-	// DefaultTemplate is the name of the template for primary zones that are created without one. It
-	// has at most an SOA record and the setting notify.
-	DefaultTemplate = "*"
-	// DefaultTemplateLevel is its feature level. Earlier releases would create zones without it.
-	DefaultTemplateLevel = record.Level15
-)
-
-func templateLevel(value []byte) uint16 {
-	var t Template
-	if json.Unmarshal(value, &t) == nil && t.Name == DefaultTemplate {
-		return DefaultTemplateLevel
-	}
-	return 0
-}
+// DefaultTemplate is the name of the template for primary zones that are created without one. It
+// has at most an SOA record and the setting notify.
+const DefaultTemplate = "*"
 
 // DefaultsIn returns the DefaultTemplate of a list, or an empty template if the list lacks it.
 func DefaultsIn(list []Template) Template {

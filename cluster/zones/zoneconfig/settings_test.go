@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/eider-dns/eider/store/record"
-	"github.com/eider-dns/eider/store/storetest"
 )
 
 func TestParseSettings(t *testing.T) {
@@ -110,15 +109,4 @@ func TestSettingsAreCompletelyDeclared(t *testing.T) {
 		assert.NotZero(t, s.restore, s.key)
 		assert.Equal(t, s.number == record.ZoneDNSSEC || s.number == record.ZoneSigning, s.restore == withSigning, s.key)
 	}
-}
-
-func TestNewSettingNeedsItsLevel(t *testing.T) {
-	apex := record.MustName("z.test")
-	set := &record.Change{Ops: []record.Op{record.SetZoneSettingOp(apex, record.ZoneGeneration, []byte{1})}}
-	remove := &record.Change{Ops: []record.Op{record.DeleteZoneSettingOp(apex, record.ZoneGeneration)}}
-	upgrading := storetest.NewAt(t, record.Level14)
-
-	assert.ErrorContains(t, CheckLevel(upgrading.View, set), "needs feature level 15")
-	assert.NoError(t, CheckLevel(upgrading.View, remove))
-	assert.NoError(t, CheckLevel(storetest.New(t).View, set))
 }

@@ -27,7 +27,7 @@ type Template struct {
 var templateList = settinglist.Declare(settinglist.List[Template]{
 	Kind: settinglist.Kind{
 		Name: "template", Plural: "templates", First: record.SettingTemplate, Limit: record.MaxTemplates,
-		Counter: settinglist.Counter{Setting: record.SettingTemplates}, ValueLevel: templateLevel, Restore: settinglist.AfterZones,
+		Counter: settinglist.Counter{Setting: record.SettingTemplates}, Restore: settinglist.AfterZones,
 	},
 	Key: func(t Template) string { return t.Name },
 })

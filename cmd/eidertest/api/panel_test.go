@@ -7,9 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/eider-dns/eider/cmd/eidertest"
 	. "github.com/eider-dns/eider/cmd/eidertest/helpers/e2e"
-	"github.com/eider-dns/eider/store/record"
 	"github.com/eider-dns/eider/store/util/testenv"
 )
 
@@ -134,30 +132,4 @@ func TestRollbackToAnEarlierAccountNeedsConsent(t *testing.T) {
 		{"no consent", "POST", "/eider/v1/zones/zone.test/rollback?serial=" + private, "", 409, "override_required"},
 		{"consent", "POST", "/eider/v1/zones/zone.test/rollback?force=replace&serial=" + private, "", 200, ""},
 	})
-}
-
-// A node of release 1.6.0 would ignore a rule for a label, and create zones without the defaults.
-func TestLongFeaturesForHostersNeedTheirLevel(t *testing.T) {
-	eidertest.Long(t)
-	t.Parallel()
-	SkipIfSigned(t, "it starts a release")
-	c := StartClusterUpgradingFrom(t, BinaryOfLevel(t, record.Level14))
-	dir := t.TempDir()
-	socket := SocketOption(c.Nodes[0])
-
-	for _, line := range []string{
-		"acl add --zone zone.test --prefix 192.0.2.1 --allow update --name label:_acme-challenge",
-		"template set * " + WriteFile(t, dir+"/soa", "@ SOA ns.test. noc 0 1 2 3 4\n"),
-	} {
-		MustFail(t, c, "feature level 15", append(strings.Fields(line), socket)...)
-	}
-
-	MustFail(t, c, "cannot filter zones by account", "zone", "list", "--account", "one", SocketOption(c.Nodes[1]))
-
-	zone := WriteFile(t, dir+"/a", "@ SOA ns. h. 1 2 3 4 5\n@ NS ns.\n")
-	named := WriteFile(t, dir+"/named.conf", `zone "a.test" { type native; file "`+zone+`"; };`)
-	config := WriteFile(t, dir+"/pdns.conf", "launch=bind\nbind-config="+named+"\nonly-notify=\n")
-	out, err := c.Run("import", config, "--yes", "--no-compare", socket)
-	assert.NoError(t, err, out)
-	WantTexts(t, out, "(notify=off) need feature level 15", "1 zone with 2 records")
 }

@@ -227,15 +227,5 @@ func TestLongRoutineChangesAreHidden(t *testing.T) {
 		p.wait(`document.querySelector('[name=routine]:checked') && document.querySelector('.entry').innerText.includes('pc1')`)
 	})
 
-	p.step("an older node refuses the parameter", "#/zones", func() {
-		eval[any](p, `{
-			const realFetch = window.fetch;
-			window.fetch = (path, init) => realFetch(String(path).replace('no_routine', 'unknown_parameter'), init);
-		} null`)
-		p.navigate("#/history")
-		p.waitForText("pc0")
-		p.wantNoText("unknown_parameter")
-	})
-
-	p.wantNoErrors("422")
+	p.wantNoErrors()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/eider-dns/eider/store"
 	"github.com/eider-dns/eider/store/dnssec"
@@ -99,11 +98,7 @@ func (kr *keyring) replaceLostKeys(view *store.View, apex record.Name, list []dn
 	return c, nil
 }
 
-// UndecryptableKeyText is part of the reason if a change is refused because a key cannot be
-// decrypted, for clients that receive only the text.
-const UndecryptableKeyText = "does not open"
-
-var errUndecryptable = errors.New(UndecryptableKeyText)
+var errUndecryptable = errors.New("does not open")
 
 // unusableKeysError refuses a change that contains keys which this node cannot use.
 type unusableKeysError struct{ cause error }
@@ -117,14 +112,8 @@ func (e unusableKeysError) Unwrap() error {
 // UndecryptableKeyReason returns the reason if a preview was refused because a key cannot be
 // decrypted, and otherwise "".
 func UndecryptableKeyReason(res record.Result) string {
-	switch {
-	case res.Cause == record.CauseKey:
-		return res.Reason
-	case res.Cause != record.CauseRule || !strings.Contains(res.Reason, UndecryptableKeyText):
+	if res.Cause != record.CauseKey {
 		return ""
 	}
-	// Releases up to 0.4.0 send only a text, which ends with advice about the leader.
-	reason, _, _ := strings.Cut(res.Reason, "; the leader needs")
-	reason, _, _ = strings.Cut(reason, "; the node that leads needs")
-	return reason
+	return res.Reason
 }

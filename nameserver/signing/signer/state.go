@@ -30,8 +30,7 @@ type State struct {
 	Imported bool `json:"imported,omitempty"`
 	// Ending reports that the keys are removed, and the leader is removing the signatures in steps.
 	Ending bool `json:"ending,omitempty"`
-	// Repaired is when the leader last repaired signatures or the chain, in Unix seconds. Releases
-	// without this field drop it, which does no harm.
+	// Repaired is when the leader last repaired signatures or the chain, in Unix seconds.
 	Repaired int64 `json:"repaired,omitempty"`
 	// FormerPolicy are the policy options of a zone that is no longer signed, for the case that signing is
 	// enabled again. All other fields except GeneratedDS are zero then.
@@ -48,7 +47,6 @@ type ObservedDS struct {
 	// it. It counts from the time when they do.
 	Early bool `json:"early,omitempty"`
 	// Queried reports that the leader has compared the records, while users only enter key tags.
-	// Releases without this field drop it, which does no harm.
 	Queried bool `json:"queried,omitempty"`
 	// EndsRollover reports that a user has confirmed the absence of any DS while a rollover requested
 	// that of the new key. The leader never concludes this: a private zone may have trust anchors.
@@ -90,8 +88,12 @@ func (d *ObservedDS) isEmpty() bool { return d.Keys == 0 && !d.HasUnknownKeys }
 // confirmationWaitsForNodes reports whether a user has confirmed the requested DS RRset, which counts
 // once all nodes serve the request.
 func (s *State) confirmationWaitsForNodes() bool {
-	isConfirmed := s.Parent != nil && s.Parent.Early && (s.Parent.Keys == s.Roll.Ask || s.Parent.EndsRollover)
-	return isConfirmed && s.Roll.AskedAt == 0
+	if s.Parent == nil || !s.Parent.Early {
+		return false
+	}
+
+	isRequested := s.Parent.Keys == s.Roll.Ask || s.Parent.EndsRollover
+	return isRequested && s.Roll.AskedAt == 0
 }
 
 // requestsNextDS reports whether a rollover requests the DS of its new KSK, and still publishes the old one.

@@ -14,8 +14,6 @@ func TestUndecryptableKeyReason(t *testing.T) {
 		text, want string
 	}{
 		{"the cause decides", record.CauseKey, "any text", "any text"},
-		{"release ff0ed9c0", record.CauseRule, reason + "; the leader needs the `secret_file` with which they were encrypted", reason},
-		{"earlier releases", record.CauseRule, reason + "; the node that leads needs the `secret_file` they were sealed with", reason},
 		{"another refusal", record.CauseRule, "a CNAME cannot have other data", ""},
 		{"a warning", record.CauseNone, reason, ""},
 	} {

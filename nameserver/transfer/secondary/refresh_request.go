@@ -32,8 +32,8 @@ const (
 const (
 	requestRefresh  = 'r'
 	requestForce    = 'f'
-	requestOverride = 'o' // since feature level 5
-	requestNotified = 'p' // since feature level 10; the 16 bytes of the sender of a NOTIFY precede the apex
+	requestOverride = 'o'
+	requestNotified = 'p' // the 16 bytes of the sender of a NOTIFY precede the apex
 )
 
 // ErrNotSecondary is wrapped by errors about zones that are not secondary.

@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// schemeTLS is the prefix of primaries that use TLS. Releases without TLS support refuse it
-	// instead of using plain text.
+	// schemeTLS is the prefix of primaries that use TLS.
 	schemeTLS = "tls://"
 	// tlsPort is the default port for TLS (RFC 9103 section 7.3).
 	tlsPort = 853

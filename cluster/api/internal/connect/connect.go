@@ -380,11 +380,6 @@ func (a *attempt) addNotifyTarget(ctx context.Context, view store.Reader) error 
 
 	var c record.Change
 	replaceSetting(&c, view, apex, record.ZoneNotify, value)
-	if a.isCatalog && view.ZoneSetting(apex, record.ZoneConfirmed) != nil {
-		// The release of the catalog was for the copies of other secondaries. From feature level 13 on, the
-		// state machine ends it, too.
-		replaceSetting(&c, view, apex, record.ZoneConfirmed, nil)
-	}
 	return commit(ctx, a.sandbox, c)
 }
 

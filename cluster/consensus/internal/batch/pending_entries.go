@@ -253,7 +253,7 @@ func (b *Batcher) Drain(ctx context.Context) error {
 // only accepts it while the ID would still be known.
 
 // ErrRetryTooLate means that a change can no longer be retried, and that its outcome remains
-// unknown. Older nodes recognize this error by its text (peerconn.IsRemote), which must not change.
+// unknown. Other nodes recognize this error by its text (peerconn.IsRemote), which must not change.
 var ErrRetryTooLate = errors.New("so much has changed since the first try that nobody can tell whether it was done")
 
 const (

@@ -3,7 +3,7 @@ package progress
 import "cmp"
 
 // History describes the entries that a node cannot give up. The histories of a cluster only conflict
-// after a disk has lost committed entries. The zero value, as of an older release, conflicts with none.
+// after a disk has lost committed entries. The zero value conflicts with none.
 type History struct {
 	Applied Terms  `json:"applied,omitempty"`
 	Led     Terms  `json:"led,omitempty"`  // the whole log, if the node leads Term

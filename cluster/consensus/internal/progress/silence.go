@@ -22,7 +22,7 @@ func (p *Permit) Set(now time.Time, isGiven bool) {
 // IsValid reports whether the leader has recently given the permit, and has not revoked it.
 func (p *Permit) IsValid(now time.Time) bool { return now.Sub(p.given) < ReportValidity }
 
-// Report is what a follower tells the leader about its service. The zero value, which earlier releases
+// Report is what a follower tells the leader about its service. The zero value, which nodes of release 1.7.0
 // send, describes a node that serves DNS and cannot replace another one.
 type Report struct {
 	NoDNS      bool `json:"no_dns,omitempty"`

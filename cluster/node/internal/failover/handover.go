@@ -260,8 +260,7 @@ func gainOver(tasks []Task, own, other []bool) (gain float64) {
 	return gain
 }
 
-// askAll sends a request to members concurrently. Those that fail, or run an earlier release, get
-// the zero response.
+// askAll sends a request to members concurrently. Those that fail get the zero response.
 func (h *HandOver) askAll(ctx context.Context, ids []string, request probeRequest, timeout time.Duration) []probeResponse {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

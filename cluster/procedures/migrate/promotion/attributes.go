@@ -35,12 +35,7 @@ func (p *promotion) attributeOps(ctx context.Context, z *Zone) ([]record.Op, err
 		wanted.Add(rr.Name, rr.Type, rr.Data)
 	}
 
-	level, err := p.node.FeatureLevel(ctx)
-	if err != nil {
-		return nil, err
-	}
-
-	ops := append(zoneconfig.HandoverOps(z.apex, z.account, zoneconfig.AccountIn(z.old.ClientData), level), migrate.ClientDataOp(z.old))
+	ops := append(zoneconfig.HandoverOps(z.apex, z.account, zoneconfig.AccountIn(z.old.ClientData)), migrate.ClientDataOp(z.old))
 	for _, rr := range stored.allDisabled {
 		// Removing a disabled record would also remove the same record from the responses.
 		isGone := !wanted.Has(rr.Name, rr.Type, rr.Data) && !stored.served.Has(rr.Name, rr.Type, rr.Data)

@@ -18,21 +18,12 @@ export const isHazard = (kind) => ['exposure', 'secondary', 'replace', 'memory']
 export const mayOverride = () => isAdmin() && isUser();
 
 /**
- * Sends a request that overrides some kinds of rules. During an upgrade, the cluster can only override
- * all kinds; the user has then seen all rules.
+ * Sends a request that overrides some kinds of rules.
  * @template T
  * @param {string[]} kinds
  * @param {(query: {force?: string}) => Promise<T>} send
  */
-export async function sendForced(kinds, send) {
-  try {
-    return await send(kinds.length ? { force: kinds.join(',') } : {});
-  } catch (e) {
-    const isUpgrading = /** @type {import('./api.js').Failure} */ (e).body?.error_code === 'feature_level';
-    if (kinds.length !== 1 || isHazard(kinds[0]) || !isUpgrading) throw e;
-    return send({ force: '1' });
-  }
-}
+export const sendForced = (kinds, send) => send(kinds.length ? { force: kinds.join(',') } : {});
 
 /** A rule that no longer refuses the change. @param {Override} rule */
 const describe = ({ zone = '', name, type, owner, guard }) =>

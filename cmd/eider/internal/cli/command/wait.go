@@ -83,7 +83,7 @@ func countForOneRequest(zones []output.ZoneSerial) (count int) {
 	return count
 }
 
-// awaitZones sends one request. For a single zone, it uses the route that all releases have.
+// awaitZones sends one request.
 func awaitZones(ctx context.Context, node *client.Client, zones []output.ZoneSerial, within time.Duration) (client.SecondaryStatus, error) {
 	q := url.Values{"within": {within.String()}}
 	serials := make([]string, len(zones))

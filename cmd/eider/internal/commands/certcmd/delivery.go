@@ -56,7 +56,7 @@ func LacksCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
 	return n.TrustedCAs == 1 && !usesCA(n, ca)
 }
 
-// usesOtherCA is false for a node of an old release, which does not report its CA.
+// usesOtherCA is false for a node that has not reported its CA.
 func usesOtherCA(n *monitor.NodeStatus, ca *x509.Certificate) bool {
 	return n.CertificateCA != "" && !usesCA(n, ca)
 }

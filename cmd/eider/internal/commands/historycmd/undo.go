@@ -120,7 +120,8 @@ func confirmUndo(c *cli.Context, number uint64) error {
 	return nil
 }
 
-// printReversed prints the change that an undo reverses, as `eider changes` does. Older nodes send no entries.
+// printReversed prints the change that an undo reverses, as `eider changes` does. Without entries, as if
+// the journal lacks its differences, it prints only the number.
 func printReversed(c *cli.Context, verb string, number uint64, entries []history.ChangeEntry) {
 	if len(entries) == 0 {
 		output.Notice(c, "%s change %d", verb, number)

@@ -39,7 +39,7 @@ func queryAddresses[A comparable](
 			continue
 		}
 		var host []netip.Addr
-		if len(n.PublicAddrs) == 0 && slices.ContainsFunc(n.QueryAddrs, isWildcardAddress) { // as with an older release
+		if len(n.PublicAddrs) == 0 && slices.ContainsFunc(n.QueryAddrs, isWildcardAddress) {
 			if host, err = net.DefaultResolver.LookupNetIP(ctx, "ip", n.RaftHost()); err != nil {
 				return nil, fmt.Errorf("cannot find the addresses of node %s: %w", n.ID, err)
 			}

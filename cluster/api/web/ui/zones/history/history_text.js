@@ -1,5 +1,5 @@
 // Groups the entries of the history into rows, and describes them in sentences.
-import { Failure, get } from '../../shared/api.js';
+import { get } from '../../shared/api.js';
 import { NO_ADDRESS, briefChange, shortOwner, shorten } from '../../shared/change_lines.js';
 import { badge } from '../../shared/components.js';
 import { displayName } from '../../shared/dns.js';
@@ -37,14 +37,8 @@ export function toCommits(all) {
 export const minCommits = 8;
 const maxRequests = 10;
 
-/** Requests changes. A node of an older release refuses to omit routine ones. @param {string} url @param {boolean} showsRoutine */
-async function getChanges(url, showsRoutine) {
-  if (showsRoutine) return get(url);
-  return get(`${url}&no_routine=1`).catch((e) => {
-    if (e instanceof Failure && e.status === 422) return get(url);
-    throw e;
-  });
-}
+/** @param {string} url @param {boolean} showsRoutine */
+const getChanges = (url, showsRoutine) => get(showsRoutine ? url : `${url}&no_routine=1`);
 
 /** @param {boolean} checked @param {(checked: boolean) => void} onchange */
 export const routineSwitch = (checked, onchange) =>
