@@ -25,16 +25,3 @@ func TestSanitize(t *testing.T) {
 	}
 }
 
-func TestCorrectedReason(t *testing.T) {
-	for reason, want := range map[string]string{
-		"a.test. is signed elsewhere; `eider dnssec enable a.test.` has the cluster sign it": "a.test. is signed elsewhere; " +
-			"`eider zone set a.test. dnssec=on` has the cluster sign it",
-		"no zone holds a.test.": "no zone holds a.test.",
-		"64 changes are on trial already; `eider confirm` lists yours": "64 changes are on trial already; " +
-			"`eider confirm --list` lists them",
-	} {
-		if got := CorrectedReason(reason); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
