@@ -28,11 +28,16 @@ func (p *argParser) parseData(typeAt, typeEnd int) *Error {
 	attached := strings.TrimLeft(p.args[typeAt][typeEnd:], " \t")
 	sharesArgument := strings.ContainsAny(p.args[typeAt], " \t")
 	isText := hasStrings(p.out.Type)
+	hasPiecesOfLine := len(typed) == 1
+	if isText {
+		hasPiecesOfLine = len(typed) > 1
+	}
+
 	switch {
 	case attached != "":
 		typed = slices.Concat([]string{attached}, typed)
 		words = typed
-	case sharesArgument && isText && len(typed) > 1, sharesArgument && !isText && len(typed) == 1:
+	case sharesArgument && hasPiecesOfLine:
 		words = typed
 	}
 
@@ -149,7 +154,8 @@ func (p *argParser) resolveAmbiguity(typed, words []string) (areSeveral bool, _ 
 func isHeadField(word string) bool {
 	_, isTTL := ParseSeconds(strings.TrimPrefix(word, "ttl="))
 	_, isType := ParseType(word)
-	return isTTL || word == "IN" || (isType && word == strings.ToUpper(word))
+	isUpperCaseType := isType && word == strings.ToUpper(word)
+	return isTTL || word == "IN" || isUpperCaseType
 }
 
 // noteFieldsInText adds notes about a TTL or a type among the arguments of a text. The parser of the

@@ -98,9 +98,14 @@ func (t token) is(word string) bool { return !t.quoted && equalFold(t.text, word
 // isDirective reports whether t has the form of a directive such as $TTL.
 func (t token) isDirective() bool { return !t.quoted && len(t.text) > 1 && t.text[0] == '$' }
 
-func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
-func isLetter(c byte) bool { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') }
-func isBlank(c byte) bool  { return c == ' ' || c == '\t' }
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+func isBlank(c byte) bool { return c == ' ' || c == '\t' }
+
+func isLetter(c byte) bool {
+	isLower := c >= 'a' && c <= 'z'
+	isUpper := c >= 'A' && c <= 'Z'
+	return isLower || isUpper
+}
 
 // equalFold reports whether text equals an upper-case word, ignoring the case of ASCII letters.
 func equalFold(text []byte, upper string) bool {

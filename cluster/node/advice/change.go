@@ -174,7 +174,9 @@ func sharesZone(a, b *access.Rule) bool {
 
 // sharesAddress reports whether two rules for the same key, or with only prefixes, can match one client.
 func sharesAddress(a, b *access.Rule) bool {
-	if a.OverHTTP() || b.OverHTTP() || a.UsesKerberos() || b.UsesKerberos() {
+	isOverHTTP := a.OverHTTP() || b.OverHTTP()
+	usesKerberos := a.UsesKerberos() || b.UsesKerberos()
+	if isOverHTTP || usesKerberos {
 		return false
 	}
 

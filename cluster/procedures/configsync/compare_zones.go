@@ -98,7 +98,9 @@ func (p *Plan) creations() (edits []client.DeclaredZoneEdit) {
 		// A guard needs its records, and a member its catalog. An empty notify keeps that of the default template away.
 		settings := maps.Clone(z.settings)
 		maps.DeleteFunc(settings, func(name, text string) bool {
-			return name == "guard" || name == "member" || (text == "" && name != "notify")
+			mustWait := name == "guard" || name == "member"
+			isUnset := text == "" && name != "notify"
+			return mustWait || isUnset
 		})
 		if z.decidesCatalog() {
 			settings["member"] = ""

@@ -124,6 +124,7 @@ func (r *Restore) restoredEntry(currentList, savedList *List, values *objectValu
 	isAsSaved := after == values.saved(object)
 	returns := after != "" && after != before
 	staysMissing := r.IsComplete && isAsSaved && after == ""
+	needsSavedEntry := returns || (staysMissing && !isCurrent)
 
 	// A node of release 1.7.0 removes a key without withdrawing its secret. The saved secret is spared,
 	// since an interrupted restore also leaves an entry without its key.
@@ -135,7 +136,7 @@ func (r *Restore) restoredEntry(currentList, savedList *List, values *objectValu
 	case r.IsExact && isAsSaved:
 		result = saved
 		ok = isSaved
-	case isSaved && (returns || (staysMissing && !isCurrent)):
+	case isSaved && needsSavedEntry:
 		result = saved
 		result.Owner = cmp.Or(current.Owner, saved.Owner)
 		ok = true
