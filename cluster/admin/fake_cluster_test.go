@@ -49,7 +49,7 @@ func newFakeCluster(zones ...string) *fakeCluster {
 }
 
 func (f *fakeCluster) create(apex record.Name) *fakeZone {
-	z := &fakeZone{Zone: record.Zone{Apex: apex, ID: uint32(len(f.zones) + 1), Serial: 1}, sets: map[string]*record.RRset{}}
+	z := &fakeZone{Apex: apex, ID: uint32(len(f.zones) + 1), Serial: 1, sets: map[string]*record.RRset{}}
 	f.zones[apex.Lower()] = z
 	return z
 }

@@ -21,16 +21,16 @@ func TestForwardEncoding(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, o) {
 		t.Errorf("got %+v, %v, want %+v", got, err, o)
 	}
-	if _, err := parseForwardResult(appendForwardResult(nil, proposeResult{Outcome: batch.Outcome{Results: o.Results}}), 2); err == nil {
+	if _, err := parseForwardResult(appendForwardResult(nil, proposeResult{Results: o.Results}), 2); err == nil {
 		t.Error("accepted one result for two changes")
 	}
 }
 
 func FuzzCall(f *testing.F) {
 	f.Add(appendForward(nil, time.Second, 0, [][]byte{[]byte("x"), nil}))
-	f.Add(appendForwardResult(nil, proposeResult{Outcome: batch.Outcome{Results: []record.Result{{Status: record.OK, Index: 1}}}}))
+	f.Add(appendForwardResult(nil, proposeResult{Results: []record.Result{{Status: record.OK, Index: 1}}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		n := &Node{resources: resources{identity: &datadir.IdentityStore{}}}
+		n := &Node{identity: &datadir.IdentityStore{}}
 		n.handleCall(t.Context(), peerconn.Hello{Service: peerconn.ServiceJoin, ID: "x"}, peerconn.Method('?'), data)
 		timeout, _, changes, err := parseForward(data)
 		if err == nil && !bytes.Equal(appendForward(nil, timeout, 0, changes)[4:], data[4:]) {

@@ -203,7 +203,7 @@ type proposeResult struct {
 }
 
 // failedOutcome returns the result of an attempt that had no effect.
-func failedOutcome(err error) proposeResult { return proposeResult{Outcome: batch.Outcome{Err: err}} }
+func failedOutcome(err error) proposeResult { return proposeResult{Err: err} }
 
 // attempt proposes changes at the current leader. since is 0 for the first attempt. If the changes
 // may have been appended earlier, it is the result of batch.FirstTry: not a time, but the number of requests

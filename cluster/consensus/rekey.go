@@ -33,7 +33,7 @@ func (n *Node) SetRekey(ctx context.Context, r Rekey) error {
 		return err
 	}
 
-	request := memberRequest{MemberOp: MemberOp{Kind: memberInvitation, ID: n.id}, Invitation: invitationStep{Rekey: &r}}
+	request := memberRequest{Kind: memberInvitation, ID: n.id, Invitation: invitationStep{Rekey: &r}}
 	result, err := n.requestMemberOp(ctx, request)
 	if err != nil {
 		return err

@@ -148,7 +148,7 @@ func TestCandidateNeedsAMajorityOfItsLatestConfiguration(t *testing.T) {
 		_, leader := raft.NewInmemTransport("c")
 		leader.Connect("a", local)
 		require.NoError(t, leader.InstallSnapshot("a", "a", &raft.InstallSnapshotRequest{
-			RPCHeader:       raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("c"), Addr: []byte("c")},
+			ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("c"), Addr: []byte("c"),
 			SnapshotVersion: raft.SnapshotVersionMax, Term: 1, LastLogIndex: 10, LastLogTerm: 1,
 			Configuration: raft.EncodeConfiguration(votersOf("a", "b", "c", "d", "e")), ConfigurationIndex: 9,
 		}, new(raft.InstallSnapshotResponse), strings.NewReader("")))

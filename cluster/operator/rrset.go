@@ -75,7 +75,7 @@ func ZoneOfRRset(view store.Reader, apex, owner record.Name, t record.Type) (zon
 // ALIAS generates.
 func ReadRRset(view store.Reader, zone record.Zone, owner record.Name, t record.Type) StoredRRset {
 	if zone.Apex == "" {
-		return StoredRRset{RRset: record.RRset{Name: owner, Type: t}}
+		return StoredRRset{Name: owner, Type: t}
 	}
 	set := draft.RRsetIn(view, zone.ID, owner, t)
 	if t.Address() && len(set.Data) > 0 && HasAddressSource(view, zone, owner) {

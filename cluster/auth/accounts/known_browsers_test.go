@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/eider-dns/eider/cluster/operator"
 	"github.com/eider-dns/eider/cluster/operator/callers"
 )
 
@@ -18,7 +17,7 @@ func TestBrowserIsKnownOnlyForItsRecentUsers(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 2 {
-			cookie, _ = m.RememberBrowser(cookie, SignedIn{Caller: operator.Caller{User: name}})
+			cookie, _ = m.RememberBrowser(cookie, SignedIn{User: name})
 		}
 	}
 	m.RemoveUser(t.Context(), "user2")

@@ -367,7 +367,7 @@ func (f *File) readAlgorithm(value jsonValue, what string) string {
 
 func (f *File) readView(name, list jsonValue) {
 	what := "view " + phrase.Truncate(name.text)
-	v := clientView{ClientView: record.ClientView{Name: name.text}, offset: name.offset}
+	v := clientView{Name: name.text, offset: name.offset}
 	if err := zoneconfig.NormalizeClientView(&v.ClientView); err != nil {
 		f.problemf(name, "%v", err)
 		v.Name = "invalid" // for the checks of its clients

@@ -110,7 +110,7 @@ func (c *comparison) compareFile(file *draft.Content) {
 	for name, sets := range wanted {
 		for _, set := range c.zone.names[name] {
 			if !sets.has(set.Type) {
-				sets = append(sets, ownedSet{RRset: record.RRset{Name: set.Name, Type: set.Type}})
+				sets = append(sets, ownedSet{Name: set.Name, Type: set.Type})
 			}
 		}
 

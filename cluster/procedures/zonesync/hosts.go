@@ -127,7 +127,7 @@ func (idx nameIndex) addInViews(name record.Name, added [][]byte) {
 	sets := idx[name.Lower()]
 	at := slices.IndexFunc(sets, func(set ownedSet) bool { return set.Type == record.TypeView })
 	if at < 0 {
-		idx.add(ownedSet{RRset: record.RRset{Name: name, Type: record.TypeView, Data: added}})
+		idx.add(ownedSet{Name: name, Type: record.TypeView, Data: added})
 		return
 	}
 	sets[at].Data = record.SortRData(record.TypeView, record.MergeInViews(sets[at].Data, added, false, false))

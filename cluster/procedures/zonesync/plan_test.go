@@ -13,7 +13,7 @@ import (
 
 func TestSecondaryZoneIsAConflict(t *testing.T) {
 	plan := &ZonePlan{Apex: record.MustName("a.test.")}
-	newComparison(&zoneState{ZoneHeader: ZoneHeader{Exists: true, Secondary: true}}, plan, "").compareFile(draft.New(plan.Apex,
+	newComparison(&zoneState{Exists: true, Secondary: true}, plan, "").compareFile(draft.New(plan.Apex,
 		draft.Bounds{}))
 	if len(plan.Changes) != 0 || len(plan.Conflicts) != 1 {
 		t.Errorf("got %+v", plan)

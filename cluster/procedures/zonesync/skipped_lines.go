@@ -29,7 +29,7 @@ func (c *comparison) skipMarked(file *draft.Content, marked []zonefile.RR) {
 		}
 		c.skipped.Add(rr.Name, rr.Type, rr.Data)
 		if rr.Mark.WholeRRset {
-			c.skippedSets.add(ownedSet{RRset: record.RRset{Name: rr.Name, Type: rr.Type, Data: [][]byte{rr.Data}}})
+			c.skippedSets.add(ownedSet{Name: rr.Name, Type: rr.Type, Data: [][]byte{rr.Data}})
 		}
 		byHolder[describeOwnership(ownership)] = append(byHolder[describeOwnership(ownership)], rr)
 	}

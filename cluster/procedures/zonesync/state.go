@@ -62,7 +62,7 @@ func (idx nameIndex) add(set ownedSet) {
 		at := slices.IndexFunc(sets, func(s ownedSet) bool { return s.Type == record.TypeRRSIG })
 		if at < 0 {
 			at = len(sets)
-			sets = append(sets, ownedSet{RRset: record.RRset{Name: set.Name, Type: record.TypeRRSIG, TTL: set.TTL}})
+			sets = append(sets, ownedSet{Name: set.Name, Type: record.TypeRRSIG, TTL: set.TTL})
 		}
 		sets[at].Data = record.SortRData(record.TypeRRSIG, slices.Concat(sets[at].Data, sigs))
 	}

@@ -241,7 +241,7 @@ func (u *update) contentAfter() (*draft.Content, error) {
 	for i := range u.changes {
 		c := &u.changes[i]
 		name := c.Name.Lower()
-		after := ownedSet{RRset: record.RRset{Name: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c)}, generated: c.generated}
+		after := ownedSet{Name: c.Name, Type: c.Type, TTL: c.TTL, Data: recordsAfter(c), generated: c.generated}
 		others, _ := withoutReplacedPTRs(names[name], nameSets{{RRset: c.wanted()}})
 		others = slices.DeleteFunc(slices.Clone(others), func(s ownedSet) bool { return s.Type == c.Type })
 		names[name] = append(others, after)

@@ -10,8 +10,8 @@ import (
 func TestChangeOfTTLIsAlwaysConditional(t *testing.T) {
 	apex := record.MustName("example.org.")
 	address := [][]byte{{192, 0, 2, 1}}
-	zone := &zoneState{ZoneHeader: ZoneHeader{Exists: true, Serial: 7}, names: nameIndex{}}
-	zone.names.add(ownedSet{RRset: record.RRset{Name: apex, Type: record.TypeA, TTL: 300, Data: address}})
+	zone := &zoneState{Exists: true, Serial: 7, names: nameIndex{}}
+	zone.names.add(ownedSet{Name: apex, Type: record.TypeA, TTL: 300, Data: address})
 	u := update{plan: &ZonePlan{Apex: apex}, zone: zone}
 
 	change, _ := u.changeFor([]RRsetChange{{Name: apex, Type: record.TypeA, OldTTL: 300, TTL: 60, Keep: address}})

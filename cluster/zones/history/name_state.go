@@ -219,7 +219,7 @@ func (n nameState) addServed(set *record.RRset) {
 	if set.Type != record.TypeView {
 		s := rrsetState{owner: set.Name, ttl: set.TTL, servedTTL: set.TTL, sigs: set.Sigs}
 		for _, data := range set.Data {
-			s.records = append(s.records, recordState{Ownership: record.Ownership{RData: data}, exists: true})
+			s.records = append(s.records, recordState{RData: data, exists: true})
 		}
 		n[rrsetID{t: set.Type}] = s
 		return
@@ -231,7 +231,7 @@ func (n nameState) addServed(set *record.RRset) {
 		s.owner = set.Name
 		s.ttl = v.TTL
 		s.servedTTL = v.TTL
-		s.put(v.Type, v.RData, recordState{Ownership: record.Ownership{RData: v.RData}, exists: true})
+		s.put(v.Type, v.RData, recordState{RData: v.RData, exists: true})
 		n[id] = s
 	}
 }
@@ -245,7 +245,7 @@ func (n nameState) addAttributes(t record.Type, a *record.Attributes) {
 	}
 	for _, data := range a.Annotation.Disabled {
 		if _, served := s.search(t, data); !served || (t.Address() && n.hasAddressSource()) { // an equal address may be generated
-			s.put(t, data, recordState{Ownership: record.Ownership{RData: data}, exists: true, disabled: true})
+			s.put(t, data, recordState{RData: data, exists: true, disabled: true})
 		}
 	}
 	for i := range s.records {

@@ -27,7 +27,7 @@ func TestSilenceNeedsASubstitute(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
 	earlier := now.Add(-ReportValidity)
 	voter := Follower{ID: "voter", IsVoter: true, ReportedAt: now}
-	stuck := Follower{ID: "stuck", Report: Report{IsOutdated: true}, ReportedAt: now}
+	stuck := Follower{ID: "stuck", IsOutdated: true, ReportedAt: now}
 	current := Report{IsCurrent: true}
 	blind := Report{CannotQueryLeader: true}
 
@@ -37,7 +37,7 @@ func TestSilenceNeedsASubstitute(t *testing.T) {
 		want  string
 	}{
 		{"the only non-voter", Follower{IsVoter: true}, "other stuck voter"},
-		{"another non-voter serves no DNS", Follower{Report: Report{NoDNS: true}}, "other stuck voter"},
+		{"another non-voter serves no DNS", Follower{NoDNS: true}, "other stuck voter"},
 		{"another non-voter is up to date", Follower{Report: current, ReportedAt: now}, "stuck voter"},
 		{"it is stuck, too", Follower{Report: stuck.Report, ReportedAt: now}, "voter"},
 		{"it is down", Follower{Report: current, ReportedAt: earlier}, "voter"},

@@ -34,7 +34,7 @@ func TestWritingFollowerAnswersHeartbeatsOfItsTerm(t *testing.T) {
 				defer leader.Close()
 
 				var resp raft.AppendEntriesResponse
-				err := leader.AppendEntries("a", "a", &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("b")}, Term: 7},
+				err := leader.AppendEntries("a", "a", &raft.AppendEntriesRequest{Addr: []byte("b"), Term: 7},
 					&resp)
 
 				if !tt.answers {

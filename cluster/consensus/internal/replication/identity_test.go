@@ -22,7 +22,7 @@ func receivedCandidate(t *testing.T, voter *Transport, send func() error) string
 }
 
 func voteRequest(id string) *raft.RequestVoteRequest {
-	return &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte(id), Addr: []byte("192.0.2.1:4321")}, Term: 2}
+	return &raft.RequestVoteRequest{ID: []byte(id), Addr: []byte("192.0.2.1:4321"), Term: 2}
 }
 
 func TestCandidatesAtOneAddressDiffer(t *testing.T) {

@@ -63,7 +63,7 @@ func TestHeartbeatsToDistantNodesOverlap(t *testing.T) {
 	heartbeat := func() chan error {
 		done := make(chan error, 1)
 		go func() {
-			args := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7}
+			args := raft.AppendEntriesRequest{Addr: []byte("a"), Term: 7}
 			var resp raft.AppendEntriesResponse
 			err := leader.AppendEntries("b", distant.LocalAddr(), &args, &resp)
 			if err == nil {

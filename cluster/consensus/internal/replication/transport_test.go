@@ -88,7 +88,7 @@ func TestHeartbeatsUseMainLoop(t *testing.T) {
 	answered := make(chan error, 1)
 	go func() {
 		// The library recognizes this as a heartbeat.
-		heartbeat := raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{Addr: []byte("a")}, Term: 7}
+		heartbeat := raft.AppendEntriesRequest{Addr: []byte("a"), Term: 7}
 		answered <- a.AppendEntries("b", b.LocalAddr(), &heartbeat, new(raft.AppendEntriesResponse))
 	}()
 	select {

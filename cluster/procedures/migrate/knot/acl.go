@@ -37,7 +37,7 @@ func (r *reader) accessRules(apex record.Name, in zoneItem) (out []access.Rule) 
 			it := r.named["acl"][id]
 			if it == nil { // it might have denied clients
 				r.notImportedOnce(in.own.at, "", "unknown acl %q", plan.Truncate(id))
-				list = append(list, entry{Match: plan.Match{Not: true, Unknown: true}})
+				list = append(list, entry{Not: true, Unknown: true})
 				continue
 			}
 
@@ -86,7 +86,7 @@ func negate(clients []entry, complete bool) (out []entry) {
 		out = append(out, m)
 	}
 	if !complete {
-		out = append(out, entry{Match: plan.Match{Not: true, Unknown: true}})
+		out = append(out, entry{Not: true, Unknown: true})
 	}
 	return out
 }
@@ -189,7 +189,7 @@ func (r *reader) remoteEntries(list []remote, complete bool) (out []entry, _ boo
 			complete = false
 			continue
 		}
-		out = append(out, entry{Match: plan.Match{Set: plan.Addresses(p), Key: m.key}, tls: m.tls})
+		out = append(out, entry{Set: plan.Addresses(p), Key: m.key, tls: m.tls})
 	}
 	return out, complete
 }
@@ -222,7 +222,7 @@ func (r *reader) findClients(it *item) (out []entry, complete bool) {
 	}
 	keys := it.all("key")
 	if len(keys) == 0 {
-		return []entry{{Match: plan.Match{Set: set}, tls: encrypted}}, complete
+		return []entry{{Set: set, tls: encrypted}}, complete
 	}
 	for _, text := range keys {
 		key, ok := r.plan.UseKey(text)
@@ -231,7 +231,7 @@ func (r *reader) findClients(it *item) (out []entry, complete bool) {
 			r.notImportedOnce(it.at, plan.HintKey, "acl %q: its key %q is not imported", it.id, text)
 			continue
 		}
-		out = append(out, entry{Match: plan.Match{Set: set, Key: key}, tls: encrypted})
+		out = append(out, entry{Set: set, Key: key, tls: encrypted})
 	}
 	return out, complete
 }
