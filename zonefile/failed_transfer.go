@@ -192,8 +192,7 @@ func (p *transferProgress) mayBeCut() bool { return !p.hasEnd && !p.hasDirective
 func (p *transferProgress) addHint(err error, entry []byte) {
 	followsFailure := p.failure != nil && !p.hasRecords
 
-	var e *Error
-	if errors.As(err, &e) && (followsFailure || kdigWithinLine().Match(entry)) {
+	if e, ok := errors.AsType[*Error](err); ok && (followsFailure || kdigWithinLine().Match(entry)) {
 		e.What += "; if an error message of a transfer has split this record, transfer the zone again"
 	}
 }

@@ -58,8 +58,7 @@ func readLegacy(br *bufio.Reader, o Options, emit func(RR) error) (Summary, erro
 		err = r.finish()
 	}
 
-	var e *Error
-	if errors.As(err, &e) && e.File == "" {
+	if e, ok := errors.AsType[*Error](err); ok && e.File == "" {
 		e.File = o.Name
 	}
 	return r.sum, err

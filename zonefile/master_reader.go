@@ -173,8 +173,8 @@ func (r *masterReader) read(src *source) error {
 // continuesAfter sets the file of an error and passes it to Options.onError. It reports whether
 // reading continues.
 func (r *masterReader) continuesAfter(src *source, err error) bool {
-	var e *Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
 		return false // from emit
 	}
 	if e.File == "" {

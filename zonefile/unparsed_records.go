@@ -30,8 +30,8 @@ func (u *Unread) Describe() string {
 // reportUnread passes a record that cannot be parsed to Options.Unread. It returns errors that
 // affect more than this record: those of emit, files, directives, parentheses and the SOA record.
 func (r *masterReader) reportUnread(src *source, err error) error {
-	var e *Error
-	if !errors.As(err, &e) || !e.isRecoverable() {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || !e.isRecoverable() {
 		return err
 	}
 

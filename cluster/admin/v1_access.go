@@ -54,7 +54,7 @@ func (o *accessOps) getKeys(*request) (any, error) { return o.Keys() }
 // decodeKey returns the body of a request. Its errors never contain the secret.
 func decodeKey(r *request) (in client.Key, err error) {
 	if err := r.decode(&in); err != nil {
-		if body := (*route.BodyError)(nil); errors.As(err, &body) {
+		if body, ok := errors.AsType[*route.BodyError](err); ok {
 			return in, body
 		}
 		return in, errors.New("invalid key: expected a JSON object with name, algorithm and secret")

@@ -284,8 +284,8 @@ func (u *bulkUndo) undo(change *history.Change) error {
 
 // statusOf returns the HTTP status of an error, or 0 if it has none.
 func statusOf(err error) int {
-	var e *endpoint.Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*endpoint.Error](err)
+	if !ok {
 		return 0
 	}
 	return e.Status

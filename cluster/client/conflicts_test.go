@@ -16,7 +16,7 @@ import (
 )
 
 func codeOf(err error) string {
-	if refused := new(client.RefusedError); errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*client.RefusedError](err); ok {
 		return refused.Code
 	}
 	check(err)

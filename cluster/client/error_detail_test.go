@@ -14,8 +14,7 @@ func TestDetailOfAnErrorOmitsItsStep(t *testing.T) {
 		`{"error":"ops[2]: no zone","problems":[{"op":2,"text":"no zone"}]}`: "no zone",
 	} {
 		err := readError(&http.Response{StatusCode: http.StatusUnprocessableEntity, Body: io.NopCloser(strings.NewReader(body))})
-		var refused *RequestError
-		if !errors.As(err, &refused) || refused.Detail != want {
+		if refused, ok := errors.AsType[*RequestError](err); !ok || refused.Detail != want {
 			t.Errorf("%s: %#v, want the detail %q", body, err, want)
 		}
 	}

@@ -78,7 +78,7 @@ func (c *Client) proposeBody(ctx context.Context, r *route.Route, body []byte, c
 	err := c.run(ctx, byOwnIDs, purposeOfWrite(path), func(ctx context.Context, a *attempt) error {
 		last = a
 		resp, err := a.do(ctx, r.Method, path, ChangesType, body)
-		if refused := new(RequestError); errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable {
+		if refused, ok := errors.AsType[*RequestError](err); ok && refused.Status == http.StatusServiceUnavailable {
 			return fmt.Errorf("%w: %w", operator.ErrNoLeader, err)
 		}
 		if err != nil {

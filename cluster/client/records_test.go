@@ -93,7 +93,7 @@ func TestRefusalsAreErrorsAndChangeNothing(t *testing.T) {
 		{"records of another RRset", notSent, errorOf(c.AddRecord(ctx, other, client.IfUnchanged(name+" MX", stored)))},
 	} {
 		code := notSent
-		if refused := new(client.RefusedError); errors.As(tt.err, &refused) {
+		if refused, ok := errors.AsType[*client.RefusedError](tt.err); ok {
 			code = refused.Code
 		}
 		require.Error(t, tt.err, tt.rule)

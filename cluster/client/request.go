@@ -90,7 +90,7 @@ func (a *attempt) do(ctx context.Context, method, path, contentType string, body
 	}
 
 	resp, err := a.node.http.Do(req)
-	if withURL := (*url.Error)(nil); errors.As(err, &withURL) && !isRead(method) {
+	if withURL, ok := errors.AsType[*url.Error](err); ok && !isRead(method) {
 		err = withURL.Err
 	}
 	if err != nil {

@@ -141,8 +141,8 @@ func (c *Call) preview(change record.Change) error {
 
 // ListOverrides adds all owners and guards in the way of a request to the error about the first one.
 func (c *Call) ListOverrides(err error, attempt Attempt, options operator.ChangeOptions) {
-	var e *Error
-	if !errors.As(err, &e) || e.code != codeOverrideRequired {
+	e, ok := errors.AsType[*Error](err)
+	if !ok || e.code != codeOverrideRequired {
 		return
 	}
 	view, err := c.OpenView()

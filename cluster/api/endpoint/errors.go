@@ -132,8 +132,8 @@ type ErrorBody struct {
 
 // WriteError sends an error as the response. Errors other than an Error have the status 500.
 func WriteError(w http.ResponseWriter, err error) {
-	var e *Error
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
 		e = &Error{Status: http.StatusInternalServerError, Text: err.Error()}
 	}
 
@@ -181,8 +181,7 @@ func ChangeError(err error) error {
 // current state.
 func RefusalWithState(view store.Reader, pre []record.Precondition, res record.Result) error {
 	err := RefusalError(res)
-	var e *Error
-	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed && view != nil {
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusPreconditionFailed && view != nil {
 		e.current = findCurrentState(view, pre)
 	}
 	return err
@@ -195,8 +194,7 @@ func (c *Call) refusal(view store.Reader, pre []record.Precondition, res record.
 	}
 
 	err := RefusalWithState(view, pre, res)
-	var e *Error
-	if errors.As(err, &e) && e.Status == http.StatusPreconditionFailed {
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusPreconditionFailed {
 		c.addChangedVersions(view, e)
 	}
 	return err

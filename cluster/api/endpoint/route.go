@@ -209,8 +209,7 @@ func (r *Route) Serve(env *Env, w http.ResponseWriter, req *http.Request, caller
 		return nil
 	}
 
-	var httpErr *Error
-	if errors.As(err, &httpErr) && httpErr.Status == http.StatusGatewayTimeout {
+	if httpErr, ok := errors.AsType[*Error](err); ok && httpErr.Status == http.StatusGatewayTimeout {
 		return err // the change may have been applied
 	}
 

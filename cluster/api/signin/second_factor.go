@@ -106,8 +106,7 @@ func removeFactor(c *endpoint.Call) error {
 // replaces status 401, which would end the session.
 func credentialError(err error) error {
 	err = signInError(err)
-	var httpErr *endpoint.Error
-	if errors.As(err, &httpErr) && httpErr.Status == http.StatusUnauthorized {
+	if httpErr, ok := errors.AsType[*endpoint.Error](err); ok && httpErr.Status == http.StatusUnauthorized {
 		httpErr.Status = http.StatusForbidden
 		httpErr.Text = httpErr.Detail
 	}

@@ -86,8 +86,7 @@ type ValidityError struct {
 
 // explainValidity returns a ValidityError if err is about the validity period, and otherwise err.
 func explainValidity(err error, now time.Time) error {
-	var invalid x509.CertificateInvalidError
-	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 		return &ValidityError{invalid, now}
 	}
 	return err

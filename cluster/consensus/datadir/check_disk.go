@@ -44,7 +44,7 @@ func CheckDisk(dir, raftDir string, store StoreCheck) (ofStore Finding, findings
 		storeDamage: store.Damage, storeCluster: store.Cluster, mayLackChanges: store.MayLackChanges,
 	}
 	err = f.readFiles(false, nil)
-	if errors.As(err, new(logInUseError)) {
+	if _, ok := errors.AsType[logInUseError](err); ok {
 		return ofStore, nil, ErrInUse
 	}
 	if err != nil {

@@ -69,7 +69,7 @@ func (p *Port) reportRefusal(conn net.Conn, id string, err error) {
 
 // tlsRejection returns the reason why a TLS handshake failed.
 func tlsRejection(err error) int {
-	if errors.As(err, new(*pki.RefusedError)) {
+	if _, ok := errors.AsType[*pki.RefusedError](err); ok {
 		return rejectedCertificate
 	}
 	return rejectedTLS

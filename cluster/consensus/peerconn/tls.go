@@ -45,7 +45,7 @@ func (p *Port) startTLS(raw net.Conn, dialed bool) (net.Conn, error) {
 	}
 
 	conn, err := pki.Handshake(raw, conf, dialed)
-	if errors.As(err, new(*pki.RefusedError)) || isTLSAlert(err) {
+	if _, ok := errors.AsType[*pki.RefusedError](err); ok || isTLSAlert(err) {
 		p.reportRefusal(raw, "", err)
 	}
 	if err != nil {

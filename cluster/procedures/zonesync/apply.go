@@ -69,7 +69,7 @@ func (s *Syncer) prepare(ctx context.Context, plan *Plan) (updates []*update, er
 	}
 	var all StaleError
 	for _, u := range updates {
-		if stale := StaleError(nil); errors.As(u.err, &stale) {
+		if stale, ok := errors.AsType[StaleError](u.err); ok {
 			all = append(all, stale...)
 		}
 	}

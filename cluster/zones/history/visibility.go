@@ -72,8 +72,8 @@ func (v Visibility) Omissions(all Omissions) Omissions {
 // Error filters an error that wraps ErrConflict. It returns other errors unchanged; they may name any
 // zone of the change.
 func (v Visibility) Error(err error) error {
-	var conflict *conflictError
-	if !errors.As(err, &conflict) {
+	conflict, ok := errors.AsType[*conflictError](err)
+	if !ok {
 		return err
 	}
 	return &conflictError{v.Omissions(conflict.Omissions), conflict.format}

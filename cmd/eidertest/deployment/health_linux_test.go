@@ -238,7 +238,7 @@ func (s healthSite) waitFor(host, what string, isWanted func([]monitor.Problem) 
 		}
 		require.NoError(s.T, json.Unmarshal([]byte(out), &report))
 		got := 0
-		if exit := new(exec.ExitError); errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			got = exit.ExitCode()
 		}
 		if want := slices.Index([]string{"ok", "warning", "critical"}, report.Status); got != want {

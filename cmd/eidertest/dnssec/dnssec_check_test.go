@@ -126,7 +126,7 @@ func TestDNSSECCheckOfAnyZone(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			out, err := RunProgram(t, nil, tt.stdin, Binary, append([]string{"dnssec", "check"}, tt.args...)...)
 			status := 0
-			if exit := new(exec.ExitError); errors.As(err, &exit) {
+			if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 				status = exit.ExitCode()
 			}
 			assert.Equal(t, tt.status, status, "%v\n%s", err, out)

@@ -118,8 +118,7 @@ func sendQueryBurst(t *testing.T, node *eidertest.Node, c net.Conn, m *dns.Msg, 
 		for {
 			require.NoError(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
 			r, err := conn.ReadMsg()
-			var netErr net.Error
-			if errors.As(err, &netErr) && netErr.Timeout() {
+			if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
 				got.dropped = MetricValue(t, node, dropped) - before
 				return got.full+got.truncated+got.refused+got.dropped >= n
 			}

@@ -177,7 +177,7 @@ func (l *loadProgress) restart(paramsID string, records int) {
 
 // progressError returns the refusal for a commit that came too early.
 func (l *loadProgress) progressError(apex record.Name) error {
-	if b := (*bogusError)(nil); errors.As(l.err, &b) {
+	if b, ok := errors.AsType[*bogusError](l.err); ok {
 		return b.refusal()
 	}
 	if l.err != nil {

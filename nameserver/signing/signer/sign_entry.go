@@ -97,7 +97,7 @@ func toRefusal(err error) error {
 	if errors.Is(err, dnssec.ErrLongName) {
 		return refusalf("%v", err)
 	}
-	if b := (*bogusError)(nil); errors.As(err, &b) {
+	if b, ok := errors.AsType[*bogusError](err); ok {
 		return b.refusal()
 	}
 	return err

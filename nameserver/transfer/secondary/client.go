@@ -535,8 +535,7 @@ func (e networkError) Error() string {
 
 // explainNetworkError returns a networkError for an error of a socket, and other errors as they are.
 func explainNetworkError(err error) error {
-	var op *net.OpError
-	if errors.As(err, &op) && op.Net != "" { // TLS alerts have no network
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Net != "" { // TLS alerts have no network
 		return networkError{op}
 	}
 	return err

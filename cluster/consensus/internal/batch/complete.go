@@ -145,8 +145,8 @@ func (b *Batcher) refuseFirst(reason error) {
 	p := b.queue[0]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var refusal *record.Refusal
-	if !errors.As(reason, &refusal) {
+	refusal, ok := errors.AsType[*record.Refusal](reason)
+	if !ok {
 		p.finish(reason)
 		return
 	}

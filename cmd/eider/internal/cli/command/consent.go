@@ -38,7 +38,7 @@ func addConsent(cmd *cli.Command) {
 			return err
 		}
 
-		if !errors.As(err, new(exit.QuietError)) {
+		if _, ok := errors.AsType[exit.QuietError](err); !ok {
 			fmt.Fprintf(output.PromptWriter(c), "eider: %v\n", err)
 		}
 		question := fmt.Sprintf("Repeat the command with --force=%s? [y]es or [n]o?", operator.FormatHazards(missing))

@@ -44,7 +44,7 @@ func (s *zoneSummary) add(c *cli.Context, zone string, err error) {
 	}
 
 	s.failed = append(s.failed, zone)
-	if errors.As(err, new(exit.QuietError)) { // the JSON output has the reason
+	if _, ok := errors.AsType[exit.QuietError](err); ok { // the JSON output has the reason
 		err = errors.New("refused")
 	}
 	output.Notice(c, "zone %s: %v", zone, err)

@@ -87,8 +87,7 @@ func verifyDelegations(ctx context.Context, c *cli.Context, node *client.Client,
 		report, err := verifier.report(ctx, apex)
 
 		// A wrong name must not keep the other zones from being verified.
-		var refused *client.RequestError
-		if errors.As(err, &refused) && len(zones) > 1 {
+		if _, ok := errors.AsType[*client.RequestError](err); ok && len(zones) > 1 {
 			output.Notice(c, "zone delegation: %s: %v", apex, err)
 			hasStatus[inspect.StatusError] = true
 			continue

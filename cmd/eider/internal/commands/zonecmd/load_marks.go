@@ -19,7 +19,7 @@ import (
 func automaticPTRKeeper(ctx context.Context, node *client.Client) func(record.Name) (bool, error) {
 	return func(apex record.Name) (bool, error) {
 		generated, err := node.GeneratedRecords(ctx, apex)
-		if refused := (*client.RequestError)(nil); errors.As(err, &refused) && refused.Status == http.StatusNotFound {
+		if refused, ok := errors.AsType[*client.RequestError](err); ok && refused.Status == http.StatusNotFound {
 			return false, nil
 		}
 		return generated.Reverse, err
