@@ -19,10 +19,10 @@ fmt: ## fail if a file is not gofmt-ed
 vet: ## go vet
 	$(GO) vet ./...
 
-pages: $(BIN)/node_modules $(BIN)/openapi-typescript/node_modules ## check the types and the layout of the web interface's files (needs npm)
+pages: $(BIN)/node_modules ## check the types and the layout of the web interface's files (needs npm)
 	$(GO) run ./cmd/internal/openapi > $(BIN)/openapi.json
-	$(BIN)/openapi-typescript/node_modules/.bin/openapi-typescript $(BIN)/openapi.json -o $(BIN)/openapi.d.ts
-	$(BIN)/node_modules/.bin/tsc -p cluster/api/web
+	$(BIN)/node_modules/.bin/openapi-typescript $(BIN)/openapi.json -o $(BIN)/openapi.d.ts
+	$(BIN)/node_modules/typescript-7/bin/tsc -p cluster/api/web
 	$(BIN)/node_modules/.bin/prettier --log-level warn --check 'cluster/api/web/**/*.{js,ts,css}' 'cmd/eider/internal/manual/*.{js,css}'
 
 cross: ## check the types for systems without a test host; make release links them

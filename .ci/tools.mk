@@ -3,7 +3,7 @@
 LINT     := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0
 BENCHSTAT := golang.org/x/perf/cmd/benchstat@latest
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-EXTERNAL_DNS := v0.20.0
+EXTERNAL_DNS := v0.24.0
 
 .PHONY: clients vuln
 
@@ -16,15 +16,13 @@ mkdir -p "$$dir" 2>/dev/null && [ -w "$$dir" ] || dir='$(abspath $(BIN))/tools';
 cp "$$dir/$(@F)" $@.new; mv $@.new $@
 endef
 
-# Type checker, formatter and accessibility checker for the web interface.
-$(BIN)/node_modules:
+# The tools for the web interface. typescript-7 checks its types. The generator of the API's types
+# needs the library of TypeScript 5, which therefore has the plain name.
+$(BIN)/node_modules: cluster/api/web/package.json
 	@mkdir -p $(BIN)
-	npm install --no-audit --no-fund --silent --prefix $(BIN) typescript@7.1.2 prettier@3.10.3 axe-core@4.14.2
-
-# The generator of the API's types needs the library of TypeScript 5, so it has its own directory.
-$(BIN)/openapi-typescript/node_modules:
-	@mkdir -p $(@D)
-	npm install --no-audit --no-fund --silent --prefix $(@D) openapi-typescript@7.13.0 typescript@5.9.3
+	cp $< $(BIN)/package.json
+	npm install --no-audit --no-fund --no-package-lock --include=dev --engine-strict --loglevel=error --prefix $(BIN)
+	@touch $@
 
 $(BIN)/golangci-lint:
 	$(call install,$(LINT))

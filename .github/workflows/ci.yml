@@ -29,18 +29,18 @@ jobs:
       image: golang:1.27-bookworm
       options: --privileged --init --volume /dev:/dev # tests create namespaces, loop devices and mounts
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # tests build the latest release
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: git config --global --add safe.directory '*'
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: ~/.cache/eider # the latest release and tools
           key: ${{ matrix.stage }}-${{ hashFiles('store/record/releases.go', '**/*.mk') }}
@@ -52,7 +52,7 @@ jobs:
           xargs -r -n 1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/init/cgroup.procs || true # some have exited
           sed 's/[^ ][^ ]*/+&/g' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
       - run: .ci/run ${{ inputs.tier }} install ${{ matrix.stage }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: results-${{ matrix.stage }}
           path: bin/results.json
@@ -66,10 +66,10 @@ jobs:
     container:
       image: golang:1.27-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: results-*
           path: bin/results
@@ -84,7 +84,7 @@ jobs:
     container:
       image: golang:1.27-bookworm
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'

@@ -23,14 +23,14 @@ jobs:
     container:
       image: golang:1.27-${{ matrix.system }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
       - run: make release-tag TAG="$GITHUB_REF_NAME"
       - run: make vuln release-tools
       - run: make release REPORT=0 VERSION="$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.system }}
           path: |
@@ -51,20 +51,20 @@ jobs:
       REGISTRY: ${{ vars.REGISTRY }}
       REPOSITORY: ${{ github.repository }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: bookworm
           path: dist
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: trixie
           path: bin/other
       - run: make release-compare OTHER=bin/other
       # For a private repository, GitHub has attestations only in its Enterprise plan.
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         if: ${{ !github.event.repository.private }}
         with:
           subject-checksums: dist/SHA256SUMS
@@ -78,13 +78,13 @@ jobs:
           echo "$TOKEN" | docker login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY"
           make publish-registry VERSION="$GITHUB_REF_NAME"
           cat dist/pushed >> "$GITHUB_OUTPUT"
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         if: env.REGISTRY != '' && !github.event.repository.private
         with:
           subject-name: ${{ steps.push.outputs.image }}
           subject-digest: ${{ steps.push.outputs.image_digest }}
           push-to-registry: true
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@v4
         if: env.REGISTRY != '' && !github.event.repository.private
         with:
           subject-name: ${{ steps.push.outputs.chart }}
