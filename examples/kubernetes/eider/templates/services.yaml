@@ -26,6 +26,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.api.type }}
+  {{- /* A dry run or a sync needs all its connections at one node. Some load balancers refuse this key. */}}
+  {{- if ne .Values.api.type "LoadBalancer" }}
+  sessionAffinity: ClientIP
+  {{- end }}
   ipFamilyPolicy: PreferDualStack
   selector: {{- include "eider.selector" . | nindent 4 }}
   ports:

@@ -23,8 +23,17 @@
 {{- end }}
 {{- $_ := set $data "eider.json" (set $file "keys" $keys | toPrettyJson) }}
 
-{{- $connection := list (printf "--socket=%s-api.%s.svc:8053" $name $.Release.Namespace)
-    "--ca=/etc/eider/tls/ca.pem" "--cert=/etc/eider/tls/operator-chart.pem" }}
+{{- /* A sync must stay at one node, so the Job gets the names of the pods. A Service would spread its connections. */}}
+{{- $nodes := dict }}
+{{- range $i := until (int $.Values.replicas) }}
+  {{- $pod := printf "%s-%d" $name $i }}
+  {{- $host := printf "%s.%s" $pod (include "eider.nodes" $) }}
+  {{- $_ := set $nodes $pod (dict "raft_loc" (print $host ":4321") "query_loc" ":10053" "operator_loc" (print $host ":8053")) }}
+{{- end }}
+{{- $cluster := dict "cluster" ($.Values.config.cluster | default $name) "tls" (dict "ca_file" "/etc/eider/tls/ca.pem") "nodes" $nodes }}
+{{- $_ := set $data "nodes.json" (toPrettyJson $cluster) }}
+
+{{- $connection := list "--config=/etc/eider/sync/nodes.json" "--cert=/etc/eider/tls/operator-chart.pem" }}
 {{- $force := list }}
 {{- range $.Values.syncForce }}{{ $force = append $force (printf "--force=%s" .) }}{{ end }}
 apiVersion: v1
@@ -57,6 +66,7 @@ spec:
           args: {{- concat (list "cluster" "wait" "--upgraded" "--timeout=15m") $connection | toYaml | nindent 12 }}
           volumeMounts:
             - {name: tls, mountPath: /etc/eider/tls, readOnly: true}
+            - {name: files, mountPath: /etc/eider/sync, readOnly: true}
       containers:
         - name: sync
           {{- include "eider.jobContainer" $ | nindent 10 }}
